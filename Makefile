@@ -25,10 +25,7 @@ GOTEST := go test -count=1 -vet=off
 TAGS := redis,monitoring
 
 .DEFAULT_GOAL := build
-.PHONY: build test race differential arm64 sim sim-machines mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
-.PHONY: crowd-users crowd-visitors crowd-followers test-slow test-all race-compile
-.PHONY: prices released monitoring docker release test-docker test-up test-package test-redis compare-redis compare-table
-.PHONY: compare-release compare-rows compare-tarantool
+.PHONY: race-compile $(shell sed -n 's/^\([a-z0-9-]*\):.*\#\# .*/\1/p' Makefile)
 
 build: ## build raft-node, raft-client and tidelock (the default)
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o . $(PROGRAMS:%=./cli/%)
@@ -51,15 +48,15 @@ test-all: ## run the tests of both targets
 # Packages whose tests run on one goroutine although .ci/concurrent lists them, or start other programs.
 NO_RACE := tidelock/plugins/sim|machinesim|scripting/(lua|luatest|internal/(language|libraries|luagen|redislib))
 NO_RACE := $(NO_RACE)|core/(raft|session|internal/tidy)|cli/internal/lab/(e2e|scale)|cli/plugins|examples|tidelock/scripting
-RACE = $$(.ci/concurrent | grep -vE '/($(NO_RACE))$$' | grep -vxF '$(PACKAGE)/$(WITHOUT)')
+RACE = $$(.ci/concurrent | grep -vE '/($(NO_RACE)$(if $(WITHOUT),|$(WITHOUT)))$$' | grep -E '/($(or $(IN),.*))$$')
 
-race: ## run the tests with concurrency under the race detector, but for those of whole programs: WITHOUT=
+race: ## run the tests with concurrency under the race detector, but for those of whole programs: IN=regexp WITHOUT=regexp
 	.ci/test race $(RACE)
-	.ci/test race -run BesideApply ./scripting
+	$(if $(IN),,.ci/test race -run BesideApply ./scripting)
 
 # Compiles what make race needs, and runs nothing.
 race-compile:
-	.ci/test race-compile $(RACE) ./scripting
+	.ci/test race-compile $(RACE) $(if $(IN),,./scripting)
 
 e2e: ## run the tests that start real processes
 	.ci/test all ./cli/internal/lab/e2e
@@ -70,7 +67,6 @@ test-docker: ## run docker-compose.yml through failures, a partition and a rolli
 test-up: build ## type the commands of a first day, on the default ports of a network namespace
 	cli/internal/up/test.sh
 
-.PHONY: test-install
 test-install: ## run the README's go install on the last commit, by a local git URL; then write and read
 	cli/packaging/install.sh
 
@@ -85,9 +81,6 @@ ui: build ## test the page at /ui in Debian's chromium: SHOTS=directory for scre
 test-redis: ## compare replies with redis-server, run Redis clients and job queues; .ci/run names the packages
 	$(GOTEST) -timeout 15m -v -tags redis ./cli/internal/lab/rediscompare
 	$(GOTEST) -tags redis -run GuidesToRedis ./cli/internal/lab/e2e
-
-matrix: ## a cluster on every transport and store, with writes/s and p99: TIME=of each run
-	MATRIX=$(or $(TIME),5s) $(GOTEST) -timeout 20m -v -run TestMatrix ./cli/internal/lab/e2e
 
 differential: PROGRAMS = 20000
 differential: ## compare random programs with Debian's lua5.1: SEED=first PROGRAMS=number
@@ -111,7 +104,6 @@ sim-machines: ## simulate many machines, moves and revocations with faults: SEED
 		-run 'TestSeeds$(if $(LOG),,|TestPowerCut)' -args -sim.stride 1 \
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
-.PHONY: whole
 whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number WITH=parts WITHOUT=parts ONLY=parts LOG=1 STRICT=1
 	cd cli/internal/lab/whole && $(GOTEST) -timeout 180m -run '^TestSeeds$$' -args \
 		-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),100) -whole.with '$(WITH)' \
@@ -132,7 +124,6 @@ chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, al
 	go run ./cli/internal/lab/chaos -machines -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -disks -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 
-.PHONY: test-sync
 test-sync: build ## let the device under a node's log fail and hang, with both kinds of sync; needs root
 	persist/wal/devices.sh '$(CURDIR)/tidelock'
 
@@ -147,22 +138,6 @@ released: build ## open the data, repeat the requests and run the program of the
 	$(RELEASED_DATA)/check.sh .
 	for commit in $(wordlist 2,$(words $(RELEASED)),$(RELEASED)); do \
 		$(RELEASED_DATA)/$$commit/check.sh . && $(RELEASED_DATA)/$$commit/check-program.sh . || exit; done
-
-scale: ## measure with more and more nodes, keys, connections, groups, into docs/scale.md: PARTS=
-	go run ./cli/internal/lab/scale -docs docs/scale.md $(if $(PARTS),-parts $(PARTS))
-
-crowd: ## peak memory of a node and a gateway whose clients send much and read nothing: APIS=
-	go run ./cli/internal/lab/crowd $(if $(APIS),-apis $(APIS))
-	go run ./cli/internal/lab/crowd -gateway $(if $(APIS),-apis $(APIS))
-
-crowd-users: ## end users beside a greedy one, on three nodes of 1 GiB: USERS=
-	go run ./cli/internal/lab/crowd -users $(or $(USERS),10000) -for 9s
-
-crowd-visitors: ## visitors with two connections each beside a webhook, on three nodes of 1 GiB: VISITORS=
-	go run ./cli/internal/lab/crowd -visitors $(or $(VISITORS),10000) -for 9s
-
-crowd-followers: ## delay of updates to followed lists, on three nodes: FOLLOWERS= WRITES= FROM=DIR of other programs
-	go run ./cli/internal/lab/crowd -followers $(or $(FOLLOWERS),10000) -writes $(or $(WRITES),1000) -for 20s $(if $(FROM),-programs $(FROM))
 
 monitoring: ## test the alert rules and the dashboard with Debian's prometheus and promtool
 	@command -v promtool >/dev/null || { echo 'prometheus is not installed'; exit 1; }
@@ -181,50 +156,15 @@ vuln: ## look for known vulnerabilities in dependencies; needs access to vuln.go
 api: ## compare the exported API with that of each released version: RELEASED=commits
 	for commit in $(RELEASED); do .ci/api $$commit $(APIDIFF) || exit; done
 
-bench: ## run the benchmarks of the packages
-	go test -run '^$$' -bench . -benchmem ./...
-
-compare: compare-table compare-tarantool compare-apis ## measure other systems beside this one, into docs/performance.md: TIME=of each
-	cd cli/internal/lab/compare && go run . run -docs ../../../../docs/performance.md \
-		-duration $(or $(TIME),1s) -dir $(or $(DIR),/var/tmp)
-
-compare-table: build ## its first table: logic, sessions, HTTP, Redis; ten minutes; needs h2load, Redis: FLAGS=
-	cd cli/internal/lab/compare && go run . table -program '$(CURDIR)/tidelock' -docs ../../../../docs/performance.md \
-		-dir $(or $(DIR),/var/tmp) $(FLAGS)
-
-compare-tarantool: build ## its part on Tarantool; two minutes; needs h2load, tarantool: FLAGS=
-	cd cli/internal/lab/compare && go run . tarantool -program '$(CURDIR)/tidelock' -docs ../../../../docs/performance.md \
-		-dir $(or $(DIR),/var/tmp) $(FLAGS)
-
-compare-release compare-rows: RELEASE = $(lastword $(RELEASED))
+compare-release measure: RELEASE = $(lastword $(RELEASED))
 BEFORE = $(if $(wildcard $(RELEASE)/.),$(abspath $(RELEASE)),$(RELEASE))
-
-compare-rows: build ## memory, longest write and restart with ten million rows, beside RELEASE=commit or directory: FLAGS=
-	cd cli/internal/lab/compare && go run . rows -after '$(CURDIR)' -before '$(BEFORE)' -docs ../../../../docs/performance.md \
-		-dir $(or $(DIR),/var/tmp) $(FLAGS)
 
 compare-release: ## fail if a load is 5 % slower than in RELEASE=commit or directory: ROWS=with,commas PAIRS=7 FLAGS=
 	cd cli/internal/lab/compare && go run . release -rows '$(ROWS)' -pairs $(or $(PAIRS),7) -dir $(or $(DIR),/var/tmp) \
 		-before '$(BEFORE)' $(FLAGS)
 
-compare-apis: build ## its part on HTTP, gRPC, the gateway, TLS and access control; needs h2load
-	cd cli/internal/lab/compare && go run . apis -program '$(CURDIR)/tidelock' -docs ../../../../docs/performance.md \
-		-dir $(or $(DIR),/var/tmp)
-
-.PHONY: route-speed
-route-speed: build ## fail if a route has less than 0.9 of the rate of a command, into docs/performance.md: PAIRS=7 FLAGS=; needs h2load
-	cd cli/internal/lab/compare && go run . routes -program '$(CURDIR)/tidelock' -docs ../../../../docs/performance.md \
-		-pairs $(or $(PAIRS),7) -dir $(or $(DIR),/var/tmp) $(FLAGS)
-
-compare-recovery: ## the same for deaths, snapshots and restarts, ten minutes: SYSTEMS=with,commas
-	cd cli/internal/lab/compare && go run . recover -docs ../../../../docs/performance.md \
-		-systems '$(SYSTEMS)' -dir $(or $(DIR),/var/tmp)
-
-compare-redis: ## redis-benchmark on three nodes and on Redis, within two minutes: REQUESTS=50000
-	@go run ./cli/internal/lab/rediscompare -requests $(or $(REQUESTS),50000) -dir $(or $(DIR),/var/tmp)
-
-budget: ## print where the processor time of a write goes
-	cd cli/internal/lab/compare && go run . budget
+measure: $(if $(WHAT),build) ## run a measurement; without WHAT=name, list them
+	@$(MAKE) --no-print-directory -f cli/internal/lab/measure.mk $(or $(WHAT),help) BEFORE='$(BEFORE)'
 
 cluster: build ## start nodes and a gateway in the background, with their files in ./cluster: NODES=3
 	./tidelock up $(if $(NODES),--nodes $(NODES),$(if $(wildcard cluster/node1 cluster/up.json),,--nodes 3))

@@ -1,5 +1,5 @@
 // Command crowd measures the peak memory of a node whose clients want more than it has: they send
-// large requests, or never read their replies. `make crowd` runs it.
+// large requests, or never read their replies. `make measure WHAT=crowd` runs it.
 //
 //	go run ./cli/internal/lab/crowd                         every load in every API
 //	go run ./cli/internal/lab/crowd -apis all -gateway      all APIs at once, through a gateway
@@ -12,14 +12,14 @@
 //
 // With -users it measures something else: so many end users follow a query each at three nodes of
 // 1 GiB, while a greedy user takes each way of greedy.go in turn. It fails if a request or a stream
-// of the others does, or if a node ends. `make crowd-users` runs that.
+// of the others does, or if a node ends. `make measure WHAT=users` runs that.
 //
 // With -visitors, so many visitors keep two connections each to the routes of three such nodes,
-// while a webhook delivers. It fails if a request does. `make crowd-visitors` runs that.
+// while a webhook delivers. It fails if a request does. `make measure WHAT=visitors` runs that.
 //
 // With -followers, so many clients follow a list of their own at three such nodes, under -writes a
 // second. It prints the delay of an update and the processor time of the nodes, and fails if a
-// write does not arrive. `make crowd-followers` runs that.
+// write does not arrive. `make measure WHAT=followers` runs that.
 //
 // Read next: loads.go for what the clients send, clients.go for how; users.go for -users,
 // visitors.go for -visitors, and followers.go for -followers.

@@ -1,5 +1,5 @@
 // Command rediscompare runs redis-benchmark against one redis-server that syncs every write, and
-// against three nodes with the machine redis. It prints a Markdown table: `make compare-redis`.
+// against three nodes with the machine redis. It prints a table: `make measure WHAT=redis`.
 //
 // Its tests compare the replies of the two, and run client libraries and job queues. They need
 // outside programs, so they have the build tag redis: `make test-redis`.

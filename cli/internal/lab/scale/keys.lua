@@ -1,5 +1,4 @@
--- The machine of `make scale` for many keys: the put of the default machine, and a command that
--- creates many keys.
+-- The machine for many keys: the put of the default machine, and a command that creates many keys.
 
 local kv = state.map("kv")
 local format = string.format

@@ -1,6 +1,5 @@
 // Command scale measures the performance of clusters by number of nodes, size of values, number of
-// keys, of connections and of groups. `make scale` runs it and writes the results to
-// docs/scale.md.
+// keys, of connections and of groups. `make measure WHAT=scale` runs it.
 //
 //	go run ./cli/internal/lab/scale       all parts, to the terminal: about ten minutes
 //	go run ./cli/internal/lab/scale -parts keys -keys 1000000 -details
@@ -57,7 +56,7 @@ type options struct {
 	out         io.Writer
 }
 
-// defaultOptions returns the options of `make scale`.
+// defaultOptions returns the options of `make measure WHAT=scale`.
 func defaultOptions() options {
 	return options{
 		parts: "nodes,values,keys,connections,groups,idle,machines,growth",

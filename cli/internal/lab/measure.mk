@@ -1,0 +1,61 @@
+# The measurements of `make measure WHAT=name`, which runs this file at the root of the module.
+
+PAGE := $(CURDIR)/docs/reference/performance.md
+DIR := /var/tmp
+CROWD := go run ./cli/internal/lab/crowd
+COMPARE := go run -C cli/internal/lab/compare .
+OURS := -program '$(CURDIR)/tidelock' -docs '$(PAGE)' -dir '$(DIR)'
+
+.PHONY: $(shell sed -n 's/:.*\#\# .*//p' $(lastword $(MAKEFILE_LIST)))
+
+help: ## this list
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make measure WHAT=%-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+packages: ## the benchmarks of the Go packages
+	go test -run '^$$' -bench . -benchmem ./...
+
+table: ## logic, sessions, HTTP and Redis beside other systems; needs h2load, Redis: FLAGS=
+	$(COMPARE) table $(OURS) $(FLAGS)
+
+tarantool: ## a shop beside Tarantool; needs h2load, tarantool: FLAGS=
+	$(COMPARE) tarantool $(OURS) $(FLAGS)
+
+apis: ## HTTP, gRPC, the gateway, TLS and access control; needs h2load
+	$(COMPARE) apis $(OURS)
+
+systems: ## every load on etcd, Redis and three Raft libraries: TIME=of each
+	$(COMPARE) run -docs '$(PAGE)' -duration $(or $(TIME),1s) -dir '$(DIR)'
+
+recovery: ## deaths, snapshots and restarts of those systems: SYSTEMS=with,commas
+	$(COMPARE) recover -docs '$(PAGE)' -systems '$(SYSTEMS)' -dir '$(DIR)'
+
+rows: ## memory, longest write and restart with ten million rows, beside RELEASE=commit or directory: FLAGS=
+	$(COMPARE) rows -after '$(CURDIR)' -before '$(BEFORE)' -docs '$(PAGE)' -dir '$(DIR)' $(FLAGS)
+
+routes: ## fails if a route has less than 0.9 of the rate of a command; needs h2load: PAIRS=7 FLAGS=
+	$(COMPARE) routes $(OURS) -pairs $(or $(PAIRS),7) $(FLAGS)
+
+budget: ## where the processor time of a write goes
+	$(COMPARE) budget
+
+redis: ## redis-benchmark on three nodes and on Redis: REQUESTS=50000
+	@go run ./cli/internal/lab/rediscompare -requests $(or $(REQUESTS),50000) -dir '$(DIR)'
+
+matrix: ## writes a second and p99 on every transport and store: TIME=of each
+	MATRIX=$(or $(TIME),5s) go test -count=1 -vet=off -timeout 20m -v -run TestMatrix ./cli/internal/lab/e2e
+
+scale: ## more and more nodes, keys, connections and groups: PARTS=
+	go run ./cli/internal/lab/scale $(if $(PARTS),-parts $(PARTS))
+
+crowd: ## peak memory of a node and a gateway whose clients send much and read nothing: APIS=
+	$(CROWD) $(if $(APIS),-apis $(APIS))
+	$(CROWD) -gateway $(if $(APIS),-apis $(APIS))
+
+users: ## end users beside a greedy one, on three nodes of 1 GiB: USERS=
+	$(CROWD) -users $(or $(USERS),10000) -for 9s
+
+visitors: ## visitors with two connections each beside a webhook, on three nodes of 1 GiB: VISITORS=
+	$(CROWD) -visitors $(or $(VISITORS),10000) -for 9s
+
+followers: ## delay of updates to followed lists: FOLLOWERS= WRITES= FROM=directory of other programs
+	$(CROWD) -followers $(or $(FOLLOWERS),10000) -writes $(or $(WRITES),1000) -for 20s $(if $(FROM),-programs $(FROM))
