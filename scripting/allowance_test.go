@@ -185,7 +185,7 @@ func TestOnlyACommandWithoutAWebhookIsPublic(t *testing.T) {
 	} {
 		text := `local function f() end return { name = "a", version = 1, routes = { ` + route + ` } }`
 		l := installedIn(t, Source{Name: "a.lua", Text: []byte(text)}, NewestLanguage)
-		if got := HasPublicCommands(l.Machine); got != want {
+		if got := l.Machine.HasPublicCommands(); got != want {
 			t.Errorf("%s: got %t", route, got)
 		}
 	}

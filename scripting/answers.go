@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -79,9 +78,9 @@ func (o *outside) deliver(
 	if _, ok := o.writer.Internal[c.Command]; !ok && c.Command != "" {
 		failure = script.Failed(UnknownCommand, "internal has no function '"+c.Command+"'").Failure
 	} else if ok {
-		effects.ChargeDeferred(o.effects, strings.TrimPrefix(c.User, script.InReserve), 0)
+		o.effects.ChargeDeferred(strings.TrimPrefix(c.User, script.InReserve), 0)
 		failure = o.execute(e, callbackOf(&c), salt)
-		effects.EndCharge(o.effects)
+		o.effects.EndCharge()
 	} else if status/100 != 2 {
 		failure = &core.Failure{Code: Refused, Message: fmt.Sprintf("the answer has the status %d, "+
 			"and the call has no command for it", status)}

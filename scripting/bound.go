@@ -5,7 +5,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
-	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
 
 // Only running a command shows whether it deletes. So a leader that is short of room proposes it
@@ -199,14 +198,14 @@ func (b *baseline) take(a *active, isDelivery bool) {
 		b.rows = append(b.rows, a.live.Len(number))
 	}
 	if isDelivery {
-		b.ids = a.space.SizeOf(script.DeliveriesAt(a.writer))
+		b.ids = a.space.SizeOf(a.writer.DeliveriesAt())
 	}
 }
 
 // change compares the current state with the baseline.
 func (b *baseline) change(a *active, exempted int64) (c sizeChange) {
 	if b.isDelivery {
-		c.id = a.space.SizeOf(script.DeliveriesAt(a.writer)) - b.ids
+		c.id = a.space.SizeOf(a.writer.DeliveriesAt()) - b.ids
 	}
 	c.state = a.size() - b.size - c.id - exempted
 	var removed int64

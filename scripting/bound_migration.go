@@ -80,7 +80,7 @@ func (b migrationBound) call(
 		return callWithVersion(s, e, space, fx, kind, version)
 	}
 	measure := func() int64 {
-		return script.SizeIn(s, space, s.Orders()) + fx.TimerBytes() + fx.EventBytes() + fx.Growth()
+		return s.SizeIn(space, s.Orders()) + fx.TimerBytes() + fx.EventBytes() + fx.Growth()
 	}
 	before := measure()
 	r := callWithVersion(s, e, space, fx, kind, version)

@@ -57,7 +57,7 @@ func (f *footprint) Discard() {
 }
 
 func (f *footprint) memories() (rows, timers state.Memory) {
-	return state.MemoryOf(f.of.space), state.MemoryOf(f.of.effects.Space())
+	return f.of.space.Memory(), f.of.effects.Space().Memory()
 }
 
 // publishMemory updates the figures after the entry at an index. It follows sizes.publish.

@@ -6,7 +6,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
-	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -42,9 +41,9 @@ func (m *Machine) route(e *core.Entry, a *arguments) (core.Result, error) {
 	}
 	user := m.user
 	m.user, m.wrapped = "", opened{Call: a.c, data: e.Data, route: routed}
-	effects.ChargeRoute(m.effects, access.AccountOf("", m.claims))
+	m.effects.ChargeRoute(access.AccountOf("", m.claims))
 	result := m.execute(e, &m.wrapped, 0)
-	effects.EndCharge(m.effects)
+	m.effects.EndCharge()
 	m.user, m.wrapped = user, opened{}
 	return result, nil
 }

@@ -36,7 +36,7 @@ type stall struct {
 // time back, so this is called after one, and after each batch until none is left.
 func (ts *timers) findStall(time int64) {
 	var found *stall
-	if command, due := effects.Stalled(ts.effects, time/1e6, ts.nextTime); command != "" && time != 0 {
+	if command, due := ts.effects.Stalled(time/1e6, ts.nextTime); command != "" && time != 0 {
 		found = &stall{command, due}
 	}
 	ts.stalled.Store(found)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
-	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
 
@@ -69,7 +68,7 @@ func (a *active) size() int64 { return a.sizeWith(a.writer, a.orders) }
 
 // sizeWith is size under a script, which has these orders.
 func (a *active) sizeWith(s *script.Script, orders [][]string) int64 {
-	return script.SizeIn(s, a.space, orders) + a.effects.TimerBytes()
+	return s.SizeIn(a.space, orders) + a.effects.TimerBytes()
 }
 
 // room returns the size that the next writes may lead to, or zero if there is no limit.
@@ -87,7 +86,7 @@ const webhookReserve = 16
 // roomOf is room for a command. Only from core.LevelAccounts on does a route have a payer.
 func (a *active) roomOf(o *opened) int64 {
 	if a.limit.bytes != 0 && o.route.RouteSpec != nil && len(a.writer.Routes.Webhooks) > 0 {
-		if _, isVisitor := access.NetworkOf(effects.PayerOf(a.effects)); isVisitor {
+		if _, isVisitor := access.NetworkOf(a.effects.Payer()); isVisitor {
 			return max(a.limit.bytes-a.limit.bytes/webhookReserve, a.size())
 		}
 	}

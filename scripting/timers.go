@@ -109,7 +109,7 @@ func (m *Machine) notify() {
 // else of a build.
 func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 	if m.bounds.isEnabled.Load() && string(a.request) == calls.Resume {
-		return resume(m, e)
+		return m.resume(e)
 	}
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}, nil
@@ -201,14 +201,14 @@ func (ts *timers) run(
 		call = scheduledCall(ts.writer, t)
 	}
 	ts.timerRoom, ts.bounds.deferredSize = room, size
-	effects.ChargeDeferred(ts.effects, t.User, 1)
+	ts.effects.ChargeDeferred(t.User, 1)
 	f := ts.execute(e, call, salt)
-	effects.EndCharge(ts.effects)
+	ts.effects.EndCharge()
 	ts.timerRoom, ts.bounds.deferredSize = 0, 0
 	if f == nil {
 		return nil, nil
 	}
-	if isGivenUp, err := effects.GiveUp(ts.effects, t, ts.nextTime); err != nil {
+	if isGivenUp, err := ts.effects.GiveUp(t, ts.nextTime); err != nil {
 		return nil, fmt.Errorf("give up a run at index %d: %w", e.Index, err)
 	} else if isGivenUp {
 		return ts.endGivenUp(e, t, f), nil
@@ -218,7 +218,7 @@ func (ts *timers) run(
 	}
 	// An event and a line for each timer would take more room.
 	if f == ts.bounds.refusal || f.Code == core.CodeMemoryFull {
-		effects.HoldForRoom(ts.effects, t, f.Code)
+		ts.effects.HoldForRoom(t, f.Code)
 		return &FailedTimer{Failure: *f, Fate: TimerHeld}, nil
 	}
 	return ts.endFailed(e, t, f, ts.effects.TimersSet() != before), nil

@@ -119,7 +119,7 @@ func (f *timerFailures) publish(fx *effects.Store) {
 		return
 	}
 	f.changes = fx.HeldChanges()
-	status := &core.TimerStatus{Held: fx.HeldCount(), Refused: effects.RefusedRuns(fx)}
+	status := &core.TimerStatus{Held: fx.HeldCount(), Refused: fx.RefusedRuns()}
 	for t := range effects.HeldTimers(fx.Live(), nil) {
 		status.Command, status.Code = t.Command(), t.Failure.Code
 		break
@@ -153,7 +153,7 @@ func (ts *timers) adopt(now int64, next effects.NextTime) error {
 		ts.effects.BeginHolding()
 	}
 	if ts.writer.Rules.EveryRun {
-		effects.TrackRuns(ts.effects, ts.writer.Schedules)
+		ts.effects.TrackRuns(ts.writer.Schedules)
 	}
 	ts.effects.RetryAll(now)
 	return ts.effects.SetSchedules(ts.writer.Schedules, now, next)
@@ -264,7 +264,7 @@ func (ts *timers) retry(e *core.Entry, id effects.TimerID) (core.Result, error) 
 }
 
 func (ts *timers) drop(id effects.TimerID) core.Result {
-	if effects.DropSkip(ts.effects, id) {
+	if ts.effects.DropSkip(id) {
 		return core.Result{Value: ts.writer.Nothing}
 	}
 	if had, _ := ts.effects.Cancel(id); !had { // one effect is within every limit

@@ -31,19 +31,19 @@ var skipCauses = map[effects.Reason]string{
 	effects.Replaced: "replaced by a newer held run; version 9 of the language would hold both",
 }
 
-// NextUnscheduled is m.NextTimer without the times of schedules and the retries of their runs. It
+// NextUnscheduled is NextTimer without the times of schedules and the retries of their runs. It
 // must not be called during Apply.
-func NextUnscheduled(m *Machine) (ms int64, ok bool) {
+func (m *Machine) NextUnscheduled() (ms int64, ok bool) {
 	if m.working.Load() {
 		return 0, true
 	}
-	next := min(effects.NextUnscheduled(m.effects), m.sweeper.expiry.Load())
+	next := min(m.effects.NextUnscheduled(), m.sweeper.expiry.Load())
 	return next, next != effects.Never
 }
 
 // skipOverdue executes the verb skip of timersCommand.
 func (ts *timers) skipOverdue(e *core.Entry, command string) (core.Result, error) {
-	ok, err := effects.SkipOverdue(ts.effects, command, e.Time/1e6, ts.nextTime)
+	ok, err := ts.effects.SkipOverdue(command, e.Time/1e6, ts.nextTime)
 	if err != nil {
 		return core.Result{}, fmt.Errorf("skip times at index %d: %w", e.Index, err)
 	}
@@ -57,7 +57,7 @@ func (ts *timers) skipOverdue(e *core.Entry, command string) (core.Result, error
 // reportSkipped reports the times that were skipped since its last call. Those that the state
 // does not record get no event, which would change what old logs do.
 func (ts *timers) reportSkipped(e *core.Entry) {
-	for _, k := range effects.TakeSkipped(ts.effects) {
+	for _, k := range ts.effects.TakeSkipped() {
 		f := core.Failure{Code: skippedCode, Message: describeSkip(&k.Skip)}
 		id := cmp.Or(k.Within, k.ID).String()
 		// Under a bound an event would take room. The state has the report in any case.

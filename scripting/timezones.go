@@ -121,7 +121,7 @@ func updateZones(m *Machine, e *core.Entry, a *arguments) (core.Result, error) {
 	}
 	m.zoneUse.publish(&m.active, m.installed.Load().Text)
 	now := e.Time / 1e6
-	err = effects.Replan(m.effects, now, func(c *effects.Schedule, after int64) (int64, error) {
+	err = m.effects.Replan(now, func(c *effects.Schedule, after int64) (int64, error) {
 		if c.Version == 1 || !slices.Contains(changed, any(c.Zone)) {
 			return 0, nil
 		}
@@ -186,7 +186,7 @@ func storeZones(
 // followZoneRules moves the timer of each schedule to which the running script only gives other
 // zone rules, because it has another version of the library time.
 func followZoneRules(a *active, now int64) error {
-	return effects.Replan(a.effects, now, func(c *effects.Schedule, after int64) (int64, error) {
+	return a.effects.Replan(now, func(c *effects.Schedule, after int64) (int64, error) {
 		for _, next := range a.writer.Schedules {
 			if next.Command == c.Command && next.Cron == c.Cron && next.Zone == c.Zone &&
 				next.Version != c.Version {

@@ -67,7 +67,7 @@ func (v *view) QueryAll(requests []core.Request, answered func(int, core.Result)
 		v.seek(requests[lo:hi])
 		for i := lo; i < hi; i++ {
 			if v.sought[i-lo].Key != nil && v.acquire() == nil &&
-				(v.sought[i-lo].Val != "" || !script.HasIntegerKey(v.s, v.v, requests[i].Data)) {
+				(v.sought[i-lo].Val != "" || !v.s.HasIntegerKey(v.v, requests[i].Data)) {
 				if r, ok := v.s.Found(v.sought[i-lo].Val); ok {
 					v.s.CountLookup(requests[i].Data)
 					answered(i, r)

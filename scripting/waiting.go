@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
@@ -37,7 +36,7 @@ func (w *waiting) least() int64 { return max(w.needed.Load(), 1) }
 
 // publish updates the result of AwaitsRoom after a batch, and reports whether it has changed.
 func (w *waiting) publish(o *outside) bool {
-	waits := effects.WaitingTimers(o.effects) > 0
+	waits := o.effects.WaitingTimers() > 0
 	if box := o.outbox.Load(); box != nil && !waits {
 		waits = slices.ContainsFunc(box.Loads, func(l ServiceLoad) bool { return l.WaitingBytes > 0 })
 	}
@@ -51,9 +50,9 @@ func (w *waiting) publish(o *outside) bool {
 
 // resume executes calls.Resume. It runs waiting answers, as many as an entry may fire timers,
 // and leaves the held timers to the next @fire.
-func resume(m *Machine, e *core.Entry) (core.Result, error) {
+func (m *Machine) resume(e *core.Entry) (core.Result, error) {
 	m.waiting.needed.Store(0)
-	effects.RetryWaiting(m.effects, e.Time/1e6)
+	m.effects.RetryWaiting(e.Time / 1e6)
 	var spent script.Usage
 	var ran uint64
 	for c := range m.outside.waitingCalls {

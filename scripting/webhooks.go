@@ -17,7 +17,7 @@ func (m *Machine) HasRoutes() bool {
 
 // HasPublicCommands reports whether a route of the script that m runs is a command without a
 // webhook. It may be called from any goroutine.
-func HasPublicCommands(m *Machine) bool {
+func (m *Machine) HasPublicCommands() bool {
 	if i := m.installed.Load(); i != nil && i.Routes != nil {
 		for _, r := range i.Routes.All() {
 			if !r.IsQuery() && r.Webhook == "" {

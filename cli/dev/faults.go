@@ -105,12 +105,12 @@ func (s *shell) advance(ctx context.Context, args []string) error {
 	if len(args) == 0 || s.Machine.Name != defaults.Machine {
 		return nil
 	}
-	return fireDue(ctx, s, now.UnixMilli())
+	return s.fireDue(ctx, now.UnixMilli())
 }
 
 // fireDue fires the timers that are due at a time, or names the first that it has not reached. The
 // entries in which a schedule catches up do not count, because that ends by itself.
-func fireDue(ctx context.Context, s *shell, now int64) error {
+func (s *shell) fireDue(ctx context.Context, now int64) error {
 	firstDue := func(kind string, limit int) (command any, _ error) {
 		page, err := s.inspect(ctx, reserved.Timers, limit, kind, "")
 		for _, t := range listOf(fieldOf(page, "timers")) {

@@ -172,7 +172,7 @@ func (d *due) noteUnrecorded() {
 //
 // A Step can put a snapshot only after the work that it has handed out. For a replica that replays
 // or catches up, that may be minutes away, and a crash would lose all its progress.
-func SaveEarly(e *Engine, id core.GroupID, waiting []Work) {
+func (e *Engine) SaveEarly(id core.GroupID, waiting []Work) {
 	if e.budget.replay < longReplay {
 		return
 	}
@@ -187,7 +187,7 @@ func SaveEarly(e *Engine, id core.GroupID, waiting []Work) {
 		waiting[planned].Save = false
 		waiting = waiting[:planned+1]
 	case g.mayTakeSnapshot():
-		beginSnapshot(g)
+		g.beginSnapshot()
 	default:
 		return
 	}

@@ -192,7 +192,7 @@ func TestSnapshotMovesToTheFirstCheckpointThatWaits(t *testing.T) {
 		if isPlanned {
 			waiting = append(waiting, g.addCheckpoint(Work{Group: g.id}))
 		}
-		SaveEarly(d.engine, g.id, waiting)
+		d.engine.SaveEarly(g.id, waiting)
 		isSaved := func(w Work) bool { return w.Save }
 		if !waiting[0].Save || slices.ContainsFunc(waiting[1:], isSaved) || g.saving.at != 4 ||
 			g.sinceEntries != int(g.lastHandedOut)-4 || g.logBytes() != logBytes || *g.writing != 1 {

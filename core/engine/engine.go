@@ -154,7 +154,7 @@ func (e *Engine) Step(now core.Instant, in *Events, out *Effects) {
 	e.snapshots(in)
 	e.unreachable(in, out)
 	for _, id := range in.Stalled {
-		redirectReads(e.touched(id), out)
+		e.touched(id).redirectReads(out)
 	}
 	e.requests(in, out)
 	e.tick(now, out)

@@ -188,7 +188,7 @@ func (g *group) answerUnknown(c *Call, out *Effects) {
 }
 
 func (g *group) answer(caller core.Caller, token uint64, err error, out *Effects) {
-	reply := core.Reply{Leader: g.raft.Leader(), Err: withReason(g, err)}
+	reply := core.Reply{Leader: g.raft.Leader(), Err: g.withReason(err)}
 	out.Answers = append(out.Answers, Answer{Token: token, Caller: caller, Reply: reply})
 }
 

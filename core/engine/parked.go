@@ -8,7 +8,7 @@ import (
 
 // redirectReads ends the queries that wait for entries at a follower of Events.Stalled. They get a
 // *core.NotLeaderError, so that they are repeated elsewhere. Those with Request.Local keep waiting.
-func redirectReads(g *group, out *Effects) {
+func (g *group) redirectReads(out *Effects) {
 	if g == nil || g.leads() {
 		return
 	}

@@ -113,7 +113,7 @@ func (g *group) unready() (cause, text string) {
 }
 
 // withReason adds to a refusal that names no leader why the replica does not serve.
-func withReason(g *group, err error) error {
+func (g *group) withReason(err error) error {
 	if e, ok := err.(*core.NotLeaderError); ok && e.Leader == 0 {
 		if _, text := g.unready(); text != "" {
 			return fmt.Errorf("%w: %s", e, text)

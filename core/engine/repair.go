@@ -1,9 +1,6 @@
 package engine
 
-import (
-	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/raft"
-)
+import "github.com/tidelock-raft/tidelock/core"
 
 // maxRepairDoublings limits how often the pause between two attempts of a repair is doubled.
 const maxRepairDoublings = 4
@@ -19,7 +16,7 @@ type repair struct {
 // report handles an event Damaged.
 func (r *repair) report(g *group, d Damaged, wall int64) {
 	if d.IsEntry {
-		raft.MarkDamaged(g.raft, d.Index)
+		g.raft.MarkDamaged(d.Index)
 		return
 	}
 	g.replaceSnapshot(d.Index, wall)
@@ -32,7 +29,7 @@ func (r *repair) report(g *group, d Damaged, wall int64) {
 // else needs a snapshot at a new checkpoint, which a follower requests from its leader. Attempts
 // are repeated, because the request may be lost, and the snapshot may fail or get no verdict.
 func (r *repair) tick(g *group, at moment, out *Effects) {
-	entry := raft.LastDamaged(g.raft)
+	entry := g.raft.LastDamaged()
 	if entry == 0 && r.snapshot == 0 {
 		r.attempts, r.pause = 0, 0
 		return

@@ -53,7 +53,7 @@ type replay struct {
 // If holds is set, the replica does not serve before the comparison, nor after a difference. It
 // cannot lead meanwhile, so d.At must be committed in the state with which it was opened. Otherwise
 // a difference is only reported.
-func Expect(e *Engine, d Digest, holds bool) {
+func (e *Engine) Expect(d Digest, holds bool) {
 	g := e.byID[d.Group]
 	g.replay = replay{expected: d, from: g.lastHandedOut, isHeld: holds, kept: d.At.Index}
 	if holds {

@@ -118,13 +118,13 @@ func (g *group) addCheckpoint(w Work) Work {
 	g.audit.tail.mark(g.lastHandedOut, g.sinceBytes, oldest, g.config)
 	if g.mayTakeSnapshot() {
 		w.Save = true
-		beginSnapshot(g)
+		g.beginSnapshot()
 	}
 	return w
 }
 
 // beginSnapshot begins a snapshot after the newest entry passed to the machine.
-func beginSnapshot(g *group) {
+func (g *group) beginSnapshot() {
 	g.saving = saving{at: g.lastHandedOut, trusted: g.saving.trusted, hasty: *g.writing > 0}
 	*g.writing++
 	g.unsavedBytes += g.sinceBytes

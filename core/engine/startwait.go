@@ -31,7 +31,7 @@ func (w *startWait) step(e *Engine, messages []core.Message) {
 		})
 	}
 	if int64(e.ticks)*e.config.Tick < e.config.PeerWait &&
-		(len(w.unheard) > 0 || slices.ContainsFunc(e.groups, isCatchingUp)) {
+		(len(w.unheard) > 0 || slices.ContainsFunc(e.groups, (*group).isCatchingUp)) {
 		return
 	}
 	w.isOver, e.out.Unheard = true, w.unheard
@@ -70,6 +70,6 @@ func (w *startWait) begin(e *Engine) (holdsAny bool) {
 
 // isCatchingUp reports whether a replica that does not wait has yet to apply what was committed
 // when it first reached a leader.
-func isCatchingUp(g *group) bool {
+func (g *group) isCatchingUp() bool {
 	return !g.awaitsPeers && (g.readiness.first == 0 || g.readiness.applied < g.readiness.first)
 }

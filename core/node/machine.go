@@ -145,7 +145,7 @@ func (m *machine) start() {
 	}
 	brief := m.freezing == 0 && m.onlyViews()
 	m.since = m.handler.now
-	engine.SaveEarly(m.handler.engine, m.group, m.gathering)
+	m.handler.engine.SaveEarly(m.group, m.gathering)
 	m.gathering, m.running = m.running[:0], m.gathering
 	if brief {
 		m.check(m.run())

@@ -123,7 +123,7 @@ func (h *Handler) attach(m *machine, state core.State, replica *engine.Replica) 
 		return err
 	}
 	if c := &m.comparison; c.earlier.Sum != 0 {
-		engine.Expect(h.engine, c.earlier, c.holds())
+		h.engine.Expect(c.earlier, c.holds())
 	}
 	at, _ := h.machineAt(m.group)
 	h.machines = slices.Insert(h.machines, at, m)

@@ -28,7 +28,7 @@ type comparison struct {
 }
 
 // earlierDigest returns the kept digest if the replay passes its entry, or else zero.
-func earlierDigest(h *Handler, g core.GroupID, state *core.State) (none engine.Digest, _ error) {
+func (h *Handler) earlierDigest(g core.GroupID, state *core.State) (none engine.Digest, _ error) {
 	if h.config.Digests == nil {
 		return none, nil
 	}
@@ -56,7 +56,7 @@ func earlierDigest(h *Handler, g core.GroupID, state *core.State) (none engine.D
 // for the comparison cannot lead, and the stored commit index may be behind. So expect advances it
 // to the entry of the digest, which was applied, and thus committed.
 func (c *comparison) expect(h *Handler, g core.GroupID, state *core.State) (err error) {
-	c.earlier, err = earlierDigest(h, g, state)
+	c.earlier, err = h.earlierDigest(g, state)
 	if c.holds() {
 		state.Hard.Commit = max(state.Hard.Commit, c.earlier.At.Index)
 	}

@@ -8,10 +8,10 @@ import (
 
 // MarkDamaged reports that the disk cannot return the entry at i. Snapshotted then compacts the log
 // up to the first snapshot after that entry, whatever followers still need.
-func MarkDamaged(r *Raft, i core.Index) { r.damaged = max(r.damaged, min(i, r.log.last.Index)) }
+func (r *Raft) MarkDamaged(i core.Index) { r.damaged = max(r.damaged, min(i, r.log.last.Index)) }
 
 // LastDamaged returns the last entry that is known to be damaged and is still in the log, or zero.
-func LastDamaged(r *Raft) core.Index {
+func (r *Raft) LastDamaged() core.Index {
 	if r.damaged <= r.log.start.Index {
 		return 0
 	}
@@ -28,7 +28,7 @@ func (p *peer) failToSend(r *Raft, doing string, err error) {
 	}
 	p.startProbing(p.next)
 	p.unreadable = p.next
-	MarkDamaged(r, p.next)
+	r.MarkDamaged(p.next)
 }
 
 // awaitsRepair reports whether the entries that a peer needs next cannot be read.

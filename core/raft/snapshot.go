@@ -46,7 +46,7 @@ func (r *Raft) Snapshotted(meta core.SnapshotMeta, compact core.Index) error {
 		r.snapshot, r.staged.snapshot = &meta, &meta
 		r.forgetMemberships()
 	}
-	if damaged := LastDamaged(r); damaged != 0 && damaged < meta.Index {
+	if damaged := r.LastDamaged(); damaged != 0 && damaged < meta.Index {
 		return r.compact(meta.Index)
 	}
 	return r.compact(r.compactLimit(compact))

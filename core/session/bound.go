@@ -101,7 +101,7 @@ func HasBound(e *core.Entry) bool {
 }
 
 // applyBounded applies an entry that begins like a bound, in a batch of its own.
-func applyBounded(m *Machine, dst []core.Result, e core.Entry) ([]core.Result, error) {
+func (m *Machine) applyBounded(dst []core.Result, e core.Entry) ([]core.Result, error) {
 	e, b := CutBound(e)
 	inner, ok := m.inner.(boundable)
 	if b == nil || !ok {

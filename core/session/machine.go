@@ -113,7 +113,7 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 		case e.Kind == core.EntrySession && access.IsStamped(e.Data):
 			dst, err = m.applyStamped(dst, *e)
 		case m.hasBounds && HasBound(e):
-			dst, err = applyBounded(m, dst, *e)
+			dst, err = m.applyBounded(dst, *e)
 		case m.needsUser(e):
 			dst = append(dst, core.Result{Failure: access.Anonymous()})
 		default:

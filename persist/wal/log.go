@@ -158,7 +158,7 @@ func (l *Log) begin(needsSummary bool) error {
 	case l.end.kind == frameSeal:
 		return l.activate(l.next)
 	case needsSummary:
-		return keepSummary(l)
+		return l.keepSummary()
 	}
 	return l.prove()
 }
@@ -264,7 +264,7 @@ func (l *Log) Close() error {
 	l.closed = true
 	l.mu.Unlock()
 	if l.wake != nil {
-		endRest(l)
+		l.endRest()
 		close(l.wake)
 		<-l.ended
 	}

@@ -89,14 +89,14 @@ func (l *Log) proveIdle(seen uint64) (sequence uint64, resting bool) {
 // the Write that needs it tries again, or fails. If it cannot remove one, that segment and all
 // later ones stay until the next Open. After a failed sync, the log accepts no more writes.
 func (l *Log) maintain() {
-	for maintainOnce(l) {
+	for l.maintainOnce() {
 	}
 }
 
 // maintainOnce makes or removes one segment, and reports whether it did. A Write that needs the
 // next segment thus waits for one removal at most.
-func maintainOnce(l *Log) bool {
-	lockMaintaining(l)
+func (l *Log) maintainOnce() bool {
+	l.lockMaintaining()
 	defer l.maintaining.Unlock()
 	l.measure()
 	l.mu.RLock()
@@ -114,18 +114,18 @@ func maintainOnce(l *Log) bool {
 		err = l.recycle(retired[0])
 		l.removalFailed = err != nil
 	case wanted:
-		err = l.makeNext(size, besideWrites(l))
+		err = l.makeNext(size, l.besideWrites())
 	default:
 		return false
 	}
 	if err != nil {
-		reportMaintenance(l, err)
+		l.reportMaintenance(err)
 	}
 	return err == nil
 }
 
 // reportMaintenance logs an error of maintain or tidy. After a failed sync, no Write succeeds.
-func reportMaintenance(l *Log, err error) {
+func (l *Log) reportMaintenance(err error) {
 	if !errors.Is(err, core.ErrSync) {
 		l.config.Logger.Warn("log maintenance is postponed", "cause", err)
 		return
@@ -191,7 +191,7 @@ func (l *Log) ensureNext(size int64) error {
 	if isReady { // without waiting for a removal
 		return nil
 	}
-	lockMaintaining(l)
+	l.lockMaintaining()
 	defer l.maintaining.Unlock()
 	l.measure()
 	l.mu.Lock()

@@ -95,7 +95,7 @@ func (m *mover) write(found load) error {
 		}
 	}
 	if len(live) > 0 {
-		if err := makeRoom(l, frameRoom(length)); err != nil {
+		if err := l.makeRoom(frameRoom(length)); err != nil {
 			return err
 		}
 		l.builder.reset(l.end.chain)

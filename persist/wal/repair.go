@@ -81,7 +81,7 @@ func (l checker) poison(err error) error {
 
 // leaveDamaged is step 1. It first removes a next segment that is damaged.
 func (l checker) leaveDamaged() error {
-	lockMaintaining(l.checkedLog)
+	l.lockMaintaining()
 	l.mu.Lock()
 	next := l.next
 	isDamaged := next != nil && next.isDamaged.Load()
@@ -143,7 +143,7 @@ func (l checker) evacuate(s *segment, pace func(int) error) (err error) {
 // reads a retired segment for as long as its file exists.
 func (l checker) removeRetired() error {
 	l.retire()
-	lockMaintaining(l.checkedLog)
+	l.lockMaintaining()
 	l.removalFailed = false
 	l.maintaining.Unlock()
 	l.maintain()

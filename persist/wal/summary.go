@@ -37,7 +37,7 @@ type summary struct {
 }
 
 // encodeSummary returns the summary of the log, or nil if there is no room for it.
-func encodeSummary(l *Log) []byte {
+func (l *Log) encodeSummary() []byte {
 	length := l.checkpointBytes()
 	if length > maxSummaryBytes || length+summaryFixed > l.room()-firstFrame {
 		return nil
@@ -113,7 +113,7 @@ func (r *recovery) needsSummary() bool {
 // keepSummary seals the active segment, whose summary recovery has needed, so that no proof
 // overwrites it. A later summary would not do: after a change of terms, it no longer shows that the
 // damaged records have replaced no entry. On a full disk, the log continues in the same segment.
-func keepSummary(l *Log) error {
+func (l *Log) keepSummary() error {
 	if err := l.rotate(0); !errors.Is(err, core.ErrFull) {
 		return err
 	}

@@ -58,7 +58,7 @@ func (t *tidier) tidy() time.Duration {
 		t.until = 0
 	case err != nil:
 		t.until = 0
-		reportMaintenance(l, err)
+		l.reportMaintenance(err)
 	case t.until != 0:
 		return stepPause
 	}
@@ -125,7 +125,7 @@ func (t *tidier) sparse(room, worth int64) (last *segment, fresh int64) {
 
 func (t *tidier) removeSpares() error {
 	l := t.log
-	lockMaintaining(l)
+	l.lockMaintaining()
 	l.mu.Lock()
 	spares := l.spares
 	l.spares = nil
@@ -152,7 +152,7 @@ func (t *tidier) shorten(s *segment, size int64) error {
 		l.untidy.Store(!isUnwritable)
 		return nil
 	}
-	lockMaintaining(l) // before a Write can look for the next segment
+	l.lockMaintaining() // before a Write can look for the next segment
 	l.mu.Lock()
 	long := l.next
 	l.next = nil
@@ -203,7 +203,7 @@ func (t *tidier) moveNext() error {
 	isSealed := l.active().number > t.until
 	if isSealed {
 		err = t.write(found)
-	} else if err = makeRoom(l, 0); err == nil && l.active().number == t.until {
+	} else if err = l.makeRoom(0); err == nil && l.active().number == t.until {
 		err = l.rotate(0)
 	}
 	if err != nil && !errors.Is(err, core.ErrFull) {

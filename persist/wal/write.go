@@ -79,7 +79,7 @@ const reserved = frameHeader + firstFrame
 func (l *Log) room() int64 { return l.active().size - l.end.at - reserved }
 
 // makeRoom makes sure that the active segment takes a frame that needs this much room.
-func makeRoom(l *Log, need int64) error {
+func (l *Log) makeRoom(need int64) error {
 	if l.end.kind == frameSeal { // the disk was full after the seal
 		if err := l.checkpoint(); err != nil {
 			return err
@@ -93,7 +93,7 @@ func makeRoom(l *Log, need int64) error {
 
 func (l *Log) write(batch []core.Update, length int64) error {
 	need := frameRoom(length) + alignUp(l.cleaner.need) // so that clean has room for its next record
-	if err := makeRoom(l, need); err != nil {
+	if err := l.makeRoom(need); err != nil {
 		return err
 	}
 	b := &l.builder
@@ -183,7 +183,7 @@ func (l *Log) prove() error {
 	if l.proved == sequence || l.end.kind == frameSeal { // a seal proves the batch before it
 		return nil
 	}
-	summary := encodeSummary(l)
+	summary := l.encodeSummary()
 	l.builder.reset(l.end.chain)
 	l.builder.frame(frameProof, sequence, s, s.proofAt())
 	_, err := s.file.WriteAt(append(summary, l.builder.buf...), s.proofAt()-int64(len(summary)))

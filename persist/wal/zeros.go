@@ -48,7 +48,7 @@ func reserve(f vfs.File, size int64, pace zeroPace) error {
 }
 
 // besideWrites returns the zeroPace of maintain.
-func besideWrites(l *Log) zeroPace {
+func (l *Log) besideWrites() zeroPace {
 	if l.wake == nil {
 		return atOnce
 	}
@@ -70,18 +70,18 @@ func besideWrites(l *Log) zeroPace {
 }
 
 // lockMaintaining locks Log.maintaining. If its holder is writing zeros, those end.
-func lockMaintaining(l *Log) {
+func (l *Log) lockMaintaining() {
 	if l.maintaining.TryLock() {
 		return
 	}
 	l.waiting.Add(1)
 	defer l.waiting.Add(-1)
-	endRest(l)
+	l.endRest()
 	l.maintaining.Lock()
 }
 
 // endRest ends the current or the next rest of besideWrites.
-func endRest(l *Log) {
+func (l *Log) endRest() {
 	select {
 	case l.hurry <- struct{}{}:
 	default: // already signalled, or there are no rests

@@ -39,7 +39,7 @@ func (c *durabilityChecker) Started(h *Host) {
 
 // checkOlderCopy checks a leader's evidence that a disk has lost acknowledged entries. Only damage
 // to its files can cause that here. A new disk, or one that returns, has lost none.
-func checkOlderCopy(w *World, c core.OlderCopy) {
+func (w *World) checkOlderCopy(c core.OlderCopy) {
 	if h := w.Host(c.Node); !h.damaged || h.amnesia != nil {
 		w.Fail("durability", "host %d is taken for an older copy: %v", c.Node, c)
 	}

@@ -56,7 +56,7 @@ func (w *World) canLose(h *Host) bool {
 // majority of the disks is left, and no other disk is empty, as two hosts with empty disks could
 // bootstrap the group again.
 func (w *World) canLoseDisk(h *Host) bool {
-	noteDisplaced(w)
+	w.noteDisplaced()
 	if h.damaged || h.isSoleFounder() {
 		return false
 	}
@@ -69,7 +69,7 @@ func (w *World) canLoseDisk(h *Host) bool {
 
 // noteDisplaced marks the hosts as damaged whose vote belongs to another of their disks. A leader
 // may give it to a new disk after the former one has returned.
-func noteDisplaced(w *World) {
+func (w *World) noteDisplaced() {
 	for _, h := range w.Hosts {
 		if !h.damaged && h.lostDisk != nil && h.isDisplaced() {
 			h.damaged, h.amnesia = true, &amnesia{placed: true}

@@ -135,7 +135,7 @@ func (w *World) allowsChange(change func(m core.Membership) core.Membership) boo
 	if w.oracle == nil || w.changesClosed() {
 		return false
 	}
-	noteDisplaced(w)
+	w.noteDisplaced()
 	if !slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.damaged }) {
 		return true
 	}

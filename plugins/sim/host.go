@@ -145,7 +145,7 @@ func (h *Host) open() error {
 	h.handler, err = node.NewHandler(node.Config{
 		Engine: settings, Cluster: 1,
 		OnHistory:   func(known core.History) error { h.history = known; return nil },
-		OnOlderCopy: func(c core.OlderCopy) { checkOlderCopy(h.w, c) },
+		OnOlderCopy: func(c core.OlderCopy) { h.w.checkOlderCopy(c) },
 		Groups:      []node.Group{{ID: core.DefaultGroup, Members: h.bootstrap}},
 		Store:       &watchedStore{store, h}, Snapshots: snapshots, Clock: nodeClock{h},
 		Log: quiet, ChunkBytes: h.w.Options.ChunkBytes,

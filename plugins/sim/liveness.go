@@ -18,7 +18,7 @@ const (
 // stay faulty. Then it heals all undamaged hosts and compares them.
 func (w *World) healAndCheck() error {
 	w.EndFaults() // before the choice, as some faults damage a disk at their end
-	noteDisplaced(w)
+	w.noteDisplaced()
 	chosen := w.majority()
 	w.heal(chosen)
 	if err := w.Until(patience, "leader that a healed majority agrees on", func() bool {

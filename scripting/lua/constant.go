@@ -9,12 +9,12 @@ const maxConstants = 8
 // in all calls of the script: a literal, a variable of the top level, which loading has frozen, a
 // field of these, or a table of these. It depends only on the text of the call, and returns false
 // for a call through pcall or a metamethod. It must be called before the host function calls Lua.
-func IsConstant(f *Frame, i int) bool {
+func (f *Frame) IsConstant(i int) bool {
 	return f.callee != nil && i >= 0 && f.callee.constants>>i&1 != 0
 }
 
 // constantsOf returns the set of the arguments of a call that IsConstant describes.
-func constantsOf(c *compiler, e *ast.FuncCallExpr) (set uint8) {
+func (c *compiler) constantsOf(e *ast.FuncCallExpr) (set uint8) {
 	if c.globals.isChunk { // its text may come from a client
 		return 0
 	}
@@ -23,27 +23,27 @@ func constantsOf(c *compiler, e *ast.FuncCallExpr) (set uint8) {
 		first = 1
 	}
 	for i, a := range e.Args[:min(len(e.Args), maxConstants-first)] {
-		if isConstant(c, a) {
+		if c.isConstant(a) {
 			set |= 1 << (first + i)
 		}
 	}
 	return set
 }
 
-func isConstant(c *compiler, e ast.Expr) bool {
+func (c *compiler) isConstant(e ast.Expr) bool {
 	switch e := e.(type) {
 	case nil, *ast.StringExpr, *ast.NumberExpr, *ast.TrueExpr, *ast.FalseExpr, *ast.NilExpr:
 		return true
 	case *ast.UnaryMinusOpExpr:
-		return isConstant(c, e.Expr)
+		return c.isConstant(e.Expr)
 	case *ast.IdentExpr:
 		v := c.scope[c.original(e.Value)]
 		return v == nil || v.level == 0
 	case *ast.AttrGetExpr:
-		return isConstant(c, e.Key) && isConstant(c, e.Object)
+		return c.isConstant(e.Key) && c.isConstant(e.Object)
 	case *ast.TableExpr:
 		for _, field := range e.Fields {
-			if !isConstant(c, field.Key) || !isConstant(c, field.Value) {
+			if !c.isConstant(field.Key) || !c.isConstant(field.Value) {
 				return false
 			}
 		}

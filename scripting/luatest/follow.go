@@ -123,7 +123,7 @@ func (f *follower) follow(end int64) error {
 	for schedules := schedulesOf(f.machine); ; {
 		to := int64(math.MaxInt64)
 		var left *int
-		switch other, ok := scripting.NextUnscheduled(f.machine); {
+		switch other, ok := f.machine.NextUnscheduled(); {
 		case ok && punctual > 0:
 			to, left = other, &punctual
 		case ok && leaps > 0 && len(schedules) > 0:

@@ -91,7 +91,7 @@ func (s Cutter) cut(r Range, isHidden bool) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 	}
-	noteCut(s.Space, r)
+	s.Space.noteCut(r)
 	c := s.collections[r.Number]
 	k := cut{epoch: s.epoch, previous: c.lastCut, isHidden: isHidden}
 	if r.By == "" && c.order.age != 0 {

@@ -3,8 +3,8 @@ package state
 // Memory measures and frees the memory of a Space. Only the writer uses it.
 type Memory struct{ s *Space }
 
-// MemoryOf returns the Memory of a Space.
-func MemoryOf(s *Space) Memory { return Memory{s} }
+// Memory returns the Memory of a Space.
+func (s *Space) Memory() Memory { return Memory{s} }
 
 // Bytes returns the bytes of the blocks of the Space, and of the cells in them that are in use.
 // The others are reused only for cells of the same size. Trees and indexes are not included.

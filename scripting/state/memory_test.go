@@ -12,7 +12,7 @@ func TestPastLeavesOutValuesThatRowsStillHave(t *testing.T) {
 	val := value.AppendString(nil, make([]byte, 1<<20))
 	want := func(after string, values int64) {
 		t.Helper()
-		if got := MemoryOf(s).Past(); got>>20 != values {
+		if got := s.Memory().Past(); got>>20 != values {
 			t.Errorf("after %s: got %d bytes, want those of %d values", after, got, values)
 		}
 	}

@@ -25,8 +25,8 @@ func (s *Space) Size(by [][]string) (bytes int64) {
 	return bytes
 }
 
-// SizeWith is Space.Size for one collection, and those of its orders that by lists.
-func SizeWith(s *Space, number int, by []string) int64 {
+// SizeWith is Size for one collection, and those of its orders that by lists.
+func (s *Space) SizeWith(number int, by []string) int64 {
 	c := s.collections[number]
 	bytes := c.bytes
 	for _, o := range c.orders {

@@ -244,7 +244,7 @@ func checkMemory(t *testing.T, s *Space, want int) {
 		held += int64(b.end) * granule
 		inUse += int64(b.used*cmp.Or(b.size, b.end)) * granule
 	}
-	if gotHeld, gotInUse := MemoryOf(s).Bytes(); gotHeld != held || gotInUse != inUse {
+	if gotHeld, gotInUse := s.Memory().Bytes(); gotHeld != held || gotInUse != inUse {
 		t.Fatalf("%d bytes are held and %d in use, want %d and %d", gotHeld, gotInUse, held, inUse)
 	}
 	if used != want {

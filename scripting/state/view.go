@@ -90,7 +90,7 @@ func (v *View) Release() {
 	defer s.mu.Unlock()
 	i, _ := slices.BinarySearch(s.views, v.epoch)
 	s.views = slices.Delete(s.views, i, i+1)
-	MemoryOf(s).freeDiscarded()
+	s.Memory().freeDiscarded()
 	s.count.Add(-1) // last: from here on the writer may go without the lock
 }
 

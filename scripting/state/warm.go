@@ -173,7 +173,7 @@ func (s *Space) PutStamped(q *Sought, val []byte, to Stamping, index int64) (del
 		s.mu.Lock()
 		defer s.mu.Unlock()
 	}
-	notePut(s, q, val, to)
+	s.notePut(q, val, to)
 	c := s.collections[q.Number]
 	at := s.locate(c, q)
 	if at == 0 || !s.overwrite(itemRef{c, at}, val) {

@@ -110,7 +110,7 @@ func (l *writeLog) want() {
 }
 
 // noteWrite is called before a key of a collection or a column gets a value, or is deleted.
-func noteWrite(s *Space, q *Sought, val []byte) {
+func (s *Space) noteWrite(q *Sought, val []byte) {
 	if l := &s.collections[q.Number].holder().log; l.isOn || l.isWanted.Load() {
 		l.note(s, q, val)
 	} else {
@@ -119,8 +119,8 @@ func noteWrite(s *Space, q *Sought, val []byte) {
 }
 
 // notePut is noteWrite for PutStamped, which may change stamps although the value stays.
-func notePut(s *Space, q *Sought, val []byte, to Stamping) {
-	noteWrite(s, q, val)
+func (s *Space) notePut(q *Sought, val []byte, to Stamping) {
+	s.noteWrite(q, val)
 	if l := &s.collections[q.Number].log; l.isOn && to != (Stamping{}) {
 		l.add("", text(q.Key))
 	}
@@ -134,7 +134,7 @@ func (l *writeLog) note(s *Space, q *Sought, val []byte) {
 }
 
 // noteCut is called before the rows of a range are deleted.
-func noteCut(s *Space, r Range) {
+func (s *Space) noteCut(r Range) {
 	c := s.collections[r.Number]
 	l := &c.holder().log
 	if l.isOn = l.isOn || l.isWanted.Load(); !l.isOn || r.Hi-r.Lo > maxNotedCut {

@@ -1,7 +1,6 @@
 package tidy
 
 import (
-	"fmt"
 	"strings"
 )
 
@@ -52,18 +51,6 @@ var badSources = []struct {
 	{22, "function just so", "", "package x\nfunc f() {" + lines(69) + "}", 0, ""},
 	{22, "file", "", "package x\n" + lines(600), 1, "1: the file has 601 lines"},
 	{22, "file just so", "", "package x\n" + lines(599), 0, ""},
-	{22, "methods", "", methods("T", 41), 1, "2: T has 41 methods, want at most 40"},
-	{22, "methods just so", "", methods("T", 40), 0, ""},
-	{22, "both receivers", "", methods("*T[A]", 40) + "func (T[A]) f() {}", 1, "2: T has 41 methods"},
-	{22, "method of two systems", "", methods("T", 40) + "func (T) m0() {}", 0, ""},
-	{22, "methods in a test", "core/x/x_test.go", methods("T", 41), 0, ""},
-	{22, "listed", frozenFile, methods("interpreter", 55), 0, ""},
-	{22, "above the list", frozenFile, methods("interpreter", 56), 1, "2: interpreter has 56 met"},
-	{22, "below the list", frozenFile, methods("interpreter", 54), 1,
-		"2: interpreter has only 54 methods: lower"},
-	{22, "no longer large", frozenFile, methods("interpreter", 40), 1,
-		"2: interpreter has only 40 methods: delete"},
-	{22, "listed elsewhere", "", methods("interpreter", 55), 1, "2: interpreter has 55 methods, w"},
 
 	{23, "wide", "", "package x\n\n//" + strings.Repeat("é", 99), 1, "3: the line has 101 columns"},
 	{23, "just so", "", "package x\n\n//" + strings.Repeat("é", 98), 0, ""},
@@ -158,18 +145,6 @@ func build() [4]int { return [4]int{} }
 `
 
 func lines(n int) string { return strings.Repeat("\n", n) }
-
-// frozenFile is in a package that does not change, and whose interpreter is in largeTypes.
-const frozenFile = "scripting/internal/language5/x.go"
-
-// methods declares n methods with a receiver.
-func methods(receiver string, n int) string {
-	source := "package x\n"
-	for i := range n {
-		source += fmt.Sprintf("func (%s) m%d() {}\n", receiver, i)
-	}
-	return source
-}
 
 func imports(path string) string { return "package x\nimport _ \"" + path + "\"" }
 

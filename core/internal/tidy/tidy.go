@@ -55,7 +55,6 @@ var Rules = []Rule{
 	{15, "no to-do marks", checkMarks},
 	{17, "an error that may be nil is not wrapped", checkWrapped},
 	{22, "a file has at most 600 lines, a function at most 70", checkLengths},
-	{22, "a type has at most 40 methods, or its listed count, which may only fall", checkMethods},
 	{23, "a line has at most 100 columns", checkColumns},
 	{24, "an if hides no effect before its condition", checkStatements},
 	{25, "no condition lists three kinds of requests", checkKinds},

@@ -14,10 +14,10 @@ type payer struct {
 
 // inherits reports whether timers and answers are charged to the account that has caused them. A
 // store that does not hold timers would lose one that exceeds a share.
-func inherits(s *Store) bool { return s.hasAccounts && s.holds }
+func (s *Store) inherits() bool { return s.hasAccounts && s.holds }
 
 // ChargeRoute charges what the next command adds to the account of a visitor or a webhook.
-func ChargeRoute(s *Store, account string) {
+func (s *Store) ChargeRoute(account string) {
 	if s.hasAccounts {
 		s.payer = payer{account: account}
 	}
@@ -25,19 +25,19 @@ func ChargeRoute(s *Store, account string) {
 
 // ChargeDeferred charges what the next command adds to the account of its timer or outside call.
 // freed is the number of timers that were taken to run it, and which it may always replace.
-func ChargeDeferred(s *Store, account string, freed int) {
-	if inherits(s) {
+func (s *Store) ChargeDeferred(account string, freed int) {
+	if s.inherits() {
 		s.payer = payer{account, s.timersOf[account] + freed}
 	}
 }
 
 // EndCharge undoes ChargeRoute and ChargeDeferred.
-func EndCharge(s *Store) { s.payer = payer{} }
+func (s *Store) EndCharge() { s.payer = payer{} }
 
-// PayerOf returns the account of ChargeRoute or ChargeDeferred, or an empty string.
-func PayerOf(s *Store) string { return s.payer.account }
+// Payer returns the account of ChargeRoute or ChargeDeferred, or an empty string.
+func (s *Store) Payer() string { return s.payer.account }
 
-func mayAddTimer(s *Store, account string, all int) bool {
+func (s *Store) mayAddTimer(account string, all int) bool {
 	return s.timersOf[account] < s.payer.timers ||
 		IsWithinShare(account, func(account string) int { return s.timersOf[account] }, all, MaxTimers)
 }

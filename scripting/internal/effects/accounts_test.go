@@ -12,12 +12,12 @@ func TestTimerReplacesItselfBeyondTheShare(t *testing.T) {
 	s.UseShares(core.LevelAccounts)
 	s.BeginHolding()
 	s.countTimers("bob", MaxTimers/8*7)
-	ChargeDeferred(s, "bob", 1)
-	if !mayAddTimer(s, "bob", all) {
+	s.ChargeDeferred("bob", 1)
+	if !s.mayAddTimer("bob", all) {
 		t.Error("the first timer is refused")
 	}
 	s.countTimers("bob", 1)
-	if mayAddTimer(s, "bob", all) {
+	if s.mayAddTimer("bob", all) {
 		t.Error("the second timer is accepted")
 	}
 }
@@ -29,7 +29,7 @@ func TestVisitorsLeaveTimersToOthers(t *testing.T) {
 	for account, want := range map[string]bool{
 		"@visitor:192.0.2.2": false, "@visitor:192.0.3.1": true, "@webhook:pay": true, "ann": true,
 	} {
-		if got := mayAddTimer(s, account, all); got != want {
+		if got := s.mayAddTimer(account, all); got != want {
 			t.Errorf("%s: got %t", account, got)
 		}
 	}

@@ -8,7 +8,7 @@ type Move func(c *Schedule, after int64) (int64, error)
 // Replan makes the schedules follow other zone rules from now on, and commits. A timer that is due
 // stays, since it may be of an earlier expression. The times after it move, so that no local time
 // is repeated or left out.
-func Replan(s *Store, now int64, move Move) error {
+func (s *Store) Replan(now int64, move Move) error {
 	if !s.hasSchedules() {
 		return nil
 	}

@@ -24,7 +24,7 @@ const (
 
 // TrackRuns makes a store that holds timers track runs, if it has schedules or is about to get
 // some. Nothing ends that. It is called between commands, and commits.
-func TrackRuns(s *Store, wanted []Schedule) {
+func (s *Store) TrackRuns(wanted []Schedule) {
 	if tracksRuns(s.live) || len(wanted) == 0 && !s.hasSchedules() {
 		return
 	}
@@ -77,8 +77,8 @@ func CatchesUp(v *state.View, command string) bool {
 	return c.CatchUp
 }
 
-// NextUnscheduled is Store.NextTimer without the timers of schedules and the retries of their runs.
-func NextUnscheduled(s *Store) int64 {
+// NextUnscheduled is NextTimer without the timers of schedules and the retries of their runs.
+func (s *Store) NextUnscheduled() int64 {
 	if !s.hasSchedules() {
 		return s.NextTimer()
 	}
@@ -115,23 +115,23 @@ func (t *Timer) counters() []string {
 }
 
 // RefusedRuns returns the number of held runs that wait for an operator.
-func RefusedRuns(s *Store) int { return s.timersOf[refusedUser] }
+func (s *Store) RefusedRuns() int { return s.timersOf[refusedUser] }
 
 // GiveUp reports whether a timer that has failed is a run beyond MaxHeldRuns. If so, it records its
 // time as skipped, and commits.
-func GiveUp(s *Store, t *Timer, next NextTime) (bool, error) {
+func (s *Store) GiveUp(t *Timer, next NextTime) (bool, error) {
 	if !t.IsRun || t.Failures > 0 || s.timersOf[runsPrefix+t.Command()] < MaxHeldRuns {
 		return false, nil
 	}
 	c, _ := findSchedule(s.live, t.Command()) // it has just fired
-	err := record(s, &c, Skip{ID: t.ID, Reason: GivenUp, Last: t.ID.Due, Count: 1}, next)
+	err := s.record(&c, Skip{ID: t.ID, Reason: GivenUp, Last: t.ID.Due, Count: 1}, next)
 	s.Commit()
 	return true, err
 }
 
 // SkipOverdue skips the times of a schedule that are due, and commits. If none is due, it calls
 // bringForward. ok is false unless the store tracks runs and has the schedule.
-func SkipOverdue(s *Store, command string, now int64, next NextTime) (ok bool, err error) {
+func (s *Store) SkipOverdue(command string, now int64, next NextTime) (ok bool, err error) {
 	if !tracksRuns(s.live) {
 		return false, nil
 	}
@@ -140,9 +140,9 @@ func SkipOverdue(s *Store, command string, now int64, next NextTime) (ok bool, e
 		return false, nil
 	}
 	if c.next.Due > now {
-		return true, bringForward(s, &c, now, next)
+		return true, s.bringForward(&c, now, next)
 	}
-	if err = skipDue(s, &c, Dropped, now, next); err == nil {
+	if err = s.skipDue(&c, Dropped, now, next); err == nil {
 		s.space.Set(timersAt, c.next.appendKey(nil), nil)
 		err = s.setNext(&c, max(now, c.covered()), next)
 	}
@@ -152,7 +152,7 @@ func SkipOverdue(s *Store, command string, now int64, next NextTime) (ok bool, e
 
 // bringForward sets the timer of a stalled schedule to its next time, and commits. Times that have
 // run early then run again, so only an operator asks for this.
-func bringForward(s *Store, c *scheduled, now int64, next NextTime) error {
+func (s *Store) bringForward(c *scheduled, now int64, next NextTime) error {
 	if !c.isStalled(now, next) {
 		return nil
 	}
@@ -181,7 +181,7 @@ func (c *scheduled) isStalled(now int64, next NextTime) bool {
 
 // Stalled returns the command of the first stalled schedule and the time of its timer. The command
 // is empty if there is none.
-func Stalled(s *Store, now int64, next NextTime) (command string, due int64) {
+func (s *Store) Stalled(now int64, next NextTime) (command string, due int64) {
 	for c := range schedulesIn(s.live) {
 		if c.isStalled(now, next) {
 			return c.Command, c.next.Due
@@ -192,7 +192,7 @@ func Stalled(s *Store, now int64, next NextTime) (command string, due int64) {
 
 // beginRun takes the timer of a schedule that has fired, and returns the time after which the next
 // one is due. It records the times that this leaves out.
-func beginRun(s *Store, c *scheduled, t *Timer, now int64, next NextTime) (int64, error) {
+func (s *Store) beginRun(c *scheduled, t *Timer, now int64, next NextTime) (int64, error) {
 	if t.IsStart() {
 		return now, nil
 	}
@@ -208,7 +208,7 @@ func beginRun(s *Store, c *scheduled, t *Timer, now int64, next NextTime) (int64
 	if c.CatchUp {
 		return c.covered(), nil
 	}
-	return max(now, c.covered()), skipLater(s, c, Missed, now, next)
+	return max(now, c.covered()), s.skipLater(c, Missed, now, next)
 }
 
 // covered returns the time up to which no time of a schedule is left, besides its next timer.
@@ -221,36 +221,36 @@ func (c *scheduled) isDue(s *Store, now int64) bool {
 
 // changeTimes prepares a schedule for other times. If its timer is due, that stays. The times after
 // it are skipped until now, and the new ones begin then.
-func changeTimes(s *Store, c *scheduled, wanted Schedule, now int64, next NextTime) error {
+func (s *Store) changeTimes(c *scheduled, wanted Schedule, now int64, next NextTime) error {
 	if !c.isDue(s, now) || c.hasTimesOf(wanted) {
 		return nil
 	}
-	err := skipLater(s, c, Changed, now, next)
+	err := s.skipLater(c, Changed, now, next)
 	c.since = now
 	return err
 }
 
 // skipDue records the timer of a schedule and its later times until now as skipped, if it is due.
-func skipDue(s *Store, c *scheduled, why Reason, now int64, next NextTime) error {
+func (s *Store) skipDue(c *scheduled, why Reason, now int64, next NextTime) error {
 	if !c.isDue(s, now) {
 		return nil
 	}
 	k := Skip{ID: c.next, Reason: why, Last: c.next.Due, Count: 1}
 	if c.since != 0 { // the timer is one of earlier times, which the later ones do not continue
-		return cmp.Or(record(s, c, k, next), skipLater(s, c, why, now, next))
+		return cmp.Or(s.record(c, k, next), s.skipLater(c, why, now, next))
 	}
 	if err := k.extend(c, now, next); err != nil {
 		return err
 	}
-	return record(s, c, k, next)
+	return s.record(c, k, next)
 }
 
 // skipLater records the times of a schedule after its timer and until now as skipped, if any.
-func skipLater(s *Store, c *scheduled, why Reason, now int64, next NextTime) error {
+func (s *Store) skipLater(c *scheduled, why Reason, now int64, next NextTime) error {
 	k := Skip{ID: TimerID{Index: s.index, Number: s.timers}, Reason: why}
 	if err := k.extend(c, now, next); err != nil || k.Count == 0 {
 		return err
 	}
 	s.timers++
-	return record(s, c, k, next)
+	return s.record(c, k, next)
 }

@@ -110,7 +110,7 @@ func (s *Store) SetSchedules(all []Schedule, now int64, next NextTime) error {
 	for _, p := range s.live.Page(nil, schedulesAt, "", "", MaxSchedules) {
 		c := scheduledOf(p.Key[len(firstString):], p.Val)
 		if !slices.ContainsFunc(all, func(x Schedule) bool { return x.Command == c.Command }) {
-			if err := skipDue(s, &c, Changed, now, next); err != nil {
+			if err := s.skipDue(&c, Changed, now, next); err != nil {
 				return err
 			}
 			s.space.Set(timersAt, c.next.appendKey(nil), nil)
@@ -121,7 +121,7 @@ func (s *Store) SetSchedules(all []Schedule, now int64, next NextTime) error {
 	for _, wanted := range all {
 		c, exists := findSchedule(s.live, wanted.Command)
 		keeps := exists && (c.hasTimesOf(wanted) || c.next.Due <= now)
-		if err := changeTimes(s, &c, wanted, now, next); err != nil {
+		if err := s.changeTimes(&c, wanted, now, next); err != nil {
 			return err
 		}
 		c.Schedule = wanted
@@ -173,7 +173,7 @@ func (s *Store) ContinueSchedule(t *Timer, now int64, next NextTime) (bool, erro
 	}
 	c, _ := findSchedule(s.live, t.Command())
 	c.last = t.ID
-	after, err := beginRun(s, &c, t, now, next)
+	after, err := s.beginRun(&c, t, now, next)
 	if err != nil {
 		return true, err
 	}

@@ -20,7 +20,7 @@ func (s *Store) UseShares(level core.FeatureLevel) {
 
 // IsCharged reports whether users are charged for what they add to a table that holds so much.
 func (s *Store) IsCharged(held, limit int) bool {
-	return inherits(s) || s.hasShares && held >= limit/unchargedShare
+	return s.inherits() || s.hasShares && held >= limit/unchargedShare
 }
 
 // chargedMark begins the value of a timer that is charged to a user: [true, user, call].
@@ -76,13 +76,13 @@ func (s *Store) undoCharges(mark int) {
 // countTimers adds n to the count of a user, and for a visitor to those of its groups.
 func (s *Store) countTimers(user string, n int) {
 	if network, isVisitor := access.NetworkOf(user); isVisitor {
-		countIn(s, network, n)
-		countIn(s, access.Visitors, n)
+		s.countIn(network, n)
+		s.countIn(access.Visitors, n)
 	}
-	countIn(s, user, n)
+	s.countIn(user, n)
 }
 
-func countIn(s *Store, user string, n int) {
+func (s *Store) countIn(user string, n int) {
 	if s.timersOf[user] += n; s.timersOf[user] == 0 {
 		delete(s.timersOf, user)
 	}

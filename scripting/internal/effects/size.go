@@ -26,7 +26,7 @@ func (s *Store) maxKeptSize() int {
 func (s *Store) EventBytes() int64 { return int64(s.keptSize) }
 
 // MadeBytes returns the bytes of the events that are not committed yet.
-func MadeBytes(s *Store) int64 { return int64(s.lastMade().size) }
+func (s *Store) MadeBytes() int64 { return int64(s.lastMade().size) }
 
 // Growth estimates by how many bytes the events of the current command change the history. Once
 // that is full, they replace older events.

@@ -73,7 +73,7 @@ func Skips(v *state.View) (all []Skip) {
 }
 
 // TakeSkipped returns the times that were skipped since its last call.
-func TakeSkipped(s *Store) (news []Skipped) {
+func (s *Store) TakeSkipped() (news []Skipped) {
 	news, s.skipped = s.skipped, nil
 	return news
 }
@@ -85,19 +85,19 @@ type Skipped struct {
 }
 
 // DropSkip deletes a skip, commits, and reports whether it was there.
-func DropSkip(s *Store, id TimerID) bool {
+func (s *Store) DropSkip(id TimerID) bool {
 	if !tracksRuns(s.live) {
 		return false
 	}
 	_, ok := s.live.Get(skippedAt, id.appendKey(nil))
 	if ok {
-		writeSkip(s, id, nil)
+		s.writeSkip(id, nil)
 		s.Commit()
 	}
 	return ok
 }
 
-func writeSkip(s *Store, id TimerID, row []byte) {
+func (s *Store) writeSkip(id TimerID, row []byte) {
 	s.space.Set(skippedAt, id.appendKey(nil), row)
 	s.heldChanges++
 }
@@ -139,7 +139,7 @@ func lastTime(of Schedule, last, now int64, next NextTime) (int64, error) {
 }
 
 // record adds times of a schedule to the skip that they continue, or else as a new one.
-func record(s *Store, c *scheduled, k Skip, next NextTime) (err error) {
+func (s *Store) record(c *scheduled, k Skip, next NextTime) (err error) {
 	k.Command = c.Command
 	if k.following, err = next(c.Schedule, k.Last); err != nil {
 		return err
@@ -149,9 +149,9 @@ func record(s *Store, c *scheduled, k Skip, next NextTime) (err error) {
 		stored = all[i].join(&k)
 	}
 	if stored.ID == k.ID && len(all) == maxSkips {
-		stored = makeRoom(s, all, k)
+		stored = s.makeRoom(all, k)
 	}
-	writeSkip(s, stored.ID, stored.encode())
+	s.writeSkip(stored.ID, stored.encode())
 	s.skipped = append(s.skipped, Skipped{k, stored.ID})
 	return nil
 }
@@ -175,7 +175,7 @@ func (k Skip) join(later *Skip) Skip {
 
 // makeRoom joins the two oldest skips that are alike, of all and k, and returns the skip to store
 // for k. If none are alike, some are of schedules that are gone, and it deletes the oldest.
-func makeRoom(s *Store, all []Skip, k Skip) Skip {
+func (s *Store) makeRoom(all []Skip, k Skip) Skip {
 	all = append(all, k)
 	for later := range all {
 		i := lastLike(all[:later], &all[later])
@@ -187,11 +187,11 @@ func makeRoom(s *Store, all []Skip, k Skip) Skip {
 		if later == maxSkips {
 			return joined
 		}
-		writeSkip(s, all[later].ID, nil)
-		writeSkip(s, joined.ID, joined.encode())
+		s.writeSkip(all[later].ID, nil)
+		s.writeSkip(joined.ID, joined.encode())
 		return k
 	}
-	writeSkip(s, all[0].ID, nil)
+	s.writeSkip(all[0].ID, nil)
 	return k
 }
 

@@ -74,7 +74,7 @@ func (s *Store) ScheduleFor(user string, due int64, call []byte) (TimerID, error
 	case all >= MaxTimers:
 		return id, fmt.Errorf("more than %d timers", MaxTimers)
 	case user == "" || !s.IsCharged(all, MaxTimers):
-	case !mayAddTimer(s, user, all):
+	case !s.mayAddTimer(user, all):
 		return id, fmt.Errorf("user %s has used its share of the %d timers", user, MaxTimers)
 	default:
 		call = appendCharged(nil, user, call)

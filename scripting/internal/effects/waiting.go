@@ -13,7 +13,7 @@ const waitingUser = "\x00room"
 const waitingMessage = "waits for room"
 
 // HoldForRoom is Store.HoldTimer for a timer that a bound has refused. It gets no time for a retry.
-func HoldForRoom(s *Store, t *Timer, code string) {
+func (s *Store) HoldForRoom(t *Timer, code string) {
 	t.Failures, t.FailedAt = t.Failures+1, s.index
 	t.Failure = core.Failure{Code: code, Message: waitingMessage}
 	t.Retries, t.RetryAt, t.IsRefused = max(t.Retries, 1), Never, false
@@ -23,11 +23,11 @@ func HoldForRoom(s *Store, t *Timer, code string) {
 }
 
 // WaitingTimers returns the number of held timers whose last run lacked room.
-func WaitingTimers(s *Store) int { return s.timersOf[waitingUser] }
+func (s *Store) WaitingTimers() int { return s.timersOf[waitingUser] }
 
 // RetryWaiting is Store.RetryAll if timers lack room, unless such a round has yet to end.
-func RetryWaiting(s *Store, now int64) {
-	if WaitingTimers(s) == 0 {
+func (s *Store) RetryWaiting(now int64) {
+	if s.WaitingTimers() == 0 {
 		return
 	}
 	if _, isOn := s.findRound(); !isOn {

@@ -33,7 +33,7 @@ func (i *Script) Acquire() (*script.Script, error) {
 	i.mu.Unlock()
 	s, err := i.NewInterpreter()
 	if err == nil {
-		s.Watch(func() bool { return script.MustEnd(s) })
+		s.Watch(func() bool { return s.MustEnd() })
 	}
 	return s, err
 }

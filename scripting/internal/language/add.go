@@ -44,7 +44,7 @@ func (s *interpreter) add(f *lua.Frame, args []lua.Value) []lua.Value {
 	}
 	sum, err := s.sumOf(old, n)
 	if err != nil {
-		if s.Rules.Blame && n.IsString() && !lua.IsConstant(f, 2) && isMalformed(s, n) {
+		if s.Rules.Blame && n.IsString() && !f.IsConstant(2) && s.isMalformed(n) {
 			blamer{s}.noteMalformed(f, "add", err.Error())
 		}
 		f.Raisef("add %s to '%s': %s", shownValue(n), shownValue(args[1]), err)
@@ -62,7 +62,7 @@ func (s *interpreter) sumOf(old, n lua.Value) (lua.Value, error) {
 		sum, err := addNumbers(old.Float(), n.Float())
 		return lua.Number(sum), err
 	}
-	text, err := addDecimals(decimalText(s, old), decimalText(s, n))
+	text, err := addDecimals(s.decimalText(old), s.decimalText(n))
 	if err != nil || old.IsString() {
 		return lua.String(text), err
 	}
@@ -77,7 +77,7 @@ func (s *interpreter) sumOf(old, n lua.Value) (lua.Value, error) {
 }
 
 // decimalText returns a string, or a number as text, for parseDecimal.
-func decimalText(s *interpreter, v lua.Value) string {
+func (s *interpreter) decimalText(v lua.Value) string {
 	if !v.IsString() {
 		return lua.FormatNumber(v.Float())
 	}
@@ -88,7 +88,7 @@ func decimalText(s *interpreter, v lua.Value) string {
 }
 
 // isMalformed reports whether add refuses a string, whatever it is added to.
-func isMalformed(s *interpreter, n lua.Value) bool {
-	_, err := addDecimals("0", decimalText(s, n))
+func (s *interpreter) isMalformed(n lua.Value) bool {
+	_, err := addDecimals("0", s.decimalText(n))
 	return err != nil
 }

@@ -28,7 +28,7 @@ func (s blamer) refuseInput(f *lua.Frame, function, problem string, isLibrary bo
 	if s.Rules.Blame && isLibrary {
 		message = place + " " + message
 	}
-	t := newFailure(s.interpreter, f, lua.String(script.BadArguments), lua.String(message))
+	t := s.interpreter.newFailure(f, lua.String(script.BadArguments), lua.String(message))
 	s.remember(refusal{function, place, message, t})
 	f.Raise(lua.FromTable(t))
 }
@@ -42,7 +42,7 @@ func (s blamer) refuseText(f *lua.Frame, function string, err error) {
 	place := f.Where()
 	message := place + " " + function + ": " + err.Error()
 	f.Charge(40+len(message)/4, 256+len(message))
-	t := newFailure(s.interpreter, f, lua.String(script.BadArguments), lua.String(message))
+	t := s.interpreter.newFailure(f, lua.String(script.BadArguments), lua.String(message))
 	t.SetTag(lua.TextTag)
 	s.remember(refusal{function, place, message, t})
 	f.Raise(lua.FromTable(t))

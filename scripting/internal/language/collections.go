@@ -200,7 +200,7 @@ func storedSteps(val string) int { return 2 + len(val)/32 }
 // write stores a value, or deletes the row if it is empty.
 func (s *interpreter) write(f *lua.Frame, number int, key, val []byte) {
 	s.mayWrite(f)
-	chargeRow(s, f, number, key, script.Text(val))
+	s.chargeRow(f, number, key, script.Text(val))
 	if len(val) == 0 {
 		s.RemoveRow(s.Space, s.View, number, key)
 		s.Wrote = true
@@ -219,7 +219,7 @@ func (s *interpreter) write(f *lua.Frame, number int, key, val []byte) {
 }
 
 // chargeRow is chargeWrite with the price that orders have in all versions.
-func chargeRow(s *interpreter, f *lua.Frame, number int, key []byte, val string) {
+func (s *interpreter) chargeRow(f *lua.Frame, number int, key []byte, val string) {
 	s.chargeWrite(f, number, key, val)
 	if c := &s.Collections[number]; c.Order != "" || c.Scan {
 		f.Charge(2*rankLookupSteps+len(val)/16, 0)

@@ -22,7 +22,7 @@ func (s *interpreter) outside(f *lua.Frame, name string) *effects.Store {
 
 // chargedUser returns the user whose shares a call uses. A migration has none.
 func (s *interpreter) chargedUser() string {
-	if account := effects.PayerOf(s.Effects); account != "" {
+	if account := s.Effects.Payer(); account != "" {
 		return account
 	}
 	if s.IsTimer || s.kind != script.Command {

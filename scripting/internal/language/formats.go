@@ -18,7 +18,7 @@ func (s *interpreter) defineFormats() {
 	})
 	json := s.vm.Library(map[string]lua.Native{
 		"encode": s.writes("json.encode", func(canonical []byte) ([]byte, error) {
-			return writeJSON(s, nil, canonical, false)
+			return s.writeJSON(nil, canonical, false)
 		}),
 		"decode": s.jsonDecode(),
 	})
@@ -45,11 +45,11 @@ func (s *interpreter) defineFormats() {
 const comparedSteps = 20
 
 // writesAnyText reports whether lua.Rules.AnyText applies. No log has a route that is a query.
-func writesAnyText(s *interpreter) bool { return s.Rules.AnyText || s.isRoute && s.IsQuery }
+func (s *interpreter) writesAnyText() bool { return s.Rules.AnyText || s.isRoute && s.IsQuery }
 
 // writeJSON appends the JSON of a canonical encoding, which may be the body of a response.
-func writeJSON(s *interpreter, dst, canonical []byte, isResponse bool) ([]byte, error) {
-	w := jsontext.Writer{AnyText: writesAnyText(s), AnyNumber: writesAnyText(s) && isResponse}
+func (s *interpreter) writeJSON(dst, canonical []byte, isResponse bool) ([]byte, error) {
+	w := jsontext.Writer{AnyText: s.writesAnyText(), AnyNumber: s.writesAnyText() && isResponse}
 	r := value.NewReader(canonical)
 	dst, err := w.Append(dst, &r)
 	if err == nil && w.Compared > 0 {

@@ -131,7 +131,7 @@ func (c *libraryCall) call(f *lua.Frame, args []lua.Value) []lua.Value {
 func (c *libraryCall) isMistake(f *lua.Frame, args []byte, err error) bool {
 	return c.s.Rules.Blame && !c.isInner && libraries.Refusal{
 		Name: c.name, Function: c.function, Arguments: args, Err: err,
-		IsConstant: func(i int) bool { return lua.IsConstant(f, i) },
+		IsConstant: func(i int) bool { return f.IsConstant(i) },
 	}.IsMistake()
 }
 

@@ -67,7 +67,7 @@ func (s *interpreter) isStorable(c *script.Collection) bool {
 }
 
 // functionOf returns a function of the script, or nil.
-func functionOf(s *interpreter, kind script.Kind, name string) lua.Value {
+func (s *interpreter) functionOf(kind script.Kind, name string) lua.Value {
 	switch {
 	case kind == script.Route:
 		return s.routes[name]
@@ -81,7 +81,7 @@ func functionOf(s *interpreter, kind script.Kind, name string) lua.Value {
 
 // Declared implements script.Interpreter.
 func (s *interpreter) Declared(kind script.Kind, name string) (string, int, []string) {
-	f := functionOf(s, kind, name)
+	f := s.functionOf(kind, name)
 	file, line := lua.Declared(f)
 	return file, line, lua.ParameterNames(f)
 }

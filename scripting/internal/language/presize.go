@@ -21,7 +21,7 @@ var errNoMemory = errors.New("this node has no memory for it now; ask for less, 
 
 // presize moves the beginning of a result to a buffer that has room for all of it. Growing by
 // append would allocate five times its length. It charges nothing.
-func presize(s *interpreter, dst []byte) ([]byte, error) {
+func (s *interpreter) presize(dst []byte) ([]byte, error) {
 	m := measurer{slots: maxMeasured}
 	m.add(s.unsized, 0)
 	s.unsized = lua.Value{}

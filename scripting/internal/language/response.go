@@ -147,7 +147,7 @@ func (s *interpreter) addHeader(r *response, name string, v lua.Value) error {
 	default:
 		return fmt.Errorf("the header %s must be a string, a number or a list of those", name)
 	}
-	if writesAnyText(s) && len(text) <= maxResponseHeaders {
+	if s.writesAnyText() && len(text) <= maxResponseHeaders {
 		text = escapeControls(text)
 	}
 	size := len(name) + len(text) + len(": \r\n")
@@ -221,5 +221,5 @@ func (s *interpreter) appendJSON(dst []byte, v lua.Value) ([]byte, error) {
 	if err := s.spend(len(canonical)/4, len(canonical)); err != nil {
 		return dst, err
 	}
-	return writeJSON(s, dst, canonical, true)
+	return s.writeJSON(dst, canonical, true)
 }

@@ -3,7 +3,6 @@ package language
 import (
 	"slices"
 
-	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -58,7 +57,7 @@ func (s remover) chargeEachRemoval(f *lua.Frame, c choice) {
 	for at, left := c.at, c.n; left > 0; left -= len(s.page) {
 		s.page = s.View.Slice(s.page[:0], c.order, at, min(left, script.PageSize), c.back)
 		for _, p := range s.page {
-			chargeRow(s.interpreter, f, c.order.Number, script.Raw(p.Key), "")
+			s.interpreter.chargeRow(f, c.order.Number, script.Raw(p.Key), "")
 			if w := s.within; w != nil {
 				s.chargeChange(f, w.owner, w.key)
 			}
@@ -111,8 +110,8 @@ func (s sizer) exempt(f *lua.Frame, args []lua.Value) []lua.Value {
 	}
 	s.Exemptions.Size = nil // a call within this one is measured with it
 	defer func() { s.Exemptions.Size = size }()
-	before, events := size(), effects.MadeBytes(s.Effects)
+	before, events := size(), s.Effects.MadeBytes()
 	results := f.Call(args[0], args[1:]...)
-	s.Exemptions.Add(s.Mark(), size()-before, effects.MadeBytes(s.Effects)-events)
+	s.Exemptions.Add(s.Mark(), size()-before, s.Effects.MadeBytes()-events)
 	return results
 }

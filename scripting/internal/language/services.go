@@ -112,7 +112,7 @@ func (s *interpreter) bodyOf(f *lua.Frame, method string, v lua.Value) string {
 	if err == nil {
 		s.Buf = encoded
 		f.Charge(len(encoded)/2, 8*len(encoded))
-		text, err = writeJSON(s, nil, encoded, false)
+		text, err = s.writeJSON(nil, encoded, false)
 	}
 	if err != nil {
 		s.raise(f, method+": the body: ", err)

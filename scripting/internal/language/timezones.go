@@ -9,7 +9,6 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
-	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
@@ -32,7 +31,7 @@ func (k *linker) linkTime(s *interpreter, f *lua.Frame, version int) core.Librar
 		warn("old-zones", "version 1 of the library time keeps the zone rules of %s, which are out of "+
 			"date; write library(\"time\", 2)", libraries.FrozenRelease)
 	}
-	stored := func(zone string) string { return script.StoredZone(s.Script, zone) }
+	stored := func(zone string) string { return s.Script.StoredZone(zone) }
 	return libraries.Zones{Version: version, Stored: stored, OnUse: func(zone string) {
 		if used := s.TimeZones.Used; used != nil {
 			used.LoadOrStore(zone, nil)

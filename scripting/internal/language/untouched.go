@@ -109,7 +109,7 @@ func (s *interpreter) encodeUntouched(dst []byte, v lua.Value, depth int) (_ []b
 		return nil, false
 	}
 	m, size := u.measures()
-	if depth+m.height > maxDepth(s) || len(dst)+size > s.maxSize() ||
+	if depth+m.height > s.maxDepth() || len(dst)+size > s.maxSize() ||
 		!s.vm.TakeIfLeft(m.encoding.steps, m.encoding.bytes) {
 		return nil, false
 	}

@@ -41,7 +41,7 @@ func (v *Values) JSON(x lua.Value) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return writeJSON(v.s, nil, encoded, false)
+	return v.s.writeJSON(nil, encoded, false)
 }
 
 // Decode decodes a canonical encoding. The value may share its memory.

@@ -68,7 +68,7 @@ func (s *Script) FindCompanions() {
 			}
 		}
 	}
-	findUncounted(s)
+	s.findUncounted()
 }
 
 // Names returns the names of the declared collections, then those of their companions,

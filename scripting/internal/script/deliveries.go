@@ -37,11 +37,11 @@ type deliveries struct {
 }
 
 func (s *Script) deliveries() deliveries {
-	return deliveries{s.Space, s.View, DeliveriesAt(s), max(s.Entry.Time/1e6, 0)}
+	return deliveries{s.Space, s.View, s.DeliveriesAt(), max(s.Entry.Time/1e6, 0)}
 }
 
 // DeliveriesAt returns the number of the collection DeliveriesName, for a script with a webhook.
-func DeliveriesAt(s *Script) int {
+func (s *Script) DeliveriesAt() int {
 	return len(s.Collections) + len(s.Companions) + min(len(s.Services), 1)
 }
 

@@ -27,7 +27,7 @@ func (s *Script) Lookup(request []byte) (number int, key []byte, ok bool) {
 
 // HasIntegerKey reports whether the string that a lookup has missed spells an integer with a row.
 // The interpreter answers such a query, because it warns of that.
-func HasIntegerKey(s *Script, v *state.View, request []byte) bool {
+func (s *Script) HasIntegerKey(v *state.View, request []byte) bool {
 	number, key, _ := s.Lookup(request)
 	n, ok := IntegerOf(Text(key))
 	if ok {

@@ -17,7 +17,7 @@ type memoryProbe struct {
 
 // MustEnd reports whether the current query was abandoned, or the node has no memory for more of
 // it. It is for Watch.
-func MustEnd(s *Script) bool {
+func (s *Script) MustEnd() bool {
 	if p, used := &s.probe, s.Used().Bytes; s.MayRefuse && s.IsQuery && used-p.checked >= probeBytes {
 		if p.checked, p.isShort = used, !garbage.HasRoom(probeBytes); p.isShort {
 			return true

@@ -7,10 +7,10 @@ import "github.com/tidelock-raft/tidelock/scripting/state"
 const maxUncounted = 64 << 20
 
 // SizeIn returns the size of the rows of a space that is arranged for s, whose Orders are given.
-func SizeIn(s *Script, space *state.Space, orders [][]string) int64 {
+func (s *Script) SizeIn(space *state.Space, orders [][]string) int64 {
 	var declared, ids int64
 	for _, number := range s.uncounted {
-		if bytes := state.SizeWith(space, number, orders[number]); number < len(s.Collections) {
+		if bytes := space.SizeWith(number, orders[number]); number < len(s.Collections) {
 			declared += bytes
 		} else {
 			ids += bytes
@@ -21,7 +21,7 @@ func SizeIn(s *Script, space *state.Space, orders [][]string) int64 {
 
 // findUncounted lists the collections that are not part of the size. An owner has an id from the
 // first use of its maps on, so ids depend on its past.
-func findUncounted(s *Script) {
+func (s *Script) findUncounted() {
 	for i := range s.Collections {
 		if s.Collections[i].IsUncounted {
 			s.uncounted = append(s.uncounted, i)

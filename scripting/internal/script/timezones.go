@@ -33,7 +33,7 @@ type TimeZones struct {
 
 // StoredZone returns the encoded rules of a zone in the state of the current call, or "". There is
 // no state while the script loads.
-func StoredZone(s *Script, name string) string {
+func (s *Script) StoredZone(name string) string {
 	z := &s.TimeZones
 	switch {
 	case z.Trial != nil:

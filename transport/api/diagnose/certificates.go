@@ -17,7 +17,7 @@ var (
 
 // wrongCertificate detects refused and expiring certificates.
 func wrongCertificate(v *View) []Finding {
-	list := ownCertificates(v)
+	list := v.ownCertificates()
 	var left []brokenLink
 	for _, o := range v.brokenLinks() {
 		if !o.aboutCertificates() || o.to.Node.isDistrusted() { // refused has a finding for that
@@ -44,7 +44,7 @@ func wrongCertificate(v *View) []Finding {
 
 // ownCertificates returns the problems that nodes report about their own files, at most one Error
 // and one Warning for each node.
-func ownCertificates(v *View) (list []Finding) {
+func (v *View) ownCertificates() (list []Finding) {
 	for _, r := range v.answered() {
 		now := time.Unix(0, r.Node.Status.Time)
 		wrong := r.finding(Error, causeWrongCertificate, "the certificate of node %d is not valid: new "+

@@ -39,20 +39,20 @@ func damagedFiles(v *View, r *Replica) *Finding {
 	if slices.ContainsFunc(files.Damaged, func(d core.FileDamage) bool { return d.IsPermanent }) {
 		c = nil
 	} else {
-		if steps := roomForRepair(v, r); steps != nil {
+		if steps := v.roomForRepair(r); steps != nil {
 			f.advise(append(steps, do(actWait, "keep it running: the repair needs that room"))...)
 		}
 		f.advise(do(actWait, "keep node %d running: it repairs them from its memory", r.ID).at(r.ID))
 		f.adviseIf(c, do(actSeeOthers, "cure the other findings: the repair needs a leader and room on "+
 			"the disk"))
 	}
-	adviseNewFiles(v, &f, r, c)
+	v.adviseNewFiles(&f, r, c)
 	return &f
 }
 
 // roomForRepair returns the steps that make room on the disk of a node, if it lacks that. Without a
 // new snapshot, the node can neither replace a damaged one nor fill a new replica.
-func roomForRepair(v *View, r *Replica) []Step {
+func (v *View) roomForRepair(r *Replica) []Step {
 	d := r.Node.Status.Disk
 	isFull := func(d core.FileDamage) bool { return strings.Contains(d.Obstacle, "no space left") }
 	if diskLow(v, r) != nil || d != nil && d.State == core.DiskFull ||
@@ -64,7 +64,7 @@ func roomForRepair(v *View, r *Replica) []Step {
 
 // adviseNewFiles adds the remedy for files that a running node cannot repair. Its state in memory
 // is intact, so it is copied before the node stops.
-func adviseNewFiles(v *View, f *Finding, r *Replica, c *Condition) {
+func (v *View) adviseNewFiles(f *Finding, r *Replica, c *Condition) {
 	save := []Step{run("raft-client cluster snapshot save FILE --all")}
 	if c == nil {
 		if first := savesFromMemory(newAdviser(v, f), r.ID); first != nil {
@@ -85,11 +85,11 @@ func adviseNewFiles(v *View, f *Finding, r *Replica, c *Condition) {
 			do(actSeeOthers, "cure the other findings before you stop node %d", r.ID))...)
 		return
 	}
-	before, after := copiesElsewhere(v, r.ID)
+	before, after := v.copiesElsewhere(r.ID)
 	if c == nil && before != nil {
-		c = adviseToMoveByBackups(v, f, r)
+		c = v.adviseToMoveByBackups(f, r)
 	}
-	f.adviseIf(c, slices.Concat(roomForRepair(v, r), save, before,
+	f.adviseIf(c, slices.Concat(v.roomForRepair(r), save, before,
 		[]Step{v.startEmpty(r.ID)}, after)...)
 }
 
@@ -113,7 +113,7 @@ func savesFromMemory(a adviser, id core.NodeID) (steps []Step) {
 // that it cannot repair. A new replica would make the node read or compact the damaged part, and
 // exit; a backup with --from needs only its memory. The result is the condition of the remedy that
 // risks that.
-func adviseToMoveByBackups(v *View, f *Finding, r *Replica) *Condition {
+func (v *View) adviseToMoveByBackups(f *Finding, r *Replica) *Condition {
 	a, id := newAdviser(v, f), r.ID
 	var names []string
 	var saves, restores []Step
@@ -127,7 +127,7 @@ func adviseToMoveByBackups(v *View, f *Finding, r *Replica) *Condition {
 	halt := do(actStopClients, "stop the clients of %s; no write is lost if none follows the backups",
 		machineNames(names))
 	f.adviseLoss(when(ifChosen, nil, "the clients of %s can be stopped", machineNames(names)),
-		Loss{names, []core.NodeID{id}}, slices.Concat(roomForRepair(v, r), []Step{halt}, saves,
+		Loss{names, []core.NodeID{id}}, slices.Concat(v.roomForRepair(r), []Step{halt}, saves,
 			[]Step{v.startEmpty(id), do(actWait, "wait until node %d has caught up", id)}, restores)...)
 	return when(ifChosen, nil, "they cannot, and node %d may exit on the way and lose their writes "+
 		"since the backup", id)
@@ -135,7 +135,7 @@ func adviseToMoveByBackups(v *View, f *Finding, r *Replica) *Condition {
 
 // copiesElsewhere returns the steps that give each machine of a node a majority without it, and
 // those that afterwards return to the number of replicas that the machine should have.
-func copiesElsewhere(v *View, id core.NodeID) (before, after []Step) {
+func (v *View) copiesElsewhere(id core.NodeID) (before, after []Step) {
 	for _, m := range v.machines {
 		g, wanted := m.group, m.group.WantedReplicas()
 		switch {
@@ -201,7 +201,7 @@ func droppedWrite(v *View, r *Replica) *Finding {
 }
 
 // uncheckedFiles describes the files of the answering nodes that no recent check covers.
-func uncheckedFiles(v *View) (list []string) {
+func (v *View) uncheckedFiles() (list []string) {
 	for _, r := range v.answered() {
 		files := r.Node.Status.Files
 		if files == nil {

@@ -59,7 +59,7 @@ func TestNewFilesEndWithTheWantedReplicas(t *testing.T) {
 		v.machines = []*machine{{
 			group: &directory.Group{Name: "shop", Replicas: []core.NodeID{2}, Wanted: wanted},
 		}}
-		before, after := copiesElsewhere(v, 2)
+		before, after := v.copiesElsewhere(2)
 		var got []string
 		for _, s := range append(before, after...) {
 			got = append(got, s.Command[len(s.Command)-1])

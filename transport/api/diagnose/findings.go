@@ -53,7 +53,7 @@ func (v *View) Findings() []Finding {
 // ownFindings returns the findings about the nodes and the default group.
 func (v *View) ownFindings() []Finding {
 	findings := v.apply(nodeRules)
-	return append(findings, notReady(v, findings)...)
+	return append(findings, v.notReady(findings)...)
 }
 
 // Healthy reports whether no finding is an Error.

@@ -94,7 +94,7 @@ func (a adviser) adviseOnMachine(m *machine, away []*Replica) {
 		case !v.isMember(r.ID) && (v.Runs(r.ID) || v.foreign(r.ID) != nil),
 			isClosed && !closed.Damaged:
 			isSure = false
-		case isGivenUp(v, r.ID):
+		case v.isGivenUp(r.ID):
 		case !v.isMember(r.ID):
 			a.adviseToStartOutsider(m, r.ID)
 		case isClosed && closed.Error != directory.NoLog: // an old log does not fit after a rejoin
@@ -215,7 +215,7 @@ func (a adviser) adviseToStartOutsider(m *machine, id core.NodeID) {
 }
 
 // isGivenUp reports whether the last recovery of the cluster has declared a node destroyed.
-func isGivenUp(v *View, id core.NodeID) bool {
+func (v *View) isGivenUp(id core.NodeID) bool {
 	return !v.isMember(id) && slices.ContainsFunc(v.answered(), func(r *Replica) bool {
 		return slices.Contains(r.Node.Status.GivenUp, id)
 	})

@@ -37,7 +37,7 @@ func (v *View) withMachines(own []Finding) []Finding {
 	}
 	more := v.apply(surveyRules(own)) // it changes own
 	all := slices.Concat(own, more)
-	return append(all, replicasNotReady(v, all)...)
+	return append(all, v.replicasNotReady(all)...)
 }
 
 // spareOfAll is Tolerance of the weakest machine, including the default one.
@@ -155,7 +155,7 @@ func machinesWithoutQuorum(v *View) []Finding {
 		}
 		for _, r := range away {
 			switch {
-			case isGivenUp(v, r.ID):
+			case v.isGivenUp(r.ID):
 				text += fmt.Sprintf("; node %d was given up in the recovery of the cluster", r.ID)
 			case !v.isMember(r.ID):
 				text += fmt.Sprintf("; node %d was removed from the cluster", r.ID)
@@ -191,7 +191,7 @@ func machinesWithoutLeader(v *View) []Finding {
 		if away, _ := m.lacksQuorum(); m.Leader != nil || m.isUnknown || away != nil {
 			continue
 		}
-		if lacksLeaderByReplay(m.View) {
+		if m.View.lacksLeaderByReplay() {
 			continue // see replayDiffers and replaying
 		}
 		var states []string
@@ -244,7 +244,7 @@ var causeReplicaFails = declareCause(cause{
 
 // weakened detects voters of machines that take no part. If a finding about their node explains
 // that, it gets the machines. Else there is a new one for each node.
-func weakened(v *View, own []Finding) (list []Finding) {
+func (v *View) weakened(own []Finding) (list []Finding) {
 	fails := map[core.NodeID]*merged{}
 	for _, m := range v.machines {
 		for _, r := range m.Replicas {
@@ -341,7 +341,7 @@ func notSurveyed(v *View) []Finding {
 }
 
 // byMachine applies machineRules, and merges the findings that have a common cause.
-func byMachine(v *View) (list []Finding) {
+func (v *View) byMachine() (list []Finding) {
 	at := map[string]int{}
 	for _, m := range v.machines {
 		for _, f := range m.apply(machineRules) {

@@ -35,7 +35,7 @@ func memoryLow(_ *View, r *Replica) *Finding {
 var causeNoMemory = declareCause(cause{name: "no_memory", sparesReplicas: true})
 
 // lacksMemory returns the finding about a machine whose growth is refused for lack of memory.
-func lacksMemory(v *View, g *core.GroupStatus) Finding {
+func (v *View) lacksMemory(g *core.GroupStatus) Finding {
 	full := &Replica{ID: g.FullNode}
 	f := full.finding(Error, causeNoMemory, "the memory of node %d has no room for growth: such "+
 		"writes are refused; reads and deletions go on", full.ID)

@@ -8,7 +8,7 @@ import (
 
 // olderCopyOf returns the evidence that the data directory of a member is an older copy, or zero.
 // It ignores that of a node which has missed the cure.
-func olderCopyOf(v *View, r *Replica) (found core.OlderCopy) {
+func (v *View) olderCopyOf(r *Replica) (found core.OlderCopy) {
 	var newest core.PeerStatus
 	for _, o := range v.answered() {
 		if p := o.peer(r.ID); p != nil && p.Incarnation > newest.Incarnation {
@@ -30,7 +30,7 @@ func olderCopyOf(v *View, r *Replica) (found core.OlderCopy) {
 
 // olderCopy detects a member whose data directory other nodes know to be an older copy.
 func olderCopy(v *View, r *Replica) *Finding {
-	c := olderCopyOf(v, r)
+	c := v.olderCopyOf(r)
 	if c.Node == 0 {
 		return nil
 	}
@@ -48,7 +48,7 @@ func olderCopy(v *View, r *Replica) *Finding {
 	halt := do(actStop, "stop node %d if it runs", r.ID)
 	var rejoin Remedy
 	if c.LostEntries {
-		if lossOfPutBack(v, r.ID) != nil {
+		if v.lossOfPutBack(r.ID) != nil {
 			rejoin.Steps = []Step{saveOlderCopy(r.ID)}
 		}
 		halt.Text += "; if there is a newer copy of its data directory, put that back"
@@ -57,7 +57,7 @@ func olderCopy(v *View, r *Replica) *Finding {
 			when(ifChosen, f.Nodes, "a copy from the end of its last run exists"))
 		rejoin.If = when(ifChosen, f.Nodes, "no such copy exists")
 	}
-	if moved := movedElsewhere(v, r.ID); moved != nil {
+	if moved := v.movedElsewhere(r.ID); moved != nil {
 		atRisk = append(atRisk, moved...)
 		rejoin.Steps = []Step{saveOlderCopy(r.ID).saying("stop the node, and save each named machine "+
 			"whose only replica is in DIR: if %s has moved away since this copy, the next start deletes "+
@@ -117,7 +117,7 @@ func adviseOnOtherDirectory(a adviser, id core.NodeID, c *Condition) {
 
 // adviseToPutBack adds the remedy that replaces an older copy by the newest one.
 func (a adviser) adviseToPutBack(id core.NodeID, c *Condition) {
-	if loss := lossOfPutBack(a.view, id); loss != nil {
+	if loss := a.view.lossOfPutBack(id); loss != nil {
 		a.finding.adviseLoss(c, *loss, saveOlderCopy(id), putBack(id))
 		return
 	}
@@ -126,12 +126,12 @@ func (a adviser) adviseToPutBack(id core.NodeID, c *Condition) {
 
 // lossOfPutBack returns the writes that a node may have acknowledged on an older copy before a peer
 // refused it, or nil. A machine that needs no other node serves while the peers are silent.
-func lossOfPutBack(v *View, id core.NodeID) *Loss {
+func (v *View) lossOfPutBack(id core.NodeID) *Loss {
 	if v.surveyErr != nil || !v.worksWithout(id) { // its machines may be unknown
 		return &Loss{Nodes: []core.NodeID{id}}
 	}
 	_, dependent := v.placedOn(id)
-	if lost := append(dependent, movedElsewhere(v, id)...); lost != nil {
+	if lost := append(dependent, v.movedElsewhere(id)...); lost != nil {
 		return &Loss{lost, []core.NodeID{id}}
 	}
 	return nil
@@ -139,7 +139,7 @@ func lossOfPutBack(v *View, id core.NodeID) *Loss {
 
 // movedElsewhere returns the machines of one replica that have moved, and are on another node. An
 // older copy of the node's directory may still have that replica, and serve it alone.
-func movedElsewhere(v *View, id core.NodeID) (names []string) {
+func (v *View) movedElsewhere(id core.NodeID) (names []string) {
 	for _, m := range v.machines {
 		if g := m.group; g.Epoch > 1 && len(g.Replicas) == 1 && !isHolder(g, id) {
 			names = append(names, g.Name)

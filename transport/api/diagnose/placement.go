@@ -136,7 +136,7 @@ func stuckDrops(v *View) []Finding {
 	for _, g := range v.groups(directory.Dropped) {
 		var left []core.NodeID
 		for _, r := range g.Removed {
-			if !isGivenUp(v, r.Node) { // the directory is about to forget it
+			if !v.isGivenUp(r.Node) { // the directory is about to forget it
 				left = append(left, r.Node)
 			}
 		}

@@ -225,7 +225,7 @@ var causeNoLeader = declareCause(cause{name: "no_leader", sparesReplicas: true})
 
 func noLeader(v *View) []Finding {
 	if v.Leader != nil || v.RemoteLeader != nil || len(v.Voters) == 0 || v.isBlind() ||
-		len(noQuorum(v)) > 0 || len(notCounted(v)) > 0 || lacksLeaderByReplay(v) {
+		len(noQuorum(v)) > 0 || len(notCounted(v)) > 0 || v.lacksLeaderByReplay() {
 		return nil
 	}
 	voters := slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {

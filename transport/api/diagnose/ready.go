@@ -81,7 +81,7 @@ var causeNotReady = declareCause(cause{name: "not_ready", explainsUnready: true}
 
 // notReady detects nodes that say that requests would fail there, where no other finding gives
 // the cause. So a report is never empty while a node is not ready.
-func notReady(v *View, others []Finding) (list []Finding) {
+func (v *View) notReady(others []Finding) (list []Finding) {
 	if !v.isLed() {
 		return nil // the other findings say why there is none
 	}
@@ -103,7 +103,7 @@ var causeReplicaNotReady = declareCause(cause{
 
 // replicasNotReady is notReady for the voters of the other machines. During a move, a node passes
 // requests on while its own replica catches up.
-func replicasNotReady(v *View, others []Finding) []Finding {
+func (v *View) replicasNotReady(others []Finding) []Finding {
 	f := newMerged(Warning, causeReplicaNotReady)
 	var first *Replica
 	for _, m := range v.machines {

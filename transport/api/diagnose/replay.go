@@ -13,7 +13,7 @@ func (r *Replica) replayIs(state string) bool {
 }
 
 // withReplay returns the replicas whose comparison is in some state.
-func withReplay(v *View, state string) []*Replica {
+func (v *View) withReplay(state string) []*Replica {
 	return slices.DeleteFunc(slices.Clone(v.answered()), func(r *Replica) bool {
 		return !r.replayIs(state)
 	})
@@ -21,7 +21,7 @@ func withReplay(v *View, state string) []*Replica {
 
 // lacksLeaderByReplay reports whether there is no leader because too many voters refuse to vote:
 // they wait for the comparison of their replay, or it has shown a difference.
-func lacksLeaderByReplay(v *View) bool {
+func (v *View) lacksLeaderByReplay() bool {
 	votes := func(r *Replica) bool {
 		return r.Group != nil && !r.replayIs(core.ReplayPending) && !r.replayIs(core.ReplayDiffers)
 	}
@@ -35,7 +35,7 @@ var causeReplayDiffers = declareCause(cause{
 // replayDiffers detects replicas that do not serve, because their replay has given another state
 // than their earlier run.
 func replayDiffers(v *View) []Finding {
-	list := withReplay(v, core.ReplayDiffers)
+	list := v.withReplay(core.ReplayDiffers)
 	if len(list) == 0 {
 		return nil
 	}
@@ -77,7 +77,7 @@ var causeDigestChanged = declareCause(cause{
 
 // digestChanged detects a difference in a digest that the machine defines, and may have redefined.
 func digestChanged(v *View) []Finding {
-	list := withReplay(v, core.ReplayWarning)
+	list := v.withReplay(core.ReplayWarning)
 	if len(list) == 0 {
 		return nil
 	}
@@ -99,8 +99,8 @@ var causeReplaying = declareCause(cause{
 
 // replaying detects a machine that has no leader until its replicas have compared their replays.
 func replaying(v *View) []Finding {
-	list := withReplay(v, core.ReplayPending)
-	if len(list) == 0 || !lacksLeaderByReplay(v) {
+	list := v.withReplay(core.ReplayPending)
+	if len(list) == 0 || !v.lacksLeaderByReplay() {
 		return nil
 	}
 	f := finding(Error, causeReplaying, list, "there is no leader until the log is replayed on %s, "+

@@ -16,7 +16,7 @@ func fewReplicas(v *View) []Finding {
 	least := core.MaxMembers // the lowest wanted number
 	for _, m := range v.machines {
 		g := m.group
-		if len(g.Replicas) >= g.Wanted || g.WantedLater && undrained(v) < g.Wanted ||
+		if len(g.Replicas) >= g.Wanted || g.WantedLater && v.undrained() < g.Wanted ||
 			!v.isLed() || m.Leader == nil || g.IsMoving() || d.HasLost(g.Replicas) {
 			continue
 		}
@@ -34,7 +34,7 @@ func fewReplicas(v *View) []Finding {
 		switch {
 		case grow != nil:
 			f.advise(grow...)
-		case undrained(v) < least:
+		case v.undrained() < least:
 			f.advise(addNode(), askAgain("when the new node runs"))
 		default: // a node is down, or has not announced itself yet
 			f.adviseToAskAgain("when all nodes run")
@@ -49,7 +49,7 @@ func setReplicas(name string, n int) Step {
 }
 
 // undrained returns the number of members that are not drained.
-func undrained(v *View) int {
+func (v *View) undrained() int {
 	return len(slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {
 		n, _ := v.census.Directory.Node(r.ID)
 		return r.Member == nil || n.Draining

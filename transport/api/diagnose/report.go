@@ -16,7 +16,7 @@ type Report struct {
 // Report returns what cluster why prints.
 func (v *View) Report() Report {
 	findings := v.Findings()
-	return Report{Healthy(findings), v.Summary(), findings, notes(v, findings), uncheckedFiles(v)}
+	return Report{Healthy(findings), v.Summary(), findings, v.notes(findings), v.uncheckedFiles()}
 }
 
 // Overview is the health of a cluster with a row for each node. Its JSON form is stable.
@@ -65,7 +65,7 @@ func (v *View) Overview() Overview {
 	s := Overview{
 		Healthy: Healthy(findings), Headline: v.Summary(), Voters: len(v.Voters),
 		Majority: v.Voters.Majority(), Spare: v.spareOfAll(), Commit: v.Commit, Findings: findings,
-		Unchecked: uncheckedFiles(v),
+		Unchecked: v.uncheckedFiles(),
 	}
 	if n := len(v.Outgoing); n > 0 {
 		s.Outgoing = &Half{n, v.Outgoing.Majority()}

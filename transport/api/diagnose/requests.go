@@ -9,7 +9,7 @@ import (
 var causeCallsForbidden = declareCause(cause{name: "calls_forbidden", scope: ofMachine})
 
 // forbiddenRequests detects requests that a leader was not allowed to send.
-func forbiddenRequests(v *View, s core.ServiceStatus) *Finding {
+func (v *View) forbiddenRequests(s core.ServiceStatus) *Finding {
 	if s.Forbidden == 0 {
 		return nil
 	}

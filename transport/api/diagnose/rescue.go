@@ -204,7 +204,7 @@ func (a adviser) planRescue(p *rescue, m *machine, copies []outsideCopy) {
 func (a adviser) adviseOnAbsent(p *rescue, m *machine, unread []core.NodeID) {
 	v := a.view
 	for _, id := range unread {
-		if _, isSeen := v.outside[id]; !isSeen && !v.isMember(id) && !isGivenUp(v, id) &&
+		if _, isSeen := v.outside[id]; !isSeen && !v.isMember(id) && !v.isGivenUp(id) &&
 			!slices.Contains(p.absent, id) {
 			p.absent = union(p.absent, id)
 			a.adviseToStartOutsider(m, id)

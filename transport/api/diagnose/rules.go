@@ -47,9 +47,9 @@ var machineRules = []rule{
 func surveyRules(own []Finding) []rule {
 	return []rule{
 		forkedMachines, machinesWithoutQuorum, machinesWithoutLeader,
-		func(v *View) []Finding { return weakened(v, own) },
+		func(v *View) []Finding { return v.weakened(own) },
 		notSurveyed, openTopics, unlimitedUsers,
-		func(v *View) []Finding { return mergeBackups(own, byMachine(v)) },
+		func(v *View) []Finding { return mergeBackups(own, v.byMachine()) },
 		stuckMoves, stuckCreations, stuckDrops, unknownReplicas, replacedReplicas,
 		fullMachines, machinesNotUpgraded, sharedZones, missingBackups, fewReplicas,
 		machinesAhead, unlimitedVisitors,

@@ -31,7 +31,7 @@ func services(v *View) (list []Finding) {
 		list = append(list, f)
 	}
 	for _, s := range all {
-		if f := missingService(v, s); f != nil {
+		if f := v.missingService(s); f != nil {
 			list = append(list, *f)
 		}
 		if failing := time.Duration(s.FailingMS) * time.Millisecond; failing >= failingFor {
@@ -41,7 +41,7 @@ func services(v *View) (list []Finding) {
 				s.Name, v.Leader.ID))
 			list = append(list, f)
 		}
-		if f := forbiddenRequests(v, s); f != nil {
+		if f := v.forbiddenRequests(s); f != nil {
 			list = append(list, *f)
 		}
 		if s.Held > s.Forbidden {
@@ -62,7 +62,7 @@ var causeServiceMissing = declareCause(cause{
 })
 
 // missingService detects nodes that could not send the calls to a service if they led.
-func missingService(v *View, s core.ServiceStatus) *Finding {
+func (v *View) missingService(s core.ServiceStatus) *Finding {
 	var about []*Replica
 	for _, r := range v.answered() {
 		if r.Member != nil && isUsed(s) && !r.Node.Status.HasService(s.Name) {

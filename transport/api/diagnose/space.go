@@ -41,7 +41,7 @@ func cannotGrow(v *View) []Finding {
 	}
 	g := v.Leader.Group
 	if g.LacksMemory {
-		return []Finding{lacksMemory(v, g)}
+		return []Finding{v.lacksMemory(g)}
 	}
 	full := &Replica{ID: g.FullNode}
 	f := full.finding(Error, causeNoRoom, "the disk of node %d has no room for growth: such writes "+

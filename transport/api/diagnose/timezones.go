@@ -17,7 +17,7 @@ var causeTimeZonesOld = declareCause(cause{name: "timezones_old", scope: ofMachi
 // oldTimeZones detects zones in use for which this host has newer rules with other offsets. Each
 // replica knows the zones of its own queries, so it asks all that have the leader's rules.
 func oldTimeZones(v *View) []Finding {
-	rules, inUse := timeZonesInUse(v)
+	rules, inUse := v.timeZonesInUse()
 	if len(inUse) == 0 {
 		return nil
 	}
@@ -56,7 +56,7 @@ func oldTimeZones(v *View) []Finding {
 
 // timeZonesInUse returns the rules of the leader, and the digest of each zone that the replicas
 // with those rules use. If the leader uses no zone, a replica with its script stands in.
-func timeZonesInUse(v *View) (rules *core.TimeZoneStatus, inUse map[string]string) {
+func (v *View) timeZonesInUse() (rules *core.TimeZoneStatus, inUse map[string]string) {
 	if v.Leader == nil || v.Leader.Node.Status == nil {
 		return nil, nil
 	}

@@ -11,7 +11,7 @@ var causeDown = declareCause(cause{name: "down"})
 // down detects members that answer neither this client nor the leader.
 func down(v *View, r *Replica) *Finding {
 	if v.RemoteLeader != nil || v.Leader != nil && r.Member.Alive || v.mayRun(r) ||
-		v.explained(r, nil) || olderCopyOf(v, r).Node != 0 {
+		v.explained(r, nil) || v.olderCopyOf(r).Node != 0 {
 		return nil
 	}
 	f := r.finding(Error, causeDown, "node %d is down or unreachable", r.ID)

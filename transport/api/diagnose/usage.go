@@ -145,7 +145,7 @@ type Note struct {
 
 // notes returns a note for each node that keeps files which were set aside, unless a finding is
 // about that node. While the cluster has an Error, its cure may need these files.
-func notes(v *View, findings []Finding) (list []Note) {
+func (v *View) notes(findings []Finding) (list []Note) {
 	if !Healthy(findings) || len(v.refusers()) > 0 || v.isBlind() {
 		return nil
 	}

@@ -27,7 +27,7 @@ func endingTokens(v *View) []Finding {
 }
 
 // newestIssuers returns the issuers of the member that has applied most.
-func newestIssuers(v *View) (list []core.IssuerStatus) {
+func (v *View) newestIssuers() (list []core.IssuerStatus) {
 	var applied core.Index
 	for _, r := range v.answeringMembers() {
 		if r.Group.AppliedIndex >= applied && len(r.Node.Status.Issuers) > 0 {
@@ -38,7 +38,7 @@ func newestIssuers(v *View) (list []core.IssuerStatus) {
 }
 
 // eachMatching calls f for each machine that has a status, and whose name matches a pattern.
-func eachMatching(v *View, patterns []string, f func(name string, g core.GroupStatus)) {
+func (v *View) eachMatching(patterns []string, f func(name string, g core.GroupStatus)) {
 	check := func(name string, g core.GroupStatus) {
 		if g.AppliedIndex > 0 && slices.ContainsFunc(patterns, func(p string) bool {
 			prefix, isPrefix := strings.CutSuffix(p, "*")
@@ -57,9 +57,9 @@ var causeOpenTopics = declareCause(cause{name: "open_topics", scope: ofMachine})
 
 // openTopics detects end users who may watch all events, without a grant that says so.
 func openTopics(v *View) (list []Finding) {
-	for _, i := range newestIssuers(v) {
+	for _, i := range v.newestIssuers() {
 		f := newMerged(Warning, causeOpenTopics)
-		eachMatching(v, i.Watches, func(name string, g core.GroupStatus) {
+		v.eachMatching(i.Watches, func(name string, g core.GroupStatus) {
 			if g.EventBytes > 0 {
 				f.add(name, nil, "the user %s has a role without --on", i.Name)
 			}
@@ -77,9 +77,9 @@ var causeUnlimitedUsers = declareCause(cause{name: "unlimited_users", scope: ofM
 
 // unlimitedUsers detects end users of whom one can take all room or all connections.
 func unlimitedUsers(v *View) (list []Finding) {
-	for _, i := range newestIssuers(v) {
+	for _, i := range v.newestIssuers() {
 		f, steps := newMerged(Warning, causeUnlimitedUsers), []Step(nil)
-		eachMatching(v, i.Writes, func(name string, g core.GroupStatus) {
+		v.eachMatching(i.Writes, func(name string, g core.GroupStatus) {
 			if g.MaxSize == 0 && (g.Size > 0 || g.Installed > 0) { // only a Lua machine has a size
 				f.add(name, nil, "it has no size limit, and the end users of %s may write", i.Name)
 				steps = append(steps, run("raft-client machine set %s --max-size SIZE", name))

@@ -67,7 +67,7 @@ func unlimitedVisitors(v *View) []Finding {
 		if m.Leader == nil || m.Leader.Node.Status == nil || !m.Leader.Node.Status.HasPublicCommands {
 			return
 		}
-		g, room := m.Leader.Group, leastRoom(v, m)
+		g, room := m.Leader.Group, v.leastRoom(m)
 		if size := g.Size + g.EventBytes; g.MaxSize == 0 && size >= room/visitorShare {
 			f.add(name, nil, "it has %d MiB, and the memory or the disk of one of its nodes has %d MiB",
 				size>>20, room>>20)
@@ -84,7 +84,7 @@ func unlimitedVisitors(v *View) []Finding {
 }
 
 // leastRoom returns the smallest memory or disk among the nodes of a machine, as far as known.
-func leastRoom(v, machine *View) int64 {
+func (v *View) leastRoom(machine *View) int64 {
 	room := int64(math.MaxInt64)
 	for _, r := range v.answered() {
 		if machine.find(r.ID) == nil {

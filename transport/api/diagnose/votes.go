@@ -84,7 +84,7 @@ func (v *View) explainDisks(f *Finding, h VoterSet, lack int) {
 		} else {
 			f.saw("node %d has disk %v, but its vote belongs to %s: tidelock rejoin and an empty start "+
 				"give a node a new disk, which counts only once a leader has sent it the log", r.ID, disk,
-				votingDisk(v, r))
+				v.votingDisk(r))
 		}
 	}
 	for _, r := range h {
@@ -108,7 +108,7 @@ func (v *View) explainDisks(f *Finding, h VoterSet, lack int) {
 
 // votingDisk names the disk that the vote of a node with another disk belongs to. The node's own
 // status has its present disk in that place.
-func votingDisk(v *View, r *Replica) string {
+func (v *View) votingDisk(r *Replica) string {
 	for _, o := range slices.Concat([]*Replica{v.source}, v.answered()) {
 		for _, m := range o.Group.Members {
 			if m.ID == r.ID && m.Disk != 0 && m.Disk != r.Node.Status.DiskID {
@@ -129,7 +129,7 @@ func notUpgraded(v *View) []Finding {
 		return nil
 	}
 	if v.votesByDisk || len(v.Voters) < 2 {
-		return belowSupportedLevel(v)
+		return v.belowSupportedLevel()
 	}
 	for _, r := range v.Replicas {
 		if r.Member != nil && (r.Group == nil || r.Node.Status.DiskID == 0) {
@@ -146,7 +146,7 @@ func notUpgraded(v *View) []Finding {
 
 // belowSupportedLevel detects a cluster whose members all answer and support a higher feature level
 // than it has.
-func belowSupportedLevel(v *View) []Finding {
+func (v *View) belowSupportedLevel() []Finding {
 	g, supported := v.Leader.Group, core.NewestFeatureLevel()
 	for _, r := range v.Replicas {
 		if r.Member == nil {

@@ -46,7 +46,7 @@ func replays() []whole.Part {
 
 // change writes, restarts all nodes with the changed library, and then with the former one.
 func (l *replayLoad) change(w *whole.World) bool {
-	whole.CheckReplays(w)
+	w.CheckReplays()
 	w.Expect("replay_differs")
 	w.Unsettle("change a library")
 	var written core.Reply
@@ -59,7 +59,7 @@ func (l *replayLoad) change(w *whole.World) bool {
 	w.Pass(rules.SettleTime)
 	l.checkStopped(written.Index)
 	l.restartAll(whole.WithLibrary)
-	whole.TakeReplayAlarms(w)
+	w.TakeReplayAlarms()
 	for _, id := range w.IDs() {
 		w.Await("a read with the former library", func() error { return l.read(id, core.Linearizable) })
 	}
@@ -81,7 +81,7 @@ func (l *replayLoad) checkStopped(written core.Index) {
 	l.Await("a survey", func() error {
 		return l.Ask(l.IDs()[0], directory.Request{Verb: directory.Survey}, &census)
 	})
-	j, stopped := whole.ReplayJudge(l.World), 0
+	j, stopped := l.World.ReplayJudge(), 0
 	for _, h := range census.Nodes {
 		for _, r := range h.Replicas {
 			if r.Name != l.machine.Name || r.SnapshotIndex >= written {
@@ -98,7 +98,7 @@ func (l *replayLoad) checkStopped(written core.Index) {
 	if stopped > 0 {
 		why, _ := l.Operate(rules.SettleTime, "cluster", "why") // it fails for findings
 		j.Holds("findings", strings.Contains(why, "accept-replay"), "cluster why says %s", why)
-		logged := whole.TakeReplayAlarms(l.World)
+		logged := l.World.TakeReplayAlarms()
 		j.Holds("log lines", len(logged) >= stopped, "%d replicas differ; logged: %v", stopped, logged)
 	}
 }
@@ -108,7 +108,7 @@ func (l *replayLoad) read(id core.NodeID, level core.ReadLevel) error {
 	reply, err := l.send(id, core.Request{Kind: core.RequestQuery, Level: level}, "words")
 	if err == nil {
 		words := string(reply.Result.Value)
-		j := whole.ReplayJudge(l.World)
+		j := l.World.ReplayJudge()
 		j.Holds("reads", !strings.Contains(words, "wrong"), "node %d has %q", id, words)
 	}
 	return err

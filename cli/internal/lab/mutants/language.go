@@ -45,7 +45,7 @@ var language = []Mutant{
 		Test: "TestFollowersGetEveryChangeAndRunForNoOtherUser", Package: "scripting",
 	}, {
 		Name: "a cut is no write for followers", File: "scripting/state/cut.go",
-		Old: "noteCut(s.Space, r)", New: "",
+		Old: "s.Space.noteCut(r)", New: "",
 		Test: "TestFollowersGetEveryChangeAndRunForNoOtherUser", Package: "scripting",
 	}, {
 		Name: "a removed element stays in its index", File: "scripting/state/each.go",

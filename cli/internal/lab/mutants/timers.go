@@ -37,7 +37,7 @@ var timers = []Mutant{
 		Parts: "timetable",
 	}, {
 		Name: "missed times of a schedule are not reported", File: "scripting/internal/effects/runs.go",
-		Old: "skipLater(s, c, Missed, now, next)", New: "nil",
+		Old: "s.skipLater(c, Missed, now, next)", New: "nil",
 		Parts: "timetable",
 	},
 }

@@ -52,14 +52,14 @@ func (a *replayAlarms) beside(log slog.Handler) slog.Handler {
 }
 
 // ReplayJudge returns the judge of the comparison of replays.
-func ReplayJudge(w *World) *rules.Judge {
+func (w *World) ReplayJudge() *rules.Judge {
 	return w.Judge("replays", "A node refuses to serve a machine whose replay gives another state "+
 		"than its earlier run, and says why. No restart with the same program has that effect.")
 }
 
 // TakeReplayAlarms returns the differing replays that nodes have logged since the last call. A part
 // that changes the program takes those that it has caused.
-func TakeReplayAlarms(w *World) (list []string) {
+func (w *World) TakeReplayAlarms() (list []string) {
 	w.alarms.mu.Lock()
 	defer w.alarms.mu.Unlock()
 	list, w.alarms.list = w.alarms.list, nil
@@ -67,7 +67,7 @@ func TakeReplayAlarms(w *World) (list []string) {
 }
 
 // CheckReplays demands that no node has logged a differing replay since TakeReplayAlarms.
-func CheckReplays(w *World) {
-	list := TakeReplayAlarms(w)
-	ReplayJudge(w).Holds("same programs", list == nil, "replays differ without a cause: %v", list)
+func (w *World) CheckReplays() {
+	list := w.TakeReplayAlarms()
+	w.ReplayJudge().Holds("same programs", list == nil, "replays differ without a cause: %v", list)
 }

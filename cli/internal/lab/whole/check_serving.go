@@ -59,7 +59,7 @@ func (w *World) serves(n rules.Node, machine string) (isDue bool, err error) {
 		return false, nil
 	}
 	for range servingAttempts {
-		if !mustServe(w, n, machine) {
+		if !w.mustServe(n, machine) {
 			return false, nil
 		}
 		if err = w.operator.Read(n, machine); err == nil {
@@ -71,12 +71,12 @@ func (w *World) serves(n rules.Node, machine string) (isDue bool, err error) {
 		}
 		w.Pass(time.Second)
 	}
-	return mustServe(w, n, machine), err
+	return w.mustServe(n, machine), err
 }
 
 // mustServe reports whether a node is ready, or passes on the requests for the default machine
 // because its log waits for space. Such a node may lack the newest users and machines.
-func mustServe(w *World, n rules.Node, machine string) bool {
+func (w *World) mustServe(n rules.Node, machine string) bool {
 	if w.operator.IsReady(n) {
 		return true
 	}

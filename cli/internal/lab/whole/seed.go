@@ -151,7 +151,7 @@ func (w *World) finish(verdicts *[]rules.Verdict) {
 		}
 	}
 	w.checkRunning()
-	CheckReplays(w)
+	w.CheckReplays()
 	w.stepsJudge().Succeeds("seeds that have ended", nil)
 }
 

@@ -111,7 +111,7 @@ func (r *Replica) AddStatus(s *core.NodeStatus) {
 	if m, ok := r.made.(*scripting.Machine); ok {
 		s.StoppedConversions, s.Crashing = m.StoppedConversions(), r.crashing(s.Groups)
 		s.Timers, s.ScriptWebhooks, s.HasRoutes = m.TimerStatus(), m.Webhooks(), m.HasRoutes()
-		s.TimeZones, s.HasPublicCommands = m.TimeZones(), scripting.HasPublicCommands(m)
+		s.TimeZones, s.HasPublicCommands = m.TimeZones(), m.HasPublicCommands()
 	}
 	if r.id != core.DefaultGroup {
 		s.History = new(r.history())
