@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
@@ -96,18 +97,18 @@ func ofTopic(a *arguments, _ bool) core.Action {
 }
 
 func ofEvents(a *arguments, _ bool) core.Action {
-	var q listing
-	_ = q.read(&a.c)                   // the query fails with the same error
-	if q.topic == "" && q.limit == 0 { // streams wait for the next entry by this query
+	var q watch.Listing
+	_ = q.Read(&a.c)                   // the query fails with the same error
+	if q.Topic == "" && q.Limit == 0 { // streams wait for the next entry by this query
 		return access.Operation(access.Describe)
 	}
-	return core.Action{Kind: access.Topic, Name: q.topic}
+	return core.Action{Kind: access.Topic, Name: q.Topic}
 }
 
 func ofChanges(a *arguments, _ bool) core.Action {
-	var q listing
-	_ = q.read(&a.c) // the query fails with the same error
-	return core.Action{Kind: access.Keys, Name: q.topic}
+	var q watch.Listing
+	_ = q.Read(&a.c) // the query fails with the same error
+	return core.Action{Kind: access.Keys, Name: q.Topic}
 }
 
 // The audit notes of reserved commands.

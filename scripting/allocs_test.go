@@ -78,7 +78,8 @@ func TestNobodyWatchingCostsNothing(t *testing.T) {
 	r.Observe(nil)
 	e := core.Entry{Position: core.Position{Index: 1}}
 	r.space.Set(0, []byte("\x02k"), []byte{1})
-	if n := testing.AllocsPerRun(100, func() { r.observers.observe(&e) }); n != 0 {
+	observe := func() { r.observers.Observe(&e, r.writer, r.space) }
+	if n := testing.AllocsPerRun(100, observe); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -16,6 +17,12 @@ import (
 const (
 	collectionsQuery = names.Collections
 	rowsQuery        = names.Rows
+)
+
+// The limits of a page of rows, timers or calls are those of a page of events.
+const (
+	maxListed     = watch.MaxListed
+	maxListedSize = watch.MaxListedSize
 )
 
 // maxCursor bounds the text of a rowCursor.
@@ -116,10 +123,10 @@ func (p *rowPage) encode(limit int) []byte {
 	var rows, owners []byte
 	n, fields := 0, 1
 	for ; n < min(limit, len(p.pairs)) && len(rows)+len(owners) < maxListedSize; n++ {
-		rows = appendKey(value.AppendArray(rows, 2), itemKey(p.pairs[n].Key))
+		rows = script.AppendKey(value.AppendArray(rows, 2), script.ItemKey(p.pairs[n].Key))
 		rows = append(rows, p.pairs[n].Val...)
 		if p.owners != nil {
-			owners = appendKey(owners, itemKey(p.owners[n]))
+			owners = script.AppendKey(owners, script.ItemKey(p.owners[n]))
 		}
 	}
 	if n < len(p.pairs) {
@@ -132,7 +139,7 @@ func (p *rowPage) encode(limit int) []byte {
 	if p.folders != nil {
 		dst, fields = value.AppendArray(value.AppendString(dst, "folders"), len(p.folders)), fields+1
 		for _, folder := range p.folders {
-			dst = appendKey(dst, itemKey(folder))
+			dst = script.AppendKey(dst, script.ItemKey(folder))
 		}
 	}
 	if p.next != nil {
@@ -146,9 +153,3 @@ func (p *rowPage) encode(limit int) []byte {
 }
 
 // appendKey appends a result of itemKey.
-func appendKey(dst []byte, key any) []byte {
-	if n, ok := key.(int64); ok {
-		return value.AppendNumber(dst, float64(n))
-	}
-	return value.AppendString(dst, key.(string))
-}

@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -109,7 +110,7 @@ func buildsIn(v *state.View) (all []build, err error) {
 	if at < 0 {
 		return nil, nil
 	}
-	walk(v, at, func(p state.Pair) {
+	script.Walk(v, at, func(p state.Pair) {
 		var b build
 		r := value.NewReader(script.Raw(p.Val))
 		n, _ := r.Array()
@@ -187,7 +188,7 @@ func (b *build) memoryFor(rows []state.Pair) (bytes int64) {
 // the script is pushed, and conversions after.
 type builder struct {
 	*active
-	observers *observers
+	observers *watch.Observers
 	executing *executing
 	arranged  func() // called when the numbers of collections may have changed
 
@@ -262,7 +263,7 @@ func (b *builder) setBuilds(builds []build) error {
 // forgetBuilds empties the collection of the builds. The next Arrange drops it.
 func forgetBuilds(space *state.Space) {
 	if at := slices.Index(space.Names(), buildsName); at >= 0 {
-		walk(space.Live(), at, func(p state.Pair) { space.Set(at, script.Raw(p.Key), nil) })
+		script.Walk(space.Live(), at, func(p state.Pair) { space.Set(at, script.Raw(p.Key), nil) })
 	}
 }
 

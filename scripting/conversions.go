@@ -92,7 +92,7 @@ func beginConversions(s, other *script.Script, space *state.Space) {
 // lowerMarks limits the versions in a companion script.Written. After a rollback it may name the
 // version that is pushed, which has written nothing yet.
 func lowerMarks(space *state.Space, at, most int) {
-	walk(space.Live(), at, func(p state.Pair) {
+	script.Walk(space.Live(), at, func(p state.Pair) {
 		if script.VersionIn(p.Val) > most {
 			space.Set(at, script.Raw(p.Key), value.AppendNumber(nil, float64(most)))
 		}
@@ -175,7 +175,7 @@ func (b *builder) stepConversion(e *core.Entry) bool {
 		} else {
 			b.space.Set(c.At, b.writer.Single, now.Encode())
 		}
-		b.observers.observe(e)
+		b.observers.Observe(e, b.writer, b.space)
 		b.space.Commit()
 		return true
 	}

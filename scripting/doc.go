@@ -18,6 +18,8 @@
 //	internal/language   what scripts of version 6 and later can use besides Lua
 //	internal/language5  the same for version 5; frozen
 //	internal/effects    events and timers
+//	internal/watch      what observers and subscribers learn of the commands
+//	internal/lint       warnings about a script, and about a push
 //
 // Frozen packages must not change: replicas that apply a log of that version must get the results
 // that other replicas got, errors and exceeded limits included.

@@ -73,7 +73,7 @@ func (s *sweeper) removeExpired(e *core.Entry, now int64) {
 				}
 				s.writer.RemoveRow(s.space, s.live, c.Of, script.Raw(p.Key))
 			}
-			s.observers.observe(e)
+			s.observers.Observe(e, s.writer, s.space)
 			s.space.Commit()
 		}
 	}

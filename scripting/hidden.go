@@ -47,7 +47,7 @@ func droppedInnerMap(s *script.Script, owner int, space *state.Space) (inner str
 			number >= 0 && s.Collections[number].Of == owner+1 {
 			continue
 		}
-		walk(live, ids, func(p state.Pair) {
+		script.Walk(live, ids, func(p state.Pair) {
 			if row := script.RowOf(p.Val); inner == "" &&
 				len(live.Page(page[:0], at, row, row+state.BehindRank, 1)) > 0 {
 				inner = name

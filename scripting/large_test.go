@@ -157,7 +157,7 @@ func TestSubscribersAreCountedBesideTheState(t *testing.T) {
 			t.Errorf("%v: got %q, %v, want %s", c.call, r.Value, r.Failure, c.want)
 		}
 	}
-	now = m.last.Time + announceTime
+	now = m.last.Time + names.AnnounceSeconds*1e9
 	if got := show(t, m.Query(encode(t, names.Receivers, "a", 9)).Value); got != "0" {
 		t.Errorf("got %s receivers after their time", got)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/lint"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
@@ -37,11 +38,21 @@ func (v *view) losses(a *arguments) core.Result {
 		warnings = append(warnings, w)
 	}
 	answer := map[string]any{"warnings": warnings}
-	for _, w := range successionWarnings(v, target, next, src) {
+	for _, w := range v.notesOn(lint.Subject{Script: next, Text: target.Text}, src) {
 		notes, _ := answer["notes"].([]any)
 		answer["notes"] = append(notes, w)
 	}
 	return reply(answer)
+}
+
+// notesOn returns the warnings of package lint about installing next from src. An empty src stands
+// for a rollback.
+func (v *view) notesOn(next lint.Subject, src Source) []string {
+	running := lint.Subject{Script: v.s, Text: v.installed.Text}
+	if len(src.Text) == 0 {
+		return lint.OfRollback(v.v, running, next)
+	}
+	return lint.OfPush(v.v, running, next, src.Name)
 }
 
 // unfit returns why a script cannot run the call of a timer, or an empty string.
@@ -51,7 +62,7 @@ func unfit(s *script.Script, call []byte) string {
 	case !ok:
 		return fmt.Sprintf("has no command '%s'", c.Name)
 	case c.Arguments > f.Parameters && !f.Variadic:
-		return fmt.Sprintf("takes only %s in '%s'", counted(f.Parameters, "argument"), c.Name)
+		return fmt.Sprintf("takes only %s in '%s'", lint.Counted(f.Parameters, "argument"), c.Name)
 	}
 	return ""
 }
@@ -77,7 +88,7 @@ func (v *view) strandedTimers(next *script.Script) (warnings []string) {
 	}
 	for _, why := range slices.Sorted(maps.Keys(counts)) {
 		warnings = append(warnings, fmt.Sprintf("version %d %s, so it cannot run %s; such timers are %s",
-			next.Version, why, counted(counts[why], "timer"), fate))
+			next.Version, why, lint.Counted(counts[why], "timer"), fate))
 	}
 	return warnings
 }
@@ -102,7 +113,7 @@ func (v *view) strandedCalls(next *script.Script) (warnings []string) {
 	}
 	counts := map[string]int{}
 	pending, held := script.CallsKey(script.PendingCalls, ""), script.CallsKey(script.HeldCalls, "")
-	walk(v.v, at, func(p state.Pair) {
+	script.Walk(v.v, at, func(p state.Pair) {
 		if kind := p.Key[:min(len(p.Key), len(held))]; kind != pending && kind != held {
 			return
 		}
@@ -116,7 +127,7 @@ func (v *view) strandedCalls(next *script.Script) (warnings []string) {
 	for _, why := range slices.Sorted(maps.Keys(counts)) {
 		warnings = append(warnings, fmt.Sprintf("version %d %s, so it cannot take the answers to %s; "+
 			"such calls are held; see raft-client calls list", next.Version, why,
-			counted(counts[why], "outside call")))
+			lint.Counted(counts[why], "outside call")))
 	}
 	return warnings
 }
@@ -127,7 +138,7 @@ func (v *view) lostExpiries(next *script.Script) (warnings []string) {
 		at := slices.Index(v.v.Names(), c.Name+script.ExpiryTimes)
 		if !c.Expires && at >= 0 && v.v.Len(at) > 0 {
 			warnings = append(warnings, fmt.Sprintf("version %d declares '%s' without expires, so %s "+
-				"will never expire", next.Version, c.Name, counted(v.v.Len(at), "row")))
+				"will never expire", next.Version, c.Name, lint.Counted(v.v.Len(at), "row")))
 		}
 	}
 	return warnings
@@ -153,9 +164,3 @@ func (v *view) unfinishedConversions(next *script.Script) (warnings []string) {
 }
 
 // counted returns a number with a noun in the right form.
-func counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}

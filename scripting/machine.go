@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -51,14 +52,16 @@ type Machine struct {
 
 	// Each part owns the state of one concern, and has no pointer to the Machine. Apply is the only
 	// writer of all. withoutScript connects them.
-	observers observers
-	sweeper   sweeper
-	timers    timers
-	bulk      bulk
-	outside   outside
-	builder   builder
-	growth    growth
-	linked    linked
+	sweeper sweeper
+	timers  timers
+	bulk    bulk
+	outside outside
+	builder builder
+	growth  growth
+	linked  linked
+
+	observers   watch.Observers
+	subscribers watch.Subscribers
 
 	config    Config
 	local     Source
@@ -179,7 +182,6 @@ func withoutScript(local Source, c Config) *Machine {
 	m := &Machine{config: c, local: local}
 	m.effects, m.sizeOf = effects.New(), m.size
 	m.footprint = footprint{of: &m.active, sizes: &m.sizes}
-	m.observers = observers{active: &m.active}
 	m.sweeper = sweeper{active: &m.active, observers: &m.observers, executing: &m.executing}
 	m.timers = timers{
 		active: &m.active, execute: m.executeOwn, reload: m.reloadBroken, spent: &m.spent,
@@ -437,7 +439,7 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 
 // commit commits a command or a transaction.
 func (m *Machine) commit(e *core.Entry) {
-	m.observers.observe(e)
+	m.observers.Observe(e, m.writer, m.space)
 	m.space.Commit()
 	m.sweeper.findExpiry()
 	m.effects.Commit()

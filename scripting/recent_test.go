@@ -160,14 +160,13 @@ func TestChangesThatAreKeptAreBounded(t *testing.T) {
 	if n := MaxRecentSize / (64 << 10); first.(int64) < 400-int64(n) || first.(int64) > 403-int64(n) {
 		t.Errorf("kept from %v", first)
 	}
-	if n := len(events); n == 0 || n > maxListedSize/(64<<10) ||
-		r.observers.recent.size > MaxRecentSize {
-		t.Errorf("got %d changes at once, %d bytes kept", n, r.observers.recent.size)
+	if n := len(events); n == 0 || n > maxListedSize/(64<<10) {
+		t.Errorf("got %d changes at once", n)
 	}
-	r.index += recentPatience
+	r.index += 1 << 20 // without a query
 	r.call("put", 1, 1)
-	if len(r.observers.recent.kept) > 0 || r.observers.recent.on {
-		t.Errorf("%d changes are kept though nobody has asked for long", len(r.observers.recent.kept))
+	if events, first, _ := r.ask(nil, 0, 10); len(events) > 0 || first != nil {
+		t.Errorf("%d changes are kept from %v though nobody has asked for long", len(events), first)
 	}
 	begin()
 	r.call("put", 1, 1)

@@ -38,7 +38,7 @@ func (m *Machine) replaceScript(
 			s.Doubt = outcomeOf(f)
 		}
 	}
-	m.observers.observe(e)
+	m.observers.Observe(e, m.writer, m.space)
 	m.space.Commit()
 	m.effects.Commit()
 	m.activate(next.InstallAt(e.Index, past), s, m.space)
@@ -254,7 +254,7 @@ func hasOwnedRows(s *script.Script, v *state.View, number int) bool {
 		if len(first) == 0 {
 			return false
 		}
-		row := rowPrefix(first[0].Key)
+		row := script.RowPrefix(first[0].Key)
 		if _, isDeleted := v.Get(gone, state.StringKey(nil, row)); !isDeleted {
 			return true
 		}
@@ -272,6 +272,22 @@ func forgetCompanions(s *script.Script, space *state.Space) {
 			strings.HasSuffix(name, script.DeletedRows) { // these rows are deleted once it is declared again
 			continue
 		}
-		walk(live, i, func(p state.Pair) { space.Set(i, script.Raw(p.Key), nil) })
+		script.Walk(live, i, func(p state.Pair) { space.Set(i, script.Raw(p.Key), nil) })
 	}
+}
+
+// shownRow formats the key of a row for a message, with its owner. It may read all owners.
+func shownRow(s *script.Script, v *state.View, number int, key string) string {
+	shown, of := script.ShownKey(key), s.Collections[number].Of
+	if of == 0 {
+		return shown
+	}
+	ids, _ := s.Companion(of-1, script.RowIDs)
+	owner := "a deleted row whose memory is not freed yet"
+	script.Walk(v, ids, func(p state.Pair) {
+		if script.RowOf(p.Val) == script.RowPrefix(key) {
+			owner = script.ShownKey(p.Key)
+		}
+	})
+	return shown + " within " + owner
 }

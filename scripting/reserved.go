@@ -113,6 +113,12 @@ func (a *arguments) whole() uint32 {
 	return 0
 }
 
+// openArray reads the head of an array. Its elements are the next arguments.
+func (a *arguments) openArray() {
+	head := a.next(value.Array)
+	a.left += head.Len
+}
+
 // end returns a failure if the arguments were wrong, or more than were read.
 func (a *arguments) end() *core.Failure {
 	if a.problem == "" && (a.left > 0 || a.c.R.More()) {

@@ -169,5 +169,5 @@ func runSeed(m *Machine, _ *core.Entry, a *arguments) (core.Result, error) {
 }
 
 func runAnnounce(m *Machine, e *core.Entry, a *arguments) (core.Result, error) {
-	return m.observers.announce(e, a), nil
+	return m.announce(e, a), nil
 }

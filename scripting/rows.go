@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
@@ -32,7 +33,7 @@ const (
 // sweeper deletes the rows that have expired, and those whose owner is gone.
 type sweeper struct {
 	*active
-	observers *observers
+	observers *watch.Observers
 	executing *executing
 
 	expiry  atomic.Int64  // when the next row expires, in milliseconds, or effects.Never

@@ -87,7 +87,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	m.linked.addRestored(next)
 	m.last = core.Entry{}
 	m.time.Store(0)
-	m.observers.forget()
+	m.observers.Forget()
 	m.effects.Replace(events)
 	m.notify()
 	return nil

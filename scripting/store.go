@@ -120,8 +120,8 @@ func (m *Machine) store(e *core.Entry, p *put, at *state.Sought) core.Result {
 	if m.meter != nil {
 		m.meter.add(m.writer, p.Name, m.spent, result.Failure != nil)
 	}
-	if room != 0 || m.observers.observed() {
-		m.observers.observe(e)
+	if room != 0 || m.observers.IsActive() {
+		m.observers.Observe(e, m.writer, m.space)
 		m.space.Commit()
 	}
 	return result

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
@@ -12,7 +13,7 @@ import (
 // bulk writes the items of stores, the commands that need no interpreter.
 type bulk struct {
 	*active
-	observers *observers
+	observers *watch.Observers
 	sweeper   *sweeper
 
 	items []item // those of the current command
@@ -99,7 +100,7 @@ func (b *bulk) storeSome(st *script.Store, data []byte, some []item, index core.
 // write writes a value of a command that cannot fail. It commits, unless there is an observer, a
 // transaction, a size limit or a bound.
 func (b *bulk) write(st *script.Store, q *state.Sought, val []byte, index core.Index) {
-	if b.observers.observed() || b.inTransaction || b.limit.bytes != 0 || b.bounds.refusal != nil {
+	if b.observers.IsActive() || b.inTransaction || b.limit.bytes != 0 || b.bounds.refusal != nil {
 		b.space.SetStamped(q, val, st.Stamping, int64(index))
 		b.sweeper.findExpiry()
 	} else if b.space.PutStamped(q, val, st.Stamping, int64(index)) {

@@ -36,7 +36,7 @@ func zoneRulesIn(v *state.View) zoneRules {
 	if at < 0 {
 		return z
 	}
-	walk(v, at, func(p state.Pair) {
+	script.Walk(v, at, func(p state.Pair) {
 		if name, _, _ := state.SplitKey(p.Key); name != "" {
 			z.stored[strings.Clone(name)] = script.ZoneOfRow(p.Val)
 			return

@@ -4,6 +4,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
@@ -13,20 +14,20 @@ const maxKeptBytes = 8 << 20
 
 // View freezes the state in constant time for queries beside Apply; see core.Reader.
 func (m *Machine) View() (core.View, error) {
-	m.observers.heed(m.last.Index)
+	m.observers.Heed(m.last.Index)
 	return &view{
 		installed: m.installed.Load(), last: m.last, v: m.space.View(), effects: m.effects.View(),
-		recent: &m.observers.recent, subscribers: &m.observers.subscribers, wall: m.wall,
+		recent: m.observers.Recent(), subscribers: &m.subscribers, wall: m.wall,
 		isFrozen: true,
 	}, nil
 }
 
 // liveView returns the current state, for the goroutine that applies.
 func (m *Machine) liveView() *view {
-	m.observers.heed(m.last.Index)
+	m.observers.Heed(m.last.Index)
 	return &view{
 		installed: m.installed.Load(), last: m.last, v: m.live, effects: m.effects.Live(),
-		recent: &m.observers.recent, subscribers: &m.observers.subscribers, wall: m.wall,
+		recent: m.observers.Recent(), subscribers: &m.subscribers, wall: m.wall,
 		request: &core.Request{User: m.user, Claims: m.claims},
 	}
 }
@@ -37,8 +38,8 @@ type view struct {
 	v         *state.View
 
 	effects     *state.View // events and timers; nil: none
-	recent      *recent
-	subscribers *subscribers
+	recent      *watch.Recent
+	subscribers *watch.Subscribers
 	wall        func() int64 // may be nil
 	batches     batchRun
 	isFrozen    bool // it is not the view of an entry, so no replicated result depends on it

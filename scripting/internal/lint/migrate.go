@@ -10,9 +10,9 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
 
-// RepeatedMigration returns a warning if next has the function migrate of the running script, and
+// repeatedMigration returns a warning if next has the function migrate of the running script, and
 // that does not read the version. It returns nil otherwise. file is the main file of next.
-func RepeatedMigration(running, next Subject, file string) *bundle.ScriptError {
+func repeatedMigration(running, next Subject, file string) *bundle.ScriptError {
 	if !running.Has(script.Migrate) || !next.Has(script.Migrate) {
 		return nil
 	}

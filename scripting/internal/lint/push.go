@@ -1,4 +1,4 @@
-package scripting
+package lint
 
 import (
 	"fmt"
@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
-	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
-	"github.com/tidelock-raft/tidelock/scripting/internal/lint"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
@@ -21,31 +19,57 @@ const sampledRows = 500
 // succession compares a script with the one that a push or rollback would install.
 type succession struct {
 	rows          *state.View
-	running, next lint.Subject
+	running, next Subject
 	file          string // the main file of next
 }
 
-// successionWarnings returns the warnings about a change of the script that no comment silences.
-func successionWarnings(v *view, next *installed.Script, s *script.Script, src Source) []string {
-	file := src.Name
-	c := succession{v.v, lint.Subject{Script: v.s, Text: v.installed.Text},
-		lint.Subject{Script: s, Text: next.Text}, file}
-	if len(src.Text) == 0 {
-		return c.ofRollback()
-	}
+// OfPush returns the warnings about replacing running by next that no comment silences. rows is the
+// state of running, and file is the main file of next.
+func OfPush(rows *state.View, running, next Subject, file string) []string {
+	c := succession{rows, running, next, file}
 	all := slices.Concat(c.emptyIndexes(), c.hiddenRows(), c.movedWebhooks())
-	if w := lint.RepeatedMigration(c.running, c.next, file); w != nil && s.Version > v.s.Version {
+	if w := repeatedMigration(running, next, file); w != nil && next.Version > running.Version {
 		all = append(all, w)
 	}
 	var texts []string
 	for _, w := range slices.DeleteFunc(all, bundle.IgnoresOf(file, next.Text).Silences) {
 		texts = append(texts, w.Error())
 	}
-	if s.Has(script.Migrate) && s.Has(script.Invariant) && !s.Rules.ChecksInvariant {
+	if next.Has(script.Migrate) && next.Has(script.Invariant) && !next.Rules.ChecksInvariant {
 		texts = append(texts, "the invariant is not checked after migrate in this version of the "+
 			"language; run raft-client cluster upgrade first, or tidelock test --random 1000 --from FILE")
 	}
 	return texts
+}
+
+// OfRollback describes what a rollback from running to next leaves as running has made it.
+func OfRollback(rows *state.View, running, next Subject) (warnings []string) {
+	c := succession{rows, running, next, next.Name + ".lua"}
+	for _, w := range c.movedWebhooks() {
+		warnings = append(warnings, w.Error())
+	}
+	if running.Has(script.Migrate) && !running.Has(script.Rollback) &&
+		next.Version < running.Version {
+		warnings = append(warnings, fmt.Sprintf("version %d has migrate and no rollback, so the data "+
+			"stays migrated; the migrate of the next push gets from = %d, and must not do that work again",
+			running.Version, next.Version))
+	}
+	for _, m := range running.Collections {
+		if m.Converts && c.count(m.Name) > 0 && next.Number(m.Name) >= 0 {
+			warnings = append(warnings, fmt.Sprintf("version %d has convert.%s, and its rows stay in the "+
+				"new form; if version %d cannot read that, push a version that converts them back",
+				running.Version, m.Name, next.Version))
+		}
+	}
+	return warnings
+}
+
+// Counted returns a number with a noun, which gets an s unless the number is 1.
+func Counted(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 // count returns the number of rows of a collection.
@@ -56,35 +80,13 @@ func (c succession) count(name string) int {
 	return 0
 }
 
-// ofRollback describes what a rollback leaves as the newer version has made it.
-func (c succession) ofRollback() (warnings []string) {
-	c.file = c.next.Name + ".lua"
-	for _, w := range c.movedWebhooks() {
-		warnings = append(warnings, w.Error())
-	}
-	if c.running.Has(script.Migrate) && !c.running.Has(script.Rollback) &&
-		c.next.Version < c.running.Version {
-		warnings = append(warnings, fmt.Sprintf("version %d has migrate and no rollback, so the data "+
-			"stays migrated; the migrate of the next push gets from = %d, and must not do that work again",
-			c.running.Version, c.next.Version))
-	}
-	for _, m := range c.running.Collections {
-		if m.Converts && c.count(m.Name) > 0 && c.next.Number(m.Name) >= 0 {
-			warnings = append(warnings, fmt.Sprintf("version %d has convert.%s, and its rows stay in the "+
-				"new form; if version %d cannot read that, push a version that converts them back",
-				c.running.Version, m.Name, c.next.Version))
-		}
-	}
-	return warnings
-}
-
 // hiddenRows describes the collections with rows that the next script no longer declares.
 func (c succession) hiddenRows() (warnings []*bundle.ScriptError) {
 	for _, m := range c.running.Collections {
 		if n := c.count(m.Name); n > 0 && c.next.Number(m.Name) < 0 {
 			warnings = append(warnings, bundle.Warn("hidden-rows", c.file, 0, fmt.Sprintf("version %d "+
 				"does not declare '%s', so it keeps %s out of reach; declare the name again to use or "+
-				"delete them", c.next.Version, m.Name, counted(n, "row"))))
+				"delete them", c.next.Version, m.Name, Counted(n, "row"))))
 		}
 	}
 	return warnings
@@ -131,7 +133,7 @@ func (c succession) emptyIndexes() (warnings []*bundle.ScriptError) {
 			line, _ := strconv.Atoi(strings.Trim(rest, ": "))
 			warnings = append(warnings, c.warn("empty-index", file, line, fmt.Sprintf("none of %s of "+
 				"'%s' has all fields of the index '%s', so it neither finds nor guards them; check the "+
-				"spelling of %s", counted(min(n, 2*sampledRows), "sampled row"), m.Name, x.Name,
+				"spelling of %s", Counted(min(n, 2*sampledRows), "sampled row"), m.Name, x.Name,
 				strings.Join(x.Fields, ", "))))
 		}
 	}
