@@ -111,8 +111,22 @@ func (c *conn) guardedStatus(r statusRequest) {
 		return
 	} else if err != nil {
 		reply = core.Reply{Err: err}
+	} else if r.status.Node == 0 {
+		reply = c.relayStatus(ctx, r.status.Clients)
 	}
 	(&caller{c, core.RequestQuery, guardedBytes}).Replied(r.id, reply)
+}
+
+// relayStatus asks a node for its status with the credentials in ctx. The status that a gateway
+// keeps is only the public part, in which a client would take each missing field for a fact.
+func (c *conn) relayStatus(ctx context.Context, own *core.ClientsStatus) (reply core.Reply) {
+	status, err := c.guard.StatusFor(ctx)
+	if err != nil {
+		return core.Reply{Err: err}
+	}
+	status.Clients = own
+	reply.Result.Value, reply.Err = json.Marshal(&status)
+	return reply
 }
 
 // publicPart returns what a gateway or a probe needs to know whether a node is ready and leads,

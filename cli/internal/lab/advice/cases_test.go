@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/faults"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/backup"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
 func TestWhyWithoutATokenHasARemedy(t *testing.T) {
@@ -31,6 +32,26 @@ func TestWhyWithoutATokenHasARemedy(t *testing.T) {
 			if failed == nil || failed.code != exit.Failed ||
 				slices.ContainsFunc(want, func(part string) bool { return !strings.Contains(got, part) }) {
 				t.Errorf("got %s, %v\nwant exit code 1, and %q", got, err, want)
+			}
+		}
+	})
+}
+
+// TestGatewayPassesOnTheWholeStatus asks a gateway, which itself may read only the public part.
+func TestGatewayPassesOnTheWholeStatus(t *testing.T) {
+	scenario{seed: 1, voters: 3, parts: "mistakes,access"}.run(t, func(o *operator) {
+		for _, h := range o.known() {
+			h.isUnreached = true
+		}
+		o.rewire()
+		r, err := o.console.why(asking{hasToken: true})
+		o.Check(err)
+		if !strings.HasPrefix(r.Headline, "3 voters") {
+			t.Errorf("got %q, want 3 voters", r.Headline)
+		}
+		for _, f := range r.Findings {
+			if f.Severity == diagnose.Error {
+				t.Errorf("got the error %s: %s", f.Cause, f.Text)
 			}
 		}
 	})
