@@ -59,8 +59,8 @@ func (l checker) inUse() (segments []*segment, flawed []core.Damage, err error) 
 		return nil, nil, core.ErrClosed
 	}
 	segments = slices.Clone(l.index.segments)
-	if l.next != nil {
-		segments = append(segments, l.next)
+	if next := l.pool.peekNext(); next != nil {
+		segments = append(segments, next)
 	}
 	for _, id := range l.index.ids() {
 		if err := l.index.damage(id); err != nil {
@@ -75,7 +75,7 @@ func (l checker) endOf(s *segment) (at int64, isInUse bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	switch {
-	case s == l.next:
+	case s == l.pool.peekNext():
 		return firstFrame, true
 	case s == l.active():
 		return l.end.at, true

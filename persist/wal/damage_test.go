@@ -549,7 +549,7 @@ func TestLittleRoomIsLeftToOthers(t *testing.T) {
 		i++
 		write(t, l, core.Update{Group: 1, Entries: entries(1, i, i+1, 100)})
 	}
-	for len(l.index.segments) < 3 || l.next != nil {
+	for len(l.index.segments) < 3 || l.pool.peekNext() != nil {
 		put()
 	}
 	for full = true; !l.Short(); {
@@ -565,7 +565,7 @@ func TestLittleRoomIsLeftToOthers(t *testing.T) {
 	write(t, l, core.Update{Group: 1, Snapshot: &core.SnapshotMeta{
 		Position: core.Position{Term: 1, Index: i}, Membership: install(1).Install.Membership,
 	}, Compact: i})
-	if l.Short() || l.next == nil {
+	if l.Short() || l.pool.peekNext() == nil {
 		t.Error("nothing was made of the room that there is again")
 	}
 }

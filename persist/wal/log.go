@@ -46,20 +46,15 @@ type Log struct {
 	mu          sync.RWMutex
 	index       index
 	closed      bool
-	next        *segment   // created, but not yet active
 	wanted      bool       // maintain should create the next segment
 	meanFrame   int64      // mean length of recent frames
 	retired     []*segment // removed from the index, but not from the disk; oldest first
-	spares      []*segment // old files to be reused for new segments
 	syncFailure error      // a failed sync in maintain; the next Write returns it
 
-	// maintaining is held while segments are created and removed; see lockMaintaining.
-	maintaining   sync.Mutex
-	waiting       atomic.Int32  // goroutines that wait for maintaining
-	hurry         chan struct{} // see endRest; nil: Config.Inline
+	pool          pool
 	short         atomic.Bool   // the last attempt to create a segment failed with core.ErrFull
 	fitting       atomic.Int64  // the longest segment that the disk has room for; see measure
-	removalFailed bool          // guarded by maintaining; segments are no longer removed
+	removalFailed bool          // guarded by pool.files; segments are no longer removed
 	wake          chan struct{} // nil: Config.Inline
 	ended         chan struct{}
 
@@ -93,7 +88,7 @@ func Open(fsys vfs.FS, dir string, c Config) (*Log, error) {
 	l.untidy.Store(true)
 	if !l.config.Inline {
 		l.wake, l.ended = make(chan struct{}, 1), make(chan struct{})
-		l.hurry = make(chan struct{}, 1)
+		l.pool.hurry = make(chan struct{}, 1)
 		go l.maintainLoop() // ended by Close
 	}
 	l.retire()
@@ -115,7 +110,8 @@ func (l *Log) open() error {
 	}
 	r := recovery{tolerates: true}
 	if err = r.run(l.fs.OpenReadWrite, l.dir, list); err == nil {
-		l.index, l.end, l.next, l.proved, l.dropped = r.index, r.end, r.next, r.proved, r.dropped
+		l.index, l.end, l.proved, l.dropped = r.index, r.end, r.proved, r.dropped
+		l.pool.putNext(r.next)
 		for _, damage := range r.found {
 			l.config.Logger.Error("the log is damaged; it is read past the damage", "cause", damage)
 		}
@@ -156,7 +152,7 @@ func (l *Log) begin(needsSummary bool) error {
 	}
 	switch {
 	case l.end.kind == frameSeal:
-		return l.activate(l.next)
+		return l.activate(l.pool.peekNext())
 	case needsSummary:
 		return l.keepSummary()
 	}
@@ -166,8 +162,8 @@ func (l *Log) begin(needsSummary bool) error {
 // report logs the end of the log if it was not closed.
 func (l *Log) report() {
 	s := l.active()
-	if l.end.at == firstFrame && l.next != nil {
-		s = l.next
+	if next := l.pool.peekNext(); l.end.at == firstFrame && next != nil {
+		s = next
 	}
 	if l.end.torn {
 		l.config.Logger.Warn("the log ends in a batch that was not finished; it is dropped",
@@ -264,7 +260,7 @@ func (l *Log) Close() error {
 	l.closed = true
 	l.mu.Unlock()
 	if l.wake != nil {
-		l.endRest()
+		l.pool.endRest()
 		close(l.wake)
 		<-l.ended
 	}
@@ -273,7 +269,8 @@ func (l *Log) Close() error {
 	if l.failed == nil && l.syncFailure == nil {
 		errs = append(errs, l.prove())
 	}
-	for _, list := range [][]*segment{l.index.segments, l.retired, l.spares, {l.next}} {
+	unused := append(l.pool.takeSpares(), l.pool.takeNext())
+	for _, list := range [][]*segment{l.index.segments, l.retired, unused} {
 		for _, s := range list {
 			if s != nil {
 				errs = append(errs, s.release())

@@ -96,11 +96,11 @@ func (l *Log) maintain() {
 // maintainOnce makes or removes one segment, and reports whether it did. A Write that needs the
 // next segment thus waits for one removal at most.
 func (l *Log) maintainOnce() bool {
-	l.lockMaintaining()
-	defer l.maintaining.Unlock()
+	l.pool.lockFiles()
+	defer l.pool.unlockFiles()
 	l.measure()
 	l.mu.RLock()
-	wanted, retired := l.wanted && l.next == nil, l.retired
+	wanted, retired := l.wanted && l.pool.peekNext() == nil, l.retired
 	if l.removalFailed {
 		retired = nil
 	}
@@ -156,7 +156,7 @@ func fittingBytes(free, size uint64) int64 {
 	return max(int64(min(free/freeFraction, size/diskFraction))/minSegmentBytes, 1) * minSegmentBytes
 }
 
-// makeNext makes the next segment. The caller holds maintaining.
+// makeNext makes the next segment. The caller holds pool.files.
 func (l *Log) makeNext(size int64, pace zeroPace) error {
 	l.mu.Lock()
 	l.wanted = false
@@ -164,11 +164,8 @@ func (l *Log) makeNext(size int64, pace zeroPace) error {
 		pace = nil
 	}
 	h := l.header(l.active().number+1, alignUp(size))
-	var spare *segment
-	if n := len(l.spares); n > 0 && l.spares[n-1].size >= size {
-		spare, l.spares = l.spares[n-1], l.spares[:n-1]
-	}
 	l.mu.Unlock()
+	spare := l.pool.takeSpare(size)
 	if h.number > 1<<32-1 || h.size > maxSegmentBytes*2 {
 		return fmt.Errorf("create segment %d of %d bytes: %w", h.number, h.size, core.ErrTooLarge)
 	}
@@ -177,33 +174,25 @@ func (l *Log) makeNext(size int64, pace zeroPace) error {
 	if err != nil {
 		return err
 	}
-	l.mu.Lock()
-	l.next = s
-	l.mu.Unlock()
+	l.pool.putNext(s)
 	return nil
 }
 
 // ensureNext makes a next segment of at least this size, unless there is one.
 func (l *Log) ensureNext(size int64) error {
-	l.mu.RLock()
-	isReady := l.next != nil && l.next.size >= size
-	l.mu.RUnlock()
-	if isReady { // without waiting for a removal
+	if l.pool.hasNext(size) { // without waiting for a removal
 		return nil
 	}
-	l.lockMaintaining()
-	defer l.maintaining.Unlock()
+	l.pool.lockFiles()
+	defer l.pool.unlockFiles()
 	l.measure()
-	l.mu.Lock()
-	s := l.next
-	if s != nil && s.size >= size {
-		l.mu.Unlock()
+	if l.pool.hasNext(size) {
 		return nil
 	}
-	l.next = nil
+	l.mu.RLock()
 	size = max(size, l.nextSize())
-	l.mu.Unlock()
-	if s != nil {
+	l.mu.RUnlock()
+	if s := l.pool.takeNext(); s != nil {
 		if err := l.remove(s); err != nil {
 			return err
 		}
@@ -227,11 +216,9 @@ func (l *Log) retire() {
 
 // recycle removes the oldest segment, or keeps its file as a spare. It syncs the directory each
 // time: otherwise a crash could restore an older segment without a newer one, and leave a gap in
-// the log. The caller holds maintaining.
+// the log. The caller holds pool.files.
 func (l *Log) recycle(s *segment) error {
-	l.mu.RLock()
-	keep := s.size == l.config.SegmentBytes && s.size == l.fitting.Load() && len(l.spares) < maxSpares
-	l.mu.RUnlock()
+	keep := s.size == l.config.SegmentBytes && s.size == l.fitting.Load() && l.pool.wantsSpare()
 	keep = keep && !s.isDamaged.Load()
 	if keep = keep && s.refs.Load() == 1; keep { // no read is in progress, and none can begin
 		if err := l.fs.Rename(s.path, s.path+temporary); err != nil {
@@ -248,10 +235,10 @@ func (l *Log) recycle(s *segment) error {
 	defer l.mu.Unlock()
 	l.retired = l.retired[1:]
 	if keep {
-		l.spares = append(l.spares, s)
+		l.pool.putSpare(s)
 		l.untidy.Store(true)
 	}
-	l.wanted = l.wanted || l.next == nil && l.short.Load()
+	l.wanted = l.wanted || l.pool.peekNext() == nil && l.short.Load()
 	return nil
 }
 

@@ -38,7 +38,7 @@ func (r *recovery) compact(compactions []core.Update) {
 func (r *recovery) readOnly(fsys vfs.FS, dir string) *Log {
 	l := &Log{
 		fs: fsys, dir: dir, lock: io.NopCloser(nil), failed: errReadOnly,
-		index: r.index, end: r.end, next: r.next,
+		index: r.index, end: r.end, pool: pool{next: r.next},
 	}
 	l.checker = checker{l}
 	return l

@@ -81,19 +81,12 @@ func (l checker) poison(err error) error {
 
 // leaveDamaged is step 1. It first removes a next segment that is damaged.
 func (l checker) leaveDamaged() error {
-	l.lockMaintaining()
-	l.mu.Lock()
-	next := l.next
-	isDamaged := next != nil && next.isDamaged.Load()
-	if isDamaged {
-		l.next = nil
-	}
-	l.mu.Unlock()
+	l.pool.lockFiles()
 	var err error
-	if isDamaged {
-		err = l.remove(next)
+	if next := l.pool.peekNext(); next != nil && next.hasDamage() {
+		err = l.remove(l.pool.takeNext())
 	}
-	l.maintaining.Unlock()
+	l.pool.unlockFiles()
 	if err == nil && l.end.kind == frameSeal { // the disk was full after the seal
 		err = l.checkpoint()
 	}
@@ -143,9 +136,9 @@ func (l checker) evacuate(s *segment, pace func(int) error) (err error) {
 // reads a retired segment for as long as its file exists.
 func (l checker) removeRetired() error {
 	l.retire()
-	l.lockMaintaining()
+	l.pool.lockFiles()
 	l.removalFailed = false
-	l.maintaining.Unlock()
+	l.pool.unlockFiles()
 	l.maintain()
 	l.mu.RLock()
 	defer l.mu.RUnlock()

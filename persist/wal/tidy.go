@@ -125,12 +125,9 @@ func (t *tidier) sparse(room, worth int64) (last *segment, fresh int64) {
 
 func (t *tidier) removeSpares() error {
 	l := t.log
-	l.lockMaintaining()
-	l.mu.Lock()
-	spares := l.spares
-	l.spares = nil
-	l.mu.Unlock()
-	l.maintaining.Unlock()
+	l.pool.lockFiles()
+	spares := l.pool.takeSpares()
+	l.pool.unlockFiles()
 	var errs error
 	for _, s := range spares {
 		errs = errors.Join(errs, l.remove(s))
@@ -152,11 +149,8 @@ func (t *tidier) shorten(s *segment, size int64) error {
 		l.untidy.Store(!isUnwritable)
 		return nil
 	}
-	l.lockMaintaining() // before a Write can look for the next segment
-	l.mu.Lock()
-	long := l.next
-	l.next = nil
-	l.mu.Unlock()
+	l.pool.lockFiles() // before a Write can look for the next segment
+	long := l.pool.takeNext()
 	l.writing.Unlock()
 	var err error
 	if long != nil {
@@ -165,7 +159,7 @@ func (t *tidier) shorten(s *segment, size int64) error {
 	if err == nil {
 		err = l.makeNext(size, atOnce)
 	}
-	l.maintaining.Unlock()
+	l.pool.unlockFiles()
 	if err != nil {
 		return err
 	}

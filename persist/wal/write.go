@@ -154,7 +154,7 @@ func (l *Log) append(kind frameKind) error {
 	// after a failed attempt, the next one waits until a segment was removed, a Write needs it, or a
 	// refused frame fits.
 	mayFit := l.refused.Swap(false) || !l.short.Load()
-	l.wanted = l.wanted || l.next == nil && l.end.at > s.size/2 && mayFit
+	l.wanted = l.wanted || l.end.at > s.size/2 && mayFit && l.pool.peekNext() == nil
 	l.meanFrame += (int64(len(l.builder.buf)) - l.meanFrame) / meanFrames
 	return nil
 }
@@ -215,10 +215,7 @@ func (l *Log) rotate(frame int64) error {
 	if err := l.append(frameSeal); err != nil {
 		return err
 	}
-	l.mu.RLock()
-	s := l.next
-	l.mu.RUnlock()
-	return l.activate(s)
+	return l.activate(l.pool.peekNext())
 }
 
 func (l *Log) checkpointBytes() (length int64) {
@@ -232,8 +229,9 @@ func (l *Log) checkpointBytes() (length int64) {
 func (l *Log) activate(s *segment) error {
 	l.mu.Lock()
 	l.index.segments = append(l.index.segments, s)
-	if s == l.next { // in the same step, so that Check and maintain always find the segment
-		l.next, l.wanted = nil, false
+	if s == l.pool.peekNext() { // in the same step, so that Check and maintain always find the segment
+		l.pool.takeNext()
+		l.wanted = false
 	}
 	l.end.at = firstFrame // Check reads it under mu
 	l.mu.Unlock()

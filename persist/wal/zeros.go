@@ -56,34 +56,12 @@ func (l *Log) besideWrites() zeroPace {
 	return func() bool {
 		if now := l.written.Load(); now != written {
 			written = now
-			select {
-			case <-time.After(min(restRatio*time.Since(began), maxRest)):
-			case <-l.hurry:
-			}
+			l.pool.rest(min(restRatio*time.Since(began), maxRest))
 		}
 		began = time.Now()
 		l.mu.RLock()
 		defer l.mu.RUnlock()
 		size := l.active().size
-		return !l.closed && l.waiting.Load() == 0 && size-l.end.at >= size/lastFraction
-	}
-}
-
-// lockMaintaining locks Log.maintaining. If its holder is writing zeros, those end.
-func (l *Log) lockMaintaining() {
-	if l.maintaining.TryLock() {
-		return
-	}
-	l.waiting.Add(1)
-	defer l.waiting.Add(-1)
-	l.endRest()
-	l.maintaining.Lock()
-}
-
-// endRest ends the current or the next rest of besideWrites.
-func (l *Log) endRest() {
-	select {
-	case l.hurry <- struct{}{}:
-	default: // already signalled, or there are no rests
+		return !l.closed && !l.pool.isAwaited() && size-l.end.at >= size/lastFraction
 	}
 }
