@@ -80,11 +80,14 @@ func (p *parts) checkPresent(ctx context.Context) error {
 	}
 	removal := p.records.SmallFiles().Removal(err)
 	isCured := func() bool { return p.records.Present() == nil }
-	lacksRoom := removal != nil && p.scrubber.Rescue(removal, isCured)
-	if lacksRoom && p.disk.Release() {
-		lacksRoom = p.scrubber.Rescue(removal, isCured)
+	var obstacle error
+	if removal != nil {
+		obstacle = p.scrubber.Rescue(removal, isCured)
 	}
-	if isCured() || lacksRoom && p.ended.Suspend() {
+	if errors.Is(obstacle, core.ErrFull) && p.disk.Release() {
+		obstacle = p.scrubber.Rescue(removal, isCured)
+	}
+	if isCured() || errors.Is(obstacle, core.ErrFull) && p.ended.Suspend() {
 		return nil
 	}
 	return err

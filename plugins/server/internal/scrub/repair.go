@@ -2,6 +2,7 @@ package scrub
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -175,9 +176,11 @@ func (s *Scrubber) dropEntries(list []core.Damage) (obstacle error) {
 
 // Rescue repairs at once what another process has removed: a small file, or a file of the store
 // that is still open. It does not wait for a check in progress, because writes to a removed file
-// would be lost in a crash. isCured reports afterwards whether the files are back. If they
-// lack room, the status lists the removal until a later call repairs it, or until EndRescue.
-func (s *Scrubber) Rescue(removal error, isCured func() bool) (lacksRoom bool) {
+// would be lost in a crash. isCured reports afterwards whether the files are back.
+//
+// It returns nil if they are, and an error that is core.ErrFull if they lack room. The status then
+// lists the removal until a later call repairs it, or until EndRescue.
+func (s *Scrubber) Rescue(removal error, isCured func() bool) error {
 	var err error
 	for _, name := range s.config.Files.Names() {
 		if err == nil && errors.Is(s.config.Files.Check(name), core.ErrCorrupt) {
@@ -193,22 +196,32 @@ func (s *Scrubber) Rescue(removal error, isCured func() bool) (lacksRoom bool) {
 		s.status.Found++
 		s.mu.Unlock()
 		s.addRepair(removal, nil)
-		return false
+		return nil
 	}
-	lacksRoom = !isFatal(err) && (errors.Is(err, core.ErrFull) || vfs.IsFull(err))
+	switch {
+	case err == nil:
+		return removal
+	case !isFatal(err) && (errors.Is(err, core.ErrFull) || vfs.IsFull(err)):
+		s.awaitRoom(removal, err)
+		return fmt.Errorf("replace a removed file: %w: %w", core.ErrFull, err)
+	}
+	s.config.Log.Error("a damaged file is not repaired", "err", removal, "cause", err)
+	// A fatal error may wrap a full disk, but room would not help. So the cause is not wrapped.
+	return fmt.Errorf("%w; it is not replaced: %v", removal, err)
+}
+
+// awaitRoom lists and logs a removal whose repair lacks room, unless one is listed.
+func (s *Scrubber) awaitRoom(removal, cause error) {
 	s.mu.Lock()
 	isNew := s.removed == nil
-	if lacksRoom && isNew {
-		s.removed = &damage{err: removal, found: time.Now(), obstacle: err}
+	if isNew {
+		s.removed = &damage{err: removal, found: time.Now(), obstacle: cause}
 	}
 	s.mu.Unlock()
-	if lacksRoom && isNew {
+	if isNew {
 		s.config.Log.Error("a file was removed, and there is no room to replace it: the node stores "+
-			"nothing until there is; do not stop it", "err", removal, "cause", err)
-	} else if err != nil && !lacksRoom {
-		s.config.Log.Error("a damaged file is not repaired", "err", removal, "cause", err)
+			"nothing until there is; do not stop it", "err", removal, "cause", cause)
 	}
-	return lacksRoom
 }
 
 // EndRescue notes that no file is missing.
