@@ -22,10 +22,22 @@ const (
 	maxListed = 1000
 )
 
+// pick is a way to choose the call for a probe.
+type pick int
+
+const (
+	pickNewest pick = iota // of the untried calls
+	pickSample             // of the untried calls; see sample
+	pickOldest             // of the untried calls
+	pickRetry              // the first that is due, or else the oldest untried call
+)
+
+// probeOrder has the turns of the probes. Without untried calls, every probe is a retry.
+var probeOrder = [...]pick{pickNewest, pickSample, pickRetry, pickSample, pickOldest, pickSample}
+
 // outage decides whether a service is down, and which call probes it then. The failures may be
-// those of the calls and not of the service, so the probes take turns between the newest call, a
-// retry and the oldest, with a sample of the untried calls after each. A call that has just been
-// made is tried first. A final answer resets the outage to its zero value.
+// those of the calls and not of the service, so the probes follow probeOrder. A call that has just
+// been made is tried first. A final answer resets the outage to its zero value.
 type outage struct {
 	failures int // weighted
 
@@ -109,13 +121,13 @@ func (q *queue) untilProbe(now time.Duration) (wait time.Duration, ok bool) {
 func (q *queue) pickProbe(now time.Duration) (call retry, isNew bool) {
 	o, last := &q.outage, len(q.untried)-1
 	isNew = last >= 0 && o.hasNew && o.nextNew <= now
-	switch turn := o.probes % 6; {
-	case isNew || last >= 0 && turn == 0:
+	switch turn := probeOrder[o.probes%len(probeOrder)]; {
+	case isNew || last >= 0 && turn == pickNewest:
 		call.id, q.untried = q.untried[last], q.untried[:last]
 		o.hasNew = false
-	case last < 0 || turn == 2 && len(q.retries) > 0 && q.retries[0].at <= now:
+	case last < 0 || turn == pickRetry && len(q.retries) > 0 && q.retries[0].at <= now:
 		call = heap.Pop(&q.retries).(retry)
-	case turn%2 == 1:
+	case turn == pickSample:
 		at := sample(o.probes/2, len(q.untried))
 		call.id, o.sampled, o.sampledAt = q.untried[at], q.untried[at], at
 		q.untried = slices.Delete(q.untried, at, at+1)
