@@ -74,7 +74,7 @@ func (m *machine) applyPart(entries []core.Entry, calls []engine.Call) (int, err
 // applyCommands applies commands until their results, which it leaves in m.results, are too large.
 func (m *machine) applyCommands(commands []core.Entry) error {
 	step := len(commands)
-	if _, ok := m.sm.Inner().(session.LargeReplier); ok {
+	if m.contract.LargeReplier != nil {
 		step = maxApplied
 	}
 	for done, bytes := 0, 0; done < len(commands) && bytes < maxResultBytes; done = len(m.results) {

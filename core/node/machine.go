@@ -39,14 +39,15 @@ type machine struct {
 
 	comparison comparison // read-only once the group is open
 
-	failed       bool             // an error occurred within a task: the state is undefined
-	sm           *session.Machine // wraps the user's machine
-	reader       core.Reader      // the user's machine if it implements core.Reader, else nil
-	at           core.Position    // of the newest entry applied
-	time         int64            // Entry.Time of that entry
-	restores     uint64           // number of tasks that replaced the state
-	queryWorker  uint64           // the query worker that got the last view
-	answered     int              // queries answered in the batch in running
+	failed       bool              // an error occurred within a task: the state is undefined
+	sm           *session.Machine  // wraps the user's machine
+	contract     *session.Contract // of the machine in sm
+	reader       core.Reader       // the user's machine if it implements core.Reader, else nil
+	at           core.Position     // of the newest entry applied
+	time         int64             // Entry.Time of that entry
+	restores     uint64            // number of tasks that replaced the state
+	queryWorker  uint64            // the query worker that got the last view
+	answered     int               // queries answered in the batch in running
 	results      []core.Result
 	commands     []core.Entry
 	parts        []core.NamedDigest
@@ -57,11 +58,11 @@ type machine struct {
 }
 
 func newMachine(h *Handler, g core.GroupID, sm core.StateMachine) *machine {
-	m := &machine{handler: h, group: g, sm: session.Wrap(sm)}
+	m := &machine{handler: h, group: g, sm: session.Wrap(sm), contract: session.ContractOf(sm)}
 	m.sm.Shrink(max(1, h.config.ShrinkTables))
 	m.leadership = leadership{group: g, since: h.config.Clock.Now()}
-	m.reader, _ = sm.(core.Reader)
-	m.usage.stateBytes = stateBytesOf(sm)
+	m.reader = m.contract.Reader
+	m.usage.stateBytes = stateBytesOf(m.contract)
 	if keeper := h.config.Digests; keeper != nil {
 		m.comparison.kind = keeper.KindOf(sm)
 	}
@@ -97,7 +98,7 @@ func (m *machine) describe(s *core.GroupStatus) {
 
 // refreshName asks the machine for its name, which entries can change.
 func (m *machine) refreshName() {
-	if s, ok := m.sm.Inner().(fmt.Stringer); ok {
+	if s := m.contract.Stringer; s != nil {
 		m.name = s.String()
 	}
 }
@@ -230,15 +231,11 @@ func (m *machine) count() {
 	}
 }
 
-// costlyDigester is a machine whose digest may take too long to compute after each batch. While it
-// does, the status has no digest; those at checkpoints are still compared.
-type costlyDigester interface{ IsDigestCostly() bool }
-
 // publish reports the applied index to the engine, and updates the digest for the status.
 func (m *machine) publish() {
 	m.refreshName()
 	newest := published{index: m.at.Index, time: m.time}
-	if d, ok := m.sm.Inner().(costlyDigester); !ok || !d.IsDigestCostly() {
+	if d := m.contract.CostlyDigester; d == nil || !d.IsDigestCostly() {
 		newest.digest = m.sm.Digest()
 	}
 	m.published = [...]published{newest, m.published[0]}
@@ -314,7 +311,7 @@ func (m *machine) restore(meta *core.SnapshotMeta) error {
 		return err
 	}
 	defer r.Close()
-	if d, ok := m.sm.Inner().(discarder); ok {
+	if d := m.contract.Discarder; d != nil {
 		d.Discard()
 	}
 	if err := m.sm.Restore(body(r)); err != nil {
@@ -322,10 +319,10 @@ func (m *machine) restore(meta *core.SnapshotMeta) error {
 	}
 	m.sm.SetLevel(meta.Membership.FeatureLevel())
 	m.at, m.time = meta.Position, meta.Time
-	if p, ok := m.sm.Inner().(core.Placed); ok {
+	if p := m.contract.Placed; p != nil {
 		p.Place(m.at)
 	}
-	if t, ok := m.sm.Inner().(core.Timed); ok {
+	if t := m.contract.Timed; t != nil {
 		t.Resume(m.time)
 	}
 	m.usage.restart()

@@ -2,14 +2,6 @@ package node
 
 import "github.com/tidelock-raft/tidelock/core"
 
-// discarder is a machine that can free its state before a Restore, so that the old and the new
-// state are not in memory together.
-type discarder interface{ Discard() }
-
-// reclaimer is a machine that keeps old versions of its rows for snapshots and views. Reclaim frees
-// some of those that are no longer needed, and changes no result.
-type reclaimer interface{ Reclaim() }
-
 // Reclaim makes a replica free memory that its state does not need. A snapshot that is being
 // written goes on without pauses, or is given up if another is replacing the state. The machine
 // frees old versions of its rows, which otherwise only commands do. Reclaim does not block.
@@ -35,9 +27,9 @@ func (m *machine) reclaim() {
 			m.pace.isAbandoned.Store(true)
 		}
 	}
-	r, ok := m.sm.Inner().(reclaimer)
+	r := m.contract.Reclaimer
 	// A job that follows a batch would write the state while done reads its digest.
-	if !ok || m.busy || m.freezing > 0 {
+	if r == nil || m.busy || m.freezing > 0 {
 		return
 	}
 	m.freezing++

@@ -73,7 +73,7 @@ func (c *comparison) lastingDigest(m *machine, whole uint64) engine.Digest {
 	d := engine.Digest{Group: m.group, At: m.at, Time: m.time, Kind: c.kind}
 	if c.kind == engine.DigestWhole {
 		d.Sum = whole
-	} else if inner, ok := m.sm.Inner().(core.Digester); ok && c.kind != 0 {
+	} else if inner := m.contract.Digester; inner != nil && c.kind != 0 {
 		d.Sum = inner.Digest()
 	}
 	return d

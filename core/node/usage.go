@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
 )
 
 // applySlice is the time after which a batch of a machine ends with its current task, in
@@ -20,17 +21,14 @@ type usage struct {
 }
 
 // stateBytesOf returns the function by which a machine tells the size of its state, or nil.
-func stateBytesOf(sm core.StateMachine) func() int64 {
-	switch sm := sm.(type) {
-	case interface{ EncodedBytes() int64 }:
-		return sm.EncodedBytes
-	case interface {
-		Size() (bytes, limit int64)
-		EventBytes() int64
-	}:
+func stateBytesOf(c *session.Contract) func() int64 {
+	switch {
+	case c.Encoded != nil:
+		return c.Encoded.EncodedBytes
+	case c.Counted != nil:
 		return func() int64 {
-			bytes, _ := sm.Size()
-			return bytes + sm.EventBytes()
+			bytes, _ := c.Counted.Size()
+			return bytes + c.Counted.EventBytes()
 		}
 	}
 	return nil

@@ -33,14 +33,6 @@ type MemoryBound struct {
 // minResultBytes is the least that remains of MemoryBound.Results. Any one stored value fits.
 const minResultBytes = largeValueBytes + 128<<10
 
-// boundable is a machine that enforces a Bound. Its methods are called like Apply.
-type boundable interface {
-	// SetBound bounds the following entries, unless refusal is nil.
-	SetBound(bytes int64, refusal *core.Failure)
-	// SetMemoryBound sets a MemoryBound from which the kept results are subtracted.
-	SetMemoryBound(exempt, peak, result int64)
-}
-
 // boundMark is long for the reason that the marks of keys and stamps are.
 const boundMark = "\x06TLOCKBD"
 
@@ -103,8 +95,8 @@ func HasBound(e *core.Entry) bool {
 // applyBounded applies an entry that begins like a bound, in a batch of its own.
 func (m *Machine) applyBounded(dst []core.Result, e core.Entry) ([]core.Result, error) {
 	e, b := CutBound(e)
-	inner, ok := m.inner.(boundable)
-	if b == nil || !ok {
+	inner := m.contract.Boundable
+	if b == nil || inner == nil {
 		return append(dst, failure(CodeHeader, "the bound is malformed, or not for this machine")), nil
 	}
 	if err := m.flush(dst); err != nil {
@@ -126,7 +118,7 @@ func (b *Bound) boundMemory(m *Machine) {
 		return
 	}
 	kept, unread := int64(m.table.bytes+m.keys.bytes), int64(m.table.large.bytes)
-	m.inner.(boundable).SetMemoryBound(b.Memory.Exempt, max(b.Memory.Peak-kept, 1),
+	m.contract.Boundable.SetMemoryBound(b.Memory.Exempt, max(b.Memory.Peak-kept, 1),
 		max(b.Memory.Results-unread, minResultBytes))
 }
 

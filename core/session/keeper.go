@@ -143,10 +143,8 @@ func (k *Keeper) Admit(
 // MayDelete reports whether a request that Admit has refused may be proposed with MustShrink. That
 // holds if only the limit of the disks is reached, and the machine can tell whether it deletes.
 func (k *Keeper) MayDelete(m *Machine, kind core.RequestKind, data []byte) bool {
-	inner, ok := m.inner.(interface {
-		RoomFor(command []byte) (least int64, isBoundable, isDeferred bool)
-	})
-	if !ok || k.maxBytes == k.configured || isShort(k.keyBytes, k.configured) {
+	inner := m.contract.Estimator
+	if inner == nil || k.maxBytes == k.configured || isShort(k.keyBytes, k.configured) {
 		return false
 	}
 	if kind == core.RequestStamped {

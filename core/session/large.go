@@ -13,17 +13,6 @@ const (
 	maxLargeBytes   = 512 << 20 // of the large results of all sessions, and of those of all keys
 )
 
-// LargeReplier is a machine whose results of more than 4 MiB need not be recorded. Sessions and
-// keys each record at most 512 MiB of them. The first reply to a command has its result in any
-// case; a repeated command whose result had no room gets CodeReply.
-//
-// That changes the replicated state, so a machine must not become a LargeReplier if its logs have
-// such results already.
-type LargeReplier interface {
-	// LargeReplies only marks the machine. It is never called.
-	LargeReplies()
-}
-
 // largeResults counts the large results of a table. Results arrive only at the end of a batch, when
 // later entries have changed the table. So it notes for each staged command what the table would
 // hold if the entries were applied one by one.

@@ -33,15 +33,16 @@ const CodeReply = "session_reply"
 // Machine adds sessions and keys to a state machine. It implements core.StateMachine and follows
 // its rules for concurrent calls.
 type Machine struct {
-	inner   core.StateMachine
-	table   table
-	keys    keyTable
-	staged  []core.Entry // commands for the inner machine
-	targets []target     // for the results of staged
-	users   []string     // of staged, up to the last that has one; empty beyond its length
-	claims  []string     // likewise
-	results []core.Result
-	access  atomic.Pointer[access.State]
+	inner    core.StateMachine
+	contract *Contract // of inner
+	table    table
+	keys     keyTable
+	staged   []core.Entry // commands for the inner machine
+	targets  []target     // for the results of staged
+	users    []string     // of staged, up to the last that has one; empty beyond its length
+	claims   []string     // likewise
+	results  []core.Result
+	access   atomic.Pointer[access.State]
 
 	directory atomic.Pointer[directory.Directory]
 
@@ -70,8 +71,8 @@ type target struct {
 
 // Wrap returns a Machine that adds sessions and keys to inner.
 func Wrap(inner core.StateMachine) *Machine {
-	m := &Machine{inner: inner, table: newTable(), keys: newKeyTable()}
-	_, m.limitsLarge = inner.(LargeReplier)
+	m := &Machine{inner: inner, contract: ContractOf(inner), table: newTable(), keys: newKeyTable()}
+	m.limitsLarge = m.contract.LargeReplier != nil
 	m.Shrink(1)
 	m.access.Store(access.NewState())
 	m.directory.Store(new(directory.Directory))
@@ -302,8 +303,8 @@ func (m *Machine) Close() error { return m.inner.Close() }
 // Digest combines the digests of the inner machine, the sessions, the keys, the users and the
 // directory. It is zero if the inner machine has none.
 func (m *Machine) Digest() uint64 {
-	d, ok := m.inner.(core.Digester)
-	if !ok {
+	d := m.contract.Digester
+	if d == nil {
 		return 0
 	}
 	return d.Digest() ^ m.table.digest ^ m.keys.digest ^ m.Access().Digest() ^ m.Directory().Digest()
@@ -321,7 +322,7 @@ const (
 // Digests appends the digests of the inner machine, if it has any, that of the sessions, and those
 // of the keys and the users, if there are any.
 func (m *Machine) Digests(dst []core.NamedDigest) []core.NamedDigest {
-	if i, ok := m.inner.(core.Itemizer); ok {
+	if i := m.contract.Itemizer; i != nil {
 		dst = i.Digests(dst)
 	}
 	dst = append(dst, core.NamedDigest{Name: sessionsPart, Digest: m.table.digest})

@@ -39,7 +39,7 @@ func (m *Machine) Shrink(divisor int) {
 // An inner machine that has such a method gets the level too.
 func (m *Machine) SetLevel(level core.FeatureLevel) {
 	m.hasShares, m.hasBounds = level >= core.LevelShares, level >= core.LevelBounds
-	if inner, ok := m.inner.(interface{ SetLevel(core.FeatureLevel) }); ok {
+	if inner := m.contract.Leveled; inner != nil {
 		inner.SetLevel(level)
 	}
 }

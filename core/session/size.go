@@ -16,15 +16,6 @@ type SizeLimit struct {
 	Bytes   int64  `json:"bytes"`   // zero: no limit
 }
 
-// Sized is a machine that knows the size of its state, and can limit it. The limit is part of the
-// state.
-type Sized interface {
-	// SetMaxSize sets the limit. It is called like Apply.
-	SetMaxSize(machine string, bytes int64)
-	// Size returns the size and the limit. It may be called from any goroutine.
-	Size() (bytes, limit int64)
-}
-
 // NotSized returns the refusal of a size limit for a machine that is not Sized.
 func NotSized() *core.Failure {
 	return &core.Failure{Code: directory.CodeInvalid,
@@ -37,8 +28,8 @@ func (m *Machine) applySizeLimit(content []byte) core.Result {
 		directory.CheckMaxSize(l.Bytes) != nil || len(l.Machine) > directory.MaxName {
 		return failure(directory.CodeInvalid, "the entry has no valid size limit")
 	}
-	inner, ok := m.inner.(Sized)
-	if !ok {
+	inner := m.contract.Sized
+	if inner == nil {
 		return core.Result{Failure: NotSized()}
 	}
 	inner.SetMaxSize(l.Machine, l.Bytes)

@@ -9,12 +9,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 )
 
-// Public is a machine with commands that need no user while access control is on, such as the one
-// by which a node fires timers.
-type Public interface {
-	IsPublic(command []byte) bool
-}
-
 // sender is the user who sent an entry. The zero value is anonymous.
 type sender struct {
 	user string
@@ -42,8 +36,8 @@ func (m *Machine) needsUser(e *core.Entry) bool {
 	if !m.Access().Policy.Enabled {
 		return false
 	}
-	p, ok := m.inner.(Public)
-	return !ok || e.Kind != core.EntryCommand || !p.IsPublic(e.Data)
+	p := m.contract.Public
+	return p == nil || e.Kind != core.EntryCommand || !p.IsPublic(e.Data)
 }
 
 // applyStamped applies an entry that begins with a stamp.
@@ -128,13 +122,13 @@ func (m *Machine) applyStaged() ([]core.Result, error) {
 		m.users = slices.Delete(m.users, 0, len(m.users))
 		m.claims = slices.Delete(m.claims, 0, len(m.claims))
 	}()
-	inner, ok := m.inner.(core.UserApplier)
-	if !ok {
+	inner := m.contract.UserApplier
+	if inner == nil {
 		return m.inner.Apply(m.results[:0], m.staged)
 	}
 	m.users = m.padded(m.users)
 	if len(m.claims) > 0 {
-		if inner, ok := inner.(core.ClaimsApplier); ok {
+		if inner := m.contract.ClaimsApplier; inner != nil {
 			m.claims = m.padded(m.claims)
 			return inner.ApplyWithClaims(m.results[:0], m.staged, m.users, m.claims)
 		}

@@ -7,8 +7,10 @@ import (
 	"path/filepath"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -64,12 +66,6 @@ type doubt string
 
 func (d doubt) Error() string { return string(d) }
 
-// scripted is the Lua machine, or one that embeds it.
-type scripted interface {
-	Ready() bool
-	Local() scripting.Source
-}
-
 // recognize lets the configured machine read the data of an earlier version, which did not record
 // its machine. A machine in Go may accept any bytes, so the Lua machine must not recognize them,
 // too. Errors: doubt.
@@ -78,7 +74,7 @@ func recognize(c Config, data storedData) error {
 	if err != nil {
 		return err
 	}
-	if _, ok := machine.(scripted); ok {
+	if replicas.ScriptOf(machine).Local != nil {
 		return closeAll(data.try(&trial{StateMachine: machine}), machine)
 	}
 	lua, err := scripting.NewEmpty(scripting.KV(), scripting.Config{})
@@ -137,3 +133,6 @@ func doubtOf(what string, err error) error {
 func needsOtherProgram(err error) bool {
 	return errors.Is(err, scripting.ErrLanguage) || errors.Is(err, scripting.ErrLibrary)
 }
+
+// contractOf returns the contract of this node's replica of a group. It is empty without one.
+func (p *parts) contractOf(g core.GroupID) *session.Contract { return p.replicas.Get(g).Contract() }

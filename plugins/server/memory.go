@@ -54,12 +54,7 @@ func (p *parts) memory() space.Memory {
 	m := space.Memory{
 		Gauge:   space.FixedGauge(p.config.Development.Memory),
 		Reclaim: func(g core.GroupID) { p.node.Reclaim(g) },
-		Machine: func(g core.GroupID) core.StateMachine {
-			if r := p.replicas.Get(g); r != nil {
-				return r.Machine()
-			}
-			return nil
-		},
+		Machine: p.contractOf,
 	}
 	if p.config.Development.Memory == nil {
 		m.Gauge = space.ProcessGauge(p.budget.Used)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
@@ -44,7 +45,7 @@ func (digestKeeper) KindOf(m core.StateMachine) engine.DigestKind {
 	if lua, ok := m.(*scripting.Machine); ok && !lua.Ready() {
 		return engine.DigestWhole
 	}
-	if g, ok := m.(interface{ IsDigestStable() bool }); ok && g.IsDigestStable() {
+	if g := session.ContractOf(m).StableDigester; g != nil && g.IsDigestStable() {
 		return engine.DigestState
 	}
 	return engine.DigestOwn

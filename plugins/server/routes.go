@@ -96,7 +96,7 @@ func (p *parts) serveRoutes(host core.Host) error {
 	if c.Routes.Listen == "" {
 		return nil
 	}
-	_, isScripted := p.replicas.Default().Machine().(scripted)
+	isScripted := p.replicas.Default().IsScripted()
 	memory, files := int64(findMemory()), clients.MaxFiles()
 	files -= files / 4 // for the log
 	s, err := routes.New(c.Routes, routes.Node{

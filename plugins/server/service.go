@@ -91,13 +91,8 @@ func (l layers) Close() error { return closeAll(nil, l.closers...) }
 func (p *parts) guardConfig(below core.Service) guard.Config {
 	c, first := &p.config, p.replicas.Default()
 	return guard.Config{
-		Service: below, State: first.Access, Machine: first.Machine(), Store: p.store,
-		Directory: p.cluster.Directory, MachineOf: func(g core.GroupID) core.StateMachine {
-			if r := p.replicas.Get(g); r != nil {
-				return r.Machine()
-			}
-			return nil
-		},
+		Service: below, State: first.Access, Machine: first.Contract(), Store: p.store,
+		Directory: p.cluster.Directory, MachineOf: p.contractOf,
 		Dir: c.Dir, Clock: p.clock, Log: c.Log, Issuers: p.issuers, UserOf: c.Development.UserOf,
 		UnsignedRoutes: c.Development.UnsignedRoutes,
 		IsOpen: func(address string) bool {
@@ -146,7 +141,7 @@ func (p *parts) admitFor(
 	}
 	entry := entryKindOf(kind)
 	r, state := p.replicas.InNode(g)
-	if f := p.guard.AdmitFor(g, state, r.Machine(), level, kind, data); f != nil {
+	if f := p.guard.AdmitFor(g, state, r.Contract(), level, kind, data); f != nil {
 		return f
 	}
 	if kind == core.RequestChange && g == core.DefaultGroup {

@@ -40,12 +40,7 @@ func (p *parts) keepSpace(guarded *space.Snapshots) {
 	p.keeper = space.New(space.Config{
 		Node: p.config.ID, Log: p.replicas.GroupLog(), Disk: p.disk, Snapshots: guarded,
 		Address: p.cluster.MemberAddr, Memory: p.memory(), Reusable: p.ended.ReusableBytes,
-		Machine: func(g core.GroupID) (m space.Machine) {
-			if r := p.replicas.Get(g); r != nil {
-				m, _ = r.Machine().(space.Machine)
-			}
-			return m
-		},
+		Machine: p.contractOf,
 		LimitKept: func(keys, replies int64) {
 			if p.config.Development.ShrinkTables <= 1 { // see memoryLimit.keptBytes
 				p.node.LimitKept(keys, replies)
@@ -68,7 +63,7 @@ func (p *parts) admitSpace(
 		return nil
 	}
 	c := space.Command{
-		Group: r.ID(), Name: r.Name(), Machine: r.Machine(), Data: command, Bytes: len(data),
+		Group: r.ID(), Name: r.Name(), Machine: r.Contract(), Data: command, Bytes: len(data),
 		IsFire: bytes.Equal(command, scripting.Fire()),
 	}
 	if level < core.LevelBounds {

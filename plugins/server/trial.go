@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -80,7 +81,8 @@ var errUnderstood = errors.New("the machine accepted a command")
 // Apply implements core.StateMachine. A machine in Go understands a command if that succeeds, a
 // script if it has the command. A log of the Lua machine begins with the script.
 func (t *trial) Apply(dst []core.Result, entries []core.Entry) (_ []core.Result, err error) {
-	lua, isLua := t.StateMachine.(scripted)
+	lua := replicas.ScriptOf(t.StateMachine).Local
+	isLua := lua != nil
 	for i := range entries {
 		t.hasData = true
 		installs := isLua && !lua.Ready()

@@ -160,6 +160,8 @@ var arrows = []arrow{
 	{"transport", []string{"core!", "core/msgpack"}, true},
 	{"persist/archive/s3", []string{"core!", "persist", "transport/api/port"}, true},
 	{"persist", []string{"core!"}, true},
+	{"scripting/gomachine", []string{"core!", "core/access", "core/msgpack", "core/garbage",
+		"core/session", "scripting"}, true},
 	{"scripting", []string{"core!", "core/access", "core/msgpack", "core/garbage"}, true},
 	{"cli", []string{"core", "plugins", "transport", "persist", "scripting"}, true},
 	{"examples/stock", []string{"cli!", "core!", "plugins", "scripting"}, false},

@@ -264,9 +264,9 @@ func checkOperation(r *core.Request) error {
 }
 
 func (g *Guard) intentOfCall(group core.GroupID, data []byte, isQuery bool) (in intent) {
-	namer := g.namer
+	namer := g.config.Machine.Namer
 	if isOther(group) {
-		namer = g.lua
+		namer = g.lua.Namer
 	}
 	switch {
 	case namer != nil:

@@ -28,6 +28,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api"
@@ -38,7 +39,7 @@ import (
 type Config struct {
 	Service core.Service         // executes allowed requests, for any group
 	State   func() *access.State // as of the newest applied entry
-	Machine core.StateMachine    // may implement Namer
+	Machine *session.Contract    // of the default group
 	Store   core.Store
 	Dir     string                    // the data directory
 	IsOpen  func(address string) bool // whether a client is still connected from there
@@ -50,14 +51,7 @@ type Config struct {
 	UnsignedRoutes bool // see server.Development
 
 	Directory func() *directory.Directory          // as of the newest applied entry
-	MachineOf func(core.GroupID) core.StateMachine // of another group; nil: no replica is here
-}
-
-// Namer is a machine whose commands and queries have names; see scripting.Machine.ActionOf. Those
-// of other machines have the empty name.
-type Namer interface {
-	ActionOf(data []byte, isQuery bool) (a core.Action, note string)
-	PartsOf(data []byte) []core.Action
+	MachineOf func(core.GroupID) *session.Contract // of another group; empty: no replica is here
 }
 
 // Guard is the service for clients. It implements core.Service and core.Guard.
@@ -65,8 +59,7 @@ type Guard struct {
 	waits
 
 	config    Config
-	namer     Namer                         // may be nil
-	lua       Namer                         // of all other machines
+	lua       *session.Contract             // of all machines but the default one
 	logged    atomic.Pointer[access.Policy] // of the log at the start; nil once that is applied
 	wasReady  atomic.Bool                   // the node has been up to date since its start
 	passwords *login.Queue[*call]
@@ -91,11 +84,10 @@ type Guard struct {
 // New returns the guard of a node that is open and not started yet. It reads the log, so that
 // changes of access hold before the node has applied them again.
 func New(c Config) (*Guard, error) {
-	g := &Guard{config: c, lua: new(scripting.Machine)}
+	g := &Guard{config: c, lua: session.ContractOf(new(scripting.Machine))}
 	g.passwords, g.retries.queues = g.newPasswords(), map[core.GroupID]*queue{}
 	g.waits = waits{g}
 	g.confirmed.floors = map[core.GroupID]access.Floor{}
-	g.namer, _ = c.Machine.(Namer)
 	g.buffers.New = func() any { return new([]core.Request) }
 	g.unchecked.New = func() any { return &unchecked{guard: g} }
 	logged, err := g.replay(0)

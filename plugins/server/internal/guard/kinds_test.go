@@ -24,7 +24,7 @@ func TestSetsOfKinds(t *testing.T) {
 			return !(&call{request: r}).isForOther()
 		}, kinds{core.RequestAccess, core.RequestDirectory}},
 		"may skip the checks": {func(r core.Request) bool {
-			return new(Guard).areAnonymousCalls([]core.Request{r})
+			return bareGuard().areAnonymousCalls([]core.Request{r})
 		}, kinds{core.RequestCommand, core.RequestQuery, core.RequestSession, core.RequestKeyed}},
 	} {
 		for i := range 256 {
@@ -39,9 +39,12 @@ func TestSetsOfKinds(t *testing.T) {
 func TestEveryKindOfClientsHasARule(t *testing.T) {
 	for i := range 256 {
 		k := core.RequestKind(i)
-		_, err := new(Guard).intentOf(&core.Request{Kind: k})
+		_, err := bareGuard().intentOf(&core.Request{Kind: k})
 		if got, want := !errors.Is(err, errKind), k.Valid() && k != core.RequestStamped; got != want {
 			t.Errorf("kind %d has a rule: got %t, want %t", k, got, want)
 		}
 	}
 }
+
+// bareGuard returns a Guard that has nothing but a machine without names.
+func bareGuard() *Guard { return &Guard{config: Config{Machine: noMachine}} }

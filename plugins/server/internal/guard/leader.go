@@ -39,8 +39,8 @@ func forged() *core.Failure {
 }
 
 // admitAnonymous refuses a command without a stamp, unless it needs no user.
-func admitAnonymous(machine core.StateMachine, command []byte) *core.Failure {
-	if m, ok := machine.(session.Public); !ok || !m.IsPublic(command) {
+func admitAnonymous(machine *session.Contract, command []byte) *core.Failure {
+	if m := machine.Public; m == nil || !m.IsPublic(command) {
 		return access.Anonymous()
 	}
 	return nil
@@ -49,7 +49,7 @@ func admitAnonymous(machine core.StateMachine, command []byte) *core.Failure {
 // AdmitFor is AdmitAt for any group, with its state and its machine. In a group other than the
 // default one, only nodes ask for a change or a transfer, so there these have no user.
 func (g *Guard) AdmitFor(
-	group core.GroupID, state *access.State, machine core.StateMachine, level core.FeatureLevel,
+	group core.GroupID, state *access.State, machine *session.Contract, level core.FeatureLevel,
 	kind core.RequestKind, data []byte,
 ) *core.Failure {
 	switch p := state.Policy; {

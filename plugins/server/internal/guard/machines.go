@@ -7,6 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/session"
 )
 
 var errPlaced = errors.New("the cluster places the replicas of this machine; " +
@@ -28,13 +29,13 @@ func (g *Guard) directory() *directory.Directory {
 	return g.config.Directory()
 }
 
-// machineOf returns the machine of this node's replica of a group, or nil.
-func (g *Guard) machineOf(group core.GroupID) core.StateMachine {
+// machineOf returns the contract of this node's replica of a group. It is empty without one.
+func (g *Guard) machineOf(group core.GroupID) *session.Contract {
 	switch {
 	case !isOther(group):
 		return g.config.Machine
 	case g.config.MachineOf == nil:
-		return nil
+		return session.ContractOf(nil)
 	}
 	return g.config.MachineOf(group)
 }

@@ -115,7 +115,7 @@ func (o *other) answer(r *core.Request) (reply core.Reply) {
 			reply.Result = o.machine.Query(r.Data)
 		}
 	case r.Kind != core.RequestProbe:
-		*failure = o.fleet.guard.AdmitFor(r.Group, state, nil, core.FeatureLevel3, r.Kind, r.Data)
+		*failure = o.fleet.guard.AdmitFor(r.Group, state, noMachine, core.FeatureLevel3, r.Kind, r.Data)
 		if *failure != nil {
 			break
 		}
@@ -287,7 +287,7 @@ func TestClientsForgeNoEntries(t *testing.T) {
 			access.OfFloor: core.DefaultGroup, access.OfDirectory: shop, access.OfChange: shop,
 		} {
 			state, level := access.NewState(), core.FeatureLevel3
-			if f.guard.AdmitFor(group, state, nil, level, core.RequestStamped, stamp(of)) == nil {
+			if f.guard.AdmitFor(group, state, noMachine, level, core.RequestStamped, stamp(of)) == nil {
 				t.Errorf("group %d admits content %d", group, of)
 			}
 		}
@@ -424,7 +424,7 @@ func TestSizeLimitNeedsItsLevel(t *testing.T) {
 		entry := access.Stamp{Content: access.OfSizeLimit}.Append(nil)
 		for _, group := range []core.GroupID{core.DefaultGroup, shop} {
 			admit := func(level core.FeatureLevel) *core.Failure {
-				return f.guard.AdmitFor(group, access.NewState(), nil, level, core.RequestStamped, entry)
+				return f.guard.AdmitFor(group, access.NewState(), noMachine, level, core.RequestStamped, entry)
 			}
 			if got := admit(core.FeatureLevel3); got == nil || got.Code != access.CodeNotUpgraded {
 				t.Errorf("group %d at level 3: got %v", group, got)
@@ -435,3 +435,6 @@ func TestSizeLimitNeedsItsLevel(t *testing.T) {
 		}
 	})
 }
+
+// noMachine is the contract of a machine without optional interfaces.
+var noMachine = new(session.Contract)

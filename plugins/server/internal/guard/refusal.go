@@ -55,16 +55,11 @@ func isDoubtful(request *core.Request, r *core.Reply) bool {
 	return status >= http.StatusBadRequest && status <= http.StatusNotFound
 }
 
-// admitter is a machine that checks the arguments of commands before they are appended to the log.
-type admitter interface {
-	Admit(command []byte) *core.Failure
-}
-
 // isLeaderBehind reports whether the leader has refused arguments that the machine of this node,
 // which has caught up, accepts.
 func (c *call) isLeaderBehind(f *core.Failure) bool {
-	m, ok := c.guard.machineOf(c.request.Group).(admitter)
-	if !ok || f.Code != "bad_arguments" || !c.request.Kind.IsCommand() {
+	m := c.guard.machineOf(c.request.Group).Admitter
+	if m == nil || f.Code != "bad_arguments" || !c.request.Kind.IsCommand() {
 		return false
 	}
 	command := c.request.Data

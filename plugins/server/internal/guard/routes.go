@@ -34,7 +34,8 @@ func (g *Guard) isRoute(group core.GroupID, kind core.RequestKind, data []byte) 
 	if kind == core.RequestSession || kind == core.RequestKeyed {
 		_, data, _ = session.Decode(data)
 	}
-	return isForMachine(kind) && (g.namer != nil || isOther(group)) && reserved.IsRoute(data)
+	hasNames := g.config.Machine.Namer != nil || isOther(group)
+	return isForMachine(kind) && hasNames && reserved.IsRoute(data)
 }
 
 // AdmitRoute returns why a leader must keep a reserved.Route out of the log, or nil.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -12,7 +13,7 @@ import (
 // A node of an earlier version forwards the call of a client without a stamp, or with that user's.
 func TestLeaderAdmitsOnlyTheRoutesOfANode(t *testing.T) {
 	state := &access.State{Policy: new(access.Policy)}
-	g := &Guard{namer: new(scripting.Machine)}
+	g := &Guard{config: Config{Machine: session.ContractOf(new(scripting.Machine))}}
 	g.config.State = func() *access.State { return state }
 	call, err := scripting.EncodeCall(reserved.Route)
 	if err != nil {

@@ -52,7 +52,8 @@ func (w *world) restart() {
 	}
 	w.machine, w.applied = session.Wrap(inner), 0
 	g, err := New(Config{
-		Service: w, State: w.machine.Access, Machine: inner, Store: w, Dir: w.dir, Clock: w,
+		Service: w, State: w.machine.Access, Machine: session.ContractOf(inner), Store: w,
+		Dir: w.dir, Clock: w,
 		IsOpen: func(address string) bool { return !w.closed[address] },
 		Log:    slog.New(slog.NewTextHandler(&w.logged, nil)), Issuers: w.issuers,
 	})

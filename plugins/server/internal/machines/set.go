@@ -20,7 +20,7 @@ import (
 // request for an impossible number leaves the size limit as it is.
 func (mv *mover) setMachine(ctx context.Context, a *asked) (any, error) {
 	if a.Name == core.DefaultMachine {
-		if _, ok := mv.replicas.Default().Machine().(session.Sized); !ok {
+		if mv.replicas.Default().Contract().Sized == nil {
 			return nil, session.NotSized()
 		}
 		return nil, mv.setMaxSize(ctx, a, core.DefaultGroup)

@@ -9,22 +9,6 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-// admitter is a machine that refuses some commands before they are appended to the log. The result
-// of Admit depends only on the command and on the running script.
-type admitter interface {
-	Admit(command []byte) *core.Failure
-}
-
-// earlierAdmitter is a machine that refuses commands which need more than core.FeatureLevel1.
-type earlierAdmitter interface {
-	AdmitBesideEarlier(command []byte) *core.Failure
-}
-
-// levelAdmitter is a machine that refuses commands which need more than a given feature level.
-type levelAdmitter interface {
-	AdmitAt(level core.FeatureLevel, command []byte) *core.Failure
-}
-
 // Admit returns why the leader of a group at this feature level must keep a command out of the log,
 // with or without a session, or nil.
 func (r *Replica) Admit(level core.FeatureLevel, kind core.RequestKind, data []byte) *core.Failure {
@@ -42,13 +26,14 @@ func (r *Replica) Admit(level core.FeatureLevel, kind core.RequestKind, data []b
 	if f = r.admitAnswer(command); f == nil {
 		f = r.admitServices(command)
 	}
-	if m, ok := r.made.(admitter); ok && f == nil {
+	c := r.Contract()
+	if m := c.Admitter; m != nil && f == nil {
 		f = m.Admit(command)
 	}
-	if m, ok := r.made.(earlierAdmitter); ok && f == nil && level < core.LevelKeys {
+	if m := c.EarlierAdmitter; m != nil && f == nil && level < core.LevelKeys {
 		f = m.AdmitBesideEarlier(command)
 	}
-	if m, ok := r.made.(levelAdmitter); ok && f == nil {
+	if m := c.LevelAdmitter; m != nil && f == nil {
 		f = m.AdmitAt(level, command)
 	}
 	return f

@@ -17,7 +17,7 @@ func TestLeaderKeepsOutWhatTheMachineDoesNotAdmit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &Replica{id: core.DefaultGroup, made: fake{}}
+	r := &Replica{id: core.DefaultGroup, contract: session.ContractOf(fake{})}
 	for _, c := range []struct {
 		kind    core.RequestKind
 		data    string

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -16,7 +17,7 @@ import (
 // answers of a machine that does not support them.
 type described struct {
 	core.Service
-	machine core.StateMachine
+	machine *session.Contract
 }
 
 // Submit implements core.Service.
@@ -51,8 +52,8 @@ func (d described) describe(r core.Result) core.Result {
 	if _, err := api.DecodeDescription(r.Value); err == nil && r.Failure == nil {
 		return r
 	}
-	m, ok := d.machine.(core.Describer)
-	if !ok {
+	m := d.machine.Describer
+	if m == nil {
 		return unknownQuery("the machine does not list its commands: it does not implement " +
 			"core.Describer")
 	}

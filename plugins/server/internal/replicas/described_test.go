@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
@@ -45,7 +46,8 @@ func TestReservedQueriesOfAMachineInGo(t *testing.T) {
 		{nil, usage, "value", "usage"},
 	} {
 		data, _ := scripting.EncodeCall(c.query)
-		reply, err := api.Do(t.Context(), described{sameAnswer{result: c.result}, c.machine},
+		machine := session.ContractOf(c.machine)
+		reply, err := api.Do(t.Context(), described{sameAnswer{result: c.result}, machine},
 			core.Request{Kind: core.RequestQuery, Data: data})
 		got := string(reply.Result.Value)
 		if err != nil {

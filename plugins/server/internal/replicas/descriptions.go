@@ -5,12 +5,13 @@ import (
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // descriptions describes a machine, as far as the machine can.
 type descriptions struct {
-	machine core.StateMachine
+	machine core.Describer // nil: it cannot
+	named   fmt.Stringer   // the same machine; may be nil
+	script  Script
 	last    atomic.Pointer[labelled] // the newest description; nil: none was needed yet
 }
 
@@ -24,32 +25,20 @@ type labelled struct {
 // Describe implements core.Describer. A machine with a String method that names its script is only
 // asked again when that has changed, or the script was installed again.
 func (s *descriptions) Describe() core.Description {
-	m, ok := s.machine.(core.Describer)
-	if !ok {
+	m, named := s.machine, s.named
+	if m == nil {
 		return core.Description{}
 	}
-	named, ok := s.machine.(fmt.Stringer)
-	if !ok {
+	if named == nil {
 		return m.Describe()
 	}
-	label, installed := named.String(), installedIn(s.machine)
+	label, installed := named.String(), s.script.installed()
 	if last := s.last.Load(); last != nil && last.label == label && last.installed == installed {
 		return last.Description
 	}
 	d := m.Describe()
-	if named.String() == label && installedIn(s.machine) == installed { // or it was replaced meanwhile
+	if named.String() == label && s.script.installed() == installed { // or it was replaced meanwhile
 		s.last.Store(&labelled{label, installed, d})
 	}
 	return d
-}
-
-// installedIn returns the entry that has installed the script of a machine, or zero.
-func installedIn(machine core.StateMachine) core.Index {
-	if m, ok := machine.(interface {
-		Running() (scripting.Identity, bool)
-	}); ok {
-		script, _ := m.Running()
-		return script.Index
-	}
-	return 0
 }

@@ -22,7 +22,7 @@ func (m *countingMachine) Describe() core.Description {
 
 func TestMachineIsDescribedOncePerScript(t *testing.T) {
 	m := &countingMachine{label: "a"}
-	s := &descriptions{machine: m}
+	s := &descriptions{machine: m, named: m, script: ScriptOf(m)}
 	for _, label := range []string{"a", "a", "b", "b", "a"} {
 		m.label = label
 		if got := s.Describe().Name; got != label {

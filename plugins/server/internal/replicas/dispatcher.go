@@ -20,15 +20,11 @@ type groupService struct {
 // Status implements core.Service.
 func (s groupService) Status() core.NodeStatus { return s.StatusOf(s.group) }
 
-// readier is a machine that may not be ready for requests yet, such as one without a script. Ready
-// may be called from any goroutine; once it returns true, it always does.
-type readier interface{ Ready() bool }
-
 // dispatcher is the service that passes each request to the part that answers its kind.
 type dispatcher struct {
 	log, backup func(core.Request)
 	node        core.Service // answers all other kinds, once machine is ready
-	machine     readier      // nil: always ready
+	isReady     func() bool  // see Replica.IsReady
 	status      func() core.NodeStatus
 
 	// reports changes a query such as @stats, so that the node completes the answer of the machine.
@@ -49,7 +45,7 @@ func (d *dispatcher) Submit(requests []core.Request) {
 	}
 	switch {
 	case len(requests) == 0:
-	case d.machine == nil || d.machine.Ready():
+	case d.isReady():
 		d.node.Submit(requests)
 	default:
 		d.refuse(requests)

@@ -60,7 +60,7 @@ func TestGateIsClosedUntilTheMachineIsReady(t *testing.T) {
 		{false, true, core.RequestQuery, 2, core.ErrBusy, 2},
 	} {
 		got := heard{}
-		(&dispatcher{node: inner{c.leader}, machine: fake{ready: c.ready}}).Submit([]core.Request{{
+		(&dispatcher{node: inner{c.leader}, isReady: fake{ready: c.ready}.Ready}).Submit([]core.Request{{
 			Group: core.DefaultGroup, Kind: c.kind, Local: c.local, Token: 3, Caller: got,
 		}})
 		if r := got[3]; len(got) != 1 || !errors.Is(r.Err, c.want) || r.Leader != c.told {
@@ -76,7 +76,7 @@ func TestLogAndBackupDoNotWaitForTheMachine(t *testing.T) {
 	for ready, want := range map[bool]core.Index{true: 7, false: 0} {
 		got := heard{}
 		d := dispatcher{
-			log: answerWith(1), backup: answerWith(2), node: inner{}, machine: fake{ready: ready},
+			log: answerWith(1), backup: answerWith(2), node: inner{}, isReady: fake{ready: ready}.Ready,
 		}
 		d.Submit([]core.Request{
 			{Kind: core.RequestCommand, Token: 0, Caller: got},
@@ -92,7 +92,8 @@ func TestLogAndBackupDoNotWaitForTheMachine(t *testing.T) {
 // TestNativeMachineHasNoGate holds that a machine that is always ready is served as before.
 func TestNativeMachineHasNoGate(t *testing.T) {
 	got := heard{}
-	(&dispatcher{node: inner{}}).Submit([]core.Request{{Token: 1, Caller: got}})
+	d := dispatcher{node: inner{}, isReady: new(Replica).IsReady}
+	d.Submit([]core.Request{{Token: 1, Caller: got}})
 	if got[1].Index != 7 {
 		t.Errorf("got %+v", got)
 	}

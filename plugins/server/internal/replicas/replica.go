@@ -27,6 +27,8 @@ type Replica struct {
 
 	// Set by MakeMachine.
 	made        core.StateMachine
+	contract    *session.Contract
+	script      Script
 	description descriptions
 	lostKeys    lostKeys
 	long        longCommands
@@ -67,6 +69,18 @@ func (r *Replica) Log() *slog.Logger { return r.log }
 // Machine returns the state machine, once the node has opened the group.
 func (r *Replica) Machine() core.StateMachine { return r.made }
 
+// Contract returns the optional interfaces of the machine. It is empty if there is no machine, and
+// for a nil r.
+func (r *Replica) Contract() *session.Contract {
+	if r == nil || r.contract == nil {
+		return session.ContractOf(nil)
+	}
+	return r.contract
+}
+
+// IsScripted reports whether the machine is the Lua machine, or embeds it.
+func (r *Replica) IsScripted() bool { return r.script.Local != nil }
+
 // Service returns the service of an open replica. Its requests and its status have the real id of
 // the group.
 func (r *Replica) Service() core.Service { return r.service }
@@ -79,8 +93,8 @@ func (r *Replica) Describe() core.Description { return r.description.Describe() 
 
 // IsReady reports whether the machine takes requests, as it does once it has a script.
 func (r *Replica) IsReady() bool {
-	m, mayWait := r.made.(readier)
-	return !mayWait || m.Ready()
+	m := r.Contract().Readier
+	return m == nil || m.Ready()
 }
 
 // IsOpen reports whether the replica is connected, and not being deleted.
@@ -121,13 +135,13 @@ func (r *Replica) AddStatus(s *core.NodeStatus) {
 	}
 	for i := range s.Groups {
 		g := &s.Groups[i]
-		if m, ok := r.made.(session.Sized); ok {
+		if m := r.Contract().Sized; m != nil {
 			g.Size, g.MaxSize = m.Size()
 		}
-		if m, ok := r.made.(interface{ EventBytes() int64 }); ok {
+		if m := r.Contract().Events; m != nil {
 			g.EventBytes = m.EventBytes()
 		}
-		g.Installed = installedIn(r.made)
+		g.Installed = r.script.installed()
 		g.Name = r.name
 		if !r.IsReady() && g.Leader != 0 && g.Unready == "" {
 			g.UnreadyCause, g.Unready = core.UnreadyNoScript, awaitsScript

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
@@ -67,8 +68,11 @@ func (s *Set) MakeMachine(g core.GroupID) (m core.StateMachine, err error) {
 	if s.config.Prepare != nil {
 		s.config.Prepare(m)
 	}
-	r.made, r.description.machine = m, m
-	if timed, ok := m.(timekeeper.Machine); ok {
+	c := session.ContractOf(m)
+	r.made, r.contract, r.script = m, c, ScriptOf(m)
+	d := &r.description
+	d.machine, d.named, d.script = c.Describer, c.Stringer, r.script
+	if timed := c.Timers; timed != nil {
 		r.keeper = timekeeper.New(g, timed)
 	}
 	if lua, ok := m.(*scripting.Machine); ok {
@@ -141,15 +145,15 @@ func LibrariesOf(m core.StateMachine) []core.LibraryStatus {
 func (s *Set) connect(r *Replica) {
 	d := &dispatcher{node: OfGroup(s.node, r.id), log: s.logs.Answer, backup: s.backups.Answer}
 	d.status = func() core.NodeStatus { return s.config.Status(r) }
-	d.machine, _ = r.made.(readier)
+	d.isReady = r.IsReady
 	if r.stats != nil {
 		d.reports = func(q core.Request) core.Request { return s.reports.intercept(r, q) }
 	}
-	if m, ok := r.made.(timekeeper.Expiring); ok {
+	if m := r.Contract().Expiring; m != nil {
 		d.node = timekeeper.NewPunctual(d.node, r.id, m, s.config.Clock)
 	}
-	if _, knowsReserved := r.made.(guard.Namer); !knowsReserved {
-		d.node = described{d.node, r.made}
+	if r.Contract().Namer == nil { // it knows no reserved calls
+		d.node = described{d.node, r.Contract()}
 	}
 	if r.access, r.service = s.node.Access(r.id), d; r.access == nil {
 		return // the node has closed it as damaged

@@ -53,7 +53,7 @@ func (k *Keeper) FromUpload(
 // adopt gives the size limit of a backup the name of the new machine. It refuses a state that nodes
 // of the cluster may be unable to read.
 func (to Target) adopt(m *session.Machine, level core.FeatureLevel) error {
-	if inner, ok := m.Inner().(session.Sized); ok {
+	if inner := session.ContractOf(m.Inner()).Sized; inner != nil {
 		if _, limit := inner.Size(); limit != 0 {
 			inner.SetMaxSize(to.Name, limit)
 			level = max(level, core.LevelMaxSize) // the backups of earlier clients state a lower one
@@ -128,10 +128,11 @@ func (k *Keeper) restore(
 	if err := m.Restore(state); err != nil {
 		return err
 	}
-	if p, ok := m.Inner().(core.Placed); ok {
+	c := session.ContractOf(m.Inner())
+	if p := c.Placed; p != nil {
 		p.Place(from.Position)
 	}
-	if t, ok := m.Inner().(core.Timed); ok {
+	if t := c.Timed; t != nil {
 		t.Resume(from.Time)
 	}
 	return nil
@@ -176,7 +177,7 @@ func (k *Keeper) make(
 	m := session.Wrap(inner)
 	defer m.Close()
 	at, err := fill(m)
-	if r, ok := inner.(interface{ Ready() bool }); err == nil && ok && !r.Ready() {
+	if r := session.ContractOf(inner).Readier; err == nil && r != nil && !r.Ready() {
 		err = errors.New("the state has no script")
 	}
 	if err == nil {
@@ -216,7 +217,7 @@ func (k *Keeper) write(to Target, m *session.Machine, first core.SnapshotMeta) e
 		return fmt.Errorf("write the state: %w", errors.Join(err, k.discard(to.Group)))
 	}
 	made := seed{first: first, key: to.Key, made: time.Now(), memory: first.Size}
-	if inner, ok := m.Inner().(session.Sized); ok {
+	if inner := session.ContractOf(m.Inner()).Sized; inner != nil {
 		size, _ := inner.Size()
 		made.memory = max(made.memory, size)
 	}

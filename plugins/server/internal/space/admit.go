@@ -7,6 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/core/session"
 )
 
 // waitRounds is how long commands get core.ErrBusy while compacting may still make room for them.
@@ -15,25 +16,18 @@ const waitRounds = 10
 // youngRounds is how long the members of a new group may be others than its view has.
 const youngRounds = 3
 
-// maxUnknownBytes bounds the commands that may be deletions, of a machine that is no Machine.
+// maxUnknownBytes bounds the commands that may be deletions, of a machine that is not
+// session.Contract.Growing.
 const maxUnknownBytes = 256
 
 // minNamedEvents is the size from which a size limit can drop a good part of the events, in bytes.
 const minNamedEvents = 3 << 19
 
-// Machine is a state machine that tells deletions from growth; *scripting.Machine is one.
-type Machine interface {
-	Size() (bytes, limit int64)
-	EventBytes() int64
-	WatchGrowth(on bool)
-	ExpectedGrowth(command []byte) int
-}
-
 // Command is a request that would become an entry.
 type Command struct {
 	Group   core.GroupID
 	Name    string // of the machine; empty: core.DefaultMachine
-	Machine core.StateMachine
+	Machine *session.Contract
 	Data    []byte // for the machine; empty: it opens or closes a session
 	Bytes   int    // of the whole request
 	IsFire  bool   // Data is scripting.Fire, which also takes a step of a conversion or a build
@@ -48,10 +42,10 @@ func (c *Command) effect() effect {
 }
 
 func (c *Command) expected() effect {
-	switch m, isKnown := c.Machine.(Machine); {
+	switch m := c.Machine.Growing; {
 	case len(c.Data) == 0:
 		return shrinks // a client needs a session to delete
-	case isKnown:
+	case m != nil:
 		return effect(m.ExpectedGrowth(c.Data))
 	case len(c.Data) <= maxUnknownBytes:
 		return keeps

@@ -25,12 +25,6 @@ const (
 	maxExactBytes = 1 << 10
 )
 
-// boundable is a Machine that enforces a session.Bound; *scripting.Machine is one.
-type boundable interface {
-	Machine
-	RoomFor(command []byte) (least int64, isBoundable, isDeferred bool)
-}
-
 // bounding is the state of AdmitBounded.
 type bounding struct {
 	round  int
@@ -58,10 +52,9 @@ func (b *bounding) begin(round int) {
 // AdmitBounded is Admit from core.LevelBounds on. It may admit a command under a bound, which every
 // replica enforces. The expected growth then only keeps a flood of refused calls out of the log.
 func (k *Keeper) AdmitBounded(c Command) (*session.Bound, *core.Failure) {
-	m, isBoundable := c.Machine.(boundable)
-	least, isDeferred := int64(0), false
-	if isBoundable = isBoundable && len(c.Data) > 0; isBoundable {
-		least, isBoundable, isDeferred = m.RoomFor(c.Data)
+	least, isBoundable, isDeferred := int64(0), false, false
+	if m := c.Machine; m.Growing != nil && m.Estimator != nil && len(c.Data) > 0 {
+		least, isBoundable, isDeferred = m.Estimator.RoomFor(c.Data)
 	}
 	if !isBoundable {
 		return nil, k.Admit(c)
@@ -79,7 +72,7 @@ func (k *Keeper) AdmitBounded(c Command) (*session.Bound, *core.Failure) {
 	var b *session.Bound
 	switch f := k.Admit(c); {
 	case f == nil && isDeferred:
-		b = k.deferredBound(&c, m)
+		b = k.deferredBound(&c)
 	case f == nil:
 		if f := k.lacks(&c, int64(c.Bytes+core.EntryOverhead), false); f != nil {
 			b = &session.Bound{Refusal: *f}
@@ -101,7 +94,8 @@ func (k *Keeper) AdmitBounded(c Command) (*session.Bound, *core.Failure) {
 
 // deferredBound returns a bound that leaves timers and answers all the room that there is, or nil
 // if that is plenty.
-func (k *Keeper) deferredBound(c *Command, m Machine) *session.Bound {
+func (k *Keeper) deferredBound(c *Command) *session.Bound {
+	m := c.Machine.Growing
 	tooMuch, f := leastRefused(func(n int64) *core.Failure { return k.lacks(c, n, true) })
 	if f == nil {
 		return nil
@@ -122,7 +116,7 @@ func (k *Keeper) deferredBound(c *Command, m Machine) *session.Bound {
 // snapshot, or nil if the disks have plenty. The growth that the log shows is left to Admit.
 func (k *Keeper) diskBound(c *Command) *session.Bound {
 	v, g := k.groupOf(c)
-	if g == nil || g.machine == nil {
+	if g == nil || g.machine.Growing == nil {
 		return nil
 	}
 	if !g.hasBurst {

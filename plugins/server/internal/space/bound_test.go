@@ -12,7 +12,6 @@ import (
 
 // guessed is an empty machine that says the same of all commands.
 type guessed struct {
-	core.StateMachine
 	sized
 	growth     int
 	least      int64
@@ -24,7 +23,7 @@ func (m *guessed) RoomFor([]byte) (int64, bool, bool) { return m.least, true, m.
 
 func (n *fakeNode) admitTo(m *guessed, bytes int) (*session.Bound, *core.Failure) {
 	return n.AdmitBounded(Command{
-		Group: 2, Name: "m", Machine: m, Data: make([]byte, bytes), Bytes: bytes,
+		Group: 2, Name: "m", Machine: of(m), Data: make([]byte, bytes), Bytes: bytes,
 	})
 }
 
@@ -44,7 +43,7 @@ func TestDoubtfulCallGetsABoundOnlyWithoutRoom(t *testing.T) {
 
 func TestBurstLeavesTheRoomForASnapshot(t *testing.T) {
 	n, m := newFakeNode(t), &guessed{growth: -1}
-	n.config.Machine = func(core.GroupID) Machine { return m }
+	n.config.Machine = func(core.GroupID) *session.Contract { return of(m) }
 	n.next(64 * mib)
 	check := func(when string, free int64) {
 		t.Helper()
@@ -104,7 +103,7 @@ func TestBurstIsBoundedByTheMemory(t *testing.T) {
 	n := newMemoryNode(t, m, 20*mib)
 	bound := func(length int) session.Bound {
 		t.Helper()
-		b, f := n.AdmitBounded(Command{Group: 2, Machine: m, Data: []byte{1}, Bytes: length})
+		b, f := n.AdmitBounded(Command{Group: 2, Machine: of(m), Data: []byte{1}, Bytes: length})
 		if f != nil || b == nil {
 			t.Fatalf("got %v, %v, want a bound", b, f)
 		}
@@ -152,7 +151,8 @@ func TestNewMachineWaitsOnlyIfMemoryIsShort(t *testing.T) {
 	n := newMemoryNode(t, &resident{}, 0)
 	for used, isBusy := range map[int64]bool{10 * mib: false, 300 * mib: true} {
 		n.hears(2, memoryRoom{memoryLimit, used, used, 1})
-		if f := n.Admit(Command{Group: 9, Data: []byte{1}, Bytes: 1}); (f != nil) != isBusy {
+		c := Command{Group: 9, Machine: of(nil), Data: []byte{1}, Bytes: 1}
+		if f := n.Admit(c); (f != nil) != isBusy {
 			t.Errorf("%d bytes in use: got %v", used, f)
 		}
 	}
@@ -194,7 +194,7 @@ func (m *refusing) TakeRefusedGrowth() (n int64) {
 
 func TestStatusShowsACallThatItsBoundHasRefused(t *testing.T) {
 	n, m := newFakeNode(t), &refusing{refused: 20 * mib}
-	n.config.Machine = func(core.GroupID) Machine { return m }
+	n.config.Machine = func(core.GroupID) *session.Contract { return of(m) }
 	want := func(when string, full core.NodeID) {
 		t.Helper()
 		n.next(64 * mib)
@@ -223,11 +223,12 @@ func (n threeMachines) DiskUses() []engine.DiskUse {
 
 func TestMachinesShareTheRoomOfADisk(t *testing.T) {
 	n, all := newFakeNode(t), map[core.GroupID]*refusing{2: {}, 3: {}, 4: {}}
-	n.node, n.config.Machine = threeMachines{n}, func(g core.GroupID) Machine { return all[g] }
+	n.node = threeMachines{n}
+	n.config.Machine = func(g core.GroupID) *session.Contract { return of(all[g]) }
 	bound := func(g core.GroupID) int64 {
 		t.Helper()
 		all[g].growth = -1
-		b, f := n.AdmitBounded(Command{Group: g, Machine: all[g], Data: []byte{1}, Bytes: 1})
+		b, f := n.AdmitBounded(Command{Group: g, Machine: of(all[g]), Data: []byte{1}, Bytes: 1})
 		if f != nil || b == nil {
 			t.Fatalf("got %v, %v, want a bound", b, f)
 		}
@@ -271,12 +272,13 @@ func TestConversionWaitsForTheNextRoundAfterHalfOfItsShare(t *testing.T) {
 	}{{220 * mib, 0, false}, {221 * mib, 0, true}, {221 * mib, 1, false}} {
 		m.size = c.size
 		n.pass(c.rounds)
-		_, f := n.AdmitBounded(Command{Group: 2, Machine: m, Data: []byte{1}, Bytes: 1, IsFire: true})
+		_, f := n.AdmitBounded(Command{Group: 2, Machine: of(m), Data: []byte{1}, Bytes: 1, IsFire: true})
 		if isBusy := f != nil && f.Code == engine.CodeBusy; isBusy != c.isBusy {
 			t.Errorf("%+v: got %v", c, f)
 		}
 		// A refused answer would make the leader send its outside call again.
-		if _, f := n.AdmitBounded(Command{Group: 2, Machine: m, Data: []byte{1}, Bytes: 1}); f != nil {
+		c := Command{Group: 2, Machine: of(m), Data: []byte{1}, Bytes: 1}
+		if _, f := n.AdmitBounded(c); f != nil {
 			t.Errorf("%+v: got %v for an answer", c, f)
 		}
 	}

@@ -29,7 +29,7 @@ func (v *memoryView) burstBound(c *Command) *session.Bound {
 		return nil
 	}
 	t := v.groups[c.Group]
-	if t == nil || t.measured == nil {
+	if t == nil || t.machine.Measured == nil {
 		return nil
 	}
 	// A machine gets only its share of the room, unless Admit has let it have more.
@@ -47,13 +47,10 @@ func (v *memoryView) burstBound(c *Command) *session.Bound {
 	return t.bound
 }
 
-// worker is a machine that converts or sorts rows in steps; *scripting.Machine is one.
-type worker interface{ IsWorking() bool }
-
 // pausesWork reports whether a command is a step that has to wait for the next round, because its
 // machine has used half of its share. A step that met the bound would end the work. v may be nil.
 func (v *memoryView) pausesWork(c *Command) bool {
-	if m, ok := c.Machine.(worker); !ok || !c.IsFire || !m.IsWorking() {
+	if m := c.Machine.Worker; m == nil || !c.IsFire || !m.IsWorking() {
 		return false
 	}
 	b := v.burstBound(c)
@@ -61,8 +58,8 @@ func (v *memoryView) pausesWork(c *Command) bool {
 		return false
 	}
 	t := v.groups[c.Group]
-	size, _ := t.measured.Size()
-	return 2*(size+t.measured.EventBytes()-t.size) > b.Memory.Exempt-t.size
+	size, _ := t.machine.Measured.Size()
+	return 2*(size+t.machine.Measured.EventBytes()-t.size) > b.Memory.Exempt-t.size
 }
 
 // boundIn returns the bound that the room of one member gives to a machine.

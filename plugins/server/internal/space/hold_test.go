@@ -5,20 +5,21 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
 )
 
 // overwrite submits a command of 14 kB that passes for a deletion, as one does whose function has
 // hardly run.
 func (n *fakeNode) overwrite() *core.Failure {
 	const bytes = 14_000
-	return n.Admit(Command{Group: 2, Machine: deleter{}, Data: make([]byte, bytes), Bytes: bytes})
+	return n.Admit(Command{Group: 2, Machine: of(deleter{}), Data: make([]byte, bytes), Bytes: bytes})
 }
 
 func TestOverwritesLeaveTheRoomOfTheSnapshot(t *testing.T) {
 	for _, full := range []int{0, 2} { // the index of the node
 		n := newFakeNode(t)
 		n.bytes = 20 * mib
-		n.config.Machine = func(core.GroupID) Machine { return &sized{bytes: 20 * mib} }
+		n.config.Machine = func(core.GroupID) *session.Contract { return of(&sized{bytes: 20 * mib}) }
 		free := []int64{40 * mib, 40 * mib, 40 * mib}
 		for range holdRounds {
 			free[full] = 28*mib - n.log

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
 )
 
 const (
@@ -51,8 +52,8 @@ type Config struct {
 
 	// Address returns the address of a member of the cluster. It must not block.
 	Address func(core.NodeID) (core.Addr, bool)
-	// Machine returns the machine of a group, or nil if it is not open or not a Machine.
-	Machine func(core.GroupID) Machine
+	// Machine returns the contract of the machine of a group. It is empty if that is not open.
+	Machine func(core.GroupID) *session.Contract
 	// Reusable returns the free space within the files of the store.
 	Reusable func() int64
 	// LimitKept is node.Node.LimitKept.
@@ -253,8 +254,8 @@ func (k *Keeper) reliefs(v *view, own *room, uses []engine.DiskUse) []engine.Rel
 	for i, u := range uses {
 		g, r := v.groups[u.Group], &list[i]
 		isShort := v.isShort(g)
-		if g.machine != nil {
-			g.machine.WatchGrowth(isShort || k.memory.watches(u.Group))
+		if m := g.machine.Growing; m != nil {
+			m.WatchGrowth(isShort || k.memory.watches(u.Group))
 		}
 		*r = engine.Relief{Group: u.Group, IsShort: own.isShort, Bar: u.Leader != 0 && v.bars(g)}
 		isRested := k.round-g.snapshotAt >= minPauseRounds+int(g.size/pauseBytes)

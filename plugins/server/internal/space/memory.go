@@ -21,21 +21,11 @@ const (
 // Memory describes the memory of a node. All fields are required.
 type Memory struct {
 	Gauge Gauge
-	// Machine returns the machine of a group, or nil if it is not open.
-	Machine func(core.GroupID) core.StateMachine
+	// Machine returns the contract of the machine of a group. It is empty if that is not open.
+	Machine func(core.GroupID) *session.Contract
 	// Reclaim is node.Node.Reclaim.
 	Reclaim func(core.GroupID)
 }
-
-// measured is a machine that reports its memory; *scripting.Machine is one.
-type measured interface {
-	Size() (bytes, limit int64)
-	EventBytes() int64
-	MemoryUse() (held, idle, past, perEntry int64)
-}
-
-// watcher is a machine that observes the effects of its functions on request.
-type watcher interface{ WatchGrowth(on bool) }
 
 // memoryGuard is the part of a Keeper that guards the memory.
 type memoryGuard struct {
@@ -64,14 +54,13 @@ type memoryView struct {
 // tenant is a replica in a memoryView.
 type tenant struct {
 	*tenancy
-	members  []core.Member
-	machine  core.StateMachine
-	measured measured // nil: it is written in Go, or not open
-	size     int64    // of its state and events, as bounds count it; of a machine in Go, memory
-	memory   int64    // of its state, with the copies of a machine in Go
-	kept     int64    // the results for keys and sessions, beside size; the gauge counts them
-	past     int64
-	isShort  bool // a member is short of memory, so the machine observes its functions
+	members []core.Member
+	machine *session.Contract // not Measured: it is written in Go, or not open
+	size    int64             // of its state and events, as bounds count it; in Go, memory
+	memory  int64             // of its state, with the copies of a machine in Go
+	kept    int64             // the results for keys and sessions, beside size; the gauge counts them
+	past    int64
+	isShort bool // a member is short of memory, so the machine observes its functions
 
 	backlog int64 // the expected growth by entries that are not applied yet
 
@@ -126,7 +115,6 @@ func (k *Keeper) stepMemory(uses []engine.DiskUse) *memoryRoom {
 		if was := before.groups[u.Group]; was != nil {
 			t.tenancy, t.isShort = was.tenancy, was.isShort
 		}
-		t.measured, _ = t.machine.(measured)
 		t.kept = u.KeyBytes + u.ReplyBytes
 		v.groups[u.Group] = t
 	}
@@ -154,9 +142,9 @@ type tally struct {
 
 // add adds a replica that reports its memory, and sets its size.
 func (sum *tally) add(t *tenant, u *engine.DiskUse, round int) {
-	held, idle, past, perEntry := t.measured.MemoryUse()
-	size, _ := t.measured.Size()
-	t.size, t.past = size+t.measured.EventBytes(), past
+	held, idle, past, perEntry := t.machine.Measured.MemoryUse()
+	size, _ := t.machine.Measured.Size()
+	t.size, t.past = size+t.machine.Measured.EventBytes(), past
 	// The size overstates the memory of short rows and of indexes. Trees and hash tables add up to
 	// about half of what the rows take.
 	t.memory = min(t.size, max(held-idle-past, 0)*3/2)
@@ -175,7 +163,7 @@ func (v *memoryView) measure(gauge Gauge, uses []engine.DiskUse) {
 	var sum tally
 	leaders := map[core.NodeID]bool{}
 	for _, u := range uses {
-		if t := v.groups[u.Group]; t.measured != nil {
+		if t := v.groups[u.Group]; t.machine.Measured != nil {
 			sum.add(t, &u, v.round)
 		}
 		if u.Leader != 0 {
@@ -189,7 +177,7 @@ func (v *memoryView) measure(gauge Gauge, uses []engine.DiskUse) {
 	used, most := rows-sum.past+r.lasting, sum.held+r.most
 	peak := rows + max(r.lasting, r.current-r.limit/5)
 	for _, u := range uses {
-		if t := v.groups[u.Group]; t.measured == nil && t.machine != nil {
+		if t := v.groups[u.Group]; t.machine.Measured == nil && t.machine.Machine != nil {
 			bound := maxExpansion * (u.SnapshotBytes + u.LogBytes)
 			t.size = (1 + goCopies) * min(r.lasting, bound)
 			t.memory = t.size
@@ -233,7 +221,7 @@ func (v *memoryView) isAnyShort() bool {
 
 // watch starts or ends the observation of the machine's functions.
 func (t *tenant) watch(on bool) {
-	if w, ok := t.machine.(watcher); ok && (on || t.isShort) {
+	if w := t.machine.Watcher; w != nil && (on || t.isShort) {
 		w.WatchGrowth(on)
 	}
 	t.isShort = on

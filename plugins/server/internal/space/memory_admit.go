@@ -105,26 +105,21 @@ func inMemory(n int64) int64 { return n + n/4 + rowBytes }
 // same or more if the newest entries have needed more.
 func (t *tenant) growthBy(length int) (least, expected int64) {
 	least = inMemory(int64(length))
-	if t.measured == nil { // it holds its state, and the encoding of that
+	if t.machine.Measured == nil { // it holds its state, and the encoding of that
 		least *= 2 * (1 + goCopies)
 		return least, least
 	}
-	_, _, _, perEntry := t.measured.MemoryUse()
+	_, _, _, perEntry := t.machine.Measured.MemoryUse()
 	return least, max(least, perEntry+perEntry/4)
 }
 
 // effectOnMemory is effect, but also asks a machine in Go that observes its functions.
 func (c *Command) effectOnMemory() effect {
-	if _, isKnown := c.Machine.(Machine); !isKnown && len(c.Data) > 0 {
-		if m, ok := c.Machine.(forecaster); ok {
-			return effect(m.ExpectedGrowth(c.Data))
-		}
+	if m := c.Machine; m.Growing == nil && m.Forecaster != nil && len(c.Data) > 0 {
+		return effect(m.Forecaster.ExpectedGrowth(c.Data))
 	}
 	return c.effect()
 }
-
-// forecaster is a machine that tells its deletions.
-type forecaster interface{ ExpectedGrowth(command []byte) int }
 
 // maxLeeway is the leeway of an empty command.
 const maxLeeway = 0.15
@@ -133,7 +128,7 @@ const maxLeeway = 0.15
 // machine does not tell its deletions. A shorter command gets more. A deletion is shorter than the
 // write of its key, so it still passes when such writes have reached their ceiling.
 func (c *Command) leeway() float64 {
-	if _, tells := c.Machine.(forecaster); tells {
+	if c.Machine.Forecaster != nil {
 		return 0
 	}
 	return maxLeeway * (1 - math.Sqrt(float64(len(c.Data))/maxUnknownBytes))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
 )
 
 // memoryLimit is that of all nodes in these tests. A machine of 300 MiB may grow until 362.5 MiB
@@ -52,7 +53,7 @@ func newMemoryNode(t *testing.T, m core.StateMachine, other int64) *memoryNode {
 	n.config.Disk.fs, n.node = unknownDisk{n.disk}, n
 	n.config.Memory = Memory{
 		Gauge:   FixedGauge(func() (limit, used int64) { return memoryLimit, n.other }),
-		Machine: func(core.GroupID) core.StateMachine { return n.machine },
+		Machine: func(core.GroupID) *session.Contract { return of(n.machine) },
 		Reclaim: func(core.GroupID) { n.reclaims++ },
 	}
 	n.pass(1)
@@ -89,13 +90,13 @@ func (n *memoryNode) code(bytes int) string {
 
 func (n *memoryNode) refusal(bytes int) *core.Failure {
 	return n.Admit(Command{
-		Group: 2, Name: "m", Machine: n.machine, Data: make([]byte, bytes), Bytes: bytes,
+		Group: 2, Name: "m", Machine: of(n.machine), Data: make([]byte, bytes), Bytes: bytes,
 	})
 }
 
 // burst returns how many commands of this length are admitted in a row.
 func (n *memoryNode) burst(bytes int) (admitted int) {
-	for admitted < 1000 && n.Admit(Command{Group: 2, Machine: n.machine, Data: []byte{1},
+	for admitted < 1000 && n.Admit(Command{Group: 2, Machine: of(n.machine), Data: []byte{1},
 		Bytes: bytes}) == nil {
 		admitted++
 	}
@@ -310,7 +311,7 @@ func FuzzReportOfMemory(f *testing.F) {
 func TestBoundsCountTheSizeAndCeilingsTheMemory(t *testing.T) {
 	m := &resident{size: memoryLimit / 2, overstated: 2 * memoryLimit, effect: grows}
 	v := newMemoryNode(t, m, 0).memory.view.Load()
-	c := &Command{Group: 2}
+	c := &Command{Group: 2, Machine: of(nil)}
 	if f := v.lacks(c, 1000); f != nil {
 		t.Errorf("got %v with half of the memory in use", f)
 	}

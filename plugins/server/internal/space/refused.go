@@ -10,9 +10,6 @@ import (
 // A bound refuses a call when it runs, so Admit does not see that. The Keeper asks the machines
 // instead, for the status, and to give a machine more than its share of a disk.
 
-// refuser is a Machine that reports the refusals of bounds; *scripting.Machine is one.
-type refuser interface{ TakeRefusedGrowth() int64 }
-
 // refusedCall is the growth that a bound has refused in a round.
 type refusedCall struct {
 	round int
@@ -27,11 +24,11 @@ func (k *Keeper) noteRefusedCalls(uses []engine.DiskUse) {
 	})
 	k.mu.Unlock()
 	for _, u := range uses {
-		m, ok := k.config.Machine(u.Group).(refuser)
-		if !ok {
+		m := k.config.Machine(u.Group)
+		if m.Growing == nil || m.Refuser == nil {
 			continue
 		}
-		if n := m.TakeRefusedGrowth(); n > 0 && n >= k.refusedGrowth(u.Group) {
+		if n := m.Refuser.TakeRefusedGrowth(); n > 0 && n >= k.refusedGrowth(u.Group) {
 			k.mu.Lock()
 			k.refused[u.Group] = refusedCall{k.round, n}
 			k.mu.Unlock()

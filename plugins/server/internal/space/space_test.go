@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/memory"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
@@ -49,12 +50,12 @@ func newFakeNode(t *testing.T) *fakeNode {
 	n.Keeper = New(Config{
 		Node: 1, Log: log, Disk: d, Snapshots: d.Guard(memory.New()),
 		Address:   func(id core.NodeID) (core.Addr, bool) { return "a", id <= 3 },
-		Machine:   func(core.GroupID) Machine { return nil },
+		Machine:   func(core.GroupID) *session.Contract { return of(nil) },
 		Reusable:  func() int64 { return n.reusable },
 		LimitKept: func(keys, _ int64) { n.maxKeys = keys },
 		Memory: Memory{
 			Gauge:   FixedGauge(func() (limit, used int64) { return 0, 0 }),
-			Machine: func(core.GroupID) core.StateMachine { return nil },
+			Machine: func(core.GroupID) *session.Contract { return of(nil) },
 		},
 	})
 	n.Start(n, n)
@@ -101,7 +102,9 @@ func (n *fakeNode) next(free ...int64) {
 }
 
 func (n *fakeNode) admit(bytes int) *core.Failure {
-	return n.Admit(Command{Group: 2, Name: "m", Data: make([]byte, bytes), Bytes: bytes})
+	return n.Admit(Command{
+		Group: 2, Name: "m", Machine: of(nil), Data: make([]byte, bytes), Bytes: bytes,
+	})
 }
 
 func TestWhichDiskRefusesAMachine(t *testing.T) {
@@ -212,10 +215,20 @@ func TestCommandsThatMayBeDeletionsAreAdmittedSlowly(t *testing.T) {
 	}
 }
 
+func of(m core.StateMachine) *session.Contract { return session.ContractOf(m) }
+
+// growing is embedded by fakes of session.Contract.Growing, which implement what a test calls.
+type growing interface {
+	core.StateMachine
+	Size() (bytes, limit int64)
+	EventBytes() int64
+	WatchGrowth(on bool)
+	ExpectedGrowth(command []byte) int
+}
+
 // deleter is a machine whose commands all shrink it.
 type deleter struct {
-	core.StateMachine
-	Machine
+	growing
 }
 
 func (deleter) ExpectedGrowth([]byte) int { return -1 }
@@ -241,7 +254,7 @@ func TestSmallDeletionsGoOnAndRefusalsAdviseWhatWorks(t *testing.T) {
 		n.config.Disk.Release()
 		n.next(c.free, c.free, c.free)
 		data := make([]byte, c.bytes)
-		f := n.Admit(Command{Group: 2, Name: "m", Machine: c.machine, Data: data, Bytes: c.bytes})
+		f := n.Admit(Command{Group: 2, Name: "m", Machine: of(c.machine), Data: data, Bytes: c.bytes})
 		if (f == nil) != (c.want == "") || f != nil && !strings.Contains(f.Message, c.want) {
 			t.Errorf("%+v: got %v", c, f)
 		}
@@ -255,7 +268,7 @@ func TestSmallDeletionsGoOnAndRefusalsAdviseWhatWorks(t *testing.T) {
 
 // sized is a machine whose state has this many bytes.
 type sized struct {
-	Machine
+	growing
 	bytes int64
 }
 
@@ -265,7 +278,7 @@ func (m *sized) WatchGrowth(bool)           {}
 
 func TestSnapshotInTheMiddleOfDeletionsIsFollowedByAnother(t *testing.T) {
 	n, m := newFakeNode(t), &sized{bytes: 20 * mib}
-	n.config.Machine = func(core.GroupID) Machine { return m }
+	n.config.Machine = func(core.GroupID) *session.Contract { return of(m) }
 	n.bytes = 20 * mib
 	n.next(40 * mib)
 	n.bytes, n.log, m.bytes = 15*mib, 1000, 0
@@ -410,7 +423,7 @@ func TestFreePagesOfTheStoreAreRoomForEntries(t *testing.T) {
 	admits := func(e effect) bool {
 		n.next(0)
 		m := &guessed{growth: int(e)}
-		return n.Admit(Command{Group: 2, Machine: m, Data: []byte{1}, Bytes: 100}) == nil
+		return n.Admit(Command{Group: 2, Machine: of(m), Data: []byte{1}, Bytes: 100}) == nil
 	}
 	if admits(keeps) {
 		t.Error("an overwrite is admitted without free pages")

@@ -29,16 +29,16 @@ type view struct {
 type group struct {
 	*account
 	members []core.Member
-	machine Machine // nil: it is none
-	used    int64   // by its snapshot and its log
-	log     int64   // the second of these
-	size    int64   // the estimate of its next snapshot
-	least   int64   // the same, if the log has not grown a machine that does not know its size
-	state   int64   // Machine.Size, which counts more for each row than a snapshot needs, and events
-	kept    int64   // the results for keys and sessions; part of state
-	keys    int64   // the first of these
-	events  int64   // Machine.EventBytes
-	unsaved int64   // the growth of state since its snapshot that size may lack
+	machine *session.Contract
+	used    int64 // by its snapshot and its log
+	log     int64 // the second of these
+	size    int64 // the estimate of its next snapshot
+	least   int64 // the same, if the log has not grown a machine that does not know its size
+	state   int64 // Machine.Size, which counts more for each row than a snapshot needs, and events
+	kept    int64 // the results for keys and sessions; part of state
+	keys    int64 // the first of these
+	events  int64 // Machine.EventBytes
+	unsaved int64 // the growth of state since its snapshot that size may lack
 
 	isChanging bool // state differs from that of the last round
 
@@ -79,7 +79,7 @@ type account struct {
 // newGroup estimates the next snapshot of a replica. It has at most the old one, the log and the
 // results kept since, unless an attempt has shown more; and at most the state, and what the old one
 // had beyond the state.
-func newGroup(a *account, u *engine.DiskUse, m Machine, attempted int64) *group {
+func newGroup(a *account, u *engine.DiskUse, m *session.Contract, attempted int64) *group {
 	g := &group{account: a, members: u.Members, machine: m, used: u.SnapshotBytes + u.LogBytes}
 	g.log = u.LogBytes
 	g.kept, g.keys = u.KeyBytes+u.ReplyBytes, u.KeyBytes
@@ -88,11 +88,11 @@ func newGroup(a *account, u *engine.DiskUse, m Machine, attempted int64) *group 
 	}
 	g.size = max(g.used+g.newlyKept(), attempted)
 	g.least = max(u.SnapshotBytes+g.newlyKept(), attempted)
-	if m == nil {
+	if m.Growing == nil {
 		return g
 	}
-	size, _ := m.Size()
-	g.events = m.EventBytes()
+	size, _ := m.Growing.Size()
+	g.events = m.Growing.EventBytes()
 	g.state = size + g.events + g.kept
 	if a.snapshotBytes != u.SnapshotBytes || u.LogBytes == 0 {
 		// Deletions may have followed the snapshot before it was seen.
