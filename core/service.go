@@ -245,6 +245,8 @@ type GroupStatus struct {
 	// KeptBytes is the size of the results that the machine keeps for idempotency keys and sessions.
 	// It is reported only with FullNode.
 	KeptBytes int64 `json:"kept_bytes,omitempty"`
+	// Keys is set if the idempotency keys are nearly used up. Versions before 0.6 report none.
+	Keys *KeysStatus `json:"keys,omitempty"`
 
 	// Installed is the entry that has installed the running script; zero: unknown, or no script.
 	Installed Index `json:"installed_index,omitempty"`
@@ -280,6 +282,21 @@ type GroupStatus struct {
 	FullNode NodeID `json:"full_node,omitempty"`
 	// LacksMemory says that it is the memory of FullNode that has no room, not its disk.
 	LacksMemory bool `json:"lacks_memory,omitempty"`
+}
+
+// KeysStatus describes the idempotency keys that a machine has kept for the last hour. Each limit
+// is set only if 3/4 of it are used.
+type KeysStatus struct {
+	Count    int `json:"count"`
+	MaxCount int `json:"max_count,omitempty"`
+	Bytes    int `json:"bytes"` // with their results
+	MaxBytes int `json:"max_bytes,omitempty"`
+
+	// NodeBytes is Bytes for all machines of the node, which share MaxNodeBytes. That follows from
+	// the node's memory or, with LacksDisk, from the disk with the least room.
+	NodeBytes    int  `json:"node_bytes,omitempty"`
+	MaxNodeBytes int  `json:"max_node_bytes,omitempty"`
+	LacksDisk    bool `json:"lacks_disk,omitempty"`
 }
 
 // SnapshotFailure describes snapshots that could not be written. The log is not compacted

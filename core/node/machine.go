@@ -88,6 +88,7 @@ type published struct {
 // is none while a snapshot replaces the state.
 func (m *machine) describe(s *core.GroupStatus) {
 	s.Machine, s.AppliedTime, s.SnapshotFailure = m.name, m.published[0].time, m.failure
+	s.Keys = m.handler.keeper.KeysStatus(m.sm, m.handler.config.Clock.Wall())
 	for _, p := range m.published {
 		if p.index == s.AppliedIndex {
 			s.Digest, s.AppliedTime = p.digest, p.time

@@ -23,7 +23,8 @@
 // A Bound may precede all of these. It limits what the entry may add to the machine.
 //
 // From core.LevelShares on, each user has a share of both tables. The accounts follow from their
-// contents, so snapshots do not store them. A Keeper adds the limits that are not replicated.
+// contents, so snapshots do not store them. A Keeper adds the limits that are not replicated,
+// and closes the sessions that clients have left behind.
 //
 // Start with Machine.Apply, then read table.go, keys.go, users.go and shares.go.
 package session

@@ -27,6 +27,7 @@ type Keeper struct {
 	keyBytes   int // the sum of loads
 	replyBytes int // likewise
 	crowded    int // the number of loads that are crowded
+	filling    int // the number of loads that are filling
 
 	// waits has the results of secondsUntilRoom that were not zero, for a second from waitsSince.
 	waits      map[claimant]int
@@ -38,6 +39,7 @@ type load struct {
 	keyBytes, replyBytes int
 	lacksKeys            bool // a user may have used its share of the keys
 	isCrowded            bool // its sessions are short, and it would evict those of any user
+	isFilling            bool // its idle sessions may exceed idleLimits
 }
 
 // claimant has one share of the keys of a node: a user, or a machine without access control.
@@ -70,7 +72,7 @@ func (k *Keeper) BytesOf(m *Machine) (keys, replies int) {
 func (k *Keeper) Note(m *Machine) {
 	t, most := &m.table, m.most
 	k.set(m, load{
-		keyBytes: m.keys.bytes, replyBytes: t.bytes,
+		keyBytes: m.keys.bytes, replyBytes: t.bytes, isFilling: k.mayHaveExcessIdle(m),
 		lacksKeys: isShort(len(m.keys.queue), most.keys) || isShort(m.keys.bytes, most.keyBytes),
 		isCrowded: !m.hasShares && m.Access().Policy.Enabled &&
 			(isShort(len(t.byID), most.sessions) || isShort(t.bytes, most.replyBytes)),
@@ -93,6 +95,12 @@ func (k *Keeper) set(m *Machine, l load) {
 	if l.isCrowded {
 		k.crowded++
 	}
+	if was.isFilling {
+		k.filling--
+	}
+	if l.isFilling {
+		k.filling++
+	}
 	if l == (load{}) {
 		delete(k.loads, m)
 	} else {
@@ -103,6 +111,32 @@ func (k *Keeper) set(m *Machine, l load) {
 
 // Bytes returns the size of the keys of all machines, and that of the replies of their sessions.
 func (k *Keeper) Bytes() (keys, replies int) { return k.keyBytes, k.replyBytes }
+
+// KeysStatus describes the keys of a machine at a time, if they are nearly used up: its own, or
+// those of the node while the machine has a good part of them. Otherwise it returns nil.
+func (k *Keeper) KeysStatus(m *Machine, now int64) *core.KeysStatus {
+	isNear := func(n, limit int) bool { return n > 0 && n >= limit/4*3 }
+	m.keysMu.Lock()
+	own := m.keys.all.at(now)
+	m.keysMu.Unlock()
+	s := core.KeysStatus{Count: own.keys, Bytes: own.bytes}
+	if isNear(own.keys, m.most.keys) {
+		s.MaxCount = m.most.keys
+	}
+	if isNear(own.bytes, m.most.keyBytes) {
+		s.MaxBytes = m.most.keyBytes
+	}
+	if isNear(k.keyBytes, k.maxBytes) && own.bytes > 0 {
+		if _, all := k.held(claimant{machine: m}, now); isNear(all, k.maxBytes) &&
+			own.bytes >= all/len(k.loads)/2 {
+			s.NodeBytes, s.MaxNodeBytes, s.LacksDisk = all, k.maxBytes, k.maxBytes < k.configured
+		}
+	}
+	if s.MaxCount+s.MaxBytes+s.NodeBytes == 0 {
+		return nil
+	}
+	return new(s)
+}
 
 // Admit returns why the leader of a machine at a feature level must keep a request out of the log,
 // or nil. It refuses only keys that the machine does not know.
@@ -227,14 +261,19 @@ func (k *Keeper) secondsUntilRoom(in *Machine, user string, now int64) int {
 
 // IsShort reports whether Relieve may return requests for some machine.
 func (k *Keeper) IsShort() bool {
-	return k.crowded > 0 || k.replyBytes > k.maxReplies || isShort(k.keyBytes, k.maxBytes)
+	return k.crowded > 0 || k.filling > 0 || k.replyBytes > k.maxReplies ||
+		isShort(k.keyBytes, k.maxBytes)
 }
 
 // Relieve returns the requests by which the leader of a machine frees memory. They have only Kind
 // and Data. No other method of the machine may run.
 func (k *Keeper) Relieve(m *Machine, now int64) (requests []core.Request) {
-	if !k.IsShort() || now >= m.pausedAt && now < m.pausedAt+relievePause {
+	if !k.IsShort() {
 		return nil
+	}
+	requests = m.closingAll(k.excessIdle(m, now))
+	if len(requests) > 0 || now >= m.pausedAt && now < m.pausedAt+relievePause {
+		return requests
 	}
 	t, most := &m.table, m.most
 	var closed []*session
@@ -246,14 +285,10 @@ func (k *Keeper) Relieve(m *Machine, now int64) (requests []core.Request) {
 		closed = t.heaviest((*session).bytes,
 			t.bytes-most.replyBytes+most.replyBytes/reserveShare+most.replyBytes/freedBytes)
 	case k.replyBytes > k.maxReplies && k.hasMostReplies(l):
-		closed = t.heaviest((*session).bytes,
+		closed = t.heaviestAbove(t.bytes/smallShare, (*session).bytes,
 			min(k.replyBytes-k.maxReplies+k.maxReplies/freedBytes, t.bytes/2))
 	}
-	for _, s := range closed {
-		if r, ok := m.closing(s.id, s.user); ok {
-			requests = append(requests, r)
-		}
-	}
+	requests = m.closingAll(closed)
 	// Keys expire only when an entry of a session or a key is applied.
 	hasExpired := m.keys.all.at(now).bytes < m.keys.bytes-m.keys.bytes/freedBytes
 	if len(requests) == 0 && (len(closed) > 0 || hasExpired) {
@@ -274,6 +309,16 @@ func (k *Keeper) hasMostReplies(l load) bool {
 		}
 	}
 	return true
+}
+
+// closingAll returns the requests that close those of some sessions whose owners still could.
+func (m *Machine) closingAll(sessions []*session) (requests []core.Request) {
+	for _, s := range sessions {
+		if r, ok := m.closing(s.id, s.user); ok {
+			requests = append(requests, r)
+		}
+	}
+	return requests
 }
 
 // closing returns the request by which the owner of a session would close it, and whether the owner

@@ -54,9 +54,10 @@ type Machine struct {
 	hasBounds bool   // the feature level is at least core.LevelBounds
 	bound     *Bound // of the current entry; nil: it has none
 
-	keysMu    sync.Mutex // held to change keys, and by a Keeper to read them
-	lacksKeys bool       // owned by the Keeper; see load
-	pausedAt  int64      // likewise; see relievePause
+	keysMu     sync.Mutex // held to change keys, and by a Keeper to read them
+	lacksKeys  bool       // owned by the Keeper; see load
+	pausedAt   int64      // likewise; see relievePause
+	searchedAt int64      // likewise; see idlePause
 }
 
 // target is the destination of the result of a staged command.

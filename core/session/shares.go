@@ -117,7 +117,12 @@ func (s *session) bytes() (n int) {
 
 // heaviest returns sessions that weigh at least excess together, if there are enough. Each is the
 // least recently used one of the user whose remaining sessions weigh most.
-func (t *table) heaviest(weigh func(*session) int, excess int) (chosen []*session) {
+func (t *table) heaviest(weigh func(*session) int, excess int) []*session {
+	return t.heaviestAbove(0, weigh, excess)
+}
+
+// heaviestAbove is heaviest, but takes all users who weigh no more than small for equally heavy.
+func (t *table) heaviestAbove(small int, weigh func(*session) int, excess int) (chosen []*session) {
 	var users holders
 	byName := map[string]*holder{}
 	for s := t.oldest; s != nil; s = s.newer {
@@ -127,7 +132,7 @@ func (t *table) heaviest(weigh func(*session) int, excess int) (chosen []*sessio
 		}
 		h := byName[userOf(s.user)]
 		if h == nil {
-			h = new(holder)
+			h = &holder{small: small}
 			byName[userOf(s.user)], users = h, append(users, h)
 		}
 		h.weight, h.sessions = h.weight+weight, append(h.sessions, s)
@@ -144,7 +149,16 @@ func (t *table) heaviest(weigh func(*session) int, excess int) (chosen []*sessio
 // holder has the sessions of a user, the least recently used first.
 type holder struct {
 	weight   int // zero if there are no sessions
+	small    int
 	sessions []*session
+}
+
+// rank returns the weight by which holders are ordered.
+func (h *holder) rank() int {
+	if h.weight == 0 {
+		return 0
+	}
+	return max(h.weight, h.small)
 }
 
 // holders is a heap of constant size. The heaviest is first, and of equal ones the one with the
@@ -157,8 +171,8 @@ func (h holders) Push(any)      {}
 func (h holders) Pop() any      { return nil }
 
 func (h holders) Less(i, j int) bool {
-	if a, b := h[i], h[j]; a.weight == b.weight && a.weight > 0 {
+	if a, b := h[i], h[j]; a.rank() == b.rank() && a.weight > 0 {
 		return a.sessions[0].index < b.sessions[0].index
 	}
-	return h[i].weight > h[j].weight
+	return h[i].rank() > h[j].rank()
 }

@@ -24,7 +24,7 @@ var nodeRules = []rule{
 	logAhead, each((*View).answered, memoryLow),
 	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
 	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
-	failedTimers, skippedTimes, stalledSchedule,
+	failedTimers, skippedTimes, stalledSchedule, keysLow,
 	openPeerPorts, optionalTLS, sharedServices,
 	differentHosts, closedRoutes, hostsWithoutMachine, missingWebhooks, failingWebhooks,
 	refusedVisitors,
@@ -36,7 +36,7 @@ var nodeRules = []rule{
 var machineRules = []rule{
 	longCommands, each((*View).answered, quarantined), diverged, each((*View).answered, laggingVoter),
 	each((*View).answered, noSnapshots), backupFails, stoppedConversions, services,
-	failedTimers, skippedTimes, stalledSchedule,
+	failedTimers, skippedTimes, stalledSchedule, keysLow,
 	crashingFunctions, failingCalls, cannotGrow, missingWebhooks,
 	replayDiffers, replaying, digestChanged,
 	oldTimeZones,

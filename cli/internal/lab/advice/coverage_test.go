@@ -37,6 +37,7 @@ var notAdvised = map[string]string{
 	"a script takes no virtual time":                            "long_command",
 	"tokens never end, and no issuer here has rights": "token_ends open_topics " +
 		"unlimited_users",
+	"only a greedy load uses up the keys":                 "keys_low",
 	"only a greedy load floods the port for routes":       "routes_refused",
 	"the operator starts no empty node without its peers": "claimed",
 	"no user of these seeds is limited to some machines":  "service_shared",

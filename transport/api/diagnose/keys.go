@@ -1,0 +1,38 @@
+package diagnose
+
+var causeKeysLow = declareCause(cause{name: "keys_low", scope: ofMachine})
+
+// keysLow detects a machine whose idempotency keys are nearly used up. Only the leader refuses
+// keys, so the limits of its node count.
+func keysLow(v *View) []Finding {
+	if v.Leader == nil || v.Leader.Group.Keys == nil {
+		return nil
+	}
+	k := v.Leader.Group.Keys
+	f := v.Leader.finding(Warning, causeKeysLow, "the idempotency keys are nearly used up: from 7/8 "+
+		"of a limit on, a command with a new key may get keys_full")
+	f.saw("%s of the last hour, with %d KiB of results", count(k.Count, "key"), k.Bytes>>10)
+	if k.MaxCount > 0 {
+		f.saw("a machine keeps at most %d keys", k.MaxCount)
+	}
+	if k.MaxBytes > 0 {
+		f.saw("a machine keeps at most %d KiB for keys", k.MaxBytes>>10)
+	}
+	resource := "memory"
+	if k.LacksDisk {
+		resource = "disk space"
+	}
+	if k.NodeBytes > 0 {
+		f.saw("the keys of all machines on node %d have %d KiB, and there is %s for %d KiB",
+			v.Leader.ID, k.NodeBytes>>10, resource, k.MaxNodeBytes>>10)
+	}
+	f.advise(do(actFixScript, "send a key only where the caller needs its own: the clients for Go, "+
+		"Python and JavaScript apply commands once by sessions, which keep no confirmed result"))
+	if k.MaxCount == 0 {
+		f.adviseIf(when(ifChosen, nil, "the keys are needed"),
+			do(actFixScript, "return smaller results from commands that have a key"))
+	}
+	f.adviseIf(when(ifChosen, nil, "the load has passed"),
+		do(actWait, "wait: keys expire after an hour"))
+	return []Finding{f}
+}
