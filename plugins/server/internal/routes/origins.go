@@ -64,7 +64,7 @@ func (o *origins) checkWrite(r *http.Request, route *reserved.RouteSpec) *refusa
 		return nil
 	case o.isOpen:
 		return refuse(wrongOrigin, "a page may write with credentials only if origins lists it by name")
-	case r.Header.Get("Sec-Fetch-Site") == "" && !r.ProtoAtLeast(1, 1) && isHostHidden(r):
+	case r.Header.Get("Sec-Fetch-Site") == "" && isRelayed(r) && isHostHidden(r):
 		return refuse(wrongOrigin, "a page of this origin may not write; if it is the site's own, "+
 			"have the proxy pass the header Host, or list the page in origins")
 	}

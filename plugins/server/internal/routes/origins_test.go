@@ -98,7 +98,12 @@ const (
 		"X-Forwarded-Host: shop.test:8080\n"
 	viaLoopback = "HTTP/1.1\nHost: 127.0.0.1:8200\n"
 	viaRenaming = "HTTP/1.1\nHost: node1:8200\nX-Forwarded-Host: shop.test:8080, inner\n"
-	direct      = "HTTP/1.1\nHost: shop.test\n"
+	direct      = "HTTP/1.1\nHost: shop.test\nConnection: keep-alive\n"
+
+	// nginx speaks HTTP/1.1 if it is told to, and from version 1.29.7 on without Connection: close.
+	viaUpstream = "HTTP/1.1\nHost: routes\nConnection: close\n"
+	viaNewNginx = "HTTP/1.1\nHost: node1.example.com:8200\n"
+	viaHostOnly = "HTTP/1.1\nHost: shop.test\n"
 )
 
 // exchangeText sends a request that is given as text.
@@ -117,6 +122,8 @@ func TestOwnFormIsRecognizedBehindProxies(t *testing.T) {
 		viaParams + foreign: 403, viaCaddy + foreign: 403, viaRenaming + foreign: 403,
 		viaNginx + own + marked: 204, viaLoopback + own + marked: 204, viaNginx + own: 403,
 		viaCaddy + "Origin: null" + marked: 204, viaCaddy + "Origin: null": 403,
+		viaUpstream + own + marked: 204, viaNewNginx + own + marked: 204, viaHostOnly + own: 204,
+		viaUpstream + foreign: 403, viaNewNginx + foreign: 403, viaHostOnly + foreign: 403,
 
 		viaCaddy + "Origin: http://shop.test:9000" + marked:     403,
 		viaParams + "X-Forwarded-Port: 80\n" + own:              403,
@@ -140,6 +147,7 @@ func TestOnlyPagesThatNeedTheCookieGetIt(t *testing.T) {
 		want              bool
 	}{
 		{viaNginx + page, html, true}, {viaCaddy + page, html + " referrer-policy no-referrer", true},
+		{viaUpstream + page, html, true}, {viaNewNginx + page, html, true},
 		{viaCaddy + page, html, false}, {viaParams + page, html, false}, {direct + page, html, false},
 		{viaNginx + page, "content-type image/png", false}, {viaLoopback + "Accept: */*", html, false},
 		{viaNginx + page + "\nSec-Fetch-Site: none", html, false},

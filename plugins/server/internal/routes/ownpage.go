@@ -36,12 +36,20 @@ func isOwnPage(r *http.Request) bool {
 }
 
 // forwardedHost returns the address that a proxy has received a request at, and false if there is
-// no sign of a proxy. No browser speaks HTTP/1.0, but nginx does.
+// no sign of a proxy.
 func forwardedHost(r *http.Request) (host string, ok bool) {
 	if host, _, _ = strings.Cut(r.Header.Get("X-Forwarded-Host"), ","); host != "" {
 		return strings.TrimSpace(host), true
 	}
-	return r.Host, !r.ProtoAtLeast(1, 1) || r.Header.Get("X-Forwarded-For") != ""
+	return r.Host, isRelayed(r) || r.Header.Get("X-Forwarded-For") != ""
+}
+
+// isRelayed reports whether the connection of a request is not a browser's own. Every browser
+// speaks HTTP/1.1 with Connection: keep-alive, which no page can change. A proxy must drop that
+// header, and nginx sends close or nothing in its place, in either version of HTTP.
+func isRelayed(r *http.Request) bool {
+	return r.ProtoMajor == 1 &&
+		(r.ProtoMinor == 0 || !strings.EqualFold(r.Header.Get("Connection"), "keep-alive"))
 }
 
 // isAt reports whether a page is at a host. If the proxy names no port, any port matches.
@@ -58,7 +66,7 @@ func isHostHidden(r *http.Request) bool {
 	host := hostName(r.Host)
 	isLoopback := host == "localhost" || parseHost(host).IsLoopback()
 	return r.Header.Get("X-Forwarded-Host") == "" &&
-		(isLoopback || !r.ProtoAtLeast(1, 1) && r.Header.Get("X-Forwarded-For") == "")
+		(isLoopback || isRelayed(r) && r.Header.Get("X-Forwarded-For") == "")
 }
 
 // markOwnPage adds siteCookie to the headers h of a page whose forms isOwnPage could not recognize
