@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // IsPublic reports whether a command needs no user: nodes fire timers, propose seeds and pass on
@@ -35,6 +36,8 @@ func (m *Machine) ActionOf(data []byte, isQuery bool) (a core.Action, note strin
 	}
 	name, args := script.Text(c.Name), new(argumentsOf(&c, data))
 	switch row := reservedCalls[name]; {
+	case !isQuery && name == names.Withdraw:
+		return access.Operation(access.Session), ""
 	case isQuery && row.query != nil:
 		return row.query.action(args, true), ""
 	case !isQuery && row.command != nil:

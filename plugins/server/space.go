@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/space"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // minDiskReserve is the least Config.DiskReserve, in bytes.
@@ -61,6 +62,9 @@ func (p *parts) admitSpace(
 	command, ok := replicas.CommandIn(kind, data)
 	if !ok {
 		return nil
+	}
+	if string(command) == reserved.Withdrawal {
+		command = nil // it runs nothing, like the end of a session
 	}
 	c := space.Command{
 		Group: r.ID(), Name: r.Name(), Machine: r.Contract(), Data: command, Bytes: len(data),

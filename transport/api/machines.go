@@ -102,6 +102,9 @@ func (m *Machine) Release() {
 	m.users, m.released = m.users-1, time.Now()
 }
 
+// History returns the history of a machine other than the default one, whose history can change.
+func (m *Machine) History() core.History { return m.view.History() }
+
 // Guarded is the function Guarded with the guard of the machine. A client without valid credentials
 // gets no other error than for a machine that does not exist.
 func (m *Machine) Guarded(ctx context.Context, route string, handle func() error) error {

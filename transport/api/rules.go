@@ -28,6 +28,10 @@ var Rules = map[string]Rule{
 	"POST /v1/commands/{name}":       deferred(access.Command, ""),
 	"GET /v1/queries/{name}":         deferred(access.Query, ""),
 	"POST /v1/queries/{name}":        deferred(access.Query, ""),
+	"POST /v1/batch":                 deferred(access.Command, ""),
+	"POST /v1/sessions":              deferred(access.Cluster, access.Session),
+	"DELETE /v1/sessions/{session}":  deferred(access.Cluster, access.Session),
+	"POST /v1/streams":               operation(access.Describe), // and that of each stream
 	"GET /v1/watch":                  deferred(access.Topic, ""),
 	"GET /v1/watch/{topic...}":       deferred(access.Topic, ""),
 	"GET /v1/watch-keys/{prefix...}": deferred(access.Keys, ""),

@@ -23,6 +23,9 @@ const lastCallTime = time.Second
 // quotaTime is how long a call of a waiting command is repeated while its user's quota is used up.
 const quotaTime = 2 * time.Second
 
+// turnTime is how long a client of Await has to send its command before the next one is woken.
+const turnTime = 10 * time.Millisecond
+
 // Waiting is a command whose client waits if the script calls wait.
 type Waiting struct {
 	Call   []byte
@@ -52,13 +55,11 @@ func (s *Streams) Wait(ctx context.Context, command Waiting) (core.Reply, error)
 	if !waits {
 		return reply, err
 	}
-	if s.quota != nil {
-		end, err := s.quota.CountWaiting(ctx, len(w.Call))
-		if err != nil {
-			return core.Reply{}, err
-		}
-		defer end()
+	end, err := w.count(ctx)
+	if err != nil {
+		return core.Reply{}, err
 	}
+	defer end()
 	left := w.Most - time.Since(began)
 	if w.ms > 0 && w.ms < left.Milliseconds() {
 		left = time.Duration(w.ms) * time.Millisecond
@@ -67,6 +68,55 @@ func (s *Streams) Wait(ctx context.Context, command Waiting) (core.Reply, error)
 		reply, _, err = w.call(ctx, false)
 	}
 	return reply, err
+}
+
+// Await is Wait for a client that sends the command itself, in the form of MayWait. It submits
+// nothing, and reports whether the command became worth sending within command.Most.
+func (s *Streams) Await(ctx context.Context, command Waiting) (isDue bool, err error) {
+	until := time.Now().Add(command.Most)
+	w := waiter{Waiting: command, streams: s, onlyPolls: true}
+	reply, err := w.do(ctx, core.RequestQuery, w.poll(true, 0))
+	if isRefusal(err) && !core.IsDenied(err) {
+		return true, nil // the command will get that failure
+	}
+	w.known = reply.Index
+	if _, waits, err := w.polled(reply, err); !waits {
+		return err == nil, err
+	}
+	end, err := w.count(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer end()
+	_, waits, err := w.await(ctx, until)
+	return !waits && err == nil, err
+}
+
+// MayWait returns the form of a command in which it may wait. If it does, it is undone, and Waits
+// recognizes its failure.
+func MayWait(call []byte) []byte { return otherForm(call) }
+
+// Waits reports whether a command has failed because it waits, and the script's limit for that;
+// zero: none.
+func Waits(f *core.Failure) (limitMS int64, ok bool) {
+	if f.Code != reserved.Wait {
+		return 0, false
+	}
+	var w waiter
+	w.note(f.Message, 0)
+	return w.ms, true
+}
+
+// UnlessCannotWait returns the error of a command in the form of MayWait, or the failure no_wait if
+// the machine does not know that form.
+func UnlessCannotWait(err error) error {
+	switch f, _ := errors.AsType[*core.Failure](err); {
+	case reserved.LacksCommand(err, reserved.Wait):
+		return cannotWait()
+	case reserved.NeedsScript(err):
+		return &core.Failure{Code: "no_wait", Message: f.Message}
+	}
+	return err
 }
 
 // waitCounter is a core.Guard that counts waiting commands in the quota of their user.
@@ -78,7 +128,8 @@ type waitCounter interface {
 // waiter is one client of Wait. Its methods report whether the command still waits.
 type waiter struct {
 	Waiting
-	streams *Streams
+	streams   *Streams
+	onlyPolls bool // it is a client of Await
 
 	ms    int64      // the script's most recent limit; zero: no limit
 	marks string     // the marks of its topics
@@ -86,6 +137,14 @@ type waiter struct {
 	known core.Index // the index of the last poll; a command that is submitted now runs after it
 
 	proofAt time.Time // from then on, a poll must be linearizable
+}
+
+// count counts the command in the quota of its user until end is called.
+func (w *waiter) count(ctx context.Context) (end func(), err error) {
+	if w.streams.quota == nil {
+		return func() {}, nil
+	}
+	return w.streams.quota.CountWaiting(ctx, len(w.Call))
 }
 
 // call makes the first or the last call.
@@ -139,8 +198,13 @@ func (w *waiter) retry(ctx, idle context.Context) (core.Reply, bool, error) {
 		defer leave()
 		select {
 		case index := <-t.token:
-			defer func() { t.token <- index }()
-			if isDue, err = w.isDue(idle, index); isDue {
+			pass := func() { t.token <- index }
+			if isDue, err = w.isDue(idle, index); isDue && w.onlyPolls {
+				time.AfterFunc(turnTime, pass)
+				return core.Reply{}, false, nil
+			}
+			defer pass()
+			if isDue {
 				reply, waits, err := w.submit(ctx, true)
 				index = max(index, reply.Index)
 				return reply, waits, err

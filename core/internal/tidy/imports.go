@@ -152,6 +152,8 @@ var arrows = []arrow{
 		"transport/api/apitest", "scripting"}, false},
 	{"transport/api/redisapi", []string{"core!", "core/session", "core/access", "core/directory",
 		"transport", "scripting/value"}, true},
+	{"transport/api/httpapi", []string{"core!", "core/session", "core/access", "core/directory",
+		"core/garbage", "core/msgpack", "transport", "scripting/value"}, true},
 	{"transport/api/diagnose", []string{"core!", "core/access", "core/directory", "core/garbage",
 		"core/msgpack", "transport", "scripting/value", "scripting/zoneinfo!"}, true},
 	{"transport/api", []string{"core!", "core/access", "core/directory", "core/garbage",

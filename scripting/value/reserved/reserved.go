@@ -173,6 +173,14 @@ func SeedAt(name string) int {
 	return 0
 }
 
+// Withdraw is the name of a command that no machine may ever have. Sent in a session in place of
+// another command, it uses up that command's number, so that no copy of it is applied later; or it
+// gets the result of a copy that was. Whoever may have a session may send it.
+const Withdraw = "@withdraw"
+
+// Withdrawal is the encoded call of Withdraw: an array of one short string.
+const Withdrawal = "\x91\xa9" + Withdraw
+
 // Expiry is no call. In reports of long commands it names the deletion of expired rows before an
 // entry.
 const Expiry = "@expiry"

@@ -113,7 +113,9 @@ func (x *exchange) parameters() (a arguments, err error) {
 
 // inOrder encodes the call of a function with arguments that have no names.
 func (a *arguments) inOrder(function string) []byte {
-	return append(value.AppendString(value.AppendArray(nil, 1+a.count), function), a.list...)
+	const headBytes = 10 // of the array and of the string
+	data := value.AppendArray(make([]byte, 0, headBytes+len(function)+len(a.list)), 1+a.count)
+	return append(value.AppendString(data, function), a.list...)
 }
 
 // encode encodes the plain call of a function. parameters are the names of its parameters.

@@ -24,14 +24,19 @@ func (x *exchange) command() error {
 	if err != nil {
 		return err
 	}
-	if a.named != nil {
-		reply, err := x.doNamed(byname.Call{Function: name, Arguments: a.named})
-		if err != nil {
-			return err
-		}
-		return x.sendValue(core.RequestCommand, reply)
+	reply, err := x.doCommand(name, a)
+	if err != nil {
+		return err
 	}
-	return x.answer(core.RequestCommand, a.inOrder(name))
+	return x.sendValue(core.RequestCommand, reply)
+}
+
+// doCommand carries out a command.
+func (x *exchange) doCommand(name string, a arguments) (core.Reply, error) {
+	if a.named != nil {
+		return x.doNamed(byname.Call{Function: name, Arguments: a.named})
+	}
+	return x.do(core.RequestCommand, a.inOrder(name))
 }
 
 // query calls a query of the machine, once or as a stream.
@@ -44,16 +49,26 @@ func (x *exchange) query() error {
 	if err != nil {
 		return err
 	}
-	var b binding
-	if a.named == nil {
-		b.plain = a.inOrder(name)
-	} else if b, err = x.bind(byname.Call{Function: name, Arguments: a.named}, true); err != nil {
+	data, err := x.encodeQuery(name, a)
+	if err != nil {
 		return err
 	}
 	if follows {
-		return x.follow(b.request())
+		return x.follow(data)
 	}
-	return x.answer(core.RequestQuery, b.request())
+	return x.answer(core.RequestQuery, data)
+}
+
+// encodeQuery encodes the call of a query.
+func (x *exchange) encodeQuery(name string, a arguments) ([]byte, error) {
+	if a.named == nil {
+		return a.inOrder(name), nil
+	}
+	b, err := x.bind(byname.Call{Function: name, Arguments: a.named}, true)
+	if err != nil {
+		return nil, err
+	}
+	return b.request(), nil
 }
 
 // call reads the name of the function and its arguments.
@@ -91,8 +106,13 @@ func (x *exchange) sendValue(kind core.RequestKind, reply core.Reply) error {
 // bufferFor returns a buffer with room for the JSON of a value and what surrounds it, counted in
 // the budget.
 func (x *exchange) bufferFor(kind core.RequestKind, value []byte) ([]byte, error) {
+	return x.bufferWith(0, kind, value)
+}
+
+// bufferWith is bufferFor with room for n more bytes.
+func (x *exchange) bufferWith(n int, kind core.RequestKind, value []byte) ([]byte, error) {
 	const frameBytes = len(`{"value":,"index":18446744073709551615}` + "\n")
-	size := frameBytes + jsonvalue.Size(value)
+	size := n + frameBytes + jsonvalue.Size(value)
 	if size > freeBytes {
 		if err := replies.Allocate(&x.hold, kind, size, len(value), size); err != nil {
 			return nil, err

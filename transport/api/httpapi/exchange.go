@@ -35,6 +35,7 @@ type exchange struct {
 	options api.Options
 	machine *api.Machine // set for the handler of a route, like path
 	path    string       // in the pattern of the route, without the name of a machine
+	form    commandForm  // only a call of a batch has one
 
 	hold      core.Hold // counted in Node.Budget
 	hasUnread bool      // the body was refused before it was fully read
@@ -137,9 +138,8 @@ func (x *exchange) readHeaders() error {
 
 // do carries a request out within the client's time.
 func (x *exchange) do(kind core.RequestKind, data []byte) (core.Reply, error) {
-	if most := x.server.node.MaxRequestBytes; most > 0 && len(data) > most {
-		return core.Reply{}, fmt.Errorf("%w: the call has %d bytes, at most %d", core.ErrTooLarge,
-			len(data), most)
+	if err := x.checkSize(data); err != nil {
+		return core.Reply{}, err
 	}
 	ctx := x.counted(x.request.Context())
 	if x.options.Wait > 0 && kind == core.RequestCommand {
@@ -147,7 +147,25 @@ func (x *exchange) do(kind core.RequestKind, data []byte) (core.Reply, error) {
 	}
 	ctx, cancel := x.options.Context(ctx)
 	defer cancel()
+	kind, data = x.form.wrap(kind, data)
 	return x.options.Do(ctx, x.machine.Service, kind, data)
+}
+
+// checkSize refuses an encoded call that is too large.
+func (x *exchange) checkSize(data []byte) error {
+	if most := x.server.node.MaxRequestBytes; most > 0 && len(data) > most {
+		return fmt.Errorf("%w: the call has %d bytes, at most %d", core.ErrTooLarge, len(data), most)
+	}
+	return nil
+}
+
+// branch returns an exchange for one of the many calls of a request, which runs on a goroutine of
+// its own and writes nothing. The caller releases its hold.
+func (x *exchange) branch(ctx context.Context, options api.Options) *exchange {
+	return &exchange{
+		server: x.server, request: x.request.WithContext(ctx), options: options, machine: x.machine,
+		hold: x.hold.Sibling(),
+	}
 }
 
 // counted returns a context with which the replies of the service count in the budget.

@@ -55,6 +55,7 @@ func (x *exchange) openAPI() error {
 		}
 		maps.Copy(operation, short)
 		maps.Copy(operation, accessOf(r.pattern))
+		maps.Copy(operation, manyCallsOperation(r.pattern))
 		item[strings.ToLower(method)] = operation
 	}
 	nameCollidingRoutes(paths)

@@ -55,3 +55,11 @@ func explain(err error) (status int, body []byte) {
 	_ = api.BodyOf(err).Print(&text)
 	return api.OutcomeOf(err).HTTP, text.Bytes()
 }
+
+// outcomeOf is api.OutcomeOf for the errors of this package too.
+func outcomeOf(err error) api.Outcome {
+	if own, ok := errors.AsType[*httpError](err); ok {
+		return api.Outcome{Name: own.name, HTTP: own.status, Carried: api.No}
+	}
+	return api.OutcomeOf(err)
+}

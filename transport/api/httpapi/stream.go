@@ -54,29 +54,39 @@ func (s *stream) write(texts ...[]byte) error {
 		s.begin()
 		texts = slices.Insert(texts, 0, fmt.Appendf(nil, "retry: %d\n\n", retryMS))
 	}
+	return s.sendParts(texts...)
+}
+
+// sendParts sends texts of an answer that has begun, without delay.
+func (x *exchange) sendParts(texts ...[]byte) error {
 	for _, text := range texts {
 		for part := range slices.Chunk(text, partBytes) {
-			if err := s.control.SetWriteDeadline(time.Now().Add(s.patience(api.StallTime))); err != nil {
+			if err := x.control.SetWriteDeadline(time.Now().Add(x.patience(api.StallTime))); err != nil {
 				return err
 			}
-			if _, err := s.w.Write(part); err != nil {
+			if _, err := x.w.Write(part); err != nil {
 				return err
 			}
 		}
 	}
-	if err := s.control.Flush(); err != nil {
+	if err := x.control.Flush(); err != nil {
 		return err
 	}
-	return s.control.SetWriteDeadline(time.Time{}) // in HTTP/2 it would also end an idle stream
+	return x.control.SetWriteDeadline(time.Time{}) // in HTTP/2 it would also end an idle stream
 }
 
 func (s *stream) begin() {
 	s.hasBegun = true
-	header := s.w.Header()
-	header.Set("Content-Type", streamType)
+	s.beginParts(streamType)
+}
+
+// beginParts writes the headers of an answer whose parts proxies must pass on as they come.
+func (x *exchange) beginParts(contentType string) {
+	header := x.w.Header()
+	header.Set("Content-Type", contentType)
 	header.Set("Cache-Control", "no-cache, no-transform")
 	header.Set("X-Accel-Buffering", "no") // or nginx keeps events back
-	s.w.WriteHeader(http.StatusOK)
+	x.w.WriteHeader(http.StatusOK)
 }
 
 // end returns the error to report to the client. It returns nil if the stream has begun, because
@@ -122,12 +132,7 @@ func (x *exchange) watchTopic(t api.Topic) (err error) {
 	if err := x.only(); err != nil {
 		return err
 	}
-	if id := x.from(); id != "" {
-		if t.From, err = api.ParsePlace(id); err != nil {
-			return err
-		}
-	}
-	if err := api.Denial(x.request.Context(), x.machine.Guard, t.Action()); err != nil {
+	if t, err = x.checkTopic(t, x.from()); err != nil {
 		return err
 	}
 	s := &stream{exchange: x}
@@ -145,13 +150,30 @@ func (x *exchange) watchTopic(t api.Topic) (err error) {
 	}))
 }
 
-// follow streams the answers to a query that differ from the one before.
-func (x *exchange) follow(data []byte) (err error) {
-	var seen api.Version
-	if id := x.from(); id != "" {
-		if seen, err = api.ParseVersion(id); err != nil {
-			return err
+// checkTopic returns a topic that continues at an id, which may be empty, if the client may watch
+// it.
+func (x *exchange) checkTopic(t api.Topic, from string) (_ api.Topic, err error) {
+	if from != "" {
+		if t.From, err = api.ParsePlace(from); err != nil {
+			return t, err
 		}
+	}
+	return t, api.Denial(x.request.Context(), x.machine.Guard, t.Action())
+}
+
+// parseSeen returns the version of the answer with an id, which may be empty.
+func parseSeen(id string) (api.Version, error) {
+	if id == "" {
+		return api.Version{}, nil
+	}
+	return api.ParseVersion(id)
+}
+
+// follow streams the answers to a query that differ from the one before.
+func (x *exchange) follow(data []byte) error {
+	seen, err := parseSeen(x.from())
+	if err != nil {
+		return err
 	}
 	s := &stream{exchange: x}
 	request := x.options.Request(core.RequestQuery, data)

@@ -1,0 +1,270 @@
+package httpapi
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
+	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+// The bodies of /v1/batch and /v1/streams have one JSON object on each line, so that a line which
+// cannot be read fails alone.
+
+const (
+	// maxLines bounds the calls of a batch, and the streams of a request.
+	maxLines = 1024
+	// lineBytes is the memory for a call of a batch, beside its arguments and its result.
+	lineBytes = 768
+)
+
+// lineKind is what a line asks for. It is the member of the line that has the name.
+type lineKind string
+
+// The kinds of lines.
+const (
+	sessionLine lineKind = "session"
+	commandLine lineKind = "command"
+	queryLine   lineKind = "query"
+	awaitLine   lineKind = "await"
+	followLine  lineKind = "follow"
+	watchLine   lineKind = "watch"
+	keysLine    lineKind = "watch_keys"
+)
+
+// The kinds that each route takes.
+var (
+	batchLines  = []lineKind{commandLine, queryLine, awaitLine, sessionLine}
+	streamLines = []lineKind{followLine, watchLine, keysLine}
+)
+
+// lineMembers has the other members that each kind of line may have.
+var lineMembers = map[lineKind][]string{
+	sessionLine: {"done"},
+	commandLine: {"args", "seq", "key", "may_wait"},
+	queryLine:   {"args", "read", "max_stale", "at_least"},
+	awaitLine:   {"args", "wait"},
+	followLine:  {"args", "from", "read", "max_stale", "at_least"},
+	watchLine:   {"from"},
+	keysLine:    {"from"},
+}
+
+// line is a line of a body.
+type line struct {
+	kind    lineKind // empty if err is set
+	name    string   // of the function, the topic or the session, or the prefix
+	args    arguments
+	options api.Options // those of the request, and its own
+	number  uint64      // seq, or done
+	mayWait bool
+	from    string
+	err     error // why the line cannot be read
+}
+
+// readLines reads a body whose lines are of some kinds.
+func (x *exchange) readLines(kinds []lineKind) ([]line, error) {
+	if err := x.refuseSingleOptions(); err != nil {
+		return nil, err
+	}
+	text, err := x.body()
+	if err != nil {
+		return nil, err
+	}
+	n := 0
+	for row := range bytes.Lines(text) {
+		n += min(len(bytes.TrimSpace(row)), 1)
+	}
+	if n == 0 {
+		return nil, api.Malformed("the body must have a JSON object on each line")
+	}
+	if n > maxLines+1 { // one may name a session
+		return nil, errManyLines
+	}
+	if err := x.hold.Take(n*lineBytes+len(text), len(text)); err != nil {
+		return nil, err
+	}
+	lines, free := make([]line, 0, n), make([]byte, 0, len(text))
+	for row := range bytes.Lines(text) {
+		if row = bytes.TrimSpace(row); len(row) == 0 {
+			continue
+		}
+		data, err := x.convertLine(free, row)
+		if errors.Is(err, core.ErrBusy) {
+			return nil, err
+		}
+		lines, free = append(lines, line{options: x.options, err: err}), data[len(data):]
+		if l := &lines[len(lines)-1]; err == nil {
+			if l.err = l.read(data, kinds); l.err != nil {
+				l.kind = ""
+			}
+		}
+	}
+	x.hold.Set(x.hold.Bytes() - cap(text)) // it is garbage
+	return lines, nil
+}
+
+var errManyLines = fmt.Errorf("%w: a request has at most %d calls or streams",
+	core.ErrTooLarge, maxLines)
+
+// refuseSingleOptions refuses the options that only a request with one call can have.
+func (x *exchange) refuseSingleOptions() error {
+	if x.options.Key != "" || x.options.Wait != 0 || x.from() != "" {
+		return api.Malformed("%s takes no %s, Raft-Wait or Last-Event-ID; each line has its own key, "+
+			"wait or from", x.request.URL.Path, api.KeyName)
+	}
+	return x.only()
+}
+
+// convertLine returns the canonical form of a line, in free if it fits, and counts its copies.
+func (x *exchange) convertLine(free, text []byte) ([]byte, error) {
+	limit, before := jsonvalue.Limit(x.server.node.MaxRequestBytes), x.hold.Bytes()
+	if err := x.hold.Take(limit.Cost(text), len(text)); err != nil {
+		return free, err
+	}
+	data, err := limit.Envelope(free, text)
+	x.hold.Set(before)
+	switch {
+	case errors.Is(err, core.ErrTooLarge):
+		return free, err
+	case err != nil:
+		return free, api.Malformed("%v", err)
+	}
+	return data, x.hold.Take(callCopies*len(data), len(text))
+}
+
+// read sets the fields from the canonical form of a line.
+func (l *line) read(data []byte, kinds []lineKind) error {
+	type member struct{ name, value []byte }
+	var room [8]member
+	members, r := room[:0], value.NewReader(data)
+	head, _ := r.Next() // jsonvalue has written it
+	for i := 0; head.Kind == value.Map && i < min(head.Len, len(room)); i++ {
+		key, _ := r.Next()
+		start := r.Pos()
+		if err := r.Skip(); err != nil {
+			return api.Malformed("%v", err)
+		}
+		at := slices.IndexFunc(kinds, func(k lineKind) bool { return string(k) == string(key.Bytes) })
+		if at < 0 || l.kind != "" {
+			members = append(members, member{key.Bytes, data[start:r.Pos()]})
+			continue
+		}
+		l.kind = kinds[at]
+		if err := l.setName(data[start:r.Pos()]); err != nil {
+			return err
+		}
+	}
+	if l.kind == "" {
+		var names []string
+		for _, k := range kinds {
+			names = append(names, string(k))
+		}
+		return api.Malformed("a line must be an object with one of %s", strings.Join(names, ", "))
+	}
+	allowed := lineMembers[l.kind]
+	for _, m := range members {
+		at := slices.IndexFunc(allowed, func(name string) bool { return name == string(m.name) })
+		if at < 0 {
+			return api.Malformed("a line with %s cannot have %.64q, but %s", l.kind, m.name,
+				strings.Join(allowed, ", "))
+		}
+		if err := l.set(allowed[at], m.value); err != nil {
+			return err
+		}
+	}
+	if l.number != 0 && l.options.Key != "" {
+		return api.Malformed("a command has a seq or a key, not both")
+	}
+	return nil
+}
+
+func (l *line) setName(data []byte) error {
+	r := value.NewReader(data)
+	t, _ := r.Next()
+	l.name = string(t.Bytes)
+	switch {
+	case t.Kind != value.String:
+		return api.Malformed("%s must be a string", l.kind)
+	case l.kind == watchLine || l.kind == keysLine:
+		return nil
+	case l.name == "":
+		return api.Malformed("%s must not be empty", l.kind)
+	case l.name[0] == '@':
+		return api.Malformed("%s is a reserved call", l.name)
+	}
+	return nil
+}
+
+// set sets a member to an encoded value.
+func (l *line) set(name string, data []byte) (err error) {
+	r := value.NewReader(data)
+	t, _ := r.Next()
+	isWhole := t.Kind == value.Number && t.Number >= 0 && t.Number <= value.MaxInteger &&
+		t.Number == math.Trunc(t.Number)
+	switch name {
+	case "args":
+		l.args, err = splitArguments(data)
+	case "seq", "done", "at_least":
+		if !isWhole || name == "seq" && t.Number == 0 {
+			return api.Malformed("%s must be a positive integer", name)
+		}
+		if name == "at_least" {
+			l.options.AtLeast = core.Index(t.Number)
+		} else {
+			l.number = uint64(t.Number)
+		}
+	case "may_wait":
+		l.mayWait = t.Bool
+		if t.Kind != value.Bool {
+			return api.Malformed("%s must be true or false", name)
+		}
+	default:
+		if t.Kind != value.String {
+			return api.Malformed("%s must be a string", name)
+		}
+		return l.setText(name, string(t.Bytes))
+	}
+	return err
+}
+
+func (l *line) setText(name, text string) error {
+	switch name {
+	case "from":
+		l.from = text
+		return nil
+	case "key":
+		return l.options.SetKey([]string{text})
+	}
+	return l.options.Set(strings.ReplaceAll(name, "_", "-"), text)
+}
+
+// appendNumber appends a further member of a JSON object.
+func appendNumber(dst []byte, name string, n uint64) []byte {
+	return strconv.AppendUint(appendName(dst, name), n, 10)
+}
+
+// appendText appends a further member of a JSON object.
+func appendText(dst []byte, name, text string) []byte {
+	return jsonvalue.AppendString(appendName(dst, name), text)
+}
+
+func appendName(dst []byte, name string) []byte {
+	return append(append(append(dst, `,"`...), name...), `":`...)
+}
+
+// appendError appends the members of a line that describe an error.
+func appendError(dst []byte, err error) []byte {
+	o := outcomeOf(err)
+	dst = appendText(appendText(dst, "error", o.Name), "message", api.BodyAs("", err).Message)
+	if wait := core.RetryAfter(err); wait > 0 {
+		dst = appendNumber(dst, "retry_after_ms", uint64(max(wait.Milliseconds(), 1)))
+	}
+	return appendNumber(dst, "status", uint64(o.HTTP))
+}

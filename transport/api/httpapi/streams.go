@@ -1,0 +1,172 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
+	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+// streams serves the followed queries and watches on the lines of the body in one answer, until all
+// have ended. Each is a stream of api.Streams on a goroutine of its own, as if it had its own
+// request. The set is fixed, so no later request has to find this node: a client changes it by a
+// new request that continues each stream.
+func (x *exchange) streams() error {
+	lines, err := x.readLines(streamLines)
+	if err != nil {
+		return err
+	}
+	if len(lines) > maxLines {
+		return errManyLines
+	}
+	if err := x.hold.Take(len(lines)*streamBytes, len(lines)*streamBytes); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(x.request.Context())
+	defer cancel()
+	out := &merger{stream: stream{exchange: x}, fail: cancel}
+	if out.write(nil) != nil {
+		return nil // the client has left
+	}
+	var running sync.WaitGroup
+	for i := range lines {
+		s := &substream{x.branch(ctx, lines[i].options), out, i}
+		running.Go(func() { s.serve(&lines[i]) }) // ends with ctx, and when the server drains
+	}
+	running.Wait()
+	return nil
+}
+
+// merger writes the events of many streams. A stream waits until its event is written, so a
+// followed query skips the results that the client is too slow for.
+type merger struct {
+	mu      sync.Mutex
+	stream  stream
+	queued  []byte       // small events that the last of the waiting streams will write
+	waiting atomic.Int32 // streams that wait for mu
+	fail    context.CancelFunc
+}
+
+// write writes an event, or only the headers. If that fails, all streams end.
+func (m *merger) write(event []byte) error {
+	m.waiting.Add(1)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.waiting.Add(-1) > 0 && len(m.queued)+len(event) <= partBytes {
+		m.queued = append(m.queued, event...)
+		return nil
+	}
+	err := m.stream.write(m.queued, event)
+	m.queued = nil
+	if err != nil {
+		m.fail()
+	}
+	return err
+}
+
+// substream is one of the streams of a request.
+type substream struct {
+	*exchange
+	out    *merger
+	number int
+}
+
+// serve runs the stream of a line, and then writes why it has ended.
+func (s *substream) serve(l *line) {
+	defer s.hold.Release()
+	ctx := s.request.Context()
+	err := s.machine.Guarded(ctx, "GET /v1/watch", func() error {
+		switch l.kind {
+		case followLine:
+			return s.follow(l)
+		case watchLine, keysLine:
+			return s.watch(api.Topic{Name: l.name, Keys: l.kind == keysLine}, l.from)
+		}
+		return l.err
+	})
+	if ctx.Err() != nil {
+		return
+	}
+	if errors.Is(err, context.Canceled) {
+		err = core.ErrClosed // the server drains
+	}
+	_ = s.send(appendError(s.begin(nil, "", "end"), err)) // the stream ends in any case
+}
+
+func (s *substream) follow(l *line) error {
+	seen, err := parseSeen(l.from)
+	if err != nil {
+		return err
+	}
+	data, err := s.encodeQuery(l.name, l.args)
+	if err != nil {
+		return err
+	}
+	request := s.options.Request(core.RequestQuery, data)
+	return s.machine.Streams.Follow(s.counted(s.request.Context()), request, seen,
+		func(a api.Answer) error {
+			switch id := a.Version.String(); {
+			case a.Failure != nil:
+				return s.send(appendError(s.begin(nil, id, "refused"), a.Failure))
+			case a.Value == nil:
+				return s.send(s.begin(nil, id, "alive"))
+			default:
+				return s.sendValue(id, a.Value, a.Version.Index)
+			}
+		})
+}
+
+func (s *substream) watch(t api.Topic, from string) error {
+	t, err := s.checkTopic(t, from)
+	if err != nil {
+		return err
+	}
+	return s.machine.Streams.Watch(s.counted(s.request.Context()), t, func(e api.Event) error {
+		switch id := e.Next.String(); e.Kind {
+		case api.Alive:
+			return s.send(s.begin(nil, id, "alive"))
+		case api.Lost:
+			return s.send(fmt.Appendf(s.begin(nil, id, "lost"), `,"from":%d,"to":%d`, e.First, e.Last))
+		default:
+			return s.sendValue(id, e.Value, 0)
+		}
+	})
+}
+
+// begin appends the first members of an event. id and name may be empty.
+func (s *substream) begin(dst []byte, id, name string) []byte {
+	dst = strconv.AppendInt(append(dst, `data: {"stream":`...), int64(s.number), 10)
+	if id != "" {
+		dst = appendText(dst, "id", id)
+	}
+	if name != "" {
+		dst = appendText(dst, "event", name)
+	}
+	return dst
+}
+
+// sendValue writes an event with a value, and an index unless that is zero.
+func (s *substream) sendValue(id string, value []byte, index core.Index) error {
+	const headBytes = len(`data: {"stream":1024,"id":"9007199254740992.4294967296.0123456789abcdef",`)
+	defer s.hold.Set(s.hold.Bytes())
+	text, err := s.bufferWith(headBytes, core.RequestQuery, value)
+	if err == nil {
+		text, err = jsonvalue.Append(appendName(s.begin(text, id, ""), "value"), value)
+	}
+	if err != nil {
+		return err
+	}
+	if index != 0 {
+		text = appendNumber(text, "index", uint64(index))
+	}
+	return s.send(text)
+}
+
+// send completes an event and writes it.
+func (s *substream) send(event []byte) error { return s.out.write(append(event, "}\n\n"...)) }
