@@ -27,7 +27,7 @@ import (
 const (
 	manyRows = 1500 // more than a collection that stays in the processor's cache
 	clients  = 32
-	examples = "../../../examples/"
+	compared = "../../../cli/internal/lab/compare/"
 )
 
 // ran is a set of functions.
@@ -155,7 +155,7 @@ func TestKVTakesItsFastPaths(t *testing.T) {
 }
 
 func TestTransfersTakeTheirFastPaths(t *testing.T) {
-	c := servertest.Start(t, examples+"compare/system/machine.lua")
+	c := servertest.Start(t, compared+"system/machine.lua")
 	accounts := func(i int) []any { return []any{key(2 * i), key(2*i + 1), 1} }
 	calls(t, c, manyRows, "transfer", accounts).
 		want(t, "(*prefetcher).add", "(*namedFields).make", "(*callSite).set",
@@ -175,7 +175,7 @@ func TestPagesTakeTheirFastPaths(t *testing.T) {
 		Value order
 	}
 	const customer = "a customer of the shop" // short strings share their allocations
-	c := servertest.Start(t, examples+"compare/shop/tidelock.lua")
+	c := servertest.Start(t, compared+"shop/tidelock.lua")
 	calls(t, c, 20, "place", func(int) []any { return []any{customer, "tea", 1} }).
 		want(t, "(*namedFields).make")
 	queries[[]row](t, c, 1, "newest", customer).

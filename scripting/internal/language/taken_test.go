@@ -35,8 +35,8 @@ func loadShipped(t *testing.T, text []byte) shipped {
 	return shipped{r, t, language.CountDirectPaths(s)}
 }
 
-func loadExample(t *testing.T, path string) shipped {
-	text, err := os.ReadFile("../../../examples/" + path)
+func loadCompared(t *testing.T, path string) shipped {
+	text, err := os.ReadFile("../../../cli/internal/lab/" + path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,11 +67,11 @@ func (s shipped) want(want language.Taken, kind script.Kind, name string, args .
 // TestExamplesTakeTheDirectPaths also covers the methods get and set of lua's callSite, which are
 // the only callers of the accessors.
 func TestExamplesTakeTheDirectPaths(t *testing.T) {
-	shop := loadExample(t, "compare/shop/tidelock.lua")
+	shop := loadCompared(t, "compare/shop/tidelock.lua")
 	shop.want(language.Taken{Gets: 2, Sets: 2}, script.Command, "transfer", "ann", "bob", 1)
 	shop.want(language.Taken{Gets: 1, Sets: 2, Records: 1}, script.Command, "place", "ann", "tea", 1)
 
-	bank := loadExample(t, "compare/system/machine.lua")
+	bank := loadCompared(t, "compare/system/machine.lua")
 	for i := range 600 { // the rows of a small map are not fetched ahead
 		bank.call(script.Command, "transfer", fmt.Sprint("a", i), fmt.Sprint("b", i), 1)
 	}
