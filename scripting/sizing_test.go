@@ -94,6 +94,7 @@ func measureThing(t *testing.T, options, statement string) [2]float64 {
 		}
 		var stats runtime.MemStats
 		runtime.GC()
+		runtime.GC() // what earlier tests have left in a sync.Pool outlasts one collection
 		runtime.ReadMemStats(&stats)
 		bytes, _ := m.Size()
 		return float64(stats.HeapAlloc), float64(bytes)
