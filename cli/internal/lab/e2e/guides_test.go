@@ -1,8 +1,10 @@
 package e2e
 
 import (
+	"io/fs"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -24,59 +26,85 @@ var (
 	confirmed = regexp.MustCompile(`(?m)^\$ (tidelock recover .*) (--destroyed \S+ --confirm) \w+$`)
 )
 
-// The pages of docs whose transcripts a test runs.
+// manual is the folder of the pages.
+const manual = "../../../../docs"
+
+// redisGuide needs redis-cli, so only a test with the tag redis runs it.
+const redisGuide = "clients/redis.md"
+
+// The folders of the manual, by the test that runs their transcripts.
 var (
-	plainGuides  = []string{"routes.md", "tutorial.md"}
-	redisGuides  = []string{"job-queues.md", "redis.md"}
-	scriptGuides = []string{
-		"clients.md", "data.md", "dev.md", "grpc.md", "guarantees.md", "http.md", "kv.md", "lua.md",
-		"modelling.md", "script-changes.md", "script-tests.md", "services.md", "statistics.md", "up.md",
-	}
-	clusterGuides = []string{
-		"access.md", "backups.md", "configuration.md", "deploy.md", "diagnose.md", "machines.md",
-		"membership.md", "memory.md", "monitoring.md", "plugins.md", "recover.md", "space.md", "tls.md",
-		"ui.md", "upgrade.md",
-	}
+	plainFolders   = []string{"start"}
+	scriptFolders  = []string{"scripts", "clients", "reference"}
+	clusterFolders = []string{"operate"}
 )
 
-// TestEveryGuideHasAnExampleThatRuns checks the pages that the README lists before the reference.
-// A test of a transcript fails if its page has no command.
-func TestEveryGuideHasAnExampleThatRuns(t *testing.T) {
-	readme, err := os.ReadFile("../../../../README.md")
+// readPage returns the text of a page, such as start/tutorial.md.
+func readPage(t *testing.T, page string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(manual, page))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, tables, _ := strings.Cut(string(readme), "\n## Manual\n")
-	tables, _, _ = strings.Cut(tables, "\n| Reference |")
-	guides := regexp.MustCompile(`\(docs/([\w-]+\.md)\)`).FindAllStringSubmatch(tables, -1)
-	if len(guides) == 0 {
-		t.Fatal("the README lists no guides")
+	return string(text)
+}
+
+// pagesIn returns the pages of some folders of the manual.
+func pagesIn(t *testing.T, folders ...string) (pages []string) {
+	t.Helper()
+	for _, folder := range folders {
+		found, err := fs.Glob(os.DirFS(manual), path.Join(folder, "*.md"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages = append(pages, found...)
 	}
-	covered := slices.Concat(plainGuides, redisGuides, scriptGuides, clusterGuides, []string{
-		"concepts.md",        // not a guide: it defines terms
-		"go.md",              // TestGoPageShowsCodeThatRuns of package examples
-		"writing-plugins.md", // TestLibraryOfTheGuideKeepsItsContract
+	if len(pages) == 0 {
+		t.Fatalf("the folders %q have no pages", folders)
+	}
+	return pages
+}
+
+// guidesIn returns the pages of some folders that have a transcript, and need no other program.
+func guidesIn(t *testing.T, folders ...string) []string {
+	t.Helper()
+	return slices.DeleteFunc(pagesIn(t, folders...), func(page string) bool {
+		_, isExcused := testedElsewhere[page]
+		return page == redisGuide || isExcused || !transcript.MatchString(readPage(t, page))
 	})
-	for _, guide := range guides {
-		if !slices.Contains(covered, guide[1]) {
-			t.Errorf("no test runs an example of %s", guide[1])
+}
+
+// testedElsewhere has the guides that no test of transcripts runs, with the reason.
+var testedElsewhere = map[string]string{
+	"start/concepts.md":            "it defines terms",
+	"clients/go.md":                "TestGoPageShowsCodeThatRuns of package examples",
+	"reference/writing-plugins.md": "TestLibraryOfTheGuideKeepsItsContract",
+}
+
+// TestEveryGuideHasAnExampleThatRuns checks that each guide has a transcript, and that each
+// transcript is in a folder that a test runs.
+func TestEveryGuideHasAnExampleThatRuns(t *testing.T) {
+	tested := slices.Concat(plainFolders, scriptFolders, clusterFolders)
+	for _, page := range pagesIn(t, ".", "*") {
+		_, isExcused := testedElsewhere[page]
+		folder, hasTranscript := path.Dir(page), transcript.MatchString(readPage(t, page))
+		switch isTested := slices.Contains(tested, folder); {
+		case hasTranscript && !isTested:
+			t.Errorf("no test runs the transcripts of %s", page)
+		case !hasTranscript && isTested && folder != "reference" && !isExcused:
+			t.Errorf("the guide %s has no transcript", page)
 		}
 	}
-	t.Logf("%d pages", len(guides))
 }
 
 // TestGuidesToClustersAreTrue is TestPagesAreTrue for the pages on running a cluster. They show
 // real output, of which it ignores what is incidental.
 func TestGuidesToClustersAreTrue(t *testing.T) {
-	for _, page := range clusterGuides {
+	for _, page := range guidesIn(t, clusterFolders...) {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
-			text, err := os.ReadFile("../../../../docs/" + page)
-			if err != nil {
-				t.Fatal(err)
-			}
-			text = excerpt.ReplaceAll(text, []byte("${1}text\n"))
-			follow(t, transcript.ReplaceAllStringFunc(string(text), repeatable))
+			text := excerpt.ReplaceAllString(readPage(t, page), "${1}text\n")
+			follow(t, transcript.ReplaceAllStringFunc(text, repeatable))
 		})
 	}
 }
@@ -99,10 +127,7 @@ func repeatable(example string) string {
 // that it shows.
 func TestLibraryOfTheGuideKeepsItsContract(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../../docs/writing-plugins.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := []byte(readPage(t, "reference/writing-plugins.md"))
 	blocks := regexp.MustCompile("(?s)```go\n((?://[^\n]*\n)?package luhn\n.*?)```").
 		FindAllSubmatch(page, -1)
 	if len(blocks) != 2 {

@@ -35,18 +35,9 @@ var (
 // print. The nodes have the usual ports, on a loopback address of their own, as several tests may
 // run at a time.
 func TestPagesAreTrue(t *testing.T) {
-	pages := []string{"README.md"}
-	for _, guide := range plainGuides {
-		pages = append(pages, "docs/"+guide)
-	}
-	for _, page := range pages {
-		t.Run(page, func(t *testing.T) {
-			text, err := os.ReadFile(filepath.Join("../../../..", page))
-			if err != nil {
-				t.Fatal(err)
-			}
-			follow(t, string(text))
-		})
+	t.Run("README.md", func(t *testing.T) { follow(t, readPage(t, "../README.md")) })
+	for _, page := range guidesIn(t, plainFolders...) {
+		t.Run(page, func(t *testing.T) { followGuide(t, page) })
 	}
 }
 

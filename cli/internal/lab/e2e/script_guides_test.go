@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -19,7 +18,7 @@ var ofThisRun = regexp.MustCompile(`("(?:index|next|retry|revision|timer|digest)
 // TestGuidesToScriptsAndClientsAreTrue is TestPagesAreTrue for the pages on writing and calling a
 // machine.
 func TestGuidesToScriptsAndClientsAreTrue(t *testing.T) {
-	for _, page := range scriptGuides {
+	for _, page := range guidesIn(t, scriptFolders...) {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
 			followGuide(t, page)
@@ -30,10 +29,6 @@ func TestGuidesToScriptsAndClientsAreTrue(t *testing.T) {
 // followGuide runs the examples of a page of docs. It leaves out configuration and Lua that are not
 // saved as a file; the tests of package scripting run such Lua.
 func followGuide(t *testing.T, page string) {
-	text, err := os.ReadFile("../../../../docs/" + page)
-	if err != nil {
-		t.Fatal(err)
-	}
 	examples, err := filepath.Abs("../../../../examples")
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +39,7 @@ func followGuide(t *testing.T, page string) {
 		// follow replaces the address. redis-cli has no time limit of its own.
 		"$ redis-cli", fmt.Sprint("$ timeout ", Patience.Seconds(), " redis-cli -h 127.0.0.1"),
 		"curl ", "curl -H 'Raft-Timeout: 60s' ", // a busy machine may need more than the default
-	).Replace(string(text))
+	).Replace(readPage(t, page))
 	parts := strings.Split(page, "```") // text and examples by turns
 	for i := 1; i < len(parts); i += 2 {
 		language, _, _ := strings.Cut(parts[i], "\n")
