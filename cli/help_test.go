@@ -13,18 +13,71 @@ import (
 // maxListed is the number of commands or flags that --help may list without a further heading.
 const maxListed = 12
 
-// help returns the help of a command, whose path begins with the program.
-func help(t *testing.T, path ...string) string {
+// maxHelpLines is the length of the longest --help.
+const maxHelpLines = 60
+
+// output runs a command line, and returns what it prints.
+func output(t *testing.T, want exit.Code, words ...string) string {
 	t.Helper()
 	var out strings.Builder
 	s := program.Streams{Out: &out, Err: &out}
 	for _, root := range programs() {
-		if root.Name == path[0] && program.Run(t.Context(), s, root,
-			append(slices.Clone(path), "--help")) != exit.OK {
-			t.Fatalf("%s --help: %s", path, &out)
+		if root.Name != words[0] {
+			continue
+		}
+		if got := program.Run(t.Context(), s, root, words); got != want {
+			t.Fatalf("%s: got the code %d, want %d: %s", words, got, want, &out)
 		}
 	}
 	return out.String()
+}
+
+// help returns the full help of a command, whose path begins with the program.
+func help(t *testing.T, path ...string) string {
+	t.Helper()
+	return output(t, exit.OK, append(slices.Clone(path), "--help-all")...)
+}
+
+func TestHelpIsShortAndSaysWhereTheRestIs(t *testing.T) {
+	for _, c := range program.Walk(programs()...) {
+		short := output(t, exit.OK, append(slices.Clone(c.Path), "--help")...)
+		if n := strings.Count(short, "\n"); n > maxHelpLines {
+			t.Errorf("%s --help has %d lines, want at most %d", c.Path, n, maxHelpLines)
+		}
+		if isAll := short == help(t, c.Path...); isAll == strings.Contains(short, "--help-all") {
+			t.Errorf("%s --help must name --help-all if and only if that has more:\n%s", c.Path, short)
+		}
+	}
+}
+
+func TestHelpHasTheUsualFlags(t *testing.T) {
+	for _, c := range []struct{ command, shown, omitted string }{
+		{"tidelock up", "--nodes --dir --script --store --transport", "--tick --store.wal.segment"},
+		{"raft-node", "--id --peers --join --data --listen --api-listen", "--transport.tls.ca"},
+		{"raft-client get", "--prefix --read --endpoints", "--max-stale --tls.ca"},
+		{"tidelock bench", "--clients --duration --rate --call", "--tls.ca"},
+	} {
+		text := output(t, exit.OK, strings.Fields(c.command+" --help")...)
+		for flag := range strings.FieldsSeq(c.shown + " " + c.omitted) {
+			want := slices.Contains(strings.Fields(c.shown), flag)
+			if got := regexp.MustCompile(`(?m)^ +` + flag + ` `).MatchString(text); got != want {
+				t.Errorf("%s --help lists %s: got %t, want %t", c.command, flag, got, want)
+			}
+		}
+	}
+}
+
+func TestCommandAtTheWrongLevelIsPointedToItsPlace(t *testing.T) {
+	for line, want := range map[string]string{
+		"tidelock call hit /home": "did you mean tidelock client call?",
+		"tidelock status":         "did you mean tidelock client status, or tidelock client cluster",
+		"raft-client why":         "did you mean raft-client cluster why?",
+		"tidelock paint":          "commands: node, client, ",
+	} {
+		if got := output(t, exit.Usage, strings.Fields(line)...); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", line, got, want)
+		}
+	}
 }
 
 func TestHelpListsEverythingInShortLists(t *testing.T) {

@@ -64,7 +64,7 @@ func New(env connect.Env) *cli.Command {
 			"  tidelock bench --clients 64 --reads 90 --output json\n" +
 			"  tidelock bench --rate 5000 --clients 256\n" +
 			"  tidelock bench --call 'incr {key} 1' --query 'range {key} null 10' --reads 20",
-		Flags: append(loadFlags(), program.Flags("load",
+		Flags: append(loadFlags(), program.Flags(program.Load,
 			&cli.IntSliceFlag{Name: "clients", Value: cli.NewIntSlice(1, 64, 256),
 				Usage: "`LIST` of client counts, one run for each"},
 			&cli.IntFlag{Name: "in-flight", Value: 1,

@@ -34,7 +34,7 @@ func newCheck(env connect.Env) *cli.Command {
 			"remain. For a script without put, use bench --call.\n\n" +
 			"  tidelock bench check --rate 2000 --duration 30s\n" +
 			"  tidelock bench check --max-p99 20ms --max-sync 5ms",
-		Flags: append(loadFlags(), program.Flags("load and limits",
+		Flags: append(loadFlags(), program.Flags(program.Load+" and limits",
 			&cli.IntSliceFlag{Name: "clients", Value: cli.NewIntSlice(256),
 				Usage: "maximum `NUMBER` of concurrent requests"},
 			&cli.IntFlag{Name: "in-flight", Value: 1, Hidden: true},

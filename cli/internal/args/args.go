@@ -7,6 +7,7 @@ package args
 
 import (
 	"cmp"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +19,7 @@ import (
 
 // sorter sorts the words of a command line.
 type sorter struct {
+	program  string         // its name, for messages
 	flags    []cli.Flag     // flags of the command found so far
 	commands []*cli.Command // its subcommands
 	runs     bool           // the command has an action, so it may have arguments
@@ -35,8 +37,11 @@ type given struct {
 // OnMachine is the name of the flag that chooses a machine of a cluster.
 const OnMachine = "on-machine"
 
+// HelpAll is the name of the flag that prints the help with all flags.
+const HelpAll = "help-all"
+
 // helpNames are flags that every command has.
-var helpNames = []string{"help", "h"}
+var helpNames = []string{"help", "h", HelpAll}
 
 // Read returns the words, the program's name first, in an order that the library parses. Words
 // after a double hyphen, negative numbers and single hyphens are arguments. The word help means the
@@ -47,7 +52,7 @@ var helpNames = []string{"help", "h"}
 func Read(
 	root *cli.Command, words []string, lookup func(string) (string, bool),
 ) (typed, line []string, err error) {
-	var s sorter
+	s := sorter{program: strings.TrimSuffix(filepath.Base(words[0]), ".exe")}
 	s.enter(root)
 	if err := s.take(words); err != nil {
 		return nil, nil, err
@@ -137,7 +142,25 @@ func (s *sorter) word(word string) error {
 		s.rest = append(s.rest, word)
 		return nil
 	}
+	if found := pathsTo(word, append([]string{s.program}, s.path...), s.commands); found != nil {
+		return exit.Usagef("unknown command %q; did you mean %s?", word, strings.Join(found, ", or "))
+	}
 	return exit.Usagef("unknown command %q; commands: %s", word, strings.Join(names, ", "))
+}
+
+// pathsTo returns the command lines of the visible commands of a name, at any depth below a path.
+func pathsTo(name string, path []string, commands []*cli.Command) (lines []string) {
+	for _, c := range commands {
+		if c.Hidden {
+			continue
+		}
+		here := append(slices.Clip(path), c.Name)
+		if c.HasName(name) {
+			lines = append(lines, strings.Join(here, " "))
+		}
+		lines = append(lines, pathsTo(name, here, c.Subcommands)...)
+	}
+	return lines
 }
 
 // takesValue reports whether a flag has a value. It searches the command found so far, then the

@@ -2,17 +2,24 @@ package program
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 )
 
 // Connection is the heading of the flags that say how to reach a cluster. Headings that begin with
 // it come last, so that a command's own flags come first.
 const Connection = "connection"
+
+// Load is the heading of the flags of a benchmark. --help omits no flag under a heading that begins
+// with it.
+const Load = "load"
 
 // Commands puts commands under a heading of --help, and returns them.
 func Commands(heading string, commands ...*cli.Command) []*cli.Command {
@@ -30,6 +37,27 @@ func Flags(heading string, flags ...cli.Flag) []cli.Flag {
 	return flags
 }
 
+// usualFlags are the flags under a heading that --help lists. It also lists each flag without a
+// heading, and leaves the others to --help-all.
+var usualFlags = []string{
+	"id", "peers", "join", "config", "bind", "listen", "api-listen", "transport", // of a node
+	"script", "data", "store", "routes.listen", "log-level",
+	"endpoints", "timeout", "user", "read", // of a client
+}
+
+// fullHelp is the output of a command line with --help-all.
+type fullHelp struct{ io.Writer }
+
+// withFullHelp returns a sorted command line and its output as the library needs them, which knows
+// only --help.
+func withFullHelp(line []string, out io.Writer) ([]string, io.Writer) {
+	i, end := slices.Index(line, "--"+args.HelpAll), slices.Index(line, "--")
+	if i < 0 || 0 <= end && end < i {
+		return line, out
+	}
+	return withFullHelp(slices.Concat(line[:i], []string{"--help"}, line[i+1:]), fullHelp{out})
+}
+
 // printHelp is cli.HelpPrinter. It lists commands and flags in the order of their declaration,
 // whereas the library sorts headings, and the flags under them, by the alphabet.
 func printHelp(w io.Writer, template string, command any) {
@@ -38,8 +66,11 @@ func printHelp(w io.Writer, template string, command any) {
 		`{{template "visibleFlagCategoryTemplate" .}}`, "{{flags .VisibleFlags}}",
 		"{{if .Category}}", "{{if false}}", // the heading means nothing outside its list
 	).Replace(template)
-	cli.HelpPrinterCustom(w, template, command,
-		map[string]any{"commands": listCommands, "flags": listFlags})
+	functions := map[string]any{"commands": listCommands, "flags": listUsualFlags}
+	if _, ok := w.(fullHelp); ok {
+		functions["flags"] = listFlags
+	}
+	cli.HelpPrinterCustom(w, template, command, functions)
 }
 
 // entry is a line of a list in --help.
@@ -51,6 +82,19 @@ func listCommands(commands []*cli.Command) string {
 		entries = append(entries, entry{c.Category, strings.Join(c.Names(), ", ") + "\t" + c.Usage})
 	}
 	return list(entries)
+}
+
+func listUsualFlags(flags []cli.Flag) string {
+	usual := slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool {
+		heading := f.(cli.CategorizableFlag).GetCategory()
+		isOwn := heading == "" || strings.HasPrefix(heading, Load)
+		return !isOwn && !slices.Contains(usualFlags, f.Names()[0])
+	})
+	if len(usual) == len(flags) {
+		return listFlags(flags)
+	}
+	return fmt.Sprintf("%s\n\n   These are the usual flags. --%s lists all %d.",
+		listFlags(usual), args.HelpAll, len(flags))
 }
 
 func listFlags(flags []cli.Flag) string {

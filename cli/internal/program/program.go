@@ -154,6 +154,7 @@ func Run(ctx context.Context, s Streams, root *cli.Command, words []string) exit
 	typed, line, err := args.Read(top, words, os.LookupEnv)
 	if err == nil {
 		app.Metadata = map[string]any{lineKey: typed}
+		line, app.Writer = withFullHelp(line, app.Writer)
 		var helpErr error
 		app.CommandNotFound = func(c *cli.Context, topic string) { helpErr = argumentHelp(c, topic) }
 		if err = app.RunContext(ctx, line); err == nil {

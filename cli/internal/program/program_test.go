@@ -58,6 +58,8 @@ func TestRun(t *testing.T) {
 		{"echo times --times 3", exit.OK, "3 [times]", ""},
 		{"echo -- --times", exit.OK, "1 [--times]", ""},
 		{"echo --help", exit.OK, "NAME:\n   p echo - print arguments", ""},
+		{"echo --help-all", exit.OK, "NAME:\n   p echo - print arguments", ""},
+		{"echo -- --help-all", exit.OK, "1 [--help-all]", ""},
 		{"help echo", exit.OK, "NAME:\n   p echo - print arguments", ""},
 		{"", exit.OK, "NAME:\n   p - a program", ""},
 		{"--version", exit.OK, "p ", ""},
