@@ -74,7 +74,7 @@ func action(env connect.Env, call func(string, ...any) connect.Call) cli.ActionF
 }
 
 func run(ctx context.Context, o Options) error {
-	return o.With(func(s *connect.Session) error {
+	err := o.With(func(s *connect.Session) error {
 		return calls.Try(o.Err, o.Call(o.Name), o.Args,
 			func() (core.Description, error) { return describe.Fetch(ctx, o.Options) },
 			func(c connect.Call) error {
@@ -85,6 +85,24 @@ func run(ctx context.Context, o Options) error {
 				return err
 			})
 	})
+	adviseOtherKind(ctx, o, err)
+	return err
+}
+
+// adviseOtherKind names the right command after call of a query, or query of a command.
+func adviseOtherKind(ctx context.Context, o Options, err error) {
+	f, ok := errors.AsType[*core.Failure](err)
+	if !ok || f.Code != "unknown_command" && f.Code != "unknown_query" {
+		return
+	}
+	isQuery, kind, verb := true, "query", "query"
+	if o.Call(o.Name).Kind == core.RequestQuery {
+		isQuery, kind, verb = false, "command", "call"
+	}
+	d, _ := describe.Fetch(ctx, o.Options) // without a description, there is no advice
+	if _, ok := d.Find(o.Name, isQuery); ok {
+		quote.Fprintf(o.Err, "%s is a %s; use raft-client %s %[1]s\n", o.Name, kind, verb)
+	}
 }
 
 // keyFunctions has the functions of the machine kv whose first argument is a key.

@@ -87,6 +87,26 @@ return { name = "till", version = 1, commands = commands, queries = queries }`
 	}
 }
 
+func TestWrongKindOfCallNamesTheRightCommand(t *testing.T) {
+	src := scripting.Source{Name: "till.lua", Text: []byte(`return { name = "till", version = 1,
+  commands = { pay = function() end }, queries = { total = function() return 1 end } }`)}
+	for line, want := range map[string]string{
+		"call total": "total is a query; use raft-client query total\n",
+		"query pay":  "pay is a command; use raft-client call pay\n",
+		"call none":  "",
+		"query none": "",
+	} {
+		command, words := New, strings.Fields(line)
+		if words[0] == "query" {
+			command = NewQuery
+		}
+		got := connecttest.Running(t, src).Run(t, command, "", words...)
+		if got.Err != want || got.Code != exit.Failed || !strings.Contains(got.Out, `"unknown_`) {
+			t.Errorf("%s: got %+v, want the failure and %q", line, got, want)
+		}
+	}
+}
+
 func TestQuery(t *testing.T) {
 	answer := []any{map[string]any{"key": "a", "value": 1}}
 	cluster := &connecttest.Cluster{Value: answer}
