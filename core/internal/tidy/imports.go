@@ -83,7 +83,6 @@ type arrow struct {
 const inServer = "plugins/server/internal/"
 
 // part returns the arrow of a part of a node, which may import other parts and the trees in to.
-// docs/architecture.md has the same table.
 func part(name, parts string, to ...string) arrow {
 	for other := range strings.FieldsSeq(parts) {
 		to = append(to, inServer+other)

@@ -1,17 +1,3 @@
-// Package rules holds a cluster to the rules above the core of docs/architecture.md. A Workload
-// runs clients of all protocols and an operator against the cluster, and records what they see. One
-// checker for each rule then compares that History with the Truth about the faults.
-//
-// The package injects no faults and starts no node. Package faults does that in virtual time, and
-// command chaos with real processes:
-//
-//	w, err := rules.Start(config, truth) // the nodes run Script(1)
-//	w.Tell(truth)                        // before each fault, and before it is healed
-//	verdicts := w.Finish().Check()       // after all is healed
-//
-// StartNamed does the same for a machine other than the default one, with its outside calls.
-//
-// Read next: truth.go, history.go, and a rule such as rule4_ready.go.
 package rules
 
 import (

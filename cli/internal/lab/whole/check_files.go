@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// lastingFiles are the patterns of docs/files.md that a node at rest may have, apart from snapshots
+// lastingFiles are the patterns of the files that a node at rest may have, apart from snapshots
 // and uploads. Every other kind of file must have met its end by then.
 var lastingFiles = []string{
 	"lock", "identity.json", "incarnation.json", "replicas.json", "recovered.json", "digests.json",

@@ -2,9 +2,6 @@ package whole_test
 
 import (
 	"fmt"
-	"os"
-	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,8 +10,10 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
 )
 
-// The examples of docs/testing.md.
+// Examples of a load, a fault and a checker. A new part goes into Parts of its package.
 
+// visits is a load. It places its machine before the nodes start, and then starts clients that use
+// the entrance of the seed.
 func visits() whole.Part {
 	var m *whole.Machine
 	return whole.Part{
@@ -31,6 +30,9 @@ func visits() whole.Part {
 	}
 }
 
+// flapping is a fault. It changes the truth first and the cluster then, as faults.End and
+// faults.Restart do. The end of a round heals nodes, links and clocks; undo anything else by
+// World.AfterHeal, and call World.Unsettle for work that outlasts the round.
 func flapping() whole.Part {
 	flap := func(w *whole.World) bool {
 		id := w.Shuffled()[0]
@@ -46,6 +48,7 @@ func flapping() whole.Part {
 	}}
 }
 
+// calmTerms is a checker. It records each observation with a judge.
 func calmTerms() whole.Part {
 	return whole.Part{Name: "calm-terms", Odds: 100, Start: func(w *whole.World) whole.Load {
 		j := w.Judge("terms", "A cluster without faults holds no election.")
@@ -59,7 +62,7 @@ func calmTerms() whole.Part {
 	}}
 }
 
-func TestExamplesOfTheManualRun(t *testing.T) {
+func TestExamplePartsRun(t *testing.T) {
 	parts := []whole.Part{visits(), flapping(), calmTerms()}
 	p, err := whole.Draw(1, parts, whole.Selection{With: []string{"visits:HTTP", "flapping"}})
 	if err != nil {
@@ -74,17 +77,6 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 	}
 	if judged["terms"] == 0 || judged["records in the ledger"] == 0 || len(r.Struck) == 0 {
 		t.Errorf("got %v after %v, want that all three parts have worked", judged, r.Struck)
-	}
-	page, err := os.ReadFile("../../../../docs/testing.md")
-	source, _ := os.ReadFile("example_test.go")
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllSubmatch(page, -1)
-	if err != nil || len(blocks) != len(parts) {
-		t.Fatalf("got %d examples and %v, want %d", len(blocks), err, len(parts))
-	}
-	for _, block := range blocks {
-		if !strings.Contains(string(source), string(block[1])) {
-			t.Errorf("this file lacks an example of the manual:\n%s", block[1])
-		}
 	}
 }
 

@@ -4,8 +4,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,36 +15,25 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
-// documentedFiles returns the patterns in the first column of the tables of docs/files.md.
-func documentedFiles() (patterns []string) {
-	page := string(must(os.ReadFile("../../../../docs/files.md")))
-	for _, row := range regexp.MustCompile("(?m)^\\| (`[^|]+)\\|").FindAllStringSubmatch(page, -1) {
-		for _, name := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(row[1], -1) {
-			patterns = append(patterns, name[1])
-		}
-	}
-	return patterns
+// passingPatterns are the other files that a node may have: snapshots, temporary files, and those
+// that are set aside for an operator.
+var passingPatterns = []string{
+	"snapshots/*.snap", "recovery-token",
+	"*.json.tmp", "recovery-token.tmp", "bbolt/log.bbolt.tmp", "snapshots/*.snap.tmp",
+	"uploads/*.upload", "uploads/*.seed", "*.before-*.new",
+	"*.before-rejoin-*", "snapshots/*.before-rejoin-*", "*.before-????????",
+	"snapshots/*.before-????????", "wal", "bbolt", "pebble", "*.copy", "*.new",
 }
 
-func TestManualListsTheFilesThatLast(t *testing.T) {
-	documented := documentedFiles()
-	for _, pattern := range lastingFiles {
-		if !slices.Contains(documented, pattern) {
-			t.Errorf("docs/files.md lacks %s", pattern)
-		}
-	}
-}
-
-// passingFiles returns the files of a node that must have an end. All must be in the manual.
+// passingFiles returns the files of a node that must have an end. All must be of a known kind.
 func (f *fleet) passingFiles(h *Host) (files []string) {
-	documented := documentedFiles()
 	f.Pass(0)
 	f.Check(fs.WalkDir(os.DirFS(h.Dir()), ".", func(file string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
 			return err
 		}
-		if !matchesAny(documented, file) {
-			f.t.Errorf("docs/files.md lacks %s", file)
+		if !isLasting(file) && !matchesAny(passingPatterns, file) {
+			f.t.Errorf("%s is neither in lastingFiles nor in passingPatterns", file)
 		}
 		if !isLasting(file) && !snapshotFile.MatchString(file) {
 			files = append(files, file)

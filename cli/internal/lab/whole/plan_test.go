@@ -2,7 +2,6 @@ package whole_test
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -103,18 +102,6 @@ func TestEveryPresetCanBeDrawn(t *testing.T) {
 		}
 		if _, err := whole.Draw(1, catalog(), selectionOf("", "", name)); err != nil {
 			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
-func TestManualNamesEveryPart(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/testing.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, p := range catalog() {
-		if !strings.Contains(string(page), "`"+p.Name+"`") {
-			t.Errorf("docs/testing.md does not name the part %s", p.Name)
 		}
 	}
 }

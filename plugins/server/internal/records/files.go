@@ -21,7 +21,7 @@ const UploadsName = "uploads"
 // maxAsideNames bounds core.DiskUsage.SetAsideNames.
 const maxAsideNames = 64
 
-// The patterns of names in a data directory; docs/files.md lists them.
+// The patterns of names in a data directory.
 const (
 	recordPattern = `(identity|incarnation|heard|replicas|recovered|digests)\.json|recovery-token`
 	asidePattern  = `.+\.before-(rejoin-\d+|[0-9a-f]{8})`
