@@ -9,7 +9,9 @@ import (
 )
 
 var causeBackupFails = declareCause(cause{
-	name: "backup_fails", scope: ofMachine, mergeKey: byNodes,
+	name: "backup_fails", severity: Warning, page: "docs/operate/backups.md#scheduled-backups",
+	scope: ofMachine, mergeKey: byNodes,
+	meaning: "Scheduled backups fail.",
 })
 
 // backupFails detects nodes whose scheduled backups fail, stall or are overdue, with one finding
@@ -97,7 +99,11 @@ func mergeBackups(own, others []Finding) []Finding {
 	return others
 }
 
-var causeBackupMissing = declareCause(cause{name: "backup_missing", scope: ofMachine})
+var causeBackupMissing = declareCause(cause{
+	name: "backup_missing", severity: Warning, page: "docs/operate/backups.md#scheduled-backups",
+	scope:   ofMachine,
+	meaning: "Some nodes have `--backup`, but no running replica of a machine has.",
+})
 
 // missingBackups detects machines that no node saves, although some node has scheduled backups.
 // Only a node with a replica saves a machine.

@@ -2,10 +2,17 @@ package diagnose
 
 import "fmt"
 
+//go:generate go test . -run TestManualListsAllCauses -rewrite
+
 // cause is a kind of finding, with all that code outside its rule needs to know of it.
 type cause struct {
-	name  string // Finding.Cause; docs/findings.md has a row for it
+	name  string // Finding.Cause
 	scope scope  // default ofNodes
+
+	// These make its row in docs/reference/findings.md.
+	severity string // Error, Warning or errorOrWarning
+	meaning  string // sentences in Markdown
+	page     string // the guide that helps, if there is one
 
 	// mergeKey is equal for the findings of different machines that are reported as one. It applies
 	// to the findings of machineRules. If it is nil, each machine has its own finding.
@@ -19,6 +26,9 @@ type cause struct {
 	// explainsUnready means that a Warning says why its nodes are not ready, as each Error does.
 	explainsUnready bool
 }
+
+// errorOrWarning is the severity of a cause whose findings may have either. Its meaning says when.
+const errorOrWarning = Error + " or " + Warning
 
 // scope is what a finding is about if it names no machine.
 type scope uint8
@@ -48,8 +58,14 @@ func declareCause(c cause) cause {
 
 // The rule for these causes is in cli/cluster/why, because it reads a data directory.
 var (
-	_ = declareCause(cause{name: "damaged"})
-	_ = declareCause(cause{name: "unreadable"})
+	_ = declareCause(cause{
+		name: "damaged", severity: Error, page: "docs/operate/recover.md#damaged-files",
+		meaning: "The directory of `--data` has damaged files.",
+	})
+	_ = declareCause(cause{
+		name: "unreadable", severity: Error,
+		meaning: "The directory of `--data` cannot be read.",
+	})
 )
 
 // cause returns the declaration of the cause of a finding.

@@ -1,32 +1,77 @@
 package diagnose
 
 import (
+	"flag"
+	"fmt"
+	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 )
 
-// TestManualHasARowForEachCause compares causeTable with the first column of the tables in
-// docs/findings.md.
-func TestManualHasARowForEachCause(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/findings.md")
+var rewrite = flag.Bool("rewrite", false, "write the table of docs/reference/findings.md")
+
+// TestManualListsAllCauses compares the end of the page with causeTable.
+func TestManualListsAllCauses(t *testing.T) {
+	const (
+		path = "../../../docs/reference/findings.md"
+		mark = "<!-- the rest is written by `go generate ./transport/api/diagnose` -->\n"
+	)
+	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := map[string]int{}
-	for _, cell := range regexp.MustCompile("(?m)^\\| `[^|]+").FindAllString(string(page), -1) {
-		for _, name := range regexp.MustCompile(`\w+`).FindAllString(cell, -1) {
-			rows[name]++
+	want, _, _ := strings.Cut(string(page), mark)
+	want += mark + "\n| cause | severity | meaning | see |\n|---|---|---|---|\n"
+	for _, name := range slices.Sorted(maps.Keys(causeTable)) {
+		c, link := causeTable[name], ""
+		if c.severity == "" || c.meaning == "" {
+			t.Errorf("the cause %s needs a severity and a meaning", name)
+		}
+		if to, ok := strings.CutPrefix(c.page, "docs/"); ok {
+			title, _, _ := strings.Cut(filepath.Base(to), ".")
+			link = fmt.Sprintf("[%s](../%s) ", title, to)
+		}
+		want += fmt.Sprintf("| `%s` | %s | %s | %s|\n", name, c.severity, c.meaning, link)
+	}
+	if *rewrite {
+		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if string(page) != want {
+		t.Errorf("%s is out of date; run go generate ./transport/api/diagnose", path)
+	}
+}
+
+// TestRulesGiveTheDeclaredSeverity reads the calls in which a rule names a severity and a cause.
+func TestRulesGiveTheDeclaredSeverity(t *testing.T) {
+	files, err := filepath.Glob("*.go")
+	var source string
+	for _, file := range files {
+		if err == nil && !strings.HasSuffix(file, "_test.go") {
+			var text []byte
+			text, err = os.ReadFile(file)
+			source += string(text)
 		}
 	}
-	for name := range causeTable {
-		if rows[name] != 1 {
-			t.Errorf("docs/findings.md has %d rows for %s, want 1", rows[name], name)
-		}
+	if err != nil {
+		t.Fatal(err)
 	}
-	for name := range rows {
-		if _, ok := causeTable[name]; !ok {
-			t.Errorf("docs/findings.md has a row for %s, which no declareCause names", name)
+	declared := map[string]cause{} // by the name of the variable
+	declaration := regexp.MustCompile(`(\w+) += declareCause\(cause\{\s*name: +"(\w+)"`)
+	for _, found := range declaration.FindAllStringSubmatch(source, -1) {
+		declared[found[1]] = causeTable[found[2]]
+	}
+	calls := regexp.MustCompile(`\((Error|Warning), (cause\w+)`).FindAllStringSubmatch(source, -1)
+	if len(calls) < len(causeTable)/2 {
+		t.Fatalf("got %d calls for %d causes", len(calls), len(causeTable))
+	}
+	for _, found := range calls {
+		if c := declared[found[2]]; !strings.Contains(c.severity, strings.ToLower(found[1])) {
+			t.Errorf("%s: a rule gives %s, but the severity is %q", found[2], found[1], c.severity)
 		}
 	}
 }

@@ -11,8 +11,14 @@ import (
 )
 
 var (
-	causeWrongCertificate = declareCause(cause{name: "wrong_certificate"})
-	causeCertificateEnds  = declareCause(cause{name: "certificate_ends"})
+	causeWrongCertificate = declareCause(cause{
+		name: "wrong_certificate", severity: Error, page: "docs/operate/tls.md",
+		meaning: "A certificate is refused, by a node or by the client that asks.",
+	})
+	causeCertificateEnds = declareCause(cause{
+		name: "certificate_ends", severity: Warning, page: "docs/operate/tls.md",
+		meaning: "A certificate expires within 30 days.",
+	})
 )
 
 // wrongCertificate detects refused and expiring certificates.

@@ -1,6 +1,10 @@
 package diagnose
 
-var causeClaimed = declareCause(cause{name: "claimed"})
+var causeClaimed = declareCause(cause{
+	name: "claimed", severity: Warning,
+	meaning: "A node is a cluster of its own, while nodes of another history count it as their " +
+		"member.",
+})
 
 // claimedNodes detects a node that is a cluster of its own, although others count it as a member.
 // If those are asked too, wrongCluster reports it.

@@ -29,7 +29,10 @@ func (v *View) clocks() (timed []*Replica, middle *Node) {
 	return timed, timed[(len(timed)-1)/2].Node
 }
 
-var causeClockSkew = declareCause(cause{name: "clock_skew"})
+var causeClockSkew = declareCause(cause{
+	name: "clock_skew", severity: Warning,
+	meaning: "Clocks differ by 1 s.",
+})
 
 func clockSkew(v *View) (list []Finding) {
 	timed, middle := v.clocks()
@@ -51,7 +54,13 @@ func clockSkew(v *View) (list []Finding) {
 	return list
 }
 
-var causeLogAhead = declareCause(cause{name: "log_ahead", sparesReplicas: true})
+var causeLogAhead = declareCause(cause{
+	name: "log_ahead", severity: errorOrWarning,
+	page:           "docs/operate/troubleshoot.md#the-log-is-ahead",
+	sparesReplicas: true,
+	meaning: "The time of the log is 10 s ahead of the clocks. From a minute on, " +
+		"it is an error.",
+})
 
 // logAhead detects a log whose time is ahead of the clocks of most nodes. With an even number it
 // takes the later of the two in the middle: otherwise one slow clock would be taken for the time.

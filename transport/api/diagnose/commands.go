@@ -20,7 +20,9 @@ type culprit struct {
 }
 
 var causeLongCommand = declareCause(cause{
-	name: "long_command", scope: ofMachine, sparesReplicas: true,
+	name: "long_command", severity: errorOrWarning,
+	scope: ofMachine, sparesReplicas: true,
+	meaning: "An entry has been running for 1 s. It stays a warning for 10 minutes afterwards.",
 })
 
 // longCommands detects commands that run for seconds, or did so lately.

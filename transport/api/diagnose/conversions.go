@@ -1,6 +1,10 @@
 package diagnose
 
-var causeConversionStopped = declareCause(cause{name: "conversion_stopped", scope: ofMachine})
+var causeConversionStopped = declareCause(cause{
+	name: "conversion_stopped", severity: Warning, page: "docs/scripts/change.md",
+	scope:   ofMachine,
+	meaning: "The conversion of rows after a push has stopped.",
+})
 
 // stoppedConversions detects maps whose conversion has failed for a row. That is replicated state,
 // so the leader's report stands for all. It has no key, which not all readers of a status may see.

@@ -8,9 +8,19 @@ import (
 )
 
 var (
-	causeDiskFull = declareCause(cause{name: "disk_full"})
-	causeDiskHung = declareCause(cause{name: "disk_hung"})
-	causeDiskSlow = declareCause(cause{name: "disk_slow", sparesReplicas: true})
+	causeDiskFull = declareCause(cause{
+		name: "disk_full", severity: Error, page: "docs/operate/capacity.md",
+		meaning: "A node's disk is full.",
+	})
+	causeDiskHung = declareCause(cause{
+		name: "disk_hung", severity: Error,
+		meaning: "A write to a node's disk has not returned.",
+	})
+	causeDiskSlow = declareCause(cause{
+		name: "disk_slow", severity: Error,
+		sparesReplicas: true,
+		meaning:        "The mean write to a node's disk takes 100 ms or more.",
+	})
 )
 
 func badDisks(v *View, r *Replica) *Finding {
@@ -50,7 +60,10 @@ func repairDisk(id core.NodeID) Step {
 	return do(actFixHost, "repair the disk of node %d, or relieve it of other load", id).at(id)
 }
 
-var causeDiskLow = declareCause(cause{name: "disk_low"})
+var causeDiskLow = declareCause(cause{
+	name: "disk_low", severity: Warning, page: "docs/operate/capacity.md",
+	meaning: "A disk has little free space, or few free inodes.",
+})
 
 func diskLow(v *View, r *Replica) *Finding {
 	d := r.Node.Status.Disk
@@ -70,7 +83,9 @@ func diskLow(v *View, r *Replica) *Finding {
 }
 
 var causeNoSnapshots = declareCause(cause{
-	name: "no_snapshots", scope: ofMachine, mergeKey: byNodes,
+	name: "no_snapshots", severity: Warning,
+	scope: ofMachine, mergeKey: byNodes,
+	meaning: "A node fails to take snapshots.",
 })
 
 // noSnapshots detects nodes that cannot write snapshots. Nothing else fails until their disks are

@@ -16,9 +16,21 @@ const oldCheck = time.Hour
 const safeReplicas = 3
 
 var (
-	causeFilesDamaged  = declareCause(cause{name: "files_damaged", sparesReplicas: true})
-	causeFilesRepaired = declareCause(cause{name: "files_repaired"})
-	causeWriteDropped  = declareCause(cause{name: "write_dropped"})
+	causeFilesDamaged = declareCause(cause{
+		name: "files_damaged", severity: Error, page: "docs/operate/recover.md#damaged-files",
+		sparesReplicas: true,
+		meaning: "A running node has found damage in its files, and has not repaired it yet. Keep it " +
+			"running.",
+	})
+	causeFilesRepaired = declareCause(cause{
+		name: "files_repaired", severity: Warning, page: "docs/operate/recover.md#damaged-files",
+		meaning: "A node has repaired a damaged file in the last 10 minutes. Check its disk.",
+	})
+	causeWriteDropped = declareCause(cause{
+		name: "write_dropped", severity: Warning, page: "docs/operate/recover.md#damaged-files",
+		meaning: "A node has dropped a damaged last write after a crash, which may have been " +
+			"acknowledged.",
+	})
 )
 
 // damagedFiles detects damage that a running node has found, and not repaired.

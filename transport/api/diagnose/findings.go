@@ -11,7 +11,7 @@ import (
 
 // Finding is a detected problem.
 type Finding struct {
-	Cause    string        `json:"cause"`    // machine-readable; docs/findings.md lists them
+	Cause    string        `json:"cause"`    // see docs/reference/findings.md
 	Severity string        `json:"severity"` // Error or Warning
 	Nodes    []core.NodeID `json:"nodes"`    // affected nodes, ascending
 	Text     string        `json:"text"`

@@ -57,7 +57,12 @@ func keeping(id core.NodeID) *Condition {
 	return when(ifChosen, []core.NodeID{id}, "the data of node %d are to be kept", id)
 }
 
-var causeOtherEntries = declareCause(cause{name: "other_entries", sparesReplicas: true})
+var causeOtherEntries = declareCause(cause{
+	name: "other_entries", severity: Error,
+	sparesReplicas: true,
+	meaning: "A follower has committed entries that the leader lacks. Both sides may have " +
+		"acknowledged writes.",
+})
 
 // otherEntries detects members whose committed entries differ from the leader's.
 func otherEntries(v *View) (list []Finding) {

@@ -8,7 +8,11 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-var causeFunctionCrashes = declareCause(cause{name: "function_crashes", scope: ofMachine})
+var causeFunctionCrashes = declareCause(cause{
+	name: "function_crashes", severity: Warning, page: "docs/operate/monitor.md#functions",
+	scope:   ofMachine,
+	meaning: "A function of the script keeps crashing.",
+})
 
 // crashingFunctions detects functions of the running script that keep crashing. It asks every
 // replica: a query crashes only where it runs, and a new leader may have skipped the commands.
@@ -50,7 +54,11 @@ func (v *View) isCurrent(r *Replica, c core.CrashingFunction) bool {
 	return c.Kind == "query" || age < oldState && v.now() < c.Until
 }
 
-var causeCallFails = declareCause(cause{name: "call_fails", scope: ofMachine})
+var causeCallFails = declareCause(cause{
+	name: "call_fails", severity: Warning, page: "docs/scripts/services.md",
+	scope:   ofMachine,
+	meaning: "One call keeps failing, while others succeed.",
+})
 
 // failingCalls detects outside calls that keep failing, unless all calls to their service do.
 func failingCalls(v *View) (list []Finding) {

@@ -33,7 +33,10 @@ func (v *View) adoptRelayed() {
 	}
 }
 
-var causeGateway = declareCause(cause{name: "gateway"})
+var causeGateway = declareCause(cause{
+	name: "gateway", severity: errorOrWarning,
+	meaning: "Only a gateway answers. It is an error if the gateway reaches no leader.",
+})
 
 // onlyGateway detects that a gateway answers and no node does, so that most rules have no evidence.
 func onlyGateway(v *View) []Finding {

@@ -15,8 +15,14 @@ type keyTrouble struct {
 }
 
 var (
-	causeIssuerNoKeys    = declareCause(cause{name: "issuer_no_keys"})
-	causeIssuerKeysStale = declareCause(cause{name: "issuer_keys_stale"})
+	causeIssuerNoKeys = declareCause(cause{
+		name: "issuer_no_keys", severity: errorOrWarning, page: "docs/operate/access.md",
+		meaning: "A node has no keys of an issuer. It is an error with access control.",
+	})
+	causeIssuerKeysStale = declareCause(cause{
+		name: "issuer_keys_stale", severity: Warning, page: "docs/operate/access.md",
+		meaning: "A node has failed to renew the keys of an issuer for 10 s.",
+	})
 )
 
 // issuerKeys detects nodes that have no keys of an issuer, or cannot renew them.

@@ -15,7 +15,11 @@ func (v *View) furthest() (g core.GroupStatus) {
 	return g
 }
 
-var causeMachineFull = declareCause(cause{name: "machine_full", scope: ofMachine})
+var causeMachineFull = declareCause(cause{
+	name: "machine_full", severity: Warning, page: "docs/operate/capacity.md",
+	scope:   ofMachine,
+	meaning: "A machine has 90 % or more of its size limit.",
+})
 
 // fullMachines detects machines that are near their size limit, or beyond it.
 func fullMachines(v *View) []Finding {
@@ -36,7 +40,9 @@ func fullMachines(v *View) []Finding {
 }
 
 var causeMachineNotUpgraded = declareCause(cause{
-	name: "machine_not_upgraded", scope: ofMachine, isTransient: true,
+	name: "machine_not_upgraded", severity: Warning, page: "docs/operate/upgrade.md",
+	scope: ofMachine, isTransient: true,
+	meaning: "A machine lacks the features of the last upgrade.",
 })
 
 // machinesNotUpgraded detects machines below the feature level of the cluster.

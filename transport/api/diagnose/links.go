@@ -193,7 +193,10 @@ func (o *brokenLink) isMisaddressed() bool {
 	})
 }
 
-var causeWrongAddress = declareCause(cause{name: "wrong_address"})
+var causeWrongAddress = declareCause(cause{
+	name: "wrong_address", severity: Error,
+	meaning: "A member's address leads elsewhere.",
+})
 
 // wrongPort detects members that are expected at a port on which they do not listen.
 func wrongPort(v *View) (list []Finding) {
@@ -271,8 +274,14 @@ func (v *View) explained(a, b *Replica) bool {
 }
 
 var (
-	causePartition = declareCause(cause{name: "partition"})
-	causeOneWay    = declareCause(cause{name: "one_way"})
+	causePartition = declareCause(cause{
+		name: "partition", severity: Error,
+		meaning: "No messages have passed between two nodes for 2 s.",
+	})
+	causeOneWay = declareCause(cause{
+		name: "one_way", severity: Error,
+		meaning: "No messages have passed in one direction for 2 s.",
+	})
 )
 
 // partitioned detects pairs with a broken link that no other finding explains.
@@ -290,7 +299,10 @@ func (v *View) lacksContact(a, b *Replica) bool {
 	return (v.misses(a, b) || v.misses(b, a)) && !v.explained(a, b)
 }
 
-var causeStarting = declareCause(cause{name: "starting"})
+var causeStarting = declareCause(cause{
+	name: "starting", severity: Error,
+	meaning: "A node started less than 2 s ago, and lacks contact with the leader.",
+})
 
 // starting detects a node that has just started, and is not yet in contact with the leader or, if
 // it leads, with a member. That is an error, so that a rolling restart waits for the node.
@@ -367,7 +379,10 @@ func operand(host string) string {
 	return "%s"
 }
 
-var causeUnresolvedName = declareCause(cause{name: "unresolved_name"})
+var causeUnresolvedName = declareCause(cause{
+	name: "unresolved_name", severity: Error,
+	meaning: "A member's address does not resolve.",
+})
 
 // unresolvedName detects nodes with a host name that others cannot resolve.
 func unresolvedName(v *View) (list []Finding) {

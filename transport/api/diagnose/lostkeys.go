@@ -6,7 +6,11 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-var causeLostKeys = declareCause(cause{name: "lost_keys", scope: ofMachine})
+var causeLostKeys = declareCause(cause{
+	name: "lost_keys", severity: Warning, page: "docs/older-versions.md",
+	scope:   ofMachine,
+	meaning: "A script in an older language has lost keys of a table.",
+})
 
 // lostKeys detects a script whose tables lose keys. All replicas see the losses of commands, so the
 // evidence names each source location once.

@@ -142,7 +142,12 @@ func (m *machine) lacksQuorum() (away VoterSet, text string) {
 	return nil, ""
 }
 
-var causeMachineNoQuorum = declareCause(cause{name: "machine_no_quorum", scope: ofMachine})
+var causeMachineNoQuorum = declareCause(cause{
+	name: "machine_no_quorum", severity: Error,
+	page:    "docs/operate/recover.md#a-majority-is-lost",
+	scope:   ofMachine,
+	meaning: "No majority of a named machine answers.",
+})
 
 // machinesWithoutQuorum detects machines that have lost their majority. The advice depends on why
 // the replicas are missing.
@@ -181,7 +186,9 @@ func (v *View) machine(name string) *machine {
 }
 
 var causeMachineNoLeader = declareCause(cause{
-	name: "machine_no_leader", scope: ofMachine, isTransient: true,
+	name: "machine_no_leader", severity: Error,
+	scope: ofMachine, isTransient: true,
+	meaning: "A majority of a named machine answers, but has no leader.",
 })
 
 // machinesWithoutLeader detects machines that have a majority, and no leader.
@@ -239,7 +246,9 @@ func explanation(own []Finding, id core.NodeID) (best *Finding) {
 }
 
 var causeReplicaFails = declareCause(cause{
-	name: "replica_fails", scope: ofMachine, isTransient: true,
+	name: "replica_fails", severity: Error, page: "docs/operate/recover.md#damaged-files",
+	scope: ofMachine, isTransient: true,
+	meaning: "A replica is missing, inactive or damaged.",
 })
 
 // weakened detects voters of machines that take no part. If a finding about their node explains
@@ -312,7 +321,10 @@ func (v *View) absence(m *machine, r *Replica) (why string, isOwnFault bool) {
 	return "", false
 }
 
-var causeSurveyFailed = declareCause(cause{name: "survey_failed"})
+var causeSurveyFailed = declareCause(cause{
+	name: "survey_failed", severity: errorOrWarning,
+	meaning: "Machines could not be checked. It is a warning if all have a leader.",
+})
 
 // notSurveyed detects nodes that run, and whose replicas could not be checked.
 func notSurveyed(v *View) []Finding {

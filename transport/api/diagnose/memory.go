@@ -6,7 +6,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-var causeMemoryLow = declareCause(cause{name: "memory_low"})
+var causeMemoryLow = declareCause(cause{
+	name: "memory_low", severity: Warning, page: "docs/operate/capacity.md",
+	meaning: "A node uses more than half of its memory, or more than `GOMEMLIMIT`.",
+})
 
 // memoryLow detects a node that uses more than half of its memory, or more than GOMEMLIMIT.
 func memoryLow(_ *View, r *Replica) *Finding {
@@ -32,7 +35,11 @@ func memoryLow(_ *View, r *Replica) *Finding {
 	return &f
 }
 
-var causeNoMemory = declareCause(cause{name: "no_memory", sparesReplicas: true})
+var causeNoMemory = declareCause(cause{
+	name: "no_memory", severity: Error, page: "docs/operate/capacity.md",
+	sparesReplicas: true,
+	meaning:        "A node has no memory for a machine to grow.",
+})
 
 // lacksMemory returns the finding about a machine whose growth is refused for lack of memory.
 func (v *View) lacksMemory(g *core.GroupStatus) Finding {

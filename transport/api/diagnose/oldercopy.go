@@ -75,7 +75,12 @@ func olderCopy(v *View, r *Replica) *Finding {
 	return &f
 }
 
-var causeUnconfirmed = declareCause(cause{name: "unconfirmed"})
+var causeUnconfirmed = declareCause(cause{
+	name: "unconfirmed", severity: Warning,
+	page: "docs/operate/recover.md#an-older-copy-of-its-directory",
+	meaning: "A node serves the only replica of a machine before any other node has reached it, " +
+		"so its directory could be an older copy.",
+})
 
 // unconfirmed detects a node that serves machines by itself, although no other node could tell it
 // yet whether its data directory is an older copy.

@@ -48,8 +48,14 @@ func (n *Node) history() core.HistoryID {
 func differ(a, b core.HistoryID) bool { return a != 0 && b != 0 && a != b }
 
 var (
-	causeWrongCluster = declareCause(cause{name: "wrong_cluster"})
-	causeOtherHistory = declareCause(cause{name: "other_history"})
+	causeWrongCluster = declareCause(cause{
+		name: "wrong_cluster", severity: Error,
+		meaning: "A node has another `--cluster`.",
+	})
+	causeOtherHistory = declareCause(cause{
+		name: "other_history", severity: Error,
+		meaning: "A node has a log from before a restore or recovery, or from another cluster.",
+	})
 )
 
 func wrongCluster(v *View) (list []Finding) {
@@ -132,9 +138,19 @@ func (a adviser) adviseOnHistory(id core.NodeID) {
 }
 
 var (
-	causeSetBack      = declareCause(cause{name: "set_back"})
-	causeRunsTwice    = declareCause(cause{name: "runs_twice"})
-	causeOtherMachine = declareCause(cause{name: "other_machine"})
+	causeSetBack = declareCause(cause{
+		name: "set_back", severity: Error,
+		page:    "docs/operate/recover.md#an-older-copy-of-its-directory",
+		meaning: "A node's data directory is an older copy.",
+	})
+	causeRunsTwice = declareCause(cause{
+		name: "runs_twice", severity: Error,
+		meaning: "Two processes run as one node.",
+	})
+	causeOtherMachine = declareCause(cause{
+		name: "other_machine", severity: Error,
+		meaning: "A node has another `--machine`.",
+	})
 )
 
 // refusals has the finding for each trouble that is a refusal.

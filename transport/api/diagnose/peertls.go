@@ -45,7 +45,10 @@ func (o *brokenLink) lacksTLS() bool {
 	return strict != nil
 }
 
-var causeTLSMismatch = declareCause(cause{name: "tls_mismatch"})
+var causeTLSMismatch = declareCause(cause{
+	name: "tls_mismatch", severity: Error, page: "docs/operate/tls.md",
+	meaning: "Only one side of a connection has TLS.",
+})
 
 // tlsMismatch detects nodes that require TLS beside nodes without it. The finding is about the side
 // that differs from the leader, or else the smaller one.
@@ -88,7 +91,10 @@ func tlsMismatch(v *View) []Finding {
 	return []Finding{f}
 }
 
-var causeOpenPeerPort = declareCause(cause{name: "open_peer_port"})
+var causeOpenPeerPort = declareCause(cause{
+	name: "open_peer_port", severity: Warning, page: "docs/operate/tls.md",
+	meaning: "Peers can connect without TLS.",
+})
 
 // openPeerPorts detects ports without TLS that other hosts can reach.
 func openPeerPorts(v *View) []Finding {
@@ -106,7 +112,10 @@ func openPeerPorts(v *View) []Finding {
 	return []Finding{f}
 }
 
-var causeTLSOptional = declareCause(cause{name: "tls_optional"})
+var causeTLSOptional = declareCause(cause{
+	name: "tls_optional", severity: Warning, page: "docs/operate/tls.md",
+	meaning: "Peers can connect without TLS.",
+})
 
 // optionalTLS detects nodes that have certificates, and still accept peers without.
 func optionalTLS(v *View) []Finding {

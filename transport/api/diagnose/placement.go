@@ -66,7 +66,11 @@ func (v *View) addIfStuck(f *merged, g *directory.Group, what string, needs []co
 	}
 }
 
-var causeMoveStuck = declareCause(cause{name: "move_stuck", scope: ofMachine})
+var causeMoveStuck = declareCause(cause{
+	name: "move_stuck", severity: Warning, page: "docs/operate/machines.md",
+	scope:   ofMachine,
+	meaning: "The move of a replica does not end.",
+})
 
 // stuckMoves detects moves that do not end, or cannot begin.
 func stuckMoves(v *View) []Finding {
@@ -109,7 +113,11 @@ func fixTheseNodes() Step {
 	return do(actSeeOthers, "fix the problems that the other findings report for these nodes")
 }
 
-var causeCreateStuck = declareCause(cause{name: "create_stuck", scope: ofMachine})
+var causeCreateStuck = declareCause(cause{
+	name: "create_stuck", severity: Warning, page: "docs/operate/machines.md",
+	scope:   ofMachine,
+	meaning: "The creation of a machine does not end.",
+})
 
 // stuckCreations detects machines that do not become ready.
 func stuckCreations(v *View) []Finding {
@@ -128,7 +136,11 @@ func stuckCreations(v *View) []Finding {
 	})
 }
 
-var causeDropStuck = declareCause(cause{name: "drop_stuck", scope: ofMachine})
+var causeDropStuck = declareCause(cause{
+	name: "drop_stuck", severity: Warning, page: "docs/operate/machines.md",
+	scope:   ofMachine,
+	meaning: "The drop of a machine does not end.",
+})
 
 // stuckDrops detects replicas of dropped machines that are not deleted.
 func stuckDrops(v *View) []Finding {
@@ -153,7 +165,10 @@ func stuckDrops(v *View) []Finding {
 }
 
 var causeUnknownReplica = declareCause(cause{
-	name: "unknown_replica", scope: ofMachine, isTransient: true,
+	name: "unknown_replica", severity: Warning, page: "docs/operate/machines.md",
+	scope: ofMachine, isTransient: true,
+	meaning: "A node has a replica of a machine that the cluster does not list, as after a " +
+		"restore. The node keeps it.",
 })
 
 // unknownReplicas detects replicas that the directory neither wants nor tells a node to delete.
@@ -275,7 +290,11 @@ func (v *View) movedFrom(g core.GroupID, id core.NodeID) *machine {
 	return nil
 }
 
-var causeSharedZone = declareCause(cause{name: "shared_zone", scope: ofMachine})
+var causeSharedZone = declareCause(cause{
+	name: "shared_zone", severity: Warning, page: "docs/operate/machines.md",
+	scope:   ofMachine,
+	meaning: "A machine's replicas could be in more zones.",
+})
 
 // sharedZones detects machines with a replica that could be in a zone with fewer of the others.
 // A node without a zone is no alternative: its host may be in any.

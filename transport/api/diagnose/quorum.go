@@ -120,7 +120,10 @@ func count(n int, what string) string {
 	return fmt.Sprintf("%d %s", n, what)
 }
 
-var causeNobodyAnswers = declareCause(cause{name: "nobody_answers"})
+var causeNobodyAnswers = declareCause(cause{
+	name: "nobody_answers", severity: Error,
+	meaning: "No endpoint answers.",
+})
 
 func nobodyAnswers(v *View) []Finding {
 	if len(v.answered())+len(v.Foreign)+len(v.refusers()) > 0 || v.gateway() != nil ||
@@ -139,7 +142,11 @@ func nobodyAnswers(v *View) []Finding {
 	return []Finding{f}
 }
 
-var causeNoQuorum = declareCause(cause{name: "no_quorum", scope: ofMachine})
+var causeNoQuorum = declareCause(cause{
+	name: "no_quorum", severity: Error, page: "docs/operate/recover.md#a-majority-is-lost",
+	scope:   ofMachine,
+	meaning: "No majority answers.",
+})
 
 func noQuorum(v *View) []Finding {
 	var lacks []string
@@ -221,7 +228,11 @@ func (v *View) describeAbsence(r *Replica) string {
 	return text
 }
 
-var causeNoLeader = declareCause(cause{name: "no_leader", sparesReplicas: true})
+var causeNoLeader = declareCause(cause{
+	name: "no_leader", severity: Error,
+	sparesReplicas: true,
+	meaning:        "A majority answers, but has no leader.",
+})
 
 func noLeader(v *View) []Finding {
 	if v.Leader != nil || v.RemoteLeader != nil || len(v.Voters) == 0 || v.isBlind() ||

@@ -77,7 +77,11 @@ func explainsUnready(findings []Finding, id core.NodeID, machine string) bool {
 	})
 }
 
-var causeNotReady = declareCause(cause{name: "not_ready", explainsUnready: true})
+var causeNotReady = declareCause(cause{
+	name: "not_ready", severity: Warning,
+	explainsUnready: true,
+	meaning:         "`/readyz` fails for no other known cause.",
+})
 
 // notReady detects nodes that say that requests would fail there, where no other finding gives
 // the cause. So a report is never empty while a node is not ready.
@@ -98,7 +102,9 @@ func (v *View) notReady(others []Finding) (list []Finding) {
 }
 
 var causeReplicaNotReady = declareCause(cause{
-	name: "replica_not_ready", scope: ofMachine, isTransient: true,
+	name: "replica_not_ready", severity: Warning,
+	scope: ofMachine, isTransient: true,
+	meaning: "A replica of a named machine does not serve, for no other known cause.",
 })
 
 // replicasNotReady is notReady for the voters of the other machines. During a move, a node passes

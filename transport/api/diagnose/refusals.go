@@ -125,7 +125,10 @@ func (v *View) isBlind() bool {
 	return v.Leader == nil && v.RemoteLeader == nil && len(v.unasked())+len(v.refusers()) > 0
 }
 
-var causeDenied = declareCause(cause{name: "denied"})
+var causeDenied = declareCause(cause{
+	name: "denied", severity: errorOrWarning, page: "docs/operate/access.md",
+	meaning: "A node refuses the credentials. It is a warning if the leader hears that node.",
+})
 
 // refused detects endpoints that refuse this client, with one finding for each outcome.
 func refused(v *View) (list []Finding) {
@@ -200,7 +203,10 @@ func (v *View) explainRefusal(f *Finding, kind outcome, who string) {
 	}
 }
 
-var causeNotAsked = declareCause(cause{name: "not_asked"})
+var causeNotAsked = declareCause(cause{
+	name: "not_asked", severity: Error,
+	meaning: "No leader answers, and the endpoints of some members are unknown.",
+})
 
 // notAsked detects members whose state is unknown, because no leader answers and their endpoints
 // are unknown.

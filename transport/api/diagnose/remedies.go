@@ -21,7 +21,7 @@ type Remedy struct {
 
 // Condition is a fact that only the operator can know.
 type Condition struct {
-	Name  string        `json:"name"` // docs/remedies.md lists them
+	Name  string        `json:"name"` // such as "disks_lost"; see ifPersists and those after it
 	Nodes []core.NodeID `json:"nodes,omitempty"`
 	Text  string        `json:"text"` // continues "if"
 }
@@ -36,7 +36,7 @@ type Loss struct {
 
 // Step is a command, or an act of a person.
 type Step struct {
-	Act     string        `json:"act"`               // docs/remedies.md lists them
+	Act     string        `json:"act"`               // such as "run"; see actRun and those after it
 	Nodes   []core.NodeID `json:"nodes,omitempty"`   // whose hosts or processes it is about
 	Text    string        `json:"text,omitempty"`    // the act in words, or a command's purpose
 	Command []string      `json:"command,omitempty"` // the program and its arguments, unquoted

@@ -2,8 +2,6 @@ package diagnose
 
 import (
 	"encoding/json"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -64,22 +62,6 @@ func TestEveryFindingHasARemedyThatStartsNoNodeAlone(t *testing.T) {
 			}) {
 				t.Errorf("%s: got %+v", f.Cause, r)
 			}
-		}
-	}
-}
-
-func TestManualListsActsAndConditions(t *testing.T) {
-	source, err := os.ReadFile("remedies.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	page, err := os.ReadFile("../../../docs/remedies.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range regexp.MustCompile(`\t(?:act|if)\w+ += "(\w+)"`).FindAllSubmatch(source, -1) {
-		if !strings.Contains(string(page), "`"+string(m[1])+"`") {
-			t.Errorf("docs/remedies.md lacks %s", m[1])
 		}
 	}
 }

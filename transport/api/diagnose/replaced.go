@@ -2,7 +2,12 @@ package diagnose
 
 import "github.com/tidelock-raft/tidelock/core"
 
-var causeReplicaReplaced = declareCause(cause{name: "replica_replaced", scope: ofMachine})
+var causeReplicaReplaced = declareCause(cause{
+	name: "replica_replaced", severity: Warning, page: "docs/operate/recover.md#damaged-files",
+	scope: ofMachine,
+	meaning: "A node has deleted a damaged replica in the last 10 minutes, and fetched it again. " +
+		"Check its disk.",
+})
 
 // replacedReplicas detects damaged replicas that their nodes have replaced recently.
 func replacedReplicas(v *View) []Finding {

@@ -29,7 +29,9 @@ func (v *View) lacksLeaderByReplay() bool {
 }
 
 var causeReplayDiffers = declareCause(cause{
-	name: "replay_differs", scope: ofMachine, mergeKey: byNodes, sparesReplicas: true,
+	name: "replay_differs", severity: Error, page: "docs/operate/recover.md#a-replay-differs",
+	scope: ofMachine, mergeKey: byNodes, sparesReplicas: true,
+	meaning: "A node's replay gives another state than its earlier run.",
 })
 
 // replayDiffers detects replicas that do not serve, because their replay has given another state
@@ -72,7 +74,10 @@ func describeReplay(s *core.ReplayStatus) string {
 }
 
 var causeDigestChanged = declareCause(cause{
-	name: "digest_changed", scope: ofMachine, mergeKey: byNodes,
+	name: "digest_changed", severity: Warning, page: "docs/operate/recover.md#a-replay-differs",
+	scope: ofMachine, mergeKey: byNodes,
+	meaning: "The replay of a machine with a digest of its own gives another digest than its " +
+		"earlier run.",
 })
 
 // digestChanged detects a difference in a digest that the machine defines, and may have redefined.
@@ -94,7 +99,9 @@ func digestChanged(v *View) []Finding {
 }
 
 var causeReplaying = declareCause(cause{
-	name: "replaying", scope: ofMachine, mergeKey: byNodes, isTransient: true, sparesReplicas: true,
+	name: "replaying", severity: Error,
+	scope: ofMachine, mergeKey: byNodes, isTransient: true, sparesReplicas: true,
+	meaning: "A machine has no leader until its nodes have replayed their logs.",
 })
 
 // replaying detects a machine that has no leader until its replicas have compared their replays.

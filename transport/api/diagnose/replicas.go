@@ -6,7 +6,11 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-var causeFewReplicas = declareCause(cause{name: "few_replicas", scope: ofMachine})
+var causeFewReplicas = declareCause(cause{
+	name: "few_replicas", severity: Warning, page: "docs/operate/machines.md",
+	scope:   ofMachine,
+	meaning: "A machine has fewer replicas than it should have.",
+})
 
 // fewReplicas detects machines that were given fewer replicas than they should have. It leaves a
 // machine to the other rules while its number of replicas cannot be changed.

@@ -6,7 +6,11 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-var causeCallsForbidden = declareCause(cause{name: "calls_forbidden", scope: ofMachine})
+var causeCallsForbidden = declareCause(cause{
+	name: "calls_forbidden", severity: Warning, page: "docs/scripts/services.md",
+	scope:   ofMachine,
+	meaning: "A script has made requests that `allow` or `headers` does not list.",
+})
 
 // forbiddenRequests detects requests that a leader was not allowed to send.
 func (v *View) forbiddenRequests(s core.ServiceStatus) *Finding {
@@ -21,7 +25,10 @@ func (v *View) forbiddenRequests(s core.ServiceStatus) *Finding {
 	return &f
 }
 
-var causeServiceShared = declareCause(cause{name: "service_shared"})
+var causeServiceShared = declareCause(cause{
+	name: "service_shared", severity: Warning, page: "docs/scripts/services.md",
+	meaning: "A service has no `machines`, although a user is limited to some machines.",
+})
 
 // sharedServices detects services that every machine may call, although some users have rights for
 // only some machines.

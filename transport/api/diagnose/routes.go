@@ -36,7 +36,10 @@ func byMachineOf(host string, nodes []*Replica) map[string][]*Replica {
 	return groups
 }
 
-var causeHostsDiffer = declareCause(cause{name: "hosts_differ"})
+var causeHostsDiffer = declareCause(cause{
+	name: "hosts_differ", severity: Warning, page: "docs/scripts/routes.md",
+	meaning: "The nodes choose different machines for a host name.",
+})
 
 // differentHosts detects host names for which the nodes choose different machines.
 func differentHosts(v *View) []Finding {
@@ -58,7 +61,11 @@ func differentHosts(v *View) []Finding {
 	return []Finding{f}
 }
 
-var causeRoutesUnserved = declareCause(cause{name: "routes_unserved"})
+var causeRoutesUnserved = declareCause(cause{
+	name: "routes_unserved", severity: Warning, page: "docs/scripts/routes.md",
+	meaning: "A script has routes and no node has `routes.listen`, or a machine in `hosts` does " +
+		"not exist.",
+})
 
 // hostsWithoutMachine detects host names for a machine that does not exist. Without a leader, the
 // directory may be old.

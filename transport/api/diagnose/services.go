@@ -11,9 +11,21 @@ import (
 const failingFor = 10 * time.Second
 
 var (
-	causeCallsPaused = declareCause(cause{name: "calls_paused", scope: ofMachine, mergeKey: byText})
-	causeCallsFail   = declareCause(cause{name: "calls_fail", scope: ofMachine, mergeKey: byText})
-	causeCallsHeld   = declareCause(cause{name: "calls_held", scope: ofMachine})
+	causeCallsPaused = declareCause(cause{
+		name: "calls_paused", severity: Warning, page: "docs/scripts/services.md",
+		scope: ofMachine, mergeKey: byText,
+		meaning: "The cluster sends no outgoing requests, because it was restored or recovered.",
+	})
+	causeCallsFail = declareCause(cause{
+		name: "calls_fail", severity: Warning, page: "docs/scripts/services.md",
+		scope: ofMachine, mergeKey: byText,
+		meaning: "The calls to a service keep failing, or wait for its `Retry-After`.",
+	})
+	causeCallsHeld = declareCause(cause{
+		name: "calls_held", severity: Warning, page: "docs/scripts/services.md",
+		scope:   ofMachine,
+		meaning: "Calls are held, and wait for your decision.",
+	})
 )
 
 // services detects calls to outside services that are not sent, fail, or are held.
@@ -58,7 +70,9 @@ func services(v *View) (list []Finding) {
 func isUsed(s core.ServiceStatus) bool { return s.IsDeclared || s.Pending > 0 }
 
 var causeServiceMissing = declareCause(cause{
-	name: "service_missing", scope: ofMachine, mergeKey: byText,
+	name: "service_missing", severity: Warning, page: "docs/scripts/services.md",
+	scope: ofMachine, mergeKey: byText,
+	meaning: "The script calls a service that a node's configuration lacks.",
 })
 
 // missingService detects nodes that could not send the calls to a service if they led.

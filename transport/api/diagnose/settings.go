@@ -15,7 +15,10 @@ func (v *View) reportingSettings() []*Replica {
 	})
 }
 
-var causeIssuersDiffer = declareCause(cause{name: "issuers_differ"})
+var causeIssuersDiffer = declareCause(cause{
+	name: "issuers_differ", severity: Warning, page: "docs/operate/access.md",
+	meaning: "The nodes differ in an issuer.",
+})
 
 // differentIssuers detects issuers that some members lack, or have with other settings.
 func differentIssuers(v *View) (list []Finding) {
@@ -67,7 +70,10 @@ func describeIssuer(all []core.IssuerStatus, name string) string {
 	return noIssuer
 }
 
-var causeZoneMissing = declareCause(cause{name: "zone_missing"})
+var causeZoneMissing = declareCause(cause{
+	name: "zone_missing", severity: Warning, page: "docs/operate/machines.md",
+	meaning: "Only some nodes have a zone.",
+})
 
 // missingZones detects members without a zone beside members with one.
 func missingZones(v *View) []Finding {

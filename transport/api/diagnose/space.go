@@ -32,7 +32,10 @@ func startsWithoutRoom(v *View) (list []Finding) {
 	return list
 }
 
-var causeNoRoom = declareCause(cause{name: "no_room"})
+var causeNoRoom = declareCause(cause{
+	name: "no_room", severity: Error, page: "docs/operate/capacity.md",
+	meaning: "A disk has no space for a machine to grow.",
+})
 
 // cannotGrow detects a machine whose growth is refused for lack of space or memory.
 func cannotGrow(v *View) []Finding {

@@ -11,7 +11,9 @@ import (
 )
 
 var causeQuarantined = declareCause(cause{
-	name: "quarantined", scope: ofMachine, mergeKey: byNodes, sparesReplicas: true,
+	name: "quarantined", severity: Error, page: "docs/operate/troubleshoot.md#states-that-differ",
+	scope: ofMachine, mergeKey: byNodes, sparesReplicas: true,
+	meaning: "A node's state differs from that of the majority.",
 })
 
 func quarantined(v *View, r *Replica) *Finding {
@@ -32,7 +34,11 @@ func quarantined(v *View, r *Replica) *Finding {
 	return &f
 }
 
-var causeDiverged = declareCause(cause{name: "diverged", scope: ofMachine, sparesReplicas: true})
+var causeDiverged = declareCause(cause{
+	name: "diverged", severity: Error, page: "docs/operate/troubleshoot.md#states-that-differ",
+	scope: ofMachine, sparesReplicas: true,
+	meaning: "States differ, and none has a majority.",
+})
 
 // diverged detects different states at the same index without a node in quarantine.
 func diverged(v *View) []Finding {
@@ -92,7 +98,9 @@ func outdated(v *View, r *Replica) *Finding {
 }
 
 var causeLagging = declareCause(cause{
-	name: "lagging", scope: ofMachine, mergeKey: byNodes, sparesReplicas: true,
+	name: "lagging", severity: Error,
+	scope: ofMachine, mergeKey: byNodes, sparesReplicas: true,
+	meaning: "A node is far behind the leader.",
 })
 
 func lagging(v *View, r *Replica) *Finding {
@@ -138,7 +146,11 @@ func laggingVoter(v *View, r *Replica) *Finding {
 	return lagging(v, r)
 }
 
-var causeNotPromoted = declareCause(cause{name: "not_promoted", explainsUnready: true})
+var causeNotPromoted = declareCause(cause{
+	name: "not_promoted", severity: Warning, page: "docs/operate/nodes.md",
+	explainsUnready: true,
+	meaning:         "A new node has not caught up.",
+})
 
 func notPromoted(v *View, r *Replica) *Finding {
 	if v.Leader == nil || r.Member == nil || r.Member.Role != "joining" || v.isOutdated(r) {
@@ -159,7 +171,10 @@ func notPromoted(v *View, r *Replica) *Finding {
 	return &f
 }
 
-var causeChangePending = declareCause(cause{name: "change_pending"})
+var causeChangePending = declareCause(cause{
+	name: "change_pending", severity: Warning, page: "docs/operate/nodes.md",
+	meaning: "A membership change is unfinished.",
+})
 
 // changePending detects a joint membership. The affected nodes are in one of the two voter sets.
 func changePending(v *View) []Finding {
@@ -184,7 +199,11 @@ func changePending(v *View) []Finding {
 	return []Finding{f}
 }
 
-var causeVersionSkew = declareCause(cause{name: "version_skew"})
+var causeVersionSkew = declareCause(cause{
+	name: "version_skew", severity: errorOrWarning, page: "docs/operate/upgrade.md",
+	meaning: "The nodes run different releases. It is an error if a node is too old for the " +
+		"cluster.",
+})
 
 func versionSkew(v *View) []Finding {
 	seen := map[string][]*Replica{}
@@ -225,7 +244,11 @@ func sourceOf(version string) string {
 	return strings.Trim(version, "()")
 }
 
-var causeScriptMismatch = declareCause(cause{name: "script_mismatch", scope: ofMachine})
+var causeScriptMismatch = declareCause(cause{
+	name: "script_mismatch", severity: Warning, page: "docs/scripts/change.md",
+	scope:   ofMachine,
+	meaning: "A node's `--script` is not the script in the log, nor an earlier version of it.",
+})
 
 func scriptMismatch(v *View, r *Replica) *Finding {
 	s := r.Node.Status.Script
@@ -242,7 +265,11 @@ func scriptMismatch(v *View, r *Replica) *Finding {
 	return &f
 }
 
-var causeRemoved = declareCause(cause{name: "removed", explainsUnready: true})
+var causeRemoved = declareCause(cause{
+	name: "removed", severity: Warning, page: "docs/operate/nodes.md",
+	explainsUnready: true,
+	meaning:         "A removed node still runs.",
+})
 
 func removed(v *View, r *Replica) *Finding {
 	f := r.finding(Warning, causeRemoved, "node %d was removed, but is still running", r.ID)

@@ -9,11 +9,27 @@ import (
 )
 
 var (
-	causeTimersHeld = declareCause(cause{name: "timers_held", scope: ofMachine})
-	causeTimersLost = declareCause(cause{name: "timers_lost", scope: ofMachine})
+	causeTimersHeld = declareCause(cause{
+		name: "timers_held", severity: Warning, page: "docs/scripts/timers.md",
+		scope:   ofMachine,
+		meaning: "Timers have failed, and wait for a retry.",
+	})
+	causeTimersLost = declareCause(cause{
+		name: "timers_lost", severity: Warning, page: "docs/older-versions.md",
+		scope:   ofMachine,
+		meaning: "A script in an older language has lost timers that failed.",
+	})
 
-	causeRunsGivenUp  = declareCause(cause{name: "runs_given_up", scope: ofMachine})
-	causeTimesSkipped = declareCause(cause{name: "times_skipped", scope: ofMachine})
+	causeRunsGivenUp = declareCause(cause{
+		name: "runs_given_up", severity: Warning, page: "docs/scripts/timers.md",
+		scope:   ofMachine,
+		meaning: "Runs of a schedule have failed beyond the limit of held runs.",
+	})
+	causeTimesSkipped = declareCause(cause{
+		name: "times_skipped", severity: Warning, page: "docs/scripts/timers.md",
+		scope:   ofMachine,
+		meaning: "Times of a schedule have not run, as after an outage.",
+	})
 )
 
 // skippedTimes detects times of schedules that have neither run nor are held.
@@ -35,7 +51,12 @@ func skippedTimes(v *View) (list []Finding) {
 	return list
 }
 
-var causeScheduleStalled = declareCause(cause{name: "schedule_stalled", scope: ofMachine})
+var causeScheduleStalled = declareCause(cause{
+	name: "schedule_stalled", severity: Warning,
+	page:    "docs/operate/troubleshoot.md#the-log-is-ahead",
+	scope:   ofMachine,
+	meaning: "A schedule waits for a distant date, because a restore has set the time back.",
+})
 
 // stalledSchedule detects a schedule that waits for a date which the log had reached earlier.
 func stalledSchedule(v *View) []Finding {

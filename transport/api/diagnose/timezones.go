@@ -12,7 +12,11 @@ import (
 // maxShownZones is the number of time zones that a finding names.
 const maxShownZones = 8
 
-var causeTimeZonesOld = declareCause(cause{name: "timezones_old", scope: ofMachine})
+var causeTimeZonesOld = declareCause(cause{
+	name: "timezones_old", severity: Warning, page: "docs/reference/libraries.md#zone-rules",
+	scope:   ofMachine,
+	meaning: "This host has newer zone rules that differ for a zone which the script uses.",
+})
 
 // oldTimeZones detects zones in use for which this host has newer rules with other offsets. Each
 // replica knows the zones of its own queries, so it asks all that have the leader's rules.

@@ -42,7 +42,10 @@ func missingTransport(from, to *Replica) (on *Replica, transport string) {
 	return nil, ""
 }
 
-var causeWrongTransport = declareCause(cause{name: "wrong_transport"})
+var causeWrongTransport = declareCause(cause{
+	name: "wrong_transport", severity: Error,
+	meaning: "A member's address names a transport that a node does not run.",
+})
 
 // wrongTransport detects nodes without a transport that the addresses of members require.
 func wrongTransport(v *View) (list []Finding) {

@@ -6,7 +6,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-var causeDown = declareCause(cause{name: "down"})
+var causeDown = declareCause(cause{
+	name: "down", severity: Error,
+	meaning: "A member is unreachable.",
+})
 
 // down detects members that answer neither this client nor the leader.
 func down(v *View, r *Replica) *Finding {
@@ -28,7 +31,10 @@ func down(v *View, r *Replica) *Finding {
 	return &f
 }
 
-var causeAPIUnreachable = declareCause(cause{name: "api_unreachable"})
+var causeAPIUnreachable = declareCause(cause{
+	name: "api_unreachable", severity: Warning,
+	meaning: "A node's client port does not answer.",
+})
 
 // apiUnreachable detects members that do not answer this client but may run: the leader hears them,
 // or the leader does not answer either.

@@ -8,7 +8,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-var causeTokenEnds = declareCause(cause{name: "token_ends"})
+var causeTokenEnds = declareCause(cause{
+	name: "token_ends", severity: Warning, page: "docs/operate/access.md",
+	meaning: "A token expires within 14 days, and its user has no later one.",
+})
 
 // endingTokens detects tokens that expire soon.
 func endingTokens(v *View) []Finding {
@@ -53,7 +56,11 @@ func (v *View) eachMatching(patterns []string, f func(name string, g core.GroupS
 	}
 }
 
-var causeOpenTopics = declareCause(cause{name: "open_topics", scope: ofMachine})
+var causeOpenTopics = declareCause(cause{
+	name: "open_topics", severity: Warning, page: "docs/operate/access.md",
+	scope:   ofMachine,
+	meaning: "A role without `--on` lets end users watch all events of a machine that has some.",
+})
 
 // openTopics detects end users who may watch all events, without a grant that says so.
 func openTopics(v *View) (list []Finding) {
@@ -73,7 +80,12 @@ func openTopics(v *View) (list []Finding) {
 	return list
 }
 
-var causeUnlimitedUsers = declareCause(cause{name: "unlimited_users", scope: ofMachine})
+var causeUnlimitedUsers = declareCause(cause{
+	name: "unlimited_users", severity: Warning, page: "docs/operate/access.md",
+	scope: ofMachine,
+	meaning: "End users can write to a machine without a size limit, or have no quota of " +
+		"connections.",
+})
 
 // unlimitedUsers detects end users of whom one can take all room or all connections.
 func unlimitedUsers(v *View) (list []Finding) {

@@ -8,7 +8,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
-var causeRoutesRefused = declareCause(cause{name: "routes_refused"})
+var causeRoutesRefused = declareCause(cause{
+	name: "routes_refused", severity: Warning, page: "docs/scripts/routes.md",
+	meaning: "The port for routes has refused requests for 10 s, because of a limit.",
+})
 
 // refusedVisitors detects ports for routes that keep refusing requests as too many.
 func refusedVisitors(v *View) []Finding {
@@ -50,7 +53,11 @@ func refusedVisitors(v *View) []Finding {
 	return []Finding{f}
 }
 
-var causeVisitorsUnlimited = declareCause(cause{name: "visitors_unlimited", scope: ofMachine})
+var causeVisitorsUnlimited = declareCause(cause{
+	name: "visitors_unlimited", severity: Warning, page: "docs/scripts/routes.md",
+	scope:   ofMachine,
+	meaning: "Visitors of routes can fill a large machine that has no size limit.",
+})
 
 // visitorShare: a machine that anybody can fill is reported from this fraction of a node's memory
 // or disk on. Its growth is refused at about half of the one, or 40% of the other.

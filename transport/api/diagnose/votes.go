@@ -32,7 +32,9 @@ func (v *View) votersOnOtherDisks(h VoterSet) VoterSet {
 }
 
 var causeNotCounted = declareCause(cause{
-	name: "not_counted", sparesReplicas: true, explainsUnready: true,
+	name: "not_counted", severity: errorOrWarning, page: "docs/operate/recover.md#a-node-is-lost",
+	sparesReplicas: true, explainsUnready: true,
+	meaning: "Too many voters have new disks. It is a warning while one catches up.",
 })
 
 // notCounted detects voters whose votes do not count. Only a leader can change that, and without
@@ -119,7 +121,10 @@ func (v *View) votingDisk(r *Replica) string {
 	return "an earlier disk"
 }
 
-var causeNotUpgraded = declareCause(cause{name: "not_upgraded"})
+var causeNotUpgraded = declareCause(cause{
+	name: "not_upgraded", severity: Warning, page: "docs/operate/upgrade.md",
+	meaning: "The new features of an upgrade are not enabled yet.",
+})
 
 // notUpgraded detects a cluster that counts votes by node although all members can count them by
 // disk. An earlier version started it, or it was restored from a backup. Other clusters may be

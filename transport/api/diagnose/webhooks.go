@@ -24,7 +24,9 @@ func (r *Replica) hasWebhook(name, machine string) bool {
 }
 
 var causeWebhookMissing = declareCause(cause{
-	name: "webhook_missing", scope: ofMachine, mergeKey: byText,
+	name: "webhook_missing", severity: Warning, page: "docs/scripts/routes.md",
+	scope: ofMachine, mergeKey: byText,
+	meaning: "The script receives a webhook for which a node has no section.",
 })
 
 // missingWebhooks detects members that would refuse the deliveries of a webhook. The node that
@@ -60,8 +62,16 @@ type webhookAt struct {
 }
 
 var (
-	causeWebhookFails   = declareCause(cause{name: "webhook_fails"})
-	causeWebhookRefused = declareCause(cause{name: "webhook_refused"})
+	causeWebhookFails = declareCause(cause{
+		name: "webhook_fails", severity: Warning, page: "docs/scripts/routes.md",
+		meaning: "A node keeps failing to verify the requests of a webhook, or cannot read its " +
+			"secrets.",
+	})
+	causeWebhookRefused = declareCause(cause{
+		name: "webhook_refused", severity: Warning, page: "docs/scripts/routes.md",
+		meaning: "Verified deliveries keep being refused: for their id, for lack of space, by the " +
+			"rate or by the script.",
+	})
 )
 
 // failingWebhooks detects webhooks whose requests keep failing, or whose secrets cannot be read.

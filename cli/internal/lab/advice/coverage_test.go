@@ -54,16 +54,14 @@ var notAdvised = map[string]string{
 		"unknown_replica issuer_keys_stale replica_not_ready",
 }
 
-// documentedCauses returns the causes in the tables of findings in the manual.
+// documentedCauses returns the causes in the generated table of findings in the manual.
 func documentedCauses(t *testing.T) (causes []string) {
-	page, err := os.ReadFile("../../../../docs/findings.md")
+	page, err := os.ReadFile("../../../../docs/reference/findings.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, tables, _ := strings.Cut(string(page), "| error | meaning |")
-	tables, _, _ = strings.Cut(tables, "\n#")
-	for _, row := range regexp.MustCompile("(?m)^\\| (`[^|]+)\\|").FindAllStringSubmatch(tables, -1) {
-		causes = append(causes, regexp.MustCompile(`\w+`).FindAllString(row[1], -1)...)
+	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\|").FindAllSubmatch(page, -1) {
+		causes = append(causes, string(row[1]))
 	}
 	return causes
 }
