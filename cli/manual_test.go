@@ -18,16 +18,16 @@ import (
 
 //go:generate go test . -run TestManualListsCommandsAndFlags -rewrite
 
-var rewrite = flag.Bool("rewrite", false, "write the tables of docs/cli.md")
+var rewrite = flag.Bool("rewrite", false, "write the tables of docs/reference/cli.md")
 
 // manual is the page whose tables are generated; each table stands between two lines.
 const (
-	manual    = "../docs/cli.md"
+	manual    = "../docs/reference/cli.md"
 	partBegin = "<!-- %s: go generate ./cli -->\n"
 	partEnd   = "<!-- %s: end -->\n"
 )
 
-// TestManualListsCommandsAndFlags compares the tables of docs/cli.md with the programs.
+// TestManualListsCommandsAndFlags compares the tables of docs/reference/cli.md with the programs.
 func TestManualListsCommandsAndFlags(t *testing.T) {
 	page := readManual(t)
 	for _, part := range parts() {

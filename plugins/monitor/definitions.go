@@ -25,7 +25,9 @@ type definition struct {
 	help   string
 }
 
-// definitions are all metrics. A test compares them with the table in docs/metrics.md.
+//go:generate go test . -run TestManualListsAllMetrics -rewrite
+
+// definitions are all metrics, and the source of the table in docs/reference/metrics.md.
 var definitions = []definition{
 	{"build_info", gauge, "version go_version", "Always 1."},
 	{"requests_total", counter, "kind",

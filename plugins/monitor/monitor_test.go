@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -59,8 +60,20 @@ func getRoutes(t *testing.T, n *server.Node, paths ...string) {
 	}
 }
 
+var rewrite = flag.Bool("rewrite", false, "write the table of docs/reference/metrics.md")
+
+// TestManualListsAllMetrics compares the end of the page with definitions.
 func TestManualListsAllMetrics(t *testing.T) {
-	want := "|---|\n"
+	const (
+		path = "../../docs/reference/metrics.md"
+		mark = "<!-- the rest is written by `go generate ./plugins/monitor` -->\n"
+	)
+	page, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want, _, _ := strings.Cut(string(page), mark)
+	want += mark + "\n| metric | type | meaning |\n|---|---|---|\n"
 	for _, d := range definitions {
 		name := d.name
 		if d.labels != "" {
@@ -68,9 +81,12 @@ func TestManualListsAllMetrics(t *testing.T) {
 		}
 		want += fmt.Sprintf("| `%s` | %s | %s |\n", name, d.kind, d.help)
 	}
-	page, err := os.ReadFile("../../docs/metrics.md")
-	if err != nil || !strings.Contains(string(page), want+"\n") {
-		t.Errorf("docs/metrics.md (error: %v) lacks these rows:\n%s", err, want)
+	if *rewrite {
+		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if string(page) != want {
+		t.Errorf("%s is out of date; run go generate ./plugins/monitor", path)
 	}
 }
 

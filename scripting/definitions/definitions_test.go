@@ -14,14 +14,14 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/functions.md")
+var rewrite = flag.Bool("rewrite", false, "write docs/reference/functions.md")
 
 const (
-	page = "../../docs/functions.md"
+	page = "../../docs/reference/functions.md"
 	head = "# Functions\n\n<!-- written by `go generate ./scripting/definitions` -->\n\n" +
 		"Scripts and tests can call these in addition to the " +
 		"[libraries of Lua 5.1](lua.md#the-language).\n" +
-		"[lua.md](lua.md) explains the concepts.\n\n" +
+		"The [Lua reference](lua.md) explains the concepts.\n\n" +
 		"- An entry has the form `name(parameter: type): result`. `?` marks what is optional.\n" +
 		"- *Load time only*: call it at the top of the script, not within a command or query.\n" +
 		"- *Commands only*: a query cannot call it.\n"
@@ -77,13 +77,29 @@ func section(text string) string {
 	return "\n## " + comment + "\n" + functions + types
 }
 
+// foldedSection is section for functions that are known from elsewhere. It only names them.
+func foldedSection(text string) string {
+	comment, _, _ := strings.Cut(text, "\n\n")
+	var names []string
+	for _, found := range function.FindAllStringSubmatch(text, -1) {
+		names = append(names, "`"+found[1]+"`")
+	}
+	return section(comment) + "\n" + strings.Join(names, ", ") + ".\n\n" +
+		"`.tidelock/tidelock.lua`, which `tidelock new` writes, describes each.\n"
+}
+
 func TestReferenceIsGenerated(t *testing.T) {
 	want := head
 	for _, text := range strings.Split(Lua(), "\n-- # ")[1:] {
-		if !strings.HasPrefix(text, "Library ") { // libraries.md describes those
+		switch title, _, _ := strings.Cut(text, "\n"); {
+		case strings.HasPrefix(title, "Library "): // libraries.md describes those
+		case title == "Formats of Redis" || title == "Bits":
+			want += foldedSection(text)
+		default:
 			want += section(text)
 		}
 	}
+	want = strings.NewReplacer("](docs/reference/", "](", "](docs/", "](../").Replace(want)
 	if *rewrite {
 		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -96,7 +112,10 @@ func TestReferenceIsGenerated(t *testing.T) {
 
 func TestFunctionsOfTheManualAreDefined(t *testing.T) {
 	var manual []byte
-	for _, page := range []string{"lua", "modelling", "script-tests", "script-changes"} {
+	for _, page := range []string{
+		"reference/lua", "scripts/data", "scripts/timers", "scripts/test", "scripts/change",
+		"scripts/routes",
+	} {
 		text, err := os.ReadFile("../../docs/" + page + ".md")
 		if err != nil {
 			t.Fatal(err)

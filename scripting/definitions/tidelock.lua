@@ -3,7 +3,7 @@
 
 -- # The script
 --
--- A script returns a `Machine`. [The script](lua.md#the-script) explains its fields.
+-- A script returns a `Machine`. [The script](docs/reference/lua.md#the-script) explains its fields.
 --
 -- ```lua
 -- local stock = state.map("stock")
@@ -32,8 +32,8 @@
 
 -- # State
 --
--- A script declares its [collections](lua.md#state) while it loads. Below, `v` is a value, and
--- `random` is a source of [random values](lua.md#random-values).
+-- A script declares its [collections](docs/reference/lua.md#state) while it loads. Below, `v` is a value, and
+-- `random` is a source of [random values](docs/reference/lua.md#random-values).
 --
 -- ```lua
 -- local users = state.map("users", { indexes = { email = { "email", unique = true } } })
@@ -128,7 +128,7 @@ function v:set(value) end
 
 -- # Maps
 --
--- `m` is a map from `state.map`. [Modelling data](modelling.md) shows how to use its options.
+-- `m` is a map from `state.map`. [Data](docs/scripts/data.md) shows how to use its options.
 --
 -- ```lua
 -- local scores = state.map("scores", { order = "value" })
@@ -298,7 +298,7 @@ function m:scan(cursor, limit) end
 
 -- # Libraries
 --
--- [Libraries](libraries.md) lists the functions of `crypto`, `encoding`, `time`, `utf8` and
+-- [Libraries](docs/reference/libraries.md) lists the functions of `crypto`, `encoding`, `time`, `utf8` and
 -- `decimal`, which are built in.
 --
 -- ```lua
@@ -325,7 +325,7 @@ function library(name, version) end
 
 -- # Services
 --
--- `s` is an [outside service](services.md). Its answer arrives as a later command.
+-- `s` is an [outside service](docs/scripts/services.md). Its answer arrives as a later command.
 --
 -- ```lua
 -- local mail = service("mail")
@@ -376,8 +376,8 @@ function s:request(request, command, ...) end
 
 -- # Commands
 --
--- These are global functions. See [failures](lua.md#failures), [events](lua.md#events) and
--- [waiting](lua.md#waiting).
+-- These are global functions. See [failures](docs/reference/lua.md#failures), [events](docs/reference/lua.md#events) and
+-- [waiting](docs/reference/lua.md#waiting).
 --
 -- ```lua
 -- local stock = state.map("stock")
@@ -482,7 +482,7 @@ function ctx.claims() end
 
 -- # Timers
 --
--- A [timer](modelling.md#timers) runs a command later.
+-- A [timer](docs/scripts/timers.md) runs a command later.
 --
 -- ```lua
 -- local holds = state.map("holds")
@@ -513,7 +513,7 @@ function timer.cancel(id) end
 
 -- # Routes
 --
--- A [route](lua.md#routes) gets a `RouteRequest`, and returns a `RouteResponse` or nil.
+-- A [route](docs/scripts/routes.md) gets a `RouteRequest`, and returns a `RouteResponse` or nil.
 --
 -- ```lua
 -- return { name = "hello", version = 1, routes = {
@@ -544,7 +544,7 @@ function timer.cancel(id) end
 
 -- # Formats
 --
--- These functions convert values to [JSON and MessagePack](lua.md#json-and-messagepack), and back.
+-- These functions convert values to [JSON and MessagePack](docs/reference/lua.md#json-and-messagepack), and back.
 --
 -- ```lua
 -- assert(json.encode { b = 2, a = 1 } == '{"a":1,"b":2}')
@@ -755,7 +755,7 @@ function bit.bswap(x) end
 
 -- # Library crypto
 --
--- [`crypto`](libraries.md#crypto) computes hashes, and checks signatures.
+-- [`crypto`](docs/reference/libraries.md#crypto) computes hashes, and checks signatures.
 --
 -- ```lua
 -- local crypto, encoding = library("crypto", 1), library("encoding", 2)
@@ -800,7 +800,7 @@ function crypto.verify(kind, key, s, signature) end
 
 -- # Library encoding
 --
--- [`encoding`](libraries.md#encoding) converts bytes to text, and back.
+-- [`encoding`](docs/reference/libraries.md#encoding) converts bytes to text, and back.
 --
 -- ```lua
 -- local encoding = library("encoding", 2)
@@ -870,7 +870,7 @@ function encoding.html(s) end
 
 -- # Library time
 --
--- [`time`](libraries.md#time) computes with dates. A time is a number of milliseconds since 1970.
+-- [`time`](docs/reference/libraries.md#time) computes with dates. A time is a number of milliseconds since 1970.
 --
 -- ```lua
 -- local time = library("time", 2)
@@ -945,7 +945,7 @@ function time.next(cron, ms, zone) end
 
 -- # Library utf8
 --
--- [`utf8`](libraries.md#utf8) counts characters, where `string` counts bytes.
+-- [`utf8`](docs/reference/libraries.md#utf8) counts characters, where `string` counts bytes.
 --
 -- ```lua
 -- local utf8 = library("utf8", 1)
@@ -988,7 +988,7 @@ function utf8.codepoint(s, i, j) end
 
 -- # Library decimal
 --
--- [`decimal`](libraries.md#decimal) computes exactly with decimal numbers, such as prices.
+-- [`decimal`](docs/reference/libraries.md#decimal) computes exactly with decimal numbers, such as prices.
 --
 -- ```lua
 -- local decimal = library("decimal", 2)
@@ -1049,7 +1049,7 @@ function decimal.cmp(a, b) end
 
 -- # Tests
 --
--- A [test file](script-tests.md) returns `Tests`, and each test gets `t`. This one tests
+-- A [test file](docs/scripts/test.md) returns `Tests`, and each test gets `t`. This one tests
 -- [the first script](#the-script) of this page.
 --
 -- ```lua

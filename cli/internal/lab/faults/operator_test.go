@@ -46,7 +46,7 @@ var notDrawn = map[string][]string{
 // TestEveryCommandIsDrawnOrExcused reads the tables of the manual, which are generated from the
 // commands.
 func TestEveryCommandIsDrawnOrExcused(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/cli.md")
+	page, err := os.ReadFile("../../../../docs/reference/cli.md")
 	if err != nil {
 		t.Fatal(err)
 	}
