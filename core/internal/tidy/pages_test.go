@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 )
 
 const root = "../../.."
@@ -18,7 +19,7 @@ var (
 	link    = regexp.MustCompile(`\]\(([^()\s]+)\)`)
 	target  = regexp.MustCompile("`make ([a-z0-9-]+)")
 	quoted  = regexp.MustCompile("`((?:cli|core|persist|plugins|scripting|transport)/[\\w./*-]+)`")
-	mention = regexp.MustCompile(`\bdocs/[\w-]+\.md\b`)
+	mention = regexp.MustCompile(`\b(docs/[\w/-]+\.md)\b(?:#([\w-]+))?`)
 	noWord  = regexp.MustCompile(`[^\p{L}\p{N}_ -]`)
 	span    = regexp.MustCompile("`[^`]*`")
 
@@ -27,28 +28,48 @@ var (
 	older  = regexp.MustCompile(`^(\w+\s+[5-7]|v?0\.[1-3](\.\d+)?)$`)
 )
 
-// read returns the text of all files with an extension, by their path below the module's root.
-func read(t *testing.T, extension string) map[string]string {
+// maxTextBytes is the size above which a file is a program or data.
+const maxTextBytes = 1 << 20
+
+// replicatedFiles are built-in scripts. Logs and digests hold their bytes, so they keep the name
+// that a page had when they were released.
+var replicatedFiles = []string{
+	"scripting/machines/first/redis/redis.lua", "scripting/machines/redis/redis.lua",
+}
+
+// read returns all text files whose names have a suffix, by their path below the module's root.
+func read(t *testing.T, suffix string) map[string]string {
 	t.Helper()
 	files := make(map[string]string)
-	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(root), ".", func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && path != root && strings.HasPrefix(entry.Name(), "."):
+		case entry.IsDir() && !isSource(path):
 			return fs.SkipDir
-		case entry.IsDir() || filepath.Ext(path) != extension:
+		case !entry.Type().IsRegular() || !strings.HasSuffix(path, suffix):
 			return nil
 		}
-		text, err := os.ReadFile(path)
-		relative, _ := filepath.Rel(root, path)
-		files[relative] = string(text)
+		if info, err := entry.Info(); err != nil || info.Size() > maxTextBytes {
+			return err
+		}
+		text, err := os.ReadFile(filepath.Join(root, path))
+		if utf8.Valid(text) {
+			files[path] = string(text)
+		}
 		return err
 	})
 	if err != nil || len(files) < 2 {
-		t.Fatalf("%d files with extension %s, error %v", len(files), extension, err)
+		t.Fatalf("%d files with the suffix %q, error %v", len(files), suffix, err)
 	}
 	return files
+}
+
+// isSource reports whether a directory belongs to the repository, and not to a tool or a build.
+func isSource(dir string) bool {
+	name := filepath.Base(dir)
+	return dir == "." || dir == ".ci" ||
+		!strings.HasPrefix(name, ".") && name != "node_modules" && dir != "dist" && dir != "data"
 }
 
 // anchors returns what links to the headings of a page name behind #, as on GitHub.
@@ -98,13 +119,40 @@ func TestLinksOfPagesLeadSomewhere(t *testing.T) {
 	}
 }
 
-// TestSourcesNamePagesThatExist checks the pages of docs that Go files name.
+// deadMentions returns the pages and headings that a text names, and that do not exist.
+func deadMentions(text string, pages map[string]string) (dead []string) {
+	for _, found := range mention.FindAllStringSubmatch(text, -1) {
+		page, ok := pages[found[1]]
+		if !ok || found[2] != "" && !slices.Contains(anchors(page), found[2]) {
+			dead = append(dead, found[0])
+		}
+	}
+	return dead
+}
+
+// TestSourcesNamePagesThatExist checks the pages and headings of the manual that any file names: in
+// a message, an alert, a comment, a package or the Makefile.
 func TestSourcesNamePagesThatExist(t *testing.T) {
-	for path, source := range read(t, ".go") {
-		for _, page := range mention.FindAllString(source, -1) {
-			if _, err := os.Stat(filepath.Join(root, page)); err != nil {
-				t.Errorf("%s: %v", path, err)
-			}
+	const page = "docs" + "/a/b.md"
+	sample := page + ", " + page + "#c-d, " + page + "#e and docs" + "/b.md."
+	got := deadMentions(sample, map[string]string{page: "# C d\n"})
+	if want := []string{page + "#e", "docs" + "/b.md"}; !slices.Equal(got, want) {
+		t.Fatalf("the sample has the dead mentions %q, want %q", got, want)
+	}
+	pages := read(t, ".md")
+	for path, text := range read(t, "") {
+		if dead := deadMentions(text, pages); dead != nil && !slices.Contains(replicatedFiles, path) {
+			t.Errorf("%s names %q, which the manual lacks", path, dead)
+		}
+	}
+}
+
+func TestIndexListsEveryPage(t *testing.T) {
+	pages := read(t, ".md")
+	for path := range pages {
+		name, isManual := strings.CutPrefix(path, "docs/")
+		if isManual && name != "README.md" && !strings.Contains(pages["docs/README.md"], "("+name+")") {
+			t.Errorf("docs/README.md lacks a link to %s", name)
 		}
 	}
 }
@@ -128,13 +176,10 @@ func TestPagesForUsersDescribeThisRelease(t *testing.T) {
 	if got := olderVersions(sample); !slices.Equal(got, want) {
 		t.Fatalf("the sample names %q, want %q", got, want)
 	}
-	exempt := []string{
-		"older-versions.md", "upgrade.md",
-		"architecture.md", "contributing.md", "dependencies.md", "testing.md", // for contributors
-	}
+	exempt := []string{"docs/older-versions.md", "docs/operate/upgrade.md"}
 	for path, page := range read(t, ".md") {
-		isManual := path == "README.md" || filepath.Dir(path) == "docs"
-		if !isManual || slices.Contains(exempt, filepath.Base(path)) {
+		isManual := path == "README.md" || strings.HasPrefix(path, "docs/")
+		if !isManual || slices.Contains(exempt, path) || filepath.Dir(path) == "docs/contribute" {
 			continue
 		}
 		if names := olderVersions(page); names != nil {

@@ -17,9 +17,9 @@ var compileOnly = []string{
 	"transport/link/linktest",   // needs a *testing.T
 }
 
-// TestPublicPackagesMatchTheList checks the module against docs/packages.md.
+// TestPublicPackagesMatchTheList checks the module against docs/clients/go.md#packages.
 func TestPublicPackagesMatchTheList(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs", "packages.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "clients", "go.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,7 +27,9 @@ func TestPublicPackagesMatchTheList(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := Surface{Listed: ListedIn(string(page)), CompileOnly: compileOnly}
+	_, list, _ := strings.Cut(string(page), "\n## Packages\n")
+	list, _, _ = strings.Cut(list, "\n## ")
+	s := Surface{Listed: ListedIn(list), CompileOnly: compileOnly}
 	for line := range strings.Lines(string(frozen)) {
 		if !strings.HasPrefix(line, "#") {
 			s.Unlisted = append(s.Unlisted, strings.Fields(line)...)
