@@ -27,9 +27,9 @@ const (
 	MaxZoneRules = 1 << 20 // bytes of a result of PackZones
 )
 
-// baseRules is BaseRelease as PackZones encodes it; docs/dependencies.md has its origin. A machine
-// stores only the zones that differ from it, so it is frozen with version 9 of the language. Newer
-// rules reach a machine only through its log.
+// baseRules is BaseRelease as PackZones encodes it; zoneinfo/internal/pack has its origin. A
+// machine stores only the zones that differ from it, so it is frozen with version 9 of the
+// language. Newer rules reach a machine only through its log.
 //
 //go:embed zonerules-2026f.bin
 var baseRules string

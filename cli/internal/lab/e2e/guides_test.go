@@ -3,7 +3,6 @@ package e2e
 import (
 	"io/fs"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -78,7 +77,7 @@ func guidesIn(t *testing.T, folders ...string) []string {
 var testedElsewhere = map[string]string{
 	"start/concepts.md":            "it defines terms",
 	"clients/go.md":                "TestGoPageShowsCodeThatRuns of package examples",
-	"reference/writing-plugins.md": "TestLibraryOfTheGuideKeepsItsContract",
+	"reference/writing-plugins.md": "plugins_guide_test.go",
 }
 
 // TestEveryGuideHasAnExampleThatRuns checks that each guide has a transcript, and that each
@@ -121,27 +120,4 @@ func repeatable(example string) string {
 			`$$ $1 $2 $$($1 --plan | grep -oPm1 -e '--confirm \K\w+')`))
 	}
 	return text.String()
-}
-
-// TestLibraryOfTheGuideKeepsItsContract runs the test that writing-plugins.md shows on the library
-// that it shows.
-func TestLibraryOfTheGuideKeepsItsContract(t *testing.T) {
-	t.Parallel()
-	page := []byte(readPage(t, "reference/writing-plugins.md"))
-	blocks := regexp.MustCompile("(?s)```go\n((?://[^\n]*\n)?package luhn\n.*?)```").
-		FindAllSubmatch(page, -1)
-	if len(blocks) != 2 {
-		t.Fatalf("got %d files of package luhn, want the library and its test", len(blocks))
-	}
-	dir := t.TempDir()
-	files := []string{filepath.Join(dir, "luhn.go"), filepath.Join(dir, "luhn_test.go")}
-	for i, file := range files {
-		if err := os.WriteFile(file, blocks[i][1], 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	test := exec.Command("go", "test", "-vet=off", files[0], files[1])
-	if output, err := test.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, output)
-	}
 }

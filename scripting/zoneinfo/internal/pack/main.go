@@ -1,5 +1,14 @@
 // Pack writes the zones of a directory to standard output, in the form that the program embeds.
-// docs/dependencies.md has the command line.
+//
+// Version 1 of the library time has 2025c, as Go distributes it. Version 2 has 2026f, from Debian's
+// tzdata_2026f-0+deb12u1_all.deb, whose SHA-256 is
+// 3254eb870c8a949518214805aee5e4276af7699988ea8b9a3a583cd0f1eab31c. These commands make that file
+// again, and compare an installed directory with zdump:
+//
+//	dpkg -x tzdata_2026f-0+deb12u1_all.deb /tmp/tzdata
+//	go run ./scripting/zoneinfo/internal/pack /tmp/tzdata/usr/share/zoneinfo >/tmp/2026f.bin
+//	cmp /tmp/2026f.bin scripting/internal/libraries/zonerules-2026f.bin
+//	go test ./scripting/zoneinfo -v -run Zdump -zoneinfo /tmp/tzdata/usr/share/zoneinfo
 package main
 
 import (
