@@ -43,9 +43,9 @@ var sizedThings = map[string][2]string{
 	"the id of a webhook": {"{}", ""},
 }
 
-// TestTableOfMemoryIsTrue measures the table in "How much memory do I need" of the manual.
+// TestTableOfMemoryIsTrue measures the table of rows in the page on capacity.
 func TestTableOfMemoryIsTrue(t *testing.T) {
-	page, err := os.ReadFile("../docs/memory.md")
+	page, err := os.ReadFile("../docs/operate/capacity.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,8 @@ import (
 )
 
 // memoryLimit is that of the process, in bytes. It is divided among the queues and tables of a
-// node. With the budget of the clients, they take less than all of it: see docs/limits.md.
+// node. With the budget of the clients, they take less than all of it. These budgets reserve
+// nothing. They follow GOMEMLIMIT too, whereas package space refuses growth only by a hard limit.
 type memoryLimit int64
 
 func findMemory() memoryLimit { return memoryLimit(garbage.FindLimit().Bytes) }

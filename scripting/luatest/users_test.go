@@ -57,7 +57,7 @@ const guardedTests = `return { tests = {
 func TestUsers(t *testing.T) { wantPassed(t, guarded, guardedTests) }
 
 func TestUsersInTheManual(t *testing.T) {
-	page, err := os.ReadFile("../../docs/access.md")
+	page, err := os.ReadFile("../../docs/operate/access.md")
 	blocks := regexp.MustCompile("(?s)```lua\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	if len(blocks) != 4 {
 		t.Fatalf("got %d blocks of Lua, %v; want two machines and their tests", len(blocks), err)

@@ -6,7 +6,10 @@
 // stays closed, nor the pings of HTTP/2. The time that a program may take is for its caller to
 // limit.
 //
-// Read next: Watch, and docs/limits.md.
+// An idle connection outlasts an outage of 20 s, and any other one of 10 s. Only idle connections
+// are checked on other systems than Linux.
+//
+// Read next: Watch.
 package keepalive
 
 import (

@@ -5,7 +5,7 @@ const (
 	crowdPackage = "cli/internal/lab/crowd"
 )
 
-// nodeShares breaks the shares of users in what is not replicated: see docs/limits.md.
+// nodeShares breaks the shares of users in what is not replicated; see core.ExceedsShare.
 var nodeShares = []Mutant{
 	{
 		Name: "greedy users take the reserve", File: "core/share.go",

@@ -1,5 +1,16 @@
 // Package peers opens the transports of a node, and decides which peers may connect.
 //
+// A peer whose directory is an older copy is refused only if a running node remembers what the copy
+// lacks. So a copy is not detected if:
+//
+//   - it lacks only the last two seconds of writes, and their leader was the node itself or no
+//     longer leads;
+//   - it was started more than 15 times, or by a release up to 0.4, before it reached a peer;
+//   - it is that of the only node of a cluster;
+//   - its own disk was full while it took the writes that it lacks;
+//   - the disks of its peers were full then, on a file system that copies on write, and the peers
+//     have restarted since.
+//
 // Read next: Open, NewVerifier, then Witness.
 package peers
 
