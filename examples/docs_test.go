@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestGoPageShowsCodeThatRuns checks that each block of Go or Lua in docs/go.md is a part of a file
-// that tests run.
+// TestGoPageShowsCodeThatRuns checks that each block of Go or Lua in docs/clients/go.md is a part
+// of a file that tests run.
 func TestGoPageShowsCodeThatRuns(t *testing.T) {
 	read := func(path string) string {
 		text, err := os.ReadFile(path)
@@ -21,7 +21,7 @@ func TestGoPageShowsCodeThatRuns(t *testing.T) {
 	tested := words(read("shop/main.go") + read("shop/main_test.go") + read("shop/shop.lua") +
 		read("stock/main.go") + read("../transport/tidelock/example_test.go"))
 	blocks := regexp.MustCompile("(?s)```(?:go|lua)\n(.*?)```").
-		FindAllStringSubmatch(read("../docs/go.md"), -1)
+		FindAllStringSubmatch(read("../docs/clients/go.md"), -1)
 	for _, block := range blocks {
 		if !strings.Contains(tested, words(block[1])) {
 			t.Errorf("no test runs\n%s", block[1])

@@ -13,7 +13,10 @@ import (
 // loads, commands of a machine, or the body of a command that runs. Those with … are left out.
 func TestExamplesOfTheManualRun(t *testing.T) {
 	var manual []byte
-	for _, page := range []string{"lua", "functions", "modelling", "script-tests", "script-changes"} {
+	for _, page := range []string{
+		"reference/lua", "reference/functions", "scripts/data", "scripts/timers", "scripts/test",
+		"scripts/change", "scripts/routes", "scripts/services",
+	} {
 		text, err := os.ReadFile("../docs/" + page + ".md")
 		if err != nil {
 			t.Fatal(err)

@@ -3,7 +3,6 @@ package scripting
 import (
 	"fmt"
 	"math"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -39,18 +38,6 @@ func TestWarningsAreAtTheirLines(t *testing.T) {
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s:\ngot  %q\nwant %q\n%v", path, got, want, found)
-		}
-	}
-}
-
-func TestEveryWarningIsInTheManual(t *testing.T) {
-	page, err := os.ReadFile("../docs/dev.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range bundle.WarningNames {
-		if !strings.Contains(string(page), "| `"+name+"` |") {
-			t.Errorf("docs/dev.md lacks the warning %s", name)
 		}
 	}
 }

@@ -20,4 +20,16 @@
 // killed, the other kills the command and its descendants.
 //
 // On Windows, one process holds the lock, and the command runs in a job object.
+//
+// Two commands can still overlap, which is why each gets a fencing token. That happens if:
+//
+//   - the clocks of two leaders differ by a fifth of the time to live;
+//   - the host, the container, or both the front and the keeper are frozen;
+//   - a process belongs to another user, as under sudo, or was started by a service such as docker,
+//     systemd-run or sshd;
+//   - the front and the keeper get SIGKILL together; Linux then kills only the command;
+//   - Linux has no /proc, or that of another PID namespace, so that only the command is found;
+//   - a process has lost its parent on the BSDs, or on macOS if it also lacks RAFT_LOCK_JOB_… in
+//     its environment;
+//   - the one process on Windows is suspended.
 package lock

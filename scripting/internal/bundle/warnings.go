@@ -8,7 +8,7 @@ import (
 )
 
 // WarningNames has the name of each warning about a script. A name never changes its meaning, since
-// comments and programs refer to it. docs/dev.md explains each.
+// comments and programs refer to it. Its message says what is wrong, and what to change.
 var WarningNames = []string{
 	"day-or-weekday", "decimal-compared", "empty-index", "entry-as-key", "hidden-rows",
 	"ignored-annotation", "kept-delivery", "key-type", "late-declaration", "logged-cookie",

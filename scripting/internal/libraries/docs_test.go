@@ -12,7 +12,7 @@ import (
 
 // TestExamplesOfTheManualRun loads each example as a script, which runs its assertions.
 func TestExamplesOfTheManualRun(t *testing.T) {
-	manual, err := os.ReadFile("../../../docs/libraries.md")
+	manual, err := os.ReadFile("../../../docs/reference/libraries.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,11 +16,11 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestClientInABrowser serves the page of docs/clients.md from another origin. The page goes on
-// after its token has ended, and after its node, which leads, was killed.
+// TestClientInABrowser serves the page of docs/clients/javascript.md from another origin. The page
+// goes on after its token has ended, and after its node, which leads, was killed.
 func TestClientInABrowser(t *testing.T) {
 	c := newCluster(t)
-	guide, err := os.ReadFile("../../../../docs/clients.md")
+	guide, err := os.ReadFile("../../../../docs/clients/javascript.md")
 	if err != nil {
 		t.Fatal(err)
 	}
