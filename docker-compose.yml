@@ -1,4 +1,4 @@
-# Five nodes, and a gateway in front of them on 127.0.0.1:8001. See docs/deploy.md.
+# Five nodes, and a gateway in front of them on 127.0.0.1:8001. See docs/operate/deploy.md.
 #
 #   make build          # on macOS and Windows: make docker
 #   docker compose up -d
@@ -22,7 +22,8 @@ x-service: &service
 x-node: &node
   RAFT_CLUSTER: ${TIDELOCK_CLUSTER:-tidelock}
   # To serve the routes of a script, uncomment this, and add "127.0.0.1:820N:8200" to the ports of
-  # node N. For webhooks, mount a file with their sections as RAFT_CONFIG. See docs/routes.md.
+  # node N. For webhooks, mount a file with their sections as RAFT_CONFIG. See
+  # docs/scripts/routes.md.
   # RAFT_ROUTES_LISTEN: ":8200"
 
 services:

@@ -253,7 +253,7 @@ type Trouble struct {
 	Error string
 
 	// Cause is a code for Error that does not change with its wording, such as closed_port;
-	// docs/cli.md lists them. Empty: the transport has no codes.
+	// transport/internal/trouble lists them. Empty: the transport has no codes.
 	Cause      string
 	Unresolved string // the host name, if the cause is unresolved_name
 }

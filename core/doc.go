@@ -12,5 +12,5 @@
 // suites transport/transporttest, persist/persisttest and core/machinetest check it.
 //
 // Read next: core/raft for the algorithm, core/engine for many groups on one node, core/node for
-// disks, networks and clocks; docs/architecture.md for an overview.
+// disks, networks and clocks; docs/contribute/architecture.md for an overview.
 package core

@@ -2,7 +2,7 @@
 //
 // A script declares collections while it loads, and returns a table of commands and queries. The
 // Machine executes commands from the log, one at a time and atomically, and answers queries, in
-// parallel on views. docs/lua.md is the manual for authors of scripts.
+// parallel on views. docs/reference/lua.md is the manual for authors of scripts.
 //
 // This package implements the machine and the life cycle of its scripts: how the log installs,
 // replaces and describes them. The other parts are below it:

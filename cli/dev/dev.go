@@ -1,6 +1,6 @@
 // Package dev (not meant for users) is the command that opens a prompt on three nodes in this
-// process, or on a running cluster, and installs a script whenever its file is saved. docs/dev.md
-// is the manual.
+// process, or on a running cluster, and installs a script whenever its file is saved.
+// docs/scripts/develop.md is the manual.
 package dev
 
 import (

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # test.sh [COMMIT]: runs docker-compose.yml under writes while nodes stop, move and are cut off. Then
-# it follows docs/deploy.md, and upgrades a cluster of the released version, COMMIT. Needs Docker with
+# it follows docs/operate/deploy.md, and upgrades a cluster of the released version, COMMIT. Needs Docker with
 # Compose, curl, jq and haproxy, but no registry. It uses a project and images of its own, and removes
 # them. GATEWAY_PORT= chooses a free port instead of 8001.
 set -euo pipefail

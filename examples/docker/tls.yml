@@ -1,5 +1,6 @@
-# TLS between the nodes and for all clients, on top of docker-compose.yml. See docs/deploy.md.
-# Each container gets its own certificate and key from the directory TIDELOCK_CERTS.
+# TLS between the nodes and for all clients, on top of docker-compose.yml. See
+# docs/operate/deploy.md. Each container gets its own certificate and key from the directory
+# TIDELOCK_CERTS.
 
 x-api: &api
   RAFT_API_TLS_CERT: /certs/own.pem

@@ -24,7 +24,7 @@ data:
     listen = 0.0.0.0:8200
     proxies = 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, fc00::/7
 
-    # The Secret tidelock-webhooks has a key for each webhook. See docs/routes.md.
+    # The Secret tidelock-webhooks has a key for each webhook. See docs/scripts/routes.md.
     # [webhook.stripe]
     # scheme = stripe
     # secret_file = /webhooks/stripe

@@ -1,4 +1,4 @@
-# Three nodes: the pod tidelock-N is node N. docs/deploy.md says how to make the secret tidelock-tls.
+# Three nodes: the pod tidelock-N is node N. docs/operate/deploy.md says how to make the secret tidelock-tls.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

@@ -1,5 +1,5 @@
 # Prometheus for the three nodes of `make cluster`. The rules and the dashboard expect one job for
-# each cluster, whose name begins with tidelock. See docs/monitoring.md.
+# each cluster, whose name begins with tidelock. See docs/operate/monitor.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

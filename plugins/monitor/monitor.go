@@ -5,7 +5,7 @@
 // Most metrics are read from the status at each scrape (collect.go). Durations are measured for
 // each batch of entries (timeline.go), and for a sample of the requests (requests.go).
 //
-// Read next: definitions.go, and docs/monitoring.md.
+// Read next: definitions.go, and docs/operate/monitor.md.
 package monitor
 
 import (

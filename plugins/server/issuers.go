@@ -5,8 +5,9 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer"
 )
 
-// Issuer describes a party that signs the JSON Web Tokens of end users; see docs/access.md. URL and
-// Audience are required. Its other fields are Claims, KeysURL, CAFile, AcceptClientID and Dial.
+// Issuer describes a party that signs the JSON Web Tokens of end users; see docs/operate/access.md.
+// URL and Audience are required. Its other fields are Claims, KeysURL, CAFile, AcceptClientID and
+// Dial.
 type Issuer = issuer.Config
 
 // openIssuers checks the issuers and reads their files. It returns nil if there are none.

@@ -14,16 +14,17 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/webhook"
 )
 
-// Routes describes the port on which a node serves the routes of scripts; see docs/routes.md. It is
-// closed without Listen. Its other fields are TLS, Hosts, Origins, Proxies and Rate.
+// Routes describes the port on which a node serves the routes of scripts; see
+// docs/scripts/routes.md. It is closed without Listen. Its other fields are TLS, Hosts, Origins,
+// Proxies and Rate.
 type Routes = routes.Config
 
 // RouteRate limits the requests per second at that port. Its fields are Commands, Queries, Host and
 // Webhooks. Zero is the default, and a negative number is no limit.
 type RouteRate = routes.Rate
 
-// Webhook describes a sender of signed requests; see docs/routes.md. Scheme and SecretFile are
-// required. Its other fields are Machines, Header, Prefix, Encoding and IDHeader.
+// Webhook describes a sender of signed requests; see docs/scripts/routes.md. Scheme and SecretFile
+// are required. Its other fields are Machines, Header, Prefix, Encoding and IDHeader.
 type Webhook = webhook.Config
 
 // minRouteConnections is the least limit that a lack of memory gives the port for routes.

@@ -8,8 +8,8 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 )
 
-// Service describes an outside service that the script may call; see docs/services.md. Only URL is
-// required. Its other fields are Method, Encoding, HeadersFile, SecretFile, CAFile, Timeout,
+// Service describes an outside service that the script may call; see docs/scripts/services.md. Only
+// URL is required. Its other fields are Method, Encoding, HeadersFile, SecretFile, CAFile, Timeout,
 // Allow, Headers, Machines, Parallel, Final and Dial.
 type Service = outbox.Config
 

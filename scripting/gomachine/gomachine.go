@@ -11,7 +11,7 @@
 //
 // The machine has no events, timers, collections, batches or waiting, and refuses such requests.
 //
-// Read next: docs/go.md, which also lists the rules for arguments and results.
+// Read next: docs/clients/go.md, which also lists the rules for arguments and results.
 package gomachine
 
 import (

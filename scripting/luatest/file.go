@@ -16,7 +16,7 @@
 // Each test has a new machine and a new interpreter, so tests are independent. The invariant of the
 // machine is checked after every command. A workload makes random commands: Random searches for a
 // sequence of them that breaks the invariant, that crashes, or after which a machine restored from
-// a snapshot differs from one that was not. docs/lua.md is the manual for authors.
+// a snapshot differs from one that was not. docs/reference/lua.md is the manual for authors.
 //
 // The machine runs in the version of the language that is passed to NewIn. The test file always
 // runs in the newest, so that its tables reach the machine unchanged.

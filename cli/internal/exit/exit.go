@@ -1,7 +1,7 @@
 // Package exit maps errors to exit codes, and to a body in JSON for programs.
 //
 // It is the only package that knows all errors of the commands. Codes and bodies are stable and
-// documented in docs/cli.md.
+// documented in docs/reference/cli.md.
 package exit
 
 import (

@@ -4,7 +4,7 @@ PAGE := $(CURDIR)/docs/reference/performance.md
 DIR := /var/tmp
 CROWD := go run ./cli/internal/lab/crowd
 COMPARE := go run -C cli/internal/lab/compare .
-OURS := -program '$(CURDIR)/tidelock' -docs '$(PAGE)' -dir '$(DIR)'
+OURS := -program '$(CURDIR)/tidelock' -dir '$(DIR)'
 
 .PHONY: $(shell sed -n 's/:.*\#\# .*//p' $(lastword $(MAKEFILE_LIST)))
 
@@ -15,22 +15,22 @@ packages: ## the benchmarks of the Go packages
 	go test -run '^$$' -bench . -benchmem ./...
 
 table: ## logic, sessions, HTTP and Redis beside other systems; needs h2load, Redis: FLAGS=
-	$(COMPARE) table $(OURS) $(FLAGS)
+	$(COMPARE) table $(OURS) -docs '$(PAGE)' $(FLAGS)
 
 tarantool: ## a shop beside Tarantool; needs h2load, tarantool: FLAGS=
-	$(COMPARE) tarantool $(OURS) $(FLAGS)
+	$(COMPARE) tarantool $(OURS) -docs '$(PAGE)' $(FLAGS)
 
 apis: ## HTTP, gRPC, the gateway, TLS and access control; needs h2load
 	$(COMPARE) apis $(OURS)
 
 systems: ## every load on etcd, Redis and three Raft libraries: TIME=of each
-	$(COMPARE) run -docs '$(PAGE)' -duration $(or $(TIME),1s) -dir '$(DIR)'
+	$(COMPARE) run -duration $(or $(TIME),1s) -dir '$(DIR)'
 
 recovery: ## deaths, snapshots and restarts of those systems: SYSTEMS=with,commas
 	$(COMPARE) recover -docs '$(PAGE)' -systems '$(SYSTEMS)' -dir '$(DIR)'
 
 rows: ## memory, longest write and restart with ten million rows, beside RELEASE=commit or directory: FLAGS=
-	$(COMPARE) rows -after '$(CURDIR)' -before '$(BEFORE)' -docs '$(PAGE)' -dir '$(DIR)' $(FLAGS)
+	$(COMPARE) rows -after '$(CURDIR)' -before '$(BEFORE)' -dir '$(DIR)' $(FLAGS)
 
 routes: ## fails if a route has less than 0.9 of the rate of a command; needs h2load: PAIRS=7 FLAGS=
 	$(COMPARE) routes $(OURS) -pairs $(or $(PAIRS),7) $(FLAGS)

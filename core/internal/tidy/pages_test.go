@@ -31,10 +31,11 @@ var (
 // maxTextBytes is the size above which a file is a program or data.
 const maxTextBytes = 1 << 20
 
-// replicatedFiles are built-in scripts. Logs and digests hold their bytes, so they keep the name
-// that a page had when they were released.
-var replicatedFiles = []string{
+// frozenPaths begin the paths of files that must not change, and so keep the name that a page had:
+// built-in scripts, whose bytes are in logs and digests, and copies of what was released.
+var frozenPaths = []string{
 	"scripting/machines/first/redis/redis.lua", "scripting/machines/redis/redis.lua",
+	"cli/internal/lab/e2e/testdata/released/",
 }
 
 // read returns all text files whose names have a suffix, by their path below the module's root.
@@ -141,7 +142,10 @@ func TestSourcesNamePagesThatExist(t *testing.T) {
 	}
 	pages := read(t, ".md")
 	for path, text := range read(t, "") {
-		if dead := deadMentions(text, pages); dead != nil && !slices.Contains(replicatedFiles, path) {
+		isFrozen := slices.ContainsFunc(frozenPaths, func(p string) bool {
+			return strings.HasPrefix(path, p)
+		})
+		if dead := deadMentions(text, pages); dead != nil && !isFrozen {
 			t.Errorf("%s names %q, which the manual lacks", path, dead)
 		}
 	}

@@ -1,6 +1,7 @@
 // Package comments reads the documentation of a script from its text: the comment at the top, the
-// comments above functions with their annotations, and the defaults of parameters. docs/lua.md
-// describes the syntax. Nothing that it finds affects how an entry of the log is applied.
+// comments above functions with their annotations, and the defaults of parameters.
+// docs/reference/lua.md describes the syntax. Nothing that it finds affects how an entry of the log
+// is applied.
 package comments
 
 import (

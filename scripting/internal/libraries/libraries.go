@@ -1,5 +1,5 @@
 // Package libraries has the built-in libraries of scripts: crypto, decimal, encoding, time and
-// utf8. docs/libraries.md describes their functions, and core.Library their rules.
+// utf8. docs/reference/libraries.md describes their functions, and core.Library their rules.
 //
 // A version is frozen, whichever release of Go compiles it. So the package takes from the standard
 // library only what a standard fixes, such as hashes, UTF-8 and integer arithmetic. It has its own

@@ -1,5 +1,5 @@
 // The API of a Tidelock cluster for gRPC. Every node serves it on the port for clients, and so does
-// a gateway. docs/grpc.md describes metadata, errors and values.
+// a gateway. docs/clients/http.md#grpc describes metadata, errors and values.
 //
 // To compile this file, with any protoc (or buf) and the plugins at the versions in the generated
 // files, in the root of the repository:

@@ -4,7 +4,7 @@
 // of stale reads.
 //
 // Read next: nodes.go for that view, machines.go for machines other than the default, and
-// docs/http.md for what clients see.
+// docs/clients/http.md for what clients see.
 package gateway
 
 import (

@@ -7,7 +7,7 @@
 // and counts them in the budget of all clients. Values of the machine are converted from and to the
 // wire format of protobuf directly.
 //
-// Read next: methods.go and calls.go, and docs/grpc.md for clients.
+// Read next: methods.go and calls.go, and docs/clients/http.md#grpc for clients.
 package grpcapi
 
 import (

@@ -10,10 +10,10 @@
 // by itself. Subscriptions, blocked commands and tracking share the streams of feed.go.
 // count.go counts the subscribers of all nodes, and pop.go keeps pops from losing elements.
 // Blocked commands wait in the machine (ticket.go) or, if it cannot serve them, here (block.go).
-// docs/redis.md is the manual.
+// docs/clients/redis.md is the manual.
 package redisapi
 
-// The reasons for the differences from Redis that docs/redis.md lists:
+// The reasons for the differences from Redis that docs/clients/redis.md lists:
 //
 //   - Nothing is evicted, because an acknowledged write must stay.
 //   - Fields and members are in byte order, and scripts lack some functions, because all replicas

@@ -18,7 +18,7 @@ import (
 // act carries out a step of a remedy.
 type act func(*operator, diagnose.Step) error
 
-// acts are those of docs/remedies.md.
+// acts are those of diagnose.Step.
 var acts = map[string]act{
 	"run": run, "restore": run, "plan": plan, "look": look, "follow_error": followError,
 	"wait":         nothing, // as after each remedy

@@ -1,7 +1,7 @@
 // Package advice has an operator for the seeds of package whole, who undoes the strikes of a round
 // by doing exactly what cluster why says. It also has the faults that only this operator cures.
 //
-// Read next: cure.go, operator.go, and docs/remedies.md.
+// Read next: cure.go, operator.go, and diagnose.Remedy.
 package advice
 
 import (

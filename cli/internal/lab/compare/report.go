@@ -121,7 +121,7 @@ func printRatios(w *strings.Builder, workloads []string, here []*contestant) {
 	others := slices.DeleteFunc(slices.Clone(here), func(c *contestant) bool {
 		return slices.ContainsFunc(baselines, func(s system.System) bool { return s.Name == c.Name })
 	})
-	w.WriteString("\nRates as a fraction of Tidelock's. [Throughput](#throughput) has these loads " +
+	w.WriteString("\nRates as a fraction of Tidelock's. The command table has these loads " +
 		"for the other two libraries:\n\n")
 	printHead(w, others)
 	for _, workload := range workloads {

@@ -39,8 +39,8 @@ func (c *Cluster) awaitWhy(t *testing.T, code exit.Code, text string) {
 	})
 }
 
-// TestPeerTLSIsTurnedOnUnderLoad takes the steps in docs/tls.md while 16 clients write. No write
-// may fail or be lost.
+// TestPeerTLSIsTurnedOnUnderLoad takes the steps in docs/operate/tls.md while 16 clients write. No
+// write may fail or be lost.
 func TestPeerTLSIsTurnedOnUnderLoad(t *testing.T) {
 	certs := peerCertificates(t)
 	for _, transport := range []string{"tcp", "grpc", "http"} {

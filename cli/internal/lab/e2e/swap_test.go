@@ -44,7 +44,7 @@ func TestStoresAreSwappedUnderLoad(t *testing.T) {
 }
 
 // TestTransportIsSwappedUnderLoad changes the transport of a cluster from tcp to grpc with the
-// steps in docs/plugins.md, while eight clients write. No write may fail or be lost.
+// steps in docs/operate/plugins.md, while eight clients write. No write may fail or be lost.
 func TestTransportIsSwappedUnderLoad(t *testing.T) {
 	c := programs.Cluster(t, 3, "--script", tallyScript(t))
 	c.Leader(t)

@@ -1,6 +1,6 @@
 package main
 
-// requests breaks rules 1 and 5 of docs/architecture.md: what a request means, and who refuses.
+// requests breaks rules 1 and 5 of package rules: what a request means, and who refuses.
 var requests = []Mutant{
 	{
 		Name: "a script in an older language has names bound by an outdated description",

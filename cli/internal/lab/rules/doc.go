@@ -25,9 +25,9 @@
 //     are reported.
 //  3. A stream has a position from its first message on, and reports every gap as lost. One
 //     watcher, api.Streams, serves all protocols. It sends alive only after a linearizable query
-//     has found nothing newer. If that query takes 5 s, it ends the stream. On a node that is ready
-//     but busy, it waits a minute. Without faults, it delivers a write within half a second. From
-//     feature level 3, a position of another history also gets lost. Changes of keys are not
+//     has found nothing newer. If that query takes 5 s, it ends the stream. On a node that is
+//     ready but busy, it waits a minute. Without faults, it delivers a write within half a second.
+//     From feature level 3, a position of another history also gets lost. Changes of keys are not
 //     replicated, so gateways and raft-client watch ask all nodes to keep them.
 //  4. Ready means that reads and writes at this node would succeed. A follower asks its leader for
 //     a read index once per election timeout, and every replica measures how long its entries take
@@ -44,48 +44,48 @@
 //     twice a second, so links that only the next election or a named machine needs are checked
 //     too. Voters report their clocks, and a leader whose clock is more than 5 s from the
 //     majority's time uses that time for the log. Nodes before 0.3 do not compare clocks.
-//  8. Requests that last keep their promise across faults. One command runs under a lock at a time,
-//     a command that waits runs once or not at all, and an import applies each row once.
+//  8. Requests that last keep their promise across faults. One command runs under a lock at a
+//     time, a command that waits runs once or not at all, and an import applies each row once.
 //  9. Damage to one replica costs that replica only. The node closes a named machine's replica
 //     whose snapshot or entries are damaged, and keeps its other votes. Once the other replicas
 //     have committed a new entry without it, the node deletes it and fetches it again under a new
 //     disk id; until then it is kept. Damage to default, or that cannot be tied to one machine,
 //     stops the node.
-//  10. A backup of the cluster is whole, or says what it lacks. save --all holds every machine that
-//     existed while it ran, each as rule 2 demands. Each machine is consistent by itself; they are
-//     not from the same instant. A restore returns names, numbers of replicas and grants. It
-//     changes no existing machine and names each one that it creates. It can be repeated, because a
-//     machine's history names its backup.
+//  10. A backup of the cluster is whole, or says what it lacks. save --all holds every machine
+//     that existed while it ran, each as rule 2 demands. Each machine is consistent by itself;
+//     they are not from the same instant. A restore returns names, numbers of replicas and grants.
+//     It changes no existing machine and names each one that it creates. It can be repeated,
+//     because a machine's history names its backup.
 //  11. A machine cannot take the disk from the others. A node keeps a reserve. Before that is
-//     reached, the leader refuses the growth of the machines that use the space, and names machine,
-//     node and remedy. Small machines, reads, elections and deletions go on. Nodes report their
-//     free space to each other; Apply never consults it. The leader puts its judgement before the
-//     data of an entry, as a session.Bound, after all other checks.
-//  12. A full disk has a way out by commands alone: delete keys, drop or move a machine, add a node.
-//     For a disk that another program fills, a node has set space aside. One that cannot even start
-//     opens its client port and says why.
+//     reached, the leader refuses the growth of the machines that use the space, and names
+//     machine, node and remedy. Small machines, reads, elections and deletions go on. Nodes report
+//     their free space to each other; Apply never consults it. The leader puts its judgement
+//     before the data of an entry, as a session.Bound, after all other checks.
+//  12. A full disk has a way out by commands alone: delete keys, drop or move a machine, add a
+//     node. For a disk that another program fills, a node has set space aside. One that cannot
+//     even start opens its client port and says why.
 //  13. A machine does not grow beyond its size limit. The limit is replicated state, and the size
 //     depends only on the contents, so every replica refuses the same commands. A refused command
 //     leaves no trace. Commands that do not grow the state always fit.
 //  14. No operator's command ends a node, whatever goes on meanwhile.
-//  15. Placement uses what the cluster knows: drains, zones, and the free space and services that it
-//     asks the nodes for. It waits for a node that runs but is not yet in the machine directory, or
-//     still listed as down. From feature level 4, a move that cannot end holds up no other, and a
-//     node deletes a replica that its machine no longer counts.
+//  15. Placement uses what the cluster knows: drains, zones, and the free space and services that
+//     it asks the nodes for. It waits for a node that runs but is not yet in the machine
+//     directory, or still listed as down. From feature level 4, a move that cannot end holds up no
+//     other, and a node deletes a replica that its machine no longer counts.
 //  16. The server refuses to give up a node that is not lost. A recovery of a named machine, or a
-//     forced removal that takes a machine's majority, fails while any member reaches such a node. A
-//     node that has heard of its removal records it, and never leads or serves a machine again.
-//  17. Every machine follows the cluster's feature level, and is never ahead of it. A named machine
-//     begins at level 3, and its leader raises it to the level that default has committed. cluster
-//     upgrade succeeds only once all machines have committed the level. An interrupted upgrade
-//     finishes by itself.
+//     forced removal that takes a machine's majority, fails while any member reaches such a node.
+//     A node that has heard of its removal records it, and never leads or serves a machine again.
+//  17. Every machine follows the cluster's feature level, and is never ahead of it. A named
+//     machine begins at level 3, and its leader raises it to the level that default has committed.
+//     cluster upgrade succeeds only once all machines have committed the level. An interrupted
+//     upgrade finishes by itself.
 //  18. machine set --replicas loses no write, and succeeds only once the machine has that many
 //     voters.
 //  19. There is no alarm without a fault. A healthy cluster, however busy, has no finding and logs
 //     no error. why --data runs the same checks as a node's start.
 //  20. A node that could not be asked is not called down. why first classifies each error: no
-//     answer, access denied, a certificate, TLS on one side only, or no room. While a node that may
-//     run has not been asked, it says so, and advises nothing that gives up data.
+//     answer, access denied, a certificate, TLS on one side only, or no room. While a node that
+//     may run has not been asked, it says so, and advises nothing that gives up data.
 //  21. A remedy that gives up data names it, and applies only under a condition that the operator
 //     confirms. A data directory may be deleted only once each of its machines has a leader and a
 //     majority elsewhere. No remedy starts a node on an empty directory without --join.
@@ -100,18 +100,18 @@
 //     dropped early, and keys_full says when there will be room. A route counts for its visitor or
 //     webhook, whose name takes the place of the claims in the stamp of @node. A timer or an
 //     outside call stores its account, and passes it on to its command. Both need feature level 5.
-//     A snapshot stores neither the accounts nor the rule. The accounts follow from the contents of
-//     the tables, and the rule from the feature level of the last applied membership. The leader
-//     enforces two things before it proposes (session.Keeper): limits that depend on the node, and
-//     the shares of keys and sessions below feature level 4.
+//     A snapshot stores neither the accounts nor the rule. The accounts follow from the contents
+//     of the tables, and the rule from the feature level of the last applied membership. The
+//     leader enforces two things before it proposes (session.Keeper): limits that depend on the
+//     node, and the shares of keys and sessions below feature level 4.
 //  24. Users have shares of the queues and buffers that requests fill. There is one rule,
 //     core.ExceedsShare: a user may hold limit/512, or 6 × (7/8 × limit − used). So a user who is
 //     alone gets 3/4, and whoever holds most is refused first. A request counts until it is
 //     answered. The guard also counts the steps and bytes of calls as time: no user has much of it
 //     in the log at once, and an end user gets 1/16 beside others. A user is not charged for polls
 //     without news, nor for dead connections. A refusal that will last says for how long.
-//  25. What is private stays so. The machine filters @ topics out of every query of an end user, so
-//     no API has to. A failed outside call is described by the type of its error, never by its
+//  25. What is private stays so. The machine filters @ topics out of every query of an end user,
+//     so no API has to. A failed outside call is described by the type of its error, never by its
 //     text, and the leader redacts the service's address in an error page before it proposes the
 //     answer.
 //  26. Nothing that can pass ends an EventSource, and a valid token is soon accepted. Once its

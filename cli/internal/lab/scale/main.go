@@ -4,13 +4,13 @@
 //	go run ./cli/internal/lab/scale       all parts, to the terminal: about ten minutes
 //	go run ./cli/internal/lab/scale -parts keys -keys 1000000 -details
 //	go run ./cli/internal/lab/scale -parts groups,idle,growth -for 1s
-//	go run ./cli/internal/lab/scale -docs docs/scale.md -parts values
+//	go run ./cli/internal/lab/scale -docs figures.md -parts values
 //
 // Nodes are processes with default settings, each on its own loopback address, which Linux supports
 // without configuration. The parts groups, idle and growth run nodes of the library in this
 // process. Clients are in this process; each waits for an answer before its next request. Tables
 // name the limiting resource; see figures.limit. Without -details, write rates of three nodes with
-// 64 clients appear only as ratios, because docs/performance.md has the absolute figure.
+// 64 clients appear only as ratios, because docs/reference/performance.md has the absolute figure.
 //
 // Read next: measure.go for the measurements, and one file for each part: nodes.go, values.go,
 // keys.go, connections.go, groups.go, idle.go, machines.go, growth.go.

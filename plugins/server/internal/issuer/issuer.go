@@ -4,7 +4,7 @@
 // Set.Verify never waits for the network. Set.Run fetches the keys, and reports when tokens that
 // no known key has signed can be checked again.
 //
-// Read next: verify.go for the checks, keys.go for the cache, fetch.go, and docs/access.md.
+// Read next: verify.go for the checks, keys.go for the cache, fetch.go, and docs/operate/access.md.
 package issuer
 
 import (

@@ -6,7 +6,7 @@
 // signatures, and package guard keeps every other API from submitting that call. Each request
 // counts in the account of its visitor or its webhook (accounts.go).
 //
-// Read next: exchange.go, and docs/routes.md for what users see.
+// Read next: exchange.go, and docs/scripts/routes.md for what users see.
 package routes
 
 import (
