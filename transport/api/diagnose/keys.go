@@ -1,6 +1,9 @@
 package diagnose
 
-var causeKeysLow = declareCause(cause{name: "keys_low", scope: ofMachine})
+var causeKeysLow = declareCause(cause{
+	name: "keys_low", severity: Warning, page: "docs/reference/limits.md", scope: ofMachine,
+	meaning: "3/4 of the idempotency keys are used, by count or by bytes.",
+})
 
 // keysLow detects a machine whose idempotency keys are nearly used up. Only the leader refuses
 // keys, so the limits of its node count.
