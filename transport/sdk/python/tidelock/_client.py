@@ -1,0 +1,225 @@
+"""The two clients."""
+
+import asyncio
+import os
+import ssl
+import weakref
+from typing import (Any, AsyncIterator, Dict, Generic, Iterable, Iterator, List, Literal,
+                    Mapping, Optional, Type, TypeVar, Union, cast, get_args)
+
+from ._engine import Engine
+from ._hub import Subscription
+from ._nodes import Settings, Token, base_url, checked_name
+from ._runtime import Asyncio, Blocking, Runtime, run_blocking
+from ._streams import AsyncStream, Change, Event, Lost, Reader, StatusCallback, Stream
+from ._values import Args, encode_args
+from ._wire import duration
+
+T = TypeVar("T")
+
+ReadLevel = Literal["linearizable", "lease", "bounded", "stale"]
+
+
+class _Option(Generic[T]):
+    """An option that may be read and changed as an attribute of the client."""
+
+    def __set_name__(self, owner: Type["_Base"], name: str) -> None:
+        self._name = name
+
+    def __get__(self, client: "_Base", owner: object = None) -> T:
+        return cast(T, self if client is None else getattr(client._settings, self._name))
+
+    def __set__(self, client: "_Base", value: T) -> None:
+        setattr(client._settings, self._name, value)
+
+
+class _Base:
+    _runtime: Type[Runtime]
+
+    token: _Option[Token] = _Option()
+    attempt: _Option[float] = _Option()
+    timeout: _Option[float] = _Option()
+    silence: _Option[float] = _Option()
+
+    def __init__(self, urls: Union[str, Iterable[str]], *, token: Token = None,
+                 machine: Optional[str] = None, attempt: float = 5, timeout: float = 30,
+                 silence: float = 15, tls: Optional[ssl.SSLContext] = None) -> None:
+        """Connects to nothing yet.
+
+        token is a string, or a function that returns one. The times are in seconds: a node has
+        attempt to answer, no attempt begins after timeout, and a stream may be quiet for silence.
+        """
+        bases = [base_url(url, machine) for url in ([urls] if isinstance(urls, str) else urls)]
+        if not bases:
+            raise ValueError("a client needs at least one URL")
+        self.__setstate__(Settings(bases, token, attempt, timeout, silence, tls))
+
+    def __getstate__(self) -> Settings:
+        """A copy, also one in another process, has connections and sessions of its own."""
+        return Settings(**vars(self._settings))
+
+    def __setstate__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._start()
+
+    @property
+    def urls(self) -> List[str]:
+        """The URLs below which the machine is served."""
+        return list(self._settings.urls)
+
+    @property
+    def index(self) -> int:
+        """The highest log index of a result of call or query, for at_least."""
+        return self._engine().dispatcher.index
+
+    def _start(self) -> Engine:
+        engine = self._own = Engine(self._settings, self._runtime())
+        weakref.finalize(self, engine.discard).atexit = False
+        return engine
+
+    def _engine(self) -> Engine:
+        engine = self._own
+        return engine if engine.pid == os.getpid() else self._start()
+
+    def _follow(self, name: str, args: Args, read: Optional[ReadLevel],
+                on_status: Optional[StatusCallback]) -> Reader:
+        s = Subscription("follow", checked_name(name), encode_args(args), _options(read), None)
+        return Reader(self._engine(), s, on_status, self)
+
+    def _watch(self, kind: str, name: Optional[str], after: Optional[str],
+               on_status: Optional[StatusCallback]) -> Reader:
+        if after is not None and not (after.isascii() and after.replace(".", "").isalnum()):
+            raise ValueError(f"after must be the id of an event, got {after!r}")
+        s = Subscription(kind, name or "", None, {}, after)
+        return Reader(self._engine(), s, on_status, self)
+
+
+class Client(_Base):
+    """Calls a machine at any of its nodes or gateways. Threads and forks may share it."""
+
+    _runtime = Blocking
+
+    def call(self, name: str, args: Args = (), *, key: object = None,
+             wait: Optional[float] = None) -> Any:
+        """Runs a command at most once, and returns its result, or raises Refused or Unknown.
+
+        key is an idempotency key, or that of an Unknown. The script may wait for wait seconds.
+        """
+        return run_blocking(self._engine().calls.command(name, args, key, wait))
+
+    def query(self, name: str, args: Args = (), *, read: Optional[ReadLevel] = None,
+              max_stale: Optional[float] = None, at_least: Optional[int] = None) -> Any:
+        """Returns the result of a query, or raises Refused."""
+        options = _options(read, max_stale, at_least)
+        return run_blocking(self._engine().calls.query(name, args, options))
+
+    def pages(self, name: str, args: Optional[Mapping[str, object]] = None, *,
+              cursor: str = "cursor", after: str = "after",
+              read: Optional[ReadLevel] = None) -> Iterator[Any]:
+        """Yields the results of a query, passing the field cursor of each as the next after."""
+        following: Optional[Mapping[str, object]] = args or {}
+        while following is not None:
+            page = self.query(name, following, read=read)
+            following = _next_page(following, page, cursor, after)
+            yield page
+
+    def follow(self, name: str, args: Args = None, *, read: Optional[ReadLevel] = None,
+               on_status: Optional[StatusCallback] = None) -> Stream[Any]:
+        """Yields the result of a query, and then the newest one whenever it has changed."""
+        return Stream(self._follow(name, args, read, on_status))
+
+    def watch(self, topic: Optional[str] = None, *, after: Optional[str] = None,
+              on_status: Optional[StatusCallback] = None) -> Stream[Union[Event, Lost]]:
+        """Yields the events of a topic, or of all, from now on or after the one with an id."""
+        return Stream(self._watch("watch", topic, after, on_status))
+
+    def watch_keys(self, prefix: str = "", *, after: Optional[str] = None,
+                   on_status: Optional[StatusCallback] = None) -> Stream[Union[Change, Lost]]:
+        """Is watch for the changes of the keys with a prefix."""
+        return Stream(self._watch("watch_keys", prefix, after, on_status))
+
+    def close(self) -> None:
+        """Ends all calls and streams. Later calls are refused."""
+        self._engine().close()
+
+    def __enter__(self) -> "Client":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+class AsyncClient(_Base):
+    """A Client for asyncio. Its token function may be async. Background threads do its I/O."""
+
+    _runtime = Asyncio
+
+    async def call(self, name: str, args: Args = (), *, key: object = None,
+                   wait: Optional[float] = None) -> Any:
+        """See Client.call. A command whose task is cancelled may still be applied."""
+        return await self._engine().calls.command(name, args, key, wait)
+
+    async def query(self, name: str, args: Args = (), *, read: Optional[ReadLevel] = None,
+                    max_stale: Optional[float] = None, at_least: Optional[int] = None) -> Any:
+        """See Client.query."""
+        return await self._engine().calls.query(name, args, _options(read, max_stale, at_least))
+
+    async def pages(self, name: str, args: Optional[Mapping[str, object]] = None, *,
+                    cursor: str = "cursor", after: str = "after",
+                    read: Optional[ReadLevel] = None) -> AsyncIterator[Any]:
+        """See Client.pages."""
+        following: Optional[Mapping[str, object]] = args or {}
+        while following is not None:
+            page = await self.query(name, following, read=read)
+            following = _next_page(following, page, cursor, after)
+            yield page
+
+    def follow(self, name: str, args: Args = None, *, read: Optional[ReadLevel] = None,
+               on_status: Optional[StatusCallback] = None) -> AsyncStream[Any]:
+        """See Client.follow."""
+        return AsyncStream(self._follow(name, args, read, on_status))
+
+    def watch(self, topic: Optional[str] = None, *, after: Optional[str] = None,
+              on_status: Optional[StatusCallback] = None) -> AsyncStream[Union[Event, Lost]]:
+        """See Client.watch."""
+        return AsyncStream(self._watch("watch", topic, after, on_status))
+
+    def watch_keys(self, prefix: str = "", *, after: Optional[str] = None,
+                   on_status: Optional[StatusCallback] = None) -> AsyncStream[Union[Change, Lost]]:
+        """See Client.watch_keys."""
+        return AsyncStream(self._watch("watch_keys", prefix, after, on_status))
+
+    async def close(self) -> None:
+        """See Client.close."""
+        await asyncio.get_running_loop().run_in_executor(None, self._engine().close)
+
+    async def __aenter__(self) -> "AsyncClient":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+def _options(read: Optional[ReadLevel], max_stale: Optional[float] = None,
+             at_least: Optional[int] = None) -> Dict[str, Any]:
+    options: Dict[str, Any] = {}
+    if read is not None:
+        if read not in get_args(ReadLevel):
+            raise ValueError(f"read must be one of {get_args(ReadLevel)}, got {read!r}")
+        options["read"] = read
+    if max_stale is not None:
+        options["max_stale"] = duration(max_stale)
+    if at_least:
+        options["at_least"] = int(at_least)
+    return options
+
+
+def _next_page(args: Mapping[str, object], page: object, cursor: str,
+               after: str) -> Optional[Mapping[str, object]]:
+    """Returns the arguments for the page after this one, unless it is the last."""
+    if page and not isinstance(page, dict):
+        raise TypeError(f"a page must be a dict with the key {cursor}, got {type(page).__name__}")
+    place = page.get(cursor) if isinstance(page, dict) else None
+    if place is not None and place == args.get(after):
+        raise ValueError(f"the query has returned the {cursor} that it got as {after}")
+    return None if place is None else {**args, after: place}

@@ -1,0 +1,120 @@
+"""The two ways to wait.
+
+The rules of calls and streams are coroutines that wait only through a Runtime. Those of Blocking
+never suspend, so run_blocking needs no event loop.
+"""
+
+import asyncio
+import collections
+import contextlib
+import threading
+from typing import Any, Awaitable, Coroutine, Deque, Optional, Protocol, TypeVar, cast
+
+T = TypeVar("T")
+
+
+class Signal(Protocol):
+    """Wakes one waiter once."""
+
+    def set(self) -> None:
+        """May be called on any thread, before or after wait, and repeatedly."""
+
+    async def wait(self, seconds: Optional[float] = None) -> None:
+        """Returns after set, or after this time."""
+
+
+class Runtime(Protocol):
+    may_block: bool
+
+    def signal(self) -> Signal:
+        """Returns a signal that is not set."""
+
+    async def resolve(self, token: Awaitable[T]) -> T:
+        """Returns the result of an async token function."""
+
+
+class Blocking:
+    may_block = True
+
+    def signal(self) -> Signal:
+        return _ThreadSignal()
+
+    async def resolve(self, token: Awaitable[T]) -> T:
+        raise TypeError("an async token function needs AsyncClient")
+
+
+def run_blocking(rules: Coroutine[Any, Any, T]) -> T:
+    try:
+        rules.send(None)
+    except StopIteration as end:
+        return cast(T, end.value)
+    raise AssertionError("the rules have waited without their Runtime")
+
+
+class _ThreadSignal:
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._lock.acquire()
+
+    def set(self) -> None:
+        with contextlib.suppress(RuntimeError):  # it is set already
+            self._lock.release()
+
+    async def wait(self, seconds: Optional[float] = None) -> None:
+        self._lock.acquire(timeout=-1 if seconds is None else seconds)
+
+
+class Asyncio:
+    may_block = False
+
+    def __init__(self) -> None:
+        self._waker: Optional[_Waker] = None
+
+    def signal(self) -> Signal:
+        waker, loop = self._waker, asyncio.get_running_loop()
+        if waker is None or waker.loop is not loop:
+            waker = self._waker = _Waker(loop)
+        return _LoopSignal(waker)
+
+    async def resolve(self, token: Awaitable[T]) -> T:
+        return await token
+
+
+class _Waker:
+    """Completes futures from other threads, and wakes the loop once for a whole batch."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self.loop = loop
+        self._futures: Deque["asyncio.Future[None]"] = collections.deque()
+        self._is_due = False
+
+    def complete(self, future: "asyncio.Future[None]") -> None:
+        self._futures.append(future)
+        if not self._is_due:
+            self._is_due = True
+            with contextlib.suppress(RuntimeError):  # the loop is closed
+                self.loop.call_soon_threadsafe(self._drain)
+
+    def _drain(self) -> None:
+        self._is_due = False
+        while self._futures:
+            future = self._futures.popleft()
+            if not future.done():
+                future.set_result(None)
+
+
+class _LoopSignal:
+    def __init__(self, waker: _Waker) -> None:
+        self._waker = waker
+        self._future: "asyncio.Future[None]" = waker.loop.create_future()
+
+    def set(self) -> None:
+        self._waker.complete(self._future)
+
+    async def wait(self, seconds: Optional[float] = None) -> None:
+        timer = None if seconds is None else self._waker.loop.call_later(seconds, self.set)
+        try:
+            await self._future
+        finally:
+            if timer:
+                timer.cancel()

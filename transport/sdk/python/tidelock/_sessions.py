@@ -1,0 +1,66 @@
+"""Sessions, which let the cluster apply a command once and then drop its result."""
+
+import re
+import time
+from typing import NamedTuple, Optional, Set
+
+# The keys that a client makes up. Only an Unknown hands one out, so whoever passes one in repeats a
+# command that may have been applied. Both packages use the same forms.
+OWN_KEY = "tidelock:"
+_TICKET = re.compile(OWN_KEY + r"session:([^:]+):([0-9]{1,15})")
+
+
+class Session:
+    """Numbers commands. The lock of the Dispatcher guards it.
+
+    All commands up to done are settled, and settled has those above done that are.
+    """
+
+    def __init__(self, name: str, idle: float = 0, window: int = 0) -> None:
+        self.name, self._idle, self._window = name, idle, window
+        self.done = self._last = 0
+        self._settled: Set[int] = set()
+        self.is_retired = False  # it keeps the result of a command that ended as Unknown
+        self.touch()
+
+    def touch(self) -> None:
+        """Records that the cluster has just had the session."""
+        self._seen = time.monotonic(), time.time()  # the first may stop while the host sleeps
+
+    def has_room(self, commands: int) -> bool:
+        """Reports whether new commands fit in, and will not find the session expired."""
+        age = max(time.monotonic() - self._seen[0], time.time() - self._seen[1])
+        fits = self._last + commands <= self.done + self._window
+        return fits and age < self._idle and not self.is_retired
+
+    def is_unneeded(self) -> bool:
+        """Reports whether nobody will ask for one of its results."""
+        return self.done == self._last and not self.is_retired
+
+    def number(self) -> "Ticket":
+        self._last += 1
+        return Ticket(self, self._last)
+
+    def settle(self, seq: int) -> None:
+        """Lets the cluster drop the result of a command."""
+        if seq <= self._last:  # else the session is that of a ticket from elsewhere
+            self._settled.add(seq)
+        while self.done + 1 in self._settled:
+            self.done += 1
+            self._settled.remove(self.done)
+
+
+class Ticket(NamedTuple):
+    """The place of a command in a session."""
+
+    session: Session
+    seq: int
+
+    def key(self) -> str:
+        return f"{OWN_KEY}session:{self.session.name}:{self.seq}"
+
+
+def ticket_in(key: str) -> Optional[Ticket]:
+    """Reads what Ticket.key returns. Its session confirms nothing, and takes no new commands."""
+    found = _TICKET.fullmatch(key)
+    return Ticket(Session(found[1]), int(found[2])) if found else None
