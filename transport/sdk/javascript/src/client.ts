@@ -1,0 +1,122 @@
+import { Calls } from "./calls.js";
+import { Dispatcher } from "./dispatch.js";
+import { Hub, Subscription } from "./hub.js";
+import { Nodes, type Reading, baseUrl, checkedName, duration } from "./nodes.js";
+import type { Args, CallOptions, ClientOptions, FollowOptions, PageOptions } from "./options.js";
+import type { QueryOptions, Token, WatchOptions } from "./options.js";
+import type { Change, Event, Lost, Source, Stream } from "./streams.js";
+import { streamOf } from "./streams.js";
+import { Tokens } from "./tokens.js";
+import { encodeArgs } from "./values.js";
+
+const READ_LEVELS = ["linearizable", "lease", "bounded", "stale"];
+
+/** Calls a machine at any of its nodes or gateways. */
+export class Client {
+  /** The URLs below which the machine is served. */
+  readonly urls: readonly string[];
+  token: Token | undefined;
+  attempt: number;
+  timeout: number;
+  silence: number;
+  private readonly closed = new AbortController();
+  private readonly dispatcher: Dispatcher;
+  private readonly calls: Calls;
+  private readonly source: Source;
+
+  /** Connects to nothing yet. */
+  constructor(urls: string | readonly string[], options: ClientOptions = {}) {
+    const list = typeof urls === "string" ? [urls] : urls;
+    this.urls = list.map((url) => baseUrl(url, options.machine));
+    this.token = options.token;
+    this.attempt = options.attempt ?? 5;
+    this.timeout = options.timeout ?? 30;
+    this.silence = options.silence ?? 15;
+    const nodes = new Nodes(this.urls, options.fetch);
+    const tokens = new Tokens(this);
+    this.dispatcher = new Dispatcher(this, nodes);
+    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal);
+    this.source = { settings: this, hub: new Hub(this, nodes), tokens, closed: this.closed.signal };
+  }
+
+  /** The highest log index of a result of `call` or `query`, for `atLeast`. */
+  get index(): number {
+    return this.dispatcher.index;
+  }
+
+  /** Runs a command at most once, and resolves to its result, or throws `Refused` or `Unknown`. */
+  call<T = any>(name: string, args: Args = [], options: CallOptions = {}): Promise<T> {
+    return this.calls.command(name, args, options) as Promise<T>;
+  }
+
+  /** Resolves to the result of a query, or throws `Refused`. */
+  async query<T = any>(name: string, args: Args = [], options: QueryOptions = {}): Promise<T> {
+    return (await this.calls.query(name, args, options.signal, readingOf(options))) as T;
+  }
+
+  /** Yields the results of a query, and passes the field `cursor` of each as the next `after`. */
+  async *pages<T = any>(
+    name: string,
+    args: object = {},
+    options: PageOptions = {},
+  ): AsyncGenerator<T, void, undefined> {
+    const { cursor = "cursor", after = "after" } = options;
+    if (Array.isArray(args)) throw new TypeError("pages takes its arguments by name");
+    for (let next: Record<string, unknown> = { ...args }; ; ) {
+      const page = await this.query<Record<string, unknown> | null>(name, next, options);
+      if (typeof page !== "object" || (Array.isArray(page) && page.length > 0)) {
+        throw new TypeError(`a page must be an object with the field ${cursor}`);
+      }
+      const place = page?.[cursor];
+      if (place !== undefined && place === next[after]) {
+        throw new TypeError(`the query has returned the ${cursor} that it got as ${after}`);
+      }
+      yield page as T;
+      if (place === undefined || place === null) return;
+      next = { ...next, [after]: place };
+    }
+  }
+
+  /** Yields the result of a query, and then the newest one whenever it has changed. */
+  follow<T = any>(name: string, args: Args = [], options: FollowOptions = {}): Stream<T> {
+    const reading = readingOf({ read: options.read });
+    const s = new Subscription("follow", checkedName(name), encodeArgs(args), reading, undefined);
+    return streamOf(this.source, s, options);
+  }
+
+  /** Yields the events of a topic, or of all. */
+  watch<T = any>(topic = "", options: WatchOptions = {}): Stream<Event<T> | Lost> {
+    return streamOf(this.source, watchOf("watch", topic, options), options);
+  }
+
+  /** Yields the changes of the keys with a prefix. */
+  watchKeys<T = any>(prefix = "", options: WatchOptions = {}): Stream<Change<T> | Lost> {
+    return streamOf(this.source, watchOf("watch_keys", prefix, options), options);
+  }
+
+  /** Ends all calls and streams. Later calls are refused. */
+  close(): Promise<void> {
+    this.closed.abort();
+    return this.dispatcher.close();
+  }
+}
+
+function readingOf({ read, maxStale, atLeast }: QueryOptions): Reading | undefined {
+  if (read === undefined && maxStale === undefined && !atLeast) return undefined;
+  if (read !== undefined && !READ_LEVELS.includes(read)) {
+    throw new TypeError(`read must be one of ${READ_LEVELS.join(", ")}, got "${read}"`);
+  }
+  const reading: Reading = {};
+  if (read !== undefined) reading.read = read;
+  if (maxStale !== undefined) reading.max_stale = duration(maxStale);
+  if (atLeast) reading.at_least = atLeast;
+  return reading;
+}
+
+function watchOf(kind: "watch" | "watch_keys", name: string, options: WatchOptions): Subscription {
+  const after = options.after ?? undefined;
+  if (after !== undefined && (typeof after !== "string" || !/^[\w.]+$/.test(after))) {
+    throw new TypeError(`after must be the id of an event, got ${JSON.stringify(after)}`);
+  }
+  return new Subscription(kind, name, undefined, undefined, after);
+}

@@ -1,0 +1,157 @@
+// The nodes of a client, and requests to them.
+
+import { Problem, lost } from "./answers.js";
+import type { ClientOptions } from "./options.js";
+import { now, randomId } from "./platform.js";
+
+const OLD_SECONDS = 60; // after which a node without batches is asked for them again
+
+type Fields = Record<string, string>;
+
+export interface Request {
+  method: string;
+  path: string;
+  body?: string;
+  headers: Fields;
+  /** For how long the node may be quiet. */
+  seconds: number;
+}
+
+/** The response to a request. */
+export interface Reply {
+  readonly url: string;
+  readonly status: number;
+  readonly headers: Headers;
+  /** Passes on the complete lines that have arrived together, and resolves to the rest. */
+  lines(take: (lines: string[]) => void): Promise<string>;
+  text(): Promise<string>;
+}
+
+/** A node, a gateway, or a proxy in front of some. */
+export class Node {
+  private oldUntil = 0;
+
+  constructor(readonly url: string, private readonly fetcher: ClientOptions["fetch"]) {}
+
+  /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */
+  get isOld(): boolean {
+    return now() < this.oldUntil;
+  }
+
+  markOld(): void {
+    this.oldUntil = now() + OLD_SECONDS;
+  }
+
+  /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
+  async send<T>(
+    { method, path, body, headers, seconds }: Request,
+    signal: AbortSignal,
+    read: (reply: Reply) => Promise<T>,
+  ): Promise<T | Problem> {
+    const limit = new AbortController();
+    const abort = (): void => limit.abort();
+    let timer = setTimeout(abort, 1000 * seconds);
+    let isRead = false;
+    const hear = (isLast: boolean): void => {
+      isRead = isLast;
+      clearTimeout(timer);
+      timer = setTimeout(abort, 1000 * seconds);
+    };
+    signal.addEventListener("abort", abort);
+    if (signal.aborted) abort();
+    try {
+      const redirect = "error"; // it would turn a POST into a GET without its arguments
+      const init: RequestInit = { method, body, headers, redirect, signal: limit.signal };
+      const response = await (this.fetcher ?? fetch)(this.url + path, init);
+      return await read(replyOf(this.url, response, limit.signal, hear));
+    } catch (error) {
+      return lost(this.url, error);
+    } finally {
+      if (!isRead) abort(); // or the rest of the body would hold the connection
+      clearTimeout(timer);
+      signal.removeEventListener("abort", abort);
+    }
+  }
+}
+
+function replyOf(
+  url: string,
+  response: Response,
+  signal: AbortSignal,
+  hear: (isLast: boolean) => void,
+): Reply {
+  const lines = async (take: (lines: string[]) => void): Promise<string> => {
+    const reader = response.body?.getReader();
+    const decoder = new TextDecoder();
+    // Node can forget the signal of a fetch once it has resolved.
+    signal.addEventListener("abort", () => void reader?.cancel().catch(() => undefined));
+    for (let rest = ""; ; ) {
+      const chunk = await reader?.read();
+      if (signal.aborted) throw new Error("the request has timed out, or was cancelled");
+      hear(!chunk?.value);
+      if (!chunk?.value) return rest;
+      const parts = decoder.decode(chunk.value, { stream: true }).split("\n");
+      parts[0] = rest + parts[0];
+      rest = parts.pop() ?? "";
+      if (parts.length > 0) take(parts);
+    }
+  };
+  const text = async (): Promise<string> => {
+    let all = "";
+    const rest = await lines((some) => (all += `${some.join("\n")}\n`));
+    return all + rest;
+  };
+  return { url, status: response.status, headers: response.headers, lines, text };
+}
+
+/** Stays with one node until that fails. */
+export class Nodes {
+  current: Node;
+  private readonly all: Node[];
+
+  constructor(urls: readonly string[], fetcher: ClientOptions["fetch"]) {
+    this.all = urls.map((url) => new Node(url, fetcher));
+    if (!this.all[0]) throw new TypeError("a client needs at least one URL");
+    this.current = this.all[0];
+  }
+
+  /** Goes on to the next node, unless another failure has already done so. */
+  leave(node: Node): void {
+    if (node !== this.current) return;
+    this.current = this.all[(this.all.indexOf(node) + 1) % this.all.length] ?? node;
+  }
+}
+
+/** Returns the URL below which a machine is served. On a page, url may be relative. */
+export function baseUrl(url: string, machine: string | undefined): string {
+  const isRelative = typeof location !== "undefined" && !/^[\w.-]+:/.test(url);
+  if (!isRelative && !/^https?:\/\/[^/]/i.test(url)) {
+    throw new TypeError(`a URL has the form http://HOST:PORT or https://HOST:PORT, got "${url}"`);
+  }
+  const path = machine === undefined ? "/v1" : `/v1/machines/${segment(machine)}`;
+  return url.replace(/\/$/, "") + path;
+}
+
+/** Returns the name of a function or a machine as a part of a path. */
+export const segment = (name: string): string => encodeURIComponent(checkedName(name));
+
+export function checkedName(name: string): string {
+  if (typeof name !== "string" || name === "" || name === "." || name === "..") {
+    throw new TypeError(`"${name}" is not a name`);
+  }
+  return name;
+}
+
+export const duration = (seconds: number): string => `${Math.ceil(1000 * seconds)}ms`;
+
+/** The read level and its limits, as members of a line. */
+export type Reading = { read?: string; max_stale?: string; at_least?: number };
+
+export function headersFor(token: string, attempt: number, reading: Reading = {}): Fields {
+  const headers: Fields = { "Raft-Timeout": duration(attempt), "X-Request-Id": randomId() };
+  if (token) headers.Authorization = `Bearer ${token}`;
+  for (const [name, value] of Object.entries(reading)) {
+    headers[`Raft-${name.replace("_", "-")}`] = String(value);
+  }
+  return headers;
+}

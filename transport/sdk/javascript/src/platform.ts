@@ -1,0 +1,53 @@
+// What differs between browsers, Node and other runtimes.
+
+/** A page has one user and six connections to a node. A server may have many of both. */
+export const isBrowser = "document" in globalThis || "importScripts" in globalThis;
+
+/** Returns seconds on a clock that nobody sets. */
+export const now = (): number => performance.now() / 1000;
+
+/** Returns 128 random bits as text. */
+export function randomId(): string {
+  const words = new Uint32Array(4);
+  if (typeof crypto !== "undefined") return crypto.getRandomValues(words).join("-");
+  return `${words.map(() => Math.random() * 2 ** 32).join("-")}-${Date.now()}`; // Node 18
+}
+
+/** Reports whether an error of fetch proves that no request has left. Browsers do not tell. */
+export function isUnsent(error: unknown): boolean {
+  type Cause = { code?: unknown; syscall?: unknown } | undefined;
+  const cause = (error as { cause?: Cause } | undefined)?.cause;
+  const codes = /^(ECONNREFUSED|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
+  const isConnecting = cause?.syscall === "connect" || cause?.syscall === "getaddrinfo";
+  return isConnecting || codes.test(String(cause?.code));
+}
+
+/** Resolves after some seconds, or as soon as a signal is aborted. */
+export function sleep(seconds: number, signals: (AbortSignal | undefined)[]): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer);
+      for (const stop of stops) stop();
+      resolve();
+    };
+    const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : 1000 * seconds);
+    const stops = signals.map((signal) => onAbort(signal, end));
+  });
+}
+
+const listeners = new WeakMap<AbortSignal, Set<() => void>>();
+
+/**
+ * Calls a function when a signal is aborted, until the result is called. It adds one listener to
+ * a signal, because Node warns of a leak from the eleventh on.
+ */
+export function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void {
+  if (!signal) return () => undefined;
+  const all = listeners.get(signal) ?? new Set();
+  if (!listeners.has(signal)) {
+    listeners.set(signal, all);
+    signal.addEventListener("abort", () => all.forEach((each) => each()));
+  }
+  all.add(listener);
+  return () => all.delete(listener);
+}

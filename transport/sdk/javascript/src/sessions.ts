@@ -1,0 +1,66 @@
+// Sessions, which let the cluster apply a command once and then drop its result.
+
+import { now } from "./platform.js";
+
+/**
+ * Begins the keys that a client makes up. Only an Unknown hands one out, so whoever passes one in
+ * repeats a command that may have been applied. Both packages use the same forms.
+ */
+export const OWN_KEY = "tidelock:";
+
+/** The place of a command in a session. */
+export interface Ticket {
+  readonly session: Session;
+  readonly seq: number;
+}
+
+/** Numbers commands. All up to done are settled, and settled has those above done that are. */
+export class Session {
+  done = 0;
+  /** It keeps the result of a command that ended as Unknown. */
+  isRetired = false;
+  private last = 0;
+  private readonly settled = new Set<number>();
+  private seen = now();
+  private seenDate = Date.now(); // the other clock may stop while the host sleeps
+
+  constructor(readonly name: string, private readonly idle = 0, private readonly window = 0) {}
+
+  /** Records that the cluster has just had the session. */
+  touch(): void {
+    this.seen = now();
+    this.seenDate = Date.now();
+  }
+
+  /** Reports whether new commands fit in, and will not find the session expired. */
+  hasRoom(commands: number): boolean {
+    const age = Math.max(now() - this.seen, (Date.now() - this.seenDate) / 1000);
+    return this.last + commands <= this.done + this.window && age < this.idle && !this.isRetired;
+  }
+
+  /** Whether nobody will ask for one of its results. */
+  get isUnneeded(): boolean {
+    return this.done === this.last && !this.isRetired;
+  }
+
+  number(): Ticket {
+    return { session: this, seq: ++this.last };
+  }
+
+  /** Lets the cluster drop the result of a command. */
+  settle(seq: number): void {
+    if (seq > this.last) return; // the session is that of a ticket from elsewhere
+    if (seq === this.done + 1) this.done++;
+    else this.settled.add(seq);
+    while (this.settled.delete(this.done + 1)) this.done++;
+  }
+}
+
+export const keyOf = ({ session, seq }: Ticket): string =>
+  `${OWN_KEY}session:${session.name}:${seq}`;
+
+/** Reads what keyOf returns. Its session confirms nothing, and takes no new commands. */
+export function ticketIn(key: string): Ticket | undefined {
+  const [, name, seq] = new RegExp(`^${OWN_KEY}session:([^:]+):(\\d{1,15})$`).exec(key) ?? [];
+  return name ? { session: new Session(name), seq: Number(seq) } : undefined;
+}

@@ -1,0 +1,117 @@
+// The requests for calls: sessions and batches, and the single calls of version 0.5.
+
+import type { Answer, ErrorLine, Problem, Result } from "./answers.js";
+import { problemIn, problemOf } from "./answers.js";
+import { type Node, type Reading, checkedName, duration, headersFor, segment } from "./nodes.js";
+import { now } from "./platform.js";
+import { Session, type Ticket } from "./sessions.js";
+import { decode, quote } from "./values.js";
+
+/** A command, a query, or the wait for a command to be worth sending again. */
+export class Call {
+  key: string | undefined;
+  ticket: Ticket | undefined;
+  /** Undefined if it does not wait. */
+  waitUntil: number | undefined;
+  mayBeApplied = false;
+  private readonly head: string;
+
+  constructor(
+    readonly kind: "command" | "query" | "await",
+    readonly name: string,
+    readonly args: string,
+    readonly reading?: Reading,
+  ) {
+    this.head = `{"${kind}":${quote(checkedName(name))},"args":`;
+  }
+
+  /** The seconds that are left of its wait. */
+  get wait(): number {
+    return this.waitUntil === undefined ? 0 : Math.max(0.001, this.waitUntil - now());
+  }
+
+  line(): string {
+    let text = this.head + this.args;
+    if (this.ticket) text += `,"seq":${this.ticket.seq}`;
+    if (this.key !== undefined) text += `,"key":${quote(this.key)}`;
+    if (this.kind === "await") text += `,"wait":"${duration(this.wait)}"`;
+    else if (this.waitUntil !== undefined) text += ',"may_wait":true';
+    return this.reading ? `${text},${JSON.stringify(this.reading).slice(1)}` : `${text}}`;
+  }
+
+  /** Records that nobody will ask for its result again. */
+  settle(): void {
+    this.ticket?.session.settle(this.ticket.seq);
+    this.ticket = undefined;
+  }
+}
+
+/** Sends requests to a node for one user, until a signal is aborted. */
+export class Exchange {
+  constructor(
+    readonly node: Node,
+    readonly token: string,
+    private readonly attempt: number,
+    private readonly signal: AbortSignal,
+  ) {}
+
+  openSession(replaces: Session | undefined): Promise<Session | Problem> {
+    const body = replaces && JSON.stringify({ replaces: replaces.name });
+    return this.node.send(this.request("/sessions", body), this.signal, async (reply) => {
+      if (reply.status !== 200) return problemOf(reply);
+      type Opened = { session?: unknown; idle_ms: number; window: number };
+      const opened = JSON.parse(await reply.text()) as Opened;
+      if (typeof opened.session !== "string") return problemOf(reply);
+      return new Session(opened.session, opened.idle_ms / 1000, opened.window);
+    });
+  }
+
+  /** Resolves to whether the node has answered. */
+  async closeSession(session: Session): Promise<boolean> {
+    const request = { ...this.request(`/sessions/${segment(session.name)}`), method: "DELETE" };
+    const answer = await this.node.send(request, this.signal, (reply) => reply.text());
+    return typeof answer === "string";
+  }
+
+  /** Delivers answers as they arrive. The calls have the same session, or none. */
+  batch(
+    calls: readonly Call[],
+    deliver: (position: number, answer: Answer) => void,
+  ): Promise<Problem | undefined> {
+    const session = calls[0]?.ticket?.session;
+    const lines = calls.map((call) => call.line());
+    if (session) lines.unshift(JSON.stringify({ session: session.name, done: session.done }));
+    const wait = calls[0]?.kind === "await" ? Math.max(...calls.map((call) => call.wait)) : 0;
+    const request = this.request("/batch", lines.join("\n"), wait);
+    return this.node.send(request, this.signal, async (reply) => {
+      const isBatch = reply.headers.get("Content-Type")?.startsWith("application/x-ndjson");
+      if (reply.status !== 200 || !isBatch) return problemOf(reply);
+      await reply.lines((lines) => {
+        for (const text of lines.filter(Boolean)) {
+          const line = decode(text) as { call: number } & (Result | ErrorLine);
+          if ("error" in line) deliver(line.call, problemIn(line));
+          else if ("value" in line) deliver(line.call, line);
+        }
+      });
+      return undefined;
+    });
+  }
+
+  /** Sends a query, or a command with a key, as every version takes it. */
+  async single(call: Call): Promise<Answer> {
+    if (call.kind === "await") return { value: true }; // the command itself waits at such a node
+    const path = `/${call.kind === "query" ? "queries" : "commands"}/${segment(call.name)}`;
+    const request = this.request(path, call.args, call.wait, call.reading);
+    if (call.key !== undefined) request.headers["Idempotency-Key"] = call.key;
+    if (call.waitUntil !== undefined) request.headers["Raft-Wait"] = duration(call.wait);
+    return this.node.send(request, this.signal, async (reply) => {
+      const answer = reply.status === 200 && (decode(await reply.text()) as Result);
+      return answer && "value" in answer && "index" in answer ? answer : problemOf(reply);
+    });
+  }
+
+  private request(path: string, body?: string, wait = 0, reading?: Reading) {
+    const headers = headersFor(this.token, this.attempt, reading);
+    return { method: "POST", path, body, headers, seconds: this.attempt + 1 + wait };
+  }
+}
