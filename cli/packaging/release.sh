@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# release.sh DIR OS/ARCH…: builds an archive for each target, packages for Linux, and their checksums.
-# make release calls it, and sets VERSION, LDFLAGS and NFPM. MAINTAINER names the packages'
-# maintainer.
+# release.sh DIR OS/ARCH…: builds an archive for each target, packages for Linux, the wheel and the
+# npm tarball, and their checksums. make release calls it, and sets VERSION, LDFLAGS and NFPM.
+# MAINTAINER names the packages' maintainer.
 set -euo pipefail
 umask 022
 
@@ -29,6 +29,7 @@ export PACKAGE_VERSION MAINTAINER=${MAINTAINER:-Tidelock}
 
 common=$work/common
 mkdir -p "$common/completion" "$work/out"
+transport/sdk/pack.sh "$work/out" "$VERSION"
 cp -R LICENSE README.md docs cli/packaging/tidelock.{ini,service} "$common"
 cp transport/api/apipb/api.proto "$common"
 tar -c --exclude={data,cluster,provider,'*.log'} examples | tar -x -C "$common" # without files of trial runs
