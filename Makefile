@@ -22,7 +22,7 @@ export GOFLAGS := -trimpath -gcflags=all=-dwarf=false $(GOFLAGS)
 
 # make lint runs vet. That of go test has other options, so it would analyse all dependencies again.
 GOTEST := go test -count=1 -vet=off
-TAGS := redis,monitoring
+TAGS := redis,monitoring,sdk
 
 .DEFAULT_GOAL := build
 .PHONY: race-compile $(shell sed -n 's/^\([a-z0-9-]*\):.*\#\# .*/\1/p' Makefile)
@@ -33,7 +33,7 @@ build: ## build raft-node, raft-client and tidelock (the default)
 docker: ## build the image, without a registry: IMAGE=tidelock
 	cli/packaging/image.sh $(IMAGE) . '$(LDFLAGS)'
 
-release: ## build archives, .deb, .rpm and checksums: TARGETS='linux/amd64 …' DIST=dist
+release: ## build archives, .deb, .rpm, wheel, npm tarball and checksums: TARGETS='linux/amd64 …' DIST=dist
 	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' NFPM=$(NFPM) cli/packaging/release.sh '$(DIST)' $(TARGETS)
 
 test: ## run the tests of all packages, except the slow ones that .ci/slow lists
@@ -77,6 +77,10 @@ test-package: ## install and run the .deb in a new Debian root with systemd, als
 ui: build ## test the page at /ui in Debian's chromium: SHOTS=directory for screenshots
 	@command -v chromium >/dev/null || { echo 'chromium is not installed'; exit 1; }
 	cd cli/internal/lab/uitest && go test -tags ui -count=1 -v . -args -shots '$(abspath $(SHOTS))'
+
+# 9f3c3eb is 0.5, the last version without sessions and batches in HTTP.
+test-sdk: ## lint, pack, install and test the Python and JavaScript packages; .ci/run names what it needs
+	transport/sdk/test.sh 9f3c3eb
 
 test-redis: ## compare replies with redis-server, run Redis clients and job queues; .ci/run names the packages
 	$(GOTEST) -timeout 15m -v -tags redis ./cli/internal/lab/rediscompare

@@ -1,0 +1,20 @@
+// Is only compiled and bundled, against the installed package.
+
+import { Client, Refused, Unknown } from "tidelock";
+
+export async function use(shop: Client): Promise<string> {
+  try {
+    const left: number = await shop.call<number>("buy", { item: "tea" }, { wait: 1 });
+    // @ts-expect-error: there is no such level
+    await shop.query("left", [left], { read: "fast" });
+  } catch (error) {
+    if (error instanceof Refused) return error.code;
+    if (error instanceof Unknown) return error.key;
+  }
+  for await (const event of shop.watch<string>("sold")) {
+    if (event.kind === "event") return event.value;
+    // @ts-expect-error: lost events have no value
+    return event.value;
+  }
+  return "";
+}

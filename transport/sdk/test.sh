@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# test.sh COMMIT: lints both packages, packs them, installs them without a network, and runs their
+# tests on nodes of this version and of a released one that has no batches. TIDELOCK_OLD may name
+# a directory with the programs of that version; RUN selects tests.
+set -euo pipefail
+cd "$(dirname "$0")"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+export PYTHON=${PYTHON:-/usr/bin/python3} PYTHONDONTWRITEBYTECODE=1
+
+echo "flake8, mypy"
+(cd python && flake8 && mypy --cache-dir "$work/mypy" tidelock tests)
+
+echo "tsc, eslint" # which reads no TypeScript, so it gets what tsc makes of it
+tsc --project javascript --target es2019 --outDir "$work/lint"
+cp javascript/.eslintrc.json javascript/test/*.mjs "$work/lint"
+# Only Debian's own Node looks for the modules of Debian's eslint.
+(cd "$work/lint" && NODE_PATH=/usr/share/nodejs eslint --format unix --ext .js,.mjs .)
+
+echo "pack, install"
+./pack.sh "$work" 1.2.3-rc1
+"$PYTHON" -m pip install --quiet --no-index --disable-pip-version-check --root-user-action ignore \
+	--target "$work/site" "$work"/tidelock-1.2.3rc1-py3-none-any.whl
+test -f "$work/site/tidelock/py.typed"
+cp python/tests/*.py javascript/test/* "$work"
+(
+	cd "$work"
+	echo '{}' >package.json
+	npm install --offline --silent --no-audit --cache npm ./tidelock-1.2.3-rc1.tgz
+	cp types.ts types.mts && cp types.ts types.cts
+	tsc --noEmit --strict --target es2020 --module node16 types.mts types.cts
+	for platform in browser node; do
+		esbuild types.ts --bundle --platform=$platform --log-level=warning --outfile=bundle.js
+	done
+)
+
+cd ../..
+if [ -z "${TIDELOCK_OLD:-}" ]; then
+	echo "build $1"
+	export TIDELOCK_OLD=$work/old
+	mkdir "$work/source" "$TIDELOCK_OLD"
+	flags=$(.ci/released "$1" "$work/source")
+	(cd "$work/source" &&
+		CGO_ENABLED=0 GOFLAGS=$flags go build -o "$TIDELOCK_OLD" ./cli/raft-node ./cli/raft-client)
+fi
+TIDELOCK_SDK=$work go test -count=1 -vet=off -timeout 15m -tags sdk -run "^TestSDK${RUN:-}" \
+	./cli/internal/lab/e2e
