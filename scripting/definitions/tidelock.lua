@@ -185,19 +185,22 @@ function m:add(key, n) end
 ---@return boolean
 function m:has(key) end
 
---- Returns the number of rows, in constant time.
+--- Returns the number of rows, in constant time, or that of the selected ones.
+---@param rows? tidelock.Rows
 ---@return integer
-function m:len() end
+function m:len(rows) end
 
---- Returns the lowest key and its value, or nil.
+--- Returns the lowest key and its value, or those of the first selected row, or nil.
+---@param rows? tidelock.Rows
 ---@return tidelock.Key?
 ---@return any
-function m:first() end
+function m:first(rows) end
 
---- Returns the highest key and its value, or nil.
+--- Returns the highest key and its value, or those of the last selected row, or nil.
+---@param rows? tidelock.Rows
 ---@return tidelock.Key?
 ---@return any
-function m:last() end
+function m:last(rows) end
 
 --- Returns `{key, value}` for the rows from `lo` up to but excluding `hi`, or for those that `Rows`
 --- selects.
@@ -220,11 +223,12 @@ function m:page(rows) end
 ---@return tidelock.Key[]
 function m:keys(lo, hi, limit) end
 
---- Iterates from `lo` up to but excluding `hi`, over the rows as they were when the loop began.
----@param lo? tidelock.Key
+--- Iterates over the rows of `range`, as they were when the loop began.
+---@param lo? tidelock.Key|tidelock.Rows
 ---@param hi? tidelock.Key
+---@param limit? integer
 ---@return fun():any,any
-function m:pairs(lo, hi) end
+function m:pairs(lo, hi, limit) end
 
 --- Counts the selected rows.
 ---@param rows tidelock.Rows
@@ -232,6 +236,7 @@ function m:pairs(lo, hi) end
 function m:count(rows) end
 
 --- Deletes the selected rows, and returns their number. From 64 rows on, the price does not grow.
+--- It fails for a bound or prefix of a type that no row has there, such as "10" among numbers.
 ---@param rows tidelock.Rows
 ---@return integer
 function m:remove(rows) end
@@ -243,18 +248,18 @@ function m:remove(rows) end
 ---@return integer
 function m:remove_value(v, options) end
 
---- Returns the key and value of rank `i`, from 1. Takes `by`, `prefix` and `reverse`.
+--- Returns the key and value of rank `i`, from 1, among the selected rows.
 ---@param i integer
----@param order? tidelock.Rows
+---@param rows? tidelock.Rows
 ---@return tidelock.Key?
 ---@return any
-function m:at(i, order) end
+function m:at(i, rows) end
 
---- Returns the rank of a key, or nil. Takes the options of `at`.
+--- Returns the rank of a key among the selected rows, or nil.
 ---@param key tidelock.Key
----@param order? tidelock.Rows
+---@param rows? tidelock.Rows
 ---@return integer?
-function m:rank(key, order) end
+function m:rank(key, rows) end
 
 --- Sets a row's expiry time; nil means never. Reports whether the row exists.
 ---@param key tidelock.Key
@@ -462,11 +467,12 @@ function ctx.time() end
 ---@return integer
 function ctx.now() end
 
---- Returns a random integer from 1 to `n`. Works in queries too. Like those of `math.random`, the
---- results are public; draw secrets from `state.random`.
+--- Returns a random integer from 1 to `n`, or from `n` to `most`. Works in queries too. Like those of
+--- `math.random`, the results are public; draw secrets from `state.random`.
 ---@param n integer
+---@param most? integer
 ---@return integer
-function ctx.random(n) end
+function ctx.random(n, most) end
 
 --- Returns the command's unique session id; nil without a session and in timers. Commands only.
 ---@return integer?

@@ -125,7 +125,11 @@ func (f *Frame) allResults() []Value {
 func (f *Frame) callNative(fn Value, at, n int, s *location) []Value {
 	from, used := f.base+at, f.used
 	f.used, f.callee = at+n, s
-	out := fn.native()(f, f.vm.stack[from:from+n:from+n])
+	b, args := fn.builtin(), f.vm.stack[from:from+n:from+n]
+	if s.written > b.most {
+		f.NoteIgnored(b.name, args, b.most)
+	}
+	out := b.call(f, args)
 	f.used = used
 	return out
 }

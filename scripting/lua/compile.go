@@ -26,6 +26,8 @@ type proto struct {
 	names      []string // parameter names
 	vararg     bool
 	captures   []capture
+	captured   []string // the names of captures
+	number     int      // its place in Syntax.Functions
 	writes     []write
 	body       stmt
 }
@@ -34,6 +36,7 @@ type proto struct {
 type source struct {
 	name, module string
 	profile      *Profile // may be nil
+	syntax       *Syntax  // receives the tree; may be nil
 }
 
 // compiler compiles one file.
@@ -49,7 +52,8 @@ type compiler struct {
 	line     int
 	gotoName string // the name that replaces goto, or empty; see scan
 
-	statements int // statements that have counters so far; see Profile
+	functions  []*ast.ParList // of the functions so far
+	statements int            // statements that have counters so far; see Profile
 }
 
 // names assigns numbers to the global variables of a program.
@@ -104,6 +108,9 @@ func compile(
 		}
 		p = c.function(&ast.ParList{HasVargs: true}, nil, chunk, 0)
 		known = c.facts
+		if file.syntax != nil {
+			*file.syntax = Syntax{chunk, c.functions, gotoName}
+		}
 	}
 	return p, nil
 }
@@ -125,7 +132,8 @@ func (c *compiler) function(
 	if c.f != nil {
 		f.level = c.f.level + 1
 	}
-	c.f = f
+	c.f, c.functions = f, append(c.functions, parameters)
+	number := len(c.functions) - 1
 	var boxed []uint8
 	names := slices.Concat(self, parameters.Names)
 	for i, name := range names {
@@ -161,6 +169,7 @@ func (c *compiler) function(
 	p := &proto{
 		file: c.file, line: line, cost: cost, delegates: delegates, uses: f.uses, names: names,
 		parameters: f.parameters, vararg: f.vararg, captures: f.captures, writes: f.writes,
+		captured: f.captured, number: number,
 		body: wide(f.parameters+len(boxed), run), height: callHeight + int64(f.maxNesting)*nestingHeight,
 	}
 	if f.outer != nil {

@@ -14,6 +14,7 @@ type location struct {
 	path        *path  // the left operand's path; nil: it is not global
 	name        string // the last part of left
 	literal     int    // the number of arguments of a call, if the last is a table constructor
+	written     int    // the number of arguments in the text of a call, with self; zero in a chunk
 	constants   uint8  // bit i is set if argument i of a call is constant; see IsConstant
 }
 

@@ -127,6 +127,14 @@ type Rules struct {
 	// defines the option catch_up. Otherwise a held run replaces the earlier one, and fail ends a run.
 	// Package scripting implements it; it stays in force after a rollback.
 	EveryRun bool
+
+	// SiblingOptions lets the methods first, last, len, pairs, at and rank of maps take the options of
+	// range, pairs a limit, and ctx.random a least value. Otherwise these are ignored or refused.
+	SiblingOptions bool
+
+	// TypedBounds makes the method remove of maps fail for a bound or prefix of a type that no row
+	// has there. Otherwise it deletes all rows or none.
+	TypedBounds bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
@@ -165,6 +173,9 @@ func RulesOf(version uint32) Rules {
 		OrdinaryText:    since9,
 		AnyText:         since9,
 		EveryRun:        since9,
+
+		SiblingOptions: version >= 10,
+		TypedBounds:    version >= 10,
 	}
 }
 

@@ -33,7 +33,8 @@ type function struct {
 	visible             []*variable
 	top                 int // registers in use
 	captures            []capture
-	writes              []write // assignments to captured and global variables
+	captured            []string // the names of captures
+	writes              []write  // assignments to captured and global variables
 	vararg              bool
 	parameters          int
 	uses                []use
@@ -187,6 +188,6 @@ func (c *compiler) capture(f *function, v *variable) int {
 		c.fail("a function that uses more than %d variables from outside", window)
 	}
 	v.captors = append(v.captors[:between], captor{f, len(f.captures)})
-	f.captures = append(f.captures, taken)
+	f.captures, f.captured = append(f.captures, taken), append(f.captured, v.name)
 	return len(f.captures) - 1
 }

@@ -128,7 +128,9 @@ func FromTable(t *Table) Value { return Value{unsafe.Pointer(t), tagTable} }
 func FromObject(o *Object) Value { return Value{unsafe.Pointer(o), tagObject} }
 
 // FromNative returns a function of the host as a value. Results of different calls are not equal.
-func FromNative(f Native) Value { return Value{unsafe.Pointer(&f), tagNative} }
+func FromNative(f Native) Value {
+	return Value{unsafe.Pointer(&builtin{call: f, most: math.MaxInt}), tagNative}
+}
 
 func fromClosure(c *closure) Value { return Value{unsafe.Pointer(c), tagClosure} }
 
@@ -136,7 +138,7 @@ func fromCell(c *cell) Value      { return Value{p: unsafe.Pointer(c)} }
 func (v Value) cell() *cell       { return (*cell)(v.p) }
 func (v Value) isCell() bool      { return v.n == 0 && v.p != nil }
 func (v Value) closure() *closure { return (*closure)(v.p) }
-func (v Value) native() Native    { return *(*Native)(v.p) }
+func (v Value) builtin() *builtin { return (*builtin)(v.p) }
 
 // IsNil reports whether v is nil.
 func (v Value) IsNil() bool { return v.n == 0 }

@@ -64,6 +64,10 @@ type VM struct {
 	// before the function and, if the function fails, Rollback with the result of Mark.
 	Mark     func() int
 	Rollback func(mark int)
+
+	// OnIgnored, if set, is told of an argument that a function ignores, counted from 0; see
+	// Value.Declare. It must not charge, raise an error or call the script.
+	OnIgnored func(f *Frame, function string, argument int)
 }
 
 // Frame is a running call. Host functions get the frame of their caller.

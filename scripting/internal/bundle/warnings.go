@@ -10,13 +10,14 @@ import (
 // WarningNames has the name of each warning about a script. A name never changes its meaning, since
 // comments and programs refer to it. Its message says what is wrong, and what to change.
 var WarningNames = []string{
-	"day-or-weekday", "decimal-compared", "empty-index", "entry-as-key", "hidden-rows",
-	"ignored-annotation", "kept-delivery", "key-type", "late-declaration", "logged-cookie",
-	"lost-change", "lost-cursor", "moved-webhook", "nil-prefix", "not-in-query", "not-utf8",
-	"old-zones", "open-route", "public-random", "repeated-key", "repeated-migrate",
-	"retried-draw", "same-name", "series-ends", "shared-ids", "shared-webhook",
-	"unapplied-default", "unchecked-types", "undefined-name", "unknown-ignore",
-	"unused-collection", "wait-returns", "zone-at-load",
+	"caught-error", "day-or-weekday", "decimal-compared", "empty-index", "entry-as-key",
+	"hidden-rows", "ignored-annotation", "ignored-argument", "kept-delivery", "key-type",
+	"late-declaration", "logged-cookie", "lost-change", "lost-cursor", "moved-webhook",
+	"new-argument", "nil-prefix", "not-in-query", "not-utf8", "old-zones", "open-route",
+	"public-random", "repeated-key", "repeated-migrate", "retried-draw", "same-name",
+	"series-ends", "shared-ids", "shared-webhook", "string-field", "unapplied-default",
+	"unchecked-types", "undefined-name", "unknown-ignore", "unknown-option", "unused-collection",
+	"unwritten-field", "wait-returns", "zone-at-load",
 }
 
 var (

@@ -11,10 +11,13 @@ func (s *interpreter) now(f *lua.Frame, _ []lua.Value) []lua.Value {
 	return f.Give(lua.Number(float64(s.time(f, "now") / 1e6)))
 }
 
-// random is ctx.random(n): math.random(n) for commands and queries.
+// random is ctx.random(n) and ctx.random(least, most): math.random for commands and queries.
 func (s *interpreter) random(f *lua.Frame, args []lua.Value) []lua.Value {
 	s.time(f, "random")
-	n := s.randomBound(f, args)
+	least, n := int64(1), s.randomBound(f, args, 0)
+	if s.Rules.SiblingOptions && !lua.Arg(args, 1).IsNil() {
+		least, n = n, s.randomBound(f, args, 1)-n+1
+	}
 	if n < 1 {
 		f.BadArgument(1, "interval is empty")
 	}
@@ -22,17 +25,17 @@ func (s *interpreter) random(f *lua.Frame, args []lua.Value) []lua.Value {
 	if s.Entry == nil {
 		seed = &s.Clock.Seed
 	}
-	return f.Give(lua.Number(float64(1 + f.Random(seed)%uint64(n))))
+	return f.Give(lua.Number(float64(least + int64(f.Random(seed)%uint64(n)))))
 }
 
-// randomBound returns the argument of ctx.random.
-func (s *interpreter) randomBound(f *lua.Frame, args []lua.Value) int64 {
+// randomBound returns an argument of ctx.random.
+func (s *interpreter) randomBound(f *lua.Frame, args []lua.Value, i int) int64 {
 	if !s.Rules.ExactIntegers {
-		return int64(f.IntArg(args, 0))
+		return int64(f.IntArg(args, i))
 	}
-	x := f.NumberArg(args, 0)
+	x := f.NumberArg(args, i)
 	if !(math.Abs(x) <= 1<<53) {
-		f.BadArgument(1, "not within 2^53")
+		f.BadArgument(i+1, "not within 2^53")
 	}
 	return int64(x)
 }

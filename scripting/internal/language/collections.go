@@ -267,6 +267,9 @@ func (s *interpreter) mapMethods() map[string]lua.Native {
 		},
 		"len": func(f *lua.Frame, args []lua.Value) []lua.Value {
 			number := s.self(f, args)
+			if c, ok := s.optionalChoice(f, number, args, "len"); ok {
+				return f.Give(lua.Number(float64(c.n)))
+			}
 			if s.row == "" {
 				return f.Give(lua.Number(float64(s.View.Len(number))))
 			}
@@ -274,28 +277,7 @@ func (s *interpreter) mapMethods() map[string]lua.Native {
 			lo, hi := s.bounds(state.Order{Number: number})
 			return f.Give(lua.Number(float64(hi - lo)))
 		},
-		"first": func(f *lua.Frame, args []lua.Value) []lua.Value {
-			number := s.self(f, args)
-			lo, hi := s.span(f, nil)
-			s.page = s.View.Page(s.page[:0], number, lo, hi, 1)
-			return s.pair(f, number, s.page)
-		},
-		"last": func(f *lua.Frame, args []lua.Value) []lua.Value {
-			number := s.self(f, args)
-			if s.row != "" {
-				c := choice{order: state.Order{Number: number}, prefix: s.row}
-				lo, hi := c.begin(s.View)
-				c.visit.StopAfter(1, lo, hi, true)
-				s.page = state.Unrecorded(s.View).Slice(s.page[:0], c.order, hi-1, min(1, hi-lo), false)
-				return s.pair(f, number, s.page)
-			}
-			p, ok := s.View.Last(number)
-			s.page = s.page[:0]
-			if ok {
-				s.page = append(s.page, p)
-			}
-			return s.pair(f, number, s.page)
-		},
+		"first": s.first, "last": s.last,
 		"set_all": s.setAll, "range": s.list, "keys": s.listKeys, "pairs": s.pairs,
 		"count": s.count, "remove": s.remove, "at": s.at, "rank": s.rank, "add": s.add,
 		"expire": s.expire, "expires": s.expires,
@@ -308,6 +290,42 @@ func (s *interpreter) mapMethods() map[string]lua.Native {
 		methods["remove_value"] = remover{s}.removeValue
 	}
 	return methods
+}
+
+// first is m:first(options).
+func (s *interpreter) first(f *lua.Frame, args []lua.Value) []lua.Value {
+	number := s.self(f, args)
+	if c, ok := s.optionalChoice(f, number, args, "first"); ok {
+		return s.rowAt(f, c, c.at)
+	}
+	lo, hi := s.span(f, number, nil, "first")
+	s.page = s.View.Page(s.page[:0], number, lo, hi, 1)
+	return s.pair(f, number, s.page)
+}
+
+// last is m:last(options).
+func (s *interpreter) last(f *lua.Frame, args []lua.Value) []lua.Value {
+	number := s.self(f, args)
+	if c, ok := s.optionalChoice(f, number, args, "last"); ok {
+		lo, hi := c.ranks()
+		if c.back {
+			return s.rowAt(f, c, lo)
+		}
+		return s.rowAt(f, c, hi-1)
+	}
+	if s.row != "" {
+		c := choice{order: state.Order{Number: number}, prefix: s.row}
+		lo, hi := c.begin(s.View)
+		c.visit.StopAfter(1, lo, hi, true)
+		s.page = state.Unrecorded(s.View).Slice(s.page[:0], c.order, hi-1, min(1, hi-lo), false)
+		return s.pair(f, number, s.page)
+	}
+	p, ok := s.View.Last(number)
+	s.page = s.page[:0]
+	if ok {
+		s.page = append(s.page, p)
+	}
+	return s.pair(f, number, s.page)
 }
 
 // get is m:get(k).
@@ -357,37 +375,42 @@ func (s *interpreter) pair(f *lua.Frame, number int, page []state.Pair) []lua.Va
 }
 
 // span reads the optional arguments lo and hi.
-func (s *interpreter) span(f *lua.Frame, args []lua.Value) (lo, hi string) {
+func (s *interpreter) span(
+	f *lua.Frame, number int, args []lua.Value, method string,
+) (lo, hi string) {
+	all := choice{order: state.Order{Number: number}, prefix: s.row}
 	if s.row != "" {
 		lo, hi = s.row, s.row+state.BehindRank
 	}
 	if !lua.Arg(args, 1).IsNil() {
 		lo = string(s.keyAt(f, args, 1))
+		s.checkBound(f, &all, method, "lo", args[1])
 	}
 	if !lua.Arg(args, 2).IsNil() {
 		hi = string(s.keyAt(f, args, 2))
+		s.checkBound(f, &all, method, "hi", args[2])
 	}
 	return lo, hi
 }
 
 func (s *interpreter) listKeys(f *lua.Frame, args []lua.Value) []lua.Value {
-	return s.listed(f, args, false)
+	return s.listed(f, args, "keys")
 }
 
 func (s *interpreter) list(f *lua.Frame, args []lua.Value) []lua.Value {
-	return s.listed(f, args, true)
+	return s.listed(f, args, "range")
 }
 
 // listed returns a list of the keys of a range, or of {key, value}.
-func (s *interpreter) listed(f *lua.Frame, args []lua.Value, values bool) []lua.Value {
+func (s *interpreter) listed(f *lua.Frame, args []lua.Value, method string) []lua.Value {
 	number := s.self(f, args)
 	if lua.Arg(args, 1).Table() != nil {
-		return s.listedChoice(f, args, values)
+		return s.listedChoice(f, args, method)
 	}
-	lo, hi := s.span(f, args)
+	lo, hi := s.span(f, number, args, method)
 	limit := f.IntArg(args, 3, math.MaxInt32)
 	s.surcharge(f, seekSteps, 0)
-	all := s.newRowList(f, values)
+	all := s.newRowList(f, method == "range")
 	for limit > 0 {
 		page := s.View.Page(s.page[:0], number, lo, hi, min(limit, script.PageSize))
 		s.page = page
@@ -421,22 +444,23 @@ func (s *interpreter) appendRow(
 // pairs returns an iterator over a range. Later writes do not change what it returns.
 func (s *interpreter) pairs(f *lua.Frame, args []lua.Value) []lua.Value {
 	number := s.self(f, args)
+	if s.Rules.SiblingOptions && lua.Arg(args, 1).Table() != nil {
+		return s.pairsOfChoice(f, args)
+	}
 	if s.Rules.Additions && lua.Arg(args, 1).Table() != nil {
 		f.Raisef("pairs takes the keys lo and hi, and no options; range{...} and page{...} take them")
 	}
-	lo, hi := s.span(f, args)
-	many := len(s.Collections) + len(s.Companions) // the view has a part for each
-	many -= many % fewCollections
-	s.surcharge(f, 2*seekSteps+2*many, len(lo)+len(hi)+64*many)
-	view := s.Loop()
-	if view == nil {
-		f.Raisef("more than %d loops over collections with writes between them", script.MaxIterations)
-	}
+	lo, hi := s.span(f, number, args, "pairs")
+	left := s.loopLimit(f, args)
+	view := s.beginLoop(f, len(lo)+len(hi))
 	loop, visit := s.LastLoop(), state.VisitRange(view, state.Order{Number: number}, lo, hi)
 	var page []state.Pair
 	next, more := 0, true
 	f.Charge(0, script.PageSize*32)
 	return f.Give(lua.FromNative(func(f *lua.Frame, _ []lua.Value) []lua.Value {
+		if left--; left < 0 {
+			return f.Give(lua.Value{})
+		}
 		if next == len(page) && more {
 			if loop != nil && s.written > 0 {
 				page = s.pageAfterWrites(f, page[:0], loop, number, lo, hi)
@@ -458,6 +482,18 @@ func (s *interpreter) pairs(f *lua.Frame, args []lua.Value) []lua.Value {
 		v := s.stored(f, s.converted(f, view, number, page[next-1].Key, page[next-1].Val))
 		return f.Give(keyValue(page[next-1].Key), v)
 	}))
+}
+
+// beginLoop returns the view for a loop whose bounds have so many bytes.
+func (s *interpreter) beginLoop(f *lua.Frame, bytes int) *state.View {
+	many := len(s.Collections) + len(s.Companions) // the view has a part for each
+	many -= many % fewCollections
+	s.surcharge(f, 2*seekSteps+2*many, bytes+64*many)
+	view := s.Loop()
+	if view == nil {
+		f.Raisef("more than %d loops over collections with writes between them", script.MaxIterations)
+	}
+	return view
 }
 
 // pageAfterWrites reads the next page of a loop by rank. View.Page would pass over all rows that

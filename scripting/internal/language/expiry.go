@@ -45,7 +45,7 @@ func (s *interpreter) expires(f *lua.Frame, args []lua.Value) []lua.Value {
 // countExpiring is m:expiring(lo, hi): it returns the number of rows in a range that have a time.
 func (s *interpreter) countExpiring(f *lua.Frame, args []lua.Value) []lua.Value {
 	number, times := s.expiring(f, args, "expiring")
-	lo, hi := s.span(f, args)
+	lo, hi := s.span(f, number, args, "expiring")
 	f.Charge(seekSteps, 0)
 	if lo == "" && hi == "" {
 		return f.Give(lua.Number(float64(s.View.Len(times))))

@@ -118,15 +118,20 @@ func (s *interpreter) indexOf(
 	if by.IsString() && (by.Text() == byKey || by.Text() == c.Order) {
 		return nil
 	}
+	f.Raisef("%s: the map '%s' has no index '%s'; there is %s", method, c.Name, shownValue(by),
+		strings.Join(orderNames(c), ", "))
+	return nil
+}
+
+// orderNames returns what the option by may be for a map, except byScan.
+func orderNames(c *script.Collection) []string {
 	names := []string{byKey}
 	for _, o := range c.Orders() {
 		if o.By != state.ByHash {
 			names = append(names, script.Clip(o.Name, state.MaxName))
 		}
 	}
-	f.Raisef("%s: the map '%s' has no index '%s'; there is %s", method, c.Name, shownValue(by),
-		strings.Join(names, ", "))
-	return nil
+	return names
 }
 
 // fixFields reads the option prefix.
@@ -145,7 +150,9 @@ func (s *interpreter) fixFields(f *lua.Frame, c *choice, prefix lua.Value, metho
 	s.suspicions.checkPrefix(s, f, t, c.index)
 	s.key = append(s.key[:0], c.prefix...)
 	for i := range t.Len() {
+		fixed := len(s.key)
 		s.key = s.appendField(f, s.key, t.Index(i+1), "the values of prefix")
+		s.checkType(f, c, bound{method, "prefix", t.Index(i + 1), script.Text(s.key[:fixed]), i})
 	}
 	f.Charge(0, 2*len(s.key))
 	c.prefix, c.fixed = string(s.key), t.Len()

@@ -3,6 +3,7 @@ package language
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -31,13 +32,14 @@ func (s *interpreter) jsonDecode() lua.Native {
 	exact, keeping := s.reads(name, s.decodeJSON), s.reads(name, s.decodeJSONKeepingBig)
 	return func(f *lua.Frame, args []lua.Value) []lua.Value {
 		if !s.Rules.Additions8 || lua.Arg(args, 1).Table() == nil {
+			f.NoteIgnored(name, args, 1)
 			return exact(f, args)
 		}
-		big := s.fields(f, name, args[1], "big").Field("big")
+		big := s.fields(f, name, args[1]).Field("big")
 		if big.IsNil() {
 			return exact(f, args)
 		}
-		if !big.IsString() || big.Text() != "string" {
+		if !big.IsString() || !slices.Contains(optionValues["big"], big.Text()) {
 			f.Raisef(`%s: big must be "string", not %s`, name, shownValue(big))
 		}
 		return keeping(f, args)

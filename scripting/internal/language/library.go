@@ -40,6 +40,7 @@ type linker struct {
 func (s *interpreter) defineLibrary(find script.FindLibrary) {
 	s.linker.find = find
 	s.vm.Define(libraryName, lua.FromNative(s.loadLibrary))
+	s.declareFunction(libraryName, s.vm.Global(libraryName))
 }
 
 // loadLibrary is the global function: library(name, version).

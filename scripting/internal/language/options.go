@@ -15,8 +15,7 @@ func (s *interpreter) declaredOptions(f *lua.Frame, o *script.Collection, v lua.
 	if v.IsNil() {
 		return
 	}
-	known := s.options(5, "order", "expires", "changes", "scan", "of", "indexes", "keep_expiry")
-	t := s.fields(f, "state.map", v, known...)
+	t := s.fields(f, "state.map", v)
 	if by := t.Field("order"); !by.IsNil() {
 		if !by.IsString() || by.Text() == "" || by.Text() == byKey || len(by.Text()) > value.MaxKey {
 			f.Raisef("state.map: order must be \"value\" or the name of a field of the values, not %s; "+
@@ -51,14 +50,6 @@ func (s *interpreter) declaredOptions(f *lua.Frame, o *script.Collection, v lua.
 // maxAccompanied is the maximum length of the name of a map that has companions.
 const maxAccompanied = state.MaxName - len(script.ExpiryTimes)
 
-// options returns the names of options, of which version 6 of the language has the first old ones.
-func (s *interpreter) options(old int, names ...string) []string {
-	if s.Rules.Additions {
-		return names
-	}
-	return names[:old]
-}
-
 // owner reads the option "of" of state.map. It returns the number of the map that owns the rows of
 // the new one, and marks it as an owner.
 func (s *interpreter) owner(f *lua.Frame, v lua.Value) int {
@@ -83,9 +74,10 @@ func (s *interpreter) flag(f *lua.Frame, t *lua.Table, what, option string) bool
 	return v.Truth()
 }
 
-// fields returns an argument that must be a table with no other fields than these.
-func (s *interpreter) fields(f *lua.Frame, what string, v lua.Value, known ...string) *lua.Table {
-	t := v.Table()
+// fields returns an argument that must be a table with no other fields than the options of a
+// function; see optionsOf.
+func (s *interpreter) fields(f *lua.Frame, what string, v lua.Value) *lua.Table {
+	t, known := v.Table(), optionsOf(what, &s.Rules)
 	if t == nil {
 		f.Raisef("%s takes a table like {%s = ...}, not %s", what, known[0], v.TypeName())
 	}

@@ -2,6 +2,7 @@ package language
 
 import (
 	"math"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
@@ -31,12 +32,11 @@ type choice struct {
 // choose reads the options of a method such as range, and finds the range.
 func (s *interpreter) choose(f *lua.Frame, args []lua.Value, method string) choice {
 	number := s.self(f, args)
-	known := s.options(7, "by", "from", "to", "open", "skip", "limit", "reverse", "prefix", "after",
-		"through")
-	if s.Rules.Additions && !s.Rules.Additions8 {
-		known = known[:len(known)-1]
-	}
-	t := s.fields(f, method, lua.Arg(args, 1), known...)
+	return s.choiceOf(f, number, s.fields(f, method, lua.Arg(args, 1)), method)
+}
+
+// choiceOf finds the range that some options select.
+func (s *interpreter) choiceOf(f *lua.Frame, number int, t *lua.Table, method string) choice {
 	c := s.orderOf(f, number, t, method)
 	open, openFrom, openTo := t.Field("open"), false, false
 	if !open.IsNil() {
@@ -51,10 +51,12 @@ func (s *interpreter) choose(f *lua.Frame, args []lua.Value, method string) choi
 	if from := t.Field("from"); !from.IsNil() {
 		lo = s.border(f, c, from, openFrom)
 		c.visit.From(s.key)
+		s.checkBound(f, &c, method, "from", from)
 	}
 	if to := t.Field("to"); !to.IsNil() {
 		hi = s.border(f, c, to, !openTo)
 		c.visit.To(s.key)
+		s.checkBound(f, &c, method, "to", to)
 	}
 	if after := t.Field("after"); !after.IsNil() && c.back {
 		hi = min(hi, s.rankOfCursor(f, c, "after", after))
@@ -73,6 +75,9 @@ func (s *interpreter) choose(f *lua.Frame, args []lua.Value, method string) choi
 	c.n = max(0, hi-lo)
 	skip := min(c.n, s.amount(f, t, method, "skip", 0))
 	limit := s.amount(f, t, method, "limit", math.MaxInt)
+	if method == "first" {
+		limit = min(limit, 1)
+	}
 	c.n, c.more = min(c.n-skip, limit), c.n-skip > limit
 	c.at = lo + skip
 	if c.back {
@@ -183,27 +188,32 @@ func (s *interpreter) amount(f *lua.Frame, t *lua.Table, method, name string, wi
 func (s *interpreter) each(f *lua.Frame, c choice, do func(p state.Pair) bool) {
 	for v := state.Unrecorded(s.View); c.n > 0; {
 		f.Charge(rankLookupSteps, 0)
-		s.page = v.Slice(s.page[:0], c.order, c.at, min(c.n, script.PageSize), c.back)
+		s.page = c.nextPage(v, s.page[:0])
 		for _, p := range s.page {
 			if !do(p) {
 				return
 			}
 		}
-		c.n -= len(s.page)
-		c.at += len(s.page)
-		if c.back {
-			c.at -= 2 * len(s.page)
-		}
 	}
 }
 
-// listedChoice is m:range{...} or m:keys{...}.
-func (s *interpreter) listedChoice(f *lua.Frame, args []lua.Value, values bool) []lua.Value {
-	method := "keys"
-	if values {
-		method = "range"
+// nextPage takes the first rows out of a range, and returns them in the empty slice dst.
+func (c *choice) nextPage(v *state.View, dst []state.Pair) []state.Pair {
+	dst = v.Slice(dst, c.order, c.at, min(c.n, script.PageSize), c.back)
+	c.n -= len(dst)
+	c.at += len(dst)
+	if c.back {
+		c.at -= 2 * len(dst)
 	}
-	all := s.newRowList(f, values)
+	return dst
+}
+
+// listedChoice is m:range{...} or m:keys{...}.
+func (s *interpreter) listedChoice(f *lua.Frame, args []lua.Value, method string) []lua.Value {
+	if len(args) > 2 {
+		f.NoteIgnored("map:"+method, args, 2)
+	}
+	all := s.newRowList(f, method == "range")
 	c := s.choose(f, args, method)
 	s.each(f, c, func(p state.Pair) bool {
 		all.add(f, c.order.Number, p)
@@ -236,15 +246,18 @@ func (s *interpreter) remove(f *lua.Frame, args []lua.Value) []lua.Value {
 
 // at is m:at(i, {by, reverse}): it returns the key and the value of row i, counted from 1.
 func (s *interpreter) at(f *lua.Frame, args []lua.Value) []lua.Value {
-	c := s.ordered(f, args, "at")
+	c, isRange := s.ordered(f, args, "at")
 	i, ok := value.Integer(lua.Arg(args, 1).Float())
 	if !lua.Arg(args, 1).IsNumber() || !ok || i < 1 {
 		f.Raisef("at: a place is an integer from 1 on, not %s; reverse = true counts from the end",
 			shownValue(lua.Arg(args, 1)))
 	}
 	f.Charge(rankLookupSteps, 0)
-	lo, hi := c.begin(s.View)
-	c.visit.StopAfter(int(i), lo, hi, c.back)
+	lo, hi := c.ranks()
+	if !isRange {
+		lo, hi = c.begin(s.View)
+		c.visit.StopAfter(int(i), lo, hi, c.back)
+	}
 	c.at = lo + int(i) - 1
 	if c.back {
 		c.at = hi - int(i)
@@ -259,7 +272,7 @@ func (s *interpreter) at(f *lua.Frame, args []lua.Value) []lua.Value {
 
 // rank is m:rank(key, {by, reverse}): it returns the rank of a row, counted from 1, or nil.
 func (s *interpreter) rank(f *lua.Frame, args []lua.Value) []lua.Value {
-	c := s.ordered(f, args, "rank")
+	c, isRange := s.ordered(f, args, "rank")
 	key := s.keyAt(f, args, 1)
 	f.Charge(2*rankLookupSteps, 0)
 	if c.order.By != "" {
@@ -272,8 +285,11 @@ func (s *interpreter) rank(f *lua.Frame, args []lua.Value) []lua.Value {
 		}
 	}
 	rank, found := state.Unrecorded(s.View).Place(c.order, script.Text(key))
-	lo, hi := c.begin(s.View)
-	c.visit.StopAt(script.Text(key), c.back)
+	lo, hi := c.ranks()
+	if !isRange {
+		lo, hi = c.begin(s.View)
+		c.visit.StopAt(script.Text(key), c.back)
+	}
 	if !found || rank < lo || rank >= hi {
 		return f.Give(lua.Value{})
 	}
@@ -300,12 +316,28 @@ func (c *choice) rankSteps(val string) int {
 	return fieldSteps(c.order.By, val)
 }
 
-// ordered reads the optional second argument, {by, reverse, prefix}.
-func (s *interpreter) ordered(f *lua.Frame, args []lua.Value, method string) choice {
+// ordered reads the optional second argument of at and rank. Unless isRange is set, it has only
+// by, reverse and prefix, and c is an order without a range.
+func (s *interpreter) ordered(
+	f *lua.Frame, args []lua.Value, method string,
+) (c choice, isRange bool) {
 	number := s.self(f, args)
 	if lua.Arg(args, 2).IsNil() {
-		return choice{order: state.Order{Number: number}, prefix: s.row}
+		return choice{order: state.Order{Number: number}, prefix: s.row}, false
 	}
-	known := s.options(2, "by", "reverse", "prefix")
-	return s.orderOf(f, number, s.fields(f, method, args[2], known...), method)
+	t := s.fields(f, method, args[2])
+	for k := range t.All {
+		if !slices.Contains(orderOptions, k.Text()) {
+			return s.choiceOf(f, number, t, method), true
+		}
+	}
+	return s.orderOf(f, number, t, method), false
+}
+
+// ranks returns the least rank of a range, and the one behind its greatest.
+func (c *choice) ranks() (lo, hi int) {
+	if c.back {
+		return c.at + 1 - c.n, c.at + 1
+	}
+	return c.at, c.at + c.n
 }

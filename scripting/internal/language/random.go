@@ -33,6 +33,7 @@ func (s *interpreter) declareRandom(f *lua.Frame, _ []lua.Value) []lua.Value {
 	class := &lua.Class{Methods: s.vm.Library(map[string]lua.Native{
 		"token": s.randomToken, "bytes": s.randomBytes, "integer": s.randomInteger,
 	})}
+	s.declareMethods("random", class)
 	return f.Give(lua.FromObject(&lua.Object{Class: class, Value: secretSource{}, Name: "random"}))
 }
 

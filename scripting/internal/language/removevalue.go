@@ -45,7 +45,7 @@ func (s remover) removeValue(f *lua.Frame, args []lua.Value) []lua.Value {
 	s.lost = nil // it is not stored
 	limit := math.MaxInt
 	if !options.IsNil() {
-		t := s.fields(f, method, options, "reverse", "limit", "width")
+		t := s.fields(f, method, options)
 		r.all.back, limit = s.flag(f, t, method, "reverse"), s.amount(f, t, method, "limit", limit)
 		if r.width = s.amount(f, t, method, "width", 0); r.width > maxWidth {
 			f.Raisef("%s: width is %d, at most %d are allowed", method, r.width, maxWidth)

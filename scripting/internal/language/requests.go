@@ -17,11 +17,7 @@ const requestSteps = 100
 func (s *interpreter) request(f *lua.Frame, args []lua.Value) []lua.Value {
 	c := s.newCall(f, "request", args)
 	f.Charge(requestSteps, 512)
-	known := []string{"method", "path", "query", "headers", "json", "form", "body", "trailing_slash"}
-	if !s.Rules.TrailingSlash {
-		known = known[:len(known)-1]
-	}
-	t := s.fields(f, "request", lua.Arg(args, 1), known...)
+	t := s.fields(f, "request", lua.Arg(args, 1))
 	r, headers := &c.Request, s.headersOf(f, t.Field("headers"))
 	r.Path, r.Query = s.pathOf(f, t.Field("path")), s.queryOf(f, t.Field("query"))
 	// An option and not an empty segment, which could come from an argument.

@@ -27,6 +27,9 @@ var nodeHeaders = []string{
 	"connection", "content-length", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade",
 }
 
+// ResponseFields has the fields that readResponse accepts.
+var ResponseFields = [...]string{"status", "headers", "body"}
+
 // response is what the function of a route has returned. Its buffers are used again.
 type response struct {
 	status  int
@@ -91,7 +94,8 @@ func (s *interpreter) readResponse(r *response, v lua.Value) error {
 		case "body":
 			body = v
 		default:
-			return fmt.Errorf("it has a field '%s'; there are status, headers and body", shownValue(k))
+			return fmt.Errorf("it has a field '%s'; there are %s and %s", shownValue(k),
+				strings.Join(ResponseFields[:2], ", "), ResponseFields[2])
 		}
 	}
 	return s.readBody(r, body)

@@ -38,10 +38,8 @@ func (s remover) cut(f *lua.Frame, c choice) {
 	} else {
 		s.chargeEachRemoval(f, c)
 	}
-	r := state.Range{Order: c.order, Lo: c.at, Hi: c.at + c.n, Row: s.row}
-	if c.back {
-		r.Lo, r.Hi = c.at+1-c.n, c.at+1
-	}
+	r := state.Range{Order: c.order, Row: s.row}
+	r.Lo, r.Hi = c.ranks()
 	script.Remover{Script: s.Script}.RemoveRows(r)
 	if w := s.within; w != nil && s.Rules.Room {
 		s.touch(f, w.owner, w.key)

@@ -18,7 +18,9 @@ func (s *interpreter) declareScopes(f *lua.Frame, args []lua.Value) []lua.Value 
 	}
 	f.Charge(10, 64)
 	s.Scopes = n
-	return f.Give(lua.FromNative(s.scope))
+	scope := lua.FromNative(s.scope)
+	s.declareFunction("scope", scope)
+	return f.Give(scope)
 }
 
 // scope returns the scope of the current call. With an argument, it sets the scope first.

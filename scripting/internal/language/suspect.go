@@ -2,6 +2,7 @@ package language
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -26,6 +27,7 @@ type suspicions struct {
 	ignores *bundle.Ignores
 	counts  map[[2]string]int // by name and place
 	misses  int
+	types   []uint16 // see typesSeen
 }
 
 // warn prints a warning about a place, "file:line", unless it has lately or a comment silences it.
@@ -47,6 +49,27 @@ func (u *suspicions) warn(s *interpreter, name, place string, message func() str
 	w := bundle.Warn(name, file, line, script.WarningPrefix+message())
 	if !u.ignores.Silences(w) && s.isHeard() {
 		s.output(script.Output{Place: place, Text: w.Message})
+	}
+}
+
+// noteIgnored implements lua.VM.OnIgnored.
+func (s *interpreter) noteIgnored(f *lua.Frame, function string, argument int) {
+	s.suspicions.warn(s, IgnoredArgument, f.Where(), func() string {
+		return signatureOf(function, &s.Rules).Ignoring(argument)
+	})
+}
+
+// noteOptions warns of the keys of a table that are no options of a function that ignores them.
+func (s *interpreter) noteOptions(f *lua.Frame, function string, t *lua.Table) {
+	known := optionsOf(function, &s.Rules)
+	for k := range t.All {
+		if !k.IsString() || !slices.Contains(known, k.Text()) {
+			s.suspicions.warn(s, UnknownOption, f.Where(), func() string {
+				return fmt.Sprintf("%s has no option '%s'; there is %s", function, shownValue(k),
+					strings.Join(known, ", "))
+			})
+			return
+		}
 	}
 }
 

@@ -38,7 +38,7 @@ func newArguments(src []byte) *arguments {
 // end returns the first error, or an error if arguments are left.
 func (a *arguments) end() error {
 	if a.err == nil && a.count > a.read {
-		return fmt.Errorf("got %d arguments, want at most %d", a.count, a.read)
+		return countError{fmt.Errorf("got %d arguments, want at most %d", a.count, a.read), a.read}
 	}
 	return a.err
 }
@@ -116,8 +116,8 @@ func (a *arguments) asChoice(t value.Token, what string, names []string) int {
 	}
 	a.expect(t, value.String)
 	if a.err == nil {
-		a.err = fmt.Errorf("unknown %s %s, want one of %s", what, quote(t.Bytes),
-			strings.Join(names, ", "))
+		a.err = choiceError{fmt.Errorf("unknown %s %s, want one of %s", what, quote(t.Bytes),
+			strings.Join(names, ", ")), Choice{What: what, Names: names}}
 	}
 	return 0
 }

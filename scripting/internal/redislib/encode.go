@@ -17,6 +17,14 @@ type settings struct {
 	t *lua.Table // nil: there are none
 }
 
+// Settings has the settings that cjson.encode and cjson.decode read. They ignore any other.
+var Settings = map[string][]string{
+	"cjson.encode": {
+		"invalid_numbers", "max_depth", "precision", "sparse_ratio", "sparse_safe", "sparse_convert",
+	},
+	"cjson.decode": {"invalid_numbers", "max_depth"},
+}
+
 func settingsArg(f *lua.Frame, args []lua.Value) settings {
 	if lua.Arg(args, 1).IsNil() {
 		return settings{f, nil}

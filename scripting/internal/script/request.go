@@ -83,9 +83,10 @@ const (
 )
 
 // IsMethod reports whether a request may have a method.
-func IsMethod(method string) bool {
-	return slices.Contains([]string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}, method)
-}
+func IsMethod(method string) bool { return slices.Contains(Methods, method) }
+
+// Methods has the methods that IsMethod accepts.
+var Methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}
 
 // CheckSegment returns an error if a server could take a segment of a path for anything but one
 // name. Some servers ignore what follows a semicolon, and some decode a path twice.
