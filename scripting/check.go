@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/lint"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // Finding is an error or a warning about a line of a script.
@@ -75,10 +76,20 @@ func warningsOf(s *script.Script, src Source) []*ScriptError {
 		}
 		return bytes.Equal(b.newest().Text, src.Text) || slices.Contains(b.earlierHashes(), hash)
 	})
-	subject := lint.Subject{Script: s, Text: src.Text, Description: d, IsBuiltIn: isBuiltIn}
+	subject := lint.Subject{
+		Script: s, Text: src.Text, Description: d, IsBuiltIn: isBuiltIn, Answer: fullAnswer(),
+	}
 	ignores := bundle.IgnoresOf(src.Name, src.Text)
 	return slices.DeleteFunc(slices.Concat(s.Warnings(), ignored, lint.Warnings(subject, src.Name),
 		bundle.Foreign(src.Name, src.Text), ignores.Unknown()), ignores.Silences)
+}
+
+// fullAnswer returns the first argument of a callback, with every field that it can have.
+func fullAnswer() []byte {
+	c := OutsideCall{Answer: new(""), Arguments: string(value.AppendArray(nil, 0))}
+	c.Request.Method = "GET"
+	call, _ := script.OpenCall(callbackOf(&c))
+	return callbackOf(&c)[call.R.Pos():]
 }
 
 // Foreign returns a warning for each file of a script that has a string that is not valid UTF-8.

@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"bytes"
 	"fmt"
 	"iter"
 	"maps"
@@ -15,7 +16,7 @@ import (
 )
 
 // losses answers the query @losses. It is a query, so it serves every version of the language
-// without changing the result of a push.
+// without changing the result of a push. The running text stands for an upgrade of its language.
 func (v *view) losses(a *arguments) core.Result {
 	src, language := a.source()
 	switch failure := a.end(); {
@@ -26,6 +27,9 @@ func (v *view) losses(a *arguments) core.Result {
 	}
 	links := installed.LocalLinks(v.installed.Open)
 	target, next, failure := v.installed.LoadTarget(src.Name, src.Text, language, links)
+	if failure != nil && bytes.Equal(src.Text, v.installed.Text) && len(src.Text) > 0 {
+		target, next, failure = v.installed.LoadUpgraded(language)
+	}
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}

@@ -20,7 +20,7 @@ func TestWarningsAreAtTheirLines(t *testing.T) {
 	if len(paths) == 0 {
 		t.Fatal("no scripts")
 	}
-	wanted := regexp.MustCompile(`-- want ([a-z-]+)$`)
+	wanted := regexp.MustCompile(`-- want ([a-z -]+)$`)
 	for _, path := range paths {
 		src, err := ReadSource(path)
 		if err != nil {
@@ -29,7 +29,9 @@ func TestWarningsAreAtTheirLines(t *testing.T) {
 		var got, want []string
 		for i, line := range strings.Split(string(src.Text), "\n") {
 			if found := wanted.FindStringSubmatch(line); found != nil {
-				want = append(want, fmt.Sprint(i+1, " ", found[1]))
+				for name := range strings.FieldsSeq(found[1]) {
+					want = append(want, fmt.Sprint(i+1, " ", name))
+				}
 			}
 		}
 		found := Check(src)
@@ -276,5 +278,69 @@ func TestWarningsSurviveUnusualScripts(t *testing.T) {
 				t.Errorf("%s in language %d: got %s", fields, language, got)
 			}
 		}
+	}
+}
+
+func TestPushNamesTheLinesThatItsLanguageChanges(t *testing.T) {
+	const text = `local m, time, decimal = state.map("m"), library("time", 1), library("decimal", 1)
+return { name = "x", version = 1, commands = { f = function(text)
+  local ok, err = pcall(json.decode, text)
+  if not ok then m:set(1, type(err) == "table" and err.code or "crash") end
+  local _, late = pcall(time.parse, text)
+  local _, inexact = pcall(decimal.round, text, text)
+  local _, same = pcall(time.parse, text)
+  return { late.message, inexact.code, same.code,
+    m:first { reverse = true },
+    m:pairs(1, 2, 3), ctx.random(1, 6) }
+end } }`
+	const caught = "3 caught-error 5 caught-error 6 caught-error"
+	const added = "9 new-argument 10 new-argument 10 new-argument"
+	ignored := strings.ReplaceAll(added, "new", "ignored")
+	line := regexp.MustCompile(`new\.lua:(\d+):.*? \[([a-z-]+)\]`)
+	for versions, want := range map[[2]uint32]string{
+		{8, 10}: caught + " " + added, {9, 10}: added, {8, 9}: caught + " " + ignored,
+		{9, 9}: ignored, {10, 10}: "",
+	} {
+		w := newWarned(t, versions[0], text)
+		texts := []string{strings.Replace(text, "version = 1", "version = 2", 1)}
+		if versions[0] < versions[1] { // script upgrade
+			texts = append(texts, text)
+		}
+		for _, next := range texts {
+			var got []string
+			answer := w.outcome(w.Query(encode(t, "@losses", "new.lua", next, versions[1])))
+			for _, found := range line.FindAllStringSubmatch(answer, -1) {
+				got = append(got, found[1:]...)
+			}
+			if strings.Join(got, " ") != want {
+				t.Errorf("%v: got %s, want %s", versions, answer, want)
+			}
+		}
+	}
+}
+
+func TestNamesAreFollowedIntoModules(t *testing.T) {
+	src := Source{Name: "x.lua", Text: bundle.Bundle([]bundle.File{
+		{Text: []byte(`local db = require "db"
+return { name = "x", version = 1, commands = { f = function() db.users:gte(1) end,
+  g = function() return db.fnid("email") end,
+  h = function() return db.find("emial") end } }`)},
+		{Module: "db", Text: []byte(`local db = {}
+db.users = state.map("users", { indexes = { email = { "email" } } })
+function db.find(index) return db.users:range { by = index, limt = 1 } end
+return db`)},
+	})}
+	var got []string
+	for _, f := range Check(src) {
+		got = append(got, f.Error())
+	}
+	want := []string{
+		"db.lua:3: range has no option 'limt'; did you mean 'limit'? [unknown-option]",
+		"x.lua:2: state.map 'users' has no method 'gte'; did you mean 'get'? [undefined-name]",
+		"x.lua:3: db has no field 'fnid'; did you mean 'find'? [undefined-name]",
+		"x.lua:4: the map 'users' has no index 'emial'; did you mean 'email'? [undefined-name]",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -49,25 +49,7 @@ func (s *interpreter) Warnings() (all []*bundle.ScriptError) {
 			}
 		}
 	}
-	for _, use := range s.vm.Undefined() {
-		warn("undefined-name", use.File, use.Line, undefined(use, absentIn(s.Rules)))
-	}
-	all = append(all, s.linker.warnings()...)
-	return append(all, s.libraryWarnings()...)
-}
-
-// undefined returns the message for the use of an undefined variable.
-func undefined(use lua.Use, absent map[string]string) string {
-	path := use.Global + "." + use.Field
-	for _, name := range []string{path, use.Global} {
-		if advice := absent[name]; advice != "" {
-			return name + " is not available: " + advice
-		}
-	}
-	if lua.IsGlobal(use.Global) {
-		return "there is no function " + path
-	}
-	return "undefined variable '" + use.Global + "'; define it with 'local' before its use"
+	return append(all, s.linker.warnings()...)
 }
 
 // writing has the methods of collections that write.

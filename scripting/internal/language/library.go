@@ -189,21 +189,3 @@ func (c *libraryCall) decode(f *lua.Frame, results []byte) []lua.Value {
 	}
 	return f.Give(list...)
 }
-
-// libraryWarnings returns the uses of functions that their libraries do not have.
-func (s *interpreter) libraryWarnings() (all []*bundle.ScriptError) {
-	for _, functions := range append(s.functions[:], s.internal) {
-		for _, f := range functions {
-			for _, use := range lua.Uses(f) {
-				i := slices.Index(s.linker.tables, use.Object)
-				if i < 0 || use.Field == "" || !use.Object.Table().Field(use.Field).IsNil() {
-					continue
-				}
-				all = append(all, bundle.Warn("undefined-name", use.File, use.Line, fmt.Sprintf(
-					"the library %s v%d has no function %s", s.Libraries[i].Name, s.Libraries[i].Version,
-					use.Field)))
-			}
-		}
-	}
-	return all
-}

@@ -5,13 +5,11 @@
 package lint
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/yuin/gopher-lua/ast"
-	"github.com/yuin/gopher-lua/parse"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
@@ -23,7 +21,8 @@ type Subject struct {
 	*script.Script
 	Text        []byte // the bundle
 	Description core.Description
-	IsBuiltIn   bool // its text is frozen, so it can have no comment that silences a warning
+	IsBuiltIn   bool   // its text is frozen, so it can have no comment that silences a warning
+	Answer      []byte // encoded: an answer of a service that has every field; may be nil
 }
 
 // checker runs the rules on a script.
@@ -49,6 +48,14 @@ func Warnings(s Subject, file string) []*bundle.ScriptError {
 	c.checkFunctions()
 	c.checkRoutes()
 	c.checkSchedules()
+	if w := c.follow(); w != nil {
+		w.checkGlobals()
+		w.checkFields()
+		w.checkCalls()
+		w.checkRowValues()
+		w.checkCaught(nil)
+		w.report()
+	}
 	return c.warnings
 }
 
@@ -59,8 +66,7 @@ func newChecker(s Subject, file string) *checker {
 		if i > 0 {
 			file = f.Module + ".lua"
 		}
-		chunk, _ := parse.Parse(bytes.NewReader(f.Text), file)
-		c.trees = append(c.trees, newTree(file, f.Text, chunk))
+		c.trees = append(c.trees, newTree(file, f.Text))
 	}
 	return c
 }
@@ -109,12 +115,4 @@ func findAll[V any](c *checker, kind script.Kind, names map[string]V) (all []fun
 }
 
 // own returns the nodes of a function, without those of the functions within it.
-func (f function) own() (nodes []any) {
-	for i, end := f.spans[f.expr].lo+1, f.spans[f.expr].hi; i < end; i++ {
-		nodes = append(nodes, f.nodes[i])
-		if inner, ok := f.nodes[i].(*ast.FunctionExpr); ok {
-			i = f.spans[inner].hi - 1
-		}
-	}
-	return nodes
-}
+func (f function) own() []any { return f.ownNodes(f.expr) }

@@ -28,6 +28,7 @@ type succession struct {
 func OfPush(rows *state.View, running, next Subject, file string) []string {
 	c := succession{rows, running, next, file}
 	all := slices.Concat(c.emptyIndexes(), c.hiddenRows(), c.movedWebhooks())
+	all = append(all, changedMeanings(running, next, file)...)
 	if w := repeatedMigration(running, next, file); w != nil && next.Version > running.Version {
 		all = append(all, w)
 	}

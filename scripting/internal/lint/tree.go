@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/yuin/gopher-lua/ast"
+
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
 
 // tree is the syntax tree of a file, with its local variables resolved.
@@ -16,7 +18,11 @@ type tree struct {
 	variables []*variable
 	named     map[*ast.IdentExpr]*variable // no entry: a global
 	params    map[*ast.FunctionExpr][]*variable
-	functions map[int][]*ast.FunctionExpr // by their first line
+	selves    map[*ast.FunctionExpr]*variable // of methods
+	functions map[int][]*ast.FunctionExpr     // by their first line
+	numbered  []*ast.FunctionExpr             // by lua.Origin.Number
+	texts     map[string]bool                 // all string literals, with the names of fields
+	gotoName  string                          // see lua.Syntax
 
 	scope []*variable // while the tree is built
 }
@@ -36,15 +42,45 @@ type variable struct {
 	isLoop     bool     // value is the iterator of a loop
 	isAssigned bool     // it may have another value later
 	uses       []*ast.IdentExpr
+	owner      *ast.FunctionExpr // the function that declares it; nil: the file
+	sources    []source          // all that it is given, unless it is a parameter or belongs to a loop
 }
 
-func newTree(file string, text []byte, chunk []ast.Stmt) *tree {
+// source is a result of an expression that is given to a variable.
+type source struct {
+	expr   ast.Expr
+	result int
+	before *variable // gets the result before it, as ok does in ok, v = pcall(f); may be nil
+}
+
+// sourceOf returns what the target i of an assignment gets.
+func sourceOf(values []ast.Expr, i int, before *variable) source {
+	last := min(i, len(values)-1)
+	if last == i {
+		before = nil
+	}
+	return source{values[last], i - last, before}
+}
+
+// newTree parses a file. If that fails, the tree has no nodes.
+func newTree(file string, text []byte) *tree {
+	syntax, _ := lua.Parse(lua.File{Name: file, Text: text})
 	t := &tree{
 		file: file, lines: bytes.Split(text, []byte("\n")), spans: map[any]span{},
 		named: map[*ast.IdentExpr]*variable{}, params: map[*ast.FunctionExpr][]*variable{},
-		functions: map[int][]*ast.FunctionExpr{},
+		functions: map[int][]*ast.FunctionExpr{}, selves: map[*ast.FunctionExpr]*variable{},
+		texts: map[string]bool{}, gotoName: syntax.Goto,
 	}
-	t.block(nil, chunk)
+	t.block(nil, syntax.Chunk)
+	byParameters := map[*ast.ParList]*ast.FunctionExpr{}
+	for _, node := range t.nodes {
+		if f, ok := node.(*ast.FunctionExpr); ok {
+			byParameters[f.ParList] = f
+		}
+	}
+	for _, list := range syntax.Functions {
+		t.numbered = append(t.numbered, byParameters[list])
+	}
 	return t
 }
 
@@ -89,11 +125,7 @@ func (t *tree) addParts(statement any) {
 		return
 	case *ast.AssignStmt:
 		t.addAll(s, slices.Concat(s.Rhs, s.Lhs)...)
-		for _, e := range s.Lhs {
-			if v := t.variableOf(e); v != nil {
-				v.isAssigned = true
-			}
-		}
+		t.assign(s.Lhs, s.Rhs)
 	case *ast.FuncCallStmt:
 		t.add(s, s.Expr)
 	case *ast.DoBlockStmt:
@@ -109,20 +141,33 @@ func (t *tree) addParts(statement any) {
 		t.block(s, s.Else)
 	case *ast.NumberForStmt:
 		t.addAll(s, s.Init, s.Limit, s.Step)
-		t.declare(&variable{name: s.Name})
+		t.declare(s, &variable{name: s.Name})
 		t.block(s, s.Stmts)
 	case *ast.GenericForStmt:
 		t.addAll(s, s.Exprs...)
 		for i, name := range s.Names {
-			t.declare(&variable{name: name, value: s.Exprs[0], result: i, isLoop: true})
+			t.declare(s, &variable{name: name, value: s.Exprs[0], result: i, isLoop: true})
 		}
 		t.block(s, s.Stmts)
 	case *ast.FuncDefStmt:
+		t.restore(&s.Name.Method)
 		t.addAll(s, s.Name.Func, s.Name.Receiver, s.Func)
+		t.assign([]ast.Expr{s.Name.Func}, []ast.Expr{s.Func})
 	case *ast.ReturnStmt:
 		t.addAll(s, s.Exprs...)
 	}
 	t.scope = t.scope[:n]
+}
+
+func (t *tree) assign(targets, values []ast.Expr) {
+	var before *variable
+	for i, e := range targets {
+		v := t.variableOf(e)
+		if v != nil {
+			v.isAssigned, v.sources = true, append(v.sources, sourceOf(values, i, before))
+		}
+		before = v
+	}
 }
 
 func (t *tree) addLocals(s *ast.LocalAssignStmt) {
@@ -130,12 +175,14 @@ func (t *tree) addLocals(s *ast.LocalAssignStmt) {
 	if !isRecursive {
 		t.addAll(s, s.Exprs...)
 	}
+	var before *variable
 	for i, name := range s.Names {
 		v := &variable{name: name}
-		if last := min(i, len(s.Exprs)-1); last >= 0 {
-			v.value, v.result = s.Exprs[last], i-last
+		if len(s.Exprs) > 0 {
+			v.sources = []source{sourceOf(s.Exprs, i, before)}
+			v.value, v.result = v.sources[0].expr, v.sources[0].result
 		}
-		t.declare(v)
+		before = t.declare(s, v)
 	}
 	if isRecursive {
 		t.addAll(s, s.Exprs...)
@@ -151,6 +198,9 @@ func (t *tree) addOperands(expr ast.Expr) {
 				return
 			}
 		}
+	case *ast.StringExpr:
+		t.restore(&e.Value)
+		t.texts[e.Value] = true
 	case *ast.AttrGetExpr:
 		t.addAll(e, e.Object, e.Key)
 	case *ast.TableExpr:
@@ -158,6 +208,7 @@ func (t *tree) addOperands(expr ast.Expr) {
 			t.addAll(e, f.Key, f.Value)
 		}
 	case *ast.FuncCallExpr:
+		t.restore(&e.Method)
 		t.addAll(e, e.Func, e.Receiver)
 		t.addAll(e, e.Args...)
 	case *ast.LogicalOpExpr:
@@ -175,17 +226,51 @@ func (t *tree) addOperands(expr ast.Expr) {
 	case *ast.UnaryLenOpExpr:
 		t.add(e, e.Expr)
 	case *ast.FunctionExpr:
-		n := len(t.scope)
-		t.functions[e.Line()] = append(t.functions[e.Line()], e)
-		for _, name := range e.ParList.Names {
-			t.params[e] = append(t.params[e], t.declare(&variable{name: name}))
-		}
-		t.block(e, e.Stmts)
-		t.scope = t.scope[:n]
+		t.addFunction(e)
 	}
 }
 
-func (t *tree) declare(v *variable) *variable {
+func (t *tree) addFunction(e *ast.FunctionExpr) {
+	n := len(t.scope)
+	t.functions[e.Line()] = append(t.functions[e.Line()], e)
+	if s, ok := t.parent(e).(*ast.FuncDefStmt); ok && s.Name.Receiver != nil {
+		t.selves[e] = t.declare(e, &variable{name: "self"})
+	}
+	for _, name := range e.ParList.Names {
+		t.params[e] = append(t.params[e], t.declare(e, &variable{name: name}))
+	}
+	t.block(e, e.Stmts)
+	t.scope = t.scope[:n]
+}
+
+// declare adds a variable of a statement or a function.
+func (t *tree) declare(node any, v *variable) *variable {
+	if v.owner, _ = node.(*ast.FunctionExpr); v.owner == nil {
+		v.owner = t.spans[node].within
+	}
 	t.scope, t.variables = append(t.scope, v), append(t.variables, v)
 	return v
+}
+
+// restore gives a field that is named goto its name back.
+func (t *tree) restore(name *string) {
+	if *name == t.gotoName && *name != "" {
+		*name = "goto"
+	}
+}
+
+// ownNodes returns the nodes of a function, or of the file for nil, without those of the functions
+// within it.
+func (t *tree) ownNodes(f *ast.FunctionExpr) (nodes []any) {
+	lo, hi := 0, len(t.nodes)
+	if f != nil {
+		lo, hi = t.spans[f].lo+1, t.spans[f].hi
+	}
+	for i := lo; i < hi; i++ {
+		nodes = append(nodes, t.nodes[i])
+		if inner, ok := t.nodes[i].(*ast.FunctionExpr); ok {
+			i = t.spans[inner].hi - 1
+		}
+	}
+	return nodes
 }
