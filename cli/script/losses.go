@@ -4,14 +4,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/source"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
+
+// warnOfSource prints the warnings of tidelock check.
+func (c *change) warnOfSource() {
+	var printed strings.Builder
+	source.Warn(io.MultiWriter(c.options.Err, &printed), c.src, scripting.NewestLanguage)
+	c.checked = printed.String()
+}
 
 // warnOfLosses prints what the change would lose or hold up. It is called just before the entry.
 func (c *change) warnOfLosses(ctx context.Context) error {
@@ -26,7 +36,9 @@ func (c *change) warnOfLosses(ctx context.Context) error {
 		c.notes, notes = notes, nil
 	}
 	for _, w := range append(warnings, notes...) {
-		quote.Fprintf(c.options.Err, "warning: %s\n", withMachine(fmt.Sprint(w), c.options))
+		if !strings.Contains(c.checked, fmt.Sprint(w)) {
+			quote.Fprintf(c.options.Err, "warning: %s\n", withMachine(fmt.Sprint(w), c.options))
+		}
 	}
 	return err
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/cli/internal/source"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -101,8 +100,8 @@ func pushSource(ctx context.Context, o PushOptions, src scripting.Source, succee
 				return err
 			}
 		}
-		source.Warn(o.Err, src, scripting.NewestLanguage)
 		c := change{session: s, src: src, language: language, options: o.Options}
+		c.warnOfSource()
 		if o.Plan {
 			report, err := c.plan(ctx)
 			if err != nil {

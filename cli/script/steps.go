@@ -35,7 +35,8 @@ type change struct {
 	converts   int64             // the number of rows to convert
 	isPrepared bool              // builds may exist
 	meter      *progress.Meter
-	notes      []any // see withNotes
+	notes      []any  // see withNotes
+	checked    string // what warnOfSource has printed
 }
 
 // run tries the conversions on all rows, has the new indexes built, and calls last. If that fails,

@@ -8,7 +8,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/source"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -72,21 +71,25 @@ func upgrade(ctx context.Context, o UpgradeOptions) error {
 			fmt.Fprintf(o.Err, "warning: version %d of the language needs raft-client cluster upgrade\n",
 				scripting.NewestLanguage)
 		}
-		source.Warn(o.Err, src, scripting.NewestLanguage)
+		c := change{session: s, src: src, language: language, options: o.Options}
+		c.warnOfSource()
+		if err := c.warnOfLosses(ctx); err != nil {
+			return err
+		}
 		if o.Plan {
 			data, err = scripting.EncodeUpgradePlan(language)
 			report, err := s.try(ctx, src, language, data, err)
 			if err != nil {
 				return err
 			}
-			return printReport(o.Options, report)
+			return printReport(o.Options, c.withNotes(report))
 		}
 		data, err = scripting.EncodeUpgrade(from, language)
 		installed, err := s.command(ctx, data, err)
 		if err != nil {
 			return &refusal{err}
 		}
-		return printUpgraded(o.Options, installed, language)
+		return printUpgraded(o.Options, c.withNotes(installed), language)
 	})
 }
 
@@ -103,8 +106,12 @@ func (s session) upgradeFirst(ctx context.Context) *core.Failure {
 
 func printUpgraded(o connect.Options, a answer, language uint32) error {
 	if o.JSON {
-		return connect.PrintJSON(o.Out, map[string]any{"name": a["name"], "version": a["version"],
-			"hash": a["hash"], "index": a["index"], "language": language})
+		fields := map[string]any{"name": a["name"], "version": a["version"], "hash": a["hash"],
+			"index": a["index"], "language": language}
+		if a["warnings"] != nil {
+			fields["warnings"] = a["warnings"]
+		}
+		return connect.PrintJSON(o.Out, fields)
 	}
 	_, err := quote.Fprintf(o.Out, "OK version=%v hash=%v index=%v language=%d\n", a["version"],
 		a["hash"], a["index"], language)
