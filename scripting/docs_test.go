@@ -2,7 +2,9 @@ package scripting
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -62,5 +64,36 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 	}
 	if ran < 4 {
 		t.Errorf("%d examples ran, want at least 4", ran)
+	}
+}
+
+// A whole script of the manual has none of these warnings, unless its page shows it.
+func TestScriptsOfTheManualHaveNoWrongName(t *testing.T) {
+	pages, _ := filepath.Glob("../docs/*/*.md")
+	names := []string{
+		"caught-error", "ignored-argument", "string-field", "undefined-name", "unknown-option",
+		"unwritten-field",
+	}
+	checked := 0
+	for _, page := range append(pages, "../README.md") {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, found := range regexp.MustCompile("(?s)```lua\n(.*?)```").FindAllSubmatch(text, -1) {
+			findings := Check(Source{Name: "manual.lua", Text: found[1]})
+			if slices.ContainsFunc(findings, func(f Finding) bool { return !f.Warning }) {
+				continue
+			}
+			checked++
+			for _, f := range findings {
+				if slices.Contains(names, f.Name()) && !strings.Contains(string(text), f.Message) {
+					t.Errorf("%s: %v", page, f)
+				}
+			}
+		}
+	}
+	if checked < 20 {
+		t.Errorf("checked only %d scripts", checked)
 	}
 }
