@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	day = 24 * time.Hour
+	// week is the time between two runs of the mutants in CI; see turns in .ci/run.
+	week = 7 * 24 * time.Hour
 	// maxChanged is the maximum number of mutants of changed files in one run of CI.
 	maxChanged = 20
 	// inTurn is the number of other mutants.
@@ -25,14 +26,14 @@ func selectForCI(all []Mutant, now time.Time) ([]Mutant, error) {
 	if err != nil {
 		return nil, err
 	}
-	chosen, omitted := choose(all, files, int(now.Unix()/int64(day.Seconds())))
+	chosen, omitted := choose(all, files, int(now.Unix()/int64(week.Seconds())))
 	for _, m := range omitted {
 		fmt.Printf("%s  %s  LEFT OUT: more than %d are in changed files\n", m.Name, m.File, maxChanged)
 	}
 	return chosen, nil
 }
 
-// changedFiles returns the files that the commits of the 24 hours up to HEAD have changed, the
+// changedFiles returns the files that the commits of the week up to HEAD have changed, the
 // latest first. The result depends on the history only: a fresh clone has no upstream.
 func changedFiles() ([]string, error) {
 	head, err := git("log", "-1", "--format=%ct")
@@ -43,7 +44,7 @@ func changedFiles() ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the time of HEAD: %w", err)
 	}
-	since := time.Unix(seconds, 0).Add(-day).Format(time.RFC3339)
+	since := time.Unix(seconds, 0).Add(-week).Format(time.RFC3339)
 	names, err := git("log", "--since="+since, "--format=", "--name-only")
 	return strings.Fields(names), err
 }
@@ -59,9 +60,9 @@ func git(args ...string) (string, error) {
 }
 
 // choose returns up to maxChanged mutants of the files, in their order, and the next inTurn others
-// from a position in the list that advances by inTurn each day. omitted are the remaining mutants
+// from a position in the list that advances by inTurn each week. omitted are the remaining mutants
 // of the files. Mutants of whole nodes come last, since one of them can use up the budget.
-func choose(all []Mutant, files []string, today int) (chosen, omitted []Mutant) {
+func choose(all []Mutant, files []string, turn int) (chosen, omitted []Mutant) {
 	var changed []Mutant
 	for _, file := range files {
 		for _, m := range all {
@@ -71,7 +72,7 @@ func choose(all []Mutant, files []string, today int) (chosen, omitted []Mutant) 
 		}
 	}
 	n := min(len(changed), maxChanged)
-	at := today * inTurn % len(all)
+	at := turn * inTurn % len(all)
 	others := except(slices.Concat(all[at:], all[:at]), changed[:n])
 	chosen = slices.Concat(changed[:n], others[:min(len(others), inTurn)])
 	quick := slices.DeleteFunc(slices.Clone(chosen), runsWholeNodes)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestChangedFilesAreThoseOfTheLastDayOfCommits(t *testing.T) {
+func TestChangedFilesAreThoseOfTheLastWeekOfCommits(t *testing.T) {
 	writeFiles(t, map[string]string{"a.go": "", "b.go": "", "c.go": ""})
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	must := func(args ...string) {
@@ -18,7 +18,7 @@ func TestChangedFilesAreThoseOfTheLastDayOfCommits(t *testing.T) {
 	must("init", "-q")
 	for _, c := range []struct{ file, date string }{
 		{"a.go", "2020-01-01T11:00:00Z"}, {"b.go", "2020-01-01T13:00:00Z"},
-		{"c.go", "2020-01-02T12:00:00Z"},
+		{"c.go", "2020-01-08T12:00:00Z"},
 	} {
 		t.Setenv("GIT_COMMITTER_DATE", c.date)
 		must("add", c.file)
@@ -41,18 +41,18 @@ func TestEachMutantHasItsTurn(t *testing.T) {
 		}
 	}
 	seen := map[string]bool{}
-	for today := 20_000; today < 20_006; today++ {
-		chosen, omitted := choose(all, []string{"changed.go"}, today)
+	for turn := 20_000; turn < 20_006; turn++ {
+		chosen, omitted := choose(all, []string{"changed.go"}, turn)
 		unnamed := except(all[:changed], slices.Concat(chosen, omitted))
 		if len(chosen) != maxChanged+inTurn || len(unnamed) > 0 {
-			t.Errorf("day %d: got %d chosen and %d omitted", today, len(chosen), len(omitted))
+			t.Errorf("turn %d: got %d chosen and %d omitted", turn, len(chosen), len(omitted))
 		}
 		for _, m := range chosen {
 			seen[m.Name] = true
 		}
 	}
 	if len(seen) != len(all) {
-		t.Errorf("got %d mutants in six days, want %d", len(seen), len(all))
+		t.Errorf("got %d mutants in six turns, want %d", len(seen), len(all))
 	}
 }
 
