@@ -46,8 +46,8 @@ test-all: ## run the tests of both targets
 	.ci/test all ./...
 
 # Packages whose tests run on one goroutine although .ci/concurrent lists them, or start other programs.
-NO_RACE := tidelock/plugins/sim|machinesim|scripting/(lua|luatest|internal/(language|libraries|luagen|redislib))
-NO_RACE := $(NO_RACE)|core/(raft|session|internal/tidy)|cli/internal/lab/(e2e|scale)|cli/plugins|examples|tidelock/scripting
+NO_RACE := tidelock/plugins/sim|machinesim|scripting/(lua|luatest|internal/(luagen|redislib))
+NO_RACE := $(NO_RACE)|core/(raft|internal/tidy)|cli/internal/lab/(e2e|scale)|cli/plugins|examples|tidelock/scripting
 RACE = $$(.ci/concurrent | grep -vE '/($(NO_RACE)$(if $(WITHOUT),|$(WITHOUT)))$$' | grep -E '/($(or $(IN),.*))$$')
 
 race: ## run the tests with concurrency under the race detector, but for those of whole programs: IN=regexp WITHOUT=regexp
