@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -111,7 +112,7 @@ func (c *conn) guardedStatus(r statusRequest) {
 		return
 	} else if err != nil {
 		reply = core.Reply{Err: err}
-	} else if r.status.Node == 0 {
+	} else if r.status.Node == 0 && len(r.status.Groups) > 0 { // a gateway that is in service
 		reply = c.relayStatus(ctx, r.status.Clients)
 	}
 	(&caller{c, core.RequestQuery, guardedBytes}).Replied(r.id, reply)
@@ -121,6 +122,9 @@ func (c *conn) guardedStatus(r statusRequest) {
 // keeps is only the public part, in which a client would take each missing field for a fact.
 func (c *conn) relayStatus(ctx context.Context, own *core.ClientsStatus) (reply core.Reply) {
 	status, err := c.guard.StatusFor(ctx)
+	if err == nil && len(status.Groups) == 0 {
+		err = fmt.Errorf("%w: no node has answered the gateway", core.ErrBusy)
+	}
 	if err != nil {
 		return core.Reply{Err: err}
 	}

@@ -38,6 +38,7 @@ func TestWhyWithoutATokenHasARemedy(t *testing.T) {
 }
 
 // TestGatewayPassesOnTheWholeStatus asks a gateway, which itself may read only the public part.
+// Seed 6600242 of the whole nodes got false findings from it.
 func TestGatewayPassesOnTheWholeStatus(t *testing.T) {
 	scenario{seed: 1, voters: 3, parts: "mistakes,access"}.run(t, func(o *operator) {
 		for _, h := range o.known() {
