@@ -151,5 +151,3 @@ func (p *rowPage) encode(limit int) []byte {
 	dst = value.AppendArray(value.AppendString(dst, "rows"), n)
 	return slices.Concat(value.AppendMap(nil, fields), dst, rows)
 }
-
-// appendKey appends a result of itemKey.

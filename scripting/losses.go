@@ -166,5 +166,3 @@ func (v *view) unfinishedConversions(next *script.Script) (warnings []string) {
 	}
 	return warnings
 }
-
-// counted returns a number with a noun in the right form.

@@ -36,6 +36,8 @@ type Timed interface {
 	LastTime() int64 // Entry.Time of the last command applied, Unix nanoseconds; zero: unknown
 }
 
+var _ Timed = (*scripting.Machine)(nil)
+
 // Clock is the part of a core.Clock that reads the time of day.
 type Clock interface {
 	Wall() int64 // Unix nanoseconds
