@@ -36,9 +36,6 @@ type answers struct {
 
 // add adds the line for a result.
 func (a *answers) add(r *result, l *line) {
-	if a.text == nil {
-		a.text = make([]byte, 0, firstBytes)
-	}
 	a.text = strconv.AppendInt(append(a.text, `{"call":`...), int64(r.call), 10)
 	if r.err == nil {
 		r.err = a.addValue(r, l)

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -72,6 +73,7 @@ func splitArguments(data []byte) (a arguments, err error) {
 	case head.Len > maxNamed:
 		return a, api.Malformed("%d named arguments, at most %d", head.Len, maxNamed)
 	}
+	a.named = slices.Grow(a.named, head.Len)
 	for range head.Len {
 		key, err := r.Next()
 		start := r.Pos()

@@ -54,6 +54,7 @@ func (x *exchange) batch() error {
 		return err
 	}
 	b.inbox.open(len(b.lines), x.hold.Sibling())
+	b.answers.text = make([]byte, 0, (len(b.lines)+1)*answerBytes)
 	b.submit()
 	return b.answerAll()
 }

@@ -42,6 +42,7 @@ type answer struct {
 	Call, Stream, Status, Index int
 	Value                       json.RawMessage
 	Error, Outcome, Event, ID   string
+	Waits                       bool
 	WaitMS                      int `json:"wait_ms"`
 }
 
@@ -365,8 +366,8 @@ func TestCommandWaitsWithoutItsSession(t *testing.T) {
 	withJobs(t, func(b batcher, _ *faulty) {
 		s, _ := b.open()
 		a := b.expect("422 waiting refused", s, `{"command":"take","seq":1,"may_wait":true}`)
-		if a[0].WaitMS != 90000 {
-			t.Errorf("got the limit %d ms, want 90000", a[0].WaitMS)
+		if !a[0].Waits || a[0].WaitMS != 90000 {
+			t.Errorf("got %#v, want a wait of 90000 ms", a[0])
 		}
 		b.expect("false", `{"await":"take","wait":"20s"}`)
 		next := b.start("/batch", getA, `{"await":"take","wait":"1h"}`)

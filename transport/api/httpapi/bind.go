@@ -22,7 +22,8 @@ type binding struct {
 // request returns what is sent to the machine.
 func (b *binding) request() []byte {
 	if b.isNamed {
-		return b.call.Append(nil)
+		const namesBytes = 64 // enough for most calls
+		return b.call.Append(make([]byte, 0, len(b.plain)+namesBytes))
 	}
 	return b.plain
 }

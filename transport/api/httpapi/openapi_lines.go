@@ -20,6 +20,7 @@ func manyCallsOperation(pattern string) object {
 		return object{"summary": "Closes a session, and drops its results."}
 	case "POST /v1/batch":
 		answer := object{"call": number, "value": object{}, "index": number, "wait_ms": number,
+			"waits":   object{"type": "boolean"},
 			"outcome": object{"enum": []string{refused, declined, applied, unknown}}}
 		maps.Copy(answer, failure)
 		return linesOperation("Carries out the call on each line, and answers each on a line.",

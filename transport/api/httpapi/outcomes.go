@@ -93,6 +93,7 @@ func (r *result) appendFailure(dst []byte, l *line) []byte {
 		switch {
 		case waits:
 			err = &core.Failure{Code: "waiting", Message: "the command waits for an event"}
+			dst = append(appendName(dst, "waits"), "true"...) // a script may fail with that code too
 			if ms > 0 {
 				dst = appendNumber(dst, "wait_ms", uint64(ms))
 			}
