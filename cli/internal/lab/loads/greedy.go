@@ -57,7 +57,7 @@ func Greedy(name string, odds int, ways, tables []rules.Way) whole.Part {
 	p := whole.Part{
 		Name: name, Kind: whole.Work, Odds: odds, Requires: []string{"access"},
 		Needs:       []whole.Trait{whole.Kept, whole.ExactClocks},
-		Causes:      []string{"routes_refused"},
+		Causes:      []string{"routes_refused", "keys_low"},
 		OnlyBecause: "keys, sessions, connections and memory are taken by a client's own requests",
 		Prepare:     l.prepare, Configure: l.configure, Start: l.start, Cure: l.cure,
 		Strikes: []whole.Strike{{Name: "a user takes all", Weight: 20, AtRest: true, Begin: l.strike}},

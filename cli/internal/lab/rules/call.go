@@ -16,10 +16,10 @@ import (
 type Request struct {
 	Function string
 	Args     []string // in JSON; other text only by Native and Redis
-	Names    []string // names of Args, HTTP only; nil: they are positional
+	Names    []string // names of Args, HTTP and Batch only; nil: they are positional
 	IsQuery  bool
 	IsStale  bool   // for a query; Redis ignores it
-	Key      string // the idempotency key; only Native, HTTP and gRPC send it
+	Key      string // the idempotency key; Redis and scripts do not send it
 	Token    string // default: that of the clients
 	Options  string // appended to the URL unchanged; HTTP only
 
@@ -209,6 +209,8 @@ func (c *caller) open(via Entrance, at Node) link {
 	switch via {
 	case Native, Pipeline:
 		return &nativeLink{w: c.w, address: at.API, seed: c.r.Uint64(), isBatched: via == Pipeline}
+	case Batch:
+		return newBatchLink(c.w.openHTTP(at.API), c.r.Uint64())
 	case GRPC:
 		return &grpcLink{w: c.w, address: at.API}
 	case Redis:

@@ -25,7 +25,7 @@ const (
 func (c *Crowd) CheckComingBack(skip func(time.Duration)) {
 	const early = 4 * time.Second
 	u, r := c.greedy, commandOf("blob", 0)
-	if u.via != Native && u.via != HTTP && u.via != GRPC {
+	if u.via != Native && u.via != HTTP && u.via != Batch && u.via != GRPC {
 		return
 	}
 	c.moveTo(&u, u.at)

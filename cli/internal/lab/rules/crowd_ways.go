@@ -55,7 +55,7 @@ func queryOf(function string, args ...any) Request {
 
 // Ways returns the ways that reach the default limits, and leave a small state.
 func Ways() []Way {
-	withOptions, withoutRetries := []Entrance{Native, HTTP, GRPC}, []Entrance{HTTP, GRPC}
+	withOptions, withoutRetries := []Entrance{Native, HTTP, Batch, GRPC}, []Entrance{HTTP, GRPC}
 	timed := append(APIs(), Route)
 	waiting := queryOf("counted", `"x"`)
 	waiting.AtLeast, waiting.Timeout = 1_000_000, time.Minute
@@ -87,7 +87,8 @@ func TableWays() []Way {
 
 // ShrunkWays returns the ways that need lower limits.
 func ShrunkWays() []Way {
-	keyed, raw, native := []Entrance{Native, HTTP, GRPC}, []Entrance{HTTP, Redis}, []Entrance{Native}
+	keyed := []Entrance{Native, HTTP, Batch, GRPC}
+	raw, native := []Entrance{HTTP, Redis}, []Entrance{Native}
 	followed := queryOf("large", 50_000)
 	followed.Follows, followed.Names = true, []string{"size"}
 	ways := []Way{

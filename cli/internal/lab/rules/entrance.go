@@ -14,6 +14,7 @@ type Entrance string
 const (
 	Native   Entrance = "native"
 	HTTP     Entrance = "HTTP"
+	Batch    Entrance = "batch" // by HTTP, in a session and beside other calls or streams
 	GRPC     Entrance = "gRPC"
 	Redis    Entrance = "Redis"    // it reaches the one machine that the Redis API serves
 	Pipeline Entrance = "pipeline" // within a batch, as the calls of a Redis pipeline are
@@ -26,7 +27,7 @@ const (
 // EchoService is the service of the entrance Answer. It has to answer each call with status 200.
 const EchoService = "echo"
 
-var protocols = []Entrance{Native, HTTP, GRPC, Redis}
+var protocols = []Entrance{Native, HTTP, Batch, GRPC, Redis}
 
 // Entrances returns all entrances.
 func Entrances() []Entrance { return append(APIs(), Route, Webhook, Timer, Answer) }
@@ -61,7 +62,7 @@ func (w *Workload) entrances() []Entrance {
 	case w.config.Entrance != "":
 		return []Entrance{w.config.Entrance}
 	case w.named() != "":
-		return []Entrance{Native, HTTP, GRPC}
+		return []Entrance{Native, HTTP, Batch, GRPC}
 	}
 	return protocols
 }

@@ -71,10 +71,10 @@ func (w *Workload) keepWriting(ctx context.Context, r *rand.Rand) {
 		switch {
 		case r.IntN(4) == 0:
 			c.call(via, c.anywhere(), read())
-		case (via == HTTP || via == GRPC) && r.IntN(2) == 0:
+		case (via == HTTP || via == Batch || via == GRPC) && r.IntN(2) == 0:
 			request.Key = request.ID
 			for range 1 + r.IntN(maxAttempts) {
-				c.call(pick(r, []Entrance{HTTP, GRPC}), c.anywhere(), request)
+				c.call(pick(r, []Entrance{HTTP, Batch, GRPC}), c.anywhere(), request)
 			}
 		default:
 			c.call(via, c.anywhere(), request)

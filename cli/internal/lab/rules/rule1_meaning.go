@@ -69,12 +69,12 @@ func (c *caller) callByNames(at Node) {
 		request.Function, request.ID = "quote", ""
 		request.IsQuery, request.IsStale = true, c.r.IntN(2) == 0
 	}
-	c.call(HTTP, at, request)
+	c.call(pick(c.r, []Entrance{HTTP, Batch}), at, request)
 }
 
 func checkMeaning(h *History, v *Verdict) {
 	for _, c := range h.Calls {
-		if c.Via == HTTP && c.Outcome != Unknown {
+		if (c.Via == HTTP || c.Via == Batch) && c.Outcome != Unknown {
 			v.judge("answers not cached", !c.MayCache, c.End, "the answer may be cached: %v", c)
 		}
 		kind, got := "values", c.Text

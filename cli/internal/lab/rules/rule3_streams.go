@@ -69,7 +69,7 @@ func (r *reader) checkMessage(m Message) {
 	if r.stream.Subject == Answers {
 		_, err = api.ParseVersion(m.ID)
 	}
-	if via := r.stream.Via; via == HTTP || via == GRPC {
+	if via := r.stream.Via; via == HTTP || via == Batch || via == GRPC {
 		r.judge("positions", err == nil, m.At, "says %s with the id %q", m.Kind, m.ID)
 	}
 	switch m.Kind {

@@ -40,7 +40,7 @@ func (w *Workload) keepChanging(ctx context.Context, r *rand.Rand) {
 		w.atEach(r, func(c *caller, n Node) {
 			request, via := request, pick(c.r, protocols)
 			request.IsStale = c.r.IntN(4) > 0
-			if request.Names != nil && via != Redis {
+			if request.Names != nil && via != Redis && via != Batch {
 				via = HTTP
 			}
 			c.call(via, n, request)

@@ -77,7 +77,7 @@ type streamer func(*Workload, context.Context, subscription, func(Message)) erro
 
 var streamers = map[Entrance]streamer{
 	Native: (*Workload).streamWatch, HTTP: (*Workload).streamHTTP, GRPC: (*Workload).streamGRPC,
-	Redis: (*Workload).streamRedis,
+	Redis: (*Workload).streamRedis, Batch: (*Workload).streamMany,
 }
 
 // errRefused marks the end of a stream by a final refusal.
@@ -99,6 +99,7 @@ func drawStreams(r *rand.Rand) []*Stream {
 		{Via: GRPC, Subject: pick(r, subjects)},
 		{Via: pick(r, positioned), Subject: pick(r, subjects), AtGateway: true},
 		{Via: HTTP, Subject: Answers, AtGateway: r.IntN(3) == 0},
+		{Via: Batch, Subject: pick(r, append(subjects, Answers)), AtGateway: r.IntN(3) == 0},
 		{Via: Redis, Subject: Events, AtGateway: r.IntN(3) == 0},
 	}
 }

@@ -18,7 +18,7 @@ func TestClientsOfOneMachineLeaveMemoryToOthers(t *testing.T) {
 		queries = { length = function(text) return #text end } }`
 	const limit = rules.LittleMemory
 	text := func(n int) string { return strconv.Quote(strings.Repeat("x", n)) }
-	for _, via := range []rules.Entrance{rules.HTTP, rules.GRPC, rules.Native} {
+	for _, via := range []rules.Entrance{rules.HTTP, rules.Batch, rules.GRPC, rules.Native} {
 		budget := core.NewBudget(limit)
 		small := func(c *server.Config) { c.Development.Budget = budget }
 		withHosting(t, Options{Nodes: 1, Script: script, Adjust: small}, func(t *testing.T, h hosting) {
