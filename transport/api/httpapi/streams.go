@@ -13,6 +13,9 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
+// substreamBytes is the memory for one of the streams of a request, mostly its stack.
+const substreamBytes = 8 << 10
+
 // streams serves the followed queries and watches on the lines of the body in one answer, until all
 // have ended. Each is a stream of api.Streams on a goroutine of its own, as if it had its own
 // request. The set is fixed, so no later request has to find this node: a client changes it by a
@@ -25,7 +28,7 @@ func (x *exchange) streams() error {
 	if len(lines) > maxLines {
 		return errManyLines
 	}
-	if err := x.hold.Take(len(lines)*streamBytes, len(lines)*streamBytes); err != nil {
+	if err := x.hold.Take(len(lines)*substreamBytes, len(lines)*substreamBytes); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(x.request.Context())
