@@ -188,3 +188,42 @@ func TestWhyReportsKeysBeforeTheyAreRefused(t *testing.T) {
 		f.wantAnswer("GET", f.api(1)+"/v1/cluster/why", "machine shop: the idempotency keys are nearly")
 	})
 }
+
+// The copy that has filled a node must not be refused when a proxy repeats it.
+func TestFullNodeRefusesOnlyCommandsThatWereNotApplied(t *testing.T) {
+	for code, adjust := range map[string]func(*server.Config){
+		core.CodeDiskFull: func(c *server.Config) {
+			c.StoreFS, c.DiskReserve = (&Disk{Size: 8 << 20}).Mount(c.Dir, c.Seed), 0
+		},
+		core.CodeMemoryFull: nil,
+	} {
+		withFleet(t, 1, adjust, func(t *testing.T, f *fleet) {
+			f.CreateMachine("shop", shelfOfTexts, 1)
+			if code == core.CodeMemoryFull {
+				f.Host(1).MemoryLimit.Store(8 << 20)
+			}
+			root := f.api(1) + shopPath
+			s := f.openSession(root)
+			put := func(seq int) (got string) {
+				for try := 0; try < 20 && (try == 0 || got == "busy declined"); try++ {
+					f.Pass(300 * time.Millisecond)
+					got = f.batch(root, s, inSession(seq, "put", fmt.Sprintf(`[%d,100000]`, seq)))
+				}
+				return got
+			}
+			seq, got := 1, put(1)
+			for ; got == `"stored"` && seq < 100; got = put(seq) {
+				seq++
+			}
+			for i := range 20 { // by then the leader keeps them out of the log
+				if got != code+" refused" {
+					t.Fatalf("command %d: got %s, want %s refused", seq+i, got, code)
+				}
+				got = put(seq + i + 1)
+			}
+			if got := put(seq - 1); got != `"stored"` {
+				t.Errorf("%s: the repetition of the last applied command got %s", code, got)
+			}
+		})
+	}
+}
