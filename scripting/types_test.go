@@ -106,3 +106,19 @@ func TestCheckWarnsOfIgnoredAnnotations(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestNamedTypesRefuseNoCall(t *testing.T) {
+	text := strings.NewReplacer("item string", "item Item", "integer # the count", "Item",
+		"id integer", "id 1|2").Replace(annotatedScript) + "---@alias Item string\n" + TypesDirective
+	m := annotatedMachine(t, text, NewestLanguage)
+	command, _ := EncodeCall("sell", 5)
+	query, _ := EncodeCall("get", "x")
+	if a, b := m.Admit(command), m.Query(query).Failure; a != nil || b != nil {
+		t.Errorf("got %v and %v", a, b)
+	}
+	found := Check(Source{Name: "a.lua", Text: []byte(text)})
+	if len(found) != 2 || !strings.HasPrefix(found[0].Error(), "a.lua:6: nodes do not check item,") ||
+		!strings.HasPrefix(found[1].Error(), "a.lua:19: nodes do not check id,") {
+		t.Errorf("got the warnings %v", found)
+	}
+}

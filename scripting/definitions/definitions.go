@@ -1,6 +1,8 @@
 // Package definitions (not meant for users) describes the functions that scripts and their tests
 // can call, in the format of the Lua language server. tidelock.lua is the source both of what
 // tidelock new writes for editors and of the reference docs/reference/functions.md.
+//
+// Typed reads the types of a script's own functions, for tidelock types.
 package definitions
 
 import _ "embed" // for the two files

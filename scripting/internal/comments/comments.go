@@ -61,7 +61,10 @@ func (f File) Header() string {
 
 // Annotate sets Doc, Annotations and Result of a function from its Line and Parameters. A comment
 // above a line with several functions belongs to none of them.
-func (f File) Annotate(fn *core.Function) (problems []Problem) {
+func (f File) Annotate(fn *core.Function) []Problem { return f.AnnotateWith(nil, fn) }
+
+// AnnotateWith is Annotate for types in the syntax of names.Parse.
+func (f File) AnnotateWith(names *valuetype.Names, fn *core.Function) (problems []Problem) {
 	hi := fn.Line - 1
 	if hi < 0 || hi >= len(f) {
 		return nil
@@ -78,7 +81,7 @@ func (f File) Annotate(fn *core.Function) (problems []Problem) {
 	}
 	fn.Doc, fn.Annotations = prose(f[lo:hi]), make([]core.Annotation, len(fn.Parameters))
 	for i := lo; i < hi; i++ {
-		if err := annotate(fn, strings.TrimSpace(f[i])); err != nil {
+		if err := annotate(names, fn, strings.TrimSpace(f[i])); err != nil {
 			problems = append(problems, Problem{i + 1, err.Error()})
 		}
 	}
@@ -86,10 +89,25 @@ func (f File) Annotate(fn *core.Function) (problems []Problem) {
 	return problems
 }
 
+// Explain returns the warning for a problem of Annotate, or "" if it needs none: a type that only
+// names.Parse knows is no mistake, but an argument of it is not checked.
+func (f File) Explain(names *valuetype.Names, fn core.Function, p Problem) string {
+	line := strings.TrimSpace(f[p.Line-1])
+	fn.Result, fn.Annotations = core.Annotation{}, make([]core.Annotation, len(fn.Parameters))
+	if !isComment(line) || annotate(names, &fn, line) != nil {
+		return "the annotation is ignored: " + p.Message
+	}
+	if found := parameter.FindStringSubmatch(line); found != nil {
+		return fmt.Sprintf("nodes do not check %s, whose type is only for tidelock types and "+
+			"editors; write the type out, or check the value in the function", found[1])
+	}
+	return ""
+}
+
 // annotate adds the annotation in a line, if there is one.
-func annotate(fn *core.Function, line string) (err error) {
+func annotate(names *valuetype.Names, fn *core.Function, line string) (err error) {
 	if found := result.FindStringSubmatch(line); found != nil && fn.Result.Type == "" {
-		fn.Result, err = annotation(found[1], false)
+		fn.Result, err = annotation(names, found[1], false)
 		return err
 	}
 	found := parameter.FindStringSubmatch(line)
@@ -100,13 +118,14 @@ func annotate(fn *core.Function, line string) (err error) {
 	if i < 0 {
 		return fmt.Errorf("%s has no parameter named %s", fn.Name, found[1])
 	}
-	fn.Annotations[i], err = annotation(found[3], found[2] != "")
+	fn.Annotations[i], err = annotation(names, found[3], found[2] != "")
 	return err
 }
 
 // annotation parses a type and the text after it.
-func annotation(text string, isOptional bool) (a core.Annotation, err error) {
-	t, doc, err := valuetype.Parse(text)
+func annotation(names *valuetype.Names, text string, isOptional bool) (core.Annotation, error) {
+	var a core.Annotation
+	t, doc, err := names.Parse(text)
 	if found := stated.FindStringSubmatch(doc); found != nil {
 		doc, a.Default = strings.TrimSuffix(doc, found[0]), toJSON(found[1])
 	}

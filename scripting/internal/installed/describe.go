@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
+	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
 // catalogue is the description of a script in the forms that requests need. It is not modified.
@@ -91,6 +92,7 @@ type describer struct {
 	files    map[string]comments.File
 	known    map[declaration]core.Function
 	problems []*bundle.ScriptError
+	declared *valuetype.Names // see the method names
 }
 
 // declaration is what the interpreter knows of the source of a function.
@@ -108,8 +110,9 @@ func (r *describer) function(kind script.Kind, name string, g script.Signature) 
 		lines := r.file(file)
 		f = core.Function{Name: name, Parameters: names, IsVariadic: g.Variadic, File: file, Line: line}
 		for _, p := range lines.Annotate(&f) {
-			r.problems = append(r.problems, bundle.Warn("ignored-annotation", file, p.Line,
-				"the annotation is ignored: "+p.Message))
+			if message := lines.Explain(r.names(), f, p); message != "" {
+				r.problems = append(r.problems, bundle.Warn("ignored-annotation", file, p.Line, message))
+			}
 		}
 		r.known[key] = f
 	}
@@ -123,6 +126,14 @@ func (r *describer) route(spec *names.RouteSpec) core.Route {
 	r.file(f.File).Annotate(&f) // the types of a route are for editors alone
 	return core.Route{Pattern: spec.Pattern, IsQuery: spec.IsQuery(), Webhook: spec.Webhook,
 		Headers: slices.Clone(spec.Headers), File: f.File, Line: f.Line, Doc: f.Doc}
+}
+
+// names returns the classes and aliases of the script, which it reads on first use.
+func (r *describer) names() *valuetype.Names {
+	if r.declared == nil {
+		r.declared = comments.Declare(r.sources).Names
+	}
+	return r.declared
 }
 
 func (r *describer) file(name string) comments.File {

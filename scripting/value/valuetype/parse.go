@@ -19,12 +19,7 @@ var (
 
 // Parse parses the type at the beginning of text, and returns the text after it.
 func Parse(text string) (t *Type, rest string, err error) {
-	p := &parser{rest: text}
-	t = p.union()
-	if p.err != nil {
-		return nil, text, p.err
-	}
-	return t, strings.TrimSpace(p.rest), nil
+	return (&parser{rest: text}).parse()
 }
 
 // OrAny returns the type that text begins with, or the type any if there is none.
@@ -40,6 +35,16 @@ type parser struct {
 	rest  string
 	parts int
 	err   error
+	names *Names // nil: the syntax of the function Parse
+}
+
+func (p *parser) parse() (t *Type, rest string, err error) {
+	text := p.rest
+	t = p.union()
+	if p.err != nil {
+		return nil, text, p.err
+	}
+	return t, strings.TrimSpace(p.rest), nil
 }
 
 func (p *parser) union() *Type {
@@ -56,10 +61,13 @@ func (p *parser) suffixed() *Type {
 		case p.accept("[]"):
 			p.count()
 			t = &Type{kind: array, parts: []*Type{t}}
-		case p.accept("?"):
-			t = t.OrNil()
-		default:
+		case !p.accept("?"):
 			return t
+		case p.names == nil:
+			t = t.OrNil()
+		default: // OrNil would read definitions, which may have a cycle until Names.Close
+			p.count()
+			t = t.or(&Type{name: "nil"})
 		}
 	}
 }
@@ -69,6 +77,9 @@ func (p *parser) primary() *Type {
 	if p.accept("(") {
 		defer p.expect(")")
 		return p.union()
+	}
+	if t := p.extended(); t != nil {
+		return t
 	}
 	if p.accept("{") {
 		return p.record()
@@ -110,8 +121,12 @@ func (p *parser) record() *Type {
 }
 
 func (p *parser) count() {
-	if p.parts++; p.parts > MaxParts {
-		p.fail("the type has more than %d parts", MaxParts)
+	limit := MaxParts
+	if p.names != nil {
+		limit = MaxNamedParts
+	}
+	if p.parts++; p.parts > limit {
+		p.fail("the type has more than %d parts", limit)
 	}
 }
 

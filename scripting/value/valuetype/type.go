@@ -10,6 +10,9 @@
 //	T[]                      an array
 //	table<K, V>              a table with keys and values of these types
 //	{ name: A, note?: B }    a table with these fields and no others
+//
+// Names.Parse also knows the classes and aliases of a script. Nodes never check arguments against
+// those, because they accepted any value for such an annotation before they could read it.
 package valuetype
 
 import (
@@ -20,9 +23,10 @@ import (
 // Type is a parsed type. It is immutable.
 type Type struct {
 	kind  kind
-	name  string   // the name of a basic type, or the string of a literal
-	parts []*Type  // element; key and value; alternatives; types of the fields
+	name  string   // of a basic or named type, or the text of a literal or constant
+	parts []*Type  // element; key and value; alternatives; types of the fields; definition
 	names []string // field names
+	docs  []string // the comment of a named type, or none or one for each field
 }
 
 type kind uint8
@@ -34,12 +38,14 @@ const (
 	dictionary
 	record
 	union // its parts are no unions
+	constant
+	named
 )
 
 // IsOptional reports whether nil has the type.
 func (t *Type) IsOptional() bool {
 	return t.is("nil") || t.is("any") ||
-		t.kind == union && slices.ContainsFunc(t.parts, (*Type).IsOptional)
+		(t.kind == union || t.kind == named) && slices.ContainsFunc(t.parts, (*Type).IsOptional)
 }
 
 // Literals returns the strings that the type lists.
@@ -56,13 +62,10 @@ func (t *Type) Literals() (list []string) {
 func (t *Type) String() string {
 	var list []string
 	switch t.kind {
-	case basic:
+	case basic, constant, named:
 		return t.name
 	case literal:
-		if strings.Contains(t.name, `"`) {
-			return "'" + t.name + "'"
-		}
-		return `"` + t.name + `"`
+		return quote(t.name)
 	case array:
 		if t.parts[0].kind == union {
 			return "(" + t.parts[0].String() + ")[]"
@@ -72,7 +75,7 @@ func (t *Type) String() string {
 	for i, part := range t.parts {
 		list = append(list, part.String())
 		if t.kind == record {
-			list[i] = t.names[i] + ": " + list[i]
+			list[i] = fieldKey(t.names[i]) + ": " + list[i]
 		}
 	}
 	switch {
@@ -84,6 +87,20 @@ func (t *Type) String() string {
 		return list[0] + "?"
 	}
 	return strings.Join(list, "|")
+}
+
+func quote(text string) string {
+	if strings.Contains(text, `"`) {
+		return "'" + text + "'"
+	}
+	return `"` + text + `"`
+}
+
+func fieldKey(name string) string {
+	if name != "" && identifier.FindString(name) == name {
+		return name
+	}
+	return "[" + quote(name) + "]"
 }
 
 // OrNil returns the type t?.

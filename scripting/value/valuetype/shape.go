@@ -1,0 +1,58 @@
+package valuetype
+
+// Shape is the outermost level of a type, for translating it to another language. Exactly one of
+// Basic, Literal, Constant, Element, Fields, Alternatives and Name is set.
+type Shape struct {
+	Basic        string  // any, nil, boolean, integer, number, string or table
+	Literal      *string // a string that is the only value
+	Constant     string  // true, false or an integer that is the only value
+	Key, Element *Type   // of a dictionary; an array has no Key
+	Fields       []Field // of a record; the type of an optional one has IsOptional
+	Alternatives []*Type // of a union
+
+	Name, Doc  string // of a class or an alias
+	Definition *Type  // what Name stands for
+}
+
+// Shape returns the outermost level of the type.
+func (t *Type) Shape() (s Shape) {
+	switch t.kind {
+	case basic:
+		s.Basic = t.name
+	case literal:
+		s.Literal = new(t.name)
+	case constant:
+		s.Constant = t.name
+	case array:
+		s.Element = t.parts[0]
+	case dictionary:
+		s.Key, s.Element = t.parts[0], t.parts[1]
+	case union:
+		s.Alternatives = append(s.Alternatives, t.parts...)
+	case named:
+		s.Name, s.Doc, s.Definition = t.name, t.docs[0], t.parts[0]
+	case record:
+		for i, name := range t.names {
+			s.Fields = append(s.Fields, Field{Name: name, Type: t.parts[i]})
+			if t.docs != nil {
+				s.Fields[i].Doc = t.docs[i]
+			}
+		}
+	}
+	return s
+}
+
+// Resolved returns the alternatives of the type, with those of its definition for each name.
+func (t *Type) Resolved() (list []*Type) {
+	for _, part := range t.alternatives() {
+		if part.kind == named {
+			list = append(list, part.parts[0].Resolved()...)
+		} else {
+			list = append(list, part)
+		}
+	}
+	return list
+}
+
+// WithoutNil returns the type without its alternative nil, unless that is the only one.
+func (t *Type) WithoutNil() *Type { return t.withoutNil() }
