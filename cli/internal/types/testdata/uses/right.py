@@ -1,0 +1,48 @@
+"""Calls that mypy accepts, with the results that a node gives."""
+
+import asyncio
+import sys
+
+import tidelock
+from of_testdata_awkward import AsyncAwkwardClient, AwkwardClient, Json, ShopMap_, Tree
+
+a = AwkwardClient(tidelock.Client(sys.argv[1]))
+first = ["k", 1, "f", True, "i", ""]
+assert a.put(key="k", self_=1, from_="f", wait=True, idempotency_key="i", wait_=1) == first
+assert a.put("k", 1, "f", True, "i", idempotency_key_="py") == first
+try:
+    a.put("other", 1, None, True, idempotency_key_="py")
+    sys.exit("the idempotency key was not sent")
+except tidelock.Refused as error:
+    assert error.code == "key_reused"
+assert a.get_user(user_id_=1, user_id="b") == "snake 1b" and a.get_user_() == "camel"
+assert [a.init(), a.follow_put(), a.query_put()] == ["__init__", "follow_put", "query_put"]
+assert a.int_(int_=3, str_=["s"]) == 3
+assert a.import_("a", 2, "b", True) == ["a", 2, "b", True]
+a.constructor(1, 2)
+json: Json = {"a": [1, {"b": "c"}]}
+assert a.class_(json, this='a "quoted" */ \\n') == json
+
+tree: Tree = {"value": 1, "children": [{"value": 2, "children": []}]}
+table: ShopMap_ = {"from": "f", "content-type": "t", "__secret": 1, "str": "s", "private": True}
+answer = a.client_(tree, table, counts={"a": 1}, list=["a"])
+assert answer["ok"] is True and answer["tags"]["a"] == 3
+assert a.async_({7: "x"}, by_level={"low": [{"n": 1}]}) == {7: "x"}
+assert a.async_({1: "x"}, matrix=[[1, "a"]]) == ["x"]
+
+assert a.query_put_("r", read_="stale")["read"] == "r"
+with a.follow_put_("f") as results:
+    assert next(results)["read"] == "f"
+
+
+async def main() -> None:
+    async with tidelock.AsyncClient(sys.argv[1]) as client:
+        b = AsyncAwkwardClient(client)
+        assert await b.put("k", 1, "f", True, "i") == first
+        assert (await b.query_put_("r"))["read"] == "r"
+        async for result in b.follow_put_("f"):
+            assert result["read"] == "f"
+            break
+
+
+asyncio.run(main())

@@ -1,0 +1,35 @@
+// Calls that tsc accepts, with the results that a node gives.
+import { Client } from "tidelock";
+import { AwkwardClient, type Json, type Tree } from "./of_testdata_awkward.js";
+
+function same(got: unknown, want: unknown): void {
+  const [a, b] = [JSON.stringify(got), JSON.stringify(want)];
+  if (a !== b) throw new Error(`got ${a}, want ${b}`);
+}
+
+export async function main(url: string): Promise<void> {
+  const a = await new AwkwardClient(new Client(url));
+  const first = ["k", 1, "", true, "i", ""];
+  same(await a.put({ key: "k", self: 1, wait: true, idempotency_key: "i" }, { key: "ts" }), first);
+  same([await a.getUser(), await a.getUser_({ userId: 1, user_id: "b" })], ["camel", "snake 1b"]);
+  same([await a.then_(), await a.followPut(), await a.queryPut()], ["then", "follow_put", "query_put"]);
+  same(await a.constructor_([1, 2]), null);
+  same(await a.import(["a", 2, "b", true]), ["a", 2, "b", true]);
+  const json: Json = { a: [1, { b: "c" }] };
+  same(await a.class({ new: json, this: -1 }), json);
+
+  const tree: Tree = { value: 1, children: [{ value: 2, children: [] }] };
+  const map = { from: "f", "content-type": "t", __secret: 1, str: "s", private: true };
+  const answer = await a.client_({ tree, map, counts: { a: 1 }, list: ["a"], promise: null });
+  same(answer.ok && answer.tags.a, 3);
+  const byId = await a.async({ by_id: new Map([[7, "x"]]), by_level: { low: [{ n: 1 }] } });
+  same(byId instanceof Map && byId.get(7), "x");
+  same(await a.async({ by_id: new Map([[1, "x"]]), matrix: [[1, "a"]] }), ["x"]);
+
+  same((await a.queryPut_({ read: "r" }, { read: "stale" })).read, "r");
+  for await (const result of a.followPut_({ read: "f" })) {
+    same(result.read, "f");
+    break;
+  }
+  await a.client.close();
+}
