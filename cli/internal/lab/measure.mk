@@ -20,6 +20,19 @@ table: ## logic, sessions, HTTP and Redis beside other systems; needs h2load, Re
 tarantool: ## a shop beside Tarantool; needs h2load, tarantool: FLAGS=
 	$(COMPARE) tarantool $(OURS) -docs '$(PAGE)' $(FLAGS)
 
+clients: $(DIR)/node-pg/usr/share/nodejs/pg ## Python and JavaScript beside PostgreSQL; needs postgresql, python3-psycopg: FLAGS=
+	NODE_PATH='$(<D)' go run ./cli/internal/lab/clients table $(OURS) $(FLAGS)
+
+# Debian's node-pg is only unpacked, because installing it would replace a Node from another source.
+$(DIR)/node-pg/usr/share/nodejs/pg:
+	mkdir -p '$(DIR)/node-pg' && cd '$(DIR)/node-pg' && \
+		apt-get download node-pg node-split2 node-xtend node-readable-stream && \
+		for package in *.deb; do dpkg -x "$$package" .; done
+
+endurance: ## Python and JavaScript through nginx, while leaders of 512 MiB are killed: CALLS=3000000 LIMIT=1h
+	go run ./cli/internal/lab/clients endurance -program '$(CURDIR)/tidelock' -dir '$(DIR)' \
+		-calls $(or $(CALLS),3000000) -limit $(or $(LIMIT),1h)
+
 apis: ## HTTP, gRPC, the gateway, TLS and access control; needs h2load
 	$(COMPARE) apis $(OURS)
 

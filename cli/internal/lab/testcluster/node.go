@@ -200,6 +200,16 @@ func (n *Node) Signal(s syscall.Signal) error {
 	return n.process.Signal(s)
 }
 
+// Resident returns the bytes of memory that the process has now, or zero if it is not started.
+func (n *Node) Resident() int64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.process == nil {
+		return 0
+	}
+	return Resident(n.process.PID())
+}
+
 // PID returns the id of the process, which must have been started.
 func (n *Node) PID() int {
 	n.mu.Lock()

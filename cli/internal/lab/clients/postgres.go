@@ -1,0 +1,127 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"syscall"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
+)
+
+// schema is bank.lua in SQL. It needs the number of accounts.
+const schema = `create table balances (id int primary key, n bigint) with (fillfactor = 70);
+insert into balances select i, 1000000 from generate_series(1, %d) i;
+create function transfer(a int, b int, amount int) returns text language plpgsql as $$ begin
+  update balances set n = n - amount where id = a and n >= amount;
+  if not found then raise 'no_funds'; end if;
+  update balances set n = n + amount where id = b;
+  return 'OK';
+end $$;`
+
+// postgres is a primary and two standbys, of which one must sync each commit.
+type postgres struct {
+	programs, dir string
+	ports         []int // the primary's is the first
+	servers       []server
+}
+
+// start starts the servers. The caller calls stop, also after an error.
+func (pg *postgres) start(ctx context.Context, o options) (err error) {
+	pg.programs, pg.dir = o.postgres, filepath.Join(o.dir, "postgres")
+	if pg.ports, err = testcluster.FreePorts(nodes); err != nil {
+		return err
+	}
+	if err := pg.makeDir(ctx); err != nil {
+		return err
+	}
+	if err := pg.add(ctx, "initdb", "-A", "trust", "-U", "postgres", "--no-sync"); err != nil {
+		return err
+	}
+	if err := pg.await(ctx, "select 1", "1"); err != nil {
+		return err
+	}
+	if _, err := pg.sql(ctx, fmt.Sprintf(schema, accounts), "vacuum analyze"); err != nil {
+		return err
+	}
+	for range nodes - 1 {
+		if err := pg.add(ctx, append(pg.client("pg_basebackup"), "-c", "fast", "-R")...); err != nil {
+			return err
+		}
+	}
+	if _, err := pg.sql(ctx, "alter system set synchronous_standby_names = 'ANY 1 (*)'",
+		"select pg_reload_conf()"); err != nil {
+		return err
+	}
+	return pg.await(ctx, "select count(*) from pg_stat_replication where sync_state = 'quorum'", "2")
+}
+
+func (pg *postgres) stop() {
+	for _, s := range pg.servers {
+		s.stop()
+	}
+}
+
+// makeDir makes a directory that the user of the servers owns.
+func (pg *postgres) makeDir(ctx context.Context) error {
+	if err := os.Mkdir(pg.dir, 0o700); err != nil || os.Geteuid() != 0 {
+		return err
+	}
+	if err := os.Chmod(filepath.Dir(pg.dir), 0o711); err != nil {
+		return err
+	}
+	_, err := output(exec.CommandContext(ctx, "chown", "postgres", pg.dir))
+	return err
+}
+
+// add makes the data directory of the next server with a program, and starts the server.
+func (pg *postgres) add(ctx context.Context, words ...string) error {
+	port := pg.ports[len(pg.servers)]
+	data := filepath.Join(pg.dir, strconv.Itoa(port))
+	if _, err := output(pg.command(ctx, append(words, "-D", data)...)); err != nil {
+		return err
+	}
+	c := pg.command(context.WithoutCancel(ctx), "postgres", "-D", data, "-p", strconv.Itoa(port),
+		"-h", "127.0.0.1", "-k", "")
+	s, err := serve(ctx, c, syscall.SIGQUIT, data+".log", port)
+	if err == nil {
+		pg.servers = append(pg.servers, s)
+	}
+	return err
+}
+
+// await waits until a query has a result.
+func (pg *postgres) await(ctx context.Context, query, want string) error {
+	return testcluster.Await(ctx, query+" = "+want, func() bool {
+		got, _ := pg.sql(ctx, query) // the server may still be starting
+		return got == want
+	})
+}
+
+func (pg *postgres) sql(ctx context.Context, statements ...string) (string, error) {
+	words := append(pg.client("psql"), "-XqAt", "-v", "ON_ERROR_STOP=1")
+	for _, s := range statements {
+		words = append(words, "-c", s)
+	}
+	return output(pg.command(ctx, words...))
+}
+
+// client returns a program with the flags that connect it to the primary.
+func (pg *postgres) client(name string) []string {
+	return []string{name, "-h", "127.0.0.1", "-p", strconv.Itoa(pg.ports[0]), "-U", "postgres"}
+}
+
+// command returns a command for one of PostgreSQL's programs, which refuse to run as root.
+func (pg *postgres) command(ctx context.Context, words ...string) *exec.Cmd {
+	words = append([]string{filepath.Join(pg.programs, words[0])}, words[1:]...)
+	if os.Geteuid() == 0 {
+		words = append([]string{"setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"},
+			words...)
+	}
+	c := exec.CommandContext(ctx, words[0], words[1:]...)
+	c.Dir = pg.dir
+	return c
+}
