@@ -34,6 +34,16 @@ cp python/tests/*.py javascript/test/* "$work"
 	done
 )
 
+echo "the callers of make measure"
+cp -r ../../cli/internal/lab/clients/callers python/.flake8 "$work"
+(
+	cd "$work"
+	flake8 callers
+	PYTHONPATH=site mypy --strict --python-version 3.8 callers/*.py
+	tsc --strict --target es2019 --lib es2020,dom --moduleResolution node --outDir lint/callers callers/*.ts
+	NODE_PATH=/usr/share/nodejs eslint --format unix lint/callers
+)
+
 cd ../..
 if [ -z "${TIDELOCK_OLD:-}" ]; then
 	echo "build $1"
@@ -44,4 +54,4 @@ if [ -z "${TIDELOCK_OLD:-}" ]; then
 		CGO_ENABLED=0 GOFLAGS=$flags go build -o "$TIDELOCK_OLD" ./cli/raft-node ./cli/raft-client)
 fi
 TIDELOCK_SDK=$work go test -count=1 -vet=off -timeout 15m -tags sdk -run "^TestSDK${RUN:-}" \
-	./cli/internal/lab/e2e
+	./cli/internal/lab/e2e ./cli/internal/types
