@@ -44,7 +44,8 @@ type builtIn struct {
 func builtIns() []builtIn {
 	return []builtIn{
 		{"kv", NewestKV, 7, []func() Source{KV, Default}, nil},
-		{"redis", NewestRedis, 7, []func() Source{Redis}, []string{secondRedis, thirdRedis}},
+		{"redis", NewestRedis, 7, []func() Source{Redis},
+			[]string{secondRedis, thirdRedis, fourthRedis}},
 	}
 }
 

@@ -16,6 +16,9 @@ const secondRedis = "d52402ed04134bfb1a0500a2da00ad9710177bffe8c16b4bed958506de8
 // thirdRedis is that of version 3, which release 0.4 installs.
 const thirdRedis = "fa4359e609732586c1d296db9946929143d17b5b4c0855aaa4a18918183dff8a"
 
+// fourthRedis is that of version 4, which release 0.5 installs.
+const fourthRedis = "a6c37815a57f51477cf95e158623e180f93cbeb4f6b7fcd6c259d04d62495dd8"
+
 // NewestRedis is the machine that has the commands of Redis. It needs version 7 of the language,
 // and version 9 to delete any number of elements and to serve consumers at a size limit.
 // Replicas take its text from the log, so it may change from version to version.

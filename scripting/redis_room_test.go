@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -207,7 +208,29 @@ func TestManyMembersAreRemovedWithTheLongOnes(t *testing.T) {
 }
 
 func TestNewestRedisTakesOverFromTheThirdAndBack(t *testing.T) {
-	file, err := os.Open("testdata/redis3.lua.gz")
+	l := installedIn(t, retired(t, "redis3"), 8)
+	l.redis("rpush l a b c")
+	l.redis("del l2")
+	l.call("eval", "return 3", 0)
+	l.limitTo(0)
+	push, err := EncodePushIn(NewestRedis(), l.installed.Load().Hash, NewestLanguage)
+	l.want(must(t, push, err), `{"hash"`)
+	l.call("eval", "return 4", 0)
+	for _, version := range []int{5, 3} {
+		l.say("lrange l 0 -1", `["a","b","c"]`)
+		l.say(fmt.Sprintf("evalsha %x 0", sha1.Sum([]byte("return 3"))), "3")
+		l.say(fmt.Sprintf("evalsha %x 0", sha1.Sum([]byte("return 4"))), "4")
+		if l.Version() != version {
+			t.Errorf("got version %d, want %d", l.Version(), version)
+		}
+		l.do(rollbackOf(t, l.Machine))
+	}
+}
+
+// retired returns a released version of a built-in machine that is no longer installed.
+func retired(t *testing.T, name string) Source {
+	t.Helper()
+	file, err := os.Open("testdata/" + name + ".lua.gz")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -218,23 +241,50 @@ func TestNewestRedisTakesOverFromTheThirdAndBack(t *testing.T) {
 	}
 	text, err := io.ReadAll(r)
 	if _, ok := Successor(sha256.Sum256(text)); err != nil || !ok {
-		t.Fatalf("version 3 has no successor (error %v)", err)
+		t.Fatalf("%s has no successor (error %v)", name, err)
 	}
-	l := installedIn(t, Source{Name: "redis.lua", Text: text}, 8)
-	l.redis("rpush l a b c")
-	l.redis("del l2")
-	l.call("eval", "return 3", 0)
-	l.limitTo(0)
-	push, err := EncodePushIn(NewestRedis(), l.installed.Load().Hash, NewestLanguage)
-	l.want(must(t, push, err), `{"hash"`)
-	l.call("eval", "return 4", 0)
-	for _, version := range []int{4, 3} {
-		l.say("lrange l 0 -1", `["a","b","c"]`)
-		l.say(fmt.Sprintf("evalsha %x 0", sha1.Sum([]byte("return 3"))), "3")
-		l.say(fmt.Sprintf("evalsha %x 0", sha1.Sum([]byte("return 4"))), "4")
-		if l.Version() != version {
-			t.Errorf("got version %d, want %d", l.Version(), version)
+	return Source{Name: name + ".lua", Text: text}
+}
+
+func TestRedisDropsTheScriptThatWasUsedLeastRecently(t *testing.T) {
+	l := installedIn(t, retired(t, "redis4"), 9)
+	name := func(n int) string { return fmt.Sprintf("%x", sha1.Sum(fmt.Append(nil, "return ", n))) }
+	eval := func(from, to int) {
+		for n := from; n <= to; n++ {
+			l.want(encode(t, "eval", fmt.Sprint("return ", n), 0), fmt.Sprint(n))
 		}
-		l.do(rollbackOf(t, l.Machine))
 	}
+	wantKept := func(want string, numbers ...int) {
+		t.Helper()
+		args := []any{"exists"}
+		for _, n := range numbers {
+			args = append(args, name(n))
+		}
+		if got := l.call("script", args...); got != want {
+			t.Errorf("scripts %v: got %s, want %s", numbers, got, want)
+		}
+	}
+	eval(1, 500)
+	l.want(l.pushNewest(NewestRedis()), `{"hash"`)
+	l.say("evalsha "+name(1)+" 0", "1")
+	eval(2, 2)
+	before := l.live.Sizes()
+	digest := l.Digest()
+	l.say("evalsha "+name(1)+" 0", "1")
+	if l.Digest() != digest {
+		t.Error("a script was renewed twice without a new one between")
+	}
+	eval(501, 502)
+	wantKept("[true,true,false,false,true]", 1, 2, 3, 4, 5)
+	for n := 503; n < 1100; n++ {
+		eval(n, n)
+		l.say("evalsha "+name(1)+" 0", "1")
+	}
+	wantKept("[true,false,false,true]", 1, 2, 600, 601)
+	if got := l.live.Sizes(); !maps.Equal(got, before) {
+		t.Errorf("got the sizes %v, want %v", got, before)
+	}
+	l.want(rollbackOf(t, l.Machine), `{"hash"`)
+	eval(2000, 2000)
+	wantKept("[true,false,true]", 1, 601, 602)
 }

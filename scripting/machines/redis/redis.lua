@@ -62,7 +62,7 @@ end
 
 return {
   name = "redis",
-  version = 4,
+  version = 5,
   limits = { steps = 50000000, bytes = 512 * 1024 * 1024 },
   commands = db.commands,
   queries = db.queries,

@@ -94,12 +94,15 @@ function commands.eval(script, numkeys, ...)
   return evaluate(script, numkeys, { ... })
 end
 
-local function recall(sha)
-  return cache.get(sha:lower()) or fail("noscript", "No matching script. Please use EVAL.")
+local function recall(find, sha)
+  return find(sha:lower()) or fail("noscript", "No matching script. Please use EVAL.")
 end
 
-function commands.evalsha(sha, numkeys, ...) return evaluate(recall(sha), numkeys, { ... }) end
-function queries.evalsha_ro(sha, numkeys, ...) return evaluate(recall(sha), numkeys, { ... }, true) end
+function commands.evalsha(sha, numkeys, ...) return evaluate(recall(cache.use, sha), numkeys, { ... }) end
+
+function queries.evalsha_ro(sha, numkeys, ...)
+  return evaluate(recall(cache.get, sha), numkeys, { ... }, true)
+end
 
 local subcommands = {}
 
