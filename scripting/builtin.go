@@ -18,9 +18,13 @@ var exactKV []byte
 //go:embed machines/first/kv.lua
 var firstKV []byte
 
+// secondKV is the SHA-256 of version 2 of NewestKV, which releases 0.3 to 0.5 install.
+const secondKV = "543df98c1803a65cb0667dd3c84ac33bb172bac32b54e69c8ce490819f4cc874"
+
 // NewestKV is the machine that a node installs in a new log when no other is asked for: a map from
 // keys to values, with times to live, revisions, transactions and locks. It needs version 7 of the
-// language. Replicas take its text from the log, so it may change from version to version.
+// language, and version 10 to keep empty objects and null in objects. Replicas take its text from
+// the log, so it may change from version to version.
 func NewestKV() Source { return Source{Name: "kv.lua", Text: slices.Clone(newestKV)} }
 
 // KV is version 1 of NewestKV, which runs in all versions of the language. A node installs it while
@@ -43,7 +47,7 @@ type builtIn struct {
 
 func builtIns() []builtIn {
 	return []builtIn{
-		{"kv", NewestKV, 7, []func() Source{KV, Default}, nil},
+		{"kv", NewestKV, 7, []func() Source{KV, Default}, []string{secondKV}},
 		{"redis", NewestRedis, 7, []func() Source{Redis},
 			[]string{secondRedis, thirdRedis, fourthRedis}},
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 )
 
 // The limits of a call.
@@ -23,6 +24,16 @@ var ErrCall = errors.New("scripting: not a call")
 // value.FromAny encodes. Names that begin with @ are reserved for the machine. Errors wrap ErrCall
 // or value.ErrInvalid.
 func EncodeCall(name string, args ...any) ([]byte, error) {
+	return EncodeCallIn(OldestLanguage, name, args...)
+}
+
+// EncodeCallIn is EncodeCall for a script in a version of the language. From version 10 on it keeps
+// empty maps, and nil in maps, as value.FromAnyExact does.
+func EncodeCallIn(language uint32, name string, args ...any) ([]byte, error) {
+	encode := value.FromAny
+	if language >= jsonvalue.ExactFrom {
+		encode = value.FromAnyExact
+	}
 	if !script.IsName(strings.TrimPrefix(name, "@")) || len(args) > MaxArguments {
 		return nil, fmt.Errorf("%w: '%s' with %d arguments, at most %d", ErrCall, name, len(args),
 			MaxArguments)
@@ -30,7 +41,7 @@ func EncodeCall(name string, args ...any) ([]byte, error) {
 	data := value.AppendString(value.AppendArray(nil, 1+len(args)), name)
 	for i, arg := range args {
 		var err error
-		if data, err = value.FromAny(data, arg); err != nil {
+		if data, err = encode(data, arg); err != nil {
 			return nil, fmt.Errorf("encode argument %d of %s: %w", i+1, name, err)
 		}
 	}

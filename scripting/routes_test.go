@@ -44,9 +44,11 @@ type routed struct {
 	ms    int64
 }
 
-func newRouted(t testing.TB, text string) *routed {
+func newRouted(t testing.TB, text string) *routed { return newRoutedIn(t, text, 8) }
+
+func newRoutedIn(t testing.TB, text string, language uint32) *routed {
 	m, err := scripting.New(scripting.Source{Name: "r.lua", Text: []byte(text)},
-		scripting.Config{Language: 8})
+		scripting.Config{Language: language})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -453,6 +455,21 @@ return { name = "rows", version = 1, commands = { idle = function() end }, route
 		data, _ := m.encode("POST /put", "new", "new")
 		if f := m.submit(data).Failure; (f == nil) != (limit == "none") {
 			t.Errorf("%s: got %v for a new row", limit, f)
+		}
+	}
+}
+
+func TestDeclaredTypeDecidesInTheBodyOfARoute(t *testing.T) {
+	m := newRoutedIn(t, `return { name = "r", version = 1, routes = {
+		---@return { body: { prefs: table<string, string>, tags: string[] } }
+		["GET /a"] = function() return { body = { prefs = {}, tags = {} } } end,
+		["PATCH /a"] = json.with_nulls(function(r) return { body = json.decode(r.body) } end),
+	} }`, 10)
+	for _, c := range [][3]string{
+		{"GET /a", "", `{"prefs":{},"tags":[]}`}, {"PATCH /a", `{"a":null}`, `{"a":null}`},
+	} {
+		if got := m.request(c[0], c[1], "").Body; string(got) != c[2] {
+			t.Errorf("%s: got %s, want %s", c[0], got, c[2])
 		}
 	}
 }

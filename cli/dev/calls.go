@@ -92,7 +92,7 @@ func (s *shell) request(ctx context.Context, words []string) (r client.Request, 
 	}
 	if err == nil {
 		r.Kind, r.Credentials = c.Kind, devcluster.As(s.user, s.claims)
-		r.Data, err = scripting.EncodeCall(c.Name, c.Args...)
+		r.Data, err = scripting.EncodeCallIn(d.Language, c.Name, c.Args...)
 	}
 	return r, exit.Mark(err, exit.ErrUsage)
 }

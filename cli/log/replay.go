@@ -244,7 +244,8 @@ func (p *player) ask(o Options) error {
 }
 
 func (p *player) query(o Options, c connect.Call) error {
-	request, err := scripting.EncodeCall(c.Name, c.Args...)
+	d, _ := p.description() // a machine without one gets the plain form
+	request, err := scripting.EncodeCallIn(d.Language, c.Name, c.Args...)
 	if err != nil {
 		return exit.Mark(err, exit.ErrUsage)
 	}

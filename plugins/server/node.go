@@ -23,6 +23,7 @@ import (
 type Node struct {
 	service core.Service // nil until the node serves clients
 	host    core.Host    // the service of core.DefaultMachine
+	machine *api.Machine // service, for its method Fit
 	addr    string
 	stop    context.CancelFunc
 	done    chan struct{}
@@ -40,6 +41,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 		defer stop()
 		*n.err = run(ctx, c, func(service core.Service, addr string) {
 			n.service, n.host, n.addr = service, service.(core.Host), addr
+			n.machine = &api.Machine{Service: service}
 			close(started)
 		})
 	}()
@@ -102,6 +104,7 @@ func (n *Node) Machine(ctx context.Context, name string) (*Node, error) {
 		case <-time.After(pause):
 		}
 	}
+	on.machine = &api.Machine{Service: on.service}
 	return &on, nil
 }
 
@@ -121,13 +124,16 @@ func (n *Node) Query(ctx context.Context, query string, args ...any) (any, error
 func (n *Node) call(
 	ctx context.Context, kind core.RequestKind, name string, args []any,
 ) (any, error) {
-	data, err := scripting.EncodeCall(name, args...)
-	switch { // EncodeCall comes first, because it takes a json.Number, and drops nil from a map
+	data, err := scripting.EncodeCallIn(scripting.NewestLanguage, name, args...)
+	switch { // EncodeCall comes first, because it takes a json.Number, and nil in any map
 	case errors.Is(err, value.ErrInvalid) && kind == core.RequestQuery:
 		return tidelock.Query[any](ctx, n, name, args...)
 	case errors.Is(err, value.ErrInvalid):
 		return tidelock.Call[any](ctx, n, name, args...)
 	case err != nil:
+		return nil, err
+	}
+	if data, err = n.machine.Fit(ctx, &api.Options{Timeout: api.MaxTimeout}, data); err != nil {
 		return nil, err
 	}
 	reply, err := n.Do(ctx, core.Request{Kind: kind, Data: data})

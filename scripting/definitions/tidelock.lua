@@ -558,7 +558,7 @@ function timer.cancel(id) end
 -- ```
 
 ---@class tidelock.json
----@field null any stands for null in an array
+---@field null any stands for null in an array, and with `json.with_nulls` in an object
 json = {}
 
 --- Returns compact JSON with sorted keys. A byte that is not UTF-8 becomes U+FFFD.
@@ -576,6 +576,14 @@ function json.decode(text, options) end
 --- Returns a table that encodes as `{}` while it is empty.
 ---@return table
 function json.object() end
+
+--- Returns `f`, which then sees `null` in objects as `json.null`: in its arguments, in rows, and from `json.decode`.
+--- With `depth = 2`, an argument's own fields that are `null` stay `nil`. Call it while the script loads.
+---@generic F: function
+---@param f F a command, query, route or function of `internal` or `convert`
+---@param options? { depth: integer }
+---@return F
+function json.with_nulls(f, options) end
 
 msgpack = {}
 

@@ -135,11 +135,16 @@ type Rules struct {
 	// TypedBounds makes the method remove of maps fail for a bound or prefix of a type that no row
 	// has there. Otherwise it deletes all rows or none.
 	TypedBounds bool
+
+	// KeptJSON keeps an empty object one in rows, timers and events, lets the declared type of a
+	// result decide on its empty tables, and defines json.with_nulls. Otherwise a stored {} comes back
+	// as [].
+	KeptJSON bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
 func RulesOf(version uint32) Rules {
-	since7, since8, since9 := version >= 7, version >= 8, version >= 9
+	since7, since8, since9, since10 := version >= 7, version >= 8, version >= 9, version >= 10
 	return Rules{
 		WholeLists:    since7,
 		FrozenModules: since7,
@@ -174,8 +179,9 @@ func RulesOf(version uint32) Rules {
 		AnyText:         since9,
 		EveryRun:        since9,
 
-		SiblingOptions: version >= 10,
-		TypedBounds:    version >= 10,
+		SiblingOptions: since10,
+		TypedBounds:    since10,
+		KeptJSON:       since10,
 	}
 }
 

@@ -80,6 +80,7 @@ func (f *File) Run(test Test, print func(line string)) error {
 	class := &lua.Class{Methods: s.vm.Library(r.methods())}
 	r.t = lua.FromObject(&lua.Object{Class: class, Name: "t"})
 	s.vm.Seed(1, true)
+	s.values.DecodeFor(function)
 	if _, err := s.vm.Call(function, r.t); err != nil {
 		failure := s.failure(f, err, test.Line)
 		if len(r.crashes) > 0 { // probably the cause
@@ -237,7 +238,8 @@ func (r *run) ask(name string, args []any) core.Result {
 }
 
 func (r *run) encode(name string, args []any) []byte {
-	data, err := scripting.EncodeCall(name, args...)
+	running, _ := r.machine.Running()
+	data, err := scripting.EncodeCallIn(running.Language, name, args...)
 	if err != nil {
 		r.raise("%s", err)
 	}

@@ -137,7 +137,7 @@ func (w *Workload) toCall(v lua.Value) (Call, error) {
 
 // toGo converts a Lua value to an argument of value.FromAny.
 func (s *suite) toGo(v lua.Value) (any, error) {
-	b, err := s.values.Encode(v)
+	b, err := s.values.EncodeExact(v)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,10 @@ local since = state.value("since", 0)                -- the revision of keys fro
 local locks = state.map("locks", { expires = true }) -- from name to {owner, token}
 local tokens = state.value("tokens", 0)              -- the last one given out
 
+-- From version 10 of the language on, values keep null in their objects. In the tables around the
+-- values, which put_all and txn take, a field that is null is missing.
+local with_nulls = json.with_nulls or function(f) return f end
+
 local CONDITION = { key = true, revision = true, value = true, lock = true, token = true }
 local WRITE = { op = true, key = true, value = true, ttl_ms = true }
 local MAX_TTL, MAX_PAGE, PAGE_BYTES, MAX_DELETED = 2^42, 10000, 512 * 1024, 5000
@@ -155,7 +159,7 @@ end
 
 return {
   name = "kv",
-  version = 2,
+  version = 3,
   limits = { steps = 5000000, bytes = 128 * 1024 * 1024 }, -- a write costs twice that of version 1
 
   migrate = function(from) if from == 1 then since:set(ctx.index()) end end,
@@ -165,20 +169,20 @@ return {
     ---@param key string
     ---@param value any
     ---@return "OK"
-    put = function(key, value)
+    put = with_nulls(function(key, value)
       if value == nil then fail("bad_arguments", "put needs a key and a value; use del to delete") end
       kv:set(key, value)
       return "OK"
-    end,
+    end),
 
     --- Puts everything that a table has from keys to values, together.
     ---@param items table
     ---@return "OK"
-    put_all = function(items)
+    put_all = with_nulls(function(items)
       if items == nil then fail("bad_arguments", "put_all needs a table from keys to values") end
       kv:set_all(items)
       return "OK"
-    end,
+    end, { depth = 2 }),
 
     --- Puts a key that expires, or only if it has a revision. Otherwise it fails with conflict.
     ---@param key string
@@ -186,22 +190,22 @@ return {
     ---@param ttl_ms? integer the time to live, in milliseconds
     ---@param if_revision? integer 0: only if there is no such key
     ---@return integer # the new revision
-    put_with = function(key, value, ttl_ms, if_revision)
+    put_with = with_nulls(function(key, value, ttl_ms, if_revision)
       if if_revision ~= nil then expect(key, if_revision) end
       write(key, value, ttl_ms)
       return ctx.index()
-    end,
+    end),
 
     --- Puts a key that expires at a time, as an export has it. A time in the past deletes the key.
     ---@param key string
     ---@param value any
     ---@param expires integer in milliseconds since 1970
     ---@return "OK"
-    put_until = function(key, value, expires)
+    put_until = with_nulls(function(key, value, expires)
       write(key, value)
       kv:expire(key, integer(expires, "expires", 0, 2^53))
       return "OK"
-    end,
+    end),
 
     --- Gives a key a new time to live, or none.
     ---@param key string
@@ -241,11 +245,11 @@ return {
     ---@param old? any
     ---@param new? any
     ---@return "OK"
-    cas = function(key, old, new)
+    cas = with_nulls(function(key, old, new)
       if not same(kv:get(key), old) then fail("conflict", "the value has changed") end
       update(key, new)
       return "OK"
-    end,
+    end),
 
     --- Adds to a number, from zero. Text that is a number stays text.
     ---@param key string
@@ -268,7 +272,7 @@ return {
     ---@param conditions? { key?: string, revision?: integer, value?: any, lock?: string, token?: integer }[]
     ---@param writes { op: "put"|"del", key: string, value?: any, ttl_ms?: integer }[]
     ---@return integer # the revision of the keys that were put
-    txn = function(conditions, writes)
+    txn = with_nulls(function(conditions, writes)
       if conditions == nil then conditions = {} end
       for _, c in each(conditions, "conditions", CONDITION) do check(c) end
       for _, w in each(writes, "writes", WRITE) do
@@ -276,7 +280,7 @@ return {
         if w.op == "put" then write(w.key, w.value, w.ttl_ms) else kv:delete(w.key) end
       end
       return ctx.index()
-    end,
+    end, { depth = 3 }),
 
     --- Takes a lock for a time, or fails with held. Its owner may repeat the call.
     ---@param name string
@@ -321,7 +325,7 @@ return {
   queries = {
     --- Returns the value of a key, or nil.
     ---@param key string
-    get = function(key) return kv:get(key) end,
+    get = with_nulls(function(key) return kv:get(key) end),
 
     --- Reports whether there is such a key.
     ---@param key string
@@ -335,17 +339,17 @@ return {
     --- Returns a key with its value, its revision and what is left of its time to live, or nil.
     ---@param key string
     ---@return { key: string|integer, value: any, revision: integer, ttl_ms?: integer }?
-    entry = function(key) return entry(key) end,
+    entry = with_nulls(function(key) return entry(key) end),
 
     --- Returns a page of the entries whose keys begin with a prefix.
     ---@param prefix? string
     ---@param from? string next of the page before
     ---@param limit? integer at most 10000 (default 1000)
     ---@return { entries: { key: string|integer, value: any, revision: integer, ttl_ms?: integer }[], next?: string }
-    list = function(prefix, from, limit)
+    list = with_nulls(function(prefix, from, limit)
       local entries, next = page(prefix, from, limit, entry)
       return { entries = entries, next = next }
-    end,
+    end),
 
     --- Returns a page of the keys that begin with a prefix.
     ---@param prefix? string
@@ -361,7 +365,7 @@ return {
     keys = function(lo, hi, limit) return kv:keys(lo, hi, limit) end,
 
     --- Returns {key, value} for the keys from lo to before hi, in one answer.
-    range = function(lo, hi, limit) return kv:range(lo, hi, limit) end,
+    range = with_nulls(function(lo, hi, limit) return kv:range(lo, hi, limit) end),
 
     --- Returns who holds a lock, or nil.
     ---@param name string

@@ -70,7 +70,7 @@ func spreadOf(by, key, val string) (p spread) {
 	p.tail = append(p.tail, key...)
 	p.list = value.NewReader(raw(val))
 	switch t := readField(&p.list, before[start:]); {
-	case t.Kind == value.Nil, t.Kind == value.Array && t.Len == 0:
+	case t.Kind == value.Nil, t.Kind >= value.Array && t.Len == 0:
 		p.fit = lacks
 	case t.Kind == value.Array && t.Len <= MaxEach:
 		p.n = t.Len

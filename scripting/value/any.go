@@ -10,10 +10,16 @@ import (
 
 // FromAny appends the canonical form of a Go value: nil, bool, string, []byte, any number that a
 // float64 holds exactly, []any, map[string]any and map[any]any with string or integer keys. Errors
-// wrap ErrInvalid.
-func FromAny(dst []byte, v any) ([]byte, error) { return fromAny(dst, v, 0) }
+// wrap ErrInvalid. A nil in a map is left out, and an empty map becomes an empty array.
+func FromAny(dst []byte, v any) ([]byte, error) { return encoder{}.fromAny(dst, v, 0) }
 
-func fromAny(dst []byte, v any, depth int) ([]byte, error) {
+// FromAnyExact is FromAny for scripts from version 10 of the language on. It keeps an empty
+// map[string]any a map, and keeps nil under a key that is a string.
+func FromAnyExact(dst []byte, v any) ([]byte, error) { return encoder{true}.fromAny(dst, v, 0) }
+
+type encoder struct{ isExact bool }
+
+func (e encoder) fromAny(dst []byte, v any, depth int) ([]byte, error) {
 	switch x := v.(type) {
 	case nil:
 		return AppendNil(dst), nil
@@ -24,11 +30,11 @@ func fromAny(dst []byte, v any, depth int) ([]byte, error) {
 	case []byte:
 		return AppendString(dst, x), nil
 	case []any:
-		return fromSlice(dst, x, depth)
+		return e.fromSlice(dst, x, depth)
 	case map[string]any:
-		return fromStrings(dst, x, depth)
+		return e.fromStrings(dst, x, depth)
 	case map[any]any:
-		return fromMap(dst, x, depth)
+		return e.fromMap(dst, x, depth)
 	}
 	f, err := fromNumber(v)
 	if err != nil {
@@ -75,20 +81,20 @@ func isDigits(s string) bool {
 	return true
 }
 
-func fromSlice(dst []byte, x []any, depth int) (_ []byte, err error) {
+func (e encoder) fromSlice(dst []byte, x []any, depth int) (_ []byte, err error) {
 	if depth >= MaxDepth {
 		return nil, errDeep()
 	}
 	dst = AppendArray(dst, len(x))
 	for _, v := range x {
-		if dst, err = fromAny(dst, v, depth+1); err != nil {
+		if dst, err = e.fromAny(dst, v, depth+1); err != nil {
 			return nil, err
 		}
 	}
 	return dst, nil
 }
 
-func fromMap(dst []byte, x map[any]any, depth int) (_ []byte, err error) {
+func (e encoder) fromMap(dst []byte, x map[any]any, depth int) (_ []byte, err error) {
 	if depth >= MaxDepth {
 		return nil, errDeep()
 	}
@@ -102,7 +108,7 @@ func fromMap(dst []byte, x map[any]any, depth int) (_ []byte, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if v != nil {
+		if v != nil || e.isExact && key.Kind == String {
 			pairs = append(pairs, pair{key, v})
 		}
 	}
@@ -123,7 +129,7 @@ func fromMap(dst []byte, x map[any]any, depth int) (_ []byte, err error) {
 		if !isArray {
 			dst = append(appendHead(dst, p.key), p.key.Bytes...)
 		}
-		if dst, err = fromAny(dst, p.value, depth+1); err != nil {
+		if dst, err = e.fromAny(dst, p.value, depth+1); err != nil {
 			return nil, err
 		}
 	}

@@ -79,11 +79,8 @@ func (c *checker) value(depth int) error {
 // pairs reads the pairs of a map: keys ascend and are not 1..n. A value may be nil, because scripts
 // store json.null so.
 func (c *checker) pairs(n, depth int) error {
-	if n == 0 {
-		return fmt.Errorf("%w: an empty map is written as an empty array", ErrInvalid)
-	}
 	var last Token
-	sequence := true
+	sequence := n > 0
 	for i := range n {
 		key, err := c.token()
 		if err != nil {

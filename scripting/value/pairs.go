@@ -74,7 +74,7 @@ func ascending[K string | []byte](n int, key func(i int) K) []rank {
 }
 
 // fromStrings is fromMap for maps with only string keys.
-func fromStrings(dst []byte, x map[string]any, depth int) (_ []byte, err error) {
+func (e encoder) fromStrings(dst []byte, x map[string]any, depth int) (_ []byte, err error) {
 	if depth >= MaxDepth {
 		return nil, errDeep()
 	}
@@ -87,17 +87,17 @@ func fromStrings(dst []byte, x map[string]any, depth int) (_ []byte, err error) 
 		if len(k) > MaxKey {
 			return nil, CheckKey(Token{Kind: String, Bytes: []byte(k)})
 		}
-		if v != nil {
+		if v != nil || e.isExact {
 			pairs, size = append(pairs, pair{k, v}), size+len(k)+2
 		}
 	}
-	if len(pairs) == 0 {
+	if len(pairs) == 0 && !e.isExact {
 		return AppendArray(dst, 0), nil
 	}
 	dst = AppendMap(slices.Grow(dst, size), len(pairs))
 	for _, r := range ascending(len(pairs), func(i int) string { return pairs[i].key }) {
 		p := &pairs[r.i]
-		if dst, err = fromAny(AppendString(dst, p.key), p.value, depth+1); err != nil {
+		if dst, err = e.fromAny(AppendString(dst, p.key), p.value, depth+1); err != nil {
 			return nil, err
 		}
 	}

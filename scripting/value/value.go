@@ -9,9 +9,12 @@
 //	number   an integer of at most 53 bits: the shortest of fixint, uint 8-64, int 8-64 (negative)
 //	         any other: cb and the 8 bytes of a float64; every NaN is 7ff8000000000000, -0 is 0
 //	string   the shortest of fixstr, str 8, str 16, str 32; any bytes
-//	array    the shortest of fixarray, array 16, array 32; the empty table is an empty array
+//	array    the shortest of fixarray, array 16, array 32
 //	map      the shortest of fixmap, map 16, map 32; keys are integers or strings, ascending,
 //	         integers before strings; a map whose keys are 1..n is written as an array
+//
+// An empty table is an empty array. From version 10 of the language on, an empty object of JSON is
+// an empty map, and a member that is null a pair with nil; see FromAnyExact.
 //
 // A Reader accepts every encoding of these values, Check only the canonical one. The package does
 // not know Lua; package scripting converts Lua values.
@@ -79,6 +82,11 @@ func AppendString[S string | []byte](dst []byte, s S) []byte { return msgpack.Ap
 
 // AppendArray appends the head of an array of n values, which follow.
 func AppendArray(dst []byte, n int) []byte { return msgpack.AppendArrayHead(dst, n) }
+
+// LongEmptyArray is the empty array in three bytes. In an argument it stands for an empty object,
+// for senders that do not know the machine: before version 10 of the language, and to machines in
+// Go, it is an empty array like any other.
+const LongEmptyArray = "\xdc\x00\x00"
 
 // AppendMap appends the head of a map of n pairs, which follow: key, value, key, value.
 func AppendMap(dst []byte, n int) []byte { return msgpack.AppendMapHead(dst, n) }

@@ -67,7 +67,8 @@ func TestCheckRefusesEveryOtherForm(t *testing.T) {
 		"nothing": "", "two values": "c0c0", "wide int": "cc7f", "wide negative": "d0ff",
 		"positive as signed": "d17fff", "integer as float": "cb4008000000000000", "float32": "ca3fc00000",
 		"minus zero": "cb8000000000000000", "other NaN": "cb7ff8000000000001", "wide string": "d90161",
-		"binary": "c40161", "wide array": "dc0001c0", "empty map": "80", "wide map": "de0001a161c0",
+		"binary": "c40161", "wide array": "dc0001c0",
+		"wide empty map": "de0000", "wide map": "de0001a161c0",
 		"array as map": "820102" + "0203", "keys out of order": "82a16201a16102",
 		"key twice": "82a16101a16102", "integer behind string": "82a161010102",
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -52,6 +53,9 @@ func (o *Options) Do(
 		if name := OutcomeOf(failed).Name; name != reserved.Wait && name != "unknown_command" {
 			reply, err = again, failed // else the key has expired meanwhile, and nothing was done
 		}
+	}
+	if errors.Is(err, &core.Failure{Code: "key_reused"}) && !jsonvalue.IsPlain(data) {
+		return o.Do(ctx, s, kind, jsonvalue.Plain(data)) // perhaps before the script was upgraded
 	}
 	var f *core.Failure
 	if errors.As(err, &f) && f.Code == "invalid" && reply.Index == 0 { // not from the machine

@@ -23,14 +23,17 @@ type Request struct {
 // Parse parses a line: ["put","x",1] is a command, {"query":["get","x"]} a query, and
 // {"time":60000} sets the clock, alone or with a query. The error is ErrCharacter for a character
 // that is not allowed in JSON.
-func Parse(line []byte) (r Request, err error) {
+func Parse(line []byte) (Request, error) { return parseIn(scripting.OldestLanguage, line) }
+
+// parseIn is Parse for a script in a version of the language.
+func parseIn(language uint32, line []byte) (r Request, err error) {
 	if line, err = typed(line); err != nil {
 		return r, err
 	}
 	var call []json.RawMessage
 	if line = bytes.TrimSpace(line); bytes.HasPrefix(line, []byte("[")) {
 		if err = decode(line, &call); err == nil {
-			r.Command, err = encode(call)
+			r.Command, err = encode(language, call)
 		}
 		return r, err
 	}
@@ -43,7 +46,7 @@ func Parse(line []byte) (r Request, err error) {
 	}
 	switch r.Time = object.Time; {
 	case object.Query != nil:
-		r.Query, err = encode(*object.Query)
+		r.Query, err = encode(language, *object.Query)
 	case object.Time == nil:
 		err = errors.New(`must be ["put","x",1], {"query":[…]} or {"time":…}`)
 	}
@@ -62,10 +65,10 @@ func decode(line []byte, target any) error {
 	return nil
 }
 
-func encode(call []json.RawMessage) ([]byte, error) {
+func encode(language uint32, call []json.RawMessage) ([]byte, error) {
 	values := make([]any, len(call))
 	for i, text := range call {
-		data, err := jsonvalue.Literal(nil, text)
+		data, err := jsonvalue.Exact(0).Literal(nil, text)
 		if err == nil {
 			values[i], err = value.ToAny(data)
 		}
@@ -75,7 +78,7 @@ func encode(call []json.RawMessage) ([]byte, error) {
 	}
 	if len(values) > 0 {
 		if name, ok := values[0].(string); ok {
-			return scripting.EncodeCall(name, values[1:]...)
+			return scripting.EncodeCallIn(language, name, values[1:]...)
 		}
 	}
 	return nil, errors.New("a call must begin with a name")

@@ -114,7 +114,7 @@ func quoteStrings(f core.Function, list []string) []string {
 // see FromWords.
 func ParseFor(d core.Description, line []byte) (r Request, err error) {
 	if !plainLine.Match(line) {
-		return Parse(line)
+		return parseIn(d.Language, line)
 	}
 	list, err := words.Split(string(line))
 	if err != nil {
@@ -125,9 +125,9 @@ func ParseFor(d core.Description, line []byte) (r Request, err error) {
 		return r, err
 	}
 	if c.Kind == core.RequestQuery {
-		r.Query, err = scripting.EncodeCall(c.Name, c.Args...)
+		r.Query, err = scripting.EncodeCallIn(d.Language, c.Name, c.Args...)
 	} else {
-		r.Command, err = scripting.EncodeCall(c.Name, c.Args...)
+		r.Command, err = scripting.EncodeCallIn(d.Language, c.Name, c.Args...)
 	}
 	return r, err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
+	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -31,11 +32,12 @@ func Command(name string, args ...any) Call { return Call{core.RequestCommand, n
 // Query is a call that only reads.
 func Query(name string, args ...any) Call { return Call{core.RequestQuery, name, args} }
 
-// Literals converts words to arguments, as jsonvalue.Literal does. The error is exit.ErrUsage.
+// Literals converts words to arguments, as jsonvalue.Exact.Literal does. The error is
+// exit.ErrUsage.
 func Literals(words []string) ([]any, error) {
 	args := make([]any, len(words))
 	for i, word := range words {
-		data, err := jsonvalue.Literal(nil, []byte(word))
+		data, err := jsonvalue.Exact(0).Literal(nil, []byte(word))
 		if err == nil {
 			args[i], err = value.ToAny(data)
 		} else if number := strings.TrimSpace(word); !strings.ContainsAny(number, `"[{`) {
@@ -51,8 +53,9 @@ func Literals(words []string) ([]any, error) {
 
 // Session makes calls over one client.
 type Session struct {
-	options Options
-	client  Client
+	options  Options
+	client   Client
+	language *uint32 // of the machine; nil: Encode has not needed it yet
 }
 
 // Open returns a session; the caller closes it.
@@ -61,7 +64,7 @@ func (o Options) Open() (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Session{o, c}, nil
+	return &Session{options: o, client: c}, nil
 }
 
 // Close ends the session.
@@ -163,9 +166,9 @@ func (s *Session) Group(ctx context.Context) (core.GroupStatus, core.NodeID, err
 
 // Call makes one call and prints its result. It does not print errors.
 func (s *Session) Call(ctx context.Context, c Call) error {
-	data, err := scripting.EncodeCall(c.Name, c.Args...)
+	data, err := s.Encode(ctx, c)
 	if err != nil {
-		return exit.Mark(err, exit.ErrUsage)
+		return err
 	}
 	value, reply, err := s.Ask(ctx, c.Kind, data)
 	if err != nil {
@@ -178,6 +181,24 @@ func (s *Session) Call(ctx context.Context, c Call) error {
 		value = "OK"
 	}
 	return s.options.PrintOutcome(value, reply)
+}
+
+// Encode encodes a call in the form that the machine gets. Only for a call with an empty object, or
+// with null in an object, does it ask for the language of the machine.
+func (s *Session) Encode(ctx context.Context, c Call) ([]byte, error) {
+	data, err := scripting.EncodeCallIn(scripting.NewestLanguage, c.Name, c.Args...)
+	if err != nil || jsonvalue.IsPlain(data) {
+		return data, exit.Mark(err, exit.ErrUsage)
+	}
+	if s.language == nil {
+		_, reply, err := s.Ask(ctx, core.RequestQuery, api.DescribeQuery())
+		if _, isRefused := errors.AsType[*core.Failure](err); err != nil && !isRefused {
+			return nil, err
+		}
+		d, _ := api.DecodeDescription(reply.Value) // empty if the machine has none
+		s.language = &d.Language
+	}
+	return jsonvalue.For(*s.language, data), nil
 }
 
 // Ask makes an encoded call and returns its result.

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/rowfile"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
@@ -40,7 +41,8 @@ type binder struct {
 	byMap       map[string]*command // for rows with the field rowfile.Map
 	ignored     []string
 	checksTypes bool
-	noUsual     error // why usual is nil
+	language    uint32 // of the machine
+	noUsual     error  // why usual is nil
 	now         time.Time
 	expired     int64 // rows for expiring whose time is not after now
 
@@ -61,7 +63,7 @@ type command struct {
 // newBinder returns a binder for the values of --command and --ignore.
 func newBinder(machine core.Description, commands, ignored []string) (*binder, error) {
 	b := &binder{byMap: map[string]*command{}, ignored: ignored, checksTypes: machine.ChecksTypes}
-	b.now = time.Now()
+	b.now, b.language = time.Now(), machine.Language
 	for _, word := range commands {
 		within, name, isOfMap := strings.Cut(word, "=")
 		if !isOfMap {
@@ -140,7 +142,7 @@ func (b *binder) appendCall(dst []byte, row *rowfile.Row) ([]byte, error) {
 	}
 	dst = value.AppendString(value.AppendArray(dst, 1+len(b.arguments)), c.Name)
 	for _, a := range b.arguments {
-		dst = append(dst, a...)
+		dst = append(dst, jsonvalue.For(b.language, a)...)
 		if a == nil {
 			dst = value.AppendNil(dst)
 		}
@@ -265,7 +267,7 @@ func (b *binder) convert(
 		if b.buf, err = rowfile.ParseCell(b.buf, text, hasSemicolons); err != nil {
 			return nil, errCell(t, text, err)
 		}
-		if !t.Accepts(b.buf[from:]) {
+		if !t.Accepts(jsonvalue.Plain(b.buf[from:])) {
 			return nil, fmt.Errorf("want %v, got %.40q", t, text)
 		}
 	}
@@ -313,7 +315,7 @@ func (b *binder) check(c *command) error {
 			return fmt.Errorf("the row has no %s", name)
 		}
 		if b.checksTypes {
-			r := value.NewReader(argument)
+			r := value.NewReader(jsonvalue.Plain(argument))
 			if err := c.types[i].Check(name, &r); err != nil {
 				return err
 			}

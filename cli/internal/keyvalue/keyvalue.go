@@ -32,9 +32,9 @@ func With(o connect.Options, do func(Session) error) error {
 // Do makes a call and returns its result. If the script lacks the function, the failure says what
 // to do.
 func (s Session) Do(ctx context.Context, c connect.Call) (any, client.Reply, error) {
-	data, err := scripting.EncodeCall(c.Name, c.Args...)
+	data, err := s.Encode(ctx, c)
 	if err != nil {
-		return nil, client.Reply{}, exit.Mark(err, exit.ErrUsage)
+		return nil, client.Reply{}, err
 	}
 	result, reply, err := s.Ask(ctx, c.Kind, data)
 	if f, ok := errors.AsType[*core.Failure](err); ok &&

@@ -127,7 +127,7 @@ func ParseCell(dst, cell []byte, hasSemicolons bool) ([]byte, error) {
 		}
 		cell = bytes.Replace(cell, mark, []byte("."), 1)
 	}
-	dst, err := jsonvalue.Parse(dst, cell)
+	dst, err := jsonvalue.Exact(0).Parse(dst, cell)
 	if e, ok := errors.AsType[*jsonvalue.SyntaxError](err); ok {
 		return dst, fmt.Errorf("%.40q is %w, such as 1234.5, true or \"text\": %s", cell, ErrNotJSON,
 			e.Reason)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"unicode/utf8"
 
+	"github.com/tidelock-raft/tidelock/core/msgpack"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
@@ -19,7 +20,7 @@ const maxRow = 32 << 20
 // Field is a field of a row.
 type Field struct {
 	Name   string
-	Value  []byte // encoded by package value
+	Value  []byte // in the exact form of package jsonvalue
 	IsCell bool   // it is the text of a cell, which may stand for a value of another type
 }
 
@@ -146,7 +147,7 @@ func (r *Reader) object(text []byte) (err error) {
 	if len(text) < 2 || text[0] != '{' {
 		return errNoObject(text)
 	}
-	r.buf, err = jsonvalue.Arguments(r.buf, text)
+	r.buf, err = jsonvalue.Exact(0).Arguments(r.buf, text)
 	if e, ok := errors.AsType[*jsonvalue.SyntaxError](err); ok {
 		return fmt.Errorf("invalid JSON at column %d: %s", e.Column, e.Reason)
 	} else if err != nil {
@@ -154,17 +155,18 @@ func (r *Reader) object(text []byte) (err error) {
 	}
 	in := value.NewReader(r.buf)
 	head, _ := in.Next() // it was just encoded
-	if head.Kind != value.Map {
-		return errors.New("the object has no fields")
-	}
-	for i := range head.Len {
+	for i := 0; i < head.Len && head.Kind == value.Map; i++ {
 		name, _ := in.Next()
 		from := in.Pos()
 		if err := in.Skip(); err != nil || name.Kind != value.String {
 			return errNoObject(text)
 		}
-		r.row.Fields = append(r.row.Fields, Field{Name: r.nameAt(i, name.Bytes)})
-		r.row.Fields[i].Value = r.buf[from:in.Pos()]
+		if v := r.buf[from:in.Pos()]; v[0] != msgpack.CodeNil {
+			r.row.Fields = append(r.row.Fields, Field{Name: r.nameAt(i, name.Bytes), Value: v})
+		}
+	}
+	if len(r.row.Fields) == 0 {
+		return errors.New("the object has no fields")
 	}
 	return nil
 }

@@ -67,7 +67,7 @@ func (o *Options) parse(text []byte) error {
 	if err != nil {
 		return err
 	}
-	data, err := jsonvalue.Parse(nil, text)
+	data, err := jsonvalue.Exact(0).Parse(nil, text)
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (o *Options) parse(text []byte) error {
 	}
 	fields, _ := parsed.(map[string]any)
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		if name != "conditions" && name != "writes" {
+		if name != "conditions" && name != "writes" && fields[name] != nil {
 			return fmt.Errorf("unknown field %q, want conditions and writes", name)
 		}
 	}

@@ -251,7 +251,7 @@ func TestScalarsAreEncodedAsByTheLibrary(t *testing.T) {
 	}
 	for _, v := range scalars {
 		got, ok := appendScalar(nil, v)
-		want, err := appendReflected(nil, v, true)
+		want, err := appendReflected(nil, v, normalizer{dropsNil: true})
 		if ok != (err == nil) || ok && !slices.Equal(got, want) {
 			t.Errorf("%.20v: got %.20x, %v, want %.20x, %v", v, got, ok, want, err)
 		}

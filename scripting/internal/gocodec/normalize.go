@@ -17,8 +17,9 @@ const timeExtension = -1
 // normalizer rewrites bytes of the library, so that equal values have equal bytes. The result is a
 // canonical value of package value, unless isExact is set.
 type normalizer struct {
-	isExact  bool // only sort the pairs of maps
-	dropsNil bool // leave out pairs whose value is nil
+	isExact      bool // only sort the pairs of maps
+	dropsNil     bool // leave out pairs whose value is nil
+	marksObjects bool // write an empty map as value.LongEmptyArray
 
 	rest []byte
 }
@@ -129,6 +130,9 @@ func (n *normalizer) table(dst []byte, count, depth int) (_ []byte, err error) {
 		if !n.dropsNil || dst[p.mid] != msgpack.CodeNil {
 			pairs = append(pairs, p)
 		}
+	}
+	if len(pairs) == 0 && n.marksObjects {
+		return append(dst[:start], value.LongEmptyArray...), nil
 	}
 	isList, err := n.sort(dst, pairs)
 	if err != nil {

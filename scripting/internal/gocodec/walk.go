@@ -1,6 +1,7 @@
 package gocodec
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"reflect"
@@ -79,6 +80,8 @@ func warnOfJSONTags(t reflect.Type, l *layout) {
 	}
 }
 
+var errNilInMap = errors.New("a table cannot hold nil; delete the key, or use an empty value")
+
 func inspectMap(v reflect.Value, dropsNil bool, depth int) error {
 	if isScalar(v.Type().Key()) && isScalar(v.Type().Elem()) {
 		return nil
@@ -89,7 +92,7 @@ func inspectMap(v reflect.Value, dropsNil bool, depth int) error {
 		}
 		err := inspect(element, dropsNil, depth+1)
 		if err == nil && dropsNil && isNil(element) {
-			err = refuse("a table cannot hold nil; delete the key, or use an empty value")
+			err = &pathError{err: errNilInMap}
 		}
 		if err != nil {
 			return within(fmt.Sprintf("[%.64s]", fmt.Sprint(key)), err)

@@ -24,7 +24,7 @@ func (i *Script) Bind(
 	case !ok:
 		c.Arguments = nil // the script says that it has no such function
 	case kind == script.Query && i.types != nil: // comments have no effect on commands
-		c.ReadTexts(f)
+		c.ReadTextsIn(i.Language, f)
 	}
 	if request, err = c.Bind(f.Parameters); err != nil {
 		return nil, script.Failed(script.BadArguments, err.Error()).Failure

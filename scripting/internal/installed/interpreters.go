@@ -14,7 +14,7 @@ func (i *Script) NewInterpreter() (*script.Script, error) {
 	}
 	s, err := i.program.Load()
 	if err == nil {
-		i.types.attach(s)
+		i.attachTypes(s)
 		i.ReportLosses(s)
 		s.Printer, s.Counter = i.Printer, i.Recorder.NewCounter(s, i.Index)
 	}
@@ -83,7 +83,13 @@ func (i *Script) LoadProfiled(p *lua.Profile) (*script.Script, error) {
 	}
 	s, err := program.Load()
 	if err == nil {
-		i.types.attach(s)
+		i.attachTypes(s)
 	}
 	return s, err
+}
+
+// attachTypes gives a new interpreter the types in the comments of the script.
+func (i *Script) attachTypes(s *script.Script) {
+	i.types.attach(s)
+	s.ResultTypes = i.results
 }

@@ -72,12 +72,13 @@ func Load(
 	}
 	types := newTypeTable(s, text)
 	types.attach(s)
+	s.ResultTypes = resultTypes(s, text)
 	return &Script{
 		Identity: Identity{
 			Name: s.Name, Version: s.Version, Hash: sha256.Sum256(text), Language: version,
 		},
 		Text: text, Services: s.Services, Routes: s.Routes.Table, Draws: s.Draws, Links: k.seal(),
-		program: p, types: types, readers: readers,
+		program: p, types: types, results: s.ResultTypes, readers: readers,
 	}, s, nil
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
+	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
 // The limits of the history that rollbacks can return to.
@@ -83,6 +84,7 @@ type Script struct {
 
 	program script.Program // nil: none is installed yet
 	types   *typeTable
+	results map[script.FunctionName]*valuetype.Type // see script.Script.ResultTypes
 
 	catalogued sync.Once
 	listed     catalogue // see the method catalogue

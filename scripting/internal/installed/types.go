@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
@@ -24,6 +25,7 @@ type typedFunction struct {
 	core.Function
 	types      []*valuetype.Type
 	refusesNaN []bool // by parameter; see lua.Rules.RefusesNaN
+	dropsNulls bool   // it may be sent null in objects, and does not see that
 }
 
 // newTypeTable returns nil for a script without comments.Directive.
@@ -35,10 +37,11 @@ func newTypeTable(s *script.Script, text []byte) *typeTable {
 	parsed := map[string]*valuetype.Type{}
 	d, _ := describeScript(s, text)
 	for _, f := range d.Functions {
-		typed, kind := &typedFunction{Function: f}, script.Command
+		typed, kind, signature := &typedFunction{Function: f}, script.Command, s.Commands[f.Name]
 		if f.IsQuery {
-			kind = script.Query
+			kind, signature = script.Query, s.Queries[f.Name]
 		}
+		typed.dropsNulls = s.Rules.KeptJSON && !signature.SeesNulls
 		for _, a := range f.Annotations {
 			if parsed[a.Type] == nil {
 				parsed[a.Type] = valuetype.OrAny(a.Type)
@@ -115,6 +118,9 @@ func checkCall(functions map[string]*typedFunction, data []byte) *core.Failure {
 	}
 	if err == nil {
 		return nil
+	}
+	if f.dropsNulls && !jsonvalue.IsPlain(data) {
+		return checkCall(functions, jsonvalue.Plain(data))
 	}
 	return script.Failed(script.BadArguments, fmt.Sprintf("%v; usage: %s", err, f.Signature())).Failure
 }

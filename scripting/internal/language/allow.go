@@ -20,7 +20,10 @@ func (s *interpreter) checkAllowed(command string) *core.Failure {
 	n := len(s.args)
 	all := append(append(s.args, s.user(), lua.String(command)), s.args...)
 	s.args = all[:n]
+	running := s.running
+	s.running = s.allow // its rows must not depend on the command
 	v, err := s.vm.Continue(s.allow, all[n:]...)
+	s.running = running
 	switch {
 	case err != nil:
 		return blamer{s}.uncaught(err).Failure

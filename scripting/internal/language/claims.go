@@ -8,7 +8,7 @@ func (s *interpreter) claims(f *lua.Frame, _ []lua.Value) []lua.Value {
 		return f.Give(lua.Value{})
 	}
 	f.Charge(len(s.Claims)/4, 64)
-	claims, err := s.decodeJSON(s.Claims)
+	claims, err := s.readJSON(s.Claims, jsonOptions{}) // a claim that is null must not be true
 	if err != nil {
 		s.raise(f, "ctx.claims: ", err)
 	}

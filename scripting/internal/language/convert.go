@@ -97,9 +97,10 @@ func (s *interpreter) convertAlone(number int, row state.Pair) (val string, _ *c
 // change nothing; and orders have the rows as they are stored.
 func (s *interpreter) convert(f *lua.Frame, number int, key, val string) string {
 	wasRandom := s.vm.AllowRandom(false)
-	s.converting = true
+	reader := s.running
+	s.converting, s.running = true, s.converters[number]
 	defer func() {
-		s.converting = false
+		s.converting, s.running = false, reader
 		s.vm.AllowRandom(wasRandom)
 	}()
 	c := &s.Collections[number]
@@ -117,7 +118,7 @@ func (s *interpreter) convert(f *lua.Frame, number int, key, val string) string 
 				"version, and index the field in the next", c.Name, script.Clip(o.Name, state.MaxName))
 		}
 	}
-	if s.callConverter(f, number, key, next) != next {
+	if !s.isAlike(s.callConverter(f, number, key, next), next) {
 		f.Raisef("convert.%s changes a row that it has converted already; it must return such a row "+
 			"as it is", c.Name)
 	}

@@ -27,6 +27,9 @@ func (s *interpreter) defineFormats() {
 		s.vm.Fill(json, lua.String("object"), lua.FromNative(newObject))
 		redislib.Define(s.vm, s.null, s.Rules.MaxString(), blamer{s}.noteMalformed)
 	}
+	if s.Rules.KeptJSON {
+		s.vm.Fill(json, lua.String("with_nulls"), lua.FromNative(s.declareNulls))
+	}
 	s.vm.Define("json", lua.FromTable(json))
 	s.vm.Define("msgpack", lua.FromTable(s.vm.Library(map[string]lua.Native{
 		"pack": s.writes("msgpack.pack", func(b []byte) ([]byte, error) { return b, nil }),
@@ -65,13 +68,13 @@ func newObject(f *lua.Frame, _ []lua.Value) []lua.Value {
 	return f.Give(lua.FromTable(t))
 }
 
-// encodeFor is encodeAt for a whole value. For JSON, an empty object is an empty map, which is not
-// canonical and must not be stored.
+// encodeFor is encodeAt for a whole value. Only for JSON is an empty object an empty map: scripts
+// compare values by msgpack.pack, also with bytes that older versions have stored.
 func (s *interpreter) encodeFor(
 	f *lua.Frame, isJSON bool, dst []byte, v lua.Value,
 ) ([]byte, error) {
-	s.objects, s.largeSize = isJSON, s.Rules.MaxString()
-	defer func() { s.objects, s.largeSize = false, 0 }() // after an exceeded limit too
+	s.objects, s.isPlain, s.largeSize = isJSON, !isJSON, s.Rules.MaxString()
+	defer func() { s.objects, s.isPlain, s.largeSize = false, false, 0 }() // after a limit too
 	return s.encodeAt(f, dst, v, 0)
 }
 

@@ -15,14 +15,15 @@ import (
 )
 
 // decodeJSON converts JSON text to a value of Lua. An array becomes a table with the keys 1 to n,
-// in which null is json.null. Elsewhere null is nil, so an object has no field for it.
+// in which null is json.null. Elsewhere null is nil, so an object has no field for it, unless the
+// running function sees nulls.
 func (s *interpreter) decodeJSON(source string) (lua.Value, error) {
-	return s.readJSON(source, false)
+	return s.readJSON(source, jsonOptions{keepsNull: s.seesNulls(s.running)})
 }
 
 // decodeJSONKeepingBig is decodeJSON, but an integer beyond 2^53 becomes its text.
 func (s *interpreter) decodeJSONKeepingBig(source string) (lua.Value, error) {
-	return s.readJSON(source, true)
+	return s.readJSON(source, jsonOptions{keepsBig: true, keepsNull: s.seesNulls(s.running)})
 }
 
 // jsonDecode returns json.decode. A second argument that is no table is ignored, as in version 7,
@@ -46,11 +47,11 @@ func (s *interpreter) jsonDecode() lua.Native {
 	}
 }
 
-func (s *interpreter) readJSON(source string, keepsBig bool) (lua.Value, error) {
+func (s *interpreter) readJSON(source string, o jsonOptions) (lua.Value, error) {
 	if s.Rules.OrdinaryText {
 		source = strings.TrimPrefix(source, "\ufeff") // RFC 8259, section 8.1
 	}
-	d := &jsonReader{jsontext.Scanner{Text: source, Spend: s.spend}, s, keepsBig}
+	d := &jsonReader{jsontext.Scanner{Text: source, Spend: s.spend}, s, o}
 	if !utf8.ValidString(source) {
 		return lua.Value{}, errors.New("the text is not UTF-8")
 	}
@@ -63,8 +64,13 @@ func (s *interpreter) readJSON(source string, keepsBig bool) (lua.Value, error) 
 
 type jsonReader struct {
 	jsontext.Scanner
-	s        *interpreter
-	keepsBig bool // an integer beyond 2^53 becomes its text
+	s *interpreter
+	jsonOptions
+}
+
+type jsonOptions struct {
+	keepsBig  bool // an integer beyond 2^53 becomes its text
+	keepsNull bool // null in an object becomes json.null
 }
 
 func (d *jsonReader) value(depth int) (lua.Value, error) {
@@ -149,6 +155,9 @@ func (d *jsonReader) object(depth int) (lua.Value, error) {
 		}
 		if !t.Field(key).IsNil() || null[key] {
 			return lua.Value{}, fmt.Errorf("the key %q comes twice", key)
+		}
+		if v.IsNil() && d.keepsNull {
+			v = d.s.null
 		}
 		if v.IsNil() { // leaves no trace in t
 			if err := d.Spend(1, script.PairCost); err != nil {

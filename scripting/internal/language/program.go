@@ -242,7 +242,9 @@ func (d *definition) handlers(
 		name := strings.Clone(k.Text())
 		if f, ok := d.handler(field+"."+name, f); ok {
 			parameters, variadic := lua.Parameters(f)
-			named[name] = script.Signature{Parameters: parameters, Variadic: variadic}
+			named[name] = script.Signature{
+				Parameters: parameters, Variadic: variadic, SeesNulls: d.s.seesNulls(f),
+			}
 			functions[name] = f
 		}
 	}

@@ -108,10 +108,11 @@ func (r *valueRemoval) removeRows(limit int) (removed int) {
 	for left := r.all; removed < limit && left.n > 0; {
 		first, n := 0, 0
 		for i, p := range r.read(left) {
-			if p.Val == r.sought {
+			isSought := r.isAlike(p.Val, r.sought)
+			if isSought {
 				first, n = i-n, n+1
 			}
-			if n > 0 && p.Val != r.sought || removed+n == limit {
+			if n > 0 && !isSought || removed+n == limit {
 				break
 			}
 		}
@@ -150,7 +151,8 @@ func (r *valueRemoval) delete(c choice) {
 func (r *valueRemoval) split(p state.Pair, back bool) []string {
 	in := value.NewReader(script.Raw(p.Val))
 	head, err := in.Next()
-	if err != nil || head.Kind != value.Array || head.Len > r.width {
+	isList := head.Kind == value.Array || head.Kind == value.Map && head.Len == 0
+	if err != nil || !isList || head.Len > r.width {
 		r.f.Raisef("remove_value: the row '%s' is no list of up to %d items",
 			shownValue(keyValue(p.Key)), r.width)
 	}
@@ -179,7 +181,7 @@ func (r *valueRemoval) removeItems(limit int) int {
 			break
 		}
 		for _, item := range r.split(p, false) {
-			if item != r.sought {
+			if !r.isAlike(item, r.sought) {
 				continue
 			}
 			if last, found = i, found+1; found == 1 {
@@ -223,7 +225,7 @@ func (r *valueRemoval) compact(c choice, spared, n int) {
 	}
 	for _, p := range r.read(c) {
 		for _, item := range r.split(p, c.back) {
-			if item == r.sought {
+			if r.isAlike(item, r.sought) {
 				spared--
 				if spared < 0 && spared >= -n {
 					continue

@@ -215,6 +215,7 @@ func (s *interpreter) readBody(r *response, v lua.Value) (err error) {
 
 // appendJSON appends what json.encode returns, at its price in steps.
 func (s *interpreter) appendJSON(dst []byte, v lua.Value) ([]byte, error) {
+	s.hasEmpty = false
 	s.objects, s.largeSize = true, 2*maxResponseBody // a short fraction takes 9 bytes
 	canonical, err := s.encode(s.Buf[:0], v, 0)
 	s.objects, s.largeSize = false, 0
@@ -222,6 +223,7 @@ func (s *interpreter) appendJSON(dst []byte, v lua.Value) ([]byte, error) {
 		return dst, err
 	}
 	s.Buf = canonical
+	s.settleEmpty(canonical)
 	if err := s.spend(len(canonical)/4, len(canonical)); err != nil {
 		return dst, err
 	}

@@ -58,7 +58,7 @@ var parameters = map[string]string{
 	"timer.at": "ms, command, ...", "timer.cancel": "id",
 
 	"json.decode": "text, options", "json.encode": "value", "json.object": "",
-	"msgpack.pack": "value", "msgpack.unpack": "data",
+	"json.with_nulls": "f, options", "msgpack.pack": "value", "msgpack.unpack": "data",
 	"cjson.decode": "text, options", "cjson.encode": "value, options",
 	"cmsgpack.pack": "...", "cmsgpack.unpack": "data", "cmsgpack.unpack_one": "data, offset",
 	"cmsgpack.unpack_limit": "data, limit, offset",
@@ -110,6 +110,7 @@ var (
 		"method", "path", "query", "headers", "json", "form", "body", "trailing_slash",
 	}
 	decodeOptions = []string{"big"}
+	nullsOptions  = []string{"depth"}
 )
 
 // optionValues has the values of the options that take one of a few names.
@@ -138,6 +139,8 @@ func optionsOf(function string, r *lua.Rules) []string {
 		return without(mapOptions, 2, r.Additions)
 	case "json.decode":
 		return without(decodeOptions, 1, r.Additions8)
+	case "json.with_nulls":
+		return nullsOptions
 	}
 	return redislib.Settings[function]
 }

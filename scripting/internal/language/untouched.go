@@ -25,16 +25,20 @@ type measures struct {
 	decoding, encoding price
 	copied             int // see interpreter.copied
 	height             int // levels of tables
+
+	hasEmpty, hasEmptyMap bool
 }
 
 // measure adds the measures of a stored value. It returns false if decoding and encoding might
-// change its bytes: for nil, and for maps with nil or with keys that are not short strings.
+// change its bytes: for nil, and for maps with nil that is left out or with keys that are not
+// short strings.
 func (s *interpreter) measure(m *measures, val string) bool {
 	r := value.NewReader(script.Raw(val))
-	return len(val) <= maxUntouched && s.measureNext(m, &r, 0, false)
+	return len(val) <= maxUntouched && s.measureNext(m, &r, 0, value.Nil)
 }
 
-func (s *interpreter) measureNext(m *measures, r *value.Reader, depth int, mayBeNil bool) bool {
+// measureNext measures an element of a table of the kind within, or with value.Nil a whole value.
+func (s *interpreter) measureNext(m *measures, r *value.Reader, depth int, within value.Kind) bool {
 	if b, ok := r.Text(); ok {
 		s.measureText(m, len(b))
 		return true
@@ -46,7 +50,7 @@ func (s *interpreter) measureNext(m *measures, r *value.Reader, depth int, mayBe
 	case err != nil:
 		return false
 	case t.Kind == value.Nil:
-		return mayBeNil
+		return within == value.Array || within == value.Map && s.seesNulls(s.running)
 	case t.Kind == value.String:
 		s.measureText(m, len(t.Bytes))
 	case t.Kind == value.Array:
@@ -65,9 +69,10 @@ func (s *interpreter) measureText(m *measures, bytes int) {
 func (s *interpreter) measureArray(m *measures, r *value.Reader, n, depth int) bool {
 	m.decoding.add(s.surcharged(min(depth, 1)*tableSteps)+n/4, script.TableCost+n*script.ArrayCost)
 	m.encoding.steps += listSteps(n)
+	m.hasEmpty = m.hasEmpty || n == 0
 	m.height = max(m.height, depth+1)
 	for range n {
-		if !s.measureNext(m, r, depth+1, true) {
+		if !s.measureNext(m, r, depth+1, value.Array) {
 			return false
 		}
 	}
@@ -78,7 +83,7 @@ func (s *interpreter) measureMap(m *measures, r *value.Reader, n, depth int) boo
 	names := 0
 	for range n {
 		name, ok := r.Text()
-		if !ok || !s.measureNext(m, r, depth+1, false) {
+		if !ok || !s.measureNext(m, r, depth+1, value.Map) {
 			return false
 		}
 		names += len(name)
@@ -87,7 +92,10 @@ func (s *interpreter) measureMap(m *measures, r *value.Reader, n, depth int) boo
 		script.TableCost+n*script.PairCost)
 	m.encoding.add(s.recordSteps(n, names), n*script.PairCost)
 	m.height = max(m.height, depth+1)
-	return n > 0
+	if n == 0 {
+		m.hasEmpty, m.hasEmptyMap = true, true
+	}
+	return n > 0 || s.Rules.KeptJSON
 }
 
 // listSteps returns what encodeTable charges for a list of n values, excluding the values.
@@ -110,10 +118,11 @@ func (s *interpreter) encodeUntouched(dst []byte, v lua.Value, depth int) (_ []b
 	}
 	m, size := u.measures()
 	if depth+m.height > s.maxDepth() || len(dst)+size > s.maxSize() ||
+		m.hasEmptyMap && !s.keepsObjects() ||
 		!s.vm.TakeIfLeft(m.encoding.steps, m.encoding.bytes) {
 		return nil, false
 	}
-	s.copied += m.copied
+	s.copied, s.hasEmpty = s.copied+m.copied, s.hasEmpty || m.hasEmpty
 	return u.append(dst), true
 }
 

@@ -30,8 +30,20 @@ func (s *interpreter) defineStateless() {
 	s.defineFormats()
 }
 
-// Encode returns the canonical encoding of a value; see package value.
-func (v *Values) Encode(x lua.Value) ([]byte, error) { return v.s.encode(nil, x, 0) }
+// Encode returns the canonical encoding of a value, in which all empty tables are equal; see
+// package value.
+func (v *Values) Encode(x lua.Value) ([]byte, error) {
+	v.s.isPlain = true
+	defer func() { v.s.isPlain = false }()
+	return v.s.encode(nil, x, 0)
+}
+
+// EncodeExact is Encode that keeps an empty object one, as a row does.
+func (v *Values) EncodeExact(x lua.Value) ([]byte, error) { return v.s.encode(nil, x, 0) }
+
+// DecodeFor names the function that is about to run. If it was passed to json.with_nulls, Decode
+// and json.decode keep null in objects.
+func (v *Values) DecodeFor(function lua.Value) { v.s.running = function }
 
 // JSON returns what json.encode does.
 func (v *Values) JSON(x lua.Value) ([]byte, error) {

@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
 // MaxIterations is the maximum number of loops over collections that one command may begin, if it
@@ -48,6 +49,10 @@ type Script struct {
 	Convert func(number int, row state.Pair) (val string, _ *core.Failure)
 
 	CheckQuery func(request []byte) *core.Failure // refuses queries before they run; may be nil
+
+	// ResultTypes has the declared types of results that describe tables; for a route, that of its
+	// body. It is nil without lua.Rules.KeptJSON. Interpreters share it.
+	ResultTypes map[FunctionName]*valuetype.Type
 
 	View    *state.View    // for reading
 	Space   *state.Space   // for writing; nil for a query
@@ -161,6 +166,13 @@ const (
 type Signature struct {
 	Parameters int
 	Variadic   bool
+	SeesNulls  bool // it was passed to json.with_nulls
+}
+
+// FunctionName identifies a function of a script.
+type FunctionName struct {
+	Kind Kind
+	Name string
 }
 
 // Collection is a declared state.map or state.value.

@@ -135,7 +135,10 @@ func (c Call) find(name string) *Argument {
 
 // ReadTexts replaces each text by the value of its JSON, if f would refuse the text for its type.
 // It is for scripts that have their types checked.
-func (c Call) ReadTexts(f core.Function) {
+func (c Call) ReadTexts(f core.Function) { c.ReadTextsIn(0, f) }
+
+// ReadTextsIn is ReadTexts for a script in a version of the language; see jsonvalue.For.
+func (c Call) ReadTextsIn(language uint32, f core.Function) {
 	for i, name := range f.Parameters {
 		a := c.find(name)
 		if a == nil || !a.IsText || valuetype.OrAny(f.Annotation(i).Type).Accepts(a.Value) {
@@ -143,8 +146,8 @@ func (c Call) ReadTexts(f core.Function) {
 		}
 		r := value.NewReader(a.Value)
 		text, _ := r.Next()
-		if data, err := jsonvalue.Parse(nil, text.Bytes); err == nil {
-			a.Value, a.IsText = data, false
+		if data, err := jsonvalue.Exact(0).Parse(nil, text.Bytes); err == nil {
+			a.Value, a.IsText = jsonvalue.For(language, data), false
 		}
 	}
 }

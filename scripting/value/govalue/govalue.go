@@ -32,6 +32,11 @@ import (
 // Append appends the canonical form of v. Errors wrap value.ErrInvalid, and name the field.
 func Append(dst []byte, v any) ([]byte, error) { return gocodec.AppendArgument(dst, v) }
 
+// AppendDocument is Append for the argument of a call. A script from version 10 of the language on
+// gets an empty map or struct as an empty object. A value that value.FromAnyExact takes, such as
+// one that package json has decoded, may have nil in its maps.
+func AppendDocument(dst []byte, v any) ([]byte, error) { return gocodec.AppendDocument(dst, v) }
+
 // Decode decodes the value that fills src. It checks all lengths and the depth before the library
 // sees them. The result shares no memory with src, and takes at most 64 MiB and 64 bytes for each
 // byte of src. Errors wrap value.ErrInvalid, and name the field.

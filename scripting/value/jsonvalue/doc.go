@@ -8,8 +8,10 @@
 //	{"@number":"inf"}    inf, -inf or nan
 //
 // Every other object is a table. A key that begins with @ is written with a second one, and one
-// that begins with @@ is read without the first; so "@type" and "@@type" are the same key. An empty
-// table is written as [].
+// that begins with @@ is read without the first; so "@type" and "@@type" are the same key.
+//
+// JSON is read in one of two forms. The plain form has [] for {}, and lacks the members that are
+// null. The exact form keeps both, and is only for scripts from ExactFrom on; see Exact and For.
 //
 // Integers are exact below 2^53: Parse refuses longer ones, since JavaScript and other
 // readers of JSON may have rounded them before they were sent.

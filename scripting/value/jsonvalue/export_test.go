@@ -1,4 +1,4 @@
 package jsonvalue
 
-// IsPlain reports whether Append copies a string without validating or escaping it.
-func IsPlain(s []byte) bool { return isPlain(s) }
+// IsPlainText reports whether Append copies a string without validating or escaping it.
+func IsPlainText(s []byte) bool { return isPlain(s) }

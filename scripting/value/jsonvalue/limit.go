@@ -19,9 +19,6 @@ const slackBytes = 1 << 10
 // Arguments is the function Arguments within the limit.
 func (l Limit) Arguments(dst, text []byte) ([]byte, error) { return l.parse(dst, text, -1) }
 
-// Envelope is Arguments for an object that has the arguments of a call as one of its members.
-func (l Limit) Envelope(dst, text []byte) ([]byte, error) { return l.parse(dst, text, -2) }
-
 // Cost returns an upper bound of the memory that reading a text needs at a time.
 func (l Limit) Cost(text []byte) int {
 	const growth = 9             // quarters: append has the old array and a new one of 5/4 of its size

@@ -21,7 +21,13 @@ func Literal(dst, word []byte) ([]byte, error) { return Limit(0).Literal(dst, wo
 
 // Literal is the function Literal within the limit, which holds for words that are JSON.
 func (l Limit) Literal(dst, word []byte) ([]byte, error) {
-	p := parser{text: word, takesMaxInteger: true, limit: l, start: len(dst)}
+	p := parser{text: word, limit: l, start: len(dst)}
+	return p.literal(dst)
+}
+
+func (p *parser) literal(dst []byte) ([]byte, error) {
+	word := p.text
+	p.takesMaxInteger = true
 	if strings.IndexByte(`-0123456789tfn"[{`, p.peek()) < 0 {
 		return value.AppendString(dst, word), nil
 	}

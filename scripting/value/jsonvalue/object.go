@@ -67,10 +67,12 @@ func (p *parser) member(dst []byte, m *member, depth int) (_ []byte, err error) 
 }
 
 // table completes the canonical form of a table whose members were written behind start: they are
-// put in order, and those that are nil are left out.
+// put in order, and those that are nil are left out, except under a string in the exact form.
 func (p *parser) table(dst []byte, start int, members []member) ([]byte, error) {
-	isNil := func(m member) bool { return dst[m.value] == encodedNil }
-	inOrder, isArray, nils := true, true, 0
+	isNil := func(m member) bool {
+		return dst[m.value] == encodedNil && !(p.isExact && keyOf(dst, m).Kind == value.String)
+	}
+	inOrder, isArray, nils := true, len(members) > 0 || !p.isExact, 0
 	for i, m := range members {
 		inOrder = inOrder && (i == 0 || compare(dst, members[i-1], m) < 0)
 		if isNil(m) {

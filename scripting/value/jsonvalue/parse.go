@@ -34,7 +34,11 @@ func Arguments(dst, text []byte) ([]byte, error) { return Limit(0).Arguments(dst
 
 func (l Limit) parse(dst, text []byte, depth int) ([]byte, error) {
 	p := parser{text: text, limit: l, start: len(dst)}
-	switch {
+	return p.parse(dst, depth)
+}
+
+func (p *parser) parse(dst []byte, depth int) ([]byte, error) {
+	switch text := p.text; {
 	case bytes.HasPrefix(text, []byte("\xef\xbb\xbf")):
 		p.text = text[3:]
 	case bytes.HasPrefix(text, []byte("\xff\xfe")), bytes.HasPrefix(text, []byte("\xfe\xff")):
@@ -62,6 +66,7 @@ type parser struct {
 	limit Limit
 	start int // the offset of the value in dst
 
+	isExact         bool // see Exact
 	takesMaxInteger bool
 	isTooDeep       bool // parsing failed at value.MaxDepth
 }

@@ -48,7 +48,7 @@ func TestResultsAreWrittenDirectly(t *testing.T) {
 	page, text := newestOrders(t)
 	for r := value.NewReader(page); r.More(); {
 		token, err := r.Next()
-		if err != nil || !jsonvalue.IsPlain(token.Bytes) {
+		if err != nil || !jsonvalue.IsPlainText(token.Bytes) {
 			t.Fatalf("got %q, %v, want only plain strings", token.Bytes, err)
 		}
 	}

@@ -18,7 +18,8 @@ import (
 const memberBytes = 80
 
 // encoder builds a call of the machine from the wire format of google.protobuf.Value, with the
-// meaning that package jsonvalue gives to the same JSON. It builds no tree: the call is never
+// meaning that package jsonvalue gives to the same JSON in its exact form.
+// It builds no tree: the call is never
 // longer than the message, and beside it only the keys of the tables in progress are kept.
 type encoder struct {
 	data []byte
@@ -199,6 +200,10 @@ func (e *encoder) table(message []byte, n, depth int, read func([]byte) (member,
 	if depth >= value.MaxDepth {
 		return errDeep()
 	}
+	if n == 0 {
+		e.data = value.AppendMap(e.data, 0)
+		return nil
+	}
 	defer e.hold.Set(e.hold.Bytes())
 	err := e.checkRoom(2 * n)
 	if err == nil {
@@ -222,6 +227,9 @@ func (e *encoder) table(message []byte, n, depth int, read func([]byte) (member,
 		}
 	}
 	return e.members(slices.DeleteFunc(members, func(m member) bool {
+		if m.key.Kind == value.String {
+			return false
+		}
 		kind, err := kindOf(m.value)
 		return err == nil && kind.number == nullField
 	}), depth)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -47,7 +48,14 @@ func (x *exchange) encode(build func(e *encoder, message []byte) error) ([]byte,
 	e.data = make([]byte, 0, room)
 	err = build(&e, message)
 	x.hold.Set(before + callCopies*room)
-	return e.data, err
+	if err != nil || jsonvalue.IsPlain(e.data) {
+		return e.data, err
+	}
+	o, err := x.server.optionsOf(x.ctx)
+	if err != nil {
+		return nil, err
+	}
+	return x.machine.Fit(x.ctx, &o, e.data)
 }
 
 // request appends the call in a Request.

@@ -29,7 +29,7 @@ func encodeCall(name string, args ...*structpb.Value) ([]byte, error) {
 	for i, arg := range args {
 		var err error
 		text = appendJSON(text[:0], arg)
-		if data, err = jsonvalue.Parse(data, text); err != nil {
+		if data, err = jsonvalue.Exact(0).Parse(data, text); err != nil {
 			var syntax *jsonvalue.SyntaxError
 			if errors.As(err, &syntax) { // the client has not written the text
 				return nil, api.Malformed("argument %d: %s", i+1, syntax.Reason)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/msgpack"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
@@ -45,7 +46,7 @@ func (x *exchange) arguments() (a arguments, err error) {
 	if err := x.hold.Take(limit.Cost(text), len(text)); err != nil {
 		return a, err
 	}
-	data, err := limit.Arguments(nil, text)
+	data, err := jsonvalue.Exact(limit).Arguments(nil, text)
 	if errors.Is(err, core.ErrTooLarge) {
 		return a, err
 	} else if err != nil {
@@ -56,10 +57,34 @@ func (x *exchange) arguments() (a arguments, err error) {
 	if err := x.hold.Take(callCopies*len(data), size); err != nil {
 		return a, err
 	}
-	return splitArguments(data)
+	if a, err = splitArguments(data); err != nil {
+		return a, err
+	}
+	err = x.fit(&a, x.options.Level)
+	return a, err
 }
 
-// splitArguments finds the arguments in an encoded array or map.
+// fit gives the arguments of a call, which are read in the exact form, the form that the machine
+// gets. The level is that of a query.
+func (x *exchange) fit(a *arguments, level core.ReadLevel) error {
+	err := x.fitValues(&a.list, level)
+	for i := 0; i < len(a.named) && err == nil; i++ {
+		err = x.fitValues(&a.named[i].Value, level)
+	}
+	return err
+}
+
+func (x *exchange) fitValues(values *[]byte, level core.ReadLevel) (err error) {
+	if jsonvalue.IsPlain(*values) { // without the allocation of a context
+		return nil
+	}
+	o := api.Options{Level: level, Timeout: x.options.Timeout}
+	*values, err = x.machine.Fit(x.counted(x.request.Context()), &o, *values)
+	x.options.Timeout = o.Timeout
+	return err
+}
+
+// splitArguments finds the arguments in an encoded array or map. A name with nil is left out.
 func splitArguments(data []byte) (a arguments, err error) {
 	r := value.NewReader(data)
 	head, err := r.Next()
@@ -83,7 +108,9 @@ func splitArguments(data []byte) (a arguments, err error) {
 		if err != nil {
 			return a, err
 		}
-		a.named = append(a.named, byname.Argument{Name: string(key.Bytes), Value: data[start:r.Pos()]})
+		if data[start] != msgpack.CodeNil {
+			a.named = append(a.named, byname.Argument{Name: string(key.Bytes), Value: data[start:r.Pos()]})
+		}
 	}
 	return a, nil
 }
@@ -102,7 +129,7 @@ func (x *exchange) parameters() (a arguments, err error) {
 		text := []byte(values[0])
 		next := byname.Argument{Name: bare, Value: value.AppendString(nil, text)}
 		if isJSON {
-			if next.Value, err = jsonvalue.Parse(nil, text); err != nil {
+			if next.Value, err = jsonvalue.Exact(0).Parse(nil, text); err != nil {
 				return a, api.Malformed("parameter %s: %v", bare, err)
 			}
 		} else if literal, err := jsonvalue.Literal(nil, text); err == nil {
@@ -110,7 +137,8 @@ func (x *exchange) parameters() (a arguments, err error) {
 		}
 		a.named = append(a.named, next)
 	}
-	return a, nil
+	err = x.fit(&a, x.options.Level)
+	return a, err
 }
 
 // inOrder encodes the call of a function with arguments that have no names.

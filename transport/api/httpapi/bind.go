@@ -3,7 +3,6 @@ package httpapi
 import (
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
@@ -60,7 +59,7 @@ func (x *exchange) bindBy(d core.Description, c byname.Call, isQuery bool) (b bi
 	c.Arguments = slices.Clone(c.Arguments)
 	f, isKnown := d.Find(c.Function, isQuery)
 	if d.ChecksTypes {
-		c.ReadTexts(f)
+		c.ReadTextsIn(d.Language, f)
 	}
 	if !isQuery { // the machine reads no texts of commands
 		b.call = c
@@ -117,19 +116,5 @@ func (x *exchange) doNamed(c byname.Call) (core.Reply, error) {
 
 // describeNow describes the script by a linearizable query, whose time counts for the request.
 func (x *exchange) describeNow() (core.Description, error) {
-	ctx, cancel := x.options.Context(x.counted(x.request.Context()))
-	defer cancel()
-	reply, err := new(api.Options).Do(ctx, x.machine.Service, core.RequestQuery, api.DescribeQuery())
-	if end, ok := ctx.Deadline(); ok {
-		x.options.Timeout = max(time.Until(end), 1)
-	}
-	if _, isRefused := errors.AsType[*core.Failure](err); err != nil && !isRefused ||
-		core.IsDenied(err) {
-		return core.Description{}, err
-	}
-	d, err := x.machine.DecodeDescription(reply.Result.Value)
-	if err != nil { // a machine in Go does not know the query, and may describe itself otherwise
-		return api.Describe(ctx, x.machine.Service)
-	}
-	return d, nil
+	return x.machine.DescribeNow(x.counted(x.request.Context()), &x.options)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/msgpack"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/transport/api"
@@ -103,6 +104,8 @@ func (x *exchange) readLines(kinds []lineKind) ([]line, error) {
 		if l := &lines[len(lines)-1]; err == nil {
 			if l.err = l.read(data, kinds); l.err != nil {
 				l.kind = ""
+			} else if err := x.fit(&l.args, l.options.Level); err != nil {
+				return nil, err
 			}
 		}
 	}
@@ -128,7 +131,7 @@ func (x *exchange) convertLine(free, text []byte) ([]byte, error) {
 	if err := x.hold.Take(limit.Cost(text), len(text)); err != nil {
 		return free, err
 	}
-	data, err := limit.Envelope(free, text)
+	data, err := jsonvalue.Exact(limit).Envelope(free, text)
 	x.hold.Set(before)
 	switch {
 	case errors.Is(err, core.ErrTooLarge):
@@ -145,11 +148,14 @@ func (l *line) read(data []byte, kinds []lineKind) error {
 	var room [8]member
 	members, r := room[:0], value.NewReader(data)
 	head, _ := r.Next() // jsonvalue has written it
-	for i := 0; head.Kind == value.Map && i < min(head.Len, len(room)); i++ {
+	for i := 0; head.Kind == value.Map && i < head.Len && len(members) < len(room); i++ {
 		key, _ := r.Next()
 		start := r.Pos()
 		if err := r.Skip(); err != nil {
 			return api.Malformed("%v", err)
+		}
+		if data[start] == msgpack.CodeNil {
+			continue
 		}
 		at := slices.IndexFunc(kinds, func(k lineKind) bool { return string(k) == string(key.Bytes) })
 		if at < 0 || l.kind != "" {

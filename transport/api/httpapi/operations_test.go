@@ -32,7 +32,7 @@ return { name = "x", version = 1, commands = { none = function() end }, queries 
 		content := echo.Responses.Status(200).Value.Content.Get("application/json")
 		err = content.Schema.Value.VisitJSON(answer)
 	}
-	if err != nil || !strings.Contains(text, `{"empty":[],"list":[true],"n":2,"s":"1"}`) {
+	if err != nil || !strings.Contains(text, `{"empty":{},"list":[true],"n":2,"s":"1"}`) {
 		t.Errorf("got %s, error %v", text, err)
 	}
 	response, text := ask(t, "GET", url+"/v1/queries/echo?s=1&n=two", "")

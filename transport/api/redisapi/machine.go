@@ -31,6 +31,7 @@ type function struct {
 	core.Function
 	isRedis   bool
 	installed core.Index // the index at which its script was installed
+	language  uint32     // of its script
 
 	mayTake       bool // it may remove data that is lost if the reply is not delivered
 	isBlockingPop bool
@@ -49,6 +50,7 @@ func newMachine(d core.Description, hasBatch bool) *machine {
 	for _, name := range []func(string) string{strings.ToLower, strings.Clone} {
 		for _, f := range slices.Backward(d.Functions) { // a command hides a query of its name
 			one := &function{Function: f, isRedis: m.isRedis, installed: m.installed, isServed: isServed}
+			one.language = d.Language
 			one.classify()
 			m.functions[name(f.Name)] = one
 		}
@@ -189,7 +191,7 @@ func (f *function) appendCall(
 		}
 		if isText {
 			dst = value.AppendString(dst, arg)
-		} else if dst, err = appendTyped(dst, arg, limit); errors.Is(err, core.ErrTooLarge) {
+		} else if dst, err = f.appendTyped(dst, arg, limit); errors.Is(err, core.ErrTooLarge) {
 			return nil, err
 		} else if err != nil {
 			return nil, &core.Failure{
@@ -202,8 +204,8 @@ func (f *function) appendCall(
 
 // appendTyped appends an argument as jsonvalue.Literal does. Only a number that a reply would spell
 // differently, such as 1.50, stays a string: Redis clients expect to read what they wrote.
-func appendTyped(dst, arg []byte, limit jsonvalue.Limit) ([]byte, error) {
-	parsed, err := limit.Literal(dst, arg)
+func (f *function) appendTyped(dst, arg []byte, limit jsonvalue.Limit) ([]byte, error) {
+	parsed, err := jsonvalue.Exact(limit).Literal(dst, arg)
 	if err != nil {
 		return nil, err
 	}
@@ -212,6 +214,9 @@ func appendTyped(dst, arg []byte, limit jsonvalue.Limit) ([]byte, error) {
 	if t.Kind == value.Number && bytes.IndexByte(arg, '{') < 0 && // not {"@number":…}
 		!bytes.Equal(textOf(parsed[len(dst):]), arg) {
 		return value.AppendString(dst, arg), nil
+	}
+	if t.Kind >= value.Array {
+		parsed = append(parsed[:len(dst)], jsonvalue.For(f.language, parsed[len(dst):])...)
 	}
 	return parsed, nil
 }

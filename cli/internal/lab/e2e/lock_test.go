@@ -108,15 +108,15 @@ func TestBuiltInMachinesArePushed(t *testing.T) {
 	c := programs.Cluster(t, 1, "--script", writeScript(t, t.TempDir(), "kv.lua", string(first)))
 	c.Leader(t)
 	c.Client(t, "put", "x", "1").Want(t, exit.OK, "OK")
-	c.Client(t, "script", "show").Want(t, exit.OK, "version 2 of kv is available")
-	c.Client(t, "script", "push", "kv").Want(t, exit.OK, "OK version=2")
+	c.Client(t, "script", "show").Want(t, exit.OK, "version 3 of kv is available")
+	c.Client(t, "script", "push", "kv").Want(t, exit.OK, "OK version=3")
 	c.Client(t, "get", "x", "--details").Want(t, exit.OK, "1 revision=")
 	c.Client(t, "script", "push", "kv").Want(t, exit.OK, "nothing to do")
 
 	own := programs.Cluster(t, 1, "--script", writeScript(t, c.Dir, "kv.lua", string(first)+"-- own"))
 	own.Leader(t)
 	own.Client(t, "script", "push", "kv").Want(t, exit.Refused, "--force")
-	own.Client(t, "script", "push", "kv", "--force").Want(t, exit.OK, "OK version=2")
+	own.Client(t, "script", "push", "kv", "--force").Want(t, exit.OK, "OK version=3")
 }
 
 // TestReleasedRedisIsPushed restores the backup of a release, and brings it the newest machine.
@@ -127,6 +127,6 @@ func TestReleasedRedisIsPushed(t *testing.T) {
 	c.Client(t, "script", "show").Want(t, exit.OK, "of redis is available")
 	c.Client(t, "script", "push", "redis").Want(t, exit.Refused, "cluster upgrade must run first")
 	c.Client(t, "cluster", "upgrade").Want(t, exit.OK, "")
-	c.Client(t, "script", "push", "redis").Want(t, exit.OK, "OK version=4")
+	c.Client(t, "script", "push", "redis").Want(t, exit.OK, "OK version=5")
 	c.Client(t, "get", "p16").Want(t, exit.OK, "700")
 }
