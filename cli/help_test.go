@@ -53,8 +53,9 @@ func TestHelpIsShortAndSaysWhereTheRestIs(t *testing.T) {
 func TestHelpHasTheUsualFlags(t *testing.T) {
 	for _, c := range []struct{ command, shown, omitted string }{
 		{"tidelock up", "--nodes --dir --script --store --transport", "--tick --store.wal.segment"},
-		{"raft-node", "--id --peers --join --data --listen --api-listen", "--transport.tls.ca"},
-		{"raft-client get", "--prefix --read --endpoints", "--max-stale --tls.ca"},
+		{"raft-node", "--id --peers --join --data --listen --advertise", "--transport.tls.ca"},
+		{"tidelock restore", "--cluster --id --peers", "--tick"},
+		{"raft-client get", "--prefix --read --endpoints --token-file", "--max-stale --tls.ca"},
 		{"tidelock bench", "--clients --duration --rate --call", "--tls.ca"},
 	} {
 		text := output(t, exit.OK, strings.Fields(c.command+" --help")...)

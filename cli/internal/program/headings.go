@@ -40,9 +40,9 @@ func Flags(heading string, flags ...cli.Flag) []cli.Flag {
 // usualFlags are the flags under a heading that --help lists. It also lists each flag without a
 // heading, and leaves the others to --help-all.
 var usualFlags = []string{
-	"id", "peers", "join", "config", "bind", "listen", "api-listen", "transport", // of a node
-	"script", "data", "store", "routes.listen", "log-level",
-	"endpoints", "timeout", "user", "read", // of a client
+	"id", "peers", "join", "cluster", "config", "bind", "listen", "advertise", // of a node
+	"api-listen", "transport", "script", "data", "store", "routes.listen", "log-level",
+	"endpoints", "timeout", "user", "token-file", "read", // of a client
 }
 
 // fullHelp is the output of a command line with --help-all.
