@@ -24,8 +24,8 @@ var (
 	span    = regexp.MustCompile("`[^`]*`")
 
 	// number matches a whole number with its unit, and older those that name an earlier version.
-	number = regexp.MustCompile(`(?i)\b((language|version)s?\s+\d+|v?\d+(\.\d+)+( ?%| [µm]?s\b)?)`)
-	older  = regexp.MustCompile(`^(\w+\s+[5-7]|v?0\.[1-3](\.\d+)?)$`)
+	number = regexp.MustCompile(`(?i)\b((language|level|version)s?\s+\d+|v?\d+(\.\d+)+( ?%| [µm]?s\b)?)`)
+	older  = regexp.MustCompile(`(?i)^(levels?\s+\d+|\w+\s+[5-9]|v?0\.[1-4](\.\d+)?)$`)
 )
 
 // maxTextBytes is the size above which a file is a program or data.
@@ -161,7 +161,8 @@ func TestIndexListsEveryPage(t *testing.T) {
 	}
 }
 
-// olderVersions returns the earlier releases and language versions that the prose of a page names.
+// olderVersions returns the earlier releases and language versions, and the feature levels, that the
+// prose of a page names.
 func olderVersions(page string) (names []string) {
 	prose := span.ReplaceAllString(block.ReplaceAllString(page, ""), "")
 	for _, found := range number.FindAllString(prose, -1) {
@@ -174,9 +175,9 @@ func olderVersions(page string) (names []string) {
 
 // TestPagesForUsersDescribeThisRelease keeps what differs in earlier releases on two pages.
 func TestPagesForUsersDescribeThisRelease(t *testing.T) {
-	const sample = "Since 0.2, v0.3.1 and 0.1. Language\n6 or version 7, not language 8, 0.4, " +
+	const sample = "Since 0.4, v0.3.1 and 0.1. Language\n6, level 2 or version 9, not version 2, " +
 		"0.1 s, 0.3 ms, 0.2%, 0.25, 10.1, 127.0.0.1 or `0.1`."
-	want := []string{"0.2", "v0.3.1", "0.1", "Language\n6", "version 7"}
+	want := []string{"0.4", "v0.3.1", "0.1", "Language\n6", "level 2", "version 9"}
 	if got := olderVersions(sample); !slices.Equal(got, want) {
 		t.Fatalf("the sample names %q, want %q", got, want)
 	}
