@@ -2,6 +2,8 @@ package diagnose
 
 import (
 	"encoding/json"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -62,6 +64,27 @@ func TestEveryFindingHasARemedyThatStartsNoNodeAlone(t *testing.T) {
 			}) {
 				t.Errorf("%s: got %+v", f.Cause, r)
 			}
+		}
+	}
+}
+
+// TestManualListsActsAndConditions keeps the names that programs read on their page.
+func TestManualListsActsAndConditions(t *testing.T) {
+	source, err := os.ReadFile("remedies.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, err := os.ReadFile("../../../docs/reference/json.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	names := regexp.MustCompile(`\t(?:act|if)\w+ += "(\w+)"`).FindAllSubmatch(source, -1)
+	if names == nil {
+		t.Fatal("remedies.go declares no acts")
+	}
+	for _, m := range names {
+		if !strings.Contains(string(page), "`"+string(m[1])+"`") {
+			t.Errorf("docs/reference/json.md lacks %s", m[1])
 		}
 	}
 }
