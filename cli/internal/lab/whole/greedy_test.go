@@ -85,3 +85,9 @@ func TestNoEntranceTakesTheWholeOutbox(t *testing.T) {
 		})
 	}
 }
+
+func TestIdleSessionsOfModestUsersOutlastAGreedyOne(t *testing.T) {
+	for _, name := range []string{"sessions", "large replies in sessions", "sessions everywhere"} {
+		t.Run(name, func(t *testing.T) { runGreedy(t, shrunkWay(name), 1, "retained", "sessions") })
+	}
+}
