@@ -50,6 +50,13 @@ var routeRoles = []struct {
 	{"GET /v1/queries/{name}", readers, "/v1/queries/len?follow"},
 	{"GET /v1/queries/{name}", users, "/v1/queries/get?unknown=1"},
 	{"POST /v1/queries/{name}", readers, `/v1/queries/get ["x"]`},
+	{"POST /v1/batch", writers, `/v1/batch {"command":"put","args":["x",1]}`},
+	{"POST /v1/batch", readers, `/v1/batch {"query":"len"}`},
+	{"POST /v1/batch", writers, `/v1/batch {"await":"put"}`},
+	{"POST /v1/batch", users, `/v1/batch {"query":"get","args":{"unknown":1}}`},
+	{"POST /v1/sessions", writers, ""},
+	{"DELETE /v1/sessions/{session}", users, "/v1/sessions/1.1"},
+	{"POST /v1/streams", users, `/v1/streams []`},
 	{"GET /v1/watch", readers, ""},
 	{"GET /v1/watch/{topic...}", readers, "/v1/watch/paid"},
 	{"GET /v1/watch-keys/{prefix...}", readers, "/v1/watch-keys/x"},
@@ -277,15 +284,18 @@ func (v *visitor) send(route, request string) *http.Response {
 func (v *visitor) byHTTP(route, request string) error {
 	response := v.send(route, request)
 	defer response.Body.Close()
-	var body api.Body
-	if response.Header.Get("Content-Type") == "application/json" {
+	body := struct {
+		api.Body
+		Status int // a line of a batch has its own
+	}{Status: response.StatusCode}
+	if kind := response.Header.Get("Content-Type"); strings.HasSuffix(kind, "json") {
 		_ = json.NewDecoder(response.Body).Decode(&body) // only that of an error is needed
 	}
-	if response.StatusCode >= http.StatusInternalServerError {
+	if body.Status >= http.StatusInternalServerError {
 		return errors.Join(client.ErrUnavailable, errors.New(body.Message))
 	}
 	names := map[int]string{401: core.CodeUnauthenticated, 403: core.CodeForbidden}
-	return &core.Failure{Code: names[response.StatusCode], Message: body.Message}
+	return &core.Failure{Code: names[body.Status], Message: body.Message}
 }
 
 func (v *visitor) byGRPC(method string, request proto.Message) error {
