@@ -1,5 +1,5 @@
--- redis: the commands of Redis 7, for `raft-node --script redis`. docs/redis.md is the manual.
---
+-- redis: the commands of Redis 7, for `raft-node --script redis`. See docs/clients/redis.md.
+
 -- Read db.lua for the data and reply.lua for the results, then the file of any type. The named
 -- parameters of a function are the arguments that its command requires. A first parameter that is
 -- called `key` is the only key that a query reads: client tracking relies on that.
