@@ -19,7 +19,8 @@ MAX_BATCH_CALLS = 1024
 MAX_BATCH_BYTES = 512 << 10  # half of what nginx takes by default
 CALL_BYTES = 400  # of a line, beside its name and arguments
 EAGER_FLIGHTS = 2  # further calls wait for one of these, and so form a batch
-SLOW_SECONDS = 0.05  # after which no call waits for a flight
+CROWD = 3  # after a batch of so many calls, one flight is enough
+SLOW_SECONDS = 0.01  # after which no call waits for a flight
 MAX_FLIGHTS = 64  # of a lane
 MAX_SESSIONS = 256  # one for each token and node
 CLOSE_SECONDS = 1  # for closing a session
@@ -44,11 +45,11 @@ class _Lane:
         self.flights: List[_Flight] = []
         self.has_timer = False
 
-    def has_slot(self) -> bool:
+    def has_slot(self, eager: int) -> bool:
         if len(self.flights) >= MAX_FLIGHTS or self.flights and not self.flights[-1].attempts:
             return False  # the last flight is about to take the queue
         slow = time.monotonic() - SLOW_SECONDS
-        return self.is_single or sum(f.began > slow for f in self.flights) < EAGER_FLIGHTS
+        return self.is_single or sum(f.began > slow for f in self.flights) < eager
 
     def take(self) -> List[Attempt]:
         taken: List[Attempt] = []
@@ -90,6 +91,7 @@ class Dispatcher:
         self._sessions: Dict[Tuple[str, Node], Session] = {}
         self._openings: Dict[Tuple[str, Node], _Opening] = {}
         self._is_closed = False
+        self._is_crowded = False  # the callers of the last batch are about to call again
         self.index = 0
 
     def submit(self, attempt: Attempt, may_block: bool) -> None:
@@ -99,7 +101,8 @@ class Dispatcher:
                 attempt.answer = cancelled(Outcome.UNSENT)
                 return
             lane = self._lane_of(attempt)
-            if not may_block or lane.queue or lane.flights and not lane.is_single:
+            is_alone = lane.is_single or not (lane.flights or self._is_crowded)
+            if lane.queue or not (may_block and is_alone):
                 lane.queue.append(attempt)
                 self._pump(lane)
                 return
@@ -158,7 +161,7 @@ class Dispatcher:
                 del self._lanes[lane.name]
             return
         self._timer.start()
-        if lane.has_slot():
+        if lane.has_slot(1 if self._is_crowded else EAGER_FLIGHTS):
             flight = _Flight(lane)
             self._workers.run(lambda: self._board(flight))
             lane.flights.append(flight)
@@ -196,6 +199,7 @@ class Dispatcher:
                 problem = problem or lost(NoAnswer(f"{node.url}: the answer is cut off", True))
                 self._fail(unanswered, node, problem)
             with self._lock:
+                self._is_crowded = len(flight.attempts) >= CROWD
                 flight.lane.flights.remove(flight)
                 self._pump(flight.lane)
 

@@ -83,8 +83,7 @@ class Connections:
             if not interrupt.attach(connection.sock):
                 raise InterruptedError("cancelled")
             is_sent = True
-            connection.request(request.method, self._prefix + request.path, request.body,
-                               {**request.headers, **self._headers})
+            self._send(connection, request)
             response = connection.getresponse()
             yield response
             is_kept = response.isclosed() and connection.sock is not None
@@ -101,6 +100,18 @@ class Connections:
             idle, self._idle, self._is_closed = self._idle, [], True
         for connection, _ in idle:
             connection.close()
+
+    def _send(self, connection: http.client.HTTPConnection, request: Request) -> None:
+        """Writes head and body at once. http.client would wake the node for each."""
+        parts: List[bytes] = []
+        setattr(connection, "send", parts.append)
+        connection.putrequest(request.method, self._prefix + request.path)
+        for name, value in (*request.headers.items(), *self._headers.items()):
+            connection.putheader(name, value)
+        if request.body is not None:
+            connection.putheader("Content-Length", str(len(request.body)))
+        connection.endheaders(request.body)
+        connection.sock.sendall(b"".join(parts))
 
     def _keep(self, connection: http.client.HTTPConnection) -> bool:
         with self._lock:
