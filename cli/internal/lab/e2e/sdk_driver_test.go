@@ -181,8 +181,8 @@ func appScript(t *testing.T) string {
 	return script
 }
 
-func startApp(t *testing.T, p *Programs, nodes int) app {
-	a := app{Cluster: p.Cluster(t, nodes, "--script", appScript(t))}
+func startApp(t *testing.T, p *Programs, nodes int, flags ...string) app {
+	a := app{Cluster: p.Cluster(t, nodes, append(flags, "--script", appScript(t))...)}
 	leader := int(a.Leader(t))
 	for i := range nodes {
 		a.urls = append(a.urls, "http://"+a.nodes[(leader-1+i)%nodes].API)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -90,6 +91,15 @@ func answering(status int, body string, headers ...string) lie {
 	}
 }
 
+// rewriting is answering for a proxy that keeps the headers of the node.
+func rewriting(status int, body string) lie {
+	return func(w http.ResponseWriter, r *http.Request, truth *httptest.ResponseRecorder) {
+		maps.Copy(w.Header(), truth.Header())
+		w.Header().Del("Content-Length")
+		answering(status, body, "Content-Type", "application/json")(w, r, nil)
+	}
+}
+
 // lies returns what a proxy may make of a command that was applied. leaderless is a node that
 // declines everything.
 func lies(leaderless string) map[string]lie {
@@ -101,16 +111,13 @@ func lies(leaderless string) map[string]lie {
 			text := truth.Body.String()
 			answering(200, text[:len(text)/2], "Content-Type", truth.Header().Get("Content-Type"))(w, r, nil)
 		},
-		"rewritten": func(w http.ResponseWriter, r *http.Request, truth *httptest.ResponseRecorder) {
-			for _, name := range []string{"Cache-Control", "Raft-Index"} {
-				w.Header()[name] = truth.Header()[name]
-			}
-			answering(422, `{"error":"no_funds"}`)(w, r, nil)
-		},
 		"repeated": func(w http.ResponseWriter, r *http.Request, _ *httptest.ResponseRecorder) {
 			r.Header.Set("Raft-Timeout", "50ms")
 			passTo(leaderless).ServeHTTP(w, r)
 		},
+		"failed":    rewriting(422, `{"error":"no_funds"}`),
+		"denied":    rewriting(403, `{"error":"forbidden"}`),
+		"expired":   rewriting(401, `{"error":"unauthenticated"}`),
 		"page":      answering(200, "<h1>Welcome</h1>"),
 		"other":     answering(200, `{"status":"ok"}`),
 		"redirect":  answering(302, "", "Location", "/login"),
@@ -154,7 +161,10 @@ func TestSDKIsNeverRefusedForAnAppliedCommand(t *testing.T) {
 				d.want(add.with("key", key), "1")
 				d.want(add.at(liar, a.urls[0]), "2")
 				d.want(a.task("call", "refuse", "no").at(liar, a.urls[0]), "Refused no")
-				d.want(a.count(client+name), "2")
+				keyed := add.with("key", strings.ReplaceAll(client+name, " ", "-"))
+				d.want(keyed.at(liar).using("timeout", 0), "Unknown")
+				d.want(keyed, "3")
+				d.want(a.count(client+name), "3")
 			}
 		})
 	})

@@ -29,7 +29,9 @@ func TestSDKCalls(t *testing.T) {
 			d.want(a.task("call", "none"), "Refused unknown_command")
 			d.want(a.task("query", "../commands/add", name), "Refused")
 			d.want(add.using("machine", "none"), "Refused no_machine")
+			d.want(add.using("machine", "none").with("key", "k"), "Refused no_machine")
 			d.want(add.using("machine", ""), "invalid")
+			d.want(add.using("attempt", 61), "invalid attempt must be")
 			d.want(add.at("127.0.0.1:8101"), "invalid a URL has")
 			d.want(add.using("token", "tl.a\nb"), "Refused no_token")
 
@@ -198,6 +200,7 @@ func TestSDKRenewsTokens(t *testing.T) {
 			d, file := newDriver(t, client), fileWith(t, "token", tokens[client]+"\n")
 			add, follow := a.add(client), a.task("follow", "count", client).with("status", true)
 			d.want(add, "Refused unauthenticated")
+			d.want(add.with("key", "k"), "Refused unauthenticated")
 			d.want(follow, "Refused unauthenticated")
 			d.want(add.using("token_file", file+".none").using("timeout", 0), "Refused no_token")
 			d.want(add.using("token_file", file), "1")
@@ -321,6 +324,36 @@ func TestSDKInItsLanguage(t *testing.T) {
 			line := append(append(variables, "timeout", "3m"), words...)
 			if output, err := inSDK(t, line...).CombinedOutput(); err != nil {
 				t.Errorf("%s: %v\n%s", words[1], err, output)
+			}
+		}
+	})
+}
+
+// TestSDKRunsTheProgramsOfTheReleasedFiles, with only their addresses and import path changed.
+func TestSDKRunsTheProgramsOfTheReleasedFiles(t *testing.T) {
+	const dir = "testdata/released/9f3c3eb"
+	recorded := text(t, dir, "cluster.txt")
+	eachVersion(t, func(t *testing.T, p *Programs) {
+		closed := fmt.Sprint("127.0.0.1:", FreePorts(t, 1)[0])
+		config := fileWith(t, "node.ini", "[service.billing]\nurl = http://"+closed+"\n"+
+			"[webhook.github]\nscheme = body\nheader = x-signature\nmachines = club\n"+
+			"secret_file = "+fileWith(t, "secret", strings.Repeat("s", 32))+"\n")
+		a := startApp(t, p, 1, "--config", config)
+		a.says(t, "machine create club --script "+dir+"/club.lua", exit.OK, "OK")
+		token := a.enableAccess(t)["root"]
+		node := a.Node(1).API
+		moved := strings.NewReplacer("./tidelock.mjs", "tidelock", "127.0.0.1:22003", closed,
+			"127.0.0.1:22001", node, "127.0.0.1:22002", node, "127.0.0.1:22004", node)
+		for name, words := range map[string][]string{
+			"use.py": {python(), "-"}, "use.mjs": {"node", "--input-type=module"},
+		} {
+			command := inSDK(t, append([]string{"RAFT_TOKEN=" + token, "timeout", "2m"}, words...)...)
+			command.Stdin = strings.NewReader(moved.Replace(text(t, dir, "clients/"+name)))
+			_, want, _ := strings.Cut(recorded, name+"\n")
+			want, _, _ = strings.Cut(want, "\n> ")
+			want, _, _ = strings.Cut(want, "\n\n")
+			if got, err := command.CombinedOutput(); err != nil || string(got) != want+"\n" {
+				t.Errorf("%s: %v, got\n%s\nwant\n%s", name, err, got, want)
 			}
 		}
 	})

@@ -103,7 +103,8 @@ export async function problemOf(reply: Reply): Promise<Problem> {
     return problem.with({ retryAfter, lacksRoute: [403, 404, 405].includes(status) });
   }
   const isProven = headers.has("X-Request-Id") && !headers.has("Raft-Index") &&
-    headers.get("Cache-Control")?.includes("no-store");
+    headers.get("Cache-Control")?.includes("no-store") &&
+    (status !== 401 || headers.get("WWW-Authenticate")?.includes("tidelock"));
   let outcome: Outcome = status === 422 ? "refused" : "declined";
   if (!isProven || status === 500 || body.outcome === "unknown") outcome = "unknown";
   if (isProven && status === 500 && body.error !== "error") outcome = "applied";

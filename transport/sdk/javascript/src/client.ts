@@ -30,6 +30,9 @@ export class Client {
     this.urls = list.map((url) => baseUrl(url, options.machine));
     this.token = options.token;
     this.attempt = options.attempt ?? 5;
+    if (!(this.attempt > 0 && this.attempt <= 60)) {
+      throw new TypeError(`attempt must be above 0 and at most 60 seconds, got ${this.attempt}`);
+    }
     this.timeout = options.timeout ?? 30;
     this.silence = options.silence ?? 15;
     const nodes = new Nodes(this.urls, options.fetch);

@@ -185,9 +185,7 @@ export class Dispatcher {
     if (attempts.length === 0) return undefined;
     for (const attempt of attempts) attempt.isSent = true;
     const calls = attempts.map((attempt) => attempt.call);
-    const problem = await exchange.batch(calls, (i, got) => deliver(attempts[i], got));
-    const isSettling = problem?.outcome === "refused" || problem?.outcome === "applied";
-    return isSettling ? problem.with({ outcome: "unknown" }) : problem; // only a line settles
+    return exchange.batch(calls, (position, got) => deliver(attempts[position], got));
   }
 
   /** Gives each command a ticket, in a session that it opens if necessary. */

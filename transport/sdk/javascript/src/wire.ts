@@ -7,6 +7,12 @@ import { now } from "./platform.js";
 import { Session, type Ticket } from "./sessions.js";
 import { decode, quote } from "./values.js";
 
+// The lasting errors that a node gives to a whole batch. It reports all others in lines.
+const OF_BATCHES = [
+  "400 tls_required", "401 unauthenticated", "403 host", "403 origin", "404 no_machine",
+  "404 no_route",
+];
+
 /** A command, a query, or the wait for a command to be worth sending again. */
 export class Call {
   key: string | undefined;
@@ -85,7 +91,11 @@ export class Exchange {
     const request = this.request("/batch", lines.join("\n"), wait);
     return this.node.send(request, this.signal, async (reply) => {
       const isBatch = reply.headers.get("Content-Type")?.startsWith("application/x-ndjson");
-      if (reply.status !== 200 || !isBatch) return problemOf(reply);
+      if (reply.status !== 200 || !isBatch) {
+        const problem = await problemOf(reply);
+        const isOfBatch = OF_BATCHES.includes(`${problem.status} ${problem.error}`);
+        return problem.isTransient || isOfBatch ? problem : problem.with({ outcome: "unknown" });
+      }
       await reply.lines((lines) => {
         for (const text of lines.filter(Boolean)) {
           const line = decode(text) as { call: number } & (Result | ErrorLine);

@@ -91,7 +91,8 @@ def problem_of(response: http.client.HTTPResponse, url: str) -> Problem:
                        lacks_route=status in (403, 404, 405))
     code = body["error"]
     is_proven = (header("X-Request-Id") and "no-store" in header("Cache-Control", "")
-                 and not header("Raft-Index"))
+                 and not header("Raft-Index")
+                 and (status != 401 or "tidelock" in header("WWW-Authenticate", "")))
     outcome = Outcome.REFUSED if status == 422 else Outcome.DECLINED
     if not is_proven or status == 500 or body.get("outcome") == "unknown":
         outcome = Outcome.UNKNOWN

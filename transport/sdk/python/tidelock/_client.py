@@ -52,6 +52,8 @@ class _Base:
         bases = [base_url(url, machine) for url in ([urls] if isinstance(urls, str) else urls)]
         if not bases:
             raise ValueError("a client needs at least one URL")
+        if not 0 < attempt <= 60:
+            raise ValueError(f"attempt must be above 0 and at most 60 seconds, got {attempt}")
         self.__setstate__(Settings(bases, token, attempt, timeout, silence, tls))
 
     def __getstate__(self) -> Settings:

@@ -230,10 +230,7 @@ class Dispatcher:
                 self._nodes.leave(exchange.node)
             self._answer([(attempts[position], answer) for position, answer in answers])
 
-        problem = exchange.batch(calls, body, deliver)
-        if problem and problem.outcome is not Outcome.DECLINED:
-            problem.outcome = Outcome.UNKNOWN  # only a line settles a call
-        return problem
+        return exchange.batch(calls, body, deliver)
 
     def _number(self, flight: _Flight, exchange: Exchange) -> Optional[Problem]:
         """Gives each command a ticket, in a session that it opens if necessary."""

@@ -5,7 +5,7 @@ import os
 import time
 from typing import Any, Callable, Dict, Iterator, List, Optional, Sequence, Tuple, Union
 
-from ._answers import Problem, Result, problem_in, problem_of
+from ._answers import Outcome, Problem, Result, problem_in, problem_of
 from ._http import Interrupt, Request
 from ._nodes import Node, checked_name, segment
 from ._sessions import Session, Ticket
@@ -14,6 +14,10 @@ from ._values import decode, dump
 Answer = Union[Result, Problem]
 
 MAX_LINE_BYTES = 256 << 20  # the JSON of the largest result
+
+# The lasting errors that a node gives to a whole batch. It reports all others in lines.
+_OF_BATCHES = {(400, "tls_required"), (401, "unauthenticated"), (403, "host"), (403, "origin"),
+               (404, "no_machine"), (404, "no_route")}
 
 
 class Call:
@@ -74,7 +78,10 @@ class Exchange:
         with self.node.connections.open(request, self._interrupt) as response:
             content_type = response.headers.get("Content-Type", "")
             if response.status != 200 or not content_type.startswith("application/x-ndjson"):
-                return problem_of(response, self.node.url)
+                problem = problem_of(response, self.node.url)
+                if not (problem.is_transient() or (problem.status, problem.code) in _OF_BATCHES):
+                    problem.outcome = Outcome.UNKNOWN
+                return problem
             for lines in lines_of(response.read1):
                 answers = decode(b"[%s]" % b",".join(filter(None, lines)))
                 deliver([(line["call"], _answer_in(line)) for line in answers])
