@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -31,7 +32,7 @@ func TestClientInABrowser(t *testing.T) {
 	}
 	var token atomic.Value
 	mux := http.NewServeMux()
-	mux.Handle("/tidelock.mjs", http.FileServer(http.Dir("../../../../examples/clients")))
+	serveClient(t, mux)
 	mux.HandleFunc("/{$}", func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, page)
 	})
@@ -77,4 +78,45 @@ func TestClientInABrowser(t *testing.T) {
 		b.press("#buy", "\r")
 	}
 	b.see("#left, #problem", "^0 sold_out$")
+}
+
+// serveClient builds the JavaScript package, and serves its module.
+func serveClient(t *testing.T, mux *http.ServeMux) {
+	dir := t.TempDir()
+	build := exec.Command("../../../../transport/sdk/javascript/build.sh", dir)
+	if output, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, output)
+	}
+	mux.Handle("/tidelock.mjs", http.FileServer(http.Dir(dir)))
+}
+
+// TestPageFollowsAHundredQueries over HTTP/1.1, where a browser has six connections to a node. Its
+// commands go on, also after that node is killed.
+func TestPageFollowsAHundredQueries(t *testing.T) {
+	c := newCluster(t)
+	mux := http.NewServeMux()
+	serveClient(t, mux)
+	mux.HandleFunc("/{$}", func(w http.ResponseWriter, r *http.Request) {
+		http.ServeFile(w, r, "testdata/followers.html")
+	})
+	site := httptest.NewServer(mux)
+	defer site.Close()
+	c.run("new", "shop")
+	for id := range c.ports {
+		c.start(id, "--script", "shop/shop.lua", "--api.http.origins", site.URL)
+	}
+	c.run("client", "call", "restock", "tea", "1", "--timeout", "1m")
+
+	b := newBrowser(t)
+	b.do(chromedp.Navigate(fmt.Sprintf("%s/#%s,%s,%s", site.URL,
+		local(c.ports[1]), local(c.ports[2]), local(c.ports[3]))))
+	b.see("output", "^(0 ){99}0$")
+	b.press("#restock", "\r")
+	b.see("output", "^(1 ){99}1$")
+	b.see("#done", "^100$")
+
+	c.kill[1]()
+	b.press("#restock", "\r")
+	b.see("output", "^(2 ){99}2$")
+	b.see("#done", "^200$")
 }
