@@ -80,6 +80,7 @@ func followIn(t *testing.T, dir, address, page string) {
 	var commands, want []string
 	fmt.Fprintf(&script, "set -m\ntrap 'kill -9 $(jobs -p); tidelock down >&2' EXIT\nln -s %s/* .\n",
 		programs.dir)
+	script.WriteString(installing(t, page))
 	page = strings.ReplaceAll(page, "127.0.0.1", address)
 	page = strings.ReplaceAll(page, "tidelock up --", "tidelock up --gateway "+address+":8001 --")
 	parts := strings.Split(page, "```") // text and examples by turns
@@ -120,6 +121,19 @@ func followIn(t *testing.T, dir, address, page string) {
 			t.Errorf("$ %s\ngot\n%s\nwant\n%s", command, got[i], want[i])
 		}
 	}
+}
+
+// installing returns commands that let the programs of a page import the packages of transport/sdk.
+func installing(t *testing.T, page string) string {
+	sdk, err := filepath.Abs("../../../../transport/sdk")
+	if err != nil {
+		t.Fatal(err)
+	}
+	commands := fmt.Sprintf("export PYTHONPATH='%s/python' PYTHONDONTWRITEBYTECODE=1\n", sdk)
+	if strings.Contains(page, `from "tidelock"`) {
+		commands += fmt.Sprintf("'%s/javascript/build.sh' node_modules/tidelock 2>&1 || exit\n", sdk)
+	}
+	return commands
 }
 
 // patternOf returns a regular expression for the output that a page shows.

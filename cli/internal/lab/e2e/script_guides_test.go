@@ -35,7 +35,6 @@ func followGuide(t *testing.T, page string) {
 	}
 	page = strings.NewReplacer(
 		"--script examples", "--script "+examples,
-		" examples/clients/", " "+examples+"/clients/",
 		// follow replaces the address. redis-cli has no time limit of its own.
 		"$ redis-cli", fmt.Sprint("$ timeout ", Patience.Seconds(), " redis-cli -h 127.0.0.1"),
 		"curl ", "curl -H 'Raft-Timeout: 60s' ", // a busy machine may need more than the default
