@@ -52,6 +52,14 @@ func TestSDKCalls(t *testing.T) {
 	})
 }
 
+func TestSDKKeepsEmptyObjects(t *testing.T) {
+	a := startApp(t, programs, 1)
+	eachClient(t, func(t *testing.T, client string) {
+		echo := a.task("call", "echo", object{"list": []any{}, "prefs": object{}})
+		newDriver(t, client).want(echo, `{"list":[],"prefs":{}}`)
+	})
+}
+
 func TestSDKPages(t *testing.T) {
 	a := startApp(t, programs, 1)
 	for i := range 5 {
