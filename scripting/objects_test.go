@@ -142,9 +142,20 @@ func TestDeclaredTypeDecidesOnEmptyTables(t *testing.T) {
 			`{"l":[],"o":{},"v":[],"w":[]}`},
 		{`{ k: "l", v: any[] }|{ k: "o", v: { x?: any } }`, "{ k = 'o', v = {} }", `{"k":"o","v":{}}`},
 		{"{ prefs: table<string, string> }", "old:get()", `{"prefs":{}}`},
+		{"Tree?", "{ tags = {}, kids = { { tags = {}, kids = json.object() } } }",
+			`{"kids":[{"kids":[],"tags":{}}],"tags":{}}`},
+		{"Outcome[]", "{ { ok = true, v = {} }, { ok = false, v = json.object() } }",
+			`[{"ok":true,"v":{}},{"ok":false,"v":[]}]`},
+		{"table<Id, Tags>", "{ [7] = {} }", `{"7":{}}`},
 	} {
 		l := installedIn(t, Source{Name: "t.lua", Text: fmt.Appendf(nil, `local NONE = {}
 			local old = state.value("old", { prefs = {} })
+			---@alias Id integer
+			---@alias Tags table<string, string>
+			---@alias Outcome { ok: false, v: Id[] }|{ ok: true, v: Tags }
+			---@class Tree
+			---@field tags Tags
+			---@field kids Tree[]
 			return { name = "t", version = 1, commands = {
 				other = function() return NONE end,
 				---@return %s

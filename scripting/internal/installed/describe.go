@@ -93,6 +93,8 @@ type describer struct {
 	known    map[declaration]core.Function
 	problems []*bundle.ScriptError
 	declared *valuetype.Names // see the method names
+
+	resolving *valuetype.Names // the names that types may use; nil for a description
 }
 
 // declaration is what the interpreter knows of the source of a function.
@@ -109,7 +111,7 @@ func (r *describer) function(kind script.Kind, name string, g script.Signature) 
 	if !ok {
 		lines := r.file(file)
 		f = core.Function{Name: name, Parameters: names, IsVariadic: g.Variadic, File: file, Line: line}
-		for _, p := range lines.Annotate(&f) {
+		for _, p := range lines.AnnotateWith(r.resolving, &f) {
 			if message := lines.Explain(r.names(), f, p); message != "" {
 				r.problems = append(r.problems, bundle.Warn("ignored-annotation", file, p.Line, message))
 			}

@@ -18,11 +18,12 @@ func resultTypes(s *script.Script, text []byte) map[script.FunctionName]*valuety
 	sources, _ := bundle.Unbundle(text) // it was loaded
 	r := describer{script: s, sources: sources, files: map[string]comments.File{},
 		known: map[declaration]core.Function{}}
+	r.resolving = r.names()
 	types, parsed := map[script.FunctionName]*valuetype.Type{}, map[string]*valuetype.Type{}
 	add := func(kind script.Kind, name string, g script.Signature) {
 		declared := r.function(kind, name, g).Result.Type
 		if parsed[declared] == nil {
-			parsed[declared] = valuetype.OrAny(declared)
+			parsed[declared] = r.resolving.OrAny(declared)
 		}
 		t := parsed[declared]
 		if kind == script.Route {

@@ -64,11 +64,15 @@ func (t *Type) matches(r *value.Reader, problem *string) bool {
 	return false
 }
 
-// beginsWith reports whether a value of t, which is not a union, can begin with the token.
+// beginsWith reports whether a value of t can begin with the token.
 func (t *Type) beginsWith(token value.Token) bool {
 	switch {
 	case t.kind == literal:
 		return token.Kind == value.String && string(token.Bytes) == t.name
+	case t.kind == constant:
+		return token.Kind != value.String && show(token) == t.name
+	case t.kind == named || t.kind == union:
+		return slices.ContainsFunc(t.parts, func(part *Type) bool { return part.beginsWith(token) })
 	case t.kind == array:
 		return token.Kind == value.Array || token.Kind == value.Map && token.Len == 0
 	case t.kind != basic:
@@ -80,9 +84,10 @@ func (t *Type) beginsWith(token value.Token) bool {
 	return t.name == "any" || t.name == token.Kind.String()
 }
 
-// matchesContents is matches for a value whose first token is right.
+// matchesContents is matches for a value whose first token is right. It does not look into a named
+// type, because a recursive union would take exponential time.
 func (t *Type) matchesContents(r *value.Reader, problem *string) bool {
-	if t.kind == basic || t.kind == literal {
+	if t.kind != array && t.kind != dictionary && t.kind != record {
 		err := r.Skip()
 		if err != nil && problem != nil {
 			*problem = ": " + err.Error()
@@ -90,7 +95,7 @@ func (t *Type) matchesContents(r *value.Reader, problem *string) bool {
 		return err == nil
 	}
 	head, _ := r.Next() // matches has read it before
-	var seen uint64     // a bit for each field; there are fewer than MaxParts
+	var seen uint64     // a bit for each field; those of a class after MaxParts may be missing
 	for i := range head.Len {
 		key := value.Token{Kind: value.Number, Number: float64(i + 1)}
 		if head.Kind == value.Map {
@@ -111,7 +116,7 @@ func (t *Type) matchesContents(r *value.Reader, problem *string) bool {
 			return false
 		}
 	}
-	for n, name := range t.names {
+	for n, name := range t.names[:min(len(t.names), MaxParts)] {
 		if seen&(1<<n) == 0 && !t.parts[n].IsOptional() {
 			if problem != nil {
 				*problem = fmt.Sprintf("[%q] is missing", name)
@@ -131,9 +136,7 @@ func (t *Type) partFor(key value.Token) int {
 		return 0
 	case t.kind == record:
 		return slices.IndexFunc(t.names, func(name string) bool { return name == string(key.Bytes) })
-	case slices.ContainsFunc(t.parts[0].alternatives(), func(k *Type) bool {
-		return k.beginsWith(key)
-	}):
+	case t.parts[0].beginsWith(key):
 		return 1
 	}
 	return -1

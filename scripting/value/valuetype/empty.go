@@ -18,11 +18,11 @@ func (t *Type) SettleEmpty(canonical []byte) {
 
 // HasTables reports whether the type describes the contents of a table. Otherwise SettleEmpty
 // changes nothing.
-func (t *Type) HasTables() bool { return slices.ContainsFunc(t.alternatives(), (*Type).isTable) }
+func (t *Type) HasTables() bool { return slices.ContainsFunc(t.Resolved(), (*Type).isTable) }
 
 // Field returns the type of a field in the records that t lists, or nil.
 func (t *Type) Field(name string) (field *Type) {
-	for _, part := range t.alternatives() {
+	for _, part := range t.Resolved() {
 		if i := slices.Index(part.names, name); i >= 0 && field == nil {
 			field = part.parts[i]
 		} else if i >= 0 {
@@ -70,7 +70,7 @@ func (t *Type) settle(r *value.Reader, src []byte) {
 
 // emptyForms reports which forms of the empty table have the type.
 func (t *Type) emptyForms() (isList, isObject bool) {
-	for _, part := range t.alternatives() {
+	for _, part := range t.appendResolved(make([]*Type, 0, fewAlternatives)) {
 		isAny := part.is("any") || part.is("table")
 		hasIndexes := part.kind == dictionary &&
 			part.partFor(value.Token{Kind: value.Number, Number: 1}) >= 0
@@ -83,8 +83,8 @@ func (t *Type) emptyForms() (isList, isObject bool) {
 // tableAt returns the alternative that describes the table which r reads next: the only one for
 // tables, or else the first that matches. It returns nil if there is none, or if any table will do.
 func (t *Type) tableAt(r value.Reader) (table *Type) {
-	n := 0
-	for _, part := range t.alternatives() {
+	n, parts := 0, t.appendResolved(make([]*Type, 0, fewAlternatives))
+	for _, part := range parts {
 		if part.is("any") || part.is("table") {
 			return nil
 		} else if part.isTable() {
@@ -96,7 +96,7 @@ func (t *Type) tableAt(r value.Reader) (table *Type) {
 	}
 	head := r
 	token, _ := head.Next()
-	for _, part := range t.parts {
+	for _, part := range parts {
 		if ahead := r; part.isTable() && part.beginsWith(token) && part.matchesContents(&ahead, nil) {
 			return part
 		}

@@ -2,8 +2,11 @@ package valuetype
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 func TestNamesParse(t *testing.T) {
@@ -63,4 +66,23 @@ func FuzzNamesParse(f *testing.F) {
 			}
 		}
 	})
+}
+
+// With a choice at each level, this test would not end if the cost were exponential.
+func TestRecursiveUnionIsSettledLevelByLevel(t *testing.T) {
+	n := &Names{}
+	if err := n.Declare("T", ""); err != nil {
+		t.Fatal(err)
+	}
+	n.DefineAlias("T", []*Type{n.OrAny("{ a: T, b: 1 }|{ a: T, c: 1 }|{ a: T, d: 1 }|{ a?: T }")})
+	n.Close()
+	var nested []byte
+	for range 30 {
+		nested = value.AppendString(value.AppendMap(nested, 1), "a")
+	}
+	got, want := value.AppendArray(slices.Clone(nested), 0), value.AppendMap(nested, 0)
+	n.OrAny("T").SettleEmpty(got)
+	if !slices.Equal(got, want) {
+		t.Errorf("got %x, want %x", got, want)
+	}
 }

@@ -43,13 +43,17 @@ func (t *Type) Shape() (s Shape) {
 }
 
 // Resolved returns the alternatives of the type, with those of its definition for each name.
-func (t *Type) Resolved() (list []*Type) {
-	for _, part := range t.alternatives() {
-		if part.kind == named {
-			list = append(list, part.parts[0].Resolved()...)
-		} else {
-			list = append(list, part)
-		}
+func (t *Type) Resolved() []*Type { return t.appendResolved(nil) }
+
+// fewAlternatives is the capacity with which appendResolved rarely allocates.
+const fewAlternatives = 8
+
+func (t *Type) appendResolved(list []*Type) []*Type {
+	if t.kind != union && t.kind != named {
+		return append(list, t)
+	}
+	for _, part := range t.parts {
+		list = part.appendResolved(list)
 	}
 	return list
 }
