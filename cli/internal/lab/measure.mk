@@ -21,7 +21,7 @@ tarantool: ## a shop beside Tarantool; needs h2load, tarantool: FLAGS=
 	$(COMPARE) tarantool $(OURS) -docs '$(PAGE)' $(FLAGS)
 
 clients: $(DIR)/node-pg/usr/share/nodejs/pg ## Python and JavaScript beside PostgreSQL; needs postgresql, python3-psycopg: FLAGS=
-	NODE_PATH='$(<D)' go run ./cli/internal/lab/clients table $(OURS) $(FLAGS)
+	NODE_PATH='$(<D)' go run ./cli/internal/lab/clients table $(OURS) -docs '$(PAGE)' $(FLAGS)
 
 # Debian's node-pg is only unpacked, because installing it would replace a Node from another source.
 $(DIR)/node-pg/usr/share/nodejs/pg:
