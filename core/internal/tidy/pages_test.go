@@ -24,8 +24,9 @@ var (
 	span    = regexp.MustCompile("`[^`]*`")
 
 	// number matches a whole number with its unit, and older those that name an earlier version.
-	number = regexp.MustCompile(`(?i)\b((language|level|version)s?\s+\d+|v?\d+(\.\d+)+( ?%| [µm]?s\b)?)`)
-	older  = regexp.MustCompile(`(?i)^(levels?\s+\d+|\w+\s+[5-9]|v?0\.[1-4](\.\d+)?)$`)
+	number = regexp.MustCompile(
+		`(?i)\b((language|level|version)s?\s+\d+|v?\d+(\.\d+)+( ?%| [µm]?s\b)?)`)
+	older = regexp.MustCompile(`(?i)^(levels?\s+\d+|\w+\s+[5-9]|v?0\.[1-4](\.\d+)?)$`)
 )
 
 // maxTextBytes is the size above which a file is a program or data.
@@ -161,8 +162,8 @@ func TestIndexListsEveryPage(t *testing.T) {
 	}
 }
 
-// olderVersions returns the earlier releases and language versions, and the feature levels, that the
-// prose of a page names.
+// olderVersions returns the earlier releases and language versions, and the feature levels, that
+// the prose of a page names.
 func olderVersions(page string) (names []string) {
 	prose := span.ReplaceAllString(block.ReplaceAllString(page, ""), "")
 	for _, found := range number.FindAllString(prose, -1) {
