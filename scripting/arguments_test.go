@@ -105,6 +105,12 @@ func TestArgumentIsUsedOrWarnedOf(t *testing.T) {
 		{fmt.Sprintf(count, "3"), "8" + ignored, "3"},
 		{fmt.Sprintf(count, "true"), "8" + ignored, "8" + ignored},
 		{`return ctx.random(1, 1) + ctx.random(1, 1e9) > 2`, "false" + ignored, "true"},
+		{fmt.Sprintf(count, "(math.modf(3.5))"), "8" + ignored, "3"},
+		{`local function count(...) local n = 0 for _ in m:pairs(...) do n = n + 1 end return n end ` +
+			`return count(1, 9, 3)`, "8", "3"},
+		{`empty:set(9, 2) local n = 0 for _ in m:pairs(1, empty:last()) do n = n + 1 end return n`,
+			"8", "8" + ignored},
+		{`return ctx.random(assert(1, "no bound"))`, "1", "1" + ignored},
 		{`return #m:keys({ from = 11 }, 3)`, "10" + ignored, ""},
 		{`return m:get(0, "default")`, "<nil>" + ignored, ""},
 		{`m:set(1, { at = 1 }, { expires = 5 })`, "<nil>" + ignored, ""},

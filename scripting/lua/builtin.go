@@ -35,3 +35,9 @@ func (f *Frame) NoteIgnored(function string, args []Value, used int) {
 		}
 	}
 }
+
+// IsFurtherResult reports whether argument i of the running function of the host is the second or a
+// later result of a call, as the value in m:pairs(nil, m:last()).
+func (f *Frame) IsFurtherResult(i int) bool {
+	return f.callee != nil && f.callee.endsInCall && i >= f.callee.written
+}

@@ -15,6 +15,7 @@ type location struct {
 	name        string // the last part of left
 	literal     int    // the number of arguments of a call, if the last is a table constructor
 	written     int    // the number of arguments in the text of a call, with self; zero in a chunk
+	endsInCall  bool   // the last of those is a call that may have several results
 	constants   uint8  // bit i is set if argument i of a call is constant; see IsConstant
 }
 

@@ -15,7 +15,7 @@ func (s *interpreter) now(f *lua.Frame, _ []lua.Value) []lua.Value {
 func (s *interpreter) random(f *lua.Frame, args []lua.Value) []lua.Value {
 	s.time(f, "random")
 	least, n := int64(1), s.randomBound(f, args, 0)
-	if s.Rules.SiblingOptions && !lua.Arg(args, 1).IsNil() {
+	if s.hasAddedArgument(f, "ctx.random", args, 1) {
 		least, n = n, s.randomBound(f, args, 1)-n+1
 	}
 	if n < 1 {

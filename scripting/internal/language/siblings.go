@@ -10,6 +10,22 @@ import (
 
 // This file has the forms of methods that lua.Rules.SiblingOptions adds.
 
+// hasAddedArgument reports whether a function uses argument i, which earlier versions have ignored.
+// A further result of a call stays ignored, because correct scripts pass one without meaning to.
+func (s *interpreter) hasAddedArgument(f *lua.Frame, name string, args []lua.Value, i int) bool {
+	if !s.Rules.SiblingOptions || lua.Arg(args, i).IsNil() {
+		return false
+	}
+	if !f.IsFurtherResult(i) {
+		return true
+	}
+	s.suspicions.warn(s, IgnoredArgument, f.Where(), func() string {
+		return signatureOf(name, &s.Rules).ShortName() + " ignores a further result of the call in its " +
+			"last argument; pass that in a variable, or put the call in parentheses"
+	})
+	return false
+}
+
 // optionalChoice is choose for a method that earlier versions let take any argument. So an unknown
 // option, or an argument that is no table, gets only a warning.
 func (s *interpreter) optionalChoice(
@@ -37,7 +53,7 @@ func (s *interpreter) rowAt(f *lua.Frame, c choice, rank int) []lua.Value {
 
 // loopLimit returns the limit of m:pairs(lo, hi, limit).
 func (s *interpreter) loopLimit(f *lua.Frame, args []lua.Value) int64 {
-	if len(args) <= 3 || !s.Rules.SiblingOptions {
+	if !s.hasAddedArgument(f, "map:pairs", args, 3) {
 		return math.MaxInt64
 	}
 	if !args[3].IsNumber() && !args[3].IsString() {
