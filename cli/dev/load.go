@@ -155,7 +155,7 @@ func (s *shell) workload() (generator, error) {
 			defer mu.Unlock()
 			record(result)
 		}
-		r.Data, err = call.Encode()
+		r.Data, err = call.EncodeIn(s.machine.Load().Language)
 		return r, err
 	}, err
 }

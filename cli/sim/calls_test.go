@@ -24,6 +24,8 @@ func TestNoFalseComfort(t *testing.T) {
 		{put, `now = function() return ctx.now() end`, "", "", exit.OK, "0 failed"},
 		{put, `q = function(k) return k .. "" end`, "", "", exit.OK, "warning: with generated arguments"},
 		{put, "", `{"put", "a"}, {"put", {}}`, "", exit.Failed, `t.call("put", {}): error: m.lua:2:`},
+		{`c = function(v) error(json.encode(v)) end`, "", `{"c", json.object()}`, "", exit.Failed,
+			`t.call("c", json.object()): error: m.lua:2: {}`},
 		{put, "", `{"put", "a"}, {"pit"}`, "", exit.Failed, "unknown_command"},
 		{put, `q = function() return #5 end`, "", "", exit.Failed, `t.query("q"): error: m.lua:3:`},
 		{put, `q = function(k) return #5 end`, "", "", exit.Failed, "calls of q crashed"},

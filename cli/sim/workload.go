@@ -227,6 +227,7 @@ func (l *workload) draw() *sim.Operation {
 	l.user, l.claims, l.hasDrawn = l.calls.User(), l.calls.Claims(), true
 	op.User, op.Claims = l.user, l.claims
 	if op.Name == call.Command {
+		op.Data, _ = call.EncodeIn(l.m.language) // Next has checked it
 		l.records[op] = l.calls.Recorder()
 	}
 	return op

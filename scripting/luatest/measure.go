@@ -127,7 +127,7 @@ func (m *measurement) step(s step, p *planner) error {
 		}
 		return err
 	}
-	data, err := s.call.Encode()
+	data, err := s.call.EncodeIn(m.language())
 	if err == nil {
 		err = m.advanceBy(m.now+s.pass, func() error {
 			_, err := m.call("@fire", scripting.Fire(), false)

@@ -90,6 +90,19 @@ const badWorkload = `return { workload = function(random)
   if random(20) == 1 then return {"hold", random(2) == 1} end
   return {random {"put", "idle"}, nil, nil} end }`
 
+func TestWorkloadSendsEmptyObjectsAndNull(t *testing.T) {
+	const patch = `"patch", {mail = json.null, prefs = json.object()}`
+	f := suiteOf(t, `return { name = "m", version = 1, commands = {
+  patch = json.with_nulls(function(changes) error(json.encode(changes)) end) } }`,
+		`return { workload = function() return {`+patch+`} end }`)
+	_, err := f.Random(10, 1)
+	for _, want := range []string{`{"mail":null,"prefs":{}}`, "t.call(" + patch + ")"} {
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
 func TestFailuresAreShrunk(t *testing.T) {
 	f := suiteOf(t, bad, badWorkload)
 	_, err := f.Random(1000, 5)

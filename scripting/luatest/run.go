@@ -238,8 +238,7 @@ func (r *run) ask(name string, args []any) core.Result {
 }
 
 func (r *run) encode(name string, args []any) []byte {
-	running, _ := r.machine.Running()
-	data, err := scripting.EncodeCallIn(running.Language, name, args...)
+	data, err := scripting.EncodeCallIn(r.language(), name, args...)
 	if err != nil {
 		r.raise("%s", err)
 	}

@@ -180,7 +180,7 @@ func (t *trial) step(s *step) error {
 		return err
 	}
 	t.done[len(t.done)-1] = *s
-	data, err := s.call.Encode()
+	data, err := s.call.EncodeIn(t.long.language())
 	if err != nil {
 		return err
 	}

@@ -91,6 +91,10 @@ func showNext(b *strings.Builder, r *value.Reader) error {
 }
 
 func showTable(b *strings.Builder, r *value.Reader, head value.Token) error {
+	if head.Kind == value.Map && head.Len == 0 {
+		b.WriteString("json.object()")
+		return nil
+	}
 	b.WriteString("{")
 	for i := range head.Len {
 		if i > 0 {
@@ -101,12 +105,21 @@ func showTable(b *strings.Builder, r *value.Reader, head value.Token) error {
 				return err
 			}
 		}
-		if err := showNext(b, r); err != nil {
+		if ahead := *r; isNil(&ahead) {
+			*r = ahead
+			b.WriteString("json.null")
+		} else if err := showNext(b, r); err != nil {
 			return err
 		}
 	}
 	b.WriteString("}")
 	return nil
+}
+
+// isNil reads a token, and reports whether it is nil.
+func isNil(r *value.Reader) bool {
+	token, err := r.Next()
+	return err == nil && token.Kind == value.Nil
 }
 
 func showKey(b *strings.Builder, r *value.Reader) error {
@@ -135,7 +148,7 @@ func isName(s string) bool {
 func showCall(name string, args []any) string {
 	shown := []string{strconv.Quote(name)}
 	for _, arg := range args {
-		b, err := value.FromAny(nil, arg)
+		b, err := value.FromAnyExact(nil, arg)
 		if err != nil {
 			return name + ": " + err.Error()
 		}

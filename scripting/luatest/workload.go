@@ -30,12 +30,15 @@ func (c Call) String() string {
 	return "t.call" + showCall(c.Command, c.Args)
 }
 
-// Encode encodes the call as a command.
-func (c Call) Encode() ([]byte, error) {
+// Encode encodes the call as a command, in the form that every version of the language takes.
+func (c Call) Encode() ([]byte, error) { return c.EncodeIn(scripting.OldestLanguage) }
+
+// EncodeIn is Encode for a script in a version of the language; see scripting.EncodeCallIn.
+func (c Call) EncodeIn(language uint32) ([]byte, error) {
 	if r := c.request(); r != nil {
 		return r.data, nil
 	}
-	return scripting.EncodeCall(c.Command, c.Args...)
+	return scripting.EncodeCallIn(language, c.Command, c.Args...)
 }
 
 // Workload draws commands. It is not safe for concurrent use.

@@ -219,3 +219,9 @@ func (w *world) invariant() error {
 	}
 	return w.broken
 }
+
+// language returns the version of the language in which the script runs.
+func (w *world) language() uint32 {
+	running, _ := w.machine.Running()
+	return running.Language
+}
