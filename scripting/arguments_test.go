@@ -179,7 +179,10 @@ func TestBoundOfATypeThatNoRowHasIsReported(t *testing.T) {
 			}
 		}
 	}
-	for _, call := range []string{`range("1")`, `keys(nil, "5")`, `pairs("1", "5")`, `expiring("1")`} {
+	for _, call := range []string{
+		`range("1")`, `keys(nil, "5")`, `pairs("1", "5")`, `expiring("1")`, `delete("1")`,
+		`expire("1", 5)`, `expires("1")`, `rank("1")`, `rename("1", 30)`,
+	} {
 		w := newSelections(t, NewestLanguage, "m:"+call)
 		w.apply(EncodeCall("run"))
 		if fmt.Sprint(w.lines) != "[x.lua:5 key-type]" {

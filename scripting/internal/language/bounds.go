@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -15,6 +16,18 @@ type bound struct {
 	v              lua.Value
 	prefix         string // what precedes that part in the keys of the rows in question
 	field          int    // the number of index fields in prefix
+}
+
+// beginChecked is c.begin. If no row has the prefix of c, it checks the types of its values.
+func (s *interpreter) beginChecked(f *lua.Frame, c *choice, method string) (lo, hi int) {
+	lo, hi = c.begin(s.View)
+	for i, n := 0, len(s.row); lo == hi && i < c.fixed; i++ {
+		v := c.values.Index(i + 1)
+		s.checkType(f, c, bound{method, "prefix", v, c.prefix[:n], i})
+		s.suspicions.key, _ = state.RankField(s.suspicions.key[:0], fieldToken(v))
+		n += len(s.suspicions.key)
+	}
+	return lo, hi
 }
 
 // checkBound is checkType for an end of a range. The two values that select all rows of their own
@@ -31,18 +44,15 @@ func (s *interpreter) checkBound(f *lua.Frame, c *choice, method, option string,
 // lua.Rules.TypedBounds, remove fails instead. It charges nothing, and records no read.
 func (s *interpreter) checkType(f *lua.Frame, c *choice, b bound) {
 	mayFail := s.Rules.TypedBounds && b.method == "remove"
-	if s.Printer == nil && !mayFail {
-		return
-	}
 	seen, bit := s.typesSeen(c), typeBit(b)
-	if *seen&bit != 0 && !mayFail {
+	if !mayFail && (s.Printer == nil || *seen&bit != 0) {
 		return
 	}
-	others, hasOwn := countTypes(state.Unrecorded(s.View), c.order, b.prefix).besides(b.v)
+	others, hasOwn := s.otherTypes(c.order, b)
 	if hasOwn {
 		*seen |= bit
 	}
-	if hasOwn || others == "" {
+	if others == "" {
 		return
 	}
 	message := func() string {
@@ -87,37 +97,31 @@ func typeBit(b bound) uint16 {
 	}
 }
 
-// typeCounts counts rows by the type of one part of their keys in an order.
-type typeCounts struct{ falses, trues, numbers, strings int }
-
-// countTypes counts the rows whose keys begin with a prefix, by what follows it. That may be a rank
-// or the key of the row, which begin with the same byte for a type.
-func countTypes(v *state.View, o state.Order, prefix string) typeCounts {
-	before := func(t value.Token, bytes int) int {
-		rank, _ := state.RankField(nil, t)
-		n, _ := v.Place(o, prefix+string(rank[:bytes]))
-		return n
+// otherTypes reports whether a row has the type of a bound. Otherwise it names the type of the
+// rows, if there are any. Scripts write false for "none" in a field of any type, so that differs
+// only from its own text.
+func (s *interpreter) otherTypes(o state.Order, b bound) (others string, hasOwn bool) {
+	// has reports whether a key continues with so many bytes of a rank. The key of a row begins with
+	// the same byte as a rank of its type.
+	has := func(t value.Token, bytes int) bool {
+		key, _ := state.RankField(append(s.suspicions.key[:0], b.prefix...), t)
+		key, v := key[:len(b.prefix)+bytes], state.Unrecorded(s.View)
+		lo, _ := v.Place(o, script.Text(key))
+		key[len(key)-1]++
+		hi, _ := v.Place(o, script.Text(key))
+		s.suspicions.key = key
+		return lo < hi
 	}
-	first, _ := v.Place(o, prefix)
-	end, _ := v.Place(o, prefix+state.BehindRank)
-	trues := before(value.Token{Kind: value.Bool, Bool: true}, 2)
-	numbers := before(value.Token{Kind: value.Number}, 1)
-	strings := before(value.Token{Kind: value.String}, 1)
-	return typeCounts{trues - first, numbers - trues, strings - numbers, end - strings}
-}
-
-// besides reports whether a row has the type of v, and names the types of the rows otherwise.
-// Scripts write false for "none" in a field of any type, so it differs only from its own text.
-func (n typeCounts) besides(v lua.Value) (others string, hasOwn bool) {
+	isBooleanText := b.v.IsString() && (b.v.Text() == "true" || b.v.Text() == "false")
 	switch {
-	case v.IsNumber() && n.numbers > 0, v.IsString() && n.strings > 0,
-		v.Kind() == lua.KindBool && (n.falses+n.trues > 0 || !v.Truth()):
+	case !b.v.Truth() || has(value.Token{Kind: fieldToken(b.v).Kind}, 1):
 		return "", true
-	case n.numbers > 0:
+	case has(value.Token{Kind: value.Number}, 1):
 		return "numbers", false
-	case n.strings > 0:
+	case has(value.Token{Kind: value.String}, 1):
 		return "strings", false
-	case n.trues > 0, n.falses > 0 && v.IsString() && (v.Text() == "true" || v.Text() == "false"):
+	case has(value.Token{Kind: value.Bool, Bool: true}, 2),
+		isBooleanText && has(value.Token{Kind: value.Bool}, 2):
 		return "booleans", false
 	}
 	return "", false

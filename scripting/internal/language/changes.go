@@ -41,7 +41,7 @@ func (s *interpreter) changed(f *lua.Frame, args []lua.Value) []lua.Value {
 	if !ok {
 		s.undeclared(f, number, "changed", "the changes of its rows are not noted", "changes")
 	}
-	key := s.keyAt(f, args, 1)
+	key := s.soughtKey(f, number, args)
 	if _, ok := s.View.Get(number, key); !ok {
 		return f.Give(lua.Value{})
 	}

@@ -107,6 +107,13 @@ func (s *interpreter) keyAt(f *lua.Frame, args []lua.Value, i int) []byte {
 	return s.keyOf(f, lua.Arg(args, i))
 }
 
+// soughtKey is keyAt for argument 1 of a method that does nothing without such a row.
+func (s *interpreter) soughtKey(f *lua.Frame, number int, args []lua.Value) []byte {
+	key := s.keyAt(f, args, 1)
+	s.suspicions.checkKey(s, f, number, args[1], key)
+	return key
+}
+
 // keyOf encodes a key of the current map. The result is valid until the next call.
 func (s *interpreter) keyOf(f *lua.Frame, k lua.Value) []byte {
 	s.key = s.key[:0]
@@ -262,7 +269,8 @@ func (s *interpreter) mapMethods() map[string]lua.Native {
 			return nil
 		},
 		"delete": func(f *lua.Frame, args []lua.Value) []lua.Value {
-			s.write(f, s.self(f, args), s.keyAt(f, args, 1), nil)
+			number := s.self(f, args)
+			s.write(f, number, s.soughtKey(f, number, args), nil)
 			return nil
 		},
 		"len": func(f *lua.Frame, args []lua.Value) []lua.Value {

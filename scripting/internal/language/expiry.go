@@ -16,7 +16,7 @@ func (s *interpreter) expire(f *lua.Frame, args []lua.Value) []lua.Value {
 		f.Raisef("expire: the time must be an integer, in milliseconds, as ctx.time() + 1000 is, not %s",
 			shownValue(at))
 	}
-	key := s.keyAt(f, args, 1)
+	key := s.soughtKey(f, number, args)
 	// To set the time, and to delete the row later.
 	f.Charge(2*(rankLookupSteps+script.SetSteps(len(key), 9)), 2*s.WriteBytes(len(key)))
 	if _, ok := s.View.Get(number, key); !ok {
@@ -38,8 +38,8 @@ func (s *interpreter) expire(f *lua.Frame, args []lua.Value) []lua.Value {
 
 // expires is m:expires(key): it returns the time at which a row expires, or nil.
 func (s *interpreter) expires(f *lua.Frame, args []lua.Value) []lua.Value {
-	_, times := s.expiring(f, args, "expires")
-	return f.Give(s.storedInteger(f, times, s.keyAt(f, args, 1)))
+	number, times := s.expiring(f, args, "expires")
+	return f.Give(s.storedInteger(f, times, s.soughtKey(f, number, args)))
 }
 
 // countExpiring is m:expiring(lo, hi): it returns the number of rows in a range that have a time.

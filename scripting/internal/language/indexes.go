@@ -150,20 +150,15 @@ func (s *interpreter) fixFields(f *lua.Frame, c *choice, prefix lua.Value, metho
 	s.suspicions.checkPrefix(s, f, t, c.index)
 	s.key = append(s.key[:0], c.prefix...)
 	for i := range t.Len() {
-		fixed := len(s.key)
 		s.key = s.appendField(f, s.key, t.Index(i+1), "the values of prefix")
-		s.checkType(f, c, bound{method, "prefix", t.Index(i + 1), script.Text(s.key[:fixed]), i})
 	}
 	f.Charge(0, 2*len(s.key))
-	c.prefix, c.fixed = string(s.key), t.Len()
+	c.prefix, c.fixed, c.values = string(s.key), t.Len(), t
 }
 
 // appendField appends the rank of a value in an index.
 func (s *interpreter) appendField(f *lua.Frame, dst []byte, v lua.Value, what string) []byte {
-	t := scalar(v)
-	if v.Kind() == lua.KindBool {
-		t = value.Token{Kind: value.Bool, Bool: v.Truth()}
-	}
+	t := fieldToken(v)
 	f.Charge(2+min(len(t.Bytes), state.MaxRanked)/4, 0)
 	dst, ok := state.RankField(dst, t)
 	if !ok {
@@ -171,6 +166,14 @@ func (s *interpreter) appendField(f *lua.Frame, dst []byte, v lua.Value, what st
 			"not %s", state.MaxRanked, what, v.TypeName())
 	}
 	return dst
+}
+
+// fieldToken is scalar for a field of an index, which may be a boolean.
+func fieldToken(v lua.Value) value.Token {
+	if v.Kind() == lua.KindBool {
+		return value.Token{Kind: value.Bool, Bool: v.Truth()}
+	}
+	return scalar(v)
 }
 
 // listPage is m:page{...}: it returns what range does, and a cursor if the limit has left rows out.

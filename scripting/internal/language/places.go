@@ -26,6 +26,7 @@ type choice struct {
 	index  *script.Index // nil: the order is not an index
 	prefix string        // the key prefix of its rows in the order: owner and fixed fields
 	fixed  int           // the number of fixed index fields
+	values *lua.Table    // of the fixed fields
 	more   bool          // the limit excluded some rows
 }
 
@@ -47,16 +48,21 @@ func (s *interpreter) choiceOf(f *lua.Frame, number int, t *lua.Table, method st
 				"range", method)
 		}
 	}
-	lo, hi := c.begin(s.View)
+	first, end := s.beginChecked(f, &c, method)
+	lo, hi := first, end
 	if from := t.Field("from"); !from.IsNil() {
 		lo = s.border(f, c, from, openFrom)
 		c.visit.From(s.key)
-		s.checkBound(f, &c, method, "from", from)
+		if lo == first || lo == end {
+			s.checkBound(f, &c, method, "from", from)
+		}
 	}
 	if to := t.Field("to"); !to.IsNil() {
 		hi = s.border(f, c, to, !openTo)
 		c.visit.To(s.key)
-		s.checkBound(f, &c, method, "to", to)
+		if hi == first || hi == end {
+			s.checkBound(f, &c, method, "to", to)
+		}
 	}
 	if after := t.Field("after"); !after.IsNil() && c.back {
 		hi = min(hi, s.rankOfCursor(f, c, "after", after))
@@ -255,7 +261,7 @@ func (s *interpreter) at(f *lua.Frame, args []lua.Value) []lua.Value {
 	f.Charge(rankLookupSteps, 0)
 	lo, hi := c.ranks()
 	if !isRange {
-		lo, hi = c.begin(s.View)
+		lo, hi = s.beginChecked(f, &c, "at")
 		c.visit.StopAfter(int(i), lo, hi, c.back)
 	}
 	c.at = lo + int(i) - 1
@@ -273,7 +279,7 @@ func (s *interpreter) at(f *lua.Frame, args []lua.Value) []lua.Value {
 // rank is m:rank(key, {by, reverse}): it returns the rank of a row, counted from 1, or nil.
 func (s *interpreter) rank(f *lua.Frame, args []lua.Value) []lua.Value {
 	c, isRange := s.ordered(f, args, "rank")
-	key := s.keyAt(f, args, 1)
+	key := s.soughtKey(f, c.order.Number, args)
 	f.Charge(2*rankLookupSteps, 0)
 	if c.order.By != "" {
 		val, _ := s.View.Get(c.order.Number, key)
@@ -287,7 +293,7 @@ func (s *interpreter) rank(f *lua.Frame, args []lua.Value) []lua.Value {
 	rank, found := state.Unrecorded(s.View).Place(c.order, script.Text(key))
 	lo, hi := c.ranks()
 	if !isRange {
-		lo, hi = c.begin(s.View)
+		lo, hi = s.beginChecked(f, &c, "rank")
 		c.visit.StopAt(script.Text(key), c.back)
 	}
 	if !found || rank < lo || rank >= hi {

@@ -79,7 +79,7 @@ func (s *interpreter) enter(f *lua.Frame, w *within) {
 func (s *interpreter) rename(f *lua.Frame, args []lua.Value) []lua.Value {
 	number := s.self(f, args)
 	s.mayWrite(f)
-	a := bytes.Clone(s.keyAt(f, args, 1))
+	a := bytes.Clone(s.soughtKey(f, number, args))
 	b := s.keyAt(f, args, 2)
 	val, ok := s.View.Get(number, a)
 	f.Charge(4*rankLookupSteps+2*script.SetSteps(len(a)+len(b), len(val)), len(val))

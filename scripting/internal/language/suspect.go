@@ -27,6 +27,8 @@ type suspicions struct {
 	ignores *bundle.Ignores
 	counts  map[[2]string]int // by name and place
 	misses  int
+	keys    int      // calls of checkKey
+	key     []byte   // scratch space
 	types   []uint16 // see typesSeen
 }
 
@@ -85,9 +87,28 @@ func (u *suspicions) checkPrefix(s *interpreter, f *lua.Frame, t *lua.Table, x *
 
 // checkMiss warns of a key without a row, if the same digits as the other type of key have one.
 func (u *suspicions) checkMiss(s *interpreter, f *lua.Frame, number int, k lua.Value) {
-	if u.misses++; s.Printer == nil || u.misses > checkedMisses && u.misses%checkedMisses != 0 {
+	if s.Printer != nil && isSampled(&u.misses) {
+		u.checkDigits(s, f, number, k)
+	}
+}
+
+// checkKey is checkMiss for a method that does nothing without a row, and has encoded k as key.
+func (u *suspicions) checkKey(s *interpreter, f *lua.Frame, number int, k lua.Value, key []byte) {
+	if s.Printer == nil || !isSampled(&u.keys) {
 		return
 	}
+	if _, ok := state.Unrecorded(s.View).Get(number, key); !ok {
+		u.checkDigits(s, f, number, k)
+	}
+}
+
+// isSampled counts an event, and reports whether to check it; see checkedMisses.
+func isSampled(n *int) bool {
+	*n++
+	return *n <= checkedMisses || *n%checkedMisses == 0
+}
+
+func (u *suspicions) checkDigits(s *interpreter, f *lua.Frame, number int, k lua.Value) {
 	var other lua.Value
 	var key []byte
 	if k.IsNumber() {

@@ -68,6 +68,11 @@ func (w *flow) checkCount(c *call) {
 		return
 	}
 	switch used := w.usedArguments(c); {
+	case c.expr.Receiver != nil && !c.isProtected && w.isOfTable(c):
+		w.reject(claim, language.IgnoredArgument, "call %s with a dot, not with a colon, which passes "+
+			"its table as the first argument", g.Name)
+	case g.IsMethod() && !c.isProtected && w.lacksObject(c):
+		w.reject(claim, undefinedName, "%s is a method; call it with a colon", g.ShortName())
 	case c.firstSurplus(used) < 0:
 		w.accept(claim)
 	case g.Library != nil:
@@ -79,6 +84,25 @@ func (w *flow) checkCount(c *call) {
 	default:
 		w.reject(claim, language.IgnoredArgument, "%s", g.Ignoring(c.firstSurplus(used)))
 	}
+}
+
+// isOfTable reports whether the first argument of a call is the built-in table or the library that
+// has its function.
+func (w *flow) isOfTable(c *call) bool {
+	name, _, _ := strings.Cut(c.name(), ".")
+	first := w.argument(c, 0)
+	return len(first) == 1 && first[0].value.Table() != nil &&
+		(first[0].value == w.vm.Global(name) || w.vm.Library(first[0].value) != "")
+}
+
+// lacksObject reports whether a call is like m.get(key), where m:get(key) is meant.
+func (w *flow) lacksObject(c *call) bool {
+	get, ok := c.expr.Func.(*ast.AttrGetExpr)
+	if !ok || len(c.args) != len(c.expr.Args) || textOf(get.Key) != c.builtin.ShortName() {
+		return false
+	}
+	objects := w.valueOf(c.in, get.Object)
+	return len(objects) > 0 && objects[0].value.Object() != nil && !w.argument(c, 0).has(loadedKind)
 }
 
 // isPassedAround reports whether the function of a call is a variable of another function.

@@ -20,6 +20,10 @@ return { name = "arguments", version = 1, commands = { all = function(key, ...)
   log(8, 2) -- want ignored-argument
   print(("ab"):rep(2, ",")) -- want ignored-argument
   print(string.format("%d%%", 1, 2)) -- want ignored-argument
+  json:encode(1) -- want ignored-argument
+  time:format(1) -- want ignored-argument
+  m.get(key) -- want undefined-name
+  m.get(m, key) pcall(m.get, m, key)
   time.parse("2026", "UTC") -- want ignored-argument
 
   m:first { reverse = true } m:pairs(1, 2, 3) m:has(1, nil) m:has(1, ...) m:set(1, key:gsub("a", ""))
