@@ -51,10 +51,15 @@ func (w *flow) argument(c *call, i int) facts {
 
 // argumentsFrom returns the arguments of a call from one on.
 func (w *flow) argumentsFrom(c *call, first int) (args arguments) {
-	for i := first; i < len(c.args); i++ {
+	n := len(c.args)
+	last := c.arg(n - 1)
+	args.isOpen = isMulti(last)
+	if args.isOpen && is[*ast.Comma3Expr](last) {
+		n += min(max(0, len(c.in.args.list)-c.in.parameters()-1), maxFacts)
+	}
+	for i := first; i < n; i++ {
 		args.list = append(args.list, w.argument(c, i))
 	}
-	args.isOpen = len(c.args) > 0 && isMulti(c.args[len(c.args)-1])
 	return args
 }
 

@@ -70,6 +70,14 @@ type frame struct {
 	calls     []*call // with those that pcall makes
 }
 
+// parameters returns the number of arguments that come before "...".
+func (f *frame) parameters() int {
+	if f.selves[f.expr] != nil {
+		return 1 + len(f.params[f.expr])
+	}
+	return len(f.params[f.expr])
+}
+
 // result is one of the values of an expression.
 type result struct {
 	expr ast.Expr

@@ -60,6 +60,7 @@ func (w *flow) checkFields() {
 				for _, object := range w.valueOf(f, a.object) {
 					c.check(a, object)
 				}
+				c.checkCalled(f, node)
 			}
 		}
 	}
@@ -137,7 +138,7 @@ func (c *fieldChecker) check(a access, object fact) {
 			decodingAdvice(a.object))
 	case a.name == "":
 		c.accept(a.claim)
-	case t != nil && (t.Meta() != nil || !t.Field(a.name).IsNil()):
+	case t != nil && !lacks(t, a.name):
 		c.accept(a.claim)
 	case object.kind == textKind:
 		c.choose(a.claim, keysOf(t), undefinedName, "a string has no method '%s'", a.name)
@@ -157,9 +158,47 @@ func (c *fieldChecker) check(a access, object fact) {
 	}
 }
 
+// checkCalled looks for a built-in function that is used in place of its result, as in
+// ctx.user == name.
+func (c *fieldChecker) checkCalled(f *frame, node any) {
+	get, ok := node.(*ast.AttrGetExpr)
+	if !ok || !f.needsResult(get) || !c.vm.IsPredefined(f.global(get.Object)) {
+		return
+	}
+	for _, v := range c.valueOf(f, get) {
+		if g := c.vm.Signature(v.value); g != nil {
+			c.reject(claim{f.tree, get, ""}, undefinedName, "%s is a function; call it, as in %[1]s()",
+				g.Name)
+		}
+	}
+}
+
+// needsResult reports whether the use of a field makes no sense for a function.
+func (t *tree) needsResult(get *ast.AttrGetExpr) bool {
+	isOfContext := t.global(get.Object) == "ctx"
+	switch p := t.parent(get).(type) {
+	case *ast.ArithmeticOpExpr, *ast.StringConcatOpExpr, *ast.UnaryLenOpExpr:
+		return true
+	case *ast.AttrGetExpr:
+		return p.Object == get || isOfContext
+	case *ast.RelationalOpExpr:
+		return isOfContext && !is[*ast.NilExpr](p.Lhs) && !is[*ast.NilExpr](p.Rhs)
+	case *ast.TableExpr: // it is stored
+		return isOfContext && t.methodOf(t.parent(p), "set") != nil
+	case *ast.FuncCallExpr:
+		return p.Receiver == get || isOfContext && t.methodOf(p, "get", "set", "has", "delete") != nil
+	}
+	return false
+}
+
 // checkLoaded judges a field that a loaded table lacks. No call can add it.
 func (c *fieldChecker) checkLoaded(a access, table lua.Value) {
-	names, global, library := keysOf(table.Table()), c.globals[table], c.vm.Library(table)
+	var names []string
+	tables, _ := inheritance(table.Table())
+	for _, t := range tables {
+		names = append(names, keysOf(t)...)
+	}
+	global, library := c.globals[table], c.vm.Library(table)
 	isNear, isOptional := misspelled(a.name, names) != "", c.optional[a.name]
 	switch instead := c.vm.Absent(global + "." + a.name); {
 	case instead != "":
@@ -215,6 +254,11 @@ func (c *fieldChecker) checkSampled(a access, s *shape) {
 		problem = "%s has only the headers that the route lists, in lower case, and not '%s'"
 	}
 	c.choose(a.claim, sortedKeys(s.sample), undefinedName, problem, s.what, a.name)
+}
+
+func lacks(t *lua.Table, name string) bool {
+	_, isAbsent := lookUp(t, name)
+	return isAbsent
 }
 
 func keysOf(t *lua.Table) (names []string) {

@@ -57,6 +57,8 @@ func (w *flow) evaluate(f *frame, e ast.Expr, i int) (values facts) {
 		return w.nameOf(f, e)
 	case *ast.AttrGetExpr:
 		return w.index(w.valueOf(f, e.Object), w.valueOf(f, e.Key))
+	case *ast.Comma3Expr:
+		return f.args.at(f.parameters() + i)
 	case *ast.TableExpr:
 		return tableOf(new(shape))
 	case *ast.FunctionExpr:
@@ -204,11 +206,37 @@ func (w *flow) fieldOf(o, key fact) facts {
 		return w.sampledField(o.shape, name)
 	case o.kind == tableKind:
 		return tableOf(o.shape.field(name))
-	case t == nil || name == element:
-	case t.Meta() == nil || !t.Field(name).IsNil():
-		return loadedOrAnything(t.Field(name))
+	case t != nil && name != element:
+		v, _ := lookUp(t, name)
+		return loadedOrAnything(v)
 	}
 	return anything
+}
+
+// inheritance returns a loaded table and those that __index leads to. isAll is false if a function
+// may supply further fields.
+func inheritance(t *lua.Table) (tables []*lua.Table, isAll bool) {
+	for len(tables) < maxAliases {
+		tables = append(tables, t)
+		if t.Meta() == nil || t.Meta().Field("__index").IsNil() {
+			return tables, true
+		}
+		if t = t.Meta().Field("__index").Table(); t == nil {
+			break
+		}
+	}
+	return tables, false
+}
+
+// lookUp returns a field of a loaded table, and whether that surely lacks it.
+func lookUp(t *lua.Table, name string) (v lua.Value, isAbsent bool) {
+	tables, isAll := inheritance(t)
+	for _, t := range tables {
+		if v := t.Field(name); !v.IsNil() {
+			return v, false
+		}
+	}
+	return v, isAll
 }
 
 // fieldsOf returns the loaded table in which the fields of a value are looked up, or nil.

@@ -99,6 +99,22 @@ end)
 routes["GET /b/{rest...}"] = function(r) return { body = r.params.rest, staus = 200 } end -- want unknown-option
 routes["GET /c"] = function(r) return { body = r.params.id } end -- want undefined-name
 
+local function wrap(f) return function(...) return f(...) end end
+routes["GET /w"] = wrap(function(r) return { body = r.pth } end) -- want undefined-name
+
+local Repository = {}
+Repository.__index = Repository
+function Repository:find() return self.map:newest() end -- want undefined-name
+local repository = setmetatable({ map = users }, Repository)
+
+function commands.objects(name)
+  repository:find()
+  repository:fnid() -- want undefined-name
+  if ctx.user == name then return end -- want undefined-name
+  last:set { at = ctx.time } -- want undefined-name
+  return ctx.claims.role, ctx.claims ~= nil -- want undefined-name
+end
+
 -- The rest is right.
 local Queue = {}
 Queue.__index = Queue
