@@ -20,7 +20,7 @@ import (
 //	-- loads: why              New takes the script, and it is not run
 //
 // A chunk that comes to something else in version 5 of the language says so as well, with "-- 5
-// want:" and so on; likewise from version 7, 8 or 9 on, with "-- 7 want:" and so on. The texts
+// want:" and so on; likewise from version 7 to 10 on, with "-- 7 want:" and so on. The texts
 // may leave out parts as " ... ". A chunk that is not a whole script (it has no line that begins
 // with "return { ") is the body of a command, with the maps kv and other to write to.
 const (
@@ -39,6 +39,7 @@ type chunk struct {
 	since7       map[string]string // from version 7 on, if that differs
 	since8       map[string]string // from version 8 on, if that differs
 	since9       map[string]string // from version 9 on, if that differs
+	since10      map[string]string // from version 10 on, if that differs
 }
 
 // in returns the chunk with what is expected in a version of the language.
@@ -46,6 +47,8 @@ func (c chunk) in(language uint32) chunk {
 	c.language = language
 	if language == OldestLanguage && len(c.old) > 0 {
 		c.want = c.old
+	} else if language >= 10 && len(c.since10) > 0 {
+		c.want = c.since10
 	} else if language >= 9 && len(c.since9) > 0 {
 		c.want = c.since9
 	} else if language >= 8 && len(c.since8) > 0 {
@@ -69,7 +72,7 @@ func chunksOf(tb testing.TB, file string) (all []chunk) {
 	for _, part := range strings.Split(string(b), "\n----\n") {
 		c := chunk{file: file, line: line, script: part, want: map[string]string{},
 			old: map[string]string{}, since7: map[string]string{}, since8: map[string]string{},
-			since9: map[string]string{}}
+			since9: map[string]string{}, since10: map[string]string{}}
 		for _, l := range strings.Split(part, "\n") {
 			c.whole = c.whole || strings.HasPrefix(l+" ", "return { ")
 			for _, kind := range []string{"want", "fails", "refused", "loads"} {
@@ -87,6 +90,9 @@ func chunksOf(tb testing.TB, file string) (all []chunk) {
 				}
 				if rest, ok := strings.CutPrefix(strings.TrimSpace(l), "-- 9 "+kind+": "); ok {
 					c.since9[kind] = rest
+				}
+				if rest, ok := strings.CutPrefix(strings.TrimSpace(l), "-- 10 "+kind+": "); ok {
+					c.since10[kind] = rest
 				}
 			}
 		}

@@ -101,6 +101,7 @@ return tostring(select(2, pcall(fail, "sold_out", "no seats")))
 kv:pairs { reverse = true }
 -- fails: error: ... a key must be a string or an integer, not table
 -- 7 fails: error: ... pairs takes the keys lo and hi, and no options
+-- 10 want: null
 ----
 local o = json.object and json.object() or {}
 kv:set("a", { o })
@@ -108,3 +109,4 @@ return {json.encode({ o, json.decode("{}"), json.decode("[]") }), json.encode(kv
 -- want: ["[[],[],[]]","[[]]",[]]
 -- 5 fails: error: ... there is no function json.object
 -- 7 want: ["[{},{},[]]","[[]]",{}]
+-- 10 want: ["[{},{},[]]","[{}]",{}]

@@ -51,5 +51,5 @@ scores:range{by = "value", from = true}                     --: error: an order 
 scores:range{from = true}                                   --: error: a key must be a string or an integer, not boolean
 scores:at(0)                                                --: error: at: a place is an integer from 1 on, not 0; reverse = true counts from the end
 scores:at("a")                                              --: error: at: a place is an integer from 1 on, not a
-scores:rank("a", {limit = 1})                               --: error: rank has no option 'limit'; there is by, reverse
+scores:rank("a", {limits = 1})                              --: error: rank has no option 'limits'; there is by ... reverse
 scores:rank({})                                             --: error: a key must be a string or an integer, not table
