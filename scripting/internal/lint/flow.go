@@ -184,16 +184,19 @@ func (w *flow) visitAll() {
 }
 
 func (w *flow) visit(f *frame) {
+	for _, node := range f.nodes { // first, because a call may depend on its options
+		if table, ok := node.(*ast.TableExpr); ok {
+			for _, field := range table.Fields {
+				w.store(f, w.valueOf(f, table), field.Key, source{expr: field.Value})
+			}
+		}
+	}
 	for _, node := range f.nodes {
 		switch n := node.(type) {
 		case *ast.FuncCallExpr:
 			w.callsOf(f, n)
 		case *ast.FunctionExpr:
 			w.made = append(w.made, closure{tree: f.tree, expr: n, outer: f})
-		case *ast.TableExpr:
-			for _, field := range n.Fields {
-				w.store(f, w.valueOf(f, n), field.Key, source{expr: field.Value})
-			}
 		case *ast.AssignStmt:
 			for i, target := range n.Lhs {
 				w.assign(f, target, sourceOf(n.Rhs, i, nil))
