@@ -13,6 +13,19 @@ import (
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
+// callAnswer is what ends a call.
+type callAnswer struct {
+	status    int
+	body      *string // nil: it was too long
+	headers   HeaderLines
+	isTimeout bool
+}
+
+// heldAnswer returns the answer with which a call is held.
+func heldAnswer(c *OutsideCall) callAnswer {
+	return callAnswer{c.Status, c.Answer, c.AnswerHeaders, c.IsTimeout}
+}
+
 // answer reads the id, the status and the body of an answer.
 func (a *arguments) answer() (id string, status int, body *string) {
 	id, status = a.text(maxCallID), int(a.whole())
@@ -41,11 +54,10 @@ func (o *outside) answer(e *core.Entry, a *arguments) core.Result {
 		ok = ok && c.Status == 0
 	}
 	if ok {
-		c.AnswerHeaders = headers
 		if body == nil && c.Command != "" {
 			o.reportLongAnswer(e, id, c.Command)
 		}
-		o.deliver(e, c, status, body, 1)
+		o.deliver(e, c, callAnswer{status: status, body: body, headers: headers}, 1)
 	}
 	return reply(ok)
 }
@@ -64,16 +76,14 @@ func (o *outside) reportLongAnswer(e *core.Entry, id, command string) {
 
 // deliver ends a call with an answer, and commits. If its command fails, or it has none and the
 // status is not 2xx, the call is held with the answer. For salt, see Machine.execute.
-func (o *outside) deliver(
-	e *core.Entry, c OutsideCall, status int, body *string, salt uint64,
-) *core.Failure {
+func (o *outside) deliver(e *core.Entry, c OutsideCall, a callAnswer, salt uint64) *core.Failure {
 	if o.bounds.isEnabled.Load() { // the command may use the room of its call
 		o.timerRoom, o.bounds.deferredSize = o.room(), o.size()
 		defer func() { o.timerRoom, o.bounds.deferredSize = 0, 0 }()
 	}
 	o.box().Remove(&c)
 	o.space.Commit()
-	c.Status, c.Answer = status, body
+	c.Status, c.Answer, c.AnswerHeaders, c.IsTimeout = a.status, a.body, a.headers, a.isTimeout
 	var failure *core.Failure
 	if _, ok := o.writer.Internal[c.Command]; !ok && c.Command != "" {
 		failure = script.Failed(UnknownCommand, "internal has no function '"+c.Command+"'").Failure
@@ -81,9 +91,12 @@ func (o *outside) deliver(
 		o.effects.ChargeDeferred(strings.TrimPrefix(c.User, script.InReserve), 0)
 		failure = o.execute(e, callbackOf(&c), salt)
 		o.effects.EndCharge()
-	} else if status/100 != 2 {
+	} else if a.isTimeout {
+		failure = &core.Failure{Code: Refused, Message: "no answer before the deadline, and the call " +
+			"has no command for the timeout"}
+	} else if a.status/100 != 2 {
 		failure = &core.Failure{Code: Refused, Message: fmt.Sprintf("the answer has the status %d, "+
-			"and the call has no command for it", status)}
+			"and the call has no command for it", a.status)}
 	}
 	if failure != nil {
 		c.Held = failure.Error()
@@ -115,6 +128,9 @@ func callbackOf(c *OutsideCall) []byte {
 	if !c.Request.IsZero() {
 		fields++
 	}
+	if c.IsTimeout {
+		fields++
+	}
 	dst = value.AppendMap(dst, fields)
 	if c.Answer != nil {
 		dst = value.AppendString(value.AppendString(dst, "body"), *c.Answer)
@@ -123,6 +139,9 @@ func callbackOf(c *OutsideCall) []byte {
 		dst = appendHeaders(value.AppendString(dst, "headers"), c.AnswerHeaders)
 	}
 	dst = value.AppendNumber(value.AppendString(dst, "status"), float64(c.Status))
+	if c.IsTimeout {
+		dst = value.AppendBool(value.AppendString(dst, "timeout"), true)
+	}
 	return append(dst, c.Arguments[r.Pos():]...)
 }
 
@@ -170,13 +189,17 @@ func (o *outside) operateCalls(e *core.Entry, a *arguments) core.Result {
 	case c.Held == "":
 		return script.Failed(NoCall, fmt.Sprintf("the call %s is not held; it is still sent", id))
 	case verb == "answer":
-		if failure = o.deliver(e, c, status, body, 1); failure != nil { // the service's answer stays
+		given := callAnswer{status: status, body: body, headers: c.AnswerHeaders}
+		if failure = o.deliver(e, c, given, 1); failure != nil { // the service's answer stays
 			held, _ := o.box().Find(script.HeldCalls, id)
 			o.box().Remove(&held)
 			o.box().Add(&c)
 		}
 	case c.Status != 0 && c.Command != "":
-		failure = o.deliver(e, c, c.Status, c.Answer, 1)
+		failure = o.deliver(e, c, heldAnswer(&c), 1)
+	case c.Deadline != 0 && c.Deadline <= e.Time/1e6:
+		return script.Failed(Refused, fmt.Sprintf("the deadline of the call %s has passed, so it is not "+
+			"sent again; answer or drop it", id))
 	default:
 		o.box().Remove(&c)
 		c.ID, c.Queued = script.CallID(c.Service, o.effects.NewID()), e.Time/1e6

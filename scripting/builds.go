@@ -210,7 +210,7 @@ func (b *builder) prepare(running *installed.Script, a *arguments) core.Result {
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
-	next, s, failure := running.LoadTarget(src.Name, src.Text, language, a.links)
+	next, s, failure := running.LoadTarget(src.Name, src.Text, language, a.links, b.isUnused)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}

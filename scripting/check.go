@@ -87,7 +87,7 @@ func warningsOf(s *script.Script, src Source) []*ScriptError {
 // fullAnswer returns the first argument of a callback, with every field that it can have.
 func fullAnswer() []byte {
 	c := OutsideCall{Answer: new(""), Arguments: string(value.AppendArray(nil, 0))}
-	c.Request.Method = "GET"
+	c.Request.Method, c.IsTimeout = "GET", true
 	call, _ := script.OpenCall(callbackOf(&c))
 	return callbackOf(&c)[call.R.Pos():]
 }

@@ -161,9 +161,12 @@ func (m *Machine) push(e *core.Entry, a *arguments) (core.Result, error) {
 	if failure = running.CheckRunning(from); failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	next, s, failure := running.LoadNext(src.Name, src.Text, language, a.links)
+	next, s, failure := running.LoadNext(src.Name, src.Text, language, a.links, m.isUnused)
 	if failure != nil {
 		return core.Result{Failure: failure}, nil
+	}
+	if s.IsFirst { // there is nothing to roll back to
+		return m.replaceScript(e, next, s, nil, seed)
 	}
 	return m.replaceScript(e, next, s, running.History(), seed)
 }

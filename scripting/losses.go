@@ -26,7 +26,7 @@ func (v *view) losses(a *arguments) core.Result {
 		return script.Failed(Refused, installed.LanguageError(language).Error())
 	}
 	links := installed.LocalLinks(v.installed.Open)
-	target, next, failure := v.installed.LoadTarget(src.Name, src.Text, language, links)
+	target, next, failure := v.installed.LoadTarget(src.Name, src.Text, language, links, v.isUnused)
 	if failure != nil && bytes.Equal(src.Text, v.installed.Text) && len(src.Text) > 0 {
 		target, next, failure = v.installed.LoadUpgraded(language)
 	}
@@ -37,6 +37,11 @@ func (v *view) losses(a *arguments) core.Result {
 		return script.Failed(Error, err.Error())
 	}
 	warnings := []any{}
+	if next.IsFirst {
+		warnings = append(warnings, fmt.Sprintf("the machine has stored no row, so %s replaces %s; "+
+			"no rollback returns to that", target.Name, v.installed.Label))
+		return reply(map[string]any{"warnings": warnings})
+	}
 	for _, w := range slices.Concat(v.strandedTimers(next), endedSchedules(v.s, next),
 		v.strandedCalls(next), v.lostExpiries(next), v.unfinishedConversions(next)) {
 		warnings = append(warnings, w)
@@ -53,10 +58,17 @@ func (v *view) losses(a *arguments) core.Result {
 // for a rollback.
 func (v *view) notesOn(next lint.Subject, src Source) []string {
 	running := lint.Subject{Script: v.s, Text: v.installed.Text}
-	if len(src.Text) == 0 {
-		return lint.OfRollback(v.v, running, next)
+	rows := lint.Rows{View: v.v}
+	builds, _ := buildsIn(v.v) // Restore has checked them
+	for _, b := range builds {
+		if b.next == state.BehindRank {
+			rows.Built = append(rows.Built, b.order(v.v.Names()))
+		}
 	}
-	return lint.OfPush(v.v, running, next, src.Name)
+	if len(src.Text) == 0 {
+		return lint.OfRollback(rows, running, next)
+	}
+	return lint.OfPush(rows, running, next, src.Name)
 }
 
 // unfit returns why a script cannot run the call of a timer, or an empty string.

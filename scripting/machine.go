@@ -103,6 +103,7 @@ type active struct {
 	live    *state.View // the current view of space
 	effects *effects.Store
 	orders  [][]string // those of writer
+	hadRows bool       // after some entry; see noteRows
 
 	limit     sizeLimit
 	timerRoom int64 // while a timer fires, the result of room from before it was removed
@@ -185,10 +186,11 @@ func withoutScript(local Source, c Config) *Machine {
 	m.sweeper = sweeper{active: &m.active, observers: &m.observers, executing: &m.executing}
 	m.timers = timers{
 		active: &m.active, execute: m.executeOwn, reload: m.reloadBroken, spent: &m.spent,
-		nextTold: effects.Never,
+		timeOut: m.outside.timeOut, nextTold: effects.Never,
 	}
 	m.bulk = bulk{active: &m.active, observers: &m.observers, sweeper: &m.sweeper}
 	m.outside = outside{active: &m.active, execute: m.executeCallback}
+	m.outside.deadline.Store(effects.Never)
 	m.builder = builder{
 		active: &m.active, observers: &m.observers, executing: &m.executing,
 		arranged: m.outside.findOutbox,
@@ -314,6 +316,7 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 		if err != nil {
 			return dst, err
 		}
+		m.noteRows()
 		dst = append(dst, result)
 		if m.users != nil {
 			m.reportCommand(len(entries[i].Data)+len(result.Value)+m.effects.TakeEmitted(), i == 0)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -96,7 +97,8 @@ func installedAfter(running *installed.Script, command []byte) *installed.Script
 	if from := a.hash(); a.problem != "" || from != running.Hash && from != [sha256.Size]byte{} {
 		return nil
 	}
-	next, _, failure := running.LoadTarget(src.Name, src.Text, language, a.links)
+	mayBeUnused := func() bool { return true } // only the goroutine that applies can tell
+	next, _, failure := running.LoadTarget(src.Name, src.Text, language, a.links, mayBeUnused)
 	if failure != nil {
 		return nil
 	}
@@ -283,6 +285,9 @@ type outside struct {
 	outboxSum uint64          // the digest of that collection when outbox was made
 	onOutbox  func()          // may be nil
 	onDrop    func(id string) // may be nil
+
+	deadline  atomic.Int64                      // that of firstDeadline when outbox was made
+	onTimeout func(*OutsideCall, *core.Failure) // may be nil
 }
 
 // box returns the outbox, which must exist.
@@ -309,6 +314,7 @@ func (o *outside) publishOutbox() {
 	if o.outboxAt < 0 {
 		if o.outbox.Load() != nil {
 			o.outbox.Store(nil)
+			o.deadline.Store(effects.Never)
 		}
 		return
 	}
@@ -323,6 +329,8 @@ func (o *outside) publishOutbox() {
 		first := o.live.Page(nil, o.outboxAt, prefix, prefix+state.BehindRank, 1)
 		return len(first) > 0 && script.DecodeOutsideCall(first[0]).Made.Index == now.Made
 	})
+	deadline, _ := o.firstDeadline()
+	o.deadline.Store(deadline)
 	o.outboxSum = sum
 	o.outbox.Store(&now)
 	if o.onOutbox != nil && (was == nil || len(now.Loads)+len(was.Loads) > 0) {

@@ -72,17 +72,19 @@ func openPlan(name string, a arguments) (p plan, ok bool) {
 }
 
 // load loads the script that would replace the running one.
-func (p *plan) load(running *installed.Script) (*installed.Script, *script.Script, *core.Failure) {
+func (p *plan) load(
+	running *installed.Script, isUnused func() bool,
+) (*installed.Script, *script.Script, *core.Failure) {
 	if p.isUpgrade && running.Exists() {
 		return running.LoadUpgraded(p.language)
 	}
-	return running.LoadNext(p.src.Name, p.src.Text, p.language, p.links)
+	return running.LoadNext(p.src.Name, p.src.Text, p.language, p.links, isUnused)
 }
 
 // plan executes a plan.
 func (m *Machine) plan(e *core.Entry, p *plan) core.Result {
 	running := m.installed.Load()
-	next, s, failure := p.load(running)
+	next, s, failure := p.load(running, m.isUnused)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}

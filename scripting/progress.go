@@ -95,7 +95,7 @@ func (v *view) tryRows(a *arguments) core.Result {
 		return script.Failed(Refused, installed.LanguageError(language).Error())
 	}
 	links := installed.LocalLinks(v.installed.Open)
-	_, s, failure := v.installed.LoadTarget(src.Name, src.Text, language, links)
+	_, s, failure := v.installed.LoadTarget(src.Name, src.Text, language, links, v.isUnused)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}

@@ -22,7 +22,7 @@ func (v *view) rehearse(a *arguments) core.Result {
 		return core.Result{Failure: failure}
 	}
 	p.isUpgrade = sha256.Sum256(p.src.Text) == v.installed.Hash && p.language > v.installed.Language
-	next, s, failure := p.load(v.installed)
+	next, s, failure := p.load(v.installed, v.isUnused)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}

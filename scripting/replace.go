@@ -63,6 +63,11 @@ func takeState(
 	s *script.Script, e *core.Entry, other *script.Script, space *state.Space, fx *effects.Store,
 	seed []byte, bound migrationBound,
 ) (undo func(), _ *core.Failure) {
+	had := space.Names()
+	if s.IsFirst {
+		forgetValues(other, space)
+		had, other = nil, installed.Blank(OldestLanguage)
+	}
 	for _, c := range s.Collections {
 		if i := other.Number(c.Name); i >= 0 && other.Collections[i].Single != c.Single {
 			return nil, script.Failed(Refused, otherKind(c.Name)).Failure
@@ -83,7 +88,6 @@ func takeState(
 	if failure := bound.judgeOrders(s, other, space.Live()); failure != nil {
 		return nil, failure
 	}
-	had := space.Names()
 	forgetCompanions(s, space)
 	forgetBuilds(space)
 	unarrange, err := space.Arrange(s.Names())

@@ -141,7 +141,7 @@ func TestNullInAMapIsRestored(t *testing.T) {
 // with a service, a route or zone rules. Their tests run both versions of the language.
 var switchesOfPushes = []string{
 	"ConvertsOnce", "EmptyInnerMaps", "ChecksHidden", "EveryRun", "ChecksInvariant", "RefusesNaN",
-	"TrailingSlash", "HeaderDigests", "ZoneRules",
+	"TrailingSlash", "HeaderDigests", "ZoneRules", "Deadlines", "ConvertsApart", "AnyFirstScript",
 }
 
 // TestRecordedLogDependsOnEverySwitch fails for a new switch until a case of switches.lua shows it,

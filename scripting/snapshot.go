@@ -16,14 +16,20 @@ import (
 
 // Snapshot freezes the state in constant time; see core.StateMachine.
 func (m *Machine) Snapshot() (core.Snapshot, error) {
-	return &snapshot{m.installed.Load().Head, m.space.View(), m.effects.Space().View(), m.limit}, nil
+	var tail []byte
+	if m.hadRows && !hasRows(m.writer, m.live) {
+		tail = []byte(emptiedMark)
+	}
+	return &snapshot{
+		m.installed.Load().Head, m.space.View(), m.effects.Space().View(), m.limit.append(tail),
+	}, nil
 }
 
 type snapshot struct {
 	head []byte
 	*state.View
 	effects *state.View
-	limit   sizeLimit
+	tail    []byte
 }
 
 // Release lets go of the state.
@@ -32,7 +38,7 @@ func (s *snapshot) Release() {
 	s.effects.Release()
 }
 
-// WriteTo writes head, collections, effects, and the size limit.
+// WriteTo writes head, collections, effects, and perhaps emptiedMark and the size limit.
 func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 	n, err := w.Write(s.head)
 	if err != nil {
@@ -44,10 +50,10 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 	}
 	last, err := s.effects.WriteTo(w)
 	rest += int64(n) + last
-	if err != nil || s.limit.bytes == 0 {
+	if err != nil || len(s.tail) == 0 {
 		return rest, err
 	}
-	n, err = w.Write(s.limit.append(nil))
+	n, err = w.Write(s.tail)
 	return rest + int64(n), err
 }
 
@@ -77,13 +83,15 @@ func (m *Machine) Restore(r io.Reader) error {
 	if err != nil {
 		return refused(err)
 	}
+	isEmptied := readEmptiedMark(in)
 	limit, err := readSizeLimit(in)
 	if err != nil {
 		return err
 	}
-	m.limit = limit
+	m.limit, m.hadRows = limit, isEmptied
 	m.effects.SetSizeLimit(limit.bytes)
 	m.activate(next, s, space)
+	m.noteRows()
 	m.linked.addRestored(next)
 	m.last = core.Entry{}
 	m.time.Store(0)

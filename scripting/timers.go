@@ -38,6 +38,7 @@ type timers struct {
 	execute func(e *core.Entry, call []byte, salt uint64) *core.Failure // see Machine.executeOwn
 	reload  func(core.Index) error                                      // see Machine.reloadBroken
 	spent   *script.Usage                                               // by the last call of execute
+	timeOut func(e *core.Entry, salt uint64) bool                       // see outside.timeOut
 
 	stalled atomic.Pointer[stall] // nil: none
 
@@ -47,14 +48,15 @@ type timers struct {
 	drawTold bool   // likewise for Machine.Draws
 }
 
-// NextTimer returns when the next timer is due or the next row expires, in milliseconds of log
-// time; ok is false if there is neither. From version 7 of the language on, the time is zero while
-// Fire has rows to free, to sort or to convert. It may be called from any goroutine.
+// NextTimer returns when the next timer is due, the next row expires or the next outside call times
+// out, in milliseconds of log time; ok is false if there is none. From version 7 of the language
+// on, the time is zero while Fire has rows to free, to sort or to convert. It may be called from
+// any goroutine.
 func (m *Machine) NextTimer() (ms int64, ok bool) {
 	if m.working.Load() {
 		return 0, true
 	}
-	next := min(m.effects.NextTimer(), m.sweeper.expiry.Load())
+	next := min(m.effects.NextTimer(), m.sweeper.expiry.Load(), m.outside.deadline.Load())
 	return next, next != effects.Never
 }
 
@@ -145,20 +147,12 @@ func (ts *timers) changed() {
 	}
 }
 
-// fireDue executes the commands of the timers that are due, in order, each as a command of its own,
-// and then the retries of held timers. It leaves the rest to the next entry once they have used as
-// many steps as one command may.
+// fireDue executes the timeouts of outside calls, the timers that are due, in order, and then the
+// retries of held timers, each as a command of its own. It leaves the rest to the next entry
+// once they have used as many steps as one command may.
 func (ts *timers) fireDue(e *core.Entry) (fired int, spent script.Usage, _ error) {
 	for most := ts.writer.Limits().Steps; fired < MaxFired && spent.Steps < most; fired++ {
-		room, size := ts.room(), ts.size() // with the timer, so that one which sets itself again fits
-		timer, ok, err := ts.take(e.Time / 1e6)
-		if err != nil {
-			return fired, spent, fmt.Errorf("fire timers at index %d: %w", e.Index, err)
-		}
-		if !ok {
-			break
-		}
-		if _, err := ts.run(e, &timer, room, size, uint64(fired+1)); err != nil {
+		if ok, err := ts.fireNext(e, uint64(fired+1)); err != nil || !ok {
 			return fired, spent, err
 		}
 		spent.Steps, spent.Bytes = spent.Steps+ts.spent.Steps, spent.Bytes+ts.spent.Bytes
@@ -167,6 +161,23 @@ func (ts *timers) fireDue(e *core.Entry) (fired int, spent script.Usage, _ error
 		}
 	}
 	return fired, spent, nil
+}
+
+// fireNext executes the next command of fireDue, and reports whether there was one.
+func (ts *timers) fireNext(e *core.Entry, salt uint64) (bool, error) {
+	*ts.spent = script.Usage{} // a timeout may run no command
+	if ts.timeOut(e, salt) {
+		return true, nil
+	}
+	room, size := ts.room(), ts.size() // with the timer, so that one which sets itself again fits
+	timer, ok, err := ts.take(e.Time / 1e6)
+	if err != nil {
+		return false, fmt.Errorf("fire timers at index %d: %w", e.Index, err)
+	}
+	if ok {
+		_, err = ts.run(e, &timer, room, size, salt)
+	}
+	return ok, err
 }
 
 // take takes the next timer that is due, or else a held one whose retry is.

@@ -18,7 +18,7 @@ func (m *Machine) View() (core.View, error) {
 	return &view{
 		installed: m.installed.Load(), last: m.last, v: m.space.View(), effects: m.effects.View(),
 		recent: m.observers.Recent(), subscribers: &m.subscribers, wall: m.wall,
-		isFrozen: true,
+		isFrozen: true, hadRows: m.hadRows,
 	}, nil
 }
 
@@ -28,7 +28,7 @@ func (m *Machine) liveView() *view {
 	return &view{
 		installed: m.installed.Load(), last: m.last, v: m.live, effects: m.effects.Live(),
 		recent: m.observers.Recent(), subscribers: &m.subscribers, wall: m.wall,
-		request: &core.Request{User: m.user, Claims: m.claims},
+		request: &core.Request{User: m.user, Claims: m.claims}, hadRows: m.hadRows,
 	}
 }
 
@@ -42,6 +42,7 @@ type view struct {
 	subscribers *watch.Subscribers
 	wall        func() int64 // may be nil
 	batches     batchRun
+	hadRows     bool // see active
 	isFrozen    bool // it is not the view of an entry, so no replicated result depends on it
 
 	s       *script.Script // nil: none was needed yet

@@ -57,7 +57,7 @@ func (m *Machine) resume(e *core.Entry) (core.Result, error) {
 	var ran uint64
 	for c := range m.outside.waitingCalls {
 		ran++
-		m.outside.deliver(e, c, c.Status, c.Answer, ran)
+		m.outside.deliver(e, c, heldAnswer(&c), ran)
 		spent.Steps, spent.Bytes = spent.Steps+m.spent.Steps, spent.Bytes+m.spent.Bytes
 		if err := m.reloadBroken(e.Index); err != nil {
 			return core.Result{}, err

@@ -44,6 +44,32 @@ func TestWarningsAreAtTheirLines(t *testing.T) {
 	}
 }
 
+func TestPushCountsTheRowsThatANewIndexLeavesOut(t *testing.T) {
+	const text = `local m = state.map("m", {})
+return { name = "x", version = 1, commands = { fill = function()
+  for i = 1, 3000 do m:set(i, i > 1000 and i <= 1080 and {} or { a = i, tags = { 1, 2 } }) end
+end } }`
+	for _, index := range []string{`{ "a", unique = true }`, `{ "tags", each = "tags" }`} {
+		w := newWarned(t, NewestLanguage, text)
+		w.apply(EncodeCall("fill"))
+		next := strings.NewReplacer(`"m", {}`, `"m", { indexes = { i = `+index+` } }`,
+			"version = 1", "version = 2").Replace(text)
+		check := func(when string) {
+			const want = "new.lua:1: the index 'i' leaves out 80 of 3000 rows of 'm'"
+			if got := w.losses(next); !strings.Contains(got, want) {
+				t.Errorf("%s %s: got %s, want %s", index, when, got, want)
+			}
+		}
+		check("without a build")
+		w.apply(EncodePrepare(Source{Name: "x.lua", Text: []byte(next)}, w.installed.Load().Hash))
+		for w.IsWorking() {
+			check("during its build")
+			w.apply(Fire(), nil)
+		}
+		check("after its build")
+	}
+}
+
 func TestExamplesAndBuiltInMachinesHaveNoWarning(t *testing.T) {
 	paths, _ := filepath.Glob("../examples/*/*.lua")
 	paths = slices.DeleteFunc(paths, func(path string) bool {
@@ -174,7 +200,7 @@ return { name = "x", version = 1,
 		{[]string{`"n", 1`, `"n", 2`}, "map[warnings:[]]"},
 		{[]string{noMigrate, ""}, "map[warnings:[]]"},
 		{[]string{noMigrate, "", `map("m"`, `map("n"`}, "keeps 1 row out of reach"},
-		{[]string{noMigrate, "", `{ "mail" }`, `{ "email" }`}, "new.lua:1: none of 1 sampled row"},
+		{[]string{noMigrate, "", `{ "mail" }`, `{ "email" }`}, "'m' for lack of email"},
 		{[]string{noMigrate, "", `{ "mail" }`, `{ "age" }`}, "map[warnings:[]]"},
 		{[]string{noMigrate, "", "/in/", "/hook/"}, "new.lua:4: POST /hook/{a} lacks the ids"},
 		{[]string{noMigrate, "", "{a}", "{b}"}, "map[warnings:[]]"},

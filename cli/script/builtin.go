@@ -55,8 +55,8 @@ func (s session) notLoaded(
 	return exit.Mark(why, exit.ErrRefused)
 }
 
-// checkSuccession returns an error unless the running script is a version of the built-in machine
-// src. Another one of that name would lose its functions. If src runs already, it prints that.
+// checkSuccession returns an error if the running script has the name of the built-in machine src,
+// and is no version of it. It would lose its functions. If src runs already, it prints that.
 func (s session) checkSuccession(
 	ctx context.Context, o connect.Options, src scripting.Source, language uint32,
 ) (isDone bool, err error) {
@@ -65,7 +65,12 @@ func (s session) checkSuccession(
 		return false, err
 	}
 	if _, ok := scripting.Successor(hash); ok {
-		return false, nil // the cluster refuses one of another name
+		return false, nil // the cluster judges one of another name
+	}
+	data, err := scripting.EncodeScript()
+	running, err := s.query(ctx, data, err)
+	if err == nil && fmt.Sprint(running["name"], ".lua") != src.Name {
+		return false, nil // likewise
 	}
 	if hash != sha256.Sum256(src.Text) {
 		return false, &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf(
@@ -73,8 +78,6 @@ func (s session) checkSuccession(
 				"replaces it",
 			strings.TrimSuffix(src.Name, ".lua"))}}
 	}
-	data, err := scripting.EncodeScript()
-	running, err := s.query(ctx, data, err)
 	if err != nil {
 		return false, err
 	}
@@ -85,10 +88,16 @@ func (s session) checkSuccession(
 	})
 }
 
-// withRemedy adds what to do to the refusal of a version, if the default machine runs. Its version
-// was lower in earlier releases, so a script that replaced it there may not here.
+// withRemedy adds what to do to the refusal of another name, and to that of a version if the
+// default machine runs. Its version was lower in earlier releases, so a script that replaced it
+// there may not here.
 func (s session) withRemedy(ctx context.Context, src scripting.Source, why error) error {
 	f, ok := errors.AsType[*core.Failure](why)
+	if ok && f.Code == scripting.Refused && strings.Contains(f.Message, "the one that runs is") {
+		return &core.Failure{Code: f.Code, Message: f.Message + ". Only a machine that has never " +
+			"stored a row takes another script, once raft-client cluster upgrade has run; to run this " +
+			"one beside it, use raft-client machine create"}
+	}
 	if !ok || f.Code != scripting.Version {
 		return why
 	}

@@ -346,7 +346,8 @@ function library(name, version) end
 function service(name) end
 
 ---@class tidelock.Answer
----@field status integer the HTTP status
+---@field status integer the HTTP status; 408 for a timeout
+---@field timeout? boolean true if the deadline came first; the service may have got the request
 ---@field body? string nil above 64 KiB
 ---@field headers? table<string,string> of a `request`: those that the configuration lists
 
@@ -359,6 +360,11 @@ function service(name) end
 ---@field json? any a body in JSON
 ---@field form? table a body as a form
 ---@field body? string a body that is sent unchanged
+---@field within? number milliseconds after which the call is no longer sent, and ends with a timeout
+
+---@class tidelock.CallOptions
+---@field command? string the internal command that gets the answer
+---@field within? number milliseconds after which the call is no longer sent, and ends with a timeout
 
 ---@class tidelock.Service
 local s = {}
@@ -366,7 +372,7 @@ local s = {}
 --- Queues a request, and returns its id. The internal function `command` receives an `Answer` and
 --- the extra arguments. Commands only.
 ---@param body any
----@param command? string
+---@param command? string|tidelock.CallOptions
 ---@param ... any
 ---@return string
 function s:call(body, command, ...) end
@@ -1094,6 +1100,7 @@ function decimal.cmp(a, b) end
 ---@field tests? table<string,fun(t:tidelock.Test)> by name; each has a new machine
 ---@field workload? fun(random:tidelock.Random,now:integer,recent:table<string,tidelock.Recent[]>):any[] returns a random call
 ---@field services? table<string,fun(call:tidelock.Request,random:tidelock.Random):integer?,any> by name; each returns a status and a body
+---@field final? table<string,integer[]> by service: the statuses of the key `final` in the nodes' configuration
 ---@field from? string the file of an earlier version, from which random tests upgrade
 
 ---@class tidelock.Test
@@ -1143,7 +1150,7 @@ function t.equal(got, want, what) end
 ---@return any
 function t.check(condition, what) end
 
---- Advances the clock, fires each due timer at its time, and returns their number.
+--- Advances the clock, fires each due timer and timeout at its time, and returns their number.
 ---@param ms integer
 ---@return integer
 function t.advance(ms) end
@@ -1171,7 +1178,7 @@ function t.restore() end
 
 --- Returns the pending calls to one service or all. `body`, `path` and `query` are encoded.
 ---@param service? string
----@return {id:string,service:string,body:string,command:string?,method:string?,path:string?,query:string?,headers:table?}[]
+---@return {id:string,service:string,body:string,command:string?,deadline:integer?,method:string?,path:string?,query:string?,headers:table?}[]
 function t.calls(service) end
 
 --- Answers a call or its id. A body other than a string is sent as JSON. `headers` is for the

@@ -31,11 +31,12 @@ type statementID struct {
 
 // attribute adds the usage since its last call to the current statement, and makes next current.
 func (p *Profile) attribute(vm *VM, next *Statement) {
+	left := vm.left()
 	if s := p.current; s != nil {
-		s.Used.Steps += p.left.Steps - vm.steps - vm.reserve
-		s.Used.Bytes += p.left.Bytes - vm.memory
+		s.Used.Steps += p.left.Steps - left.Steps
+		s.Used.Bytes += p.left.Bytes - left.Bytes
 	}
-	p.current, p.left = next, Limits{vm.steps + vm.reserve, vm.memory}
+	p.current, p.left = next, left
 }
 
 // profiledBlock is plainBlock with counters, for at least one statement.

@@ -140,6 +140,18 @@ type Rules struct {
 	// result decide on its empty tables, and defines json.with_nulls. Otherwise a stored {} comes back
 	// as [].
 	KeptJSON bool
+
+	// Deadlines defines the option within of outside calls. A call keeps its deadline after a
+	// rollback.
+	Deadlines bool
+
+	// ConvertsApart gives the conversion of a row that a call reads limits of its own. Otherwise it
+	// uses up those of the call.
+	ConvertsApart bool
+
+	// AnyFirstScript lets a machine that has never stored a row take an unrelated script. Otherwise
+	// a push needs the same name and a higher version. Package scripting implements it.
+	AnyFirstScript bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
@@ -182,6 +194,9 @@ func RulesOf(version uint32) Rules {
 		SiblingOptions: since10,
 		TypedBounds:    since10,
 		KeptJSON:       since10,
+		Deadlines:      since10,
+		ConvertsApart:  since10,
+		AnyFirstScript: since10,
 	}
 }
 

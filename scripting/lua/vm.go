@@ -27,8 +27,10 @@ type Limits struct {
 
 // VM runs the functions of one Program. It is not safe for concurrent use.
 type VM struct {
-	steps, memory int64 // remaining
-	reserve       int64 // additional remaining steps; see Watch
+	steps, memory int64  // remaining
+	reserve       int64  // additional remaining steps; see Watch
+	apart         Limits // used by the calls of Apart that have ended in this call
+	aside         Limits // the usage of the call, while Apart runs
 	isAbandoned   func() bool
 	limits        Limits
 	rules         Rules
@@ -113,7 +115,8 @@ func (r Rules) New(limits Limits) *VM {
 }
 
 func (vm *VM) reset() {
-	vm.steps, vm.memory, vm.exceeded = vm.limits.Steps, vm.limits.Bytes, ""
+	vm.fillLimits()
+	vm.exceeded, vm.apart = "", Limits{}
 	vm.concatenated, vm.unlocated, vm.pcallDepth = concatBuffer{}, false, 0
 	vm.paid = (stackSize{math.MaxInt64, math.MaxInt})
 	if vm.rules.WorstCasePrices {
@@ -124,6 +127,11 @@ func (vm *VM) reset() {
 	for f := vm.first.next; f != nil && f.fn != nil; f = f.next {
 		f.fn, f.line = nil, f.loadedLine
 	}
+}
+
+// fillLimits makes all steps and all memory available.
+func (vm *VM) fillLimits() {
+	vm.steps, vm.memory = vm.limits.Steps, vm.limits.Bytes
 	if vm.isAbandoned != nil {
 		vm.reserve = max(0, vm.steps-WatchSteps)
 		vm.steps -= vm.reserve

@@ -37,6 +37,9 @@ type listed struct {
 	Attempts int    `json:"attempts,omitempty"` // that have failed under the current leader
 	Outcome  string `json:"outcome,omitempty"`  // of the last of them
 
+	Deadline time.Time `json:"deadline,omitzero"`
+	Timeout  bool      `json:"timeout,omitempty"` // the answer is that of the deadline
+
 	// Set only for service:request.
 	Method        string            `json:"method,omitempty"`
 	Path          string            `json:"path,omitempty"`
@@ -140,8 +143,11 @@ func printCall(
 ) error {
 	l := listed{c.ID, "pending", time.UnixMilli(c.Time).UTC(), c.Key(), c.Body,
 		c.Command, c.Held, c.Status, c.Answer, attempts[c.ID].Attempts, attempts[c.ID].Outcome,
-		c.Request.Method, c.Request.Path, c.Request.Query, maps.Collect(c.Request.Headers.All()),
-		maps.Collect(c.AnswerHeaders.All())}
+		time.Time{}, c.IsTimeout, c.Request.Method, c.Request.Path, c.Request.Query,
+		maps.Collect(c.Request.Headers.All()), maps.Collect(c.AnswerHeaders.All())}
+	if c.Deadline != 0 {
+		l.Deadline = time.UnixMilli(c.Deadline).UTC()
+	}
 	body := c.Body
 	if !c.Request.IsZero() {
 		body = strings.TrimSpace(c.Request.String() + " " + body)
@@ -153,7 +159,9 @@ func printCall(
 	if c.Held != "" {
 		l.State = "held"
 	}
-	if c.Status != 0 {
+	if c.IsTimeout {
+		last = "timeout"
+	} else if c.Status != 0 {
 		last = fmt.Sprint("status ", c.Status)
 	}
 	if o.JSON {

@@ -37,7 +37,7 @@ func retryCommand(env connect.Env) *cli.Command {
 		Name: "retry", Usage: "retry held calls", ArgsUsage: "ID...",
 		Description: "If the command of the call has failed, it runs again with the same answer.\n" +
 			"Otherwise the call is sent again, with its key and under a new id. A service that has\n" +
-			"forgotten the key may carry it out twice.\n\n" +
+			"forgotten the key may carry it out twice. No call is sent after its deadline.\n\n" +
 			"  raft-client calls retry payments:812-1 payments:815-1\n" +
 			"  raft-client calls retry --service payments",
 		Flags: append(connect.MachineFlags(), &cli.StringFlag{

@@ -62,6 +62,10 @@ type Request struct {
 	Key     string                   // the same for all attempts, and unique to the call
 	Body    string                   // JSON, unless Parts is set
 	Parts   scripting.OutsideRequest // zero for service:call
+
+	// Until is the deadline of the call, in the monotonic time of Host.Now; zero: none. The attempt
+	// ends then, so that a slow connection cannot deliver the request later.
+	Until time.Duration
 }
 
 // Response is the outcome of a Request.
@@ -350,11 +354,22 @@ func (c *Caller) ended(calls []retry) {
 	}
 }
 
-// start sends a call, or holds it if it is too old or not allowed.
+// start sends a call, or holds it if it is too old or not allowed. It leaves a call that has
+// reached its deadline to the machine, which ends it.
 func (c *Caller) start(q *queue, call *scripting.OutsideCall, attempts int) (isSent bool) {
-	q.busy++
 	again := retry{id: call.ID, attempts: attempts}
 	now, log := c.host.Now()
+	request := Request{Service: q.service, Key: call.Key(), Body: call.Body, Parts: call.Request}
+	if call.Deadline != 0 {
+		left := time.Duration(call.Deadline-log-1) * time.Millisecond // log is rounded down
+		if left <= 0 {
+			again.at = now + firstRetry // the clock may be set back before the timeout
+			heap.Push(&q.retries, again)
+			return false
+		}
+		request.Until = now + left
+	}
+	q.busy++
 	if log-call.Queued >= MaxAge.Milliseconds() {
 		c.attempts.end(call.ID)
 		c.propose(q, again, scripting.EncodeHoldCall(call.ID))
@@ -369,7 +384,7 @@ func (c *Caller) start(q *queue, call *scripting.OutsideCall, attempts int) (isS
 	} else {
 		c.attempts.begin(q.service, call.ID, now, false)
 	}
-	c.host.Send(Request{q.service, call.Key(), call.Body, call.Request}, func(r Response) {
+	c.host.Send(request, func(r Response) {
 		if r.Pause > 0 {
 			q.policy.gate.pause(r.Pause)
 		}

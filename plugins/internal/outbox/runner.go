@@ -36,6 +36,7 @@ type Runner struct {
 	// Only for the goroutine.
 	caller  *Caller
 	group   *core.GroupStatus // as of this round of run; nil: not asked yet
+	askedAt time.Time         // just before group was
 	history core.History
 	timer   *time.Timer
 	wakeAt  time.Time            // of timer; zero: it has fired
@@ -66,6 +67,7 @@ func NewRunner(
 	}
 	r.caller = New(r)
 	m.OnDroppedCall(r.caller.attempts.end)
+	m.OnTimeout(func(c *scripting.OutsideCall, _ *core.Failure) { r.caller.attempts.end(c.ID) })
 	m.OnOutbox(func() { signal(r.changed) })
 	return r
 }
@@ -231,7 +233,7 @@ func (r *Runner) Outbox() (scripting.Outbox, bool) { return r.machine.Outbox() }
 // Leads implements Host.
 func (r *Runner) Leads() (core.Term, core.History) {
 	if r.group == nil {
-		r.group = new(core.GroupStatus)
+		r.group, r.askedAt = new(core.GroupStatus), time.Now()
 		*r.group, r.history = r.status()
 	}
 	if r.group.Role != "leader" {
@@ -242,11 +244,12 @@ func (r *Runner) Leads() (core.Term, core.History) {
 
 // Now implements Host. It ignores the node's own clock, which the majority may overrule.
 func (r *Runner) Now() (since time.Duration, log int64) {
+	now := time.Now()
 	log = r.machine.LastTime()
-	if r.group != nil {
-		log = max(log, r.group.LogTime)
+	if r.group != nil { // the process may have been stopped since
+		log = max(log, r.group.LogTime+int64(now.Sub(r.askedAt)))
 	}
-	return time.Since(r.began), log / 1e6
+	return now.Sub(r.began), log / 1e6
 }
 
 // Has reports whether the configuration has a service for this machine.
@@ -279,7 +282,12 @@ func (r *Runner) WakeAfter(d time.Duration) {
 // Send implements Host.
 func (r *Runner) Send(request Request, done func(Response)) {
 	r.running.Go(func() { // ended by the response, or with ctx
-		response := r.services[request.Service].Send(r.ctx, request)
+		ctx, cancel := r.ctx, func() {}
+		if request.Until != 0 {
+			ctx, cancel = context.WithDeadline(ctx, r.began.Add(request.Until))
+		}
+		response := r.services[request.Service].Send(ctx, request)
+		cancel()
 		r.post(func() {
 			r.services[request.Service].WarnOfHeaders(r.log, request.Service)
 			r.logFailure(request, response)

@@ -14,7 +14,7 @@ var WarningNames = []string{
 	"hidden-rows", "ignored-annotation", "ignored-argument", "kept-delivery", "key-type",
 	"late-declaration", "logged-cookie", "lost-change", "lost-cursor", "moved-webhook",
 	"new-argument", "nil-prefix", "not-in-query", "not-utf8", "old-zones", "open-route",
-	"public-random", "repeated-key", "repeated-migrate", "retried-draw", "same-name",
+	"partial-index", "public-random", "repeated-key", "repeated-migrate", "retried-draw", "same-name",
 	"series-ends", "shared-ids", "shared-webhook", "string-field", "unapplied-default",
 	"unchecked-types", "undefined-name", "unknown-ignore", "unknown-option", "unused-collection",
 	"unwritten-field", "wait-returns", "zone-at-load",

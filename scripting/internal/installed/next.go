@@ -37,8 +37,11 @@ func (i *Script) CheckHistory() *core.Failure {
 
 // LoadNext loads a new version of the script. The version of the language never decreases, because
 // clients of release 0.1 always ask for OldestLanguage.
+//
+// If isUnused reports that the machine has stored nothing, it also takes a script of another name
+// or of a lower version, whose IsFirst it sets.
 func (i *Script) LoadNext(
-	file string, text []byte, language uint32, k *Links,
+	file string, text []byte, language uint32, k *Links, isUnused func() bool,
 ) (*Script, *script.Script, *core.Failure) {
 	if i.program == nil {
 		return nil, nil, script.NotInstalled().Failure
@@ -47,6 +50,8 @@ func (i *Script) LoadNext(
 	switch {
 	case err != nil:
 		return nil, nil, script.Failed(Refused, err.Error()).Failure
+	case s.Rules.AnyFirstScript && (next.Name != i.Name || next.Version < i.Version) && isUnused():
+		s.IsFirst = true
 	case next.Name != i.Name:
 		return nil, nil, script.Failed(Refused, fmt.Sprintf(
 			"%s: this machine is %s, the one that runs is %s", file, next.Name, i.Name)).Failure
@@ -82,10 +87,10 @@ func (i *Script) LoadUpgraded(language uint32) (*Script, *script.Script, *core.F
 
 // LoadTarget loads a new version of the script or, without a text, the previous one.
 func (i *Script) LoadTarget(
-	file string, text []byte, language uint32, k *Links,
+	file string, text []byte, language uint32, k *Links, isUnused func() bool,
 ) (*Script, *script.Script, *core.Failure) {
 	if len(text) > 0 {
-		return i.LoadNext(file, text, language, k)
+		return i.LoadNext(file, text, language, k, isUnused)
 	}
 	if failure := i.CheckHistory(); failure != nil {
 		return nil, nil, failure

@@ -49,16 +49,31 @@ func (s *interpreter) current(f *lua.Frame, number int, key, val string) string 
 // converted is current for a value of a view.
 func (s *interpreter) converted(f *lua.Frame, v *state.View, number int, key, val string) string {
 	c := &s.Collections[number]
-	if val == "" || !c.Converts || !s.isAhead(f, number, key) {
+	if val == "" || !c.Converts {
 		return val
 	}
-	if c.MarksWrites {
-		f.Charge(script.KeySteps(len(key)), 0)
-		if s.IsWritten(v, number, key) {
-			return val
+	s.forConversion(f, func() {
+		if !s.isAhead(f, number, key) {
+			return
 		}
+		if c.MarksWrites {
+			f.Charge(script.KeySteps(len(key)), 0)
+			if s.IsWritten(v, number, key) {
+				return
+			}
+		}
+		val = s.convert(f, number, key, val)
+	})
+	return val
+}
+
+// forConversion runs work that a call would not have without convert.
+func (s *interpreter) forConversion(f *lua.Frame, work func()) {
+	if s.Rules.ConvertsApart {
+		f.Apart("converting the rows that this call reads", work)
+	} else {
+		work()
 	}
-	return s.convert(f, number, key, val)
 }
 
 // isAhead reports whether the steps of a conversion have yet to reach a key of a map that Converts.
@@ -73,11 +88,16 @@ func (s *interpreter) isAhead(f *lua.Frame, number int, key string) bool {
 
 // markWritten records that the script has written a row, if a conversion would still change it.
 func (s *interpreter) markWritten(f *lua.Frame, number int, key []byte) {
-	if s.Collections[number].MarksWrites && s.isAhead(f, number, script.Text(key)) {
-		f.Charge(script.TouchSteps(len(key)), s.WriteBytes(len(key)))
-		at, _ := s.Companion(number, script.Written)
-		s.Space.Set(at, key, value.AppendNumber(nil, float64(s.Version)))
+	if !s.Collections[number].MarksWrites {
+		return
 	}
+	s.forConversion(f, func() {
+		if s.isAhead(f, number, script.Text(key)) {
+			f.Charge(script.TouchSteps(len(key)), s.WriteBytes(len(key)))
+			at, _ := s.Companion(number, script.Written)
+			s.Space.Set(at, key, value.AppendNumber(nil, float64(s.Version)))
+		}
+	})
 }
 
 // convertAlone implements script.Script.Convert.

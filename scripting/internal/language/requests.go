@@ -18,6 +18,7 @@ func (s *interpreter) request(f *lua.Frame, args []lua.Value) []lua.Value {
 	c := s.newCall(f, "request", args)
 	f.Charge(requestSteps, 512)
 	t := s.fields(f, "request", lua.Arg(args, 1))
+	s.setDeadline(f, "request", &c, t.Field("within"))
 	r, headers := &c.Request, s.headersOf(f, t.Field("headers"))
 	r.Path, r.Query = s.pathOf(f, t.Field("path")), s.queryOf(f, t.Field("query"))
 	// An option and not an empty segment, which could come from an argument.

@@ -3,6 +3,7 @@ package language
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -12,8 +13,11 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
-// callSteps is the price of storing a call, excluding its bytes.
-const callSteps = 200
+// The prices of storing a call, excluding its bytes, and of storing its deadline.
+const callSteps, deadlineSteps = 200, 50
+
+// maxWithin is the limit of the option within, in milliseconds: a year.
+const maxWithin = 366 * 24 * 3600 * 1000
 
 // serviceName is what a script has of a service.
 type serviceName string
@@ -52,11 +56,33 @@ func (s *interpreter) declareService(f *lua.Frame, args []lua.Value) []lua.Value
 	}))
 }
 
-// call is service:call(body, command, ...). It returns the id of the call.
+// call is service:call(body, command, ...). It returns the id of the call. In place of the command
+// it takes a table of command and within.
 func (s *interpreter) call(f *lua.Frame, args []lua.Value) []lua.Value {
 	c := s.newCall(f, "call", args)
 	c.Body = s.bodyOf(f, "call", lua.Arg(args, 1))
+	if options := lua.Arg(args, 2); s.Rules.Deadlines && options.Table() != nil {
+		t := s.fields(f, "call", options)
+		s.setDeadline(f, "call", &c, t.Field("within"))
+		args = slices.Clone(args)
+		args[2] = t.Field("command")
+	}
 	return s.queueCall(f, "call", &c, args)
+}
+
+// setDeadline applies the option within, which may be nil, to a new call.
+func (s *interpreter) setDeadline(
+	f *lua.Frame, method string, c *script.OutsideCall, within lua.Value,
+) {
+	if within.IsNil() {
+		return
+	}
+	if !within.IsNumber() || !(within.Float() > 0 && within.Float() <= maxWithin) {
+		f.Raisef("%s: within must be a positive number of milliseconds, at most 366 days, not %s",
+			method, shownValue(within))
+	}
+	f.Charge(deadlineSteps, 128)
+	c.Deadline = c.Time + int64(math.Ceil(within.Float()))
 }
 
 // newCall returns an empty call to the service whose method was called.

@@ -107,8 +107,9 @@ var (
 	}
 	removalOptions = []string{"reverse", "limit", "width"}
 	requestOptions = []string{
-		"method", "path", "query", "headers", "json", "form", "body", "trailing_slash",
+		"method", "path", "query", "headers", "json", "form", "body", "trailing_slash", "within",
 	}
+	callOptions   = []string{"command", "within"}
 	decodeOptions = []string{"big"}
 	nullsOptions  = []string{"depth"}
 )
@@ -134,7 +135,9 @@ func optionsOf(function string, r *lua.Rules) []string {
 	case "remove_value":
 		return removalOptions
 	case "request":
-		return without(requestOptions, 1, r.TrailingSlash)
+		return without(without(requestOptions, 1, r.Deadlines), 1, r.TrailingSlash)
+	case "call":
+		return without(callOptions, len(callOptions), r.Deadlines)
 	case "state.map":
 		return without(mapOptions, 2, r.Additions)
 	case "json.decode":
@@ -181,6 +184,9 @@ func signatureOf(function string, r *lua.Rules) *Signature {
 	g.Parameters = append(g.Parameters, strings.Fields(strings.ReplaceAll(list, ",", ""))...)
 	g.Options = optionsOf(function, r)
 	g.OptionsAt = max(slices.Index(g.Parameters, "options"), slices.Index(g.Parameters, "lo"))
+	if function == "call" { // the table stands for the name of the callback
+		g.OptionsAt = slices.Index(g.Parameters, "callback")
+	}
 	return g
 }
 

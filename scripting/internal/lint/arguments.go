@@ -125,7 +125,7 @@ func (w *flow) usedArguments(c *call) int {
 		if format := w.argument(c, 0); len(format) == 1 && format[0].isLiteral() {
 			return 1 + strings.Count(strings.ReplaceAll(format[0].value.Text(), "%%", ""), "%")
 		}
-	case len(g.Options) == 0:
+	case len(g.Options) == 0, g.Name == "service:call":
 	case g.Parameters[g.OptionsAt] != "options": // the table stands for the other arguments
 		if is[*ast.TableExpr](c.in.valueOf(options)) {
 			return g.OptionsAt + 1
@@ -138,7 +138,7 @@ func (w *flow) usedArguments(c *call) int {
 
 // checkCommand judges the name of a timer's command or of a callback.
 func (w *flow) checkCommand(c *call, i int, names []string, problem string) {
-	for _, name := range w.argument(c, i).names() {
+	for _, name := range w.commandsOf(c, i).names() {
 		w.choose(claimOf(name, c.in.tree, c.expr), names, undefinedName, problem, name.value.Text())
 	}
 }

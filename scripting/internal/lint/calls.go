@@ -150,11 +150,22 @@ func (w *flow) invokeBuiltIn(c *call) {
 
 // callLater enters the commands that an argument names.
 func (w *flow) callLater(c *call, i int, args arguments) {
-	for _, name := range w.argument(c, i) {
+	for _, name := range w.commandsOf(c, i) {
 		if name.isLiteral() && !c.in.isLoading {
 			w.enterEntry(script.Command, name.value.Text(), args)
 		}
 	}
+}
+
+// commandsOf returns the commands that an argument names, itself or by its option command.
+func (w *flow) commandsOf(c *call, i int) facts {
+	names := w.argument(c, i)
+	for _, o := range w.optionsIn(names, c.in.tree, c.expr) {
+		if o.name == "command" {
+			names = names.or(o.values)
+		}
+	}
+	return names
 }
 
 func putInto(places, values facts) {

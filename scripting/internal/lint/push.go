@@ -12,22 +12,24 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
-// sampledRows is the number of rows at the beginning of a map, and at its end, in which a push
-// looks for one that a new index would have.
-const sampledRows = 500
+// Rows is the state of the running script.
+type Rows struct {
+	*state.View
+	Built []state.Order // the orders of the next script that it has already
+}
 
 // succession compares a script with the one that a push or rollback would install.
 type succession struct {
-	rows          *state.View
+	rows          Rows
 	running, next Subject
 	file          string // the main file of next
 }
 
 // OfPush returns the warnings about replacing running by next that no comment silences. rows is the
 // state of running, and file is the main file of next.
-func OfPush(rows *state.View, running, next Subject, file string) []string {
+func OfPush(rows Rows, running, next Subject, file string) []string {
 	c := succession{rows, running, next, file}
-	all := slices.Concat(c.emptyIndexes(), c.hiddenRows(), c.movedWebhooks())
+	all := slices.Concat(c.partialIndexes(), c.hiddenRows(), c.movedWebhooks())
 	all = append(all, changedMeanings(running, next, file)...)
 	if w := repeatedMigration(running, next, file); w != nil && next.Version > running.Version {
 		all = append(all, w)
@@ -44,9 +46,10 @@ func OfPush(rows *state.View, running, next Subject, file string) []string {
 }
 
 // OfRollback describes what a rollback from running to next leaves as running has made it.
-func OfRollback(rows *state.View, running, next Subject) (warnings []string) {
+func OfRollback(rows Rows, running, next Subject) (warnings []string) {
 	c := succession{rows, running, next, next.Name + ".lua"}
-	for _, w := range c.movedWebhooks() {
+	indexes := slices.DeleteFunc(c.partialIndexes(), bundle.IgnoresOf(c.file, next.Text).Silences)
+	for _, w := range slices.Concat(indexes, c.movedWebhooks()) {
 		warnings = append(warnings, w.Error())
 	}
 	if running.Has(script.Migrate) && !running.Has(script.Rollback) &&
@@ -115,41 +118,64 @@ func (c succession) movedWebhooks() (warnings []*bundle.ScriptError) {
 	return warnings
 }
 
-// emptyIndexes describes the new indexes for which no sampled row of their map has the fields.
-// Conversions cannot add those, but migrate can.
-func (c succession) emptyIndexes() (warnings []*bundle.ScriptError) {
+// partialIndexes describes the new indexes that leave out rows of their maps. Conversions cannot
+// add the fields, but migrate can.
+func (c succession) partialIndexes() (warnings []*bundle.ScriptError) {
 	for _, m := range c.next.Collections {
-		old, n := c.running.Number(m.Name), c.count(m.Name)
-		if old < 0 || n == 0 || c.next.Has(script.Migrate) {
-			continue
+		var had []script.Index
+		if old := c.running.Number(m.Name); old >= 0 {
+			had = c.running.Collections[old].Indexes
 		}
-		at := slices.Index(c.rows.Names(), m.Name)
 		for _, x := range m.Indexes {
 			isSame := func(o script.Index) bool { return slices.Equal(o.Fields, x.Fields) }
-			if x.Each > 0 || slices.ContainsFunc(c.running.Collections[old].Indexes, isSame) ||
-				c.mayIndex(at, x.By) {
+			if c.count(m.Name) == 0 || slices.ContainsFunc(had, isSame) {
 				continue
 			}
-			file, rest, _ := strings.Cut(m.Place, ":")
-			line, _ := strconv.Atoi(strings.Trim(rest, ": "))
-			warnings = append(warnings, c.warn("empty-index", file, line, fmt.Sprintf("none of %s of "+
-				"'%s' has all fields of the index '%s', so it neither finds nor guards them; check the "+
-				"spelling of %s", Counted(min(n, 2*sampledRows), "sampled row"), m.Name, x.Name,
-				strings.Join(x.Fields, ", "))))
+			if n := c.leftOut(slices.Index(c.rows.Names(), m.Name), &x); n > 0 {
+				warnings = append(warnings, c.warnOfIndex(&m, &x, n))
+			}
 		}
 	}
 	return warnings
 }
 
-// mayIndex reports whether an index would have one of the sampled rows of a collection.
-func (c succession) mayIndex(number int, by string) bool {
-	n, order := c.rows.Len(number), state.Order{Number: number}
-	rows := c.rows.Slice(nil, order, 0, min(n, sampledRows), false)
-	rows = c.rows.Slice(rows, order, n-1, min(n, sampledRows), true)
-	return slices.ContainsFunc(rows, func(p state.Pair) bool {
-		_, ok := state.RankOf(nil, by, p.Key, p.Val)
-		return ok
+// warnOfIndex returns the warning about an index that leaves out n rows.
+func (c succession) warnOfIndex(m *script.Collection, x *script.Index, n int) *bundle.ScriptError {
+	name, advice := "partial-index", "if it should, first push a version whose convert sets that"
+	if n == c.count(m.Name) {
+		name, advice = "empty-index", "check the spelling"
+	}
+	if c.next.Has(script.Migrate) && c.next.Version > c.running.Version {
+		advice = "this count is from before migrate, which may set that"
+	}
+	file, rest, _ := strings.Cut(m.Place, ":")
+	line, _ := strconv.Atoi(strings.Trim(rest, ": "))
+	return c.warn(name, file, line, fmt.Sprintf("the index '%s' leaves out %d of %s of '%s' for lack "+
+		"of %s, so it neither finds nor guards them; %s", x.Name, n, Counted(c.count(m.Name), "row"),
+		m.Name, strings.Join(x.Fields, " or "), advice))
+}
+
+// leftOut returns the number of rows of a collection that have no entry in an index. It reads all
+// rows unless the index is built.
+func (c succession) leftOut(number int, x *script.Index) (n int) {
+	order := state.Order{Number: number, By: x.By}
+	if x.Each == 0 && slices.Contains(c.rows.Built, order) {
+		return c.rows.Len(number) - c.rows.Count(order)
+	}
+	var rank []byte
+	script.Walk(c.rows.View, number, func(p state.Pair) {
+		has := false
+		if x.Each > 0 {
+			entries, _ := state.EachSize(x.By, p.Key, p.Val)
+			has = entries > 0
+		} else {
+			rank, has = state.RankOf(rank[:0], x.By, p.Key, p.Val)
+		}
+		if !has {
+			n++
+		}
 	})
+	return n
 }
 
 // warn returns a warning about a line of next, whose interpreter renames the main file.

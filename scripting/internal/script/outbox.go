@@ -24,6 +24,7 @@ import (
 //	"w" service              the same for the calls that wait for room, with the bytes of answers
 //	"p" service 00 number    a pending call; see OutsideCall.encode
 //	"h" service 00 number    a held call
+//	"d" deadline id          the id of a call that has a deadline, of 8 bytes, and no answer
 //
 // A number has 12 bytes: the index of the entry that queued the call, and a count within it.
 const OutboxName = "@calls"
@@ -53,6 +54,9 @@ type OutsideCall struct {
 	Number uint32        // among the ids of that entry
 	Time   int64         // the time of that entry, in Unix milliseconds
 	Queued int64         // Time, or the time of the last retry by an operator
+
+	Deadline  int64 // no attempt begins from this time of the log on, in Unix milliseconds; zero: none
+	IsTimeout bool  // the answer of a held call is the timeout
 
 	Held   string  // why it is held; empty: it is pending
 	Status int     // the status of a held call's answer; zero: none
@@ -98,6 +102,8 @@ func (c *OutsideCall) Key() string {
 // encode returns the row of the call: an array of 11 fields, then Group and User up to the last
 // that is set. A request has both, and then an array of its four parts, AnswerHeaders and Queued.
 // Its first Queued is zero, so release 0.3, which reads 13 fields, would hold it for its age.
+// A call with a deadline has all these fields, and then an array of Deadline and IsTimeout.
+// Releases up to 0.5 read a row of up to 15 fields.
 func (c *OutsideCall) encode() []byte {
 	fields := 11 + int(min(c.Group, 1))
 	if c.User != "" {
@@ -106,6 +112,9 @@ func (c *OutsideCall) encode() []byte {
 	queued := c.Queued
 	if !c.Request.IsZero() {
 		fields, queued = 14, 0
+	}
+	if c.Deadline != 0 {
+		fields = 15
 	}
 	b := value.AppendArray(nil, fields)
 	for _, n := range []float64{float64(c.Made.Index), float64(c.Made.Term), float64(c.Number),
@@ -133,6 +142,10 @@ func (c *OutsideCall) encode() []byte {
 			b = value.AppendString(b, s)
 		}
 		b = value.AppendNumber(b, float64(c.Queued))
+	}
+	if fields > 14 {
+		b = value.AppendNumber(value.AppendArray(b, 2), float64(c.Deadline))
+		b = value.AppendBool(b, c.IsTimeout)
 	}
 	return b
 }
@@ -165,6 +178,10 @@ func DecodeOutsideCall(p state.Pair) (c OutsideCall) {
 		r.Headers, c.AnswerHeaders = HeaderLines(next().Bytes), HeaderLines(next().Bytes)
 		c.Queued = int64(next().Number)
 	}
+	if fields > 14 {
+		next() // the head of the array
+		c.Deadline, c.IsTimeout = int64(next().Number), next().Bool
+	}
 	service, number, _ := strings.Cut(p.Key[min(2, len(p.Key)):], "\x00")
 	c.Service = strings.Clone(service)
 	if len(number) == state.RowIDSize {
@@ -187,6 +204,7 @@ const (
 	userCounts      = "u"
 	forbiddenCounts = "f"
 	waitingCounts   = "w"
+	deadlines       = "d"
 )
 
 // CallsKey returns the prefix of the keys of pending or held calls, of all services if service is
@@ -291,6 +309,18 @@ func (o Outbox) Find(kind, id string) (c OutsideCall, ok bool) {
 	return DecodeOutsideCall(state.Pair{Key: Text(key), Val: val}), true
 }
 
+// FirstDeadline returns the earliest deadline of the calls without an answer, and the id of that
+// call.
+func (o Outbox) FirstDeadline() (ms int64, id string, ok bool) {
+	lo := CallsKey(deadlines, "")
+	for _, p := range o.View.Page(nil, o.At, lo, lo+state.BehindRank, 1) {
+		r := value.NewReader(Raw(p.Val))
+		t, _ := r.Next() // writeDeadline has written it
+		return int64(binary.BigEndian.Uint64(Raw(p.Key[len(lo):]))), string(t.Bytes), true
+	}
+	return 0, "", false
+}
+
 // Add stores a call whose id is not in use.
 func (o Outbox) Add(c *OutsideCall) { o.write(c, 1) }
 
@@ -311,6 +341,9 @@ func (o Outbox) write(c *OutsideCall, sign int) {
 	key, _ := CallKey(kind, c.ID)
 	o.Space.Set(o.At, key, val)
 	o.count(callCounts+c.Service, change)
+	if c.Deadline != 0 && c.Status == 0 {
+		o.writeDeadline(c, sign)
+	}
 	if c.User != "" {
 		o.countFor(c.Service, c.User, change)
 	}
@@ -324,6 +357,16 @@ func (o Outbox) write(c *OutsideCall, sign int) {
 		}
 		o.count(waitingCounts+c.Service, ServiceLoad{Held: sign, Bytes: sign * bytes})
 	}
+}
+
+// writeDeadline adds or removes the row of the deadline of a call.
+func (o Outbox) writeDeadline(c *OutsideCall, sign int) {
+	key := binary.BigEndian.AppendUint64([]byte(CallsKey(deadlines, "")), uint64(c.Deadline))
+	var val []byte
+	if sign > 0 {
+		val = value.AppendString(nil, c.ID)
+	}
+	o.Space.Set(o.At, append(key, c.ID...), val)
 }
 
 // count adds to a row of counts.

@@ -84,6 +84,7 @@ type Script struct {
 
 	Migration Usage  // what migrate has used, if it has run
 	Doubt     string // the outcome of the invariant at its push, unless it holds
+	IsFirst   bool   // its push replaces an unrelated script in a machine without data
 	TimeZones TimeZones
 
 	Exemptions Exemptions

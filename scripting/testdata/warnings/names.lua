@@ -64,6 +64,9 @@ function commands.effects()
   later("expire")
   later("expird") -- want undefined-name
   mail:call({}, "sent", 1)
+  mail:call({}, { command = "sent", within = 1000 }, 1)
+  mail:call({}, { command = "snet", within = 1000 }) -- want undefined-name
+  mail:call({}, { command = "sent", witin = 1000 }) -- want unknown-option
   mail:call({}, "snet") -- want undefined-name
   mail:request({}, "effects") -- want undefined-name
   emit("pushed")

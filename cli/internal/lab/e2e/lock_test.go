@@ -119,6 +119,18 @@ func TestBuiltInMachinesArePushed(t *testing.T) {
 	own.Client(t, "script", "push", "kv", "--force").Want(t, exit.OK, "OK version=3")
 }
 
+func TestNewClusterTakesAnyFirstScript(t *testing.T) {
+	c := programs.Cluster(t, 1)
+	c.Leader(t)
+	shop := writeScript(t, c.Dir, "shop.lua", `local rows = state.map("rows")
+return { name = "shop", version = 1, commands = { set = function(x) rows:set(1, x) end } }`)
+	c.Client(t, "script", "push", "redis").Want(t, exit.OK, "OK version=")
+	c.Client(t, "script", "push", shop).Want(t, exit.OK, "OK version=1")
+	c.Client(t, "call", "set", "1").Want(t, exit.OK, "OK")
+	c.Client(t, "call", "set").Want(t, exit.OK, "OK")
+	c.Client(t, "script", "push", "kv").Want(t, exit.Refused, "machine create")
+}
+
 // TestReleasedRedisIsPushed restores the backup of a release, and brings it the newest machine.
 func TestReleasedRedisIsPushed(t *testing.T) {
 	dir := unpack(t, "testdata/released/2e7144e/redis-wal.tar.gz")

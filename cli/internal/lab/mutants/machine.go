@@ -31,8 +31,8 @@ var machine = []Mutant{
 		New: "_ = events",
 	}, {
 		Name: "a snapshot changes while it is being written", File: "scripting/snapshot.go",
-		Old:  "m.space.View(), m.effects.Space().View(), m.limit}, nil",
-		New:  "m.space.Live(), m.effects.Space().View(), m.limit}, nil",
+		Old:  "m.space.View(), m.effects.Space().View(),",
+		New:  "m.space.Live(), m.effects.Space().View(),",
 		Test: "TestSnapshotIsStable", Package: "scripting",
 	}, {
 		Name: "language 7 frees rows as slowly as 6", File: "scripting/rows.go",

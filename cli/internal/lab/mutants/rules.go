@@ -79,7 +79,7 @@ var rules = []Mutant{
 		Parts: "outside-calls",
 		File:  "plugins/internal/outbox/caller.go",
 		Old:   "\tc.host.Send(",
-		New:   "if _, h := c.host.Leads(); h.After != 0 { call.Time += int64(h.ID) }; c.host.Send(",
+		New:   "if _, h := c.host.Leads(); h.After != 0 { request.Key += h.ID.String() }; c.host.Send(",
 	}, {
 		Name: "whole: a restored machine sends its calls at once", Rule: "outside calls",
 		Parts: "outside-calls",
