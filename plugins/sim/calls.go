@@ -17,7 +17,8 @@ type service func(outbox.Request) outbox.Response
 // Serve adds an outside service to the configuration of all hosts. answer is called with the
 // idempotency key and the body of each request that arrives, and returns the status and the body of
 // the response; the status zero stands for none. While faults happen, some requests and responses
-// are lost or late. Hosts send calls only once their votes belong to disks; see Options.Votes.
+// are lost or late. A quarter of the calls that have a deadline never get a response. Hosts send
+// calls only once their votes belong to disks; see Options.Votes.
 func (w *World) Serve(name string, answer func(key, body string) (status int, response []byte)) {
 	w.serve(name, func(r outbox.Request) (response outbox.Response) {
 		response.Status, response.Body = answer(r.Key, r.Body)
@@ -38,6 +39,15 @@ func (w *World) ServeRequests(name string, answer func(
 		}
 		return response
 	})
+}
+
+// UseFinal sets the key final of a service in the configuration of all hosts: further statuses that
+// end a call. It is called before Serve.
+func (w *World) UseFinal(service string, statuses []int) {
+	if w.final == nil {
+		w.final = map[string][]int{}
+	}
+	w.final[service] = statuses
 }
 
 func (w *World) serve(name string, answer service) {
@@ -119,7 +129,7 @@ func (c *callHost) Leads() (core.Term, core.History) {
 
 // Now implements outbox.Host.
 func (c *callHost) Now() (since time.Duration, log int64) {
-	return time.Duration(c.h.Now()), max(c.h.Wall(), c.h.Machine.LastTime()) / 1e6
+	return time.Duration(c.h.Now()), max(c.h.logTime(), c.h.Machine.LastTime()) / 1e6
 }
 
 // Policy implements outbox.Host.
@@ -127,7 +137,9 @@ func (c *callHost) Policy(service string) *outbox.Policy {
 	if c.policies[service] == nil && c.h.w.services[service] != nil {
 		var err error
 		now := func() time.Duration { return time.Duration(c.h.Now()) }
-		if c.policies[service], err = outbox.NewPolicy(c.h.w.application.config(), now); err != nil {
+		config := c.h.w.application.config()
+		config.Final = c.h.w.final[service]
+		if c.policies[service], err = outbox.NewPolicy(config, now); err != nil {
 			c.h.w.Fail("workload", "configure the service %s: %v", service, err)
 		}
 	}
@@ -192,7 +204,7 @@ func (c *callHost) Send(r outbox.Request, done func(outbox.Response)) {
 			response = w.services[r.Service](r)
 		}
 		back, isLost := w.drawWay()
-		if isLost || response.Status == 0 {
+		if isLost || response.Status == 0 || isUnanswered(r) {
 			response = outbox.Response{Err: errNoResponse}
 		}
 		c.after(back, func() {
@@ -205,6 +217,9 @@ func (c *callHost) Send(r outbox.Request, done func(outbox.Response)) {
 		})
 	})
 }
+
+// isUnanswered reports whether all responses to a call are lost, so that it times out.
+func isUnanswered(r outbox.Request) bool { return r.Until != 0 && r.Key[1] < '4' }
 
 // drawWay draws the fate of a request to an outside service, or of a response.
 func (w *World) drawWay() (takes core.Instant, isLost bool) {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,11 +14,12 @@ import (
 const (
 	ruleOneAnswer = "a call has one answer"
 	ruleAnswered  = "every call is answered"
+	ruleTimeout   = "no timeout before the deadline"
 )
 
 // answersChecker checks that machines/application.lua never gets two answers to a call, and that in
-// a healed cluster it has received one for each: the final response of the service.
-// application.settle waits for that.
+// a healed cluster it has received one for each: the final response of the service, or a timeout
+// at or after its deadline. application.settle waits for that.
 type answersChecker struct {
 	Bystander
 	applied *appliedChecker
@@ -27,7 +29,9 @@ func newAnswersChecker(a *appliedChecker) Observer { return &answersChecker{appl
 
 // Applied implements Observer.
 func (c *answersChecker) Applied(h *Host, entries []core.Entry, _ []core.Result) {
-	isAnswer := func(e core.Entry) bool { return scripting.IsAnswer(e.Data) }
+	isAnswer := func(e core.Entry) bool {
+		return scripting.IsAnswer(e.Data) || bytes.Equal(e.Data, scripting.Fire())
+	}
 	if h.w.application == nil || !slices.ContainsFunc(entries, isAnswer) {
 		return
 	}
@@ -65,6 +69,14 @@ func (c *answersChecker) Checkpoint() {
 		}
 		for n := range callsOf(a) {
 			id := fmt.Sprintf("%d.%d", i, n+1)
+			var at int64
+			if _, err := fmt.Sscanf(fmt.Sprint(got[id]), "timeout %d", &at); err == nil {
+				if deadline := deadlineOf(a, n+1); deadline == 0 || at < deadline {
+					w.Fail(ruleTimeout, "the call %s with the deadline %d timed out at %d", id, deadline, at)
+				}
+				w.countFeature(featureTimedOut)
+				continue
+			}
 			if want := w.application.responses[strconv.Quote(id)]; got[id] != want {
 				w.Fail(ruleAnswered, "the call %s: host %d has %v, want %q", id, h.ID, got[id], want)
 			}

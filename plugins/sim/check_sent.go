@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
@@ -17,13 +18,15 @@ const (
 	ruleAllowed   = "only allowed requests are sent"
 	ruleParallel  = "a host keeps to parallel"
 	rulePause     = "a host keeps a pause"
+	ruleDeadline  = "no attempt after the deadline"
 )
 
 // sentChecker checks the requests of machines/application.lua. All attempts of a call have the same
 // key, whichever host makes them, and no other call has it. A request is that of a command which
 // has been applied and has succeeded. While the outbox is of another history, nothing is sent.
 // A host sends only what its configuration allows, no more at once than that allows, and nothing
-// during a pause that the service has asked it for.
+// during a pause that the service has asked it for. No attempt begins or lasts beyond the deadline
+// of its call.
 type sentChecker struct {
 	Bystander
 	applied *appliedChecker
@@ -66,6 +69,9 @@ func (c *sentChecker) calling(h *Host, r outbox.Request) {
 	if err != nil || number > callsOf(c.applied.at(index)) {
 		w.Fail(ruleCommitted, "host %d sends %s, which no applied command has stored", h.ID, r.Body)
 	}
+	if deadline := deadlineOf(c.applied.at(index), number); deadline != 0 {
+		checkDeadline(h, r, deadline)
+	}
 	first, isRepeated := c.first[r.Body]
 	switch other, isTaken := c.bodies[r.Key]; {
 	case isRepeated && first.key != r.Key:
@@ -77,6 +83,15 @@ func (c *sentChecker) calling(h *Host, r outbox.Request) {
 		c.first[r.Body], c.bodies[r.Key] = attempt{r.Key, h.ID}, r.Body
 	case first.host != h.ID:
 		w.countFeature(featureSentByTwo)
+	}
+}
+
+// checkDeadline checks a request against the deadline of its call, by the time that the host would
+// give an entry.
+func checkDeadline(h *Host, r outbox.Request, deadline int64) {
+	left := time.Duration(deadline*1e6 - h.logTime())
+	if lasts := r.Until - time.Duration(h.Now()); left <= 0 || r.Until == 0 || lasts > left {
+		h.w.Fail(ruleDeadline, "host %d sends %s for %v, with %v left", h.ID, r.Body, lasts, left)
 	}
 }
 
@@ -114,4 +129,14 @@ func callsOf(a *appliedEntry) int {
 		return integer(call.arg(0))
 	}
 	return 0
+}
+
+// deadlineOf returns the deadline of an entry's call with a number from 1, or zero. The entry may
+// be nil.
+func deadlineOf(a *appliedEntry, number int) int64 {
+	if number < 1 || number > callsOf(a) {
+		return 0
+	}
+	deadlines, _ := fieldsOf(&a.result)["deadlines"].([]any)
+	return int64(integer(deadlines[number-1]))
 }

@@ -34,6 +34,7 @@ const (
 
 	// The features of machines/application.lua; see also stepsCounter.
 	featureAnswered      // the script got the answer to a call
+	featureTimedOut      // the script got a timeout
 	featureSentByTwo     // two hosts sent the same call
 	featureLateAnswer    // an answer found no call
 	featureRetried       // the operator retried a held call
@@ -62,7 +63,8 @@ var featureNames = [features]string{
 	"script pushed", "language upgraded", "script rolled back", "language rolled back",
 	"held timer cancelled", "held timer run after a push", "timers held in language 7",
 	"held run replaced", "retries used up",
-	"call answered", "call sent by two hosts", "answer without a call", "held call retried",
+	"call answered", "call timed out", "call sent by two hosts", "answer without a call",
+	"held call retried",
 	"calls resumed", "push refused for duplicates", "row not convertible", "row of a later form",
 	"build cancelled", "index over a list read",
 	"row renamed in a build", "row renamed in a conversion", "push in a build",

@@ -91,6 +91,13 @@ func (h *Host) Status() core.GroupStatus {
 	return h.status
 }
 
+// logTime returns the time that the host would give an entry now, or zero unless it leads. That of
+// Status is as old as the last event.
+func (h *Host) logTime() int64 {
+	status, _ := h.handler.GroupStatus(core.DefaultGroup)
+	return status.LogTime
+}
+
 // Start starts the node with the data on the disk. It also stores its error in Err.
 func (h *Host) Start() error {
 	h.incarnation++

@@ -47,6 +47,7 @@ type World struct {
 	policy         core.Index   // of the entry that turned access control on; zero: it is off
 	application    *application // nil unless source is that of applicationIn
 	services       map[string]service
+	final          map[string][]int // see UseFinal
 
 	// Independent random streams.
 	schedule, workload, network, disk *rand.Rand

@@ -51,19 +51,30 @@ function commands.regroup(key, g, mark)
   return { rows = { { key, row } } }
 end
 
+-- has_deadlines tries the option within, which is an error before version 10 of the language.
+local function has_deadlines()
+  local _, why = pcall(function() payments:call(0, { within = 1 }) error("undone", 0) end)
+  return why == "undone"
+end
+
+-- The result is the deadline of each call, or 0.
 function commands.order(count, keep, mark)
+  local deadlines = {}
   for i = 1, count do
     local id = ctx.index() .. "." .. i
+    local within = (ctx.index() + i) % 3 == 0 and has_deadlines() and 20 * 3 ^ (ctx.index() % 7) or nil
+    deadlines[i] = within and ctx.time() + within or 0
     if state.random and (ctx.index() + i) % 2 == 0 then
-      payments:request({ path = { "charges", id }, json = id }, "settled", id)
+      payments:request({ path = { "charges", id }, json = id, within = within }, "settled", id)
     else
-      payments:call(id, "settled", id)
+      payments:call(id, within and { command = "settled", within = within } or "settled", id)
     end
   end
   if state.random and ctx.index() % 4 == 0 then -- no host may send this
     payments:request({ method = "DELETE", path = { "charges", ctx.index() } })
   end
   if not keep then fail("undone", "these calls must not be sent") end
+  return { deadlines = deadlines }
 end
 
 function queries.row(key) return { rows = rows:range { from = key, limit = 1 } } end
@@ -94,6 +105,7 @@ function queries.twice() return twice:get() end
 
 local function settled(answer, id)
   if answers:has(id) then twice:set(id) end
+  if answer.timeout then return answers:set(id, "timeout " .. ctx.time()) end
   answers:set(id, answer.status .. " " .. (answer.headers and answer.headers.key or answer.body))
 end
 
