@@ -60,7 +60,11 @@ func (s *shell) loadServices() error {
 	if err != nil {
 		return err
 	}
+	final := map[string][]int{}
 	for _, name := range f.ServiceNames() {
+		if statuses := f.Final(name); statuses != nil {
+			final[name] = statuses
+		}
 		s.responders[name] = func(c luatest.Received) luatest.Response {
 			response, err := services.Respond(name, c)
 			if err != nil {
@@ -69,7 +73,11 @@ func (s *shell) loadServices() error {
 			return response
 		}
 	}
-	return nil
+	restarted, err := s.cluster.UseFinal(final)
+	if restarted && err == nil {
+		s.printf("the nodes were restarted for the field final of the test file")
+	}
+	return err
 }
 
 // respond sets the responders that answer the cluster's calls.

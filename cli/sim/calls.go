@@ -25,7 +25,7 @@ type watcher struct {
 	calls  tallies
 	madeUp map[*sim.Operation]bool
 	held   core.Index        // the index of the last answer counted as held
-	timers map[timerRun]bool // the failures that are counted
+	timers map[timerRun]bool // the failures and timeouts that are counted
 }
 
 // watch starts a watcher in a world whose hosts run.
@@ -52,6 +52,7 @@ func (c *watcher) Started(h *sim.Host) {
 		}
 	})
 	h.Machine.OnFailedTimer(c.timerFailed)
+	h.Machine.OnTimeout(c.timedOut)
 	h.Machine.OnLostKeys(func(l scripting.LostKeys) {
 		c.w.Fail(ruleCrash, "%s: a table has lost keys in this version of the language: %s", l.Place,
 			strings.Join(l.Fields, " "))
@@ -70,6 +71,19 @@ func (c *watcher) Applied(h *sim.Host, entries []core.Entry, _ []core.Result) {
 		if err != nil {
 			c.w.Fail(ruleCrash, "at index %d %v", entries[i].Index, err)
 		}
+	}
+}
+
+// timedOut counts the timeout of a call once, and reports a crash.
+func (c *watcher) timedOut(call *scripting.OutsideCall, f *core.Failure) {
+	outcome, err := luatest.CheckTimeout(call, f)
+	if run := (timerRun{call.ID, outcome}); !c.timers[run] {
+		t := c.calls.of(function{name: "@answer"})
+		c.timers[run], t.calls = true, t.calls+1
+		t.results[outcome]++
+	}
+	if err != nil {
+		c.w.Fail(ruleCrash, "%v", err)
 	}
 }
 

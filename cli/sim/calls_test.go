@@ -103,3 +103,33 @@ return { name = "m", version = 1, queries = { me = function() return ctx.claims(
 		}
 	}
 }
+
+// TestCallsTimeOutAndFollowFinal runs a script whose command crashes unless it gets one status.
+func TestCallsTimeOutAndFollowFinal(t *testing.T) {
+	for _, c := range []struct {
+		within, status, final, text string
+	}{
+		{"200", "200", "", "settled crashed with the timeout of payments"},
+		{"36e5", "200", "", "settled crashed with the timeout of payments"},
+		{"nil", "409", "409", "settled crashed with the answer 409"},
+		{"nil", "409", "", "0 failed"},
+	} {
+		path := filepath.Join(t.TempDir(), "m")
+		for name, text := range map[string]string{
+			path + ".lua": `local payments = service("payments")
+return { name = "m", version = 1, internal = { settled = function(a) assert(a.status == 200) end },
+  commands = { pay = function() payments:request({ within = ` + c.within + ` }, "settled") end } }`,
+			path + "_test.lua": `return { services = { payments = function() return ` + c.status + ` end },
+  final = { payments = { ` + c.final + ` } }, workload = function() return { "pay" } end }`,
+		} {
+			if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		words := strings.Fields("--seeds 1 --nodes 1 --faults none --no-shrink")
+		_, out, err := command(t.Context(), append(words, path+".lua")...)
+		if !strings.Contains(out, c.text) {
+			t.Errorf("%+v: got %s%s", c, out, err)
+		}
+	}
+}

@@ -49,6 +49,7 @@ func (c *watcher) finish(original *scripting.Machine) error {
 	}
 	defer m.Close()
 	m.OnFailedTimer(c.timerFailed)
+	m.OnTimeout(c.timedOut)
 	c.m.reach.Watch(m)
 	if err := c.tryConvert(m); err != nil {
 		return err

@@ -153,6 +153,7 @@ func serve(w *sim.World, f *luatest.File) error {
 		return err
 	}
 	for _, name := range f.ServiceNames() {
+		w.UseFinal(name, f.Final(name))
 		w.ServeRequests(name, func(
 			key, body string, parts scripting.OutsideRequest,
 		) (int, []byte, scripting.HeaderLines) {

@@ -215,14 +215,15 @@ const (
 
 // row is the result of a test in JSON.
 type row struct {
-	File    string        `json:"file"`
-	Test    string        `json:"test"` // random or upgrade for a workload; empty for a refused file
-	Line    int           `json:"line,omitempty"`
-	Outcome string        `json:"outcome"` // ok, failed or refused
-	Message string        `json:"message,omitempty"`
-	Printed []string      `json:"printed,omitempty"`
-	Timers  []string      `json:"timers,omitempty"` // failures of timers that the test has not read
-	Tally   luatest.Tally `json:"tally,omitempty"`  // for random commands: the count of each result
+	File     string        `json:"file"`
+	Test     string        `json:"test"` // random or upgrade for a workload; empty for a refused file
+	Line     int           `json:"line,omitempty"`
+	Outcome  string        `json:"outcome"` // ok, failed or refused
+	Message  string        `json:"message,omitempty"`
+	Printed  []string      `json:"printed,omitempty"`
+	Timers   []string      `json:"timers,omitempty"`   // failures of timers that the test has not read
+	Warnings []string      `json:"warnings,omitempty"` // answers that no node would give
+	Tally    luatest.Tally `json:"tally,omitempty"`    // for random commands: the count of each result
 
 	Coverage *coverage `json:"coverage,omitempty"` // for all tests of the file; set in its last row
 	NotRun   []string  `json:"not_run,omitempty"`  // likewise: the functions that never ran
@@ -284,6 +285,7 @@ func (r *reporter) tests(ctx context.Context, o Options, f *luatest.File) error 
 		r.named++
 		x := row{File: f.Path, Test: t.Name, Line: t.Line}
 		noteTimers(f, &x)
+		noteWarnings(f, &x)
 		err := f.Run(t, func(line string) {
 			if !r.warn(o.Err, line) {
 				x.Printed = append(x.Printed, line)
@@ -350,7 +352,8 @@ func (x row) withResult(err error) row {
 // add adds a row. It prints failures, random tests and those with failed timers; with verbose, all.
 func (r *reporter) add(x row) error {
 	r.rows = append(r.rows, x)
-	if r.quiet || x.Outcome == passed && !r.verbose && x.Tally == nil && x.Timers == nil {
+	if r.quiet || x.Outcome == passed && !r.verbose && x.Tally == nil && x.Timers == nil &&
+		x.Warnings == nil {
 		return nil
 	}
 	word, name := "ok   ", x.File
@@ -364,7 +367,7 @@ func (r *reporter) add(x row) error {
 		name += ": " + x.Tally.String()
 	}
 	lines := []string{word + " " + quote.Terminal(name)}
-	for _, text := range slices.Concat(x.Printed, x.Timers, []string{x.Message}) {
+	for _, text := range slices.Concat(x.Printed, x.Timers, x.Warnings, []string{x.Message}) {
 		if text != "" {
 			lines = append(lines, "      "+strings.ReplaceAll(text, "\n", "\n      "))
 		}

@@ -2,6 +2,7 @@ package test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -18,6 +19,15 @@ func noteTimers(f *luatest.File, x *row) {
 			noted[outcome] = true
 			x.Timers = append(x.Timers, fmt.Sprintf("the timer of %s has failed, and %s: %v", t.Command,
 				t.Consequence(), &t.Failure))
+		}
+	}
+}
+
+// noteWarnings makes the next test of a file add its warnings to a row, each once.
+func noteWarnings(f *luatest.File, x *row) {
+	f.OnWarning = func(text string) {
+		if text = "warning: " + text; !slices.Contains(x.Warnings, text) {
+			x.Warnings = append(x.Warnings, text)
 		}
 	}
 }

@@ -7,11 +7,10 @@ import (
 
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
-	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // listCalls is t.calls(service): the pending calls to a service, or to all without one, each {id,
-// service, body, command}, and the fields of requestFields. The body is encoded.
+// service, body, command, deadline}, and the fields of requestFields. The body is encoded.
 func (r *run) listCalls() []lua.Value {
 	list, q := r.frame.NewTable(0, 0), scripting.CallsQuery{Limit: 1000}
 	outbox, _ := r.machine.Outbox()
@@ -30,6 +29,9 @@ func (r *run) listCalls() []lua.Value {
 			}
 		}
 		fields := r.requestFields(c.Request)
+		if c.Deadline != 0 {
+			fields["deadline"] = lua.Number(float64(c.Deadline))
+		}
 		for _, name := range slices.Sorted(maps.Keys(fields)) {
 			r.frame.RawSet(call, lua.String(name), fields[name])
 		}
@@ -60,26 +62,23 @@ func (r *run) answers() []lua.Value {
 	if call := id.Table(); call != nil {
 		id = call.Field("id")
 	}
-	status, whole := value.Integer(r.arg(1).Float())
-	isRequest := id.IsString() && r.isRequest(id.Text())
-	switch {
-	case !id.IsString():
+	if !id.IsString() {
 		r.raise("t.answer: the call must be one of t.calls(), or its id, got %s", r.shown(r.arg(0)))
-	case isRequest && whole && status >= 200 && status <= 599: // the key final can list any
-	case whole && (status == 407 || status == 421 || status == 425): // final before 0.5
-	case !r.arg(1).IsNumber() || !whole || !scripting.IsFinalStatus(int(status)):
-		r.raise("t.answer: the status must be 2xx, 303, 304, or 4xx other than 401, 403, 408, 409 and "+
-			"429, got %s; after others a call is sent again", r.shown(r.arg(1)))
 	}
+	c := r.pending(id.Text())
+	status := r.checkStatus(&c, r.arg(1))
 	body, err := r.bodyOf(r.arg(2))
 	if err != nil {
 		r.raise("t.answer: the body: %s", err)
 	}
-	headers, err := headersOf(r.arg(3), isRequest)
+	if len(body) > 0 && !hasBody(c.Request, status) {
+		r.warn("t.answer: the script gets no body with the status 204 or 304, or for HEAD")
+	}
+	headers, err := headersOf(r.arg(3), !c.Request.IsZero())
 	if err != nil {
 		r.raise("t.answer: the headers: %s", err)
 	}
-	command := scripting.EncodeAnswerWith(id.Text(), int(status), body, headers)
+	command := scripting.EncodeAnswerWith(id.Text(), status, body, headers)
 	wasPending := r.enter("t.answer", command)
 	if !wasPending.Truth() {
 		r.raise("t.answer: the call %s is not pending", id.Text())

@@ -67,6 +67,10 @@ type File struct {
 	// crash, unless the test has read t.events("@timer") since.
 	OnFailedTimer func(scripting.FailedTimer)
 
+	// OnWarning, if set, is called during Run for each answer of a test that no node would give to the
+	// script. The text begins with the file and the line.
+	OnWarning func(text string)
+
 	language     uint32 // the machine's language version
 	name         string // of the machine
 	version      int    // likewise
@@ -77,7 +81,8 @@ type File struct {
 	queries      []string // the machine's queries, except those that are also commands
 	declared     []string // the services of the machine
 	routes       *reserved.RouteTable
-	services     []string // the declared services that the file answers for, sorted
+	services     []string         // the declared services that the file answers for, sorted
+	final        map[string][]int // see Final
 }
 
 // Test is one test of a File.
@@ -143,7 +148,7 @@ func NewIn(machine, test scripting.Source, language uint32) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.services = slices.Sorted(maps.Keys(s.services))
+	f.services, f.final = slices.Sorted(maps.Keys(s.services)), s.final
 	f.Tests, f.workload = s.listed, !s.workload.IsNil()
 	_, f.workloadLine = lua.Declared(s.workload)
 	f.From, f.Reach = s.from, NewReach(m)
@@ -182,6 +187,7 @@ type suite struct {
 	workload lua.Value
 	from     string
 	services map[string]lua.Value
+	final    map[string][]int
 	print    func(line string) // receives what the file prints; nil: output is dropped
 	problems []error
 }
@@ -193,7 +199,7 @@ var laterGlobals = []string{"compile", "library", "request", "sha1", "strict"}
 func (f *File) open() (*suite, error) {
 	vm := lua.RulesOf(scripting.NewestLanguage).New(lua.DefaultLimits())
 	s := &suite{file: f, vm: vm, tests: map[string]lua.Value{}, services: map[string]lua.Value{}}
-	s.values = scripting.Attach(s.vm)
+	s.values, s.final = scripting.Attach(s.vm), map[string][]int{}
 	s.vm.Define("print", lua.FromNative(s.printed))
 	s.vm.Define("request", lua.FromNative(s.newRequest))
 	for _, name := range laterGlobals {
@@ -251,6 +257,8 @@ func (s *suite) field(k, v lua.Value) {
 		s.readFrom(v)
 	case "services":
 		s.readServices(v)
+	case "final":
+		s.readFinal(v)
 	case "tests":
 		if v.Table() == nil {
 			s.refuse("tests is a %s; it must be a table of functions", v.TypeName())
@@ -261,7 +269,7 @@ func (s *suite) field(k, v lua.Value) {
 		}
 	default:
 		s.refuse("the returned table has a field %s; the known fields are tests, workload, "+
-			"services and from", s.shown(k))
+			"services, final and from", s.shown(k))
 	}
 }
 

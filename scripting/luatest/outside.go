@@ -39,10 +39,13 @@ func (s *suite) requestFields(r scripting.OutsideRequest) map[string]lua.Value {
 	}
 }
 
-// isRequest reports whether an id is that of a pending call of service:request.
-func (r *run) isRequest(id string) bool {
+// pending returns the pending call with an id, or the zero value.
+func (r *run) pending(id string) scripting.OutsideCall {
 	calls, _, _ := listCalls(r.machine, scripting.CallsQuery{IDs: []string{id}}) // none on an error
-	return len(calls) > 0 && !calls[0].Request.IsZero()
+	if len(calls) == 0 {
+		return scripting.OutsideCall{}
+	}
+	return calls[0]
 }
 
 // headersOf returns the headers of an answer, which may be nil.

@@ -299,7 +299,7 @@ func (r *run) check() []lua.Value {
 // maxAdvance is the limit of t.advance in milliseconds: a thousand years.
 const maxAdvance = 1000 * 365 * 24 * 3600 * 1000
 
-// advances is t.advance(ms), which returns how many timers have fired.
+// advances is t.advance(ms), which returns how many timers and timeouts have fired.
 func (r *run) advances() []lua.Value {
 	ms, whole := value.Integer(r.arg(0).Float())
 	if !r.arg(0).IsNumber() || !whole || ms < 0 || ms > maxAdvance {
@@ -318,6 +318,10 @@ func (r *run) advances() []lua.Value {
 	})
 	if err != nil {
 		r.raise("t.advance: %s", err)
+	}
+	if held := r.heldTimeout; held != nil {
+		r.heldTimeout = nil
+		r.raise("t.advance: %s", held)
 	}
 	return r.frame.Give(lua.Number(fired))
 }

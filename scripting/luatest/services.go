@@ -119,7 +119,7 @@ type answer struct {
 }
 
 // drawAnswer passes a pending call to its service. Equal seeds and states give equal results. It
-// returns false if no service has a call; the answer is zero if the response is not final.
+// returns false if no call is to be answered; the answer is zero unless the response is final.
 func (w *world) drawAnswer(seed uint64) (a answer, ok bool, err error) {
 	outbox, _ := w.machine.Outbox()
 	loads := slices.DeleteFunc(slices.Clone(outbox.Loads), func(l scripting.ServiceLoad) bool {
@@ -134,22 +134,52 @@ func (w *world) drawAnswer(seed uint64) (a answer, ok bool, err error) {
 		}
 	}
 	rng := rand.New(rand.NewPCG(seed, 0))
-	service := loads[rng.IntN(len(loads))].Service
-	calls, _, err := listCalls(w.machine, scripting.CallsQuery{Service: service, Limit: maxUnderWay})
-	if err != nil {
+	var calls []listedCall
+	for len(calls) == 0 && len(loads) > 0 && err == nil {
+		i := rng.IntN(len(loads))
+		calls, err = w.underWay(loads[i].Service)
+		loads = slices.Delete(loads, i, i+1)
+	}
+	if len(calls) == 0 || err != nil {
 		return a, false, err
 	}
-	i := rng.IntN(len(calls))
+	c := calls[rng.IntN(len(calls))]
 	w.services.rng = rng
-	r, err := w.services.Respond(service, Received{calls[i].Key(), calls[i].Body, calls[i].Request})
-	if err != nil || !scripting.IsFinalStatus(r.Status) {
+	r, err := w.services.Respond(c.Service, Received{c.Key(), c.Body, c.Request})
+	if err != nil || !w.file.isFinal(c.Service, r.Status) {
 		return a, true, err
 	}
 	return answer{
-		scripting.EncodeAnswerWith(calls[i].ID, r.Status, r.Body, r.Headers),
-		fmt.Sprintf("t.answer(t.calls(%q)[%d], %d, %s%s)", service, i+1, r.Status,
+		scripting.EncodeAnswerWith(c.ID, r.Status, r.Body, r.Headers),
+		fmt.Sprintf("t.answer(t.calls(%q)[%d], %d, %s%s)", c.Service, c.place, r.Status,
 			show(value.AppendString(nil, r.Body)), headersArgument(r.Headers)),
 	}, true, nil
+}
+
+// listedCall is a call with its place in t.calls(service).
+type listedCall struct {
+	scripting.OutsideCall
+	place int
+}
+
+// underWay returns the calls to a service that may be answered next.
+func (w *world) underWay(service string) (calls []listedCall, _ error) {
+	q, place := scripting.CallsQuery{Service: service}, 0
+	for more := true; more && len(calls) < maxUnderWay; {
+		q.Limit = maxUnderWay - len(calls)
+		page, hasMore, err := listCalls(w.machine, q)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range page {
+			place, q.After = place+1, c.ID
+			if !isUnanswered(&c) {
+				calls = append(calls, listedCall{c, place})
+			}
+		}
+		more = hasMore
+	}
+	return calls, nil
 }
 
 // listCalls returns a page of calls.

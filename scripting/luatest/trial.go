@@ -280,7 +280,10 @@ func (t *trial) applied(entry core.Entry, result core.Result) error {
 	for _, failed := range t.counted.add(t.long.failedTimers) {
 		t.tally[TimerOutcome(failed)]++
 	}
-	t.long.crashes, t.long.failedTimers = nil, nil
+	for _, outcome := range t.long.timeouts {
+		t.tally[outcome]++
+	}
+	t.long.crashes, t.long.failedTimers, t.long.timeouts = nil, nil, nil
 	if !t.isEarlier {
 		if err := t.long.invariant(); err != nil {
 			return err

@@ -39,11 +39,14 @@ type world struct {
 	user     caller
 	services *Services // for drawAnswer; nil: not needed yet
 	events   []scripting.Event
-	broken   error // the first broken invariant or loss of keys; pcall in a test cannot hide it
+	broken   error // the first broken invariant, loss of keys or crashed timeout; pcall cannot hide it
 
 	// The timers that have crashed and those that have failed otherwise, until they are reported or
 	// a test reads them. A held timer is listed again for each retry.
 	crashes, failedTimers []scripting.FailedTimer
+
+	timeouts    []string // the outcomes of CheckTimeout, until they are counted
+	heldTimeout error    // the first call that its timeout has left held, until it is reported
 }
 
 // newWorld returns a world with a new machine.
@@ -73,6 +76,7 @@ func (w *world) use(m *scripting.Machine) {
 		w.events = w.events[max(0, len(w.events)-maxEvents):]
 	})
 	m.OnFailedTimer(w.timerFailed)
+	m.OnTimeout(w.timedOut)
 	m.OnLostKeys(func(l scripting.LostKeys) {
 		w.broken = cmp.Or(w.broken, fmt.Errorf("%s: a table has lost keys in this version of the "+
 			"language: %s", l.Place, strings.Join(l.Fields, " ")))

@@ -65,6 +65,7 @@ type Cluster struct {
 	members  map[core.NodeID]*member
 	output   output
 	services *services
+	final    map[string][]int // see UseFinal
 }
 
 type member struct {
@@ -226,7 +227,7 @@ func (c *Cluster) Restart(id core.NodeID) (err error) {
 		IsCutOff: func(peer core.NodeID) bool { return !m.hears(c.members[peer]) },
 		Log:      slog.New(slog.NewTextHandler(c.log, nil)), Version: build.Version(),
 		Clock: c.clock, StoreFS: &m.disk, AllowSameVersion: true,
-		Services: c.services.configure(c.config.Services),
+		Services: c.services.configure(c.config.Services, c.final),
 		Routes:   server.Routes{Listen: c.RoutesAddress(id)}, Webhooks: c.config.Webhooks,
 		Development: server.Development{
 			UnsignedRoutes: true,

@@ -3,6 +3,7 @@ package devcluster
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"slices"
@@ -55,12 +56,12 @@ func (s *services) close() {
 }
 
 // configure returns the configuration of a node for some services. It allows every request.
-func (s *services) configure(names []string) map[string]server.Service {
+func (s *services) configure(names []string, final map[string][]int) map[string]server.Service {
 	all := map[string]server.Service{}
 	for _, name := range names {
 		all[name] = server.Service{
 			URL: "http://" + s.address + "/" + name, Timeout: requestTime,
-			Allow: []string{"*"}, Headers: []string{"*"},
+			Allow: []string{"*"}, Headers: []string{"*"}, Final: final[name],
 		}
 	}
 	return all
@@ -142,7 +143,25 @@ func (c *Cluster) AddServices(names []string) (restarted bool, err error) {
 			c.config.Services = append(slices.Clip(c.config.Services), name)
 		}
 	}
-	for id := core.NodeID(1); id <= Size && err == nil && len(c.config.Services) > had; id++ {
+	if len(c.config.Services) == had {
+		return false, nil
+	}
+	return c.restartRunning()
+}
+
+// UseFinal sets the further statuses that end a call, by service. If they differ from those in use,
+// it restarts the nodes that run, and returns true.
+func (c *Cluster) UseFinal(final map[string][]int) (restarted bool, err error) {
+	if maps.EqualFunc(final, c.final, slices.Equal) {
+		return false, nil
+	}
+	c.final = final
+	return c.restartRunning()
+}
+
+// restartRunning restarts the nodes that run, and reports whether there are any.
+func (c *Cluster) restartRunning() (restarted bool, err error) {
+	for id := core.NodeID(1); id <= Size && err == nil; id++ {
 		if c.members[id].node != nil {
 			restarted, err = true, c.Restart(id)
 		}
