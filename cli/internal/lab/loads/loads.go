@@ -23,6 +23,7 @@ func Parts() []whole.Part {
 		functions(),
 		secrets(),
 		backlog(),
+		deadlines(),
 		slowCommands(),
 		schedules(),
 

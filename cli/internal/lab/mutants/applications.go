@@ -51,6 +51,22 @@ var applications = []Mutant{
 		Old: "q.trouble)\n\t\tc.end(q, &again)", New: "q.trouble)\n\t\tc.end(q, nil)",
 		Violates: "every call is answered",
 	}, {
+		Name: "deadlines: an attempt outlasts the deadline", File: "plugins/internal/outbox/caller.go",
+		Old: "request.Until = now + left", New: "request.Until = now + 2*left",
+		Violates: "no attempt after the deadline",
+	}, {
+		Name: "deadlines: the caller ignores them", File: "plugins/internal/outbox/caller.go",
+		Old: "if call.Deadline != 0 {", New: "if false {",
+		Violates: "no attempt after the deadline",
+	}, {
+		Name: "deadlines: a call times out early", File: "scripting/deadlines.go",
+		Old: "if deadline > e.Time/1e6 {", New: "if deadline > e.Time/1e6+1000 {",
+		Violates: "no timeout before the deadline",
+	}, {
+		Name: "deadlines: a timeout is a success", File: "scripting/deadlines.go",
+		Old: "timeoutStatus = 408", New: "timeoutStatus = 204",
+		Parts: "deadlines", Rule: "deadlines",
+	}, {
 		Name: "requests: allow is ignored", File: "plugins/internal/outbox/policy.go",
 		Old: "if p.allowsAll {", New: "if true {",
 		Violates: "only allowed requests are sent",
