@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
@@ -12,6 +13,10 @@ import (
 
 // KeyName is the name of the header, and in lower case of the metadata, with the key of a command.
 const KeyName = "Idempotency-Key"
+
+// sessionKeyPrefix begins the key by which the packages for Python and JavaScript repeat a command
+// of a session. As an idempotency key it would be new, and the command would be applied again.
+const sessionKeyPrefix = "tidelock:session:"
 
 // SetKey sets the key to the only value of KeyName. Without values, there is none. The error is an
 // ErrMalformed.
@@ -23,6 +28,9 @@ func (o *Options) SetKey(values []string) error {
 		return Malformed("%s is given %d times", KeyName, len(values))
 	case values[0] == "" || len(values[0]) > core.MaxKeyLength:
 		return Malformed("%s has %d bytes, want 1 to %d", KeyName, len(values[0]), core.MaxKeyLength)
+	case strings.HasPrefix(values[0], sessionKeyPrefix):
+		return Malformed("the key names a command of a session, which may have been applied; repeat it " +
+			"with the package tidelock for Python or JavaScript")
 	}
 	o.Key = values[0]
 	return nil

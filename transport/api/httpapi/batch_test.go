@@ -263,6 +263,20 @@ func TestSessionAppliesEachCommandOnce(t *testing.T) {
 	})
 }
 
+// The packages give such a key to a command with an unknown outcome.
+func TestCommandOfASessionIsNotRepeatedWithAnIdempotencyKey(t *testing.T) {
+	withJobs(t, func(b batcher, _ *faulty) {
+		s, name := b.open()
+		b.expect("1", s, add(1))
+		r, text := askWith(b.t, b.client, "POST", b.root+"/commands/add", `["a",1]`,
+			"Idempotency-Key: tidelock:session:"+name+":1")
+		if r.StatusCode != http.StatusBadRequest || !strings.Contains(text, "may have been applied") {
+			t.Errorf("got %s %s", r.Status, text)
+		}
+		b.expect("1", getA)
+	})
+}
+
 func TestSessionOfAReplacedMachineIsNotThatOfAnotherClient(t *testing.T) {
 	withHost(t, "", func(h hosted) {
 		b := batcher{h.t, h.client, "http://node/v1/machines/jobs"}

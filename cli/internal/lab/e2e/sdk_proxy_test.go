@@ -197,6 +197,19 @@ func TestSDKKeepsTheResultOfAnUnknownCommand(t *testing.T) {
 	})
 }
 
+func TestSDKRepeatsAnUnknownCommandThatWaits(t *testing.T) {
+	a := startApp(t, programs, 1)
+	eachClient(t, func(t *testing.T, client string) {
+		d, take := newDriver(t, client), a.task("call", "take", client).with("wait", 1)
+		liar := newRelay(t, answering(502, ""), a.urls...).URL
+		take = take.with("key", d.want(take.at(liar).using("timeout", 0), "Unknown"))
+		for _, job := range []int{7, 8} {
+			a.Node(1).http(t, "POST", "/v1/commands/offer", fmt.Sprintf("[%q,%d]", client, job))
+			d.want(take, "7")
+		}
+	})
+}
+
 func TestSDKWaitsAsLongAsItIsTold(t *testing.T) {
 	a := startApp(t, programs, 1)
 	eachClient(t, func(t *testing.T, client string) {

@@ -48,8 +48,8 @@ export class Calls {
       const answer = await this.repeat(call, signal);
       if (!(answer instanceof Problem)) return answer.value;
       if (answer.wait === undefined) throw errorOf(call, answer, signal);
-      // The caller may repeat this ticket again.
-      if (key !== undefined && call.key === undefined) setKey(call, `${key}:waited`);
+      // The ticket is used up. The caller may pass it again, so the same key must follow it.
+      if (key !== undefined && call.key === undefined) setKey(call, `${OWN_KEY}after:${key}`);
       const end = began + Math.min(wait, answer.wait);
       await sleep(Math.max(0, Math.min(pause, end - now())), [signal, this.closed]);
       call.waitUntil = await this.awaitEvent(call, end, signal);

@@ -65,8 +65,9 @@ class Calls:
                 return answer.value
             if answer.wait is None:
                 raise _error(call, answer)
-            if key is not None and call.key is None:  # the caller may repeat this ticket again
-                _set_key(call, f"{key}:waited")
+            # The ticket is used up. The caller may pass it again, so the same key must follow it.
+            if key is not None and call.key is None:
+                _set_key(call, f"{OWN_KEY}after:{key}")
             end = began + min(wait or 0, answer.wait)
             await self._runtime.signal().wait(max(0, min(pause, end - time.monotonic())))
             call.wait_until = await self._await(call, end)
