@@ -1,7 +1,13 @@
 // What differs between browsers, Node and other runtimes.
 
-/** A page has one user and six connections to a node. A server may have many of both. */
-export const isBrowser = "document" in globalThis || "importScripts" in globalThis;
+const host = globalThis as { process?: { versions?: { node?: string } } };
+
+/**
+ * A page has one user and six connections to a node. A server may have many of both, and one that
+ * renders pages may have a document too.
+ */
+export const isBrowser = !host.process?.versions?.node && "location" in globalThis &&
+  ("document" in globalThis || "importScripts" in globalThis);
 
 /** Returns seconds on a clock that nobody sets. */
 export const now = (): number => performance.now() / 1000;

@@ -71,6 +71,22 @@ test("each caller sends its own token", async () => {
   assert.deepEqual(seen, users);
 });
 
+test("users stay apart on a server that imitates a page", async () => {
+  const require = createRequire(`${process.cwd()}/`);
+  delete require.cache[require.resolve("tidelock")];
+  Object.assign(globalThis, { document: {}, location: {} });
+  const tidelock = require("tidelock");
+  delete globalThis.document;
+  delete globalThis.location;
+  const user = new AsyncLocalStorage();
+  const shared = new tidelock.Client(url, { token: async () => tokens[user.getStore()] });
+  const users = ["ann", "bo"];
+  for (const ask of [() => shared.query("user"), () => next(shared.follow("user"))]) {
+    assert.deepEqual(await Promise.all(users.map((name) => user.run(name, ask))), users);
+  }
+  await shared.close();
+});
+
 test("more calls than a session has room for", async () => {
   const name = randomUUID();
   const counts = await Promise.all(Array.from({ length: 5000 }, () => client.call("add", [name])));
