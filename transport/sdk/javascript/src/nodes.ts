@@ -65,7 +65,9 @@ export class Node {
       const response = await (this.fetcher ?? fetch)(this.url + path, init);
       return await read(replyOf(this.url, response, limit.signal, hear));
     } catch (error) {
-      return lost(this.url, error);
+      const problem = lost(this.url, error);
+      // The caller's own fetch may have tried twice, and reports only the last failure.
+      return this.fetcher ? problem.with({ outcome: "unknown" }) : problem;
     } finally {
       if (!isRead) abort(); // or the rest of the body would hold the connection
       clearTimeout(timer);

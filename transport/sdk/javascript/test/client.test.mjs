@@ -110,6 +110,21 @@ test("a command that is cancelled on its way is unknown, and can be repeated", a
   assert.equal(await client.query("count", [name]), 1);
 });
 
+test("a fetch that repeats a request does not apply a command twice", async () => {
+  const name = randomUUID();
+  let hasFailed = false;
+  const repeating = connect({
+    async fetch(to, init) {
+      const response = await fetch(to, init);
+      if (!response.ok || to.endsWith("/sessions") || hasFailed) return response;
+      hasFailed = true;
+      throw Object.assign(new TypeError("fetch failed"), { cause: { code: "ECONNREFUSED" } });
+    },
+  });
+  assert.equal(await repeating.call("add", [name]), 1);
+  assert.ok(hasFailed);
+});
+
 test("a signal ends a stream with its reason, and close ends all", async () => {
   const [name, limit, own] = [randomUUID(), new AbortController(), connect()];
   const cancelled = own.follow("count", [name], { signal: limit.signal });
