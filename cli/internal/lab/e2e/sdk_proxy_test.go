@@ -197,6 +197,29 @@ func TestSDKKeepsTheResultOfAnUnknownCommand(t *testing.T) {
 	})
 }
 
+// TestSDKIsNotRefusedForARepetition if the refusal may not hold for the first attempt.
+func TestSDKIsNotRefusedForARepetition(t *testing.T) {
+	a := startApp(t, programs, 1)
+	eachClient(t, func(t *testing.T, client string) {
+		for code, status := range map[string]string{
+			"forbidden": `403,"outcome":"declined"`, "too_large": `413,"outcome":"refused"`,
+		} {
+			var hasBroken atomic.Bool
+			p := newRelay(t, func(w http.ResponseWriter, r *http.Request, _ *httptest.ResponseRecorder) {
+				if !hasBroken.Swap(true) {
+					panic(http.ErrAbortHandler)
+				}
+				line := fmt.Sprintf(`{"call":0,"error":%q,"status":%s}`+"\n", code, status)
+				answering(200, line, "Content-Type", "application/x-ndjson")(w, r, nil)
+			}, a.urls...)
+			d, add := newDriver(t, client), a.add(client).at(p.URL).using("timeout", 0)
+			d.want(add.with("key", client+code), "Unknown no_answer")
+			d.want(add.with("key", client+code), "Unknown "+code)
+			d.want(add.with("key", client+code+"2"), "Refused "+code)
+		}
+	})
+}
+
 func TestSDKRepeatsAnUnknownCommandThatWaits(t *testing.T) {
 	a := startApp(t, programs, 1)
 	eachClient(t, func(t *testing.T, client string) {

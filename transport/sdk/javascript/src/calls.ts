@@ -13,11 +13,15 @@ import { Call } from "./wire.js";
 
 const MAX_ARGS_BYTES = 15 << 20; // fits into the largest body
 const MAX_WAIT_SECONDS = 3600;
+const MAX_UNKNOWN_KEYS = 4096;
 const HASTY_SECONDS = 0.25; // a shorter round of a waiting command delays the next
 
 type Signal = AbortSignal | undefined;
 
 export class Calls {
+  /** The keys of the last commands that ended as Unknown, the oldest first. */
+  private readonly unknownKeys = new Set<string>();
+
   constructor(
     private readonly settings: Settings,
     private readonly dispatcher: Dispatcher,
@@ -28,7 +32,7 @@ export class Calls {
   async query(name: string, args: Args, signal: Signal, reading?: Reading): Promise<unknown> {
     const call = new Call("query", name, checkedArgs(args), reading);
     const answer = await this.repeat(call, signal);
-    if (answer instanceof Problem) throw errorOf(call, answer, signal);
+    if (answer instanceof Problem) throw this.errorOf(call, answer, signal);
     return answer.value;
   }
 
@@ -41,13 +45,14 @@ export class Calls {
     }
     const call = new Call("command", name, checkedArgs(args));
     if (key !== undefined) setKey(call, String(key));
+    call.mayBeApplied ||= call.key !== undefined && this.unknownKeys.has(call.key);
     const began = wait && now();
     if (wait) call.waitUntil = began + wait;
     for (let pause = 0; ; ) {
       const sent = wait && now();
       const answer = await this.repeat(call, signal);
       if (!(answer instanceof Problem)) return answer.value;
-      if (answer.wait === undefined) throw errorOf(call, answer, signal);
+      if (answer.wait === undefined) throw this.errorOf(call, answer, signal);
       // The ticket is used up. The caller may pass it again, so the same key must follow it.
       if (key !== undefined && call.key === undefined) setKey(call, `${OWN_KEY}after:${key}`);
       const end = began + Math.min(wait, answer.wait);
@@ -68,7 +73,7 @@ export class Calls {
     while (now() < end) {
       call.waitUntil = Math.min(end, now() + this.settings.silence);
       const answer = await this.repeat(call, signal);
-      if (answer instanceof Problem) throw errorOf(command, answer, signal);
+      if (answer instanceof Problem) throw this.errorOf(command, answer, signal);
       if (answer.value) return end;
     }
     return undefined;
@@ -108,6 +113,18 @@ export class Calls {
       return problem;
     }
   }
+
+  /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */
+  private errorOf(call: Call, problem: Problem, signal: Signal): unknown {
+    const key = call.ticket ? keyOf(call.ticket) : call.key;
+    if (!call.mayBeApplied) return signal?.aborted ? signal.reason : new Refused(problem, key);
+    if (call.key !== undefined) this.unknownKeys.add(call.key);
+    for (const oldest of this.unknownKeys) {
+      if (this.unknownKeys.size <= MAX_UNKNOWN_KEYS) break;
+      this.unknownKeys.delete(oldest);
+    }
+    return new Unknown(problem, key);
+  }
 }
 
 function checkedArgs(args: Args): string {
@@ -143,16 +160,11 @@ function note(call: Call, problem: Problem): Problem {
 
 /** Reports whether a problem holds for all attempts. */
 function isRefusal(call: Call, problem: Problem): boolean {
-  const isRebound = problem.error === "key_reused" && call.mayBeApplied; // a push can cause that
-  return problem.outcome === "refused" && !isRebound;
+  // An earlier attempt may have met another script, or a node that takes larger calls.
+  const mayDiffer = problem.error === "key_reused" || problem.status === 413;
+  return problem.outcome === "refused" && !(mayDiffer && call.mayBeApplied);
 }
 
 /** Reports whether one node has declined what another may have accepted from a proxy. */
 const isPutOff = (problem: Problem): boolean =>
   problem.outcome === "declined" && problem.isTransient && problem.error !== "keys_full";
-
-function errorOf(call: Call, problem: Problem, signal: Signal): unknown {
-  const key = call.ticket ? keyOf(call.ticket) : call.key;
-  if (call.mayBeApplied) return new Unknown(problem, key);
-  return signal?.aborted ? (signal.reason as unknown) : new Refused(problem, key);
-}

@@ -3,6 +3,7 @@
 import dataclasses
 import inspect
 import re
+import threading
 import time
 from typing import Any, Dict, Optional, Union
 
@@ -17,6 +18,7 @@ from ._wire import Answer, Call
 
 MAX_ARGS_BYTES = 15 << 20  # fits into the largest body
 MAX_WAIT_SECONDS = 3600
+MAX_UNKNOWN_KEYS = 4096
 HASTY_SECONDS = 0.25  # a shorter round of a waiting command delays the next
 
 
@@ -40,6 +42,9 @@ async def current_token(settings: Settings, runtime: Runtime) -> Union[str, Prob
 class Calls:
     def __init__(self, settings: Settings, dispatcher: Dispatcher, runtime: Runtime) -> None:
         self._settings, self._dispatcher, self._runtime = settings, dispatcher, runtime
+        # The keys of the last commands that ended as Unknown or were cancelled, the oldest first.
+        self._unknown_keys: Dict[str, None] = {}
+        self._lock = threading.Lock()  # for changing them
 
     async def query(self, name: str, args: Args, options: Dict[str, Any]) -> Any:
         call = _new_call("query", name, args, options)
@@ -52,9 +57,22 @@ class Calls:
         call = _new_call("command", name, args, {})
         if key is not None:
             _set_key(call, str(key))
-        began = time.monotonic()
+            call.may_be_applied |= call.key in self._unknown_keys
         if wait is not None and not 0 <= wait <= MAX_WAIT_SECONDS:
             raise ValueError(f"wait must be 0 to {MAX_WAIT_SECONDS} seconds, got {wait}")
+        try:
+            return await self._carry_out(call, key, wait)
+        except BaseException as error:
+            if call.key is not None and not isinstance(error, Refused):
+                with self._lock:
+                    self._unknown_keys[call.key] = None
+                    if len(self._unknown_keys) > MAX_UNKNOWN_KEYS:
+                        del self._unknown_keys[next(iter(self._unknown_keys))]
+            raise
+
+    async def _carry_out(self, call: Call, key: object, wait: Optional[float]) -> Any:
+        """Sends a command, and sends it again for as long as its script waits."""
+        began = time.monotonic()
         if wait:
             call.wait_until = began + wait
         pause = 0.0
@@ -170,8 +188,9 @@ def _set_key(call: Call, key: str) -> None:
 
 def _is_refusal(call: Call, problem: Problem) -> bool:
     """Reports whether a problem holds for all attempts."""
-    is_rebound = problem.code == "key_reused" and call.may_be_applied  # a push can cause that
-    return problem.outcome is Outcome.REFUSED and not is_rebound
+    # An earlier attempt may have met another script, or a node that takes larger calls.
+    may_differ = problem.code == "key_reused" or problem.status == 413
+    return problem.outcome is Outcome.REFUSED and not (may_differ and call.may_be_applied)
 
 
 def _is_put_off(problem: Problem) -> bool:
