@@ -12,7 +12,7 @@ const MAX_STREAMS = isBrowser ? 1024 : 128;
 const MAX_REQUEST_LENGTH = 320 << 10;
 const MAX_UNREAD_LENGTH = 4 << 20; // of a watch; then it pauses until its reader has caught up
 const GATHER_SECONDS = 0.005; // for new streams to join the same request
-const LINGER_SECONDS = 1; // before a request is repeated only to drop streams
+const LINGER_SECONDS = 1; // before a request is replaced to drop streams, or despite a slow one
 
 /** The data of an event of POST /v1/streams. */
 export interface Message extends Partial<ErrorLine> {
@@ -63,7 +63,8 @@ interface Group {
   connection?: Connection;
   /** A member is not on the connection yet. */
   isDue: boolean;
-  timer?: ReturnType<typeof setTimeout>;
+  /** Each replaces the connection. They are found by their delay. */
+  readonly timers: Map<number, ReturnType<typeof setTimeout>>;
 }
 
 /** A request. Its set of streams is fixed, so a change of the group replaces it. */
@@ -73,7 +74,8 @@ interface Connection {
   readonly limit: AbortController;
   /** Streams that end together return together. */
   jitter?: number;
-  hasAnswered: boolean;
+  /** The positions of the members that have had no message yet. */
+  readonly unheard: Set<number>;
 }
 
 /** Connects streams. After a failure it detaches them, and their readers attach them again. */
@@ -88,16 +90,15 @@ export class Hub {
       !isSingle && !g.isSingle && (isBrowser || g.token === token) &&
       g.members.size < MAX_STREAMS && g.length + s.length <= MAX_REQUEST_LENGTH;
     const group: Group = [...this.groups].find(hasRoom) ??
-      { token, isSingle, members: new Set(), length: 0, isDue: false };
+      { token, isSingle, members: new Set(), length: 0, isDue: false, timers: new Map() };
     this.groups.add(group);
     group.token = token; // the streams of a page go on with its newest
     group.members.add(s);
     group.length += s.length;
     s.group = group;
     s.isServed = false;
-    if (group.isDue) return;
     group.isDue = true;
-    if (group.connection?.hasAnswered ?? true) this.reconnect(group, GATHER_SECONDS);
+    this.reconnect(group);
   }
 
   detach(s: Subscription, problem?: Problem): void {
@@ -113,24 +114,33 @@ export class Hub {
     if (members.includes(s)) members[members.indexOf(s)] = undefined;
     if (group.members.size === 0) {
       this.groups.delete(group);
-      clearTimeout(group.timer);
-      group.connection?.limit.abort();
-    } else if (group.timer === undefined) {
-      this.reconnect(group, LINGER_SECONDS);
+      disconnect(group);
+    } else {
+      this.reconnect(group);
     }
   }
 
-  private reconnect(group: Group, seconds: number): void {
-    clearTimeout(group.timer);
-    group.timer = setTimeout(() => void this.connect(group), 1000 * seconds);
+  /**
+   * Plans a new request for a group that has changed. The old one must answer or fail first, and
+   * its slow streams get some time. Otherwise frequent changes would keep the client at a quiet
+   * node, or a slow query from ever answering.
+   */
+  private reconnect(group: Group): void {
+    const c = group.connection;
+    if (c && c.unheard.size === c.members.length) return;
+    const seconds = group.isDue && !c?.unheard.size ? GATHER_SECONDS : LINGER_SECONDS;
+    if (group.timers.has(seconds)) return;
+    group.timers.set(seconds, setTimeout(() => void this.connect(group), 1000 * seconds));
   }
 
   private async connect(group: Group): Promise<void> {
     const node = this.nodes.current;
     const members = [...group.members];
-    const c: Connection = { node, members, limit: new AbortController(), hasAnswered: false };
-    group.connection?.limit.abort();
-    Object.assign(group, { connection: c, isDue: false, timer: undefined });
+    const unheard = new Set(members.keys());
+    const c: Connection = { node, members, limit: new AbortController(), unheard };
+    disconnect(group);
+    group.connection = c;
+    group.isDue = false;
     const request = this.request(group, members);
     let problem = await node.send(request, c.limit.signal, async (reply) => {
       const isStream = reply.headers.get("Content-Type")?.startsWith("text/event-stream");
@@ -164,8 +174,8 @@ export class Hub {
   }
 
   private deliver(group: Group, c: Connection, message: Message, length: number): void {
-    if (!c.hasAnswered && group.isDue) this.reconnect(group, GATHER_SECONDS);
-    c.hasAnswered = true;
+    const hasChanged = group.isDue || group.members.size < c.members.length;
+    if (c.unheard.delete(message.stream) && hasChanged) this.reconnect(group);
     const s = c.members[message.stream];
     if (!s) return;
     if (message.event === "end") {
@@ -185,6 +195,12 @@ export class Hub {
     if (s.unreadLength > MAX_UNREAD_LENGTH) this.detach(s);
     s.wake();
   }
+}
+
+function disconnect(group: Group): void {
+  for (const timer of group.timers.values()) clearTimeout(timer);
+  group.timers.clear();
+  group.connection?.limit.abort();
 }
 
 type Fields = Map<string, string>;

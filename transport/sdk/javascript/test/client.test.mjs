@@ -163,3 +163,39 @@ test("a slow watcher pauses, and misses nothing", { timeout: 60000 }, async () =
   for (let i = 0; i < 90; i++) assert.equal((await next(events)).value.number, (i % 10) + 1);
   events.close();
 });
+
+/** Is the fetch for nodes that answer each followed query after the milliseconds of its argument. */
+async function answerLate(to, { body }) {
+  const events = new ReadableStream({
+    start(controller) {
+      if (to.includes("quiet")) return;
+      body.split("\n").forEach(async (line, stream) => {
+        await setTimeout(JSON.parse(line).args[0]);
+        const event = `data: {"stream":${stream},"id":"1.1","value":1}\n\n`;
+        if (controller.desiredSize) controller.enqueue(new TextEncoder().encode(event));
+      });
+    },
+  }, { highWaterMark: 1000 });
+  return new Response(events, { headers: { "Content-Type": "text/event-stream" } });
+}
+
+for (const [title, urls, delay, pause] of [
+  ["starve no slow one", ["http://node"], 500, 20],
+  ["keep no other at a quiet node", ["http://quiet", "http://node"], 0, 200],
+]) {
+  test(`streams that come and go ${title}`, async () => {
+    const own = new Client(urls, { fetch: answerLate, silence: 2 });
+    void own.follow("after", [0]).next();
+    const kept = own.follow("after", [delay]);
+    void kept.next();
+    for (let i = 0; i < 100 && !kept.online; i++) {
+      const other = own.follow("after", [0]);
+      void other.next();
+      await setTimeout(pause);
+      other.close();
+    }
+    const { online } = kept;
+    await own.close();
+    assert.ok(online);
+  });
+}

@@ -3,9 +3,12 @@
 import asyncio
 import collections
 import concurrent.futures
+import contextlib
 import contextvars
 import datetime
 import gc
+import http.server
+import json
 import math
 import multiprocessing
 import os
@@ -157,6 +160,46 @@ class Streams(Case):
             self.assertIn(seen.result(PATIENCE), ([], [0]))
             self.assertEqual(getattr(job.exception(PATIENCE), "code"), "cancelled")
         self.assertRaisesRegex(tidelock.Refused, "cancelled", self.client.call, "add", [self.name])
+
+
+class LateNode(http.server.BaseHTTPRequestHandler):
+    """Answers each followed query after the seconds of its argument, but none below /quiet."""
+
+    def do_POST(self) -> None:
+        lines = self.rfile.read(int(self.headers["Content-Length"])).splitlines()
+        delays = sorted((json.loads(line)["args"][0], i) for i, line in enumerate(lines))
+        with contextlib.suppress(OSError):
+            self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Type: text/event-stream\r\n\r\n")
+            for delay, stream in [] if self.path.startswith("/quiet") else delays:
+                time.sleep(delay)
+                self.wfile.write(b'data: {"stream":%d,"id":"1.1","value":1}\n\n' % stream)
+            self.rfile.read()
+
+
+class StreamsThatComeAndGo(unittest.TestCase):
+    def check(self, paths: List[str], delay: float, pause: float) -> None:
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), LateNode)
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        urls = [f"http://127.0.0.1:{server.server_port}{path}" for path in paths]
+        pool = concurrent.futures.ThreadPoolExecutor()
+        with pool, tidelock.Client(urls, silence=2) as client:
+            quick = client.follow("after", [0])
+            pool.submit(quick.__next__)
+            kept = pool.submit(client.follow("after", [delay]).__next__)
+            for _ in range(100):
+                with client.follow("after", [0]) as other:
+                    pool.submit(other.__next__)
+                    if concurrent.futures.wait([kept], pause).done:
+                        break
+            self.assertEqual(kept.result(0), 1)
+
+    def test_starve_no_slow_one(self) -> None:
+        self.check([""], 0.5, 0.02)
+
+    def test_keep_no_other_at_a_quiet_node(self) -> None:
+        self.check(["/quiet", ""], 0, 0.2)
 
 
 class Asyncio(unittest.IsolatedAsyncioTestCase):

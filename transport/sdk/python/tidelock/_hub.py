@@ -5,7 +5,7 @@ import dataclasses
 import random
 import threading
 import urllib.parse
-from typing import Any, Callable, Deque, Dict, Iterator, List, Optional, Tuple, Union
+from typing import Any, Callable, Deque, Dict, Iterator, List, Optional, Set, Tuple, Union
 
 from ._answers import Outcome, Problem, cancelled, lost, problem_in, problem_of
 from ._http import Interrupt, NoAnswer, Request
@@ -20,7 +20,7 @@ MAX_STREAMS = 128  # on one connection; each new one makes the node run the othe
 MAX_REQUEST_BYTES = 512 << 10
 MAX_UNREAD_BYTES = 4 << 20  # of a watch; then it pauses until its reader has caught up
 GATHER_SECONDS = 0.005  # for new streams to join the same request
-LINGER_SECONDS = 1  # before a request is repeated only to drop streams
+LINGER_SECONDS = 1  # before a request is replaced to drop streams, or despite a slow one
 
 
 class Subscription:
@@ -54,6 +54,7 @@ class _Group:
         self.size = 0
         self.connection: Optional[_Connection] = None
         self.is_due = False  # a member is not on the connection yet
+        self.delays: Set[float] = set()  # of the timers that will replace the connection
 
     def has_room(self, token: str, size: int) -> bool:
         fits = len(self.members) < MAX_STREAMS and self.size + size <= MAX_REQUEST_BYTES
@@ -67,7 +68,7 @@ class _Connection:
         self.group, self.node, self.interrupt = group, node, Interrupt()
         self.members: List[Optional[Subscription]] = list(group.members)
         self.jitter = random.uniform(0.5, 1)  # streams that end together return together
-        self.has_answered = self.is_lingering = False
+        self.unheard = set(range(len(self.members)))  # those that have had no message yet
 
 
 class Hub:
@@ -92,10 +93,8 @@ class Hub:
                 self._groups.append(group)
             group.members[s], s.group, s.is_served = None, group, False
             group.size += s.size
-            if not group.is_due:
-                group.is_due = True
-                if group.connection is None or group.connection.has_answered:
-                    self._reconnect(group, GATHER_SECONDS)
+            group.is_due = True
+            self._reconnect(group)
 
     def detach(self, s: Subscription) -> None:
         with self._lock:
@@ -133,12 +132,22 @@ class Hub:
             self._groups.remove(group)
             if connection:
                 connection.interrupt.set()
-        elif connection and not connection.is_lingering:
-            connection.is_lingering = True
-            self._reconnect(group, LINGER_SECONDS)
+        elif connection:
+            self._reconnect(group)
 
-    def _reconnect(self, group: _Group, seconds: float) -> None:
+    def _reconnect(self, group: _Group) -> None:
+        """Plans a new request for a group that has changed.
+
+        The old one must answer or fail first, and its slow streams get some time. Otherwise
+        frequent changes would keep the client at a quiet node, or a slow query from ever answering.
+        """
         old = group.connection
+        if old and len(old.unheard) == len(old.members):
+            return
+        seconds = GATHER_SECONDS if group.is_due and not (old and old.unheard) else LINGER_SECONDS
+        if seconds in group.delays:
+            return
+        group.delays.add(seconds)
 
         def replace() -> None:
             with self._lock:
@@ -148,6 +157,7 @@ class Hub:
                     old.interrupt.set()
                 new = group.connection = _Connection(group, self._nodes.current)
                 group.is_due = False
+                group.delays.clear()
                 request = self._request(group)
             threading.Thread(target=self._read, args=(new, request), name="tidelock streams",
                              daemon=True).start()
@@ -189,9 +199,10 @@ class Hub:
         with self._lock:
             if c.interrupt.is_set:
                 return
-            if not c.has_answered and c.group.is_due:
-                self._reconnect(c.group, GATHER_SECONDS)
-            c.has_answered = True
+            if message["stream"] in c.unheard:
+                c.unheard.remove(message["stream"])
+                if c.group.is_due or len(c.group.members) < len(c.members):
+                    self._reconnect(c.group)
             s, event = c.members[message["stream"]], message.get("event")
             if s is None:
                 return
