@@ -17,7 +17,7 @@ var WarningNames = []string{
 	"partial-index", "public-random", "repeated-key", "repeated-migrate", "retried-draw", "same-name",
 	"series-ends", "shared-ids", "shared-webhook", "string-field", "unapplied-default",
 	"unchecked-types", "undefined-name", "unknown-ignore", "unknown-option", "unused-collection",
-	"unwritten-field", "wait-returns", "zone-at-load",
+	"unused-nulls", "unwritten-field", "wait-returns", "zone-at-load",
 }
 
 var (

@@ -49,7 +49,7 @@ func (s *interpreter) Warnings() (all []*bundle.ScriptError) {
 			}
 		}
 	}
-	return append(all, s.linker.warnings()...)
+	return slices.Concat(all, s.linker.warnings(), s.unusedNulls())
 }
 
 // writing has the methods of collections that write.

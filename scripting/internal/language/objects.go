@@ -1,7 +1,11 @@
 package language
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/tidelock-raft/tidelock/core/msgpack"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -32,6 +36,22 @@ func (s *interpreter) declareNulls(f *lua.Frame, args []lua.Value) []lua.Value {
 func (s *interpreter) seesNulls(fn lua.Value) bool {
 	_, ok := s.nulls[fn]
 	return ok
+}
+
+// unusedNulls warns of the functions of json.with_nulls that only the script calls.
+func (s *interpreter) unusedNulls() (warnings []*bundle.ScriptError) {
+	entries := slices.Concat(s.others[:], s.converters, []lua.Value{s.allow})
+	for _, named := range append(s.functions[:], s.internal, s.routes) {
+		entries = slices.AppendSeq(entries, maps.Values(named))
+	}
+	for f := range s.nulls {
+		if file, line := lua.Declared(f); !slices.Contains(entries, f) {
+			warnings = append(warnings, bundle.Warn("unused-nulls", file, line, "json.with_nulls has no "+
+				"effect on this function, which only the script calls; apply it to the command, query or "+
+				"route itself, outside any wrapper"))
+		}
+	}
+	return warnings
 }
 
 // keepsNull reports whether decode makes json.null of nil in a map with depth tables around it.
