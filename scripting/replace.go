@@ -41,6 +41,7 @@ func (m *Machine) replaceScript(
 	m.observers.Observe(e, m.writer, m.space)
 	m.space.Commit()
 	m.effects.Commit()
+	m.hadRows = m.hadRows || countsAsUsed(m.writer)
 	m.activate(next.InstallAt(e.Index, past), s, m.space)
 	if err := followZoneRules(&m.active, e.Time/1e6); err != nil {
 		return core.Result{}, fmt.Errorf("move the schedules at index %d: %w", e.Index, err)

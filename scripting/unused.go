@@ -10,7 +10,7 @@ import (
 
 // A machine that has never stored a row takes any script, as if it had none; see
 // installed.Script.LoadNext. Only a script with the rule AnyFirstScript records that it has had
-// rows, so under others the present state decides.
+// rows; for others, see countsAsUsed.
 
 // emptiedMark precedes the size limit in the snapshot of a machine that has had rows, and has none
 // now. Other snapshots need no mark.
@@ -28,6 +28,13 @@ func hasRows(s *script.Script, rows *state.View) bool {
 		}
 	}
 	return false
+}
+
+// countsAsUsed reports whether a script has no record of its rows, and is taken to have had some:
+// an empty queue must not take a script that was pushed to the wrong machine. For kv the present
+// state decides, because a cluster may begin with it in an older version of the language.
+func countsAsUsed(s *script.Script) bool {
+	return !s.Rules.AnyFirstScript && s.Version != 0 && s.Name != "kv"
 }
 
 // noteRows updates hadRows after an entry or a restore.
@@ -69,12 +76,12 @@ func isEmpty(s *script.Script, rows, timers *state.View) bool {
 
 // isUnused reports whether the machine takes any script.
 func (a *active) isUnused() bool {
-	return !a.hadRows && isEmpty(a.writer, a.live, a.effects.Live())
+	return !a.hadRows && !countsAsUsed(a.writer) && isEmpty(a.writer, a.live, a.effects.Live())
 }
 
 // isUnused is active.isUnused as of the view.
 func (v *view) isUnused() bool {
-	return !v.hadRows && v.acquire() == nil && isEmpty(v.s, v.v, v.effects)
+	return !v.hadRows && v.acquire() == nil && !countsAsUsed(v.s) && isEmpty(v.s, v.v, v.effects)
 }
 
 // forgetValues deletes the initial values of an unused machine.

@@ -65,5 +65,19 @@ func TestFirstScriptNeedsLanguage10(t *testing.T) {
 	if strings.Contains(string(snapshotOf(t, l.Machine)), emptiedMark) {
 		t.Error("a snapshot in version 9 of the language has the mark")
 	}
+}
+
+func TestEmptiedMachineOfAnOlderLanguageKeepsItsScript(t *testing.T) {
+	l := installedIn(t, namedScript("a", 3), 9)
+	l.call("put", 1)
+	l.call("put")
+	l.wantNoTrace(l.pushNewest(namedScript("b", 1)), "refused: b.lua: this machine is b")
+	upgrade, err := EncodeUpgrade(l.installed.Load().Hash, NewestLanguage)
+	l.want(must(t, upgrade, err), "{")
+	for range 2 {
+		l.wantNoTrace(l.pushNewest(namedScript("b", 1)), "refused: b.lua: this machine is b")
+		l.restart()
+	}
+	l = installedIn(t, KV(), OldestLanguage)
 	l.want(l.pushNewest(namedScript("b", 1)), "{")
 }
