@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 )
 
 // TestDefaultNeverChanges: programs run it with New, side by side with those of earlier versions.
@@ -145,5 +146,34 @@ func BenchmarkPutVersions(b *testing.B) {
 			b.ReportMetric(float64(sum[1])/float64(len(ratios)*turn), "v2-ns/put")
 			b.ReportMetric(ratios[len(ratios)/2], "v2/v1")
 		})
+	}
+}
+
+func TestCasAndTxnMatchOnlyTheSameDocument(t *testing.T) {
+	documents := []string{
+		`{}`, `[]`, `[1]`, `["1"]`, `{"1":1}`, `{"a":1}`, `{"a":1,"n":null}`, `{"n":null}`, `[null]`,
+		`{"a":{}}`, `{"a":[]}`, `[{"@number":"inf"},[]]`, `{"@map":[[7,{}]]}`, `{"@map":[[7,[]]]}`, `1`,
+	}
+	w := newWarned(t, NewestLanguage, string(NewestKV().Text))
+	call := func(format string, args ...any) string {
+		data, err := jsonvalue.Exact(0).Parse(nil, fmt.Appendf(nil, format, args...))
+		if f := w.apply(data, err).Failure; f != nil {
+			return f.Code
+		}
+		return ""
+	}
+	for _, stored := range documents {
+		for _, old := range documents {
+			want := "conflict"
+			if old == stored {
+				want = ""
+			}
+			put := call(`["put","k",%s]`, stored)
+			txn := call(`["txn",[{"key":"k","value":%s}],[]]`, old)
+			if cas := call(`["cas","k",%s,2]`, old); put != "" || txn != want || cas != want {
+				t.Errorf("%s against %s: got put %q, txn %q, cas %q; want %q", old, stored, put, txn,
+					cas, want)
+			}
+		}
 	}
 }

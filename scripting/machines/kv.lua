@@ -32,8 +32,23 @@ local function integer(x, name, least, most)
   need(false, name .. " must be an integer from " .. least .. " to " .. most)
 end
 
--- same is ==, except that a number also equals text that is this number.
+-- same_empties compares the empty tables in two that msgpack.pack writes alike. That writes the
+-- byte 144 for both [] and {}.
+local function same_empties(a, b)
+  if next(a) == nil then return json.encode(a) == json.encode(b) end
+  for key, value in pairs(a) do
+    if type(value) == "table" and not same_empties(value, b[key]) then return false end
+  end
+  return true
+end
+
+-- same is ==, except that tables are compared by their contents, and that a number also equals
+-- text that is this number.
 local function same(a, b)
+  if type(a) == "table" and type(b) == "table" then
+    local packed = msgpack.pack(a)
+    return packed == msgpack.pack(b) and (not packed:find("\144", 1, true) or same_empties(a, b))
+  end
   return a == b or type(a) ~= type(b) and (number(a) or a) == (number(b) or b)
 end
 
@@ -144,9 +159,7 @@ local function check(c)
   need(c.key ~= nil and (c.revision ~= nil or c.value ~= nil),
     "a condition needs a key with a revision or a value, or a lock with a token")
   if c.revision ~= nil then expect(c.key, c.revision) end
-  if c.value == nil then return end
-  local value = kv:get(c.key)
-  if value == nil or not same(value, c.value) and msgpack.pack(value) ~= msgpack.pack(c.value) then
+  if c.value ~= nil and not same(kv:get(c.key), c.value) then
     fail("conflict", "the value of " .. c.key .. " has changed")
   end
 end
