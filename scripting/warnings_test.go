@@ -70,6 +70,28 @@ end } }`
 	}
 }
 
+func TestPushCountsTheRowsThatANewOrderLeavesOut(t *testing.T) {
+	const text = `local m = state.map("m", { %s })
+return { name = "x", version = %d, commands = { fill = function()
+  m:set_all { a = { score = 1, id = 1 }, b = { id = 2 }, c = { score = "9", id = 3 } }
+end } }`
+	for _, c := range []struct{ old, next, want string }{
+		{``, `order = "score"`, `new.lua:1: the order 'score' leaves out 1 of 3 rows .*partial-index`},
+		{`order = "id"`, `order = "score"`, `leaves out 1 of 3 rows`},
+		{``, `order = "value"`, `leaves out 3 of 3 rows .*empty-index`},
+		{`order = "score"`, `order = "score", scan = true`, ``},
+		{``, `order = "id"`, ``},
+	} {
+		w := newWarned(t, NewestLanguage, fmt.Sprintf(text, c.old, 1))
+		w.apply(EncodeCall("fill"))
+		got := w.losses(fmt.Sprintf(text, c.next, 2))
+		if !regexp.MustCompile(c.want).MatchString(got) ||
+			c.want == "" && strings.Contains(got, "leaves out") {
+			t.Errorf("from {%s} to {%s}: got %s, want %q", c.old, c.next, got, c.want)
+		}
+	}
+}
+
 func TestExamplesAndBuiltInMachinesHaveNoWarning(t *testing.T) {
 	paths, _ := filepath.Glob("../examples/*/*.lua")
 	paths = slices.DeleteFunc(paths, func(path string) bool {

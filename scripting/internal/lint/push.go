@@ -118,17 +118,19 @@ func (c succession) movedWebhooks() (warnings []*bundle.ScriptError) {
 	return warnings
 }
 
-// partialIndexes describes the new indexes that leave out rows of their maps. Conversions cannot
-// add the fields, but migrate can.
+// partialIndexes describes the new indexes and orders that leave out rows of their maps.
+// Conversions cannot add the fields, but migrate can.
 func (c succession) partialIndexes() (warnings []*bundle.ScriptError) {
 	for _, m := range c.next.Collections {
 		var had []script.Index
 		if old := c.running.Number(m.Name); old >= 0 {
-			had = c.running.Collections[old].Indexes
+			had = c.running.Collections[old].Orders()
 		}
-		for _, x := range m.Indexes {
-			isSame := func(o script.Index) bool { return slices.Equal(o.Fields, x.Fields) }
-			if c.count(m.Name) == 0 || slices.ContainsFunc(had, isSame) {
+		for _, x := range m.Orders() {
+			isSame := func(o script.Index) bool {
+				return o.By == x.By || x.Fields != nil && slices.Equal(o.Fields, x.Fields)
+			}
+			if c.count(m.Name) == 0 || x.By == state.ByHash || slices.ContainsFunc(had, isSame) {
 				continue
 			}
 			if n := c.leftOut(slices.Index(c.rows.Names(), m.Name), &x); n > 0 {
@@ -139,7 +141,7 @@ func (c succession) partialIndexes() (warnings []*bundle.ScriptError) {
 	return warnings
 }
 
-// warnOfIndex returns the warning about an index that leaves out n rows.
+// warnOfIndex returns the warning about an index or order that leaves out n rows.
 func (c succession) warnOfIndex(m *script.Collection, x *script.Index, n int) *bundle.ScriptError {
 	name, advice := "partial-index", "if it should, first push a version whose convert sets that"
 	if n == c.count(m.Name) {
@@ -150,9 +152,12 @@ func (c succession) warnOfIndex(m *script.Collection, x *script.Index, n int) *b
 	}
 	file, rest, _ := strings.Cut(m.Place, ":")
 	line, _ := strconv.Atoi(strings.Trim(rest, ": "))
-	return c.warn(name, file, line, fmt.Sprintf("the index '%s' leaves out %d of %s of '%s' for lack "+
-		"of %s, so it neither finds nor guards them; %s", x.Name, n, Counted(c.count(m.Name), "row"),
-		m.Name, strings.Join(x.Fields, " or "), advice))
+	kind, reason := "index", strings.Join(x.Fields, " or ")+", so it neither finds nor guards them"
+	if x.Fields == nil {
+		kind, reason = "order", "a number or a string as "+x.Name+", so it does not find them"
+	}
+	return c.warn(name, file, line, fmt.Sprintf("the %s '%s' leaves out %d of %s of '%s' for lack of "+
+		"%s; %s", kind, x.Name, n, Counted(c.count(m.Name), "row"), m.Name, reason, advice))
 }
 
 // leftOut returns the number of rows of a collection that have no entry in an index. It reads all
