@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +13,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
+
+const misplacedOption = "misplaced-option"
 
 // checkCalls judges the arguments of built-in functions, and the responses of routes.
 func (w *flow) checkCalls() {
@@ -29,11 +32,21 @@ func (w *flow) checkCalls() {
 			case "service:call", "service:request":
 				w.checkCommand(c, 2, sortedKeys(w.Internal), c.builtin.ShortName()+
 					": internal has no function '%s'")
+				w.checkDeadline(c)
+			case "map:remove":
+				w.checkBounds(c)
+			case "pairs", "ipairs", "next":
+				w.checkIsTable(claim{f.tree, c.expr, c.name()}, w.argument(c, 0))
 			case "wait":
 				w.checkTopics(c, topics)
 			}
 			w.checkOptions(c)
 			w.checkLibraryCall(c)
+		}
+		for _, node := range f.nodes {
+			if length, ok := node.(*ast.UnaryLenOpExpr); ok {
+				w.checkIsTable(claim{f.tree, length, "#"}, w.valueOf(f, length.Expr))
+			}
 		}
 	}
 	w.checkResponses()
@@ -140,6 +153,67 @@ func (w *flow) usedArguments(c *call) int {
 func (w *flow) checkCommand(c *call, i int, names []string, problem string) {
 	for _, name := range w.commandsOf(c, i).names() {
 		w.choose(claimOf(name, c.in.tree, c.expr), names, undefinedName, problem, name.value.Text())
+	}
+}
+
+// checkDeadline looks for the option within in an argument of call or request that takes none.
+func (w *flow) checkDeadline(c *call) {
+	first, form := 3, `call(body, { command = "name", within = ms })`
+	if c.name() == "service:request" {
+		first, form = 2, `request({ within = ms, ... }, "name")`
+	}
+	for i := first; i < len(c.args); i++ {
+		table, ok := c.in.valueOf(c.args[i]).(*ast.TableExpr)
+		switch claim := (claim{c.in.tree, c.args[i], "misplaced"}); {
+		case !ok:
+		case i == 2:
+			w.reject(claim, misplacedOption, "request fails with a table as its command; write %s", form)
+		case len(table.Fields) == 1 && fieldOf(table, "within") != nil:
+			w.reject(claim, misplacedOption, "this table is an argument of the internal command, and "+
+				"sets no deadline; write %s", form)
+		}
+	}
+}
+
+// checkBounds looks for a bound or prefix of remove that is a result of tonumber which the script
+// has not looked at.
+func (w *flow) checkBounds(c *call) {
+	judge := func(option string, e ast.Expr) {
+		var source any = e
+		if v := c.in.variableOf(e); v != nil && len(v.uses) == 1 {
+			source = c.in.valueOf(e)
+		}
+		if c.in.callOf(source, "tonumber") != nil {
+			w.reject(claim{c.in.tree, e, option}, "nil-bound", "tonumber returns nil for text that is no "+
+				"number, and remove then deletes as if it had no %s; write tonumber(text) or "+
+				`fail("bad_arguments")`, option)
+		}
+	}
+	options := c.in.valueOf(c.arg(1))
+	judge("from", fieldOf(options, "from"))
+	judge("to", fieldOf(options, "to"))
+	if prefix, ok := c.in.valueOf(fieldOf(options, "prefix")).(*ast.TableExpr); ok {
+		for _, field := range prefix.Fields {
+			judge("such value in prefix", field.Value)
+		}
+	}
+	judge("prefix", fieldOf(options, "prefix"))
+}
+
+// checkIsTable looks for a collection as the operand of what claim names, which needs a table.
+func (w *flow) checkIsTable(claim claim, operands facts) {
+	for _, f := range operands {
+		o := f.value.Object()
+		if _, ok := w.vm.Collection(f.value); !ok || o == nil {
+			w.accept(claim)
+			continue
+		}
+		hint := o.Hints.Pairs
+		if claim.name == "#" {
+			hint = o.Hints.Length
+		}
+		w.reject(claim, "not-a-table", "%s fails on %s, which is not a table; %s", claim.name, o.Name,
+			cmp.Or(hint, "use its methods"))
 	}
 }
 
