@@ -191,6 +191,38 @@ func TestBoundOfATypeThatNoRowHasIsReported(t *testing.T) {
 	}
 }
 
+func TestRemoveWarnsOfRowsOfAnotherTypeThanItsBound(t *testing.T) {
+	for options, want := range map[string]string{
+		`to = "1"`:                             "20 x.lua:5 key-type",
+		`to = "z", reverse = true, limit = 2`:  "2 x.lua:5 key-type",
+		`from = 20`:                            "2 x.lua:5 key-type",
+		`from = 20, reverse = true, limit = 1`: "1 x.lua:5 key-type",
+		`to = "z", reverse = true, limit = 1`:  "1",
+		`from = 20, limit = 1`:                 "1",
+		`from = 20, to = 1000`:                 "1",
+		`from = ""`:                            "1",
+		`to = 3`:                               "3",
+		`from = 20, open = "from", skip = 1`:   "0",
+	} {
+		for _, language := range []uint32{9, 10} {
+			w := newSelections(t, language, `m:set("meta", 1) return m:remove { `+options+` }`)
+			got := w.outcome(w.apply(EncodeCall("run")))
+			if got = strings.Join(append([]string{got}, w.lines...), " "); got != want {
+				t.Errorf("%s in language %d: got %s, want %s", options, language, got, want)
+			}
+		}
+	}
+}
+
+func TestLimitThatIsTextIsCalledAString(t *testing.T) {
+	for language, want := range map[uint32]string{9: "not 0", 10: `not the string "0"`} {
+		w := newSelections(t, language, `return select(2, pcall(m.keys, m, { limit = "0" }))`)
+		if got := w.outcome(w.apply(EncodeCall("run"))); !strings.HasSuffix(got, "from 0 on, "+want) {
+			t.Errorf("language %d: got %s, want %s", language, got, want)
+		}
+	}
+}
+
 // A node that has seen a type in an order, and one without a printer, must fail alike.
 func TestRemoveFailsWhateverANodeHasSeen(t *testing.T) {
 	const statement = `if ... then m:set("a", 1) m:count { to = "b" } m:delete("a") return end

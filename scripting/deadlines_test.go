@@ -147,4 +147,18 @@ func TestWithinIsChecked(t *testing.T) {
 		l.wantNoTrace(encode(t, "request", "a", within), "error: hurried.lua:6: request: within must be")
 	}
 	l.wantNoTrace(encode(t, "misspell"), "error: hurried.lua:9: call has no option 'witin'")
+	l.wantNoTrace(encode(t, "call", "a", "5"), "error: hurried.lua:5: call: within must be a "+
+		`positive number of milliseconds, at most 366 days, not the string "5"`)
+}
+
+func TestRequestSaysWhereWithinBelongs(t *testing.T) {
+	src := Source{Name: "x.lua", Text: []byte(`local bank = service("bank")
+return { name = "x", version = 1, internal = { done = function(answer) end },
+  commands = { pay = function() bank:request({}, { command = "done", within = 5 }) end } }`)}
+	for language, want := range map[uint32]string{
+		9:  "internal has no function 'table'",
+		10: "the command must be a name, not a table; write request({ within",
+	} {
+		installedIn(t, src, language).wantNoTrace(encode(t, "pay"), "error: x.lua:3: request: "+want)
+	}
 }

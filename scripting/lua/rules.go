@@ -134,6 +134,7 @@ type Rules struct {
 
 	// TypedBounds makes the method remove of maps fail for a bound or prefix of a type that no row
 	// has there. Otherwise it deletes all rows or none.
+	// The error for a limit or a deadline that is a string says so.
 	TypedBounds bool
 
 	// KeptJSON keeps an empty object one in rows, timers and events, lets the declared type of a

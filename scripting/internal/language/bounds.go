@@ -101,15 +101,8 @@ func typeBit(b bound) uint16 {
 // rows, if there are any. Scripts write false for "none" in a field of any type, so that differs
 // only from its own text.
 func (s *interpreter) otherTypes(o state.Order, b bound) (others string, hasOwn bool) {
-	// has reports whether a key continues with so many bytes of a rank. The key of a row begins with
-	// the same byte as a rank of its type.
 	has := func(t value.Token, bytes int) bool {
-		key, _ := state.RankField(append(s.suspicions.key[:0], b.prefix...), t)
-		key, v := key[:len(b.prefix)+bytes], state.Unrecorded(s.View)
-		lo, _ := v.Place(o, script.Text(key))
-		key[len(key)-1]++
-		hi, _ := v.Place(o, script.Text(key))
-		s.suspicions.key = key
+		lo, hi := s.ranksLike(o, b.prefix, t, bytes)
 		return lo < hi
 	}
 	isBooleanText := b.v.IsString() && (b.v.Text() == "true" || b.v.Text() == "false")
@@ -125,4 +118,41 @@ func (s *interpreter) otherTypes(o state.Order, b bound) (others string, hasOwn 
 		return "booleans", false
 	}
 	return "", false
+}
+
+// ranksLike returns the range of the keys that continue a prefix with so many bytes of the rank of
+// t. The key of a row begins with the same byte as a rank of its type.
+func (s *interpreter) ranksLike(
+	o state.Order, prefix string, t value.Token, bytes int,
+) (lo, hi int) {
+	key, _ := state.RankField(append(s.suspicions.key[:0], prefix...), t)
+	key, v := key[:len(prefix)+bytes], state.Unrecorded(s.View)
+	lo, _ = v.Place(o, script.Text(key))
+	key[len(key)-1]++
+	hi, _ = v.Place(o, script.Text(key))
+	s.suspicions.key = key
+	return lo, hi
+}
+
+// checkRemoved warns if remove is about to delete rows of another type than that of its only bound.
+// It does not fail, since a script may mean that: numbers sort before all strings.
+func (s *interpreter) checkRemoved(f *lua.Frame, c *choice, from, to lua.Value) {
+	if s.Printer == nil || c.n == 0 || from.IsNil() == to.IsNil() {
+		return
+	}
+	option, v, first := "from", from, c.at
+	if from.IsNil() {
+		option, v = "to", to
+	}
+	if c.back {
+		first -= c.n - 1
+	}
+	lo, hi := s.ranksLike(c.order, c.prefix, value.Token{Kind: fieldToken(v).Kind}, 1)
+	if own := max(0, min(hi, first+c.n)-max(lo, first)); own < c.n {
+		s.suspicions.warn(s, "key-type", f.Where(), func() string {
+			return fmt.Sprintf("remove: %s has a %s, but %d of the rows that it deletes from '%s' have "+
+				"another type there; convert it, or give both from and to", option, v.TypeName(),
+				c.n-own, s.Collections[c.order.Number].Name)
+		})
+	}
 }

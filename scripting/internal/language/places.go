@@ -3,6 +3,7 @@ package language
 import (
 	"math"
 	"slices"
+	"strconv"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
@@ -88,6 +89,9 @@ func (s *interpreter) choiceOf(f *lua.Frame, number int, t *lua.Table, method st
 	c.at = lo + skip
 	if c.back {
 		c.at = hi - 1 - skip
+	}
+	if method == "remove" {
+		s.checkRemoved(f, &c, t.Field("from"), t.Field("to"))
 	}
 	if method == "page" && c.more { // its cursor says that there is a further row
 		c.visit.StopAfter(skip+c.n+1, lo, hi, c.back)
@@ -185,9 +189,18 @@ func (s *interpreter) amount(f *lua.Frame, t *lua.Table, method, name string, wi
 	}
 	n, ok := value.Integer(v.Float())
 	if !v.IsNumber() || !ok || n < 0 {
-		f.Raisef("%s: %s must be an integer from 0 on, not %s", method, name, shownValue(v))
+		f.Raisef("%s: %s must be an integer from 0 on, not %s", method, name, s.shownAmount(v))
 	}
 	return int(n)
+}
+
+// shownAmount is shownValue for what should be a number, and may be its digits.
+func (s *interpreter) shownAmount(v lua.Value) string {
+	shown := shownValue(v)
+	if _, err := strconv.ParseFloat(shown, 64); err == nil && v.IsString() && s.Rules.TypedBounds {
+		return `the string "` + shown + `"`
+	}
+	return shown
 }
 
 // each calls do with the rows of a choice, for as long as it returns true.

@@ -79,7 +79,7 @@ func (s *interpreter) setDeadline(
 	}
 	if !within.IsNumber() || !(within.Float() > 0 && within.Float() <= maxWithin) {
 		f.Raisef("%s: within must be a positive number of milliseconds, at most 366 days, not %s",
-			method, shownValue(within))
+			method, s.shownAmount(within))
 	}
 	f.Charge(deadlineSteps, 128)
 	c.Deadline = c.Time + int64(math.Ceil(within.Float()))
@@ -157,6 +157,9 @@ func (s *interpreter) callbackOf(
 		name = command.Text()
 	}
 	switch signature, ok := s.Internal[name]; {
+	case s.Rules.Deadlines && method == "request" && command.Kind() == lua.KindTable:
+		f.Raisef(`request: the command must be a name, not a table; write ` +
+			`request({ within = ms, ... }, "name")`)
 	case !ok:
 		f.Raisef("%s: internal has no function '%s'; clients could forge the answer for a command",
 			method, shownValue(command))
