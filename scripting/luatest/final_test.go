@@ -33,6 +33,17 @@ func outcomeOfTest(ended, fields, body string) (outcome string) {
 	return outcome
 }
 
+func TestWarningAdvisesADeadlineOnlyWithoutOne(t *testing.T) {
+	for within, want := range map[string]string{
+		"nil": "Give the call a deadline with within", "5000": "Let the call time out with t.advance",
+	} {
+		got := outcomeOfTest("", "", `t.call("request", `+within+`) t.answer(t.calls()[1], 500)`)
+		if want += ", or list 500 in final, both in [service.bank]"; !strings.Contains(got, want) {
+			t.Errorf("within = %s: got %s, want %s", within, got, want)
+		}
+	}
+}
+
 func TestAnswerThatNoNodeGivesIsReported(t *testing.T) {
 	const final = "final = { bank = { 409 } },"
 	for _, c := range []struct{ fields, command, answer, want string }{
