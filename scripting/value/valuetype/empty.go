@@ -74,10 +74,18 @@ func (t *Type) emptyForms() (isList, isObject bool) {
 		isAny := part.is("any") || part.is("table")
 		hasIndexes := part.kind == dictionary &&
 			part.partFor(value.Token{Kind: value.Number, Number: 1}) >= 0
-		isList = isList || isAny || hasIndexes || part.kind == array
-		isObject = isObject || isAny || part.kind == dictionary || part.kind == record
+		hasNames := part.kind == dictionary &&
+			slices.ContainsFunc(part.parts[0].Resolved(), (*Type).mayBeName)
+		isList = isList || isAny || hasIndexes || part.kind == array ||
+			part.kind == dictionary && !hasNames
+		isObject = isObject || isAny || hasNames || part.kind == record
 	}
 	return isList, isObject
+}
+
+// mayBeName reports whether a key of a resolved type may be the name of an object's member.
+func (t *Type) mayBeName() bool {
+	return t.kind != constant && !t.is("integer") && !t.is("number")
 }
 
 // tableAt returns the alternative that describes the table which r reads next: the only one for

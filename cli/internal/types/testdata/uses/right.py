@@ -29,6 +29,7 @@ answer = a.client_(tree, table, counts={"a": 1}, list=["a"])
 assert answer["ok"] is True and answer["tags"]["a"] == 3
 assert a.async_({7: "x"}, by_level={"low": [{"n": 1}]}) == {7: "x"}
 assert a.async_({1: "x"}, matrix=[[1, "a"]]) == ["x"]
+assert a.async_({}) == []
 
 assert a.query_put_("r", read_="stale")["read"] == "r"
 with a.follow_put_("f") as results:

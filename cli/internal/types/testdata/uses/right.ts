@@ -25,6 +25,7 @@ export async function main(url: string): Promise<void> {
   const byId = await a.async({ by_id: new Map([[7, "x"]]), by_level: { low: [{ n: 1 }] } });
   same(byId instanceof Map && byId.get(7), "x");
   same(await a.async({ by_id: new Map([[1, "x"]]), matrix: [[1, "a"]] }), ["x"]);
+  same(await a.async({ by_id: new Map() }), []);
 
   same((await a.queryPut_({ read: "r" }, { read: "stale" })).read, "r");
   for await (const result of a.followPut_({ read: "f" })) {
