@@ -192,6 +192,8 @@ func TestEachCallOfABatchHasItsOwnAnswer(t *testing.T) {
 			{`{"query":"get","command":"add"}`, "400 malformed refused"},
 			{`{"query":"get","read":"fast"}`, "400 malformed refused"},
 			{`{"command":"@push"}`, "400 malformed refused"},
+			{`{"command":"@withdraw"}`, "400 malformed refused"},
+			{`{"query":"@withdraw"}`, "400 malformed refused"},
 			{`{"command":"add","seq":0}`, "400 malformed refused"},
 			{`{"command":7}`, "400 malformed refused"},
 			{`{"command":"add","args":7}`, "400 malformed refused"},
@@ -260,6 +262,18 @@ func TestSessionAppliesEachCommandOnce(t *testing.T) {
 			}
 		}
 		b.expect("410 session_expired unknown", s, add(1))
+	})
+}
+
+func TestWithdrawalUsesUpASeqOrReturnsItsResult(t *testing.T) {
+	withJobs(t, func(b batcher, _ *faulty) {
+		s, _ := b.open()
+		b.expect("1", s, add(1))
+		b.expect("1", s, `{"command":"@withdraw","seq":1}`)
+		b.expect("400 malformed refused", s, `{"command":"@withdraw","seq":2,"args":[1]}`)
+		b.expect("422 withdrawn refused", s, `{"command":"@withdraw","seq":2}`)
+		b.expect("422 withdrawn refused", s, add(2))
+		b.expect("1", getA)
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/msgpack"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -188,6 +189,9 @@ func (l *line) read(data []byte, kinds []lineKind) error {
 	if l.number != 0 && l.options.Key != "" {
 		return api.Malformed("a command has a seq or a key, not both")
 	}
+	if l.kind == commandLine && l.name == reserved.Withdraw && (l.number == 0 || len(members) > 1) {
+		return api.Malformed("%s takes a seq and nothing else", l.name)
+	}
 	return nil
 }
 
@@ -202,7 +206,7 @@ func (l *line) setName(data []byte) error {
 		return nil
 	case l.name == "":
 		return api.Malformed("%s must not be empty", l.kind)
-	case l.name[0] == '@':
+	case l.name[0] == '@' && (l.name != reserved.Withdraw || l.kind != commandLine):
 		return api.Malformed("%s is a reserved call", l.name)
 	}
 	return nil
