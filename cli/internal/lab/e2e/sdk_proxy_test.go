@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log"
@@ -231,6 +232,71 @@ func TestSDKRepeatsAnUnknownCommandThatWaits(t *testing.T) {
 			d.want(take, "7")
 		}
 	})
+}
+
+func TestSDKTakesTheKeyOfAnUnknownOnlyForItsCommand(t *testing.T) {
+	a := startApp(t, programs, 1)
+	echo := func(value string) task { return a.task("call", "echo", json.RawMessage(value)) }
+	const first = `{"a":[2.0,-0.0,0.1,true,null],"é😀":{"x":"1","y":1e300},"@b":""}`
+	const same = `{"@b":"","é😀":{"y":1E+300,"x":"1"},"a":[2,0,0.1,true,null]}`
+	liar := newRelay(t, answering(502, ""), a.urls...).URL
+	var keys []string
+	eachClient(t, func(t *testing.T, client string) {
+		lost := echo(first).at(liar).using("timeout", 0)
+		keys = append(keys, newDriver(t, client).want(lost, "Unknown"))
+	})
+	eachClient(t, func(t *testing.T, client string) {
+		d := newDriver(t, client)
+		for _, key := range keys {
+			d.want(a.task("call", "add", json.RawMessage(first)).with("key", key), "Refused key_reused")
+			d.want(echo(strings.Replace(first, `"1"`, "1", 1)).with("key", key), "Refused key_reused")
+			if got := d.start(echo(same).with("key", key)).next(); !strings.Contains(got, `"x":"1"`) {
+				t.Errorf("got %s, want the first result", got)
+			}
+			d.expect(".")
+		}
+	})
+}
+
+// limitBodies starts a proxy that answers 413 to a body over a limit. If it passes, a node has got
+// the request all the same.
+func limitBodies(t *testing.T, node string, limit int, passes bool) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		if len(body) <= limit {
+			passTo(node).ServeHTTP(w, r)
+			return
+		}
+		if passes {
+			passTo(node).ServeHTTP(httptest.NewRecorder(), r)
+		}
+		http.Error(w, "<h1>413 Request Entity Too Large</h1>", http.StatusRequestEntityTooLarge)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestSDKMeetsTheLimitOfAProxy(t *testing.T) {
+	a := startApp(t, programs, 1)
+	strict, liar := limitBodies(t, a.urls[0], 250, false), limitBodies(t, a.urls[0], 250, true)
+	check := func(t *testing.T, client string, token any) {
+		d := newDriver(t, client)
+		want := func(k task, line string) { t.Helper(); d.want(k.using("token", token), line) }
+		name := fmt.Sprint(client, token != nil)
+		long := name + strings.Repeat("x", 235)
+		want(a.add(long).at(strict), "Refused too_large")
+		want(a.count(long).at(strict), "Refused too_large")
+		want(a.add(long).at(strict).with("key", name), "Unknown too_large")
+		want(a.count(long), "0")
+		want(a.add(long).at(liar), "1")
+		want(a.task("call", "add", long, "no number").at(liar), "Refused bad_arguments")
+		want(a.crowd(name, 32, 2).at(strict), "64")
+		want(a.count(name), "64")
+	}
+	eachClient(t, func(t *testing.T, client string) { check(t, client, nil) })
+	token := a.enableAccess(t, "ann")["ann"]
+	eachClient(t, func(t *testing.T, client string) { check(t, client, token) })
 }
 
 func TestSDKWaitsAsLongAsItIsTold(t *testing.T) {

@@ -42,6 +42,8 @@ export class Problem {
   wait: number | undefined;
   /** The request can be repeated at once, as version 0.5 takes it. */
   lacksRoute = false;
+  /** The number of calls in the request that has failed. */
+  calls = 1;
   jitter = 0.5 + 0.5 * Math.random();
 
   /** status is 0 if it is not that of a node. */
@@ -60,6 +62,11 @@ export class Problem {
   get isTransient(): boolean {
     if (this.status === 500) return this.error === "error";
     return TRANSIENT_STATUSES.includes(this.status);
+  }
+
+  /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
+  get isOversize(): boolean {
+    return this.status === 413 && this.outcome === "unknown";
   }
 
   /** Returns the seconds until the next attempt. Those who have failed together return so. */
@@ -97,9 +104,13 @@ export async function problemOf(reply: Reply): Promise<Problem> {
   const { url, status, headers } = reply;
   const body = status >= 400 ? errorIn(await reply.text(), status) : undefined;
   const retryAfter = Number(/^\d{1,9}$/.exec(headers.get("Retry-After") ?? "") ?? 0);
+  if (status === 413 && body?.error !== "too_large") {
+    const message = `${url}: the request is too large for a proxy; raise its limit, which is ` +
+      "client_max_body_size in nginx";
+    return new Problem("too_large", message, "unknown", status);
+  }
   if (!body) {
-    const message = `${url}: a proxy has answered ${status}`;
-    const problem = new Problem("no_answer", message, "unknown", status === 413 ? status : 0);
+    const problem = new Problem("no_answer", `${url}: a proxy has answered ${status}`, "unknown");
     return problem.with({ retryAfter, lacksRoute: [403, 404, 405].includes(status) });
   }
   const isProven = headers.has("X-Request-Id") && !headers.has("Raft-Index") &&

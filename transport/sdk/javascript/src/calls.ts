@@ -1,12 +1,13 @@
 // The rules of a call: when it is repeated, and what its failure says about its outcome.
 
 import { type Answer, CANCELLED, Problem } from "./answers.js";
+import { digestOf } from "./digest.js";
 import type { Dispatcher } from "./dispatch.js";
 import { Refused, Unknown } from "./errors.js";
 import type { Reading } from "./nodes.js";
-import type { Args, CallOptions, Settings } from "./options.js";
+import { type Args, type CallOptions, type Settings, checkOptions } from "./options.js";
 import { now, sleep } from "./platform.js";
-import { OWN_KEY, keyOf, ticketIn } from "./sessions.js";
+import { OWN_KEY, SESSION_KEY, keyOf, ticketIn } from "./sessions.js";
 import type { Tokens } from "./tokens.js";
 import { encodeArgs } from "./values.js";
 import { Call } from "./wire.js";
@@ -15,6 +16,8 @@ const MAX_ARGS_BYTES = 15 << 20; // fits into the largest body
 const MAX_WAIT_SECONDS = 3600;
 const MAX_UNKNOWN_KEYS = 4096;
 const HASTY_SECONDS = 0.25; // a shorter round of a waiting command delays the next
+
+const CALL_OPTIONS = ["key", "wait", "signal"];
 
 type Signal = AbortSignal | undefined;
 
@@ -36,10 +39,14 @@ export class Calls {
     return answer.value;
   }
 
-  async command(name: string, args: Args, options: CallOptions): Promise<unknown> {
-    if (typeof options !== "object") throw new TypeError("pass a key as { key }");
-    const { wait = 0, signal } = options;
-    const key = options.key ?? undefined;
+  async command(name: string, args: Args, options?: CallOptions): Promise<unknown> {
+    if (options !== undefined) {
+      if (typeof options !== "object") throw new TypeError("pass a key as { key }");
+      checkOptions("call", options, CALL_OPTIONS);
+    }
+    const wait = options?.wait ?? 0;
+    const signal = options?.signal;
+    const key = options?.key ?? undefined;
     if (!(wait >= 0 && wait <= MAX_WAIT_SECONDS)) {
       throw new TypeError(`wait must be 0 to ${MAX_WAIT_SECONDS} seconds, got ${wait}`);
     }
@@ -92,10 +99,13 @@ export class Calls {
       if (!(got instanceof Problem) || isRefusal(call, got)) {
         const waits = got instanceof Problem && got.wait !== undefined;
         call.mayBeApplied &&= waits && call.key !== undefined; // waiting leaves a key free
+        const isWithdrawn = got instanceof Problem && got.error === "withdrawn";
+        const answer = (isWithdrawn && call.obstacle) || got;
         call.settle();
-        return got;
+        return answer;
       }
       const problem = note(call, got);
+      if (problem.isOversize && shrink(call, problem)) continue;
       if (problem.lacksRoute || (problem.status === 401 && mayRenew)) {
         mayRenew &&= problem.lacksRoute;
         continue;
@@ -116,7 +126,7 @@ export class Calls {
 
   /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */
   private errorOf(call: Call, problem: Problem, signal: Signal): unknown {
-    const key = call.ticket ? keyOf(call.ticket) : call.key;
+    const key = call.ticket ? keyOf(call.ticket, digestOf(call.name, call.args)) : call.key;
     if (!call.mayBeApplied) return signal?.aborted ? signal.reason : new Refused(problem, key);
     if (call.key !== undefined) this.unknownKeys.add(call.key);
     for (const oldest of this.unknownKeys) {
@@ -140,8 +150,22 @@ function setKey(call: Call, key: string): void {
     throw new TypeError(`a key is 1 to 255 ASCII characters without spaces, got "${key}"`);
   }
   call.ticket = ticketIn(key);
+  const own = call.ticket && keyOf(call.ticket, digestOf(call.name, call.args));
+  if (key.startsWith(SESSION_KEY) && key !== own) {
+    const message = "the key is that of another command or other arguments, which may have " +
+      "been applied; repeat that call as it was";
+    throw new Refused({ error: "key_reused", message }, key);
+  }
   call.key = call.ticket ? undefined : key;
   call.mayBeApplied = key.startsWith(OWN_KEY);
+}
+
+/** Makes the next request of a call smaller than one that was too large, if that is possible. */
+function shrink(call: Call, problem: Problem): boolean {
+  if (problem.calls > 1) call.maxBatch = problem.calls >> 1;
+  else if (call.ticket && !call.obstacle) call.obstacle = problem;
+  else return false;
+  return true;
 }
 
 /** Records what an attempt without a final answer may have done. */

@@ -3,13 +3,18 @@ import { Dispatcher } from "./dispatch.js";
 import { Hub, Subscription } from "./hub.js";
 import { Nodes, type Reading, baseUrl, checkedName, duration } from "./nodes.js";
 import type { Args, CallOptions, ClientOptions, FollowOptions, PageOptions } from "./options.js";
-import type { QueryOptions, Token, WatchOptions } from "./options.js";
+import { type QueryOptions, type Token, type WatchOptions, checkOptions } from "./options.js";
 import type { Change, Event, Lost, Source, Stream } from "./streams.js";
 import { streamOf } from "./streams.js";
 import { Tokens } from "./tokens.js";
 import { encodeArgs } from "./values.js";
 
 const READ_LEVELS = ["linearizable", "lease", "bounded", "stale"];
+const CLIENT_OPTIONS = ["token", "machine", "attempt", "timeout", "silence", "fetch"];
+const QUERY_OPTIONS = ["read", "maxStale", "atLeast", "signal"];
+const PAGE_OPTIONS = ["cursor", "after", ...QUERY_OPTIONS];
+const FOLLOW_OPTIONS = ["read", "signal", "onStatus"];
+const WATCH_OPTIONS = ["after", "signal", "onStatus"];
 
 /** Calls a machine at any of its nodes or gateways. */
 export class Client {
@@ -25,8 +30,9 @@ export class Client {
   private readonly source: Source;
 
   /** Connects to nothing yet. */
-  constructor(urls: string | readonly string[], options: ClientOptions = {}) {
-    const list = typeof urls === "string" ? [urls] : urls;
+  constructor(urls: string | URL | readonly (string | URL)[], options: ClientOptions = {}) {
+    checkOptions("Client", options, CLIENT_OPTIONS);
+    const list: unknown[] = Array.isArray(urls) ? urls : [urls];
     this.urls = list.map((url) => baseUrl(url, options.machine));
     this.token = options.token;
     this.attempt = options.attempt ?? 5;
@@ -48,13 +54,15 @@ export class Client {
   }
 
   /** Runs a command at most once, and resolves to its result, or throws `Refused` or `Unknown`. */
-  call<T = any>(name: string, args: Args = [], options: CallOptions = {}): Promise<T> {
+  call<T = any>(name: string, args: Args = [], options?: CallOptions): Promise<T> {
     return this.calls.command(name, args, options) as Promise<T>;
   }
 
   /** Resolves to the result of a query, or throws `Refused`. */
-  async query<T = any>(name: string, args: Args = [], options: QueryOptions = {}): Promise<T> {
-    return (await this.calls.query(name, args, options.signal, readingOf(options))) as T;
+  async query<T = any>(name: string, args: Args = [], options?: QueryOptions): Promise<T> {
+    if (options) checkOptions("query", options, QUERY_OPTIONS);
+    const reading = options ? readingOf(options) : undefined;
+    return (await this.calls.query(name, args, options?.signal, reading)) as T;
   }
 
   /** Yields the results of a query, and passes the field `cursor` of each as the next `after`. */
@@ -63,10 +71,11 @@ export class Client {
     args: object = {},
     options: PageOptions = {},
   ): AsyncGenerator<T, void, undefined> {
-    const { cursor = "cursor", after = "after" } = options;
+    checkOptions("pages", options, PAGE_OPTIONS);
+    const { cursor = "cursor", after = "after", ...ofQuery } = options;
     if (Array.isArray(args)) throw new TypeError("pages takes its arguments by name");
     for (let next: Record<string, unknown> = { ...args }; ; ) {
-      const page = await this.query<Record<string, unknown> | null>(name, next, options);
+      const page = await this.query<Record<string, unknown> | null>(name, next, ofQuery);
       if (typeof page !== "object" || (Array.isArray(page) && page.length > 0)) {
         throw new TypeError(`a page must be an object with the field ${cursor}`);
       }
@@ -82,6 +91,7 @@ export class Client {
 
   /** Yields the result of a query, and then the newest one whenever it has changed. */
   follow<T = any>(name: string, args: Args = [], options: FollowOptions = {}): Stream<T> {
+    checkOptions("follow", options, FOLLOW_OPTIONS);
     const reading = readingOf({ read: options.read });
     const s = new Subscription("follow", checkedName(name), encodeArgs(args), reading, undefined);
     return streamOf(this.source, s, options);
@@ -117,9 +127,12 @@ function readingOf({ read, maxStale, atLeast }: QueryOptions): Reading | undefin
 }
 
 function watchOf(kind: "watch" | "watch_keys", name: string, options: WatchOptions): Subscription {
+  checkOptions(kind === "watch" ? kind : "watchKeys", options, WATCH_OPTIONS);
   const after = options.after ?? undefined;
   if (after !== undefined && (typeof after !== "string" || !/^[\w.]+$/.test(after))) {
     throw new TypeError(`after must be the id of an event, got ${JSON.stringify(after)}`);
   }
-  return new Subscription(kind, name, undefined, undefined, after);
+  // To a node, a bare index is the position before the events of that entry.
+  const from = after && /^\d+$/.test(after) ? String(BigInt(after) + BigInt(1)) : after;
+  return new Subscription(kind, name, undefined, undefined, from);
 }

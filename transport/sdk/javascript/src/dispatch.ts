@@ -152,7 +152,7 @@ export class Dispatcher {
         problem = problem.with({ status: 0, lacksRoute: false }); // its session needs a newer node
       }
       const isFaulty = problem.isTransient || problem.outcome === "unknown";
-      if (isFaulty && !problem.lacksRoute) this.nodes.leave(node);
+      if (isFaulty && !problem.lacksRoute && !problem.isOversize) this.nodes.leave(node);
       for (const attempt of unanswered) answer(attempt, problem);
     }
     lane.flights.delete(flight);
@@ -227,12 +227,13 @@ function hasSlot(lane: Lane): boolean {
 }
 
 function take(lane: Lane): Attempt[] {
-  const most = lane.isSingle ? 1 : MAX_BATCH_CALLS;
+  let most = lane.isSingle ? 1 : MAX_BATCH_CALLS;
   let count = 0;
   let length = 0;
   for (const { call } of lane.queue) {
     length += call.name.length + call.args.length + (call.key?.length ?? 0) + CALL_LENGTH;
-    if (count === most || (count > 0 && length > MAX_BATCH_LENGTH)) break;
+    most = Math.min(most, call.maxBatch);
+    if (count >= most || (count > 0 && length > MAX_BATCH_LENGTH)) break;
     count++;
   }
   return lane.queue.splice(0, count).filter((attempt) => !attempt.isAnswered);

@@ -23,3 +23,15 @@ export class Unknown extends TidelockError {
   override readonly name = "Unknown";
   declare readonly key: string;
 }
+
+// A process may load the package twice, by import and by require. Both copies use the same marks.
+for (const [name, type] of Object.entries({ TidelockError, Refused, Unknown })) {
+  const mark = Symbol.for(`tidelock.${name}`);
+  Object.defineProperty(type.prototype, mark, { value: true });
+  Object.defineProperty(type, Symbol.hasInstance, {
+    value(this: unknown, v: unknown): boolean {
+      if (this === type) return mark in Object(v);
+      return Function.prototype[Symbol.hasInstance].call(this, v); // the caller's own subclass
+    },
+  });
+}

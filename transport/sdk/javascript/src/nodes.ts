@@ -125,13 +125,28 @@ export class Nodes {
 }
 
 /** Returns the URL below which a machine is served. On a page, url may be relative. */
-export function baseUrl(url: string, machine: string | undefined): string {
-  const isRelative = typeof location !== "undefined" && !/^[\w.-]+:/.test(url);
-  if (!isRelative && !/^https?:\/\/[^/]/i.test(url)) {
-    throw new TypeError(`a URL has the form http://HOST:PORT or https://HOST:PORT, got "${url}"`);
+export function baseUrl(given: unknown, machine: string | undefined): string {
+  const url = given instanceof URL ? given.href : given;
+  if (typeof url !== "string") {
+    throw new TypeError(`a client needs a URL or an array of URLs, got ${typeof url}`);
   }
+  const isRelative = typeof location !== "undefined" && !/^[\w.-]+:/.test(url);
+  const fault = faultOf(url, isRelative);
+  if (fault) throw new TypeError(`${fault}, got "${url.replace(/^(\w+:\/\/)?[^]*@/, "$1***@")}"`);
   const path = machine === undefined ? "/v1" : `/v1/machines/${segment(machine)}`;
   return url.replace(/\/$/, "") + path;
+}
+
+function faultOf(url: string, isRelative: boolean): string | undefined {
+  if (/^(\w+:)?\/\/[^/]*@/.test(url)) return "a URL takes no user or password; pass a token";
+  if (/^\w+:\/\/[^/]*,|,\s*https?:/i.test(url)) return "pass several URLs as an array";
+  if (isRelative) return undefined;
+  const form = "a URL has the form http://HOST:PORT or https://HOST:PORT";
+  try {
+    return /^https?:\/\/[^/]/i.test(url) && new URL(url).host ? undefined : form;
+  } catch {
+    return form;
+  }
 }
 
 /** Returns the name of a function or a machine as a part of a path. */

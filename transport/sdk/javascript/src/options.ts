@@ -70,3 +70,13 @@ export interface Settings {
   readonly timeout: number;
   readonly silence: number;
 }
+
+/** @internal Throws a TypeError for an unknown option: a misspelt key would protect nothing. */
+export function checkOptions(of: string, options: unknown, valid: readonly string[]): void {
+  if (typeof options !== "object") throw new TypeError(`the options of ${of} must be an object`);
+  for (const name in options) {
+    if (!valid.includes(name) && (options as Record<string, unknown>)[name] !== undefined) {
+      throw new TypeError(`${of} has no option ${name}; its options are ${valid.join(", ")}`);
+    }
+  }
+}

@@ -7,6 +7,7 @@ import { now } from "./platform.js";
  * repeats a command that may have been applied. Both packages use the same forms.
  */
 export const OWN_KEY = "tidelock:";
+export const SESSION_KEY = `${OWN_KEY}session:`;
 
 /** The place of a command in a session. */
 export interface Ticket {
@@ -56,11 +57,12 @@ export class Session {
   }
 }
 
-export const keyOf = ({ session, seq }: Ticket): string =>
-  `${OWN_KEY}session:${session.name}:${seq}`;
+/** The cluster does not compare the commands of a ticket, so its key has their digest. */
+export const keyOf = ({ session, seq }: Ticket, digest: string): string =>
+  `${SESSION_KEY}${session.name}:${seq}:${digest}`;
 
 /** Reads what keyOf returns. Its session confirms nothing, and takes no new commands. */
 export function ticketIn(key: string): Ticket | undefined {
-  const [, name, seq] = new RegExp(`^${OWN_KEY}session:([^:]+):(\\d{1,15})$`).exec(key) ?? [];
+  const [, name, seq] = new RegExp(`^${SESSION_KEY}([^:]+):(\\d{1,15}):\\w+$`).exec(key) ?? [];
   return name ? { session: new Session(name), seq: Number(seq) } : undefined;
 }

@@ -20,6 +20,10 @@ export class Call {
   /** Undefined if it does not wait. */
   waitUntil: number | undefined;
   mayBeApplied = false;
+  /** The most calls that may be in its request. */
+  maxBatch = Infinity;
+  /** Why it cannot be sent. A withdrawal then uses up its ticket, or gets its first result. */
+  obstacle: Problem | undefined;
   private readonly head: string;
 
   constructor(
@@ -37,6 +41,7 @@ export class Call {
   }
 
   line(): string {
+    if (this.ticket && this.obstacle) return `{"command":"@withdraw","seq":${this.ticket.seq}}`;
     let text = this.head + this.args;
     if (this.ticket) text += `,"seq":${this.ticket.seq}`;
     if (this.key !== undefined) text += `,"key":${quote(this.key)}`;
@@ -48,7 +53,7 @@ export class Call {
   /** Records that nobody will ask for its result again. */
   settle(): void {
     this.ticket?.session.settle(this.ticket.seq);
-    this.ticket = undefined;
+    this.ticket = this.obstacle = undefined;
   }
 }
 
@@ -92,7 +97,7 @@ export class Exchange {
     return this.node.send(request, this.signal, async (reply) => {
       const isBatch = reply.headers.get("Content-Type")?.startsWith("application/x-ndjson");
       if (reply.status !== 200 || !isBatch) {
-        const problem = await problemOf(reply);
+        const problem = (await problemOf(reply)).with({ calls: calls.length });
         const isOfBatch = OF_BATCHES.includes(`${problem.status} ${problem.error}`);
         return problem.isTransient || isOfBatch ? problem : problem.with({ outcome: "unknown" });
       }

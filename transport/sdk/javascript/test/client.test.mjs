@@ -6,7 +6,7 @@ import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
 import test from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { Client, Refused, Unknown } from "tidelock";
+import { Client, Refused, TidelockError, Unknown } from "tidelock";
 
 const url = process.env.TIDELOCK_URL;
 const tokens = Object.fromEntries(process.env.TIDELOCK_TOKENS.split(" ").map((p) => p.split("=")));
@@ -63,6 +63,42 @@ test("require gives a client too", async () => {
   await assert.rejects(other.call("refuse", ["no"]), tidelock.Refused);
 });
 
+test("errors are the same by require and by import", async () => {
+  const tidelock = createRequire(`${process.cwd()}/`)("tidelock");
+  class Own extends Refused {}
+  const types = [TidelockError, Refused, tidelock.Refused, Unknown, tidelock.Unknown, Own];
+  const kinds = (error) => types.map((type) => Number(error instanceof type)).join("");
+  const errors = [Refused, tidelock.Refused, tidelock.Unknown, Own, Error].map((E) => new E({}));
+  assert.deepEqual(errors.map(kinds), ["111000", "111000", "100110", "111001", "000000"]);
+  assert.equal(kinds(null), "000000");
+});
+
+test("unknown options are refused before anything is sent", async () => {
+  const nowhere = connect({ fetch: () => assert.fail("sent"), timeout: 0 });
+  for (const [use, message] of [
+    [() => nowhere.call("add", ["a"], { idempotencyKey: "k" }), /idempotencyKey.* key, wait, signal$/],
+    [() => nowhere.query("count", ["a"], { at_least: 1 }), /at_least.* atLeast/],
+    [() => nowhere.pages("list", {}, { limit: 1 }).next(), /limit.* cursor/],
+    [() => nowhere.follow("count", ["a"], { on_status: 1 }), /on_status.* onStatus/],
+    [() => nowhere.watch("a", { from: "1.1" }), /from.* after/],
+    [() => nowhere.watchKeys("a", "1.1"), /watchKeys must be an object/],
+    [() => connect({ machin: "a" }), /machin;.* machine/],
+  ]) {
+    await assert.rejects(async () => use(), { name: "TypeError", message });
+  }
+});
+
+test("URLs are checked, and no password is printed", async () => {
+  assert.equal(await new Client(new URL(url), { token: tokens.bo }).query("user"), "bo");
+  for (const [urls, want] of [
+    [undefined, /needs a URL/], ["http://a:1,http://b:2", /as an array/], ["http://a:b", /the form/],
+    ["http://u:secret@a", /no user or password/], [[new URL("http://u:secret@a")], /no user/],
+    ["u:secret@a", /the form/], ["http://u:secret/@a", /the form/],
+  ]) {
+    assert.throws(() => new Client(urls), ({ message }) => want.test(message) && !/secret/.test(message));
+  }
+});
+
 test("each caller sends its own token", async () => {
   const user = new AsyncLocalStorage();
   const shared = connect({ token: async () => tokens[user.getStore()] });
@@ -108,6 +144,22 @@ test("a command that is cancelled on its way is unknown, and can be repeated", a
   assert.equal(await client.call("add", [name], { key: error.key }), 1);
   await assert.rejects(client.call("add", [name], { signal: limit.signal }), { name: "AbortError" });
   assert.equal(await client.query("count", [name]), 1);
+});
+
+test("a command that is cancelled while it waits is not applied", async () => {
+  const [name, limit] = [randomUUID(), new AbortController()];
+  let isOld = false;
+  const cancelling = connect({
+    fetch(to, init) {
+      if (init.headers["Raft-Wait"]) isOld = true; // at 0.5, the command itself waits
+      if (isOld || String(init.body).includes('"await"')) limit.abort();
+      return fetch(to, init);
+    },
+  });
+  const error = await cancelling.call("take", [name], { wait: 60, signal: limit.signal }).catch((e) => e);
+  assert.equal(error.name, isOld ? "Unknown" : "AbortError");
+  await client.call("offer", [name, 7]);
+  assert.equal(await client.call("take", [name]), 7);
 });
 
 test("a fetch that repeats a request does not apply a command twice", async () => {
@@ -157,7 +209,8 @@ test("a slow watcher pauses, and misses nothing", { timeout: 60000 }, async () =
   const name = randomUUID();
   await client.call("announce", [name, 1, 0]);
   const events = client.watch(name, { after: String(client.index) });
-  await next(events);
+  await client.call("announce", [name, 1, 1]);
+  assert.equal((await next(events)).value.text, "x"); // not the event of that index
   for (let i = 0; i < 9; i++) await client.call("announce", [name, 10, 50000]);
   while (events.online) await setTimeout(10);
   for (let i = 0; i < 90; i++) assert.equal((await next(events)).value.number, (i % 10) + 1);

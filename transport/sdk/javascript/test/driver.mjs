@@ -17,8 +17,10 @@ function show(item) {
 }
 
 function clientFor({ URLs, Options }) {
-  const token = Options.token_file ? async () => readFileSync(Options.token_file, "utf8") : Options.token;
-  return new Client(URLs, { ...Options, token });
+  const { token_file: file, ...options } = Options;
+  if (file) options.token = async () => readFileSync(file, "utf8");
+  delete options.ca; // it is in NODE_EXTRA_CA_CERTS
+  return new Client(URLs, options);
 }
 
 async function crowd(client, { Name, Args, Callers, Count }) {
@@ -41,8 +43,8 @@ async function followMany(client, { Name, Args }) {
   await Promise.all(Args.map(follower));
 }
 
-async function stream(client, { Verb, Name, Args, Count }, options) {
-  if (options.status) options.onStatus = (online) => print(online ? "online" : "offline");
+async function stream(client, { Verb, Name, Args, Count }, { status, ...options }) {
+  if (status) options.onStatus = (online) => print(online ? "online" : "offline");
   const args = Verb === "follow" || Verb === "pages" ? [Args] : [];
   let count = 0;
   for await (const item of client[camel(Verb)](Name, ...args, options)) {

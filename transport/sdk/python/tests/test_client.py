@@ -79,6 +79,20 @@ class Values(Case):
         self.assertRaisesRegex(tidelock.Refused, "too_large", nowhere.call, "echo", ["x" * 2**24])
 
 
+class Mistakes(Case):
+    def test_options_of_a_wrong_type(self) -> None:
+        self.assertRaisesRegex(TypeError, "after must be", self.client.watch, "a", after=12)
+        self.assertRaisesRegex(TypeError, "SSLContext", tidelock.Client, URL, tls="ca.pem")
+        self.assertRaisesRegex(TypeError, "needs a URL", tidelock.Client, None)
+
+    def test_urls_are_checked_and_no_password_is_printed(self) -> None:
+        for url, want in [("http://a:1,http://b:2", "as a list"), ("u:secret@a", "the form"),
+                          ("http://u:secret@a", "no user"), ("http://u:secret/@a", "the form")]:
+            with self.subTest(url), self.assertRaisesRegex(ValueError, want) as raised:
+                tidelock.Client(url)
+            self.assertNotIn("secret", f"{raised.exception} {raised.exception.__context__}")
+
+
 def add_twenty(client: tidelock.Client, name: str) -> List[int]:
     return [client.call("add", [name]) for _ in range(20)]
 
@@ -143,7 +157,8 @@ class Streams(Case):
     def test_slow_watcher_pauses_and_misses_nothing(self) -> None:
         self.client.call("announce", [self.name, 1, 0])
         events = self.client.watch(self.name, after=str(self.client.index))
-        next(events)
+        self.client.call("announce", [self.name, 1, 1])
+        self.assertEqual(getattr(next(events), "value")["text"], "x")  # not the event of that index
         for _ in range(9):
             self.client.call("announce", [self.name, 10, 50_000])
         eventually(lambda: not events.online)

@@ -44,11 +44,16 @@ class Problem:
     retry_after: float = 0
     wait: Optional[float] = None  # the command has called wait, with this limit
     lacks_route: bool = False  # the request can be repeated at once, as version 0.5 takes it
+    calls: int = 1  # in the request that has failed
     jitter: float = dataclasses.field(default_factory=lambda: random.uniform(0.5, 1))
 
     def is_transient(self) -> bool:
         """Reports whether the same request may succeed later, or at another node."""
         return self.status in _TRANSIENT_STATUSES or (self.status, self.code) == (500, "error")
+
+    def is_oversize(self) -> bool:
+        """Reports whether a whole request was too large, as for a proxy. That proves nothing."""
+        return self.status == 413 and self.outcome is Outcome.UNKNOWN
 
     def pause(self, failures: int) -> float:
         """Returns the seconds until the next attempt. Those who have failed together return so."""
@@ -85,10 +90,12 @@ def problem_of(response: http.client.HTTPResponse, url: str) -> Problem:
         body = None
     after = header("Retry-After", "")
     retry_after = int(after) if re.fullmatch("[0-9]{1,9}", after) else 0
+    if status == 413 and not (_is_error(body, status) and body["error"] == "too_large"):
+        return Problem("too_large", f"{url}: the request is too large for a proxy; raise its "
+                       "limit, which is client_max_body_size in nginx", Outcome.UNKNOWN, status)
     if status < 400 or not _is_error(body, status):
         return Problem("no_answer", f"{url}: a proxy has answered {status}", Outcome.UNKNOWN,
-                       status if status == 413 else 0, retry_after,
-                       lacks_route=status in (403, 404, 405))
+                       0, retry_after, lacks_route=status in (403, 404, 405))
     code = body["error"]
     is_proven = (header("X-Request-Id") and "no-store" in header("Cache-Control", "")
                  and not header("Raft-Index")

@@ -8,11 +8,12 @@ import time
 from typing import Any, Dict, Optional, Union
 
 from ._answers import CANCELLED, Outcome, Problem, Result
+from ._digest import digest_of
 from ._dispatch import Attempt, Dispatcher
 from ._errors import Error, Refused, Unknown
 from ._nodes import Settings
 from ._runtime import Runtime
-from ._sessions import OWN_KEY, ticket_in
+from ._sessions import OWN_KEY, SESSION_KEY, ticket_in
 from ._values import Args, encode_args
 from ._wire import Answer, Call
 
@@ -114,9 +115,13 @@ class Calls:
             if isinstance(answer, Result) or _is_refusal(call, answer):
                 if isinstance(answer, Result) or answer.wait is None or call.key is None:
                     call.may_be_applied = False
+                if isinstance(answer, Problem) and answer.code == "withdrawn":
+                    answer = call.obstacle or answer
                 self._dispatcher.settle(call)
                 return answer
             answer = self._note(call, answer)
+            if answer.is_oversize() and _shrink(call, answer):
+                continue
             if answer.lacks_route or answer.status == 401 and may_renew:
                 may_renew = may_renew and answer.lacks_route
                 continue
@@ -182,8 +187,26 @@ def _set_key(call: Call, key: str) -> None:
     if not re.fullmatch("[!-~]{1,255}", key):
         raise ValueError(f"a key is 1 to 255 ASCII characters without spaces, got {key!r}")
     call.ticket = ticket_in(key)
+    if key.startswith(SESSION_KEY) and key != _ticket_key(call):
+        raise Refused("key_reused", "the key is that of another command or other arguments, which "
+                      "may have been applied; repeat that call as it was", key)
     call.key = None if call.ticket else key
     call.may_be_applied = key.startswith(OWN_KEY)
+
+
+def _ticket_key(call: Call) -> Optional[str]:
+    return call.ticket.key(digest_of(call.name, call.args)) if call.ticket else None
+
+
+def _shrink(call: Call, problem: Problem) -> bool:
+    """Makes the next request of a call smaller than one that was too large, if that is possible."""
+    if problem.calls > 1:
+        call.max_batch = problem.calls // 2
+    elif call.ticket and not call.obstacle:
+        call.obstacle = problem
+    else:
+        return False
+    return True
 
 
 def _is_refusal(call: Call, problem: Problem) -> bool:
@@ -200,5 +223,5 @@ def _is_put_off(problem: Problem) -> bool:
 
 
 def _error(call: Call, problem: Problem) -> Error:
-    key = call.ticket.key() if call.ticket else call.key
+    key = _ticket_key(call) or call.key
     return (Unknown if call.may_be_applied else Refused)(problem.code, problem.message, key)

@@ -49,11 +49,15 @@ class _Base:
         token is a string, or a function that returns one. The times are in seconds: a node has
         attempt to answer, no attempt begins after timeout, and a stream may be quiet for silence.
         """
-        bases = [base_url(url, machine) for url in ([urls] if isinstance(urls, str) else urls)]
+        is_one = isinstance(urls, str) or not hasattr(urls, "__iter__")
+        bases = [base_url(url, machine) for url in ([cast(str, urls)] if is_one else urls)]
         if not bases:
             raise ValueError("a client needs at least one URL")
         if not 0 < attempt <= 60:
             raise ValueError(f"attempt must be above 0 and at most 60 seconds, got {attempt}")
+        if tls is not None and not isinstance(tls, ssl.SSLContext):
+            raise TypeError("tls must be an ssl.SSLContext, such as ssl.create_default_context("
+                            f'cafile="ca.pem"), got {type(tls).__name__}')
         self.__setstate__(Settings(bases, token, attempt, timeout, silence, tls))
 
     def __getstate__(self) -> Settings:
@@ -90,8 +94,12 @@ class _Base:
 
     def _watch(self, kind: str, name: Optional[str], after: Optional[str],
                on_status: Optional[StatusCallback]) -> Reader:
+        if after is not None and not isinstance(after, str):
+            raise TypeError(f"after must be the id of an event, which is a str, got {after!r}")
         if after is not None and not (after.isascii() and after.replace(".", "").isalnum()):
             raise ValueError(f"after must be the id of an event, got {after!r}")
+        if after and after.isdigit():  # to a node, that is the position before the entry's events
+            after = str(int(after) + 1)
         s = Subscription(kind, name or "", None, {}, after)
         return Reader(self._engine(), s, on_status, self)
 

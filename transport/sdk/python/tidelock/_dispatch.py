@@ -54,10 +54,12 @@ class _Lane:
     def take(self) -> List[Attempt]:
         taken: List[Attempt] = []
         size = 0
-        while self.queue and len(taken) < (1 if self.is_single else MAX_BATCH_CALLS):
+        most: float = 1 if self.is_single else MAX_BATCH_CALLS
+        while self.queue:
             call = self.queue[0].call
             size += len(call.name) + len(call.args) + CALL_BYTES
-            if taken and size > MAX_BATCH_BYTES:
+            most = min(most, call.max_batch)
+            if len(taken) >= most or taken and size > MAX_BATCH_BYTES:
                 break
             taken.append(self.queue.popleft())
         return [attempt for attempt in taken if attempt.answer is None]
@@ -123,7 +125,7 @@ class Dispatcher:
         if call.ticket:
             with self._lock:
                 call.ticket.session.settle(call.ticket.seq)
-                call.ticket = None
+                call.ticket = call.obstacle = None
 
     def close(self) -> List[Tuple[str, Node, Session]]:
         """Ends all attempts, and returns the sessions that can be closed."""
@@ -280,7 +282,7 @@ class Dispatcher:
         if is_stranded:  # it must stay in its session, so it needs a newer node
             problem = dataclasses.replace(problem, status=0, lacks_route=False)
         is_faulty = problem.is_transient() or problem.outcome is Outcome.UNKNOWN
-        if is_faulty and not problem.lacks_route:
+        if is_faulty and not problem.lacks_route and not problem.is_oversize():
             self._nodes.leave(node)
         self._answer([(attempt, problem) for attempt in attempts])
 

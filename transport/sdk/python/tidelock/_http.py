@@ -111,7 +111,8 @@ class Connections:
         if request.body is not None:
             connection.putheader("Content-Length", str(len(request.body)))
         connection.endheaders(request.body)
-        connection.sock.sendall(b"".join(parts))
+        with contextlib.suppress(BrokenPipeError, ConnectionResetError):  # it may have answered 413
+            connection.sock.sendall(b"".join(parts))
 
     def _keep(self, connection: http.client.HTTPConnection) -> bool:
         with self._lock:

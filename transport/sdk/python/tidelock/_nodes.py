@@ -1,6 +1,8 @@
 """The options of a client, and the nodes that it calls."""
 
+import contextlib
 import dataclasses
+import re
 import ssl
 import time
 import urllib.parse
@@ -60,10 +62,25 @@ class Nodes:
 
 def base_url(url: str, machine: Optional[str]) -> str:
     """Returns the URL below which a machine is served, or raises ValueError."""
-    parts = urllib.parse.urlsplit(url)
-    if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0:
-        raise ValueError(f"a URL has the form http://HOST:PORT or https://HOST:PORT, got {url!r}")
+    if not isinstance(url, str):
+        raise TypeError(f"a client needs a URL or a list of URLs as str, got {type(url).__name__}")
+    fault = _fault_of(url)
+    if fault:
+        shown = re.sub(r"(?s)^(\w+://)?.*@", r"\1***@", url)
+        raise ValueError(f"{fault}, got {shown!r}")
     return url.rstrip("/") + ("/v1" if machine is None else f"/v1/machines/{segment(machine)}")
+
+
+def _fault_of(url: str) -> Optional[str]:
+    if re.match(r"\s*\w+://[^/]*@", url):
+        return "a URL takes no user or password; pass a token"
+    if re.search(r"(?i)^\w+://[^/]*,|,\s*https?:", url):
+        return "pass several URLs as a list"
+    with contextlib.suppress(ValueError):  # its message may have a part of a password
+        parts = urllib.parse.urlsplit(url)
+        if parts.scheme in ("http", "https") and parts.hostname and parts.port != 0:
+            return None
+    return "a URL has the form http://HOST:PORT or https://HOST:PORT"
 
 
 def segment(name: str) -> str:

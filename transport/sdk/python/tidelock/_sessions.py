@@ -7,7 +7,8 @@ from typing import NamedTuple, Optional, Set
 # The keys that a client makes up. Only an Unknown hands one out, so whoever passes one in repeats a
 # command that may have been applied. Both packages use the same forms.
 OWN_KEY = "tidelock:"
-_TICKET = re.compile(OWN_KEY + r"session:([^:]+):([0-9]{1,15})")
+SESSION_KEY = OWN_KEY + "session:"
+_TICKET = re.compile(SESSION_KEY + r"([^:]+):([0-9]{1,15}):\w+")
 
 
 class Session:
@@ -56,8 +57,9 @@ class Ticket(NamedTuple):
     session: Session
     seq: int
 
-    def key(self) -> str:
-        return f"{OWN_KEY}session:{self.session.name}:{self.seq}"
+    def key(self, digest: str) -> str:
+        """The cluster does not compare the commands of a ticket, so its key has their digest."""
+        return f"{SESSION_KEY}{self.session.name}:{self.seq}:{digest}"
 
 
 def ticket_in(key: str) -> Optional[Ticket]:

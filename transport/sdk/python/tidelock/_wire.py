@@ -31,12 +31,17 @@ class Call:
         self.ticket: Optional[Ticket] = None
         self.wait_until: Optional[float] = None  # None: it does not wait
         self.may_be_applied = False
+        self.max_batch = math.inf  # the most calls that may be in its request
+        # Why it cannot be sent. A withdrawal then uses up its ticket, or gets its first result.
+        self.obstacle: Optional[Problem] = None
 
     def wait(self) -> float:
         """Returns the seconds that are left of its wait."""
         return 0 if self.wait_until is None else max(0.001, self.wait_until - time.monotonic())
 
     def line(self) -> bytes:
+        if self.ticket and self.obstacle:
+            return b'{"command":"@withdraw","seq":%d}' % self.ticket.seq
         members = dict(self.options)
         if self.kind == "await":
             members["wait"] = duration(self.wait())
@@ -79,6 +84,7 @@ class Exchange:
             content_type = response.headers.get("Content-Type", "")
             if response.status != 200 or not content_type.startswith("application/x-ndjson"):
                 problem = problem_of(response, self.node.url)
+                problem.calls = len(calls)
                 if not (problem.is_transient() or (problem.status, problem.code) in _OF_BATCHES):
                     problem.outcome = Outcome.UNKNOWN
                 return problem
