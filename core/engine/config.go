@@ -105,6 +105,9 @@ type Config struct {
 		g core.GroupID, level core.FeatureLevel, kind core.RequestKind, data []byte,
 	) *core.Failure
 
+	// Judge replaces all of these, if it is set. It can also put a prefix before a command.
+	Judge func(Proposal) Verdict
+
 	// Readiness makes the engine report core.GroupStatus.Unready. For that, a follower asks its
 	// leader for a read index once per election timeout, unless its queries already do; in a group
 	// of the machine directory, once per four.

@@ -57,6 +57,7 @@ type group struct {
 	batch         []core.Entry // to be proposed
 	batchCalls    []Call
 	batchBytes    int
+	standing      standing
 	delay         batchDelay
 	calls         ring.Ring[Call]
 	lastHandedOut core.Index // the newest entry passed to the machine
@@ -135,6 +136,11 @@ func (g *group) propose(now core.Instant, out *Effects) {
 	if n := len(g.batch); n > 0 {
 		g.delay.proposed(now, n, g.calls.Len()+n)
 	}
+	g.offerBatch(out)
+}
+
+// offerBatch proposes the whole batch, and empties it.
+func (g *group) offerBatch(out *Effects) {
 	for lo := 0; lo < len(g.batch); lo += proposeChunk {
 		g.offer(lo, min(lo+proposeChunk, len(g.batch)), out)
 	}

@@ -78,17 +78,19 @@ func answeredLocally(l core.ReadLevel) bool { return l == core.Stale || l == cor
 func (g *group) handleAsLeader(
 	kind core.RequestKind, data []byte, wall int64, c Call, out *Effects,
 ) {
-	f := g.refusal(kind, data)
-	if f != nil && f.Code == CodePrefix {
-		f, kind, data = nil, core.RequestSession, append([]byte(f.Message), data...)
+	v := g.verdictOn(kind, data)
+	if v.Prefix != nil {
+		kind, data = core.RequestSession, slices.Concat(v.Prefix, data)
 	}
 	switch {
-	case f != nil && f.Code == CodeBusy:
+	case v.IsBusy:
 		g.refuse(&c, core.ErrBusy, out)
-	case f != nil:
-		g.fail(&c, f.Code, f.Message, out)
+	case v.Refusal != nil:
+		g.fail(&c, v.Refusal.Code, v.Refusal.Message, out)
 	case g.isTooLarge(data[min(len(data), prefixRoom):]): // with its prefix
 		g.refuse(&c, core.ErrTooLarge, out)
+	case v.Prefix != nil && v.Standing != nil:
+		g.proposeStanding(v.Standing, data, wall, c, out)
 	case kind == core.RequestCommand:
 		g.command(core.EntryCommand, data, wall, c)
 	case kind.IsCommand(), kind == core.RequestStamped: // the data begins with a header
@@ -103,24 +105,6 @@ func (g *group) handleAsLeader(
 		g.fail(&c, codeInvalid, fmt.Sprintf("unsupported request kind %d", kind),
 			out)
 	}
-}
-
-// refusal returns why a request must not get into the log, or nil.
-func (g *group) refusal(kind core.RequestKind, data []byte) *core.Failure {
-	if g.config.AdmitFor != nil {
-		return g.config.AdmitFor(g.id, g.level(), kind, data)
-	}
-	if g.config.AdmitAt != nil {
-		return g.config.AdmitAt(g.level(), kind, data)
-	}
-	admit := g.config.Admit
-	if g.config.AdmitBesideEarlier != nil && !g.raft.MembershipAt(math.MaxUint64).Placed {
-		admit = g.config.AdmitBesideEarlier
-	}
-	if admit == nil {
-		return nil
-	}
-	return admit(kind, data)
 }
 
 // command adds an entry to the batch that is proposed next.

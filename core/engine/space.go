@@ -5,17 +5,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core/raft"
 )
 
-// CodeBusy is the code with which a function such as Config.AdmitFor asks for core.ErrBusy.
-const CodeBusy = "@busy"
-
-// CodePrefix is the code with which such a function admits a command, as an entry of kind
-// core.EntrySession that has the message of the failure before the data of the request.
-const CodePrefix = "@prefix"
-
-// prefixRoom is the length of a prefix that fits before the largest command: an entry may have
-// 1 KiB more than that.
-const prefixRoom = 768
-
 // maxTrimWaits is the number of reliefs for which a leader keeps entries before its snapshot for a
 // follower that lags.
 const maxTrimWaits = 10

@@ -85,7 +85,7 @@ type Config struct {
 	MaxRequestBytes int
 
 	// MaxKeptBytes limits the idempotency keys of all groups together, and separately the replies of
-	// their sessions; see session.Keeper. The limit of keys needs Engine.AdmitFor. Default: none.
+	// their sessions; see session.Keeper. The limit of keys needs Engine.Judge. Default: none.
 	MaxKeptBytes int
 
 	// ShrinkTables divides the limits of the sessions and keys of each group, for tests. It must be

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -18,45 +17,59 @@ const relieveEvery = 100 * time.Millisecond
 // room may have run out since, or a new script may have other types.
 var codesOfNewCommands = []string{core.CodeDiskFull, core.CodeMemoryFull, "bad_arguments"}
 
-// engineConfig returns Config.Engine, with the check of session.Keeper after that of AdmitFor.
+// engineConfig returns Config.Engine, with the check of session.Keeper after that of Judge or
+// AdmitFor.
 func (h *Handler) engineConfig() engine.Config {
 	c := h.config.Engine
-	if admit := c.AdmitFor; admit != nil {
-		c.AdmitFor = func(
-			g core.GroupID, level core.FeatureLevel, kind core.RequestKind, data []byte,
-		) *core.Failure {
-			f := admit(g, level, kind, data)
-			if f != nil && slices.Contains(codesOfNewCommands, f.Code) &&
-				h.keeper.KnowsAt(h.machine(g).sm, kind, data, h.config.Clock.Wall()) {
-				return nil // it was executed before, and only gets its result
-			}
-			if f != nil && f.Code != engine.CodePrefix ||
-				kind != core.RequestKeyed && kind != core.RequestStamped {
-				return f
-			}
-			m := h.machine(g).sm
-			full := h.keeper.Admit(m, level, kind, data, h.config.Clock)
-			if full != nil && level >= core.LevelBounds && h.keeper.MayDelete(m, kind, data) {
-				return ifItDeletes(f, full)
-			}
-			return cmp.Or(full, f)
+	judge := c.Judge
+	if admit := c.AdmitFor; judge == nil && admit != nil {
+		judge = func(p engine.Proposal) engine.Verdict {
+			return engine.VerdictOf(admit(p.Group, p.Level, p.Kind, p.Data))
 		}
+	}
+	if judge != nil {
+		c.Judge = func(p engine.Proposal) engine.Verdict { return h.judgeKey(&p, judge(p)) }
 	}
 	return c
 }
 
-// ifItDeletes admits a command with a key under a bound that refuses it unless it deletes. prefix
-// is nil, or has the bound that the command would get otherwise.
-func ifItDeletes(prefix, refusal *core.Failure) *core.Failure {
-	b := new(session.Bound)
+// judgeKey corrects the verdict on a request that has a key.
+func (h *Handler) judgeKey(p *engine.Proposal, v engine.Verdict) engine.Verdict {
+	if p.Kind != core.RequestKeyed && p.Kind != core.RequestStamped || v.IsBusy {
+		return v
+	}
+	m := h.machine(p.Group).sm
+	if f := v.Refusal; f != nil {
+		if slices.Contains(codesOfNewCommands, f.Code) &&
+			h.keeper.KnowsAt(m, p.Kind, p.Data, h.config.Clock.Wall()) {
+			return engine.Verdict{} // it was executed before, and only gets its result
+		}
+		return v
+	}
+	switch full := h.keeper.Admit(m, p.Level, p.Kind, p.Data, h.config.Clock); {
+	case full == nil:
+		return v
+	case p.Level >= core.LevelBounds && h.keeper.MayDelete(m, p.Kind, p.Data):
+		return ifItDeletes(p, v.Prefix, full)
+	default:
+		return engine.Verdict{Refusal: full}
+	}
+}
+
+// ifItDeletes admits a command with a key under a bound that refuses it unless it deletes. That has
+// the limits of memory that the command would get otherwise, from its prefix or the standing bound.
+func ifItDeletes(p *engine.Proposal, prefix []byte, refusal *core.Failure) engine.Verdict {
+	b := session.Bound{Bytes: session.MustShrink, Refusal: *refusal}
+	other, _ := p.Standing.(*session.Bound)
 	if prefix != nil {
-		_, b = session.CutBound(core.Entry{Kind: core.EntrySession, Data: []byte(prefix.Message)})
+		if _, other = session.CutBound(core.Entry{Kind: core.EntrySession, Data: prefix}); other == nil {
+			return engine.Verdict{Refusal: refusal} // it is another prefix
+		}
 	}
-	if b == nil { // it is another prefix
-		return refusal
+	if other != nil {
+		b.Memory = other.Memory
 	}
-	b.Bytes, b.Refusal = session.MustShrink, *refusal
-	return &core.Failure{Code: engine.CodePrefix, Message: string(b.Append(nil, core.EntrySession))}
+	return engine.Verdict{Prefix: b.Append(nil, core.EntrySession)}
 }
 
 // relieve adds the requests that free the memory of sessions and keys in the groups that this node
