@@ -58,6 +58,8 @@ const (
 
 	LevelBackup7    = FeatureLevel6 // a backup has version 7: readers of version 6 refuse the level
 	LevelLanguage10 = FeatureLevel6 // scripts may run in version 10 of the language
+
+	LevelStandingBounds = FeatureLevel6 // a bound may hold for the later entries of its term
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
 
 // Only running a command shows whether it deletes. So a leader that is short of room proposes it
@@ -16,9 +17,16 @@ import (
 // shrunk. A deletion may leave a marker, and a consumer may move a row to another collection.
 const markerBytes = 256
 
+// itemBytes is more than an item of a store counts beyond its key and its value.
+const itemBytes = 256
+
+// maxStoreBytes bounds a command of IsStore with its result. It must never change.
+const maxStoreBytes = 16 << 10
+
 // bounds has what the limits of room need besides the size limit.
 type bounds struct {
 	isEnabled atomic.Bool   // the feature level is at least core.LevelBounds; see IsPublic
+	isLenient bool          // the feature level is at least core.LevelStandingBounds; see allows
 	refusal   *core.Failure // of the current entry; nil: it has no bound
 	bytes     int64         // of the state and the events, under that bound; see mustShrink
 	memory    memoryBound
@@ -65,6 +73,28 @@ func (a *active) SetBound(bytes int64, refusal *core.Failure) {
 
 // mustShrink reports whether the bound of the entry lets only deletions pass.
 func (b *bounds) mustShrink() bool { return b.refusal != nil && b.bytes < 0 }
+
+// allows reports whether the bound of the entry, if there is one, leaves room for so many bytes.
+// Below core.LevelStandingBounds, any bound counts as a lack of room.
+func (a *active) allows(bytes int) bool {
+	b := &a.bounds
+	if b.refusal == nil || !b.isLenient {
+		return b.refusal == nil
+	}
+	size := a.size() + a.effects.EventBytes() + int64(bytes)
+	return size <= b.bytes && (b.memory.peak == 0 || size <= b.memory.exempt)
+}
+
+// allowsStore reports whether no bound can refuse a store of n items with so many bytes.
+func (a *active) allowsStore(st *script.Store, n, bytes int) bool {
+	return a.bounds.refusal == nil || len(st.Result) <= minResultBytes && a.allows(n*itemBytes+bytes)
+}
+
+// IsStore reports whether a command only sets one short item; see session.Contract.Storer.
+func (a *active) IsStore(command []byte) bool {
+	st := a.writer.Stores[script.Text(calls.Name(command))]
+	return st != nil && len(command)+len(st.Result) <= maxStoreBytes
+}
 
 // refuse returns the refusal for a call that has grown the machine by so many bytes.
 func (b *bounds) refuse(growth int64) *core.Failure {

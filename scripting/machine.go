@@ -344,13 +344,16 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	if c := m.writer.Counter; c != nil {
 		c.Enter(e)
 	}
+	if m.bounds.refusal != nil {
+		m.effects.Trim() // or the size of the events would depend on where the batch began
+	}
 	if len(m.writer.Owned) > 0 || m.sweeper.expiry.Load() <= e.Time/1e6 {
 		m.sweeper.beforeEntry(e)
 	}
 	p := &m.ahead.calls[n]
-	if p.Store != nil && m.bounds.refusal == nil {
+	if p.Store != nil && m.allowsStore(p.Store, 1, len(p.key)+len(p.val)) {
 		if m.growth.isWatched.Load() {
-			m.growth.add(&m.ahead.others[n], int64(len(p.key)+len(p.val)))
+			return m.storeWatched(e, n), nil
 		}
 		return m.store(e, p, &m.ahead.sought[n]), nil
 	}

@@ -99,7 +99,20 @@ func (a *lookahead) clear() {
 	a.n, a.used = 0, 0
 }
 
-// store executes a store.
+// storeWatched executes call n of m.ahead, which is a store, and records its growth.
+func (m *Machine) storeWatched(e *core.Entry, n int) core.Result {
+	p, o := &m.ahead.calls[n], &m.ahead.others[n]
+	if m.bounds.refusal == nil {
+		m.growth.add(o, int64(len(p.key)+len(p.val)))
+		return m.store(e, p, &m.ahead.sought[n])
+	}
+	before := m.size()
+	result := m.store(e, p, &m.ahead.sought[n])
+	m.growth.observe(&m.active, o, m.size()-before, result.Failure)
+	return result
+}
+
+// store executes a store that no bound can refuse.
 func (m *Machine) store(e *core.Entry, p *put, at *state.Sought) core.Result {
 	steps, bytes := m.writer.StorePrice(p.Store, len(p.key), len(p.val))
 	m.spent = script.Usage{Steps: int64(p.Steps + steps), Bytes: int64(bytes)}
@@ -108,7 +121,7 @@ func (m *Machine) store(e *core.Entry, p *put, at *state.Sought) core.Result {
 	if c := m.writer.Counter; c != nil {
 		c.Begin(stats.Command, p.Name)
 	}
-	m.bulk.write(p.Store, at, p.val, e.Index)
+	m.bulk.write(p.Store, at, p.val, e.Index, false)
 	if f := m.exceeds(room); f != nil {
 		result = core.Result{Failure: f}
 		m.space.Rollback(0)

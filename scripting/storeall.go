@@ -31,9 +31,10 @@ func (b *bulk) storeAll(o *opened, index core.Index) (core.Result, bool) {
 	if !b.readItems(o) {
 		return core.Result{}, false
 	}
+	mayFail := !b.allowsStore(o.all, len(b.items), len(o.data))
 	for left := b.items; len(left) > 0; {
 		n := min(len(left), state.MaxWarm)
-		b.storeSome(o.all, o.data, left[:n], index)
+		b.storeSome(o, left[:n], index, mayFail)
 		left = left[n:]
 	}
 	return core.Result{Value: o.all.Result}, true
@@ -82,7 +83,8 @@ func (b *bulk) readItems(o *opened) bool {
 }
 
 // storeSome fetches up to state.MaxWarm items from memory together, and writes them.
-func (b *bulk) storeSome(st *script.Store, data []byte, some []item, index core.Index) {
+func (b *bulk) storeSome(o *opened, some []item, index core.Index, mayFail bool) {
+	st, data := o.all, o.data
 	var sought [state.MaxWarm]state.Sought
 	keys := b.key[:0]
 	for i, it := range some {
@@ -93,14 +95,16 @@ func (b *bulk) storeSome(st *script.Store, data []byte, some []item, index core.
 	b.key = keys
 	b.space.Warm(sought[:len(some)])
 	for i, it := range some {
-		b.write(st, &sought[i], data[it.val:it.end], index)
+		b.write(st, &sought[i], data[it.val:it.end], index, mayFail)
 	}
 }
 
-// write writes a value of a command that cannot fail. It commits, unless there is an observer, a
-// transaction, a size limit or a bound.
-func (b *bulk) write(st *script.Store, q *state.Sought, val []byte, index core.Index) {
-	if b.observers.IsActive() || b.inTransaction || b.limit.bytes != 0 || b.bounds.refusal != nil {
+// write writes a value of a store. It commits, unless there is an observer, a transaction or a size
+// limit, or the bound may still refuse the command.
+func (b *bulk) write(
+	st *script.Store, q *state.Sought, val []byte, index core.Index, mayFail bool,
+) {
+	if b.observers.IsActive() || b.inTransaction || b.limit.bytes != 0 || mayFail {
 		b.space.SetStamped(q, val, st.Stamping, int64(index))
 		b.sweeper.findExpiry()
 	} else if b.space.PutStamped(q, val, st.Stamping, int64(index)) {

@@ -60,11 +60,11 @@ func (ts *timers) reportSkipped(e *core.Entry) {
 	for _, k := range ts.effects.TakeSkipped() {
 		f := core.Failure{Code: skippedCode, Message: describeSkip(&k.Skip)}
 		id := cmp.Or(k.Within, k.ID).String()
-		// Under a bound an event would take room. The state has the report in any case.
-		if k.Within != (effects.TimerID{}) && ts.bounds.refusal == nil {
+		if k.Within != (effects.TimerID{}) {
 			about := skipFields(&k.Skip)
 			about["code"], about["timer"] = f.Code, id
-			if ts.effects.Emit(reply([]any{failuresTopic, about}).Value) == nil {
+			event := reply([]any{failuresTopic, about}).Value
+			if ts.allows(len(event)) && ts.effects.Emit(event) == nil { // the state has the report anyway
 				ts.effects.Commit()
 			}
 		}

@@ -30,6 +30,7 @@ func (m *Machine) ApplyWithClaims(
 func (m *Machine) SetLevel(level core.FeatureLevel) {
 	m.effects.UseShares(level)
 	m.bounds.isEnabled.Store(level >= core.LevelBounds)
+	m.bounds.isLenient = level >= core.LevelStandingBounds
 	if m.waiting.publish(&m.outside) {
 		m.timers.changed()
 	}

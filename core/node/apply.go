@@ -6,12 +6,10 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
-	"github.com/tidelock-raft/tidelock/core/session"
 )
 
 // Small entries may have large results. So a session.LargeReplier gets at most maxApplied commands
-// at a time, and their results are sent and dropped once they have maxResultBytes together. An
-// entry with a session.Bound ends such a step, because the bound leaves room for only one result.
+// at a time, and their results are sent and dropped once they have maxResultBytes together.
 const (
 	maxApplied     = 32
 	maxResultBytes = 16 << 20
@@ -79,15 +77,9 @@ func (m *machine) applyCommands(commands []core.Entry) error {
 	}
 	for done, bytes := 0, 0; done < len(commands) && bytes < maxResultBytes; done = len(m.results) {
 		some := commands[done:min(done+step, len(commands))]
-		for i := range some {
-			if session.HasBound(&some[i]) {
-				some = some[:i+1]
-				break
-			}
-		}
-		results, err := m.sm.Apply(m.results, some)
-		if n := len(results) - done; err == nil && n != len(some) {
-			err = fmt.Errorf("machine returned %d results for %d commands", n, len(some))
+		results, applied, err := m.sm.ApplySome(m.results, some)
+		if n := len(results) - done; err == nil && n != applied {
+			err = fmt.Errorf("machine returned %d results for %d commands", n, applied)
 		}
 		if err != nil {
 			first, last := some[0].Position, some[len(some)-1].Position

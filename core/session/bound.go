@@ -1,7 +1,6 @@
 package session
 
 import (
-	"bytes"
 	"encoding/binary"
 	"math"
 
@@ -10,7 +9,8 @@ import (
 
 // Bound limits the growth of the machine for one entry. A leader that is short of room puts it
 // before the data of the entry, so that all replicas undo the same commands. It needs
-// core.LevelBounds, and the leader must refuse a request that has one already.
+// core.LevelBounds, and the leader must refuse a request that has one already. See also
+// AppendStanding.
 type Bound struct {
 	Bytes   int64        // a command that grows the machine beyond this size fails; or MustShrink
 	Refusal core.Failure // the result of such a command; it leaves an idempotency key free
@@ -48,7 +48,14 @@ const boundMark = "\x06TLOCKBD"
 //	   code     uvarint length, and the bytes
 //	   message  uvarint length, and the bytes
 func (b Bound) Append(dst []byte, kind core.EntryKind) []byte {
-	dst = append(append(dst, boundMark...), byte(kind))
+	return b.appendLimits(append(append(dst, boundMark...), byte(kind)))
+}
+
+// maxLimitsBytes bounds what appendLimits appends.
+const maxLimitsBytes = 6*binary.MaxVarintLen64 + 2*MaxFailureBytes
+
+// appendLimits appends the part of the encoding that follows the kind.
+func (b *Bound) appendLimits(dst []byte) []byte {
 	for _, n := range [...]int64{b.Bytes + 1, b.Memory.Exempt, b.Memory.Peak, b.Memory.Results} {
 		dst = binary.AppendUvarint(dst, uint64(n))
 	}
@@ -58,68 +65,89 @@ func (b Bound) Append(dst []byte, kind core.EntryKind) []byte {
 	return dst
 }
 
-// CutBound returns an entry without its bound, and that bound. An entry that has none is returned
-// as it is, with nil.
+// CutBound returns an entry without its bound, and that bound, which may be a standing one. An
+// entry that has none is returned as it is, with nil.
 func CutBound(e core.Entry) (core.Entry, *Bound) {
 	if !HasBound(&e) || len(e.Data) == len(boundMark) {
 		return e, nil
 	}
-	inner, b := e, new(Bound)
-	inner.Kind, inner.Data = core.EntryKind(e.Data[len(boundMark)]), e.Data[len(boundMark)+1:]
-	for _, number := range [...]*int64{&b.Bytes, &b.Memory.Exempt, &b.Memory.Peak, &b.Memory.Results} {
-		size, n := binary.Uvarint(inner.Data)
-		if n <= 0 || size > math.MaxInt64 {
-			return e, nil
-		}
-		*number, inner.Data = int64(size), inner.Data[n:]
-	}
-	b.Bytes--
-	for _, text := range [...]*string{&b.Refusal.Code, &b.Refusal.Message} {
-		size, n := binary.Uvarint(inner.Data)
-		if n <= 0 || size > uint64(min(len(inner.Data)-n, MaxFailureBytes)) {
-			return e, nil
-		}
-		*text, inner.Data = string(inner.Data[n:][:size]), inner.Data[n:][size:]
-	}
-	if inner.Kind != core.EntryCommand && inner.Kind != core.EntrySession || HasBound(&inner) {
+	b, rest := cutLimits(e.Data[len(boundMark)+1:])
+	inner := e
+	inner.Kind, inner.Data = core.EntryKind(e.Data[len(boundMark)]), rest
+	if b == nil || inner.Kind != core.EntryCommand && inner.Kind != core.EntrySession ||
+		hasMark(&inner, boundMark) || hasMark(&e, standingMark) && b.mustShrink() {
 		return e, nil
 	}
 	return inner, b
 }
 
-// HasBound reports whether an entry begins like a bound.
-func HasBound(e *core.Entry) bool {
-	return e.Kind == core.EntrySession && bytes.HasPrefix(e.Data, []byte(boundMark))
+// cutLimits decodes what appendLimits has appended, and returns the data after it. The bound is nil
+// if it is malformed.
+func cutLimits(data []byte) (_ *Bound, rest []byte) {
+	b := new(Bound)
+	for _, number := range [...]*int64{&b.Bytes, &b.Memory.Exempt, &b.Memory.Peak, &b.Memory.Results} {
+		size, n := binary.Uvarint(data)
+		if n <= 0 || size > math.MaxInt64 {
+			return nil, nil
+		}
+		*number, data = int64(size), data[n:]
+	}
+	b.Bytes--
+	for _, text := range [...]*string{&b.Refusal.Code, &b.Refusal.Message} {
+		size, n := binary.Uvarint(data)
+		if n <= 0 || size > uint64(min(len(data)-n, MaxFailureBytes)) {
+			return nil, nil
+		}
+		*text, data = string(data[n:][:size]), data[n:][size:]
+	}
+	return b, data
 }
 
-// applyBounded applies an entry that begins like a bound, in a batch of its own.
-func (m *Machine) applyBounded(dst []core.Result, e core.Entry) ([]core.Result, error) {
-	e, b := CutBound(e)
-	inner := m.contract.Boundable
-	if b == nil || inner == nil {
+// HasBound reports whether an entry begins like a bound, or like a standing one.
+func HasBound(e *core.Entry) bool { return hasMark(e, boundMark) || hasMark(e, standingMark) }
+
+func hasMark(e *core.Entry, mark string) bool {
+	return e.Kind == core.EntrySession && len(e.Data) >= len(mark) &&
+		string(e.Data[:len(mark)]) == mark
+}
+
+// applyBounded applies an entry that begins like a bound.
+func (m *Machine) applyBounded(dst []core.Result, e *core.Entry) ([]core.Result, error) {
+	inner, b := CutBound(*e)
+	if b == nil || m.contract.Boundable == nil {
 		return append(dst, failure(CodeHeader, "the bound is malformed, or not for this machine")), nil
 	}
 	if err := m.flush(dst); err != nil {
 		return dst, err
 	}
-	m.bound = b
-	inner.SetBound(b.Bytes, &b.Refusal)
-	dst, err := m.Apply(dst, []core.Entry{e})
-	m.bound = nil
-	inner.SetBound(0, nil)
-	inner.SetMemoryBound(0, 0, 0)
-	return dst, err
+	if hasMark(e, standingMark) {
+		m.stand(b, e.Term)
+	} else {
+		m.bound, m.isAlone = b, true
+	}
+	return m.applyBare(dst, &inner)
 }
 
-// boundMemory passes the MemoryBound of the current entry to the inner machine. By then, the entry
-// has confirmed the earlier replies of its session. b may be nil.
-func (b *Bound) boundMemory(m *Machine) {
-	if b == nil || b.Memory.Peak == 0 {
-		return
+// applyWithinBound is applyStaged under the bound of the staged commands, if they have one.
+func (m *Machine) applyWithinBound() ([]core.Result, error) {
+	b, inner := m.bound, m.contract.Boundable
+	if b == nil || inner == nil {
+		return m.applyStaged()
 	}
-	kept, unread := int64(m.table.bytes+m.keys.bytes), int64(m.table.large.bytes)
-	m.contract.Boundable.SetMemoryBound(b.Memory.Exempt, max(b.Memory.Peak-kept, 1),
-		max(b.Memory.Results-unread, minResultBytes))
+	inner.SetBound(b.Bytes, &b.Refusal)
+	if limits := b.Memory; limits.Peak != 0 {
+		// By now, the entry has confirmed the earlier replies of its session. For a batch of stores,
+		// the kept results would depend on where the batch ends.
+		if m.isAlone {
+			limits.Peak -= int64(m.table.bytes + m.keys.bytes)
+			limits.Results -= int64(m.table.large.bytes)
+		}
+		inner.SetMemoryBound(limits.Exempt, max(limits.Peak, 1), max(limits.Results, minResultBytes))
+	}
+	results, err := m.applyStaged()
+	inner.SetBound(0, nil)
+	inner.SetMemoryBound(0, 0, 0)
+	return results, err
 }
 
 // mustShrink reports whether b has MustShrink. b may be nil.

@@ -133,6 +133,10 @@ type Contract struct {
 		// SetMemoryBound sets a MemoryBound from which the kept results are subtracted.
 		SetMemoryBound(exempt, peak, result int64)
 	}
+	// Storer knows the commands that need next to no memory beyond what they store, have a short
+	// result, and change the result of IsStore for no other. Under a standing bound, only these are
+	// applied in batches. IsStore is called like Apply, and must be the same on all replicas.
+	Storer interface{ IsStore(command []byte) bool }
 	// Estimator tells whether a command can run under a Bound; see scripting.Machine.RoomFor.
 	Estimator interface {
 		RoomFor(command []byte) (least int64, isBoundable, isDeferred bool)
@@ -205,6 +209,7 @@ func ContractOf(m core.StateMachine) *Contract {
 	resolve(m, &c.Forecaster)
 	resolve(m, &c.Growing)
 	resolve(m, &c.Boundable)
+	resolve(m, &c.Storer)
 	resolve(m, &c.Estimator)
 	resolve(m, &c.Refuser)
 	resolve(m, &c.Worker)

@@ -13,7 +13,10 @@ import (
 
 // HasDirectory reports whether a snapshot that begins with head has a directory. It needs the first
 // 8 bytes.
-func HasDirectory(head []byte) bool { return bytes.HasPrefix(head, []byte(magicDirectory)) }
+func HasDirectory(head []byte) bool {
+	return bytes.HasPrefix(head, []byte(magicDirectory)) ||
+		bytes.HasPrefix(head, []byte(magicBoundDirectory))
+}
 
 // Detach prepares a state from a backup as the initial state of another group. It empties the
 // directory and, unless keepAccess is set, removes the users, the floor and the audit trail. It

@@ -20,7 +20,8 @@
 // Machine also keeps the state of core/access. While access control is on, an access.Stamp precedes
 // the header or the command, and sessions and keys belong to its user; see access.Policy.MayOwn.
 //
-// A Bound may precede all of these. It limits what the entry may add to the machine.
+// A Bound may precede all of these. It limits what the entry may add to the machine. A standing
+// one also limits the later entries of its term; see standing.go.
 //
 // From core.LevelShares on, each user has a share of both tables. The accounts follow from their
 // contents, so snapshots do not store them. A Keeper adds the limits that are not replicated,

@@ -51,8 +51,11 @@ type Machine struct {
 	most        limits
 	hasShares   bool // the feature level is at least core.LevelShares
 
-	hasBounds bool   // the feature level is at least core.LevelBounds
-	bound     *Bound // of the current entry; nil: it has none
+	hasBounds   bool // the feature level is at least core.LevelBounds
+	hasStanding bool // likewise for core.LevelStandingBounds
+	standing    standing
+	bound       *Bound // of the current entry and the staged commands; nil: they have none
+	isAlone     bool   // the current entry is in a batch of its own
 
 	keysMu     sync.Mutex // held to change keys, and by a Keeper to read them
 	lacksKeys  bool       // owned by the Keeper; see load
@@ -106,31 +109,69 @@ func (m *Machine) Len() int { return len(m.table.byID) }
 
 // Apply implements core.StateMachine for entries of the kinds EntryCommand and EntrySession.
 func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, error) {
-	if onlyCommands(entries) && !m.Access().Policy.Enabled {
-		return m.applyPlain(dst, entries)
-	}
-	var err error
-	for i := range entries {
-		switch e := &entries[i]; {
-		case e.Kind == core.EntrySession && access.IsStamped(e.Data):
-			dst, err = m.applyStamped(dst, *e)
-		case m.hasBounds && HasBound(e):
-			dst, err = m.applyBounded(dst, *e)
-		case m.needsUser(e):
-			dst = append(dst, core.Result{Failure: access.Anonymous()})
-		default:
-			dst, err = m.applyAs(dst, e, sender{})
-		}
-		if err != nil {
+	for {
+		all, n, err := m.ApplySome(dst, entries)
+		if dst, entries = all, entries[n:]; err != nil || len(entries) == 0 {
 			return dst, err
 		}
 	}
-	return dst, m.flush(dst)
+}
+
+// maxHeldResult is the largest result of a call under a bound after which ApplySome continues, in
+// bytes.
+const maxHeldResult = 64 << 10
+
+// ApplySome is Apply for the first n entries, at least one. A bound leaves room for only one large
+// result, so it stops after that, and the caller can pass the result on before it applies the rest.
+func (m *Machine) ApplySome(
+	dst []core.Result, entries []core.Entry,
+) (_ []core.Result, n int, err error) {
+	if m.bound == nil && onlyCommands(entries) && !m.Access().Policy.Enabled {
+		dst, err = m.applyPlain(dst, entries)
+		return dst, len(entries), err
+	}
+	for i := range entries {
+		if dst, err = m.applyEntry(dst, &entries[i]); err != nil {
+			return dst, i, err
+		}
+		if m.isAlone {
+			err = m.flush(dst)
+			m.bound, m.isAlone = m.standing.bound, false
+			if err != nil || len(dst[len(dst)-1].Value) > maxHeldResult {
+				return dst, i + 1, err
+			}
+		}
+	}
+	return dst, len(entries), m.flush(dst)
+}
+
+// applyEntry applies an entry, or stages its command.
+func (m *Machine) applyEntry(dst []core.Result, e *core.Entry) ([]core.Result, error) {
+	if m.bound != nil && m.standing.term != e.Term {
+		if err := m.flush(dst); err != nil {
+			return dst, err
+		}
+		m.stand(nil, 0)
+	}
+	if m.hasBounds && hasMark(e, boundMark) || m.hasStanding && hasMark(e, standingMark) {
+		return m.applyBounded(dst, e)
+	}
+	return m.applyBare(dst, e)
+}
+
+// applyBare is applyEntry for what follows the bound.
+func (m *Machine) applyBare(dst []core.Result, e *core.Entry) ([]core.Result, error) {
+	switch {
+	case e.Kind == core.EntrySession && access.IsStamped(e.Data):
+		return m.applyStamped(dst, *e)
+	case m.needsUser(e):
+		return append(dst, core.Result{Failure: access.Anonymous()}), nil
+	}
+	return m.applyAs(dst, e, sender{})
 }
 
 // applyPlain applies commands that have neither a session nor a user.
 func (m *Machine) applyPlain(dst []core.Result, entries []core.Entry) ([]core.Result, error) {
-	m.bound.boundMemory(m)
 	all, err := m.inner.Apply(dst, entries)
 	for i := len(dst); i < len(all); i++ {
 		if all[i].Failure != nil {
@@ -153,6 +194,9 @@ func onlyCommands(entries []core.Entry) bool {
 func (m *Machine) applyAs(dst []core.Result, e *core.Entry, from sender) ([]core.Result, error) {
 	user := from.user
 	if e.Kind == core.EntryCommand {
+		if err := m.isolate(dst, e.Data); err != nil {
+			return dst, err
+		}
 		m.stage(e, e.Data, user, target{index: len(dst)})
 		return append(dst, core.Result{}), nil
 	}
@@ -168,6 +212,9 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, from sender) ([]core
 	command, err := h.decode(e.Data)
 	if err != nil {
 		return append(dst, failure(CodeHeader, err.Error())), nil
+	}
+	if err := m.isolate(dst, command); err != nil {
+		return dst, err
 	}
 	switch h.Op {
 	case OpOpen:
@@ -236,8 +283,7 @@ func (m *Machine) flush(dst []core.Result) error {
 	if len(m.staged) == 0 {
 		return nil
 	}
-	m.bound.boundMemory(m)
-	results, err := m.applyStaged()
+	results, err := m.applyWithinBound()
 	if err == nil && len(results) != len(m.staged) {
 		err = fmt.Errorf("machine gave %d results for %d commands", len(results), len(m.staged))
 	}
@@ -301,27 +347,29 @@ func (m *Machine) Query(request []byte) core.Result { return Escape(m.inner.Quer
 // Close implements core.StateMachine.
 func (m *Machine) Close() error { return m.inner.Close() }
 
-// Digest combines the digests of the inner machine, the sessions, the keys, the users and the
-// directory. It is zero if the inner machine has none.
+// Digest combines the digests of the inner machine, the sessions, the keys, the users, the
+// directory and the standing bound. It is zero if the inner machine has none.
 func (m *Machine) Digest() uint64 {
 	d := m.contract.Digester
 	if d == nil {
 		return 0
 	}
-	return d.Digest() ^ m.table.digest ^ m.keys.digest ^ m.Access().Digest() ^ m.Directory().Digest()
+	return d.Digest() ^ m.table.digest ^ m.keys.digest ^ m.Access().Digest() ^
+		m.Directory().Digest() ^ m.standing.digest
 }
 
-// The names of the sessions, the keys and the users in Digests.
+// The names of the parts in Digests.
 const (
 	sessionsPart = "@sessions"
 	keysPart     = "@keys"
 	accessPart   = "@access"
 
 	directoryPart = "@directory"
+	boundPart     = "@bound"
 )
 
 // Digests appends the digests of the inner machine, if it has any, that of the sessions, and those
-// of the keys and the users, if there are any.
+// of the other parts that are in use.
 func (m *Machine) Digests(dst []core.NamedDigest) []core.NamedDigest {
 	if i := m.contract.Itemizer; i != nil {
 		dst = i.Digests(dst)
@@ -335,6 +383,9 @@ func (m *Machine) Digests(dst []core.NamedDigest) []core.NamedDigest {
 	}
 	if d := m.Directory(); d.IsEnabled() {
 		dst = append(dst, core.NamedDigest{Name: directoryPart, Digest: d.Digest()})
+	}
+	if m.standing.bound != nil {
+		dst = append(dst, core.NamedDigest{Name: boundPart, Digest: m.standing.digest})
 	}
 	return dst
 }

@@ -39,6 +39,7 @@ func (m *Machine) Shrink(divisor int) {
 // An inner machine that has such a method gets the level too.
 func (m *Machine) SetLevel(level core.FeatureLevel) {
 	m.hasShares, m.hasBounds = level >= core.LevelShares, level >= core.LevelBounds
+	m.hasStanding = level >= core.LevelStandingBounds
 	if inner := m.contract.Leveled; inner != nil {
 		inner.SetLevel(level)
 	}

@@ -20,6 +20,9 @@ const (
 	magicUsers = "TLOCKSE3"
 
 	magicDirectory = "TLOCKSE4"
+
+	magicBound          = "TLOCKSE5"
+	magicBoundDirectory = "TLOCKSE6"
 )
 
 // Limits of recorded results. All replicas must use the same values.
@@ -35,7 +38,7 @@ const flushBytes = 64 << 10
 // that of the inner machine.
 //
 //	0  magic     8 bytes, TLOCKSE1, TLOCKSE2 with keys, TLOCKSE3 with users, TLOCKSE4 with a
-//	             directory
+//	             directory; TLOCKSE5 and TLOCKSE6 are the last two with a standing bound
 //	8  sessions  uvarint, ordered by last use, each
 //	     user     uvarint length and the bytes, from TLOCKSE3 on
 //	     id       uvarint
@@ -54,14 +57,17 @@ const flushBytes = 64 << 10
 //	     command  16 bytes, the beginning of its SHA-256
 //	     failed and what follows, as above
 //	   access    from TLOCKSE3 on: access.State.Parts, each a uvarint length and the bytes
-//	   directory only in TLOCKSE4: directory.Directory.Parts, likewise
+//	   directory only in TLOCKSE4 and TLOCKSE6: directory.Directory.Parts, likewise
+//	   bound     from TLOCKSE5 on
+//	     term     uvarint
+//	     limits   uvarint length, and what follows the kind in Bound.Append
 func (m *Machine) Snapshot() (core.Snapshot, error) {
 	inner, err := m.inner.Snapshot()
 	if err != nil {
 		return nil, err
 	}
 	keys := slices.Clip(m.keys.queue)
-	return &snapshot{m.table.freeze(), keys, m.Access(), m.Directory(), inner}, nil
+	return &snapshot{m.table.freeze(), keys, m.Access(), m.Directory(), m.standing, inner}, nil
 }
 
 // snapshot is a frozen session table, the keys and the snapshot of the inner machine.
@@ -70,6 +76,7 @@ type snapshot struct {
 	keys     []*key
 	access   *access.State
 	machines *directory.Directory
+	standing standing
 	core.Snapshot
 }
 
@@ -89,6 +96,10 @@ func (t *table) freeze() []session {
 // magic returns the beginning of the earliest format that holds the snapshot.
 func (s *snapshot) magic() string {
 	switch {
+	case s.standing.bound != nil && s.machines.IsEnabled():
+		return magicBoundDirectory
+	case s.standing.bound != nil:
+		return magicBound
 	case s.machines.IsEnabled():
 		return magicDirectory
 	case s.access.IsUsed(),
@@ -169,6 +180,7 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 			}
 		}
 	}
+	buf = s.standing.append(buf)
 	if err := flush(0); err != nil {
 		return written, err
 	}
@@ -209,6 +221,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	d := decoder{in: in}
 	t, keys := d.tables()
 	users, machines := d.access(), d.directory()
+	bound, term := d.standing()
 	if d.err != nil {
 		return fmt.Errorf("restore sessions: %w: %w", core.ErrCorrupt, d.err)
 	}
@@ -221,6 +234,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	m.keysMu.Unlock()
 	m.access.Store(users)
 	m.directory.Store(machines)
+	m.stand(bound, term)
 	return nil
 }
 
@@ -231,15 +245,17 @@ type decoder struct {
 	hasUsers bool
 
 	hasDirectory bool
+	hasBound     bool
 }
 
 // tables reads the sessions and the keys.
 func (d *decoder) tables() (table, keyTable) {
 	got := string(d.bytes(len(magic)))
-	d.hasDirectory = got == magicDirectory
-	d.hasUsers = got == magicUsers || d.hasDirectory
+	d.hasDirectory = HasDirectory([]byte(got))
+	d.hasBound = got == magicBound || got == magicBoundDirectory
+	d.hasUsers = got == magicUsers || d.hasDirectory || d.hasBound
 	if got != magic && got != magicKeys && !d.hasUsers {
-		d.fail("got magic %q, want %q to %q", got, magic, magicDirectory)
+		d.fail("got magic %q, want %q to %q", got, magic, magicBoundDirectory)
 	}
 	sessions, keys := d.sessions(), newKeyTable()
 	if got != magic {

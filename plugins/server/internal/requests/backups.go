@@ -24,6 +24,8 @@ const (
 	BackupFormat = backup.FormatVersion
 	// namedFormat is the version that every client supports that can name a machine.
 	namedFormat = 4
+	// boundFormat is the first version whose readers know a state with a standing bound.
+	boundFormat = 7
 )
 
 // codeBackup is the code of the failure that ends a backup. The client can begin another.
@@ -192,6 +194,9 @@ func (s *stream) run() {
 	s.backups.forget(s, err == nil)
 }
 
+// bounded is a snapshot of a session.Machine.
+type bounded interface{ WithoutBound() core.Snapshot }
+
 // Save writes the current state of a group. format is the newest version that the reader knows.
 func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 	meta, snapshot, err := b.freeze(g)
@@ -211,6 +216,9 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 		Version: short(status.Version), Snapshot: meta,
 	}
 	m.Snapshot.Membership = readableIn(format, meta.Membership)
+	if s, ok := snapshot.(bounded); ok && format < boundFormat {
+		snapshot = s.WithoutBound()
+	}
 	if format >= 2 && status.History != nil {
 		m.History = *status.History
 	}
