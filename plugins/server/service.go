@@ -5,11 +5,14 @@ import (
 	"io"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/route"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -132,16 +135,27 @@ func (p *parts) relayedTo(g core.GroupID) core.Service {
 	return s
 }
 
-// admitFor implements engine.Config.AdmitFor: it checks the user, and then the request.
-func (p *parts) admitFor(
-	g core.GroupID, level core.FeatureLevel, kind core.RequestKind, data []byte,
-) *core.Failure {
+// judge implements engine.Config.Judge: it checks the user, the request, and then the room.
+func (p *parts) judge(q engine.Proposal) engine.Verdict {
+	r, state := p.replicas.InNode(q.Group)
+	if f := p.admitUser(&q, r, state); f != nil {
+		return engine.VerdictOf(f)
+	}
+	entry := entryKindOf(q.Kind)
+	q.Kind, q.Data = p.guard.Unstamped(q.Kind, q.Data)
+	if f := r.Admit(q.Level, q.Kind, q.Data); f != nil {
+		return engine.VerdictOf(f)
+	}
+	return p.admitSpace(&q, r, entry)
+}
+
+// admitUser returns why the sender of a request may not make it, or nil.
+func (p *parts) admitUser(q *engine.Proposal, r *replicas.Replica, s *access.State) *core.Failure {
+	g, kind, data := q.Group, q.Kind, q.Data
 	if f := refuseBound(kind, data); f != nil {
 		return f
 	}
-	entry := entryKindOf(kind)
-	r, state := p.replicas.InNode(g)
-	if f := p.guard.AdmitFor(g, state, r.Contract(), level, kind, data); f != nil {
+	if f := p.guard.AdmitFor(g, s, r.Contract(), q.Level, kind, data); f != nil {
 		return f
 	}
 	if kind == core.RequestChange && g == core.DefaultGroup {
@@ -149,12 +163,5 @@ func (p *parts) admitFor(
 			return f
 		}
 	}
-	if f := p.guard.AdmitRoute(g, kind, data); f != nil {
-		return f
-	}
-	kind, data = p.guard.Unstamped(kind, data)
-	if f := r.Admit(level, kind, data); f != nil {
-		return f
-	}
-	return p.admitSpace(r, level, entry, kind, data)
+	return p.guard.AdmitRoute(g, kind, data)
 }

@@ -53,31 +53,38 @@ func (p *parts) keepSpace(guarded *space.Snapshots) {
 // admitSpace refuses a command for which a disk or the memory of a node lacks room, or gives a
 // bound to its entry, which would otherwise be of the given kind.
 func (p *parts) admitSpace(
-	r *replicas.Replica, level core.FeatureLevel, entry core.EntryKind, kind core.RequestKind,
-	data []byte,
-) *core.Failure {
-	if !p.keeper.IsCounting() {
-		return nil
+	q *engine.Proposal, r *replicas.Replica, entry core.EntryKind,
+) engine.Verdict {
+	held, _ := q.Standing.(*session.Bound)
+	if held == nil && !p.keeper.IsCounting() {
+		return engine.Verdict{}
 	}
-	command, ok := replicas.CommandIn(kind, data)
+	command, ok := replicas.CommandIn(q.Kind, q.Data)
 	if !ok {
-		return nil
+		return engine.Verdict{}
 	}
 	if string(command) == reserved.Withdrawal {
 		command = nil // it runs nothing, like the end of a session
 	}
 	c := space.Command{
-		Group: r.ID(), Name: r.Name(), Machine: r.Contract(), Data: command, Bytes: len(data),
+		Group: r.ID(), Name: r.Name(), Machine: r.Contract(), Data: command, Bytes: len(q.Data),
 		IsFire: bytes.Equal(command, scripting.Fire()),
 	}
-	if level < core.LevelBounds {
-		return p.keeper.Admit(c)
+	if q.Level < core.LevelBounds {
+		return engine.VerdictOf(p.keeper.Admit(c))
 	}
 	b, f := p.keeper.AdmitBounded(c)
-	if b != nil {
-		return &core.Failure{Code: engine.CodePrefix, Message: string(b.Append(nil, entry))}
+	switch {
+	case f != nil:
+		return engine.VerdictOf(f)
+	case q.Level >= core.LevelStandingBounds:
+		if b = p.keeper.Renew(c, held, b); b != held { // a nil b ends the one that is held
+			return engine.Verdict{Prefix: session.AppendStanding(nil, b, entry), Standing: b}
+		}
+	case b != nil:
+		return engine.Verdict{Prefix: b.Append(nil, entry)}
 	}
-	return f
+	return engine.Verdict{}
 }
 
 // entryKindOf returns the kind of the entry for a command.

@@ -188,7 +188,7 @@ func (p *parts) nodeConfig() node.Config {
 				MaxUncommittedBytes: room.uncommittedBytes(), MaxApplyBytes: room.applyBytes(),
 			},
 			ClockDriftPPM:   c.ClockDrift,
-			AdmitFor:        p.admitFor,
+			Judge:           p.judge,
 			SnapshotEntries: c.SnapshotEntries, SnapshotBytes: c.SnapshotBytes, Readiness: true,
 			MaxLargeCommandBytes: engine.MaxLargeCommandBytes, PeerWait: c.peerWait().Nanoseconds(),
 		},

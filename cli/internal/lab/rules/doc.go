@@ -60,7 +60,8 @@
 //     reached, the leader refuses the growth of the machines that use the space, and names
 //     machine, node and remedy. Small machines, reads, elections and deletions go on. Nodes report
 //     their free space to each other; Apply never consults it. The leader puts its judgement
-//     before the data of an entry, as a session.Bound, after all other checks.
+//     before the data of an entry, as a session.Bound, after all other checks. From feature level
+//     6 on, that holds until the next one, or until the term ends.
 //  12. A full disk has a way out by commands alone: delete keys, drop or move a machine, add a
 //     node. For a disk that another program fills, a node has set space aside. One that cannot
 //     even start opens its client port and says why.

@@ -1,13 +1,17 @@
 package whole
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -78,5 +82,56 @@ func TestLargestCallHasRoomForItsBound(t *testing.T) {
 		if len(call) != engine.MaxLargeCommandBytes || err != nil || reply.Result.Failure != nil {
 			t.Errorf("a call of %d bytes: got %v, %v", len(call), reply.Result.Failure, err)
 		}
+	})
+}
+
+// boundsInLog returns the number of entries with a bound in the log of node 1.
+func (h hosting) boundsInLog() (n int) {
+	h.t.Helper()
+	all := access.Encode(core.LogRequest{From: 1, To: h.Host(1).Group().LastIndex})
+	asked := core.Request{Kind: core.RequestLog, Data: all}
+	page := must(core.DecodeLogPage(must(h.Host(1).Do(h.limit(), asked)).Result.Value, 1))
+	for i := range page.Entries {
+		if session.HasBound(&page.Entries[i]) {
+			n++
+		}
+	}
+	return n
+}
+
+func TestOneBoundServesManyCallsOfATerm(t *testing.T) {
+	var limit atomic.Int64
+	limit.Store(100 << 20)
+	o := Options{Nodes: 3, Script: shelfOfTexts, Adjust: func(c *server.Config) {
+		c.Development.Memory = func() (_, used int64) { return limit.Load(), 50 << 20 }
+	}}
+	withHosting(t, o, func(t *testing.T, h hosting) {
+		calls := func(wantBounds int, isRefused bool) {
+			t.Helper()
+			h.Pass(5 * time.Second)
+			for i := range 20 {
+				must(h.Host(1).Call(h.limit(), "put", fmt.Sprint(i), 10))
+				h.Pass(100 * time.Millisecond)
+			}
+			_, err := h.Host(1).Call(h.limit(), "echo", 7<<20)
+			if got := h.boundsInLog(); got != wantBounds || (err != nil) != isRefused {
+				t.Errorf("got %d bounds and %v, want %d; refused: %t", got, err, wantBounds, isRefused)
+			}
+		}
+		calls(1, true)
+
+		for format, want := range map[int]string{6: "TLOCKSE1", 7: "TLOCKSE5"} {
+			asked := access.Encode(core.BackupRequest{Stream: uint64(format), Format: format})
+			file := must(h.Host(1).Do(h.limit(), core.Request{Kind: core.RequestBackup, Data: asked}))
+			if !bytes.Contains(file.Result.Value, []byte(want)) {
+				t.Errorf("a backup of version %d has no %s", format, want)
+			}
+		}
+
+		next := access.Encode(core.Transfer{To: h.Host(1).Group().Leader%3 + 1})
+		must(h.Host(1).Do(h.limit(), core.Request{Kind: core.RequestTransfer, Data: next}))
+		calls(2, true)
+		limit.Store(64 << 30)
+		calls(3, false) // the last one ends the bound
 	})
 }
