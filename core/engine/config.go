@@ -49,7 +49,8 @@ type Config struct {
 	// snapshots as the last one has, so snapshots at most double what is written. Defaults:
 	// 1,000,000 and 64 MiB. Several groups take theirs earlier if together they have applied four
 	// times SnapshotBytes beyond the sizes of their snapshots. A snapshot is also due when the
-	// machines have spent 5 s on entries after their snapshots, and when most of a state is gone.
+	// machines have spent 5 s on entries after their snapshots, and one of them four times as long as
+	// its last snapshot took to write; and when most of a state is gone.
 	SnapshotEntries int
 	SnapshotBytes   int64
 

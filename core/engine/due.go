@@ -15,13 +15,16 @@ import (
 // All three are derived from what the machine reports, so a replay finds them again.
 
 // The time that the machines of a node have spent on entries after their snapshots, in nanoseconds.
-// A start takes as long to replay them, which is to be less than 10 s.
+// A start takes as long to replay them, which is to be less than 10 s; but see applyRatio.
 const (
 	longReplay    = 5e9 // the groups with more than the mean take snapshots, one at a time
 	overdueReplay = 7e9 // up to maxUrgent at a time, without pauses
 )
 
 const (
+	// applyRatio bounds the share of snapshots in the work of a machine. For longReplay, it must have
+	// spent this many times as long on entries as its last snapshot took to write.
+	applyRatio = 4
 	// maxUrgent is the number of snapshots being written up to which an urgent one does not wait.
 	maxUrgent = 8
 	// minFreedBytes is the least that a snapshot of a state that has shrunk is expected to free.
@@ -39,6 +42,7 @@ type due struct {
 	group *group
 
 	spent, saved int64 // Applied.Spent: the newest, and that of the recorded snapshot
+	took         int64 // Saved.Took of the recorded snapshot; zero: it was not written in this run
 	size, peak   int64 // Applied.Size: the newest, and the highest since the state last shrank
 	smallTicks   int   // for which hasShrunk has held
 	failures     int   // snapshots in a row that were not recorded
@@ -72,11 +76,13 @@ func (d *due) resetTimes() {
 func (d *due) replayTime() int64 { return max(d.spent-d.saved, 0) }
 
 // slowsReplay reports whether the replay of the node takes longer than limit, and that of this
-// group at least the mean.
+// group at least the mean. For a state that is slow to write, the limit grows in proportion.
 func (d *due) slowsReplay(limit int64) bool {
 	g := d.group
 	b := g.budget
-	return b.replay >= limit && d.replayTime() >= b.replay/int64(b.groups)
+	const milli = 1e6 // so that the product does not overflow
+	worth := applyRatio * d.took / (longReplay / milli) * (limit / milli)
+	return b.replay >= limit && d.replayTime() >= max(b.replay/int64(b.groups), worth)
 }
 
 // hasShrunk reports whether a state of this size is less than half of what it was, and its snapshot
@@ -148,7 +154,7 @@ func (d *due) dropTail() {
 func (d *due) noteRecorded(s *Saved) {
 	g := d.group
 	d.setTimes(d.spent, s.Spent)
-	d.failures, d.pausedUntil, d.askAt = 0, 0, 0
+	d.took, d.failures, d.pausedUntil, d.askAt = s.Took, 0, 0, 0
 	if d.hasShrunk(s.Size) {
 		d.peak, d.smallTicks = max(s.Size, d.size), 0
 		d.dropTailAt = g.ticks + g.config.DigestTicks

@@ -74,6 +74,7 @@ type Saved struct {
 	Meta  core.SnapshotMeta // without Membership, which the engine knows
 
 	Spent, Size int64 // as in Applied, at the position of the snapshot
+	Took        int64 // the nanoseconds that writing it took, without its pauses
 }
 
 // Lost reports that the transfer of a snapshot (Effects.Transfers) to a peer was interrupted.

@@ -52,6 +52,11 @@ type Config struct {
 	// read of its snapshot at an index for a peer. It must not block. Default: none.
 	OnUnreadable func(g core.GroupID, snapshot core.Index, err error)
 
+	// OnSnapshot is called on the worker that has written a snapshot of a group at an index, before
+	// the entries up to it may be removed from the store. It should call pace between steps of long
+	// work, and return if that fails. Default: none.
+	OnSnapshot func(g core.GroupID, at core.Index, pace func() error)
+
 	// Store keeps the logs; the node closes it. Required.
 	Store core.Store
 

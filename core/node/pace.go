@@ -43,6 +43,7 @@ type pace struct {
 	closing <-chan struct{} // closed when the node stops
 	hurried bool            // resume has been closed
 	since   core.Instant    // when the work after the last pause began
+	rested  core.Instant    // the sum of the pauses
 
 	isAbandoned atomic.Bool // set by the handler; see Node.Reclaim
 }
@@ -86,7 +87,8 @@ func (p *pace) step() error {
 	worked := p.clock.Now() - p.since
 	if clock, ok := p.clock.(rester); ok && worked >= workSlice {
 		clock.rest(min(restRatio*worked, maxRest), p.resume, p.closing)
-		p.since = p.clock.Now()
+		now := p.clock.Now()
+		p.rested, p.since = p.rested+now-p.since-worked, now
 	}
 	return nil
 }

@@ -47,9 +47,16 @@ func (h *Handler) save(m *machine, t frozenState) {
 	g, since, p := m.group, h.config.Clock.Now(), h.newPace()
 	m.pace, m.saving = p, t.meta.Position
 	h.workers.Go(Worker{Kind: WorkerSave, Group: g}, func() func() {
+		began := h.config.Clock.Now()
 		meta, err := h.write(g, t, p)
+		saved := engine.Saved{
+			Group: g, OK: err == nil, Meta: meta, Spent: t.spent, Size: t.size,
+			Took: int64(h.config.Clock.Now() - began - p.rested),
+		}
+		if err == nil && h.config.OnSnapshot != nil {
+			h.config.OnSnapshot(g, meta.Index, p.step)
+		}
 		return func() {
-			saved := engine.Saved{Group: g, OK: err == nil, Meta: meta, Spent: t.spent, Size: t.size}
 			h.completed.Saved = append(h.completed.Saved, saved)
 			if errors.Is(err, core.ErrClosed) { // the node stops, or has abandoned the snapshot
 				return
