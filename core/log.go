@@ -12,7 +12,7 @@ type LogRequest struct {
 	From Index `json:"from,omitempty"` // first entry; zero: only the state of the log
 	To   Index `json:"to,omitempty"`   // last entry
 
-	Snapshot *Position `json:"snapshot,omitempty"` // the newest one; older ones may be gone
+	Snapshot *Position `json:"snapshot,omitempty"` // the newest one, or a retained one
 	Offset   int64     `json:"offset,omitempty"`   // in the body; past its end the reply is empty
 
 	// Check has the node check all its files instead. The reply is empty, and follows the check and
@@ -28,6 +28,25 @@ type LogPage struct {
 
 	// Group is the real group of the log, which a replay needs. Zero: DefaultGroup.
 	Group GroupID `json:"group,omitempty"`
+
+	// Retained has the snapshots before that of State from which the node can replay, ascending.
+	// Their bodies and entries can be requested too. It is empty in a page with entries.
+	Retained []LogRange `json:"retained,omitempty"`
+}
+
+// LogRange is a snapshot, and the committed entries that follow it without a gap.
+type LogRange struct {
+	Snapshot  SnapshotMeta `json:"snapshot"`
+	FirstTime int64        `json:"first_time_ns"` // of Snapshot, or of the first entry with one
+	Last      Index        `json:"last"`
+	LastTime  int64        `json:"last_time_ns"`
+}
+
+// RetainedLog says how far back a replica can replay its machine without a gap.
+type RetainedLog struct {
+	Index Index `json:"index"`   // the earliest state is that after this entry
+	Time  int64 `json:"time_ns"` // of that entry
+	Bytes int64 `json:"bytes"`   // of the files that are kept only for this; they count as free
 }
 
 // MaxLogPage limits the entries of a LogPage after the first, by Entry.Size.
@@ -55,6 +74,11 @@ func DecodeLogPage(src []byte, from Index) (p LogPage, err error) {
 	}
 	if size := p.State.Snapshot.Size; size < 0 {
 		return p, fmt.Errorf("%w: a snapshot of %d bytes", ErrLogPage, size)
+	}
+	for _, r := range p.Retained {
+		if s := r.Snapshot; s.Size < 0 || r.Last < s.Index || s.Membership.Check() != nil {
+			return p, fmt.Errorf("%w: a retained snapshot at %v", ErrLogPage, s.Position)
+		}
 	}
 	for i := range p.Entries {
 		e := &p.Entries[i]

@@ -276,6 +276,9 @@ type GroupStatus struct {
 	// SnapshotFailure describes the latest consecutive failures to take a snapshot; nil: none.
 	SnapshotFailure *SnapshotFailure `json:"snapshot_failure,omitempty"`
 
+	// Retained says how far back the replica can replay. Versions before 0.6 report none.
+	Retained *RetainedLog `json:"retained,omitempty"`
+
 	// DiskBytes is the size of the replica's snapshot and of the entries after it.
 	DiskBytes int64 `json:"disk_bytes,omitempty"`
 	// FullNode is a node whose disk has no room for the growth of the machine; zero: none.

@@ -76,6 +76,12 @@ func dataFlags() []cli.Flag {
 		text("snapshot-bytes", "", "64MiB", "`BYTES` of entries between snapshots"),
 		text("disk-reserve", "", "an eighth of the disk, at most 512MiB",
 			"free `BYTES` that large machines must leave on the disk"),
+		&cli.DurationFlag{
+			Name: "history", Value: defaults.Retain, EnvVars: variable("history"),
+			Usage: "`TIME` for which old snapshots and entries are retained, for restore --at; 0: none",
+		},
+		text("history-bytes", "", "a quarter of the disk, at most 4GiB",
+			"most `BYTES` that --history retains; they count as free space"),
 		text("backup", "", "none", "`URL` for backups: s3://bucket/prefix?every=1h&keep=30, file:///dir"),
 	}
 }

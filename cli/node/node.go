@@ -96,7 +96,7 @@ func (o Options) config(c *settings) (server.Config, error) {
 		config.Machine.Options["script"] = script
 	}
 	warnOfBytes(log, config.Machine.Options["script"])
-	for _, name := range []string{"tick", "heartbeat", "election"} {
+	for _, name := range []string{"tick", "heartbeat", "election", "history"} {
 		if d := c.Duration(name); d < 0 {
 			return config, exit.Usagef("--%s must not be negative, got %v", name, d)
 		}
@@ -104,10 +104,7 @@ func (o Options) config(c *settings) (server.Config, error) {
 	if procs := c.Int("procs"); procs < 0 {
 		return config, exit.Usagef("--procs must not be negative, got %d", procs)
 	}
-	if config.SnapshotBytes, err = bytesOf(c.Context, "snapshot-bytes"); err != nil {
-		return config, err
-	}
-	if config.DiskReserve, err = bytesOf(c.Context, "disk-reserve"); err != nil {
+	if err := c.addDisk(&config); err != nil {
 		return config, err
 	}
 	if _, err := monitored.Traces(c.Context); err != nil {
@@ -117,6 +114,22 @@ func (o Options) config(c *settings) (server.Config, error) {
 		config.Backup, err = parseBackup(c.String("backup"))
 	}
 	return config, err
+}
+
+// addDisk sets the limits of snapshots, of the reserve and of the retained log.
+func (s *settings) addDisk(config *server.Config) (err error) {
+	if config.SnapshotBytes, err = bytesOf(s.Context, "snapshot-bytes"); err != nil {
+		return err
+	}
+	if config.DiskReserve, err = bytesOf(s.Context, "disk-reserve"); err != nil {
+		return err
+	}
+	config.RetainBytes, err = bytesOf(s.Context, "history-bytes")
+	config.Retain = s.Duration("history")
+	if config.Retain == 0 || config.RetainBytes == 0 && s.String("history-bytes") != "" {
+		config.Retain = -1 // zero is the default
+	}
+	return err
 }
 
 // addSections sets the services, the routes, the webhooks and the issuers.

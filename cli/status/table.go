@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -59,7 +60,28 @@ func printTable(w io.Writer, nodes []diagnose.Node) error {
 		}
 		fmt.Fprintln(table, strings.Join(row, "\t"))
 	}
-	return table.Flush()
+	if err := table.Flush(); err != nil {
+		return err
+	}
+	return printRetained(w, nodes)
+}
+
+// printRetained prints the earliest state that a node can replay, if any reports one.
+func printRetained(w io.Writer, nodes []diagnose.Node) error {
+	var earliest *core.RetainedLog
+	for _, n := range nodes {
+		g := n.Group()
+		if g != nil && g.Retained != nil && (earliest == nil || g.Retained.Index < earliest.Index) {
+			earliest = g.Retained
+		}
+	}
+	if earliest == nil {
+		return nil
+	}
+	at := time.Unix(0, earliest.Time).UTC()
+	_, err := fmt.Fprintf(w, "--history reaches back %v, to entry %d of %s\n",
+		max(time.Since(at), 0).Round(time.Second), earliest.Index, at.Format(time.RFC3339Nano))
+	return err
 }
 
 // maxNamed is the number of collections that a row names.

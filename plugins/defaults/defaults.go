@@ -17,4 +17,5 @@ const (
 	Tick      = 10 * time.Millisecond
 	Heartbeat = 100 * time.Millisecond
 	Election  = 500 * time.Millisecond
+	Retain    = time.Hour // of --history
 )

@@ -86,6 +86,11 @@ type Config struct {
 	DiskReserve     int64         // free bytes kept from machines; default min(disk/8, 512 MiB)
 	TraceRPC        bool          // log every message between nodes, at level debug
 
+	// Retain is how far back the machines can be replayed, from older snapshots and entries; default
+	// one hour; negative: none are retained. RetainBytes limits these files; default min(disk/4, 4 GiB).
+	Retain      time.Duration
+	RetainBytes int64
+
 	Log     *slog.Logger // default none
 	Version string       // reported in the status
 	Clock   core.Clock   // default the system's
@@ -204,6 +209,8 @@ func (c Config) checkNumbers() error {
 		return invalid("SnapshotEntries", " is %d, must not be negative", c.SnapshotEntries)
 	case c.SnapshotBytes < 0:
 		return invalid("SnapshotBytes", " is %d, must not be negative", c.SnapshotBytes)
+	case c.RetainBytes < 0:
+		return invalid("RetainBytes", " is %d, must not be negative", c.RetainBytes)
 	case c.DiskReserve != 0 && c.DiskReserve < minDiskReserve:
 		return invalid("DiskReserve", " is %d, want at least %d bytes", c.DiskReserve, minDiskReserve)
 	case c.ClockDrift < 0 || c.ClockDrift > maxClockDrift:

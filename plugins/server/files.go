@@ -44,6 +44,9 @@ func (p *parts) surveyFiles() {
 	}
 	usage.Dir, _ = filepath.Abs(p.config.Dir) // if it stays empty, why prints a placeholder
 	usage.ReusableBytes = uint64(p.ended.ReusableBytes())
+	free := p.retained.Bodies() // they count as free space
+	usage.Snapshots.Files -= min(free.Files, usage.Snapshots.Files)
+	usage.Snapshots.Bytes -= min(free.Bytes, usage.Snapshots.Bytes)
 	uses := p.node.DiskUses()
 	slices.SortStableFunc(uses, func(a, b engine.DiskUse) int {
 		return cmp.Compare(b.SnapshotBytes+b.LogBytes, a.SnapshotBytes+a.LogBytes)

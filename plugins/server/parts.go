@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/persist/retained"
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
@@ -42,6 +43,7 @@ type parts struct {
 	store     core.Store
 	ended     *records.Store // store, as the node has it
 	snapshots core.Snapshots
+	retained  *retained.Log
 	services  map[string]*outbox.Service // by name
 	webhooks  webhooks
 	budget    *core.Budget // of the clients and the routes
@@ -116,7 +118,7 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 		return nil, errors.Join(fmt.Errorf("open snapshots: %w", err), store.Close())
 	}
 	p.scrubber = p.newScrubber(fsys, p.snapshots)
-	guarded := disk.Guard(p.snapshots)
+	guarded := disk.Guard(p.openRetained(fsys, p.snapshots))
 	p.snapshots = guarded
 	p.replicas = replicas.New(p.replicasConfig())
 	p.keepSpace(guarded)
@@ -130,8 +132,8 @@ func (p *parts) replicasConfig() replicas.Config {
 		Store: p.store, Snapshots: p.snapshots, SnapshotDir: c.snapshotDir(), Services: p.services,
 		AllowSameVersion: c.AllowSameVersion, Printer: c.Development.Printer,
 		CheckFiles: p.scrubber.Request, OnLostSnapshot: p.scrubber.Report,
-		Prepare: p.withLibraries,
-		Status:  p.status, BackupStatus: p.backupStatus,
+		Prepare: p.withLibraries, Retained: p.retained,
+		Status: p.status, BackupStatus: p.backupStatus,
 		AddSpace: func(s *core.GroupStatus) { p.keeper.AddStatus(s) },
 		Meter:    func(core.GroupID, *scripting.Machine) {},
 		Charge: func(g core.GroupID, user string, steps int64, commandBytes int) {

@@ -198,13 +198,13 @@ func (p *parts) nodeConfig() node.Config {
 		Cluster: core.ClusterIDOf(c.Cluster), Version: c.Version,
 		Groups:    []node.Group{{ID: core.DefaultGroup, Members: c.Members()}},
 		Digests:   digestKeeper{p.digests},
-		Store:     p.ended.ForNode(),
+		Store:     p.retained.Watch(p.ended.ForNode()),
 		Snapshots: p.snapshots, Machine: p.replicas.MakeMachine, Replica: p.replicas.Stored,
 		Log: p.replicas.GroupLog(), IsUnplaced: p.cluster.IsUnplaced, Clock: c.Clock,
 		MaxRequestBytes: room.queueBytes(), MaxMessageBytes: room.queueBytes(), Observer: c.Monitor,
 		MaxKeptBytes: room.keptBytes(c.Development.ShrinkTables),
 		ShrinkTables: c.Development.ShrinkTables,
-		OnUnreadable: p.scrubber.Report,
+		OnUnreadable: p.scrubber.Report, OnSnapshot: p.retained.Copy,
 	}
 }
 

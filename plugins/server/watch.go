@@ -34,6 +34,7 @@ func (p *parts) watch(ctx context.Context) {
 			p.end(err)
 			return
 		}
+		p.retained.Expire()
 		p.surveyFiles()
 		if err != nil && err.Error() != last {
 			last = err.Error()

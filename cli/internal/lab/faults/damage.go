@@ -50,9 +50,15 @@ func DamageFiles(w *whole.World, id core.NodeID, d Damage, names ...string) (put
 	}
 }
 
-// SnapshotsOf returns the names of the snapshots of a group on a node.
+// SnapshotsOf returns the names of the snapshots of a group on a node, without the older ones
+// that only its retained log has.
 func SnapshotsOf(w *whole.World, id core.NodeID, g core.GroupID) []string {
-	return filesOf(w, id, fmt.Sprintf("%s/snapshot-%016x-*.snap", nodedir.Snapshots("."), uint64(g)))
+	all := filesOf(w, id, fmt.Sprintf("%s/snapshot-%016x-*.snap", nodedir.Snapshots("."), uint64(g)))
+	n := 0
+	for n < len(all)-1 && whole.IsRetained(w.Host(id).Dir(), all[n]) {
+		n++
+	}
+	return all[n:]
 }
 
 // CopyDisk copies the data directory of a node. The result puts the copy in the place of the

@@ -7,10 +7,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
-// lastingFiles are the patterns of the files that a node at rest may have, apart from snapshots
-// and uploads. Every other kind of file must have met its end by then.
+// lastingFiles are the patterns of the files that a node at rest may have, apart from snapshots,
+// the retained log and uploads. Every other kind of file must have met its end by then.
 var lastingFiles = []string{
 	"lock", "identity.json", "incarnation.json", "replicas.json", "recovered.json", "digests.json",
 	"heard.json", "reserve", "reserve.start", "wal/lock", "wal/*.wal", "wal/*.wal.tmp",
@@ -30,6 +32,17 @@ func matchesAny(patterns []string, file string) bool {
 		isDir, _ := path.Match(pattern, path.Dir(file))
 		return isFile || isDir
 	})
+}
+
+// IsRetained reports whether a snapshot in a data directory is the base of a piece of the retained
+// log. The name of a piece has the group and the index of its base.
+func IsRetained(dir, snapshot string) bool {
+	fields := strings.Split(strings.TrimSuffix(path.Base(snapshot), ".snap"), "-")
+	if len(fields) != 4 {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(nodedir.Retained(dir), fields[1]+"-"+fields[3]+".log"))
+	return err == nil
 }
 
 // RemoveAll removes a file or a directory, as an operator does while the node runs.

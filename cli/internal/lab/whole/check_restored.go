@@ -50,9 +50,11 @@ func (w *World) CheckRestored() {
 // than a seed. The first snapshot of a group stays as long as the file GROUP.seed.
 var uploadFile = regexp.MustCompile(`^uploads/\w+\.(upload|seed)$`)
 
-var snapshotFile = regexp.MustCompile(`^snapshots/snapshot-([0-9a-f]{16})-.*\.snap$`)
+// groupFile matches a snapshot, or a piece of the retained log.
+var groupFile = regexp.MustCompile(`^(?:snapshots/snapshot-|retained/)([0-9a-f]{16})-.*\.(snap|log)$`)
 
-// leftovers describes the files that no replica needs. A replica needs its newest snapshot.
+// leftovers describes the files that no replica needs. A replica needs its newest snapshot,
+// and may have a retained log.
 func (w *World) leftovers(d *directory.Directory) (left []string) {
 	w.Pass(0)
 	for _, id := range w.IDs() {
@@ -64,7 +66,7 @@ func (w *World) leftovers(d *directory.Directory) (left []string) {
 			if err != nil || e.IsDir() || isLasting(file) || uploadFile.MatchString(file) {
 				return err
 			}
-			found := snapshotFile.FindStringSubmatch(file)
+			found := groupFile.FindStringSubmatch(file)
 			if found == nil {
 				add(file, "the file")
 				return nil
@@ -78,6 +80,8 @@ func (w *World) leftovers(d *directory.Directory) (left []string) {
 			}
 			if group != core.DefaultGroup && (g == nil || !slices.Contains(g.Replicas, id)) {
 				add(file, "no replica for")
+			} else if found[2] == "log" || IsRetained(w.Host(id).Dir(), file) {
+				return err
 			} else if older := newest[group]; older != "" { // names ascend with the index
 				add(older, "a newer snapshot than")
 			}

@@ -31,6 +31,7 @@ type Config struct {
 	Cluster   *cluster.State
 	Store     core.Store
 	Snapshots core.Snapshots
+	Retained  requests.Retained // nil: nothing is retained
 
 	SnapshotDir string                     // created again if it is removed
 	Services    map[string]*outbox.Service // by name; all replicas share them
@@ -118,7 +119,7 @@ func (s *Set) Stored(g core.GroupID) (engine.Replica, bool) {
 func (s *Set) Attach(n *node.Node) {
 	s.node = n
 	s.logs = requests.NewLogs(s.config.Cluster.Group, s.config.Store, s.config.Snapshots)
-	s.logs.CheckFiles = s.config.CheckFiles
+	s.logs.CheckFiles, s.logs.Retained = s.config.CheckFiles, s.config.Retained
 	s.backups = requests.NewBackups(s.statusOf, n.Freeze)
 	s.backups.Replicas = func(id core.GroupID) int {
 		if g := s.config.Cluster.Directory().Group(id); g != nil {

@@ -20,11 +20,19 @@ const checkTime = 5 * time.Second
 // codeLog is the code of the failure if the log does not have the requested entries.
 const codeLog = "log"
 
+// Retained has the entries and snapshots from before those of a store, as *retained.Log does.
+type Retained interface {
+	Ranges(core.GroupID, core.State) []core.LogRange
+	Entries(dst []core.Entry, g core.GroupID, lo, hi core.Index, maxBytes int) ([]core.Entry, error)
+}
+
 // Logs answers core.RequestLog from the store.
 type Logs struct {
 	// CheckFiles starts a check of the node's files, and returns a channel that is closed at its end.
 	// It is set before the first request; nil: the node makes no checks.
 	CheckFiles func() <-chan struct{}
+	// Retained is set before the first request; nil: there is only the store.
+	Retained Retained
 
 	status    func(core.GroupID) core.GroupStatus
 	store     core.Store
@@ -97,12 +105,19 @@ func (l *Logs) read(r *core.Request) ([]byte, error) {
 	g := l.status(r.Group)
 	hard := &page.State.Hard // the node may know a later commit index
 	hard.Commit = max(hard.Commit, min(g.CommitIndex, page.State.Last.Index))
+	entries := l.store.Entries
+	if l.Retained != nil {
+		entries = l.Retained.Entries
+	}
+	if l.Retained != nil && asked.From == 0 {
+		page.Retained = l.Retained.Ranges(r.Group, page.State)
+	}
 	if asked.From > 0 {
 		hi := min(asked.To, page.State.Last.Index) + 1
 		if asked.From >= hi {
 			return nil, fmt.Errorf("read entry %d: the log ends at %d", asked.From, hi-1)
 		}
-		page.Entries, err = l.store.Entries(nil, r.Group, asked.From, hi, core.MaxLogPage)
+		page.Entries, err = entries(nil, r.Group, asked.From, hi, core.MaxLogPage)
 		if err != nil {
 			return nil, fmt.Errorf("read entries from %d: %w", asked.From, err)
 		}

@@ -27,6 +27,8 @@ type Disk struct {
 	reserve int64 // zero: the default
 	log     *slog.Logger
 
+	retained Retained // nil: none
+
 	forStore atomic.Int64 // see SetStoreReserve
 	held     atomic.Int64 // the size of the ballast
 
@@ -80,20 +82,22 @@ func (d *Disk) Spare() (bytes int64, isKnown bool) {
 // measure returns the room, without the fields that depend on the machines.
 func (d *Disk) measure() room {
 	free, size := d.Space()
-	free = max(free+d.held.Load()-d.forStore.Load(), 0)
+	free = max(free+d.retainedBytes()+d.held.Load()-d.forStore.Load(), 0)
 	return room{
 		free: free, size: size, reserve: d.Reserve(size), writesTwice: d.forStore.Load() > 0,
 		lacksInodes: d.lacksInodes.Load(),
 	}
 }
 
-// Release removes the ballast, and reports whether there was one. It is called after a write has
-// found the disk full, and not earlier, because a program that fills the disk would take the space.
+// Release removes the retained log and the ballast, and reports whether there was either. It is
+// called after a write has found the disk full, and not earlier, because a program that fills the
+// disk would take the space.
 func (d *Disk) Release() bool {
+	hadRetained := d.dropRetained()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.held.Load() == 0 {
-		return false
+		return hadRetained
 	}
 	err := d.fs.Remove(d.path(ballastName))
 	d.log.Warn("the disk is full: the node uses the space that it had set aside",

@@ -30,6 +30,7 @@ func Measure(fsys vfs.FS, dir string) (s core.DiskStatus) {
 func (d *Disk) Status() core.DiskStatus {
 	s := Measure(d.fs, d.dir)
 	if s.SizeBytes > 0 {
+		s.FreeBytes += uint64(d.retainedBytes())
 		s.ReserveBytes = uint64(d.Reserve(int64(min(s.SizeBytes, maxReported))))
 	}
 	return s

@@ -143,6 +143,7 @@ func (k *Keeper) Run(ctx context.Context) {
 func (k *Keeper) step() {
 	// After the views, or deferredBound would add the room of the last round to the new size.
 	defer k.lastRound.Store(int64(k.round))
+	k.config.Disk.limitRetained(k.largest)
 	own := k.config.Disk.measure()
 	own.node = k.config.Node
 	k.logTrouble(k.config.Disk.tend(own))

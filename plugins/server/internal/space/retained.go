@@ -1,0 +1,47 @@
+package space
+
+// Retained is the retained log of a node: files that it does not need. They count as free space,
+// and are removed before anything else lacks room.
+type Retained interface {
+	// Bytes returns the space that the files take.
+	Bytes() int64
+	// Limit removes files until they take at most this space, and keeps to it until the next call.
+	Limit(bytes int64)
+}
+
+// maxRetainedMargin is more than a node writes in one round.
+const maxRetainedMargin = 1 << 30
+
+// SetRetained sets the retained log. It is called before the Disk is shared.
+func (d *Disk) SetRetained(r Retained) { d.retained = r }
+
+func (d *Disk) retainedBytes() int64 {
+	if d.retained == nil {
+		return 0
+	}
+	return d.retained.Bytes()
+}
+
+// limitRetained leaves the retained log the space that is free beyond what the usual pace of
+// compaction needs with a machine of this size. So stores and snapshots, which see only the file
+// system, find the room that they would find without it.
+func (d *Disk) limitRetained(largest int64) {
+	if d.retained == nil {
+		return
+	}
+	if free, size := d.Space(); size > 0 {
+		margin := 2*d.Reserve(size) + 2*largest + d.forStore.Load() + min(size/8, maxRetainedMargin)
+		d.retained.Limit(d.retained.Bytes() + free - margin)
+	} else {
+		d.retained.Limit(maxReported)
+	}
+}
+
+// dropRetained removes the retained log until the next round, and reports whether there was one.
+func (d *Disk) dropRetained() bool {
+	if d.retainedBytes() == 0 {
+		return false
+	}
+	d.retained.Limit(0)
+	return true
+}
