@@ -107,7 +107,8 @@ func adviseOtherKind(ctx context.Context, o Options, err error) {
 
 // keyFunctions has the functions of the machine kv whose first argument is a key.
 var keyFunctions = []string{
-	"cas", "del", "del_if", "entry", "get", "has", "incr", "put", "put_until", "put_with", "set_ttl",
+	"cas", "del", "del_if", "entry", "get", "has", "incr", "put", "put_missing", "put_until",
+	"put_with", "set_ttl",
 }
 
 // warnOfIntegerKey warns if a call of the machine kv has named an integer, and the string of its

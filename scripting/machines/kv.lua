@@ -220,6 +220,18 @@ return {
       return "OK"
     end),
 
+    --- Puts a key unless it exists, to import the rows of an earlier state without losing a write.
+    ---@param key string
+    ---@param value any
+    ---@param expires? integer in milliseconds since 1970
+    ---@return boolean # whether the key was missing
+    put_missing = with_nulls(function(key, value, expires)
+      if kv:has(key) then return false end
+      write(key, value)
+      if expires ~= nil then kv:expire(key, integer(expires, "expires", 0, 2^53)) end
+      return true
+    end),
+
     --- Gives a key a new time to live, or none.
     ---@param key string
     ---@param ttl_ms? integer
