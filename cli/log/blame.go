@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -26,11 +27,37 @@ type finding struct {
 // search records the last writes of a key.
 type search struct {
 	options Options
-	player  *player
+	player  *player // of the earliest part of the log so far
+	to      core.Index
 	found   []finding
 }
 
-func blame(o Options, h history) error {
+// blame replays the log from its newest snapshot. While it has found no write, or a key that was
+// written before, it continues with the part between that snapshot and the one before it.
+func blame(o Options, h source.Log) error {
+	d := &search{options: o}
+	for {
+		if err := d.replay(o, h); err != nil {
+			return err
+		}
+		p := d.player
+		d.to = max(d.to, p.to)
+		isEarlier := func(f finding) bool { return f.Entry == nil }
+		if len(d.found) > 0 && !slices.ContainsFunc(d.found, isEarlier) {
+			return d.report()
+		}
+		isBefore := func(r core.LogRange) bool {
+			return r.Snapshot.Index < p.from.Index && p.from.Index <= r.Last
+		}
+		if !slices.ContainsFunc(p.ranges, isBefore) {
+			return d.report()
+		}
+		o.To, o.skipsBase = p.from.Index, true
+	}
+}
+
+// replay adds the findings of one part of the log, unless a later part has written their keys.
+func (d *search) replay(o Options, h source.Log) error {
 	p, err := newPlayer(o, h, false)
 	if err != nil {
 		return err
@@ -40,28 +67,32 @@ func blame(o Options, h history) error {
 	if !ok {
 		return exit.Usagef("machine %s does not report which keys a command writes", p.plugin)
 	}
-	d := &search{options: o, player: p}
+	d.player = p
+	note := func(f finding) {
+		if known := d.of(f.Collection, f.Key); known.Entry == nil || known.Entry.Index <= p.to {
+			*known = f
+		}
+	}
 	machine.Each(func(collection string, key any) {
 		if d.matches(collection, key) {
-			*d.of(collection, key) = finding{collection, key, false, nil, p.from.Index}
+			note(finding{collection, key, false, nil, p.from.Index})
 		}
 	})
 	machine.Observe(func(e *core.Entry, writes []scripting.Write) {
 		for _, w := range writes {
 			if d.matches(w.Collection, w.Key) {
-				r := &row{Index: e.Index, Term: e.Term}
-				*d.of(w.Collection, w.Key) = finding{w.Collection, w.Key, w.Value == nil, r, 0}
+				note(finding{w.Collection, w.Key, w.Value == nil, &row{Index: e.Index, Term: e.Term}, 0})
 			}
 		}
 	})
 	if err := p.play(); err != nil {
 		return err
 	}
-	if _, ok := machine.Running(); !ok { // a running node does not name its machine
+	if _, ok := machine.Running(); !ok && !o.skipsBase { // a running node does not name its machine
 		return &core.Failure{Code: "not_found", Message: fmt.Sprintf(
 			"no script is installed up to entry %d; only a Lua machine reports which keys it writes", p.to)}
 	}
-	return d.report()
+	return nil
 }
 
 // matches reports whether a key is the one in the arguments. A state.value has no key; the name of
@@ -90,14 +121,14 @@ func (d *search) report() error {
 	if len(d.found) == 0 {
 		return &core.Failure{Code: "not_found", Message: fmt.Sprintf(
 			"no collection has or had the key %s from entry %d to %d", d.options.Args[0],
-			d.player.from.Index+1, d.player.to)}
+			d.player.from.Index+1, d.to)}
 	}
 	for i := range d.found {
 		r := d.found[i].Entry
 		if r == nil {
 			continue
 		}
-		err := each(d.player.history, r.Index, r.Index, func(e *core.Entry) error {
+		err := each(d.player.log, r.Index, r.Index, func(e *core.Entry) error {
 			*r = rowOf(e, d.player.state.Hard.Commit)
 			return nil
 		})

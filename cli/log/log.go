@@ -5,14 +5,16 @@ package log
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -32,6 +34,9 @@ type Options struct {
 	}
 	Query      string // for replay
 	Collection string // for blame
+
+	since     time.Time // for show: the time of the first entry; zero: any
+	skipsBase bool      // for blame: begin before a snapshot at To
 
 	save  string // for replay: the backup file to write; empty: none
 	toEnd bool   // for replay: include the entries that are not known to be committed
@@ -64,10 +69,13 @@ func New(env connect.Env) *cli.Command {
 				Name: "show", Usage: "print entries", ArgsUsage: "[DIR]",
 				Description: "Prints the entries of the log with their commands and clients.\n" + live +
 					"  raft-client log show --last 20\n" +
+					"  raft-client log show --since 10m\n" +
 					"  tidelock log show data/node1 --from 100 --to 120 --output json",
 				Flags: flags(
 					&cli.Uint64Flag{Name: "from", Usage: "first `INDEX`", DefaultText: "the first one"},
 					&cli.Uint64Flag{Name: "to", Usage: "last `INDEX`", DefaultText: "the last one"},
+					&cli.StringFlag{Name: "since", DefaultText: "the first one",
+						Usage: "`TIME` of the first entry: 2030-01-31T12:00:00Z, or 10m for that long ago"},
 					&cli.Uint64Flag{Name: "last", Usage: "print the last `NUMBER` entries", DefaultText: "all"}),
 				Action: action(env, 0, 1, show),
 			},
@@ -85,8 +93,9 @@ func New(env connect.Env) *cli.Command {
 			{
 				Name: "blame", Usage: "find the entry that last wrote a key", ArgsUsage: "[DIR] KEY",
 				Description: "Replays the log in memory and prints the last entry that wrote a key, for\n" +
-					"each collection that had it: index, term, time, client and command. From a running\n" +
-					"node, it fetches the newest snapshot and the entries after it. " + live +
+					"each collection that had it: index, term, time, client and command. It begins with\n" +
+					"the newest snapshot, and goes back through the retained ones until it finds a write.\n" +
+					live +
 					"  raft-client log blame x\n" +
 					"  tidelock log blame data/node1 alice --collection accounts --to 120",
 				Flags: flags(append(machine, to, &cli.StringFlag{Name: "collection",
@@ -113,18 +122,8 @@ func replayFlags() []cli.Flag {
 
 func flags(own ...cli.Flag) []cli.Flag { return append(connect.MachineFlags(), own...) }
 
-// history is the log of a running or stopped node.
-type history interface {
-	Group() (core.GroupID, error)
-	State() (core.State, error)
-	// Entries appends entries to dst, from lo to hi-1 at most, and at least one.
-	Entries(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error)
-	// Body returns the body of the snapshot in State.
-	Body(m core.SnapshotMeta) (io.ReadCloser, error)
-}
-
 // action checks the shared options, opens the log, and runs a command on it.
-func action(env connect.Env, least, most int, run func(Options, history) error) cli.ActionFunc {
+func action(env connect.Env, least, most int, run func(Options, source.Log) error) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		parse, local := connect.Parse, most == connect.Any || c.NArg() == most
 		if local {
@@ -144,7 +143,14 @@ func action(env connect.Env, least, most int, run func(Options, history) error) 
 		if local {
 			o.Dir, o.Args = o.Args[0], o.Args[1:]
 		}
+		if c.IsSet("since") {
+			if o.since, _, err = moment.ParseTime(c.String("since"), time.Now()); err != nil {
+				return exit.Usagef("--since: %w", err)
+			}
+		}
 		switch {
+		case c.IsSet("since") && (o.From > 0 || o.Last > 0):
+			return exit.Usagef("--since, --from and --last all set the first entry; use only one of them")
 		case local && program.Said(c, "target"):
 			return exit.Usagef("--target is for running nodes, but %s is a directory", o.Dir)
 		case c.Command.Name == "replay" && o.Query == "" && len(o.Args) > 0:
@@ -163,7 +169,7 @@ func action(env connect.Env, least, most int, run func(Options, history) error) 
 }
 
 // readStopped runs a command on a data directory.
-func readStopped(o Options, run func(Options, history) error) error {
+func readStopped(o Options, run func(Options, source.Log) error) error {
 	data, err := openStopped(o)
 	if err != nil {
 		return o.withSalvage(err)
@@ -179,7 +185,7 @@ func readStopped(o Options, run func(Options, history) error) error {
 }
 
 // readRunning runs a command on a running node.
-func readRunning(ctx context.Context, o Options, run func(Options, history) error) error {
+func readRunning(ctx context.Context, o Options, run func(Options, source.Log) error) error {
 	session, err := o.Open()
 	if err != nil {
 		return o.Report(err, 0)
@@ -198,31 +204,6 @@ func readRunning(ctx context.Context, o Options, run func(Options, history) erro
 // stopped is the log of a stopped node.
 type stopped struct {
 	*datadir.Data
+	datadir.Log
 	group core.GroupID
-}
-
-// pageBytes bounds the bytes of entries that are read at a time.
-const pageBytes = 1 << 20
-
-// Group implements history.
-func (s stopped) Group() (core.GroupID, error) { return s.group, nil }
-
-// State implements history.
-func (s stopped) State() (core.State, error) { return s.Store.State(s.group) }
-
-// Entries implements history.
-func (s stopped) Entries(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error) {
-	return s.Store.Entries(dst, s.group, lo, hi, pageBytes)
-}
-
-// Body implements history.
-func (s stopped) Body(m core.SnapshotMeta) (io.ReadCloser, error) {
-	r, err := s.Snapshots.Open(s.group, m.Position)
-	if err != nil {
-		return nil, err
-	}
-	return struct {
-		io.Reader
-		io.Closer
-	}{io.NewSectionReader(r, 0, r.Size()), r}, nil
 }

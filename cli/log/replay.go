@@ -5,16 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/calls"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
-	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -22,27 +24,28 @@ import (
 
 // player replays a log on its own machine.
 type player struct {
-	history history
-	machine *session.Machine
+	log     source.Log
+	machine *moment.Player
 	plugin  string // the plugin name of machine
 	state   core.State
+	ranges  []core.LogRange   // from which the node can replay
 	from    core.SnapshotMeta // the snapshot before the first entry
 	to      core.Index
 
 	description func() (core.Description, error)
 
-	committed core.Index        // the commit index known to the node
-	at        core.SnapshotMeta // after play: the position, time and membership of the state
-	missing   string            // with --salvage, what the damage has cost; empty: nothing
+	committed core.Index // the commit index known to the node
+	missing   string     // with --salvage, what the damage has cost; empty: nothing
 }
 
 // newPlayer returns a player whose machine has the state of the snapshot, if that is not after
 // --to. The caller closes the machine. The default of --to is the end of the log or, with
 // onlyCommitted, the last entry known to be committed.
-func newPlayer(o Options, h history, onlyCommitted bool) (*player, error) {
-	p := &player{history: h}
+func newPlayer(o Options, h source.Log, onlyCommitted bool) (*player, error) {
+	p := &player{log: h}
+	var retained []core.LogRange
 	var err error
-	if p.state, err = h.State(); err != nil {
+	if p.state, retained, err = h.State(); err != nil {
 		return nil, fmt.Errorf("read state: %w", err)
 	}
 	p.committed = max(p.state.Hard.Commit, p.state.Snapshot.Index)
@@ -51,15 +54,9 @@ func newPlayer(o Options, h history, onlyCommitted bool) (*player, error) {
 	} else if p.to == 0 {
 		p.to = p.state.Last.Index
 	}
-	p.from = p.state.Snapshot
-	switch {
-	case p.to > p.state.Last.Index:
-		return nil, exit.Usagef("--to %d: the log ends at %d", p.to, p.state.Last.Index)
-	case p.to < p.from.Index && p.state.Start.Index > 0:
-		return nil, exit.Usagef("--to %d: the log begins at %d, and its snapshot is at %d", p.to,
-			p.state.Start.Index+1, p.from.Index)
-	case p.to < p.from.Index:
-		p.from = core.SnapshotMeta{} // the log has all entries from the first on
+	p.ranges = source.Ranges(p.state, retained, p.state.Last.Index)
+	if err := p.chooseBase(o); err != nil {
+		return nil, err
 	}
 	if o.salvage {
 		p.keepIntact(h.(stopped)) // replay reads no running node
@@ -71,30 +68,47 @@ func newPlayer(o Options, h history, onlyCommitted bool) (*player, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the group: %w", err)
 	}
-	inner, err := plugins.OpenMachine(p.plugin, plugins.Env{}, o.Machine.Options)
-	if err != nil {
+	if p.machine, err = moment.NewPlayer(p.plugin, o.Machine.Options, group); err != nil {
 		return nil, err
 	}
-	if lua, ok := inner.(*scripting.Machine); ok {
-		lua.UseGroup(group)
-	}
 	p.description = func() (d core.Description, _ error) {
-		if m, ok := inner.(core.Describer); ok {
+		if m, ok := p.machine.Inner().(core.Describer); ok {
 			d = m.Describe()
 		}
 		return d, nil
 	}
-	p.machine = session.Wrap(inner)
-	p.machine.SetLevel(p.from.Membership.FeatureLevel())
-	if err := p.restore(); err != nil {
+	var body func() (io.ReadCloser, error)
+	if p.from.Size > 0 {
+		body = func() (io.ReadCloser, error) { return h.Body(p.from) }
+	}
+	if err := p.machine.Begin(p.from, body); err != nil {
 		return nil, errors.Join(err, p.machine.Close())
 	}
 	return p, nil
 }
 
+// chooseBase sets from to the newest snapshot whose entries reach to.
+func (p *player) chooseBase(o Options) error {
+	if p.to > p.state.Last.Index {
+		return exit.Usagef("--to %d: the log ends at %d", p.to, p.state.Last.Index)
+	}
+	for _, r := range slices.Backward(p.ranges) {
+		if i := r.Snapshot.Index; (i < p.to || i == p.to && !o.skipsBase) && p.to <= r.Last {
+			p.from = r.Snapshot
+			return nil
+		}
+	}
+	if len(p.ranges) == 1 {
+		return exit.Usagef("--to %d: the log begins at %d, and its snapshot is at %d", p.to,
+			p.state.Start.Index+1, p.state.Snapshot.Index)
+	}
+	return exit.Usagef("--to %d: the node retains the states after the entries %s", p.to,
+		listRuns(runsOf(p.ranges, 0)))
+}
+
 // machineOf returns the plugin that is to replay a log. Another machine than that of a directory
 // would show a state that no node had.
-func machineOf(o Options, h history) (string, error) {
+func machineOf(o Options, h source.Log) (string, error) {
 	if o.OnMachine != "" { // always a script, whatever --machine the nodes have
 		return defaults.Machine, nil
 	}
@@ -113,41 +127,8 @@ func machineOf(o Options, h history) (string, error) {
 	return dir.Machine, nil
 }
 
-func (p *player) restore() error {
-	if p.from.Size == 0 {
-		return nil
-	}
-	body, err := p.history.Body(p.from)
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	if err := p.machine.Restore(body); err != nil {
-		return fmt.Errorf("restore snapshot %v in machine %s: %w", p.from.Position, p.plugin, err)
-	}
-	return nil
-}
-
 // play applies the entries after the snapshot.
-func (p *player) play() error {
-	var results []core.Result
-	p.at.Position, p.at.Time, p.at.Membership = p.from.Position, p.from.Time, p.from.Membership
-	return each(p.history, p.from.Index+1, p.to, func(e *core.Entry) (err error) {
-		if e.Kind == core.EntryCommand || e.Kind == core.EntrySession {
-			clear(results)
-			results, err = p.machine.Apply(results[:0], []core.Entry{*e})
-		} else if e.Kind == core.EntryMembership {
-			if p.at.Membership, _, err = core.DecodeMembership(e.Data); err == nil {
-				err = p.machine.ApplyMembership(e)
-			}
-		}
-		p.at.Position, p.at.Time = e.Position, max(p.at.Time, e.Time)
-		if err != nil {
-			return fmt.Errorf("apply entry %v: %w", e.Position, err)
-		}
-		return nil
-	})
-}
+func (p *player) play() error { return each(p.log, p.from.Index+1, p.to, p.machine.Play) }
 
 // played is the result of replay in JSON.
 type played struct {
@@ -161,7 +142,7 @@ type played struct {
 	Missing     string                 `json:"missing,omitempty"` // with --salvage
 }
 
-func replay(o Options, h history) error {
+func replay(o Options, h source.Log) error {
 	if err := checkSave(o); err != nil {
 		return err
 	}

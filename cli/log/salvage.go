@@ -36,7 +36,7 @@ func openWith(open func(string) (*datadir.Data, error), o Options) (s stopped, e
 		return s, err
 	}
 	if s.group, err = datadir.GroupOf(o.Dir, o.OnMachine); err == nil {
-		_, err = s.State()
+		_, err = s.Store.State(s.group)
 	}
 	if errors.Is(err, core.ErrNoGroup) && s.Losses == nil { // the command reports it
 		err = nil
@@ -44,6 +44,7 @@ func openWith(open func(string) (*datadir.Data, error), o Options) (s stopped, e
 	if err != nil {
 		return stopped{}, errors.Join(err, s.Close())
 	}
+	s.Log = s.Data.Log(s.group, o.Err)
 	return s, nil
 }
 
@@ -74,7 +75,7 @@ func hasIntactState(o Options) bool {
 		return false
 	}
 	defer s.Close() // it was only read
-	state, err := s.State()
+	state, _, err := s.State()
 	if err != nil {
 		return false
 	}

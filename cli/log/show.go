@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -22,7 +22,7 @@ import (
 )
 
 // each calls f with the entries lo to hi, both included.
-func each(h history, lo, hi core.Index, f func(e *core.Entry) error) error {
+func each(h source.Log, lo, hi core.Index, f func(e *core.Entry) error) error {
 	for e, err := range core.EachEntry(lo, hi+1, h.Entries) {
 		if err == nil {
 			err = f(e)
@@ -203,21 +203,14 @@ func shorten(s string) string {
 // tableRows is the number of rows that are buffered to align their columns.
 const tableRows = 1000
 
-func show(o Options, h history) error {
-	st, err := h.State()
+func show(o Options, h source.Log) error {
+	st, retained, err := h.State()
 	if err != nil {
 		return fmt.Errorf("read state: %w", err)
 	}
-	lo, hi := max(o.From, st.Start.Index+1), st.Last.Index
-	if o.To > 0 {
-		hi = min(hi, o.To)
-	}
-	if n := core.Index(o.Last); n > 0 && n < hi {
-		lo = max(lo, hi-n+1)
-	}
-	if o.From > 0 && o.From <= st.Start.Index || o.From > st.Last.Index || o.To > st.Last.Index {
-		return exit.Usagef("the log has entries %d to %d; earlier ones are in the snapshot",
-			st.Start.Index+1, st.Last.Index)
+	lo, hi, err := chooseEntries(o, h, st, retained)
+	if err != nil {
+		return err
 	}
 	if o.JSON {
 		return each(h, lo, hi, func(e *core.Entry) error {

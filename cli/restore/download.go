@@ -72,14 +72,18 @@ func runInput(ctx context.Context, o Options) error {
 	}, func(o Options) error { return runFile(ctx, o, "-") })
 }
 
-// withCopy calls use with a temporary file that has the backup which fetch writes.
+// withCopy calls use with a temporary file that has the backup which fetch writes. It shows the
+// progress of a step, unless that is empty.
 func withCopy(o Options, step string, fetch func(io.Writer) error, use func(Options) error) error {
 	file, err := os.CreateTemp("", "tidelock-*"+archive.Extension)
 	if err != nil {
 		return fmt.Errorf("make temporary file (see TMPDIR): %w", err)
 	}
 	defer os.Remove(file.Name())
-	meter := progress.New(o.Err)
+	var meter *progress.Meter
+	if step != "" {
+		meter = progress.New(o.Err)
+	}
 	meter.Step(step, 0, progress.Bytes)
 	err = fetch(io.MultiWriter(file, meter))
 	meter.Clear()

@@ -24,7 +24,7 @@ const defaultNodes = 3
 
 // others are the machines that belong to a backup of the default machine, and where they are.
 type others struct {
-	source string // the argument of machine restore --all; empty: they are not in a known place
+	source string // the arguments of machine restore --all, quoted; empty: their place is unknown
 	names  []string
 	lacks  []string // those that were not saved
 }
@@ -57,7 +57,7 @@ func runFile(ctx context.Context, o Options, source string) error {
 	if source == "" {
 		source = path
 	}
-	rest := others{source: source}
+	rest := others{source: quote.Shell(source)}
 	for _, m := range set.Machines[1:] {
 		rest.names = append(rest.names, m.Name)
 	}
@@ -80,7 +80,7 @@ func (o Options) scheduled(ctx context.Context, s archive.Schedule, name string)
 		quote.Fprintf(o.Err, "warning: machines that were created after the backup are unknown: %v\n",
 			c.Doubt)
 	}
-	rest := others{source: backupurl.OfFile(s, name)}
+	rest := others{source: quote.Shell(backupurl.OfFile(s, name))}
 	for _, g := range c.Machines {
 		rest.names = append(rest.names, g.Name)
 	}
@@ -101,12 +101,12 @@ func (rest others) print(w io.Writer, c server.Config, listed []string) {
 		return
 	}
 	input := ""
-	if rest.source == "-" {
+	if rest.source == quote.Shell("-") {
 		input = ", with the same input"
 	}
 	quote.Fprintf(w, "the other machines (%s) are not restored yet; when all nodes run, once%s:\n",
 		datadir.Some(rest.names), input)
-	fmt.Fprintf(w, "  raft-client machine restore --all %s --cluster %s%s\n", quote.Shell(rest.source),
+	fmt.Fprintf(w, "  raft-client machine restore --all %s --cluster %s%s\n", rest.source,
 		quote.Shell(c.Cluster), endpointFlag(c))
 }
 

@@ -4,6 +4,7 @@ package restore
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/cli/node"
@@ -37,7 +39,7 @@ type Options struct {
 // New returns the command.
 func New(s program.Streams) *cli.Command {
 	return &cli.Command{
-		Name: "restore", Usage: "start a new cluster from a backup", ArgsUsage: "FILE|URL|-",
+		Name: "restore", Usage: "start a new cluster from a backup", ArgsUsage: "[FILE|URL|DIR|-]",
 		Description: "Creates the data directory of one node of a new cluster from a file that\n" +
 			"raft-client cluster snapshot save has written. Run it once for each node, with the\n" +
 			"flags that you will start the node with. The members are the nodes that the flags\n" +
@@ -47,31 +49,48 @@ func New(s program.Streams) *cli.Command {
 			"which needs space in TMPDIR.\n\n" +
 			"It restores the machine default, with the users and their grants. For a file of save\n" +
 			"--all and for scheduled backups, it prints the command that restores all others.\n\n" +
+			"With --at or --before, it restores an earlier moment: from the running cluster of\n" +
+			"--from, from the data directory of a stopped node, or from the log archived at a URL.\n\n" +
 			"  tidelock restore cluster.snap --cluster second --id 1 --peers 2,3\n" +
 			"  raft-node --cluster second --id 1 --peers 2,3\n" +
 			"  tidelock restore s3://bucket/prefix --cluster second --id 1 --peers 2,3\n" +
+			"  tidelock restore --from 10.0.0.1:8101 --before 1207 --cluster second --id 1\n" +
 			"  zcat cluster.snap.gz | tidelock restore - --cluster second --id 1\n" +
 			"  tidelock restore cluster.snap --cluster copy --id 1 --data /tmp/copy",
-		Flags: append(node.Flags(), program.OutputFlag(), &cli.BoolFlag{
+		Flags: append(slices.Concat(node.Flags(), source.Flags()), program.OutputFlag(), &cli.BoolFlag{
 			Name: "reset-time", DisableDefaultText: true,
 			Usage: "if the log's clock is ahead, reset it to the time of the backup",
 		}),
-		Action: connect.LocalAction(1, func(c *cli.Context, asJSON bool) error {
-			config, err := node.Options{Streams: s}.Config(c)
-			if err != nil {
-				return err
-			}
-			o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: asJSON}
-			o.ResetTime = c.Bool("reset-time")
-			if o.File == "-" {
-				return runInput(c.Context, o)
-			}
-			if strings.Contains(o.File, "://") {
-				return runURL(c.Context, o)
-			}
-			return runFile(c.Context, o, "")
-		}),
+		Action: func(c *cli.Context) error { return action(c, s) },
 	}
+}
+
+func action(c *cli.Context, s program.Streams) error {
+	env, least := connect.Env{Streams: s, Connect: connect.Dial}, 1
+	if c.IsSet("at") || c.IsSet("before") || c.IsSet("from") {
+		least = 0
+	}
+	local, err := connect.ParseLocal(env, c, least, 1)
+	if err != nil {
+		return err
+	}
+	config, err := node.Options{Streams: s}.Config(c)
+	if err != nil {
+		return err
+	}
+	o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: local.JSON}
+	o.ResetTime = c.Bool("reset-time")
+	switch r, err := source.Parse(c, env, o.File, nil); {
+	case err != nil:
+		return err
+	case !r.IsZero():
+		return runMoment(c.Context, o, r)
+	case o.File == "-":
+		return runInput(c.Context, o)
+	case strings.Contains(o.File, "://"):
+		return runURL(c.Context, o)
+	}
+	return runFile(c.Context, o, "")
 }
 
 // outcome is the result in JSON.

@@ -9,6 +9,7 @@ import (
 	"io"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -36,6 +37,33 @@ func (s *Session) Log(ctx context.Context) (*Log, error) {
 				"lack acknowledged entries\n", status.Node)
 		}
 	}
+	return s.logAt(ctx, endpoint), nil
+}
+
+// NodeLog is the log of a node, and the status that the node had before.
+type NodeLog struct {
+	*Log
+	Status core.NodeStatus
+}
+
+// Logs returns the logs of all replicas of the leader's history that answer, the leader's first.
+func (s *Session) Logs(ctx context.Context) ([]NodeLog, error) {
+	best, endpoint, err := s.findSource(ctx)
+	if err != nil {
+		return nil, err
+	}
+	logs := []NodeLog{{s.logAt(ctx, endpoint), best}}
+	for _, n := range diagnose.Search(ctx, s.client, s.askEndpoints(ctx)) {
+		if g := n.Group(); n.Err == nil && g != nil && g.Replica == 0 && !n.IsGateway() &&
+			n.Status.Node != best.Node && n.Status.Cluster == best.Cluster &&
+			originOf(*n.Status).History.ID == originOf(best).History.ID {
+			logs = append(logs, NodeLog{s.logAt(ctx, n.Endpoint), *n.Status})
+		}
+	}
+	return logs, nil
+}
+
+func (s *Session) logAt(ctx context.Context, endpoint string) *Log {
 	return &Log{func(r core.LogRequest) ([]byte, string, error) {
 		data, err := json.Marshal(r)
 		if err != nil {
@@ -45,13 +73,13 @@ func (s *Session) Log(ctx context.Context) (*Log, error) {
 			Kind: core.RequestLog, Data: data, Target: endpoint,
 		})
 		return reply.Value, endpoint, err
-	}}, nil
+	}}
 }
 
-// State returns the snapshot, the bounds of the log and the hard state.
-func (l *Log) State() (core.State, error) {
+// State returns the snapshot, the bounds of the log and the hard state, and the retained snapshots.
+func (l *Log) State() (core.State, []core.LogRange, error) {
 	page, err := l.page(core.LogRequest{})
-	return page.State, err
+	return page.State, page.Retained, err
 }
 
 // Group returns the group of the log.

@@ -31,6 +31,8 @@ type Data struct {
 	Snapshots core.Snapshots
 	Losses    map[core.GroupID]wal.Loss // see Salvage; nil: the store has opened as it is
 
+	dir     string
+	disk    core.DiskID
 	scratch string // directory of the copy
 	lock    io.Closer
 }
@@ -106,6 +108,7 @@ func lock(fsys vfs.FS, dir string) (io.Closer, error) {
 func (d *Data) openStore(
 	fsys vfs.FS, owner nodedir.Identity, dir, suffix string,
 ) (err error) {
+	d.dir, d.disk = dir, owner.Disk
 	if d.scratch, err = os.MkdirTemp("", "tidelock-"); err != nil {
 		return fmt.Errorf("make a directory for a copy: %w", err)
 	}

@@ -26,6 +26,7 @@ func Salvage(dir string) (*Data, error) {
 		return Open(dir)
 	}
 	d := &Data{Node: owner.Node, Cluster: owner.Cluster, Machine: owner.Machine}
+	d.dir, d.disk = dir, owner.Disk
 	if d.lock, err = Lock(dir); err != nil {
 		return nil, err
 	}

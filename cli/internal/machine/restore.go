@@ -6,6 +6,7 @@ import (
 	"context"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,8 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
@@ -32,35 +35,61 @@ const defaultReplicas = 3
 
 func newRestore(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "restore", Usage: "create a machine from a backup", ArgsUsage: "NAME FILE",
+		Name: "restore", Usage: "create a machine from a backup or an earlier moment",
+		ArgsUsage: "NAME [FILE]",
 		Description: "Creates a machine with the script and the state of a backup, in a running\n" +
 			"cluster. The name must be unused; the backup may come from any Lua machine. FILE may\n" +
 			"be - for standard input, or the URL of scheduled backups.\n\n" +
+			"With --at or --before, it gets the state that the machine of --of had then, which this\n" +
+			"command replays in its own memory. Without FILE, it reads the log that the nodes retain\n" +
+			"(raft-node --history). FILE may then be the URL of an archived log, or the data\n" +
+			"directory of a stopped node.\n\n" +
 			"With --all in place of NAME, it restores every machine but default from a file of\n" +
 			"cluster snapshot save --all or from scheduled backups, each with its number of\n" +
 			"replicas, or at most --replicas. It changes no existing machine, and can be repeated.\n\n" +
 			"  raft-client cluster snapshot save shop.snap --on-machine shop\n" +
 			"  raft-client machine restore shop-copy shop.snap\n" +
 			"  raft-client machine restore shop s3://bucket/prefix/machines/shop\n" +
+			"  raft-client machine restore earlier --before 1207\n" +
+			"  raft-client machine restore shop-noon --of shop --at 2030-01-31T12:00:00Z\n" +
 			"  raft-client machine restore --all monday.tar\n" +
 			"  raft-client machine restore --all s3://bucket/prefix",
-		Flags: append(connect.DirectoryFlags(0), replicasFlag(), &cli.BoolFlag{
+		Flags: append(slices.Concat(connect.DirectoryFlags(0), source.Flags()), &cli.StringFlag{
+			Name: "of", DefaultText: core.DefaultMachine,
+			Usage: "`NAME` of the machine whose state --at or --before restores",
+		}, replicasFlag(), &cli.BoolFlag{
 			Name: "all", Usage: "restore all machines of a backup of a cluster", DisableDefaultText: true,
 		}, &cli.IntFlag{
 			Name: "wanted-replicas", DefaultText: "--replicas",
 			Usage: "odd `NUMBER` of replicas that cluster why is to ask for",
 		}),
 		Action: func(c *cli.Context) error {
+			run, least, most := restoreOne, 2, 2
 			if c.Bool("all") {
-				return connect.Action(env, 0, connect.Any, restoreAll)(c)
+				run, least, most = restoreAll, 0, connect.Any
+			} else if c.IsSet("at") || c.IsSet("before") || c.IsSet("from") || c.IsSet("of") {
+				least = 1
 			}
-			return connect.Action(env, 2, 2, restoreOne)(c)
+			return connect.Action(env, least, most, func(c *cli.Context, o connect.Options) error {
+				path := c.Args().Get(1)
+				if c.Bool("all") {
+					path = c.Args().First()
+				}
+				r, err := source.Parse(c, env, path, &o)
+				if err != nil {
+					return err
+				}
+				return run(c, o, r)
+			})(c)
 		},
 	}
 }
 
-func restoreAll(c *cli.Context, o connect.Options) error {
-	if c.NArg() != 1 {
+func restoreAll(c *cli.Context, o connect.Options, at source.Request) error {
+	if c.IsSet("of") {
+		return exit.Usagef("--of names one machine, but --all restores all")
+	}
+	if c.NArg() != 1 && (c.NArg() > 0 || !c.IsSet("from")) {
 		return exit.Usagef("restore --all: wrong number of arguments: got %d, want FILE", c.NArg())
 	}
 	if c.IsSet("wanted-replicas") {
@@ -71,12 +100,16 @@ func restoreAll(c *cli.Context, o connect.Options) error {
 	}
 	return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
 		r := restorer{Options: o, to: to, maxReplicas: c.Int("replicas")}
-		return r.run(ctx, c.Args().First())
+		return r.run(ctx, c.Args().First(), at)
 	})
 }
 
-func restoreOne(c *cli.Context, o connect.Options) error {
+func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 	m, err := parseNew(c)
+	if err != nil {
+		return err
+	}
+	of, err := parseOf(c, at)
 	if err != nil {
 		return err
 	}
@@ -89,14 +122,20 @@ func restoreOne(c *cli.Context, o connect.Options) error {
 		meter := progress.New(o.Err)
 		defer meter.Clear()
 		isChosen := m.Replicas != 0 || wanted != 0
-		file, err := openBackup(ctx, o.Streams, &m, c.Args().Get(1), meter)
+		var file io.ReadCloser
+		var saved moment.Saved
+		if at.IsZero() {
+			file, err = openBackup(ctx, o.Streams, &m, c.Args().Get(1), meter)
+		} else if err = checkUnused(ctx, to, m.Name); err == nil {
+			file, saved, err = openMoment(ctx, o.Streams, at, of)
+		}
 		if err != nil {
 			return nil, err
 		}
 		defer file.Close()
 		meter.Clear()
 		meta, whole, err := peek(file)
-		if err == nil { // the node reports an invalid header
+		if err == nil && at.IsZero() { // the node reports an invalid header
 			quote.Fprintf(o.Err, "the backup is of machine %s\n", cmp.Or(meta.Name, core.DefaultMachine))
 		}
 		// A copy under another name gets the default, like a new machine.
@@ -116,6 +155,9 @@ func restoreOne(c *cli.Context, o connect.Options) error {
 		warnOfKeys(o.Err, g.LostKeys)
 		quote.Fprintf(o.Err, "%s\n", datadir.CallsNote)
 		warnOfTime(o.Err, m.Name, meta)
+		if !at.IsZero() {
+			return createdOf(ctx, o, to, g).at(saved), nil
+		}
 		return createdOf(ctx, o, to, g), nil
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -43,8 +44,10 @@ func (r restoredAll) Text(w io.Writer) error {
 
 // run restores the machines that the cluster lacks. One that fails does not stop the others, unless
 // the cluster does not answer or refuses the user.
-func (r *restorer) run(ctx context.Context, path string) (connect.Result, error) {
-	b, err := openCluster(ctx, r.Streams, path)
+func (r *restorer) run(
+	ctx context.Context, path string, at source.Request,
+) (connect.Result, error) {
+	b, err := openCluster(ctx, r.Streams, path, at)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -36,7 +37,12 @@ type machineBackup struct {
 }
 
 // openCluster opens the argument of restore --all.
-func openCluster(ctx context.Context, s program.Streams, path string) (clusterBackup, error) {
+func openCluster(
+	ctx context.Context, s program.Streams, path string, at source.Request,
+) (clusterBackup, error) {
+	if !at.IsZero() {
+		return openClusterAt(ctx, s, at)
+	}
 	if strings.Contains(path, "://") {
 		return openScheduled(ctx, s, path)
 	}

@@ -30,6 +30,7 @@ func Parts() []whole.Part {
 		settings(),
 		upgrade(),
 		savings(),
+		moments(),
 		libraries(),
 		libraryMoves(),
 		replays(),

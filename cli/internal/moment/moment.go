@@ -1,0 +1,78 @@
+// Package moment computes the state of a machine at an earlier moment, from a snapshot and the
+// entries after it, and writes it as a backup. Where these come from is not its concern: a source
+// describes what it has as a list of Span.
+//
+// Read next: player.go, save.go, and package source for the flags and the sources.
+package moment
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// Moment names a state of a machine. At most one field is set; the zero value names none.
+type Moment struct {
+	At       time.Time  // the state after the last entry whose time is not later
+	Before   core.Index // the state after the entry before this one
+	IsLatest bool       // the newest state that the source has
+}
+
+// Latest is the text of a Moment with IsLatest.
+const Latest = "latest"
+
+// IsZero reports whether m names no state.
+func (m Moment) IsZero() bool { return m.At.IsZero() && m.Before == 0 && !m.IsLatest }
+
+// String returns the flag that names the moment.
+func (m Moment) String() string {
+	switch {
+	case m.IsLatest:
+		return "--at " + Latest
+	case m.Before != 0:
+		return fmt.Sprint("--before ", m.Before)
+	}
+	return "--at " + Format(m.At.UnixNano())
+}
+
+// Format returns a time of the log in a form that ParseTime reads without loss.
+func Format(ns int64) string { return time.Unix(0, ns).UTC().Format(time.RFC3339Nano) }
+
+// The years whose times fit into Unix nanoseconds.
+const minYear, maxYear = 1970, 2261
+
+// ParseTime reads a time with a zone, or a duration such as 10m, which means that long before now.
+func ParseTime(text string, now time.Time) (t time.Time, isRelative bool, err error) {
+	text = strings.TrimSpace(text)
+	ago, err := time.ParseDuration(strings.TrimSpace(strings.TrimSuffix(text, "ago")))
+	t, isRelative = now.Add(-ago.Abs()), err == nil
+	if !isRelative {
+		t, err = parseDate(text)
+	}
+	if err == nil && (t.Year() < minYear || t.Year() > maxYear) {
+		err = fmt.Errorf("the year must be from %d to %d, got %d", minYear, maxYear, t.Year())
+	}
+	return t, isRelative, err
+}
+
+func parseDate(text string) (time.Time, error) {
+	spelled := strings.ToUpper(text)
+	if date, clock, ok := strings.Cut(spelled, " "); ok {
+		spelled = date + "T" + strings.ReplaceAll(strings.Replace(clock, "UTC", "Z", 1), " ", "")
+	}
+	for _, clock := range []string{"2006-01-02T15:04:05", "2006-01-02T15:04"} {
+		for _, zone := range []string{"Z07:00", "Z0700", "Z07"} {
+			if t, err := time.Parse(clock+zone, spelled); err == nil {
+				return t, nil
+			}
+		}
+		if _, err := time.Parse(clock, spelled); err == nil {
+			return time.Time{}, errors.New("the time has no zone; add Z for UTC, or one such as +01:00")
+		}
+	}
+	return time.Time{}, fmt.Errorf("want a time such as 2030-01-31T12:00:00Z, or a duration such as "+
+		"10m for that long ago, got %.64q", text)
+}

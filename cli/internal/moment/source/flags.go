@@ -1,0 +1,107 @@
+// Package source has the flags by which the commands that restore name a moment, and opens the
+// sources that reach back to one: a running cluster, the data directory of a stopped node, and the
+// archive of scheduled backups.
+package source
+
+import (
+	"flag"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// Flags are the flags that Parse reads.
+func Flags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "at", DefaultText: "that of the backup",
+			Usage: "restore the state of a `TIME`: 2030-01-31T12:00:00Z, 10m for that long ago, or latest"},
+		&cli.Uint64Flag{Name: "before", DefaultText: "none",
+			Usage: "restore the state just before the entry with this `INDEX`"},
+		&cli.StringFlag{Name: "from", DefaultText: "none",
+			Usage: "running `CLUSTER` that has the moment: a list of host:port, or the name of a context"},
+	}
+}
+
+// Request is what the flags ask for.
+type Request struct {
+	Source
+	moment.Moment
+	IsRelative bool // the moment depends on when the command runs
+}
+
+// Parse reads the flags. The Moment is zero if they name none. path is the argument that names a
+// source, or empty; own is the cluster to read if nothing else is named, or nil.
+func Parse(
+	c *cli.Context, env connect.Env, path string, own *connect.Options,
+) (r Request, err error) {
+	switch at := c.String("at"); {
+	case c.IsSet("at") && c.IsSet("before"):
+		return r, exit.Usagef("--at and --before both name the moment; use only one of them")
+	case c.IsSet("before"):
+		if r.Before = core.Index(c.Uint64("before")); r.Before == 0 {
+			return r, exit.Usagef("--before must be the index of an entry, got 0")
+		}
+	case at == moment.Latest:
+		r.IsLatest = true
+	case c.IsSet("at"):
+		if r.At, r.IsRelative, err = moment.ParseTime(at, time.Now()); err != nil {
+			return r, exit.Usagef("--at: %w", err)
+		}
+	case c.IsSet("from"):
+		return r, exit.Usagef("--from needs a moment: --at TIME or --before INDEX")
+	default:
+		return r, nil
+	}
+	r.path, r.from, r.cluster = path, c.String("from"), own
+	switch {
+	case c.IsSet("from") && (path != "" || r.from == ""):
+		return r, exit.Usagef("--from takes a running cluster, in place of a URL or a directory")
+	case r.from != "":
+		r.cluster, err = connectTo(c, env, r.from)
+	case path == "" && own == nil:
+		err = exit.Usagef("%v needs a source: the URL of scheduled backups, the data directory of a "+
+			"stopped node, or --from with a running cluster", r.Moment)
+	}
+	return r, err
+}
+
+// connectTo returns the options that raft-client would have with only --endpoints or --context. The
+// other flags of the command are about the cluster that is restored.
+func connectTo(c *cli.Context, env connect.Env, from string) (*connect.Options, error) {
+	command := &cli.Command{Name: "--from", Flags: connect.AnyNodeFlags()}
+	set := flag.NewFlagSet(command.Name, flag.ContinueOnError)
+	set.SetOutput(io.Discard)
+	for _, f := range command.Flags {
+		if err := f.Apply(set); err != nil {
+			return nil, exit.Mark(err, exit.ErrUsage)
+		}
+	}
+	words := []string{"--endpoints", from}
+	if !strings.Contains(from, ":") {
+		all, err := connect.ReadContexts(env.Files.Contexts)
+		if err != nil {
+			return nil, err
+		}
+		named, err := all.Find(from)
+		if err != nil {
+			return nil, exit.Usagef("--from takes a list of host:port, or a context: %w", err)
+		}
+		if words = []string{"--context", from}; named.Endpoints != "" { // before RAFT_ENDPOINTS
+			words = append(words, "--endpoints", named.Endpoints)
+		}
+	}
+	if err := set.Parse(words); err != nil {
+		return nil, exit.Mark(err, exit.ErrUsage)
+	}
+	own := cli.NewContext(c.App, set, nil)
+	own.Context, own.Command = c.Context, command
+	o, err := connect.Parse(env, own, 0, 0)
+	return &o, err
+}

@@ -1,0 +1,69 @@
+package source
+
+import (
+	"context"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// Source is a place with snapshots and entries.
+type Source struct {
+	path    string           // a URL or a data directory; empty: cluster
+	from    string           // the flag that has named cluster; empty: it is the command's own
+	cluster *connect.Options // if path is empty
+}
+
+// IsURL reports whether the source is the archive of scheduled backups.
+func (s Source) IsURL() bool { return strings.Contains(s.path, "://") }
+
+// Words returns what names the source in a command line.
+func (s Source) Words() string {
+	if s.path == "" {
+		return "--from " + quote.Shell(s.from)
+	}
+	return quote.Shell(s.path)
+}
+
+// Machine is a machine of a source.
+type Machine struct {
+	Name  string       // empty: the default one, or that of a URL
+	Group core.GroupID // zero: whichever has the name now
+}
+
+// Save writes the state of a machine at the moment as a backup file; see moment.Save.
+func (r Request) Save(
+	ctx context.Context, w io.Writer, m Machine, o moment.Options,
+) (moment.Saved, error) {
+	spans, release, err := r.open(ctx, m.Name, o)
+	if err != nil {
+		return moment.Saved{}, err
+	}
+	defer release()
+	isOther := func(s moment.Span) bool { return m.Group != 0 && s.Meta.Group != m.Group }
+	return moment.Save(ctx, w, slices.DeleteFunc(spans, isOther), r.Moment, o)
+}
+
+// open returns the spans of a machine, which can be read until release is called.
+func (s Source) open(
+	ctx context.Context, machine string, o moment.Options,
+) (_ []moment.Span, release func(), _ error) {
+	if s.path == "" {
+		return openRunning(ctx, *s.cluster, machine)
+	}
+	if s.IsURL() {
+		return nil, nil, exit.Usagef("scheduled backups have no entries to replay")
+	}
+	if info, err := os.Stat(s.path); s.path == "-" || err == nil && !info.IsDir() {
+		return nil, nil, exit.Usagef("%s is a backup of one moment; --at and --before need a running "+
+			"cluster, the URL of scheduled backups, or the data directory of a stopped node", s.path)
+	}
+	return openStopped(s.path, machine, o)
+}

@@ -1,0 +1,93 @@
+package moment
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/backup"
+)
+
+// Span is a snapshot, its base, with the committed entries that follow it without a gap. The spans
+// of one list are of one history of one machine, and may overlap.
+type Span struct {
+	// Meta describes the machine, and Meta.Snapshot the base.
+	Meta backup.Meta
+	// Last is the last entry, or the index of the base if none follows.
+	Last core.Index
+	// Until is a time in Unix ns such that no entry after Last is earlier. It is at least the time
+	// of Last.
+	Until int64
+	// Body opens the body of the base; nil: the base is the empty state.
+	Body func() (io.ReadCloser, error)
+	// Entries appends at least the first of the entries lo … hi-1 to dst. Errors: core.ErrCorrupt
+	// for damage. It may be called with any lo in the span.
+	Entries func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error)
+}
+
+// covers reports whether the state at a moment other than the latest is in the span.
+func (s *Span) covers(m Moment) bool {
+	if m.Before != 0 {
+		return max(s.Meta.Snapshot.Index, 1) < m.Before && m.Before-1 <= s.Last
+	}
+	return s.Last > 0 && m.At.UnixNano() <= s.Until && s.since() <= m.At.UnixNano()
+}
+
+// since returns the time of the first state. If that cannot be read, it returns the last time.
+func (s *Span) since() int64 {
+	base := s.Meta.Snapshot
+	for i := base.Index + 1; base.Time == 0 && i <= s.Last; i++ { // a log begins without a time
+		base.Time = s.timeOf(i, s.Until)
+	}
+	return cmp.Or(base.Time, s.Until)
+}
+
+func (s *Span) timeOf(i core.Index, otherwise int64) int64 {
+	if entries, err := s.Entries(nil, i, i+1); err == nil && len(entries) > 0 {
+		return entries[0].Time
+	}
+	return otherwise
+}
+
+// endBefore shortens the span to what precedes an entry that cannot be read.
+func (s *Span) endBefore(i core.Index) {
+	base := s.Meta.Snapshot
+	s.Last, s.Until = i-1, base.Time
+	if s.Last > base.Index {
+		s.Until = s.timeOf(s.Last, base.Time)
+	}
+}
+
+// maxListed bounds the ranges in a message, of which the newest are listed.
+const maxListed = 8
+
+// Covered describes the moments that some spans cover, for a message.
+func Covered(spans []Span) string {
+	type covered struct {
+		first, last  core.Index
+		since, until int64
+	}
+	var all []covered
+	for _, s := range slices.SortedFunc(slices.Values(spans), func(a, b Span) int {
+		return cmp.Compare(a.Meta.Snapshot.Index, b.Meta.Snapshot.Index)
+	}) {
+		first := max(s.Meta.Snapshot.Index, 1)
+		if n := len(all); n > 0 && first <= all[n-1].last {
+			all[n-1].last, all[n-1].until = max(all[n-1].last, s.Last), max(all[n-1].until, s.Until)
+		} else if s.Last > 0 {
+			all = append(all, covered{first, s.Last, s.since(), s.Until})
+		}
+	}
+	var texts []string
+	if n := len(all) - maxListed; n > 0 {
+		all, texts = all[n:], []string{fmt.Sprintf("%d earlier ranges", n)}
+	}
+	for _, c := range all {
+		texts = append(texts, fmt.Sprintf("--at %s to %s (--before %d to %d)", Format(c.since),
+			Format(c.until), c.first+1, c.last+1))
+	}
+	return cmp.Or(strings.Join(texts, "; "), "nothing")
+}
