@@ -47,7 +47,8 @@ func (v *view) losses(a *arguments) core.Result {
 		warnings = append(warnings, w)
 	}
 	answer := map[string]any{"warnings": warnings}
-	for _, w := range v.notesOn(lint.Subject{Script: next, Text: target.Text}, src) {
+	for _, w := range append(v.notesOn(lint.Subject{Script: next, Text: target.Text}, src),
+		v.endedExports(target.Language)...) {
 		notes, _ := answer["notes"].([]any)
 		answer["notes"] = append(notes, w)
 	}
@@ -69,6 +70,21 @@ func (v *view) notesOn(next lint.Subject, src Source) []string {
 		return lint.OfRollback(rows, running, next)
 	}
 	return lint.OfPush(rows, running, next, src.Name)
+}
+
+// lastExporting has, for a version of the language, the last release that lacks it and whose export
+// loads the script from a backup. Later releases get the rows from the node.
+var lastExporting = map[uint32]string{8: "0.3", 9: "0.4", 10: "0.5"}
+
+// endedExports describes the clients whose export fails once the script runs in a version of the
+// language.
+func (v *view) endedExports(language uint32) []string {
+	release := lastExporting[language]
+	if release == "" || language <= v.installed.Language {
+		return nil
+	}
+	return []string{fmt.Sprintf("raft-client export of release %s and earlier cannot read a machine "+
+		"whose script runs in version %d of the language; update those clients", release, language)}
 }
 
 // unfit returns why a script cannot run the call of a timer, or an empty string.
