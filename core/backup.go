@@ -9,6 +9,11 @@ type BackupRequest struct {
 	// Format is the newest version of the file (persist/backup) that the client can read; zero
 	// means 1. Nodes of earlier versions refuse the field.
 	Format int `json:"format,omitzero"`
+
+	// Passes, unless it is zero, makes the stream an export: it has the rows of Collection that many
+	// times, at most twice, in the format of scripting/rowstream. Nodes before 0.6 refuse both fields.
+	Passes     int    `json:"passes,omitzero"`
+	Collection string `json:"collection,omitzero"`
 }
 
 // MaxBackupPiece bounds a piece, in bytes.

@@ -12,10 +12,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/spool"
+	"github.com/tidelock-raft/tidelock/scripting/rowstream"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
@@ -49,6 +51,40 @@ func SnapshotRows(
 	if e.sections, err = spool.Copy(scratch, in, e.wants); err != nil {
 		return nil, 0, refused(err)
 	}
+	return e.rows(collection)
+}
+
+// maxPasses bounds core.BackupRequest.Passes.
+const maxPasses = 2
+
+// Export writes what SnapshotRows would return for the snapshot, in the format of package
+// rowstream. It needs no memory for the rows. An unknown collection, and a row that cannot be
+// converted, are a *core.Failure.
+func (s *snapshot) Export(w io.Writer, at core.SnapshotMeta, r core.BackupRequest) error {
+	if r.Passes > maxPasses {
+		return script.Failed(BadArguments,
+			fmt.Sprintf("an export of %d passes, at most %d", r.Passes, maxPasses)).Failure
+	}
+	running, err := s.installed.NewUnrecorded()
+	if err != nil {
+		return err
+	}
+	e := newExport(running, r.Collection, at.Time/1e6)
+	e.sections = spool.Over(s.View)
+	rows, count, err := e.rows(r.Collection)
+	if err != nil {
+		return err
+	}
+	head := rowstream.Head{Index: at.Index, Count: count}
+	return rowstream.Write(w, head, r.Passes, func(yield func(rowstream.Row, error) bool) {
+		rows(func(row SnapshotRow, err error) bool {
+			return yield(rowstream.Row{row.Map, row.Owner, row.Key, row.Value, row.Expires}, err)
+		})
+	})
+}
+
+// rows returns the results of SnapshotRows, once sections is set.
+func (e *export) rows(collection string) (_ iter.Seq2[SnapshotRow, error], count int64, _ error) {
 	if e.sections[collection] == nil || script.IsCompanion(collection) {
 		names := slices.DeleteFunc(slices.Sorted(maps.Keys(e.sections)), script.IsCompanion)
 		return nil, 0, script.Failed(BadArguments, fmt.Sprintf("there is no collection %q; the "+
@@ -137,8 +173,8 @@ func (e *export) walk(yield func(SnapshotRow) bool) error {
 			return err
 		}
 		if state.IsWithin(script.Text(top.Key)) {
-			return fmt.Errorf("the rows of '%s' have no owners, because the script does not declare it",
-				e.top)
+			return script.Failed(Error, fmt.Sprintf("the rows of '%s' have no owners, because the "+
+				"script does not declare it", e.top)).Failure
 		}
 		if e.hasExpired(expires) {
 			continue

@@ -21,12 +21,12 @@ func (m *Machine) Snapshot() (core.Snapshot, error) {
 		tail = []byte(emptiedMark)
 	}
 	return &snapshot{
-		m.installed.Load().Head, m.space.View(), m.effects.Space().View(), m.limit.append(tail),
+		m.installed.Load(), m.space.View(), m.effects.Space().View(), m.limit.append(tail),
 	}, nil
 }
 
 type snapshot struct {
-	head []byte
+	installed *installed.Script
 	*state.View
 	effects *state.View
 	tail    []byte
@@ -40,7 +40,7 @@ func (s *snapshot) Release() {
 
 // WriteTo writes head, collections, effects, and perhaps emptiedMark and the size limit.
 func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
-	n, err := w.Write(s.head)
+	n, err := w.Write(s.installed.Head)
 	if err != nil {
 		return int64(n), err
 	}

@@ -80,6 +80,9 @@ type snapshot struct {
 	core.Snapshot
 }
 
+// Inner returns the snapshot of the inner machine, which is released with this one.
+func (s *snapshot) Inner() core.Snapshot { return s.Snapshot }
+
 // freeze returns a copy of the table. It shares the replies, of which there may be millions: a
 // session copies its replies before it next changes them.
 func (t *table) freeze() []session {

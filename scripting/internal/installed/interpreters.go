@@ -21,6 +21,14 @@ func (i *Script) NewInterpreter() (*script.Script, error) {
 	return s, err
 }
 
+// NewUnrecorded loads the script into a new interpreter that prints, counts and reports nothing.
+func (i *Script) NewUnrecorded() (*script.Script, error) {
+	if i.program == nil {
+		return Blank(i.Language), nil
+	}
+	return i.program.Load()
+}
+
 // Acquire returns an idle interpreter for queries, or loads a new one.
 func (i *Script) Acquire() (*script.Script, error) {
 	i.mu.Lock()

@@ -1,7 +1,7 @@
 // Package spool copies chosen collections of a written state to a file, and reads them there in any
 // order. It needs memory for one row, and a sparse index of bounded size for each collection.
 //
-// The file has the items as state.View.WriteTo writes them.
+// The file has the items as state.View.WriteTo writes them. Over offers the same cursors on a view.
 package spool
 
 import (
@@ -31,13 +31,16 @@ type File interface {
 	io.ReaderAt
 }
 
-// Section is a collection in a file.
+// Section is a collection in a file, or in a view.
 type Section struct {
 	Len      int64 // the number of items
 	file     io.ReaderAt
 	from, to int64
 	marks    []mark // of owned rows, ascending
 	stride   int64
+
+	view   *state.View // nil: it is in the file
+	number int         // in the view
 }
 
 // mark is the offset of an owned row.
@@ -114,12 +117,17 @@ type Cursor struct {
 	in      *bufio.Reader
 	at      int64  // the offset of the item
 	last    []byte // the previous key; empty: unknown
+
+	page []state.Pair // of a view
+	next int          // the item of page after the current one
 }
 
 // Open returns a cursor at the first item. A nil section is empty.
 func (s *Section) Open() *Cursor {
 	c := &Cursor{section: s}
-	if s != nil {
+	if s != nil && s.view != nil {
+		c.seekInView("")
+	} else if s != nil {
 		c.in = bufio.NewReaderSize(nil, bufferSize)
 		c.moveTo(s.from)
 	}
@@ -134,6 +142,10 @@ func (c *Cursor) moveTo(at int64) {
 
 // Next moves a valid cursor to the next item.
 func (c *Cursor) Next() {
+	if c.section.view != nil {
+		c.nextInView()
+		return
+	}
 	c.at += sizeOf(c.Key) + sizeOf(c.Value)
 	c.Key, c.last = c.last, c.Key
 	c.Valid = c.at < c.section.to && c.read()
@@ -155,6 +167,10 @@ func (c *Cursor) Find(key []byte) []byte {
 func (c *Cursor) Seek(prefix []byte) {
 	s := c.section
 	if s == nil || c.Err != nil {
+		return
+	}
+	if s.view != nil {
+		c.seekInView(string(prefix))
 		return
 	}
 	from := s.from

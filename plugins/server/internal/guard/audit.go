@@ -21,7 +21,7 @@ const recordTime = 2 * time.Second
 const resumeNote = "calls resume "
 
 // noteOf describes an operation on the cluster. It returns an empty string for one that is not
-// recorded: it changes nothing and begins no backup, or it is malformed and will be refused.
+// recorded: it changes nothing and begins no backup or export, or it is malformed.
 func noteOf(r *core.Request) string {
 	switch r.Kind {
 	case core.RequestChange:
@@ -37,7 +37,11 @@ func noteOf(r *core.Request) string {
 			return "cluster admit " + string(access.Encode(a))
 		}
 	case core.RequestBackup:
-		if b, err := core.DecodeBackupRequest(r.Data); err == nil && b.Piece == 0 {
+		switch b, err := core.DecodeBackupRequest(r.Data); {
+		case err != nil || b.Piece > 0:
+		case b.Passes > 0:
+			return fmt.Sprintf("export %.255s", b.Collection)
+		default:
 			return "backup"
 		}
 	case core.RequestResync:

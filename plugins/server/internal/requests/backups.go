@@ -1,5 +1,5 @@
 // Package requests answers the requests that a node serves without its engine: pieces of a backup
-// and pages of the log.
+// or an export, and pages of the log.
 package requests
 
 import (
@@ -78,8 +78,8 @@ func (b *Backups) Answer(r core.Request) {
 		reply(&r, nil, err)
 		return
 	}
-	format := asked.Format
-	asked.Format = 0 // only the first request counts
+	first := asked // only in the first request do the other fields count
+	asked = core.BackupRequest{Stream: asked.Stream, Piece: asked.Piece}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	i := slices.IndexFunc(b.streams, func(s *stream) bool {
@@ -92,15 +92,16 @@ func (b *Backups) Answer(r core.Request) {
 	case i < 0 && asked.Piece > 0:
 		b.afterwards(&r, asked)
 		return
-	case i < 0 && len(b.streams) == maxBackups:
+	case i < 0 && !b.makeRoom(first.Passes > 0):
 		r.Caller.Replied(r.Token, core.Reply{Err: core.ErrBusy})
 		return
 	case i < 0:
-		s := &stream{backups: b, id: asked.Stream, group: r.Group, format: format}
-		s.asks = make(chan ask, 1)
+		s := &stream{backups: b, id: asked.Stream, group: r.Group, first: first}
+		s.asks, s.evicted = make(chan ask, 1), make(chan struct{})
 		b.streams, i = append(b.streams, s), len(b.streams)
 		b.running.Go(s.run) // ends with the backup, with Close, or after patience
 	}
+	b.streams[i].asked = time.Now()
 	select {
 	case b.streams[i].asks <- ask{r, asked.Piece}:
 	default:
@@ -114,7 +115,9 @@ func reply(r *core.Request, piece []byte, err error) { replyAs(codeBackup, r, pi
 // replyAs is reply with another code of the failure.
 func replyAs(code string, r *core.Request, value []byte, err error) {
 	answer := core.Reply{Result: core.Result{Value: value}}
-	switch {
+	switch f, isOwn := err.(*core.Failure); {
+	case isOwn: // of the machine
+		answer.Result.Failure = f
 	case errors.Is(err, core.ErrQuarantined), errors.Is(err, core.ErrNoGroup),
 		errors.Is(err, core.ErrClosed), errors.Is(err, core.ErrBusy):
 		answer.Err = err
@@ -159,17 +162,21 @@ type ask struct {
 	piece uint64
 }
 
-// stream is a running backup: an io.Writer that blocks until the client has requested what was
-// written.
+// stream is a running backup or export: an io.Writer that blocks until the client has requested
+// what was written.
 type stream struct {
 	backups *Backups
 	id      uint64
 	group   core.GroupID
-	format  int // the newest that the client reads
+	first   core.BackupRequest
 	asks    chan ask
 	next    uint64 // number of the piece in buf
 	buf     []byte
 	last    []byte // piece next-1
+
+	asked     time.Time     // when the newest request came; guarded by Backups.mu, like isEvicted
+	isEvicted bool          // see makeRoom
+	evicted   chan struct{} // closed then
 }
 
 var (
@@ -180,7 +187,12 @@ var (
 // run makes the backup. It answers the request after the last piece with an empty piece, or with
 // the error that ended the backup.
 func (s *stream) run() {
-	err := s.backups.Save(s, s.group, s.format)
+	var err error
+	if s.isExport() {
+		err = s.backups.export(s, s.group, s.first)
+	} else {
+		err = s.backups.Save(s, s.group, s.first.Format)
+	}
 	if err == nil && len(s.buf) > 0 {
 		err = s.deliver(nil)
 	}
@@ -288,6 +300,8 @@ func (s *stream) deliver(failure error) error {
 		case <-s.backups.closing:
 			return core.ErrClosed
 		case <-idle.C:
+			return errGone
+		case <-s.evicted:
 			return errGone
 		case a := <-s.asks:
 			switch {

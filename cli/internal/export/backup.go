@@ -1,0 +1,117 @@
+package export
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/persist/backup"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// fromBackup exports from the backup that read passes to a collection. It keeps the rows in a
+// temporary file, and writes them once the checksums of the backup are verified.
+func (o options) fromBackup(ctx context.Context, read func(*collection) error) (exported, error) {
+	scratch, err := files.NewScratch()
+	if err != nil {
+		return exported{}, err
+	}
+	defer scratch.Close()
+	c := &collection{name: o.collection, scratch: scratch.File}
+	if err := read(c); err != nil {
+		return exported{}, err
+	}
+	return o.write(ctx, c.source)
+}
+
+// load reads the collection from the file of --snapshot.
+func (o options) load(c *collection) error {
+	var in io.Reader
+	name := "standard input"
+	switch {
+	case o.snapshot == "-" && program.IsTerminal(o.In):
+		return exit.Usagef("--snapshot: standard input is a terminal; redirect it from a backup")
+	case o.snapshot == "-":
+		in = o.Input()
+	default:
+		file, err := os.Open(o.snapshot)
+		if err != nil {
+			return fmt.Errorf("--snapshot: %w", err)
+		}
+		defer file.Close()
+		in, name = file, o.snapshot
+	}
+	o.meter.Step("reading the backup", files.Size(in), progress.Bytes)
+	return c.read(io.TeeReader(in, o.meter), name)
+}
+
+// stream reads the collection from one backup. It takes the backup to its end even if it has no
+// such collection: the node would keep an abandoned one, and refuse further backups meanwhile.
+func (o options) stream(ctx context.Context, s *connect.Session, c *collection) error {
+	o.meter.Step("reading the state", 0, progress.Bytes)
+	r, w := io.Pipe()
+	read := make(chan error, 1)
+	go func() { // ends when w is closed
+		err := c.read(r, "the backup")
+		_, _ = io.Copy(io.Discard, r) // Backup reports the error
+		read <- err
+	}()
+	atLeast, err := s.Backup(ctx, io.MultiWriter(w, o.meter), false)
+	if atLeast != 0 && errors.Is(err, client.ErrUnavailable) && ctx.Err() == nil {
+		err = exit.Mark(err, client.ErrBackup) // the node has stopped meanwhile; another may answer
+	}
+	w.CloseWithError(err)
+	if err = cmp.Or(err, <-read); err != nil {
+		return err
+	}
+	return c.check(atLeast)
+}
+
+// collection is a machine that restores only the rows of one collection.
+type collection struct {
+	core.StateMachine // nil: sessions call only Restore
+	name              string
+	scratch           *os.File
+
+	source
+	time int64 // the time of the state, in milliseconds
+}
+
+// read reads and verifies a whole backup.
+func (c *collection) read(r io.Reader, path string) error {
+	body, err := backup.NewReader(r, path)
+	if err != nil {
+		return err
+	}
+	if _, err := c.scratch.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	meta := body.Meta()
+	c.index, c.time = meta.Snapshot.Index, meta.Snapshot.Time/1e6
+	err = session.Wrap(c).Restore(body)
+	if _, damage := io.Copy(io.Discard, body); damage != nil {
+		return damage
+	}
+	if errors.Is(err, core.ErrCorrupt) {
+		return fmt.Errorf("only the state of a script can be exported, and the machine is %q: %s",
+			meta.Machine, err.Error())
+	}
+	return err
+}
+
+// Restore implements core.StateMachine.
+func (c *collection) Restore(r io.Reader) (err error) {
+	c.rows, c.count, err = scripting.SnapshotRows(r, c.name, c.time, c.scratch)
+	return err
+}
