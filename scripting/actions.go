@@ -38,6 +38,8 @@ func (m *Machine) ActionOf(data []byte, isQuery bool) (a core.Action, note strin
 	switch row := reservedCalls[name]; {
 	case !isQuery && name == names.Withdraw:
 		return access.Operation(access.Session), ""
+	case isQuery && name == names.Eval: // the only query in the audit trail
+		return row.query.action(args, true), noteEval(args)
 	case isQuery && row.query != nil:
 		return row.query.action(args, true), ""
 	case !isQuery && row.command != nil:

@@ -43,10 +43,14 @@ func commandOf(name []byte) *command {
 	return reservedCalls[string(name)].command
 }
 
-// reserved decodes a reserved call. The name begins after ten bytes at most, so most other calls
-// are recognized without decoding.
+// mayBeReserved recognizes most other calls without decoding: a name begins within 11 bytes.
+func mayBeReserved(data []byte) bool {
+	return bytes.IndexByte(data[:min(len(data), 11)], calls.Mark) >= 0
+}
+
+// reserved decodes a reserved call.
 func reserved(data []byte) (name string, a *arguments, ok bool) {
-	if bytes.IndexByte(data[:min(len(data), 11)], calls.Mark) < 0 {
+	if !mayBeReserved(data) {
 		return "", nil, false
 	}
 	c, err := script.OpenCall(data)

@@ -73,6 +73,7 @@ func samplesFor(t *testing.T, running scripting.Source) (all []sample) {
 	add("@attempts", "")
 	add("@calls", "drop", "bank/1")
 	add("@changes", "k", 0, 10)
+	add("@eval", "print(1) return rows:len()")
 	add("@events", "news", 0, 10)
 	add("@events without topic and limit", nil, 0, 0)
 	add("@fire with an argument", 1)

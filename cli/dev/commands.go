@@ -35,6 +35,7 @@ func yielding() []command {
 		{"as", "[USER [CLAIMS…]|off]", 0, many, true, (*shell).as, "make calls as a user"},
 		{"state", "[NAME [PREFIX]]", 0, 2, false, (*shell).showState,
 			"show the collections, or the rows of one"},
+		{"eval", "LUA", 1, 1, false, (*shell).eval, "run read-only Lua, or a FILE.lua, on the state"},
 		{"request", "METHOD PATH [K=V]", 2, many, true, (*shell).sendRequest,
 			"call a route, with body=, id= or a header"},
 		{"timers", "", 0, 0, false, (*shell).showTimers, "show the timers that fire next"},

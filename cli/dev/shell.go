@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -115,7 +116,7 @@ func (s *shell) do(ctx context.Context, f func(context.Context) error) error {
 
 // execute executes a line: a command of the prompt, or else a call of the machine.
 func (s *shell) execute(ctx context.Context, line string) error {
-	list, err := words.Split(line)
+	list, err := s.split(line)
 	if len(list) == 0 {
 		return err
 	}
@@ -133,6 +134,19 @@ func (s *shell) execute(ctx context.Context, line string) error {
 	default:
 		return c.run(s, ctx, args)
 	}
+}
+
+// split returns the words of a line. All that follows the command eval is one word, with its
+// quotes, unless it is in quotes as a whole.
+func (s *shell) split(line string) ([]string, error) {
+	list, err := words.Split(line)
+	first, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
+	rest = strings.TrimSpace(rest)
+	isQuoted := len(list) == 2 && (strings.HasPrefix(rest, "'") || strings.HasPrefix(rest, `"`))
+	if c, _ := s.commandFor(first); c.name == "eval" && rest != "" && !isQuoted {
+		return []string{first, rest}, nil
+	}
+	return list, err
 }
 
 // refresh fetches the description of the machine.

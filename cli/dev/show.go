@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/eval"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -92,6 +94,18 @@ func (s *shell) showState(ctx context.Context, args []string) error {
 		note = fmt.Sprintf("these are the first %d rows", len(rows))
 	}
 	return s.show(rows, note, fields...)
+}
+
+// eval is script eval. Standard input belongs to the prompt.
+func (s *shell) eval(ctx context.Context, args []string) error {
+	if args[0] == "-" {
+		return exit.Usagef("usage: eval LUA")
+	}
+	source, err := eval.Source(s.Options.Options, args[0])
+	if err != nil {
+		return err
+	}
+	return eval.Run(ctx, s.Options.Options, source, max(s.Timeout, eval.Patience))
 }
 
 // showTimers lists the held timers, those that fire next, and the skipped times of schedules.

@@ -39,6 +39,7 @@ type Options struct {
 	skipsBase bool      // for blame: begin before a snapshot at To
 
 	save  string // for replay: the backup file to write; empty: none
+	eval  string // for replay: the argument of eval.Source; empty: none
 	toEnd bool   // for replay: include the entries that are not known to be committed
 
 	salvage bool // for replay: end before the first entry that is damaged
@@ -84,7 +85,7 @@ func New(env connect.Env) *cli.Command {
 				ArgsUsage: "DIR [ARGUMENT...]",
 				Description: "Restores the state after an entry, from the newest earlier snapshot and\n" +
 					"the entries after it. Prints the collections of the state and its digest, or the\n" +
-					"result of a query. " + where +
+					"result of a query or of --eval.\n" + where +
 					"  tidelock log replay data/node1\n" +
 					"  tidelock log replay data/node1 --to 120 --query get x",
 				Flags:  slices.Concat(machine, []cli.Flag{connect.MachineFlag(), to}, replayFlags()),
@@ -112,6 +113,8 @@ func replayFlags() []cli.Flag {
 		program.OutputFlag(),
 		&cli.StringFlag{Name: "query",
 			Usage: "run this `QUERY` of the machine; its arguments follow DIR"},
+		&cli.StringFlag{Name: "eval",
+			Usage: "run this `LUA` or FILE.lua on the state, as script eval does"},
 		&cli.StringFlag{Name: "save", Usage: "write a named machine's state to the backup `FILE`"},
 		&cli.BoolFlag{Name: "to-end", DisableDefaultText: true,
 			Usage: "replay all entries, even those not known to be committed"},
@@ -137,7 +140,7 @@ func action(env connect.Env, least, most int, run func(Options, source.Log) erro
 			Options: common, From: core.Index(c.Uint64("from")), To: core.Index(c.Uint64("to")),
 			Last: c.Uint64("last"), Query: c.String("query"), Collection: c.String("collection"),
 			Args: c.Args().Slice(), save: c.String("save"), toEnd: c.Bool("to-end"),
-			salvage: c.Bool("salvage"),
+			salvage: c.Bool("salvage"), eval: c.String("eval"),
 		}
 		o.Machine.Name = c.String("machine")
 		if local {
@@ -155,6 +158,8 @@ func action(env connect.Env, least, most int, run func(Options, source.Log) erro
 			return exit.Usagef("--target is for running nodes, but %s is a directory", o.Dir)
 		case c.Command.Name == "replay" && o.Query == "" && len(o.Args) > 0:
 			return exit.Usagef("log replay: arguments need --query")
+		case o.eval != "" && o.Query != "":
+			return exit.Usagef("--eval and --query both ask the state; use only one of them")
 		case o.To > 0 && o.From > o.To:
 			return exit.Usagef("--from %d is greater than --to %d", o.From, o.To)
 		case o.To > 0 && o.toEnd:

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/calls"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/eval"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
@@ -146,6 +147,10 @@ func replay(o Options, h source.Log) error {
 	if err := checkSave(o); err != nil {
 		return err
 	}
+	source, err := eval.Source(o.Options, o.eval)
+	if err != nil {
+		return err
+	}
 	p, err := newPlayer(o, h, !o.toEnd && !o.salvage)
 	if err != nil {
 		return err
@@ -169,6 +174,9 @@ func replay(o Options, h source.Log) error {
 	p.warnOfLeftOut(o)
 	if o.Query != "" {
 		return p.ask(o)
+	}
+	if o.eval != "" {
+		return eval.RunOn(p.machine, o.Options, source)
 	}
 	r := played{
 		Index: p.to, Committed: p.to <= p.committed, Digest: p.machine.Digest(),

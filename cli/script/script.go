@@ -1,5 +1,5 @@
 // Package script (not meant for users) implements the commands that show and change the script of a
-// cluster: show, check, push, rollback, cancel, upgrade, suspects, stats, logs.
+// cluster: show, check, push, rollback, cancel, upgrade, suspects, stats, logs. Package eval has eval.
 package script
 
 import (
@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/eval"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -32,7 +33,7 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client script upgrade",
 		Subcommands: []*cli.Command{showCommand(env), checkCommand(advising), pushCommand(advising),
 			rollbackCommand(advising), cancelCommand(advising), upgradeCommand(advising),
-			suspectsCommand(env), statsCommand(env), logsCommand(env)},
+			suspectsCommand(env), statsCommand(env), logsCommand(env), eval.New(env)},
 	}
 }
 

@@ -32,6 +32,7 @@ type machine struct {
 	leadership  leadership
 	queries     queryLoad
 	slow        slowUsers
+	long        longQueries
 	drained     func()     // see closeGroup; nil: the group is open
 	relieving   unanswered // see relieve
 	unsent      logLimit   // of snapshots that cannot be read for a peer

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"runtime/debug"
@@ -57,7 +58,7 @@ func (m *machine) query(t *engine.Work) error {
 		m.answered += engine.Waited(t.Queries)
 		return nil
 	}
-	if err := m.divertSlow(t); err != nil {
+	if err := errors.Join(m.divertLong(t), m.divertSlow(t)); err != nil {
 		return fmt.Errorf("take view at index %d: %w", m.at.Index, err)
 	}
 	index, leader, workers := m.at.Index, t.Leader, m.handler.config.QueryWorkers

@@ -157,7 +157,8 @@ func (h *Handler) drain() {
 			workers = append(workers, Worker{WorkerQuery, m.group, uint64(i)})
 		}
 		h.afterJobs(workers, func() { // which may have given jobs to the workers of slow users
-			h.afterJobs(m.slow.workers(m.group, h.config.QueryWorkers), m.drained)
+			slow := m.slow.workers(m.group, h.config.QueryWorkers)
+			h.afterJobs(append(slow, m.usedLongWorkers()...), m.drained)
 		})
 		return true
 	})

@@ -138,10 +138,7 @@ func (m *machine) divertSlow(t *engine.Work) error {
 		if slow, t.Queries = m.takeSlow(t.Queries); len(slow) == 0 {
 			return nil
 		}
-		waited := engine.Waited(slow)
-		m.handler.workers.Go(Worker{WorkerQuery, m.group, m.queryWorker}, func() func() {
-			return func() { m.reportServed(waited, nil) } // only the handler may
-		})
+		m.reportDiverted(slow)
 		workers := m.handler.config.QueryWorkers
 		for part := range slices.Chunk(slow, max(minShare, (len(slow)+workers-1)/workers)) {
 			view, err := m.reader.View()
@@ -151,6 +148,14 @@ func (m *machine) divertSlow(t *engine.Work) error {
 			m.answerSlow(part, view, t.Leader, m.at.Index)
 		}
 	}
+}
+
+// reportDiverted makes the engine count queries as served.
+func (m *machine) reportDiverted(queries []core.Request) {
+	waited := engine.Waited(queries)
+	m.handler.workers.Go(Worker{WorkerQuery, m.group, m.queryWorker}, func() func() {
+		return func() { m.reportServed(waited, nil) } // only the handler may
+	})
 }
 
 // answerSlow answers the queries of one slow user on a worker of that user, and releases the view.

@@ -23,6 +23,9 @@ type Contract struct {
 	ClaimsApplier core.ClaimsApplier
 	LargeReplier  LargeReplier
 
+	// LongQuerier is a Reader with queries that may run for many seconds. No other query waits behind
+	// those. IsLongQuery may be called from any goroutine.
+	LongQuerier interface{ IsLongQuery(query []byte) bool }
 	// Leveled is told the feature level of its group; see Machine.SetLevel.
 	Leveled interface{ SetLevel(core.FeatureLevel) }
 	// Readier may not be ready for requests yet, such as a machine without a script. Ready may be
@@ -181,6 +184,7 @@ func ContractOf(m core.StateMachine) *Contract {
 	resolve(m, &c.UserApplier)
 	resolve(m, &c.ClaimsApplier)
 	resolve(m, &c.LargeReplier)
+	resolve(m, &c.LongQuerier)
 	resolve(m, &c.Leveled)
 	resolve(m, &c.Readier)
 	resolve(m, &c.Placed)

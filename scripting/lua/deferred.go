@@ -10,7 +10,8 @@ type Deferred struct {
 	source Source
 }
 
-// Source has the contents of a Deferred.
+// Source has the contents of a Deferred. For VM.LimitHeld, it may also have a method FilledBytes
+// that returns the memory of the filled table as an int.
 type Source interface {
 	// Fill fills an empty table. It charges nothing and raises no error.
 	Fill(t *Table)

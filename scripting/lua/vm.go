@@ -32,6 +32,9 @@ type VM struct {
 	apart         Limits // used by the calls of Apart that have ended in this call
 	aside         Limits // the usage of the call, while Apart runs
 	isAbandoned   func() bool
+	limitsHeld    bool  // see LimitHeld
+	countAt       int64 // the remaining memory below which countHeld is due
+	freed         int64 // the bytes that countHeld has given back in this call
 	limits        Limits
 	rules         Rules
 	exceeded      string  // which limit was exceeded; empty: none
@@ -135,6 +138,7 @@ func (vm *VM) fillLimits() {
 	if vm.isAbandoned != nil {
 		vm.reserve = max(0, vm.steps-WatchSteps)
 		vm.steps -= vm.reserve
+		vm.countAt, vm.freed = vm.memory/2, 0
 	}
 }
 
@@ -175,7 +179,7 @@ func (vm *VM) Continue(fn Value, args ...Value) (result Value, err error) {
 // Used returns the usage of the last call.
 func (vm *VM) Used() Limits {
 	return Limits{vm.limits.Steps - vm.steps - vm.reserve,
-		vm.limits.Bytes - vm.memory}
+		vm.limits.Bytes - vm.memory + vm.freed}
 }
 
 // chargeSteps charges the steps of a block before it runs.

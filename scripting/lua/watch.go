@@ -14,6 +14,9 @@ func (vm *VM) Watch(isAbandoned func() bool) { vm.isAbandoned = isAbandoned }
 // overdraw is called when the steps or the memory are negative. It ends the call unless only a
 // portion of its steps has ended.
 func (f *Frame) overdraw() {
+	if f.vm.isCountDue() && f.used == 0 && f.vm.memory >= 0 { // no host function is running in f
+		f.countHeld()
+	}
 	if !f.vm.refill() {
 		f.exhaust()
 	}
@@ -32,7 +35,9 @@ func (vm *VM) refill() bool {
 		}
 		return false
 	}
-	vm.steps = min(left, WatchSteps)
+	if vm.steps = min(left, WatchSteps); vm.isCountDue() {
+		vm.steps = 0 // so that the next step of the script overdraws
+	}
 	vm.reserve = left - vm.steps
 	return true
 }

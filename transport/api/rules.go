@@ -39,6 +39,7 @@ var Rules = map[string]Rule{
 	"DELETE /v1/stream-cookie":       {},
 	"GET /v1/state":                  deferred(access.Cluster, "state"),
 	"GET /v1/state/{collection}":     deferred(access.Cluster, "state"),
+	"POST /v1/eval":                  deferred(access.Cluster, "state"),
 	"GET /v1/script":                 deferred(access.Cluster, "source"),
 	"GET /v1/script/stats":           deferred(access.Cluster, "status"),
 	"GET /v1/script/logs":            deferred(access.Cluster, "script"),

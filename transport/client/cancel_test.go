@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -73,6 +74,23 @@ func TestForwardedQueryIsNotRepeatedForAClientThatHasLeft(t *testing.T) {
 		if reply.Err == nil || len(held) > 0 || !r.IsAbandoned() {
 			t.Errorf("got %v after %d more attempts; abandoned is %t", reply.Err, len(held),
 				r.IsAbandoned())
+		}
+	})
+}
+
+func TestForwardedEvaluationHasOneAttemptUntilItsClientLeaves(t *testing.T) {
+	inBubble(t, 1, func(t *testing.T, nodes cluster, n network) {
+		held, l := hold(nodes[0]), &leaver{replied: make(chan core.Reply, 1)}
+		c := open(t, client.Config{Endpoints: nodes.addrs(), Dial: n.dial, AttemptTimeout: time.Second})
+		query, _ := reserved.EncodeEval("1")
+		c.Forward(core.Request{Kind: core.RequestQuery, Data: query, Caller: l}, client.Route{})
+		r := <-held
+		if <-time.After(40 * time.Second); r.IsAbandoned() || len(held) > 0 {
+			t.Fatal("it was given up while its client waits")
+		}
+		l.hasLeft.Store(true)
+		if <-time.After(time.Second); !r.IsAbandoned() || len(l.replied) == 0 {
+			t.Error("it continues without its client")
 		}
 	})
 }

@@ -48,10 +48,14 @@ type Route struct {
 // Forward carries out a request of another client as Service does, and answers its Caller. A query,
 // or a command in a session, whose client has left is given up when its current attempt has failed.
 func (c *Client) Forward(r core.Request, route Route) {
-	ctx := dueBefore(r.Deadline)
+	d := dueBefore(r.Deadline)
 	if r.Kind == core.RequestQuery || r.Kind == core.RequestSession {
-		ctx.client, _ = r.Caller.(core.Leaver)
-		ctx.token = r.Token
+		d.client, _ = r.Caller.(core.Leaver)
+		d.token = r.Token
+	}
+	ctx, done := context.Context(d), replyTo(r.Caller, r.Token)
+	if r.Kind == core.RequestQuery && isEvaluation(r.Data) {
+		ctx, done = d.watch(done)
 	}
 	c.start(ctx, task{
 		first: route.First, isForeignSession: r.Kind == core.RequestSession,
@@ -61,7 +65,7 @@ func (c *Client) Forward(r core.Request, route Route) {
 			MaxStale: time.Duration(r.MaxStale), Credentials: c.orAnonymous(r.Credentials),
 			Target: route.Only, Local: r.Local,
 		},
-	}, replyTo(r.Caller, r.Token))
+	}, done)
 }
 
 func replyTo(caller core.Caller, token uint64) func(Reply, error) {

@@ -36,6 +36,8 @@ var rightsOf = map[string]string{
 	"calls list": callRights, "calls retry": callRights, "calls answer": callRights,
 	"calls drop": callRights, "calls resume": callRights,
 
+	"script eval": "cluster:state",
+
 	"timers list": "cluster:state", "timers retry": timerRights, "timers drop": timerRights,
 }
 

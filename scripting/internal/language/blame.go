@@ -58,8 +58,9 @@ func (s blamer) noteMalformed(f *lua.Frame, function, problem string) {
 }
 
 // remember keeps a refusal until the call ends, since the script may catch it and raise it later.
+// An Evaluator may catch millions, and reveals nothing by their messages.
 func (s blamer) remember(r refusal) {
-	if s.function != "" {
+	if s.function != "" && s.evaluated == nil {
 		s.refusals = append(s.refusals, r)
 	}
 }

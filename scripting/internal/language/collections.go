@@ -37,9 +37,7 @@ func (s *interpreter) declare(f *lua.Frame, args []lua.Value, what string) []lua
 		}
 	}
 	c := script.Collection{Name: strings.Clone(name.Text()), Single: what == "value", Place: f.Where()}
-	class := s.maps
 	if c.Single {
-		class = s.values
 		if initial := lua.Arg(args, 1); !initial.IsNil() {
 			c.Initial = append([]byte(nil), s.encoded(f, initial)...)
 			s.lost = nil // each interpreter would report it; a scan of the rows finds it
@@ -48,13 +46,21 @@ func (s *interpreter) declare(f *lua.Frame, args []lua.Value, what string) []lua
 		s.declaredOptions(f, &c, lua.Arg(args, 1))
 	}
 	s.Collections = append(s.Collections, c)
+	return f.Give(lua.FromObject(s.addHandle(len(s.Collections) - 1)))
+}
+
+// addHandle makes the object for the next collection.
+func (s *interpreter) addHandle(number int) *lua.Object {
+	c, class, what := &s.Collections[number], s.maps, "map"
+	if c.Single {
+		class, what = s.values, "value"
+	}
 	s.ownedNames = append(s.ownedNames, "state.map '"+c.Name+"' of a row")
 	o := &lua.Object{
-		Class: class, Value: handle{len(s.Collections) - 1},
-		Name: fmt.Sprintf("state.%s '%s'", what, c.Name),
+		Class: class, Value: handle{number}, Name: fmt.Sprintf("state.%s '%s'", what, c.Name),
 	}
 	s.declared = append(s.declared, o)
-	return f.Give(lua.FromObject(o))
+	return o
 }
 
 // handle is what a script has of a collection.
@@ -245,6 +251,7 @@ func (s *interpreter) replace(f *lua.Frame, number int, key, val []byte) {
 
 func (s *interpreter) mayWrite(f *lua.Frame) {
 	if s.Space == nil {
+		s.notInEval(f)
 		s.lost, s.Poll.NeedsEntry = nil, true
 		f.Raisef("a query must not write; make it a command")
 	}

@@ -116,6 +116,9 @@ func (s *interpreter) convertAlone(number int, row state.Pair) (val string, _ *c
 // conversion in steps depends. A push in mid-conversion starts over, so a second conversion must
 // change nothing; and orders have the rows as they are stored.
 func (s *interpreter) convert(f *lua.Frame, number int, key, val string) string {
+	if s.evaluated != nil {
+		return s.convertEvaluated(f, number, key, val)
+	}
 	wasRandom := s.vm.AllowRandom(false)
 	reader := s.running
 	s.converting, s.running = true, s.converters[number]

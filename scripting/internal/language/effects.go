@@ -14,6 +14,7 @@ import (
 func (s *interpreter) outside(f *lua.Frame, name string) *effects.Store {
 	s.notInConvert(f, name)
 	if s.Entry == nil || s.Effects == nil {
+		s.notInEval(f)
 		s.Poll.NeedsEntry = true
 		f.Raisef("%s may be used in commands only", name)
 	}

@@ -48,7 +48,7 @@ func (s *interpreter) loadLibrary(f *lua.Frame, args []lua.Value) []lua.Value {
 	name, number := lua.Arg(args, 0), lua.Arg(args, 1)
 	f.Charge(40+len(s.Libraries), 256)
 	switch n := number.Float(); {
-	case !s.vm.Loading():
+	case !s.vm.Loading() && s.evaluated == nil:
 		f.Raisef("library may be used only while the script loads, outside all functions")
 	case !name.IsString() || !script.IsName(name.Text()):
 		f.Raisef("library: the name must be letters, digits, _ or -, at most %d", state.MaxName)

@@ -149,6 +149,12 @@ func (s *interpreter) deferRow(val string) (v lua.Value, ok bool) {
 	return row.From(row), true
 }
 
+// FilledBytes is the optional method of lua.Source.
+func (row *storedRow) FilledBytes() int {
+	m, _ := row.measures()
+	return m.decoding.bytes
+}
+
 // Fill implements lua.Source.
 func (row *storedRow) Fill(t *lua.Table) {
 	s, r := row.s, value.NewReader(script.Raw(row.val))
@@ -209,6 +215,7 @@ type storedPage struct {
 	room  int      // the capacity that the list would have
 	sum   measures // of the keys and values
 	size  int      // an upper bound of the encoded length of the pairs
+	paid  int      // the bytes that were charged for them
 }
 
 // add adds a row at the price of appendRow, or charges nothing and returns false.
@@ -227,12 +234,16 @@ func (g *storedPage) add(p state.Pair) bool {
 	key, _, _ := state.SplitKey(p.Key)
 	s.measureText(&m, len(key))
 	g.pairs, g.room, g.sum = append(g.pairs, p), room, m
+	g.paid += m.decoding.bytes
 	g.size += maxHead + len(p.Key) + len(p.Val)
 	return true
 }
 
 // maxHead is the length of the longest head of a table or a string.
 const maxHead = 5
+
+// FilledBytes is the optional method of lua.Source.
+func (g *storedPage) FilledBytes() int { return g.paid }
 
 // Fill implements lua.Source. The rows stay encoded.
 func (g *storedPage) Fill(t *lua.Table) {

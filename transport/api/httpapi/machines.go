@@ -15,7 +15,7 @@ const machinesPath = "/v1/machines/"
 // machinePaths are the beginnings of the paths that every machine has.
 var machinePaths = []string{
 	"/v1/commands/", "/v1/queries/", "/v1/watch", "/v1/state", "/v1/script", "/v1/timers",
-	"/v1/batch", "/v1/sessions", "/v1/streams", "/openapi.json", "/status",
+	"/v1/eval", "/v1/batch", "/v1/sessions", "/v1/streams", "/openapi.json", "/status",
 }
 
 // path returns the path in the pattern of a route.

@@ -56,6 +56,7 @@ func (x *exchange) openAPI() error {
 		maps.Copy(operation, short)
 		maps.Copy(operation, accessOf(r.pattern))
 		maps.Copy(operation, manyCallsOperation(r.pattern))
+		maps.Copy(operation, evalOperation(r.pattern))
 		item[strings.ToLower(method)] = operation
 	}
 	nameCollidingRoutes(paths)

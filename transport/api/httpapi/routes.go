@@ -30,6 +30,7 @@ func table() []route {
 		{"DELETE /v1/stream-cookie", (*exchange).deleteCookie},
 		{"GET /v1/state", inspect(reserved.Collections)},
 		{"GET /v1/state/{collection}", (*exchange).rows},
+		{"POST /v1/eval", (*exchange).eval},
 		{"GET /v1/script", inspect(reserved.Files)},
 		{"GET /v1/script/stats", statistics(reserved.Stats, "function")},
 		{"GET /v1/script/logs", statistics(reserved.Logs, "cursor")},

@@ -174,7 +174,7 @@ func (b *batch) pass(c *call, in *intent) {
 	case c.isForAllStreams(in): // it must not wait behind the slow queries of its user
 		r.User, r.Claims = access.NodeUser, ""
 	}
-	if c.note != "" && isOther(r.Group) {
+	if c.note != "" && (isOther(r.Group) || r.Kind == core.RequestQuery) { // no entry has the note
 		b.guard.submitRecorded(c, r)
 		return
 	}

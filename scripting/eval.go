@@ -1,0 +1,120 @@
+package scripting
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
+	"github.com/tidelock-raft/tidelock/scripting/internal/language"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// The limits of an evaluation.
+const (
+	evalTime      = 30 * time.Second
+	evalBytes     = 64 << 20 // that it holds at a time
+	evalSteps     = 1 << 50  // the time ends before
+	maxEvalOutput = 1000     // lines
+)
+
+// IsLongQuery reports whether a query may run for many seconds, so that a node lets no other wait
+// behind it. It may be called from any goroutine.
+func (m *Machine) IsLongQuery(query []byte) bool {
+	return mayBeReserved(query) && string(calls.Name(query)) == names.Eval
+}
+
+// eval answers names.Eval.
+func (v *view) eval(a *arguments) core.Result {
+	source := a.text(names.MaxEvalBytes)
+	if failure := a.end(); failure != nil {
+		return core.Result{Failure: failure}
+	}
+	return v.evaluate(source, evalTime)
+}
+
+// evaluate runs Lua in the newest version of the language, for a limited time. It uses interpreters
+// of its own, so that it leaves nothing in the statistics and logs of the script.
+func (v *view) evaluate(source string, limit time.Duration) core.Result {
+	of, err := v.installed.NewUnrecorded()
+	if err != nil {
+		return script.Failed(Error, err.Error())
+	}
+	s, err := language.Evaluator(of, lua.RulesOf(NewestLanguage))
+	if err != nil {
+		return script.Failed(Error, err.Error())
+	}
+	var output evalOutput
+	of.View, s.TimeZones.Trial, s.Printer, s.MayRefuse = v.v, v.v, &output, v.isFrozen
+	s.Clock, s.Request = queryClock(&v.last, v.wall, 0), v.request
+	s.Limit(script.Usage{Steps: evalSteps, Bytes: evalBytes})
+	end, isLate := time.Now().Add(limit), false
+	s.Watch(func() bool {
+		runtime.Gosched() // commands and other queries go first
+		isLate = !time.Now().Before(end)
+		return isLate || s.MustEnd()
+	})
+	if s.IsAbandoned() { // while it waited for others
+		return script.Failed(Limit, "the evaluation was abandoned")
+	}
+	call := value.AppendString(value.AppendString(value.AppendArray(nil, 2), language.EvalName), source)
+	result := s.Query(v.v, call, callerOf(v.request))
+	switch f := result.Failure; {
+	case f == nil:
+		return core.Result{Value: output.appendAnswer(nil, result.Value)}
+	case isLate:
+		return script.Failed(Limit, fmt.Sprintf("eval: more than %v; read fewer rows, by a range or "+
+			"an index", limit))
+	case f.Code == Error && strings.Contains(f.Message, "attempt to index global '"):
+		f.Message += "; " + language.ListCollections(of)
+	case f.Code == Limit && strings.HasSuffix(f.Message, " of memory"):
+		f.Message += "; a loop with pairs() holds one row at a time"
+	}
+	return result
+}
+
+// evalOutput is the Printer of an evaluation.
+type evalOutput struct {
+	lines   []string
+	dropped int
+}
+
+// Accepts implements script.Printer.
+func (o *evalOutput) Accepts(bool) bool {
+	if len(o.lines) == maxEvalOutput {
+		o.dropped++
+	}
+	return o.dropped == 0
+}
+
+// Print implements script.Printer.
+func (o *evalOutput) Print(line script.Output) { o.lines = append(o.lines, line.Text) }
+
+// appendAnswer appends the answer of names.Eval with an encoded result.
+func (o *evalOutput) appendAnswer(dst, result []byte) []byte {
+	lines := o.lines
+	if o.dropped > 0 {
+		lines = append(lines, fmt.Sprintf("... and %d more; eval prints at most %d lines", o.dropped,
+			maxEvalOutput))
+	}
+	dst = value.AppendArray(value.AppendArray(dst, 2), len(lines))
+	for _, line := range lines {
+		dst = value.AppendString(dst, line)
+	}
+	return append(dst, result...)
+}
+
+// noteEval describes an evaluation for the audit trail, which cuts a long source short.
+func noteEval(a *arguments) string {
+	source := a.text(names.MaxEvalBytes)
+	hash := sha256.Sum256([]byte(source))
+	return fmt.Sprintf("script eval sha256:%x %s", hash[:6],
+		script.Clip(strings.Join(strings.Fields(source), " "), access.MaxNote))
+}

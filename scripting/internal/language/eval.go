@@ -1,0 +1,118 @@
+package language
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+)
+
+// EvalName is the only query of an Evaluator, and the file name in its messages.
+const EvalName = "eval"
+
+// Evaluator returns an interpreter with one query, which runs its argument as Lua: an expression or
+// statements. The collections of the script of are its global variables, and of converts their
+// rows. The evaluator has its own rules, whatever those of that script are.
+//
+// Its limit of memory applies to what it holds at a time, so the caller must watch it.
+func Evaluator(of *script.Script, rules lua.Rules) (*script.Script, error) {
+	rules.ConvertsApart = false // the limits of the other interpreter apply
+	s := newInterpreter(rules)
+	s.evaluated, s.Name, s.Version = of, EvalName, of.Version
+	s.Collections, s.Companions, s.Owned = of.Collections, of.Companions, of.Owned
+	s.converters = make([]lua.Value, len(s.Collections))
+	for number := range s.Collections {
+		s.addHandle(number)
+	}
+	s.defineLibrary(nil)
+	s.vm.Define("state", lua.FromTable(s.vm.Library(map[string]lua.Native{
+		"map": s.findCollection, "value": s.findCollection,
+	})))
+	empty, err := lua.Compile(lua.File{Name: EvalName})
+	if err != nil {
+		return nil, err
+	}
+	empty.Absent = absentIn(rules)
+	if _, err := s.vm.Load(empty); err != nil {
+		return nil, err
+	}
+	s.vm.LimitHeld()
+	s.Commands, s.Queries = map[string]script.Signature{}, map[string]script.Signature{
+		EvalName: {Parameters: 1},
+	}
+	s.functions[script.Query] = map[string]lua.Value{EvalName: lua.FromNative(s.evaluate)}
+	return s.Script, nil
+}
+
+// evaluate is the query of an Evaluator. Several results become a list.
+func (s *interpreter) evaluate(f *lua.Frame, args []lua.Value) []lua.Value {
+	source, globals := f.TextArg(args, 0), f.NewTable(0, 0)
+	for _, name := range s.vm.Globals() {
+		f.RawSet(globals, lua.String(name), s.vm.Global(name))
+	}
+	for number, c := range s.Collections {
+		f.RawSet(globals, lua.String(c.Name), lua.FromObject(s.declared[number]))
+	}
+	chunk, err := f.CompileChunk(EvalName, "return "+source, globals)
+	if err != nil {
+		chunk, err = f.CompileChunk(EvalName, source, globals)
+	}
+	if err != nil {
+		f.Raise(lua.String(err.Error()))
+	}
+	results := f.Call(chunk)
+	if len(results) == 1 && slices.Contains(s.declared, results[0].Object()) {
+		name := s.Collections[slices.Index(s.declared, results[0].Object())].Name
+		f.Raisef("'%s' is a collection; read it with a method, such as %[1]s:range{limit = 10} of a "+
+			"map or %[1]s:get() of a value", name)
+	}
+	if len(results) < 2 {
+		return results
+	}
+	list := slices.Clone(results)
+	for i := range list {
+		list[i] = cmp.Or(list[i], s.null)
+	}
+	return f.Give(lua.FromTable(lua.List(list)))
+}
+
+// findCollection is state.map(name) and state.value(name) of an Evaluator. They reach a collection
+// whose name is none of a variable.
+func (s *interpreter) findCollection(f *lua.Frame, args []lua.Value) []lua.Value {
+	number := s.Number(f.TextArg(args, 0))
+	if number < 0 {
+		f.Raisef("there is no collection '%s'; %s", shownValue(args[0]), ListCollections(s.Script))
+	}
+	return f.Give(lua.FromObject(s.declared[number]))
+}
+
+// ListCollections names the collections of a script, for a message.
+func ListCollections(s *script.Script) string {
+	var names []string
+	for _, c := range s.Collections {
+		names = append(names, c.Name)
+	}
+	slices.Sort(names)
+	return "the collections are: " + cmp.Or(strings.Join(names, ", "), "none")
+}
+
+// convertEvaluated is convert for an Evaluator.
+func (s *interpreter) convertEvaluated(f *lua.Frame, number int, key, val string) string {
+	next, failure := s.evaluated.Convert(number, state.Pair{Key: key, Val: val})
+	if failure != nil {
+		f.Raisef("the row %s of '%s' cannot be converted: %s", script.ShownKey(key),
+			s.Collections[number].Name, failure.Message)
+	}
+	f.Charge(int(s.evaluated.Used().Steps), len(next))
+	return next
+}
+
+// notInEval raises an error in an Evaluator, for a function that would change the state.
+func (s *interpreter) notInEval(f *lua.Frame) {
+	if s.evaluated != nil {
+		f.Raisef("eval is read-only; only the commands of the script can write")
+	}
+}

@@ -1,0 +1,82 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+// eval runs read-only Lua on the state. No page of another origin may, not even of one that
+// Config.Origins allows.
+func (x *exchange) eval() error {
+	if new(http.CrossOriginProtection).Check(x.request) != nil {
+		return problem(http.StatusForbidden, "origin",
+			"eval is not allowed from a page of another origin")
+	}
+	query, err := x.evalQuery()
+	if err != nil {
+		return err
+	}
+	x.options.Timeout = cmp.Or(x.options.Timeout, api.MaxTimeout)
+	reply, err := x.do(core.RequestQuery, query)
+	lines, result, err := reserved.EvalIn(reply.Result.Value, err)
+	if err != nil {
+		return err
+	}
+	var output []byte
+	if len(lines) > 0 {
+		list, _ := json.Marshal(lines) // strings have no error
+		output = append([]byte(`,"output":`), list...)
+	}
+	body, err := x.bufferWith(len(output), core.RequestQuery, result)
+	if err == nil {
+		body, err = appendValue(body, result, reply.Index)
+	}
+	if err != nil {
+		return err
+	}
+	x.w.Header().Set("Raft-Index", strconv.FormatUint(uint64(reply.Index), 10))
+	x.send(http.StatusOK, append(append(body[:len(body)-1], output...), "}\n"...))
+	return nil
+}
+
+// evalQuery reads the body {"source":…}.
+func (x *exchange) evalQuery() ([]byte, error) {
+	if err := x.only(); err != nil {
+		return nil, err
+	}
+	text, err := x.body()
+	if err != nil {
+		return nil, err
+	}
+	var body struct{ Source string }
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if decoder.Decode(&body) != nil || decoder.More() || strings.TrimSpace(body.Source) == "" {
+		return nil, api.Malformed(`the body must be JSON with some Lua, as in {"source":"kv:len()"}`)
+	}
+	return reserved.EncodeEval(body.Source)
+}
+
+// evalOperation describes the route of eval in OpenAPI, and no other.
+func evalOperation(pattern string) object {
+	if pattern != "POST /v1/eval" {
+		return nil
+	}
+	text := object{"type": "string"}
+	return object{
+		"summary":     "Runs read-only Lua with the collections as global variables.",
+		"requestBody": object{"content": inJSON(objectSchema(object{"source": text}, "source"))},
+		"responses": responses(objectSchema(object{
+			"value": object{}, "index": object{"type": "integer", "format": "int64"},
+			"output": object{"type": "array", "items": text},
+		}, "value", "index")),
+	}
+}
