@@ -11,7 +11,7 @@ type BackupRequest struct {
 	Format int `json:"format,omitzero"`
 
 	// Passes, unless it is zero, makes the stream an export: it has the rows of Collection that many
-	// times, at most twice, in the format of scripting/rowstream. Nodes before 0.6 refuse both fields.
+	// times, at most twice, in a format of their own. Nodes before 0.6 refuse both fields.
 	Passes     int    `json:"passes,omitzero"`
 	Collection string `json:"collection,omitzero"`
 }

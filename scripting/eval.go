@@ -64,8 +64,8 @@ func (v *view) evaluate(source string, limit time.Duration) core.Result {
 	if s.IsAbandoned() { // while it waited for others
 		return script.Failed(Limit, "the evaluation was abandoned")
 	}
-	call := value.AppendString(value.AppendString(value.AppendArray(nil, 2), language.EvalName), source)
-	result := s.Query(v.v, call, callerOf(v.request))
+	call := value.AppendString(value.AppendArray(nil, 2), language.EvalName)
+	result := s.Query(v.v, value.AppendString(call, source), callerOf(v.request))
 	switch f := result.Failure; {
 	case f == nil:
 		return core.Result{Value: output.appendAnswer(nil, result.Value)}

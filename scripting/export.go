@@ -17,9 +17,9 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/spool"
-	"github.com/tidelock-raft/tidelock/scripting/rowstream"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // SnapshotRow is a row of a collection. Its fields are encoded by package value, or empty if the
@@ -57,9 +57,9 @@ func SnapshotRows(
 // maxPasses bounds core.BackupRequest.Passes.
 const maxPasses = 2
 
-// Export writes what SnapshotRows would return for the snapshot, in the format of package
-// rowstream. It needs no memory for the rows. An unknown collection, and a row that cannot be
-// converted, are a *core.Failure.
+// Export writes what SnapshotRows would return for the snapshot, in the format of
+// names.WriteExport. It needs no memory for the rows. An unknown collection, and a row that
+// cannot be converted, are a *core.Failure.
 func (s *snapshot) Export(w io.Writer, at core.SnapshotMeta, r core.BackupRequest) error {
 	if r.Passes > maxPasses {
 		return script.Failed(BadArguments,
@@ -75,10 +75,10 @@ func (s *snapshot) Export(w io.Writer, at core.SnapshotMeta, r core.BackupReques
 	if err != nil {
 		return err
 	}
-	head := rowstream.Head{Index: at.Index, Count: count}
-	return rowstream.Write(w, head, r.Passes, func(yield func(rowstream.Row, error) bool) {
+	head := names.ExportHead{Index: at.Index, Count: count}
+	return names.WriteExport(w, head, r.Passes, func(yield func(names.ExportedRow, error) bool) {
 		rows(func(row SnapshotRow, err error) bool {
-			return yield(rowstream.Row{row.Map, row.Owner, row.Key, row.Value, row.Expires}, err)
+			return yield(names.ExportedRow{row.Map, row.Owner, row.Key, row.Value, row.Expires}, err)
 		})
 	})
 }
@@ -86,9 +86,9 @@ func (s *snapshot) Export(w io.Writer, at core.SnapshotMeta, r core.BackupReques
 // rows returns the results of SnapshotRows, once sections is set.
 func (e *export) rows(collection string) (_ iter.Seq2[SnapshotRow, error], count int64, _ error) {
 	if e.sections[collection] == nil || script.IsCompanion(collection) {
-		names := slices.DeleteFunc(slices.Sorted(maps.Keys(e.sections)), script.IsCompanion)
+		all := slices.DeleteFunc(slices.Sorted(maps.Keys(e.sections)), script.IsCompanion)
 		return nil, 0, script.Failed(BadArguments, fmt.Sprintf("there is no collection %q; the "+
-			"collections are: %s", collection, cmp.Or(strings.Join(names, ", "), "none"))).Failure
+			"collections are: %s", collection, cmp.Or(strings.Join(all, ", "), "none"))).Failure
 	}
 	if err := e.useZoneRules(); err != nil {
 		return nil, 0, refused(err)

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/rowstream"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // exported returns the values of the rows that SnapshotRows finds at a time, and its error. It
@@ -56,7 +56,7 @@ func (l *living) served(s core.Snapshot, collection string, now int64) (values [
 	if err := s.(*snapshot).Export(&stream, core.SnapshotMeta{Time: now * 1e6}, request); err != nil {
 		return nil, err
 	}
-	r, _ := rowstream.NewReader(&stream) // Pass yields the error
+	r, _ := names.ReadExport(&stream) // Pass yields the error
 	for row, err := range r.Pass {
 		if err != nil {
 			return values, err

@@ -1,5 +1,5 @@
 // Package script (not meant for users) implements the commands that show and change the script of a
-// cluster: show, check, push, rollback, cancel, upgrade, suspects, stats, logs. Package eval has eval.
+// cluster: show, check, push, rollback, cancel, upgrade, suspects, stats, logs.
 package script
 
 import (

@@ -34,7 +34,8 @@ func (f *Frame) countHeld() {
 	c.finish()
 	freed := max(0, vm.limits.Bytes-c.bytes-vm.memory)
 	vm.memory, vm.freed = vm.memory+freed, vm.freed+freed
-	if vm.countAt = vm.memory / 2; vm.memory < vm.limits.Bytes/leastFree {
+	vm.countAt = vm.memory / 2
+	if vm.memory < vm.limits.Bytes/leastFree {
 		vm.countAt = math.MinInt64
 	}
 }

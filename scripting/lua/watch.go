@@ -35,7 +35,8 @@ func (vm *VM) refill() bool {
 		}
 		return false
 	}
-	if vm.steps = min(left, WatchSteps); vm.isCountDue() {
+	vm.steps = min(left, WatchSteps)
+	if vm.isCountDue() {
 		vm.steps = 0 // so that the next step of the script overdraws
 	}
 	vm.reserve = left - vm.steps

@@ -85,11 +85,13 @@ func TestForwardedEvaluationHasOneAttemptUntilItsClientLeaves(t *testing.T) {
 		query, _ := reserved.EncodeEval("1")
 		c.Forward(core.Request{Kind: core.RequestQuery, Data: query, Caller: l}, client.Route{})
 		r := <-held
-		if <-time.After(40 * time.Second); r.IsAbandoned() || len(held) > 0 {
+		<-time.After(40 * time.Second)
+		if r.IsAbandoned() || len(held) > 0 {
 			t.Fatal("it was given up while its client waits")
 		}
 		l.hasLeft.Store(true)
-		if <-time.After(time.Second); !r.IsAbandoned() || len(l.replied) == 0 {
+		<-time.After(time.Second)
+		if !r.IsAbandoned() || len(l.replied) == 0 {
 			t.Error("it continues without its client")
 		}
 	})

@@ -97,7 +97,8 @@ func run(ctx context.Context, o Options) (outcome, error) {
 		out.Done, out.Members, out.FeatureLevel = true, g.Members, g.FeatureLevel
 		return out, out.awaitMachines(ctx, s, o)
 	}
-	if out.Warnings = []string{exportWarning}; !o.JSON {
+	out.Warnings = []string{exportWarning}
+	if !o.JSON {
 		fmt.Fprintln(o.Err, "warning:", exportWarning)
 	}
 	report, reply, err := s.Upgrade(ctx, o.Plan)

@@ -17,7 +17,7 @@ import (
 // ErrNoExport is returned by Session.Export if the node is of a release before 0.6.
 var ErrNoExport = errors.New("connect: the node serves no exports")
 
-// Export writes to w the rows of a collection in the format of package rowstream, from a node as
+// Export writes to w the rows of a collection for reserved.ReadExport, from a node as
 // Backup chooses it. It first calls begun with the index that their state has to include.
 //
 // Errors: client.ErrBackup if the export may be begun again, ErrNoExport, a *core.Failure of the

@@ -10,7 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/rowfile"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/scripting/rowstream"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -75,14 +75,14 @@ func (o options) fromNode(ctx context.Context, s *connect.Session) (exported, er
 		b.closeWrite(s.Export(receiving, b, o.collection, passesOf(o.format),
 			func(i core.Index) { atLeast = i }))
 	}()
-	r, err := rowstream.NewReader(b)
+	r, err := reserved.ReadExport(b)
 	if err != nil {
 		return exported{}, err
 	}
 	passes := 0
 	from := source{r.Index, func(yield func(scripting.SnapshotRow, error) bool) {
 		passes++
-		r.Pass(func(f rowstream.Row, err error) bool {
+		r.Pass(func(f reserved.ExportedRow, err error) bool {
 			row := scripting.SnapshotRow{Map: f[0], Owner: f[1], Key: f[2], Value: f[3], Expires: f[4]}
 			return yield(row, err)
 		})

@@ -20,7 +20,7 @@ const (
 
 // exporter is the snapshot of a machine that has collections.
 type exporter interface {
-	// Export writes the rows of the collection that a request names; see package rowstream.
+	// Export writes the rows of the collection that a request names.
 	Export(w io.Writer, at core.SnapshotMeta, r core.BackupRequest) error
 }
 

@@ -1,0 +1,64 @@
+package reserved
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"testing"
+)
+
+// goldenExport is a stream with two passes over one row.
+const goldenExport = "tiderows\x07\x02" + pass + pass
+
+const pass = "\x01\x01m\x01o\x01k\x02vv\x01e" + "\x00\x3a\xd8\xfb\xbd"
+
+// readPasses returns the head and the rows of two passes.
+func readPasses(stream []byte) (text string, err error) {
+	r, err := ReadExport(bytes.NewReader(stream))
+	if err != nil {
+		return "", err
+	}
+	text = fmt.Sprint(r.ExportHead)
+	for range 2 {
+		for row, err := range r.Pass {
+			if err != nil {
+				return text, err
+			}
+			text += fmt.Sprintf("%s", row)
+		}
+	}
+	return text, nil
+}
+
+func TestExportFormatStaysTheSame(t *testing.T) {
+	var got bytes.Buffer
+	err := WriteExport(&got, ExportHead{7, 2}, 2, func(yield func(ExportedRow, error) bool) {
+		yield(ExportedRow{[]byte("m"), []byte("o"), []byte("k"), []byte("vv"), []byte("e")}, nil)
+	})
+	if err != nil || got.String() != goldenExport {
+		t.Errorf("got %q and %v, want %q", &got, err, goldenExport)
+	}
+	text, err := readPasses([]byte(goldenExport))
+	if text != "{7 2}[m o k vv e][m o k vv e]" || err != nil {
+		t.Errorf("got %s and %v", text, err)
+	}
+}
+
+func TestDamagedExportIsDetected(t *testing.T) {
+	for i := range len(goldenExport) {
+		if _, err := readPasses([]byte(goldenExport[:i])); !errors.Is(err, errExport) {
+			t.Errorf("cut at %d: got %v", i, err)
+		}
+		flipped := []byte(goldenExport)
+		flipped[i] ^= 1
+		isHead := i == len(exportMagic) || i == len(exportMagic)+1
+		if _, err := readPasses(flipped); !errors.Is(err, errExport) && !isHead {
+			t.Errorf("flipped at %d: got %v", i, err)
+		}
+	}
+}
+
+func FuzzExportReader(f *testing.F) {
+	f.Add([]byte(goldenExport))
+	f.Fuzz(func(t *testing.T, stream []byte) { _, _ = readPasses(stream) })
+}
