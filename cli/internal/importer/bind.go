@@ -1,11 +1,9 @@
 package importer
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -31,23 +29,27 @@ const maxCall = 6<<20 - 16<<10
 // It is in 1973; as seconds it would be in the year 5138.
 const minExpiry = 100_000_000_000
 
-// Encoded values that show what a type accepts.
-const zero, yes = "\x00", "\xc3"
-
 // binder converts rows to calls.
 type binder struct {
 	usual       *command            // nil: the machine has no defaultCommand
 	expiring    *command            // nil: usual also gets the rows that expire
 	byMap       map[string]*command // for rows with the field rowfile.Map
-	ignored     []string
+	columns     columns
 	checksTypes bool
 	language    uint32 // of the machine
 	noUsual     error  // why usual is nil
 	now         time.Time
 	expired     int64 // rows for expiring whose time is not after now
 
-	arguments [][]byte // the arguments of the current call
-	buf       []byte   // holds the converted arguments
+	anything, number *valuetype.Type
+
+	warnings []string
+	warned   map[string]bool // the subjects of warnings
+	asText   []string        // columns whose numbers or booleans are passed as text
+
+	fields, record []field  // of the current row, and of its value
+	arguments      [][]byte // the arguments of the current call
+	buf            []byte   // holds the converted arguments
 }
 
 // command is a command with the types of its parameters.
@@ -55,14 +57,19 @@ type command struct {
 	core.Function
 	types   []*valuetype.Type
 	isOfMap bool // it was chosen by the field rowfile.Map
+	passing passing
+	wholeAt int // a line whose value was passed whole while passing was undecided; zero: none
 
-	fields  []string // the fields of the last row
+	fields  []string // the columns of the last row
 	targets []int    // the parameter index for each of fields; -1: it is omitted
 }
 
-// newBinder returns a binder for the values of --command and --ignore.
-func newBinder(machine core.Description, commands, ignored []string) (*binder, error) {
-	b := &binder{byMap: map[string]*command{}, ignored: ignored, checksTypes: machine.ChecksTypes}
+// newBinder returns a binder for the values of --command.
+func newBinder(machine core.Description, commands []string, columns columns) (*binder, error) {
+	b := &binder{
+		byMap: map[string]*command{}, columns: columns, checksTypes: machine.ChecksTypes,
+		anything: valuetype.OrAny("any"), number: valuetype.OrAny("number"), warned: map[string]bool{},
+	}
 	b.now, b.language = time.Now(), machine.Language
 	for _, word := range commands {
 		within, name, isOfMap := strings.Cut(word, "=")
@@ -83,7 +90,7 @@ func newBinder(machine core.Description, commands, ignored []string) (*binder, e
 	}
 	if b.usual == nil {
 		b.usual, b.noUsual = findCommand(machine, defaultCommand)
-		if !slices.ContainsFunc(ignored, isExpires) {
+		if !slices.ContainsFunc(columns.ignored, isExpires) {
 			b.expiring, _ = findCommand(machine, expiringCommand) // earlier versions have none
 		}
 	}
@@ -112,25 +119,42 @@ func findCommand(machine core.Description, name string) (*command, error) {
 	return c, nil
 }
 
+// warn records a warning, unless there is one about the subject.
+func (b *binder) warn(subject, format string, args ...any) {
+	if !b.warned[subject] {
+		b.warned[subject], b.warnings = true, append(b.warnings, fmt.Sprintf(format, args...))
+	}
+}
+
+// bind returns the command for a row, and the fields to which its targets belong.
+func (b *binder) bind(row *rowfile.Row) (*command, []field, error) {
+	b.fields = b.fields[:0]
+	for _, f := range row.Fields {
+		b.fields = append(b.fields, b.columns.apply(f, f.Name))
+	}
+	c, err := b.commandOf(b.fields)
+	if err == nil {
+		b.fields, err = b.spread(c, b.fields, row.Line)
+	}
+	isSame := func(column string, f field) bool { return column == f.column }
+	if err == nil && (len(b.fields) == 0 || !slices.EqualFunc(c.fields, b.fields, isSame)) {
+		err = c.assign(b.fields)
+	}
+	return c, b.fields, err
+}
+
 // appendCall appends the call for a row.
 func (b *binder) appendCall(dst []byte, row *rowfile.Row) ([]byte, error) {
-	c, err := b.commandOf(row)
+	c, fields, err := b.bind(row)
 	if err != nil {
 		return dst, err
 	}
-	if !slices.EqualFunc(c.fields, row.Fields, func(s string, f rowfile.Field) bool {
-		return s == f.Name
-	}) {
-		if err := c.assign(row.Fields, b.ignored); err != nil {
-			return dst, err
-		}
-	}
 	b.buf = b.buf[:0]
 	b.arguments = append(b.arguments[:0], make([][]byte, slices.Max(c.targets)+1)...)
-	for i, f := range row.Fields {
+	for i, f := range fields {
 		if at := c.targets[i]; at >= 0 {
-			if b.arguments[at], err = b.convert(f, c.typeOf(at), row.HasSemicolons); err != nil {
-				return dst, fmt.Errorf("%s: %w", f.Name, err)
+			if b.arguments[at], err = b.convert(f, b.typeOf(c, at), row); err != nil {
+				return dst, fmt.Errorf("%s: %w", f.column, err)
 			}
 		}
 	}
@@ -153,8 +177,8 @@ func (b *binder) appendCall(dst []byte, row *rowfile.Row) ([]byte, error) {
 	return dst, nil
 }
 
-func (b *binder) commandOf(row *rowfile.Row) (*command, error) {
-	for _, f := range row.Fields {
+func (b *binder) commandOf(fields []field) (*command, error) {
+	for _, f := range fields {
 		if b.expiring != nil && isExpires(f.Name) {
 			return b.expiring, nil
 		}
@@ -170,30 +194,32 @@ func (b *binder) commandOf(row *rowfile.Row) (*command, error) {
 
 func isExpires(field string) bool { return strings.EqualFold(field, rowfile.Expires) }
 
-// typeOf returns the type of a parameter, or nil for an argument beyond those with names.
-func (c *command) typeOf(at int) *valuetype.Type {
+// typeOf returns the type of a parameter. An argument beyond those with names may have any.
+func (b *binder) typeOf(c *command, at int) *valuetype.Type {
 	if at < len(c.types) {
 		return c.types[at]
 	}
-	return nil
+	return b.anything
 }
 
 // assign chooses the parameters for the fields of a row.
-func (c *command) assign(fields []rowfile.Field, ignored []string) error {
+func (c *command) assign(fields []field) error {
 	c.fields, c.targets = c.fields[:0], c.targets[:0]
 	unnamed := map[string]int{} // fields that are placed by their order
 	for i, f := range fields {
 		isNamed := func(name string) bool { return strings.EqualFold(name, f.Name) }
 		at, name := slices.Index(c.Parameters, f.Name), strings.ToLower(f.Name)
-		if at < 0 {
+		if f.isInner {
+			name = innerPrefix + f.Name
+		} else if at < 0 {
 			at = slices.IndexFunc(c.Parameters, isNamed)
 		}
 		_, isTaken := unnamed[name]
 		switch {
-		case slices.ContainsFunc(ignored, isNamed), at < 0 && name == rowfile.Map && c.isOfMap:
+		case f.isIgnored, at < 0 && name == rowfile.Map && c.isOfMap:
 			at = -1
 		case isTaken || at >= 0 && slices.Contains(c.targets, at):
-			return fmt.Errorf("the row has the field %.64q twice", name)
+			return fmt.Errorf("the row has the field %.64q twice", f.Name)
 		case at >= 0:
 		case name == rowfile.Owner || name == rowfile.Key || name == rowfile.Value:
 			unnamed[name] = i
@@ -204,24 +230,27 @@ func (c *command) assign(fields []rowfile.Field, ignored []string) error {
 			return fmt.Errorf("%s does not take an expiry time. Version 2 of the key-value machine does: "+
 				"run raft-client script push kv, or add --ignore expires", c.Signature())
 		default:
-			return c.noParameter(f.Name)
+			return c.noParameter(f)
 		}
-		c.fields, c.targets = append(c.fields, f.Name), append(c.targets, at)
+		c.fields, c.targets = append(c.fields, f.column), append(c.targets, at)
 	}
-	if slices.Max(c.targets) < 0 && len(unnamed) == 0 {
+	if len(fields) == 0 || slices.Max(c.targets) < 0 && len(unnamed) == 0 {
 		return errors.New("the row has only fields that are ignored")
 	}
-	return c.assignUnnamed(unnamed)
+	return c.assignUnnamed(fields, unnamed)
 }
 
 // assignUnnamed gives the first free parameters to the owner, the key and the value. A missing one
 // must not move the others up.
-func (c *command) assignUnnamed(unnamed map[string]int) error {
+func (c *command) assignUnnamed(fields []field, unnamed map[string]int) error {
 	has := func(name string) bool {
-		return slices.ContainsFunc(c.fields, func(f string) bool { return strings.EqualFold(f, name) })
+		return slices.ContainsFunc(fields, func(f field) bool {
+			return !f.isInner && strings.EqualFold(f.Name, name)
+		})
 	}
 	switch {
 	case len(unnamed) == 0:
+	case c.passing == byFields: // join has checked the places
 	case c.isOfMap && !has(rowfile.Owner):
 		return errors.New("the row has no owner")
 	case !has(rowfile.Key) && has(rowfile.Value) && len(c.Parameters) > len(c.fields):
@@ -237,68 +266,25 @@ func (c *command) assignUnnamed(unnamed map[string]int) error {
 			at++
 		}
 		if at >= len(c.Parameters) && c.Parameters != nil && !c.IsVariadic {
-			return c.noParameter(name)
+			return c.noParameter(fields[i])
 		}
 		c.targets[i] = at
 	}
 	return nil
 }
 
-func (c *command) noParameter(field string) error {
-	return fmt.Errorf("%s has no parameter for the field %.64q; rename it, or leave it out with "+
-		"--ignore. The first row of a CSV file must be its header", c.Signature(), field)
-}
-
-// convert returns the argument for a field. The text of a cell is read as JSON if the type allows
-// no such text, and an expiry time becomes milliseconds. t may be nil.
-func (b *binder) convert(
-	f rowfile.Field, t *valuetype.Type, hasSemicolons bool,
-) (_ []byte, err error) {
-	text, isText := rowfile.TextOf(f.Value)
-	from := len(b.buf)
-	switch {
-	case !isText || t == nil:
-		return f.Value, nil
-	case isExpires(f.Name) && t.Accepts([]byte(zero)):
-		b.buf, err = appendMilliseconds(b.buf, strings.TrimSpace(string(text)))
-	case !f.IsCell || t.Accepts(f.Value):
-		return f.Value, nil
-	default:
-		if b.buf, err = rowfile.ParseCell(b.buf, text, hasSemicolons); err != nil {
-			return nil, errCell(t, text, err)
-		}
-		if !t.Accepts(jsonvalue.Plain(b.buf[from:])) {
-			return nil, fmt.Errorf("want %v, got %.40q", t, text)
-		}
+func (c *command) noParameter(f field) error {
+	name := fmt.Sprintf("%.64q", f.column)
+	if f.isRenamed {
+		name += fmt.Sprintf(", renamed to %.64q", f.Name)
 	}
-	return b.buf[from:], err
-}
-
-// errCell explains the error of ParseCell. It mentions JSON only if the cell may be meant as that.
-func errCell(t *valuetype.Type, text []byte, err error) error {
-	switch {
-	case !errors.Is(err, rowfile.ErrNotJSON) || bytes.ContainsAny(text, "{["):
-	case t.Accepts([]byte(zero)):
-		return fmt.Errorf("want %v, got %.40q; write only digits, a sign and a decimal point, "+
-			"without a unit or thousands separators", t, text)
-	case t.Accepts([]byte(yes)):
-		return fmt.Errorf("want %v, got %.40q; write true or false", t, text)
+	advice := "The first row of a CSV file must be its header"
+	if f.isInner || rowfile.IsExported(f.column) {
+		advice = "To load the rows of an export unchanged, give the script a command such as " +
+			"function(key, value) rows:set(key, value) end"
 	}
-	return fmt.Errorf("want %v: %w", t, err)
-}
-
-func appendMilliseconds(dst []byte, text string) ([]byte, error) {
-	if ms, err := strconv.ParseInt(text, 10, 54); err == nil {
-		return value.AppendNumber(dst, float64(ms)), nil
-	}
-	spelled := strings.Replace(strings.ToUpper(text), " ", "T", 1)
-	for _, zone := range []string{"Z07:00", "Z0700", "Z07"} {
-		if t, err := time.Parse("2006-01-02T15:04:05"+zone, spelled); err == nil {
-			return value.AppendNumber(dst, float64(t.UnixMilli())), nil
-		}
-	}
-	return dst, fmt.Errorf("%.40q is neither a time with a zone, such as 2030-01-31T12:00:00Z, nor "+
-		"milliseconds since 1970", text)
+	return fmt.Errorf("%s has no parameter for the field %s; name one with --rename, or leave the "+
+		"field out with --ignore. %s", c.Signature(), name, advice)
 }
 
 // check returns an error if the key or the value is missing, or if the leader would refuse the

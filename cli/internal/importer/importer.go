@@ -37,12 +37,14 @@ type options struct {
 	file       string // -: standard input
 	format     rowfile.Format
 	commands   []string // NAME or MAP=NAME
-	ignored    []string // ignored fields
-	batch      int      // maximum rows per batch
-	checkpoint string   // empty: the import cannot be resumed
+	encoding   rowfile.Encoding
+	columns    columns
+	batch      int    // maximum rows per batch
+	checkpoint string // empty: the import cannot be resumed
 	resume     bool
 	keepGoing  bool
 	allowEmpty bool
+	isDryRun   bool
 	unknown    string // for a batch whose key has expired: again or skip
 	meter      *progress.Meter
 }
@@ -53,11 +55,14 @@ func New(env connect.Env) *cli.Command {
 		Name: "import", Usage: "call a command for each row of JSON lines or CSV", ArgsUsage: "FILE",
 		Description: "Checks the whole file, then calls a command once for each row, in batches. A\n" +
 			"field goes to the parameter of the same name; failing that, owner, key and value go to\n" +
-			"the first free parameters. If the machine refuses a row, the import prints its line\n" +
-			"and stops after that batch. --resume continues an import that has stopped, and imports\n" +
-			"no row twice. FILE may be - for standard input. --timeout applies to each batch.\n\n" +
+			"the first free parameters, and the fields within value to those of their names. A cell\n" +
+			"is text unless the parameter's type or --type says otherwise. If the machine refuses a\n" +
+			"row, the import prints its line and stops after that batch. --resume continues an\n" +
+			"import that has stopped, and imports no row twice. FILE may be - for standard input.\n" +
+			"--timeout applies to each batch.\n\n" +
 			"  raft-client import kv.csv\n" +
 			"  raft-client import stock.csv --command restock --ignore note\n" +
+			"  raft-client import scores.csv --command submit --rename Player=name --type score=number\n" +
 			"  raft-client import carts.jsonl --command open --command items=add\n" +
 			"  raft-client import kv.csv --resume",
 		Flags: append(connect.MachineFlags(), flags()...),
@@ -77,7 +82,15 @@ func flags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "command", DefaultText: defaultCommand,
 			Usage: "`NAME` of the command; MAP=NAME for the rows of a map within rows; repeatable"},
 		&cli.StringSliceFlag{Name: "ignore", Usage: "ignore this `FIELD`; repeatable"},
+		&cli.StringSliceFlag{Name: "rename", KeepSpace: true,
+			Usage: "pass a field to a parameter of another name, as `FIELD=PARAMETER`; repeatable"},
+		&cli.StringSliceFlag{Name: "type", KeepSpace: true,
+			Usage: "read a field as number, text or json, as `FIELD=TYPE`; repeatable"},
 		rowfile.FormatFlag("from its content"),
+		&cli.StringFlag{Name: "encoding", DefaultText: "from its content",
+			Usage: "`ENCODING` of the file, utf-8 or windows-1252"},
+		&cli.BoolFlag{Name: "dry-run", DisableDefaultText: true,
+			Usage: "check the file and print its warnings, but send nothing"},
 		&cli.IntFlag{Name: "batch", Value: defaultBatch,
 			Usage: "maximum number of `ROWS` in a log entry"},
 		&cli.BoolFlag{Name: "keep-going", DisableDefaultText: true,
@@ -95,7 +108,7 @@ func flags() []cli.Flag {
 func parse(c *cli.Context, common connect.Options) (o options, err error) {
 	o = options{
 		Options: common, file: c.Args().First(), commands: c.StringSlice("command"),
-		ignored: c.StringSlice("ignore"), batch: c.Int("batch"), checkpoint: c.String("checkpoint"),
+		isDryRun: c.Bool("dry-run"), batch: c.Int("batch"), checkpoint: c.String("checkpoint"),
 		resume: c.Bool("resume"), keepGoing: c.Bool("keep-going"), unknown: c.String("unknown"),
 		allowEmpty: c.Bool("allow-empty"), meter: progress.New(common.Err),
 	}
@@ -118,6 +131,15 @@ func parse(c *cli.Context, common connect.Options) (o options, err error) {
 	case o.resume && o.checkpoint == "":
 		return o, exit.Usagef("--resume of a pipe needs the --checkpoint of the first attempt")
 	}
+	var isKnown bool
+	if o.encoding, isKnown = rowfile.ParseEncoding(c.String("encoding")); !isKnown {
+		return o, exit.Usagef("--encoding must be utf-8 or windows-1252, got %q", c.String("encoding"))
+	}
+	o.columns, err = parseColumns(c.StringSlice("ignore"), c.StringSlice("rename"),
+		c.StringSlice("type"))
+	if err != nil {
+		return o, err
+	}
 	o.format, err = rowfile.FormatOf(c, o.file)
 	return o, err
 }
@@ -128,12 +150,19 @@ type imported struct {
 	Refused int64      `json:"refused,omitempty"` // refused and skipped
 	Expired int64      `json:"expired,omitempty"` // expired rows, by the clock of this process
 	Index   core.Index `json:"index,omitempty"`   // the index of the last batch
+	// AsText has the columns whose numbers or booleans were passed as text, with a warning.
+	AsText []string `json:"as_text,omitempty"`
+	DryRun bool     `json:"dry_run,omitempty"` // Rows were checked, not sent
 
 	stopped string // how far a failed import got
 }
 
 // Text implements connect.Result.
 func (r imported) Text(w io.Writer) error {
+	if r.DryRun {
+		_, err := fmt.Fprintf(w, "OK rows=%d; nothing was sent\n", r.Rows)
+		return err
+	}
 	expired := ""
 	if r.Expired > 0 {
 		expired = fmt.Sprint(" expired=", r.Expired)
@@ -181,7 +210,7 @@ func (o options) run(ctx context.Context) (imported, error) {
 	if at, err = o.begin(ctx, at); err != nil {
 		return imported{}, err
 	}
-	b, err := newBinder(machine, o.commands, o.ignored)
+	b, err := newBinder(machine, o.commands, o.columns)
 	if err != nil {
 		return imported{}, err
 	}
@@ -194,12 +223,15 @@ func (o options) run(ctx context.Context) (imported, error) {
 	if err != nil {
 		return imported{}, err
 	}
+	if o.isDryRun {
+		return imported{Rows: q.left, Expired: b.expired, AsText: b.asText, DryRun: true}, nil
+	}
 	c, err := o.OpenClient()
 	if err != nil {
 		return imported{}, err
 	}
 	defer c.Close()
 	r, err := (&sender{options: o, client: c, queue: q, at: at}).run(ctx)
-	r.Expired = b.expired
+	r.Expired, r.AsText = b.expired, b.asText
 	return r, err
 }

@@ -425,7 +425,11 @@ func TestBadRowsAreNamedByTheirLines(t *testing.T) {
 
 func TestRowThatExpiresNeedsVersion2(t *testing.T) {
 	put := &command{Function: core.Function{Name: "put", Parameters: []string{"key", "value"}}}
-	err := put.assign([]rowfile.Field{{Name: "key"}, {Name: "value"}, {Name: "expires"}}, nil)
+	var fields []field
+	for _, name := range []string{"key", "value", "expires"} {
+		fields = append(fields, field{Field: rowfile.Field{Name: name}})
+	}
+	err := put.assign(fields)
 	if err == nil || !strings.Contains(err.Error(), "script push kv") {
 		t.Errorf("got %v", err)
 	}

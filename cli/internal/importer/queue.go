@@ -59,7 +59,9 @@ func (o options) prepare(
 	o.meter.Step("checking", files.Size(in), progress.Bytes)
 	q, out := new(queue), bufio.NewWriterSize(scratch, 64<<10)
 	var sum uint64
-	rows := rowfile.NewReader(io.TeeReader(in, o.meter), o.format)
+	rows := rowfile.NewReader(io.TeeReader(in, o.meter), rowfile.Config{
+		Format: o.format, Encoding: o.encoding, ValueColumn: o.columns.renamedTo(rowfile.Value),
+	})
 	err := eachCall(rows, b, func(c call) error {
 		q.total++
 		if at.isDone(c.row) {
@@ -81,13 +83,31 @@ func (o options) prepare(
 	if rows.IsEmpty() && !o.allowEmpty {
 		return nil, o.errEmpty()
 	}
+	if q.total > 0 {
+		if err := b.columns.checkUsed(rows.Columns()); err != nil {
+			return nil, err
+		}
+	}
+	o.warn(rows, b)
+	q.in = bufio.NewReaderSize(io.NewSectionReader(scratch, 0, 1<<62), 64<<10)
+	return q, nil
+}
+
+// warn prints what may be wrong with a file that was read whole.
+func (o options) warn(rows *rowfile.Reader, b *binder) {
+	o.meter.Clear()
+	if line, word := rows.Detected(); line > 0 {
+		quote.Fprintf(o.Err, "warning: line %d is not UTF-8, so the text is read as Windows-1252, with "+
+			"words such as %q. If that is right, add --encoding %s; otherwise save the text as UTF-8\n",
+			line, word, string(rowfile.Windows1252))
+	}
+	for _, warning := range b.warnings {
+		quote.Fprintf(o.Err, "warning: %s\n", warning)
+	}
 	if line, label := rows.Summary(); line > 0 {
-		o.meter.Clear()
 		quote.Fprintf(o.Err, "warning: the last row, %q on line %d, looks like a summary, and is "+
 			"imported like the others; remove it if it is not data\n", label, line)
 	}
-	q.in = bufio.NewReaderSize(io.NewSectionReader(scratch, 0, 1<<62), 64<<10)
-	return q, nil
 }
 
 func (o options) errEmpty() error {
@@ -133,14 +153,12 @@ func checkHeader(rows *rowfile.Reader, b *binder) error {
 	for _, name := range rows.Columns() {
 		fields = append(fields, rowfile.Field{Name: name})
 	}
-	if len(fields) == 0 || len(b.byMap) > 0 {
+	mayHaveRecords := slices.Contains(rows.Columns(), rowfile.Value) &&
+		!slices.ContainsFunc(fields, func(f rowfile.Field) bool { return !rowfile.IsExported(f.Name) })
+	if len(fields) == 0 || len(b.byMap) > 0 || mayHaveRecords {
 		return nil
 	}
-	c, err := b.commandOf(&rowfile.Row{Fields: fields})
-	if err == nil {
-		err = c.assign(fields, b.ignored)
-	}
-	if err != nil {
+	if _, _, err := b.bind(&rowfile.Row{Fields: fields}); err != nil {
 		return &rowfile.LineError{Line: 1, Err: err}
 	}
 	return nil

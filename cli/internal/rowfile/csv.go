@@ -32,6 +32,8 @@ type sheet struct {
 	ends       []int  // the end of each cell in cells
 	label      []byte // the first cell with text of the last row, cut to maxLabel+1 bytes
 	labelLine  int
+
+	valueColumn string // see Config
 }
 
 type column struct {
@@ -90,7 +92,7 @@ func (r *Reader) Summary() (line int, label string) {
 func (r *Reader) field(c column, cell []byte) (err error) {
 	from := len(r.buf)
 	switch {
-	case len(cell) == 0 && (c.isJSON || !strings.EqualFold(c.name, Value)):
+	case len(cell) == 0 && (c.isJSON || !r.isValue(c)):
 		return nil
 	case !c.isJSON:
 		if len(cell) > 0 && cell[0] == '\'' && looksLikeFormula(string(cell)) {
@@ -106,6 +108,15 @@ func (r *Reader) field(c column, cell []byte) (err error) {
 	return nil
 }
 
+func (r *Reader) isValue(c column) bool {
+	return strings.EqualFold(c.name, Value) || strings.EqualFold(c.name, r.valueColumn)
+}
+
+// IsBoolean reports whether a cell is true or false, in any case.
+func IsBoolean(cell []byte) bool {
+	return bytes.EqualFold(cell, []byte("true")) || bytes.EqualFold(cell, []byte("false"))
+}
+
 // ErrNotJSON is wrapped by the error of ParseCell for a cell with invalid syntax.
 var ErrNotJSON = errors.New("not JSON")
 
@@ -113,7 +124,7 @@ var ErrNotJSON = errors.New("not JSON")
 // with semicolons, a number may have a decimal comma.
 func ParseCell(dst, cell []byte, hasSemicolons bool) ([]byte, error) {
 	cell = bytes.TrimSpace(cell)
-	if bytes.EqualFold(cell, []byte("true")) || bytes.EqualFold(cell, []byte("false")) {
+	if IsBoolean(cell) {
 		return value.AppendBool(dst, len(cell) == len("true")), nil
 	}
 	const digits = "0123456789"
@@ -128,7 +139,11 @@ func ParseCell(dst, cell []byte, hasSemicolons bool) ([]byte, error) {
 		cell = bytes.Replace(cell, mark, []byte("."), 1)
 	}
 	dst, err := jsonvalue.Exact(0).Parse(dst, cell)
-	if e, ok := errors.AsType[*jsonvalue.SyntaxError](err); ok {
+	if e, ok := errors.AsType[*jsonvalue.SyntaxError](err); ok && isTooLarge(e) {
+		return dst, fmt.Errorf("%.40q has an integer of 2^53 or more, which a number cannot hold "+
+			"exactly; keep it as text: declare the parameter as string, add --type COLUMN=text, or, "+
+			"within JSON, put it in quotes", cell)
+	} else if ok {
 		return dst, fmt.Errorf("%.40q is %w, such as 1234.5, true or \"text\": %s", cell, ErrNotJSON,
 			e.Reason)
 	}

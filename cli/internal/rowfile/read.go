@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"unicode/utf8"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core/msgpack"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
@@ -41,16 +41,40 @@ type Reader struct {
 	row    Row
 	buf    []byte // holds the values of row
 	sheet
+	decoder
 
 	hasLine bool // a line of JSON was read
 }
 
-// NewReader returns a reader. Without a format, the text is JSON lines if it begins with { or [.
-func NewReader(r io.Reader, f Format) *Reader {
-	reader := &Reader{lines: plain.Lines(r, maxRow), format: f}
+// Config says how to read a text. Its zero value detects the format and the encoding.
+type Config struct {
+	Format      Format // empty: JSON lines if the text begins with { or [, and else CSV
+	Encoding    Encoding
+	ValueColumn string // a column whose empty cells are text, like those of the column Value
+}
+
+// NewReader returns a reader. It waits for the first bytes of the text.
+func NewReader(r io.Reader, c Config) *Reader {
+	in := bufio.NewReader(r)
+	start, err := in.Peek(len("\ufeff"))
+	r = in
+	if err != nil && err != io.EOF { // Peek has consumed the error
+		r = failing{err}
+	}
+	reader := &Reader{lines: plain.Lines(r, maxRow), format: c.Format}
+	reader.given, reader.valueColumn = c.Encoding, c.ValueColumn
+	if hasMark(start) {
+		reader.given = UTF8
+	}
 	reader.lines.Split(reader.splitLine)
 	return reader
 }
+
+// failing is a reader that only fails.
+type failing struct{ err error }
+
+// Read implements io.Reader.
+func (f failing) Read([]byte) (int, error) { return 0, f.err }
 
 // splitLine splits as plain.Lines does, and notes the end of the line: within quotes, it is data.
 func (r *Reader) splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
@@ -97,10 +121,7 @@ func (r *Reader) IsEmpty() bool { return !r.hasLine && r.columns == nil }
 func (r *Reader) scan() ([]byte, error) {
 	r.line++
 	if r.lines.Scan() && r.lines.Err() == nil { // after an error, the line is not whole
-		if text := r.lines.Bytes(); !utf8.Valid(text) {
-			return nil, plain.CheckUTF8(string(text))
-		}
-		return r.lines.Bytes(), nil
+		return r.decode(r.lines.Bytes(), r.line)
 	}
 	switch err := r.lines.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
@@ -149,6 +170,9 @@ func (r *Reader) object(text []byte) (err error) {
 	}
 	r.buf, err = jsonvalue.Exact(0).Arguments(r.buf, text)
 	if e, ok := errors.AsType[*jsonvalue.SyntaxError](err); ok {
+		if isTooLarge(e) {
+			return fmt.Errorf("column %d: %s, in quotes", e.Column, e.Reason)
+		}
 		return fmt.Errorf("invalid JSON at column %d: %s", e.Column, e.Reason)
 	} else if err != nil {
 		return err
@@ -170,6 +194,9 @@ func (r *Reader) object(text []byte) (err error) {
 	}
 	return nil
 }
+
+// isTooLarge reports whether valid JSON was refused for an integer of 2^53 or more.
+func isTooLarge(e *jsonvalue.SyntaxError) bool { return strings.HasPrefix(e.Reason, "integer ") }
 
 // nameAt returns the name of field i as a string, which most rows share with the one before.
 func (r *Reader) nameAt(i int, name []byte) string {

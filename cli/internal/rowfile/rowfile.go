@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -39,6 +40,12 @@ const (
 	Value   = "value"
 	Expires = "expires"
 )
+
+// IsExported reports whether a name is that of a field of an exported row.
+func IsExported(name string) bool {
+	names := fieldNames()
+	return slices.Contains(names[:], name)
+}
 
 // jsonSuffix ends the name of a column whose cells are JSON.
 const jsonSuffix = ":json"

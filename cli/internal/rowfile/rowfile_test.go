@@ -18,7 +18,7 @@ import (
 
 // read returns the rows of a text as "name=JSON name=JSON|", and then its error.
 func read(text string, f Format) (all string) {
-	for r := NewReader(strings.NewReader(text), f); ; all += "|" {
+	for r := NewReader(strings.NewReader(text), Config{Format: f}); ; all += "|" {
 		row, err := r.Next()
 		if err == io.EOF {
 			return all
@@ -49,12 +49,37 @@ func TestFilesOfAllProgramsReadAlike(t *testing.T) {
 		"semicolons": "key;value;;\n;;;\na;\"é, \"\"b\"\"\nc\";;\n\nd;;;\n",
 		"sep":        "sep=|\n\"key\"|\"value\"\n\"a\"|\"é, \"\"b\"\"\nc\"\n\"d\"|\"\"\n",
 		"unicode":    inUTF16("key\tvalue\r\na\t\"é, \"\"b\"\"\nc\"\r\nd\t\r\n"),
+		"1252":       "key;value\r\na;\"\xe9, \"\"b\"\"\nc\"\r\nd;\r\n",
 		"padded":     ",\nkey , value\na   , \"é, \"\"b\"\"\nc\" \nd   , \n",
 		"jsonl": inUTF16(`{"key":"a","value":"é, \"b\"\nc"}` + "\r\n\r\n" +
 			` {"value":"","key":"d","expires":null}`),
 	} {
 		if got := read(text, ""); got != want {
 			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+}
+
+func TestWindows1252IsDetectedOrGiven(t *testing.T) {
+	for _, c := range []struct {
+		text     string
+		encoding Encoding
+		want     string
+	}{
+		{"a\nx\n\"5 \x80 \x93Gr\xf6\xdfe\x9f\"\n", "", `5 € “GrößeŸ 3 €`},
+		{"a\n\xc3\xa9\n", Windows1252, "Ã© 0 "},
+		{"\ufeffa\né\n", Windows1252, "é 0 "},
+		{inUTF16("a\né\n"), Windows1252, "é 0 "},
+		{"a\nx\n\xe9\n", UTF8, "x 0 "},
+	} {
+		r, last := NewReader(strings.NewReader(c.text), Config{Encoding: c.encoding}), ""
+		for row, err := r.Next(); err == nil; row, err = r.Next() {
+			text, _ := TextOf(row.Fields[0].Value)
+			last = string(text)
+		}
+		line, word := r.Detected()
+		if got := fmt.Sprint(last, " ", line, " ", word); got != c.want {
+			t.Errorf("%q: got %q, want %q", c.text, got, c.want)
 		}
 	}
 }
@@ -76,7 +101,7 @@ func TestOnlyTheLastRowMayBeASummary(t *testing.T) {
 		"Total,3\n\n,\n": 3, ", GRAND TOTAL: \n": 3, "Summe,3": 3, "Total (2 items),3": 3,
 		"Total,3\nb,2\n": 0, "totally,3": 0, "b,total": 0, "total/eu,3": 0,
 	} {
-		r := NewReader(strings.NewReader("key,value\na,1\n"+rows), CSV)
+		r := NewReader(strings.NewReader("key,value\na,1\n"+rows), Config{Format: CSV})
 		for _, err := r.Next(); err == nil; _, err = r.Next() {
 		}
 		if got, _ := r.Summary(); got != want {
@@ -134,7 +159,14 @@ func TestErrorsNameTheLine(t *testing.T) {
 		"{\"a\":1}\n// end":                     `"value":1}, got "// end"`,
 		"{\n\"a\":1}":                           "jq -c . joins the lines",
 		"a,a\n":                                 "line 1: the header has the column",
-		"a,b\n1,\xe9\n":                         "UTF-8",
+		"\ufeffa,b\n1,\xe9\n":                   "UTF-8",
+		"a\né\n\xe9\n":                          "line 3: line 2 is UTF-8, but byte 0xe9",
+		"a\n\xe9\né\n":                          "line 3: this line is UTF-8, but line 2 is not",
+		"a\n\xe9 é\n":                           "or add --encoding windows-1252",
+		"a\n\xcc\xee\xf1\xea\xe2\xe0\n":         "or add --encoding windows-1252",
+		"a\nM\x81ller\n":                        "neither UTF-8 nor Windows-1252",
+		"a:json\n9007199254740993\n":            "declare the parameter as string",
+		`{"a":9007199254740993}`:                "send it as text, in quotes",
 		"a:json\nyes\n":                         `line 2: a: "yes" is not JSON`,
 		"[\n{\"a\":1}\n]":                       "line 1: want one object on each line",
 		"{}":                                    "line 1: the object has no fields",

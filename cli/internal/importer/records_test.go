@@ -1,0 +1,107 @@
+package importer
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+)
+
+// imports runs an import of c.input, and checks its warnings: none, or one with a part.
+func (c *cluster) imports(warning, flags string) {
+	c.t.Helper()
+	c.call("clear")
+	c.run(exit.OK, append([]string{"import", "-", "--command"}, strings.Fields(flags)...)...)
+	if !strings.Contains(c.log, warning) || strings.Count(c.log, "warning: ") != min(len(warning), 1) {
+		c.t.Errorf("%s: got %q, want the warning %q", flags, c.log, warning)
+	}
+}
+
+// lines returns the JSON lines of pairs of key and value.
+func lines(pairs ...string) (text string) {
+	for i := 0; i < len(pairs); i += 2 {
+		text += `{"key":` + pairs[i] + `,"value":` + pairs[i+1] + "}\n"
+	}
+	return text
+}
+
+func TestRecordsGoBackThroughTheCommandThatStoredThem(t *testing.T) {
+	t.Parallel()
+	c := start(t, "testdata/records.lua")
+	for _, test := range []struct{ flags, rows, warning string }{
+		{"score", lines(`"9"`, `{"score":9}`, `"b"`, `{"score":"100"}`), ""},
+		{"person", lines("1", "[]", "2", `{"age":2}`, "3", `{"age":34,"name":"Ann"}`), ""},
+		{"with_id", lines("1", `{"id":1,"owner":"ann"}`, "2", `{"id":2,"note":2}`), ""},
+		{"numbered --ignore key", lines("1", `{"done":false,"title":"a"}`), ""},
+		{"reading", lines(`"a"`, `{"unit":"m","value":1}`, `"b"`, `{"value":2}`), ""},
+		{"typed", lines("1", `{"zip":"007"}`), ""},
+		{"counted --rename count=n", lines(`"a"`, `{"count":3}`), ""},
+		{"save", lines("1", `{"a":1}`, "2", `{"doc":1}`), "add --rename value=doc"},
+		{"save --rename value=doc", lines("1", `{"doc":1}`), ""},
+		{"load", lines("1", `{"expires":5,"key":null,"value":{}}`, "2", "false"), ""},
+	} {
+		c.input = test.rows
+		c.imports(test.warning, test.flags)
+		c.exports("rows", test.rows)
+		c.input = strings.ReplaceAll(c.run(exit.OK, "export", "rows", "--format=csv"), "\n", "\r\n")
+		if test.flags == "score" {
+			test.flags += " --type key=text"
+		}
+		c.imports(test.warning, test.flags)
+		c.exports("rows", test.rows)
+	}
+}
+
+func TestRecordsThatWouldChangeAreRefused(t *testing.T) {
+	t.Parallel()
+	c := start(t, "testdata/records.lua")
+	for _, test := range [][3]string{
+		{"score", lines("1", `{"at":5,"score":9}`), `no parameter for the field \"value.at\"`},
+		{"score", lines("1", `{"score":9}`, "2", "9"), "line 2: value has no named fields"},
+		{"score", lines("1", "9", "2", `{"score":9}`), "the value in line 1 has no fields"},
+		{"person", lines("1", `{"age":1,"key":2}`), `no parameter for the field \"value.key\"`},
+		{"with_id", lines("1", `{"id":2,"note":"x"}`), `no parameter for the field \"key\"`},
+		{"numbered", lines("1", `{"done":true,"title":"a"}`), `no parameter for the field \"key\"`},
+		{"typed", lines("1", `{"code":"007"}`), `no parameter for the field \"value.code\"`},
+	} {
+		c.input = test[1]
+		c.fails(exit.Failed, test[2], "import", "-", "--command", test[0])
+	}
+	c.exports("rows", "")
+}
+
+func TestNumberIsNeverTextWithoutAWarning(t *testing.T) {
+	t.Parallel()
+	c := start(t, "testdata/records.lua")
+	for _, cell := range []string{"9", "-1,5", "1.234.567,5", "007", " 1e3", "5 €", "12%", "FALSE"} {
+		c.input = "name;score\na;x\nb;" + cell + "\nc;1\n"
+		c.imports(`line 3: the column "score" is imported as text`, "score --dry-run")
+	}
+	c.exports("rows", "")
+	c.fails(exit.OK, `"as_text":["score"]`, "import", "-", "--command=score", "--output=json")
+	c.input = "name,score\n10.0.0.1,2030-01-31\n"
+	c.imports("", "score")
+
+	c.input = "Player;Score, net\n007;9,5\n"
+	c.call("clear")
+	c.run(exit.OK, "import", "-", "--command=score", "--rename=player=name", "--type=Player=text",
+		"--rename=Score, net=score", "--type=Score, net=number")
+	c.exports("rows", lines(`"007"`, `{"score":9.5}`))
+	c.input = "key,text\na,\nM\xfcller,\x80\n"
+	c.imports(`read as Windows-1252, with words such as "Müller"`, "load --rename text=value")
+	c.imports("", "load --rename text=value --encoding cp1252")
+	c.exports("rows", lines(`"Müller"`, `"€"`, `"a"`, `""`))
+
+	c.input = "id,zip\n9007199254740993,x\n"
+	c.fails(exit.Failed, "declare the parameter as string", "import", "-", "--command=typed")
+	c.input = "id,zip\n1,x\n"
+	c.fails(exit.Failed, "want number", "import", "-", "--command=typed", "--type=zip=number")
+	for flag, want := range map[string]string{
+		"--type=zipp=text": `no field "zipp"; its columns are: id, zip`,
+		"--type=zip=date":  "must be number, text or json",
+		"--rename=zip":     "must be FIELD=PARAMETER",
+		"--encoding=koi8":  "must be utf-8 or windows-1252",
+	} {
+		c.fails(exit.Usage, want, "import", "-", "--command=typed", flag)
+	}
+}
