@@ -49,37 +49,68 @@ func (v *view) listRows(a *arguments) core.Result {
 	if a.left > 0 {
 		separator = a.text(value.MaxKey)
 	}
+	search := a.search()
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}
 	}
 	if err := v.acquire(); err != nil {
 		return script.Failed(Error, err.Error())
 	}
-	number := v.s.Number(name)
-	if number < 0 {
+	l := listing{v: v.v, s: v.s, number: v.s.Number(name), limit: limit, separator: separator}
+	if l.number < 0 {
 		return script.Failed(BadArguments, fmt.Sprintf("there is no collection %q", name))
 	}
-	of := v.s.Collections[number].Of
-	from, ok := parseRowCursor(cursor, of > 0)
-	switch {
+	var ok bool
+	switch l.from, ok = parseRowCursor(cursor, l.collection().Of > 0); {
 	case limit < 1 || limit > maxListed:
 		return script.Failed(BadArguments, fmt.Sprintf("limit is %d, want 1 to %d", limit, maxListed))
 	case !ok:
 		return script.Failed(BadArguments, "the cursor is not one that a page has returned")
 	}
-	if prefix != "" {
-		prefix = string(state.StringKey(nil, prefix))
+	if search == nil {
+		p := l.byKey(stringPrefix(prefix))
+		return core.Result{Value: p.encode(limit)}
 	}
-	var p rowPage
-	if ids, ok := v.s.Companion(of-1, script.RowIDs); ok {
-		p = ownedPage(v.v, number, ids, prefix, from, limit+1)
-	} else if separator != "" {
-		p = folderPage(v.v, number, prefix, from.key, separator, limit)
-	} else {
-		p.pairs = slices.DeleteFunc(v.v.Page(nil, number, max(prefix, from.key), "", limit+1),
-			func(p state.Pair) bool { return !strings.HasPrefix(p.Key, prefix) })
+	p, err := l.search(prefix, search)
+	if err != nil {
+		return script.Failed(BadArguments, err.Error())
 	}
 	return core.Result{Value: p.encode(limit)}
+}
+
+// listing reads one page of a collection.
+type listing struct {
+	v         *state.View
+	s         *script.Script
+	number    int
+	limit     int
+	separator string
+	from      rowCursor
+}
+
+func (l *listing) collection() *script.Collection { return &l.s.Collections[l.number] }
+
+// stringPrefix returns the beginning of the stored keys of strings with a prefix; for an empty one,
+// that of all keys.
+func stringPrefix(prefix string) string {
+	if prefix == "" {
+		return ""
+	}
+	return string(state.StringKey(nil, prefix))
+}
+
+// byKey reads the rows from the cursor on whose stored keys, or those of their owners, have a
+// prefix.
+func (l *listing) byKey(prefix string) (p rowPage) {
+	if ids, ok := l.s.Companion(l.collection().Of-1, script.RowIDs); ok {
+		return ownedPage(l.v, l.number, ids, prefix, l.from, l.limit+1)
+	}
+	if l.separator != "" {
+		return folderPage(l.v, l.number, prefix, l.from.key, l.separator, l.limit)
+	}
+	p.pairs = slices.DeleteFunc(l.v.Page(nil, l.number, max(prefix, l.from.key), "", l.limit+1),
+		func(p state.Pair) bool { return !strings.HasPrefix(p.Key, prefix) })
+	return p
 }
 
 // folderPage reads up to n rows and folders with a prefix, from a key on. A folder stands for all
@@ -116,6 +147,27 @@ type rowPage struct {
 	pairs   []state.Pair
 	owners  []string   // the owner's key for each pair; nil: the collection has no owner
 	next    *rowCursor // where the next page may begin; nil: unknown
+
+	// Only for a search.
+	about    []byte   // the encoded field of that name
+	expires  [][]byte // an encoded time or false for each pair; nil: the rows cannot expire
+	isRanged bool     // the page has count in place of next
+	count    int      // the rows of all pages
+}
+
+// appendSearched appends the fields that only a search has, for n rows, and returns their number.
+func (p *rowPage) appendSearched(dst []byte, n int) (_ []byte, fields int) {
+	if p.about != nil {
+		dst, fields = append(value.AppendString(dst, "about"), p.about...), fields+1
+	}
+	if p.isRanged {
+		dst, fields = value.AppendNumber(value.AppendString(dst, "count"), float64(p.count)), fields+1
+	}
+	if p.expires != nil {
+		dst, fields = value.AppendArray(value.AppendString(dst, "expires"), n), fields+1
+		dst = slices.Concat(append([][]byte{dst}, p.expires[:n]...)...)
+	}
+	return dst, fields
 }
 
 // encode encodes up to limit pairs, and no further one beyond maxListedSize.
@@ -129,13 +181,14 @@ func (p *rowPage) encode(limit int) []byte {
 			owners = script.AppendKey(owners, script.ItemKey(p.owners[n]))
 		}
 	}
-	if n < len(p.pairs) {
+	if n < len(p.pairs) && !p.isRanged {
 		p.next = (&rowCursor{key: p.pairs[n].Key})
 		if p.owners != nil {
 			p.next.owner = p.owners[n]
 		}
 	}
-	var dst []byte
+	dst, more := p.appendSearched(nil, n)
+	fields += more
 	if p.folders != nil {
 		dst, fields = value.AppendArray(value.AppendString(dst, "folders"), len(p.folders)), fields+1
 		for _, folder := range p.folders {

@@ -102,6 +102,13 @@ const (
 	// answer also has owners, one key for each row; rows are by owner first, and the prefix is the
 	// owner's. A fifth argument is a separator: keys that have it after the prefix are then left out,
 	// and folders has their distinct beginnings up to it.
+	//
+	// The further arguments by, reverse, skip, owner, from, to and equal... make it a search. by names
+	// an order, equal fixes the first fields of an index, and from and to bound the next one, or the
+	// key. These values, the owner and the prefix are text as a person types it: JSON if the rows have
+	// that type, else a string; empty is none. So the prefix 7 finds the integer 7 too. The answer
+	// has about, with the orders of the collection, and expires, a time or false for each row. Unless
+	// it has folders or several owners, it has count in place of next, and skip replaces the cursor.
 	Rows = "@rows"
 
 	// Files has no arguments. It answers {files, hash, index, language, name, version} of the script;

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -58,23 +59,55 @@ func (x *exchange) users() error {
 	return x.sendDocument(jsonType, fmt.Appendf(nil, "%s\n", reply.Result.Value))
 }
 
+// searchParameters make a request for rows a search; see reserved.Rows.
+var searchParameters = []string{"by", "reverse", "skip", "owner", "from", "to"}
+
+// equalParameters fix the fields of an index in a search.
+var equalParameters = []string{"equal1", "equal2", "equal3", "equal4"}
+
 // rows answers with a page of the rows of a collection.
 func (x *exchange) rows() error {
-	if err := x.only("prefix", "limit", "cursor", "separator"); err != nil {
+	search := slices.Concat(searchParameters, equalParameters)
+	if err := x.only(append(search, "prefix", "limit", "cursor", "separator")...); err != nil {
 		return err
 	}
 	limit, err := strconv.ParseUint(cmp.Or(x.params.Get("limit"), "100"), 10, 32)
 	if err != nil {
 		return api.Malformed("limit must be a positive integer, got %q", x.params.Get("limit"))
 	}
-	separator := x.params.Get("separator") // nodes of earlier versions take none
-	data := value.AppendString(value.AppendArray(nil, 5+min(len(separator), 1)), reserved.Rows)
-	data = value.AppendString(data, x.request.PathValue("collection"))
-	data = value.AppendString(data, x.params.Get("prefix"))
-	data = value.AppendString(data, x.params.Get("cursor"))
-	data = value.AppendNumber(data, float64(limit))
-	if separator != "" {
-		data = value.AppendString(data, separator)
+	call := []any{
+		reserved.Rows, x.request.PathValue("collection"), x.params.Get("prefix"),
+		x.params.Get("cursor"), float64(limit),
+	}
+	isSearch := slices.ContainsFunc(search, x.params.Has)
+	if separator := x.params.Get("separator"); separator != "" || isSearch {
+		call = append(call, separator) // nodes of earlier versions take none
+	}
+	if isSearch {
+		if call, err = x.appendSearch(call); err != nil {
+			return err
+		}
+	}
+	data, err := value.FromAny(nil, call)
+	if err != nil {
+		return api.Malformed("%v", err)
 	}
 	return x.answer(core.RequestQuery, data)
+}
+
+// appendSearch appends the arguments of a search.
+func (x *exchange) appendSearch(call []any) ([]any, error) {
+	reverse, err := strconv.ParseBool(cmp.Or(x.params.Get("reverse"), "false"))
+	if err != nil {
+		return nil, api.Malformed("reverse must be true or false, got %q", x.params.Get("reverse"))
+	}
+	skip, err := strconv.ParseUint(cmp.Or(x.params.Get("skip"), "0"), 10, 31)
+	if err != nil {
+		return nil, api.Malformed("skip must be an integer from 0 on, got %q", x.params.Get("skip"))
+	}
+	call = append(call, cmp.Or(x.params.Get("by"), "key"), reverse, float64(skip))
+	for _, name := range append([]string{"owner", "from", "to"}, equalParameters...) {
+		call = append(call, x.params.Get(name))
+	}
+	return call, nil
 }

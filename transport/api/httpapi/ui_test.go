@@ -39,12 +39,16 @@ func TestStateAndParametersAreListed(t *testing.T) {
 	ask(t, "POST", url+"/v1/commands/order", `["a","tea"]`)
 	ask(t, "POST", url+"/v1/commands/order", `["b","jam"]`)
 	for route, want := range map[string]string{
-		"/v1/state":                   `[{"name":"orders","rows":2}]`,
-		"/v1/state/orders?limit=1":    `{"next":"AmI","rows":[["a",{"item":"tea"}]]}`,
-		"/v1/state/orders?cursor=AmI": `{"rows":[["b",{"item":"jam"}]]}`,
-		"/v1/state/orders?prefix=a":   `{"rows":[["a",{"item":"tea"}]]}`,
-		"/v1/state/orders?limit=x":    `limit must be a positive integer`,
-		"/openapi.json":               `"x-parameters":["id","item","count"]`,
+		"/v1/state":                            `[{"name":"orders","rows":2}]`,
+		"/v1/state/orders?limit=1":             `{"next":"AmI","rows":[["a",{"item":"tea"}]]}`,
+		"/v1/state/orders?cursor=AmI":          `{"rows":[["b",{"item":"jam"}]]}`,
+		"/v1/state/orders?prefix=a":            `{"rows":[["a",{"item":"tea"}]]}`,
+		"/v1/state/orders?limit=x":             `limit must be a positive integer`,
+		"/v1/state/orders?reverse=true&skip=1": `"count":2,"rows":[["a",{"item":"tea"}]]}`,
+		"/v1/state/orders?from=b":              `"count":1,"rows":[["b",`,
+		"/v1/state/orders?by=item":             `has no order`,
+		"/v1/state/orders?skip=-1":             `skip must be an integer`,
+		"/openapi.json":                        `"x-parameters":["id","item","count"]`,
 	} {
 		if _, got := ask(t, "GET", url+route, ""); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", route, got, want)
