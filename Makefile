@@ -78,6 +78,9 @@ ui: build ## test the page at /ui in Debian's chromium: SHOTS=directory for scre
 	@command -v chromium >/dev/null || { echo 'chromium is not installed'; exit 1; }
 	cd cli/internal/lab/uitest && go test -tags ui -count=1 -v . -args -shots '$(abspath $(SHOTS))'
 
+ui-lint: ## check the types of the page at /ui, and lint it; needs tsc and eslint
+	cli/internal/lab/uitest/lint.sh
+
 # 9f3c3eb is 0.5, the last version without sessions and batches in HTTP.
 test-sdk: ## lint, pack, install and test the Python and JavaScript packages; .ci/run names what it needs
 	transport/sdk/test.sh 9f3c3eb

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -83,6 +84,13 @@ func (c *cluster) command(words ...string) *exec.Cmd {
 	command := exec.Command(path, words...)
 	command.Dir, command.Env = c.dir, []string{"RAFT_ENDPOINTS=" + c.addresses(0, 0)}
 	return command
+}
+
+// write creates a file in the directory of the programs.
+func (c *cluster) write(name, text string) {
+	if err := os.WriteFile(filepath.Join(c.dir, name), []byte(text), 0o600); err != nil {
+		c.t.Fatal(err)
+	}
 }
 
 // serve starts a server, and waits until it listens on a port.

@@ -19,12 +19,12 @@ func keys(c *cluster, b *browser) {
 	}
 	c.run("client", "call", "put_all", "{"+strings.Join(items, ",")+"}")
 	b.view("keys")
-	b.see("#key-rows", `^app/ folder user/ folder 7 seven <b>k <i>v</i> long \["x+… visits \d+$`)
+	b.see("#key-rows", `^app/ folder user/ folder "7" seven <b>k <i>v</i> long \["x+… visits \d+$`)
 	b.look("keys")
 	b.press("#browse input", "user/\r")
-	b.see("#key-rows", `^00 .* 49 {"score":49}$`)
+	b.see("#key-rows", `^00 .* 49 49$`)
 	b.press("#next", "\r")
-	b.see("#key-rows", `^50 .* 54 {"score":54}$`)
+	b.see("#key-rows", `^50 .* 54 54$`)
 	b.press("#previous", "\r")
 	b.see("#key-rows", `^00 `)
 	b.press("#key-path a", "\r")
@@ -78,7 +78,7 @@ func editing(c *cluster, b *browser) {
 	b.press("#entry [name=key]", "7\t42\t\t\r")
 	b.see("#entry-error", "exists already")
 	b.press("#entry [name=key]", "8\r")
-	b.see("#key-rows", " 8 42 ")
+	b.see("#key-rows", ` "8" "42" `)
 	if got := c.run("client", "get", "8"); got != "42" {
 		b.t.Errorf("got %s, want 42", got)
 	}

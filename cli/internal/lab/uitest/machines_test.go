@@ -3,8 +3,6 @@
 package uitest
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -24,9 +22,7 @@ func TestPageShowsTheChosenMachine(t *testing.T) {
 	b.await(`document.querySelector("#machine-rows").textContent`, "^default")
 	b.see("#machines, #chooser", "^$")
 
-	if err := os.WriteFile(filepath.Join(c.dir, "notes.lua"), []byte(notes), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	c.write("notes.lua", notes)
 	c.run("client", "machine", "create", "notes", "--script", "notes.lua")
 	b.see("#machine-rows", `^default node 1 node 2 node 3 node \d ready notes .* node \d ready$`)
 	b.look("machines")

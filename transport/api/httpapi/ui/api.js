@@ -27,8 +27,19 @@ export class ApiError extends Error {
   }
 }
 
-// request returns a successful response, or throws an ApiError. With a body, it is a POST. writes
-// says that the request changes something.
+/**
+ * @typedef {object} Options
+ * @property {string} [body] makes the request a POST
+ * @property {Record<string, string>} [headers]
+ * @property {AbortSignal} [signal]
+ * @property {boolean} [writes] the request changes something
+ */
+
+/**
+ * request returns a successful response, or throws an ApiError.
+ * @param {string} path
+ * @param {Options} options
+ */
 export async function request(path, { body, headers, signal, writes } = {}) {
   const { authorization } = session;
   const noAnswer = (message) => ({ error: "no_answer", message, outcome: writes && "unknown" });
@@ -48,7 +59,11 @@ export async function request(path, { body, headers, signal, writes } = {}) {
     problem?.error ? problem : noAnswer(`a proxy has answered with status ${response.status}`));
 }
 
-// ask is request for an answer in JSON.
+/**
+ * ask is request for an answer in JSON.
+ * @param {string} path
+ * @param {Options} [options]
+ */
 export const ask = async (path, options) => (await request(path, options)).json();
 
 // askOwn is ask for a path of the chosen machine. If another is chosen meanwhile, it asks that one,

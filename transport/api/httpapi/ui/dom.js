@@ -2,9 +2,16 @@
 
 const SVG_TAGS = new Set(["svg", "path"]);
 
-export const byId = (id) => document.getElementById(id);
+/** @param {string} id of an element of index.html */
+export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
-// h returns an element. Attributes and children that are false, null or undefined are left out.
+/**
+ * h returns an element. Attributes and children that are false, null or undefined are left out.
+ * @param {string} tag
+ * @param {Record<string, unknown>} attributes
+ * @param {...unknown} children nodes, text, or lists of them
+ * @returns {Element}
+ */
 export function h(tag, attributes = {}, ...children) {
   const element = SVG_TAGS.has(tag)
     ? document.createElementNS("http://www.w3.org/2000/svg", tag)

@@ -1,5 +1,5 @@
-// Shows one row in a dialog. Keys of the machine kv can be written and deleted there, unless they
-// have changed since they were read.
+// Shows a key of the machine kv in a dialog. Its commands write and delete the key, unless that has
+// changed since it was read.
 
 import { ask, own } from "./api.js";
 import { byId, h, onSubmit, update } from "./dom.js";
@@ -15,14 +15,9 @@ const fields = form.elements;
 // text that stands for expires, a time of performance.now().
 let row;
 
-// show shows a row that cannot be changed.
-export function show(key, value) {
-  open("Row", { key }, value, false);
-}
-
 // create offers a key that begins with a prefix. It calls onChanged after a write.
 export function create(prefix, onChanged) {
-  open("New key", { revision: 0, onChanged }, "", true);
+  open("New key", { revision: 0, onChanged }, "");
   fields.key.value = prefix;
   fields.key.focus();
 }
@@ -36,13 +31,13 @@ export async function edit(key, onChanged) {
     if (!found) throw new Error("the key no longer exists");
     const { value, revision, ttl_ms: ms } = found;
     const expiry = ms !== undefined && { ttl: `${Math.ceil(ms / 1e3)}s`, expires: performance.now() + ms };
-    open(`Key at revision ${integer(revision)}`, { key, revision, onChanged, ...expiry }, value, true);
+    open(`Key at revision ${integer(revision)}`, { key, revision, onChanged, ...expiry }, value);
   } catch (error) {
     update(byId("key-state"), failure(error));
   }
 }
 
-function open(title, shown, value, isEditable) {
+function open(title, shown, value) {
   row = shown;
   form.reset();
   update(byId("entry-title"), title);
@@ -52,10 +47,8 @@ function open(title, shown, value, isEditable) {
   const isText = typeof value === "string" && !value.includes("\r"); // a textarea would drop it
   fields.form.value = isText ? "text" : "json";
   fields.content.value = isText ? value : JSON.stringify(value, null, 2);
-  fields.content.readOnly = fields.form.disabled = !isEditable;
   fields.ttl.value = row.ttl ?? "";
-  for (const part of form.querySelectorAll(".editable")) part.hidden = !isEditable;
-  byId("entry-delete").hidden ||= !row.revision;
+  byId("entry-delete").hidden = !row.revision;
   byId("entry-delete").textContent = "Delete";
   showFormatted();
   dialog.showModal();
@@ -107,7 +100,7 @@ async function write(command, build) {
   }
 }
 
-onSubmit(form, () => row.onChanged && write("put_with", () => [
+onSubmit(form, () => write("put_with", () => [
   JSON.stringify(row.key ?? fields.key.value), valueOf(fields.content.value),
   JSON.stringify(ttlOf(fields.ttl.value.trim())), row.revision,
 ]));
