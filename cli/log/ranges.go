@@ -13,46 +13,46 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// run is the indexes from first to last, both included.
-type run struct{ first, last core.Index }
+// interval is the indexes from first to last, both included.
+type interval struct{ first, last core.Index }
 
-// runsOf joins the ranges that overlap. Each run begins so many entries after its snapshot.
-func runsOf(ranges []core.LogRange, after core.Index) (runs []run) {
+// intervalsOf joins the ranges that overlap. Each begins so many entries after its snapshot.
+func intervalsOf(ranges []core.LogRange, after core.Index) (all []interval) {
 	for _, r := range ranges {
-		if n := len(runs); n > 0 && r.Snapshot.Index <= runs[n-1].last {
-			runs[n-1].last = max(runs[n-1].last, r.Last)
+		if n := len(all); n > 0 && r.Snapshot.Index <= all[n-1].last {
+			all[n-1].last = max(all[n-1].last, r.Last)
 		} else {
-			runs = append(runs, run{r.Snapshot.Index + after, r.Last})
+			all = append(all, interval{r.Snapshot.Index + after, r.Last})
 		}
 	}
-	return runs
+	return all
 }
 
-func listRuns(runs []run) string {
-	texts := make([]string, len(runs))
-	for i, r := range runs {
+func listIntervals(all []interval) string {
+	texts := make([]string, len(all))
+	for i, r := range all {
 		texts[i] = fmt.Sprintf("%d to %d", r.first, r.last)
 	}
 	return strings.Join(texts, ", ")
 }
 
-// chooseEntries returns the first and the last entry that show prints, which are of one run: that
-// of --from or --to, or else the newest.
+// chooseEntries returns the first and the last entry that show prints, which are of one interval:
+// that of --from or --to, or else the newest.
 func chooseEntries(
 	o Options, log source.Log, st core.State, retained []core.LogRange,
 ) (lo, hi core.Index, err error) {
-	runs := runsOf(source.Ranges(st, retained, st.Last.Index), 1)
-	newest := &runs[len(runs)-1]
+	all := intervalsOf(source.Ranges(st, retained, st.Last.Index), 1)
+	newest := &all[len(all)-1]
 	newest.first = min(newest.first, st.Start.Index+1) // the store has some before its snapshot
 	named := cmp.Or(o.From, o.To)
-	i := slices.IndexFunc(runs, func(r run) bool { return r.first <= named && named <= r.last })
+	i := slices.IndexFunc(all, func(r interval) bool { return r.first <= named && named <= r.last })
 	r := *newest
 	if i >= 0 {
-		r = runs[i]
+		r = all[i]
 	}
 	if o.From > 0 && i < 0 || o.To > r.last {
 		return 0, 0, exit.Usagef("the log has entries %s; earlier ones are in the snapshot",
-			listRuns(runs))
+			listIntervals(all))
 	}
 	lo, hi = max(o.From, r.first), cmp.Or(o.To, r.last)
 	if n := core.Index(o.Last); n > 0 && n < hi {

@@ -104,7 +104,7 @@ func (p *player) chooseBase(o Options) error {
 			p.state.Start.Index+1, p.state.Snapshot.Index)
 	}
 	return exit.Usagef("--to %d: the node retains the states after the entries %s", p.to,
-		listRuns(runsOf(p.ranges, 0)))
+		listIntervals(intervalsOf(p.ranges, 0)))
 }
 
 // machineOf returns the plugin that is to replay a log. Another machine than that of a directory

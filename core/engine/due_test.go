@@ -12,6 +12,7 @@ import (
 type workshop struct {
 	*pool
 	cost     time.Duration // of a command
+	took     time.Duration // by a snapshot
 	size     int64         // of each state
 	fails    bool          // snapshots do
 	machines map[replicaID]*model
@@ -74,7 +75,7 @@ func (w *workshop) do(d *desk, task Work) {
 		m.saved = m.spent
 		d.in.Saved = append(d.in.Saved, Saved{
 			Group: task.Group, OK: !w.fails, Meta: core.SnapshotMeta{Position: m.at, Size: w.size + 1},
-			Spent: m.spent, Size: w.size,
+			Spent: m.spent, Size: w.size, Took: int64(w.took),
 		})
 	}
 }
@@ -199,5 +200,16 @@ func TestSnapshotMovesToTheFirstCheckpointThatWaits(t *testing.T) {
 			t.Errorf("planned %v: got %+v, %d entries after it, and %d bytes of %d", isPlanned,
 				g.saving, g.sinceEntries, g.logBytes(), logBytes)
 		}
+	}
+}
+
+func TestSnapshotsTakeABoundedShareOfTheWork(t *testing.T) {
+	w := newWorkshop(t, 1, 1, 2, 3)
+	w.cost, w.took = 200*time.Millisecond, 4*time.Second
+	for range 200 {
+		w.command(1, 20)
+	}
+	if got := w.machines[replicaID{1, 1}].attempts; got != 3 { // after 5 s, and then every 16 s
+		t.Errorf("got %d snapshots for 40 s of work, want 3", got)
 	}
 }

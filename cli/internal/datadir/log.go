@@ -8,8 +8,8 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/internal/retained"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
-	"github.com/tidelock-raft/tidelock/persist/retained"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
@@ -27,7 +27,8 @@ type Log struct {
 // warnings is nil.
 func (d *Data) Log(g core.GroupID, warnings io.Writer) Log {
 	kept, damage := retained.Read(retained.Config{
-		FS: vfs.OS(), Dir: nodedir.Retained(d.dir), Disk: d.disk, Store: d.Store, Snapshots: d.Snapshots,
+		FS: vfs.OS(), Dir: nodedir.Retained(d.dir), Disk: d.disk,
+		Store: d.Store, Snapshots: d.Snapshots,
 	})
 	if damage != nil && warnings != nil {
 		quote.Fprintf(warnings, "warning: a part of the retained log is left out: %v\n", damage)

@@ -92,8 +92,8 @@ func (r created) at(s moment.Saved) restoredAt {
 
 // Text implements connect.Result.
 func (r restoredAt) Text(w io.Writer) error {
-	_, err := quote.Fprintf(w, "OK machine=%s replicas=%s of=%s index=%d time=%s digest=%d\n", r.Machine,
-		joined(r.Replicas), r.Of, r.Index, r.Time, r.Digest)
+	_, err := quote.Fprintf(w, "OK machine=%s replicas=%s of=%s index=%d time=%s digest=%d\n",
+		r.Machine, joined(r.Replicas), r.Of, r.Index, r.Time, r.Digest)
 	return err
 }
 
@@ -102,8 +102,8 @@ func openClusterAt(
 	ctx context.Context, s program.Streams, r source.Request,
 ) (clusterBackup, error) {
 	if r.Before != 0 {
-		return clusterBackup{}, exit.Usagef("restore --all needs --at, because each machine has its own " +
-			"indexes")
+		return clusterBackup{}, exit.Usagef("restore --all needs --at, because each machine has " +
+			"its own indexes")
 	}
 	o := moment.Options{Meter: progress.New(s.Err), Warnings: s.Err}
 	saved, err := r.Save(ctx, io.Discard, source.Machine{}, o)

@@ -131,7 +131,8 @@ func (r *replay) try(w io.Writer, s *Span) (_ Saved, isDone bool, _ error) {
 		o.Meter.Add(1)
 	}
 	saved := Saved{Meta: p.Describe(s.Meta), Digest: p.Digest(), Directory: p.Directory()}
-	if saved.Until = time.Unix(0, s.Until); r.moment.Before != 0 && last < s.Last {
+	saved.Until = time.Unix(0, s.Until)
+	if r.moment.Before != 0 && last < s.Last {
 		saved.Until = time.Unix(0, max(s.timeOf(last+1, 0)-1, p.At.Time))
 	}
 	saved.Meta.Taken = min(p.At.Time, time.Now().UnixNano())

@@ -51,7 +51,8 @@ func (w *World) CheckRestored() {
 var uploadFile = regexp.MustCompile(`^uploads/\w+\.(upload|seed)$`)
 
 // groupFile matches a snapshot, or a piece of the retained log.
-var groupFile = regexp.MustCompile(`^(?:snapshots/snapshot-|retained/)([0-9a-f]{16})-.*\.(snap|log)$`)
+var groupFile = regexp.MustCompile(
+	`^(?:snapshots/snapshot-|retained/)([0-9a-f]{16})-.*\.(snap|log)$`)
 
 // leftovers describes the files that no replica needs. A replica needs its newest snapshot,
 // and may have a retained log.

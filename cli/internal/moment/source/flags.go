@@ -93,7 +93,8 @@ func connectTo(c *cli.Context, env connect.Env, from string) (*connect.Options, 
 		if err != nil {
 			return nil, exit.Usagef("--from takes a list of host:port, or a context: %w", err)
 		}
-		if words = []string{"--context", from}; named.Endpoints != "" { // before RAFT_ENDPOINTS
+		words = []string{"--context", from}
+		if named.Endpoints != "" { // before RAFT_ENDPOINTS
 			words = append(words, "--endpoints", named.Endpoints)
 		}
 	}

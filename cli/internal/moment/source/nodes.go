@@ -66,7 +66,8 @@ func spansOf(log Log, meta backup.Meta, idleAt int64) (spans []moment.Span, err 
 	meta.Version = build.Version()
 	for _, r := range Ranges(state, retained, last) {
 		s := moment.Span{Meta: meta, Last: r.Last, Until: r.LastTime, Entries: log.Entries}
-		if s.Meta.Snapshot = r.Snapshot; r.Last == last {
+		s.Meta.Snapshot = r.Snapshot
+		if r.Last == last {
 			s.Until = max(until, idleAt)
 		}
 		if r.Snapshot.Size > 0 {
@@ -82,7 +83,8 @@ func spansOf(log Log, meta backup.Meta, idleAt int64) (spans []moment.Span, err 
 func openRunning(
 	ctx context.Context, o connect.Options, machine string,
 ) (spans []moment.Span, release func(), err error) {
-	if o = o.OfCluster(); machine != "" {
+	o = o.OfCluster()
+	if machine != "" {
 		o = o.OfMachine(machine)
 	}
 	session, err := o.Open()

@@ -26,7 +26,8 @@ func (l *Log) Ranges(id core.GroupID, state core.State) (ranges []core.LogRange)
 		if p.last.Index < reaches {
 			end = core.LogRange{Last: p.last.Index, LastTime: p.lastTime}
 		}
-		if reaches = p.base.Index; p.hasBase {
+		reaches = p.base.Index
+		if p.hasBase {
 			end.Snapshot, end.FirstTime = p.base, cmp.Or(p.base.Time, p.firstTime)
 			ranges = append(ranges, end)
 		}
@@ -154,7 +155,8 @@ func (l *Log) refreshStatus(id core.GroupID) {
 	for _, p := range g.pieces {
 		s.Bytes += p.bytes()
 	}
-	if g.status = &s; s.Time == 0 {
+	g.status = &s
+	if s.Time == 0 {
 		g.status = nil
 	}
 }
@@ -167,7 +169,8 @@ func (l *Log) timeOfFirst(id core.GroupID, g *group, state core.State) int64 {
 	if began != 0 || state.Start.Index > 0 || state.Last.Index == 0 {
 		return began
 	}
-	first, err := l.config.Store.Entries(nil, id, 1, min(state.Last.Index, maxUntimed)+1, core.MaxLogPage)
+	hi := min(state.Last.Index, maxUntimed) + 1
+	first, err := l.config.Store.Entries(nil, id, 1, hi, core.MaxLogPage)
 	if err != nil {
 		return 0
 	}

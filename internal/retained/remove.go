@@ -41,7 +41,8 @@ func (l *Log) trim() bool {
 func (l *Log) oldestChain() (oldest []*piece) {
 	for _, g := range l.groups {
 		chain := firstChain(g.pieces)
-		if n := len(chain); n > 0 && (oldest == nil || chain[n-1].written < oldest[len(oldest)-1].written) {
+		n := len(chain)
+		if n > 0 && (oldest == nil || chain[n-1].written < oldest[len(oldest)-1].written) {
 			oldest = chain
 		}
 	}
@@ -95,7 +96,8 @@ func (l *Log) removeFirst(id core.GroupID, g *group, n int) (err error) {
 	gone := g.pieces[:n]
 	g.pieces, l.pieces = slices.Clone(g.pieces[n:]), l.pieces-n
 	for _, p := range gone {
-		if bytes += p.bytes(); p.isReleased {
+		bytes += p.bytes()
+		if p.isReleased {
 			bodies = append(bodies, p.base.Position)
 		}
 	}
@@ -112,7 +114,8 @@ func (l *Log) removeFirst(id core.GroupID, g *group, n int) (err error) {
 	held, failure := l.config.Snapshots.List(id)
 	if failure == nil {
 		isGone := func(at core.Position) bool { return slices.Contains(bodies, at) }
-		failure = l.config.Snapshots.Retain(id, append(slices.DeleteFunc(held, isGone), g.creating...)...)
+		keep := append(slices.DeleteFunc(held, isGone), g.creating...)
+		failure = l.config.Snapshots.Retain(id, keep...)
 	}
 	return errors.Join(err, failure)
 }

@@ -82,7 +82,8 @@ func (l *Log) needsBase(g *group, p *piece) bool {
 		if !next.follows(before) {
 			break
 		}
-		if entries, next = entries+before.size, before; before.hasBase {
+		entries, next = entries+before.size, before
+		if before.hasBase {
 			return entries >= max(baseRatio*p.base.Size, minChainBytes) ||
 				entries+before.base.Size >= min(l.config.MaxBytes, l.room)/minChains ||
 				l.config.Now()-before.written >= int64(l.config.Keep)/minChains
@@ -162,7 +163,8 @@ func (w *writer) writeAll(to core.Index, pace func() error) (err error) {
 		}
 	}
 	w.table, w.written = w.size, c.Now()
-	if err := w.write(w.appendFoot(little.AppendUint32(table, sumOf(w.group, 0, table)))); err != nil {
+	table = little.AppendUint32(table, sumOf(w.group, 0, table))
+	if err := w.write(w.appendFoot(table)); err != nil {
 		return err
 	}
 	return w.file.Sync()

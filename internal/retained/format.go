@@ -102,7 +102,8 @@ func (p *piece) appendFoot(dst []byte) []byte {
 	} {
 		dst = little.AppendUint64(dst, word)
 	}
-	if dst = append(dst, 0); p.hasBase {
+	dst = append(dst, 0)
+	if p.hasBase {
 		dst[len(dst)-1] = 1
 	}
 	dst, _ = p.base.AppendBinary(dst) // the error is always nil

@@ -1,0 +1,72 @@
+package moment
+
+import (
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	_ "github.com/tidelock-raft/tidelock/plugins/minimal"
+)
+
+// span has empty entries, one a second. It cannot read the damaged one.
+func span(base, last, damaged core.Index) Span {
+	s := Span{Last: last, Until: int64(last) * 1e9}
+	s.Meta.Snapshot = core.SnapshotMeta{
+		Position: core.Position{Term: 1, Index: base}, Time: int64(base) * 1e9,
+		Membership: core.Membership{Members: []core.Member{{ID: 1, Role: core.Voter}}},
+	}
+	s.Entries = func(dst []core.Entry, lo, _ core.Index) ([]core.Entry, error) {
+		if lo == damaged {
+			return dst, core.ErrCorrupt
+		}
+		at := core.Position{Term: 1, Index: lo}
+		return append(dst, core.Entry{Position: at, Kind: core.EntryNoop, Time: int64(lo) * 1e9}), nil
+	}
+	return s
+}
+
+func TestSaveGivesTheMomentOrTheCoveredRanges(t *testing.T) {
+	gap := []Span{span(0, 10, 0), span(20, 30, 0)}
+	for _, c := range []struct {
+		spans   []Span
+		moment  Moment
+		want    core.Index
+		refusal string
+	}{
+		{gap, Moment{Before: 11}, 10, ""},
+		{gap, Moment{Before: 21}, 20, ""},
+		{gap, Moment{At: time.Unix(25, 0)}, 25, ""},
+		{gap, Moment{At: time.Unix(25, -1)}, 24, ""},
+		{gap, Moment{IsLatest: true}, 30, ""},
+		{gap, Moment{Before: 12}, 0, "(--before 2 to 11); --at 1970-01-01T00:00:20Z to"},
+		{gap, Moment{At: time.Unix(0, 5)}, 0, "not covered"},
+		{gap, Moment{At: time.Unix(30, 1)}, 0, "(--before 21 to 31)"},
+		{[]Span{span(5, 30, 8), span(0, 30, 0)}, Moment{Before: 20}, 19, ""},
+		{[]Span{span(5, 30, 8), span(0, 30, 8)}, Moment{IsLatest: true}, 0, "(--before 2 to 8)"},
+	} {
+		saved, err := Save(t.Context(), io.Discard, c.spans, c.moment, Options{})
+		if saved.Meta.Snapshot.Index != c.want || (err == nil) != (c.refusal == "") ||
+			err != nil && !strings.Contains(err.Error(), c.refusal) ||
+			c.moment.IsLatest && err != nil && !errors.Is(err, core.ErrCorrupt) {
+			t.Errorf("%v: got %v, %v; want entry %d, %q", c.moment, saved, err, c.want, c.refusal)
+		}
+	}
+}
+
+func TestTimeNeedsAZone(t *testing.T) {
+	noon := time.Date(2030, 1, 31, 12, 0, 0, 0, time.UTC)
+	for text, isValid := range map[string]bool{
+		"2030-01-31T12:00:00Z": true, "2030-01-31 13:00:00.000 +0100": true,
+		"2030-01-31 12:00 UTC": true,
+		"10m":                  true, "10m ago": true, "2030-01-31T12:00:00": false, "": false, "12:00": false,
+		"9999-01-31T12:00:00Z": false,
+	} {
+		got, _, err := ParseTime(text, noon.Add(10*time.Minute))
+		if (err == nil) != isValid || isValid && !got.Equal(noon) {
+			t.Errorf("%q: got %v, %v", text, got, err)
+		}
+	}
+}
