@@ -48,15 +48,14 @@ func New(s program.Streams) *cli.Command {
 			"--backup, whose newest backup is used. With -, the backup is read from standard input,\n" +
 			"which needs space in TMPDIR.\n\n" +
 			"It restores the machine default, with the users and their grants. For a file of save\n" +
-			"--all and for scheduled backups, it prints the command that restores all others.\n\n" +
+			"--all and for scheduled backups, it prints the command that restores all others.\n" +
 			"With --at or --before, it restores an earlier moment: from the running cluster of\n" +
 			"--from, from the data directory of a stopped node, or from the log archived at a URL.\n\n" +
 			"  tidelock restore cluster.snap --cluster second --id 1 --peers 2,3\n" +
 			"  raft-node --cluster second --id 1 --peers 2,3\n" +
 			"  tidelock restore s3://bucket/prefix --cluster second --id 1 --peers 2,3\n" +
 			"  tidelock restore --from 10.0.0.1:8101 --before 1207 --cluster second --id 1\n" +
-			"  zcat cluster.snap.gz | tidelock restore - --cluster second --id 1\n" +
-			"  tidelock restore cluster.snap --cluster copy --id 1 --data /tmp/copy",
+			"  zcat cluster.snap.gz | tidelock restore - --cluster second --id 1",
 		Flags: append(slices.Concat(node.Flags(), source.Flags()), program.OutputFlag(), &cli.BoolFlag{
 			Name: "reset-time", DisableDefaultText: true,
 			Usage: "if the log's clock is ahead, reset it to the time of the backup",

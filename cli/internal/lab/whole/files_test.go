@@ -18,7 +18,7 @@ import (
 // passingPatterns are the other files that a node may have: snapshots, temporary files, and those
 // that are set aside for an operator.
 var passingPatterns = []string{
-	"snapshots/*.snap", "recovery-token",
+	"snapshots/*.snap", "retained/*.log", "retained/*.log.tmp", "recovery-token",
 	"*.json.tmp", "recovery-token.tmp", "bbolt/log.bbolt.tmp", "snapshots/*.snap.tmp",
 	"uploads/*.upload", "uploads/*.seed", "*.before-*.new",
 	"*.before-rejoin-*", "snapshots/*.before-rejoin-*", "*.before-????????",
@@ -35,7 +35,7 @@ func (f *fleet) passingFiles(h *Host) (files []string) {
 		if !isLasting(file) && !matchesAny(passingPatterns, file) {
 			f.t.Errorf("%s is neither in lastingFiles nor in passingPatterns", file)
 		}
-		if !isLasting(file) && !snapshotFile.MatchString(file) {
+		if !isLasting(file) && !groupFile.MatchString(file) {
 			files = append(files, file)
 		}
 		return nil
