@@ -35,6 +35,7 @@ func (o Options) run(c *cli.Context) error {
 		s.warnIfAlone(config)
 		s.warnOfUnused(config)
 		warnOfSharedWebhooks(config)
+		limitMemory(c, config.Log)
 		setProcs(c.Int("procs"), config)
 		err = o.runMonitored(c, config, tail)
 	}

@@ -39,3 +39,28 @@ func TestHardLimitIgnoresGOMEMLIMIT(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestNeighbourInAGroupAboveTightensTheLimit(t *testing.T) {
+	own, pod := Limit{5000, "/sys/fs/cgroup/p/c/memory.max"}, Limit{8000, "/sys/fs/cgroup/p/memory.max"}
+	for used, want := range map[string]Limit{"anon 2024\n": own, "anon 6024\n": pod} {
+		s := files{
+			"proc/self/cgroup": "0::/p/c\n", "proc/self/mountinfo": mount2,
+			"proc/self/status": "RssAnon:\t 1 kB\n", "proc/meminfo": "MemTotal: 1000 kB\n",
+			own.By[1:]: "5000\n", "sys/fs/cgroup/p/c/memory.stat": "anon 1024\n",
+			pod.By[1:]: "8000\n", "sys/fs/cgroup/p/memory.stat": used,
+		}.system(0)
+		if got := s.tightest(); got != want {
+			t.Errorf("%q: got %v, want %v", used, got, want)
+		}
+	}
+}
+
+func TestGivenLimitReplacesWhatTheSystemSays(t *testing.T) {
+	s := files{
+		"proc/self/status": "RssAnon:\t 1 kB\n", "proc/meminfo": "MemTotal: 8 kB\nMemAvailable: 1 kB\n",
+	}.system(0)
+	s.given = 6000
+	if l := s.tightest(); l != (Limit{6000, Given}) || s.available(l) != 6000 {
+		t.Errorf("got %v, of which %d bytes are available", l, s.available(l))
+	}
+}

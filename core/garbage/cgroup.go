@@ -29,6 +29,10 @@ func (s system) controlGroups() (limits []Limit) {
 				limits = append(limits, Limit{number(s.read(file)), file})
 			}
 		}
+		if len(h.files) == 1 { // the only trace of the groups above the mount
+			stat := path.Join(h.top, "memory.stat")
+			limits = append(limits, Limit{s.field(stat, "hierarchical_memory_limit "), stat})
+		}
 	}
 	return limits
 }

@@ -12,6 +12,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
+	"time"
 )
 
 // The allowed garbage is max(nodeGarbage for each node, live/liveShare, scanned), where scanned is
@@ -27,50 +28,67 @@ const (
 // for memory that the runtime does not count, and for what is allocated during a collection.
 const limitPercent = 80
 
+// limitPeriod is the least time between two readings of the limit.
+const limitPeriod = time.Second
+
 // Tend adjusts the garbage collector until stop is called, which restores the settings. Call it
 // once per program; nodes is the number of its nodes.
 //
-// The memory that the program may use is that of FindLimit. If GOGC is set, Tend leaves the garbage
-// to the runtime; if GOMEMLIMIT is set, it does not change the memory limit.
+// The memory that the program may use is that of FindLimit, which is read again while the program
+// runs. If GOGC is set, Tend leaves the garbage to the runtime; if GOMEMLIMIT is set, it does not
+// change the memory limit.
 func Tend(nodes int) (stop func()) {
-	limit := FindLimit()
-	restore := func() {}
-	if os.Getenv("GOMEMLIMIT") == "" && limit.Bytes < none {
-		was := debug.SetMemoryLimit(limit.Bytes / 100 * limitPercent)
-		restore = func() { debug.SetMemoryLimit(was) }
+	t := &tuner{
+		nodes: uint64(max(nodes, 1)), setsLimit: os.Getenv("GOMEMLIMIT") == "",
+		setsPercent: os.Getenv("GOGC") == "",
 	}
-	if os.Getenv("GOGC") != "" {
-		return restore
+	limit, percent := debug.SetMemoryLimit(-1), 0
+	if t.setsPercent {
+		percent = debug.SetGCPercent(100)
 	}
-	t, was := &tuner{nodes: uint64(max(nodes, 1))}, debug.SetGCPercent(100)
 	t.adjust()
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.stopped = true
-		debug.SetGCPercent(was)
-		restore()
+		if t.setsPercent {
+			debug.SetGCPercent(percent)
+		}
+		if t.setsLimit {
+			debug.SetMemoryLimit(limit)
+		}
 	}
 }
 
 // tuner holds the state of Tend.
 type tuner struct {
-	nodes uint64
+	nodes                  uint64
+	setsLimit, setsPercent bool
 
 	mu      sync.Mutex
 	stopped bool
+	found   time.Time // when the limit was last read
 }
 
-// adjust sets the percentage, and schedules itself to run again after the next collection.
+// adjust sets the limit and the percentage, and schedules itself to run again after the next
+// collection.
 func (t *tuner) adjust() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.stopped {
 		return
 	}
-	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}}
-	metrics.Read(heap)
-	debug.SetGCPercent(t.percent(heap[0].Value.Uint64(), heap[1].Value.Uint64()))
+	if t.setsLimit && time.Since(t.found) >= limitPeriod {
+		t.found = time.Now()
+		if limit := FindLimit(); limit.Bytes < none {
+			debug.SetMemoryLimit(limit.Bytes / 100 * limitPercent)
+		}
+	}
+	if t.setsPercent {
+		heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}}
+		metrics.Read(heap)
+		debug.SetGCPercent(t.percent(heap[0].Value.Uint64(), heap[1].Value.Uint64()))
+	}
 	runtime.AddCleanup(new(*int), (*tuner).adjust, t)
 }
 

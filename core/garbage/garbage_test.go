@@ -2,6 +2,7 @@ package garbage
 
 import (
 	"runtime"
+	"runtime/debug"
 	"runtime/metrics"
 	"testing"
 	"time"
@@ -62,4 +63,14 @@ func TestWhatTheUserSaysWins(t *testing.T) {
 		t.Errorf("got %d, want %d", got, was)
 	}
 	stop()
+}
+
+func TestLimitOfTheRuntimeFollowsAChangedLimit(t *testing.T) {
+	t.Setenv("GOGC", "80")
+	t.Setenv("GOMEMLIMIT", "")
+	defer SetLimit(0)
+	SetLimit(1000 << 20)
+	defer Tend(1)()
+	SetLimit(500 << 20)
+	collectUntil(t, func(int) bool { return debug.SetMemoryLimit(-1) == 400<<20 })
 }

@@ -52,7 +52,7 @@ func Grow(buf []byte, size int, isOptional bool) []byte {
 // HasRoom reports whether n more bytes keep the process within 85% of its hard limit, if need be
 // after a garbage collection. It is for work that allocates piece by piece, and can be given up.
 func HasRoom(n int) bool {
-	most := FindHardLimit().Available() / 100 * roomPercent
+	most := FindTightestLimit().Available() / 100 * roomPercent
 	if readMemory().used+int64(n) <= most {
 		return true
 	}
@@ -69,7 +69,7 @@ func prepare(n int64) bool {
 	runtime.GC()
 	m := readMemory()
 	m.limit = none
-	if l := FindHardLimit(); l.By != "RLIMIT_DATA" && l.By != "RLIMIT_AS" {
+	if l := FindTightestLimit(); l.By != "RLIMIT_DATA" && l.By != "RLIMIT_AS" {
 		m.limit = l.Available()
 	}
 	return m.fits(n)

@@ -8,6 +8,7 @@ import (
 	"runtime/metrics"
 	"strconv"
 	"strings"
+	"sync/atomic"
 )
 
 // none means that there is no limit, or that it is unknown.
@@ -16,10 +17,20 @@ const none = math.MaxInt64
 // Machine is Limit.By where nothing but the host's memory limits the process.
 const Machine = "/proc/meminfo"
 
+// Given is Limit.By for the limit of SetLimit.
+const Given = "--memory-limit"
+
+// given is the limit of SetLimit; zero: none. There is one, as there is one heap.
+var given atomic.Int64
+
+// SetLimit replaces the limit that the process finds by itself, where that is wrong. What other
+// processes use then does not count either. Zero undoes it. Call it before Tend.
+func SetLimit(bytes int64) { given.Store(max(bytes, 0)) }
+
 // Limit is the memory that a process may use.
 type Limit struct {
 	Bytes int64  // math.MaxInt64: unknown
-	By    string // the source of the limit: a system file, RLIMIT_AS, RLIMIT_DATA or GOMEMLIMIT
+	By    string // its source: a system file, RLIMIT_AS, RLIMIT_DATA, GOMEMLIMIT, Given
 }
 
 // FindLimit returns the least of these limits: those of the process's control groups up to the
@@ -52,19 +63,27 @@ func (l Limit) lessResult() Limit {
 func thisSystem() system {
 	mapped := []metrics.Sample{{Name: "/memory/classes/total:bytes"}}
 	metrics.Read(mapped)
-	return system{os.DirFS("/"), int64(mapped[0].Value.Uint64())}
+	return system{os.DirFS("/"), int64(mapped[0].Value.Uint64()), given.Load()}
 }
 
 // system reads limits from the kernel's files.
 type system struct {
 	fs.FS
 	mapped int64 // bytes that the Go runtime has mapped
+	given  int64 // by SetLimit
+}
+
+// limits returns all hard limits. Those of zero bytes are unknown.
+func (s system) limits() []Limit {
+	if s.given > 0 {
+		return []Limit{{s.given, Given}}
+	}
+	limits := append(s.resources(), s.controlGroups()...)
+	return append(limits, Limit{s.field("proc/meminfo", "MemTotal:") << 10, Machine})
 }
 
 func (s system) least(least Limit) Limit {
-	limits := append(s.resources(), s.controlGroups()...)
-	limits = append(limits, Limit{s.field("proc/meminfo", "MemTotal:") << 10, Machine})
-	for _, l := range limits {
+	for _, l := range s.limits() {
 		if l.Bytes > 0 && l.Bytes < least.Bytes {
 			least = l
 		}

@@ -15,7 +15,7 @@ func (f files) system(mapped int64) system {
 	for path, content := range f {
 		m[path] = &fstest.MapFile{Data: []byte(content)}
 	}
-	return system{m, mapped}
+	return system{FS: m, mapped: mapped}
 }
 
 const (
@@ -63,6 +63,13 @@ func TestLimitsOfTheSurroundings(t *testing.T) {
 				"cgroup cgroup rw,memory\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "6000\n",
 		}, Limit{6000, "/sys/fs/cgroup/memory/memory.limit_in_bytes"}},
+		"version 1, a limit above the mounted group": {files{
+			"proc/self/cgroup": "4:memory:/task/f00\n",
+			"proc/self/mountinfo": "35 31 0:32 /task/f00 /sys/fs/cgroup/memory ro - " +
+				"cgroup cgroup rw,memory\n",
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
+			"sys/fs/cgroup/memory/memory.stat":           "rss 1\nhierarchical_memory_limit 6000\n",
+		}, Limit{6000, "/sys/fs/cgroup/memory/memory.stat"}},
 		"ulimit -d": {files{
 			"proc/self/limits": "Max data size             409600               unlimited  bytes\n",
 			"proc/self/status": "VmSize:\t  900 kB\nVmData:\t  150 kB\n",

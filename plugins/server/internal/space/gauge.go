@@ -20,6 +20,8 @@ const (
 	// collectPauseRatio times as long as the collection took.
 	minCollectPause   = time.Second
 	collectPauseRatio = 20
+	// limitReadings is the number of readings after which a gauge looks for the limit again.
+	limitReadings = 10
 )
 
 // reading is the limit of a node, and the memory that it uses beside what its Lua machines hold.
@@ -59,10 +61,12 @@ func (FixedGauge) run(context.Context) {}
 // collection, but the Lua machines know theirs at any time. So the gauge takes only the rest from
 // the runtime, and growth and deletions show at once.
 type processGauge struct {
-	limit     garbage.Limit
 	softLimit int64
 	clients   func() int64
 	wake      chan struct{}
+
+	limit    garbage.Limit
+	readings int
 
 	cycles     int64   // the number of collections at the last reading
 	heldBefore int64   // by the Lua machines then
@@ -73,7 +77,7 @@ type processGauge struct {
 // ProcessGauge returns the Gauge of this process. clients returns the bytes that requests and
 // replies hold.
 func ProcessGauge(clients func() int64) Gauge {
-	g := &processGauge{limit: garbage.FindHardLimit(), clients: clients, wake: make(chan struct{}, 1)}
+	g := &processGauge{clients: clients, wake: make(chan struct{}, 1)}
 	if soft := debug.SetMemoryLimit(-1); os.Getenv("GOMEMLIMIT") != "" && soft < math.MaxInt64 {
 		g.softLimit = soft
 	}
@@ -102,6 +106,10 @@ func readHeap() heap {
 func (g *processGauge) read(held int64) reading {
 	r := g.divide(readHeap(), held)
 	r.softLimit = g.softLimit
+	if g.readings%limitReadings == 0 {
+		g.limit = garbage.FindTightestLimit()
+	}
+	g.readings++
 	if g.limit.By != "" {
 		r.limit, r.limitBy = min(g.limit.Available(), maxMemory), g.limit.By
 	}
