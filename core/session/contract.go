@@ -104,6 +104,9 @@ type Contract struct {
 	}
 	// Encoded reports the size of its encoded state. That takes precedence over Counted.
 	Encoded interface{ EncodedBytes() int64 }
+	// Holder estimates the memory of a state that is not Measured, so that the rest of the program's
+	// heap is not charged to it. HeldBytes may be called from any goroutine.
+	Holder interface{ HeldBytes() int64 }
 	// Measured reports its memory too; see scripting.Machine.MemoryUse.
 	Measured interface {
 		Size() (bytes, limit int64)
@@ -207,6 +210,7 @@ func ContractOf(m core.StateMachine) *Contract {
 	resolve(m, &c.Events)
 	resolve(m, &c.Counted)
 	resolve(m, &c.Encoded)
+	resolve(m, &c.Holder)
 	resolve(m, &c.Measured)
 	resolve(m, &c.Reclaimer)
 	resolve(m, &c.Watcher)

@@ -38,6 +38,7 @@ type machine struct {
 	hasWarned    bool // a state that does not survive a restore was reported
 
 	growth growth
+	held   held
 }
 
 type command struct {
@@ -77,6 +78,7 @@ func (m *machine) apply(c command) (core.Result, error) {
 		return r, m.undo()
 	}
 	m.journal, m.journalBytes = append(m.journal, c), m.journalBytes+len(c.data)
+	m.held.journal.Store(int64(m.journalBytes))
 	if len(m.journal) >= maxJournal || m.journalBytes >= maxJournalBytes {
 		return r, m.flush()
 	}

@@ -71,4 +71,5 @@ func (g *growth) add(journal []command, bytes int) {
 func (m *machine) Discard() {
 	m.state = reflect.New(m.state.Type()).Elem()
 	m.saved, m.journal, m.journalBytes = nil, nil, 0
+	m.held.measure(nil)
 }

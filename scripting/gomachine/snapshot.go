@@ -37,6 +37,7 @@ func (m *machine) save() error {
 	}
 	m.growth.add(m.journal, len(saved)-len(m.saved))
 	m.saved, m.digest, m.journal, m.journalBytes = saved, 0, nil, 0
+	m.held.measure(saved)
 	if m.hasWarned {
 		return nil
 	}

@@ -10,9 +10,9 @@ import (
 	"github.com/tidelock-raft/tidelock/core/session"
 )
 
-// A machine that does not report its memory is written in Go. It is taken to hold all that no other
-// machine does, but at most maxExpansion times its snapshot and log. To encode, restore or undo its
-// state, it needs goCopies times as much again.
+// A machine that is not Measured is written in Go. It is taken to hold all that no other machine
+// does, but at most what it reports, or else maxExpansion times its snapshot and log. To encode,
+// restore or undo its state, it needs goCopies times as much again.
 const (
 	maxExpansion = 8
 	goCopies     = 2
@@ -179,6 +179,9 @@ func (v *memoryView) measure(gauge Gauge, uses []engine.DiskUse) {
 	for _, u := range uses {
 		if t := v.groups[u.Group]; t.machine.Measured == nil && t.machine.Machine != nil {
 			bound := maxExpansion * (u.SnapshotBytes + u.LogBytes)
+			if h := t.machine.Holder; h != nil {
+				bound = h.HeldBytes()
+			}
 			t.size = (1 + goCopies) * min(r.lasting, bound)
 			t.memory = t.size
 			used, most = used+goCopies*min(r.lasting, bound), most+goCopies*min(r.most, bound)
