@@ -57,6 +57,11 @@ type Config struct {
 	// work, and return if that fails. Default: none.
 	OnSnapshot func(g core.GroupID, at core.Index, pace func() error)
 
+	// OnLoad reports the progress of loading snapshots into machines, in bytes since its last call:
+	// opened is the size of a snapshot that is begun, and read is what was read. It is called from
+	// several goroutines, and must not block. Default: none.
+	OnLoad func(opened, read int64)
+
 	// Store keeps the logs; the node closes it. Required.
 	Store core.Store
 

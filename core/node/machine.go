@@ -316,7 +316,7 @@ func (m *machine) restore(meta *core.SnapshotMeta) error {
 	if d := m.contract.Discarder; d != nil {
 		d.Discard()
 	}
-	if err := m.sm.Restore(body(r)); err != nil {
+	if err := m.sm.Restore(m.handler.counted(r)); err != nil {
 		return fmt.Errorf("restore snapshot %v: %w", meta.Position, err)
 	}
 	m.sm.SetLevel(meta.Membership.FeatureLevel())

@@ -30,7 +30,7 @@ func run(ctx context.Context, c Config, started func(core.Service, string)) erro
 	if err := checkPlugins(c); err != nil {
 		return err
 	}
-	w := &waiting{config: &c}
+	w := &waiting{config: &c, loading: &loading{stop: func() {}}}
 	for again := true; again; {
 		again, err = w.await(ctx, runOnce(ctx, c, w, started))
 	}
@@ -54,6 +54,8 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Servic
 		return err
 	}
 	defer lock.Close()
+	w.watchStart()
+	defer w.loading.stop()
 	if err := records.RemoveLeftovers(fsys, c.Dir); err != nil {
 		c.Log.Warn("removing leftovers of a crash", "err", err)
 	}

@@ -32,7 +32,9 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	}
 	defer p.records.Release()
 	p.witness = p.newWitness()
-	n, err := node.New(p.nodeConfig())
+	config := p.nodeConfig()
+	config.OnLoad = w.loading.count
+	n, err := node.New(config)
 	if err != nil {
 		return closeAll(fmt.Errorf("open node: %w", err), p.store)
 	}

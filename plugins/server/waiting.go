@@ -17,15 +17,18 @@ import (
 // roomPeriod is the time between two attempts to start on a full disk.
 const roomPeriod = time.Second
 
-// waiting stands in for a node that cannot start because its disk is full. Not every service
-// manager restarts a node that exits, and an open port can say what is wrong. It is a core.Host and
-// a core.Guard that refuses everything but a status without data: the users are not known yet.
+// waiting stands in for a node that takes long to load its data, or cannot start because its disk
+// is full. Not every service manager restarts a node that exits, and an open port can say what is
+// wrong. It is a core.Host and a core.Guard that refuses everything but a status without data: the
+// users are not known yet.
 type waiting struct {
 	config *Config
 	server *clients.Server // nil: the node does not wait
 	isOver bool            // the node has opened its groups
 
-	disk atomic.Pointer[core.DiskStatus] // after the last attempt
+	disk    atomic.Pointer[core.DiskStatus] // after the last attempt; nil: it is not known to be full
+	loading *loading                        // of the present attempt
+	phase   atomic.Pointer[string]          // the last progress of a long attempt
 }
 
 func isFull(err error) bool { return vfs.IsFull(err) || errors.Is(err, core.ErrFull) }
@@ -35,12 +38,12 @@ func (w *waiting) await(ctx context.Context, err error) (bool, error) {
 	if w.isOver || !isFull(err) {
 		return false, err
 	}
-	w.disk.Store(w.config.fullDisk())
-	if w.server == nil {
+	if w.disk.Swap(w.config.fullDisk()) == nil {
 		w.config.Log.Error("the disk is full: the node starts as soon as there is room", "err", err)
-		if failed := w.serve(); failed != nil {
-			return false, errors.Join(err, failed)
-		}
+	}
+	w.phase.Store(nil)
+	if failed := w.serve(); failed != nil {
+		return false, errors.Join(err, failed)
 	}
 	select {
 	case <-ctx.Done():
@@ -50,7 +53,11 @@ func (w *waiting) await(ctx context.Context, err error) (bool, error) {
 	}
 }
 
+// serve opens the ports, unless they are open.
 func (w *waiting) serve() (err error) {
+	if w.server != nil {
+		return nil
+	}
 	c := w.config
 	apis := c.apis(&plugins.Clients{MaxConns: c.APIConnections})
 	if apis.TLS, err = c.APITLS.Load(c.Log); err == nil {
@@ -61,6 +68,7 @@ func (w *waiting) serve() (err error) {
 
 // Close closes the ports, for the node or because it ends.
 func (w *waiting) Close() error {
+	w.loading.stop()
 	server := w.server
 	w.server, w.isOver = nil, true
 	if server == nil {
@@ -70,6 +78,9 @@ func (w *waiting) Close() error {
 }
 
 func (w *waiting) refusal() error {
+	if phase := w.phase.Load(); phase != nil {
+		return fmt.Errorf("node %d is starting: %s: %w", w.config.ID, *phase, &core.NotLeaderError{})
+	}
 	return fmt.Errorf("the disk of node %d is %s, and it starts as soon as there is room: %w",
 		w.config.ID, w.lack(), &core.NotLeaderError{})
 }
@@ -87,11 +98,17 @@ func (w *waiting) Submit(requests []core.Request) { answer.All(requests, w.refus
 // Status implements core.Service.
 func (w *waiting) Status() core.NodeStatus {
 	c := w.config
-	return core.NodeStatus{
+	s := core.NodeStatus{
 		Node: c.ID, Cluster: core.ClusterIDOf(c.Cluster), Version: c.Version, Time: time.Now().UnixNano(),
-		Groups: []core.GroupStatus{}, Disk: new(*w.disk.Load()),
-		Unreached: "its disk is " + w.lack() + ", and it starts as soon as there is room",
+		Groups: []core.GroupStatus{},
 	}
+	if phase := w.phase.Load(); phase != nil {
+		s.Unreached = "it is starting: " + *phase
+		return s
+	}
+	s.Disk = new(*w.disk.Load())
+	s.Unreached = "its disk is " + w.lack() + ", and it starts as soon as there is room"
+	return s
 }
 
 // OnMachine implements core.Host.

@@ -301,7 +301,7 @@ func (v *View) lacksContact(a, b *Replica) bool {
 
 var causeStarting = declareCause(cause{
 	name: "starting", severity: Error,
-	meaning: "A node started less than 2 s ago, and lacks contact with the leader.",
+	meaning: "A node is loading its data, or has just started and lacks contact with the leader.",
 })
 
 // starting detects a node that has just started, and is not yet in contact with the leader or, if

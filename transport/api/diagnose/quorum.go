@@ -127,7 +127,7 @@ var causeNobodyAnswers = declareCause(cause{
 
 func nobodyAnswers(v *View) []Finding {
 	if len(v.answered())+len(v.Foreign)+len(v.refusers()) > 0 || v.gateway() != nil ||
-		slices.ContainsFunc(v.Replicas, (*Replica).waitsForRoom) {
+		slices.ContainsFunc(v.Replicas, (*Replica).hasNotStarted) {
 		return nil
 	}
 	f := finding(Error, causeNobodyAnswers, v.Replicas, "no node answers here")

@@ -7,7 +7,7 @@ type rule func(*View) []Finding
 
 // nodeRules check the nodes and the default machine. The most severe come first.
 var nodeRules = []rule{
-	startsWithoutRoom, cannotGrow, refused, notAsked,
+	startsWithoutRoom, loading, cannotGrow, refused, notAsked,
 	each((*View).all, olderCopy), each((*View).answered, unconfirmed),
 	nobodyAnswers, onlyGateway, otherEntries, noQuorum, wrongTransport, tlsMismatch,
 	wrongCertificate,

@@ -17,6 +17,27 @@ func (r *Replica) waitsForRoom() bool {
 		r.Node.Status.Disk.State == core.DiskFull
 }
 
+// isLoading reports whether a node answers, but is still loading its data.
+func (r *Replica) isLoading() bool {
+	return r.Group == nil && r.Node != nil && r.Node.Status != nil && !r.Node.IsGateway() &&
+		r.Node.Status.Disk == nil && r.Node.Status.Unreached != ""
+}
+
+// hasNotStarted reports whether a node answers before it has started.
+func (r *Replica) hasNotStarted() bool { return r.waitsForRoom() || r.isLoading() }
+
+func loading(v *View) (list []Finding) {
+	for _, r := range v.Replicas {
+		if r.isLoading() {
+			f := r.finding(Error, causeStarting, "node %d is still loading its data", r.ID)
+			f.saw("%s", r.Node.Status.Unreached)
+			f.advise(askAgain("when it has started"))
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
 func startsWithoutRoom(v *View) (list []Finding) {
 	for _, r := range v.Replicas {
 		if r.waitsForRoom() {

@@ -246,7 +246,7 @@ func (v *View) answeringMembers() []*Replica {
 func (v *View) silent() []*Replica {
 	return slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {
 		return r.Group != nil || r.Member == nil || r.Member.Role == "joining" ||
-			v.foreign(r.ID) != nil || r.waitsForRoom()
+			v.foreign(r.ID) != nil || r.hasNotStarted()
 	})
 }
 

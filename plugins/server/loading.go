@@ -1,0 +1,71 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
+)
+
+const (
+	// progressPeriod is the time between two lines of the log about a start that takes long.
+	progressPeriod = 5 * time.Second
+	// longLoadBytes is the sum of snapshots from which a start is known to take long.
+	longLoadBytes = 16 << 20
+)
+
+// loading is the progress of an attempt to start.
+type loading struct {
+	opened, read atomic.Int64  // bytes of snapshots
+	isLong       chan struct{} // signalled while opened is at least longLoadBytes
+	stop         func()        // ends the reports; it may be called again
+}
+
+// watchStart begins an attempt to start. Once that takes long, its progress is logged, and the ports
+// for clients are open and tell it. The reports end with w.loading.stop.
+func (w *waiting) watchStart() {
+	l := &loading{isLong: make(chan struct{}, 1)}
+	w.loading = l
+	l.stop = background.Go(func(ctx context.Context) {
+		ticker := time.NewTicker(progressPeriod)
+		defer ticker.Stop()
+		for isFirst := true; ; isFirst = false {
+			isDue := isFirst
+			select {
+			case <-ctx.Done():
+				return
+			case <-l.isLong:
+			case <-ticker.C:
+				isDue = true
+			}
+			phase := l.String()
+			w.phase.Store(&phase)
+			if isDue {
+				_ = w.serve() // the node reports the error when it opens the ports itself
+				w.config.Log.Info("node is starting", "progress", phase)
+			}
+		}
+	})
+}
+
+// count implements node.Config.OnLoad.
+func (l *loading) count(opened, read int64) {
+	l.read.Add(read)
+	if l.opened.Add(opened) >= longLoadBytes {
+		select {
+		case l.isLong <- struct{}{}:
+		default: // already signalled
+		}
+	}
+}
+
+// String describes the progress.
+func (l *loading) String() string {
+	opened := l.opened.Load()
+	if opened == 0 {
+		return "reading the log"
+	}
+	return fmt.Sprintf("loading snapshots, %d of %d MiB", l.read.Load()>>20, opened>>20)
+}
