@@ -43,7 +43,7 @@ var flagNames = map[server.Field]string{
 	"Store": "store", "Tick": "tick", "Heartbeat": "heartbeat", "Election": "election",
 	"Priority": "priority", "ClockDrift": "clock-drift", "SnapshotEntries": "snapshot-entries",
 	"SnapshotBytes": "snapshot-bytes", "Backup": "backup", "Machine": "machine",
-	"DiskReserve": "disk-reserve", "RetainBytes": "history-bytes",
+	"DiskReserve": "disk-reserve", "RetainBytes": "history-bytes", "CheckFiles": "check-files",
 	"PeerTLS.Cert": "transport.tls.cert", "PeerTLS.Key": "transport.tls.key",
 	"PeerTLS.CA": "transport.tls.ca", "PeerTLS.Mode": "transport.tls.mode",
 }

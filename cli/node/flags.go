@@ -82,6 +82,12 @@ func dataFlags() []cli.Flag {
 		},
 		text("history-bytes", "", "a quarter of the disk, at most 4GiB",
 			"most `BYTES` that --history retains; they count as free space"),
+		text("memory-limit", "", "that of the container or host",
+			"`BYTES` of memory that the node may use, where it finds a wrong limit"),
+		&cli.DurationFlag{
+			Name: "check-files", Value: defaults.CheckFiles, EnvVars: variable("check-files"),
+			Usage: "`TIME` between two checks of the node's files for damage",
+		},
 		text("backup", "", "none", "`URL` for backups: s3://bucket/prefix?every=1h&keep=30, file:///dir"),
 	}
 }

@@ -87,7 +87,7 @@ func (o Options) config(c *settings) (server.Config, error) {
 		Machine:    choice(c.Context, plugins.Machine, c.String("machine")),
 		APIs:       apis(c.Context),
 		APITLS:     tlsflags.API(c.Context), Insecure: c.Bool("insecure"),
-		PeerTLS: tlsflags.Peers(c.Context),
+		PeerTLS: tlsflags.Peers(c.Context), CheckFiles: c.Duration("check-files"),
 	}
 	if err := checkUnusedTLS(c.Context, config); err != nil {
 		return config, err
@@ -105,6 +105,9 @@ func (o Options) config(c *settings) (server.Config, error) {
 		return config, exit.Usagef("--procs must not be negative, got %d", procs)
 	}
 	if err := c.addDisk(&config); err != nil {
+		return config, err
+	}
+	if _, err := memoryLimit(c.Context); err != nil {
 		return config, err
 	}
 	if _, err := monitored.Traces(c.Context); err != nil {

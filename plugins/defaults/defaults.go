@@ -18,4 +18,6 @@ const (
 	Heartbeat = 100 * time.Millisecond
 	Election  = 500 * time.Millisecond
 	Retain    = time.Hour // of --history
+
+	CheckFiles = 24 * time.Hour
 )

@@ -20,6 +20,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/scrub"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -84,6 +85,7 @@ type Config struct {
 	SnapshotEntries int           // entries between snapshots; default 1000000
 	SnapshotBytes   int64         // bytes of entries between snapshots; default 64 MiB
 	DiskReserve     int64         // free bytes kept from machines; default min(disk/8, 512 MiB)
+	CheckFiles      time.Duration // between two checks of the files for damage; default 24h
 	TraceRPC        bool          // log every message between nodes, at level debug
 
 	// Retain is how far back the machines can be replayed, from older snapshots and entries; default
@@ -151,6 +153,7 @@ func (c Config) complete() (Config, error) {
 	c.Machine.Name = cmp.Or(c.Machine.Name, defaults.Machine)
 	c.Tick = cmp.Or(c.Tick, defaults.Tick)
 	c.Election = cmp.Or(c.Election, defaults.Election)
+	c.CheckFiles = cmp.Or(c.CheckFiles, defaults.CheckFiles)
 	c.Seed = cmp.Or(c.Seed, rand.Uint64())
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
@@ -214,6 +217,8 @@ func (c Config) checkNumbers() error {
 		return invalid("RetainBytes", " is %d, must not be negative", c.RetainBytes)
 	case c.DiskReserve != 0 && c.DiskReserve < minDiskReserve:
 		return invalid("DiskReserve", " is %d, want at least %d bytes", c.DiskReserve, minDiskReserve)
+	case c.CheckFiles < scrub.MinPeriod:
+		return invalid("CheckFiles", " is %v, want at least %v", c.CheckFiles, scrub.MinPeriod)
 	case c.ClockDrift < 0 || c.ClockDrift > maxClockDrift:
 		return invalid("ClockDrift", " is %d, want 0 to %d millionths", c.ClockDrift, maxClockDrift)
 	case c.Priority < 0 || c.Priority > raft.MaxPriority:

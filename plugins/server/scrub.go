@@ -22,6 +22,7 @@ const removalTime = 100 * time.Millisecond
 func (p *parts) newScrubber(fsys vfs.FS, snapshots core.Snapshots) *scrub.Scrubber {
 	c := scrub.Config{
 		Log: p.config.Log, Clock: p.clock, Files: p.records.SmallFiles(), Store: p.store, End: p.end,
+		Period: p.config.CheckFiles,
 		IsOpen: func(g core.GroupID) bool { return p.replicas.Get(g) != nil },
 		Unchecked: func() string {
 			if found, err := nodedir.HasFiles(fsys, p.config.storeDir()); err == nil && !found {

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
@@ -80,6 +82,23 @@ func ownersOf(nodes []diagnose.Node, disk core.DiskID) (list []*diagnose.Node) {
 		}
 	}
 	return list
+}
+
+// checkAll has the answering nodes check their files, side by side. It describes the checks that
+// have failed or have not ended yet.
+func (o Options) checkAll(ctx context.Context, nodes []diagnose.Node) []string {
+	owners := ownersOf(nodes, 0)
+	unchecked := make([]string, len(owners))
+	var running sync.WaitGroup
+	for i, n := range owners {
+		running.Go(func() {
+			if why := describeCheck(n.Status, o.requestCheck(ctx, n)); why != "" {
+				unchecked[i] = "a data directory: " + why
+			}
+		})
+	}
+	running.Wait()
+	return slices.DeleteFunc(unchecked, func(why string) bool { return why == "" })
 }
 
 // requestCheck has a node check its files now.

@@ -26,6 +26,8 @@ import (
 type Options struct {
 	connect.Options
 	Data []string // data directories on this host to check as well
+
+	CheckFiles bool // have all nodes check their files first
 }
 
 // New returns the command.
@@ -39,12 +41,15 @@ func New(env connect.Env) *cli.Command {
 			"node answers.\n\n" +
 			"  raft-client cluster why\n" +
 			"  raft-client cluster why --data data/node3\n" +
+			"  raft-client cluster why --check-files\n" +
 			"  raft-client cluster why --output json",
 		Flags: append(connect.Flags(), &cli.StringSliceFlag{
 			Name: "data", Usage: "also check the data directory `DIR` of a node on this host",
+		}, &cli.BoolFlag{
+			Name: "check-files", Usage: "have every node check its files for damage now",
 		}),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
-			o := Options{common, c.StringSlice("data")}
+			o := Options{common, c.StringSlice("data"), c.Bool("check-files")}
 			return run(c.Context, o, connectionFlags(c))
 		}),
 	}
@@ -71,13 +76,18 @@ func run(ctx context.Context, o Options, flags []string) error {
 	for _, dir := range o.Data {
 		dirs = append(dirs, o.inspect(ctx, nodes, dir))
 	}
-	if slices.ContainsFunc(dirs, func(in inspection) bool { return in.isInUse }) {
+	var unchecked []string
+	if o.CheckFiles {
+		unchecked = o.checkAll(ctx, nodes)
+	}
+	if o.CheckFiles || slices.ContainsFunc(dirs, func(in inspection) bool { return in.isInUse }) {
 		if after, err := o.AskForHealth(ctx); err == nil { // with the results of the checks
 			nodes, denied = after, nil
 		}
 	}
 	v := o.ViewOf(ctx, nodes)
 	r := v.Report()
+	r.Unchecked = append(r.Unchecked, unchecked...)
 	ofCluster := r.Findings
 	for _, in := range dirs {
 		id, dir, err := in.id, in.dir, in.err

@@ -9,7 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
-// oldCheck is the age from which a report names the last check of a node's files.
+// oldCheck is how long a check of a node's files may be overdue before a report says so.
 const oldCheck = time.Hour
 
 // safeReplicas is the least number of replicas that have a majority without one of them.
@@ -221,7 +221,7 @@ func (v *View) uncheckedFiles() (list []string) {
 				"before 0.5 make none", r.ID))
 			continue
 		}
-		if ago := age(files.AgoMS); ago >= oldCheck {
+		if ago := age(files.AgoMS); ago >= age(files.PeriodMS)+oldCheck+age(10*files.TookMS) {
 			list = append(list, quote.Sprintf("the files of node %d, for the last %v", r.ID, ago))
 		}
 		for _, what := range files.Unchecked {

@@ -149,7 +149,7 @@ func (h *Host) TryStart() error {
 		Transports: []server.Plugin{{Name: "memnet", Options: map[string]string{"dir": h.Dir()}}},
 		Store:      server.Plugin{Options: map[string]string{"segment": SegmentBytes}},
 		Seed:       c.options.Seed<<8 + uint64(h.ID), Clock: h.clock, Monitor: m, Log: c.logger(),
-		DiskReserve: reserveBytes,
+		DiskReserve: reserveBytes, CheckFiles: checkPeriod,
 	}
 	config.Development.Memory = func() (limit, used int64) { return h.MemoryLimit.Load(), 0 }
 	if c.script != "" {
@@ -277,3 +277,6 @@ func (c *Cluster) Restore(ids []core.NodeID, file string, flags ...string) (said
 	}
 	return said
 }
+
+// checkPeriod is the time between two checks of a node's files. No run lasts for the default, a day.
+const checkPeriod = 10 * time.Second

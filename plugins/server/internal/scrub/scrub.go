@@ -18,10 +18,13 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+// MinPeriod is the least Config.Period.
+const MinPeriod = minPause
+
 const (
 	// minPause is the least time before a check that nobody has requested.
 	minPause = 10 * time.Second
-	// pauseFactor is the ratio of the pause after a check to its duration.
+	// pauseFactor is the least ratio of the pause after a check to its duration.
 	pauseFactor = 9
 	// maxReports bounds the reports of damage that wait for Run. A check finds what is dropped.
 	maxReports = 16
@@ -49,6 +52,8 @@ type Config struct {
 	Clock core.Clock
 	Files SmallFiles
 	Store core.Store
+	// Period is the time between two checks. The first comes soon after the start.
+	Period time.Duration
 
 	// Unchecked says why the files of a Store that is no core.CheckedStore are not checked; empty: it
 	// has none.
@@ -113,7 +118,7 @@ func (s *Scrubber) Run(ctx context.Context, n Node) {
 		}
 		if request := s.takeRequest(); request != nil || !time.Now().Before(due) {
 			took := s.checkAll()
-			due = time.Now().Add(max(minPause, pauseFactor*took))
+			due = time.Now().Add(max(s.config.Period, pauseFactor*took))
 			if request != nil {
 				waiting = append(waiting, request)
 			}

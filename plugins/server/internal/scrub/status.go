@@ -29,6 +29,7 @@ func (s *Scrubber) Status() *core.FilesStatus {
 	defer s.mu.Unlock()
 	status := s.status
 	status.AgoMS, status.Unchecked = millisSince(s.checked), slices.Clone(status.Unchecked)
+	status.PeriodMS = s.config.Period.Milliseconds()
 	damaged := s.damaged
 	if len(damaged) == 0 && s.removed != nil { // until a check finds it too
 		damaged = []*damage{s.removed}
