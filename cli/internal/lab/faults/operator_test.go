@@ -35,7 +35,7 @@ var notDrawn = map[string][]string{
 		"script check", "script suspects", "cluster status", "cluster health", "cluster why",
 		"cluster members", "cluster snapshot inspect", "calls list", "machine list",
 		"machine describe", "user list", "token list", "access status", "diag", "ready", "wal",
-		"script stats", "script logs", "timers list", "timezones show", "script eval",
+		"script stats", "script logs", "timers list", "timezones show", "script eval", "types",
 	},
 	"it uses no cluster, or one of its own": {
 		"context", "node config", "plugins", "up", "down", "new", "dev", "profile", "check", "test",
