@@ -137,12 +137,14 @@ func TestStoredStringsAreCheckedByTheirHeads(t *testing.T) {
 		return []any{fmt.Sprint("key", i), strings.Repeat("v", sizes[i])}
 	})
 	m.apply(1, "put", func(int) []any { return []any{"list", []any{"a string"}} })
+	unusual := map[string]any{strings.Repeat("k", 32): "a string"}
+	m.apply(1, "put", func(int) []any { return []any{"map", unusual} })
 	rows := field[*state.Space](m, "space").Live().Page(nil, 0, "", "", 10)
-	if len(rows) != len(sizes)+1 {
-		t.Fatalf("got %d rows, want %d", len(rows), len(sizes)+1)
+	if len(rows) != len(sizes)+2 {
+		t.Fatalf("got %d rows, want %d", len(rows), len(sizes)+2)
 	}
 	for i, row := range rows {
-		if got, want := isCheckedByHead([]byte(row.Val)), i < len(sizes); got != want {
+		if got, want := isCheckedByHead([]byte(row.Val)), i <= len(sizes); got != want {
 			t.Errorf("%q is checked by its head: got %v, want %v", row.Key, got, want)
 		}
 	}

@@ -17,13 +17,13 @@ func CheckWithin(src []byte, maxSize int) error {
 	if len(src) > maxSize {
 		return fmt.Errorf("%w: %d bytes, at most %d are allowed", ErrInvalid, len(src), maxSize)
 	}
-	if IsString(src) {
+	if IsString(src) || skipUsual(src, 0, 0) == len(src) {
 		return nil
 	}
 	return check(src)
 }
 
-// check is Check without the fast path.
+// check is Check without the fast paths.
 func check(src []byte) error {
 	c := checker{r: NewReader(src), src: src}
 	if err := c.value(0); err != nil {

@@ -308,3 +308,41 @@ func BenchmarkAppendPairs(b *testing.B) {
 		buf = AppendPairs(buf[:0], pairs)
 	}
 }
+
+// TestFastCheckTakesUsualValuesAndNoInvalidOnes changes each byte of a value to all others, and cuts
+// it at each length.
+func TestFastCheckTakesUsualValuesAndNoInvalidOnes(t *testing.T) {
+	wide := map[string]any{}
+	for i := range 16 {
+		wide[string(rune('a'+i))] = i
+	}
+	var deep any = 1
+	for range MaxDepth {
+		deep = []any{deep}
+	}
+	for _, v := range []any{
+		map[string]any{"": true, "a": false, "b": map[string]any{"c": "d"}, "e": []any{nil, 0.5}},
+		[]any{127, 128, 255, 256, 65535, 65536, 1<<32 - 1, 1 << 32, MaxInteger, 1e300},
+		[]any{-1, -32, -33, -128, -129, -32768, -32769, math.Inf(1)},
+		[]any{strings.Repeat("x", 32), strings.Repeat("y", 256)}, make([]any, 16), wide, deep,
+	} {
+		src, err := FromAny(nil, v)
+		if err != nil || skipUsual(src, 0, 0) != len(src) {
+			t.Fatalf("%v is not taken by the fast path: %v", v, err)
+		}
+		wantValid := func(b []byte) {
+			if skipUsual(b, 0, 0) == len(b) && check(b) != nil {
+				t.Fatalf("%x passes the fast path: %v", b, check(b))
+			}
+		}
+		wantValid(append(AppendArray(nil, 1), src...))
+		for i, was := range src {
+			wantValid(src[:i])
+			for x := range 256 {
+				src[i] = byte(x)
+				wantValid(src)
+			}
+			src[i] = was
+		}
+	}
+}
