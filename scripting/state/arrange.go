@@ -54,7 +54,7 @@ func (v *View) Copy() *Space {
 	defer l.end()
 	var page []Pair
 	for i, c := range v.all {
-		in := s.add(c.name, v.Len(i))
+		in := s.add(c.name)
 		for lo := ""; ; lo = page[len(page)-1].Key + "\x00" {
 			if page = v.Page(page[:0], i, lo, "", pageSize); len(page) == 0 {
 				break
@@ -63,6 +63,7 @@ func (v *View) Copy() *Space {
 				l.add(in, raw(p.Key), raw(p.Val))
 			}
 		}
+		l.index(in)
 	}
 	return s
 }

@@ -366,7 +366,7 @@ func (s Cutter) Free(n int) {
 
 // freeCuts frees about n items and entries of committed cuts that no view precedes.
 func (s Cutter) freeCuts(n int) {
-	for n > 0 && len(s.cuts) > 0 && (len(s.views) == 0 || s.views[0] >= s.cuts[0].epoch) {
+	for n > 0 && len(s.cuts) > 0 && !s.hasViewBefore(s.cuts[0].epoch) {
 		k := &s.cuts[0]
 		if len(k.shares) == 0 {
 			s.cuts[0], s.cuts = cut{}, s.cuts[1:]

@@ -155,14 +155,19 @@ func (c *collection) needsEntry(key []byte, val string) bool {
 func (s *Space) enter(o *collection, key []byte, row cell) {
 	at := row
 	if o.needsEntry(key, s.text(s.item(row).val)) {
-		at = s.slab.alloc(entryKeyOffset + len(key)).withLen(entryMark)
-		*s.entry(at) = entry{row: row, epoch: s.epoch, length: uint16(len(key))}
-		copy(raw(s.entryKey(at)), key)
+		at = s.newEntry(key, row)
 	}
 	o.order.setAs(at, text(key))
 	o.bytes += entryBytes + int64(len(key))
 	s.journal.push(change{itemRef: itemRef{o, at}, enters: true})
 	s.noteDuplicates(o, key, row)
+}
+
+func (s *Space) newEntry(key []byte, row cell) cell {
+	at := s.slab.alloc(entryKeyOffset + len(key)).withLen(entryMark)
+	*s.entry(at) = entry{row: row, epoch: s.epoch, length: uint16(len(key))}
+	copy(raw(s.entryKey(at)), key)
+	return at
 }
 
 // leave removes a row from an order, which must have it under this key.

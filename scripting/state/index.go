@@ -1,6 +1,9 @@
 package state
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // index is a hash table of items. Its buckets have the size of a cache line and are ordered by
 // hash. It grows by one bucket at a time, so that no write waits until all items have moved, and no
@@ -12,6 +15,8 @@ import "slices"
 //
 //	0              moved        moved·now/old              now
 //	├─ as with old ─┼─── free ───┼─────── as with now ─────┤
+//
+// It shrinks by the same rounds, run backwards.
 //
 // If the bucket of an item is full, which happens to about one in 50, the item is in others.
 type index struct {
@@ -31,12 +36,13 @@ type bucket [8]uint64
 type part []bucket
 
 const (
-	partSize  = 64 // buckets
-	perBucket = 5  // items, in the mean and at most
-	growth    = 8  // a round adds one bucket for so many
+	partSize  = 64       // buckets
+	perBucket = 5        // items, in the mean and at most
+	growth    = 8        // a round adds one bucket for so many
+	maxCopied = 16 << 10 // the most others that one step copies
 	tagBits   = 25
 	cellBits  = 64 - tagBits
-	maxBlocks = 1 << (cellBits - granuleBits) // which are a quarter of a TiB or more
+	maxBlocks = 1 << (cellBits - granuleBits) // which are 2 TiB or more
 )
 
 // entryOf returns the entry of an item.
@@ -183,7 +189,12 @@ func (x *index) grow() {
 			x.parts[i] = make(part, partSize)
 		}
 	}
-	from := x.bucket(x.moved)
+	x.putAgain(x.moved)
+}
+
+// putAgain moves the items of a bucket to where they belong now.
+func (x *index) putAgain(at uint64) {
+	from := x.bucket(at)
 	was := *from
 	*from = bucket{}
 	for _, entry := range was {
@@ -197,4 +208,34 @@ func (x *index) grow() {
 func (x *index) extend() {
 	n := int(x.now+partSize-1) / partSize
 	x.parts = append(x.parts, make([]part, n-len(x.parts))...)
+}
+
+// spare returns the bytes that shrink can free. It leaves room for a quarter more items.
+func (x *index) spare() int64 {
+	needed := max(uint64(x.n+x.n/4)/perBucket+1, partSize)
+	return int64(x.now-min(needed, x.now)) * cacheLine
+}
+
+// shrink is the reverse of grow, for an index that has spare bytes.
+func (x *index) shrink() {
+	if x.n == 0 {
+		*x = index{slab: x.slab}
+		return
+	}
+	if x.moved == 0 {
+		x.old = x.now - x.now/(growth+1)
+	}
+	first, last := x.moved*x.now/x.old, min((x.moved+1)*x.now/x.old, x.now-1)
+	x.moved++
+	for at := first; at <= last; at++ {
+		x.putAgain(at)
+	}
+	if x.moved < x.old {
+		return
+	}
+	x.now, x.moved = x.old, 0
+	x.parts = slices.Clone(x.parts[:(x.now+partSize-1)/partSize])
+	if len(x.others) <= maxCopied { // a map keeps its largest size
+		x.others = maps.Collect(maps.All(x.others))
+	}
 }

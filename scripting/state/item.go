@@ -32,6 +32,7 @@ const (
 	tallied                   // a tally may include its value
 	severed                   // Cut removes it from all trees
 	evicted                   // not in the index: another item has its key
+	moved                     // only older views reach it, and val is its new cell; see moveItem
 )
 
 func (s *slab) item(at cell) *item { return (*item)(s.at(at)) }

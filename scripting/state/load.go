@@ -1,24 +1,18 @@
 package state
 
-// loader fills a new Space with items in ascending order of their keys, without a journal. The
-// Space is complete when end has returned.
+// loader fills a new Space with items in ascending order of their keys, without a journal. Each
+// collection is complete when index has returned, and the Space when end has.
 type loader struct {
 	s       *Space
-	batch   []laid
 	stamped cursor // at the item that got the last stamp
 }
 
-// laid is an item that is not in the index yet.
-type laid struct {
-	itemRef
-	hash uint64 // the hash of its key
-}
-
+// loadBatch is the number of items whose buckets are read together.
 const loadBatch = 256
 
 func newLoader(s *Space) *loader {
 	s.slab.loading = true
-	return &loader{s: s, batch: make([]laid, 0, loadBatch)}
+	return &loader{s: s}
 }
 
 // add appends an item to its collection, and returns its key.
@@ -32,17 +26,11 @@ func (l *loader) add(c *collection, key, val []byte) string {
 	it.flags = ordered
 	s.assign(p, it, val)
 	c.order.load(at)
-	if l.batch = append(l.batch, laid{p, s.keyHash(key)}); len(l.batch) == loadBatch {
-		l.enter()
-	}
 	return s.key(at)
 }
 
 // stamp is add for a column. The value is an integer.
 func (l *loader) stamp(c *collection, key, val []byte) string {
-	if len(l.batch) > 0 {
-		l.enter()
-	}
 	s := l.s
 	at := l.next(c.host, key)
 	if at == 0 {
@@ -67,23 +55,37 @@ func (l *loader) next(host *collection, key []byte) cell {
 	return host.items.find(l.s.keyHash(key), text(key)) // it may have a stamp alone
 }
 
-// end enters the remaining items. It is called once, after errors too.
-func (l *loader) end() {
-	l.enter()
-	l.s.slab.loading = false
+// index makes the index by hash of a collection that has all its items. It has its final size at
+// once, which the count in a snapshot cannot be trusted for.
+func (l *loader) index(c *collection) {
+	if c.host != nil {
+		return
+	}
+	s, at := l.s, cursor{t: &c.order}
+	c.items = newIndex(&s.slab, c.live)
+	var room [loadBatch]uint64
+	for in := at.seek("", forwards); in; {
+		batch := room[:0]
+		for ; in && len(batch) < loadBatch; in = at.move(forwards) {
+			batch = append(batch, entryOf(s.keyHash(raw(at.key())), at.item()))
+		}
+		c.items.addAll(batch)
+	}
 }
 
-// enter adds items to the index. It first reads their buckets, so that the cache misses overlap, as
-// in Warm. The result has no meaning.
+// addAll adds entries. It first reads their buckets, so that the cache misses overlap, as in Warm.
+// The result has no meaning.
 //
 //go:noinline
-func (l *loader) enter() (warmth byte) {
-	for i := range l.batch {
-		warmth += byte(l.batch[i].in.items.home(l.batch[i].hash)[0])
+func (x *index) addAll(entries []uint64) (warmth byte) {
+	for _, entry := range entries {
+		warmth += byte(x.home(entry)[0])
 	}
-	for i := range l.batch {
-		l.batch[i].in.items.add(l.batch[i].hash, l.batch[i].at)
+	for _, entry := range entries {
+		x.add(entry, itemOf(entry))
 	}
-	l.batch = l.batch[:0]
 	return warmth
 }
+
+// end is called once, after errors too.
+func (l *loader) end() { l.s.slab.loading = false }

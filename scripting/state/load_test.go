@@ -130,12 +130,13 @@ func TestReadersErrorEndsTheLoading(t *testing.T) {
 func TestItemsOfOneHashAreLoaded(t *testing.T) {
 	s := New(nil)
 	s.spread = 0x1f
-	l, c := newLoader(s), s.add("c", 0)
+	l, c := newLoader(s), s.add("c")
 	const items = 3*loadBatch + 7
 	val := func(i int) []byte { return value.AppendNumber(nil, float64(i)) }
 	for i := range items {
 		l.add(c, IntegerKey(nil, int64(i)), val(i))
 	}
+	l.index(c)
 	l.end()
 	for i := range items {
 		if got, _ := s.Live().Get(0, IntegerKey(nil, int64(i))); got != string(val(i)) {

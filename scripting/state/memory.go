@@ -7,12 +7,16 @@ type Memory struct{ s *Space }
 func (s *Space) Memory() Memory { return Memory{s} }
 
 // Bytes returns the bytes of the blocks of the Space, and of the cells in them that are in use.
-// The others are reused only for cells of the same size. Trees and indexes are not included.
-func (m Memory) Bytes() (held, inUse int64) { return m.s.slab.held, m.s.slab.inUse }
+// The others are reused only for cells of the same size, until Compact frees them. Of trees and
+// hash tables, held includes only what Compact is going to free.
+func (m Memory) Bytes() (held, inUse int64) {
+	return m.s.slab.held + m.s.compaction.slack, m.s.slab.inUse
+}
 
 // Past returns about the bytes of the versions that are kept for Views, or for Views that have
-// ended. A value counts once, and only if its row no longer has it.
-func (m Memory) Past() int64 { return m.s.aged }
+// ended. A value counts once, and only if its row no longer has it. The former
+// cells of rows that Compact has moved count too.
+func (m Memory) Past() int64 { return m.s.aged + m.s.compaction.vacated.bytes }
 
 // Sweep drops versions that no View needs, of at most so many items. It is for a Space that gets
 // no commits, and does nothing while there are uncommitted writes.
@@ -47,5 +51,5 @@ func (m Memory) freeDiscarded() {
 		*c = collection{name: c.name}
 	}
 	s.slab, s.stale, s.dropped, s.latest = slab{}, queue{}, nil, itemRef{}
-	s.cuts, s.detached, s.aged = nil, 0, 0
+	s.cuts, s.detached, s.aged, s.compaction = nil, 0, 0, compaction{}
 }

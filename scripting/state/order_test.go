@@ -12,18 +12,7 @@ import (
 )
 
 // all are the collections and their other orders.
-func (s *Space) all() (all []*collection) {
-	for _, c := range s.collections {
-		all = append(all, c)
-		for _, o := range c.orders {
-			all = append(all, o)
-			if o.faults != nil {
-				all = append(all, o.faults)
-			}
-		}
-	}
-	return all
-}
+func (s *Space) all() []*collection { return slices.Collect(s.parts()) }
 
 // ranked puts pairs into an order, by values as Go compares them.
 func ranked(all []Pair, by string) []Pair {

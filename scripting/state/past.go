@@ -90,7 +90,7 @@ func (s *Space) prune(p itemRef, it *item) {
 func (s *Space) sweep(steps int) {
 	for ; steps > 0 && s.stale.n > 0; steps-- {
 		st := s.stale.first()
-		if len(s.views) > 0 && s.views[0] < st.epoch {
+		if s.hasViewBefore(st.epoch) {
 			break
 		}
 		if s.stale.done%MaxWarm == 0 {

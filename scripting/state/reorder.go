@@ -55,9 +55,13 @@ func (s *Space) reorder(by [][]string, sorts bool) (undo func()) {
 
 // Sort builds a part of an order, which it creates if necessary: from now on the order has the
 // items with keys below end, and follows their writes. BehindRank completes it. An incomplete order
-// must not be read. Sort commits, in pieces, so that the journal stays small.
+// must not be read. Sort commits, in pieces, so that the journal stays small. It builds a
+// whole new order much faster, if the process has memory to spare; see sortAtOnce.
 func (s *Space) Sort(o Order, end string) {
 	c := s.collections[o.Number]
+	if end == beyond && c.find(o.By) == nil && c.live > sortPiece && s.sortAtOnce(c, o.By) {
+		return
+	}
 	for done := false; !done; s.Commit() {
 		s.mu.Lock()
 		to := end

@@ -16,8 +16,11 @@ const (
 
 	firstBlock = 4 << 10                // bytes of a size's first block; later ones are twice that
 	fullBlock  = granule << granuleBits // up to this
-	maxShared  = fullBlock / 16         // a larger cell has a block of its own
-	classes    = 97                     // sizes that classOf makes, from 1
+	classes    = 145                    // sizes that classOf makes, from 1
+
+	// maxShared is the size beyond which a cell has a block of its own. The runtime gives such a
+	// block its own pages. Smaller ones would leave gaps in its heap that nothing can close.
+	maxShared = 32 << 10
 )
 
 func (c cell) len() int           { return int(c & (1<<lengthBits - 1)) }
@@ -28,16 +31,19 @@ func (c cell) block() int         { return int(c >> (lengthBits + granuleBits)) 
 // slab allocates memory in blocks without pointers, which the garbage collector does not scan.
 // Cells are freed explicitly, once they are unused. The collector reclaims empty blocks.
 //
-// Invariants: 1. a block is in the list of its class when it has room; 2. used counts the cells
-// that were allocated and not freed; 3. only the last block of a list is kept while it is empty.
+// Invariants: 1. a block is in one of the two lists of its class when it has room; 2. used counts
+// the cells that were allocated and not freed; 3. a block that becomes empty is kept only if it is
+// the only open one of its class.
 type slab struct {
 	blocks []block
 	gone   []int32         // numbers of reclaimed blocks
 	spent  int             // numbers in use without a block: see Space.Spend
 	open   [classes]int32  // the first of the blocks with room, by number from 1; zero: none
+	sparse [classes]int32  // likewise, of those that are being emptied; see markSparse
 	made   [classes]uint32 // blocks in use
 
 	held, inUse int64 // bytes of the blocks, and of the cells that are allocated
+	freed       int64 // bytes of all cells that were ever freed in shared blocks
 
 	loading bool // new blocks will be filled at once
 }
@@ -45,7 +51,8 @@ type slab struct {
 type block struct {
 	base       unsafe.Pointer // nil: it was reclaimed
 	size       uint32         // cell size in granules; zero: the block is one cell
-	class      uint32
+	class      uint16
+	isSparse   bool // it is in slab.sparse
 	used       uint32
 	end, fresh uint32 // size in granules, and the first granule never used
 	free       uint32 // a free cell, by granule from 1, whose first bytes name the next; zero: none
@@ -86,10 +93,7 @@ func (s *slab) alloc(n int) cell {
 	}
 	class, size := classOf(granules(n))
 	if s.open[class] == 0 {
-		bytes := max(firstBlock<<min(s.made[class], 4), int(size)*granule)
-		s.made[class]++
-		i := s.add(block{size: size, class: class, end: uint32(bytes / granule)}, bytes)
-		s.open[class] = int32(i) + 1
+		s.provide(class, size)
 	}
 	i := s.open[class] - 1
 	b := &s.blocks[i]
@@ -108,6 +112,26 @@ func (s *slab) alloc(n int) cell {
 	return cell(i)<<(lengthBits+granuleBits) | cell(at)<<lengthBits | cell(n)
 }
 
+// provide opens a block for a class that has none. It prefers a sparse block to a new one, so that
+// compaction never raises the memory in use.
+func (s *slab) provide(class, size uint32) {
+	if i := s.sparse[class]; i != 0 {
+		s.relink(i-1, false)
+	} else {
+		s.addShared(class, size, firstBlock<<min(s.made[class], 4))
+	}
+}
+
+// addShared opens a block of about so many bytes, at most fullBlock. The last of its cells may end
+// beyond them, if cells are large.
+func (s *slab) addShared(class, size uint32, bytes int) {
+	if each := int(size) * granule; each > firstBlock {
+		bytes = (bytes + each - 1) / each * each
+	}
+	s.made[class]++
+	s.link(int32(s.add(block{size: size, class: uint16(class), end: uint32(bytes / granule)}, bytes)))
+}
+
 // free frees a cell.
 func (s *slab) free(c cell) {
 	i := int32(c.block())
@@ -117,17 +141,21 @@ func (s *slab) free(c cell) {
 		s.drop(i)
 		return
 	}
-	s.inUse -= int64(b.size) * granule
+	s.inUse, s.freed = s.inUse-int64(b.size)*granule, s.freed+int64(b.size)*granule
 	if b.full() {
 		s.link(i)
 	}
 	*(*uint32)(s.at(c)) = b.free
 	b.free = c.granule() + 1
-	if b.used--; b.used == 0 && (b.next != 0 || b.prev != 0) {
-		s.unlink(i)
-		s.made[b.class]--
-		s.drop(i)
+	if b.used--; b.used == 0 && (b.next != 0 || b.prev != 0 || b.isSparse) {
+		s.dropShared(i)
 	}
+}
+
+func (s *slab) dropShared(i int32) {
+	s.unlink(i)
+	s.made[s.blocks[i].class]--
+	s.drop(i)
 }
 
 func (b *block) full() bool { return b.free == 0 && b.fresh+b.size > b.end }
@@ -165,14 +193,29 @@ func (s *slab) drop(i int32) {
 	s.gone = append(s.gone, i)
 }
 
+// list returns the head of the list for a block.
+func (s *slab) list(b *block) *int32 {
+	if b.isSparse {
+		return &s.sparse[b.class]
+	}
+	return &s.open[b.class]
+}
+
+// relink moves a block that has room to the front of one of the lists of its class.
+func (s *slab) relink(i int32, isSparse bool) {
+	s.unlink(i)
+	s.blocks[i].isSparse = isSparse
+	s.link(i)
+}
+
 // link puts a block at the front of its list.
 func (s *slab) link(i int32) {
 	b := &s.blocks[i]
-	b.next = s.open[b.class]
+	b.next = *s.list(b)
 	if b.next != 0 {
 		s.blocks[b.next-1].prev = i + 1
 	}
-	s.open[b.class] = i + 1
+	*s.list(b) = i + 1
 }
 
 func (s *slab) unlink(i int32) {
@@ -180,7 +223,7 @@ func (s *slab) unlink(i int32) {
 	if b.prev != 0 {
 		s.blocks[b.prev-1].next = b.next
 	} else {
-		s.open[b.class] = b.next
+		*s.list(b) = b.next
 	}
 	if b.next != 0 {
 		s.blocks[b.next-1].prev = b.prev

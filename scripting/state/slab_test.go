@@ -71,9 +71,11 @@ func (s *slab) put(b []byte) cell {
 func (s *slab) valid(t *testing.T) {
 	t.Helper()
 	listed := map[int32]bool{}
-	for class, first := range s.open {
+	for class, first := range slices.Concat(s.open[:], s.sparse[:]) {
 		for i, prev := first, int32(0); i != 0; prev, i = i, s.blocks[i-1].next {
-			if b := s.blocks[i-1]; listed[i] || int(b.class) != class || b.prev != prev || b.full() {
+			b := s.blocks[i-1]
+			if listed[i] || int(b.class) != class%classes || b.isSparse != (class >= classes) ||
+				b.prev != prev || b.full() {
 				t.Fatalf("block %d must not be in the list of class %d", i-1, class)
 			}
 			listed[i] = true
@@ -152,7 +154,7 @@ func TestSpaceIsFullBeforeItsBlocksAreSpent(t *testing.T) {
 
 func TestFullSpaceReadsNothing(t *testing.T) {
 	s := New(nil)
-	l, c := newLoader(s), s.add("a", 0)
+	l, c := newLoader(s), s.add("a")
 	s.Spend(maxBlocks - SpareBlocks)
 	in := &source{r: bufio.NewReader(strings.NewReader("\x02\x02k\x01\x07"))}
 	s.Spend(1)

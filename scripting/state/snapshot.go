@@ -23,9 +23,6 @@ var ErrFormat = errors.New("state: not a written state")
 
 const pageSize = 256 // pairs read at a time
 
-// maxRoom is the maximum number of items for which Read allocates memory before it reads them.
-const maxRoom = 1 << 20
-
 // WriteTo writes the contents; equal contents give equal bytes. It needs memory for one page of
 // pairs. All numbers are unsigned varints in their shortest form, but for the digest.
 //
@@ -104,10 +101,11 @@ func Read(r *bufio.Reader) (*Space, error) {
 	for n := in.number(MaxCollections); n > 0 && in.err == nil; n-- {
 		name := string(in.text(MaxName))
 		count := in.number(1 << 48)
-		c, last := s.add(name, int(min(count, maxRoom))), ""
+		c, last := s.add(name), ""
 		for n := uint64(0); n < count && in.err == nil; n++ {
 			last = in.item(l, c, last)
 		}
+		l.index(c)
 	}
 	var digest [8]byte
 	in.fill(digest[:])

@@ -174,8 +174,11 @@ func (s *slab) stampsAt(at cell, epoch uint64) stamps {
 	return s.pastAt(it, epoch).stamps
 }
 
-// pastAt returns the version that a view shows of an item that was written after it.
+// pastAt returns the version that a view shows of an item that was written or moved after it.
 func (s *slab) pastAt(it *item, epoch uint64) past {
+	if it.flags&moved != 0 {
+		return past{val: s.valueAt(it.val, epoch), stamps: s.stampsAt(it.val, epoch)}
+	}
 	for older := it.newestPast(); older != 0; older = s.past(older).older {
 		if p := s.past(older); p.epoch <= epoch {
 			return *p
