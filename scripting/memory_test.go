@@ -81,3 +81,28 @@ func TestDiscardedStateIsFreedWithItsLastSnapshot(t *testing.T) {
 		t.Errorf("got the digest %x and %v, want %x", m.Digest(), err, digest)
 	}
 }
+
+func TestCompactFreesGapsAndChangesNothingElse(t *testing.T) {
+	const rows = 6000
+	l := installedIn(t, Source{Name: "gaps.lua", Text: []byte(`local rows = state.map("rows")
+return { name = "gaps", version = 1, commands = {
+  add = function(lo, hi) for k = lo, hi do rows:set(k, ("x"):rep(1000)) end end,
+  thin = function(lo, hi) for k = lo, hi do if k % 5 > 0 then rows:delete(k) end end end,
+} }`)}, NewestLanguage)
+	for _, command := range []string{"add", "thin"} {
+		for lo := 0; lo < rows; lo += 1000 {
+			l.want(encode(t, command, lo, lo+999), "null")
+		}
+	}
+	held, idle, past, _ := l.MemoryUse()
+	if !l.NeedsCompaction() || past < held*3/4 || idle > held/16 {
+		t.Errorf("got %d held, %d idle and %d past, want most as past", held, idle, past)
+	}
+	digest := l.Digest()
+	for l.NeedsCompaction() {
+		l.Compact()
+	}
+	if held, _, past, _ = l.MemoryUse(); held > rows*1000/4 || past != 0 || l.Digest() != digest {
+		t.Errorf("got %d held and %d past afterwards", held, past)
+	}
+}

@@ -101,8 +101,7 @@ func (m *Machine) notify() {
 	}
 	next, _ := m.NextTimer()
 	m.timers.publishNext(next)
-	waits, isUnfreed := m.waiting.publish(&m.outside), m.sweeper.publishUnfreed()
-	if waits || isUnfreed {
+	if m.waiting.publish(&m.outside) {
 		m.timers.changed()
 	}
 }

@@ -45,6 +45,7 @@ type Handler struct {
 	large     largeResults
 	keeper    *session.Keeper
 	relieveAt core.Instant // when to ask the keeper next
+	compactAt core.Instant // when to look for machines that need a compaction next
 	work      core.WorkStatus
 	stats     Stats // only the counters
 	now       core.Instant
@@ -176,6 +177,7 @@ func (h *Handler) carryOut(out *engine.Effects) {
 		return len(m.gathering) == 0
 	})
 	h.large.expire(h.now)
+	h.compact()
 	for _, d := range out.Discarded {
 		h.remover.discarded(d)
 	}

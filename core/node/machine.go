@@ -18,7 +18,7 @@ type machine struct {
 	group       core.GroupID
 	name        string
 	busy        bool
-	freezing    int          // jobs of Freeze and Reclaim on the worker
+	freezing    int          // jobs of Freeze and compact on the worker
 	since       core.Instant // when the batch in running began
 	gathering   []engine.Work
 	running     []engine.Work
@@ -33,6 +33,7 @@ type machine struct {
 	queries     queryLoad
 	slow        slowUsers
 	long        longQueries
+	upkeep      upkeep
 	drained     func()     // see closeGroup; nil: the group is open
 	relieving   unanswered // see relieve
 	unsent      logLimit   // of snapshots that cannot be read for a peer
@@ -206,6 +207,7 @@ func (m *machine) done(err error) {
 	if h.keeper.IsShort() {
 		m.relieve(h.config.Clock.Wall(), &h.completed.Requests)
 	}
+	m.compact()
 }
 
 // check stops the node, or closes the group, after an error of the machine.

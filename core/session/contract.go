@@ -116,6 +116,13 @@ type Contract struct {
 	// Reclaimer keeps old versions of its rows for snapshots and views. Reclaim frees some of those
 	// that are no longer needed, and changes no result.
 	Reclaimer interface{ Reclaim() }
+	// Compactor frees memory that its state does not need, in short steps that change no result.
+	Compactor interface {
+		// NeedsCompaction reports whether Compact has work. It may be called from any goroutine.
+		NeedsCompaction() bool
+		// Compact takes a step, and reports whether the next can follow at once. It is called like Apply.
+		Compact() (canContinue bool)
+	}
 
 	// Growth.
 
@@ -213,6 +220,7 @@ func ContractOf(m core.StateMachine) *Contract {
 	resolve(m, &c.Holder)
 	resolve(m, &c.Measured)
 	resolve(m, &c.Reclaimer)
+	resolve(m, &c.Compactor)
 	resolve(m, &c.Watcher)
 	resolve(m, &c.Forecaster)
 	resolve(m, &c.Growing)

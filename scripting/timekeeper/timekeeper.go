@@ -8,8 +8,7 @@
 // timer that stays due; the pause after each command leaves time for the commands of clients.
 //
 // The leader's Keeper also proposes the seeds of a script that uses state.random, and resumes the
-// timers and answers that wait for room. Any Keeper proposes the command while its own replica has
-// memory to free.
+// timers and answers that wait for room.
 package timekeeper
 
 import (
@@ -69,7 +68,6 @@ type Keeper struct {
 	replies chan core.Reply // capacity 1; at most one command is outstanding
 	seeder  seeder
 	resumer resumer
-	freer   freer
 
 	start sync.Once
 	stop  chan struct{} // closed by Close
@@ -88,8 +86,6 @@ func New(group core.GroupID, m Machine) *Keeper {
 	k.seeder.machine, _ = m.(drawer)
 	k.resumer = resumer{group: group, replied: make(chan struct{}, 1)}
 	k.resumer.machine, _ = m.(awaiter)
-	k.freer = freer{group: group, replies: make(chan core.Reply, 1)}
-	k.freer.machine, _ = m.(holder)
 	m.OnTimer(k.wake)
 	return k
 }
@@ -127,8 +123,6 @@ func (k *Keeper) run(s core.Service, c Clock) {
 	defer timer.Stop()
 	defer seedTimer.Stop()
 	defer resumeTimer.Stop()
-	freeTimer := time.NewTimer(0)
-	defer freeTimer.Stop()
 	var asked int64         // when the timer is due for which a command is outstanding
 	var waiting bool        // for a reply
 	var notBefore time.Time // no command is submitted earlier
@@ -143,9 +137,6 @@ func (k *Keeper) run(s core.Service, c Clock) {
 		case <-resumeTimer.C:
 		case <-k.resumer.replied:
 			k.resumer.ended()
-		case <-freeTimer.C:
-		case <-k.freer.replies:
-			k.freer.ended()
 		case r := <-k.seeder.replies:
 			k.seeder.ended(r)
 		case r := <-k.replies:
@@ -159,7 +150,6 @@ func (k *Keeper) run(s core.Service, c Clock) {
 		}
 		k.seeder.step(s, seedTimer)
 		k.resumer.step(s, resumeTimer)
-		k.freer.step(s, freeTimer)
 		ms, ok := k.machine.NextTimer()
 		switch wait := max(log.until(ms), time.Until(notBefore)); {
 		case waiting || !ok:
