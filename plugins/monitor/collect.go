@@ -134,6 +134,7 @@ func (s scrape) disk(d *core.DiskStatus) {
 
 func (s scrape) memory(m *core.MemoryStatus) {
 	s.put("memory_used_bytes", float64(m.UsedBytes))
+	s.put("memory_gap_bytes", float64(m.GapBytes))
 	if m.LimitBytes > 0 {
 		s.put("memory_limit_bytes", float64(m.LimitBytes))
 	}

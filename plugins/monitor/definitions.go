@@ -83,6 +83,7 @@ var definitions = []definition{
 	{"disk_used_bytes", gauge, "", "Size of the snapshot and of the log after it."},
 	{"growth_refused", gauge, "", "1 if a member's disk or memory has no room for the machine."},
 	{"memory_used_bytes", gauge, "", "Memory in use, without garbage and requests of clients."},
+	{"memory_gap_bytes", gauge, "", "Memory of deleted and replaced rows that is not freed yet."},
 	{"memory_limit_bytes", gauge, "", "Memory limit, less what other processes hold; Linux only."},
 	{"memory_soft_limit_bytes", gauge, "", "GOMEMLIMIT, if it is set."},
 

@@ -75,6 +75,9 @@ func (v *View) lacksMemory(g *core.GroupStatus) Finding {
 
 func sawMemory(f *Finding, m *core.MemoryStatus) {
 	f.saw("%d MiB of %d MiB are in use", m.UsedBytes>>20, m.LimitBytes>>20)
+	if m.GapBytes >= 1<<20 {
+		f.saw("deleted and replaced rows have left %d MiB that are not freed yet", m.GapBytes>>20)
+	}
 	if m.LimitBy != "" {
 		f.saw("the limit is that of %s, less what other processes hold", m.LimitBy)
 	}

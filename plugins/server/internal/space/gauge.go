@@ -22,6 +22,10 @@ const (
 	collectPauseRatio = 20
 	// limitReadings is the number of readings after which a gauge looks for the limit again.
 	limitReadings = 10
+	// A gauge starts a collection when the Lua machines have freed minFreed bytes, and 1/freedShare of
+	// what they held. An idle node allocates too little for the runtime to start one.
+	minFreed   = 8 << 20
+	freedShare = 16
 )
 
 // reading is the limit of a node, and the memory that it uses beside what its Lua machines hold.
@@ -70,6 +74,7 @@ type processGauge struct {
 
 	cycles     int64   // the number of collections at the last reading
 	heldBefore int64   // by the Lua machines then
+	heldMost   int64   // by them since the gauge last collected what they had freed
 	current    int64   // of the heap; see reading
 	samples    []int64 // current without the clients, for the last collections
 }
@@ -110,6 +115,11 @@ func (g *processGauge) read(held int64) reading {
 		g.limit = garbage.FindTightestLimit()
 	}
 	g.readings++
+	g.heldMost = max(g.heldMost, held)
+	if g.heldMost-held >= max(minFreed, g.heldMost/freedShare) {
+		g.heldMost = held
+		g.refresh()
+	}
 	if g.limit.By != "" {
 		r.limit, r.limitBy = min(g.limit.Available(), maxMemory), g.limit.By
 	}

@@ -192,6 +192,7 @@ func (v *memoryView) measure(gauge Gauge, uses []engine.DiskUse) {
 	v.current, v.active = sum.held+r.current, sum.active
 	v.status = core.MemoryStatus{
 		UsedBytes: used, LimitBytes: r.limit, LimitBy: r.limitBy, SoftLimitBytes: r.softLimit,
+		GapBytes: sum.idle + sum.past,
 	}
 	if r.limit > 0 && most >= r.limit/2 || v.exceedsSoftLimit() {
 		gauge.refresh()
