@@ -44,6 +44,11 @@ var language = []Mutant{
 		Old: `min(x.hi, x.stop+"\x00")`, New: "min(x.hi, x.stop)",
 		Test: "TestFollowersGetEveryChangeAndRunForNoOtherUser", Package: "scripting",
 	}, {
+		Name: "a view loses a row that was moved", File: "scripting/state/move.go",
+		Old:  "if len(s.views) == 0 {",
+		New:  "if true {",
+		Test: "TestSpaceThatCompactsEqualsOneThatDoesNot", Package: "scripting/state",
+	}, {
 		Name: "a cut is no write for followers", File: "scripting/state/cut.go",
 		Old: "s.Space.noteCut(r)", New: "",
 		Test: "TestFollowersGetEveryChangeAndRunForNoOtherUser", Package: "scripting",
