@@ -59,7 +59,8 @@ func TestBusyMachineReclaimsAfterItsBatch(t *testing.T) {
 		t.Error("the machine has reclaimed before the end of its batch was handled")
 	}
 	b.handle(done...)
-	if b.work(WorkerApply); g.reclaims != 1 {
+	b.work(WorkerApply)
+	if g.reclaims != 1 {
 		t.Errorf("got %d calls of Reclaim, want 1", g.reclaims)
 	}
 }

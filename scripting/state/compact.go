@@ -166,7 +166,8 @@ func (s *Space) advanceIn(in *collection, work int) (done int) {
 		for ; done < work && in.items.spare() > 0; done += shrinkWork {
 			in.items.shrink()
 		}
-		if c.slack = max(c.slack-spare+in.items.spare(), 0); done < work {
+		c.slack = max(c.slack-spare+in.items.spare(), 0)
+		if done < work {
 			c.phase, c.rank = packing, 0
 		}
 	case packing:
@@ -175,7 +176,8 @@ func (s *Space) advanceIn(in *collection, work int) (done int) {
 		if freed > 0 {
 			done += next - c.rank
 		}
-		if c.rank = next; next >= in.order.count() {
+		c.rank = next
+		if next >= in.order.count() {
 			c.phase, c.key = moving, ""
 		}
 	default:

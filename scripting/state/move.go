@@ -155,7 +155,8 @@ func (s *Space) redirect(o *collection, row cell, val string) int {
 		return len(keys)
 	}
 	key, has := RankOf(o.arrival[:0], o.by, s.key(row), val)
-	if o.arrival = key[:0]; has {
+	o.arrival = key[:0]
+	if has {
 		o.order.redirect(text(key), row)
 	}
 	return 1
@@ -164,7 +165,8 @@ func (s *Space) redirect(o *collection, row cell, val string) int {
 // redirect sets the row of a key, which must exist.
 func (t *tree) redirect(key string, row cell) {
 	at := cursor{t: t}
-	if at.seek(key, forwards); isEntry(at.item()) {
+	at.seek(key, forwards)
+	if isEntry(at.item()) {
 		t.space.entry(at.item()).row = row
 	} else {
 		at.replace(row)

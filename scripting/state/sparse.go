@@ -19,7 +19,8 @@ func (s *slab) withRoom(class int) iter.Seq[int32] {
 		for _, next := range [...]int32{s.open[class], s.sparse[class]} {
 			for next != 0 {
 				i := next - 1
-				if next = s.blocks[i].next; !yield(i) {
+				next = s.blocks[i].next
+				if !yield(i) {
 					return
 				}
 			}
@@ -82,7 +83,8 @@ func (s *slab) markSparse() {
 				if int64(b.used*b.size)*levels > level*b.capacity() || small == 0 && k.free < b.capacity() {
 					continue
 				}
-				if k.free -= b.capacity(); b.used == 0 {
+				k.free -= b.capacity()
+				if b.used == 0 {
 					s.dropShared(i)
 				} else {
 					s.relink(i, true)

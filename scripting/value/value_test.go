@@ -309,8 +309,8 @@ func BenchmarkAppendPairs(b *testing.B) {
 	}
 }
 
-// TestFastCheckTakesUsualValuesAndNoInvalidOnes changes each byte of a value to all others, and cuts
-// it at each length.
+// TestFastCheckTakesUsualValuesAndNoInvalidOnes changes each byte of a value to all others, and
+// cuts it at each length.
 func TestFastCheckTakesUsualValuesAndNoInvalidOnes(t *testing.T) {
 	wide := map[string]any{}
 	for i := range 16 {

@@ -114,8 +114,9 @@ func measure(ctx context.Context, o options, c *containers) error {
 // report prints the table until ctx ends, and returns the time of the longest write in it.
 func report(ctx context.Context, l *load, c *containers) (longest time.Duration) {
 	const format = "%6v %6v %9v  %-12v %-12v %-12v %-18v %v\n"
-	fmt.Printf("Sizes are MiB for each node; those of memory are peaks since the line before.\n"+format,
-		"time", "length", "neighbour", "resident", "in use", "gaps", "written", "longest write")
+	fmt.Println("Sizes are MiB for each node; those of memory are peaks since the line before.")
+	fmt.Printf(format, "time", "length", "neighbour", "resident", "in use", "gaps", "written",
+		"longest write")
 	began, each := time.Now(), max(l.duration/lines, minLineTime)
 	for line := 1; ctx.Err() == nil; line++ {
 		var u usage

@@ -131,7 +131,8 @@ func (l *load) count(took time.Duration, err error) {
 	defer l.mu.Unlock()
 	l.writes, l.longest = l.writes+1, max(l.longest, took)
 	if err != nil {
-		if l.failed++; l.first == nil {
+		l.failed++
+		if l.first == nil {
 			l.first = err
 		}
 	}
