@@ -56,6 +56,8 @@ const (
 
 	LevelAccounts = FeatureLevel5 // routes, timers and answers count in shares of replicated tables
 
+	LevelContinued = FeatureLevel6 // the directory may give a machine a new history
+
 	LevelBackup7    = FeatureLevel6 // a backup has version 7: readers of version 6 refuse the level
 	LevelLanguage10 = FeatureLevel6 // scripts may run in version 10 of the language
 

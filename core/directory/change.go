@@ -34,6 +34,10 @@ const (
 	OpReport  Op = "report"  // Group, Epoch, Replicas (the committed voters), Floor (of the group)
 	OpAdopt   Op = "adopt"   // Group, Epoch, Replicas: the group is ahead of a recovered directory
 	OpDeleted Op = "deleted" // Group, Node, Epoch (of the Removal)
+
+	// OpContinue has Group, Epoch, Replicas and History: the group was given these members and that
+	// history while all nodes were stopped. It needs core.LevelContinued.
+	OpContinue Op = "continue"
 )
 
 // Change is a change of a Directory. Only nodes make them. Its JSON form is part of the format of
@@ -52,6 +56,8 @@ type Change struct {
 	Leader   core.NodeID   `json:"leader,omitempty"`
 	Floor    core.Index    `json:"floor,omitempty"`
 	Reason   string        `json:"reason,omitempty"`
+
+	History core.History `json:"history,omitzero"`
 
 	// New has ID, Name, History, Replicas, Leader, Seed, Replaces, LostKeys, Wanted and WantedLater.
 	New   *Group `json:"new,omitempty"`
@@ -83,7 +89,7 @@ var edits = map[Op]func(d *Directory, c *Change, e *core.Entry) *core.Failure{
 	OpPlan: (*Directory).plan, OpCancel: (*Directory).cancel, OpPlace: (*Directory).place,
 	OpReport: (*Directory).report, OpAdopt: (*Directory).adopt, OpDeleted: (*Directory).deleted,
 	OpResize: (*Directory).resize, OpStall: (*Directory).stall,
-	OpRelease: (*Directory).releaseLeftover, OpAccept: accept,
+	OpRelease: (*Directory).releaseLeftover, OpAccept: accept, OpContinue: continueGroup,
 }
 
 // Apply returns the directory after an entry whose data is a Change. On failure it returns d.

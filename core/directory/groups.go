@@ -197,6 +197,28 @@ func (d *Directory) adopt(c *Change, e *core.Entry) *core.Failure {
 	return nil
 }
 
+// continueGroup is adopt with a new history. A move that had added a replica goes on, and a group
+// that has lost replicas wants as many as before.
+func continueGroup(d *Directory, c *Change, e *core.Entry) *core.Failure {
+	old := d.Group(c.Group)
+	if c.History.ID == 0 {
+		return refusal(CodeInvalid, "a group needs a history")
+	}
+	if f := d.adopt(c, e); f != nil {
+		return f
+	}
+	g := *d.Group(c.Group)
+	g.History = c.History
+	if slices.Equal(union(c.Replicas, old.Replicas...), c.Replicas) {
+		g.Replicas, g.Leader = old.Replicas, old.Leader
+	} else if len(c.Replicas) < old.WantedReplicas() {
+		g.Wanted, g.WantedLater = old.WantedReplicas(), true
+	}
+	d.Plan = without(d.Plan, func(m Move) bool { return m.Group == g.ID })
+	d.set(g)
+	return nil
+}
+
 // releaseLeftover gives a Removal to a node with a replica that the directory does not know, as
 // after an older copy of its data directory was put back.
 func (d *Directory) releaseLeftover(c *Change, _ *core.Entry) *core.Failure {

@@ -41,7 +41,7 @@ type description struct {
 
 func (v *view) isReadyIn(d *directory.Directory) bool {
 	g := d.Group(v.group)
-	return g != nil && g.State == directory.Ready
+	return g != nil && g.State == directory.Ready && g.History == v.history
 }
 
 // History implements core.MachineService.
