@@ -89,6 +89,9 @@ type CertificateStatus struct {
 	Ends  string `json:"ends,omitempty"`  // RFC 3339; earliest expiry of the file's certificates
 	Error string `json:"error,omitempty"` // why other nodes reject it, if known
 
+	// Begins is the start of the certificate that Ends, in RFC 3339. Nodes up to 0.5 report none.
+	Begins string `json:"begins,omitempty"`
+
 	Clients bool `json:"clients,omitempty"` // it is used with clients, not with peers
 
 	// UnsignedBy is the file of the authorities, if the Error is that none of them has signed the

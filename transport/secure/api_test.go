@@ -136,3 +136,23 @@ func TestWatchWarnsDailyFrom30DaysAhead(t *testing.T) {
 		}
 	})
 }
+
+func TestWarningOfExpiryIsRelativeToTheLifetime(t *testing.T) {
+	const day = 24 * time.Hour
+	now := time.Now()
+	for _, c := range []struct {
+		lifetime, left time.Duration
+		want           bool
+	}{
+		{7 * day, 7 * day, false}, {7 * day, 2 * day, false}, {7 * day, day, true},
+		{365 * day, 31 * day, false}, {365 * day, 29 * day, true}, {0, 29 * day, true},
+	} {
+		s := core.CertificateStatus{Ends: now.Add(c.left).Format(time.RFC3339)}
+		if c.lifetime != 0 { // else an earlier version reports it
+			s.Begins = now.Add(c.left - c.lifetime).Format(time.RFC3339)
+		}
+		if got := secure.ExpiresSoon(s, now); got != c.want {
+			t.Errorf("%v left of %v: got %v", c.left, c.lifetime, got)
+		}
+	}
+}

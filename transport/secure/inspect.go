@@ -91,6 +91,7 @@ func describe(s *core.CertificateStatus, list []*x509.Certificate, now time.Time
 			s.Error = "is not valid before " + c.NotBefore.UTC().Format(time.RFC3339)
 		}
 	}
+	s.Begins = first.NotBefore.UTC().Format(time.RFC3339)
 	s.Ends = first.NotAfter.UTC().Format(time.RFC3339)
 	if now.After(first.NotAfter) {
 		s.Error = "expired at " + s.Ends

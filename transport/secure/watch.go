@@ -10,11 +10,19 @@ import (
 )
 
 const (
-	// ExpiryWarning is the remaining validity of a certificate that causes a warning.
+	// ExpiryWarning is the longest remaining validity of a certificate that causes a warning.
 	ExpiryWarning = 30 * 24 * time.Hour
 	// watchInterval is the time between two warnings.
 	watchInterval = 24 * time.Hour
 )
+
+// ExpiresSoon reports whether a certificate is in the last quarter of its lifetime, and expires
+// within ExpiryWarning. Tools that renew certificates usually do so when a third is left.
+func ExpiresSoon(c core.CertificateStatus, now time.Time) bool {
+	ends, err := time.Parse(time.RFC3339, c.Ends)
+	begins, _ := time.Parse(time.RFC3339, c.Begins) // unknown: long ago
+	return err == nil && ends.Sub(now) < min(ends.Sub(begins)/4, ExpiryWarning)
+}
 
 // Watch warns of certificates that are invalid or expire soon: at once, daily, and for each signal,
 // after which it logs the valid ones as well. read reads the files. Watch returns when ctx ends.
@@ -29,12 +37,11 @@ func Watch(
 		seen := map[core.CertificateStatus]bool{}
 		for _, c := range read(now) {
 			c.Clients = false // peers and clients may share a file
-			ends, _ := time.Parse(time.RFC3339, c.Ends)
 			switch {
 			case seen[c]:
 			case c.Error != "":
 				log.Warn("certificate is not valid", "file", c.File, "err", c.Error)
-			case ends.Sub(now) < ExpiryWarning:
+			case ExpiresSoon(c, now):
 				log.Warn("certificate expires within 30 days", "file", c.File, "expires", c.Ends)
 			default:
 				log.Log(ctx, level, "certificate was read", "file", c.File, "expires", c.Ends)

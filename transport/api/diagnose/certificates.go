@@ -17,7 +17,7 @@ var (
 	})
 	causeCertificateEnds = declareCause(cause{
 		name: "certificate_ends", severity: Warning, page: "docs/operate/tls.md",
-		meaning: "A certificate expires within 30 days.",
+		meaning: "A certificate is in the last quarter of its lifetime, and expires within 30 days.",
 	})
 )
 
@@ -65,7 +65,6 @@ func (v *View) ownCertificates() (list []Finding) {
 					continue // peers and clients share the file
 				}
 			}
-			ends, err := time.Parse(time.RFC3339, c.Ends)
 			f := &soon
 			switch {
 			case c.Error != "":
@@ -74,7 +73,7 @@ func (v *View) ownCertificates() (list []Finding) {
 				if !c.Clients && newAdviser(v, f).adviseOnAuthority(r, c) {
 					continue
 				}
-			case err == nil && ends.Sub(now) < secure.ExpiryWarning:
+			case secure.ExpiresSoon(c, now):
 				f.saw("%s expires at %s", c.File, c.Ends)
 			default:
 				continue

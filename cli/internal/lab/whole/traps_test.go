@@ -52,17 +52,23 @@ func TestWhyWarnsOfWhatEndUsersMayDo(t *testing.T) {
 	})
 }
 
-func TestWhyWarnsOfALastingTokenThatEnds(t *testing.T) {
+func TestWhyWarnsOfATokenInTheLastQuarterOfItsLifetime(t *testing.T) {
 	withFleet(t, 1, nil, func(_ *testing.T, f *fleet) {
 		y := guarded(f)
 		y.says("root", "1", "user add job --role read --no-password", "OK")
 		y.says("root", "1", "cluster why", "nothing is wrong")
-		y.says("root", "1", "token create job --expires 48h", "")
-		y.says("root", "1", "cluster why", "nothing is wrong") // it was made short
-		y.says("root", "1", "token create job --expires 336h0m10s", "")
+		y.says("root", "1", "token create job --expires 80s", "")
+		y.Pass(50 * time.Second)
+		y.Host(1).Kill()
+		y.Host(1).Start()
+		y.Pass(3 * time.Second)
 		y.says("root", "1", "cluster why", "nothing is wrong")
-		y.Pass(75 * time.Second)
-		y.says("root", "1", "cluster why", "warning token_ends")
+		y.Pass(10 * time.Second)
+		y.says("root", "1", "cluster why", "warning token_ends: a token expires soon")
+		y.Pass(20 * time.Second)
+		y.says("root", "1", "cluster why", "warning token_ends: a token has expired")
+		y.says("root", "1", "token create job --expires 168h", "")
+		y.says("root", "1", "cluster why", "nothing is wrong")
 		y.says("root", "1", "token create job", "")
 		y.says("root", "1", "cluster why", "nothing is wrong")
 	})

@@ -181,7 +181,7 @@ func (g *Guard) Status() core.NodeStatus {
 	s := g.config.Service.Status()
 	p := g.policy()
 	s.Access, s.HasMachineGrants = p.Enabled, p.HasMachineGrants()
-	s.EndingTokens = g.tokens.ending(p, time.Now())
+	s.EndingTokens = g.tokens.ending(g.config.State(), time.Now())
 	s.Issuers = withRights(s.Issuers, p)
 	return s
 }
