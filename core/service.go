@@ -145,11 +145,14 @@ type NodeStatus struct {
 	// HasMachineGrants is set if access control is on, and a user has a role for only some machines.
 	HasMachineGrants bool `json:"machine_grants,omitempty"`
 
-	// EndingTokens has the tokens that expire soon and have no successor.
+	// EndingTokens has the tokens without a successor that expire soon, or have just expired.
 	EndingTokens EndingTokens `json:"ending_tokens,omitzero"`
 	// ClaimedBy has the nodes of another history that count this node as a member, while it is the
 	// only member of its own cluster.
 	ClaimedBy []NodeID `json:"claimed_by,omitempty"`
+
+	// Logged has the lines of the node's log that may say why it does not serve.
+	Logged []LoggedProblem `json:"logged,omitempty"`
 
 	// Unreached says why the status of a gateway has no groups, unless the gateway is stopping; or
 	// why a node waits to start.

@@ -24,6 +24,8 @@ type Audit struct {
 	Before    string        `json:"before"`
 	After     string        `json:"after"`
 
+	Confirm string `json:"confirm,omitempty"` // the code of the plan, if it was made with --all
+
 	core.History // the history that begins with this entry
 }
 

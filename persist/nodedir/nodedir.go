@@ -8,6 +8,7 @@
 //	replicas.json     its replicas of machines other than the default, if it has ever had any
 //	digests.json      the digests that the replay of its next start is compared with
 //	recovered.json    the audit of the last recovery without a quorum
+//	recovering.json   the plan of a recovery of all nodes, while it is carried out
 //
 // Each JSON file has a checksum in the format of persist/internal/jsonsum.
 //

@@ -139,7 +139,7 @@ func (s *Server) open(a API, on *port.Port, service core.Service) error {
 	s.opened = append(s.opened, server)
 	s.running.Go(func() { // ends with Close
 		if err := server.Serve(listener, service); err != nil {
-			s.config.Env.Log.Error("API has stopped", "api", a.Name, "err", err)
+			s.config.Env.Log.Error("API has stopped", "part", a.Name+" API", "err", err)
 		}
 	})
 	return nil

@@ -20,6 +20,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/problems"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/scrub"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
@@ -117,6 +118,8 @@ type Config struct {
 	DialAPI func(ctx context.Context, address string) (net.Conn, error)
 
 	listen []core.Addr // where each of Transports listens; from Listen
+
+	problems *problems.List // of Log, while the node runs
 }
 
 // Limits of a Config.

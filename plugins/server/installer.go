@@ -51,7 +51,7 @@ func install(
 	var running sync.WaitGroup
 	running.Go(func() { // ended by cancel, or by a script
 		if err := i.run(ctx); err != nil {
-			i.log.Error("script cannot be installed", "err", err)
+			i.log.Error("script cannot be installed", "part", "script", "err", err)
 		}
 	})
 	return func() {
@@ -86,7 +86,8 @@ func (i *installer) run(ctx context.Context) error {
 		select {
 		case r := <-answer:
 			if f := r.Result.Failure; f != nil && f.Code != scripting.Installed {
-				i.log.Error("the local script was refused; it will not be retried", "err", f)
+				i.log.Error("the local script was refused; it will not be retried", "part", "script",
+					"err", f)
 				continue // another node may install its script
 			}
 			waiting = false
@@ -112,7 +113,7 @@ func (i *installer) mayInstall(ctx context.Context, command []byte) bool {
 	}
 	if err.Error() != i.lacking && ctx.Err() == nil {
 		i.lacking = err.Error()
-		i.log.Warn("the local script is not installed yet", "err", err)
+		i.log.Error("the local script is not installed yet", "part", "script", "err", err)
 	}
 	select {
 	case <-time.After(librariesPause):
@@ -133,8 +134,9 @@ func (i *installer) due() (due bool, language uint32) {
 func (i *installer) logScript() {
 	runs, _ := i.machine.Running()
 	local := i.machine.Local()
+	i.log.Info("script is ready", "script", runs.String(), "index", uint64(runs.Index),
+		"part", "script")
 	if !i.chosen || i.machine.IsLocal(runs.Hash) {
-		i.log.Info("script is ready", "script", runs.String(), "index", uint64(runs.Index))
 		return
 	}
 	i.log.Warn("the local script differs from the one in the log, which runs; "+

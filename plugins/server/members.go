@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -31,11 +32,33 @@ func checkMembers(c Config, store core.Store, hadPeers bool) error {
 	if held.Equal(named) {
 		return nil
 	}
-	if changed, err := membersChanged(store, state); err != nil || changed {
+	if changed, err := membersChanged(store, state); err != nil {
 		return err
+	} else if changed {
+		return warnIfMoved(c, store, state)
 	}
 	return mismatch("Peers", "%s: the data belong to a cluster of %s; the flags name %s. Omit %s "+
-		"to use the stored membership", c.Dir, listed(held), listed(named), Field("Peers"))
+		"to use the stored membership. If the hosts have new addresses, or this is a copy, stop all "+
+		"nodes, and run: tidelock recover --all DIR… --addresses %s --plan", c.Dir, listed(held),
+		listed(named), Field("Peers"), strings.ReplaceAll(listed(named), " ", ""))
+}
+
+// warnIfMoved warns if the configuration has no address in common with the members, which count.
+func warnIfMoved(c Config, store core.Store, state core.State) error {
+	held, err := nodedir.NewestMembers(store, state)
+	if err != nil {
+		return err
+	}
+	named := c.Members()
+	if !slices.ContainsFunc(named.Members, func(m core.Member) bool {
+		was, _ := held.Find(m.ID)
+		return was.Addr == m.Addr
+	}) {
+		c.Log.Warn("the node uses the addresses in its log, not those of its flags. If the hosts have "+
+			"new addresses, or this is a copy, stop all nodes, and run tidelock recover --all",
+			"log", listed(held), "flags", listed(named))
+	}
+	return nil
 }
 
 // checkJoined returns an error if the data belong to a cluster other than the one to join: none of

@@ -57,6 +57,7 @@ type parts struct {
 	keeper    *space.Keeper
 	scrubber  *scrub.Scrubber
 	claims    peers.Claims
+	standing  peers.Standing
 
 	// Set before the node starts.
 	node     *node.Node

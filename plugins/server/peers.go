@@ -33,6 +33,8 @@ func (p *parts) openTransport(inbox core.Inbox) (core.Transport, error) {
 func (p *parts) verifier() core.PeerVerifier {
 	c := peers.VerifierConfig{
 		Records: p.records, Dir: p.config.Dir, Machine: p.config.Machine.Name, Addr: p.cluster.Addr,
+		Group: func() core.GroupStatus { return p.cluster.Group(core.DefaultGroup) },
+		Log:   p.config.Log, Standing: &p.standing,
 		End: func(reason error) { p.end(asConfigError(reason)) },
 		Claimed: func(by core.NodeID) {
 			if len(p.cluster.Group(core.DefaultGroup).Members) == 1 {
@@ -51,6 +53,7 @@ func (p *parts) verifier() core.PeerVerifier {
 func (p *parts) newWitness() *peers.Witness {
 	return peers.NewWitness(peers.WitnessConfig{
 		Records: p.records, Cluster: p.cluster, Dir: p.config.Dir, Log: p.config.Log, End: p.end,
+		Standing: &p.standing,
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/problems"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 )
 
@@ -25,7 +26,8 @@ func run(ctx context.Context, c Config, started func(core.Service, string)) erro
 	if err != nil {
 		return err
 	}
-	c.Log = c.Log.With("node", uint64(c.ID))
+	c.problems = new(problems.List)
+	c.Log = c.problems.Watch(c.Log).With("node", uint64(c.ID))
 	logMemory(c.Log)
 	if err := checkPlugins(c); err != nil {
 		return err
@@ -54,6 +56,11 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Servic
 		return err
 	}
 	defer lock.Close()
+	if err := nodedir.CheckNotPending(fsys, c.Dir); errors.Is(err, nodedir.ErrPending) {
+		return mismatch("Dir", "%w", err)
+	} else if err != nil {
+		return err
+	}
 	w.watchStart()
 	defer w.loading.stop()
 	if err := records.RemoveLeftovers(fsys, c.Dir); err != nil {

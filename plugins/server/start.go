@@ -140,7 +140,10 @@ func (f closeFunc) Close() error { return f() }
 // prepare checks the data directory, and begins an incarnation. Afterwards the records must be
 // released.
 func (p *parts) prepare() error {
-	err := errors.Join(checkMembers(p.config, p.store, p.records.HasHeardPeers()), logAudit(p.config))
+	err := logAudit(p.config)
+	if p.records.Recovery.Confirm == "" { // else the members have changed, even in an empty log
+		err = errors.Join(checkMembers(p.config, p.store, p.records.HasHeardPeers()), err)
+	}
 	if err == nil {
 		err = checkMachine(p.config, p.records.Identity().Machine, p.store, p.snapshots)
 	}
@@ -220,6 +223,10 @@ func logAudit(c Config) error {
 	}
 	if err != nil || audit == nil {
 		return err
+	}
+	if a, _ := nodedir.DecodeAudit(audit); a.Confirm != "" {
+		c.Log.Info("this cluster was made of directories that were copied or moved", "at", a.Time)
+		return nil
 	}
 	c.Log.Warn("this node was recovered after a majority was lost",
 		"audit", strings.TrimSpace(string(audit)))

@@ -42,7 +42,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 	if a := &p.records.Recovery; a.History.ID == 0 || a.History.ID == p.records.History().ID {
 		s.GivenUp = slices.Clone(a.Lost) // only the host of the newest log knows the new history
 	}
-	s.ClaimedBy = p.claims.Recent()
+	s.ClaimedBy, s.Logged = p.claims.Recent(), c.problems.Status()
 	s.Files, s.Unconfirmed = filesStatus(p), unconfirmed(p)
 	s.Backup = p.backupStatus(r.ID())
 	p.addRoutes(&s)

@@ -18,7 +18,10 @@ func (p *parts) watch(ctx context.Context) {
 	ticker := time.NewTicker(watchPeriod)
 	defer ticker.Stop()
 	var last string // that was logged
-	for round := 0; ; round++ {
+	for round, began := 0, time.Now(); ; round++ {
+		if time.Since(began) >= p.config.peerWait() && p.witness.IsAccepted() {
+			p.standing.Observe(p.cluster.Group(core.DefaultGroup))
+		}
 		err := p.checkPresent(ctx)
 		if err == nil && p.cluster.IsRemoved() {
 			err = p.records.RecordRemoval()

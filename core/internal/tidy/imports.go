@@ -132,6 +132,7 @@ var arrows = []arrow{
 	part("requests", "", "core!", "persist/backup"),
 	part("seeds", "answer", "core", "persist"),
 	part("answer", "", "core!"),
+	part("problems", "", "core!"),
 	part("space", "", "core", "persist/vfs"),
 	part("scrub", "", "core!", "persist/vfs"),
 	part("background", ""),

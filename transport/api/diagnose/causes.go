@@ -25,6 +25,12 @@ type cause struct {
 	sparesReplicas bool
 	// explainsUnready means that a Warning says why its nodes are not ready, as each Error does.
 	explainsUnready bool
+	// isSymptom means that a finding may not name its reason. It gets the errors that its nodes have
+	// logged as evidence.
+	isSymptom bool
+	// fitsCopies means that a cluster without a leader has the cause if all its directories were
+	// copied or moved.
+	fitsCopies bool
 }
 
 // errorOrWarning is the severity of a cause whose findings may have either. Its meaning says when.

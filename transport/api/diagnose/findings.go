@@ -46,6 +46,8 @@ func (v *View) Findings() []Finding {
 	slices.SortStableFunc(findings, func(a, b Finding) int {
 		return strings.Compare(a.Severity, b.Severity)
 	})
+	v.quoteLogs(findings)
+	v.adviseOnCopies(findings)
 	adviseOnce(findings)
 	return findings
 }

@@ -187,7 +187,8 @@ func (v *View) machine(name string) *machine {
 
 var causeMachineNoLeader = declareCause(cause{
 	name: "machine_no_leader", severity: Error,
-	scope: ofMachine, isTransient: true,
+	isSymptom: true,
+	scope:     ofMachine, isTransient: true,
 	meaning: "A majority of a named machine answers, but has no leader.",
 })
 
@@ -247,7 +248,8 @@ func explanation(own []Finding, id core.NodeID) (best *Finding) {
 
 var causeReplicaFails = declareCause(cause{
 	name: "replica_fails", severity: Error, page: "docs/operate/recover.md#damaged-files",
-	scope: ofMachine, isTransient: true,
+	isSymptom: true,
+	scope:     ofMachine, isTransient: true,
 	meaning: "A replica is missing, inactive or damaged.",
 })
 
@@ -283,7 +285,7 @@ func (v *View) weakened(own []Finding) (list []Finding) {
 					f.advise(addNode().saying("no node is left for its replica; add one, and start it as " +
 						"this prints"))
 				}
-				f.advise(describe(name), askAgain("later; the log of the node has its replicas' errors"))
+				f.advise(describe(name), askAgain("later"))
 				switch {
 				case !v.isMember(id) || v.room() <= len(v.machine(name).group.Replicas):
 					f.adviseIf(persists(), do(actSeeOthers, "see the other findings: a machine replaces a "+

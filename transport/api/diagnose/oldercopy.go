@@ -159,3 +159,18 @@ func saveOlderCopy(id core.NodeID) Step {
 		at(id).saying("stop the node and keep a copy of DIR; the newest copy lacks the writes that it " +
 		"has acknowledged on this older one, so save each such named machine first, if there is any")
 }
+
+// adviseOnCopies adds the remedy for a cluster whose directories were all copied or moved, to the
+// first finding that this may explain. Only the operator can know whether they were.
+func (v *View) adviseOnCopies(findings []Finding) {
+	at := slices.IndexFunc(findings, func(f Finding) bool { return f.cause().fitsCopies })
+	isEmpty := func(r *Replica) bool { return r.Group.LastIndex == 0 }
+	if at < 0 || v.Leader != nil || v.RemoteLeader != nil ||
+		slices.ContainsFunc(v.answered(), isEmpty) ||
+		findings[at].Cause == causeNotCounted.name && len(v.silent()) > 0 {
+		return
+	}
+	findings[at].adviseIf(when(ifAllCopied, nil, "the hosts have new addresses, or all nodes run on "+
+		"copies of their directories"),
+		run("tidelock recover --all DIRS --plan").as(actPlan).saying("stop all nodes, and run"))
+}

@@ -140,6 +140,7 @@ func (a adviser) adviseOnHistory(id core.NodeID) {
 var (
 	causeSetBack = declareCause(cause{
 		name: "set_back", severity: Error,
+		isSymptom: true, fitsCopies: true,
 		page:    "docs/operate/recover.md#an-older-copy-of-its-directory",
 		meaning: "A node's data directory is an older copy.",
 	})

@@ -68,8 +68,9 @@ func (v *View) addIfStuck(f *merged, g *directory.Group, what string, needs []co
 
 var causeMoveStuck = declareCause(cause{
 	name: "move_stuck", severity: Warning, page: "docs/operate/machines.md",
-	scope:   ofMachine,
-	meaning: "The move of a replica does not end.",
+	isSymptom: true,
+	scope:     ofMachine,
+	meaning:   "The move of a replica does not end.",
 })
 
 // stuckMoves detects moves that do not end, or cannot begin.
@@ -115,8 +116,9 @@ func fixTheseNodes() Step {
 
 var causeCreateStuck = declareCause(cause{
 	name: "create_stuck", severity: Warning, page: "docs/operate/machines.md",
-	scope:   ofMachine,
-	meaning: "The creation of a machine does not end.",
+	isSymptom: true,
+	scope:     ofMachine,
+	meaning:   "The creation of a machine does not end.",
 })
 
 // stuckCreations detects machines that do not become ready.
@@ -138,8 +140,9 @@ func stuckCreations(v *View) []Finding {
 
 var causeDropStuck = declareCause(cause{
 	name: "drop_stuck", severity: Warning, page: "docs/operate/machines.md",
-	scope:   ofMachine,
-	meaning: "The drop of a machine does not end.",
+	isSymptom: true,
+	scope:     ofMachine,
+	meaning:   "The drop of a machine does not end.",
 })
 
 // stuckDrops detects replicas of dropped machines that are not deleted.

@@ -144,8 +144,9 @@ func nobodyAnswers(v *View) []Finding {
 
 var causeNoQuorum = declareCause(cause{
 	name: "no_quorum", severity: Error, page: "docs/operate/recover.md#a-majority-is-lost",
-	scope:   ofMachine,
-	meaning: "No majority answers.",
+	fitsCopies: true,
+	scope:      ofMachine,
+	meaning:    "No majority answers.",
 })
 
 func noQuorum(v *View) []Finding {
@@ -230,6 +231,7 @@ func (v *View) describeAbsence(r *Replica) string {
 
 var causeNoLeader = declareCause(cause{
 	name: "no_leader", severity: Error,
+	isSymptom: true, fitsCopies: true,
 	sparesReplicas: true,
 	meaning:        "A majority answers, but has no leader.",
 })

@@ -33,8 +33,8 @@ func awaitStart(f *Finding, _ core.NodeID) { f.adviseToAskAgain("in a few second
 
 func awaitScript(f *Finding, id core.NodeID) {
 	f.advise(askAgain("in a few seconds"))
-	f.adviseIf(persists(), do(actFixHost, "look into the log of node %d, and of the leader, for why "+
-		"the script is not installed", id).at(id))
+	f.adviseIf(persists(), do(actFixHost, "check the load of the leader, which installs the script, "+
+		"and its network path to node %d", id).at(id))
 }
 
 func awaitEntries(f *Finding, id core.NodeID) {
@@ -79,6 +79,7 @@ func explainsUnready(findings []Finding, id core.NodeID, machine string) bool {
 
 var causeNotReady = declareCause(cause{
 	name: "not_ready", severity: Warning,
+	isSymptom:       true,
 	explainsUnready: true,
 	meaning:         "`/readyz` fails for no other known cause.",
 })
@@ -103,7 +104,8 @@ func (v *View) notReady(others []Finding) (list []Finding) {
 
 var causeReplicaNotReady = declareCause(cause{
 	name: "replica_not_ready", severity: Warning,
-	scope: ofMachine, isTransient: true,
+	isSymptom: true,
+	scope:     ofMachine, isTransient: true,
 	meaning: "A replica of a named machine does not serve, for no other known cause.",
 })
 

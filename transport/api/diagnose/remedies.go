@@ -96,6 +96,7 @@ const (
 	ifDirGone   = "dir_gone"   // the node has no data directory any more, not even a damaged one
 	ifFirstDisk = "first_disk" // the node has never had another data directory
 	ifHostsGone = "hosts_gone" // the nodes will never run again
+	ifAllCopied = "all_copied" // all data directories are copies, or the hosts have new addresses
 	ifChosen    = "chosen"     // a decision that the text describes
 )
 

@@ -13,7 +13,7 @@ var nodeRules = []rule{
 	wrongCertificate,
 	unresolvedName, wrongPort, partitioned, each((*View).answered, starting),
 	notCounted, noLeader, wrongCluster, refusedLinks,
-	claimedNodes, endingTokens,
+	claimedNodes, notServing, endingTokens,
 	each((*View).answered, badDisks), each((*View).silent, down), each((*View).silent, apiUnreachable),
 	each((*View).answered, damagedFiles), each((*View).answered, repairedFiles),
 	each((*View).answered, droppedWrite),

@@ -99,7 +99,8 @@ func outdated(v *View, r *Replica) *Finding {
 
 var causeLagging = declareCause(cause{
 	name: "lagging", severity: Error,
-	scope: ofMachine, mergeKey: byNodes, sparesReplicas: true,
+	isSymptom: true,
+	scope:     ofMachine, mergeKey: byNodes, sparesReplicas: true,
 	meaning: "A node is far behind the leader.",
 })
 
@@ -148,6 +149,7 @@ func laggingVoter(v *View, r *Replica) *Finding {
 
 var causeNotPromoted = declareCause(cause{
 	name: "not_promoted", severity: Warning, page: "docs/operate/nodes.md",
+	isSymptom:       true,
 	explainsUnready: true,
 	meaning:         "A new node has not caught up.",
 })
@@ -173,7 +175,8 @@ func notPromoted(v *View, r *Replica) *Finding {
 
 var causeChangePending = declareCause(cause{
 	name: "change_pending", severity: Warning, page: "docs/operate/nodes.md",
-	meaning: "A membership change is unfinished.",
+	isSymptom: true,
+	meaning:   "A membership change is unfinished.",
 })
 
 // changePending detects a joint membership. The affected nodes are in one of the two voter sets.

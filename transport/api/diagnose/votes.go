@@ -33,6 +33,7 @@ func (v *View) votersOnOtherDisks(h VoterSet) VoterSet {
 
 var causeNotCounted = declareCause(cause{
 	name: "not_counted", severity: errorOrWarning, page: "docs/operate/recover.md#a-node-is-lost",
+	isSymptom: true, fitsCopies: true,
 	sparesReplicas: true, explainsUnready: true,
 	meaning: "Too many voters have new disks. It is a warning while one catches up.",
 })

@@ -75,6 +75,10 @@ func (n *named) look() (inner *Server, absence context.Context, reply string) {
 	if err == nil && view != n.view && !isClosed(view.Dropped()) {
 		n.open(view)
 	}
+	if n.view != nil && n.isLogged {
+		s.log.Info("the Redis API has its machine", "machine", s.config.Machine, "part", machinePart)
+		n.isLogged = false
+	}
 	if n.view != nil {
 		return n.inner, nil, ""
 	}
@@ -83,11 +87,15 @@ func (n *named) look() (inner *Server, absence context.Context, reply string) {
 		reply = noMachineReply
 	}
 	if reply == noMachineReply && !n.isLogged {
-		s.log.Warn("the Redis API waits for its machine", "machine", s.config.Machine, "err", err)
+		s.log.Warn("the Redis API waits for its machine", "machine", s.config.Machine, "err", err,
+			"part", machinePart)
 		n.isLogged = true
 	}
 	return nil, n.absence, reply
 }
+
+// machinePart marks the lines of the log that tell cluster why whether the API has its machine.
+const machinePart = "Redis machine"
 
 // open starts the server of a view. The caller holds mu, and runs in Server.running.
 func (n *named) open(view core.MachineService) {
@@ -98,7 +106,7 @@ func (n *named) open(view core.MachineService) {
 	})
 	inner.quota = s.quota
 	inner.use(view)
-	n.view, n.inner, n.isLogged = view, inner, false
+	n.view, n.inner = view, inner
 	n.appear()
 	s.running.Go(func() { // ends with the view, and with Drain
 		ctx := s.ctx

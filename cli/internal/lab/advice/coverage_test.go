@@ -29,6 +29,7 @@ var notAdvised = map[string]string{
 	"TestForkedSeeds cures it":                                  "other_entries quarantined",
 	"it needs faulty memory, or a fork while a replica is down": "diverged",
 	"it needs another program, as in changed-library":           "replay_differs digest_changed",
+	"it needs a program that lacks a library":                   "not_serving",
 	"a replay takes little virtual time":                        "replaying",
 	"it needs two processes on copies of one directory":         "runs_twice",
 	"only the loads that fill a machine use up the memory":      "memory_low no_memory",

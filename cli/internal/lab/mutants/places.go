@@ -92,7 +92,7 @@ var records = []Mutant{
 		Test: "TestPeersAreVerified", Package: "plugins/server/internal/peers",
 	}, {
 		Name: "a node continues with an old copy of its data",
-		File: "plugins/server/internal/peers/verify.go",
+		File: "plugins/server/internal/peers/accusation.go",
 		Old:  "v.Records.Knows(is.HeardRun) {",
 		New:  "is.HeardRun > 0 {",
 		Test: "TestPeersAreVerified", Package: "plugins/server/internal/peers",

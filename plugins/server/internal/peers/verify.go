@@ -3,10 +3,10 @@ package peers
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
@@ -19,6 +19,11 @@ type VerifierConfig struct {
 	Machine string                      // the name of the plugin
 	Join    []core.NodeID               // the nodes of the cluster to join
 	Addr    func(core.NodeID) core.Addr // the address of a node; empty: unknown
+	Group   func() core.GroupStatus     // the status of core.DefaultGroup
+	Log     *slog.Logger
+
+	Standing *Standing // shared with the Witness
+
 	// End stops the node. The reason is a *JoinError, or matches core.ErrCorrupt.
 	End func(reason error)
 	// Claimed reports a node of another history that has dialled this one, whose history continues
@@ -60,24 +65,38 @@ func (v *verifier) VerifyPeer(
 	if is.Machine != 0 && is.Machine != own.Machine {
 		return v.otherMachine(peer, is)
 	}
-	if err := v.forgotten(peer, own, is); err != nil {
+	if err := v.forgotten(peer, own, is, ask); err != nil {
 		return err
 	}
 	if err := v.setBack(peer, is); err != nil {
 		return err
 	}
-	switch now, known := incarnationOf(is), v.Records.Heard()[peer]; {
-	case now.Disk == known.Disk && now.Run == known.Run, is.Disk == 0:
+	now, known := incarnationOf(is), v.Records.Heard()[peer]
+	if now.Disk == known.Disk && now.Run == known.Run || is.Disk == 0 {
 		return nil
-	case ask != nil:
-		there, err := ask(v.Addr(peer))
-		if err == nil && there.Disk != 0 && incarnationOf(there) != now {
-			return fmt.Errorf("%w: disk %v, incarnation %d answers at the address of node %d, but disk "+
-				"%v, incarnation %d has connected",
-				core.ErrRunsTwice, there.Disk, there.Run, peer, is.Disk, is.Run)
-		}
 	}
-	return v.Records.Hear(peer, incarnationOf(is))
+	if _, err := v.locate(peer, is, ask); err != nil {
+		return err
+	}
+	return v.Records.Hear(peer, now)
+}
+
+// askFunc returns the identity of the node that answers at an address.
+type askFunc = func(core.Addr) (core.PeerIdentity, error)
+
+// locate reports whether a peer is the process that answers at its address. ask is nil if this node
+// has dialled it there. Errors: core.ErrRunsTwice if another process answers.
+func (v *verifier) locate(peer core.NodeID, is core.PeerIdentity, ask askFunc) (bool, error) {
+	if ask == nil {
+		return true, nil
+	}
+	there, err := ask(v.Addr(peer))
+	if now := incarnationOf(is); err == nil && there.Disk != 0 && incarnationOf(there) != now {
+		return false, fmt.Errorf("%w: disk %v, incarnation %d answers at the address of node %d, but "+
+			"disk %v, incarnation %d has connected",
+			core.ErrRunsTwice, there.Disk, there.Run, peer, is.Disk, is.Run)
+	}
+	return err == nil && there.Disk != 0, nil
 }
 
 // incarnationOf returns the incarnation that a peer reports for itself.
@@ -90,12 +109,10 @@ func incarnationOf(is core.PeerIdentity) nodedir.PeerRun {
 func (v *verifier) setBack(peer core.NodeID, is core.PeerIdentity) error {
 	known := v.Records.Heard()[peer]
 	switch {
-	case is.Disk == 0 || is.Disk != known.Disk:
+	case !v.isOlder(peer, is):
 		return nil
 	case known.Older.LostEntries:
 		return fmt.Errorf("%w: %v", core.ErrSetBack, known.Older)
-	case is.Run == known.Run || is.Before >= known.Newest():
-		return nil
 	}
 	var failed error
 	if !hasLostRuns(is) {
@@ -108,36 +125,22 @@ func (v *verifier) setBack(peer core.NodeID, is core.PeerIdentity) error {
 		failed)
 }
 
+// isOlder reports whether the directory of a peer is older than this node knows it.
+func (v *verifier) isOlder(peer core.NodeID, is core.PeerIdentity) bool {
+	switch known := v.Records.Heard()[peer]; {
+	case is.Disk == 0 || is.Disk != known.Disk:
+		return false
+	case known.Older.LostEntries:
+		return true
+	case is.Run == known.Run || is.Before >= known.Newest():
+		return false
+	}
+	return true
+}
+
 // hasLostRuns reports whether a node that was heard before has started without its record of
 // incarnations. Records.Revoke then leaves the number 1.
 func hasLostRuns(is core.PeerIdentity) bool { return is.Before <= 1 }
-
-// forgotten stops this node if a peer has accepted a later incarnation of it than the directory
-// records: the directory was replaced by an older copy, or a newer copy is in use elsewhere.
-func (v *verifier) forgotten(peer core.NodeID, own, is core.PeerIdentity) error {
-	if is.HeardDisk != own.Disk || v.Records.Knows(is.HeardRun) {
-		return nil
-	}
-	here := fmt.Sprintf("the newest here before this start is %d", own.Before)
-	if own.Before == 0 {
-		here = "none is known here"
-	}
-	err := nodedir.Corrupt(fmt.Errorf("%s was set back to an older copy, or a newer copy is in "+
-		"use: node %d has seen its incarnation %d, and %s. %s. Bring the newest copy back; if it is "+
-		"lost and other nodes have the data: tidelock rejoin %s",
-		v.Dir, peer, is.HeardRun, here, records.LossOfPutBack(v.Dir), quote.Path(v.Dir)))
-	evidence := core.OlderCopy{Node: v.Records.Identity().Node, Disk: own.Disk, Witness: peer}
-	// A copy that was started before may have been accepted, and has then replaced the newest one.
-	if is.HeardRun == records.LostRun || is.HeardRun < own.Before {
-		evidence.LostEntries = true
-		err = records.SetBack(v.Dir, evidence)
-	} else if hasLostRuns(own) {
-		evidence = core.OlderCopy{}
-	}
-	err = revoke(v.Records, evidence, err)
-	v.End(err)
-	return fmt.Errorf("%w: %w", core.ErrSetBack, err) // so that the peer records the evidence too
-}
 
 // stranger stops this node if a peer with another history belongs to the cluster to join. A peer
 // that the recovery or restore of this node's history has left out does not.
@@ -190,13 +193,16 @@ func (v *verifier) Refused(by core.NodeID, is core.PeerIdentity, reason error) {
 	case errors.Is(reason, core.ErrOtherMachine):
 		_ = v.otherMachine(by, is) // the transport reports the refusal
 	case errors.Is(reason, core.ErrRunsTwice):
+		if v.Standing.hasServed.Load() && isServing(v.Group()) {
+			return // a majority reaches this process, so the peer has met a copy
+		}
 		v.End(nodedir.Corrupt(fmt.Errorf("another process runs as this node: node %d reaches it at the "+
 			"node's address. Stop one of them, and never use two copies of a data directory; this "+
-			"one is %s", by,
-			v.Dir)))
+			"one is %s. To make copies a cluster of their own: tidelock recover --all DIR… --copy NAME "+
+			"--plan", by, v.Dir)))
 	default:
-		_ = v.setBack(by, is)        // the peer may have refused because it is the older copy
-		_ = v.forgotten(by, own, is) // stops the node
+		_ = v.setBack(by, is)             // the peer may have refused because it is the older copy
+		_ = v.forgotten(by, own, is, nil) // may stop the node
 	}
 }
 

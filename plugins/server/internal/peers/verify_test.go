@@ -3,6 +3,7 @@ package peers
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"syscall"
 	"testing"
@@ -42,6 +43,8 @@ func verifierForTest(t *testing.T, fsys vfs.FS) (v *verifier, ended *error) {
 	ended = new(error)
 	return &verifier{VerifierConfig{
 		Records: r, Dir: "d", Machine: "ticks", Join: []core.NodeID{2},
+		Group: func() core.GroupStatus { return threeVoters(0) }, Standing: new(Standing),
+		Log: slog.New(slog.DiscardHandler),
 		End: func(reason error) {
 			*ended = reason
 			if errors.As(reason, new(*JoinError)) {
@@ -81,7 +84,7 @@ func TestPeersAreVerified(t *testing.T) {
 		{name: "knows the run before", is: id{Disk: 9, Run: 5, HeardDisk: 1, HeardRun: 2}},
 		{name: "knows another disk", is: id{Disk: 9, Run: 5, HeardDisk: 2, HeardRun: 9}},
 		{name: "knows a forgotten run", is: id{Disk: 9, Run: 5, HeardDisk: 1, HeardRun: 4},
-			want: core.ErrCorrupt, ended: core.ErrCorrupt},
+			there: id{Disk: 9, Run: 5}, want: core.ErrCorrupt, ended: core.ErrCorrupt},
 	} {
 		v, ended := verifierForTest(t, fsForTest(t))
 		if err := v.VerifyPeer(2, id{Disk: 9, Run: 5, Before: 4}, nil); err != nil {

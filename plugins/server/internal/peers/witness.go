@@ -40,6 +40,8 @@ type WitnessConfig struct {
 	Dir     string // the data directory
 	Log     *slog.Logger
 	End     func(reason error) // stops the node
+
+	Standing *Standing // shared with the verifier
 }
 
 // Witness detects copies of a data directory that were taken while its node ran, and keeps the
@@ -161,7 +163,7 @@ func revoke(r *records.Records, c core.OlderCopy, reason error) error {
 }
 
 // Inbox returns an inbox that takes the reports, drops the messages from and to a disk that has
-// lost entries, and passes all others to next.
+// lost entries and those to a node that is held, and passes all others to next.
 func (w *Witness) Inbox(next core.Inbox) core.Inbox { return witnessInbox{next, w} }
 
 type witnessInbox struct {
@@ -179,6 +181,7 @@ func (in witnessInbox) Deliver(msgs []core.Message) (taken int) {
 		m := &msgs[i]
 		if m.From != from {
 			from, isDropped = m.From, w.config.Records.Heard()[m.From].Older.LostEntries
+			isDropped = isDropped || w.config.Standing.isHeld()
 		}
 		// Reports always pass: two older copies may each have found the other.
 		if (m.Term != 0 || !w.hear(m)) && !isDropped && !w.isAccused.Load() {

@@ -23,8 +23,9 @@ const maxAsideNames = 64
 
 // The patterns of names in a data directory.
 const (
-	recordPattern = `(identity|incarnation|heard|replicas|recovered|digests)\.json|recovery-token`
-	asidePattern  = `.+\.before-(rejoin-\d+|[0-9a-f]{8})`
+	recordPattern = `(identity|incarnation|heard|replicas|recovered|recovering|digests)\.json|` +
+		`recovery-token|described`
+	asidePattern = `.+\.before-(rejoin-\d+|[0-9a-f]{8})`
 )
 
 var (

@@ -8,17 +8,21 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
+// IfAllAreCopies ends the error of a node on an older copy, where tidelock rejoin is no cure.
+const IfAllAreCopies = "If all nodes run on copies, stop them, and instead run: tidelock recover " +
+	"--all DIR… --plan"
+
 // SetBack returns the error of a node whose data directory is known to be an older copy. It matches
 // core.ErrCorrupt.
 func SetBack(dir string, c core.OlderCopy) error {
 	if c.LostEntries {
 		return nodedir.Corrupt(fmt.Errorf("%s was set back to an older copy: %v. %s. If there is a "+
-			"newer copy, put it back. Then, in either case: tidelock rejoin %s", dir, c,
-			LossOfPutBack(dir), quote.Path(dir)))
+			"newer copy, put it back. Then, in either case: tidelock rejoin %s. %s", dir, c,
+			LossOfPutBack(dir), quote.Path(dir), IfAllAreCopies))
 	}
 	return nodedir.Corrupt(fmt.Errorf("%s was set back to an older copy, or a newer copy is in "+
 		"use: %v. %s. Bring the newest copy back; if it is lost and other nodes have the data: "+
-		"tidelock rejoin %s", dir, c, LossOfPutBack(dir), quote.Path(dir)))
+		"tidelock rejoin %s. %s", dir, c, LossOfPutBack(dir), quote.Path(dir), IfAllAreCopies))
 }
 
 // LossOfPutBack says what is given up when a newer copy replaces dir, and how to save it.
