@@ -5,6 +5,32 @@ rule_files: [alerts.yml]
 tests:
   - interval: 1m
     input_series:
+      - series: tidelock_findings{job="tidelock",instance="a",cause="down",severity="error"}
+        values: 0x30 1x30 0x30
+      - series: tidelock_findings{job="tidelock",instance="b",cause="down",severity="error"}
+        values: 0x30 2x30 0x30
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname, cause) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockError",cause="down"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
+      - series: tidelock_findings{job="tidelock",instance="a",cause="token_ends",severity="warning"}
+        values: 0x30 1x30 0x30
+      - series: tidelock_findings{job="tidelock",instance="b",cause="token_ends",severity="warning"}
+        values: 0x30 2x30 0x30
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname, cause) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockWarning",cause="token_ends"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
       - series: up{job="tidelock"}
         values: 1x30 0x30 1x30
       - series: tidelock_has_leader{job="tidelock"}
@@ -31,17 +57,6 @@ tests:
 
   - interval: 1m
     input_series:
-      - series: tidelock_peer_up
-        values: 1x30 0x30 1x30
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockPeerUnreachable"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
       - series: tidelock_leader_changes_total
         values: 0x30 0+100x30 3000x30
     promql_expr_test:
@@ -49,41 +64,6 @@ tests:
       - eval_time: 60m
         expr: count by (alertname) (ALERTS{alertstate="firing"})
         exp_samples: [{ labels: '{alertname="TidelockFrequentElections"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_peer_lag_entries
-        values: 500x30 20000x30 500x30
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockFollowerLags"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_commit_index
-        values: 500x30 20000x30 500x30
-      - series: tidelock_applied_index
-        values: 100x92
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockApplyLags"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_quarantined
-        values: 0x30 1x30 0x30
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockQuarantined"}', value: 1 }]
       - { eval_time: 90m, expr: ALERTS }
 
   - interval: 1m
@@ -142,19 +122,6 @@ tests:
 
   - interval: 1m
     input_series:
-      - series: tidelock_disk_state{state="full"}
-        values: 0x30 1x30 0x30
-      - series: tidelock_disk_state{state="ok"}
-        values: 1x30 0x30 1x30
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockDiskUnusable"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
       - series: tidelock_write_stage_duration_seconds_bucket{stage="disk",le="0.1"}
         values: 0+100x30 3000x30 3000+100x30
       - series: tidelock_write_stage_duration_seconds_bucket{stage="disk",le="10"}
@@ -166,69 +133,6 @@ tests:
       - eval_time: 60m
         expr: count by (alertname) (ALERTS{alertstate="firing"})
         exp_samples: [{ labels: '{alertname="TidelockDiskSlow"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_disk_free_bytes
-        values: 20x30 5x30 20x30
-      - series: tidelock_disk_size_bytes
-        values: 100x92
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockDiskSpaceLow"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_machine_growth_refused{machine="shop"}
-        values: 0x30 1x30 0x30
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockGrowthRefused"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_memory_used_bytes
-        values: 45x30 55x30 45x30
-      - series: tidelock_memory_limit_bytes
-        values: 100x92
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockMemoryLow"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_memory_used_bytes
-        values: 10x30 30x30 10x30
-      - series: tidelock_memory_limit_bytes
-        values: 100x92
-      - series: tidelock_memory_soft_limit_bytes
-        values: 20x92
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockMemoryLow"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_snapshot_failing
-        values: 0x30 1x30 0x30
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockSnapshotsFail"}', value: 1 }]
       - { eval_time: 90m, expr: ALERTS }
 
   - interval: 1m
@@ -246,54 +150,6 @@ tests:
 
   - interval: 1m
     input_series:
-      - series: tidelock_function_crashing{instance="a",machine="shop",function="buy",kind="command"}
-        values: _x31 1x30 stale
-      - series: tidelock_function_crashing{instance="b",machine="shop",function="buy",kind="command"}
-        values: _x31 1x30 stale
-      - series: tidelock_function_refusals_total{machine="shop",function="buy",kind="command",code="sold_out"}
-        values: 0+1000x92
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockFunctionCrashes"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_certificate_expiry_timestamp_seconds
-        values: 1300000x30 1200000x30 1300000x30
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockCertificateExpires"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_certificate_valid
-        values: 1x30 0x30 1x30
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockCertificateInvalid"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_issuer_keys
-        values: 1x30 0x30 1x30
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockIssuerWithoutKeys"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
       - series: tidelock_backup_last_success_timestamp_seconds
         values: 0+60x30 1800x30 3720+60x30
       - series: tidelock_backup_interval_seconds
@@ -303,43 +159,6 @@ tests:
       - eval_time: 60m
         expr: count by (alertname) (ALERTS{alertstate="firing"})
         exp_samples: [{ labels: '{alertname="TidelockBackupOverdue"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_machine_has_leader{machine="a"}
-        values: 1x30 0x30 1x30
-      - series: tidelock_machine_has_leader{machine="b"}
-        values: 1x92
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockMachineNoLeader"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_machine_voters_down{machine="a"}
-        values: 0x30 1x30 0x30
-      - series: tidelock_machine_lag_entries{machine="b"}
-        values: 0x30 20000x30 0x30
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockMachinesWeakened"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_machine_failing{machine="a"}
-        values: 0x30 1x30 0x30
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockReplicasFail"}', value: 1 }]
       - { eval_time: 90m, expr: ALERTS }
 
   - interval: 1m
@@ -364,26 +183,4 @@ tests:
       - eval_time: 60m
         expr: count by (alertname) (ALERTS{alertstate="firing"})
         exp_samples: [{ labels: '{alertname="TidelockMachineBackupOverdue"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_moves_pending
-        values: 0x30 3x30 0x30
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockMovesStuck"}', value: 1 }]
-      - { eval_time: 90m, expr: ALERTS }
-
-  - interval: 1m
-    input_series:
-      - series: tidelock_unknown_replicas
-        values: 0x30 1x30 0x30
-    promql_expr_test:
-      - { eval_time: 30m, expr: ALERTS }
-      - eval_time: 60m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="TidelockUnknownReplicas"}', value: 1 }]
       - { eval_time: 90m, expr: ALERTS }

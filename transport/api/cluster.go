@@ -76,6 +76,15 @@ func (c Cluster) MachineNodes(ctx context.Context, name string) ([]byte, error) 
 	return answer, err
 }
 
+// CountFindings counts the findings of the operation why. The caller has checked the right to it.
+func (c Cluster) CountFindings(ctx context.Context) []diagnose.Count {
+	v, err := c.Surveyor.view(ctx, c.Service)
+	if v == nil {
+		return diagnose.Counts(nil, err)
+	}
+	return diagnose.Counts(c.withMachines(ctx, v).Findings(), nil)
+}
+
 // status answers with a document that is made from the status.
 func (c Cluster) status(
 	ctx context.Context, document func(core.NodeStatus) ([]byte, error),

@@ -58,7 +58,7 @@ func table() []route {
 		{"GET /keys", (*exchange).keyValue},
 		{"POST /txn", (*exchange).keyValue},
 
-		{"GET /metrics", report(metricsType, Monitor.Metrics)},
+		{"GET /metrics", (*exchange).metrics},
 		{"GET /v1/metrics/recent", report(jsonType, recentOf)},
 		{"GET /v1/debug/log", report(textType, Monitor.Log)},
 		{"GET /v1/debug/config", report(jsonType, Monitor.Settings)},

@@ -126,9 +126,6 @@ func TestPrometheus(t *testing.T) {
 	}
 	t.Logf("all %d queries of the dashboard give data", len(queries))
 	for _, name := range inRules {
-		if name == "tidelock_issuer_keys" { // this cluster has no issuer; see rules.Web.AskWhy
-			continue
-		}
 		Eventually(t, name, func() bool { return p.has(name + " or " + name + "_count") })
 	}
 	_, metrics, err := c.Node(1).ask(t.Context(), "GET", "/metrics", "", header)
@@ -140,10 +137,9 @@ func TestPrometheus(t *testing.T) {
 	if out, err := lint.CombinedOutput(); err != nil {
 		t.Errorf("promtool check metrics: %v\n%s", err, out)
 	}
-	p.await(`ALERTS{alertname="TidelockCertificateExpires", alertstate="firing"}`)
-	p.await(`ALERTS{alertname="TidelockFunctionCrashes", alertstate="firing"}`)
+	p.await(`ALERTS{alertname="TidelockWarning", cause="function_crashes", alertstate="firing"}`)
 
-	const healthy = `absent(ALERTS{alertname=~"TidelockNoLeader|TidelockNodeDown"})`
+	const healthy = `absent(ALERTS{alertname=~"TidelockNoLeader|TidelockNodeDown|TidelockError"})`
 	p.await(healthy)
 	c.Node(2).Kill(t)
 	c.Node(3).Kill(t)
@@ -151,6 +147,7 @@ func TestPrometheus(t *testing.T) {
 	p.await(`tidelock_has_leader == 0`)
 	p.await(`count(ALERTS{alertname="TidelockNodeDown", alertstate="firing"}) == 2`)
 	p.await(`ALERTS{alertname="TidelockNoLeader", alertstate="firing"}`)
+	p.await(`ALERTS{alertname="TidelockError", cause="no_quorum", alertstate="firing"}`)
 	c.Node(2).Restart(t)
 	c.Node(3).Restart(t)
 	t.Log("nodes 2 and 3 are back")

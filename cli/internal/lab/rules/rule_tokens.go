@@ -91,5 +91,8 @@ func (w *Web) AskWhy(without ...core.NodeID) {
 		hasNone := strings.Contains(metrics, `tidelock_issuer_keys{issuer="`+w.issuer.Name+`"} 0`)
 		w.tokens.Holds("metrics", hasNone == slices.Contains(without, n.ID),
 			"the nodes without keys are %v, and %v has %q", without, n, excerpt(metrics, "issuer_keys{"))
+		const finding = `tidelock_findings{cause="issuer_no_keys",severity="error"} `
+		w.tokens.Holds("metrics", strings.Contains(metrics, finding+"0") == (len(without) == 0),
+			"the nodes without keys are %v, and %v has %q", without, n, excerpt(metrics, finding))
 	}
 }
