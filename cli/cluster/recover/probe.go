@@ -31,6 +31,8 @@ type probed struct {
 	Seen  string           `json:"seen"` // a description
 	State state            `json:"state"`
 	Group core.GroupStatus `json:"-"` // set if the node answers clients
+
+	History core.HistoryID `json:"-"` // likewise
 }
 
 // state classifies a probed.
@@ -84,6 +86,9 @@ func probe(
 		s.State, s.Seen = stateRunning, "answers at "+found.Endpoint
 		if g := found.Group(); g != nil {
 			s.Group = *g
+		}
+		if h := found.Status.History; h != nil {
+			s.History = h.ID
 		}
 		return s
 	}

@@ -1,6 +1,7 @@
 // Package recover (not meant for users) is the command that recovers a cluster after the permanent
 // loss of its quorum. It works offline, on the data directories of the remaining nodes. The running
-// cluster recovers machines other than the default: see machine.go.
+// cluster recovers machines other than the default: see machine.go. With --all, the command makes a
+// cluster of directories that were copied or moved: see all.go.
 package recover
 
 import (
@@ -30,28 +31,39 @@ type Options struct {
 	Destroyed []core.NodeID // lost nodes whose disks are known to be destroyed
 }
 
+const description = "Use --survivors only if a majority and its disks are lost permanently.\n" +
+	"Writes that only the lost nodes have stored are lost. The command works on the data\n" +
+	"directories of the survivors on this host; stop these nodes first. The survivor with\n" +
+	"the newest entry becomes the only voter. The logs of the other survivors are set\n" +
+	"aside, and they join again. The lost nodes are removed: never start them again.\n\n" +
+	"Run it with --plan first. This prints the newest entry of each survivor, and the code\n" +
+	"for --confirm, which changes with their logs. For survivors on other hosts, pass what\n" +
+	"the plan prints there to --held.\n\n" +
+	"The command tries to reach every member at its address in the log. It refuses to recover\n" +
+	"while a leader is known or a lost node runs. Nodes that do not answer may still run in\n" +
+	"another part of the network. Confirm with --destroyed that their disks are destroyed.\n\n" +
+	"With --on-machine and without DIR, it recovers a machine other than default in a\n" +
+	"running cluster, from the replica with the newest entry. The plan and the confirmation\n" +
+	"are the same.\n\n" +
+	"With --all, it makes a cluster of directories that are snapshots of volumes, whose hosts\n" +
+	"have new addresses, or that are a copy for staging. Each machine continues with its\n" +
+	"newest log, under a new history. For directories on several hosts, save the output of\n" +
+	"--describe for each, and give all these files and the local directory on each host.\n\n" +
+	"  raft-client cluster recover --on-machine orders --plan\n" +
+	"  tidelock recover data/node1 --survivors 1 --plan\n" +
+	"  tidelock recover data/node1 --survivors 1 --destroyed 2,3 --confirm 1f00ba42\n" +
+	"  tidelock recover data/node1 --survivors 1,3 --held 3=7.1204 --plan\n" +
+	"  tidelock recover --all data/node1 data/node2 data/node3 --plan\n" +
+	"  tidelock recover --all copy/node1 --copy staging --addresses 1=10.1.0.1:9001 --plan\n" +
+	"  tidelock recover --all data/node1 --describe > node1.json\n" +
+	"  tidelock recover --all data/node1 node1.json node2.json node3.json --plan"
+
 // New returns the command.
 func New(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "recover", Usage: "recover a cluster after the loss of a majority", ArgsUsage: "DIR…",
-		Description: "Use it only if a majority of the cluster and its disks are lost permanently.\n" +
-			"Writes that only the lost nodes have stored are lost. The command works on the data\n" +
-			"directories of the survivors on this host; stop these nodes first. The survivor with\n" +
-			"the newest entry becomes the only voter. The logs of the other survivors are set\n" +
-			"aside, and they join again. The lost nodes are removed: never start them again.\n\n" +
-			"Run it with --plan first. This prints the newest entry of each survivor, and the code\n" +
-			"for --confirm, which changes with their logs. For survivors on other hosts, pass what\n" +
-			"the plan prints there to --held.\n\n" +
-			"The command tries to reach every member at its address in the log. It refuses to recover\n" +
-			"while a leader is known or a lost node runs. Nodes that do not answer may still run in\n" +
-			"another part of the network. Confirm with --destroyed that their disks are destroyed.\n\n" +
-			"With --on-machine and without DIR, it recovers a machine other than default in a\n" +
-			"running cluster, from the replica with the newest entry. The plan and the confirmation\n" +
-			"are the same.\n\n" +
-			"  raft-client cluster recover --on-machine orders --plan\n" +
-			"  tidelock recover data/node1 --survivors 1 --plan\n" +
-			"  tidelock recover data/node1 --survivors 1 --destroyed 2,3 --confirm 1f00ba42\n" +
-			"  tidelock recover data/node1 --survivors 1,3 --held 3=7.1204 --plan",
+		Name: "recover", ArgsUsage: "DIR…",
+		Usage:       "recover a cluster that has lost its majority, or was copied or moved",
+		Description: description,
 		Flags: append(connect.Flags(),
 			&cli.StringFlag{Name: "survivors", Usage: "all remaining nodes, a `LIST` of ids"},
 			&cli.StringFlag{Name: "held",
@@ -62,9 +74,22 @@ func New(env connect.Env) *cli.Command {
 				Usage: "recover the machine `NAME` in a running cluster"},
 			&cli.IntFlag{Name: "replicas", DefaultText: "unchanged",
 				Usage: "with --on-machine, the new `NUMBER` of replicas"},
+			&cli.BoolFlag{Name: "all", Usage: "make a cluster of directories that were copied or moved"},
+			&cli.StringFlag{Name: "addresses", DefaultText: "unchanged",
+				Usage: "with --all, the new addresses for peers, a `LIST` of id=host:port"},
+			&cli.StringFlag{Name: "copy",
+				Usage: "with --all, make the cluster `NAME`, which can run beside the original"},
+			&cli.BoolFlag{Name: "describe",
+				Usage: "with --all, print what other hosts need to know of the directory"},
 			connect.PlanFlag(),
 			&cli.StringFlag{Name: "confirm", Usage: "carry out the plan with this `CODE`"}),
 		Action: func(c *cli.Context) error {
+			if err := checkFlags(c); err != nil {
+				return err
+			}
+			if c.Bool("all") {
+				return connect.Action(env, 1, 2*core.MaxMembers, allAction)(c)
+			}
 			name, err := connect.ParseMachine(c)
 			if err != nil {
 				return err
@@ -111,7 +136,8 @@ func parse(survivors, held string) (
 	ids []core.NodeID, at map[core.NodeID]core.Position, err error,
 ) {
 	if survivors == "" {
-		return nil, nil, exit.Usagef("recover: --survivors is missing: list the remaining nodes")
+		return nil, nil, exit.Usagef("recover: --survivors is missing: list the remaining nodes, " +
+			"or use --all for directories that were copied or moved")
 	}
 	if ids, err = nodes(survivors); err != nil {
 		return nil, nil, err

@@ -32,7 +32,9 @@ func (v *recovery) carryOut() error {
 		v.setAside,
 		func(s *Survivor) error { return v.extendLog(s, audit, now) },
 		func(s *Survivor) error { return v.beginHistory(s, audit) },
-		func(s *Survivor) error { return v.writeAudit(s, audit) },
+		func(s *Survivor) error {
+			return replaceAudit(v.fs, s.Dir, audit, asideSuffix+v.Recovery.Confirm)
+		},
 	} {
 		for i := range v.Recovery.Survivors {
 			s := &v.Recovery.Survivors[i]
@@ -172,10 +174,10 @@ func (v *recovery) newAudit(now time.Time) ([]byte, error) {
 	return audit, nil
 }
 
-// writeAudit writes the audit into a data directory. That of an earlier recovery is set aside.
-func (v *recovery) writeAudit(s *Survivor, audit []byte) error {
-	path := filepath.Join(s.Dir, nodedir.AuditName)
-	old, err := nodedir.ReadAudit(v.fs, s.Dir)
+// replaceAudit writes an audit into a data directory. That of an earlier recovery gets the suffix.
+func replaceAudit(fsys vfs.FS, dir string, audit []byte, suffix string) error {
+	path := filepath.Join(dir, nodedir.AuditName)
+	old, err := nodedir.ReadAudit(fsys, dir)
 	if err != nil && !errors.Is(err, core.ErrCorrupt) {
 		return err
 	}
@@ -183,13 +185,13 @@ func (v *recovery) writeAudit(s *Survivor, audit []byte) error {
 		was, _ := nodedir.DecodeAudit(old)
 		is, _ := nodedir.DecodeAudit(audit)
 		if was.Last == is.Last && was.Before == is.Before && was.After == is.After {
-			return v.fs.SyncDir(s.Dir) // an earlier attempt has written it
+			return fsys.SyncDir(dir) // an earlier attempt has written it
 		}
 	}
 	if old != nil || err != nil {
-		if err := v.fs.Rename(path, path+asideSuffix+v.Recovery.Confirm); err != nil {
+		if err := fsys.Rename(path, path+suffix); err != nil {
 			return err
 		}
 	}
-	return nodedir.WriteAudit(v.fs, s.Dir, audit)
+	return nodedir.WriteAudit(fsys, dir, audit)
 }

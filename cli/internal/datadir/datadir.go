@@ -94,10 +94,25 @@ func OriginOf(dir string) (core.ClusterID, core.History, error) {
 func Lock(dir string) (io.Closer, error) { return lockToRead(vfs.OS(), dir) }
 
 // lockToRead is lock without the sync, which fails on a failing disk and on some shared folders.
-func lockToRead(fsys vfs.FS, dir string) (io.Closer, error) { return lock(readOnly{fsys}, dir) }
+func lockToRead(fsys vfs.FS, dir string) (io.Closer, error) { return lockAny(readOnly{fsys}, dir) }
 
 // lock locks and syncs a data directory, for a command that changes it.
 func lock(fsys vfs.FS, dir string) (io.Closer, error) {
+	held, err := lockAny(fsys, dir)
+	if err != nil {
+		return nil, err
+	}
+	if err = nodedir.CheckNotPending(fsys, dir); errors.Is(err, nodedir.ErrPending) {
+		err = exit.Mark(err, exit.ErrUsage)
+	}
+	if err != nil {
+		return nil, closeAll(err, held)
+	}
+	return held, nil
+}
+
+// lockAny is lock for a directory that may have an unfinished plan of RecoverAll.
+func lockAny(fsys vfs.FS, dir string) (io.Closer, error) {
 	lock, err := nodedir.Lock(fsys, dir)
 	if errors.Is(err, vfs.ErrLocked) {
 		err = exit.Mark(err, exit.ErrUsage)

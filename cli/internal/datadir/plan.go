@@ -103,8 +103,8 @@ func (v *recovery) check(before core.Membership) error {
 		if isSpread {
 			next += ". If cluster why says that the vote of one does not count, make the plan on its host"
 		}
-		return exit.Usagef("the survivors are a majority of %v: recovery is not necessary; %s", shown,
-			next)
+		return exit.Usagef("the survivors are a majority of %v: recovery is not necessary; %s. If "+
+			"their directories were copied or moved, use --all in place of --survivors", shown, next)
 	}
 	for _, s := range v.Recovery.Survivors {
 		if s.Dir != "" && s.owner.Cluster != v.cluster() {

@@ -1,0 +1,80 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+)
+
+// mailingCounter counts, and makes outside calls that are never answered.
+const mailingCounter = `local m, mail = state.map("m"), service("mail")
+	return { name = "counter", version = 1, commands = {
+		add = function() mail:call({ n = 1 }) return m:add("n", 1) end } }`
+
+// recoverAll plans tidelock recover --all, and carries it out.
+func recoverAll(t *testing.T, words ...string) {
+	t.Helper()
+	words = append([]string{"recover", "--all"}, words...)
+	p := programs.Start(t, t.TempDir(), "tidelock", append(words, "--plan", "--output", "json")...)
+	var plan struct{ Confirm string }
+	if code := p.Wait(t); code != exit.OK || json.Unmarshal([]byte(p.Output()), &plan) != nil {
+		t.Fatalf("the plan: got code %d, %s", code, p.Output())
+	}
+	check(t, programs.Start(t, t.TempDir(), "tidelock", append(words, "--confirm", plan.Confirm)...),
+		exit.OK, "OK recovered")
+}
+
+// TestSnapshotsOfDifferentTimesBecomeACluster at other addresses, beside the original. The newest
+// logs are on node 1, and no snapshot but its own has the machine late.
+func TestSnapshotsOfDifferentTimesBecomeACluster(t *testing.T) {
+	mail := fmt.Sprintf("[service.mail]\nurl = http://127.0.0.1:%d/\n", FreePorts(t, 1)[0])
+	flags := []string{"--snapshot-entries", "5", "--config", fileWith(t, "mail.ini", mail)}
+	c, staging := programs.Cluster(t, 3, flags...), programs.newCluster(t, 3)
+	script := fileWith(t, "counter.lua", mailingCounter)
+	Eventually(t, "machines to be possible", func() bool { return c.State(t, c.Leader(t)).Placed })
+	c.says(t, "machine create early --script "+script, exit.OK, "")
+	words := []string{"--copy", "staging", "--addresses", ""}
+	for i, n := range []*Node{c.Node(3), c.Node(2), c.Node(1)} {
+		if n.ID == 1 {
+			c.says(t, "machine create late --script "+script, exit.OK, "")
+			c.says(t, "call add --on-machine late", exit.OK, "1")
+		}
+		c.says(t, "call add --on-machine early", exit.OK, fmt.Sprint(i+1))
+		c.says(t, "call incr n", exit.OK, fmt.Sprint(i+1))
+		for _, line := range []string{"get n", "script show --on-machine early"} {
+			c.says(t, fmt.Sprint(line, " --target ", n.ID), exit.OK, "") // it has applied the writes
+		}
+		n.Stop(t)
+		to := staging.Node(n.ID)
+		if err := os.CopyFS(to.Dir, os.DirFS(n.Dir)); err != nil {
+			t.Fatal(err)
+		}
+		n.Restart(t)
+		words[3] += fmt.Sprintf(",%d=%s", n.ID, to.Addr)
+		words = append(words, to.Dir)
+	}
+	words[3] = words[3][1:]
+	check(t, programs.Start(t, t.TempDir(), "tidelock", append([]string{"recover", "--all", "--plan"},
+		words[4:]...)...), exit.Failed, "--copy NAME")
+	recoverAll(t, words...)
+	for _, n := range staging.Nodes() {
+		n.args = slices.Concat(n.flags(), flags, []string{"--cluster", "staging"})
+		n.Restart(t)
+	}
+	Eventually(t, "all replicas to vote", func() bool {
+		o := staging.Client(t, "cluster", "why")
+		return o.Code == exit.OK && strings.Contains(o.Out, "tolerates 1 failure")
+	})
+	staging.says(t, "cluster why", exit.OK, "calls resume --on-machine early")
+	staging.Node(1).Kill(t)
+	for _, c := range []*Cluster{staging, c} {
+		c.says(t, "call incr n", exit.OK, "4")
+		c.says(t, "call add --on-machine early", exit.OK, "4")
+		c.says(t, "call add --on-machine late", exit.OK, "2")
+	}
+}
