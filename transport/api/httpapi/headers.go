@@ -38,6 +38,7 @@ var headers = []struct {
 	{"Access-Control-Allow-Origin", ofBrowser}, {"Access-Control-Expose-Headers", ofBrowser},
 	{"Access-Control-Allow-Methods", ofBrowser}, {"Access-Control-Allow-Headers", ofBrowser},
 	{"Access-Control-Max-Age", ofBrowser},
+	{"X-Prometheus-Scrape-Timeout-Seconds", ofBrowser}, // no page needs it
 }
 
 // optionPrefix precedes each of api.OptionNames in its header.
