@@ -122,7 +122,7 @@ func TestWatchWarnsDailyFrom30DaysAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const day = 24 * time.Hour
 		f := ok(ok(securetest.New(t.TempDir())).Issue(func(c *x509.Certificate) {
-			c.NotAfter = time.Now().Add(40*day + time.Hour)
+			c.NotBefore, c.NotAfter = time.Now().Add(-325*day), time.Now().Add(40*day+time.Hour)
 		}))
 		f.CA = ""
 		ctx, cancel := context.WithTimeout(t.Context(), 42*day+time.Hour)
