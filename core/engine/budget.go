@@ -163,6 +163,6 @@ func (g *group) tickRest() {
 		}
 	case a.idle == dropTailAfter*g.config.DigestTicks:
 		// This is refused while the snapshot is being restored; the log then has no tail.
-		_ = g.raft.Snapshotted(*g.raft.Snapshot(), g.raft.Snapshot().Index)
+		_ = g.raft.Snapshotted(*g.raft.Snapshot(), g.needed.limit(g, g.raft.Snapshot().Index))
 	}
 }

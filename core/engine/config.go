@@ -61,6 +61,10 @@ type Config struct {
 	TailEntries int
 	TailBytes   int64
 
+	// NeededFrom returns the first entry of a group that a reader of the log has yet to get, or zero.
+	// The log keeps the entries from there on, within the limits in needed.go. It may be nil.
+	NeededFrom func(core.GroupID) core.Index
+
 	// DigestEvery is the distance between checkpoints, in entries. At each multiple, all replicas
 	// record the digest of their state for comparison. It must be the same on every node. Default
 	// 256.

@@ -142,7 +142,8 @@ func (d *due) tick(at moment, out *Effects) {
 func (d *due) dropTail() {
 	g := d.group
 	snapshot := g.raft.Snapshot()
-	_ = g.raft.Snapshotted(*snapshot, snapshot.Index) // refused while the snapshot is being restored
+	// This is refused while the snapshot is being restored.
+	_ = g.raft.Snapshotted(*snapshot, g.needed.limit(g, snapshot.Index))
 	d.dropTailAt = 0
 	if g.raft.Status().First <= snapshot.Index {
 		d.dropTailAt = g.ticks + g.config.DigestTicks

@@ -87,6 +87,7 @@ type group struct {
 	unsavedBytes int64 // before sinceBytes: their snapshot is not recorded
 	relief       relief
 	due          due
+	needed       needed
 	repair       repair
 
 	audit      audit

@@ -185,11 +185,12 @@ func (g *group) finishSnapshot(out *Effects) {
 // record records a snapshot and compacts the log, without a tail if the store is short of space. It
 // does nothing if a newer snapshot has been installed.
 func (g *group) record(meta core.SnapshotMeta) {
+	g.needed.noteSnapshot(g)
 	g.snapshotSize, g.unsavedBytes = meta.Size, 0
 	meta.Membership = g.raft.MembershipAt(meta.Index)
 	compact := meta.Index
 	if !*g.short {
-		compact = g.audit.tail.before(meta.Index, g.config)
+		compact = g.needed.limit(g, g.audit.tail.before(meta.Index, g.config))
 	}
 	if err := g.raft.Snapshotted(meta, compact); err != nil && !errors.Is(err, raft.ErrOutdated) {
 		g.err = fmt.Errorf("record snapshot: %w", err)

@@ -68,6 +68,7 @@ func (e *Engine) catchUp(g *group) {
 		g.tickTransfer()
 		g.tickReads(e.config.ForwardTicks, e.out)
 		g.tickRest()
+		g.needed.tick(g)
 	}
 }
 
