@@ -35,4 +35,15 @@ type BackupStatus struct {
 	Bytes       int64  `json:"bytes,omitempty"`
 	Failures    uint64 `json:"failures"`        // failed attempts since the node started
 	Error       string `json:"error,omitempty"` // why the last attempt failed, or why backups are late
+
+	Archive *ArchiveStatus `json:"archive,omitempty"` // nil: the log is not archived
+}
+
+// ArchiveStatus describes the archived log of a machine, as far as a node knows it. A follower
+// checks the destination only when LagMS is well above MaxLagMS.
+type ArchiveStatus struct {
+	Index    Index  `json:"index"`           // the last archived entry; zero: none is known
+	LagMS    int64  `json:"lag_ms"`          // the age of the entry after it; zero: there is none
+	MaxLagMS int64  `json:"max_lag_ms"`      // as configured
+	Error    string `json:"error,omitempty"` // why the last attempt failed
 }

@@ -88,7 +88,8 @@ func dataFlags() []cli.Flag {
 			Name: "check-files", Value: defaults.CheckFiles, EnvVars: variable("check-files"),
 			Usage: "`TIME` between two checks of the node's files for damage",
 		},
-		text("backup", "", "none", "`URL` for backups: s3://bucket/prefix?every=1h&keep=30, file:///dir"),
+		text("backup", "", "none",
+			"`URL` for backups: s3://bucket/prefix?every=1h&keep=30&log=on, file:///dir"),
 	}
 }
 

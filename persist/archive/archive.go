@@ -7,11 +7,12 @@
 // written after the first was read back and verified; without it a backup does not count. Files
 // with other names are never touched.
 //
-// The time in a name only determines when the next backup is due. The index in the file determines
-// which backup of a history is the newest: see Newest.
+// The time in a name only determines when the next backup is due. The index and the time of the last
+// entry in the file determine which backup of a history is the newest: see Newest.
 //
 // Each machine other than core.DefaultMachine has a folder for its backups: see machines.go.
-// Another folder lists the machines that exist: see directory.go.
+// Another folder lists the machines that exist: see directory.go. With Schedule.LogLag, the log is
+// archived beside the backups: see run.go and Scheduler.RunLog. ReadCoverage reads it.
 //
 // Read next: schedule.go, and package s3.
 package archive
@@ -51,6 +52,7 @@ type Backup struct {
 	Bytes    int64
 	Verified bool
 	Index    core.Index // of its state; zero: the file was not read, as in List, or is unreadable
+	LogTime  int64      // core.Entry.Time at Index
 }
 
 // newBackup returns the description of a backup that a node begins now.
@@ -61,11 +63,13 @@ func newBackup(s *core.NodeStatus) Backup {
 }
 
 // historyOf returns Backup.History for a node. Clusters of earlier versions only have an id.
-func historyOf(s *core.NodeStatus) string {
+func historyOf(s *core.NodeStatus) string { return historyIDOf(s).String() }
+
+func historyIDOf(s *core.NodeStatus) core.HistoryID {
 	if s.History != nil && s.History.ID != 0 {
-		return fmt.Sprintf("%016x", uint64(s.History.ID))
+		return s.History.ID
 	}
-	return fmt.Sprintf("%016x", uint64(s.Cluster))
+	return core.HistoryID(s.Cluster)
 }
 
 // List returns the backups in a bucket by the time in their names, the latest first. That is not
@@ -110,41 +114,48 @@ func sizesOf(ctx context.Context, bucket Bucket) (map[string]int64, error) {
 // Fetch copies a backup to w, checks its format and its checksums, and returns its size. Errors:
 // core.ErrCorrupt, and those of the bucket and of w.
 func Fetch(ctx context.Context, bucket Bucket, name string, w io.Writer) (int64, error) {
-	url := bucket.String() + "/" + name
-	file, err := bucket.Get(ctx, name)
+	b := Backup{Name: name}
+	err := fetch(ctx, bucket, &b, w)
+	return b.Bytes, err
+}
+
+// fetch is Fetch, and sets what the file says in b.
+func fetch(ctx context.Context, bucket Bucket, b *Backup, w io.Writer) error {
+	url := bucket.String() + "/" + b.Name
+	file, err := bucket.Get(ctx, b.Name)
 	if err != nil {
-		return 0, fmt.Errorf("read %s: %w", url, err)
+		return fmt.Errorf("read %s: %w", url, err)
 	}
 	defer file.Close()
 	r, err := backup.NewReader(io.TeeReader(file, w), url)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	_, err = io.Copy(io.Discard, r)
-	return r.Bytes(), err
+	b.Bytes, b.Index, b.LogTime = r.Bytes(), r.Meta().Snapshot.Index, r.Meta().Snapshot.Time
+	return err
 }
 
-// save stores what write writes, reads it back, and marks it as verified. It returns the size.
-func save(
-	ctx context.Context, bucket Bucket, name string, write func(io.Writer) error,
-) (int64, error) {
+// save stores what write writes, reads it back, and marks it as verified. It completes b.
+func save(ctx context.Context, bucket Bucket, b *Backup, write func(io.Writer) error) error {
+	name := b.Name
 	want, err := upload(ctx, bucket, name, write)
 	if err != nil {
-		return 0, fmt.Errorf("write %s/%s: %w", bucket, name, err)
+		return fmt.Errorf("write %s/%s: %w", bucket, name, err)
 	}
 	hash := sha256.New()
-	size, err := Fetch(ctx, bucket, name, hash)
-	if err != nil {
-		return 0, fmt.Errorf("verify: %w", err)
+	if err := fetch(ctx, bucket, b, hash); err != nil {
+		return fmt.Errorf("verify: %w", err)
 	}
 	if got := hash.Sum(nil); !bytes.Equal(got, want) {
-		return 0, fmt.Errorf("verify %s/%s: got SHA-256 %x, want %x", bucket, name, got, want)
+		return fmt.Errorf("verify %s/%s: got SHA-256 %x, want %x", bucket, name, got, want)
 	}
 	line := fmt.Sprintf("%x  %s\n", want, name)
 	if err := bucket.Put(ctx, name+sumExtension, strings.NewReader(line)); err != nil {
-		return 0, fmt.Errorf("write %s/%s: %w", bucket, name+sumExtension, err)
+		return fmt.Errorf("write %s/%s: %w", bucket, name+sumExtension, err)
 	}
-	return size, nil
+	b.Verified = true
+	return nil
 }
 
 // upload stores what write writes, and returns its SHA-256.

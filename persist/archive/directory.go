@@ -77,7 +77,7 @@ func (s *Scheduler) saveList(
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, listTime)
 	defer cancel()
-	if err := s.checkDir(); err != nil {
+	if err := s.checkDestination(ctx); err != nil {
 		return err
 	}
 	folder := folderAt(s.schedule.Bucket, directoryFolder)
@@ -141,9 +141,7 @@ func ReadDirectory(ctx context.Context, bucket Bucket, history core.HistoryID) (
 		return nil, err
 	}
 	if !bytes.Equal(sum, sumLine(data, newest.name)) {
-		return nil, &core.CorruptError{
-			Path: folder.String() + "/" + newest.name, Offset: -1, Err: errors.New("checksum mismatch"),
-		}
+		return nil, corrupt(folder.String()+"/"+newest.name, errors.New("checksum mismatch"))
 	}
 	return data, nil
 }

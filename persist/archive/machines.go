@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -18,17 +19,19 @@ const (
 	maxRound = 10 * time.Second
 )
 
-// Machine is a machine other than core.DefaultMachine. Its status has the history of the machine.
+// Machine is the replica of a machine. Its status has the history of the machine.
 type Machine struct {
 	Node
 	Group core.GroupID
 	Name  string
+	Log   Log // for RunLog, which compares it with ==
 }
 
 // shared is what the backups of all machines of a node have in common.
 type shared struct {
 	dirMu   sync.Mutex
-	dirSeen bool // the bucket is a Dir that has existed
+	dirSeen bool        // the bucket is a Dir that has existed
+	isOwn   atomic.Bool // the bucket has no backups of Schedule.CopyOf
 
 	mu       sync.Mutex
 	machines map[core.GroupID]*tended
@@ -53,10 +56,10 @@ func (s *Scheduler) StatusOf(g core.GroupID) *core.BackupStatus {
 	return nil
 }
 
-// RunMachines backs up the machines that held returns, until ctx ends. Each has the directory
-// machines/NAME, which is listed once per period. The replicas of a machine take turns, the leader
-// first, so a follower saves only what the leader has not. Only a backup in progress has a
-// goroutine.
+// RunMachines backs up the machines that held returns, until ctx ends. They are those other than
+// core.DefaultMachine. Each has the directory machines/NAME, which is listed once per period. The
+// replicas of a machine take turns, the leader first, so a follower saves only what the leader has
+// not. Only a backup in progress has a goroutine.
 func (s *Scheduler) RunMachines(ctx context.Context, held func() []Machine) {
 	var saving sync.WaitGroup
 	defer saving.Wait()
@@ -97,7 +100,10 @@ func (s *Scheduler) tend(held []Machine) {
 			schedule := s.schedule
 			schedule.Bucket = folderOf(schedule.Bucket, m.Name)
 			t = &tended{Machine: m, folder: NewScheduler(schedule, s.log.With("machine", m.Name))}
-			t.folder.ready = time.Now()
+			t.folder.ready, t.folder.group, t.folder.archivers = time.Now(), m.Group, s.archivers
+		}
+		if !t.isBusy && t.folder.hasNewRun() {
+			t.next = time.Time{}
 		}
 		next[m.Group] = t
 		t.folder.report.checkNow()
@@ -126,8 +132,9 @@ func (s *Scheduler) takeDue(n int) []*tended {
 
 func (s *Scheduler) runStep(ctx context.Context, t *tended) {
 	t.folder.report.progress()
+	t.folder.origin = t.folder.ownOrigin()
 	var next time.Time
-	err := s.checkDir()
+	err := s.checkDestination(ctx)
 	if err == nil {
 		next, err = t.folder.stepMachine(ctx, t.Node)
 	}
@@ -149,19 +156,22 @@ func (s *Scheduler) stepMachine(ctx context.Context, n Node) (time.Time, error) 
 		return time.Time{}, core.ErrNoGroup
 	}
 	list, err := s.list(ctx, historyOf(&status))
-	if err == nil {
-		err = s.report.found(historyOf(&status), list)
-	}
-	delay := s.delayOf(status.Node, &status.Groups[0])
-	if due := s.due(s.latest(list), 0, 1).Add(delay); err != nil || time.Until(due) > 0 {
-		return due, err
-	}
-	b := newBackup(&status)
-	if err := s.save(ctx, n, b); err != nil {
+	if err != nil {
 		return time.Time{}, err
 	}
-	b.Verified = true
-	return s.due(b, 0, 1).Add(delay), s.prune(ctx, list)
+	own := s.ownOf(list, n)
+	if err := s.report.found(historyOf(&status), own, len(list)); err != nil {
+		return time.Time{}, err
+	}
+	delay := s.delayOf(status.Node, &status.Groups[0])
+	if due := s.due(s.latest(own), 0, 1).Add(delay); time.Until(due) > 0 && !s.isUrgent(own) {
+		return due, nil
+	}
+	b, err := s.save(ctx, n, newBackup(&status))
+	if err != nil {
+		return time.Time{}, err
+	}
+	return s.due(b, 0, 1).Add(delay), s.prune(ctx, list, b)
 }
 
 // delayOf returns how long after the leader of a machine a node has its turn. The leader gets more

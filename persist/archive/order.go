@@ -7,16 +7,18 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 )
 
-// maxReaders bounds the files whose index is read at the same time.
+// maxReaders bounds the requests to a bucket that one task makes at the same time.
 const maxReaders = 8
 
-// Newest returns the verified backup with the highest index of each history in a bucket. It reads
-// the beginning of every verified backup. unreadable has the errors of those for which that failed,
-// by name; any of them may be newer.
+// Newest returns the newest verified backup of each history in a bucket, which normally has the
+// highest index. If a cluster has gone back in time, it is that of the branch that has gone on; and
+// while it is unclear which one that is, the result has several backups of the history.
+//
+// It reads the beginning of every verified backup. unreadable has the errors of those for which that
+// failed, by name; any of them may be newer.
 func Newest(
 	ctx context.Context, bucket Bucket,
 ) (newest []Backup, unreadable map[string]error, err error) {
@@ -31,10 +33,13 @@ func Newest(
 		}
 		unreadable = stillThere(unreadable, left)
 	}
-	seen := map[string]bool{}
+	byHistory := map[string][]Backup{}
+	for _, b := range byTime(list) {
+		byHistory[b.History] = append(byHistory[b.History], b)
+	}
 	for _, b := range byIndex(list) {
-		if !seen[b.History] {
-			newest, seen[b.History] = append(newest, b), true
+		if all := byHistory[b.History]; all != nil {
+			newest, byHistory[b.History] = append(newest, tipsOf(all)...), nil
 		}
 	}
 	return newest, unreadable, ctx.Err()
@@ -59,21 +64,17 @@ func byIndex(list []Backup) []Backup {
 	return list
 }
 
-// readIndexes sets the index of the verified backups in list that have none. It returns the errors
-// by name.
+// readIndexes sets Index and LogTime of the verified backups in list that have no index. It returns
+// the errors by name.
 func readIndexes(ctx context.Context, bucket Bucket, list []Backup) map[string]error {
 	errs := make([]error, len(list))
-	var reading sync.WaitGroup
-	for first := range min(maxReaders, len(list)) {
-		reading.Go(func() { // ends with the list
-			for i := first; i < len(list); i += maxReaders {
-				if b := &list[i]; b.Verified && b.Index == 0 {
-					b.Index, errs[i] = readIndex(ctx, bucket, b.Name)
-				}
-			}
-		})
-	}
-	reading.Wait()
+	_ = inParallel(len(list), func(i int) error { // it returns no error
+		if b := &list[i]; b.Verified && b.Index == 0 {
+			meta, err := readMeta(ctx, bucket, b.Name)
+			b.Index, b.LogTime, errs[i] = meta.Snapshot.Index, meta.Snapshot.Time, err
+		}
+		return nil
+	})
 	failed := map[string]error{}
 	for i, err := range errs {
 		if err != nil {
@@ -83,17 +84,33 @@ func readIndexes(ctx context.Context, bucket Bucket, list []Backup) map[string]e
 	return failed
 }
 
-// readIndex returns the index of the state in a backup.
-func readIndex(ctx context.Context, bucket Bucket, name string) (core.Index, error) {
+// inParallel calls do for 0 … n-1 in up to maxReaders goroutines, each of which ends at its first
+// error. It returns one of those.
+func inParallel(n int, do func(i int) error) error {
+	errs := make([]error, min(maxReaders, n))
+	var running sync.WaitGroup
+	for first := range errs {
+		running.Go(func() { // ends with the list
+			for i := first; i < n && errs[first] == nil; i += maxReaders {
+				errs[first] = do(i)
+			}
+		})
+	}
+	running.Wait()
+	return cmp.Or(errs...)
+}
+
+// readMeta returns the description at the beginning of a backup.
+func readMeta(ctx context.Context, bucket Bucket, name string) (backup.Meta, error) {
 	url := bucket.String() + "/" + name
 	file, err := bucket.Get(ctx, name)
 	if err != nil {
-		return 0, fmt.Errorf("read %s: %w", url, err)
+		return backup.Meta{}, fmt.Errorf("read %s: %w", url, err)
 	}
 	defer file.Close()
 	r, err := backup.NewReader(file, url)
 	if err != nil {
-		return 0, err
+		return backup.Meta{}, err
 	}
-	return r.Meta().Snapshot.Index, nil
+	return r.Meta(), nil
 }

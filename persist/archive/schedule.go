@@ -5,16 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
 const (
@@ -45,6 +42,11 @@ type Schedule struct {
 	Every  time.Duration // one backup in each such period
 	Keep   int           // how many backups of this cluster to keep; 0: all
 	URL    string        // the schedule as text, for the command line of a joining node; optional
+
+	// LogLag makes RunLog archive the log, and is how far the archive may be behind; 0: it does not.
+	LogLag time.Duration
+	// CopyOf is the cluster that this one is a copy of, or zero. A bucket with its backups is refused.
+	CopyOf core.ClusterID
 }
 
 // Validate returns an error for the first invalid field.
@@ -56,6 +58,8 @@ func (s Schedule) Validate() error {
 		return fmt.Errorf("every must be from %v to %.0fh, got %v", minEvery, maxEvery.Hours(), s.Every)
 	case s.Keep < 0 || s.Keep > maxKeep:
 		return fmt.Errorf("keep must be at most %d and not negative, got %d", maxKeep, s.Keep)
+	case s.LogLag != 0 && (s.LogLag < minLogLag || s.LogLag > maxLogLag):
+		return fmt.Errorf("log must be from %v to %.0fh, got %v", minLogLag, maxLogLag.Hours(), s.LogLag)
 	}
 	return nil
 }
@@ -81,24 +85,40 @@ type Scheduler struct {
 	ready    time.Time // since when the node has known a leader; zero: it knows none
 	observed time.Time // when it last looked for backups without being ready
 	shared   *shared   // with the backups of other machines
+
+	group     core.GroupID // whose backups these are
+	archivers *archivers   // of all machines
+	origin    point        // ownOrigin at the beginning of the last step
+	served    point        // origin at the last backup of this node
+	rival     string       // a backup of another branch that a restore would prefer; see ownOf
+	answered  string       // rival at the last backup of this node
 }
 
 // listing caches what a Scheduler knows of the backups in its last listing.
 type listing struct {
-	indexes map[string]core.Index // for the files read so far
-	early   map[string]bool       // files that were ever seen with a time in the future
+	points  map[string]point // for the files read so far
+	early   map[string]bool  // files that were ever seen with a time in the future
+	foreign map[string]bool  // files that appeared later than applied, and conflict with it
+	applied point            // of the replica; zero: unknown
+	checked map[string]bool  // files that were compared with applied
 }
 
 // NewScheduler returns the scheduler for a valid schedule.
 func NewScheduler(s Schedule, log *slog.Logger) *Scheduler {
 	return &Scheduler{
 		schedule: s, log: log, report: newReport(s, log), listing: &listing{},
-		shared: &shared{},
+		shared: &shared{}, group: core.DefaultGroup, archivers: &archivers{},
 	}
 }
 
 // Status describes the backups. It may be called from several goroutines.
-func (s *Scheduler) Status() core.BackupStatus { return s.report.current() }
+func (s *Scheduler) Status() core.BackupStatus {
+	status := s.report.current()
+	if p := s.archivers.progressOf(s.group); p != nil {
+		status.Archive = p.status()
+	}
+	return status
+}
 
 // Run makes backups until ctx ends.
 func (s *Scheduler) Run(ctx context.Context, n Node) {
@@ -119,13 +139,15 @@ func (s *Scheduler) Run(ctx context.Context, n Node) {
 	}
 }
 
-// rest waits for the next step. After a successful one, it ends early if the newest backup in a Dir
-// is gone: that is cheap to check, unlike a listing.
+// rest waits for the next step. It ends early if the archived log may need a backup. After a
+// successful step, it also does if the newest backup in a Dir is gone: that is cheap to check,
+// unlike a listing.
 func (s *Scheduler) rest(ctx context.Context, pause time.Duration, wasGood bool) {
 	dir, isDir := s.schedule.Bucket.(Dir)
 	var look <-chan time.Time
 	newest := s.report.current().Name
-	if isDir && wasGood && newest != "" {
+	isWatched := isDir && wasGood && newest != ""
+	if isWatched || s.schedule.LogLag != 0 {
 		look = time.Tick(lookPause)
 	}
 	for end := time.After(pause); ; {
@@ -135,6 +157,12 @@ func (s *Scheduler) rest(ctx context.Context, pause time.Duration, wasGood bool)
 		case <-end:
 			return
 		case <-look:
+			if s.hasNewRun() {
+				return
+			}
+			if !isWatched {
+				continue
+			}
 			if _, err := os.Stat(dir.path(newest)); err != nil {
 				return
 			}
@@ -150,13 +178,14 @@ func (s *Scheduler) observe(ctx context.Context, status *core.NodeStatus) {
 	}
 	s.observed = time.Now()
 	if list, _ := s.list(ctx, historyOf(status)); len(list) > 0 {
-		_ = s.report.found(historyOf(status), list) // it fails only for an empty list
+		_ = s.report.found(historyOf(status), list, len(list)) // it fails only for an empty list
 	}
 }
 
 // step makes a backup if it is the turn of the node. It returns the time until the next step.
 func (s *Scheduler) step(ctx context.Context, n Node) (time.Duration, error) {
 	status := n.Status()
+	s.origin = s.ownOrigin()
 	rank, members := rankOf(&status)
 	if members == 0 {
 		s.ready = time.Time{}
@@ -166,61 +195,32 @@ func (s *Scheduler) step(ctx context.Context, n Node) (time.Duration, error) {
 	if s.ready.IsZero() {
 		s.ready = time.Now()
 	}
-	if err := s.checkDir(); err != nil {
+	if err := s.checkDestination(ctx); err != nil {
 		return maxPause, err
 	}
 	list, err := s.list(ctx, historyOf(&status))
 	if err != nil {
 		return maxPause, err
 	}
-	if err := s.report.found(historyOf(&status), list); err != nil {
+	own := s.ownOf(list, n)
+	if err := s.report.found(historyOf(&status), own, len(list)); err != nil {
 		return maxPause, err
 	}
-	if wait := time.Until(s.due(s.latest(list), rank, members)); wait > 0 {
+	if wait := time.Until(s.due(s.latest(own), rank, members)); wait > 0 && !s.isUrgent(own) {
 		return min(wait, maxPause), nil
 	}
-	if err := s.save(ctx, n, newBackup(&status)); err != nil {
+	b, err := s.save(ctx, n, newBackup(&status))
+	if err != nil {
 		return maxPause, err
 	}
-	return maxPause, s.prune(ctx, list)
+	return maxPause, s.prune(ctx, list, b)
 }
 
-// checkDir creates the directory of a Dir at the first call. It does not do so again: if a volume
-// is gone, backups would end up on the disk that they are meant to protect.
-func (s *Scheduler) checkDir() error {
-	dir, ok := s.schedule.Bucket.(Dir)
-	if !ok {
-		return nil
-	}
-	s.shared.dirMu.Lock()
-	defer s.shared.dirMu.Unlock()
-	_, err := os.Stat(string(dir))
-	switch {
-	case !errors.Is(err, fs.ErrNotExist):
-		s.shared.dirSeen = s.shared.dirSeen || err == nil
-		return err
-	case s.shared.dirSeen:
-		return fmt.Errorf("the directory %s is gone; mount or create it again", string(dir))
-	}
-	parent := filepath.Dir(filepath.Clean(string(dir)))
-	_, noParent := os.Stat(parent)
-	if err := vfs.OS().MkdirAll(string(dir)); err != nil {
-		return fmt.Errorf("create backup directory: %w", err)
-	}
-	s.shared.dirSeen = true
-	s.log.Warn("the backup directory was missing, and has been created", "dir", string(dir))
-	if noParent != nil {
-		s.report.doubt(fmt.Sprintf("%s was missing and was created, so backups may be on the wrong "+
-			"disk; mount the volume if one belongs there, and restart the node", parent))
-	}
-	return nil
-}
-
-// newestOf returns the verified backup with the highest index, or else the latest, or the zero
+// newestOf returns the verified backup with the latest entry, or else the first, or the zero
 // Backup.
 func newestOf(list []Backup) (newest Backup) {
 	for _, b := range list {
-		if b.Verified && (!newest.Verified || b.Index > newest.Index) {
+		if b.Verified && (!newest.Verified || b.point().compare(newest.point()) > 0) {
 			newest = b
 		}
 	}
@@ -283,7 +283,8 @@ func (s *Scheduler) list(ctx context.Context, history string) ([]Backup, error) 
 		if !b.Verified {
 			continue
 		}
-		if b.Index = s.indexes[b.Name]; b.Index == 0 && unread < maxIndexReads {
+		p := s.points[b.Name]
+		if b.Index, b.LogTime = p.index, p.time; b.Index == 0 && unread < maxIndexReads {
 			unread, end = unread+1, i+1
 		}
 	}
@@ -296,9 +297,9 @@ func (s *Scheduler) list(ctx context.Context, history string) ([]Backup, error) 
 // file that cannot be read is tried again at the next listing.
 func (s *Scheduler) readIndexes(ctx context.Context, list []Backup, end int) {
 	readIndexes(ctx, s.bucket(), list[:end])
-	s.indexes = make(map[string]core.Index, len(list))
+	s.points = make(map[string]point, len(list))
 	for _, b := range list {
-		s.indexes[b.Name] = b.Index
+		s.points[b.Name] = b.point()
 	}
 }
 
@@ -307,43 +308,20 @@ func (s *Scheduler) bucket() Bucket { return watchedBucket{s.schedule.Bucket, s.
 
 func (s *Scheduler) saveTime() time.Duration { return max(s.schedule.Every, minSaveTime) }
 
-// save makes a backup.
-func (s *Scheduler) save(ctx context.Context, n Node, b Backup) (err error) {
+// save makes a backup, and returns its complete description.
+func (s *Scheduler) save(ctx context.Context, n Node, b Backup) (Backup, error) {
 	saving, cancel := context.WithTimeout(ctx, s.saveTime())
 	defer cancel()
 	bucket := s.bucket()
-	b.Bytes, err = save(saving, bucket, b.Name, func(w io.Writer) error { return n.Backup(saving, w) })
+	err := save(saving, bucket, &b, func(w io.Writer) error { return n.Backup(saving, w) })
 	if err != nil {
 		removing, cancel := context.WithTimeout(ctx, listTime)
 		defer cancel()
 		_ = remove(removing, bucket, b.Name) // or prune does so later
-		return err
+		return b, err
 	}
+	s.served, s.answered = s.origin, s.rival
 	s.report.saved(b)
 	s.log.Info("backup is saved and verified", "url", bucket.String()+"/"+b.Name, "bytes", b.Bytes)
-	return nil
-}
-
-// prune deletes those of the backups before a new one that exceed Keep, the lowest indexes first,
-// and those that were abandoned. A backup whose index cannot be read neither counts nor is deleted.
-func (s *Scheduler) prune(ctx context.Context, older []Backup) error {
-	if s.schedule.Keep == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.saveTime())
-	defer cancel()
-	s.readIndexes(ctx, older, len(older))
-	ordered := byIndex(older)
-	surplus := ordered[min(s.schedule.Keep-1, len(ordered)):]
-	for _, b := range older {
-		if !b.Verified && time.Since(b.Time) > s.saveTime()+maxSkew {
-			surplus = append(surplus, b)
-		}
-	}
-	for _, b := range surplus {
-		if err := remove(ctx, s.bucket(), b.Name); err != nil {
-			return err
-		}
-	}
-	return nil
+	return b, nil
 }

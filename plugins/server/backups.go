@@ -36,11 +36,51 @@ func (p *parts) scheduleBackups() (stop func()) {
 		p.scheduler.RunDirectory(ctx, source, machineLister(p.cluster.Directory))
 	})
 	others := background.Go(func(ctx context.Context) { p.scheduler.RunMachines(ctx, p.heldMachines) })
+	logs := background.Go(func(ctx context.Context) { p.scheduler.RunLog(ctx, p.config.ID, p.heldLogs) })
 	return func() {
 		first()
 		list()
 		others()
+		logs()
 	}
+}
+
+// neededFrom returns engine.Config.NeededFrom.
+func (p *parts) neededFrom() func(core.GroupID) core.Index {
+	if p.scheduler == nil || p.config.Backup.LogLag == 0 {
+		return nil
+	}
+	return p.scheduler.NeededFrom
+}
+
+// heldLogs returns the default machine, and the ready machines of which this node has a replica.
+// Its applied entries are committed, so they can be archived also without a leader.
+func (p *parts) heldLogs() (held []archive.Machine) {
+	d := p.cluster.Directory()
+	for _, r := range append(p.replicas.Others(), p.replicas.Default()) {
+		if g := d.Group(r.ID()); r == p.replicas.Default() || g != nil && g.State == directory.Ready {
+			held = append(held, archive.Machine{
+				Node: backupSource{p.replicas, r}, Group: r.ID(), Name: r.Name(), Log: replicaLog{p, r},
+			})
+		}
+	}
+	return held
+}
+
+// replicaLog implements archive.Log.
+type replicaLog struct {
+	parts   *parts
+	replica *replicas.Replica
+}
+
+// Group implements archive.Log.
+func (l replicaLog) Group() core.GroupStatus { return l.parts.cluster.Group(l.replica.ID()) }
+
+// Entries implements archive.Log.
+func (l replicaLog) Entries(
+	dst []core.Entry, lo, hi core.Index, maxBytes int,
+) ([]core.Entry, error) {
+	return l.parts.store.Entries(dst, l.replica.ID(), lo, hi, maxBytes)
 }
 
 // machineLister returns a function that encodes the ready machines of the current directory. Its

@@ -192,6 +192,7 @@ func (p *parts) nodeConfig() node.Config {
 
 				MaxUncommittedBytes: room.uncommittedBytes(), MaxApplyBytes: room.applyBytes(),
 			},
+			NeededFrom:      p.neededFrom(),
 			ClockDriftPPM:   c.ClockDrift,
 			Judge:           p.judge,
 			SnapshotEntries: c.SnapshotEntries, SnapshotBytes: c.SnapshotBytes, Readiness: true,

@@ -1,7 +1,7 @@
 // Package backupurl parses the URLs of raft-node --backup and of tidelock restore:
 //
-//	s3://bucket/prefix?every=1h&keep=30&endpoint=https://host&region=name
-//	file:///directory?every=1h&keep=30
+//	s3://bucket/prefix?every=1h&keep=30&log=on&endpoint=https://host&region=name
+//	file:///directory?every=1h&keep=30&log=on
 package backupurl
 
 import (
@@ -25,12 +25,13 @@ const (
 	defaultEvery    = "1h"
 	defaultKeep     = "30"
 	defaultEndpoint = "https://s3.amazonaws.com"
+	defaultLogLag   = 10 * time.Second
 	maxURLBytes     = 2048
 )
 
 // parameters has the parameters of each scheme.
 var parameters = map[string][]string{
-	"file": {"every", "keep"}, "s3": {"every", "keep", "endpoint", "region"},
+	"file": {"every", "keep", "log"}, "s3": {"every", "keep", "endpoint", "region", "log"},
 }
 
 var errCredentials = errors.New("set the credentials in AWS_ACCESS_KEY_ID and " +
@@ -54,6 +55,9 @@ func Parse(text string, getenv func(string) string) (s archive.Schedule, file st
 		if s.Keep, err = strconv.Atoi(keep); err != nil || s.Keep < 1 {
 			return s, "", fmt.Errorf("keep must be a positive number or all, got %q", keep)
 		}
+	}
+	if s.LogLag, err = parseLog(query.Get("log")); err != nil {
+		return s, "", err
 	}
 	if u.Scheme == "s3" {
 		s.Bucket, err = bucket(u, query, getenv)
@@ -106,6 +110,21 @@ func parseEvery(text string) (time.Duration, error) {
 		return 0, fmt.Errorf("every must be a time such as 15m, 1h or 7d, got %q", text)
 	}
 	return every, nil
+}
+
+// parseLog returns archive.Schedule.LogLag.
+func parseLog(text string) (time.Duration, error) {
+	switch text {
+	case "", "off", "false":
+		return 0, nil
+	case "on", "true":
+		return defaultLogLag, nil
+	}
+	lag, err := time.ParseDuration(text)
+	if err != nil {
+		return 0, fmt.Errorf("log must be on, off or a time such as 10s, got %q", text)
+	}
+	return lag, nil
 }
 
 // dirOf returns the bucket of file:///absolute, file:///C:/absolute or file://relative.

@@ -33,6 +33,8 @@ func TestParse(t *testing.T) {
 		"file:///a?keep=0":        `keep must be a positive number or all, got "0"`,
 		"file:///a?keep=100001":   "keep must be at most 100000",
 		"file:///a?every=1":       "every must be a time such as",
+		"file:///a?log=yes":       "log must be on, off or a time",
+		"file:///a?log=10ms":      "log must be from 1s to 1h",
 		"file:///a?every=-1h":     "every must be from 1s to 8784h",
 
 		"s3://abc?endpoint=http://key:hidden@127.0.0.1:1": "endpoint must be http://",

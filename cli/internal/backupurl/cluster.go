@@ -88,9 +88,8 @@ func Folder(bucket archive.Bucket, machine string) archive.Bucket {
 
 func folderOf(machine string) string { return "machines/" + machine }
 
-// NewestOf returns the name of the verified backup of a machine with the highest index, in its
-// Folder, or nothing. Other machines of the same name do not count. It does not pass over a file
-// that it cannot read.
+// NewestOf returns the name of the newest verified backup of a machine in its Folder, or nothing.
+// Other machines of the same name do not count. It does not pass over a file that it cannot read.
 func NewestOf(ctx context.Context, folder archive.Bucket, g *directory.Group) (string, error) {
 	list, unreadable, err := archive.Newest(ctx, folder)
 	if err != nil {
@@ -102,12 +101,19 @@ func NewestOf(ctx context.Context, folder archive.Bucket, g *directory.Group) (s
 			return "", err
 		}
 	}
+	var own []archive.Backup
 	for _, b := range list {
 		if b.History == history {
-			return b.Name, nil
+			own = append(own, b)
 		}
 	}
-	return "", nil
+	switch len(own) {
+	case 0:
+		return "", nil
+	case 1:
+		return own[0].Name, nil
+	}
+	return "", errUnclear(folder, own)
 }
 
 // OfFile returns the URL of a file at the location of a schedule that comes from Parse. It has the
@@ -123,6 +129,7 @@ func OfFile(s archive.Schedule, name string) string {
 	}
 	query.Del("every")
 	query.Del("keep")
+	query.Del("log")
 	u.Path, u.RawQuery = path.Join("/", u.Path, name), query.Encode()
 	return u.String()
 }

@@ -75,19 +75,27 @@ func New(c Config) (*Bucket, error) {
 
 // Put implements archive.Bucket.
 func (b *Bucket) Put(ctx context.Context, name string, r io.Reader) error {
-	head, err := io.ReadAll(io.LimitReader(r, smallBytes))
+	body, size, err := sized(r)
 	if err != nil {
 		return err
-	}
-	body, size := io.Reader(bytes.NewReader(head)), int64(len(head))
-	if size == smallBytes {
-		body, size = io.MultiReader(body, r), -1
 	}
 	// All stores support Content-MD5; not all support signed chunks.
 	_, err = b.client.PutObject(ctx, b.name, b.prefix+name, body, size, minio.PutObjectOptions{
 		PartSize: partBytes, SendContentMd5: true, DisableContentSha256: true,
 	})
 	return err
+}
+
+// sized returns a reader of the content of r, and its size if it is in memory or small, else -1.
+func sized(r io.Reader) (io.Reader, int64, error) {
+	if whole, ok := r.(*bytes.Reader); ok {
+		return whole, int64(whole.Len()), nil
+	}
+	head, err := io.ReadAll(io.LimitReader(r, smallBytes))
+	if len(head) == smallBytes {
+		return io.MultiReader(bytes.NewReader(head), r), -1, err
+	}
+	return bytes.NewReader(head), int64(len(head)), err
 }
 
 // Get implements archive.Bucket.

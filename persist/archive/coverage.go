@@ -1,0 +1,185 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// Coverage describes the states of a machine that a bucket can restore, on one branch of a history.
+type Coverage struct {
+	Spans  []*Span // the newest first; not empty
+	HasLog bool    // the history has an archived log
+
+	// Unreachable says why archived entries after the newest span cannot be restored; nil: there
+	// are none.
+	Unreachable error
+	// Damage has an error for each backup that cannot be read, and for each incomplete piece of the
+	// log. The newest piece is incomplete if its writer has crashed.
+	Damage []error
+}
+
+// Span is a backup and the archived entries that follow it without a gap. It is for one goroutine.
+type Span struct {
+	Backup   Backup
+	Last     core.Index // the last entry, or the index of the backup
+	LastTime int64      // core.Entry.Time of Last
+
+	run    *run
+	pieces []piece            // the first has the entry after the backup
+	reads  map[int]*pieceRead // by position in pieces: the current one, and the next
+}
+
+// pieceRead is the result of reading a piece. It is valid once done is closed.
+type pieceRead struct {
+	done    chan struct{}
+	entries []core.Entry
+	err     error
+}
+
+// ReadCoverage returns the coverage of the branch of a verified backup, as far as listings show it.
+// If the history has forked, that branch ends with the log after the backup.
+func ReadCoverage(ctx context.Context, bucket Bucket, name string) (c Coverage, _ error) {
+	list, err := List(ctx, bucket)
+	if err != nil {
+		return c, err
+	}
+	i := slices.IndexFunc(list, func(b Backup) bool { return b.Name == name && b.Verified })
+	if i < 0 {
+		return c, fmt.Errorf("%s has no verified backup %s", bucket, name)
+	}
+	chosen := list[i]
+	list = slices.DeleteFunc(list, func(b Backup) bool { return b.History != chosen.History })
+	unreadable := readIndexes(ctx, bucket, list)
+	if err := unreadable[name]; err != nil {
+		return c, err
+	}
+	var history core.HistoryID
+	if err := history.UnmarshalText([]byte(chosen.History)); err != nil {
+		return c, err
+	}
+	chains, incomplete, err := listChains(ctx, bucket, history)
+	if err != nil {
+		return c, err
+	}
+	for _, b := range list {
+		if err := unreadable[b.Name]; err != nil {
+			c.Damage = append(c.Damage, err)
+		}
+	}
+	list = byTime(list)
+	tip := list[0]
+	if lastFork(list) >= 0 || len(tipsOf(list)) > 1 {
+		tip = list[slices.IndexFunc(list, func(b Backup) bool { return b.Name == name })]
+	}
+	branch, _ := branchOf(list, tip.point())
+	c.Spans, c.HasLog = spansOf(branch, chains), len(chains) > 0
+	c.Unreachable, c.Damage = unreachable(c.Spans[0], list, chains), append(c.Damage, incomplete...)
+	return c, nil
+}
+
+// spansOf returns a span for each backup of a branch, the newest first. The log after a backup ends
+// where the branch leaves it.
+func spansOf(branch []Backup, chains []chain) (spans []*Span) {
+	var later []point // entries of the branch after the current backup
+	for _, b := range branch {
+		s := &Span{Backup: b, Last: b.Index, LastTime: b.LogTime}
+		spans = append(spans, s)
+		if c, ok := longestWith(chains, b.point()); ok {
+			s.run, s.pieces = c.run, c.after(b.Index)
+			for _, p := range later {
+				if c.end().conflicts(p) {
+					n := slices.IndexFunc(s.pieces, func(q piece) bool { return !q.last.leadsTo(p) })
+					if n >= 0 {
+						s.pieces = s.pieces[:n]
+					}
+				}
+			}
+			later = append(later, c.run.origin)
+		}
+		later = append(later, b.point())
+		if n := len(s.pieces); n > 0 {
+			s.Last, s.LastTime = s.pieces[n-1].last.index, s.pieces[n-1].last.time
+		}
+	}
+	return spans
+}
+
+// longestWith returns the chain that has an entry and ends last.
+func longestWith(chains []chain, p point) (longest chain, ok bool) {
+	for _, c := range chains {
+		if c.has(p) && (!ok || c.end().compare(longest.end()) > 0) {
+			longest, ok = c, true
+		}
+	}
+	return longest, ok
+}
+
+// unreachable returns an error if a chain ends after the newest span, and follows no backup.
+func unreachable(newest *Span, backups []Backup, chains []chain) error {
+	for _, c := range chains {
+		hasBase := slices.ContainsFunc(backups, func(b Backup) bool { return c.has(b.point()) })
+		if !hasBase && c.end().compare(point{newest.Last, newest.LastTime}) > 0 {
+			return corrupt(folderAt(c.run.machine, logFolder).String(), fmt.Errorf(
+				"the log has a gap after entry %d, and no backup leads to its entries %d to %d",
+				newest.Last, c.start().index+1, c.end().index))
+		}
+	}
+	return nil
+}
+
+// Digests yields the digests that the machine had after some of the entries, ascending.
+func (s *Span) Digests(yield func(core.Index, uint64) bool) {
+	for _, p := range s.pieces {
+		if p.digest != 0 && !yield(p.last.index, p.digest) {
+			return
+		}
+	}
+}
+
+// Entries appends at least one of the entries lo … hi-1 to dst, and reads ahead until ctx ends.
+// Errors: core.ErrUnavailable, core.ErrCorrupt, and those of the bucket.
+func (s *Span) Entries(
+	ctx context.Context, dst []core.Entry, lo, hi core.Index,
+) ([]core.Entry, error) {
+	if lo <= s.Backup.Index || lo >= hi || hi > s.Last+1 {
+		return dst, fmt.Errorf("entries %d to %d: %w", lo, hi-1, core.ErrUnavailable)
+	}
+	k := len(s.pieces) - len(chain{pieces: s.pieces}.after(lo-1))
+	read, p := s.read(ctx, k), s.pieces[k]
+	if read.err != nil {
+		return dst, read.err
+	}
+	before := s.Backup.point()
+	if k > 0 {
+		before = s.pieces[k-1].last
+	}
+	if n := before.index - p.prev.index; before != p.prev &&
+		(n == 0 || read.entries[n-1].Time != before.time) {
+		return dst, corrupt(s.run.folder(p.folder).String()+"/"+p.name(),
+			errors.New("it is of another copy of the cluster than the entries before it"))
+	}
+	return append(dst, read.entries[lo-p.prev.index-1:min(hi-1, p.last.index)-p.prev.index]...), nil
+}
+
+// read waits for a piece, and begins to read those after it.
+func (s *Span) read(ctx context.Context, k int) *pieceRead {
+	next := make(map[int]*pieceRead, maxReaders)
+	for i := k; i < min(k+maxReaders, len(s.pieces)); i++ {
+		if next[i] = s.reads[i]; next[i] != nil {
+			continue
+		}
+		read, r, p := &pieceRead{done: make(chan struct{})}, s.run, s.pieces[i]
+		next[i] = read
+		go func() { // ends with the download, or with ctx
+			defer close(read.done)
+			read.entries, read.err = readPiece(ctx, r, p)
+		}()
+	}
+	s.reads = next
+	<-next[k].done
+	return next[k]
+}

@@ -1,0 +1,168 @@
+package archive
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+const (
+	// maxMarks bounds progress.marks.
+	maxMarks = 64
+	// maxRank bounds the followers that have turns of their own.
+	maxRank = 3
+)
+
+// progress is what a node knows of the archived log of a machine, and decides when the node acts.
+// Its methods may be called from several goroutines.
+//
+// The leader uploads entries when they are 4/10 of Schedule.LogLag old. That leaves time for a round
+// of RunLog, an election and the upload. A follower lists the archive when they are 15/10 of it old,
+// and takes over if they are not there.
+type progress struct {
+	lag time.Duration // Schedule.LogLag
+
+	mu        sync.Mutex
+	end       point  // of the archive; zero: unknown, or no run can be continued
+	origin    point  // of its run
+	marks     []mark // ascending; all are after end
+	hasListed bool
+	wroteLast bool // this node has written the end
+	isBusy    bool // a step runs
+	retryAt   time.Time
+	err       error // of the last step
+}
+
+// mark says since when the node has seen entries that are not archived, up to an index.
+type mark struct {
+	index core.Index
+	since time.Time
+}
+
+// start records what a replica has applied. It reports whether a step is due, and expects a call of
+// ended if so. With isLast, a step is due if it has anything to upload and is likely to succeed.
+func (p *progress) start(self core.NodeID, g *core.GroupStatus, isLast bool) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch n := len(p.marks); {
+	case g.AppliedIndex <= p.end.index || n > 0 && g.AppliedIndex <= p.marks[n-1].index:
+	case n == maxMarks:
+		p.marks[n-1].index = g.AppliedIndex
+	default:
+		p.marks = append(p.marks, mark{g.AppliedIndex, time.Now()})
+	}
+	isDue := !time.Now().Before(p.retryAt) && (!p.hasListed || p.hasTurn(self, g))
+	if isLast {
+		isDue = p.err == nil
+	}
+	if p.isBusy || len(p.marks) == 0 || !isDue {
+		return false
+	}
+	p.isBusy = true
+	return true
+}
+
+// ended records the result of a step, and returns the error of the one before.
+func (p *progress) ended(err error) (before error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	before, p.err, p.isBusy = p.err, err, false
+	if err != nil {
+		p.retryAt = time.Now().Add(min(p.lag/5, maxRound))
+	}
+	return before
+}
+
+// isTurn reports whether this node is to upload its entries now.
+func (p *progress) isTurn(self core.NodeID, g *core.GroupStatus) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.hasTurn(self, g)
+}
+
+// hasTurn is isTurn for a caller that holds mu.
+func (p *progress) hasTurn(self core.NodeID, g *core.GroupStatus) bool {
+	if len(p.marks) == 0 {
+		return false
+	}
+	if g.Role == "leader" || p.wroteLast { // entries before a snapshot are only kept for the archive
+		return p.age() >= p.lag*4/10 || g.SnapshotIndex > p.end.index
+	}
+	var rank time.Duration
+	for _, m := range g.Members {
+		if m.ID != g.Leader && m.ID < self {
+			rank++
+		}
+	}
+	return p.age() >= p.lag*(15+min(rank, maxRank))/10
+}
+
+// age returns that of the oldest entry that is not archived. The caller holds mu.
+func (p *progress) age() time.Duration {
+	if len(p.marks) == 0 {
+		return 0
+	}
+	return time.Since(p.marks[0].since)
+}
+
+// found records the result of a listing.
+func (p *progress) found(c cursor) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.hasListed, p.wroteLast = true, p.wroteLast && c.end == p.end
+	p.advance(c)
+}
+
+// wrote records an upload of this node.
+func (p *progress) wrote(c cursor) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.wroteLast = true
+	p.advance(c)
+}
+
+// advance sets the end. The caller holds mu.
+func (p *progress) advance(c cursor) {
+	if p.end, p.origin = c.end, (point{}); c.run != nil {
+		p.origin = c.run.origin
+	}
+	p.marks = slices.DeleteFunc(p.marks, func(m mark) bool { return m.index <= c.end.index })
+}
+
+func (p *progress) hasWrittenLast() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.wroteLast
+}
+
+// ownOrigin returns the origin of the run if this node writes it, and otherwise zero.
+func (p *progress) ownOrigin() point {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.wroteLast {
+		return point{}
+	}
+	return p.origin
+}
+
+func (p *progress) status() *core.ArchiveStatus {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := &core.ArchiveStatus{
+		Index: p.end.index, LagMS: p.age().Milliseconds(), MaxLagMS: p.lag.Milliseconds(),
+	}
+	if p.err != nil {
+		s.Error = fmt.Sprintf("%.1024s", p.err)
+	}
+	return s
+}
+
+// interrupted is ended for a step that has no result.
+func (p *progress) interrupted() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.isBusy = false
+}

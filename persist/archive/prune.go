@@ -1,0 +1,118 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// prune deletes those of the backups before a new one that exceed Keep, the lowest indexes first,
+// those that were never completed, and the log that no remaining backup needs.
+//
+// A backup whose index cannot be read neither counts nor is deleted. Nor is one of another branch:
+// this cluster may be a copy, and that branch the original. What precedes such a backup is kept too.
+func (s *Scheduler) prune(ctx context.Context, older []Backup, newest Backup) error {
+	if s.schedule.Keep == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.saveTime())
+	defer cancel()
+	s.readIndexes(ctx, older, len(older))
+	var own, others []Backup
+	for _, b := range byIndex(older) {
+		if s.foreign[b.Name] {
+			others = append(others, b)
+		} else {
+			own = append(own, b)
+		}
+	}
+	own, conflicting := branchOf(own, newest.point())
+	others = append(others, conflicting...)
+	kept, surplus := append([]Backup{newest}, others...), []Backup(nil)
+	for i, b := range own {
+		isShared := slices.ContainsFunc(others, func(o Backup) bool { return b.point().leadsTo(o.point()) })
+		if i < s.schedule.Keep-1 || isShared {
+			kept = append(kept, b)
+		} else {
+			surplus = append(surplus, b)
+		}
+	}
+	for _, b := range older {
+		if !b.Verified && time.Since(b.Time) > s.saveTime()+maxSkew {
+			surplus = append(surplus, b)
+		}
+	}
+	for _, b := range surplus {
+		if err := remove(ctx, s.bucket(), b.Name); err != nil {
+			return err
+		}
+	}
+	return s.pruneLog(ctx, newest, kept)
+}
+
+// pruneLog deletes the pieces of each run that precede all kept backups from its origin on.
+func (s *Scheduler) pruneLog(ctx context.Context, newest Backup, kept []Backup) error {
+	var history core.HistoryID
+	if err := history.UnmarshalText([]byte(newest.History)); err != nil {
+		return err
+	}
+	runs, err := listRuns(ctx, s.schedule.Bucket, history)
+	for i := 0; err == nil && i < len(runs); i++ {
+		var bases []point
+		for _, b := range kept {
+			if runs[i].origin.leadsTo(b.point()) && b.LogTime <= newest.LogTime {
+				bases = append(bases, b.point())
+			}
+		}
+		if len(bases) > 0 {
+			err = s.pruneRun(ctx, runs[i], bases, i == 0 && s.schedule.LogLag != 0)
+		}
+	}
+	return err
+}
+
+// pruneRun deletes the pieces that precede all bases, and the folders that become empty. If the run
+// goes on, it keeps the last piece, which is its end.
+func (s *Scheduler) pruneRun(ctx context.Context, r *run, bases []point, goesOn bool) error {
+	isNeeded := func(p piece) bool {
+		return slices.ContainsFunc(bases, func(base point) bool { return !p.last.leadsTo(base) })
+	}
+	for i, number := range r.folders {
+		whole, incomplete, err := r.list(ctx, number)
+		if err != nil {
+			return err
+		}
+		total, hasEnd := len(whole)+len(incomplete), goesOn && i == len(r.folders)-1
+		if hasEnd && len(whole) > 0 {
+			whole = whole[:len(whole)-1]
+		}
+		surplus := slices.DeleteFunc(append(whole, incomplete...), isNeeded)
+		err = inParallel(len(surplus), func(i int) error {
+			return s.delete(ctx, r.folder(number), surplus[i].name())
+		})
+		if err != nil || hasEnd || len(surplus) < total {
+			return err
+		}
+		log := folderAt(r.machine, logFolder)
+		if _, isDir := log.(Dir); isDir {
+			_ = log.Delete(ctx, r.folderName(number)) // it stays if it has files of others
+		}
+		for _, name := range r.markers[number] {
+			if err := s.delete(ctx, log, name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// delete deletes a file, which counts as progress.
+func (s *Scheduler) delete(ctx context.Context, folder Bucket, name string) error {
+	if err := (watchedBucket{folder, s.report}).Delete(ctx, name); err != nil {
+		return fmt.Errorf("delete %s/%s: %w", folder, name, err)
+	}
+	return nil
+}
