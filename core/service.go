@@ -173,6 +173,9 @@ type NodeStatus struct {
 	// Unconfirmed names machines whose only replica is on this node, while no other node has accepted
 	// its data directory since the start. It may be an older copy.
 	Unconfirmed []string `json:"unconfirmed,omitempty"`
+	// Unrestored names up to 64 machines of the backup that the node was restored from, which the
+	// cluster has not had since.
+	Unrestored []string `json:"unrestored,omitempty"`
 
 	API          string              `json:"api,omitempty"`  // the node's client address
 	Zone         string              `json:"zone,omitempty"` // see directory.Node

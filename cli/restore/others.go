@@ -87,6 +87,14 @@ func (o Options) scheduled(ctx context.Context, s archive.Schedule, name string)
 	return rest
 }
 
+// all returns the names of the machines, or nil if only the backup lists them.
+func (rest others) all() []string {
+	if rest.source == "" {
+		return nil
+	}
+	return append(append([]string{}, rest.names...), rest.lacks...)
+}
+
 // print says how to restore the machines. listed are those that the restored backup lists.
 func (rest others) print(w io.Writer, c server.Config, listed []string) {
 	if rest.source == "" && len(listed) > 0 {

@@ -116,7 +116,7 @@ func run(o Options, rest others) error {
 	r, err := datadir.Restore(datadir.RestoreRequest{
 		File: o.File, Dir: c.Dir, Cluster: c.Cluster, Members: c.Members(), ResetTime: o.ResetTime,
 		Store: c.Store.Name, StoreOptions: c.Store.Options, Meter: progress.New(o.Err),
-		Machine: c.Machine.Name, MachineOptions: c.Machine.Options,
+		Machine: c.Machine.Name, MachineOptions: c.Machine.Options, Machines: rest.all(),
 		Env: plugins.Env{
 			Node: c.ID, Cluster: core.ClusterIDOf(c.Cluster), Seed: c.Seed, Log: c.Log,
 		},
@@ -161,7 +161,9 @@ func (o Options) warn(r datadir.Restored) {
 		fmt.Fprintln(o.Err, "users, passwords and tokens are those of the backup; repeat the "+
 			"revocations that came after it")
 	}
-	fmt.Fprintln(o.Err, datadir.CallsNote)
+	if r.HasCalls {
+		fmt.Fprintln(o.Err, datadir.PausedNote)
+	}
 	if r.Ahead > 2*core.MaxClockError {
 		quote.Fprintf(o.Err, "the time of the log is %v ahead, and remains ahead without --reset-time\n",
 			r.Ahead.Round(time.Second))

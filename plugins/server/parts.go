@@ -74,6 +74,8 @@ type parts struct {
 	routes atomic.Pointer[routes.Server]   // nil: closed
 	ports  atomic.Pointer[[]core.PeerPort] // nil: not yet open
 	usage  atomic.Pointer[core.DiskUsage]  // nil: not yet known
+
+	unrestored atomic.Pointer[[]string] // see noteRestored; nil: it has not run
 }
 
 // openParts opens the store and the snapshots, and makes the parts that need no node.
@@ -111,7 +113,9 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 		p.cluster.SetRemoved()
 	}
 	if c.Backup != nil {
-		p.scheduler = archive.NewScheduler(*c.Backup, c.Log)
+		schedule := *c.Backup
+		schedule.CopyOf = cmp.Or(r.Identity().CopyOf, schedule.CopyOf)
+		p.scheduler = archive.NewScheduler(schedule, c.Log)
 	}
 	if own, ok := store.(core.SnapshotStore); ok {
 		p.snapshots = own

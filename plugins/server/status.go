@@ -44,7 +44,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 	}
 	s.ClaimedBy, s.Logged = p.claims.Recent(), c.problems.Status()
 	s.Files, s.Unconfirmed = filesStatus(p), unconfirmed(p)
-	s.Backup = p.backupStatus(r.ID())
+	s.Backup, s.Unrestored = p.backupStatus(r.ID()), p.unrestoredStatus()
 	p.addRoutes(&s)
 	for i := range s.Peers {
 		peer := &s.Peers[i]

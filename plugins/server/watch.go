@@ -31,7 +31,8 @@ func (p *parts) watch(ctx context.Context) {
 		}
 		if err == nil || vfs.IsFull(err) { // no removal waits for space
 			err = errors.Join(err, p.replicas.CheckSnapshots(round), p.seeds.Sweep(p.cluster.Directory()),
-				records.RemoveExpiredToken(p.config.fs(), p.config.Dir, p.clock.Wall()))
+				records.RemoveExpiredToken(p.config.fs(), p.config.Dir, p.clock.Wall()),
+				p.noteRestored())
 		}
 		if records.IsFatal(err) {
 			p.end(err)

@@ -20,6 +20,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // RestoreRequest describes a node of a new cluster whose state comes from a backup.
@@ -31,6 +32,8 @@ type RestoreRequest struct {
 	// ResetTime sets the time of the log back to the time of the backup, if it is ahead.
 	ResetTime bool
 	Meter     *progress.Meter
+	// Machines are the named machines that belong to the backup; nil: those that it lists.
+	Machines []string
 
 	Store, Machine               string // names of plugins
 	StoreOptions, MachineOptions map[string]string
@@ -47,6 +50,7 @@ type Restored struct {
 	SetBack time.Duration     // how far ResetTime has moved the time of the log
 
 	HasAccess bool // access control is on
+	HasCalls  bool // a script has had a service, so outside calls are paused
 
 	// Of is the machine of the backup, whose floor was dropped; empty: core.DefaultMachine.
 	Of string
@@ -96,6 +100,9 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 		return err
 	}
 	if err = r.write(m.fs, done); err == nil {
+		err = nodedir.WriteUnrestored(m.fs, r.Dir, r.unrestored(done))
+	}
+	if err == nil {
 		owner := nodedir.NewIdentity(r.Env.Node, r.Cluster, r.Store)
 		owner.After = done.History // the first leader begins the new history
 		owner.RestoredLevel, owner.Machine = done.Level, r.Machine
@@ -105,9 +112,18 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 		err = owner.Write(m.fs, r.Dir)
 	}
 	if err != nil {
-		err = errors.Join(err, os.RemoveAll(r.Env.Dir), os.RemoveAll(nodedir.Snapshots(r.Dir)))
+		err = errors.Join(err, os.RemoveAll(r.Env.Dir), os.RemoveAll(nodedir.Snapshots(r.Dir)),
+			nodedir.WriteUnrestored(m.fs, r.Dir, nil))
 	}
 	return err
+}
+
+// unrestored returns the machines that cluster why is to ask for.
+func (r *RestoreRequest) unrestored(done *Restored) []string {
+	if r.Machines != nil {
+		return r.Machines
+	}
+	return done.Machines
 }
 
 // write writes the snapshot, and then the log that begins after it.
@@ -220,11 +236,19 @@ func (r *RestoreRequest) load(snapshots core.Snapshots, done *Restored) error {
 	err = machine.Restore(io.TeeReader(io.NewSectionReader(body, 0, body.Size()), r.Meter))
 	if err == nil {
 		done.Digest, done.HasAccess = machine.Digest(), machine.Access().Policy.Enabled
+		if lua, ok := inner.(*scripting.Machine); ok {
+			_, done.HasCalls = lua.Outbox()
+		}
 	}
 	return closeAll(err, body, machine)
 }
 
-// CallsNote says which outside calls a restore pauses; see outbox.IsPaused.
-const CallsNote = "outside calls wait for calls resume only if a script had declared a service " +
-	"before the backup; otherwise a script that is pushed later sends its calls at once, unless " +
-	"its migrate makes some"
+// The notes about outside calls after a restore; see outbox.IsPaused.
+const (
+	// PausedNote is for a state that has Restored.HasCalls.
+	PausedNote = "calls to outside services are paused, so that none is sent twice; check " +
+		"raft-client calls list, then run raft-client calls resume"
+	// CallsNote is for a state that was not loaded.
+	CallsNote = "if a restored script calls outside services, those calls are paused until " +
+		"raft-client calls resume"
+)

@@ -23,6 +23,7 @@ var nodeRules = []rule{
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
 	logAhead, each((*View).answered, memoryLow),
 	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
+	archiveLags, notRestored,
 	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
 	failedTimers, skippedTimes, stalledSchedule, keysLow,
 	openPeerPorts, optionalTLS, sharedServices,
@@ -35,7 +36,7 @@ var nodeRules = []rule{
 // machineRules are the nodeRules that also check each other machine, as a cluster of its own.
 var machineRules = []rule{
 	longCommands, each((*View).answered, quarantined), diverged, each((*View).answered, laggingVoter),
-	each((*View).answered, noSnapshots), backupFails, stoppedConversions, services,
+	each((*View).answered, noSnapshots), backupFails, archiveLags, stoppedConversions, services,
 	failedTimers, skippedTimes, stalledSchedule, keysLow,
 	crashingFunctions, failingCalls, cannotGrow, missingWebhooks,
 	replayDiffers, replaying, digestChanged,
