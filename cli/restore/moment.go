@@ -26,6 +26,9 @@ func runMoment(ctx context.Context, o Options, r source.Request) error {
 		return exit.Usagef("all nodes must get the same state, but this --at would name another for " +
 			"each; use a time such as 2030-01-31T12:00:00Z, or --before INDEX")
 	}
+	if r, err = r.Pin(ctx); err != nil {
+		return node.ExitError(err)
+	}
 	var saved moment.Saved
 	return withCopy(o, "", func(w io.Writer) (err error) {
 		saved, err = r.Save(ctx, w, source.Machine{}, moment.Options{
@@ -46,7 +49,9 @@ func runMoment(ctx context.Context, o Options, r source.Request) error {
 // othersAt returns the machines that belong to a state of the default machine.
 func othersAt(r source.Request, saved moment.Saved) others {
 	at := r.Moment
-	if at.Before != 0 { // each machine has its own indexes
+	if at.Before != 0 && saved.IsLatest && r.IsURL() { // the others may have gone on for long
+		at = moment.Moment{IsLatest: true}
+	} else if at.Before != 0 { // each machine has its own indexes
 		at = moment.Moment{At: saved.Until}
 	}
 	rest := others{source: r.Words() + " " + at.String()}

@@ -5,7 +5,7 @@ import "github.com/tidelock-raft/tidelock/core"
 // neededTails is how many times Config.TailBytes all groups keep for Config.NeededFrom.
 const neededTails = 4
 
-// needed delays the compaction of entries that Config.NeededFrom asks for. A group keeps the entries
+// needed delays compacting the entries that Config.NeededFrom asks for. A group keeps the entries
 // since the snapshot before the newest, and those since older snapshots within its share of
 // neededTails. It keeps none while the disk is short of space.
 type needed struct {

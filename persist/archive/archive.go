@@ -7,8 +7,8 @@
 // written after the first was read back and verified; without it a backup does not count. Files
 // with other names are never touched.
 //
-// The time in a name only determines when the next backup is due. The index and the time of the last
-// entry in the file determine which backup of a history is the newest: see Newest.
+// The time in a name only determines when the next backup is due. The index and the time of the
+// last entry in the file determine which backup of a history is the newest: see Newest.
 //
 // Each machine other than core.DefaultMachine has a folder for its backups: see machines.go.
 // Another folder lists the machines that exist: see directory.go. With Schedule.LogLag, the log is

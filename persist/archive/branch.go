@@ -2,8 +2,8 @@ package archive
 
 import "slices"
 
-// ownOf returns the backups of list that may be on the branch of the replica. Those of a copy of the
-// cluster, or from before it went back in time, must not take their place.
+// ownOf returns the backups of list that may be on the branch of the replica. Those of a copy of
+// the cluster, or from before it went back in time, must not take their place.
 //
 // On the leader, it also sets rival to such a backup that seems to follow all of the replica's.
 func (s *Scheduler) ownOf(list []Backup, n Node) (own []Backup) {

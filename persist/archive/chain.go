@@ -24,7 +24,8 @@ func (c chain) end() point { return c.pieces[len(c.pieces)-1].last }
 
 // after returns the pieces that have entries after an index.
 func (c chain) after(i core.Index) []piece {
-	return c.pieces[sort.Search(len(c.pieces), func(k int) bool { return c.pieces[k].last.index > i }):]
+	n := sort.Search(len(c.pieces), func(k int) bool { return c.pieces[k].last.index > i })
+	return c.pieces[n:]
 }
 
 // has reports whether the chain may begin with an entry, or contain it.

@@ -17,8 +17,8 @@ const maxReaders = 8
 // highest index. If a cluster has gone back in time, it is that of the branch that has gone on; and
 // while it is unclear which one that is, the result has several backups of the history.
 //
-// It reads the beginning of every verified backup. unreadable has the errors of those for which that
-// failed, by name; any of them may be newer.
+// It reads the beginning of every verified backup. unreadable has the errors of those for which
+// that failed, by name; any of them may be newer.
 func Newest(
 	ctx context.Context, bucket Bucket,
 ) (newest []Backup, unreadable map[string]error, err error) {

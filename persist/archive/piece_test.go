@@ -13,7 +13,8 @@ import (
 
 func samplePiece() (*pieceWriter, []core.Entry) {
 	entries := []core.Entry{
-		{Position: core.Position{Term: 3, Index: 5}, Kind: core.EntryCommand, Time: 7, Data: []byte("ab")},
+		{Position: core.Position{Term: 3, Index: 5}, Kind: core.EntryCommand, Time: 7,
+			Data: []byte("ab")},
 		{Position: core.Position{Term: 200, Index: 6}, Kind: core.EntryNoop, Time: 9, Data: []byte("c")},
 	}
 	w := newPieceWriter(nil, 0x11, point{4, 6})

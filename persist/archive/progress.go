@@ -19,9 +19,9 @@ const (
 // progress is what a node knows of the archived log of a machine, and decides when the node acts.
 // Its methods may be called from several goroutines.
 //
-// The leader uploads entries when they are 4/10 of Schedule.LogLag old. That leaves time for a round
-// of RunLog, an election and the upload. A follower lists the archive when they are 15/10 of it old,
-// and takes over if they are not there.
+// The leader uploads entries when they are 4/10 of Schedule.LogLag old. That leaves time for a
+// round of RunLog, an election and the upload. A follower lists the archive when they are 15/10 of
+// it old, and takes over if they are not there.
 type progress struct {
 	lag time.Duration // Schedule.LogLag
 

@@ -13,7 +13,7 @@ import (
 // those that were never completed, and the log that no remaining backup needs.
 //
 // A backup whose index cannot be read neither counts nor is deleted. Nor is one of another branch:
-// this cluster may be a copy, and that branch the original. What precedes such a backup is kept too.
+// this cluster may be a copy, and that branch the original. What precedes one is kept too.
 func (s *Scheduler) prune(ctx context.Context, older []Backup, newest Backup) error {
 	if s.schedule.Keep == 0 {
 		return nil
@@ -33,7 +33,9 @@ func (s *Scheduler) prune(ctx context.Context, older []Backup, newest Backup) er
 	others = append(others, conflicting...)
 	kept, surplus := append([]Backup{newest}, others...), []Backup(nil)
 	for i, b := range own {
-		isShared := slices.ContainsFunc(others, func(o Backup) bool { return b.point().leadsTo(o.point()) })
+		isShared := slices.ContainsFunc(others, func(o Backup) bool {
+			return b.point().leadsTo(o.point())
+		})
 		if i < s.schedule.Keep-1 || isShared {
 			kept = append(kept, b)
 		} else {

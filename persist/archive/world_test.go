@@ -210,7 +210,9 @@ func (m member) Group() core.GroupStatus {
 }
 
 func (m member) Status() core.NodeStatus {
-	return core.NodeStatus{Node: m.id, History: &core.History{ID: 7}, Groups: []core.GroupStatus{m.Group()}}
+	return core.NodeStatus{
+		Node: m.id, History: &core.History{ID: 7}, Groups: []core.GroupStatus{m.Group()},
+	}
 }
 
 func (m member) Entries(dst []core.Entry, lo, hi core.Index, _ int) ([]core.Entry, error) {

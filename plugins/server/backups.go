@@ -36,7 +36,9 @@ func (p *parts) scheduleBackups() (stop func()) {
 		p.scheduler.RunDirectory(ctx, source, machineLister(p.cluster.Directory))
 	})
 	others := background.Go(func(ctx context.Context) { p.scheduler.RunMachines(ctx, p.heldMachines) })
-	logs := background.Go(func(ctx context.Context) { p.scheduler.RunLog(ctx, p.config.ID, p.heldLogs) })
+	logs := background.Go(func(ctx context.Context) {
+		p.scheduler.RunLog(ctx, p.config.ID, p.heldLogs)
+	})
 	return func() {
 		first()
 		list()

@@ -16,10 +16,18 @@ import (
 // between clusters: the newer one may have been started empty by mistake. It does not pass over
 // a file that it cannot read either, since that may be the newest.
 func Newest(ctx context.Context, bucket archive.Bucket) (string, error) {
+	return NewestAmong(ctx, bucket, slices.Clone)
+}
+
+// NewestAmong is Newest among those of the candidates that narrow returns.
+func NewestAmong(
+	ctx context.Context, bucket archive.Bucket, narrow func([]archive.Backup) []archive.Backup,
+) (string, error) {
 	list, unreadable, err := archive.Newest(ctx, bucket)
 	if err != nil {
 		return "", err
 	}
+	list = narrow(list)
 	switch {
 	case len(unreadable) > 0:
 		err := unreadable[slices.Max(slices.Collect(maps.Keys(unreadable)))]
@@ -44,11 +52,13 @@ func errUnclear(bucket archive.Bucket, list []archive.Backup) error {
 	}
 	if len(histories) == len(list) {
 		return exit.Usagef("%s has backups of %d clusters or machines (a recreated, restored or "+
-			"recovered one counts as new); add a file to the URL. The newest of each:\n  %s",
+			"recovered one counts as new); add a file to the URL, and --at latest for an archived "+
+			"log. The newest of each:\n  %s",
 			bucket, len(list), choices(list))
 	}
 	return exit.Usagef("the newest backup in %s is unclear: the cluster has gone back in time, or a "+
-		"copy of it has written there too; add a file to the URL. The choices:\n  %s", bucket,
+		"copy of it has written there too; add a file to the URL, and --at latest for an archived "+
+		"log. The choices:\n  %s", bucket,
 		choices(list))
 }
 

@@ -31,13 +31,19 @@ type Saved struct {
 	Meta      backup.Meta
 	Digest    uint64               // as a replica has reported it at that index
 	Until     time.Time            // for Moment.Before: the last time at which this was the state
+	Proof     core.Index           // where the digest was verified, from the state on; zero: nowhere
+	IsLatest  bool                 // the source has no later entry
 	Directory *directory.Directory // the other machines, if this is the default one
 }
 
 // String returns the index, the time and the digest of the state.
 func (s Saved) String() string {
-	return fmt.Sprintf("machine %s after entry %d of %s, digest=%d", cmp.Or(s.Meta.Name,
+	text := fmt.Sprintf("machine %s after entry %d of %s, digest=%d", cmp.Or(s.Meta.Name,
 		core.DefaultMachine), s.Meta.Snapshot.Index, Format(s.Meta.Snapshot.Time), s.Digest)
+	if s.Proof != 0 {
+		text += fmt.Sprintf("; the replay has the cluster's digest at entry %d", s.Proof)
+	}
+	return text
 }
 
 // Save writes the state at a moment to w as a backup file. It replays the span with the newest base
@@ -69,8 +75,7 @@ func Save(ctx context.Context, w io.Writer, spans []Span, m Moment, o Options) (
 	if f, ok := errors.AsType[*core.Failure](r.failure); ok { // only its message would be printed
 		r.failure = errors.New(f.Message)
 	}
-	return Saved{}, fmt.Errorf("%v cannot be replayed: %w; without that, covered is %s", m, r.failure,
-		Covered(r.spans))
+	return Saved{}, Unreplayable(m, r.failure, r.spans)
 }
 
 // replay is a run of Save.
@@ -136,7 +141,11 @@ func (r *replay) try(w io.Writer, s *Span) (_ Saved, isDone bool, _ error) {
 		saved.Until = time.Unix(0, max(s.timeOf(last+1, 0)-1, p.At.Time))
 	}
 	saved.Meta.Taken = min(p.At.Time, time.Now().UnixNano())
-	return saved, true, p.WriteBackup(w, saved.Meta)
+	saved.IsLatest = !slices.ContainsFunc(r.spans, func(s Span) bool { return s.Last > p.At.Index })
+	if err = p.WriteBackup(w, saved.Meta); err == nil {
+		saved.Proof, err = r.prove(p, s)
+	}
+	return saved, true, err
 }
 
 // metered returns Span.Body, with a step of the meter.

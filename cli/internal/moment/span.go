@@ -26,6 +26,8 @@ type Span struct {
 	// Entries appends at least the first of the entries lo … hi-1 to dst. Errors: core.ErrCorrupt
 	// for damage. It may be called with any lo in the span.
 	Entries func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error)
+	// Digests are those that are known of states in the span, ascending.
+	Digests []Digest
 }
 
 // covers reports whether the state at a moment other than the latest is in the span.

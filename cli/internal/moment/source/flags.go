@@ -56,8 +56,10 @@ func Parse(
 		}
 	case c.IsSet("from"):
 		return r, exit.Usagef("--from needs a moment: --at TIME or --before INDEX")
-	default:
-		return r, nil
+	default: // an archived log is newer than the backups beside it
+		if r.IsLatest, err = hasArchivedLog(c.Context, path); !r.IsLatest {
+			return r, err
+		}
 	}
 	r.path, r.from, r.cluster = path, c.String("from"), own
 	switch {

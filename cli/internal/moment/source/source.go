@@ -42,7 +42,7 @@ type Machine struct {
 func (r Request) Save(
 	ctx context.Context, w io.Writer, m Machine, o moment.Options,
 ) (moment.Saved, error) {
-	spans, release, err := r.open(ctx, m.Name, o)
+	spans, release, err := r.open(ctx, m, o)
 	if err != nil {
 		return moment.Saved{}, err
 	}
@@ -52,14 +52,21 @@ func (r Request) Save(
 }
 
 // open returns the spans of a machine, which can be read until release is called.
-func (s Source) open(
-	ctx context.Context, machine string, o moment.Options,
+func (r Request) open(
+	ctx context.Context, m Machine, o moment.Options,
 ) (_ []moment.Span, release func(), _ error) {
+	s, machine := r.Source, m.Name
 	if s.path == "" {
 		return openRunning(ctx, *s.cluster, machine)
 	}
 	if s.IsURL() {
-		return nil, nil, exit.Usagef("scheduled backups have no entries to replay")
+		ctx, cancel := context.WithCancel(ctx) // which ends the reading ahead
+		spans, err := r.openArchive(ctx, m, o)
+		if err != nil {
+			cancel()
+			return nil, nil, err
+		}
+		return spans, cancel, nil
 	}
 	if info, err := os.Stat(s.path); s.path == "-" || err == nil && !info.IsDir() {
 		return nil, nil, exit.Usagef("%s is a backup of one moment; --at and --before need a running "+

@@ -1,0 +1,68 @@
+package backupurl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/persist/backup"
+)
+
+// Body reads the body of a backup in a bucket.
+type Body struct {
+	*backup.Reader
+	io.Closer
+}
+
+// OpenBody opens a backup, and reads its description.
+func OpenBody(ctx context.Context, bucket archive.Bucket, name string) (Body, error) {
+	where := bucket.String() + "/" + name
+	file, err := bucket.Get(ctx, name)
+	if err != nil {
+		return Body{}, fmt.Errorf("read %s: %w", where, err)
+	}
+	r, err := backup.NewReader(file, where)
+	if err != nil {
+		return Body{}, errors.Join(err, file.Close())
+	}
+	return Body{r, file}, nil
+}
+
+// ReadMeta returns the description of a backup.
+func ReadMeta(ctx context.Context, bucket archive.Bucket, name string) (backup.Meta, error) {
+	body, err := OpenBody(ctx, bucket, name)
+	if err != nil {
+		return backup.Meta{}, err
+	}
+	return body.Meta(), body.Close()
+}
+
+// HasLog reports whether a bucket from Parse has an archived log beside its backups.
+func HasLog(ctx context.Context, bucket archive.Bucket) (found bool, _ error) {
+	err := bucket.(archive.Folders).Folder("log").List(ctx, func(name string, _ int64) error {
+		found = found || strings.HasSuffix(name, ".run")
+		return nil
+	})
+	if err != nil {
+		return false, fmt.Errorf("list %s: %w", bucket, err)
+	}
+	return found, nil
+}
+
+// RootOf returns the bucket of the default machine, if a schedule from Parse is that of the Folder
+// of a machine, and otherwise the bucket of the schedule.
+func RootOf(s archive.Schedule, machine string) archive.Bucket {
+	if machine == "" || !strings.HasSuffix(s.Bucket.String(), "/"+folderOf(machine)) {
+		return s.Bucket
+	}
+	root, _, err := Parse(OfFile(s, path.Join("..", "..")), os.Getenv)
+	if err != nil {
+		return s.Bucket
+	}
+	return root.Bucket
+}

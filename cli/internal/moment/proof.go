@@ -1,0 +1,57 @@
+package moment
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// Digest is the digest that a replica had after an entry.
+type Digest struct {
+	Index core.Index
+	Sum   uint64
+}
+
+// prove compares the state of a player with the next digest of its span, and replays up to there.
+// It returns the index of that digest, or zero if there is none or it cannot be reached.
+//
+// A difference is an error for a script, whose log fixes its state. Another machine may have
+// changed its digest since.
+func (r *replay) prove(p *Player, s *Span) (core.Index, error) {
+	i, _ := slices.BinarySearchFunc(s.Digests, p.At.Index, func(d Digest, at core.Index) int {
+		return cmp.Compare(d.Index, at)
+	})
+	if i == len(s.Digests) || s.Digests[i].Index > s.Last {
+		return 0, nil
+	}
+	want := s.Digests[i]
+	for e, err := range core.EachEntry(p.At.Index+1, want.Index+1, s.Entries) {
+		if err != nil || p.Play(e) != nil || r.ctx.Err() != nil { // that is after the moment
+			return 0, r.ctx.Err()
+		}
+	}
+	got := p.Digest()
+	if got == want.Sum {
+		return want.Index, nil
+	}
+	err := fmt.Errorf("the replay has the digest %d after entry %d, but the cluster had %d; use the "+
+		"program and the libraries of its nodes", got, want.Index, want.Sum)
+	if _, isScript := p.Inner().(*scripting.Machine); isScript {
+		return 0, err
+	}
+	if w := r.options.Warnings; w != nil {
+		r.options.Meter.Clear()
+		quote.Fprintf(w, "warning: %v\n", err)
+	}
+	return 0, nil
+}
+
+// Unreplayable returns the error for a moment that damage keeps some spans from covering.
+func Unreplayable(m Moment, damage error, spans []Span) error {
+	return fmt.Errorf("%v cannot be replayed: %w; without that, covered is %s", m, damage,
+		Covered(spans))
+}
