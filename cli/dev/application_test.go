@@ -119,7 +119,7 @@ INDEX  TOPIC    VALUE
 func TestLanguageIsKept(t *testing.T) {
 	t.Parallel()
 	script := write(t, t.TempDir(), "m.lua", `return { name = "m", version = 1, commands = {
-  new = function() return (pcall(function() return json.object() end)) end } }`)
+  new = function() return json.object ~= nil end } }`)
 	replay(t, "m> new\nfalse\nm> reload\nOK version=1 …\nm> new\nfalse\n", script,
 		"--language", "6", "--bind", ownHost())
 }
