@@ -17,6 +17,7 @@ func Parts() []whole.Part {
 		writes(),
 		fills(),
 		conversions(),
+		drift(),
 		named(),
 		deliveries(),
 		tasks(),
