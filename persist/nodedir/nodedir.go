@@ -53,7 +53,7 @@ const (
 // themselves do not use it.
 func Snapshots(dir string) string { return filepath.Join(dir, "snapshots") }
 
-// Retained returns the directory of the retained log in a data directory; see internal/retained.
+// Retained returns the directory of the retained log in a data directory; see persist/retained.
 func Retained(dir string) string { return filepath.Join(dir, "retained") }
 
 // Lock locks a data directory until the result is closed. It syncs the directory, because the

@@ -9,8 +9,8 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/node"
-	"github.com/tidelock-raft/tidelock/internal/retained"
 	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/persist/retained"
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"

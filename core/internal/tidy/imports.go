@@ -136,8 +136,7 @@ var arrows = []arrow{
 	part("space", "", "core", "persist/vfs"),
 	part("scrub", "", "core!", "persist/vfs"),
 	part("background", ""),
-	{"internal/retained", []string{"core!", "persist/vfs"}, false}, // for the node and the commands
-	{"plugins/server", []string{"plugins/internal", "internal/retained",
+	{"plugins/server", []string{"plugins/internal",
 		"core", "plugins!", "plugins/defaults", "plugins/clients", "transport",
 		"persist", "scripting"}, false},
 	{"plugins/monitor", []string{"core", "scripting"}, true},
@@ -166,7 +165,7 @@ var arrows = []arrow{
 	{"scripting/gomachine", []string{"core!", "core/access", "core/msgpack", "core/garbage",
 		"core/session", "scripting"}, true},
 	{"scripting", []string{"core!", "core/access", "core/msgpack", "core/garbage"}, true},
-	{"cli", []string{"core", "plugins", "transport", "persist", "scripting", "internal"}, true},
+	{"cli", []string{"core", "plugins", "transport", "persist", "scripting"}, true},
 	{"examples/stock", []string{"cli!", "core!", "plugins", "scripting"}, false},
 	{"examples", []string{"core", "plugins", "transport", "persist", "scripting"}, true},
 }
