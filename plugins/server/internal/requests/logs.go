@@ -102,9 +102,7 @@ func (l *Logs) read(r *core.Request) ([]byte, error) {
 	if page.State, err = l.store.State(r.Group); err != nil {
 		return nil, fmt.Errorf("read state: %w", err)
 	}
-	g := l.status(r.Group)
-	hard := &page.State.Hard // the node may know a later commit index
-	hard.Commit = max(hard.Commit, min(g.CommitIndex, page.State.Last.Index))
+	page.State.Hard.Commit = committedIn(page.State, l.status(r.Group))
 	entries := l.store.Entries
 	if l.Retained != nil {
 		entries = l.Retained.Entries
@@ -123,6 +121,17 @@ func (l *Logs) read(r *core.Request) ([]byte, error) {
 		}
 	}
 	return json.Marshal(page)
+}
+
+// committedIn returns the last entry of a store that is known to be committed. The node may know a
+// later commit index than the store. But a follower learns that before it has written the entries
+// of a new leader, and until then the store may have others at their indexes.
+func committedIn(stored core.State, g core.GroupStatus) core.Index {
+	known := g.AppliedIndex
+	if stored.Last.Term == g.Term {
+		known = g.CommitIndex
+	}
+	return max(stored.Hard.Commit, min(known, stored.Last.Index))
 }
 
 // check waits for a check of the node's files.

@@ -23,7 +23,8 @@ type answers struct {
 func (a answers) Replied(_ uint64, r core.Reply) { a.got <- r }
 
 func (answers) Status() core.NodeStatus {
-	return core.NodeStatus{Groups: []core.GroupStatus{{Group: core.DefaultGroup, CommitIndex: 5}}}
+	g := core.GroupStatus{Group: core.DefaultGroup, Term: 1, CommitIndex: 5}
+	return core.NodeStatus{Groups: []core.GroupStatus{g}}
 }
 
 // logsForTest has six entries of a megabit each, the first two of which are compacted away, and a
@@ -69,6 +70,21 @@ func logsForTest(t *testing.T) (*Logs, answers, []byte) {
 		return g
 	}
 	return NewLogs(status, store, snapshots), a, body
+}
+
+func TestEntriesThatANewLeaderMayReplaceAreNotCommitted(t *testing.T) {
+	l, _, _ := logsForTest(t)
+	defer l.Close()
+	l.status = func(core.GroupID) core.GroupStatus {
+		return core.GroupStatus{Term: 2, AppliedIndex: 4, CommitIndex: 6}
+	}
+	data, err := l.read(&core.Request{Group: core.DefaultGroup, Data: []byte("{}")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if page, err := core.DecodeLogPage(data, 0); err != nil || page.State.Hard.Commit != 4 {
+		t.Errorf("got %+v, %v, want the commit index 4", page.State.Hard, err)
+	}
 }
 
 func TestPagesOfALog(t *testing.T) {
