@@ -3,6 +3,7 @@ package scrub
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -37,5 +38,19 @@ func TestCheckClosesASnapshotThatWasReplaced(t *testing.T) {
 				t.Errorf("replaced %v: got %v after %d bytes, want nil after %d", isReplaced, err, read, want)
 			}
 		})
+	}
+}
+
+func TestIncompleteCheckIsRepeatedSoon(t *testing.T) {
+	s := New(Config{Period: 30 * time.Second})
+	pause := s.config.Period
+	for i, c := range []struct {
+		unchecked int
+		want      time.Duration
+	}{{0, 30}, {1, 10}, {1, 20}, {1, 30}, {1, 30}, {0, 30}, {1, 10}} {
+		s.status.Unchecked = make([]string, c.unchecked)
+		if pause = s.nextPause(pause); pause != c.want*time.Second {
+			t.Errorf("check %d: got a pause of %v, want %d s", i, pause, c.want)
+		}
 	}
 }

@@ -74,8 +74,9 @@ type Scrubber struct {
 	wake    chan struct{} // a check was requested
 
 	// Only Run uses these.
-	node  Node
-	pacer pacer
+	node         Node
+	pacer        pacer
+	isIncomplete bool // the last check has left files out
 
 	mu        sync.Mutex
 	status    core.FilesStatus // without the fields that follow from those below
@@ -106,6 +107,7 @@ func (s *Scrubber) Run(ctx context.Context, n Node) {
 	due := time.Now().Add(minPause)
 	timer := time.NewTimer(minPause)
 	defer timer.Stop()
+	pause := s.config.Period
 	var waiting []chan struct{} // requests whose check has ended, but not its repairs
 	for ctx.Err() == nil {
 		select {
@@ -118,7 +120,8 @@ func (s *Scrubber) Run(ctx context.Context, n Node) {
 		}
 		if request := s.takeRequest(); request != nil || !time.Now().Before(due) {
 			took := s.checkAll()
-			due = time.Now().Add(max(s.config.Period, pauseFactor*took))
+			pause = s.nextPause(pause)
+			due = time.Now().Add(max(pause, pauseFactor*took))
 			if request != nil {
 				waiting = append(waiting, request)
 			}
@@ -130,6 +133,21 @@ func (s *Scrubber) Run(ctx context.Context, n Node) {
 		}
 		timer.Reset(time.Until(next))
 	}
+}
+
+// nextPause returns the pause after a check, from the pause before it. While checks leave files
+// out, it begins with minPause and doubles, so that a passing error does not last for a period.
+func (s *Scrubber) nextPause(last time.Duration) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	wasIncomplete := s.isIncomplete
+	switch s.isIncomplete = len(s.status.Unchecked) > 0; {
+	case !s.isIncomplete:
+		return s.config.Period
+	case !wasIncomplete:
+		return minPause
+	}
+	return min(2*last, s.config.Period)
 }
 
 // Request starts a check as soon as the present one has ended. The result is closed after that
