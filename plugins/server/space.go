@@ -81,7 +81,7 @@ func (p *parts) admitSpace(
 		if b = p.keeper.Renew(c, held, b); b != held { // a nil b ends the one that is held
 			return engine.Verdict{Prefix: session.AppendStanding(nil, b, entry), Standing: b}
 		}
-	case b != nil:
+	case b != nil && !space.MayOmit(c, b, p.clock.Wall()):
 		return engine.Verdict{Prefix: b.Append(nil, entry)}
 	}
 	return engine.Verdict{}
