@@ -62,6 +62,8 @@ const (
 	LevelLanguage10 = FeatureLevel6 // scripts may run in version 10 of the language
 
 	LevelStandingBounds = FeatureLevel6 // a bound may hold for the later entries of its term
+
+	LevelEvalRecords = FeatureLevel6 // evaluations have a bounded part of the audit trail
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

@@ -17,8 +17,8 @@ func newAudit(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "audit", Usage: "print who has changed members, scripts and users",
 		Description: "Prints the audit trail of a running cluster: changes of users and, while access\n" +
-			"control is on, changes of members and scripts, backups and recoveries. Snapshots keep the\n" +
-			"last 10,000 records.\n\n" +
+			"control is on, changes of members and scripts, backups, exports, recoveries and each\n" +
+			"script eval. Snapshots keep the last 10,000 records.\n\n" +
 			"  raft-client log audit --last 20",
 		Flags: append(connect.Flags(),
 			&cli.Uint64Flag{Name: "last", Usage: "print the last `NUMBER` records", DefaultText: "all"}),

@@ -3,6 +3,7 @@ package access
 import (
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -13,7 +14,12 @@ import (
 const (
 	MaxRecords = 10_000 // the oldest is dropped for a new one
 	MaxNote    = 1024   // bytes of Record.Action; the rest is cut off
+
+	maxEvals = MaxRecords / 10 // see MakeRoom
 )
+
+// EvalNote begins the Record.Action of an evaluation, which any reader may cause.
+const EvalNote = "script eval "
 
 // MaxPartBytes bounds each part of an encoded State.
 const MaxPartBytes = 1 << 20
@@ -53,6 +59,30 @@ func (s *State) With(p *Policy, r Record) *State {
 	}
 	return next
 }
+
+// MakeRoom returns the state to which r is to be added, from core.LevelEvalRecords on. If r is an
+// evaluation and the trail has 1,000 of them, it lacks the oldest one of the user who has the most.
+// So a reader pushes out neither the other records nor the few evaluations of other users.
+func (s *State) MakeRoom(r Record) *State {
+	if !r.isEval() {
+		return s
+	}
+	counts, all, most := map[string]int{}, 0, 0
+	for i := range s.Trail {
+		if old := &s.Trail[i]; old.isEval() {
+			counts[old.User]++
+			all, most = all+1, max(most, counts[old.User])
+		}
+	}
+	if all < maxEvals {
+		return s
+	}
+	i := slices.IndexFunc(s.Trail, func(r Record) bool { return r.isEval() && counts[r.User] == most })
+	trail := append(make([]Record, 0, len(s.Trail)), s.Trail[:i]...)
+	return &State{s.Policy, append(trail, s.Trail[i+1:]...), s.digest ^ strictjson.Digest(s.Trail[i])}
+}
+
+func (r Record) isEval() bool { return strings.HasPrefix(r.Action, EvalNote) }
 
 // Digest returns a digest of the state, which is zero unless it is used.
 func (s *State) Digest() uint64 {

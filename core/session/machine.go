@@ -53,6 +53,7 @@ type Machine struct {
 
 	hasBounds   bool // the feature level is at least core.LevelBounds
 	hasStanding bool // likewise for core.LevelStandingBounds
+	limitsEvals bool // likewise for core.LevelEvalRecords
 	standing    standing
 	bound       *Bound // of the current entry and the staged commands; nil: they have none
 	isAlone     bool   // the current entry is in a batch of its own

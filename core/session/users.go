@@ -99,7 +99,11 @@ func (m *Machine) record(p *access.Policy, s access.Stamp, e *core.Entry, f *cor
 	if f != nil {
 		r.Failure = f.Code
 	}
-	m.access.Store(m.Access().With(p, r))
+	state := m.Access()
+	if m.limitsEvals {
+		state = state.MakeRoom(r)
+	}
+	m.access.Store(state.With(p, r))
 }
 
 // setUser sets the user of the command that was staged last.

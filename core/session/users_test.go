@@ -180,3 +180,31 @@ func TestMachineGetsTheUserOfEachCommand(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestEvaluationsPushOutOnlyThoseOfTheirUser(t *testing.T) {
+	for level, want := range map[core.FeatureLevel]int{
+		core.LevelEvalRecords - 1: 1103, core.LevelEvalRecords: 1002,
+	} {
+		w, m := &writer{}, Wrap(&tape{})
+		m.SetLevel(level)
+		record := func(user, note string) {
+			s := access.Stamp{Content: access.OfNothing, User: user, Note: note}
+			apply(t, m, w.entry(core.EntrySession, s.Append(nil)))
+		}
+		record("ann", "backup")
+		record("bob", access.EvalNote+"1")
+		for range 1100 {
+			record("ann", access.EvalNote+"2")
+		}
+		record("ann", "backup")
+		trail := m.Access().Trail
+		if len(trail) != want || trail[0].Index != 1 || trail[1].User != "bob" ||
+			trail[want-2].Index != 1102 || trail[2].Index != core.Index(1106-want) {
+			t.Errorf("level %d: got %d records, want %d; the first are %v", level, len(trail), want,
+				trail[:3])
+		}
+		if restored(t, m, &tape{}).Access().Digest() != m.Access().Digest() {
+			t.Errorf("level %d: the digest differs after a restore", level)
+		}
+	}
+}
