@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"slices"
 	"sync/atomic"
 
@@ -8,8 +9,13 @@ import (
 	"github.com/tidelock-raft/tidelock/core/engine"
 )
 
-// longWorkers is the number of long queries of a machine that run at a time.
-const longWorkers = 2
+const (
+	// longWorkers is the number of long queries of a machine that run at a time.
+	longWorkers = 2
+	// maxLongJobs bounds the queries of such a worker. Each keeps a view, and so the earlier versions
+	// of rows, for as long as it waits.
+	maxLongJobs = 4
+)
 
 // longQueries counts the jobs of the workers for the queries that a machine declares as long; see
 // session.Contract.LongQuerier.
@@ -50,7 +56,8 @@ func (m *machine) divertLong(t *engine.Work) error {
 	return nil
 }
 
-// answerLong answers a long query on the worker with the fewest jobs, and releases the view.
+// answerLong answers a long query on the worker with the fewest jobs, or refuses it if all
+// have too many. It releases the view.
 func (m *machine) answerLong(
 	query []core.Request, view core.View, leader core.NodeID, index core.Index,
 ) {
@@ -59,6 +66,16 @@ func (m *machine) answerLong(
 		if jobs[i].Load() < jobs[best].Load() {
 			best = i
 		}
+	}
+	if jobs[best].Load() >= maxLongJobs {
+		view.Release()
+		m.countQueries(-1, -dataBytes(query))
+		// Not core.ErrBusy: clients would repeat the query, and each attempt may be audited.
+		f := &core.Failure{Code: "limit", Message: fmt.Sprintf("%d long queries, such as eval, already "+
+			"run or wait on this replica; try again later", longWorkers*maxLongJobs)}
+		reply := core.Reply{Result: core.Result{Failure: f}, Index: index, Leader: leader}
+		query[0].Caller.Replied(query[0].Token, reply)
+		return
 	}
 	m.long.wasUsed.Store(true)
 	jobs[best].Add(1)

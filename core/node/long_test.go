@@ -42,3 +42,27 @@ func TestLongQueriesDelayNoOthers(t *testing.T) {
 		}
 	})
 }
+
+func TestFewLongQueriesWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := foreseeing{sluggish{newJournal(), new(atomic.Int64)}}
+		n := startNodes(t, 1, func(c *Config) {
+			c.Machine = func(core.GroupID) (core.StateMachine, error) { return m, nil }
+		})[0]
+		insist(t, n, core.Request{Kind: core.RequestCommand, Data: []byte("first")})
+		long, refused := make(caller, longWorkers*maxLongJobs+3), 0
+		for range cap(long) {
+			n.Submit([]core.Request{{Group: core.DefaultGroup, Kind: core.RequestQuery,
+				Level: core.Linearizable, Data: []byte("slow"), Caller: long}})
+		}
+		for range cap(long) {
+			if r := <-long; r.Result.Failure != nil {
+				refused++
+			}
+		}
+		synctest.Wait()
+		if refused != 3 || m.open.Load() != 0 {
+			t.Errorf("%d queries were refused, want 3; %d views are open", refused, m.open.Load())
+		}
+	})
+}
