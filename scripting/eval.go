@@ -27,7 +27,9 @@ const (
 
 // IsLongQuery reports whether a query may run for many seconds, so that a node lets no other wait
 // behind it. It may be called from any goroutine.
-func (m *Machine) IsLongQuery(query []byte) bool {
+func (m *Machine) IsLongQuery(query []byte) bool { return isEval(query) }
+
+func isEval(query []byte) bool {
 	return mayBeReserved(query) && string(calls.Name(query)) == names.Eval
 }
 
@@ -115,6 +117,6 @@ func (o *evalOutput) appendAnswer(dst, result []byte) []byte {
 func noteEval(a *arguments) string {
 	source := a.text(names.MaxEvalBytes)
 	hash := sha256.Sum256([]byte(source))
-	return fmt.Sprintf("script eval sha256:%x %s", hash[:6],
+	return fmt.Sprintf(access.EvalNote+"sha256:%x %s", hash[:6],
 		script.Clip(strings.Join(strings.Fields(source), " "), access.MaxNote))
 }

@@ -2,6 +2,7 @@ package scripting
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -132,6 +133,29 @@ func TestEvalLimitsTheMemoryThatItHolds(t *testing.T) {
 		`local f for i = 1, 99 do local g, s = f, ("x"):rep(2^20) f = function() return g, s end end`,
 		tooMuch,
 	)
+}
+
+func TestEvalCopiesNoMoreThanItsLimit(t *testing.T) {
+	l := stockedShop(t)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	l.wantEval(`local s, t = ("x"):rep(2^20), {} for i = 1, 600 do t[i] = s:sub(i) end
+		for i = 1, 36 do local garbage = ("y"):rep(2^20) end return #t`, `600`)
+	runtime.ReadMemStats(&after)
+	if got := after.TotalAlloc - before.TotalAlloc; got > 4*evalBytes {
+		t.Errorf("600 parts of a string of 1 MiB have taken %d MiB", got>>20)
+	}
+}
+
+func TestLongestEvalHoldsUpNoLargeQuery(t *testing.T) {
+	v := stockedShop(t).liveView()
+	query, _ := names.EncodeEval(strings.Repeat(" ", names.MaxEvalBytes-1) + "1")
+	watcher := &lockWatcher{installed: v.installed, isAlone: true}
+	v.request = &core.Request{Caller: watcher}
+	v.answer(query)
+	if watcher.isAlone {
+		t.Error("the evaluation has held the lock of large queries")
+	}
 }
 
 func TestEvalEndsWithItsTimeOrItsClient(t *testing.T) {

@@ -25,6 +25,7 @@ func (vm *VM) isCountDue() bool { return vm.limitsHeld && vm.memory < vm.countAt
 func (f *Frame) countHeld() {
 	vm := f.vm
 	c := census{seen: map[unsafe.Pointer]bool{}, copies: map[Value]Value{}}
+	c.limit = vm.limits.Bytes
 	c.addAll(vm.stack[:min(f.base+window, len(vm.stack))])
 	for g := f; g != nil; g = g.prev {
 		if g.fn != nil {
@@ -44,6 +45,7 @@ func (f *Frame) countHeld() {
 // copy, because a short one may keep a long one alive of which it is a part.
 type census struct {
 	bytes  int64
+	limit  int64   // beyond it nothing is given back, so nothing is copied
 	open   []Value // tables, functions and cells to look into
 	seen   map[unsafe.Pointer]bool
 	copies map[Value]Value // of long strings
@@ -68,7 +70,9 @@ func (c *census) copyOf(s Value) Value {
 	if known, ok := c.copies[s]; ok {
 		return known
 	}
-	c.bytes += int64(len(s.Text()))
+	if c.bytes += int64(len(s.Text())); c.bytes > c.limit {
+		return s // parts of one string cost nothing, and their copies could be of any size
+	}
 	own := String(strings.Clone(s.Text()))
 	if isLong(s) {
 		c.copies[s], c.copies[own] = own, own
