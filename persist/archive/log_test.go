@@ -272,3 +272,27 @@ func TestCopyRefusesTheDestinationOfItsOriginal(t *testing.T) {
 		}
 	})
 }
+
+// TestAbandonedLogDoesNotPassForTheOwn lists the archive before the election, when nothing shows
+// that the cluster has gone back.
+func TestAbandonedLogDoesNotPassForTheOwn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newStore()
+		old := newCluster(t, hourly(b, 0), nil)
+		old.work(50, time.Second)
+		old.stop()
+		c := &cluster{t: t, schedule: old.schedule, first: 1, entries: old.log()[:5:5]}
+		for id := core.NodeID(1); id <= 3; id++ {
+			c.start(id, b)
+		}
+		pass(3 * time.Second)
+		c.elect(1)
+		c.work(20, time.Second)
+		c.stop()
+		choices, _, _ := archive.Newest(t.Context(), b)
+		span := coverageOf(t, b, choices[0].Name).Spans[0]
+		if err := c.compare(span); err != nil || int(span.Last) != len(c.log()) {
+			t.Errorf("got entries up to %d of %d, %v", span.Last, len(c.log()), err)
+		}
+	})
+}

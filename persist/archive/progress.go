@@ -47,6 +47,9 @@ type mark struct {
 func (p *progress) start(self core.NodeID, g *core.GroupStatus, isLast bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if !p.isBusy && p.end.isForeignTo(g) { // it seemed to be ahead, before the first new entry
+		p.end, p.origin, p.hasListed, p.wroteLast = point{}, point{}, false, false
+	}
 	switch n := len(p.marks); {
 	case g.AppliedIndex <= p.end.index || n > 0 && g.AppliedIndex <= p.marks[n-1].index:
 	case n == maxMarks:
