@@ -296,3 +296,20 @@ func TestAbandonedLogDoesNotPassForTheOwn(t *testing.T) {
 		}
 	})
 }
+
+func TestLogOfAnUnreadableBackupIsKept(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newStore()
+		before := newCluster(t, hourly(b, 3), nil)
+		before.work(40, time.Minute)
+		before.stop()
+		name := newestIn(t, b).Name
+		content := b.files[name]
+		b.files[name] = strings.Repeat("x", len(content))
+		c := newCluster(t, hourly(b, 3), before.log())
+		c.work(40, time.Minute)
+		c.stop()
+		b.files[name] = content
+		c.wantWhole(2)
+	})
+}

@@ -52,6 +52,11 @@ func (s *Scheduler) prune(ctx context.Context, older []Backup, newest Backup) er
 			return err
 		}
 	}
+	verified := slices.DeleteFunc(slices.Clone(older), func(b Backup) bool { return !b.Verified })
+	recent := verified[:min(len(verified), s.schedule.Keep-1)]
+	if slices.ContainsFunc(recent, func(b Backup) bool { return b.Index == 0 }) {
+		return nil // it may become readable again, and then needs its log
+	}
 	return s.pruneLog(ctx, newest, kept)
 }
 
