@@ -269,7 +269,11 @@ func (m *Machine) Parameters(name string) int {
 
 // Digest returns a digest of the state that does not depend on how the state came about.
 func (m *Machine) Digest() uint64 {
-	return max(1, m.space.Digest()+m.effects.Digest()+m.installed.Load().Digest+m.limit.digest())
+	sum := m.space.Digest() + m.effects.Digest() + m.installed.Load().Digest + m.limit.digest()
+	if m.isEmptied() {
+		sum += emptiedDigest
+	}
+	return max(1, sum)
 }
 
 // Digests returns digests of the script, each collection, the events and the timers; see
@@ -281,6 +285,9 @@ func (m *Machine) Digests(dst []core.NamedDigest) []core.NamedDigest {
 	part("@script", m.installed.Load().Digest)
 	if m.limit.bytes != 0 {
 		part("@max-size", m.limit.digest())
+	}
+	if m.isEmptied() {
+		part("@emptied", emptiedDigest)
 	}
 	m.space.Parts(part)
 	m.effects.Space().Parts(part)

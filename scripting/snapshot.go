@@ -17,7 +17,7 @@ import (
 // Snapshot freezes the state in constant time; see core.StateMachine.
 func (m *Machine) Snapshot() (core.Snapshot, error) {
 	var tail []byte
-	if m.hadRows && !hasRows(m.writer, m.live) {
+	if m.isEmptied() {
 		tail = []byte(emptiedMark)
 	}
 	return &snapshot{

@@ -16,6 +16,12 @@ import (
 // now. Other snapshots need no mark.
 const emptiedMark = "TLOCKHAD"
 
+// emptiedDigest is what that adds to the digest: the bytes of emptiedMark.
+const emptiedDigest = 0x544c4f434b484144
+
+// isEmptied reports whether the machine has had rows, and has none now.
+func (a *active) isEmptied() bool { return a.hadRows && !hasRows(a.writer, a.live) }
+
 // hasRows reports whether a map of s has a row, or a state.value differs from its initial value.
 func hasRows(s *script.Script, rows *state.View) bool {
 	for i := range s.Collections {
