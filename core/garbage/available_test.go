@@ -41,7 +41,8 @@ func TestHardLimitIgnoresGOMEMLIMIT(t *testing.T) {
 }
 
 func TestNeighbourInAGroupAboveTightensTheLimit(t *testing.T) {
-	own, pod := Limit{5000, "/sys/fs/cgroup/p/c/memory.max"}, Limit{8000, "/sys/fs/cgroup/p/memory.max"}
+	own := Limit{5000, "/sys/fs/cgroup/p/c/memory.max"}
+	pod := Limit{8000, "/sys/fs/cgroup/p/memory.max"}
 	for used, want := range map[string]Limit{"anon 2024\n": own, "anon 6024\n": pod} {
 		s := files{
 			"proc/self/cgroup": "0::/p/c\n", "proc/self/mountinfo": mount2,

@@ -68,6 +68,7 @@ type tuner struct {
 	mu      sync.Mutex
 	stopped bool
 	found   time.Time // when the limit was last read
+	limit   int64     // what was last set; the program may have set another since
 }
 
 // adjust sets the limit and the percentage, and schedules itself to run again after the next
@@ -80,7 +81,8 @@ func (t *tuner) adjust() {
 	}
 	if t.setsLimit && time.Since(t.found) >= limitPeriod {
 		t.found = time.Now()
-		if limit := FindLimit(); limit.Bytes < none {
+		if limit := FindLimit(); limit.Bytes < none && hasChanged(t.limit, limit.Bytes) {
+			t.limit = limit.Bytes
 			debug.SetMemoryLimit(limit.Bytes / 100 * limitPercent)
 		}
 	}
@@ -91,6 +93,9 @@ func (t *tuner) adjust() {
 	}
 	runtime.AddCleanup(new(*int), (*tuner).adjust, t)
 }
+
+// hasChanged ignores the small changes by which a limit of ulimit follows the threads' stacks.
+func hasChanged(was, is int64) bool { return max(is-was, was-is) > was/32 }
 
 // percent returns the allowed garbage in percent of the live heap.
 func (t *tuner) percent(live, scanned uint64) int {

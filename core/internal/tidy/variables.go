@@ -37,14 +37,15 @@ func checkVariables(p *Package, report Report) {
 	}
 }
 
-// allowed decides on one variable: a compile-time check, an error, a registry, a table, or what
-// the linker sets.
+// allowed decides on one variable: a compile-time check, an error, a registry, a table, what
+// the linker sets, or a setting of the process's heap.
 func (p *Package) allowed(group *ast.GenDecl, v *ast.ValueSpec, i int) bool {
 	name := v.Names[i].Name
 	switch {
 	case name == "_",
 		strings.HasSuffix(strings.ToLower(name), "registry"),
 		group.Doc != nil && strings.Contains(group.Doc.Text(), "-ldflags"),
+		group.Doc != nil && strings.Contains(group.Doc.Text(), "as there is one heap"),
 		v.Type != nil && p.table(v.Type):
 		return true
 	case i >= len(v.Values):

@@ -70,6 +70,7 @@ type processGauge struct {
 	wake      chan struct{}
 
 	limit    garbage.Limit
+	least    int64 // of all limits, which holds even if neighbours have freed their memory
 	readings int
 
 	cycles     int64   // the number of collections at the last reading
@@ -112,7 +113,7 @@ func (g *processGauge) read(held int64) reading {
 	r := g.divide(readHeap(), held)
 	r.softLimit = g.softLimit
 	if g.readings%limitReadings == 0 {
-		g.limit = garbage.FindTightestLimit()
+		g.limit, g.least = garbage.FindTightestLimit(), garbage.FindHardLimit().Bytes
 	}
 	g.readings++
 	g.heldMost = max(g.heldMost, held)
@@ -121,7 +122,7 @@ func (g *processGauge) read(held int64) reading {
 		g.refresh()
 	}
 	if g.limit.By != "" {
-		r.limit, r.limitBy = min(g.limit.Available(), maxMemory), g.limit.By
+		r.limit, r.limitBy = min(g.limit.Available(), g.least, maxMemory), g.limit.By
 	}
 	return r
 }
