@@ -78,8 +78,9 @@ func (b *binder) fieldsOf(encoded []byte) (_ []field, isRecord bool) {
 // them names a parameter that the rest of the row leaves free.
 func (b *binder) decide(c *command, fields []field, at int, record []field, line int) error {
 	free, target := c.freeParameters(fields, at)
-	named, hasValue := 0, false
+	named, hasValue, isSteered := 0, false, false
 	for _, f := range record {
+		isSteered = isSteered || f.isIgnored || f.isRenamed
 		if !f.isIgnored && slices.Contains(free, f.Name) {
 			named++
 			hasValue = hasValue || f.Name == rowfile.Value
@@ -87,16 +88,27 @@ func (b *binder) decide(c *command, fields []field, at int, record []field, line
 	}
 	fits := target >= 0 && c.types[target].Accepts(jsonvalue.Plain(fields[at].Value))
 	isCalledValue := target >= 0 && c.Parameters[target] == rowfile.Value
+	// The only free parameter takes the whole record too, as it does in releases before 0.6.
+	isUnclear := named > 0 && len(free) == 1 && fits && !isSteered
 	switch {
 	case c.Parameters == nil, c.IsVariadic && target < 0,
 		isCalledValue && fits && (!hasValue || named == 1):
 		c.passing = whole
+	case isUnclear && len(record) > 1:
+		c.passing = whole
+		b.warn(c.Signature(), "line %d: value has more fields than %s has parameters, so the whole "+
+			"table is passed as %s. If that is right, add --rename value=%[3]s; otherwise --ignore "+
+			"value.FIELD", line, c.Signature(), free[0])
 	case named > 0 && c.wholeAt > 0:
 		return fmt.Errorf("the fields of value name parameters of %s, but the value in line %d has no "+
 			"fields; import these rows apart, or pass each value whole with --rename value=PARAMETER",
 			c.Signature(), c.wholeAt)
 	case named > 0 || !fits || len(record) == 0 && len(free) > 1:
 		c.passing = byFields
+		if isUnclear {
+			b.warn(c.Signature(), "line %d: the field value.%s is passed to %s. To pass the whole table "+
+				"instead, add --rename value=%[2]s", line, free[0], c.Signature())
+		}
 	case len(record) == 0:
 		c.wholeAt = line
 	default:

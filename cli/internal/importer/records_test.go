@@ -29,7 +29,7 @@ func TestRecordsGoBackThroughTheCommandThatStoredThem(t *testing.T) {
 	t.Parallel()
 	c := start(t, "testdata/records.lua")
 	for _, test := range []struct{ flags, rows, warning string }{
-		{"score", lines(`"9"`, `{"score":9}`, `"b"`, `{"score":"100"}`), ""},
+		{"score", lines(`"9"`, `{"score":9}`, `"b"`, `{"score":"100"}`), "field value.score"},
 		{"person", lines("1", "[]", "2", `{"age":2}`, "3", `{"age":34,"name":"Ann"}`), ""},
 		{"with_id", lines("1", `{"id":1,"owner":"ann"}`, "2", `{"id":2,"note":2}`), ""},
 		{"numbered --ignore key", lines("1", `{"done":false,"title":"a"}`), ""},
@@ -37,6 +37,7 @@ func TestRecordsGoBackThroughTheCommandThatStoredThem(t *testing.T) {
 		{"typed", lines("1", `{"zip":"007"}`), ""},
 		{"counted --rename count=n", lines(`"a"`, `{"count":3}`), ""},
 		{"save", lines("1", `{"a":1}`, "2", `{"doc":1}`), "add --rename value=doc"},
+		{"save", lines("1", `{"a":1,"doc":2}`), "the whole table is passed as doc"},
 		{"save --rename value=doc", lines("1", `{"doc":1}`), ""},
 		{"load", lines("1", `{"expires":5,"key":null,"value":{}}`, "2", "false"), ""},
 	} {
@@ -56,7 +57,7 @@ func TestRecordsThatWouldChangeAreRefused(t *testing.T) {
 	t.Parallel()
 	c := start(t, "testdata/records.lua")
 	for _, test := range [][3]string{
-		{"score", lines("1", `{"at":5,"score":9}`), `no parameter for the field \"value.at\"`},
+		{"person", lines("1", `{"age":9,"at":5}`), `no parameter for the field \"value.at\"`},
 		{"score", lines("1", `{"score":9}`, "2", "9"), "line 2: value has no named fields"},
 		{"score", lines("1", "9", "2", `{"score":9}`), "the value in line 1 has no fields"},
 		{"person", lines("1", `{"age":1,"key":2}`), `no parameter for the field \"value.key\"`},
