@@ -44,7 +44,8 @@ func (n *needed) limit(g *group, cut core.Index) core.Index {
 	if from == 0 || from > cut {
 		return cut
 	}
-	if n.delayed = cut; len(n.snapshots) > 0 {
+	n.delayed = cut
+	if len(n.snapshots) > 0 {
 		return min(cut, max(from-1, n.snapshots[0].at))
 	}
 	return from - 1

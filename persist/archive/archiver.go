@@ -168,7 +168,8 @@ func (a *archiver) upload(ctx context.Context, self core.NodeID, g *core.GroupSt
 				w.add(&page[i])
 			}
 		}
-		if w.node = self; w.last.index == g.AppliedIndex && g.Quarantined == nil {
+		w.node = self
+		if w.last.index == g.AppliedIndex && g.Quarantined == nil {
 			w.digest = g.Digest
 		}
 		w.finish()

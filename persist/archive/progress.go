@@ -129,7 +129,8 @@ func (p *progress) wrote(c cursor) {
 
 // advance sets the end. The caller holds mu.
 func (p *progress) advance(c cursor) {
-	if p.end, p.origin = c.end, (point{}); c.run != nil {
+	p.end, p.origin = c.end, point{}
+	if c.run != nil {
 		p.origin = c.run.origin
 	}
 	p.marks = slices.DeleteFunc(p.marks, func(m mark) bool { return m.index <= c.end.index })

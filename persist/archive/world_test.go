@@ -52,7 +52,8 @@ func (s *store) Get(_ context.Context, name string) (io.ReadCloser, error) {
 }
 
 func (s *store) List(_ context.Context, yield func(string, int64) error) (err error) {
-	if s.lists.Add(1); s.isDown.Load() {
+	s.lists.Add(1)
+	if s.isDown.Load() {
 		return errDown
 	}
 	s.mu.Lock()

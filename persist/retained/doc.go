@@ -1,4 +1,4 @@
-// Package retained (not meant for users) keeps older snapshots and the entries after them, so that
+// Package retained keeps older snapshots and the entries after them, so that
 // the state of a recent moment can be replayed. The flag --history sets for how long.
 //
 // A store compacts its log as it would without this package, so its files stay short, and a start

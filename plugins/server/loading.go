@@ -23,8 +23,8 @@ type loading struct {
 	stop         func()        // ends the reports; it may be called again
 }
 
-// watchStart begins an attempt to start. Once that takes long, its progress is logged, and the ports
-// for clients are open and tell it. The reports end with w.loading.stop.
+// watchStart begins an attempt to start. Once that takes long, its progress is logged, and the
+// ports for clients are open and tell it. The reports end with w.loading.stop.
 func (w *waiting) watchStart() {
 	l := &loading{isLong: make(chan struct{}, 1)}
 	w.loading = l

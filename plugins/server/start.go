@@ -32,9 +32,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	}
 	defer p.records.Release()
 	p.witness = p.newWitness()
-	config := p.nodeConfig()
-	config.OnLoad = w.loading.count
-	n, err := node.New(config)
+	n, err := node.New(p.nodeConfig(w.loading))
 	if err != nil {
 		return closeAll(fmt.Errorf("open node: %w", err), p.store)
 	}
@@ -168,7 +166,7 @@ func (p *parts) prepare() error {
 }
 
 // nodeConfig returns the configuration of the node.
-func (p *parts) nodeConfig() node.Config {
+func (p *parts) nodeConfig(l *loading) node.Config {
 	c := &p.config
 	owner := p.records.Identity()
 	room := findMemory()
@@ -198,7 +196,7 @@ func (p *parts) nodeConfig() node.Config {
 			SnapshotEntries: c.SnapshotEntries, SnapshotBytes: c.SnapshotBytes, Readiness: true,
 			MaxLargeCommandBytes: engine.MaxLargeCommandBytes, PeerWait: c.peerWait().Nanoseconds(),
 		},
-		OnOlderCopy: p.witness.Found,
+		OnOlderCopy: p.witness.Found, OnLoad: l.count,
 
 		OnHistory: p.records.Learn, OnRemoved: p.removed, OnDamage: p.replicas.Damaged,
 		Cluster: core.ClusterIDOf(c.Cluster), Version: c.Version,

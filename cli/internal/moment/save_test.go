@@ -60,8 +60,8 @@ func TestTimeNeedsAZone(t *testing.T) {
 	noon := time.Date(2030, 1, 31, 12, 0, 0, 0, time.UTC)
 	for text, isValid := range map[string]bool{
 		"2030-01-31T12:00:00Z": true, "2030-01-31 13:00:00.000 +0100": true,
-		"2030-01-31 12:00 UTC": true,
-		"10m":                  true, "10m ago": true, "2030-01-31T12:00:00": false, "": false, "12:00": false,
+		"2030-01-31 12:00 UTC": true, "10m": true, "10m ago": true,
+		"2030-01-31T12:00:00": false, "": false, "12:00": false,
 		"9999-01-31T12:00:00Z": false,
 	} {
 		got, _, err := ParseTime(text, noon.Add(10*time.Minute))

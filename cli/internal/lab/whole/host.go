@@ -278,5 +278,5 @@ func (c *Cluster) Restore(ids []core.NodeID, file string, flags ...string) (said
 	return said
 }
 
-// checkPeriod is the time between two checks of a node's files. No run lasts for the default, a day.
+// checkPeriod is the time between two checks of a node's files. No run lasts for the default.
 const checkPeriod = 10 * time.Second

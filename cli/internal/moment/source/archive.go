@@ -52,7 +52,8 @@ func (r Request) locate(ctx context.Context, m Machine) (a archived, err error) 
 	if a.schedule, a.name, err = backupurl.Parse(r.path, os.Getenv); err != nil {
 		return a, exit.Usagef("restore: %w", err)
 	}
-	if a.bucket = a.schedule.Bucket; a.name != "" && m.Name == "" {
+	a.bucket = a.schedule.Bucket
+	if a.name != "" && m.Name == "" {
 		return a, nil
 	}
 	var cluster backup.Meta // of the file that the URL names
