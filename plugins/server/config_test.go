@@ -43,7 +43,7 @@ func TestANodeNeedsNoMoreThanIDs(t *testing.T) {
 	}
 	p.ended = p.records.Wrap(nil)
 	p.replicas = replicas.New(p.replicasConfig())
-	n := p.nodeConfig()
+	n := p.nodeConfig(new(loading))
 	if n.Engine.Raft.ElectionTicks != 50 || n.Engine.Raft.HeartbeatTicks != 10 ||
 		n.Engine.Tick != 10_000_000 || n.Engine.Incarnation != p.records.Incarnation() {
 		t.Errorf("got %+v", n.Engine)
