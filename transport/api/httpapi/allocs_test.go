@@ -39,12 +39,11 @@ func (deadlineRecorder) SetReadDeadline(time.Time) error { return nil }
 
 // poster returns a function that posts a body to a server over instant.
 func poster(t testing.TB, path, body string) func() {
-	s, err := New(Config{}, Node{Log: discard(), History: func() core.History {
-		return core.History{ID: 1}
-	}})
+	s, err := New(Config{}, Node{Log: discard()})
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.history = func() core.History { return core.History{ID: 1} }
 	s.id, s.machines = 1, api.NewMachines(instant{}, nil)
 	t.Cleanup(s.machines.Close)
 	return func() {

@@ -8,11 +8,15 @@ import (
 
 func init() {
 	plugins.RegisterAPI("http", func(e plugins.Env, c Config) (core.Server, error) {
-		return New(c, Node{
+		s, err := New(c, Node{
 			Address: string(e.Listen), MaxRequestBytes: e.Clients.MaxRequestBytes, Log: e.Log,
 			Surveyor: api.NewSurveyor(e.Clients.StatusAt, e.Clients.Endpoints),
 			Guard:    e.Clients.Guard, Monitor: e.Clients.Monitor, Budget: e.Clients.Budget,
-			History: e.Clients.History,
 		})
+		if err != nil {
+			return nil, err
+		}
+		s.history = e.Clients.History
+		return s, nil
 	})
 }

@@ -198,7 +198,7 @@ func (x *exchange) history() core.HistoryID {
 	if x.machine.Name != "" {
 		return x.machine.History().ID
 	}
-	if known := x.server.node.History; known != nil {
+	if known := x.server.history; known != nil {
 		return known().ID
 	}
 	if h := x.machine.Service.Status().History; h != nil {
