@@ -5,7 +5,7 @@ local greeted = state.map("greeted")
 
 return {
   name = "kv",
-  version = 3,
+  version = 4,
 
   commands = {
     --- Greets somebody.
