@@ -138,6 +138,7 @@ func textStaysText(_ *cluster, b *browser) {
 	b.see("#key-rows", `^7 7 \S+2(099|100).* "7" "7" 7&x=# long .*… `+text+" "+text+` \[".*"\] x `+
 		`{"@bytes":"/w=="} true$`)
 	b.eval("print(notes:keys()[4]) return notes:range()", "Close "+text+" Key Value "+text)
+	b.see("#keys .number", "^$") // a number among other values is aligned as they are
 	b.look("markup")
 	for line, want := range map[int]string{
 		3: "^Key 7&x=# Value (long )+end$", 4: "^Key " + text + " " + text + " " + text,
@@ -146,7 +147,8 @@ func textStaysText(_ *cluster, b *browser) {
 		b.press(fmt.Sprintf("#key-rows tr:nth-child(%d) button", line), "\r")
 		b.do(chromedp.Reload())
 		b.see("#row-fields", want)
-		b.await(`document.querySelectorAll("main img, dialog img, td b, dd b").length`, "^0$")
+		b.await(`[...document.querySelectorAll("main img, dialog img, :is(th, td, dd) b")]
+			.map((e) => e.outerHTML)`, "^<b>Node 1</b>$") // from the view of members
 		b.press("#row-close", "\r")
 		b.await(`location.hash.includes("row=")`, "false")
 	}

@@ -50,40 +50,49 @@ export function tableOf(rows, layout) {
   const hasValue = fields.length === 0 || records.includes(null);
   const hasExpiry = rows.some((row) => row.expires);
 
-  /** @type {(values: unknown[], ...content: unknown[]) => Element} */
-  const heading = (values, ...content) => {
-    const isNumeric = values.some(isNumber) && values.every((v) => v === undefined || isNumber(v));
-    return h("th", { scope: "col", class: isNumeric && "number" }, content);
-  };
-  const values = rows.map((row, i) => (records[i] ? undefined : row.value));
+  const columns = fields.map((name) => column(
+    h("code", { title: name }, layout.heading?.(name) ?? name),
+    records.map((record) => record?.get(name))));
+  if (hasValue) {
+    columns.unshift(column(layout.heading?.("value") ?? "Value",
+      rows.map((row, i) => (records[i] ? undefined : row.value))));
+  }
   const head = h("tr", {},
-    hasOwner && heading([], "Owner"),
-    heading([], layout.heading?.(null) ?? (rows.some((row) => !("key" in row)) ? "#" : "Key")),
-    hasValue && heading(values, layout.heading?.("value") ?? "Value"),
-    fields.map((name) => heading(records.map((record) => record?.get(name)),
-      h("code", { title: name }, layout.heading?.(name) ?? name))),
-    hasExpiry && heading([], "Expires"));
+    hasOwner && heading("Owner"),
+    heading(layout.heading?.(null) ?? (rows.some((row) => !("key" in row)) ? "#" : "Key")),
+    columns.map(({ title }) => title),
+    hasExpiry && heading("Expires"));
   const lines = rows.map((row, i) => h("tr", {},
     hasOwner && h("td", {}, cell(row.owner)),
     h("td", {}, h("button", { class: "link", onclick: () => layout.onOpen(row) },
       "key" in row ? layout.name?.(row) ?? cell(row.key) : i + 1)),
-    hasValue && dataCell(values[i]),
-    fields.map((name) => dataCell(records[i]?.get(name))),
+    columns.map(({ cells }) => cells[i]),
     hasExpiry && h("td", { class: "muted" }, row.expires ? new Date(row.expires).toLocaleString() : "")));
   const note = all.length > fields.length &&
     `; ${fields.length} of ${integer(all.length)} fields are shown, and a row in full has all`;
   return { head, lines, note };
 }
 
-/** @param {unknown} value */
-const isNumber = (value) => typeof value === "number";
+/** @type {(content: Node | string, isNumeric?: boolean) => Element} */
+const heading = (content, isNumeric) =>
+  h("th", { scope: "col", class: isNumeric && "number" }, content);
 
-/** @param {unknown} value undefined: the row lacks the field */
-function dataCell(value) {
-  if (typeof value !== "number") return h("td", {}, value !== undefined && cell(value));
-  const isTime = Number.isInteger(value) && value >= TIMES.from && value < TIMES.to;
-  return h("td", { class: "number", title: isTime && new Date(value).toISOString() }, cell(value));
+/**
+ * column returns a heading and its cells. They are aligned to the right if all values are numbers.
+ * @param {Node | string} name
+ * @param {unknown[]} values undefined: the row lacks the field
+ */
+function column(name, values) {
+  const present = values.filter((value) => value !== undefined);
+  const isNumeric = present.length > 0 && present.every((value) => typeof value === "number");
+  const cells = values.map((value) => h("td",
+    { class: isNumeric && "number", title: timeOf(value) }, value !== undefined && cell(value)));
+  return { title: heading(name, isNumeric), cells };
 }
+
+/** @param {unknown} value */
+const timeOf = (value) => typeof value === "number" && Number.isInteger(value) &&
+  value >= TIMES.from && value < TIMES.to && new Date(value).toISOString();
 
 /**
  * cell shows the beginning of a value. A string that reads as a number or a boolean has quotes.
