@@ -34,11 +34,17 @@ func (c chain) has(p point) bool {
 	return p == c.end() || len(rest) > 0 && rest[0].prev.leadsTo(p) && p.leadsTo(rest[0].last)
 }
 
-// listChains returns the chains of a history, and an error for each incomplete piece that the other
-// pieces of its run do not replace.
+// cutPiece is an incomplete piece.
+type cutPiece struct {
+	piece
+	err error // names the file
+}
+
+// listChains returns the chains of a history, and each incomplete piece that the other pieces of
+// its run do not replace.
 func listChains(
 	ctx context.Context, machine Bucket, history core.HistoryID,
-) (chains []chain, incomplete []error, _ error) {
+) (chains []chain, incomplete []cutPiece, _ error) {
 	runs, err := listRuns(ctx, machine, history)
 	if err != nil {
 		return nil, nil, err
@@ -58,8 +64,9 @@ func listChains(
 		found := chainsOf(r, slices.Concat(whole...))
 		for _, p := range slices.Concat(cut...) {
 			if !slices.ContainsFunc(found, func(c chain) bool { return c.has(p.prev) && c.has(p.last) }) {
-				incomplete = append(incomplete, corrupt(r.folder(p.folder).String()+"/"+p.name(),
-					fmt.Errorf("it does not have the %d bytes that its name says", p.bytes)))
+				err := corrupt(r.folder(p.folder).String()+"/"+p.name(),
+					fmt.Errorf("it does not have the %d bytes that its name says", p.bytes))
+				incomplete = append(incomplete, cutPiece{p, err})
 			}
 		}
 		chains = append(chains, found...)

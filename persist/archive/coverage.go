@@ -77,7 +77,10 @@ func ReadCoverage(ctx context.Context, bucket Bucket, name string) (c Coverage, 
 	}
 	branch, _ := branchOf(list, tip.point())
 	c.Spans, c.HasLog = spansOf(branch, chains), len(chains) > 0
-	c.Unreachable, c.Damage = unreachable(c.Spans[0], list, chains), append(c.Damage, incomplete...)
+	c.Unreachable = unreachable(c.Spans[0], list, chains, incomplete)
+	for _, p := range incomplete {
+		c.Damage = append(c.Damage, p.err)
+	}
 	return c, nil
 }
 
@@ -118,14 +121,24 @@ func longestWith(chains []chain, p point) (longest chain, ok bool) {
 	return longest, ok
 }
 
-// unreachable returns an error if a chain ends after the newest span, and follows no backup.
-func unreachable(newest *Span, backups []Backup, chains []chain) error {
+// unreachable returns an error if a chain ends after the newest span, and follows no backup, or if
+// an incomplete piece of the same branch ends after that span.
+func unreachable(newest *Span, backups []Backup, chains []chain, incomplete []cutPiece) error {
+	end := point{newest.Last, newest.LastTime}
 	for _, c := range chains {
 		hasBase := slices.ContainsFunc(backups, func(b Backup) bool { return c.has(b.point()) })
-		if !hasBase && c.end().compare(point{newest.Last, newest.LastTime}) > 0 {
+		if !hasBase && c.end().compare(end) > 0 {
 			return corrupt(folderAt(c.run.machine, logFolder).String(), fmt.Errorf(
 				"the log has a gap after entry %d, and no backup leads to its entries %d to %d",
 				newest.Last, c.start().index+1, c.end().index))
+		}
+	}
+	for _, p := range incomplete {
+		isForeign := slices.ContainsFunc(backups, func(b Backup) bool {
+			return b.point().conflicts(end) && b.point().leadsTo(p.prev)
+		})
+		if !isForeign && end != p.last && end.leadsTo(p.last) {
+			return p.err
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -176,6 +177,48 @@ func TestDamagedLogIsNeverReadAsComplete(t *testing.T) {
 			err := errors.Join(live.compare(found.Spans[0]), found.Unreachable)
 			if !errors.Is(err, core.ErrCorrupt) || !strings.Contains(fmt.Sprint(err, found.Damage), c.want) {
 				t.Errorf("%s: got %v and %v, want %q", c.what, err, found.Damage, c.want)
+			}
+		})
+	}
+}
+
+func TestIncompleteEndOfTheLogIsUnreachable(t *testing.T) {
+	for _, c := range []struct {
+		what          string
+		pieces, bytes int // how many of the last pieces are cut, and to which size
+		isReplaced    bool
+	}{
+		{"truncated", 1, 40, false}, {"emptied", 1, 0, false}, {"two", 2, 40, false},
+		{"all", 99, 0, false}, {"replaced", 2, 40, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newStore()
+			live := newCluster(t, hourly(b, 0), nil)
+			live.work(30, time.Second)
+			live.stop()
+			names := b.named(".log")
+			lastOf := func(name string) (last int) {
+				_, _ = fmt.Sscanf(strings.Split(name, ".")[2], "%d-%d", new(int), &last)
+				return last
+			}
+			slices.SortFunc(names, func(x, y string) int { return lastOf(y) - lastOf(x) })
+			for _, name := range names[:min(c.pieces, len(names))] {
+				if c.isReplaced {
+					b.files[strings.Replace(name, "node1.log", "node2.log", 1)] = b.files[name]
+				}
+				b.files[name] = b.files[name][:c.bytes]
+			}
+			if c.isReplaced {
+				live.wantWhole(1)
+				return
+			}
+			found := coverageOf(t, b, newestIn(t, b).Name)
+			if err := found.Unreachable; !errors.Is(err, core.ErrCorrupt) ||
+				!strings.Contains(err.Error(), "bytes that its name says") {
+				t.Errorf("%s: got %v, want the piece named as damaged", c.what, err)
+			}
+			if err := live.compare(found.Spans[0]); err != nil {
+				t.Errorf("%s: the entries before the damage: %v", c.what, err)
 			}
 		})
 	}
