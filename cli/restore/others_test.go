@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
@@ -13,7 +14,7 @@ func TestCommandForTheOthersIsReadyToRun(t *testing.T) {
 		"db1:8101": " --endpoints db1:8101",
 	} {
 		var out strings.Builder
-		rest := others{source: "/a b.tar", names: []string{"shop"}}
+		rest := others{source: quote.Shell("/a b.tar"), names: []string{"shop"}}
 		rest.print(&out, server.Config{Cluster: "new", APIListen: listen}, nil)
 		want := "\n  raft-client machine restore --all '/a b.tar' --cluster new" + endpoints + "\n"
 		if !strings.HasSuffix(out.String(), want) {
