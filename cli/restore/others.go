@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/node"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/archive"
@@ -39,6 +41,11 @@ func runFile(ctx context.Context, o Options, source string) error {
 	path, err := filepath.Abs(o.File)
 	if err != nil {
 		return err
+	}
+	if info, err := file.Stat(); err == nil && info.IsDir() {
+		location := url.URL{Scheme: "file", Path: filepath.ToSlash(path)}
+		return exit.Usagef("restore: %s is a directory; for scheduled backups, use %s; for the data "+
+			"directory of a stopped node, add --at or --before", o.File, quote.Shell(location.String()))
 	}
 	set, err := backupset.Open(file, o.File)
 	if err != nil {

@@ -93,8 +93,8 @@ func TestRestoreTakesTheFlagsOfANode(t *testing.T) {
 	if code != exit.OK || !strings.Contains(out, "index=30 term=4 voters=5 digest="+digests[0]) {
 		t.Errorf("got code %d, %s", code, out)
 	}
-	if !strings.Contains(out, "a script that is pushed later sends its calls at once") {
-		t.Errorf("got %s, want a note on outside calls", out)
+	if strings.Contains(out, "calls") {
+		t.Errorf("got %s, want no note on outside calls for a state that has none", out)
 	}
 }
 
@@ -105,13 +105,14 @@ func TestRestoreSaysWhatIsWrong(t *testing.T) {
 		code  exit.Code
 		says  string
 	}{
-		{nil, exit.Usage, "restore: wrong number of arguments: got 0, want FILE"},
+		{nil, exit.Usage, "restore: wrong number of arguments: got 0, want [FILE|URL|DIR|-]"},
 		{[]string{path, path}, exit.Usage, "restore: wrong number of arguments: got 2"},
 		{[]string{path, "--output", "xml"}, exit.Usage, `--output must be table or json, got "xml"`},
 		{[]string{path}, exit.Usage, "--id is missing"},
 		{[]string{path, "--id", "1", "--peers", "x"}, exit.Usage, `"x" is not the id of a node`},
 		{[]string{path, "--id", "1", "--join", "2"}, exit.Usage, "--join: restore starts a new cluster"},
 		{[]string{path + "x", "--id", "1"}, exit.Failed, "no such file"},
+		{[]string{filepath.Dir(path), "--id", "1"}, exit.Usage, "file://" + filepath.Dir(path)},
 		{[]string{path, "--id", "1", "--store", "none"}, exit.Usage, "no store is named"},
 	} {
 		code, out := runLine(append(c.words, "--data", t.TempDir())...)
