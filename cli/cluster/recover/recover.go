@@ -64,7 +64,7 @@ func New(env connect.Env) *cli.Command {
 		Name: "recover", ArgsUsage: "DIR…",
 		Usage:       "recover a cluster that has lost its majority, or was copied or moved",
 		Description: description,
-		Flags: append(connect.Flags(),
+		Flags: append(append(connect.Flags(), allFlags()...),
 			&cli.StringFlag{Name: "survivors", Usage: "all remaining nodes, a `LIST` of ids"},
 			&cli.StringFlag{Name: "held",
 				Usage: "the newest entries of survivors on other hosts, a `LIST` of id=term.index"},
@@ -75,12 +75,6 @@ func New(env connect.Env) *cli.Command {
 			&cli.IntFlag{Name: "replicas", DefaultText: "unchanged",
 				Usage: "with --on-machine, the new `NUMBER` of replicas"},
 			&cli.BoolFlag{Name: "all", Usage: "make a cluster of directories that were copied or moved"},
-			&cli.StringFlag{Name: "addresses", DefaultText: "unchanged",
-				Usage: "with --all, the new addresses for peers, a `LIST` of id=host:port"},
-			&cli.StringFlag{Name: "copy",
-				Usage: "with --all, make the cluster `NAME`, which can run beside the original"},
-			&cli.BoolFlag{Name: "describe",
-				Usage: "with --all, print what other hosts need to know of the directory"},
 			connect.PlanFlag(),
 			&cli.StringFlag{Name: "confirm", Usage: "carry out the plan with this `CODE`"}),
 		Action: func(c *cli.Context) error {
@@ -100,6 +94,18 @@ func New(env connect.Env) *cli.Command {
 			return connect.Action(env, 1, core.MaxMembers, action)(c)
 		},
 	}
+}
+
+// allFlags are those that need --all.
+func allFlags() []cli.Flag {
+	return program.Flags("copied or moved directories",
+		&cli.StringFlag{Name: "addresses", DefaultText: "unchanged",
+			Usage: "with --all, the new addresses for peers, a `LIST` of id=host:port"},
+		&cli.StringFlag{Name: "copy",
+			Usage: "with --all, make the cluster `NAME`, which can run beside the original"},
+		&cli.BoolFlag{Name: "describe",
+			Usage: "with --all, print what other hosts need to know of the directory"},
+	)
 }
 
 // action parses the flags of the command and runs it.

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/cli/internal/rowfile"
 	"github.com/tidelock-raft/tidelock/core"
@@ -65,7 +67,7 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client import scores.csv --command submit --rename Player=name --type score=number\n" +
 			"  raft-client import carts.jsonl --command open --command items=add\n" +
 			"  raft-client import kv.csv --resume",
-		Flags: append(connect.MachineFlags(), flags()...),
+		Flags: slices.Concat(connect.MachineFlags(), flags(), batchFlags()),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			o, err := parse(c, common)
 			if err != nil {
@@ -91,18 +93,23 @@ func flags() []cli.Flag {
 			Usage: "`ENCODING` of the file, utf-8 or windows-1252"},
 		&cli.BoolFlag{Name: "dry-run", DisableDefaultText: true,
 			Usage: "check the file and print its warnings, but send nothing"},
-		&cli.IntFlag{Name: "batch", Value: defaultBatch,
-			Usage: "maximum number of `ROWS` in a log entry"},
 		&cli.BoolFlag{Name: "keep-going", DisableDefaultText: true,
 			Usage: "print and skip rows that the machine refuses"},
+		&cli.BoolFlag{Name: "resume", DisableDefaultText: true, Usage: "continue from the checkpoint"},
+	}
+}
+
+func batchFlags() []cli.Flag {
+	return program.Flags("batches",
+		&cli.IntFlag{Name: "batch", Value: defaultBatch,
+			Usage: "maximum number of `ROWS` in a log entry"},
 		&cli.BoolFlag{Name: "allow-empty", DisableDefaultText: true,
 			Usage: "succeed if the input is empty or blank"},
-		&cli.BoolFlag{Name: "resume", DisableDefaultText: true, Usage: "continue from the checkpoint"},
 		&cli.StringFlag{Name: "checkpoint", DefaultText: "FILE" + checkpointSuffix + "; none for a pipe",
 			Usage: "`PATH` of the file that records the progress of the import"},
 		&cli.StringFlag{Name: "unknown", DefaultText: "stop",
 			Usage: "`CHOICE` for a batch whose outcome the cluster has forgotten: again or skip"},
-	}
+	)
 }
 
 func parse(c *cli.Context, common connect.Options) (o options, err error) {

@@ -80,7 +80,8 @@ func (b *binder) decide(c *command, fields []field, at int, record []field, line
 	free, target := c.freeParameters(fields, at)
 	named, hasValue, isSteered := 0, false, false
 	for _, f := range record {
-		isSteered = isSteered || f.isIgnored || f.isRenamed
+		isSteered = isSteered || f.isIgnored || f.isRenamed ||
+			slices.Contains(c.Parameters, f.Name) && !slices.Contains(free, f.Name)
 		if !f.isIgnored && slices.Contains(free, f.Name) {
 			named++
 			hasValue = hasValue || f.Name == rowfile.Value

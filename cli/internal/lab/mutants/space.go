@@ -48,7 +48,7 @@ var space = []Mutant{
 	}, {
 		Name: "space: a node on a full disk opens no port",
 		File: "plugins/server/waiting.go", Parts: "fill-kv",
-		Old: "if w.server == nil {\n\t\tw.config.Log",
-		New: "if w.server != nil {\n\t\tw.config.Log",
+		Old: "if w.server != nil {\n\t\treturn nil",
+		New: "if w.server == nil {\n\t\treturn nil",
 	},
 }
