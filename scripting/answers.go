@@ -57,6 +57,11 @@ func (o *outside) answer(e *core.Entry, a *arguments) core.Result {
 		if body == nil && c.Command != "" {
 			o.reportLongAnswer(e, id, c.Command)
 		}
+		// Before version 10 of the language, the bytes that a service's calls are counted with fall by
+		// those of the headers too. The count is state, so that stays.
+		if !o.writer.Rules.Deadlines {
+			c.AnswerHeaders = headers
+		}
 		o.deliver(e, c, callAnswer{status: status, body: body, headers: headers}, 1)
 	}
 	return reply(ok)
