@@ -79,7 +79,9 @@ func TestDamageWhileRunningClosesOnlyItsGroup(t *testing.T) {
 			if reply := <-submit(victim, 2, core.RequestQuery); !errors.Is(reply.Err, core.ErrNoGroup) {
 				t.Errorf("the damaged group answers %v", reply.Err)
 			}
-			if st, err := victim.config.Store.State(2); err != nil || st.Last.Index == 0 {
+			// A new replica may find the damage before it has recorded the snapshot.
+			st, err := victim.config.Store.State(2)
+			if err != nil || st.Hard.Term == 0 || st.Last.Index == 0 && !r.snapshot {
 				t.Errorf("its log is %+v, %v, want it kept", st, err)
 			}
 			f.roles(3)
