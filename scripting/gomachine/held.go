@@ -22,15 +22,15 @@ type held struct {
 
 	// The state is scanned only when its length has changed by an eighth.
 	scanned int     // that length
-	ratio   float64 // of memory to it
+	ratio   float64 // of the decoded state to it
 }
 
 // measure is called with the encoded state whenever the journal has been emptied.
 func (h *held) measure(saved []byte) {
 	if n := len(saved); n > 0 && max(n-h.scanned, h.scanned-n) > h.scanned/8 {
-		h.scanned, h.ratio = n, float64(int64(n)+decodedBytes(saved))/float64(n)
+		h.scanned, h.ratio = n, float64(decodedBytes(saved))/float64(n)
 	}
-	h.state.Store(int64(h.ratio * float64(len(saved))))
+	h.state.Store(int64(cap(saved)) + int64(h.ratio*float64(len(saved))))
 	h.journal.Store(0)
 }
 
