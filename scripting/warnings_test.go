@@ -322,7 +322,7 @@ func TestWarningsSurviveUnusualScripts(t *testing.T) {
 				continue
 			}
 			w := newWarned(t, language, strings.Replace(text, "version = 2", "version = 1", 1))
-			if got := w.losses(text); !strings.Contains(got, "map[warnings:[]]") {
+			if got := w.losses(text); !strings.Contains(got, "warnings:[]]") {
 				t.Errorf("%s in language %d: got %s", fields, language, got)
 			}
 		}

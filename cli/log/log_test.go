@@ -255,7 +255,7 @@ func TestDirectoryIsReadWhateverTheEnvironmentSaysOfNodes(t *testing.T) {
 		{"log show -- --target=2", exit.Usage, "is not the data directory"},
 		{"log show", exit.Usage, "no endpoint for node 2"},
 		{"log replay DIR --target 2", exit.Usage, "unknown flag --target of log replay; " +
-			"flags: --machine, --on-machine, --output, --query, --salvage, --save, --to, --to-end"},
+			"flags: --eval, --machine, --on-machine, --output, --query, --salvage, --save, --to, --to-end"},
 	} {
 		code, out := run(dir, c.line)
 		if code != c.code || !strings.Contains(collapse(out), c.want) {

@@ -59,6 +59,7 @@ func defaultConfig() server.Config {
 		Store:      server.Plugin{Name: "wal", Options: map[string]string{}},
 		Machine:    server.Plugin{Name: "lua", Options: map[string]string{}},
 		Tick:       10 * time.Millisecond, Election: 500 * time.Millisecond,
+		Retain: time.Hour, CheckFiles: 24 * time.Hour,
 	}
 }
 
@@ -84,7 +85,7 @@ func TestFlagsBecomeAConfig(t *testing.T) {
 		APIListen: "i:3", APIConnections: 8,
 		Seed: 9, Tick: time.Millisecond, Heartbeat: 2 * time.Millisecond,
 		Election: 30 * time.Millisecond, SnapshotEntries: 5, SnapshotBytes: 1024,
-		TraceRPC: true,
+		TraceRPC: true, Retain: time.Hour, CheckFiles: 24 * time.Hour,
 		Transports: []server.Plugin{
 			{Name: "memory", Options: map[string]string{"network": "n"}},
 		},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/persist/memory"
+	"github.com/tidelock-raft/tidelock/persist/retained"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
@@ -41,7 +42,7 @@ func TestANodeNeedsNoMoreThanIDs(t *testing.T) {
 	if err := p.records.Begin(memory.New(), node.NewClock()); err != nil {
 		t.Fatal(err)
 	}
-	p.ended = p.records.Wrap(nil)
+	p.ended, p.retained = p.records.Wrap(nil), new(retained.Log)
 	p.replicas = replicas.New(p.replicasConfig())
 	n := p.nodeConfig(new(loading))
 	if n.Engine.Raft.ElectionTicks != 50 || n.Engine.Raft.HeartbeatTicks != 10 ||

@@ -78,7 +78,8 @@ func (b *binder) fieldsOf(encoded []byte) (_ []field, isRecord bool) {
 // them names a parameter that the rest of the row leaves free.
 func (b *binder) decide(c *command, fields []field, at int, record []field, line int) error {
 	free, target := c.freeParameters(fields, at)
-	named, hasValue, isSteered := 0, false, false
+	named, hasValue := 0, false
+	isSteered := false // flags or other parameters show that the fields are meant
 	for _, f := range record {
 		isSteered = isSteered || f.isIgnored || f.isRenamed ||
 			slices.Contains(c.Parameters, f.Name) && !slices.Contains(free, f.Name)

@@ -19,6 +19,8 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/restore"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/monitor"
 	"github.com/tidelock-raft/tidelock/plugins/server"
@@ -271,6 +273,8 @@ func (c *Cluster) Restore(ids []core.NodeID, file string, flags ...string) (said
 		}, flags...)) != exit.OK {
 			c.Check(errors.New(out.String()))
 		}
+		// The operator does without the other machines, as cluster why advises.
+		c.Check(nodedir.WriteUnrestored(vfs.OS(), h.Dir(), nil))
 		if said == "" {
 			said = out.String()
 		}

@@ -46,6 +46,6 @@ func luaContract(m *scripting.Machine) (session.Contract, Script) {
 		Placed: m, Timed: m, Discarder: m, Digester: m, Itemizer: m, Stringer: m, Describer: m, Public: m,
 		Namer: m, Admitter: m, EarlierAdmitter: m, LevelAdmitter: m, Timers: m, Expiring: m, Sized: m,
 		Events: m, Counted: m, Measured: m, Reclaimer: m, Watcher: m, Forecaster: m, Growing: m,
-		Boundable: m, Storer: m, Estimator: m, Refuser: m, Worker: m, Compactor: m,
+		Boundable: m, Storer: m, Estimator: m, Refuser: m, Worker: m, LongQuerier: m, Compactor: m,
 	}, Script{Local: m, Running: m}
 }
