@@ -23,6 +23,7 @@ const (
 	evalBytes     = 64 << 20 // that it holds at a time
 	evalSteps     = 1 << 50  // the time ends before
 	maxEvalOutput = 1000     // lines
+	maxEvalTail   = 4 << 10  // bytes of output in the message of a failure
 )
 
 // IsLongQuery reports whether a query may run for many seconds, so that a node lets no other wait
@@ -72,13 +73,12 @@ func (v *view) evaluate(source string, limit time.Duration) core.Result {
 	case f == nil:
 		return core.Result{Value: output.appendAnswer(nil, result.Value)}
 	case isLate:
-		return script.Failed(Limit, fmt.Sprintf("eval: more than %v; read fewer rows, by a range or "+
+		result = script.Failed(Limit, fmt.Sprintf("eval: more than %v; read fewer rows, by a range or "+
 			"an index", limit))
-	case f.Code == Error && strings.Contains(f.Message, "attempt to index global '"):
-		f.Message += "; " + language.ListCollections(of)
 	case f.Code == Limit && strings.HasSuffix(f.Message, " of memory"):
 		f.Message += "; a loop with pairs() holds one row at a time"
 	}
+	result.Failure.Message += output.beforeFailure()
 	return result
 }
 
@@ -99,13 +99,30 @@ func (o *evalOutput) Accepts(bool) bool {
 // Print implements script.Printer.
 func (o *evalOutput) Print(line script.Output) { o.lines = append(o.lines, line.Text) }
 
+// beforeFailure returns the end of the output, for the message of a failure.
+func (o *evalOutput) beforeFailure() string {
+	if len(o.lines) == 0 {
+		return ""
+	}
+	text := strings.Join(o.all(), "\n")
+	if len(text) > maxEvalTail {
+		text = "..." + strings.ToValidUTF8(text[len(text)-maxEvalTail:], "")
+	}
+	return "; printed before: " + text
+}
+
+// all returns the lines, and a last one that counts those that were dropped.
+func (o *evalOutput) all() []string {
+	if o.dropped == 0 {
+		return o.lines
+	}
+	return append(o.lines, fmt.Sprintf("... and %d more; eval prints at most %d lines", o.dropped,
+		maxEvalOutput))
+}
+
 // appendAnswer appends the answer of names.Eval with an encoded result.
 func (o *evalOutput) appendAnswer(dst, result []byte) []byte {
-	lines := o.lines
-	if o.dropped > 0 {
-		lines = append(lines, fmt.Sprintf("... and %d more; eval prints at most %d lines", o.dropped,
-			maxEvalOutput))
-	}
+	lines := o.all()
 	dst = value.AppendArray(value.AppendArray(dst, 2), len(lines))
 	for _, line := range lines {
 		dst = value.AppendString(dst, line)

@@ -54,7 +54,7 @@ func TestEvalReadsTheCollections(t *testing.T) {
 		`carts:get(2)`, `{"who":"u0"}`,
 		`#carts:keys() -- a comment`, `3`,
 		`n = 0 for _, c in carts:pairs{ by = "who", prefix = {"u1"} } do n = n + 1 end return n`, `2`,
-		`n`, `null`,
+		`n`, `'n' is not defined`,
 		`carts:first()`, `[1,{"who":"u1"}]`,
 		`nil, 2`, `[null,2]`,
 		`items:of(3):range()`, `[["tea",3]]`,
@@ -63,14 +63,35 @@ func TestEvalReadsTheCollections(t *testing.T) {
 		`for i = 1, 1002 do print(i) end`, "1000\n... and 2 more",
 		`library("time", 2).format(0, "Asia/Tokyo")`, `1970-01-01T09:00:00`,
 		`carts:get("2")`, "warning: ",
-		`secret`, `null`,
+		`secret`, `'secret' is not defined`,
 		`carts`, `'carts' is a collection`,
-		`cars:len()`, `global 'cars' (a nil value); the collections are: carts, items, motto, old-carts`,
+		`cars:len()`, `'cars' is not defined; the collections are: carts, items, motto, old-carts`,
 		`state.map("@timezones")`, `there is no collection`,
 		`state.random(8)`, `error: eval:1: there is no function state.random`,
 		"local x\nx = = 1", `error: eval:2:`,
 		`os.time()`, `is not available`,
 		`fail("odd", "so")`, `odd: so`,
+		`x = 1 x = nil y = nil return {x == nil, y == nil}`, `[true,true]`,
+		`print("a") print(2) error("b")`, "eval:1: b; printed before: a\n2",
+		`for i = 1, 1002 do print(i, i) end error("b")`, "; printed before: ...",
+		"\ufeffreturn 6 * 7", `42`,
+	)
+}
+
+func TestEvalShowsNullsOrWarns(t *testing.T) {
+	l := installedIn(t, Source{Name: "nulls.lua", Text: []byte(`local m = state.map("m")
+return { name = "nulls", version = 1, commands = {
+  fill = json.with_nulls(function() m:set(1, { a = 1, why = json.null }) end) } }`)},
+		NewestLanguage)
+	l.call("fill")
+	const count = `local n = 0
+		for _, r in m:pairs() do if r.why == json.null then n = n + 1 end end return "n=" .. n`
+	l.wantEval(
+		`json.with_nulls() return m:get(1)`, `{"a":1,"why":null}`,
+		`json.with_nulls(function() return m:range() end)()`, `[[1,{"a":1,"why":null}]]`,
+		`json.with_nulls() `+count, `"n=1"`,
+		count, "begin with: json.with_nulls()\n\"n=0\"",
+		`m:get(1)`, "begin with: json.with_nulls()\n{\"a\":1}",
 	)
 }
 

@@ -49,13 +49,14 @@ func Evaluator(of *script.Script, rules lua.Rules) (*script.Script, error) {
 
 // evaluate is the query of an Evaluator. Several results become a list.
 func (s *interpreter) evaluate(f *lua.Frame, args []lua.Value) []lua.Value {
-	source, globals := f.TextArg(args, 0), f.NewTable(0, 0)
+	source, globals := strings.TrimPrefix(f.TextArg(args, 0), "\ufeff"), f.NewTable(0, 0)
 	for _, name := range s.vm.Globals() {
 		f.RawSet(globals, lua.String(name), s.vm.Global(name))
 	}
 	for number, c := range s.Collections {
 		f.RawSet(globals, lua.String(c.Name), lua.FromObject(s.declared[number]))
 	}
+	s.refuseUndefined(f, globals)
 	chunk, err := f.CompileChunk(EvalName, "return "+source, globals)
 	if err != nil {
 		chunk, err = f.CompileChunk(EvalName, source, globals)
@@ -79,18 +80,52 @@ func (s *interpreter) evaluate(f *lua.Frame, args []lua.Value) []lua.Value {
 	return f.Give(lua.FromTable(lua.List(list)))
 }
 
+// refuseUndefined makes it an error to read a global variable that was never assigned.
+func (s *interpreter) refuseUndefined(f *lua.Frame, globals *lua.Table) {
+	meta, assigned := f.NewTable(0, 2), f.NewTable(0, 0)
+	assign := func(f *lua.Frame, args []lua.Value) []lua.Value {
+		f.RawSet(assigned, lua.Arg(args, 1), lua.Number(1))
+		f.RawSet(globals, lua.Arg(args, 1), lua.Arg(args, 2))
+		return nil
+	}
+	read := func(f *lua.Frame, args []lua.Value) []lua.Value {
+		name := shownValue(lua.Arg(args, 1))
+		if !assigned.Get(lua.Arg(args, 1)).IsNil() {
+			return f.Give(lua.Value{})
+		}
+		if advice, ok := absentIn(s.Rules)[name]; ok {
+			f.Raisef("'%s' is not available: %s", name, advice)
+		}
+		f.Raisef("'%s' is not defined; %s", name, listCollections(s.Script))
+		return nil
+	}
+	f.RawSet(meta, lua.String("__newindex"), lua.FromNative(assign))
+	f.RawSet(meta, lua.String("__index"), lua.FromNative(read))
+	f.RawSet(meta, lua.String("assigned"), lua.FromTable(assigned)) // so that it counts as held
+	f.Call(s.vm.Global("setmetatable"), lua.FromTable(globals), lua.FromTable(meta))
+}
+
+// warnOfNull tells the user of an Evaluator, once, that a null was left out.
+func (s *interpreter) warnOfNull() {
+	if !s.hasLostNull && s.Printer != nil && s.Printer.Accepts(true) {
+		s.Printer.Print(script.Output{Text: "warning: fields that are null were left out; to see " +
+			"them as json.null, begin with: json.with_nulls()"})
+	}
+	s.hasLostNull = true
+}
+
 // findCollection is state.map(name) and state.value(name) of an Evaluator. They reach a collection
 // whose name is none of a variable.
 func (s *interpreter) findCollection(f *lua.Frame, args []lua.Value) []lua.Value {
 	number := s.Number(f.TextArg(args, 0))
 	if number < 0 {
-		f.Raisef("there is no collection '%s'; %s", shownValue(args[0]), ListCollections(s.Script))
+		f.Raisef("there is no collection '%s'; %s", shownValue(args[0]), listCollections(s.Script))
 	}
 	return f.Give(lua.FromObject(s.declared[number]))
 }
 
-// ListCollections names the collections of a script, for a message.
-func ListCollections(s *script.Script) string {
+// listCollections names the collections of a script, for a message.
+func listCollections(s *script.Script) string {
 	var names []string
 	for _, c := range s.Collections {
 		names = append(names, c.Name)

@@ -14,10 +14,15 @@ import (
 // This file has what lua.Rules.KeptJSON adds: Lua has one empty table and no nil in tables, while
 // JSON has [], {} and null.
 
-// declareNulls is json.with_nulls(f, {depth = n}). It returns f.
+// declareNulls is json.with_nulls(f, {depth = n}). It returns f. In an Evaluator it applies to the
+// rest of the evaluation, and needs no f.
 func (s *interpreter) declareNulls(f *lua.Frame, args []lua.Value) []lua.Value {
 	const name = "json.with_nulls"
 	fn, depth := lua.Arg(args, 0), 1
+	if s.evaluated != nil {
+		s.nulls = map[lua.Value]int{s.running: depth}
+		return f.Give(fn)
+	}
 	if !s.vm.Loading() || fn.Kind() != lua.KindClosure {
 		f.Raisef("%s takes a function of the script, while the script loads", name)
 	}
@@ -57,6 +62,9 @@ func (s *interpreter) unusedNulls() (warnings []*bundle.ScriptError) {
 // keepsNull reports whether decode makes json.null of nil in a map with depth tables around it.
 func (s *interpreter) keepsNull(depth int) bool {
 	least, ok := s.nulls[s.running]
+	if !ok && s.evaluated != nil {
+		s.warnOfNull()
+	}
 	return ok && (!s.inArguments || depth+1 >= least)
 }
 
