@@ -110,6 +110,14 @@ func encode(source string) ([]byte, error) {
 // Run evaluates source on a cluster, and prints the result. It does not print errors. A node has
 // to answer within Options.Timeout, and then has patience for the evaluation.
 func Run(ctx context.Context, o connect.Options, source string, patience time.Duration) error {
+	err := ask(ctx, o, source, patience)
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+		return fmt.Errorf("eval was interrupted: %w", context.Canceled)
+	}
+	return err
+}
+
+func ask(ctx context.Context, o connect.Options, source string, patience time.Duration) error {
 	query, err := encode(source)
 	if err != nil {
 		return err
