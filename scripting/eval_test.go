@@ -78,6 +78,13 @@ func TestEvalReadsTheCollections(t *testing.T) {
 	)
 }
 
+func TestEvalDoesNotPrintItsFailure(t *testing.T) {
+	got := evaluated(t, stockedShop(t).liveView().evaluate(`error("b")`, time.Hour))
+	if got != "error: eval:1: b" {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestEvalShowsNullsOrWarns(t *testing.T) {
 	l := installedIn(t, Source{Name: "nulls.lua", Text: []byte(`local m = state.map("m")
 return { name = "nulls", version = 1, commands = {

@@ -66,6 +66,9 @@ func (s *interpreter) output(o script.Output) {
 
 // trace reports the traceback of a failure that is not the script's own.
 func (s *interpreter) trace(f *core.Failure) {
+	if s.evaluated != nil { // its user gets the failure itself
+		return
+	}
 	if (f.Code == script.Error || f.Code == script.Limit) && s.Wait == nil && s.isHeard() {
 		s.output(script.Output{Text: f.Message, Traceback: s.vm.Traceback()})
 	}
