@@ -74,9 +74,11 @@ func TestClientInABrowser(t *testing.T) {
 
 	token.Store(tokens["bo"])
 	admin("user remove ann")
-	for range 4 {
+	for range 3 {
 		b.press("#buy", "\r")
 	}
+	b.see("#left, #problem", "^0$") // a stream that connects again clears the problem
+	b.press("#buy", "\r")
 	b.see("#left, #problem", "^0 sold_out$")
 }
 
