@@ -62,6 +62,7 @@ var routeRoles = []struct {
 	{"GET /v1/watch-keys/{prefix...}", readers, "/v1/watch-keys/x"},
 	{"POST /v1/stream-cookie", users, ""},
 	{"DELETE /v1/stream-cookie", everybody, ""},
+	{"POST /v1/eval", readers, `/v1/eval {"source":"1"}`},
 	{"GET /v1/state", readers, ""},
 	{"GET /v1/state/{collection}", readers, "/v1/state/kv"},
 	{"GET /v1/script", readers, ""},
