@@ -37,6 +37,7 @@ func TestArchivedLogSurvivesAnOutageAndTheLossOfAllDisks(t *testing.T) {
 		o.says("123", "machine restore never "+url+" --before 9999", "is not covered; covered is --at")
 		f.Pass(11 * time.Second)
 
+		f.missesMachines = true
 		f.loseDisks([]core.NodeID{1, 2, 3}, url, "(idle, shop, then)")
 		o.says("123", "get k", "late")
 		f.Pass(2 * time.Second)

@@ -68,6 +68,8 @@ type Cluster struct {
 	clients *memnet.Process
 	gateway *gateway // nil: none runs
 	dying   sync.WaitGroup
+
+	missesMachines bool // Restore keeps the list of the machines that are not restored
 }
 
 // ClientsIP is the host of all clients.

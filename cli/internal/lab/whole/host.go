@@ -273,8 +273,9 @@ func (c *Cluster) Restore(ids []core.NodeID, file string, flags ...string) (said
 		}, flags...)) != exit.OK {
 			c.Check(errors.New(out.String()))
 		}
-		// The operator does without the other machines, as cluster why advises.
-		c.Check(nodedir.WriteUnrestored(vfs.OS(), h.Dir(), nil))
+		if !c.missesMachines { // the operator does without the others, as cluster why advises
+			c.Check(nodedir.WriteUnrestored(vfs.OS(), h.Dir(), nil))
+		}
 		if said == "" {
 			said = out.String()
 		}
