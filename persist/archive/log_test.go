@@ -62,26 +62,32 @@ func TestIdleMachineCostsNoRequestForItsLog(t *testing.T) {
 	})
 }
 
+// TestFollowerArchivesWhileTheLeaderCannot gives the leader's rounds several phases, also that of
+// the followers' rounds.
 func TestFollowerArchivesWhileTheLeaderCannot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b, broken := newStore(), newStore()
-		c := newCluster(t, hourly(b, 0), nil)
-		c.work(10, time.Second)
-		c.stops[1]()
-		broken.isDown.Store(true)
-		c.start(1, broken)
-		c.work(60, time.Second)
-		pass(5 * time.Second)
-		c.wantWhole(1)
-		c.stops[1]()
-		c.start(1, b)
-		c.work(30, time.Second)
-		byFollower := len(b.named("node2.log"))
-		c.work(30, time.Second)
-		if n := len(b.named("node2.log")); n != byFollower || len(b.named("node3.log")) > 0 {
-			t.Errorf("got %q, want no further pieces of followers", b.named(".log"))
-		}
-	})
+	for _, phase := range []time.Duration{0, time.Millisecond, time.Second - time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			b, broken := newStore(), newStore()
+			c := newCluster(t, hourly(b, 0), nil)
+			c.work(10, time.Second)
+			c.stops[1]()
+			broken.isDown.Store(true)
+			c.start(1, broken)
+			c.work(60, time.Second)
+			pass(7 * time.Second)
+			c.wantWhole(1)
+			c.stops[1]()
+			pass(phase)
+			c.start(1, b)
+			pass(time.Second - phase)
+			c.work(30, time.Second)
+			byFollower := len(b.named("node2.log"))
+			c.work(30, time.Second)
+			if n := len(b.named("node2.log")) - byFollower + len(b.named("node3.log")); n > 0 {
+				t.Errorf("phase %v: got %d further pieces of followers, want none", phase, n)
+			}
+		})
+	}
 }
 
 func TestOutageIsReportedAndAGapEndsWithABackup(t *testing.T) {

@@ -21,7 +21,9 @@ const (
 //
 // The leader uploads entries when they are 4/10 of Schedule.LogLag old. That leaves time for a
 // round of RunLog, an election and the upload. A follower lists the archive when they are 15/10 of
-// it old, and takes over if they are not there.
+// it old, and takes over if they are not there. It then goes on at 6/10, which is more than a round
+// after the leader. So a leader that can upload again is first, and the follower ends its turns.
+// Each further follower waits another 1/10.
 type progress struct {
 	lag time.Duration // Schedule.LogLag
 
@@ -91,16 +93,20 @@ func (p *progress) hasTurn(self core.NodeID, g *core.GroupStatus) bool {
 	if len(p.marks) == 0 {
 		return false
 	}
-	if g.Role == "leader" || p.wroteLast { // entries before a snapshot are only kept for the archive
-		return p.age() >= p.lag*4/10 || g.SnapshotIndex > p.end.index
-	}
 	var rank time.Duration
 	for _, m := range g.Members {
 		if m.ID != g.Leader && m.ID < self {
-			rank++
+			rank = min(rank+1, maxRank)
 		}
 	}
-	return p.age() >= p.lag*(15+min(rank, maxRank))/10
+	isHeld := g.SnapshotIndex > p.end.index // entries before a snapshot are only kept for the archive
+	switch {
+	case g.Role == "leader":
+		return isHeld || p.age() >= p.lag*4/10
+	case p.wroteLast:
+		return isHeld || p.age() >= p.lag*(6+rank)/10
+	}
+	return p.age() >= p.lag*(15+rank)/10
 }
 
 // age returns that of the oldest entry that is not archived. The caller holds mu.
