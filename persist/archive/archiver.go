@@ -25,6 +25,8 @@ const (
 	shortLog = 10_000
 )
 
+var errLost = errors.New("this node no longer has it")
+
 // archiver archives the log of one machine. One step runs at a time.
 type archiver struct {
 	Machine
@@ -36,6 +38,10 @@ type archiver struct {
 	listedAt time.Time // when the cursor was read from the bucket; zero: it may be outdated
 	term     core.Term // at listedAt
 	hasRuns  bool      // the history had some at listedAt
+
+	lost     core.Index // the last entry that was needed and is gone
+	gap      point      // the end of the newest run, if entries after it are gone; else zero
+	gapSince time.Time  // when a listing first had that end
 }
 
 // step finds the end of the archive, and uploads the entries after it if that is the turn of this
@@ -65,6 +71,9 @@ func (a *archiver) step(ctx context.Context, isLast bool) (err error) {
 		if isLast { // no backup would follow
 			return nil
 		}
+		if a.gap != (point{}) && time.Since(a.gapSince) < a.progress.gapWait(status.Node, &g) {
+			return nil
+		}
 		if err := a.begin(ctx, history, status.Node, &g); err != nil {
 			return err
 		}
@@ -87,14 +96,18 @@ func (a *archiver) locate(ctx context.Context, history core.HistoryID) error {
 		return err
 	}
 	a.cursor, a.hasRuns = cursor{}, len(runs) > 0
-	for _, r := range runs[:min(len(runs), maxRunsTried)] {
+	var gap point
+	for i, r := range runs[:min(len(runs), maxRunsTried)] {
 		c, err := r.findEnd(ctx)
 		if err != nil {
 			return err
 		}
 		g := a.Log.Group()
 		ok, err := a.continues(c.end, &g)
-		if err != nil {
+		switch {
+		case errors.Is(err, errLost) && i == 0:
+			gap = c.end
+		case err != nil && !errors.Is(err, errLost):
 			return err
 		}
 		if ok {
@@ -102,29 +115,47 @@ func (a *archiver) locate(ctx context.Context, history core.HistoryID) error {
 			break
 		}
 	}
+	if gap != a.gap {
+		a.gap, a.gapSince = gap, time.Now()
+	}
 	a.progress.found(a.cursor)
 	return nil
 }
 
-// continues reports whether the replica has the entries after end, or may yet get them.
+// continues reports whether the replica has the entries after end, or may yet get them. Errors:
+// errLost.
 func (a *archiver) continues(end point, g *core.GroupStatus) (bool, error) {
 	switch {
 	case end.isForeignTo(g):
 		return false, nil
+	case end.index < a.lost:
+		return false, errLost
 	case end.index > g.AppliedIndex || end.index+1 == g.FirstIndex:
 		return true, nil
 	}
 	own, err := a.pointAt(end.index)
-	if errors.Is(err, core.ErrCompacted) {
-		return false, nil
-	}
 	return own == end, err
 }
 
+// read is Log.Entries. Errors: errLost. What precedes the log of the replica may have gaps, and
+// nothing repairs it.
+func (a *archiver) read(
+	dst []core.Entry, lo, hi core.Index, maxBytes int,
+) ([]core.Entry, error) {
+	dst, err := a.Log.Entries(dst, lo, hi, maxBytes)
+	if err == nil {
+		return dst, nil
+	}
+	if errors.Is(err, core.ErrCompacted) || lo < a.Log.Group().FirstIndex {
+		a.lost, err = max(a.lost, lo), fmt.Errorf("%w: %w", errLost, err)
+	}
+	return dst, fmt.Errorf("read entry %d: %w", lo, err)
+}
+
 func (a *archiver) pointAt(i core.Index) (point, error) {
-	entries, err := a.Log.Entries(nil, i, i+1, 1)
+	entries, err := a.read(nil, i, i+1, 1)
 	if err != nil {
-		return point{}, fmt.Errorf("read entry %d: %w", i, err)
+		return point{}, err
 	}
 	return point{i, entries[0].Time}, nil
 }
@@ -161,8 +192,8 @@ func (a *archiver) upload(ctx context.Context, self core.NodeID, g *core.GroupSt
 		w := newPieceWriter(buf, c.run.history, c.end)
 		for w.last.index < g.AppliedIndex && len(w.buf) < fullPieceBytes {
 			var err error
-			if page, err = a.Log.Entries(page[:0], w.last.index+1, g.AppliedIndex+1, pageBytes); err != nil {
-				return fmt.Errorf("read entry %d: %w", w.last.index+1, err)
+			if page, err = a.read(page[:0], w.last.index+1, g.AppliedIndex+1, pageBytes); err != nil {
+				return err
 			}
 			for i := range page {
 				w.add(&page[i])

@@ -20,7 +20,8 @@ const (
 type Log interface {
 	// Group returns the current status of the replica, or the zero value if it is closed.
 	Group() core.GroupStatus
-	// Entries is core.Store.Entries for the group of the replica.
+	// Entries is core.Store.Entries for the group of the replica. It may also have entries before
+	// core.GroupStatus.FirstIndex.
 	Entries(dst []core.Entry, lo, hi core.Index, maxBytes int) ([]core.Entry, error)
 }
 

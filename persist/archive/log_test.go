@@ -91,7 +91,17 @@ func TestFollowerArchivesWhileTheLeaderCannot(t *testing.T) {
 }
 
 func TestOutageIsReportedAndAGapEndsWithABackup(t *testing.T) {
-	for _, hasGap := range []bool{false, true} {
+	for _, v := range []struct {
+		name    string
+		retains func(core.NodeID, core.Index) bool
+		hasGap  bool
+	}{
+		{"all have the entries", func(core.NodeID, core.Index) bool { return true }, false},
+		{"one follower has", func(id core.NodeID, _ core.Index) bool { return id == 3 }, false},
+		{"none has", nil, true},
+		{"all lack some", func(_ core.NodeID, i core.Index) bool { return i < 30 || i > 35 }, true},
+	} {
+		t.Log(v.name)
 		synctest.Test(t, func(t *testing.T) {
 			b := newStore()
 			c := newCluster(t, hourly(b, 0), nil)
@@ -102,16 +112,14 @@ func TestOutageIsReportedAndAGapEndsWithABackup(t *testing.T) {
 			if got.LagMS < 399_000 || !strings.Contains(got.Error, "is down") {
 				t.Errorf("got %+v", got)
 			}
-			if hasGap {
-				c.compact()
-			}
+			c.compact(v.retains)
 			b.isDown.Store(false)
-			c.work(10, time.Second)
+			c.work(20, time.Second)
 			c.stop()
 			if got := c.nodes[1].Status().Archive; got.LagMS != 0 || got.Error != "" {
 				t.Errorf("afterwards: got %+v", got)
 			}
-			if !hasGap {
+			if !v.hasGap {
 				c.wantWhole(1)
 				return
 			}

@@ -93,12 +93,7 @@ func (p *progress) hasTurn(self core.NodeID, g *core.GroupStatus) bool {
 	if len(p.marks) == 0 {
 		return false
 	}
-	var rank time.Duration
-	for _, m := range g.Members {
-		if m.ID != g.Leader && m.ID < self {
-			rank = min(rank+1, maxRank)
-		}
-	}
+	rank := followerRank(self, g)
 	isHeld := g.SnapshotIndex > p.end.index // entries before a snapshot are only kept for the archive
 	switch {
 	case g.Role == "leader":
@@ -107,6 +102,26 @@ func (p *progress) hasTurn(self core.NodeID, g *core.GroupStatus) bool {
 		return isHeld || p.age() >= p.lag*(6+rank)/10
 	}
 	return p.age() >= p.lag*(15+rank)/10
+}
+
+// gapWait returns how long a node that cannot continue the archive waits before it begins a new
+// run. Another node may have the entries. After an outage all nodes try within 3/10 of the lag, so
+// waits that are 4/10 apart let only one of them begin.
+func (p *progress) gapWait(self core.NodeID, g *core.GroupStatus) time.Duration {
+	if g.Role == "leader" {
+		return p.lag * 4 / 10
+	}
+	return p.lag * (8 + 4*followerRank(self, g)) / 10
+}
+
+// followerRank returns how many followers have their turns before a node.
+func followerRank(self core.NodeID, g *core.GroupStatus) (rank time.Duration) {
+	for _, m := range g.Members {
+		if m.ID != g.Leader && m.ID < self {
+			rank++
+		}
+	}
+	return min(rank, maxRank)
 }
 
 // age returns that of the oldest entry that is not archived. The caller holds mu.

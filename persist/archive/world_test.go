@@ -113,6 +113,8 @@ type cluster struct {
 	term    core.Term
 	first   core.Index // earlier entries are compacted
 	entries []core.Entry
+	// retains reports whether a node has an entry that is compacted; nil: none has.
+	retains func(core.NodeID, core.Index) bool
 }
 
 // newCluster starts nodes with a copy of some entries, and elects node 1.
@@ -182,11 +184,11 @@ func (c *cluster) log() []core.Entry {
 	return slices.Clip(c.entries)
 }
 
-// compact drops all entries but the last.
-func (c *cluster) compact() {
+// compact drops all entries but the last, and those that the nodes retain.
+func (c *cluster) compact(retains func(core.NodeID, core.Index) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.first = core.Index(len(c.entries))
+	c.first, c.retains = core.Index(len(c.entries)), retains
 }
 
 // member implements archive.Node and archive.Log.
@@ -219,7 +221,7 @@ func (m member) Status() core.NodeStatus {
 func (m member) Entries(dst []core.Entry, lo, hi core.Index, _ int) ([]core.Entry, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if lo < m.first {
+	if lo < m.first && (m.retains == nil || !m.retains(m.id, lo)) {
 		return dst, core.ErrCompacted
 	}
 	return append(dst, m.entries[lo-1:min(hi-1, lo+1)]...), nil

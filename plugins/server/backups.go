@@ -78,11 +78,11 @@ type replicaLog struct {
 // Group implements archive.Log.
 func (l replicaLog) Group() core.GroupStatus { return l.parts.cluster.Group(l.replica.ID()) }
 
-// Entries implements archive.Log.
+// Entries implements archive.Log. After an outage, the retained log may have what the store lacks.
 func (l replicaLog) Entries(
 	dst []core.Entry, lo, hi core.Index, maxBytes int,
 ) ([]core.Entry, error) {
-	return l.parts.store.Entries(dst, l.replica.ID(), lo, hi, maxBytes)
+	return l.parts.retained.Entries(dst, l.replica.ID(), lo, hi, maxBytes)
 }
 
 // machineLister returns a function that encodes the ready machines of the current directory. Its
