@@ -188,6 +188,11 @@ stop: ## stop the nodes of `make cluster`; their data stays
 demo: build ## write and read on the running cluster; without one, also kill the leader of a fresh cluster
 	examples/demo.sh
 
+shop: build ## run examples/shop, with its page and its worker; needs npm, tsc, esbuild and pip
+	rm -rf $(DIST)/shop
+	transport/sdk/pack.sh $(DIST)/shop $(VERSION)
+	PATH='$(CURDIR)':"$$PATH" examples/shop/start.sh $(DIST)/shop
+
 clean: ## remove the programs
 	rm -f $(PROGRAMS)
 

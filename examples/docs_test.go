@@ -18,8 +18,9 @@ func TestGoPageShowsCodeThatRuns(t *testing.T) {
 		return string(text)
 	}
 	words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
-	tested := words(read("shop/main.go") + read("shop/main_test.go") + read("shop/shop.lua") +
-		read("stock/main.go") + read("../transport/tidelock/example_test.go"))
+	tested := words(read("goclient/main.go") + read("goclient/main_test.go") +
+		read("goclient/shop.lua") + read("stock/main.go") +
+		read("../transport/tidelock/example_test.go"))
 	blocks := regexp.MustCompile("(?s)```(?:go|lua)\n(.*?)```").
 		FindAllStringSubmatch(read("../docs/clients/go.md"), -1)
 	for _, block := range blocks {

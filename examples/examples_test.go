@@ -49,7 +49,7 @@ func TestExamplesPassTheirTests(t *testing.T) {
 	}
 	for _, path := range scripts {
 		folder, name := filepath.Split(path)
-		if name != filepath.Base(folder)+".lua" || name == "shop.lua" { // that has a test in Go
+		if name != filepath.Base(folder)+".lua" {
 			continue
 		}
 		t.Run(path, func(t *testing.T) {

@@ -32,7 +32,7 @@ mkdir -p "$common/completion" "$work/out"
 transport/sdk/pack.sh "$work/out" "$VERSION"
 cp -R LICENSE README.md docs cli/packaging/tidelock.{ini,service} "$common"
 cp transport/api/apipb/api.proto "$common"
-tar -c --exclude={data,cluster,provider,'*.log'} examples | tar -x -C "$common" # without files of trial runs
+tar -c --exclude={build,cluster,data,node_modules,provider,'*.log'} examples | tar -x -C "$common" # without files of trial runs
 build "$work" ./cli/tidelock
 "$work/tidelock" man "$common/man" >/dev/null
 gzip -9n "$common"/man/*

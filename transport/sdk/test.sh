@@ -44,6 +44,19 @@ cp -r ../../cli/internal/lab/clients/callers python/.flake8 "$work"
 	NODE_PATH=/usr/share/nodejs eslint --format unix lint/callers
 )
 
+echo "examples/shop"
+cp -r ../../examples/shop "$work"
+CGO_ENABLED=0 go build -o "$work/bin/" ../../cli/tidelock
+(
+	cd "$work/shop"
+	PATH=$work/bin:$PATH ./build.sh "$work"
+	flake8 --config ../.flake8 worker.py
+	PYTHONPATH=build mypy --strict --python-version 3.8 worker.py build/shop.py
+	tsc --target es2019 --outDir ../lint/shop
+	cd ..
+	NODE_PATH=/usr/share/nodejs eslint --format unix lint/shop
+)
+
 cd ../..
 if [ -z "${TIDELOCK_OLD:-}" ]; then
 	echo "build $1"

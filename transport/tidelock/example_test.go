@@ -25,7 +25,7 @@ func startShop() (ctx context.Context, node *server.Node, stop func()) {
 	if err == nil {
 		node, err = server.Start(context.Background(), server.Config{
 			ID: 1, Dir: dir, Listen: "127.0.0.1:0", APIListen: "127.0.0.1:0",
-			Machine: server.Plugin{Options: map[string]string{"script": "../../examples/shop/shop.lua"}},
+			Machine: server.Plugin{Options: map[string]string{"script": "../../examples/goclient/shop.lua"}},
 		})
 	}
 	if err != nil {

@@ -161,11 +161,6 @@ func runExample(t *testing.T, path string) *scripting.Machine {
 		}
 		return results[0]
 	}
-	if filepath.Base(path) == "shop.lua" { // it has no workload
-		data, _ := scripting.EncodeCall("place", map[string]any{"item": "tea", "count": 2})
-		apply(data, "", "")
-		return m
-	}
 	f, err := luatest.Load(luatest.Beside(path))
 	if err != nil {
 		t.Fatal(err)

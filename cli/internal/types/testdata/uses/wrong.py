@@ -1,11 +1,11 @@
 """mypy must refuse each marked line, and no other."""
 
-from of_inventory_inventory import InventoryClient
+from of_bank_bank import BankClient
 from of_testdata_awkward import AwkwardClient
 from of_testdata_shop import AsyncShopClient, ShopClient
 
 
-async def f(shop: ShopClient, later: AsyncShopClient, a: AwkwardClient, i: InventoryClient) -> None:
+async def f(shop: ShopClient, later: AsyncShopClient, a: AwkwardClient, i: BankClient) -> None:
     order = shop.place_order("ann", [{"item": "tea", "count": 2}])
     shop.place_orders("ann", [])  # wrong
     shop.place_order("ann")  # wrong

@@ -1,9 +1,9 @@
 // tsc must refuse each marked line, and no other.
-import type { InventoryClient } from "./of_inventory_inventory.js";
+import type { BankClient } from "./of_bank_bank.js";
 import type { AwkwardClient } from "./of_testdata_awkward.js";
 import type { ShopClient } from "./of_testdata_shop.js";
 
-export async function f(shop: ShopClient, a: AwkwardClient, inventory: InventoryClient) {
+export async function f(shop: ShopClient, a: AwkwardClient, bank: BankClient) {
   const order = await shop.placeOrder({ customer: "ann", lines: [{ item: "tea", count: 2 }] });
   shop.placeOrders({ customer: "ann", lines: [] }); // wrong
   shop.placeOrder({ customer: "ann" }); // wrong
@@ -23,5 +23,5 @@ export async function f(shop: ShopClient, a: AwkwardClient, inventory: Inventory
   a.put({ key: "k", self: 1, wait: true, result: "no table" }); // wrong
   a.import([1]); // wrong
   a.getUser({ id: 1 }); // wrong
-  inventory.none(); // wrong
+  bank.none(); // wrong
 }

@@ -1,4 +1,4 @@
-// Shop places two orders with the machine shop.lua, and prints events until it is interrupted.
+// Goclient places two orders with shop.lua, and prints events until it is interrupted.
 package main
 
 import (

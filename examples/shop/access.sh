@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# access.sh DIR: creates the users of a new cluster, writes their tokens into DIR, and turns access
+# control on.
+set -euo pipefail
+umask 077
+
+# Customers have the rights of the user that is named after their issuer.
+raft-client user add app --no-password
+raft-client role grant app write --on command:place --on command:change --on command:pay \
+	--on command:remove --on query:products --on query:order --on query:mine
+raft-client user quota app --connections 32
+raft-client machine set default --max-size 256MiB
+
+raft-client user add worker --no-password
+raft-client role grant worker write --on query:to_ship --on command:ship
+raft-client token create worker >"$1/worker.token"
+
+raft-client user add root --role admin --no-password
+raft-client token create root >"$1/root.token"
+raft-client access enable

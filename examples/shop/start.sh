@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# start.sh DIR: builds the shop with the packages in DIR, and runs it until it is interrupted. The
+# data stays in ./cluster.
+set -euo pipefail
+"$(dirname "$0")/build.sh" "$1"
+cd "$(dirname "$0")"
+site=http://127.0.0.1:8000
+export RAFT_ENDPOINTS=127.0.0.1:8101,127.0.0.1:8102,127.0.0.1:8103
+
+trap 'jobs -p | xargs kill || true; tidelock down' EXIT
+node --eval "require('./build/mocks.js').serve('$site')" &
+tidelock up --config config.ini
+
+if [ ! -e cluster/root.token ]; then
+	raft-client call stock tea 350 20
+	raft-client call stock cups 1200 3
+	raft-client call stock samovar 25000 1
+	./access.sh cluster
+fi >/dev/null
+
+PYTHONPATH=build RAFT_TOKEN=$(<cluster/worker.token) \
+	python3 worker.py http://127.0.0.1:8101 http://127.0.0.1:8102 http://127.0.0.1:8103 &
+echo "The shop is at $site. Ctrl-C stops it."
+wait
