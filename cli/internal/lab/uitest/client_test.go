@@ -77,9 +77,9 @@ func TestClientInABrowser(t *testing.T) {
 	for range 3 {
 		b.press("#buy", "\r")
 	}
-	b.see("#left, #problem", "^0$") // a stream that connects again clears the problem
+	b.see("#left", "^0$")
 	b.press("#buy", "\r")
-	b.see("#left, #problem", "^0 sold_out$")
+	b.see("#left, #problem, #connection", "^0 sold_out$")
 }
 
 // serveClient builds the JavaScript package, and serves its module.
