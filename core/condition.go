@@ -10,6 +10,9 @@ type DiskStatus struct {
 
 	// ReserveBytes is the free space that large machines must leave; 0: the node keeps none.
 	ReserveBytes uint64 `json:"reserve_bytes,omitempty"`
+	// NeededBytes is the free space without which the largest machine has no room to grow on this
+	// disk. Versions before 0.6 report none.
+	NeededBytes uint64 `json:"needed_bytes,omitempty"`
 
 	FreeInodes uint64 `json:"free_inodes,omitempty"`
 	Inodes     uint64 `json:"inodes,omitempty"` // of the file system; 0: unknown or unlimited

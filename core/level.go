@@ -63,6 +63,8 @@ const (
 
 	LevelStandingBounds = FeatureLevel6 // a bound may hold for the later entries of its term
 
+	LevelMajorityRoom = FeatureLevel6 // a majority decides about room; a replica without it stalls
+
 	LevelEvalRecords = FeatureLevel6 // evaluations have a bounded part of the audit trail
 )
 

@@ -291,7 +291,16 @@ type GroupStatus struct {
 	FullNode NodeID `json:"full_node,omitempty"`
 	// LacksMemory says that it is the memory of FullNode that has no room, not its disk.
 	LacksMemory bool `json:"lacks_memory,omitempty"`
+	// Stalled is StalledDisk or StalledMemory while this replica lacks room for what its leader sends.
+	// Versions before 0.6 report neither.
+	Stalled string `json:"stalled,omitempty"`
 }
+
+// Values of GroupStatus.Stalled: what the replica lacks.
+const (
+	StalledDisk   = "disk"
+	StalledMemory = "memory"
+)
 
 // KeysStatus describes the idempotency keys that a machine has kept for the last hour. Each limit
 // is set only if 3/4 of it are used.

@@ -151,7 +151,7 @@ func (e *Engine) Step(now core.Instant, in *Events, out *Effects) {
 			g.served(&s)
 		}
 	}
-	e.snapshots(in)
+	e.snapshots(in, out)
 	e.unreachable(in, out)
 	for _, id := range in.Stalled {
 		e.touched(id).redirectReads(out)
@@ -242,7 +242,7 @@ func (e *Engine) message(m *core.Message, wall int64, out *Effects) {
 }
 
 // snapshots passes the results of snapshots and transfers to their groups.
-func (e *Engine) snapshots(in *Events) {
+func (e *Engine) snapshots(in *Events, out *Effects) {
 	for i := range in.Saved {
 		if g := e.touched(in.Saved[i].Group); g != nil {
 			g.snapshotWritten(in.Saved[i], e.out)
@@ -260,7 +260,7 @@ func (e *Engine) snapshots(in *Events) {
 	}
 	for _, r := range in.Reliefs {
 		if g := e.touched(r.Group); g != nil {
-			g.relieve(r, e.moment())
+			g.relieve(r, e.moment(), out)
 		}
 	}
 }

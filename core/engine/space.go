@@ -21,6 +21,9 @@ type DiskUse struct {
 
 	// The results that its state keeps for idempotency keys and for sessions. The node sets them.
 	KeyBytes, ReplyBytes int64
+
+	SnapshotIndex core.Index        // of the newest snapshot
+	Level         core.FeatureLevel // of the newest membership
 }
 
 // Relief says what a replica is to do for a disk that fills up. IsShort and Bar hold until the next
@@ -31,6 +34,9 @@ type Relief struct {
 	Bar        bool // do not lead
 	Snapshot   bool // take a snapshot at the next checkpoint
 	Checkpoint bool // as the leader, make the newest entry a checkpoint, for the snapshots of all
+
+	// Fetch makes a follower ask its leader for a snapshot after this index; zero: for none.
+	Fetch core.Index
 }
 
 // relief is the state of a group that Relief sets.
@@ -48,7 +54,7 @@ func (e *Engine) DiskUses() []DiskUse {
 		s := g.raft.Status()
 		uses[i] = DiskUse{
 			g.id, g.snapshotSize, g.logBytes(), g.raft.Leader(), g.members().Members, s.Applied, s.Last,
-			g.relief.hasFailed, 0, 0,
+			g.relief.hasFailed, 0, 0, g.raft.Snapshot().Index, g.members().FeatureLevel(),
 		}
 	}
 	return uses
@@ -61,7 +67,7 @@ func (g *group) logBytes() int64 {
 
 // relieve carries out a Relief. At the end of a shortage it repeats a snapshot that has failed,
 // because the next one of a group with few writes may be far away.
-func (g *group) relieve(r Relief, at moment) {
+func (g *group) relieve(r Relief, at moment, out *Effects) {
 	if g.relief.hasFailed && g.relief.isShort && !r.IsShort {
 		r.Snapshot, r.Checkpoint = true, true
 	}
@@ -78,6 +84,9 @@ func (g *group) relieve(r Relief, at moment) {
 	if r.Checkpoint && g.leads() && g.lastHandedOut >= g.marked &&
 		g.lastHandedOut > g.audit.requested {
 		g.mark(at)
+	}
+	if leader := g.raft.Leader(); r.Fetch != 0 && leader != 0 && !g.leads() {
+		g.send(out, core.Message{Kind: core.MsgResync, To: leader, Log: core.Position{Index: r.Fetch}})
 	}
 	g.trim()
 }

@@ -109,5 +109,5 @@ func (p *parts) addSpace(s *core.DiskStatus) {
 	m := p.disk.Status()
 	s.FreeBytes, s.SizeBytes, s.ReserveBytes = m.FreeBytes, m.SizeBytes, m.ReserveBytes
 	s.FreeInodes, s.Inodes, s.OutOfInodes = m.FreeInodes, m.Inodes, m.OutOfInodes
-	s.Usage = p.usage.Load()
+	s.NeededBytes, s.Usage = uint64(p.keeper.NeededBytes()), p.usage.Load()
 }

@@ -42,7 +42,7 @@ var space = []Mutant{
 		New: "false",
 	}, {
 		Name: "space: no snapshot follows deletions",
-		File: spacePath + "keeper.go", Parts: "space",
+		File: spacePath + "relief.go", Parts: "space",
 		Old: "if !isShort || u.LogBytes == 0 {",
 		New: "if !isShort || u.LogBytes >= 0 {",
 	}, {

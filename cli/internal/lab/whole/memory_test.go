@@ -10,7 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
-func TestFollowerWithLittleMemoryStopsTheLargestMachine(t *testing.T) {
+func TestMajorityWithLittleMemoryStopsTheLargestMachine(t *testing.T) {
 	const hoard = `local rows = state.map("rows")
 		return { name = "hoard", version = 1, commands = {
 		  keep = function(key) rows:set(key, string.rep("x", 100000)) return "kept" end,
@@ -22,6 +22,7 @@ func TestFollowerWithLittleMemoryStopsTheLargestMachine(t *testing.T) {
 		o.CreateMachine("large", hoard, 3)
 		o.CreateMachine("small", hoard, 3)
 		h.Host(3).MemoryLimit.Store(8 << 20)
+		h.Host(2).MemoryLimit.Store(8 << 20)
 		o.Pass(2 * time.Second)
 		var err error
 		n := 0
@@ -33,10 +34,10 @@ func TestFollowerWithLittleMemoryStopsTheLargestMachine(t *testing.T) {
 			t.Fatalf("got %v after %d rows, want %s after half of the memory", err, n, core.CodeMemoryFull)
 		}
 		o.Pass(time.Second)
-		o.says("1", "call keep more --on-machine large", "node 3 uses")
+		o.says("1", "call keep more --on-machine large", "node 2 uses")
 		o.says("1", "call keep one --on-machine small", "kept")
 		o.says("1", "cluster why", "the memory of node 3 is almost full")
-		o.says("1", "cluster why", "the memory of node 3 has no room for growth")
+		o.says("1", "cluster why", "the memory of node 2 has no room for growth")
 		for i := range 10 {
 			if _, err = callOnce(h.limit(), h.machine(1, "large"), "toss", fmt.Sprint(i)); err != nil {
 				t.Fatal(err)

@@ -90,6 +90,9 @@ func (k *Keeper) admitToDisks(c Command) *core.Failure {
 		return busy()
 	}
 	full := v.lacking(g, d)
+	if full == nil && d.written > n && v.overruns(g, d.written) {
+		return busy()
+	}
 	if full == nil {
 		g.isWaiting = false
 		if n >= g.refused.Load() && g.refused.Load() != 0 {

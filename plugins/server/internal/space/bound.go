@@ -124,7 +124,7 @@ func (k *Keeper) diskBound(c *Command) *session.Bound {
 		margin := v.margin(g)
 		room, f := leastRefused(func(n int64) *core.Failure { return k.lacksDisk(c, n-margin, true) })
 		if f != nil {
-			room = min(room, max(v.share(g, room, margin), k.refusedGrowth(c.Group)))
+			room = min(room, v.share(g, room, margin, k.refusedGrowth(c.Group)))
 			g.burst = &session.Bound{Bytes: g.state - g.kept + room, Refusal: *f}
 		}
 	}
@@ -139,22 +139,28 @@ func (k *Keeper) diskBound(c *Command) *session.Bound {
 // share returns the part of its room that a machine gets in one round, while others may fill the
 // same disks. Growth takes space twice, in the old snapshot and in the new one, but only one
 // machine needs the second space at a time. So each of n machines gets 2/(n+1) of the room, and
-// what the others have not saved yet takes half its size from it.
-func (v *view) share(g *group, room, margin int64) int64 {
-	sharers := min(len(v.groups), max(v.changing, maxSharers))
+// what the others have not saved yet takes half its size from it. If more than n ask, the later
+// ones get their part in the next round. A call that was refused gets more, if that much is left.
+func (v *view) share(g *group, room, margin, refused int64) int64 {
+	sharers := int64(min(len(v.groups), max(v.changing, v.askedBefore, maxSharers)))
 	others := v.unsaved - g.unsaved
-	least := max(margin-min(g.unsaved, others), margin/8) // the margin, unless both have grown
-	return max((room-others/2)*2/int64(sharers+1), least)
+	left := room - others/2
+	bytes := max(left*2/(sharers+1), min(refused, left-v.given/2))
+	if v.asked.Add(1) > sharers {
+		bytes = 0
+	}
+	v.given += max(min(bytes, refused), 0)
+	// The margin, unless both have grown. Snapshots must still fit if all take theirs.
+	least := (margin - min(g.unsaved, others)) / int64(max(v.askedBefore/2, 1))
+	return max(bytes, least, margin/8)
 }
 
 // margin returns the growth by which a call may exceed the size at which Admit refuses, so that
 // the refusals which follow, and the status, can give the figures. A snapshot still fits then.
 func (v *view) margin(g *group) int64 {
 	bytes := int64(maxHeadroom / 4)
-	for _, m := range g.members {
-		if r := v.rooms[m.ID]; r != nil {
-			bytes = min(bytes, r.reserve/8)
-		}
+	for r := range v.roomsOf(g) {
+		bytes = min(bytes, r.reserve/8)
 	}
 	return bytes
 }
@@ -272,8 +278,8 @@ func (k *Keeper) trialUnit(c *Command, n int64) int64 {
 	if v.lacking(g, d) != nil {
 		return 0
 	}
-	for _, m := range g.members {
-		if r := v.rooms[m.ID]; r != nil && r.isShort {
+	for r := range v.roomsOf(g) {
+		if r.isShort {
 			unit = min(unit, r.unit())
 		}
 	}

@@ -140,7 +140,7 @@ func TestMachinesShareTheRoomForBursts(t *testing.T) {
 		for g := range core.GroupID(c.machines) {
 			v.groups[g] = &tenant{boundFor: c.admitted * mib}
 		}
-		b := v.boundIn(r, v.groups[0], new(core.Failure))
+		b := v.boundIn(r, v.groups[0], new(core.Failure), false)
 		if b.Bytes != c.growth*mib || b.Memory.Peak != c.call*mib {
 			t.Errorf("%+v: got %+v", c, b)
 		}

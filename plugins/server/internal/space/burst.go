@@ -14,6 +14,8 @@ import (
 //	7L/10   by growth; that is above the ceiling at which the leader refuses it
 //	3L/4    by growth that the script has exempted
 //	9L/10   while a call runs, and by the results that are kept
+//
+// A member that has less room than a majority lets all growth reach 17L/20. It is spent at 3L/4.
 const (
 	// maxSharers is the number of machines that are taken to begin a burst in the same round.
 	maxSharers = 4
@@ -38,10 +40,18 @@ func (v *memoryView) burstBound(c *Command) *session.Bound {
 		return t.bound
 	}
 	t.bound, t.boundFor = nil, 2*expected
+	spare := map[core.NodeID]int64{}
 	for i := range t.members {
-		id := t.members[i].ID
-		if r := v.rooms[id]; r != nil {
-			t.bound = tighter(t.bound, v.boundIn(r, t, briefRefusal(c, id)))
+		if r := v.rooms[t.members[i].ID]; r != nil {
+			spare[t.members[i].ID] = r.ceiling(keeps, 0) - r.used
+		}
+	}
+	agreed := t.agreed(spare)
+	for i := range t.members {
+		m := &t.members[i]
+		if r := v.rooms[m.ID]; r != nil && !t.isReleased(m.ID) {
+			isOutvoted := (spare[m.ID] < agreed || !isVoter(m)) && !v.hasVeto(t, m.ID)
+			t.bound = tighter(t.bound, v.boundIn(r, t, briefRefusal(c, m.ID), isOutvoted))
 		}
 	}
 	return t.bound
@@ -63,11 +73,17 @@ func (v *memoryView) pausesWork(c *Command) bool {
 }
 
 // boundIn returns the bound that the room of one member gives to a machine.
-func (v *memoryView) boundIn(r *memoryRoom, t *tenant, refusal *core.Failure) *session.Bound {
+func (v *memoryView) boundIn(
+	r *memoryRoom, t *tenant, refusal *core.Failure, isOutvoted bool,
+) *session.Bound {
 	active := int64(max(v.active, 1))
 	sharers := min(int64(len(v.groups)), max(active, maxSharers))
 	room := max(r.ceiling(keeps, 0)-r.used, 0)
 	size := t.size + min(max(room/sharers, t.boundFor), room)
+	if isOutvoted {
+		room = max(r.fullAt()-r.used, 0)
+		size = t.size + min(max(room/min(active, maxSharers), t.boundFor, inMemory(t.refused)), room)
+	}
 	// Old versions of rows take room too, but Admit keeps them below the same ceiling.
 	free := max(r.limit*9/10-max(r.used, min(r.peak, r.ceiling(keeps, 0))), 0)
 	return &session.Bound{Bytes: size, Refusal: *refusal, Memory: session.MemoryBound{

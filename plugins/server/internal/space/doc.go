@@ -27,7 +27,9 @@
 //	up to 17L/20     short commands of a machine that does not tell its deletions
 //	any              deletions, and all that is no command
 //
-// Read next: disk.go and gauge.go measure, keeper.go compacts and reports, admit.go and
-// memory_admit.go refuse, and bound.go leaves doubtful commands to the replicas. stalls.go finds
-// the replicas that have fallen behind for lack of room.
+// These are the figures of one node. majority.go combines those of the members of a machine.
+//
+// Read next: disk.go and gauge.go measure, keeper.go reports, relief.go compacts, admit.go and
+// memory_admit.go refuse, and bound.go leaves doubtful commands to the replicas. gate.go stalls a
+// replica without room and lets it catch up, and stalls.go passes its requests on.
 package space

@@ -23,9 +23,8 @@ func (r *room) worthFreeing() int64 { return r.reserve / 16 }
 // isPressed reports whether a group with this much log has to take a snapshot before written more
 // bytes are stored: the snapshot fits on the disk of a member now, but soon would not.
 func (v *view) isPressed(g *group, log, written int64) bool {
-	for _, m := range g.members {
-		r := v.rooms[m.ID]
-		if r == nil || log < r.worthFreeing() || r.free < r.snapshotRoom(g.size) {
+	for r := range v.roomsOf(g) {
+		if log < r.worthFreeing() || r.free < r.snapshotRoom(g.size) {
 			continue
 		}
 		taken := written

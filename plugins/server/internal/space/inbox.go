@@ -6,10 +6,9 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// Inbox returns an inbox that keeps reports, drops the entries and snapshots that the disk has no
+// Inbox returns an inbox that keeps reports, drops the entries and snapshots that the node has no
 // room for, and passes all else to next. The log is shared, so a write that waits for space would
-// stop all machines. Leaders refuse commands much earlier, unless they run an earlier version, this
-// node is catching up, or other programs have filled its disk.
+// stop all machines.
 func (k *Keeper) Inbox(next core.Inbox) core.Inbox { return inbox{next, k} }
 
 type inbox struct {
@@ -19,10 +18,10 @@ type inbox struct {
 
 // Deliver implements core.Inbox.
 func (in inbox) Deliver(msgs []core.Message) int {
-	v, from := in.keeper.view.Load(), 0
+	from := 0
 	for i := range msgs {
-		if m := &msgs[i]; (m.Term != 0 || !in.keeper.hear(m)) && (v == nil || in.keeper.fits(v, m)) &&
-			in.keeper.memory.holds(m) {
+		entries, isWhole := in.keeper.takes(&msgs[i])
+		if isWhole {
 			continue
 		}
 		if from < i {
@@ -30,7 +29,7 @@ func (in inbox) Deliver(msgs []core.Message) int {
 				return from
 			}
 		}
-		if msgs[i].Kind == core.MsgAppend && in.Inbox.Deliver(withoutEntries(msgs[i])) == 0 {
+		if msgs[i].Kind == core.MsgAppend && in.Inbox.Deliver(shortened(msgs[i], entries)) == 0 {
 			return i
 		}
 		from = i + 1
@@ -41,10 +40,32 @@ func (in inbox) Deliver(msgs []core.Message) int {
 	return from
 }
 
-// withoutEntries returns an append that only tells the replica of its leader and the commit index.
-// It asks for no reply, because an acknowledgment would make the leader send all entries again.
-func withoutEntries(m core.Message) []core.Message {
-	m.Entries, m.Round = nil, 0
+// takes reports whether a message is passed on as it is. Of an append that is not, so many entries
+// are.
+func (k *Keeper) takes(m *core.Message) (entries int, isWhole bool) {
+	switch v := k.view.Load(); {
+	case m.Kind == core.MsgAppend:
+		if entries = k.passingEntries(m); entries < len(m.Entries) {
+			if entries > 0 && v != nil && !k.fits(v, &shortened(*m, entries)[0]) {
+				entries = 0
+			}
+			return entries, false
+		}
+		return 0, v == nil || k.fits(v, m)
+	case m.Kind == core.MsgSnapshotChunk && m.Snapshot != nil:
+		return 0, (v == nil || k.fits(v, m)) && k.holds(m) && k.passesChunk(m)
+	}
+	return 0, m.Term != 0 || !k.hear(m)
+}
+
+// shortened returns an append with only its first entries. Without any, it tells the replica of its
+// leader and the commit index. It then asks for no reply, because an acknowledgment would make the
+// leader send all entries again.
+func shortened(m core.Message, entries int) []core.Message {
+	m.Entries = m.Entries[:entries:entries]
+	if entries == 0 {
+		m.Entries, m.Round = nil, 0
+	}
 	return []core.Message{m}
 }
 
@@ -56,6 +77,7 @@ func (k *Keeper) hear(m *core.Message) bool {
 	}
 	if _, isMember := k.config.Address(m.From); isMember {
 		k.memory.hear(m.From, m.Data)
+		k.stalls.hear(m.From, m.Data)
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		if r.isShort || r.free <= 2*r.reserve+2*r.used+plentyBytes {
@@ -68,15 +90,16 @@ func (k *Keeper) hear(m *core.Message) bool {
 }
 
 // fits reports whether the disk has room for what a message brings. The entries of the default
-// group always pass: they include the drop of a machine.
+// group pass, unless it is large and catching up: they include the drop of a machine.
 func (k *Keeper) fits(v *view, m *core.Message) bool {
 	own, fits := v.rooms[v.self], true
 	switch {
 	case own == nil:
 	case m.Kind == core.MsgSnapshotChunk && m.Snapshot != nil:
-		fits = own.free-m.Snapshot.Size >= own.snapshotFloor(m.Snapshot.Size)
-	case m.Kind == core.MsgAppend && m.Group != core.DefaultGroup &&
-		slices.ContainsFunc(m.Entries, isCommand):
+		fits = own.takesSnapshot(m.Snapshot.Size)
+	case m.Group == core.DefaultGroup &&
+		(v.groups[m.Group] == nil || own.isSmall(v.groups[m.Group].size) || !k.stalls.hasGate(m.Group)):
+	case m.Kind == core.MsgAppend && slices.ContainsFunc(m.Entries, isCommand):
 		n := int64(m.Size())
 		// The earlier ones count twice: each may have left nearly its length unused in a segment.
 		earlier := v.received.Add(n) - n
@@ -86,7 +109,7 @@ func (k *Keeper) fits(v *view, m *core.Message) bool {
 	}
 	if !fits {
 		k.declined.Store(uint64(m.Group))
-		k.stalls.decline(m.Group)
+		k.stalls.decline(m.Group, core.StalledDisk)
 	}
 	return fits
 }

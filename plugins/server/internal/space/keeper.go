@@ -1,10 +1,10 @@
 package space
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,13 +26,6 @@ const (
 	// plentyBytes is more than a node writes in calmRounds. A node with that much room beyond what
 	// it needs sends no reports, and counts no commands.
 	plentyBytes = 2 << 30
-
-	// A machine that lacks room takes a snapshot for any new entry, but pauses in between: for
-	// minPauseRounds, and another round for each pauseBytes of its last snapshot.
-	minPauseRounds = 10
-	pauseBytes     = 4 << 20
-	// maxExtraSnapshots bounds those that begin in one round.
-	maxExtraSnapshots = 4
 )
 
 // Node is what a Keeper needs of a *node.Node.
@@ -69,6 +62,7 @@ type Keeper struct {
 	admitted meter                // all commands; only for Admit
 	memory   memoryGuard
 
+	needed    atomic.Int64 // see NeededBytes
 	lastRound atomic.Int64 // round, for other goroutines
 	bounding  bounding     // only for AdmitBounded
 
@@ -86,6 +80,7 @@ type Keeper struct {
 	accounts   map[core.GroupID]*account
 	largest    int64 // the size of the largest machine
 	failure    string
+	wasBarring bool // the reliefs of the last round have barred a replica
 }
 
 // heard is a report, and for how many rounds it still holds.
@@ -94,13 +89,12 @@ type heard[R any] struct {
 	rounds int
 }
 
-// age begins a round, and returns the rooms of the other nodes that have recently reported. mu
-// guards the reports.
-func age[R any](mu *sync.Mutex, reports map[core.NodeID]heard[R]) map[core.NodeID]*R {
+// age begins a round, and returns the reports that still hold. mu guards them.
+func age[K comparable, R any](mu *sync.Mutex, reports map[K]heard[R]) map[K]*R {
 	mu.Lock()
 	defer mu.Unlock()
-	maps.DeleteFunc(reports, func(_ core.NodeID, h heard[R]) bool { return h.rounds == 0 })
-	rooms := map[core.NodeID]*R{}
+	maps.DeleteFunc(reports, func(_ K, h heard[R]) bool { return h.rounds == 0 })
+	rooms := map[K]*R{}
 	for id, h := range reports {
 		rooms[id], reports[id] = &h.room, heard[R]{h.room, h.rounds - 1}
 	}
@@ -112,6 +106,8 @@ func New(c Config) *Keeper {
 	k := &Keeper{config: c, reports: map[core.NodeID]heard[room]{}}
 	k.refused = map[core.GroupID]refusedCall{}
 	k.memory.reports = map[core.NodeID]heard[memoryRoom]{}
+	k.stalls.declined, k.stalls.gates = map[core.GroupID]heard[string]{}, map[core.GroupID]*gate{}
+	k.stalls.claims = map[core.NodeID]heard[[]claim]{}
 	return k
 }
 
@@ -151,26 +147,32 @@ func (k *Keeper) step() {
 	// reserve that is for the log.
 	own.free += k.config.Snapshots.passing() + min(k.config.Reusable(), own.reserve/2)
 	rooms, before := age(&k.mu, k.reports), k.view.Load()
-	if !k.IsCounting() && len(rooms) == 0 && k.hasPlenty(&own) && k.round%calmRounds != 0 {
+	isCalm := !k.IsCounting() && len(rooms) == 0 && k.hasPlenty(&own) && !k.stalls.isActive()
+	if isCalm && k.round%calmRounds != 0 {
 		return
 	}
 	uses := k.node.DiskUses()
 	k.noteRefusedCalls(uses)
 	v := k.newView(&own, rooms, uses)
-	memory := k.stepMemory(uses)
+	mv := k.newMemoryView(uses)
 	if own.size > 0 && (own.isShort || !k.hasPlenty(&own)) {
 		rooms[own.node] = &own
 	}
-	if rooms[own.node] != nil || !memory.hasPlenty() {
-		k.report(own, memory, uses)
+	k.convene(v, mv, uses)
+	reliefs := k.reliefs(v, mv, &own, uses)
+	claims := k.stepGates(v, mv, uses, reliefs)
+	k.report(own, v, mv, uses, claims) // before any entry that relies on a release
+	isBarring := slices.ContainsFunc(reliefs, func(r engine.Relief) bool { return r.Bar })
+	if len(rooms) > 0 || before != nil {
+		k.config.LimitKept(v.keptLimits())
 	}
-	if len(rooms) == 0 && before == nil {
-		return
+	if len(rooms) > 0 || before != nil || len(claims) > 0 || isBarring || k.wasBarring {
+		k.node.Relieve(reliefs)
 	}
-	k.config.LimitKept(v.keptLimits())
-	k.node.Relieve(k.reliefs(v, &own, uses))
+	k.wasBarring = isBarring
+	k.memory.view.Store(mv)
 	if before != nil {
-		v.before = before.received.Load()
+		v.before, v.askedBefore = before.received.Load(), int(before.asked.Load())
 	}
 	if len(rooms) == 0 {
 		v = nil
@@ -199,11 +201,10 @@ func (k *Keeper) logTrouble(err error) {
 // newView returns the view of this round, and completes own.
 func (k *Keeper) newView(own *room, rooms map[core.NodeID]*room, uses []engine.DiskUse) *view {
 	v := &view{
-		self: own.node, round: k.round, rooms: rooms, silent: map[core.NodeID]bool{},
-		groups: make(map[core.GroupID]*group, len(uses)),
+		self: own.node, round: k.round, rooms: rooms, groups: make(map[core.GroupID]*group, len(uses)),
 	}
 	accounts, logs := make(map[core.GroupID]*account, len(uses)), int64(0)
-	var mostUnsaved int64
+	var mostUnsaved, largestSize int64
 	k.largest = 0
 	for _, u := range uses {
 		a := k.accounts[u.Group]
@@ -213,7 +214,7 @@ func (k *Keeper) newView(own *room, rooms map[core.NodeID]*room, uses []engine.D
 		g := newGroup(a, &u, k.config.Machine(u.Group), k.config.Snapshots.leastSize(u.Group))
 		v.groups[u.Group], accounts[u.Group] = g, a
 		own.used, logs = own.used+g.used, logs+u.LogBytes
-		k.largest = max(k.largest, g.size+g.unsaved, g.state/2)
+		k.largest, largestSize = max(k.largest, g.size+g.unsaved, g.state/2), max(largestSize, g.size)
 		v.unsaved, mostUnsaved = v.unsaved+g.unsaved, max(mostUnsaved, g.unsaved)
 		if g.isChanging {
 			v.changing++
@@ -222,70 +223,43 @@ func (k *Keeper) newView(own *room, rooms map[core.NodeID]*room, uses []engine.D
 	k.accounts = accounts
 	free := own.free - (v.unsaved - mostUnsaved) // largest has the rest
 	own.isShort = own.size > 0 && (free < 2*own.reserve+2*k.largest || logs > own.size/8)
-	if own.isShort || len(rooms) > 0 {
-		for _, p := range k.node.StatusOf(core.DefaultGroup).Peers {
-			v.silent[p.Node] = p.HeardMS < 0 || p.HeardMS > reportRounds*period.Milliseconds()
-		}
-	}
+	k.needed.Store(own.needs(grows, largestSize))
 	return v
 }
 
-// report sends the rooms to the nodes that share a machine with this one.
-func (k *Keeper) report(own room, memory *memoryRoom, uses []engine.DiskUse) {
+// NeededBytes returns core.DiskStatus.NeededBytes.
+func (k *Keeper) NeededBytes() int64 { return k.needed.Load() }
+
+// report sends the rooms, claims and orders to the nodes that share a machine with this one, unless
+// there is plenty of room and nothing else to tell.
+func (k *Keeper) report(own room, v *view, mv *memoryView, uses []engine.DiskUse, claims []claim) {
 	if own.size == 0 { // a disk of unknown size limits nothing
 		own.free = maxReported
 	}
-	told := map[core.NodeID]bool{own.node: true}
-	for _, u := range uses {
-		for _, m := range u.Members {
-			if told[m.ID] {
-				continue
-			}
-			told[m.ID] = true
-			if addr, ok := k.config.Address(m.ID); ok {
-				k.transport.Send(addr, []core.Message{memory.addTo(own.report(m.ID))})
-			}
-		}
-	}
-}
-
-// reliefs returns what each replica is to do in this round.
-func (k *Keeper) reliefs(v *view, own *room, uses []engine.DiskUse) []engine.Relief {
-	list, extra := make([]engine.Relief, len(uses)), 0
+	isNews := v.rooms[own.node] != nil || !mv.own.hasPlenty() || len(claims) > 0
+	orders := map[core.NodeID][]order{}
 	for i, u := range uses {
-		g, r := v.groups[u.Group], &list[i]
-		isShort := v.isShort(g)
-		if m := g.machine.Growing; m != nil {
-			m.WatchGrowth(isShort || k.memory.watches(u.Group))
+		for _, m := range u.Members {
+			if o, ok := v.orderFor(m.ID, mv.groups[u.Group], &uses[i]); ok {
+				orders[m.ID] = append(orders[m.ID], o)
+			} else if isNews && orders[m.ID] == nil {
+				orders[m.ID] = nil
+			}
 		}
-		*r = engine.Relief{Group: u.Group, IsShort: own.isShort, Bar: u.Leader != 0 && v.bars(g)}
-		isRested := k.round-g.snapshotAt >= minPauseRounds+int(g.size/pauseBytes)
-		if u.HasFailed && isRested && own.free >= own.snapshotRoom(g.size) {
-			r.Snapshot, g.snapshotAt, isRested = true, k.round, false
-		}
-		if !isShort || u.LogBytes == 0 {
-			continue
-		}
-		isWorth := u.LogBytes >= max(u.SnapshotBytes/4, own.unit()/4) || g.hasDrifted(own.unit())
-		isLow := v.isLow(g) || own.isShort && own.free < 3*own.reserve/2+k.largest
-		isPressed := v.isPressed(g, u.LogBytes, 2*own.worthFreeing())
-		switch hasFailed := u.HasFailed || k.config.Snapshots.leastSize(u.Group) > 0; {
-		case !hasFailed && (isPressed || isWorth && (own.isShort || g.hasDrifted(own.unit()))):
-			r.Snapshot, g.snapshotAt = true, k.round
-		case (isLow || isWorth && own.isShort) && isRested && extra < maxExtraSnapshots:
-			r.Snapshot, g.snapshotAt = true, k.round
-			extra++
-		}
-		if r.Snapshot {
-			g.stale, g.stateAsked = 0, cmp.Or(g.stateAsked, g.state)
-		}
-		r.Checkpoint = u.LogBytes >= own.unit()/4 || r.Snapshot || k.round%minPauseRounds == 0
 	}
-	return list
+	delete(orders, own.node)
+	for id, list := range orders {
+		if addr, ok := k.config.Address(id); ok {
+			k.transport.Send(addr, []core.Message{addStalls(mv.own.addTo(own.report(id)), claims, list)})
+		}
+	}
 }
 
 // AddStatus adds what the Keeper knows to the status of a replica.
 func (k *Keeper) AddStatus(s *core.GroupStatus) {
+	if s.Role != "leader" {
+		s.Stalled = k.stalls.lack(s.Group)
+	}
 	refused := k.refusedGrowth(s.Group)
 	k.memory.addStatus(s, refused)
 	v := k.view.Load()

@@ -28,10 +28,14 @@ func (g *group) newlyKept() int64 { return max(g.kept-g.keptThen, 0) }
 // keptLimits returns the bytes of keys and of replies that the machines of this node may keep.
 func (v *view) keptLimits() (keys, replies int64) {
 	keys, replies = math.MaxInt64, math.MaxInt64
-	for _, r := range v.rooms {
+	keysOf, repliesOf := map[core.NodeID]int64{}, map[core.NodeID]int64{}
+	for id, r := range v.rooms {
 		if r.size > 0 {
-			keys, replies = min(keys, v.keysLimit(r)), min(replies, r.size/maxKeptShare)
+			keysOf[id], repliesOf[id] = v.keysLimit(r), r.size/maxKeptShare
 		}
+	}
+	for _, g := range v.groups {
+		keys, replies = min(keys, g.agreed(keysOf)), min(replies, g.agreed(repliesOf))
 	}
 	return max(keys, minKeptLimit), max(replies, minKeptLimit)
 }

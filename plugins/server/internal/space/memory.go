@@ -54,7 +54,7 @@ type memoryView struct {
 // tenant is a replica in a memoryView.
 type tenant struct {
 	*tenancy
-	members []core.Member
+	*panel
 	machine *session.Contract // not Measured: it is written in Go, or not open
 	size    int64             // of its state and events, as bounds count it; in Go, memory
 	memory  int64             // of its state, with the copies of a machine in Go
@@ -63,6 +63,7 @@ type tenant struct {
 	isShort bool // a member is short of memory, so the machine observes its functions
 
 	backlog int64 // the expected growth by entries that are not applied yet
+	refused int64 // see Keeper.refusedGrowth
 
 	// Only for burstBound.
 	bound    *session.Bound // nil: there is none yet
@@ -75,9 +76,24 @@ type tenancy struct {
 	tried    meter                         // commands that had no room for growth; only for Admit
 	admitted meter                         // the expected growth by its commands; only for Admit
 
+	lastAtStart atomic.Uint64 // the end of its log at the start of the node; see isBackAndBehind
+
 	// Only for Run.
 	applied   core.Index
-	appliedAt int // the round in which that changed
+	appliedAt int        // the round in which that changed
+	snapshot  core.Index // its newest
+	since     core.Index // see order
+	peak      int64
+	last      int64 // tenant.memory and tenant.kept in the last round
+}
+
+// notePeak keeps since and peak up to date. They begin anew with a snapshot of a smaller state.
+func (t *tenant) notePeak(u *engine.DiskUse) {
+	now := t.memory + t.kept
+	if recent := max(now, t.last); u.SnapshotIndex != t.snapshot && recent < t.peak-t.peak/32 {
+		t.since, t.peak = u.SnapshotIndex, recent
+	}
+	t.snapshot, t.peak, t.last = u.SnapshotIndex, max(t.peak, now), now
 }
 
 // hear keeps the memory in the data of a member's report.
@@ -97,11 +113,8 @@ func (m *memoryGuard) isCounting() bool {
 	return v != nil && len(v.rooms) > 0
 }
 
-// watches reports whether the machine of a group has to observe its functions.
-func (m *memoryGuard) watches(g core.GroupID) bool { return m.view.Load().groups[g].isShort }
-
-// stepMemory is the part of a round that concerns the memory. It returns the room of this node.
-func (k *Keeper) stepMemory(uses []engine.DiskUse) *memoryRoom {
+// newMemoryView measures the memory, and returns the view of this round, without the panels.
+func (k *Keeper) newMemoryView(uses []engine.DiskUse) *memoryView {
 	c, before := k.config.Memory, k.memory.view.Load()
 	if before == nil {
 		before = new(memoryView)
@@ -111,9 +124,14 @@ func (k *Keeper) stepMemory(uses []engine.DiskUse) *memoryRoom {
 		groups: make(map[core.GroupID]*tenant, len(uses)),
 	}
 	for _, u := range uses {
-		t := &tenant{tenancy: new(tenancy), members: u.Members, machine: c.Machine(u.Group)}
+		t := &tenant{tenancy: new(tenancy), machine: c.Machine(u.Group)}
 		if was := before.groups[u.Group]; was != nil {
 			t.tenancy, t.isShort = was.tenancy, was.isShort
+		} else {
+			t.since = u.SnapshotIndex
+		}
+		if k.round == 0 {
+			t.lastAtStart.Store(uint64(u.Last))
 		}
 		t.kept = u.KeyBytes + u.ReplyBytes
 		v.groups[u.Group] = t
@@ -122,15 +140,16 @@ func (k *Keeper) stepMemory(uses []engine.DiskUse) *memoryRoom {
 	if !v.own.hasPlenty() {
 		v.rooms[k.config.Node] = &v.own
 	}
-	for id, t := range v.groups {
-		t.watch(v.isShort(t))
+	for i, u := range uses {
+		t := v.groups[u.Group]
+		t.notePeak(&uses[i])
+		t.watch(v.isShort(u.Members))
 		if v.own.isShort() && (t.past > 0 || t.memory > v.own.limit/16) {
-			c.Reclaim(id)
+			c.Reclaim(u.Group)
 		}
 	}
-	k.memory.view.Store(v)
 	k.memory.logTrouble(k.config.Log, v)
-	return &v.own
+	return v
 }
 
 // tally is the sum of the replicas of a node, in bytes.
@@ -204,8 +223,8 @@ func (v *memoryView) exceedsSoftLimit() bool {
 }
 
 // isShort reports whether a member of a group is short of memory.
-func (v *memoryView) isShort(t *tenant) bool {
-	for _, m := range t.members {
+func (v *memoryView) isShort(members []core.Member) bool {
+	for _, m := range members {
 		if r := v.rooms[m.ID]; r != nil && r.isShort() {
 			return true
 		}

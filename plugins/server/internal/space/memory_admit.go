@@ -142,29 +142,58 @@ type memoryDemand struct {
 	leeway         float64
 }
 
-// lacking returns a member that has no memory for a command, or zero. Each member counts, because
-// each applies all entries. The lack is lasting if least bytes do not fit beside what stays in use.
-// Otherwise needs bytes do not fit beside what passes and what is pending.
+// lacking returns a member because of which there is no memory for a command, or zero. The lack is
+// lasting if least bytes do not fit beside what stays in use. Otherwise needs bytes do not fit
+// beside what passes and what is pending.
 func (v *memoryView) lacking(t *tenant, d memoryDemand) (full core.NodeID, isLasting bool) {
 	wasRefused := v.refusalOf(t) != nil
-	for i := range t.members {
-		id := t.members[i].ID
+	lacks := func(id core.NodeID, isLasting bool) bool {
 		r := v.rooms[id]
 		if r == nil {
-			continue
+			return false
 		}
 		ceiling := r.ceiling(d.effect, t.memory+t.kept) + int64(d.leeway*float64(r.limit))
 		if wasRefused && d.effect == grows { // or growth would resume whenever a buffer is freed
 			ceiling -= r.limit / 32
 		}
-		if r.used+d.least > ceiling {
-			return id, true
-		}
-		if r.peak+d.pending*r.leaders+d.needs > ceiling {
-			full = id
+		return r.used+d.least > ceiling || !isLasting && r.peak+d.pending*r.leaders+d.needs > ceiling
+	}
+	for _, isLasting := range [...]bool{true, false} {
+		if full = v.deciding(t, func(id core.NodeID) bool { return lacks(id, isLasting) }); full != 0 {
+			return full, isLasting
 		}
 	}
-	return full, false
+	for i := 0; i < len(t.members) && t.byMajority && d.pending > 0; i++ {
+		id := t.members[i].ID
+		r := v.rooms[id]
+		if r != nil && !t.isReleased(id) && r.peak+d.pending*r.leaders+d.needs > r.fullAt() {
+			return id, false // until the leader sees whether it is spent
+		}
+	}
+	return 0, false
+}
+
+// deciding returns a member whose lack of memory refuses a command, or zero. Below
+// core.LevelMajorityRoom that of any member does, because none can stall for memory.
+func (v *memoryView) deciding(t *tenant, lacks func(core.NodeID) bool) (full core.NodeID) {
+	for i := range t.members {
+		switch m := &t.members[i]; {
+		case !lacks(m.ID):
+		case v.hasVeto(t, m.ID):
+			return m.ID
+		case isVoter(m) && (full == 0 || t.isReleased(full)):
+			full = m.ID
+		}
+	}
+	if full == 0 || t.hasMajority(func(id core.NodeID) bool { return !lacks(id) }) {
+		return 0
+	}
+	return full
+}
+
+// hasVeto reports whether the ceilings of a member hold whatever the others have.
+func (v *memoryView) hasVeto(t *tenant, id core.NodeID) bool {
+	return !t.byMajority || v.rooms[id].isSpent(0) && !t.isReleased(id)
 }
 
 // refusalOf returns the last refusal of a machine, if it is recent and the machine has not shrunk
@@ -210,14 +239,11 @@ func (m *memoryGuard) addStatus(s *core.GroupStatus, refused int64) {
 	}
 }
 
-// holds reports whether a message may be passed on. It may not if it brings a snapshot that would
+// holds reports whether a chunk of a snapshot may be passed on. It may not if the snapshot would
 // end the node, and with it the node's other replicas. A state is at least as large as its
 // snapshot, and replaces the one that the replica has.
-func (m *memoryGuard) holds(msg *core.Message) bool {
-	if msg.Kind != core.MsgSnapshotChunk || msg.Snapshot == nil {
-		return true
-	}
-	v := m.view.Load()
+func (k *Keeper) holds(msg *core.Message) bool {
+	v := k.memory.view.Load()
 	if v == nil || v.own.limit == 0 || v.groups[msg.Group] == nil {
 		return true
 	}
@@ -225,7 +251,8 @@ func (m *memoryGuard) holds(msg *core.Message) bool {
 	if msg.Snapshot.Size <= max(size, v.own.limit*9/10-v.own.used+size) {
 		return true
 	}
-	m.declined.Store(uint64(msg.Group))
+	k.memory.declined.Store(uint64(msg.Group))
+	k.stalls.decline(msg.Group, core.StalledMemory)
 	return false
 }
 

@@ -30,6 +30,23 @@ func (r *memoryRoom) ceiling(e effect, size int64) int64 {
 	return r.limit * 7 / 10
 }
 
+// spentAt returns the use beyond which a node is spent; see majority.go. It counts again once it is
+// back below the ceiling of commands that keep the size.
+func (r *memoryRoom) spentAt() int64 { return r.limit * 3 / 4 }
+
+// fullAt returns the use that bursts may reach before the leader sees that a node is spent.
+func (r *memoryRoom) fullAt() int64 { return r.limit * 17 / 20 }
+
+// smallShare: the default machine goes on with up to this fraction of the limit on any node.
+const smallShare = 32
+
+// isSpent reports whether the replicas of a node have to stall, if the others can do without them,
+// before one grows by so many bytes. r may be nil.
+func (r *memoryRoom) isSpent(growth int64) bool {
+	return r != nil && r.limit > 0 &&
+		(r.used+growth > r.spentAt() || r.peak > (r.spentAt()+r.fullAt())/2)
+}
+
 // trial returns the growth that commands which may be deletions can add in two rounds. It is less
 // once such commands have gone beyond all ceilings.
 func (r *memoryRoom) trial() int64 {

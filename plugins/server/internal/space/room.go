@@ -69,11 +69,24 @@ func (r *room) writerFloor(size int64) int64 {
 	return min(r.snapshotFloor(size), max(r.floor(0), 4*size))
 }
 
-// binds reports whether this disk limits a machine of this size even if a majority has room. It
+// takesSnapshot reports whether a snapshot of this size can be written.
+func (r *room) takesSnapshot(size int64) bool { return r.free-size >= r.writerFloor(size) }
+
+// isSmall reports whether a machine of this size may live in the reserve.
+func (r *room) isSmall(size int64) bool { return size < r.reserve/8 }
+
+// isSpent reports whether the replica of a machine of this size has to stall, if the others can do
+// without it. It then still has about the room for a snapshot, with which it can catch up. That of
+// a small machine takes entries while they fit. r may be nil.
+func (r *room) isSpent(size int64) bool {
+	return r != nil && !r.isSmall(size) && r.free < r.snapshotRoom(size)
+}
+
+// binds reports whether this disk can limit a machine of this size even if a majority has room. It
 // does not limit a small machine, nor any once other programs have taken the reserve: the node is
 // then treated like one that has failed.
 func (r *room) binds(size int64) bool {
-	return size >= r.reserve/8 && (r.free >= r.reserve/2 || r.used >= r.size/4)
+	return !r.isSmall(size) && (r.free >= r.reserve/2 || r.used >= r.size/4)
 }
 
 // A report is the Data of a core.MsgReadIndexReply without a term, which all versions ignore.

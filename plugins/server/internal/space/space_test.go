@@ -31,16 +31,19 @@ func (d *fakeDisk) Space(string) (free, size uint64) {
 // fakeNode is node 1, which leads group 2 with the voters 1, 2 and 3.
 type fakeNode struct {
 	*Keeper
-	disk     *fakeDisk
-	bytes    int64 // of the snapshot
-	log      int64 // bytes after it
-	keys     int64 // bytes of kept results
-	maxKeys  int64 // their limit
-	reusable int64
-	silent   core.NodeID
-	joining  core.NodeID // is no voter yet
-	relief   engine.Relief
-	messages []core.Message // sent or delivered
+	disk      *fakeDisk
+	bytes     int64 // of the snapshot
+	log       int64 // bytes after it
+	keys      int64 // bytes of kept results
+	maxKeys   int64 // their limit
+	reusable  int64
+	silent    core.NodeID
+	joining   core.NodeID // is no voter yet
+	leader    core.NodeID // zero: this node
+	level     core.FeatureLevel
+	hasFailed bool // its last snapshot
+	relief    engine.Relief
+	messages  []core.Message // sent or delivered
 }
 
 func newFakeNode(t *testing.T) *fakeNode {
@@ -70,8 +73,8 @@ func (n *fakeNode) DiskUses() []engine.DiskUse {
 		members[n.joining-1].Role = core.Learner | core.Joining
 	}
 	return []engine.DiskUse{
-		{Group: 2, SnapshotBytes: n.bytes, LogBytes: n.log, Leader: 1, Members: members,
-			KeyBytes: n.keys},
+		{Group: 2, SnapshotBytes: n.bytes, LogBytes: n.log, Leader: max(n.leader, 1), Members: members,
+			KeyBytes: n.keys, Level: n.level, HasFailed: n.hasFailed},
 	}
 }
 

@@ -3,6 +3,7 @@ package space
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,35 +22,55 @@ type Follower interface {
 	RedirectReads([]core.GroupID)
 }
 
-// stalls holds the stalled replicas. A replica is stalled from when the node cannot store what its
-// leader sends, until it has caught up. Meanwhile the node passes its requests on. A replica that
-// leads or knows no leader is never stalled, since no other could serve them.
+// stalls holds the stalled replicas. A replica is stalled from when the node has no room for what
+// its leader sends, until it has caught up. Meanwhile the node passes its requests on. A replica
+// that leads or knows no leader is never stalled, since no other could serve them.
 type stalls struct {
 	leaders atomic.Pointer[map[core.GroupID]core.NodeID] // of the stalled replicas; nil: none
 
 	mu       sync.Mutex
-	declined map[core.GroupID]int // for how many rounds a message without room still counts
+	declined map[core.GroupID]heard[string] // what a message has lacked; see core.GroupStatus.Stalled
+	gates    map[core.GroupID]*gate
+	claims   map[core.NodeID]heard[[]claim] // of the other nodes
+
+	hasGates atomic.Bool
 }
 
 // decline records that a message of a group has found no room.
-func (s *stalls) decline(g core.GroupID) {
+func (s *stalls) decline(g core.GroupID, lack string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.declined == nil {
-		s.declined = map[core.GroupID]int{}
-	}
-	s.declined[g] = stallRounds
+	s.declined[g] = heard[string]{lack, stallRounds}
 }
 
-// age returns the groups whose messages have recently found no room.
-func (s *stalls) age() map[core.GroupID]int {
+// age returns the groups whose messages have recently found no room, or may not pass their gate.
+func (s *stalls) age() map[core.GroupID]*string {
+	groups := age(&s.mu, s.declined)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.declined, func(_ core.GroupID, rounds int) bool { return rounds == 0 })
-	for g := range s.declined {
-		s.declined[g]--
+	for id, g := range s.gates {
+		if g.to != math.MaxUint64 {
+			groups[id] = nil
+		}
 	}
-	return maps.Clone(s.declined)
+	return groups
+}
+
+// isActive reports whether a replica of this node or another has a gate.
+func (s *stalls) isActive() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.gates)+len(s.claims) > 0
+}
+
+// lack returns core.GroupStatus.Stalled.
+func (s *stalls) lack(id core.GroupID) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if g := s.gates[id]; g != nil && g.lack != "" {
+		return g.lack
+	}
+	return s.declined[id].room
 }
 
 // LeaderIfStalled returns the leader of a group if the replica of this node is stalled, and else

@@ -36,7 +36,7 @@ func TestReplicaIsStalledUntilItHasCaughtUp(t *testing.T) {
 		}
 	}
 	want("behind for another reason", 0)
-	k.stalls.decline(2)
+	k.stalls.decline(2, core.StalledDisk)
 	for range 2 * stallRounds {
 		want("behind after a message without room", 3)
 	}

@@ -15,11 +15,15 @@ type view struct {
 	self   core.NodeID
 	round  int
 	rooms  map[core.NodeID]*room
-	silent map[core.NodeID]bool
+	claims map[claimant]bool // see ageClaims
 	groups map[core.GroupID]*group
 
 	unsaved  int64 // the sum of group.unsaved
 	changing int   // the number of groups with isChanging
+
+	asked       atomic.Int64 // the number of groups that have asked for their share in this round
+	askedBefore int          // the same for the round before
+	given       int64        // the part of these shares for calls that were refused
 
 	received atomic.Int64 // bytes of entries from leaders in this round
 	before   int64        // the same for the round before, which the room may not show yet
@@ -28,7 +32,7 @@ type view struct {
 // group is a replica in a view.
 type group struct {
 	*account
-	members []core.Member
+	*panel
 	machine *session.Contract
 	used    int64 // by its snapshot and its log
 	log     int64 // the second of these
@@ -63,6 +67,9 @@ type account struct {
 	stateLast     int64 // group.state in the last round
 	statePeak     int64 // the highest since the round before that snapshot was seen
 	stale         int64 // what it may hold beyond stateThen, until another one is asked for
+	stateTried    int64 // group.state when it was last asked for a snapshot
+	inVain        int   // how many in a row may have gained little
+	isWatched     bool  // its machine observes its functions because of a disk
 
 	// Only for Admit.
 	admitted  meter
@@ -80,7 +87,7 @@ type account struct {
 // results kept since, unless an attempt has shown more; and at most the state, and what the old one
 // had beyond the state.
 func newGroup(a *account, u *engine.DiskUse, m *session.Contract, attempted int64) *group {
-	g := &group{account: a, members: u.Members, machine: m, used: u.SnapshotBytes + u.LogBytes}
+	g := &group{account: a, machine: m, used: u.SnapshotBytes + u.LogBytes}
 	g.log = u.LogBytes
 	g.kept, g.keys = u.KeyBytes+u.ReplyBytes, u.KeyBytes
 	if a.keptIn != u.SnapshotBytes || u.LogBytes == 0 {
@@ -126,8 +133,11 @@ func (g *group) sizeAt(round int) (size, refused int64) {
 // hasDrifted reports whether the state has grown or shrunk by a quarter since the last snapshot,
 // and by so many bytes. Short commands may do either.
 func (g *group) hasDrifted(bytes int64) bool {
-	return max(g.state-g.stateThen, g.stateThen-g.state, g.stale) >= max(g.stateThen/4, bytes)
+	return g.drift() >= max(g.stateThen/4, bytes)
 }
+
+// drift returns the bytes by which the state differs from the last snapshot.
+func (g *group) drift() int64 { return max(g.state-g.stateThen, g.stateThen-g.state, g.stale) }
 
 // effect is the expected effect of a command on the size of a machine.
 type effect int
@@ -153,39 +163,63 @@ func (d demand) fits(r *room) bool {
 	return r == nil || r.free-d.written >= r.needs(d.effect, d.size)
 }
 
-func isVoter(m *core.Member) bool { return m.Role&(core.Voter|core.Outgoing) != 0 }
-
-// lacking returns the room because of which a leader must refuse a demand, or nil: its own, one
-// that binds the machine, or one without which the voters that answer are no majority. A joining
-// member may be a voter before the next round, so it binds too, unless it cannot hold the machine.
+// lacking returns the room because of which a leader must refuse a demand, or nil: one that has a
+// veto, or one without which the voters are no majority.
 func (v *view) lacking(g *group, d demand) (full *room) {
-	voters, able := 0, 0
 	for i := range g.members {
 		m := &g.members[i]
-		r := v.rooms[m.ID]
-		binds := r != nil && d.effect > shrinks && r.binds(d.size)
-		if m.Role&core.Joining != 0 && binds && r.free >= g.size && !d.fits(r) {
-			return r
-		}
-		if !isVoter(m) {
-			continue
-		}
-		voters++
-		switch {
+		switch r := v.rooms[m.ID]; {
 		case d.fits(r):
-			if !v.silent[m.ID] {
-				able++
-			}
-		case m.ID == v.self || binds:
+		case v.hasVeto(g, m, d):
 			return r
-		default:
+		case isVoter(m) && (full == nil || !g.isReleased(m.ID)):
 			full = r
 		}
 	}
-	if 2*able > voters {
+	if full == nil || g.hasMajority(func(id core.NodeID) bool { return d.fits(v.rooms[id]) }) {
 		return nil
 	}
 	return full
+}
+
+// hasVeto reports whether a member that lacks room for a demand refuses it, whatever the others
+// have.
+func (v *view) hasVeto(g *group, m *core.Member, d demand) bool {
+	r := v.rooms[m.ID]
+	binds := d.effect > shrinks && r.binds(d.size)
+	switch {
+	case m.ID == v.self && !g.isReleased(m.ID) && !v.mayOutvoteSelf(g, d):
+		return true
+	case g.byMajority:
+		return binds && r.isSpent(g.size) && !g.isReleased(m.ID)
+	case m.Role&core.Joining != 0: // it may be a voter before the next round
+		return binds && r.free >= g.size
+	}
+	return binds && isVoter(m)
+}
+
+// mayOutvoteSelf reports whether this node stores a command for which only the others have room. It
+// does so until it is spent, and released.
+func (v *view) mayOutvoteSelf(g *group, d demand) bool {
+	own := v.rooms[v.self]
+	return g.byMajority && d.effect > shrinks && !own.isSmall(g.size) &&
+		demand{shrinks, 0, d.written}.fits(own)
+}
+
+// overruns reports whether so many bytes of entries could take a member far beyond the point at
+// which it is spent, before the leader sees that.
+func (v *view) overruns(g *group, written int64) bool {
+	for r := range v.roomsOf(g) {
+		taken := written
+		if r.writesTwice {
+			taken *= 2
+		}
+		if g.byMajority && r.free >= r.snapshotRoom(g.size) && !r.isSmall(g.size+written) &&
+			r.free-taken < r.snapshotRoom(g.size+written)-r.reserve/4 {
+			return true
+		}
+	}
+	return false
 }
 
 // fitsAnywhere reports whether no node would refuse a demand if it were a member.
@@ -204,19 +238,12 @@ func (v *view) bars(g *group) bool {
 	own := v.rooms[v.self]
 	size, n := g.sizeAt(v.round)
 	for _, d := range []demand{{shrinks, 0, 0}, {grows, g.size, 0}, {grows, size + n, n}} {
-		if d.fits(own) || d.effect == grows && own.binds(d.size) {
+		if d.fits(own) || v.mayOutvoteSelf(g, d) ||
+			!g.byMajority && d.effect == grows && own.binds(d.size) {
 			continue
 		}
-		voters, able := 0, 0
-		for i := range g.members {
-			if m := &g.members[i]; isVoter(m) {
-				voters++
-				if d.fits(v.rooms[m.ID]) {
-					able++
-				}
-			}
-		}
-		if 2*able > voters {
+		all := panel{members: g.members, held: g.held} // a follower may not hear the others
+		if all.hasMajority(func(id core.NodeID) bool { return d.fits(v.rooms[id]) }) {
 			return true
 		}
 	}
@@ -225,8 +252,8 @@ func (v *view) bars(g *group) bool {
 
 // isShort reports whether a member of the group compacts its logs early.
 func (v *view) isShort(g *group) bool {
-	for _, m := range g.members {
-		if r := v.rooms[m.ID]; r != nil && r.isShort {
+	for r := range v.roomsOf(g) {
+		if r.isShort {
 			return true
 		}
 	}
@@ -236,8 +263,8 @@ func (v *view) isShort(g *group) bool {
 // isLow reports whether the growth of the group is refused because of a member, or soon will be.
 // That of timers and answers is refused earlier, until a snapshot shows the size.
 func (v *view) isLow(g *group) bool {
-	for _, m := range g.members {
-		if r := v.rooms[m.ID]; r != nil && r.free-2*g.unsaved < r.needs(grows, g.size)+r.unit() {
+	for r := range v.roomsOf(g) {
+		if r.free-2*g.unsaved < r.needs(grows, g.size)+r.unit() {
 			return true
 		}
 	}
