@@ -218,6 +218,11 @@ var problems = []struct {
 	{func(w []Node) { w[0].Status.Disk.MeanMS = 300 }, "disk_slow", "[1]", Error, "cluster " +
 		"transfer"},
 	{func(w []Node) { w[0].Status.Disk.FreeBytes = 1 << 20 }, "disk_low", "[1]", Warning, "df -h"},
+	{func(w []Node) { groupOf(&w[2]).Stalled = core.StalledDisk }, "stalled", "[3]", Error, "df -h"},
+	{func(w []Node) { groupOf(&w[2]).Stalled = core.StalledMemory }, "stalled", "[3]", Error,
+		"more memory"},
+	{func(w []Node) { w[0].Status.Disk.NeededBytes = w[0].Status.Disk.FreeBytes / 4 * 3 }, "disk_low",
+		"[1]", Warning, "df -h"},
 	{func(w []Node) { groupOf(&w[0]).FullNode = 2 }, "no_room", "[2]", Error, "delete them"},
 	{func(w []Node) { groupOf(&w[0]).FullNode, groupOf(&w[0]).LacksMemory = 2, true }, "no_memory",
 		"[2]", Error, "restart node 2 with more memory"},

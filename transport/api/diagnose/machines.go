@@ -311,6 +311,7 @@ func (v *View) absence(m *machine, r *Replica) (why string, isOwnFault bool) {
 	case r.Group == nil && v.isSurveyed(r.ID):
 		return "it has no replica", true
 	case m.isForked(r): // see forkedMachines
+	case r.Group != nil && r.Group.Stalled != "": // see stalled
 	case m.Leader != nil && r.Member.Alive && r.Member.Place != "":
 		return "its replica is new, and does not vote before it has caught up", true
 	case !v.isMember(r.ID):

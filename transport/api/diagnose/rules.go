@@ -19,6 +19,7 @@ var nodeRules = []rule{
 	each((*View).answered, droppedWrite),
 	longCommands, replayDiffers, replaying, digestChanged,
 	each((*View).answered, quarantined), diverged, each((*View).all, outdated),
+	each((*View).answered, stalled),
 	each((*View).answered, lagging), each((*View).all, notPromoted), changePending,
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
 	logAhead, each((*View).answered, memoryLow),
@@ -38,7 +39,7 @@ var machineRules = []rule{
 	longCommands, each((*View).answered, quarantined), diverged, each((*View).answered, laggingVoter),
 	each((*View).answered, noSnapshots), backupFails, archiveLags, stoppedConversions, services,
 	failedTimers, skippedTimes, stalledSchedule, keysLow,
-	crashingFunctions, failingCalls, cannotGrow, missingWebhooks,
+	crashingFunctions, failingCalls, cannotGrow, each((*View).answered, stalled), missingWebhooks,
 	replayDiffers, replaying, digestChanged,
 	oldTimeZones,
 }

@@ -104,6 +104,40 @@ func cannotGrow(v *View) []Finding {
 	return []Finding{f}
 }
 
+var causeStalled = declareCause(cause{
+	name: "stalled", severity: Error, page: "docs/operate/capacity.md#when-one-node-is-full",
+	scope: ofMachine, mergeKey: byText, sparesReplicas: true,
+	meaning: "A replica takes no entries, because its node lacks memory or disk space.",
+})
+
+// stalled detects a replica that has no room for what its leader sends.
+func stalled(v *View, r *Replica) *Finding {
+	if r.Group.Stalled == "" {
+		return nil
+	}
+	f := r.finding(Error, causeStalled, "the %s of node %d has no room for its replica: it has "+
+		"stalled, and counts as failed", r.Group.Stalled, r.ID)
+	f.saw("it passes requests on, and the other replicas go on while they are a majority")
+	node := r.Node.Status
+	if own := cmp.Or(v.cluster, v).find(r.ID); own != nil && own.Group != nil {
+		node = own.Node.Status
+	}
+	if r.Group.Stalled == core.StalledMemory {
+		if node.Memory != nil {
+			sawMemory(&f, node.Memory)
+		}
+		f.advise(addMemory(r.ID).saying("end other programs beside node %d, or restart it with more "+
+			"memory", r.ID))
+	} else {
+		f.sawFree(node.Disk)
+		f.explainDisk(r.ID, node.Disk)
+		f.advise(makeRoom(r.ID, node.Disk)...)
+	}
+	f.advise(do(actWait, "it catches up automatically"))
+	f.adviseIf(when(ifChosen, nil, "some keys are no longer needed"), do(actFixScript, "delete them"))
+	return &f
+}
+
 // A machine keeps events up to a quarter of its size limit, and up to 1 MiB under any limit.
 const eventShare, minEventLimit = 4, 4 << 20
 

@@ -108,7 +108,8 @@ func lagging(v *View, r *Replica) *Finding {
 	entries, age, known := v.Lag(r)
 	behind := entries >= manyEntries || known && age >= oldState &&
 		(entries >= someEntries || v.settled() >= oldState)
-	if r.Member == nil || r.Group.Quarantined != nil || !behind || v.isOutdated(r) || r.differs() {
+	if r.Member == nil || r.Group.Quarantined != nil || !behind || v.isOutdated(r) || r.differs() ||
+		r.Group.Stalled != "" {
 		return nil
 	}
 	f := r.finding(Error, causeLagging, "node %d lags: %d committed entries are not applied there",

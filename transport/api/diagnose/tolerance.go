@@ -60,7 +60,7 @@ func (v *View) stores(r *Replica) bool {
 	if r.Group == nil {
 		return v.Answers(r) && !r.Member.Barred
 	}
-	return v.Answers(r) && !r.waitsForDisk()
+	return v.Answers(r) && !r.waitsForDisk() && r.Group.Stalled == ""
 }
 
 func (r *Replica) mayLead() bool {

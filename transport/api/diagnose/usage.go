@@ -17,8 +17,9 @@ func isLowOnInodes(d *core.DiskStatus) bool {
 	return d.OutOfInodes || d.FreeInodes < min(fewInodes, d.Inodes/inodeShare)
 }
 
+// isLowOnBytes reports whether a disk has little space, or will soon have none for growth.
 func isLowOnBytes(d *core.DiskStatus) bool {
-	return d.FreeBytes < max(min(littleSpace, d.SizeBytes/4), d.ReserveBytes)
+	return d.FreeBytes < max(min(littleSpace, d.SizeBytes/4), d.ReserveBytes, d.NeededBytes/2*3)
 }
 
 // orNoInodes returns what is said of a disk without room: the usual words, unless it lacks inodes.

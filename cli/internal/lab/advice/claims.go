@@ -41,6 +41,7 @@ var claims = map[string]claim{
 	"disk_full":    lacksSpace,
 	"disk_low":     lacksSpace,
 	"no_room":      lacksSpace,
+	"stalled":      lacksSpace,
 	"no_snapshots": lacksSpace,
 
 	"wrong_certificate": ofHost((*host).hasBadTLS),

@@ -33,6 +33,7 @@ var notAdvised = map[string]string{
 	"a replay takes little virtual time":                        "replaying",
 	"it needs two processes on copies of one directory":         "runs_twice",
 	"only the loads that fill a machine use up the memory":      "memory_low no_memory",
+	"it needs writes that meet a full disk; some seeds meet it": "stalled",
 	"only those loads make a machine with routes large":         "visitors_unlimited",
 	"no seed sets the time of a log with schedules back":        "schedule_stalled",
 	"a script takes no virtual time":                            "long_command",
