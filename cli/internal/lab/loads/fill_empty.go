@@ -50,6 +50,7 @@ func (l *fillLoad) empty(w *whole.World) {
 	l.space.AwaitRoom(l.valueBytes)
 	l.space.DeleteAll()
 	l.endIfViolated(w)
+	w.AwaitCatchUp()
 	most := l.fresh.Size + nearBytes + l.space.Large.Residue()
 	g := l.status(w)
 	j := w.Judge("shrunk", "The size and the files of an emptied machine are near those of a new one.")

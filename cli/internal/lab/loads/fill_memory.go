@@ -28,8 +28,9 @@ func (l *fillLoad) memoryStrike() whole.Strike {
 	return s
 }
 
-// fillMemory lowers the memory limit of one or all nodes, and writes until the machine is refused.
-// A full node then starts again, and deletions make room under the same limit.
+// fillMemory lowers the memory limit of one, most or all nodes, equally or not. It writes until the
+// machine is refused, or has outgrown a minority. A full node then starts again, and deletions make
+// room under the same limit.
 func (l *fillLoad) fillMemory(w *whole.World) {
 	w.Expect("memory_low", "no_memory")
 	w.Tell("the memory is limited")
@@ -38,27 +39,45 @@ func (l *fillLoad) fillMemory(w *whole.World) {
 		_, isThere := w.Replica(id, l.large.Name)
 		return !isThere
 	})
-	ids = ids[:whole.Pick(w, min(1, len(ids)), len(ids))]
+	replicas, isEqual := len(ids), w.Rand.IntN(2) == 0
+	ids = ids[:min(whole.Pick(w, 1, replicas/2+1, replicas), replicas)]
+	isMinority := replicas-len(ids) > replicas/2
 	most := int64(0)
-	for _, id := range ids {
+	for i, id := range ids {
 		h := w.Host(id)
 		limit := 2*h.Status().Memory.UsedBytes + spareMemory
+		if i == 0 && (isMinority || !isEqual) {
+			limit -= spareMemory / 2
+		}
 		defer h.MemoryLimit.Store(h.MemoryLimit.Swap(limit))
 		most = max(most, limit)
 		w.Note("node %d has %d bytes of memory", id, limit)
 	}
 	w.Pass(time.Second)
+	j := w.Judge("memory", rules.MemorySays)
+	checkUses := func() {
+		for i, id := range ids {
+			m := w.Host(id).Status().Memory
+			allowed := m.LimitBytes * 3 / 4
+			if isMinority || i == 0 && !isEqual { // it may be outvoted
+				allowed = m.LimitBytes * 9 / 10
+			}
+			j.Holds("uses", m.UsedBytes <= allowed, "node %d uses %d bytes of %d", id, m.UsedBytes,
+				m.LimitBytes)
+		}
+	}
 	full := l.space.Fill(rules.Filling{
 		ValueBytes: memoryValueBytes, Writers: whole.Pick(w, 1, 8, 32), Least: spareMemory / 8,
-		Most: most,
+		Most: most, MayFit: isMinority,
 	}, l.serve)
 	l.endIfViolated(w)
 	w.Pass(time.Second)
-	j := w.Judge("memory", rules.MemorySays)
-	for _, id := range ids {
-		m := w.Host(id).Status().Memory
-		j.Holds("uses", m.UsedBytes <= m.LimitBytes*3/4, "node %d uses %d bytes of %d", id, m.UsedBytes,
-			m.LimitBytes)
+	checkUses()
+	if g := l.status(w); isMinority {
+		j.Holds("minorities", !g.LacksMemory, "the memory of node %d stops the machine", g.FullNode)
+		own, _ := w.Replica(ids[0], l.large.Name)
+		j.Holds("stalls", own.Stalled != "" || own.Size == g.Size, "node %d is behind, and does not "+
+			"say why: %+v", ids[0], own)
 	}
 	l.space.Serve(false)
 	if full != 0 {
@@ -67,11 +86,14 @@ func (l *fillLoad) fillMemory(w *whole.World) {
 	if w.Rand.IntN(2) == 0 && faults.End(w, "end a full node", rules.Killed, ids[0]) {
 		faults.Restart(w, ids[0])
 		w.Pass(rules.SettleTime)
+		checkUses()
 	}
 	l.space.Verify()
 	l.space.AwaitDeferred()
 	l.dropDeferred(w)
 	l.space.DeleteAll()
 	l.space.AwaitRoom(memoryValueBytes)
+	w.AwaitCatchUp()
+	checkUses()
 	w.AfterHeal(func() { l.empty(w) })
 }

@@ -40,7 +40,8 @@ func withHosting(t *testing.T, o Options, test func(*testing.T, hosting)) {
 func callOnce(ctx context.Context, n *server.Node, command string, args ...any) (any, error) {
 	key := must(core.CommandKey{Key: rand.Text()}.AppendBinary(nil))
 	reply, err := new(api.Sender).Do(ctx, n, core.Request{
-		Kind: core.RequestKeyed, Data: append(key, must(scripting.EncodeCall(command, args...))...),
+		Group: core.DefaultGroup, Kind: core.RequestKeyed,
+		Data: append(key, must(scripting.EncodeCall(command, args...))...),
 	}, api.Retry{NoLeader: true, Busy: true, Unknown: true})
 	if err != nil {
 		return nil, err

@@ -37,12 +37,16 @@ func (w *World) Rest() *directory.Directory {
 // Unrest returns the census of a cluster at rest, or an error that names unfinished work.
 func (w *World) Unrest() (census directory.Census, err error) {
 	leader := w.LeaderOf(core.DefaultMachine)
+	var stalled []core.NodeID
 	for _, id := range w.IDs() {
 		switch m, err := w.Member(id); {
 		case err != nil:
 			return census, err
 		case !w.answers(id):
 			return census, fmt.Errorf("node %d does not run", id)
+		case w.mayStall(w.Host(id).Group()):
+			stalled = append(stalled, id)
+			continue
 		case m.ID == 0 || m.Role == "joining" || m.Place != "" || !m.Alive && id != leader ||
 			m.Role == "voter" && m.Disk != w.Host(id).Status().DiskID:
 			return census, fmt.Errorf("the leader has node %d as %+v", id, m)
@@ -55,11 +59,42 @@ func (w *World) Unrest() (census directory.Census, err error) {
 		return census, err
 	}
 	d := census.Directory
-	isDown := func(n directory.Node) bool { return n.Down || w.Node(n.ID) == nil }
+	isDown := func(n directory.Node) bool {
+		return n.Down && !slices.Contains(stalled, n.ID) || w.Node(n.ID) == nil
+	}
 	if !isSettled(d) || slices.ContainsFunc(d.Nodes, isDown) {
 		return census, fmt.Errorf("the directory is not settled: %s", directory.Encode(d))
 	}
 	return census, w.compareReplicas(census)
+}
+
+// mayStall reports whether a replica has stalled while a load keeps the room that it lacks.
+func (w *World) mayStall(g core.GroupStatus) bool { return g.Stalled != "" && w.Truth.LacksRoom() }
+
+// AwaitCatchUp checks that no replica stays stalled, now that there is room.
+func (w *World) AwaitCatchUp() {
+	j := w.Judge("caught up", "A replica that has stalled catches up once it has room.")
+	for end := time.Now().Add(Patience); ; w.Pass(250 * time.Millisecond) {
+		var census directory.Census
+		err := w.Ask(w.IDs()[0], directory.Request{Verb: directory.Survey}, &census)
+		for _, id := range w.IDs() {
+			if lack := w.Host(id).Group().Stalled; lack != "" {
+				err = fmt.Errorf("the default machine lacks %s on node %d", lack, id)
+			}
+		}
+		for _, h := range census.Nodes {
+			for _, r := range h.Replicas {
+				if r.Stalled != "" {
+					err = fmt.Errorf("%s lacks %s on node %d", r.Name, r.Stalled, h.Node)
+				}
+			}
+		}
+		if err == nil || time.Now().After(end) {
+			j.Succeeds("replicas", err)
+			w.Rest()
+			return
+		}
+	}
 }
 
 // compareReplicas returns an error unless the nodes have the replicas of the directory, all of them
@@ -67,6 +102,14 @@ func (w *World) Unrest() (census directory.Census, err error) {
 func (w *World) compareReplicas(census directory.Census) error {
 	d, voters, held := census.Directory, map[core.GroupID][]core.NodeID{}, map[core.GroupID]int{}
 	digests := map[string]uint64{} // by machine and index
+	stalled := map[core.GroupID][]core.NodeID{}
+	for _, h := range census.Nodes {
+		for _, r := range h.Replicas {
+			if w.mayStall(r.GroupStatus) {
+				stalled[r.Group] = append(stalled[r.Group], h.Node)
+			}
+		}
+	}
 	for _, h := range census.Nodes {
 		if h.Error != "" {
 			return errors.New(h.Error)
@@ -75,7 +118,7 @@ func (w *World) compareReplicas(census directory.Census) error {
 			if g := d.Group(r.Group); g == nil || !slices.Contains(g.Replicas, h.Node) {
 				return fmt.Errorf("node %d keeps a replica of %s that does not belong there", h.Node, r.Name)
 			}
-			if r.Error != "" || r.Leader == 0 || r.Unready != "" {
+			if r.Error != "" || r.Leader == 0 || r.Unready != "" && !w.mayStall(r.GroupStatus) {
 				return fmt.Errorf("%s on node %d: %s", r.Name, h.Node, cmp.Or(r.Error, r.Unready, "no leader"))
 			}
 			held[r.Group]++
@@ -85,7 +128,7 @@ func (w *World) compareReplicas(census directory.Census) error {
 				return fmt.Errorf("the replicas of %s differ", state)
 			}
 			for _, m := range r.Members {
-				isUp := m.Alive || m.ID == h.Node
+				isUp := m.Alive || m.ID == h.Node || slices.Contains(stalled[r.Group], m.ID)
 				if r.Role == "leader" && m.Role == "voter" && m.Place == "" && isUp && !m.Differs {
 					voters[r.Group] = append(voters[r.Group], m.ID)
 				}
