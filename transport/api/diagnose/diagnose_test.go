@@ -217,6 +217,10 @@ var problems = []struct {
 	{func(w []Node) { w[2].Status.Disk.State = core.DiskHung }, "disk_hung", "[3]", Error, "dmesg"},
 	{func(w []Node) { w[0].Status.Disk.MeanMS = 300 }, "disk_slow", "[1]", Error, "cluster " +
 		"transfer"},
+	{func(w []Node) { slowAfter(w[1].Status, 900, 2) }, "", "", "", ""},
+	{func(w []Node) { slowAfter(w[1].Status, 900, core.DiskWrites) }, "disk_slow", "[2]", Error,
+		"iostat"},
+	{func(w []Node) { slowAfter(w[1].Status, 10_000, 2) }, "disk_slow", "[2]", Error, "iostat"},
 	{func(w []Node) { w[0].Status.Disk.FreeBytes = 1 << 20 }, "disk_low", "[1]", Warning, "df -h"},
 	{func(w []Node) { groupOf(&w[2]).Stalled = core.StalledDisk }, "stalled", "[3]", Error, "df -h"},
 	{func(w []Node) { groupOf(&w[2]).Stalled = core.StalledMemory }, "stalled", "[3]", Error,
@@ -349,4 +353,9 @@ func TestHeadlines(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
+}
+
+// slowAfter makes the writes of a node slow, of which it has made some since its start.
+func slowAfter(s *core.NodeStatus, uptimeMS int64, writes uint64) {
+	s.Disk.MeanMS, s.UptimeMS, s.Work = 120, uptimeMS, &core.WorkStatus{Writes: writes}
 }

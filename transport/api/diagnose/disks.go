@@ -37,7 +37,7 @@ func badDisks(v *View, r *Replica) *Finding {
 		f = r.finding(Error, causeDiskHung, "the disk of node %d hangs: a write has not returned, and "+
 			"it does not lead", r.ID)
 		f.advise(look("dmesg").at(r.ID), look("iostat -x 1 5").at(r.ID), repairDisk(r.ID))
-	case d.MeanMS >= slowWrite:
+	case d.MeanMS >= slowWrite && !hasOnlyFirstWrites(r.Node.Status):
 		f = r.finding(Error, causeDiskSlow, "the disk of node %d is slow", r.ID)
 		if r == v.Leader {
 			f.advise(look("raft-client cluster transfer --plan"), run("raft-client cluster transfer"))
@@ -53,6 +53,16 @@ func badDisks(v *View, r *Replica) *Finding {
 		f.advise(append(makeRoom(r.ID, d), do(actWait, "it resumes automatically"))...)
 	}
 	return &f
+}
+
+// firstWritesMS is the time for which the first writes of a node count in DiskStatus.MeanMS.
+const firstWritesMS = 10_000
+
+// hasOnlyFirstWrites reports whether the mean of a node is that of a few writes after its start.
+// They store all that it has missed, so they say little about its disk.
+func hasOnlyFirstWrites(s *core.NodeStatus) bool {
+	return s.Work != nil && s.Work.Writes < core.DiskWrites &&
+		s.UptimeMS > 0 && s.UptimeMS < firstWritesMS
 }
 
 // repairDisk returns the act of making the disk of a node fast again.

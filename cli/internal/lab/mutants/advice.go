@@ -56,7 +56,8 @@ var advice = []Mutant{
 	}, {
 		Name: "advice: a healthy disk is called slow",
 		File: "transport/api/diagnose/disks.go", Parts: "advised", Rule: "quiet",
-		Old: "case d.MeanMS >= slowWrite:", New: "case d.MeanMS >= 0:",
+		Old: "case d.MeanMS >= slowWrite && !hasOnlyFirstWrites(r.Node.Status):",
+		New: "case d.MeanMS >= 0:",
 	}, {
 		Name: "advice: data is given up while a node could not be asked",
 		File: "transport/api/diagnose/refusals.go", Package: "transport/api/diagnose",
