@@ -131,6 +131,9 @@ chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, al
 	go run ./cli/internal/lab/chaos -machines -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -disks -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 
+soak: build ## run examples/shop in three containers, under load and an operator's events: FOR=75m DIR=/var/tmp
+	go run ./cli/internal/lab/soak -for $(or $(FOR),75m) -dir $(or $(DIR),/var/tmp)
+
 test-sync: build ## let the device under a node's log fail and hang, with both kinds of sync; needs root
 	persist/wal/devices.sh '$(CURDIR)/tidelock'
 

@@ -44,14 +44,16 @@ cp -r ../../cli/internal/lab/clients/callers python/.flake8 "$work"
 	NODE_PATH=/usr/share/nodejs eslint --format unix lint/callers
 )
 
-echo "examples/shop"
-cp -r ../../examples/shop "$work"
+echo "examples/shop, and the load of make soak"
+mkdir "$work/shop"
+cp ../../examples/shop/*.* ../../cli/internal/lab/soak/load/* "$work/shop"
 CGO_ENABLED=0 go build -o "$work/bin/" ../../cli/tidelock
 (
 	cd "$work/shop"
 	PATH=$work/bin:$PATH ./build.sh "$work"
 	flake8 --config ../.flake8 worker.py
 	PYTHONPATH=build mypy --strict --python-version 3.8 worker.py build/shop.py
+	esbuild ledger_test.ts --bundle --platform=node --log-level=warning | node
 	tsc --target es2019 --outDir ../lint/shop
 	cd ..
 	NODE_PATH=/usr/share/nodejs eslint --format unix lint/shop

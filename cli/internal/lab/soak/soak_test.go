@@ -1,0 +1,95 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+func levelTable() table {
+	t := make(table, parts)
+	for i := range t {
+		t[i] = row{Median: 5 * time.Millisecond, P99: 30 * time.Millisecond, Heap: 200 * mib}
+		t[i].backups = 900 * mib
+		for n := range nodes {
+			t[i].nodes[n] = usage{
+				resident: []int64{200 * mib}, used: []int64{80 * mib}, disk: []int64{700 * mib},
+				files: []int64{30}, retained: core.RetainedLog{Index: core.Index(i / 4)},
+			}
+		}
+	}
+	return t
+}
+
+func TestFiguresThatGrowDoNotLevelOff(t *testing.T) {
+	if err := levelTable().checkLevel(); err != nil {
+		t.Fatal(err)
+	}
+	for want, change := range map[string]func(*row){
+		"median latency":          func(r *row) { r.Median *= 2 },
+		"p99 latency":             func(r *row) { r.P99 *= 3 },
+		"memory of the load":      func(r *row) { r.Heap *= 2 },
+		"backups":                 func(r *row) { r.backups += r.backups / 4 },
+		"node 1: resident memory": func(r *row) { r.nodes[0].resident[0] += 40 * mib },
+		"node 2: memory in use":   func(r *row) { r.nodes[1].used[0] += 20 * mib },
+		"node 3: disk":            func(r *row) { r.nodes[2].disk[0] += 150 * mib },
+		"node 1: open files":      func(r *row) { r.nodes[0].files[0] += 11 },
+		"node 2: open files":      func(r *row) { r.nodes[1].files = nil },
+		"node 3: the retained":    func(r *row) { r.nodes[2].retained.Index = 0 },
+	} {
+		figures := levelTable()
+		change(&figures[parts-1])
+		if err := figures.checkLevel(); err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+func TestEventExcusesOnlyItsOwnFindings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var a alarms
+		down := func(id core.NodeID) []finding {
+			return []finding{{Cause: "down", Nodes: []core.NodeID{id}}}
+		}
+		end, asked := a.excuse(ofRestart(1)), time.Now()
+		a.add(asked, down(1))
+		<-time.After(time.Second)
+		end()
+		a.add(asked, down(1))
+		if _, err := a.result(); err != nil {
+			t.Fatal(err)
+		}
+		a.add(asked, down(2))
+		a.add(asked, []finding{{Cause: "disk_slow", Nodes: []core.NodeID{1}}})
+		a.add(time.Now(), down(1))
+		const want = "disk_slow in 1 of 5 answers\ndown in 2 of 5 answers"
+		if _, err := a.result(); err == nil || err.Error() != want {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	})
+}
+
+// TestEditsFitTheExamples notices a change of the examples sooner than a run does.
+func TestEditsFitTheExamples(t *testing.T) {
+	s := &site{dir: t.TempDir()}
+	err := s.sh(t.Context(), "cp %q/../../../../examples/{shop/*.*,docker/haproxy.cfg} .",
+		os.Getenv("PWD"))
+	if err == nil {
+		err = s.configure(t.Context())
+	}
+	if err == nil {
+		err = s.edit("shop.lua", "shop_v2.lua", version2...)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, err := scripting.ReadSource(s.dir + "/shop_v2.lua")
+	if findings := scripting.Check(source); err != nil || findings != nil {
+		t.Error(err, findings)
+	}
+}
