@@ -4,12 +4,23 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"sync"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
-// scrapeTime is the time that a scraper is taken to wait, unless it names a shorter one. It is the
-// default of Prometheus.
-const scrapeTime = 10 * time.Second
+const (
+	// scrapeTime is the time that a scraper is taken to wait, unless it names a shorter one. It is the
+	// default of Prometheus.
+	scrapeTime = 10 * time.Second
+	// countTime bounds the survey that counts the findings.
+	countTime = 7 * time.Second
+	// countWait is how long a scrape waits for that survey if it can send the last counts instead.
+	countWait = time.Second
+	// maxCountAge is the age up to which it can: two of the default intervals of Prometheus.
+	maxCountAge = 2 * time.Minute
+)
 
 const findingsHeader = `# HELP tidelock_findings Findings of cluster why, as this node sees them.
 # TYPE tidelock_findings gauge
@@ -33,19 +44,102 @@ func (x *exchange) metrics() error {
 
 // appendFindings appends the metric of the findings. It leaves the scraper time for the answer.
 func (x *exchange) appendFindings(dst []byte) []byte {
-	request, limit := x.request, scrapeTime
-	seconds, err := strconv.ParseFloat(request.Header.Get("X-Prometheus-Scrape-Timeout-Seconds"), 64)
+	limit := scrapeTime
+	seconds, err := strconv.ParseFloat(x.request.Header.Get("X-Prometheus-Scrape-Timeout-Seconds"), 64)
 	if err == nil && seconds > 0 && seconds < limit.Seconds() {
 		limit = time.Duration(seconds * float64(time.Second))
 	}
-	ctx, cancel := context.WithTimeout(request.Context(), limit*3/4)
+	ctx, cancel := context.WithTimeout(x.request.Context(), limit*3/4)
 	defer cancel()
-	x.request = request.WithContext(ctx) // for the survey of the machines
-	defer func() { x.request = request }()
+	survey := x.branch(ctx, x.options) // it may outlast x
+	counts := x.server.findings.get(ctx, func(ctx context.Context) []diagnose.Count {
+		defer survey.hold.Release()
+		survey.request = survey.request.WithContext(ctx)
+		return survey.cluster().CountFindings(ctx)
+	})
 	dst = append(dst, findingsHeader...)
-	for _, c := range x.cluster().CountFindings(ctx) {
+	for _, c := range counts {
 		dst = fmt.Appendf(dst, "tidelock_findings{cause=%q,severity=%q} %d\n", c.Cause, c.Severity,
 			c.Findings)
 	}
 	return dst
+}
+
+// findingCounts runs one survey at a time for all scrapes, and keeps its result. So a node that
+// hangs does not delay the metrics of the others. Its methods may be called from several
+// goroutines.
+type findingCounts struct {
+	mu       sync.Mutex
+	last     []diagnose.Count
+	lastAt   time.Time
+	done     chan struct{} // closed at the end of the running survey; nil: none runs
+	cancel   func()        // of that survey
+	isClosed bool
+}
+
+// get starts count with the values of ctx, unless a survey runs. It returns the result of the
+// survey or, if that takes too long, the last one. It returns nil if there is no recent one.
+func (f *findingCounts) get(
+	ctx context.Context, count func(context.Context) []diagnose.Count,
+) []diagnose.Count {
+	if done := f.start(context.WithoutCancel(ctx), count); done != nil {
+		var enough <-chan time.Time
+		if f.recent(countWait) != nil {
+			enough = time.After(countWait)
+		}
+		select {
+		case <-done:
+		case <-enough:
+		case <-ctx.Done():
+		}
+	}
+	return f.recent(0)
+}
+
+// recent returns the last counts if they can still be sent after a wait.
+func (f *findingCounts) recent(wait time.Duration) []diagnose.Count {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Since(f.lastAt) > maxCountAge-wait {
+		return nil
+	}
+	return f.last
+}
+
+// start returns done of the running survey, or nil after close.
+func (f *findingCounts) start(
+	ctx context.Context, count func(context.Context) []diagnose.Count,
+) <-chan struct{} {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.done != nil || f.isClosed {
+		return f.done
+	}
+	ctx, f.cancel = context.WithTimeout(ctx, countTime)
+	f.done = make(chan struct{})
+	go func() { // ends with ctx; close waits for it
+		counts := count(ctx)
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if !f.isClosed {
+			f.last, f.lastAt = counts, time.Now()
+		}
+		f.cancel()
+		close(f.done)
+		f.done = nil
+	}()
+	return f.done
+}
+
+// close ends the running survey, and lets none begin.
+func (f *findingCounts) close() {
+	f.mu.Lock()
+	done := f.done
+	if f.isClosed = true; done != nil {
+		f.cancel()
+	}
+	f.mu.Unlock()
+	if done != nil {
+		<-done
+	}
 }
