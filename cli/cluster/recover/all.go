@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"slices"
 	"strconv"
@@ -156,6 +157,10 @@ func (r allOutcome) Text(w io.Writer) error {
 	for _, m := range r.Machines {
 		writeMachine(&b, m)
 	}
+	for _, name := range r.Missing {
+		quote.Fprintf(&b, "missing  machine %s has no log in these directories: add one that has it, "+
+			"or afterwards drop the machine and restore its backup\n", name)
+	}
 	if len(r.Lost) > 0 {
 		quote.Fprintf(&b, "removed  nodes %s, whose directories are not given; what only they have is "+
 			"missing\n", list(r.Lost))
@@ -191,6 +196,35 @@ func writeMachine(b *strings.Builder, m datadir.AllMachine) {
 	b.WriteString("\n")
 }
 
+// movedAPI returns the address for clients, moved like that for peers: to the new host if both had
+// the same, and by as many ports. It returns nothing if the address stays, or is unknown.
+func movedAPI(n datadir.AllNode) string {
+	host, port := splitAddr(core.Addr(n.FormerAPI))
+	wasHost, wasPort := splitAddr(n.Was)
+	newHost, newPort := splitAddr(n.Addr)
+	if port == 0 || wasPort == 0 || newPort == 0 {
+		return ""
+	}
+	if host == wasHost {
+		host = newHost
+	}
+	if port += newPort - wasPort; port < 1 || port > math.MaxUint16 {
+		port = newPort - (defaults.BasePort - defaults.APIPort)
+	}
+	if moved := net.JoinHostPort(host, strconv.Itoa(port)); moved != n.FormerAPI && port > 0 {
+		return moved
+	}
+	return ""
+}
+
+// splitAddr returns the host and the port of an address, or zero values.
+func splitAddr(a core.Addr) (host string, port int) {
+	_, hostPort := a.Split()
+	host, text, _ := net.SplitHostPort(string(hostPort))
+	port, _ = strconv.Atoi(text)
+	return host, port
+}
+
 // writeSteps writes what the operator does next.
 func (r allOutcome) writeSteps(b *strings.Builder) {
 	for _, n := range r.Nodes {
@@ -210,8 +244,16 @@ func (r allOutcome) writeSteps(b *strings.Builder) {
 		if n.Addr != n.Was {
 			flags += " --listen " + quote.Shell(string(n.Addr))
 		}
+		if api := movedAPI(n); api != "" {
+			flags += " --api-listen " + quote.Shell(api)
+		}
 		quote.Fprintf(b, "  raft-node --id %d%s, otherwise as before; it needs no --peers or --join\n",
 			n.Node, flags)
+	}
+	if r.IsCopy && slices.ContainsFunc(r.Nodes, func(n datadir.AllNode) bool {
+		return n.Addr == n.Was
+	}) {
+		b.WriteString("  on a host of the original, a copy needs other ports: plan with --addresses\n")
 	}
 	if r.IsCopy {
 		b.WriteString("  give the copy another --backup, or none; its outside calls stay paused\n")

@@ -42,6 +42,7 @@ type AllRecovery struct {
 	Nodes    []AllNode     `json:"nodes"`            // ascending
 	Lost     []core.NodeID `json:"lost"`             // members without a directory, which are removed
 	Machines []AllMachine  `json:"machines"`         // the default one first
+	Missing  []string      `json:"missing"`          // machines that no directory has a log of
 
 	// Level is the new feature level; zero: it stays.
 	Level core.FeatureLevel `json:"feature_level,omitzero"`
@@ -59,6 +60,9 @@ type AllNode struct {
 	Dir  string      `json:"dir,omitempty"` // empty: on another host
 	Addr core.Addr   `json:"addr"`
 	Was  core.Addr   `json:"former_addr"`
+
+	// FormerAPI is the address for clients that the node had; empty: unknown.
+	FormerAPI string `json:"former_api,omitempty"`
 }
 
 // AllMachine says what becomes of the replicas of a machine.

@@ -237,6 +237,19 @@ func (p *allPlan) newID(kind string, g core.GroupID, id core.NodeID) uint64 {
 	return max(binary.BigEndian.Uint64(sum[:])>>1, 1)
 }
 
+// missing returns the machines that the newest default one lists, and that have no log, by name.
+func (p *allPlan) missing() []string {
+	names := []string{}
+	at := slices.IndexFunc(p.Nodes, func(d Description) bool { return d.Node == p.groups[0].Kept[0] })
+	for id, name := range p.Nodes[at].Machines {
+		if !slices.ContainsFunc(p.groups, func(g groupPlan) bool { return g.newest.Group == id }) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 // result returns the plan as the operator sees it.
 func (p *allPlan) result(dirs []*localDir) AllRecovery {
 	after := p.groups[0].members
@@ -244,14 +257,14 @@ func (p *allPlan) result(dirs []*localDir) AllRecovery {
 		Confirm: p.code, Cluster: p.cluster, IsCopy: p.Copy != "",
 		Lost:   append([]core.NodeID{}, p.lost...),
 		Origin: core.ClusterIDOf(p.Nodes[0].Cluster), Former: p.former, Members: p.before.Members,
-		IsSpread: p.isSpread(),
+		IsSpread: p.isSpread(), Missing: p.missing(),
 	}
 	if after.FeatureLevel() != p.before.FeatureLevel() {
 		r.Level = after.FeatureLevel()
 	}
 	for _, m := range after.Members {
 		was, _ := p.before.Find(m.ID)
-		n := AllNode{Node: m.ID, Addr: m.Addr, Was: was.Addr}
+		n := AllNode{Node: m.ID, Addr: m.Addr, Was: was.Addr, FormerAPI: was.API}
 		for _, d := range dirs {
 			if d.owner.Node == m.ID {
 				n.Dir = d.path

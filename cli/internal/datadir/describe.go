@@ -36,6 +36,9 @@ type Description struct {
 	History core.HistoryID `json:"history,omitzero"`
 	Logs    []logEnd       `json:"logs"` // ascending by group; the first is core.DefaultGroup
 
+	// Machines has the names of the machines that the default one lists, with or without a log here.
+	Machines map[core.GroupID]string `json:"machines,omitempty"`
+
 	// Mark is random, and the directory has it too. So a description fits only one copy of a
 	// directory, and two clusters that are made of the same snapshots get different histories.
 	Mark string `json:"mark,omitempty"`
@@ -99,6 +102,11 @@ func (d *Data) describe(dir string) (Description, error) {
 			return found, nodedir.Damaged(fmt.Errorf("machine %s: %w", r.Name, err), dir)
 		}
 		found.Logs = append(found.Logs, l)
+	}
+	if found.Logs[0].Last.Index > 0 {
+		if found.Machines, err = d.readMachines(); err != nil {
+			return found, nodedir.Damaged(fmt.Errorf("read the list of machines: %w", err), dir)
+		}
 	}
 	return found, nil
 }

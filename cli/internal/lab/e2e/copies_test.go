@@ -78,3 +78,29 @@ func TestSnapshotsOfDifferentTimesBecomeACluster(t *testing.T) {
 		c.says(t, "call add --on-machine late", exit.OK, "2")
 	}
 }
+
+// TestPlanNamesAMachineWithoutALog finds the machine in the log, and in a snapshot.
+func TestPlanNamesAMachineWithoutALog(t *testing.T) {
+	for _, flags := range [][]string{nil, {"--snapshot-entries", "2"}} {
+		c := programs.Cluster(t, 3, flags...)
+		Eventually(t, "machines to be possible", func() bool { return c.State(t, c.Leader(t)).Placed })
+		c.says(t, "machine create lone --script kv --replicas 1", exit.OK, "")
+		for i := range 5 {
+			c.says(t, "call incr n", exit.OK, fmt.Sprint(i+1))
+		}
+		for _, n := range c.Nodes() {
+			c.says(t, fmt.Sprint("get n --target ", n.ID), exit.OK, "5")
+		}
+		missing := 0
+		for _, n := range c.Nodes() {
+			n.Stop(t)
+			p := programs.Start(t, t.TempDir(), "tidelock", "recover", "--all", n.Dir, "--copy", "staging",
+				"--plan")
+			check(t, p, exit.OK, "machine  default continues")
+			missing += strings.Count(p.Output(), "missing  machine lone has no log")
+		}
+		if missing != 2 {
+			t.Errorf("%v: got %d plans that name the machine as missing, want 2", flags, missing)
+		}
+	}
+}
