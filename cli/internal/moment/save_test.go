@@ -56,6 +56,23 @@ func TestSaveGivesTheMomentOrTheCoveredRanges(t *testing.T) {
 	}
 }
 
+func TestReplayWithAnotherDigestIsRefused(t *testing.T) {
+	s, at := span(0, 30, 0), Moment{Before: 11}
+	end, err := Save(t.Context(), io.Discard, []Span{s}, Moment{IsLatest: true}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Digests = []Digest{{5, end.Digest + 1}, {20, end.Digest}}
+	if got, err := Save(t.Context(), io.Discard, []Span{s}, at, Options{}); got.Proof != 20 {
+		t.Errorf("the same digest: got %v, %v, want a proof at entry 20", got, err)
+	}
+	s.Digests[1].Sum++
+	_, err = Save(t.Context(), io.Discard, []Span{s}, at, Options{})
+	if err == nil || !strings.Contains(err.Error(), "after entry 20, but the cluster had") {
+		t.Errorf("another digest: got %v, want a refusal", err)
+	}
+}
+
 func TestTimeNeedsAZone(t *testing.T) {
 	noon := time.Date(2030, 1, 31, 12, 0, 0, 0, time.UTC)
 	for text, isValid := range map[string]bool{
