@@ -38,7 +38,7 @@ func runMoment(ctx context.Context, o Options, r source.Request) error {
 		return node.ExitError(err)
 	}, func(o Options) error {
 		quote.Fprintf(o.Err, "the state is that of %v\n", saved)
-		if r.Before == 0 && len(c.Peers) > 0 {
+		if r.IsLatest && len(c.Peers) > 0 { // a time names the same entry for all nodes
 			quote.Fprintf(o.Err, "all nodes must print this entry; --before %d names it\n",
 				saved.Meta.Snapshot.Index+1)
 		}
@@ -54,7 +54,7 @@ func othersAt(r source.Request, saved moment.Saved) others {
 	} else if at.Before != 0 { // each machine has its own indexes
 		at = moment.Moment{At: saved.Until}
 	}
-	rest := others{source: r.Words() + " " + at.String()}
+	rest := others{source: r.Words(at)}
 	for _, g := range saved.Directory.Groups {
 		if g.State == directory.Ready {
 			rest.names = append(rest.names, g.Name)

@@ -33,7 +33,9 @@ func TestArchivedLogSurvivesAnOutageAndTheLossOfAllDisks(t *testing.T) {
 
 		o.says("123", "machine restore then "+url+" --at "+at, "has the cluster's digest at entry")
 		o.says("123", "get k --on-machine then", "early")
-		o.says("123", fmt.Sprint("machine restore idle ", url, " --of shop --at ", at), "have been idle")
+		idle := fmt.Sprint("machine restore idle ", url, " --of shop --at ", at)
+		o.says("123", idle, "were not archived; add --assume-idle")
+		o.says("123", idle+" --assume-idle", "have been idle")
 		o.says("123", "machine restore never "+url+" --before 9999", "is not covered; covered is --at")
 		f.Pass(11 * time.Second)
 

@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -141,8 +142,14 @@ func (r Request) openArchive(
 	newest := &spans[0]
 	if at := r.At.UnixNano(); !r.At.IsZero() && at > newest.Until && c.HasLog &&
 		c.Unreachable == nil && c.Damage == nil && a.othersReach(ctx, meta, at) {
-		warn("the archived log in %s ends at %s, before that of other machines; this one is taken to "+
-			"have been idle", a.bucket, moment.Format(newest.Until))
+		ends := fmt.Sprintf("the archived log in %s ends at %s, before that of other machines",
+			a.bucket, moment.Format(newest.Until))
+		if !r.assumesIdle {
+			return nil, exit.Usagef("%v is not covered: %s. Either this machine was idle, or its later "+
+				"writes were not archived; add --%s to take its last state. Covered is %s", r.Moment, ends,
+				assumeIdle, moment.Covered(spans))
+		}
+		warn("warning: %s; this one is taken to have been idle", ends)
 		newest.Until = at
 	}
 	return spans, nil
@@ -166,8 +173,8 @@ func (a archived) spanOf(ctx context.Context, s *archive.Span) (moment.Span, err
 	return span, err
 }
 
-// othersReach reports whether any machine of the same cluster is archived up to a time. An idle
-// machine uploads nothing, so only the others show that the archive was still written then.
+// othersReach reports whether any machine of the same cluster is archived up to a time. If none is,
+// nothing suggests that a machine was idle then, and not the archive down.
 func (a archived) othersReach(ctx context.Context, of backup.Meta, at int64) bool {
 	root := backupurl.RootOf(a.schedule, of.Name)
 	roots, _, _ := archive.Newest(ctx, root) // what cannot be read shows nothing

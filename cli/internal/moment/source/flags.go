@@ -17,6 +17,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+const assumeIdle = "assume-idle"
+
 // Flags are the flags that Parse reads.
 func Flags() []cli.Flag {
 	return []cli.Flag{
@@ -26,6 +28,8 @@ func Flags() []cli.Flag {
 			Usage: "restore the state just before the entry with this `INDEX`"},
 		&cli.StringFlag{Name: "from", DefaultText: "none",
 			Usage: "running `CLUSTER` that has the moment: a list of host:port, or the name of a context"},
+		&cli.BoolFlag{Name: assumeIdle, DisableDefaultText: true,
+			Usage: "accept a machine whose archived log ends before --at, while others go on"},
 	}
 }
 
@@ -34,6 +38,17 @@ type Request struct {
 	Source
 	moment.Moment
 	IsRelative bool // the moment depends on when the command runs
+
+	assumesIdle bool
+}
+
+// Words returns the arguments that ask the same source for another moment.
+func (r Request) Words(m moment.Moment) string {
+	words := r.words() + " " + m.String()
+	if r.assumesIdle && !m.At.IsZero() {
+		words += " --" + assumeIdle
+	}
+	return words
 }
 
 // Parse reads the flags. The Moment is zero if they name none. path is the argument that names a
@@ -41,7 +56,10 @@ type Request struct {
 func Parse(
 	c *cli.Context, env connect.Env, path string, own *connect.Options,
 ) (r Request, err error) {
+	r.assumesIdle = c.Bool(assumeIdle)
 	switch at := c.String("at"); {
+	case r.assumesIdle && (!c.IsSet("at") || !Source{path: path}.IsURL()):
+		return r, exit.Usagef("--%s needs --at, and the URL of an archived log", assumeIdle)
 	case c.IsSet("at") && c.IsSet("before"):
 		return r, exit.Usagef("--at and --before both name the moment; use only one of them")
 	case c.IsSet("before"):

@@ -24,8 +24,8 @@ type Source struct {
 // IsURL reports whether the source is the archive of scheduled backups.
 func (s Source) IsURL() bool { return strings.Contains(s.path, "://") }
 
-// Words returns what names the source in a command line.
-func (s Source) Words() string {
+// words returns what names the source in a command line.
+func (s Source) words() string {
 	if s.path == "" {
 		return "--from " + quote.Shell(s.from)
 	}
