@@ -54,7 +54,7 @@ const BackupEvery = 3 * time.Second
 
 func scheduledBackups() whole.Part {
 	return whole.Part{
-		Name: "scheduled-backups", Odds: 15,
+		Name: "scheduled-backups", Odds: 15, Claims: []string{whole.Destination},
 		Configure: func(w *whole.World, c *server.Config) {
 			w.BackupDir = filepath.Join(w.Dir, "backups")
 			dir := filepath.Join(w.BackupDir, c.Cluster)

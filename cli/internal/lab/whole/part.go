@@ -95,6 +95,7 @@ const (
 const (
 	DefaultMachine = "the script of the default machine"
 	RedisAPI       = "the machine that the Redis API serves"
+	Destination    = "the destination of scheduled backups"
 )
 
 // through returns the part as it is with an entrance.
