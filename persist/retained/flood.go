@@ -6,8 +6,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// Copying a byte costs about as much as storing it. That does not show beside the other work for
-// small commands, but it would slow a log that is written at the speed of the disk. Such a log also
+// Copying a byte costs about as much as storing it. That is little beside the other work for small
+// commands, but it would greatly slow a log that is written at the disk's speed. Such a log also
 // fills the limit within minutes, and would push out the moments before it. So while a group gets
 // more than floodBytes in each floodWindow, the entries after the first such window are not copied.
 const (
