@@ -135,7 +135,8 @@ func (f *findingCounts) start(
 func (f *findingCounts) close() {
 	f.mu.Lock()
 	done := f.done
-	if f.isClosed = true; done != nil {
+	f.isClosed = true
+	if done != nil {
 		f.cancel()
 	}
 	f.mu.Unlock()
