@@ -14,7 +14,17 @@ import (
 // mailingCounter counts, and makes outside calls that are never answered.
 const mailingCounter = `local m, mail = state.map("m"), service("mail")
 	return { name = "counter", version = 1, commands = {
-		add = function() mail:call({ n = 1 }) return m:add("n", 1) end } }`
+		add = function() mail:call({ n = 1 }) return m:add("n", 1) end },
+		queries = { count = function() return m:get("n") end } }`
+
+// awaitAnswer waits until a node has applied enough for a query to give a number.
+func (c *Cluster) awaitAnswer(t *testing.T, n *Node, query string, want int) {
+	t.Helper()
+	words := strings.Fields(fmt.Sprint(query, " --read stale --target ", n.ID))
+	Eventually(t, "the answer to "+query, func() bool {
+		return strings.TrimSpace(c.Client(t, words...).Out) == fmt.Sprint(want)
+	})
+}
 
 // recoverAll plans tidelock recover --all, and carries it out.
 func recoverAll(t *testing.T, words ...string) {
@@ -43,12 +53,12 @@ func TestSnapshotsOfDifferentTimesBecomeACluster(t *testing.T) {
 		if n.ID == 1 {
 			c.says(t, "machine create late --script "+script, exit.OK, "")
 			c.says(t, "call add --on-machine late", exit.OK, "1")
+			c.awaitAnswer(t, n, "query count --on-machine late", 1)
 		}
 		c.says(t, "call add --on-machine early", exit.OK, fmt.Sprint(i+1))
 		c.says(t, "call incr n", exit.OK, fmt.Sprint(i+1))
-		for _, line := range []string{"get n", "script show --on-machine early"} {
-			c.says(t, fmt.Sprint(line, " --target ", n.ID), exit.OK, "") // it has applied the writes
-		}
+		c.awaitAnswer(t, n, "get n", i+1)
+		c.awaitAnswer(t, n, "query count --on-machine early", i+1)
 		n.Stop(t)
 		to := staging.Node(n.ID)
 		if err := os.CopyFS(to.Dir, os.DirFS(n.Dir)); err != nil {
@@ -89,7 +99,7 @@ func TestPlanNamesAMachineWithoutALog(t *testing.T) {
 			c.says(t, "call incr n", exit.OK, fmt.Sprint(i+1))
 		}
 		for _, n := range c.Nodes() {
-			c.says(t, fmt.Sprint("get n --target ", n.ID), exit.OK, "5")
+			c.awaitAnswer(t, n, "get n", 5)
 		}
 		missing := 0
 		for _, n := range c.Nodes() {
