@@ -78,7 +78,7 @@ func TestSnapshotsOfDifferentTimesBecomeACluster(t *testing.T) {
 	}
 	Eventually(t, "all replicas to vote", func() bool {
 		o := staging.Client(t, "cluster", "why")
-		return o.Code == exit.OK && strings.Contains(o.Out, "tolerates 1 failure")
+		return o.Code == exit.OK && strings.Contains(o.Out, "the weakest tolerates 1 failure")
 	})
 	staging.says(t, "cluster why", exit.OK, "calls resume --on-machine early")
 	staging.Node(1).Kill(t)
