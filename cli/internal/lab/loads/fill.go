@@ -81,6 +81,9 @@ func (l *fillLoad) strike(name string, weight int, atRest bool, f func(*whole.Wo
 			return false
 		}
 		l.isBusy = true
+		if atRest && w.Has("full-disks") {
+			w.Pass(time.Second) // for the reports of disks that were freed
+		}
 		w.AfterHeal(func() { l.isBusy = false })
 		w.Expect("no_room", "machine_full", "disk_full", "no_snapshots", "timers_held", "calls_held",
 			"webhook_refused", "visitors_unlimited", "stalled")
