@@ -24,22 +24,24 @@ type deployment struct {
 	apis         []string // the addresses of the nodes for clients
 	leader       string   // one of apis
 	gateway      string
+	nodeGiB      int // the memory of each node
 	processes    []*testcluster.Process
 	running      sync.WaitGroup
 	ended        atomic.Pointer[error] // why the first of the processes has ended
 }
 
-// deploy starts a deployment in a new directory, with further flags for the nodes. It has to be
-// closed even after an error.
+// deploy starts a deployment in a new directory, with further flags for the nodes, which have
+// testcluster.NodeGiB each. It has to be closed even after an error.
 func deploy(program, dir string, withTLS, withAccess bool, flags ...string) (*deployment, error) {
-	return deployEach(program, dir, withTLS, withAccess, func(int) []string { return flags })
+	each := func(int) []string { return flags }
+	return deployEach(program, dir, testcluster.NodeGiB, withTLS, withAccess, each)
 }
 
-// deployEach is deploy with flags that depend on the node.
+// deployEach is deploy with the memory of a node, and with flags that depend on the node.
 func deployEach(
-	program, dir string, withTLS, withAccess bool, flags func(id int) []string,
+	program, dir string, gib int, withTLS, withAccess bool, flags func(id int) []string,
 ) (*deployment, error) {
-	d := &deployment{program: program, dir: dir}
+	d := &deployment{program: program, dir: dir, nodeGiB: gib}
 	addresses, err := freeAddresses(7)
 	if err := errors.Join(err, os.Mkdir(dir, 0o700)); err != nil {
 		return d, err
@@ -88,6 +90,9 @@ func (d *deployment) start(line string, more ...string) error {
 	c := d.command(line)
 	var said bytes.Buffer
 	c.Args, c.Stderr = append(c.Args, more...), &said
+	if strings.HasPrefix(line, "node ") {
+		testcluster.LimitMemory(c, d.nodeGiB)
+	}
 	p, err := testcluster.Start(c)
 	if err != nil {
 		return err

@@ -13,18 +13,13 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
-	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // maxLoss is the fraction of its rate that a load may lose.
 const maxLoss = 0.05
 
 // defaultRows are the rows that guard a release.
-const defaultRows = "logic,queries,reads,puts,set,node-reads,node-writes,small-writes,user-reads," +
-	"user-writes"
-
-// smallNodeKiB is the memory of a node in the row small-writes.
-const smallNodeKiB = 1 << 20
+const defaultRows = "logic,queries,reads,puts,set,node-reads,node-writes,user-reads,user-writes"
 
 var errLost = errors.New("lost more than 5 %")
 
@@ -93,7 +88,6 @@ func (r *release) allRows() (all []*releaseRow) {
 	add("set", "Redis `SET`, 50 connections", "", r.redisSet)
 	add("node-reads", "`tidelock bench`, reads, 256 clients", "", r.bench(100, false))
 	add("node-writes", "`tidelock bench`, writes, 256 clients", "", r.bench(0, false))
-	add("small-writes", "writes on nodes of 1 GiB", "", onSmallNodes(r.bench(0, false)))
 	add("user-reads", "reads with access control", "", r.bench(100, true))
 	add("user-writes", "writes with access control", "", r.bench(0, true))
 	for _, l := range shopLoads {
@@ -246,19 +240,6 @@ func (r *release) bench(percentReads int, withAccess bool) starter {
 			n, err := d.benchWith(fmt.Sprintf(flags, r.LeadIn, lap, percentReads))
 			return float64(n) / lap.Seconds(), err
 		}), d.Close, err
-	}
-}
-
-// onSmallNodes returns a starter whose nodes have a limit of memory. They get it from a script
-// around the program, since all releases honour ulimit.
-func onSmallNodes(start starter) starter {
-	const text = "#!/bin/sh\nif [ \"$1\" = node ]; then ulimit -d %d || exit; fi\nexec %s \"$@\"\n"
-	return func(program, dir string) (runner, func(), error) {
-		script := fmt.Appendf(nil, text, smallNodeKiB, quote.Shell(program))
-		if err := os.WriteFile(dir+".sh", script, 0o700); err != nil {
-			return nil, func() {}, err
-		}
-		return start(dir+".sh", dir)
 	}
 }
 

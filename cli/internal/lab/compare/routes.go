@@ -123,7 +123,7 @@ func deployRoutes(program, dir, script string) (*deployment, string, error) {
 	if err != nil {
 		return new(deployment), "", err
 	}
-	d, err := deployEach(program, dir, false, false, func(id int) []string {
+	d, err := deployEach(program, dir, testcluster.NodeGiB, false, false, func(id int) []string {
 		if id > 1 {
 			return []string{"--script", script}
 		}

@@ -110,7 +110,7 @@ func fillNode(program, dir string, rows int, withRestart bool) (r filled, err er
 	if err := errors.Join(err, os.WriteFile(script, rowsScript, 0o600)); err != nil {
 		return r, err
 	}
-	n := rowsNode{program: program, dir: dir, peer: addresses[0], api: addresses[1]}
+	n := rowsNode{program: program, dir: dir, peer: addresses[0], api: addresses[1], rows: rows}
 	d, err := n.start(0)
 	defer d.Close()
 	if err != nil {
@@ -137,12 +137,16 @@ func fillNode(program, dir string, rows int, withRestart bool) (r filled, err er
 }
 
 // rowsNode is a cluster of one node that runs rowsScript.
-type rowsNode struct{ program, dir, peer, api string }
+type rowsNode struct {
+	program, dir, peer, api string
+	rows                    int // that it needs memory for
+}
 
 // start starts the node, and waits until it counts so many rows. The deployment has to be closed
 // even after an error.
 func (n rowsNode) start(rows int) (*deployment, error) {
 	d := &deployment{program: n.program, dir: n.dir, env: []string{"GOGC=", "GOMEMLIMIT="}}
+	d.nodeGiB = testcluster.GiBFor(n.rows)
 	err := d.start("node --id 1 --script rows.lua", "--listen", n.peer, "--api-listen", n.api)
 	if err != nil {
 		return d, err

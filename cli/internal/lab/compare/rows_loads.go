@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 	"github.com/tidelock-raft/tidelock/transport/tidelock"
 )
 
@@ -55,7 +56,9 @@ func (l rowsLoad) start(program, dir string, rows int) (runner, func(), error) {
 	if err := os.WriteFile(dir+".lua", rowsScript, 0o600); err != nil {
 		return nil, func() {}, err
 	}
-	d, err := deploy(program, dir, false, false, "--script", dir+".lua")
+	d, err := deployEach(program, dir, testcluster.GiBFor(rows), false, false, func(int) []string {
+		return []string{"--script", dir + ".lua"}
+	})
 	if err != nil {
 		return nil, d.Close, err
 	}

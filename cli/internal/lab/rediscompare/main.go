@@ -73,6 +73,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 // timeLimit ends a run on a slow machine.
@@ -99,7 +101,7 @@ func run(parent string, requests int) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	var s servers
+	s := servers{nodeGiB: testcluster.NodeGiB}
 	defer s.stop()
 	if err := s.start(dir); err != nil {
 		return err

@@ -18,6 +18,7 @@ type servers struct {
 	redis        *testcluster.Process
 	redisAddress string
 	program      string // the raft-node to run; empty: start builds one
+	nodeGiB      int    // the memory of a node; zero: no limit
 }
 
 // start starts the servers, with their files in dir and additional flags for the nodes. After an
@@ -40,6 +41,7 @@ func (s *servers) start(dir string, flags ...string) error {
 	if s.Cluster, err = testcluster.New(places[:3], client.Config{}); err != nil {
 		return err
 	}
+	s.GiB = s.nodeGiB
 	flags = append([]string{"--script", "redis", "--api.redis.timeout", "1m"}, flags...)
 	if err = s.Launch(context.Background(), s.program, 3, flags...); err != nil {
 		return err

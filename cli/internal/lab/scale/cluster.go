@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,6 +46,7 @@ func newCluster(ctx context.Context, o options, n int, flags ...string) (*cluste
 	if err != nil {
 		return nil, err
 	}
+	c.GiB = cmp.Or(o.nodeGiB, testcluster.NodeGiB)
 	if err = c.Launch(ctx, o.raftNode, n, flags...); err != nil {
 		return nil, err
 	}

@@ -79,6 +79,7 @@ func manyKeys(ctx context.Context, o options, n int) (k keyFigures, err error) {
 	if err := os.WriteFile(script, []byte(machine), 0o600); err != nil {
 		return k, err
 	}
+	o.nodeGiB = testcluster.GiBFor(n)
 	c, err := newCluster(ctx, o, 3, "--script", script,
 		"--snapshot-bytes", fmt.Sprint(snapshotBytes), "--snapshot-entries", "100000000")
 	if err != nil {

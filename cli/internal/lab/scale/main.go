@@ -52,6 +52,7 @@ type options struct {
 	details     bool   // show all columns
 	docs        string
 	raftNode    string // the program; empty: build it
+	nodeGiB     int    // the memory of a node; zero: testcluster.NodeGiB
 	dir         string
 	out         io.Writer
 }

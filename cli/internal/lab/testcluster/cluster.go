@@ -15,6 +15,7 @@ import (
 // Cluster has node processes and a client of them. It is safe for concurrent use.
 type Cluster struct {
 	Admin *client.Client
+	GiB   int // Node.GiB of the nodes that are added
 
 	places []Place // for all nodes that are ever added
 	config client.Config
@@ -76,7 +77,7 @@ func (c *Cluster) Add(program string, args func(Place) []string) *Node {
 	if len(c.nodes) == len(c.places) {
 		return nil
 	}
-	n := &Node{Place: c.places[len(c.nodes)], Program: program}
+	n := &Node{Place: c.places[len(c.nodes)], Program: program, GiB: c.GiB}
 	if args != nil {
 		n.Args = args(n.Place)
 	}

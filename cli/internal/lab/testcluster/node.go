@@ -92,6 +92,7 @@ type Node struct {
 	Place
 	Program string   // the path of raft-node
 	Args    []string // the arguments for the next Start
+	GiB     int      // the limit of its memory; zero: none
 
 	mu      sync.Mutex
 	process *Process // nil: not started, or stopped
@@ -119,6 +120,7 @@ func (n *Node) Start() error {
 	}
 	defer log.Close() // the process has its own descriptor
 	command := exec.Command(n.Program, n.Args...)
+	LimitMemory(command, n.GiB)
 	command.Stdout, command.Stderr = log, log
 	if n.process, err = Start(command); err != nil {
 		err = fmt.Errorf("start node %d: %w", n.ID, err)
