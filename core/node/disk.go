@@ -56,7 +56,7 @@ func (d *disk) addOwn(u core.Update, then func()) {
 // sends the messages at once.
 func (d *disk) flush() {
 	if len(d.gathering.updates) == 0 {
-		d.handler.send(&d.gathering.after)
+		d.handler.deferred.send(d.handler.transport, &d.gathering.after)
 		d.gathering.after.Reset()
 		return
 	}
@@ -127,7 +127,7 @@ func (d *disk) wrote(err error) {
 		return
 	}
 	h.completed.Wrote = d.writing.number
-	h.send(&d.writing.after)
+	h.deferred.send(h.transport, &d.writing.after)
 	h.observeUpdates(StageDisk, d.writing.updates, now)
 	for _, i := range d.writing.installed {
 		h.remover.installed(i)

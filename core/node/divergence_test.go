@@ -332,7 +332,7 @@ func TestQuarantinedNodeThatLagsIsHealedByASnapshot(t *testing.T) {
 	w.work(c, 40, tick/4)
 	odd := w.follower()
 	odd.journal.flip()
-	w.work(c, 20, tick/4)
+	w.workUntil(c, 200, func() bool { return odd.status().Quarantined != nil })
 	leader := w.awaitLeader()
 	w.cut[[2]core.NodeID{leader.id, odd.id}] = true
 	w.work(c, 300, tick/4)

@@ -24,6 +24,7 @@ type Handler struct {
 	engine    *engine.Engine
 	out       engine.Effects
 	completed engine.Events // results of jobs since the last Handle
+	deferred  deferred
 	disk      disk
 	remover   remover
 	machines  []*machine      // ascending by group
@@ -165,7 +166,8 @@ func (h *Handler) keepRemoval(findings []engine.Finding) {
 }
 
 func (h *Handler) carryOut(out *engine.Effects) {
-	h.send(&out.Send)
+	h.deferred.send(h.transport, &out.Send)
+	h.deferred.expire(h.transport, h.engine.NextTick())
 	h.observeUpdates(StageQueue, out.Write, h.now)
 	h.disk.add(out)
 	h.observeWork(StageCommit, out.Work, h.now)
@@ -217,7 +219,7 @@ func (h *Handler) answer() {
 	}
 }
 
-// send hands messages to the transport, one call for each peer.
+// send hands messages to the transport at once, one call for each peer. Workers may call it.
 func (h *Handler) send(o *engine.Outbox) {
 	if h.transport == nil {
 		return
