@@ -16,9 +16,9 @@ const kid = randomUUID();
 const json = (value: object): Answer => [200, "application/json", JSON.stringify(value)];
 const encode = (value: object) => Buffer.from(JSON.stringify(value)).toString("base64url");
 
-/** Returns a JSON Web Token for an hour. */
-export function login(url: string, name: string): string {
-  const claims = { iss: url, aud: "shop", sub: name, exp: Math.floor(Date.now() / 1000) + 3600 };
+/** Returns a JSON Web Token. */
+export function login(url: string, name: string, seconds = 3600): string {
+  const claims = { iss: url, aud: "shop", sub: name, exp: Math.floor(Date.now() / 1e3 + seconds) };
   const text = `${encode({ alg: "EdDSA", kid })}.${encode(claims)}`;
   return `${text}.${sign(null, Buffer.from(text), privateKey).toString("base64url")}`;
 }

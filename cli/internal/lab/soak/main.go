@@ -13,8 +13,8 @@
 //   - a node ends by itself, or the replicas or the restored archive differ;
 //   - the figures do not level off, in a run of at least 75 minutes.
 //
-// A shorter run also shortens the period of backups, and the time for which the shop keeps an
-// open order.
+// A shorter run also shortens the period of backups, the life of a customer's token, and the time
+// for which the shop keeps an open order.
 //
 // It needs Linux, Docker and haproxy, and what examples/shop needs, but no registry. It must run at
 // the root of the module, after `make build`.

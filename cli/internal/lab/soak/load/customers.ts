@@ -14,7 +14,6 @@ const THINK = 1000; // the most ms between two steps
 const PATIENCE = 60_000; // ms for a payment or a shipment
 const TIMER_GRACE = 20_000; // ms by which a timer may be late
 const MAX_ACTIVE = 20_000; // lives that are not at rest; the rate falls beyond that
-const MAX_RENEW = 55 * 60_000; // ms; a token lasts an hour
 
 /** Times are in milliseconds. */
 export interface Settings {
@@ -31,9 +30,11 @@ export class Customer {
   readonly waiting: (() => void)[] = [];
 
   constructor(readonly name: string, { site, proxy, period }: Settings) {
-    const client = new Client(proxy, { token: login(site, name) });
-    setInterval(() => (client.token = login(site, name)), Math.min(3 * period, MAX_RENEW));
-    this.shop = new ShopClient(client);
+    // The first token ends within the run, under the streams that were opened with it.
+    const renew = () => login(site, name, (4 * period) / 1000);
+    let token = renew();
+    setInterval(() => (token = renew()), 3 * period);
+    this.shop = new ShopClient(new Client(proxy, { token: () => token }));
   }
 
   /** Resolves to undefined if the order does not exist. */

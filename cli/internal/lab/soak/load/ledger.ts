@@ -92,7 +92,10 @@ export class Ledger {
   }
 
   compare(want: Order, got: Order | undefined, began: number): void {
-    if (!got) throw new Fault(`lost: order ${want.id}`);
+    if (!got) {
+      const isDue = (this.entries.get(want.id)?.keptUntil ?? Infinity) <= Date.now();
+      throw new Fault(isDue ? `stuck: order ${want.id}, until its end` : `lost: order ${want.id}`);
+    }
     if (got.revision < want.revision) throw new Fault(`lost: a change of order ${want.id}`);
     if (got.revision > want.revision) throw new Fault(`doubled: a change of order ${want.id}`);
     const { timer, currency, ...rest } = got as Order & { currency?: string };

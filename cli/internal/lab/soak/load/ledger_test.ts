@@ -29,6 +29,8 @@ function history() {
 const cases: [RegExp, (h: ReturnType<typeof history>) => unknown][] = [
   [/lost: order 1$/, (h) => h.audit()],
   [/lost: order 1, whose id/, (h) => h.ledger.placed(h.sent, h.order, 0)],
+  [/lost: order 1$/, (h) => h.ledger.compare(h.order, undefined, 0)],
+  [/stuck: order 1/, (h) => ((h.entry.keptUntil = 0), h.ledger.compare(h.order, undefined, 0))],
   [/lost: a change/, (h) => h.ledger.changed(h.entry, {}, h.order, 0)],
   [/lost: the timer/, (h) => h.ledger.expired(h.entry, h.order)],
   [/doubled: a change/, (h) => h.ledger.changed(h.entry, {}, { ...h.order, revision: 2 }, 0)],
