@@ -51,6 +51,7 @@ func (a *active) allot() {
 
 // lowerLimits applies the memory bound to the next call. restoreLimits must follow that call.
 func (a *active) lowerLimits() {
+	raise(&a.bounds.mostSize, a.size()+a.effects.EventBytes()) // the call may delete
 	b, s := &a.bounds.memory, a.writer
 	if b.peak == 0 {
 		return
@@ -67,6 +68,7 @@ func (a *active) lowerLimits() {
 
 // judgeMemory returns the result of a call, or a failure if it has exceeded the memory bound.
 func (a *active) judgeMemory(r core.Result) core.Result {
+	a.bounds.noteAllocated(a.writer.Used().Bytes + int64(len(r.Value)))
 	b := &a.bounds.memory
 	if b.peak == 0 {
 		return r

@@ -178,6 +178,35 @@ func TestMachineTellsTheGrowthThatABoundHasRefused(t *testing.T) {
 	}
 }
 
+func TestMachineTellsTheExemptGrowthThatABoundHasRefused(t *testing.T) {
+	l := withMemory(t, NewestLanguage, 100_000, 1<<30, 1)
+	l.wantNoTrace(encode(t, "exempt", 1), "memory-full: the machine would grow")
+	if got := l.TakeRefusedGrowth(); got/100_000 != 5 {
+		t.Errorf("got %d, want the size of a text", got)
+	}
+}
+
+func TestMachineTellsThePeakOfEntriesThatLeaveNothing(t *testing.T) {
+	l := withBounds(t, Source{Name: "texts.lua", Text: []byte(builderOfTexts)}, NewestLanguage)
+	l.want(transaction(encode(t, "put", 1), encode(t, "del", 1)), "")
+	if got := l.TakePeak(); got/100_000 != 5 {
+		t.Errorf("got %d, want the size of a text", got)
+	}
+	l.call("build", 40)
+	if got, again := l.TakePeak(), l.TakePeak(); got < 40*500_000 || again != 0 {
+		t.Errorf("got %d and then %d, want the size of 40 texts and then 0", got, again)
+	}
+	for body, isLarge := range map[string]bool{"": false, "build(40)": true} {
+		l := withBounds(t, Source{Name: "texts.lua", Text: []byte(builderOfTexts)}, NewestLanguage)
+		running, _ := l.Running()
+		push, err := EncodePushIn(migrator("migrate", body), running.Hash, NewestLanguage)
+		l.want(must(t, push, err), "{")
+		if got := l.TakePeak(); got > 40*500_000 != isLarge || got > 50*500_000 {
+			t.Errorf("after the migration %q: got %d", body, got)
+		}
+	}
+}
+
 func TestOnlyACommandWithoutAWebhookIsPublic(t *testing.T) {
 	for route, want := range map[string]bool{
 		`["POST /a"] = f`: true, `["GET /a"] = f`: false,

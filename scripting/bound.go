@@ -39,6 +39,8 @@ type bounds struct {
 	command, transaction baseline
 
 	refused atomic.Int64 // see TakeRefusedGrowth; it is not replicated
+
+	mostSize, mostAllocated atomic.Int64 // see TakePeak; they are not replicated
 }
 
 // baseline is the state before a command or a transaction.
@@ -98,8 +100,29 @@ func (a *active) IsStore(command []byte) bool {
 
 // refuse returns the refusal for a call that has grown the machine by so many bytes.
 func (b *bounds) refuse(growth int64) *core.Failure {
-	b.refused.Store(max(b.refused.Load(), growth))
+	raise(&b.refused, growth)
 	return b.refusal
+}
+
+// raise makes most at least n. Other goroutines may only reset it.
+func raise(most *atomic.Int64, n int64) {
+	if n > most.Load() {
+		most.Store(n)
+	}
+}
+
+// noteAllocated records what a call has allocated, unless every bound allows that.
+func (b *bounds) noteAllocated(bytes int64) {
+	if bytes > minCallBytes {
+		raise(&b.mostAllocated, bytes)
+	}
+}
+
+// TakePeak returns the most bytes that the entries have needed since the last call: the highest sum
+// of Size and EventBytes, plus the largest allocation of a call if that exceeds 16 MiB. It may be
+// called from any goroutine.
+func (a *active) TakePeak() int64 {
+	return a.bounds.mostSize.Swap(0) + a.bounds.mostAllocated.Swap(0)
 }
 
 // TakeRefusedGrowth returns the largest growth, in bytes, that a bound has refused since the last
@@ -214,6 +237,7 @@ func (a *active) exceedsBound(from *baseline, c sizeChange) *core.Failure {
 	case c.growth > 0 && size > b.bytes:
 		return b.refuse(c.growth)
 	case c.gross > 0 && b.memory.peak != 0 && size > b.memory.exempt:
+		raise(&b.refused, c.gross)
 		return lacksMemory("the machine would grow beyond %s, even by state.exempt", b.memory.exempt)
 	}
 	return nil

@@ -23,10 +23,13 @@ type migrationBound struct {
 	*bounds
 	allowed int64 // what a call may allocate, if that is below the limit of its script; else zero
 	room    int64 // see active.memoryRoom
+
+	peaks *bounds // for noteAllocated, also without a bound; nil: no entry runs the call
 }
 
 // boundMigration applies the bound of the entry to the calls of s, until restore is called.
 func (a *active) boundMigration(s *script.Script) (b migrationBound, restore func()) {
+	b.peaks = &a.bounds
 	if a.bounds.refusal == nil {
 		return b, func() {}
 	}
@@ -76,6 +79,9 @@ func (b migrationBound) call(
 	s *script.Script, e *core.Entry, space *state.Space, fx *effects.Store, kind script.Kind,
 	version int,
 ) core.Result {
+	if b.peaks != nil {
+		defer func() { b.peaks.noteAllocated(s.Used().Bytes) }()
+	}
 	if b.bounds == nil {
 		return callWithVersion(s, e, space, fx, kind, version)
 	}
@@ -91,6 +97,7 @@ func (b migrationBound) call(
 	case kind == script.Migrate && size > b.bytes:
 		return core.Result{Failure: b.refuse(size - before)}
 	case b.memory.peak != 0 && size > b.memory.exempt:
+		raise(&b.refused, size-before)
 		return core.Result{Failure: lacksMemory("the machine would grow beyond %s", b.memory.exempt)}
 	}
 	return r

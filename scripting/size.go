@@ -52,10 +52,12 @@ func (m *Machine) SetMaxSize(machine string, bytes int64) {
 }
 
 func (s *sizes) publish(a *active) {
-	if size := a.size(); size != s.bytes.Load() {
+	size, events := a.size(), a.effects.EventBytes()
+	raise(&a.bounds.mostSize, size+events)
+	if size != s.bytes.Load() {
 		s.bytes.Store(size)
 	}
-	if events := a.effects.EventBytes(); events != s.events.Load() {
+	if events != s.events.Load() {
 		s.events.Store(events)
 	}
 	if a.limit.bytes != s.limit.Load() {

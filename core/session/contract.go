@@ -156,6 +156,8 @@ type Contract struct {
 	}
 	// Refuser reports the growth that bounds have refused.
 	Refuser interface{ TakeRefusedGrowth() int64 }
+	// Peaker reports the most memory that entries have needed; see scripting.Machine.TakePeak.
+	Peaker interface{ TakePeak() int64 }
 	// Worker converts or sorts rows in steps.
 	Worker interface{ IsWorking() bool }
 }
@@ -228,6 +230,7 @@ func ContractOf(m core.StateMachine) *Contract {
 	resolve(m, &c.Storer)
 	resolve(m, &c.Estimator)
 	resolve(m, &c.Refuser)
+	resolve(m, &c.Peaker)
 	resolve(m, &c.Worker)
 	return c
 }
