@@ -31,5 +31,6 @@
 //
 // Read next: disk.go and gauge.go measure, keeper.go reports, relief.go compacts, admit.go and
 // memory_admit.go refuse, and bound.go leaves doubtful commands to the replicas. gate.go stalls a
-// replica without room and lets it catch up, and stalls.go passes its requests on.
+// replica without room and lets it catch up, by what contact.go and peaks.go tell, and stalls.go
+// passes its requests on.
 package space

@@ -1,8 +1,10 @@
 package space
 
 import (
+	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
@@ -23,7 +25,7 @@ type gate struct {
 
 	lack         string // core.GroupStatus.Stalled
 	isHeld       bool   // see claim
-	lackedMemory bool   // at any time, so that entries must be covered by an order
+	lackedMemory bool   // at any time it had less than plenty, so an order must cover the entries
 	fetchAt      int    // the round before which it asks for no snapshot
 }
 
@@ -47,6 +49,9 @@ func (g *gate) obey(o order) {
 	}
 }
 
+// reset closes the gate until the next order.
+func (g *gate) reset() { g.order, g.to, g.takesSnapshot = nil, 0, false }
+
 // replica is what a gate knows of its replica in a round.
 type replica struct {
 	*engine.DiskUse
@@ -57,11 +62,12 @@ type replica struct {
 	isDeclined bool // a message has recently found no room
 }
 
-// hasMemory reports whether the node stays within a limit if the state takes so many bytes.
-func (r *replica) hasMemory(bytes, limit int64, o *order) bool {
+// hasMemory reports whether the node stays within a limit if the state takes so many bytes, or else
+// frees at least gain bytes. The other replicas may wait for the room that this one frees.
+func (r *replica) hasMemory(bytes, limit, gain int64, o *order) bool {
 	own := r.tenant.memory + r.tenant.kept
 	switch {
-	case r.memory.limit == 0 || r.memory.used-own+bytes <= limit:
+	case r.memory.limit == 0 || r.memory.used-own+bytes <= limit || bytes < own-gain:
 		return true
 	case !o.isReleased: // the majority needs it, so only growth stops it
 		return bytes <= own+r.memory.trial()
@@ -87,13 +93,17 @@ func (r *replica) stores(size int64) bool { return r.disk == nil || r.disk.takes
 // decide sets the gate for a round, and returns engine.Relief.Fetch. It needs an order.
 func (g *gate) decide(r *replica, round int) (fetch core.Index) {
 	o, m := g.order, r.memory
+	if r.Applied >= o.applied { // the past is behind it
+		o.peak = o.memory
+	}
 	calm, most := m.ceiling(keeps, 0), m.spentAt()
 	if !o.isReleased {
 		calm, most = m.fullAt(), m.fullAt()
 	}
-	fitsNow, fitsPast := r.hasMemory(o.memory, calm, o), r.hasMemory(o.peak, most, o)
+	fitsNow := r.hasMemory(o.memory, calm, 2*(r.tenant.memory+r.tenant.kept)/peakShare, o)
+	fitsPast := r.hasMemory(o.peak, most, 0, o)
 	hasDisk := !r.outgrowsDisk(o.size) && (!o.isReleased || r.hasDisk(max(o.size, r.group.size), 0))
-	g.lackedMemory = g.lackedMemory || !fitsNow || !fitsPast
+	g.lackedMemory = g.lackedMemory || !m.hasPlenty() || !fitsNow || !fitsPast
 	g.from, g.to = 0, math.MaxUint64
 	if g.lackedMemory {
 		g.from = o.since
@@ -140,6 +150,7 @@ func (k *Keeper) stepGates(
 	s := &k.stalls
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	maps.DeleteFunc(s.contacts, func(id core.GroupID, _ *contact) bool { return mv.groups[id] == nil })
 	gates, memory := map[core.GroupID]*gate{}, mv.own
 	for i := range uses {
 		u := &uses[i]
@@ -151,7 +162,7 @@ func (k *Keeper) stepGates(
 			g = new(gate)
 		case u.Leader == v.self, g == nil && (!isDeclined || !r.group.byMajority):
 			continue
-		case !k.reaches(u) && !memory.isSpent(0): // only entries can tell it of this leader
+		case !k.reaches(u.Leader, uses) && !memory.isSpent(0): // only entries can tell it of this leader
 			continue
 		case g == nil: // it may need a smaller snapshot
 			g = &gate{to: math.MaxUint64, takesSnapshot: true}
@@ -169,15 +180,15 @@ func (k *Keeper) stepGates(
 		gates[u.Group], claims = g, append(claims, claim{u.Group, g.isHeld})
 	}
 	s.gates = gates
-	s.hasGates.Store(len(gates) > 0)
 	return claims
 }
 
 // reaches reports whether reports are exchanged with the leader of a replica, if it has one.
-func (k *Keeper) reaches(u *engine.DiskUse) bool {
-	_, ok := k.config.Address(u.Leader)
-	return u.Leader == 0 ||
-		ok && slices.ContainsFunc(u.Members, func(m core.Member) bool { return m.ID == u.Leader })
+func (k *Keeper) reaches(leader core.NodeID, uses []engine.DiskUse) bool {
+	_, ok := k.config.Address(leader)
+	return leader == 0 || ok && slices.ContainsFunc(uses, func(u engine.DiskUse) bool {
+		return slices.ContainsFunc(u.Members, func(m core.Member) bool { return m.ID == leader })
+	})
 }
 
 // hear keeps the claims and the orders in the data of a member's report.
@@ -194,6 +205,9 @@ func (s *stalls) hear(from core.NodeID, data []byte) {
 			s.shut(o.group)
 		}
 		if g := s.gates[o.group]; g != nil {
+			if s.contactOf(o.group).hearOrder(time.Now()) {
+				g.reset()
+			}
 			g.obey(o)
 		}
 	}
@@ -210,7 +224,6 @@ func (s *stalls) hasGate(id core.GroupID) bool {
 func (s *stalls) shut(id core.GroupID) *gate {
 	if s.gates[id] == nil {
 		s.gates[id] = new(gate)
-		s.hasGates.Store(true)
 	}
 	return s.gates[id]
 }
@@ -228,16 +241,9 @@ func (s *stalls) ageClaims() map[claimant]bool {
 
 // passingEntries returns how many entries of an append pass the gate of its group.
 func (k *Keeper) passingEntries(m *core.Message) int {
-	s, isBack := &k.stalls, k.isBackAndBehind(m)
-	if !isBack && !s.hasGates.Load() {
-		return len(m.Entries)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if isBack {
-		s.shut(m.Group).lackedMemory = !k.memory.view.Load().own.hasPlenty()
-	}
-	if g := s.gates[m.Group]; g != nil {
+	k.stalls.mu.Lock()
+	defer k.stalls.mu.Unlock()
+	if g := k.gateFor(m); g != nil {
 		return g.admitted(m)
 	}
 	return len(m.Entries)
@@ -247,7 +253,7 @@ func (k *Keeper) passingEntries(m *core.Message) int {
 func (k *Keeper) passesChunk(m *core.Message) bool {
 	k.stalls.mu.Lock()
 	defer k.stalls.mu.Unlock()
-	g := k.stalls.gates[m.Group]
+	g := k.gateFor(m)
 	if g != nil && g.takesSnapshot && m.Snapshot.Index >= g.from {
 		g.fetchAt = max(g.fetchAt, int(k.lastRound.Load())+minPauseRounds) // no other one meanwhile
 		return true
@@ -255,19 +261,24 @@ func (k *Keeper) passesChunk(m *core.Message) bool {
 	return g == nil
 }
 
-// isBackAndBehind reports whether an append is the first since the start of a node that has little
-// room, and shows that the replica has missed entries. They were admitted without regard to it, so
-// it waits for an order.
-func (k *Keeper) isBackAndBehind(m *core.Message) bool {
-	v := k.memory.view.Load()
-	if v == nil || m.Commit == 0 {
-		return false
+// gateFor returns the gate for an append or a chunk, or nil. It shuts the gate if the node has
+// little room, and the message was admitted without regard to it. The caller holds stalls.mu.
+func (k *Keeper) gateFor(m *core.Message) *gate {
+	s, v := &k.stalls, k.memory.view.Load()
+	if v == nil {
+		return s.gates[m.Group]
 	}
-	t := v.groups[m.Group]
-	if t == nil || t.lastAtStart.Load() == 0 {
-		return false
+	t, last := v.groups[m.Group], core.Index(0)
+	if t != nil {
+		last = t.last
 	}
-	last, disks := core.Index(t.lastAtStart.Swap(0)), k.view.Load()
-	return last != 0 && m.Commit > last && t.byMajority &&
-		(!v.own.hasPlenty() || disks != nil && disks.rooms[disks.self] != nil)
+	if t == nil || len(t.members) == 0 { // a new replica does not know its level yet
+		t = v.groups[core.DefaultGroup]
+	}
+	if t != nil && t.byMajority && s.contactOf(m.Group).isUnbounded(m, last, time.Now()) {
+		if disks := k.view.Load(); !v.own.hasPlenty() || disks != nil && disks.rooms[disks.self] != nil {
+			s.shut(m.Group).reset()
+		}
+	}
+	return s.gates[m.Group]
 }

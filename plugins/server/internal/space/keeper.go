@@ -108,6 +108,7 @@ func New(c Config) *Keeper {
 	k.memory.reports = map[core.NodeID]heard[memoryRoom]{}
 	k.stalls.declined, k.stalls.gates = map[core.GroupID]heard[string]{}, map[core.GroupID]*gate{}
 	k.stalls.claims = map[core.NodeID]heard[[]claim]{}
+	k.stalls.contacts = map[core.GroupID]*contact{}
 	return k
 }
 

@@ -23,7 +23,7 @@ import (
 type panel struct {
 	members    []core.Member
 	byMajority bool                 // the group is at core.LevelMajorityRoom
-	silent     map[core.NodeID]bool // shared by all panels
+	silent     map[core.NodeID]bool // shared by the groups that this node leads
 	held       []core.NodeID        // those that report that they have no room for the leader's state
 	released   []core.NodeID
 }
@@ -102,7 +102,10 @@ func (k *Keeper) convene(v *view, mv *memoryView, uses []engine.DiskUse) {
 		}
 	}
 	for _, u := range uses {
-		p := &panel{members: u.Members, byMajority: u.Level >= core.LevelMajorityRoom, silent: silent}
+		p := &panel{members: u.Members, byMajority: u.Level >= core.LevelMajorityRoom}
+		if u.Leader == v.self { // followers do not hear each other
+			p.silent = silent
+		}
 		g, t := v.groups[u.Group], mv.groups[u.Group]
 		g.panel, t.panel, t.refused = p, p, k.refusedGrowth(u.Group)
 		if !p.byMajority {

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
@@ -181,6 +183,151 @@ func TestGateTakesOnlyWhatFits(t *testing.T) {
 	n.pass(1)
 	if n.stalls.isActive() || n.relief.Bar {
 		t.Errorf("got a gate, or %+v, after the replica has caught up", n.relief)
+	}
+}
+
+// passes reports whether the next command passes, from a leader with this commit index.
+func (n *memoryNode) passes(term core.Term, commit core.Index) bool {
+	e := core.Entry{Position: core.Position{Term: term, Index: n.applied + 1}, Kind: core.EntryCommand}
+	n.messages = nil
+	n.Inbox(n).Deliver([]core.Message{
+		{Kind: core.MsgAppend, Group: 2, Term: term, Commit: commit, Entries: []core.Entry{e}},
+	})
+	return len(n.messages[0].Entries) == 1
+}
+
+func TestReplicaThatWasAwayWaitsForAnOrder(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		isIdle bool // it gets heartbeats for 5 s; otherwise nothing
+		term   core.Term
+		commit core.Index
+		passes bool
+	}{
+		{"an idle machine", true, 1, 10, true},
+		{"a slow follower", true, 1, 20, true},
+		{"an election", false, 2, 10, true},
+		{"a cut", false, 1, 20, false},
+		{"commands that have waited in the network", false, 1, 10, false},
+		{"a cut and an election", false, 2, 20, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newMemoryNode(t, &resident{size: mib}, 0)
+			n.level, n.leader, n.applied = core.LevelMajorityRoom, 2, 10
+			n.pass(1)
+			for i := range 25 {
+				if c.isIdle || i == 0 {
+					n.Inbox(n).Deliver([]core.Message{{Kind: core.MsgAppend, Group: 2, Term: 1, Commit: 10}})
+				}
+				<-time.After(period) // in virtual time
+			}
+			got := n.passes(c.term, c.commit)
+			n.tell(2, memoryRoom{}, nil, order{group: 2, applied: 20, peak: mib, memory: mib})
+			n.pass(1)
+			if got != c.passes || !n.passes(c.term, c.commit) || n.stalls.lack(2) != "" {
+				t.Errorf("%s: got %t, and the gate %+v after an order", c.name, got, n.stalls.gates[2])
+			}
+		})
+	}
+}
+
+// onlyDefault is a memoryNode whose machine is the default one.
+type onlyDefault struct{ *memoryNode }
+
+func (n onlyDefault) DiskUses() []engine.DiskUse {
+	uses := n.memoryNode.DiskUses()
+	uses[0].Group = core.DefaultGroup
+	return uses
+}
+
+func TestNewReplicaWaitsForAnOrder(t *testing.T) {
+	for commit, want := range map[core.Index]bool{0: true, 20: false} {
+		n := newMemoryNode(t, &resident{size: mib}, 0)
+		n.level, n.leader, n.node = core.LevelMajorityRoom, 2, onlyDefault{n}
+		n.pass(1)
+		if got := n.passes(1, commit); got != want {
+			t.Errorf("with the commit index %d: got %t", commit, got)
+		}
+	}
+}
+
+func TestStalledReplicaTakesASmallerStateOnAFullNode(t *testing.T) {
+	for memory, want := range map[int64]core.Index{mib: 12, 21 * mib: 12, 23 * mib: 0} {
+		n := newMemoryNode(t, &resident{size: 23 * mib}, 19*23*mib) // one of 20 machines
+		n.level, n.leader, n.applied = core.LevelMajorityRoom, 2, 10
+		o := order{group: 2, isReleased: true, applied: 12, peak: 50 * mib, memory: memory}
+		n.tell(2, memoryRoom{}, nil, o)
+		n.pass(1)
+		if n.relief.Fetch != want {
+			t.Errorf("for %d bytes: got %+v, want the fetch %d", memory, n.relief, want)
+		}
+		o.since, o.peak = 12, memory
+		n.tell(2, memoryRoom{}, nil, o)
+		n.pass(1)
+		if g := n.stalls.gates[2]; g.takesSnapshot != (want != 0) {
+			t.Errorf("for a snapshot of %d bytes: got %+v", memory, g)
+		}
+	}
+}
+
+func TestPeakThatAReplicaHasPassedDoesNotHoldIt(t *testing.T) {
+	n := newMemoryNode(t, &resident{size: mib}, 0)
+	n.level, n.leader, n.applied = core.LevelMajorityRoom, 2, 12
+	n.tell(2, memoryRoom{}, nil,
+		order{group: 2, isReleased: true, applied: 12, peak: memoryLimit, memory: mib})
+	n.pass(1)
+	if g := n.stalls.gates[2]; g.isHeld || g.lack != "" {
+		t.Errorf("got %+v, although it has missed nothing", g)
+	}
+}
+
+// peaking is a resident whose entries have needed more than they have left.
+type peaking struct {
+	resident
+	peak int64
+}
+
+func (m *peaking) TakePeak() (n int64) {
+	n, m.peak = m.peak, 0
+	return n
+}
+
+func TestOrderCoversAllThatFollowsItsSnapshot(t *testing.T) {
+	m := &peaking{resident: resident{size: 300 * mib}}
+	n := newMemoryNode(t, m, 0)
+	n.level = core.LevelMajorityRoom
+	want := func(when string, applied, snapshot, since core.Index, peak int64) {
+		t.Helper()
+		n.applied, n.snapshot = applied, snapshot
+		n.pass(3)
+		n.messages = nil
+		n.hears(3, using(90))
+		at := slices.IndexFunc(n.messages, func(m core.Message) bool { return m.To == 3 })
+		if _, o := decodeStalls(n.messages[at].Data); o[0].since != since || o[0].peak != peak {
+			t.Errorf("%s: got %+v, want %d bytes since %d", when, o, peak, since)
+		}
+	}
+	want("at first", 10, 0, 0, 300*mib)
+	m.size = 200 * mib
+	want("after some deletions", 20, 0, 0, 300*mib)
+	want("when a snapshot begins", 25, 0, 0, 300*mib)
+	m.size = mib
+	want("after more deletions", 30, 0, 0, 300*mib)
+	want("when it ends", 40, 25, 25, 200*mib)
+	want("after the next one", 40, 40, 40, mib)
+	m.peak = 250 * mib
+	want("after a call that has left nothing", 41, 40, 40, 250*mib)
+	want("after a snapshot of that", 41, 41, 41, mib)
+}
+
+func TestFollowerDoesNotMissAnotherFollower(t *testing.T) {
+	n := newMemoryNode(t, &resident{size: mib, effect: grows}, using(70).used)
+	n.level, n.leader, n.silent = core.LevelMajorityRoom, 2, 3
+	n.pass(1)
+	s := core.GroupStatus{Group: 2}
+	n.AddStatus(&s)
+	if s.FullNode != 0 {
+		t.Errorf("got the full node %d, although two have room", s.FullNode)
 	}
 }
 

@@ -60,7 +60,8 @@ type tenant struct {
 	memory  int64             // of its state, with the copies of a machine in Go
 	kept    int64             // the results for keys and sessions, beside size; the gauge counts them
 	past    int64
-	isShort bool // a member is short of memory, so the machine observes its functions
+	isShort bool       // a member is short of memory, so the machine observes its functions
+	last    core.Index // the end of its log
 
 	backlog int64 // the expected growth by entries that are not applied yet
 	refused int64 // see Keeper.refusedGrowth
@@ -76,24 +77,10 @@ type tenancy struct {
 	tried    meter                         // commands that had no room for growth; only for Admit
 	admitted meter                         // the expected growth by its commands; only for Admit
 
-	lastAtStart atomic.Uint64 // the end of its log at the start of the node; see isBackAndBehind
-
 	// Only for Run.
 	applied   core.Index
-	appliedAt int        // the round in which that changed
-	snapshot  core.Index // its newest
-	since     core.Index // see order
-	peak      int64
-	last      int64 // tenant.memory and tenant.kept in the last round
-}
-
-// notePeak keeps since and peak up to date. They begin anew with a snapshot of a smaller state.
-func (t *tenant) notePeak(u *engine.DiskUse) {
-	now := t.memory + t.kept
-	if recent := max(now, t.last); u.SnapshotIndex != t.snapshot && recent < t.peak-t.peak/32 {
-		t.since, t.peak = u.SnapshotIndex, recent
-	}
-	t.snapshot, t.peak, t.last = u.SnapshotIndex, max(t.peak, now), now
+	appliedAt int // the round in which that changed
+	peaks     peaks
 }
 
 // hear keeps the memory in the data of a member's report.
@@ -128,12 +115,9 @@ func (k *Keeper) newMemoryView(uses []engine.DiskUse) *memoryView {
 		if was := before.groups[u.Group]; was != nil {
 			t.tenancy, t.isShort = was.tenancy, was.isShort
 		} else {
-			t.since = u.SnapshotIndex
+			t.peaks.since = u.SnapshotIndex
 		}
-		if k.round == 0 {
-			t.lastAtStart.Store(uint64(u.Last))
-		}
-		t.kept = u.KeyBytes + u.ReplyBytes
+		t.kept, t.last = u.KeyBytes+u.ReplyBytes, u.Last
 		v.groups[u.Group] = t
 	}
 	v.measure(c.Gauge, uses)

@@ -41,6 +41,7 @@ type memoryNode struct {
 	other     int64 // in use beside the machine
 	unapplied core.Index
 	applied   core.Index
+	snapshot  core.Index
 	reclaims  int
 }
 
@@ -63,6 +64,7 @@ func newMemoryNode(t *testing.T, m core.StateMachine, other int64) *memoryNode {
 func (n *memoryNode) DiskUses() []engine.DiskUse {
 	uses := n.fakeNode.DiskUses()
 	uses[0].Applied, uses[0].Last = n.applied, n.applied+n.unapplied
+	uses[0].SnapshotIndex = n.snapshot
 	return uses
 }
 

@@ -26,7 +26,7 @@ type order struct {
 	isReleased bool // no bound protects the member from the entries after applied
 
 	since, applied core.Index
-	peak           int64 // the most memory that the state has taken from since to applied
+	peak           int64 // the most memory that the state and a call have taken from since to applied
 	memory         int64 // what it takes at applied
 	snapshot, size int64 // the bytes of the newest snapshot, and the estimate of the next
 }
@@ -39,8 +39,8 @@ func (v *view) orderFor(id core.NodeID, t *tenant, u *engine.DiskUse) (order, bo
 		return order{}, false
 	}
 	return order{
-		u.Group, g.isReleased(id), t.since, u.Applied, t.peak, t.memory + t.kept, u.SnapshotBytes,
-		g.size,
+		u.Group, g.isReleased(id), t.peaks.since, u.Applied, t.peaks.most, t.memory + t.kept,
+		u.SnapshotBytes, g.size,
 	}, true
 }
 

@@ -32,8 +32,7 @@ type stalls struct {
 	declined map[core.GroupID]heard[string] // what a message has lacked; see core.GroupStatus.Stalled
 	gates    map[core.GroupID]*gate
 	claims   map[core.NodeID]heard[[]claim] // of the other nodes
-
-	hasGates atomic.Bool
+	contacts map[core.GroupID]*contact
 }
 
 // decline records that a message of a group has found no room.

@@ -1,0 +1,62 @@
+package space
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// awayTime is the silence after which the last report of a node may have expired at the leader. It
+// is not counted in rounds, because a frozen process has none.
+const awayTime = (reportRounds - 2) * period
+
+// contact tells whether a replica has been away from its leader: it is new, or its node was down,
+// frozen or cut off. The leader then admits entries without regard to its room.
+type contact struct {
+	heardAt time.Time
+	term    core.Term // of the leader that it heard then
+
+	backAt   time.Time // the end of its last absence; zero: an order makes up for it
+	awayTerm core.Term // term at the beginning of that
+}
+
+// contactOf returns the contact of a group. The caller holds mu.
+func (s *stalls) contactOf(id core.GroupID) *contact {
+	if s.contacts[id] == nil {
+		s.contacts[id] = new(contact)
+	}
+	return s.contacts[id]
+}
+
+// isUnbounded records an append or a chunk for a log that ends at last. It reports whether that is
+// the first to bring what the leader may have admitted while the replica was away.
+func (c *contact) isUnbounded(m *core.Message, last core.Index, now time.Time) bool {
+	isChunk := m.Kind == core.MsgSnapshotChunk
+	if !isChunk && len(m.Entries) == 0 && (m.Commit == 0 || m.Commit > last) {
+		return false // what the replica has missed is still to come
+	}
+	if now.Sub(c.heardAt) >= awayTime {
+		c.backAt, c.awayTerm = now, c.term
+	}
+	c.heardAt, c.term = now, m.Term
+	if now.Sub(c.backAt) >= awayTime {
+		return false
+	}
+	// Within a term, commands may have waited in the network. A new term may mean that only the leader
+	// was away, so commands pass unless they were committed without this replica.
+	if !isChunk && !slices.ContainsFunc(m.Entries, func(e core.Entry) bool {
+		return isCommand(e) && (m.Term == c.awayTerm || e.Index <= m.Commit)
+	}) {
+		return false
+	}
+	c.backAt = time.Time{}
+	return true
+}
+
+// hearOrder records an order, and reports whether it ends an absence.
+func (c *contact) hearOrder(now time.Time) (wasAway bool) {
+	wasAway = now.Sub(c.heardAt) >= awayTime || now.Sub(c.backAt) < awayTime
+	c.heardAt, c.backAt = now, time.Time{}
+	return wasAway
+}

@@ -1,0 +1,53 @@
+package space
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+)
+
+// peakShare: amounts of memory that differ by less than this fraction count as equal.
+const peakShare = 32
+
+// peaks tells how much memory a replica needs to follow the log from a snapshot on.
+type peaks struct {
+	since core.Index // see order
+	most  int64
+
+	last  int64  // the need in the last round
+	marks []mark // of the entries after the newest snapshot; each needs less than the one before
+}
+
+// mark is the most memory that the entries up to an index have needed, after the mark before it.
+type mark struct {
+	index core.Index
+	bytes int64
+}
+
+// notePeak adds a round to the peaks. They begin anew at a snapshot if the entries after it have
+// needed less. It may have been begun long before it is seen.
+func (t *tenant) notePeak(u *engine.DiskUse) {
+	p, now := &t.peaks, t.memory+t.kept
+	need := now
+	if m := t.machine.Peaker; m != nil {
+		need += max(m.TakePeak()-t.size, 0)
+	}
+	next := mark{u.Applied, max(need, p.last)} // the last round may have seen entries after its index
+	p.last, p.most = need, max(p.most, next.bytes)
+	for n := len(p.marks); n > 0 && !isClearlyLess(next.bytes, p.marks[n-1].bytes); n-- {
+		next.bytes, p.marks = max(next.bytes, p.marks[n-1].bytes), p.marks[:n-1]
+	}
+	if n := len(p.marks); n == 0 || p.marks[n-1].index != next.index {
+		p.marks = append(p.marks, next)
+	}
+	p.marks = slices.DeleteFunc(p.marks, func(m mark) bool { return m.index <= u.SnapshotIndex })
+	if len(p.marks) > 0 {
+		now = max(now, p.marks[0].bytes)
+	}
+	if isClearlyLess(now, p.most) {
+		p.since, p.most = u.SnapshotIndex, now
+	}
+}
+
+func isClearlyLess(a, b int64) bool { return a < b-b/peakShare }
