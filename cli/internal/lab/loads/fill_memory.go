@@ -42,10 +42,14 @@ func (l *fillLoad) fillMemory(w *whole.World) {
 	replicas, isEqual := len(ids), w.Rand.IntN(2) == 0
 	ids = ids[:min(whole.Pick(w, 1, replicas/2+1, replicas), replicas)]
 	isMinority := replicas-len(ids) > replicas/2
-	most := int64(0)
+	most, serve := int64(0), l.serve
+	limits := tightLimits(w, ids)
+	if isEqual && len(ids) == replicas {
+		limits = slices.Repeat([]int64{slices.Max(limits)}, replicas)
+		serve = func() { l.serveEqual(w) }
+	}
 	for i, id := range ids {
-		h := w.Host(id)
-		limit := 2*h.Status().Memory.UsedBytes + spareMemory
+		h, limit := w.Host(id), limits[i]
 		if i == 0 && (isMinority || !isEqual) {
 			limit -= spareMemory / 2
 		}
@@ -69,9 +73,10 @@ func (l *fillLoad) fillMemory(w *whole.World) {
 	full := l.space.Fill(rules.Filling{
 		ValueBytes: memoryValueBytes, Writers: whole.Pick(w, 1, 8, 32), Least: spareMemory / 8,
 		Most: most, MayFit: isMinority,
-	}, l.serve)
+	}, serve)
 	l.endIfViolated(w)
 	w.Pass(time.Second)
+	serve()
 	checkUses()
 	if g := l.status(w); isMinority {
 		j.Holds("minorities", !g.LacksMemory, "the memory of node %d stops the machine", g.FullNode)
@@ -86,14 +91,38 @@ func (l *fillLoad) fillMemory(w *whole.World) {
 	if w.Rand.IntN(2) == 0 && faults.End(w, "end a full node", rules.Killed, ids[0]) {
 		faults.Restart(w, ids[0])
 		w.Pass(rules.SettleTime)
+		serve()
 		checkUses()
 	}
+	l.freeMemory(w)
+	checkUses()
+	w.AfterHeal(func() { l.empty(w) })
+}
+
+// tightLimits returns a memory limit for each node that leaves it little room.
+func tightLimits(w *whole.World, ids []core.NodeID) (limits []int64) {
+	for _, id := range ids {
+		limits = append(limits, 2*w.Host(id).Status().Memory.UsedBytes+spareMemory)
+	}
+	return limits
+}
+
+// freeMemory deletes all keys, and waits until all replicas take writes again.
+func (l *fillLoad) freeMemory(w *whole.World) {
 	l.space.Verify()
 	l.space.AwaitDeferred()
 	l.dropDeferred(w)
 	l.space.DeleteAll()
 	l.space.AwaitRoom(memoryValueBytes)
 	w.AwaitCatchUp()
-	checkUses()
-	w.AfterHeal(func() { l.empty(w) })
+}
+
+// serveEqual is serve while all replicas have the same memory limit. None may stall for it.
+func (l *fillLoad) serveEqual(w *whole.World) {
+	l.serve()
+	j := w.Judge("equal", "Replicas with equal memory refuse growth together, and none stalls.")
+	for _, id := range w.IDs() {
+		g, _ := w.Replica(id, l.large.Name)
+		j.Holds("replicas", g.Stalled != core.StalledMemory, "node %d has stalled", id)
+	}
 }

@@ -177,6 +177,102 @@ func TestMinorityWithoutRoomStallsAndCatchesUp(t *testing.T) {
 	}
 }
 
+func TestReplicaThatWasCutOffTakesOnlyWhatFits(t *testing.T) {
+	withHoard(t, 3, core.StalledMemory, "large", []core.NodeID{3}, func(t *testing.T, h hoard) {
+		operator(h.hosting).run("1", "cluster transfer 1 --on-machine large")
+		h.Pass(time.Second)
+		h.Unplug(h.Host(3).IP)
+		h.Pass(3 * time.Second)
+		rows := h.outgrow(1, true)
+		h.Heal()
+		h.wantStall(3)
+		for row := range rows {
+			h.Check(h.call(1, "toss", row))
+		}
+		h.wantCaughtUp(3)
+	})
+}
+
+// wantStall checks that a replica stalls before its node has used up its memory.
+func (h hoard) wantStall(id core.NodeID) {
+	h.t.Helper()
+	for range 100 {
+		h.Pass(100 * time.Millisecond)
+		h.wantWithinMemory()
+	}
+	if g := h.replica(id); g.Stalled != core.StalledMemory {
+		h.t.Fatalf("got %+v, want a replica that has stalled", g)
+	}
+}
+
+func TestNewReplicaOfAnEmptiedMachineCatchesUpOnASmallNode(t *testing.T) {
+	withHoard(t, 3, core.StalledMemory, core.DefaultMachine, nil, func(t *testing.T, h hoard) {
+		h.name = "large"
+		g := h.CreateMachine(h.name, hoarder, 1)
+		small := g.Replicas[0]%3 + 1
+		h.Host(small).MemoryLimit.Store(littleRoom)
+		rows := h.outgrow(g.Replicas[0], true)
+		for row := range rows - 10 {
+			h.Check(h.call(g.Replicas[0], "toss", row))
+		}
+		h.Pass(2 * time.Second) // for the placement to see that it fits
+		operator(h.hosting).says("123", "machine set large --replicas 3", "OK")
+		h.Settle()
+		h.wantCaughtUp(small)
+	})
+}
+
+func TestNodeWithManyEmptiedMachinesCatchesUp(t *testing.T) {
+	withHoard(t, 3, core.StalledMemory, core.DefaultMachine, nil, func(t *testing.T, h hoard) {
+		const rows = 25
+		var machines []hoard
+		for i := range 6 {
+			machines = append(machines, hoard{h.hosting, fmt.Sprint("m", i)})
+			h.CreateMachine(machines[i].name, hoarder, 3)
+			for row := range rows {
+				h.Check(machines[i].call(1, "make", row, hoardBytes))
+			}
+		}
+		h.Pass(2 * time.Second)
+		h.Host(3).MemoryLimit.Store(h.Host(3).Status().Memory.UsedBytes * 100 / 88)
+		machines[0].wantStall(3)
+		for _, m := range machines {
+			for row := range rows {
+				h.Check(m.call(1, "toss", row))
+			}
+		}
+		machines[5].wantCaughtUp(3)
+	})
+}
+
+func TestEqualNodesDoNotStallWhenTheyReturn(t *testing.T) {
+	all := []core.NodeID{1, 2, 3}
+	withHoard(t, 3, core.StalledMemory, "large", all, func(t *testing.T, h hoard) {
+		for row := range 80 {
+			h.Check(h.call(1, "make", row, hoardBytes))
+		}
+		for i, id := range slices.Repeat(all, 2) {
+			leave, back := h.Host(id).Stop, h.Host(id).Start
+			if i >= len(all) {
+				leave, back = func() { h.Unplug(h.Host(id).IP) }, h.Heal
+			}
+			leave()
+			h.Pass(5 * time.Second)
+			for row := range 100 {
+				if row == 10 {
+					back()
+				}
+				h.Check(h.call(id%3+1, "make", row%80, hoardBytes))
+				h.Pass(50 * time.Millisecond)
+				if row > 30 && h.replica(id).Stalled != "" {
+					t.Fatalf("node %d has stalled: %+v", id, h.replica(id))
+				}
+			}
+		}
+		h.wantCaughtUp(3)
+	})
+}
+
 func TestDropFreesANodeThatHasStalled(t *testing.T) {
 	withHoard(t, 3, core.StalledMemory, "large", []core.NodeID{3}, func(t *testing.T, h hoard) {
 		h.outgrow(1, true)
