@@ -59,7 +59,16 @@ type replica struct {
 	memory     *memoryRoom
 	group      *group
 	tenant     *tenant
-	isDeclined bool // a message has recently found no room
+	isDeclined bool  // a message has recently found no room
+	backlog    int64 // see memoryView
+}
+
+// isFull reports whether the memory is spent even without the forecast for entries that are not
+// applied yet. That is high during any replay, so it may delay a replica, but is not reported.
+func (r *replica) isFull() bool {
+	measured := *r.memory
+	measured.peak -= r.backlog
+	return measured.isSpent(r.tenant.refused)
 }
 
 // hasMemory reports whether the node stays within a limit if the state takes so many bytes, or else
@@ -113,7 +122,7 @@ func (g *gate) decide(r *replica, round int) (fetch core.Index) {
 		g.to, g.lack = 0, core.StalledMemory
 	case !hasDisk:
 		g.to, g.lack = 0, core.StalledDisk
-	case o.isReleased && m.isSpent(r.tenant.refused):
+	case o.isReleased && r.isFull():
 		g.to, g.lack = o.applied, core.StalledMemory
 	case o.isReleased:
 		g.to, g.lack = o.applied, ""
@@ -155,7 +164,9 @@ func (k *Keeper) stepGates(
 	for i := range uses {
 		u := &uses[i]
 		_, isDeclined := s.declined[u.Group]
-		r := replica{u, v.rooms[v.self], &memory, v.groups[u.Group], mv.groups[u.Group], isDeclined}
+		r := replica{
+			u, v.rooms[v.self], &memory, v.groups[u.Group], mv.groups[u.Group], isDeclined, mv.backlog,
+		}
 		g, isReleased := s.gates[u.Group], r.group.isReleased(v.self)
 		switch {
 		case u.Leader == v.self && isReleased: // it gives up the lead, and the next leader releases it

@@ -409,3 +409,19 @@ func TestDeletionsOnATightDiskAreSoonFollowedByASnapshot(t *testing.T) {
 	}
 	t.Error("no snapshot frees a twentieth of the machine")
 }
+
+func TestLongReplayIsNoLackOfMemory(t *testing.T) {
+	n := newMemoryNode(t, &resident{size: 10 * mib, perEntry: mib}, 0)
+	n.level, n.leader, n.unapplied = core.LevelMajorityRoom, 2, 1000
+	for range 3 {
+		n.applied++
+		n.tell(2, memoryRoom{}, nil,
+			order{group: 2, isReleased: true, applied: 2000, peak: 20 * mib, memory: 20 * mib})
+		n.pass(1)
+	}
+	s := core.GroupStatus{Group: 2}
+	n.AddStatus(&s)
+	if own := n.memory.view.Load().own; !own.isSpent(0) || !n.stalls.hasGate(2) || s.Stalled != "" {
+		t.Errorf("got %+v and %q, want a gate by the forecast, and no lack", own, s.Stalled)
+	}
+}

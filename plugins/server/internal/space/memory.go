@@ -48,7 +48,8 @@ type memoryView struct {
 	current int64                       // the use of this node, with all that passes
 	rooms   map[core.NodeID]*memoryRoom // of the nodes that do not have plenty
 	groups  map[core.GroupID]*tenant
-	active  int // the number of Lua machines that have recently applied an entry
+	active  int   // the number of Lua machines that have recently applied an entry
+	backlog int64 // the part of own.peak that is expected from entries that are not applied yet
 }
 
 // tenant is a replica in a memoryView.
@@ -192,7 +193,7 @@ func (v *memoryView) measure(gauge Gauge, uses []engine.DiskUse) {
 		}
 	}
 	v.own = memoryRoom{r.limit, used, max(used, peak) + sum.backlog, int64(max(len(leaders), 1))}
-	v.current, v.active = sum.held+r.current, sum.active
+	v.current, v.active, v.backlog = sum.held+r.current, sum.active, sum.backlog
 	v.status = core.MemoryStatus{
 		UsedBytes: used, LimitBytes: r.limit, LimitBy: r.limitBy, SoftLimitBytes: r.softLimit,
 		GapBytes: sum.idle + sum.past,
