@@ -20,7 +20,7 @@ func memoryLow(_ *View, r *Replica) *Finding {
 		return nil
 	case m.LimitBytes > 0 && m.UsedBytes > m.LimitBytes/2:
 		f = r.finding(Warning, causeMemoryLow, "the memory of node %d is almost full: from about 60%% "+
-			"on, large machines are refused growth", r.ID)
+			"on, it has no room for growth", r.ID)
 		sawMemory(&f, m)
 		f.advise(look("raft-client machine list"), addMemory(r.ID))
 	case m.SoftLimitBytes > 0 && m.UsedBytes > m.SoftLimitBytes:

@@ -209,7 +209,7 @@ func (v *memoryView) refusalOf(t *tenant) *memoryRefusal {
 func refuseMemory(machine string, t *tenant, node core.NodeID, r *memoryRoom) *core.Failure {
 	size := t.memory + t.kept
 	remedy := nameKept(t.kept, size) +
-		fmt.Sprintf("Delete keys, or restart node %d with more memory", node)
+		fmt.Sprintf("Delete keys, or give the nodes more memory, first node %d", node)
 	if machine == core.DefaultMachine || size < r.used/4 {
 		remedy += ", or drop or move another machine: raft-client cluster why"
 	} else {
