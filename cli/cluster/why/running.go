@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -19,8 +20,14 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// checkTime is the least timeout of a request for a check, which a node answers within 5 s.
-const checkTime = 7 * time.Second
+const (
+	// checkTime is the least timeout of a request for a check, which a node answers within 5 s.
+	checkTime = 7 * time.Second
+	// codeGoesOn is the failure of such a request whose check takes longer.
+	codeGoesOn = "log"
+	// pollTime is the time between two looks at a check that goes on.
+	pollTime = 500 * time.Millisecond
+)
 
 // inspection is the result of checking a data directory.
 type inspection struct {
@@ -49,7 +56,7 @@ func (o Options) inspect(ctx context.Context, nodes []diagnose.Node, dir string)
 	}
 	results := map[*diagnose.Node]error{}
 	for _, n := range candidates {
-		results[n] = o.requestCheck(ctx, n)
+		results[n] = o.requestCheck(ctx, n, nil)
 	}
 	if len(candidates) > 1 || !errors.Is(in.err, vfs.ErrLocked) {
 		in.id, in.err = examine(dir) // its node may have repaired a small file
@@ -84,15 +91,18 @@ func ownersOf(nodes []diagnose.Node, disk core.DiskID) (list []*diagnose.Node) {
 	return list
 }
 
-// checkAll has the answering nodes check their files, side by side. It describes the checks that
-// have failed or have not ended yet.
+// checkAll has the answering nodes check their files, side by side, and waits for that. It
+// describes the checks that have failed.
 func (o Options) checkAll(ctx context.Context, nodes []diagnose.Node) []string {
 	owners := ownersOf(nodes, 0)
 	unchecked := make([]string, len(owners))
+	onWait := sync.OnceFunc(func() {
+		fmt.Fprintln(o.Err, "waiting for the nodes, which read their files slowly to spare their disks")
+	})
 	var running sync.WaitGroup
 	for i, n := range owners {
 		running.Go(func() {
-			if why := describeCheck(n.Status, o.requestCheck(ctx, n)); why != "" {
+			if why := describeCheck(n.Status, o.requestCheck(ctx, n, onWait)); why != "" {
 				unchecked[i] = "a data directory: " + why
 			}
 		})
@@ -101,8 +111,9 @@ func (o Options) checkAll(ctx context.Context, nodes []diagnose.Node) []string {
 	return slices.DeleteFunc(unchecked, func(why string) bool { return why == "" })
 }
 
-// requestCheck has a node check its files now.
-func (o Options) requestCheck(ctx context.Context, n *diagnose.Node) error {
+// requestCheck has a node check its files now. If that goes on after the answer, and onWait is not
+// nil, it calls onWait and waits for the end.
+func (o Options) requestCheck(ctx context.Context, n *diagnose.Node, onWait func()) error {
 	if n.Status.Files == nil {
 		return errors.ErrUnsupported
 	}
@@ -117,8 +128,33 @@ func (o Options) requestCheck(ctx context.Context, n *diagnose.Node) error {
 		return err
 	}
 	defer c.Close()
+	asked := time.Now()
 	_, err = c.Do(ctx, client.Request{Kind: core.RequestLog, Data: data, Target: n.Endpoint})
-	return err
+	if f, ok := errors.AsType[*core.Failure](err); !ok || f.Code != codeGoesOn || onWait == nil {
+		return err
+	}
+	onWait()
+	return awaitCheck(ctx, c, n.Endpoint, asked)
+}
+
+// awaitCheck waits until a node has ended a check that began after a time, or no longer answers.
+func awaitCheck(ctx context.Context, c connect.Client, endpoint string, after time.Time) error {
+	for {
+		s, err := c.Status(ctx, endpoint)
+		switch f := s.Files; {
+		case err != nil:
+			return err
+		case f == nil:
+			return errors.ErrUnsupported
+		case f.Checks > 0 && f.AgoMS+f.TookMS <= time.Since(after).Milliseconds():
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(pollTime):
+		}
+	}
 }
 
 // describeCheck says why a request for a check has failed, and how old the last check is.
@@ -128,6 +164,9 @@ func describeCheck(s *core.NodeStatus, failure error) string {
 		return ""
 	case s.Files == nil:
 		return fmt.Sprintf("node %d makes no checks; stop it first", s.Node)
+	case s.Files.Checks == 0:
+		return quote.Sprintf("node %d has not checked it since its start; a new check: %v", s.Node,
+			failure)
 	}
 	ago := (time.Duration(s.Files.AgoMS) * time.Millisecond).Truncate(time.Second)
 	return quote.Sprintf("node %d has last checked it %v ago; a new check: %v", s.Node, ago, failure)

@@ -109,7 +109,7 @@ func run(ctx context.Context, o Options, flags []string) error {
 		}
 	}
 	r.Connect(flags)
-	if r.Healthy = diagnose.Healthy(r.Findings); !r.Healthy {
+	if r.Healthy = diagnose.Healthy(r.Findings) && len(unchecked) == 0; !r.Healthy {
 		r.Notes = nil // a damaged directory may need the files that they advise to remove
 	}
 	err := cmp.Or(o.print(r, denied), denied, diagnose.Reachable(nodes))
