@@ -67,7 +67,8 @@ func (l *batchLink) call(ctx context.Context, r Request) Reply {
 	a := l.sendLines(ctx, r, body)
 	if first := a; isRepeated {
 		if a = l.sendLines(ctx, r, body); a.Error == "withdrawn" {
-			a.Error, a.Status = first.Error, cmp.Or(first.Status, http.StatusServiceUnavailable)
+			a.Error, a.Message = first.Error, first.Message
+			a.Status = cmp.Or(first.Status, http.StatusServiceUnavailable)
 		}
 	}
 	if a.Index != 0 && (a.Error == "" || a.Outcome == "refused") {
