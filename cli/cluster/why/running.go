@@ -141,12 +141,14 @@ func (o Options) requestCheck(ctx context.Context, n *diagnose.Node, onWait func
 func awaitCheck(ctx context.Context, c connect.Client, endpoint string, after time.Time) error {
 	for {
 		s, err := c.Status(ctx, endpoint)
+		waited := time.Since(after)
+		waited += waited/1000 + 50*time.Millisecond // the node's clock may run faster
 		switch f := s.Files; {
 		case err != nil:
 			return err
 		case f == nil:
 			return errors.ErrUnsupported
-		case f.Checks > 0 && f.AgoMS+f.TookMS <= time.Since(after).Milliseconds():
+		case f.Checks > 0 && f.AgoMS+f.TookMS <= waited.Milliseconds():
 			return nil
 		}
 		select {
