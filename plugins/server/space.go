@@ -41,7 +41,7 @@ func (p *parts) keepSpace(guarded *space.Snapshots) {
 	p.keeper = space.New(space.Config{
 		Node: p.config.ID, Log: p.replicas.GroupLog(), Disk: p.disk, Snapshots: guarded,
 		Address: p.cluster.MemberAddr, Memory: p.memory(), Reusable: p.ended.ReusableBytes,
-		Machine: p.contractOf,
+		Machine: p.contractOf, Heartbeat: p.config.Heartbeat,
 		LimitKept: func(keys, replies int64) {
 			if p.config.Development.ShrinkTables <= 1 { // see memoryLimit.keptBytes
 				p.node.LimitKept(keys, replies)

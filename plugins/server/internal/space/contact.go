@@ -14,6 +14,8 @@ const awayTime = (reportRounds - 2) * period
 // contact tells whether a replica has been away from its leader: it is new, or its node was down,
 // frozen or cut off. The leader then admits entries without regard to its room.
 type contact struct {
+	away time.Duration // the silence that counts as an absence
+
 	heardAt time.Time
 	term    core.Term // of the leader that it heard then
 
@@ -24,7 +26,7 @@ type contact struct {
 // contactOf returns the contact of a group. The caller holds mu.
 func (s *stalls) contactOf(id core.GroupID) *contact {
 	if s.contacts[id] == nil {
-		s.contacts[id] = new(contact)
+		s.contacts[id] = &contact{away: max(awayTime, 2*s.heartbeat)}
 	}
 	return s.contacts[id]
 }
@@ -36,11 +38,11 @@ func (c *contact) isUnbounded(m *core.Message, last core.Index, now time.Time) b
 	if !isChunk && len(m.Entries) == 0 && (m.Commit == 0 || m.Commit > last) {
 		return false // what the replica has missed is still to come
 	}
-	if now.Sub(c.heardAt) >= awayTime {
+	if now.Sub(c.heardAt) >= c.away {
 		c.backAt, c.awayTerm = now, c.term
 	}
 	c.heardAt, c.term = now, m.Term
-	if now.Sub(c.backAt) >= awayTime {
+	if now.Sub(c.backAt) >= c.away {
 		return false
 	}
 	// Within a term, commands may have waited in the network. A new term may mean that only the leader
@@ -56,7 +58,7 @@ func (c *contact) isUnbounded(m *core.Message, last core.Index, now time.Time) b
 
 // hearOrder records an order, and reports whether it ends an absence.
 func (c *contact) hearOrder(now time.Time) (wasAway bool) {
-	wasAway = now.Sub(c.heardAt) >= awayTime || now.Sub(c.backAt) < awayTime
+	wasAway = now.Sub(c.heardAt) >= c.away || now.Sub(c.backAt) < c.away
 	c.heardAt, c.backAt = now, time.Time{}
 	return wasAway
 }

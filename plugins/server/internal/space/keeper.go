@@ -42,6 +42,7 @@ type Config struct {
 	Disk      *Disk
 	Snapshots *Snapshots
 	Memory    Memory
+	Heartbeat time.Duration // of leaders
 
 	// Address returns the address of a member of the cluster. It must not block.
 	Address func(core.NodeID) (core.Addr, bool)
@@ -108,7 +109,7 @@ func New(c Config) *Keeper {
 	k.memory.reports = map[core.NodeID]heard[memoryRoom]{}
 	k.stalls.declined, k.stalls.gates = map[core.GroupID]heard[string]{}, map[core.GroupID]*gate{}
 	k.stalls.claims = map[core.NodeID]heard[[]claim]{}
-	k.stalls.contacts = map[core.GroupID]*contact{}
+	k.stalls.contacts, k.stalls.heartbeat = map[core.GroupID]*contact{}, c.Heartbeat
 	return k
 }
 

@@ -425,3 +425,38 @@ func TestLongReplayIsNoLackOfMemory(t *testing.T) {
 		t.Errorf("got %+v and %q, want a gate by the forecast, and no lack", own, s.Stalled)
 	}
 }
+
+func TestLongHeartbeatIsNoAbsence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newMemoryNode(t, &resident{size: mib}, 0)
+		n.level, n.leader, n.applied, n.stalls.heartbeat = core.LevelMajorityRoom, 2, 10, 3*time.Second
+		n.pass(1)
+		for range 4 {
+			<-time.After(3 * time.Second) // in virtual time
+			n.Inbox(n).Deliver([]core.Message{{Kind: core.MsgAppend, Group: 2, Term: 1, Commit: 10}})
+		}
+		if !n.passes(1, 10) {
+			t.Error("a command after a pause is held")
+		}
+	})
+}
+
+func TestSmallPeakMakesNobodyFetchASnapshot(t *testing.T) {
+	m := &resident{size: 100 * mib}
+	n := newMemoryNode(t, m, 0)
+	n.level, n.applied = core.LevelMajorityRoom, 10
+	n.pass(3)
+	m.size, n.applied = mib, 20
+	n.pass(3)
+	n.applied, n.snapshot = 30, 30
+	for _, c := range []struct {
+		isHeld bool
+		since  core.Index
+	}{{false, 0}, {true, 30}} {
+		n.tell(3, memoryRoom{}, []claim{{2, c.isHeld}})
+		n.pass(3)
+		if p := n.memory.view.Load().groups[2].peaks; p.since != c.since {
+			t.Errorf("held %t: got %+v, want peaks since %d", c.isHeld, p, c.since)
+		}
+	}
+}

@@ -127,7 +127,7 @@ func (k *Keeper) newMemoryView(uses []engine.DiskUse) *memoryView {
 	}
 	for i, u := range uses {
 		t := v.groups[u.Group]
-		t.notePeak(&uses[i])
+		t.notePeak(&uses[i], v.isLarge(t.peaks.most) || k.stalls.isAnyHeld(u.Group))
 		t.watch(v.isShort(u.Members))
 		if v.own.isShort() && (t.past > 0 || t.memory > v.own.limit/16) {
 			c.Reclaim(u.Group)
@@ -211,6 +211,16 @@ func (v *memoryView) exceedsSoftLimit() bool {
 func (v *memoryView) isShort(members []core.Member) bool {
 	for _, m := range members {
 		if r := v.rooms[m.ID]; r != nil && r.isShort() {
+			return true
+		}
+	}
+	return false
+}
+
+// isLarge reports whether so many bytes are over a quarter of the memory of any node.
+func (v *memoryView) isLarge(bytes int64) bool {
+	for _, r := range v.rooms {
+		if r.limit > 0 && bytes > r.limit/4 {
 			return true
 		}
 	}

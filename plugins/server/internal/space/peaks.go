@@ -26,8 +26,9 @@ type mark struct {
 }
 
 // notePeak adds a round to the peaks. They begin anew at a snapshot if the entries after it have
-// needed less. It may have been begun long before it is seen.
-func (t *tenant) notePeak(u *engine.DiskUse) {
+// needed less. It may have been begun long before it is seen. A replica that is behind must then
+// fetch that snapshot, so this happens only if the peak may be too high for some node.
+func (t *tenant) notePeak(u *engine.DiskUse, mayBeTooHigh bool) {
 	p, now := &t.peaks, t.memory+t.kept
 	need := now
 	if m := t.machine.Peaker; m != nil {
@@ -45,7 +46,7 @@ func (t *tenant) notePeak(u *engine.DiskUse) {
 	if len(p.marks) > 0 {
 		now = max(now, p.marks[0].bytes)
 	}
-	if isClearlyLess(now, p.most) {
+	if mayBeTooHigh && isClearlyLess(now, p.most) {
 		p.since, p.most = u.SnapshotIndex, now
 	}
 }

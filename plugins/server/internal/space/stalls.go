@@ -28,6 +28,8 @@ type Follower interface {
 type stalls struct {
 	leaders atomic.Pointer[map[core.GroupID]core.NodeID] // of the stalled replicas; nil: none
 
+	heartbeat time.Duration // Config.Heartbeat
+
 	mu       sync.Mutex
 	declined map[core.GroupID]heard[string] // what a message has lacked; see core.GroupStatus.Stalled
 	gates    map[core.GroupID]*gate
@@ -60,6 +62,18 @@ func (s *stalls) isActive() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.gates)+len(s.claims) > 0
+}
+
+// isAnyHeld reports whether another node has no room for the state of a group.
+func (s *stalls) isAnyHeld(id core.GroupID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, h := range s.claims {
+		if slices.Contains(h.room, claim{id, true}) {
+			return true
+		}
+	}
+	return false
 }
 
 // lack returns core.GroupStatus.Stalled.
