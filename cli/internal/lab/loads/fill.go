@@ -2,6 +2,7 @@ package loads
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
@@ -143,6 +144,11 @@ func (l *fillLoad) grow(w *whole.World) {
 	}
 	l.space.DeleteByGrowingFunction(l.valueBytes)
 	l.space.Delete(2)
+	hasStalled := func(id core.NodeID) bool { return w.Host(id).Group().Stalled != "" }
+	if l.large.Name == core.DefaultMachine && slices.ContainsFunc(w.IDs(), hasStalled) {
+		l.leave(w, full) // that node gets no changes of the directory, so other strikes could not end
+		return
+	}
 	w.AfterHeal(func() { l.leave(w, full) })
 }
 
