@@ -58,6 +58,10 @@ func (w *World) Place(part, script string) *Machine {
 	}
 	claims := func(p Part) bool { return slices.Contains(p.Claims, DefaultMachine) }
 	isFree := !slices.ContainsFunc(w.Parts, claims) && w.Options.Script == "" && m.Replicas > 1
+	if p.Entrances == nil { // its clients would reach the default machine by Redis too
+		takesRedis := func(p Part) bool { return slices.Contains(p.Claims, RedisAPI) }
+		isFree = isFree && !slices.ContainsFunc(w.Parts, takesRedis)
+	}
 	if claims(p) || w.Rand.IntN(3) == 0 && isFree {
 		m.Name, w.Options.Script = core.DefaultMachine, m.Script
 	}
