@@ -47,6 +47,13 @@ return {
       t.equal(free(t), 5)
     end,
 
+    ["an unclear answer does not reopen an order"] = function(t)
+      local id = place(t)
+      t.call("pay", id)
+      t.equal((pcall(t.answer, t.calls()[1], 200, { ok = true })), false)
+      t.equal(t.query("order", id).status, "paying")
+    end,
+
     ["a wrong order reserves nothing"] = function(t)
       place(t)
       t.fails("sold_out", "place", { tea(2)[1], tea(2)[1] }, {})
