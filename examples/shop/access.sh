@@ -16,5 +16,6 @@ raft-client role grant worker write --on query:to_ship --on command:ship
 raft-client token create worker >"$1/worker.token"
 
 raft-client user add root --role admin --no-password
-raft-client token create root >"$1/root.token"
+raft-client token create root >"$1/root.new"
 raft-client access enable
+mv "$1/root.new" "$1/root.token" # last, because start.sh takes it for the end of this script

@@ -62,11 +62,12 @@ element("login").onsubmit = (event) => {
 };
 
 function button(text: string, of: string | number, command: () => Promise<unknown>): HTMLElement {
-  const onclick = () => {
+  const id = `${text}-${of}`;
+  const onclick = (event: MouseEvent) => {
+    if (event.detail > 1) return; // the second click of a double click
     element("problem").textContent = "";
     command().catch(report);
   };
-  const id = `${text}-${of}`;
   return Object.assign(document.createElement("button"), { id, textContent: text, onclick });
 }
 

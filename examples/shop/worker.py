@@ -30,7 +30,7 @@ async def main() -> None:
                 # The list is state, so it also has what was paid while no worker ran.
                 async for orders in shop.follow_to_ship():
                     await asyncio.gather(*(ship(shop, order) for order in orders))
-            except tidelock.Error as error:
+            except Exception as error:  # of the cluster or the carrier
                 print(f"{error}; reading the list again", file=sys.stderr)
                 await asyncio.sleep(1)
 
