@@ -26,7 +26,8 @@ var events = []struct {
 	{45, "mistaken deletion", (*soak).deleteAndUndo},
 }
 
-// version2 turns shop.lua into a version with a currency, and with the command that undo.md needs.
+// version2 turns shop.lua into a version with a currency, the command that undo.md needs, and a
+// query that runs the invariant.
 var version2 = []string{
 	"revision = 0,", `revision = 0, currency = "EUR",`,
 	"version = 1,", `version = 2, convert = { orders = function(order)
@@ -37,6 +38,7 @@ var version2 = []string{
 		if not orders:has(key) then orders:set(key, value) end
 	end)
 	local function invariant()`,
+	"---@type tidelock.Machine", "function queries.audit() invariant() end\n---@type tidelock.Machine",
 }
 
 func (s *soak) runEvents(ctx context.Context) error {

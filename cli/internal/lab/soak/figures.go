@@ -21,6 +21,7 @@ const (
 	mib     = 1 << 20
 
 	minSamplePause = 2 * time.Second
+	maxLatency     = 5 * time.Second // in the last part
 )
 
 // table has a row for each part of the run.
@@ -32,7 +33,7 @@ type row struct {
 	Median, P99, Longest time.Duration
 
 	took    time.Duration
-	backups int64 // bytes at the end
+	backups int64 // the most bytes
 	nodes   [nodes]usage
 }
 
@@ -60,13 +61,13 @@ func (s *soak) measure(ctx context.Context, eventsOver <-chan struct{}) (t table
 			for i := range r.nodes {
 				s.sample(ctx, s.places[i], &pids[i], &r.nodes[i])
 			}
+			r.backups = max(r.backups, bytesIn(filepath.Join(s.dir, "backups")))
 			isOver = time.Now().After(end) && (part < parts || isClosed(eventsOver))
 		}
 		if err := s.load.ask(ctx, "figures", &r); err != nil {
 			return t, err
 		}
 		r.took, began = time.Since(began), time.Now()
-		r.backups = bytesIn(filepath.Join(s.dir, "backups"))
 		t = append(t, r)
 		s.logf("part %d: %s", part, r.summary())
 	}
@@ -166,31 +167,37 @@ func (t table) String() string {
 	return text.String()
 }
 
-// checkLevel compares the last part with the third, in which the data has long had its size.
+// checkLevel compares the last part with the two before it, in which the data has long had its size.
 //
 // The retained log grows for an hour, and then shrinks in steps of up to a quarter of an hour. So
 // its oldest entries must have been removed in the last part.
 func (t table) checkLevel() (err error) {
-	third, last := t[2], t[parts-1]
+	last := t[parts-1]
 	check := func(what string, was, is, percent, slack int64) {
 		if most := was + was*percent/100 + slack; is > most || is == 0 {
 			err = errors.Join(err, fmt.Errorf("%s: got %d after %d, want 1 to %d", what, is, was, most))
 		}
 	}
-	check("median latency in µs", third.Median.Microseconds(), last.Median.Microseconds(), 50, 1000)
-	check("p99 latency in µs", third.P99.Microseconds(), last.P99.Microseconds(), 100, 20_000)
-	check("memory of the load", third.Heap, last.Heap, 25, 8*mib)
+	for _, old := range t[2 : parts-1] {
+		check("median latency in µs", old.Median.Microseconds(), last.Median.Microseconds(), 50, 1000)
+		check("p99 latency in µs", old.P99.Microseconds(), last.P99.Microseconds(), 100, 20_000)
+		check("memory of the load", old.Heap, last.Heap, 25, 8*mib)
+		for i, is := range last.nodes {
+			was, node := old.nodes[i], fmt.Sprintf("node %d: ", i+1)
+			check(node+"resident memory", median(was.resident), median(is.resident), 10, 16*mib)
+			check(node+"memory in use", median(was.used), median(is.used), 10, 8*mib)
+			check(node+"disk", median(was.disk), median(is.disk), 10, 64*mib)
+			check(node+"open files", median(was.files), median(is.files), 0, 10)
+		}
+	}
 	for i, is := range last.nodes {
-		was, node := third.nodes[i], fmt.Sprintf("node %d: ", i+1)
-		check(node+"resident memory", median(was.resident), median(is.resident), 10, 16*mib)
-		check(node+"memory in use", median(was.used), median(is.used), 10, 8*mib)
-		check(node+"disk", median(was.disk), median(is.disk), 10, 64*mib)
-		check(node+"open files", median(was.files), median(is.files), 0, 10)
 		if is.retained.Index <= t[parts-2].nodes[i].retained.Index {
-			err = errors.Join(err, fmt.Errorf("%sthe retained log still begins at index %d", node,
+			err = errors.Join(err, fmt.Errorf("node %d: the retained log still begins at index %d", i+1,
 				is.retained.Index))
 		}
 	}
-	check("backups", max(third.backups, t[parts-2].backups), last.backups, 20, 0)
+	check("backups", max(t[2].backups, t[parts-2].backups), last.backups, 20, 0)
+	// The clients repeat a call that is refused as busy, so such refusals show only here.
+	check("longest call in µs", maxLatency.Microseconds(), last.Longest.Microseconds(), 0, 0)
 	return err
 }

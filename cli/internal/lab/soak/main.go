@@ -121,6 +121,7 @@ func (s *soak) judge(ctx context.Context, t table) (v testcluster.Verdicts) {
 	err := s.load.ask(ctx, "audit", &audit)
 	v.Judge("ledger", err, "none of %d calls is refused, lost or doubled; %d orders are left, and "+
 		"%d have expired", calls, audit.Orders, audit.Expired)
+	v.Judge("stock", s.sh(ctx, "raft-client query audit"), "the reserved stock is that of the orders")
 	if rate < minRate {
 		v.Fail("rate", fmt.Errorf("got %.0f calls a second, want %d", rate, minRate))
 	} else {

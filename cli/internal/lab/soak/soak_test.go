@@ -15,7 +15,7 @@ func levelTable() table {
 	t := make(table, parts)
 	for i := range t {
 		t[i] = row{Median: 5 * time.Millisecond, P99: 30 * time.Millisecond, Heap: 200 * mib}
-		t[i].backups = 900 * mib
+		t[i].backups, t[i].Longest = 900*mib, time.Second
 		for n := range nodes {
 			t[i].nodes[n] = usage{
 				resident: []int64{200 * mib}, used: []int64{80 * mib}, disk: []int64{700 * mib},
@@ -33,6 +33,7 @@ func TestFiguresThatGrowDoNotLevelOff(t *testing.T) {
 	for want, change := range map[string]func(*row){
 		"median latency":          func(r *row) { r.Median *= 2 },
 		"p99 latency":             func(r *row) { r.P99 *= 3 },
+		"longest call":            func(r *row) { r.Longest *= 6 },
 		"memory of the load":      func(r *row) { r.Heap *= 2 },
 		"backups":                 func(r *row) { r.backups += r.backups / 4 },
 		"node 1: resident memory": func(r *row) { r.nodes[0].resident[0] += 40 * mib },

@@ -97,7 +97,7 @@ export class Crowd {
       this.active.delete(life);
       const isShipped = entry.order.status === "shipped";
       const isAbandoned = !isShipped && below(100) === 0;
-      if (isAbandoned) await sleep(this.settings.hold + TIMER_GRACE);
+      if (isAbandoned) await this.abandon(c, entry);
       if (isShipped) await sleep(below(0.8 * this.settings.period));
       while (isShipped && life.id <= this.spared) await sleep(THINK);
       if (this.isEnding) return;
@@ -149,6 +149,14 @@ export class Crowd {
       this.ledger.compare(entry.order, got, began);
       return true;
     });
+  }
+
+  /** Resolves when the shop must have deleted an open order. Until shortly before, it must not. */
+  private async abandon(c: Customer, entry: Entry): Promise<void> {
+    const late = Date.now() + this.settings.hold + TIMER_GRACE;
+    await sleep(entry.keptUntil - TIMER_GRACE - Date.now());
+    if (!this.isEnding) await this.read(c, entry);
+    await sleep(late - Date.now());
   }
 
   private async remove(c: Customer, entry: Entry): Promise<void> {

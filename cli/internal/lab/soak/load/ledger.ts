@@ -11,11 +11,13 @@ export const PRODUCTS = Array.from({ length: 20 }, (_, i) => ({
   cents: 50 + 45 * i,
 }));
 
+const MAX_KEYS = 20_000; // about those of the last four minutes
+
 export interface Entry {
   /** Without the timer and the currency. */
   order: Order;
-  /** The idempotency keys that the payment provider has seen. */
-  keys: string[];
+  /** The number of idempotency keys that the payment provider has seen. */
+  charges: number;
   payments: number;
   /** The shop must not delete the order before this time. */
   keptUntil: number;
@@ -29,6 +31,8 @@ export class Ledger {
   /** Calls that begin after this time must see a currency. */
   convertedAt = Infinity;
   private readonly shippedCounts = new Map<string, number>();
+  /** The latest idempotency keys, which may come again after their order is deleted. */
+  private readonly keys = new Set<string>();
   private placedCount = 0;
   private highestId = 0;
 
@@ -39,7 +43,7 @@ export class Ledger {
     if (this.entries.has(got.id)) throw new Fault(`lost: order ${got.id}, whose id is used again`);
     const cents = sent.lines.reduce((sum, line) => sum + line.count * priceOf(line.product), 0);
     const order: Order = { ...sent, id: got.id, status: "open", cents, revision: 0, declined: 0 };
-    const entry = { order, keys: [], payments: 0, keptUntil: began + this.hold };
+    const entry = { order, charges: 0, payments: 0, keptUntil: began + this.hold };
     this.entries.set(got.id, entry);
     this.placedCount++;
     this.highestId = Math.max(this.highestId, got.id);
@@ -63,10 +67,10 @@ export class Ledger {
 
   /** Records a request to the provider, and the id of the charge unless it was declined. */
   charged(id: number, cents: number, key: string, charge: string | undefined): void {
+    if (this.keys.has(key)) return;
+    if (this.keys.add(key).size > MAX_KEYS) this.keys.delete(this.keys.values().next().value ?? "");
     const entry = this.entries.get(id);
-    if (!entry || entry.keys.includes(key)) return; // a repetition, which may be late
-    entry.keys.push(key);
-    if (entry.keys.length > entry.payments) throw new Fault(`doubled: the charge of ${id}`);
+    if (!entry || ++entry.charges > entry.payments) throw new Fault(`doubled: the charge of ${id}`);
     if (cents !== entry.order.cents) throw new Fault(`wrong: ${cents} cents for order ${id}`);
     if (charge) Object.assign(entry.order, { status: "paid", charge });
     else Object.assign(entry.order, { status: "open", declined: entry.order.declined + 1 });

@@ -41,6 +41,7 @@ const cases: [RegExp, (h: ReturnType<typeof history>) => unknown][] = [
     return h.audit(h.order, { ...h.order, id: 3 });
   }],
   [/doubled: the charge/, (h) => (h.ship(), h.ledger.charged(1, 100, "other", "ch"))],
+  [/doubled: the charge of 2/, (h) => h.ledger.charged(2, 100, "key", "ch")],
   [/doubled: order 1 is shipped/, (h) => (h.ship(), h.ledger.shipped(1, "P"))],
   [/wrong: 99 cents/, (h) => (h.ledger.paying(h.entry), h.ledger.charged(1, 99, "key", "ch"))],
   [/wrong: got .*"a":{}/, (h) => h.audit({ ...h.order, details: { a: {} } })],

@@ -22,10 +22,17 @@ const crowd = new Crowd(settings, fail);
 const { ledger, customers, latency } = crowd;
 const lists: { shown?: unknown; read: () => Promise<unknown> }[] = [];
 let faults = 0;
+let firstFault: unknown;
 let shipments = 0; // since the last figures
 
 function fail(error: unknown): void {
+  firstFault ??= error;
   if (faults++ < MAX_PRINTED) console.error(`${new Date().toISOString()} fault: ${error}`);
+}
+
+/** After a fault the ledger is unsure of an order, and would report it as lost. */
+function requireNoFault(): void {
+  if (faults > 0) throw new Error(`there were ${faults} faults; the first: ${firstFault}`);
 }
 
 function check(f: () => void): void {
@@ -94,6 +101,7 @@ const commands: Record<string, () => Promise<object>> = {
 
   /** Returns those since the last time. The worker's calls count, but their latencies do not. */
   async figures() {
+    requireNoFault();
     const [median, p99, longest] = [50, 99, 100].map((p) => 1000 * latency.percentile(p));
     const calls = latency.count + shipments;
     latency.reset();
@@ -113,6 +121,8 @@ const commands: Record<string, () => Promise<object>> = {
     await until("enough shipped orders", () => shippedOrders().length >= SPARED);
     const last = shippedOrders().map((order) => order.id).sort((a, b) => a - b)[SPARED - 1] ?? 0;
     crowd.spared = last;
+    const begun = [...crowd.active].filter(({ id }) => !id); // their answers may be under way
+    await until("the placed orders", () => begun.every((life) => life.id));
     await until("the older orders", () => [...crowd.active].every(({ id }) => !id || id > last));
     const ids = shippedOrders().map((order) => order.id).filter((id) => id <= last);
     return { orders: ids.length, first: Math.min(...ids), last };
@@ -143,12 +153,13 @@ const commands: Record<string, () => Promise<object>> = {
   /** Ends the load, and fails if there ever was a fault. */
   async audit() {
     await crowd.end();
+    requireNoFault();
     const products = await (customers[0] as Customer).shop.products();
     const orders = await ledger.audit(allOrders(), products);
     for (const list of lists) {
       await until("a live list", async () => isDeepStrictEqual(await list.read(), list.shown));
     }
-    if (faults > 0) throw new Error(`there were ${faults} faults`);
+    requireNoFault();
     return { orders, expired: crowd.expiredCount };
   },
 };
