@@ -92,6 +92,7 @@ func (s shopCopy) start() (stop func()) {
 func TestShopRunsByOneCommand(t *testing.T) {
 	s := copyShop(t)
 	stop := s.start()
+	s.run("./start.sh " + s.packages + " 2>&1 | grep 'port 8000 is in use'")
 	b := newBrowser(t, chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE "+s.host))
 	logIn := func(name string) {
 		b.do(chromedp.Navigate("http://" + s.host + ":8000"))
