@@ -250,5 +250,5 @@ const (
 		"raft-client calls list, then run raft-client calls resume"
 	// CallsNote is for a state that was not loaded.
 	CallsNote = "if a restored script calls outside services, those calls are paused until " +
-		"raft-client calls resume"
+		"raft-client calls resume; do not resume them while the original runs"
 )

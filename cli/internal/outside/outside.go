@@ -104,10 +104,11 @@ func dropCommand(env connect.Env) *cli.Command {
 
 func resumeCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "resume", Usage: "let a restored or recovered cluster send calls",
-		Description: "A restored or recovered cluster sends no calls, because it may be a copy, and\n" +
-			"its timers and commands may repeat what the earlier cluster has done. Calls from the\n" +
-			"backup keep their keys; calls that were made since have new ones. See calls list.\n\n" +
+		Name: "resume", Usage: "let a restored or recovered machine send calls",
+		Description: "A restored or recovered machine sends no calls, because its timers and commands\n" +
+			"may repeat what the original has done. Do not resume while the original runs, in this\n" +
+			"cluster or another. Calls from the backup keep their keys; calls that were made since\n" +
+			"have new ones. See calls list.\n\n" +
 			"  raft-client calls resume",
 		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {

@@ -14,7 +14,7 @@ var (
 	causeCallsPaused = declareCause(cause{
 		name: "calls_paused", severity: Warning, page: "docs/scripts/services.md",
 		scope: ofMachine, mergeKey: byText,
-		meaning: "The cluster sends no outgoing requests, because it was restored or recovered.",
+		meaning: "The machine sends no outgoing requests, because it was restored or recovered.",
 	})
 	causeCallsFail = declareCause(cause{
 		name: "calls_fail", severity: Warning, page: "docs/scripts/services.md",
@@ -35,10 +35,10 @@ func services(v *View) (list []Finding) {
 	}
 	leader, all := []*Replica{v.Leader}, v.Leader.Node.Status.Services
 	if slices.ContainsFunc(all, func(s core.ServiceStatus) bool { return s.IsPaused && isUsed(s) }) {
-		f := finding(Warning, causeCallsPaused, leader, "the cluster was restored or recovered, and "+
+		f := finding(Warning, causeCallsPaused, leader, "the machine was restored or recovered, and "+
 			"sends no calls to outside services")
-		f.adviseIf(when(ifChosen, nil, "no other cluster runs with the same data"),
-			look("raft-client calls list").saying("see which the earlier cluster may have sent"),
+		f.adviseIf(when(ifChosen, nil, "the original no longer runs, in this cluster or another"),
+			look("raft-client calls list").saying("see which the original may have sent"),
 			run("raft-client calls resume"))
 		list = append(list, f)
 	}

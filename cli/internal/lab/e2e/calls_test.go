@@ -91,6 +91,7 @@ func TestCallOutlivesItsLeaderAndWaitsAfterARestore(t *testing.T) {
 	Eventually(t, "the finding", func() bool {
 		return strings.Contains(c.Client(t, "cluster", "why").Out, "calls_paused")
 	})
+	c.says(t, "cluster why", exit.OK, "if the original no longer runs, in this cluster or another")
 	if keys := b.open(true); len(keys) != before || isAnswered() {
 		t.Errorf("the restored cluster has sent %q", keys[before:])
 	}
