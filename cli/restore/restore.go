@@ -44,9 +44,8 @@ func New(s program.Streams) *cli.Command {
 			"raft-client cluster snapshot save has written. Run it once for each node, with the\n" +
 			"flags that you will start the node with. The members are the nodes that the flags\n" +
 			"name, not those of the old cluster. The cluster needs a new name, and the directory\n" +
-			"must be empty. A URL names either one backup or the location given to raft-node\n" +
-			"--backup, whose newest backup is used. With -, the backup is read from standard input,\n" +
-			"which needs space in TMPDIR.\n\n" +
+			"must be empty. A URL names one backup, or the location given to raft-node --backup,\n" +
+			"whose newest is used. With -, it reads standard input, which needs space in TMPDIR.\n\n" +
 			"It restores the machine default, with the users and their grants. For a file of save\n" +
 			"--all and for scheduled backups, it prints the command that restores all others.\n" +
 			"With --at or --before, it restores an earlier moment: from the running cluster of\n" +
