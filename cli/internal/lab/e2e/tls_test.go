@@ -1,9 +1,14 @@
 package e2e
 
 import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -30,6 +35,26 @@ func runCerts(t *testing.T, dir, line string) {
 	t.Helper()
 	words := append(strings.Fields("certs "+line), "--dir", dir)
 	check(t, programs.Start(t, "", "tidelock", words...), exit.OK, "OK cert=")
+}
+
+// backdate signs a certificate again, as one that was made 90 days ago and has the same end.
+func backdate(t *testing.T, dir, name string) {
+	t.Helper()
+	files, authority := tlsFiles(dir, name), tlsFiles(dir, "ca")
+	own, ownErr := tls.LoadX509KeyPair(files.Cert, files.Key)
+	ca, err := tls.LoadX509KeyPair(authority.Cert, authority.Key)
+	if err := errors.Join(ownErr, err); err != nil {
+		t.Fatal(err)
+	}
+	own.Leaf.NotBefore = own.Leaf.NotBefore.AddDate(0, 0, -90)
+	der, err := x509.CreateCertificate(nil, own.Leaf, ca.Leaf, own.Leaf.PublicKey, ca.PrivateKey)
+	if err == nil {
+		text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+		err = os.WriteFile(files.Cert, text, 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 func tlsFiles(dir, name string) secure.Files {
@@ -64,6 +89,7 @@ func getByTLS(t *testing.T, certs, url string) string {
 func TestTLSEverywhere(t *testing.T) {
 	certs, c := makeCertificates(t), programs.newCluster(t, 3)
 	for _, n := range c.nodes {
+		backdate(t, certs, secure.Name(n.ID))
 		n.args = slices.Concat(n.flags(), tlsFlags("transport.tcp.tls", certs, secure.Name(n.ID)),
 			tlsFlags("api.tls", certs, secure.Name(n.ID)), []string{"--api.tls.mode", "mutual"})
 		n.Restart(t)
@@ -135,6 +161,7 @@ func TestGatewayUsesTLSOnBothSides(t *testing.T) {
 	port := regexp.MustCompile(`clients=\S*(:\d+)`).FindStringSubmatch(gateway.Output())[1]
 	runCerts(t, certs, "gateway")
 	runCerts(t, certs, "client ann --days 1")
+	backdate(t, certs, "client-ann")
 	gateway.Signal(t, syscall.SIGHUP)
 	gateway.WaitFor(t, "new TLS credentials")
 	gateway.WaitFor(t, "certificate expires within 30 days")
