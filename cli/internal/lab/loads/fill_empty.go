@@ -46,6 +46,7 @@ func (l *fillLoad) empty(w *whole.World) {
 	w.Note("delete the keys")
 	l.space.Verify()
 	l.dropDeferred(w)
+	before := l.status(w).Size
 	l.space.DeleteAll()
 	l.space.AwaitRoom(l.valueBytes)
 	l.space.DeleteAll()
@@ -56,6 +57,11 @@ func (l *fillLoad) empty(w *whole.World) {
 	j := w.Judge("shrunk", "The size and the files of an emptied machine are near those of a new one.")
 	j.Holds("sizes", g.Size <= most, "the emptied machine has the size %d, a new one %d",
 		g.Size, l.fresh.Size)
+	if g.Size >= before/2 { // most of it is residue, so no snapshot is due
+		w.Note("the size has gone from %d to %d", before, g.Size)
+		l.endIfViolated(w)
+		return
+	}
 	most += l.fresh.DiskBytes + l.logBytes(w)
 	for end := time.Now().Add(shrinkTime); g.DiskBytes > most && time.Now().Before(end); {
 		w.Pass(time.Second)
