@@ -117,6 +117,9 @@ func (l *momentLoad) breakArchive(w *whole.World) bool {
 	w.Check(os.WriteFile(l.archive, nil, 0o600))
 	l.look(w)
 	w.OnHeal(func() {
+		for _, id := range w.IDs() {
+			w.Host(id).Resume() // or look would wait for a node that already counts as healed
+		}
 		l.look(w)
 		w.Pass(0)
 		w.Check(os.Remove(l.archive))
