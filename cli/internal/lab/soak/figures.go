@@ -167,7 +167,7 @@ func (t table) String() string {
 	return text.String()
 }
 
-// checkLevel compares the last part with the two before it, in which the data has long had its size.
+// checkLevel compares the last part with the two before it, in which the data has its full size.
 //
 // The retained log grows for an hour, and then shrinks in steps of up to a quarter of an hour. So
 // its oldest entries must have been removed in the last part.
