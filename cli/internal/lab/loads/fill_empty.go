@@ -57,7 +57,7 @@ func (l *fillLoad) empty(w *whole.World) {
 	j := w.Judge("shrunk", "The size and the files of an emptied machine are near those of a new one.")
 	j.Holds("sizes", g.Size <= most, "the emptied machine has the size %d, a new one %d",
 		g.Size, l.fresh.Size)
-	if g.Size >= before/2 { // most of it is residue, so no snapshot is due
+	if before > 0 && g.Size >= before/2 { // most of it is residue, so no snapshot is due
 		w.Note("the size has gone from %d to %d", before, g.Size)
 		l.endIfViolated(w)
 		return
