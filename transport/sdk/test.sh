@@ -9,13 +9,20 @@ trap 'rm -rf "$work"' EXIT
 export PYTHON=${PYTHON:-/usr/bin/python3} PYTHONDONTWRITEBYTECODE=1
 
 echo "flake8, mypy"
-(cd python && flake8 && mypy --cache-dir "$work/mypy" tidelock tests)
+(cd python && flake8 && mypy --cache-dir "$work/mypy" backend.py tidelock tests)
 
 echo "tsc, eslint" # which reads no TypeScript, so it gets what tsc makes of it
 tsc --project javascript --target es2019 --outDir "$work/lint"
 cp javascript/.eslintrc.json javascript/test/*.mjs "$work/lint"
 # Only Debian's own Node looks for the modules of Debian's eslint.
 (cd "$work/lint" && NODE_PATH=/usr/share/nodejs eslint --format unix --ext .js,.mjs .)
+
+echo "the compiled files are those of the source"
+javascript/build.sh "$work/built"
+diff -rq -x '.*' -x src -x test -x build.sh -x tsconfig.json -x LICENSE javascript "$work/built" || {
+	echo "run transport/sdk/javascript/build.sh with Debian's tsc and esbuild, and commit its files" >&2
+	exit 1
+}
 
 echo "pack, install"
 ./pack.sh "$work" 1.2.3-rc1

@@ -69,7 +69,7 @@ func parse(args []string) (o options, err error) {
 	f := flag.NewFlagSet("clients", flag.ExitOnError)
 	f.StringVar(&o.program, "program", "./tidelock", "the program tidelock")
 	f.StringVar(&o.python, "python", cmp.Or(os.Getenv("PYTHON"), "/usr/bin/python3"),
-		"an interpreter with pip, setuptools, wheel and, for table, psycopg")
+		"an interpreter with pip and, for table, psycopg")
 	f.StringVar(&o.dir, "dir", "/var/tmp", "a directory on a disk, for the data")
 	f.DurationVar(&o.limit, "limit", time.Hour, "fail after this time")
 	f.StringVar(&o.docs, "docs", "", "table: write the figures into this page")

@@ -1,0 +1,54 @@
+import type { Reply } from "./nodes.js";
+/** The status of an attempt that the client has ended. */
+export declare const CANCELLED = -1;
+/** What has become of a command that has no result. */
+export declare type Outcome = "unsent" | "refused" | "declined" | "unknown" | "applied";
+export interface Result {
+    value: unknown;
+    index?: number;
+}
+export declare type Answer = Result | Problem;
+/** The members of a line that reports an error. */
+export interface ErrorLine {
+    error: string;
+    message?: string;
+    status?: number;
+    outcome?: string;
+    retry_after_ms?: number;
+    waits?: boolean;
+    wait_ms?: number;
+}
+export declare class Problem {
+    readonly error: string;
+    readonly message: string;
+    readonly outcome: Outcome;
+    readonly status: number;
+    retryAfter: number;
+    /** The command has called wait, with this limit. */
+    wait: number | undefined;
+    /** The request can be repeated at once, as version 0.5 takes it. */
+    lacksRoute: boolean;
+    /** The number of calls in the request that has failed. */
+    calls: number;
+    jitter: number;
+    /** status is 0 if it is not that of a node. */
+    constructor(error: string, message: string, outcome: Outcome, status?: number);
+    with(changes: Partial<Problem>): Problem;
+    /** Whether the same request may succeed later, or at another node. */
+    get isTransient(): boolean;
+    /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
+    get isOversize(): boolean;
+    /** Returns the seconds until the next attempt. Those who have failed together return so. */
+    pause(failures: number): number;
+}
+export declare function lost(url: string, error: unknown): Problem;
+export declare const cancelled: (outcome: Outcome) => Problem;
+/** Reads the error in a line of a batch or of a stream. */
+export declare function problemIn(line: ErrorLine): Problem;
+/**
+ * Reads a response that is not the expected one.
+ *
+ * Proxies answer in JSON too, also after they have passed the request on. So the outcome is unknown
+ * unless the response has the body and the headers that a node gives to an error.
+ */
+export declare function problemOf(reply: Reply): Promise<Problem>;

@@ -1,0 +1,34 @@
+import type { Args, CallOptions, ClientOptions, FollowOptions, PageOptions } from "./options.js";
+import { type QueryOptions, type Token, type WatchOptions } from "./options.js";
+import type { Change, Event, Lost, Stream } from "./streams.js";
+/** Calls a machine at any of its nodes or gateways. */
+export declare class Client {
+    /** The URLs below which the machine is served. */
+    readonly urls: readonly string[];
+    token: Token | undefined;
+    attempt: number;
+    timeout: number;
+    silence: number;
+    private readonly closed;
+    private readonly dispatcher;
+    private readonly calls;
+    private readonly source;
+    /** Connects to nothing yet. */
+    constructor(urls: string | URL | readonly (string | URL)[], options?: ClientOptions);
+    /** The highest log index of a result of `call` or `query`, for `atLeast`. */
+    get index(): number;
+    /** Runs a command at most once, and resolves to its result, or throws `Refused` or `Unknown`. */
+    call<T = any>(name: string, args?: Args, options?: CallOptions): Promise<T>;
+    /** Resolves to the result of a query, or throws `Refused`. */
+    query<T = any>(name: string, args?: Args, options?: QueryOptions): Promise<T>;
+    /** Yields the results of a query, and passes the field `cursor` of each as the next `after`. */
+    pages<T = any>(name: string, args?: object, options?: PageOptions): AsyncGenerator<T, void, undefined>;
+    /** Yields the result of a query, and then the newest one whenever it has changed. */
+    follow<T = any>(name: string, args?: Args, options?: FollowOptions): Stream<T>;
+    /** Yields the events of a topic, or of all. */
+    watch<T = any>(topic?: string, options?: WatchOptions): Stream<Event<T> | Lost>;
+    /** Yields the changes of the keys with a prefix. */
+    watchKeys<T = any>(prefix?: string, options?: WatchOptions): Stream<Change<T> | Lost>;
+    /** Ends all calls and streams. Later calls are refused. */
+    close(): Promise<void>;
+}

@@ -1,0 +1,73 @@
+import { type ErrorLine, type Problem } from "./answers.js";
+import { type Node, type Nodes, type Reading } from "./nodes.js";
+import type { Settings } from "./options.js";
+/** The data of an event of POST /v1/streams. */
+export interface Message extends Partial<ErrorLine> {
+    stream: number;
+    id: string;
+    event?: string;
+    value?: unknown;
+    from?: number;
+    to?: number;
+}
+/** A stream and what its reader has yet to take. */
+export declare class Subscription {
+    readonly kind: "follow" | "watch" | "watch_keys";
+    readonly name: string;
+    readonly args: string | undefined;
+    readonly reading: Reading | undefined;
+    after: string | undefined;
+    unread: Message[];
+    unreadLength: number;
+    group: Group | undefined;
+    /** It has had a message since it was attached. */
+    isServed: boolean;
+    /** Why it was detached. */
+    problem: Problem | undefined;
+    wake: () => void;
+    readonly length: number;
+    constructor(kind: "follow" | "watch" | "watch_keys", name: string, args: string | undefined, reading: Reading | undefined, after: string | undefined);
+    line(): string;
+}
+/** The streams that share a connection. */
+interface Group {
+    token: string;
+    /** Its node is of version 0.5. */
+    readonly isSingle: boolean;
+    readonly members: Set<Subscription>;
+    length: number;
+    connection?: Connection;
+    /** A member is not on the connection yet. */
+    isDue: boolean;
+    /** Each replaces the connection. They are found by their delay. */
+    readonly timers: Map<number, ReturnType<typeof setTimeout>>;
+}
+/** A request. Its set of streams is fixed, so a change of the group replaces it. */
+interface Connection {
+    readonly node: Node;
+    readonly members: (Subscription | undefined)[];
+    readonly limit: AbortController;
+    /** Streams that end together return together. */
+    jitter?: number;
+    /** The positions of the members that have had no message yet. */
+    readonly unheard: Set<number>;
+}
+/** Connects streams. After a failure it detaches them, and their readers attach them again. */
+export declare class Hub {
+    private readonly settings;
+    private readonly nodes;
+    private readonly groups;
+    constructor(settings: Settings, nodes: Nodes);
+    attach(s: Subscription, token: string): void;
+    detach(s: Subscription, problem?: Problem): void;
+    /**
+     * Plans a new request for a group that has changed. The old one must answer or fail first, and
+     * its slow streams get some time. Otherwise frequent changes would keep the client at a quiet
+     * node, or a slow query from ever answering.
+     */
+    private reconnect;
+    private connect;
+    private request;
+    private deliver;
+}
+export {};

@@ -1,0 +1,54 @@
+import type { TidelockError } from "./errors.js";
+/** The arguments of a call: an array, or an object with the names of parameters. */
+export declare type Args = object;
+export declare type ReadLevel = "linearizable" | "lease" | "bounded" | "stale";
+export declare type Token = string | (() => string | null | undefined | Promise<string | null | undefined>);
+/** Times are in seconds. */
+export interface ClientOptions {
+    /** A function is called before each attempt, so let it return a cached token. */
+    token?: Token;
+    machine?: string;
+    /** The time that a node has to answer: 5 by default, at most 60. */
+    attempt?: number;
+    /** No attempt of a call begins later: 30 by default. */
+    timeout?: number;
+    /** A stream that is quiet for this long moves to the next node: 15 by default. */
+    silence?: number;
+    /** Replaces the global `fetch`, for example to present a client certificate. */
+    fetch?: (url: string, init: RequestInit) => Promise<Response>;
+}
+export interface CallOptions {
+    /** An idempotency key, or that of an `Unknown`. */
+    key?: string | number;
+    /** The seconds for which the script may wait, at most 3600. */
+    wait?: number;
+    /** Rejects the call with `Unknown` if it may have been applied, else with the signal's reason. */
+    signal?: AbortSignal;
+}
+export interface QueryOptions {
+    read?: ReadLevel;
+    /** The seconds by which a `bounded` read may be behind. */
+    maxStale?: number;
+    /** A log index that the result must reflect, such as `client.index`. */
+    atLeast?: number;
+    signal?: AbortSignal;
+}
+export interface PageOptions extends QueryOptions {
+    /** The field of a page that has its cursor: "cursor" by default. */
+    cursor?: string;
+    /** The parameter that takes the cursor: "after" by default. */
+    after?: string;
+}
+export interface StreamOptions {
+    /** Makes the stream throw the signal's reason. */
+    signal?: AbortSignal;
+    /** Is called when the stream goes online or offline. */
+    onStatus?: (online: boolean, error?: TidelockError) => void;
+}
+export interface FollowOptions extends StreamOptions {
+    read?: ReadLevel;
+}
+export interface WatchOptions extends StreamOptions {
+    /** The `id` of the last event that was handled. By default, the watch begins now. */
+    after?: string;
+}

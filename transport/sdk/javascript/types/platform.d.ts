@@ -1,0 +1,18 @@
+/**
+ * A page has one user and six connections to a node. A server may have many of both, and one that
+ * renders pages may have a document too.
+ */
+export declare const isBrowser: boolean;
+/** Returns seconds on a clock that nobody sets. */
+export declare const now: () => number;
+/** Returns 128 random bits as text. */
+export declare function randomId(): string;
+/** Reports whether an error of fetch proves that no request has left. Browsers do not tell. */
+export declare function isUnsent(error: unknown): boolean;
+/** Resolves after some seconds, or as soon as a signal is aborted. */
+export declare function sleep(seconds: number, signals: (AbortSignal | undefined)[]): Promise<void>;
+/**
+ * Calls a function when a signal is aborted, until the result is called. It adds one listener to
+ * a signal, because Node warns of a leak from the eleventh on.
+ */
+export declare function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void;

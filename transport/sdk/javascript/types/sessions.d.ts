@@ -1,0 +1,38 @@
+/**
+ * Begins the keys that a client makes up. Only an Unknown hands one out, so whoever passes one in
+ * repeats a command that may have been applied. Both packages use the same forms.
+ */
+export declare const OWN_KEY = "tidelock:";
+export declare const SESSION_KEY: string;
+/** The place of a command in a session. */
+export interface Ticket {
+    readonly session: Session;
+    readonly seq: number;
+}
+/** Numbers commands. All up to done are settled, and settled has those above done that are. */
+export declare class Session {
+    readonly name: string;
+    private readonly idle;
+    private readonly window;
+    done: number;
+    /** It keeps the result of a command that ended as Unknown. */
+    isRetired: boolean;
+    private last;
+    private readonly settled;
+    private seen;
+    private seenDate;
+    constructor(name: string, idle?: number, window?: number);
+    /** Records that the cluster has just had the session. */
+    touch(): void;
+    /** Reports whether new commands fit in, and will not find the session expired. */
+    hasRoom(commands: number): boolean;
+    /** Whether nobody will ask for one of its results. */
+    get isUnneeded(): boolean;
+    number(): Ticket;
+    /** Lets the cluster drop the result of a command. */
+    settle(seq: number): void;
+}
+/** The cluster does not compare the commands of a ticket, so its key has their digest. */
+export declare const keyOf: ({ session, seq }: Ticket, digest: string) => string;
+/** Reads what keyOf returns. Its session confirms nothing, and takes no new commands. */
+export declare function ticketIn(key: string): Ticket | undefined;

@@ -1,0 +1,35 @@
+/** An iterator that connects when it is first read, and goes on through any outage. */
+export interface Stream<T> extends AsyncGenerator<T, void, undefined> {
+    /** Whether a node serves the stream now. */
+    readonly online: boolean;
+    /** Ends the stream, and the loop that reads it. */
+    close(): void;
+}
+/** What a command has emitted. A watch with `after: id` continues behind it. */
+export interface Event<T = unknown> {
+    kind: "event";
+    id: string;
+    index: number;
+    topic: string;
+    value: T;
+}
+/** A write to a key. The last three members are for maps within rows. */
+export interface Change<T = unknown> {
+    kind: "change";
+    id: string;
+    index: number;
+    collection: string;
+    key: string | number | Uint8Array;
+    op: "put" | "del";
+    value?: T;
+    owner?: string | number | Uint8Array;
+    cleared?: boolean;
+    from?: string | number | Uint8Array;
+}
+/** Some events of the entries `first` to `last` are gone, so read the state again. */
+export interface Lost {
+    kind: "lost";
+    id: string;
+    first: number;
+    last: number;
+}

@@ -1,0 +1,42 @@
+import type { Answer, Problem } from "./answers.js";
+import { type Node, type Reading } from "./nodes.js";
+import { Session, type Ticket } from "./sessions.js";
+/** A command, a query, or the wait for a command to be worth sending again. */
+export declare class Call {
+    readonly kind: "command" | "query" | "await";
+    readonly name: string;
+    readonly args: string;
+    readonly reading?: Reading | undefined;
+    key: string | undefined;
+    ticket: Ticket | undefined;
+    /** Undefined if it does not wait. */
+    waitUntil: number | undefined;
+    mayBeApplied: boolean;
+    /** The most calls that may be in its request. */
+    maxBatch: number;
+    /** Why it cannot be sent. A withdrawal then uses up its ticket, or gets its first result. */
+    obstacle: Problem | undefined;
+    private readonly head;
+    constructor(kind: "command" | "query" | "await", name: string, args: string, reading?: Reading | undefined);
+    /** The seconds that are left of its wait. */
+    get wait(): number;
+    line(): string;
+    /** Records that nobody will ask for its result again. */
+    settle(): void;
+}
+/** Sends requests to a node for one user, until a signal is aborted. */
+export declare class Exchange {
+    readonly node: Node;
+    readonly token: string;
+    private readonly attempt;
+    private readonly signal;
+    constructor(node: Node, token: string, attempt: number, signal: AbortSignal);
+    openSession(replaces: Session | undefined): Promise<Session | Problem>;
+    /** Resolves to whether the node has answered. */
+    closeSession(session: Session): Promise<boolean>;
+    /** Delivers answers as they arrive. The calls have the same session, or none. */
+    batch(calls: readonly Call[], deliver: (position: number, answer: Answer) => void): Promise<Problem | undefined>;
+    /** Sends a query, or a command with a key, as every version takes it. */
+    single(call: Call): Promise<Answer>;
+    private request;
+}
