@@ -18,6 +18,7 @@ contents:
   - {expand: true, src: "${FILES}/tidelock.service", dst: /usr/lib/systemd/system/}
   - {expand: true, src: "${FILES}/tidelock.ini", dst: /etc/tidelock/, type: config|noreplace}
   - {expand: true, src: "${FILES}/man/*", dst: /usr/share/man/man1/}
+  - {expand: true, src: "${FILES}/clients/*", dst: /usr/share/tidelock/clients/}
   - {expand: true, src: "${FILES}/docs", dst: /usr/share/doc/tidelock/docs, type: tree}
   - {expand: true, src: "${FILES}/examples", dst: /usr/share/doc/tidelock/examples, type: tree}
   - {expand: true, src: "${FILES}/README.md", dst: /usr/share/doc/tidelock/}

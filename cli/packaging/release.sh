@@ -29,7 +29,8 @@ export PACKAGE_VERSION MAINTAINER=${MAINTAINER:-Tidelock}
 
 common=$work/common
 mkdir -p "$common/completion" "$work/out"
-transport/sdk/pack.sh "$work/out" "$VERSION"
+transport/sdk/pack.sh "$common/clients" "$VERSION"
+cp "$common"/clients/* "$work/out"
 cp -R LICENSE README.md docs cli/packaging/tidelock.{ini,service} "$common"
 cp transport/api/apipb/api.proto "$common"
 tar -c --exclude={build,cluster,data,node_modules,provider,'*.log'} examples | tar -x -C "$common" # without files of trial runs

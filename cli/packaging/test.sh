@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # test.sh COMMIT: builds the release for this machine and the one of an earlier commit, boots a new
-# Debian root without a network, and runs testdata/installed.sh in it. Needs root, debootstrap and
-# systemd-nspawn.
+# Debian root without a network, and runs testdata/installed.sh in it. That root has neither Python
+# nor Node, so the clients are installed on this host. Needs root, debootstrap and systemd-nspawn.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . .ci/checks
@@ -30,6 +30,17 @@ quietly make release TARGETS="$target" DIST="$work/test"
 GOFLAGS=$flags quietly make -C "$work/released" release TARGETS="$target" DIST="$work/test/released" \
 	COMMIT="$1"
 wait $!
+
+# The files of the .deb appear in /usr/share for this process only.
+mkdir "$work/home"
+tar -xzf "$work"/test/*.tar.gz -C "$work/home"
+dpkg --extract "$work"/test/*.deb "$work/deb"
+# shellcheck disable=SC2016 # for the inner shell
+HOME=$work/home PATH=/usr/bin:$PATH no_proxy='*' unshare --mount --net bash -euc '
+	ip link set lo up
+	mount -t overlay overlay -o "lowerdir=$1/usr/share:/usr/share" /usr/share
+	cli/packaging/clients_test.sh "$1"/usr/{share/doc/tidelock/docs,bin/tidelock} "an archive" "a .deb"
+' - "$work/deb"
 
 cp .ci/checks cli/packaging/testdata/installed.sh "$work/test"
 cp cli/packaging/testdata/test.service "$root/etc/systemd/system"
