@@ -15,6 +15,7 @@ RELEASED_DATA := cli/internal/lab/e2e/testdata/released
 TARGETS := $(foreach os,linux darwin windows,$(os)/amd64 $(os)/arm64)
 IMAGE := tidelock
 DIST := dist
+PREFIX ?= /usr/local
 
 # Programs and tests share compiled packages only if all have these flags; .ci/run and .ci/test
 # repeat them. The linker would drop DWARF anyway. Flags of the caller come last, and so take effect.
@@ -29,6 +30,10 @@ TAGS := redis,monitoring,sdk
 
 build: ## build raft-node, raft-client and tidelock (the default)
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o . $(PROGRAMS:%=./cli/%)
+
+# Under sudo it installs what make has built: root often lacks Go, and would own the files.
+install: $(if $(SUDO_USER),,build) ## install the programs in PREFIX/bin: PREFIX=/usr/local DESTDIR=
+	@cli/packaging/install.sh '$(PREFIX)' '$(DESTDIR)'
 
 docker: ## build the image, without a registry: IMAGE=tidelock
 	cli/packaging/image.sh $(IMAGE) . '$(LDFLAGS)'
@@ -67,8 +72,9 @@ test-docker: ## run docker-compose.yml through failures, a partition and a rolli
 test-up: build ## type the commands of a first day, on the default ports of a network namespace
 	cli/internal/up/test.sh
 
-test-install: ## run the README's go install on the last commit, by a local git URL; then write and read
-	cli/packaging/install.sh
+test-install: ## type the README in a clone of the last commit; install its clients, and it as a module
+	cli/packaging/clone_test.sh
+	cli/packaging/module_test.sh
 
 # b96e3fc is 0.3, whose package has three separate programs.
 test-package: ## install and run the .deb in a new Debian root with systemd, also over 0.3; needs root

@@ -1,45 +1,36 @@
 #!/usr/bin/env bash
-# install.sh: runs the README's go install line on the last commit of this clone, and then writes and
-# reads with the programs, and with tidelock alone. Git reads the clone in place of the module's URL.
-# The node has the ports 21701 and 21702.
+# install.sh PREFIX [DESTDIR]: copies the tidelock of make build into DESTDIR/PREFIX/bin, and links
+# raft-node and raft-client to it. make install calls it.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-module=$(go list -m) commit=$(git rev-parse HEAD)
-line=$(grep -m1 '^go install ' README.md)
-work=$(mktemp -d) node=
-trap '[ -z "$node" ] || kill $node; wait; chmod -R u+w "$work"; rm -rf "$work"' EXIT
 
-# prints PATTERN COMMAND…
-prints() {
-	local output
-	output=$("${@:2}" 2>&1) && grep -qE "$1" <<<"$output" && return
-	printf '%s printed\n%s\nwant %s\n' "${*:2}" "$output" "$1" >&2
+fail() {
+	echo "make install: $*" >&2
 	exit 1
 }
 
-git clone -q --bare --shared --single-branch --no-tags . "$work/origin" # a tag would be the latest
+prefix=${1/#\~\//$HOME/} # sh and zsh leave the tilde of PREFIX=~/.local as it is
+[[ $prefix = /* ]] || fail "PREFIX must be an absolute path, got '$1'"
+[ -x tidelock ] || fail "there is no program to install; first run make without sudo"
+bin=${2:-}${prefix%/}/bin
+{ mkdir -p "$bin" && [ -w "$bin" ]; } ||
+	fail "cannot write to $bin; use sudo make install, or make install PREFIX=~/.local"
 
-# The module cache is a new one, so that this commit does not stay in yours, which supplies the
-# dependencies that it has.
-proxy=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
-cd "$work"
-GOBIN=$work/bin GOMODCACHE=$work/modules GOPROXY=$proxy GONOPROXY=${module%/*} GOSUMDB=off \
-	GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.file://$work/origin.insteadOf \
-	GIT_CONFIG_VALUE_0=https://$module bash -c "$line" 2> >(grep -v '^go: downloading' >&2)
+# Nodes may be running the old file, so the new one takes its name in one step.
+trap 'rm -f "$bin/.tidelock.new"' EXIT
+install -m 755 tidelock "$bin/.tidelock.new"
+for name in tidelock raft-node raft-client; do
+	[ ! -d "$bin/$name" ] || fail "$bin/$name is a directory"
+done
+mv -f "$bin/.tidelock.new" "$bin/tidelock"
+ln -sf tidelock "$bin/raft-node"
+ln -sf tidelock "$bin/raft-client"
+echo "installed tidelock, raft-node and raft-client in $bin"
 
-PATH=$work/bin:$PATH
-export RAFT_ENDPOINTS=127.0.0.1:21702 RAFT_TIMEOUT=1m
-prints "^commit +${commit:0:12}" tidelock version
-prints '^next: ' tidelock new shop
-raft-node --id 1 --listen 127.0.0.1:21701 --api-listen $RAFT_ENDPOINTS 2>node.log &
-node=$!
-prints '^OK' raft-client put greeting hello
-prints '^hello$' raft-client get greeting
-
-rm bin/raft-*
-alone() { PATH=$work/bin "$@"; }
-prints '^OK' alone tidelock client put greeting again
-prints '^again$' alone tidelock client get greeting
-prints 'tidelock client cluster why' alone tidelock client cluster --help
-tidelock version
-echo 'install: 1 passed, 0 failed'
+[ -z "${2:-}" ] || exit 0
+for name in tidelock raft-node raft-client; do
+	found=$(command -v $name) || found=nothing
+	[ ! "$found" -ef "$bin/tidelock" ] || continue
+	echo "PATH finds $found for $name; put the directory first: export PATH=\"$bin:\$PATH\"" >&2
+	break
+done

@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# Types the README from top to bottom in a new clone of the last commit, except make test. Then it
+# tries make install, and installs the clients from that clone. It has a home directory and a
+# network of its own, so nothing can be downloaded. Needs curl, ip, unshare, Python and Node.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+if [ "${1:-}" != inside ]; then
+	go list -deps ./cli/tidelock >/dev/null # downloads the modules
+	exec unshare --map-root-user --net --pid --fork --kill-child --mount-proc cli/packaging/clone_test.sh inside
+fi
+ip link set lo up
+. .ci/checks
+
+# typed: turns a page into a script. It has the commands of sh and console blocks, and saves the
+# blocks that follow the name of a file.
+typed() {
+	awk '
+		/^```/ && kind == "" {
+			kind = substr($0, 4)
+			if (file != "") print "cat >" file " <<\"END\""
+			next
+		}
+		/^```/ { if (file != "") print "END"; kind = file = ""; next }
+		kind == "" && match($0, /`[a-z]+\.[a-z]+`:$/) { file = substr($0, RSTART + 1, RLENGTH - 3) }
+		kind == "console" && sub(/^\$ /, "") || kind == "sh" || kind != "" && file != ""
+	'
+}
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+eval "$(go env | grep -E '^GO(CACHE|MODCACHE|ENV)=' | sed 's/^/export /')"
+mkdir "$work"/{home,tmp,tools}
+for tool in go node npm; do ln -s "$(command -v $tool)" "$work/tools"; done
+export HOME=$work/home TMPDIR=$work/tmp PATH=$work/tools:/usr/sbin:/usr/bin:/sbin:/bin
+export no_proxy='*' RAFT_TIMEOUT=60s
+unset MAKEFLAGS MAKELEVEL SUDO_USER PREFIX DESTDIR
+git clone --quiet --shared . ~/tidelock
+cd ~/tidelock
+
+grep -qx 'make test' README.md || fail "the README does not run the tests"
+typed <README.md | grep -vx 'make test' >"$work/readme"
+timeout 15m bash -emx "$work/readme" &>"$work/output" || fail "$(tail -n 30 "$work/output")"
+for line in 'Nothing was lost.' '{"value":\[\["/home",2\]\],.*' 3 4 '{"value":"hello",.*'; do
+	grep -qx "$line" "$work/output" || fail "the README does not print $line: $(<"$work/output")"
+done
+pass "the README, from top to bottom"
+
+make() { command make --no-print-directory --silent --assume-old=build "$@" 2>&1; }
+refuses() { prints "$1" eval "! make install ${*:2}"; }
+bin=$work/stage/usr/local/bin
+prints "^installed .* in $bin\$" make install DESTDIR="$work/stage"
+prints '^tidelock$' readlink "$bin/raft-node"
+prints '^raft-client [0-9]' "$bin/raft-client" --version
+# shellcheck disable=SC2088 # as zsh passes it
+prints "in $HOME/a b/bin.PATH finds nothing" make install PREFIX='~/a b'
+PATH=$bin:$PATH:~/.local/bin prints "PATH finds $bin/tidelock" make install PREFIX=~/.local
+PATH=~/.local/bin:$PATH prints "bin\$" make install PREFIX=~/.local
+refuses 'must be an absolute path' PREFIX=local
+refuses 'cannot write to /proc/bin' PREFIX=/proc
+pass "make install: DESTDIR, PREFIX, PATH and mistakes"
+
+eventually prints '^$' ss -Hltn # the nodes of the README have stopped
+cli/packaging/clients_test.sh "$PWD/docs" ~/.local/bin/tidelock 'a clone' 'a git URL'
+prints '^$' git status --porcelain
+pass "the clients from the clone and its git URL, which stays unchanged"
+echo "clone: $passed passed, 0 failed"
