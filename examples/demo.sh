@@ -59,8 +59,8 @@ write() {
 	[ "$acknowledged" = 100 ] || fail "a write was not acknowledged"
 }
 
+# other_leader: sets now to the leader, and succeeds if there is one that has not been killed.
 other_leader() {
-	local now
 	now=$(leader)
 	[ -n "$now" ] && [ "$now" != "$killed" ]
 }
@@ -107,12 +107,14 @@ show put greeting hello
 expect hello get greeting
 write before
 
-killed=$(leader)
+killed=
+until_true 15 other_leader || fail "no node leads"
+killed=$now
 say "The leader, node $killed, is killed (SIGKILL)"
 up stop "$killed" --kill
 begin=$(date +%s%N)
 until_true 15 other_leader || fail "no other node has taken over"
-echo "node $(leader) leads $((($(date +%s%N) - begin) / 1000000)) ms later"
+echo "node $now leads $((($(date +%s%N) - begin) / 1000000)) ms later"
 show status
 
 say "Those that are left go on, and nothing is lost"
