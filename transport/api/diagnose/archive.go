@@ -11,7 +11,7 @@ import (
 )
 
 var causeArchiveLags = declareCause(cause{
-	name: "archive_lags", severity: Warning, page: "docs/operate/backups.md#archive-the-log",
+	name: "archive_lags", severity: Warning, page: "docs/operate/scheduled-backups.md#archive-the-log",
 	scope: ofMachine, mergeKey: byNodes,
 	meaning: "The archived log is further behind than `--backup` allows.",
 })

@@ -9,7 +9,7 @@ import (
 )
 
 var causeBackupFails = declareCause(cause{
-	name: "backup_fails", severity: Warning, page: "docs/operate/backups.md#scheduled-backups",
+	name: "backup_fails", severity: Warning, page: "docs/operate/scheduled-backups.md",
 	scope: ofMachine, mergeKey: byNodes,
 	meaning: "Scheduled backups fail.",
 })
@@ -100,7 +100,7 @@ func mergeBackups(own, others []Finding) []Finding {
 }
 
 var causeBackupMissing = declareCause(cause{
-	name: "backup_missing", severity: Warning, page: "docs/operate/backups.md#scheduled-backups",
+	name: "backup_missing", severity: Warning, page: "docs/operate/scheduled-backups.md",
 	scope:   ofMachine,
 	meaning: "Some nodes have `--backup`, but no running replica of a machine has.",
 })
