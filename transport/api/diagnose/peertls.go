@@ -93,7 +93,7 @@ func tlsMismatch(v *View) []Finding {
 
 var causeOpenPeerPort = declareCause(cause{
 	name: "open_peer_port", severity: Warning, page: "docs/operate/tls.md",
-	meaning: "Peers can connect without TLS.",
+	meaning: "A node's peer port has no TLS at all, and listens on more than the loopback address.",
 })
 
 // openPeerPorts detects ports without TLS that other hosts can reach.
@@ -113,8 +113,10 @@ func openPeerPorts(v *View) []Finding {
 }
 
 var causeTLSOptional = declareCause(cause{
-	name: "tls_optional", severity: Warning, page: "docs/operate/tls.md",
-	meaning: "Peers can connect without TLS.",
+	name: "tls_optional", severity: Warning,
+	page: "docs/operate/tls.md#turn-it-on-in-a-running-cluster",
+	meaning: "A node's peer port has TLS, but still accepts peers without it, because " +
+		"`--transport.tls.mode` is `optional`.",
 })
 
 // optionalTLS detects nodes that have certificates, and still accept peers without.
