@@ -78,6 +78,7 @@ var testedElsewhere = map[string]string{
 	"start/concepts.md":            "it defines terms",
 	"clients/go.md":                "TestGoPageShowsCodeThatRuns of package examples",
 	"reference/writing-plugins.md": "plugins_guide_test.go",
+	jsonGuide:                      "json_guide_test.go",
 }
 
 // TestEveryGuideHasAnExampleThatRuns checks that each guide has a transcript, and that each
