@@ -126,23 +126,35 @@ func (r *reader) unit() (uint16, error) {
 func Lines(r io.Reader, maxBytes int) *bufio.Scanner {
 	s := bufio.NewScanner(NewReader(r))
 	s.Buffer(nil, maxBytes)
-	s.Split(splitLine)
+	searched := 0 // a long line arrives in many reads, and each would search it from its start
+	s.Split(func(data []byte, atEOF bool) (advance int, line []byte, err error) {
+		if advance, line = splitLine(data, searched, atEOF); advance > 0 {
+			searched = 0
+		} else {
+			searched = max(len(data)-1, 0) // the last byte may be \r
+		}
+		return advance, line, nil
+	})
 	return s
 }
 
-func splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
-	i := bytes.IndexAny(data, "\r\n")
+// splitLine returns the first line of data, which does not end within the first searched bytes.
+func splitLine(data []byte, searched int, atEOF bool) (advance int, line []byte) {
+	i := bytes.IndexAny(data[searched:], "\r\n")
+	if i >= 0 {
+		i += searched
+	}
 	switch {
 	case i < 0 && atEOF && len(data) > 0:
-		return len(data), data, nil
+		return len(data), data
 	case i < 0:
-		return 0, nil, nil
+		return 0, nil
 	case data[i] == '\n':
-		return i + 1, data[:i], nil
+		return i + 1, data[:i]
 	case i+1 < len(data) && data[i+1] == '\n':
-		return i + 2, data[:i], nil
+		return i + 2, data[:i]
 	case i+1 < len(data) || atEOF:
-		return i + 1, data[:i], nil
+		return i + 1, data[:i]
 	}
-	return 0, nil, nil // whether a line feed follows is not known yet
+	return 0, nil // whether a line feed follows is not known yet
 }
