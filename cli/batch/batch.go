@@ -22,9 +22,6 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 )
 
-// maxLineBytes bounds a line of a batch.
-const maxLineBytes = 1 << 20
-
 // Options are the options of batch.
 type Options struct {
 	connect.Options
@@ -76,7 +73,7 @@ func run(ctx context.Context, o Options) error {
 
 // lines runs the lines in order, until ctx ends, and returns the first error.
 func (o Options) lines(ctx context.Context, session *connect.Session, input io.Reader) error {
-	scanner := plain.Lines(input, maxLineBytes)
+	scanner := plain.Lines(input, words.MaxCallText)
 	var first error
 	number, p := 0, &parser{options: o.Options}
 	for scanner.Scan() && ctx.Err() == nil && (first == nil || !o.StopOnError) {
@@ -90,7 +87,7 @@ func (o Options) lines(ctx context.Context, session *connect.Session, input io.R
 	}
 	err := scanner.Err()
 	if errors.Is(err, bufio.ErrTooLong) {
-		err = exit.Usagef("the line is longer than %d bytes", maxLineBytes)
+		err = exit.Usagef("the line is longer than %d bytes", words.MaxCallText)
 	}
 	if err != nil {
 		err = o.Report(fmt.Errorf("read %s: %w", o.File, err), number+1)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/words"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -95,9 +96,9 @@ func TestInputThatCannotBeRead(t *testing.T) {
 	if got.Code != exit.Usage || !strings.Contains(got.Out, "no such file") {
 		t.Errorf("got %+v", got)
 	}
-	long := "get x\nput x " + strings.Repeat("a", maxLineBytes)
+	long := "get x\nput x " + strings.Repeat("a", words.MaxCallText)
 	got = clusterForTest().Run(t, New, long, "batch", "-")
-	want := "1\n" + `{"error":"usage","message":"read -: the line is longer than 1048576 bytes",` +
+	want := "1\n" + `{"error":"usage","message":"read -: the line is longer than 37748736 bytes",` +
 		`"line":2}` + "\n"
 	if got.Code != exit.Usage || got.Out != want {
 		t.Errorf("got %+v", got)

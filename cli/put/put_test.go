@@ -78,7 +78,7 @@ func TestValuesFromFiles(t *testing.T) {
 	if err := os.WriteFile(file, []byte(" a\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	large := strings.Repeat("x", scripting.MaxCall+1)
+	large := strings.Repeat("x", scripting.MaxLargeCall+1)
 	for _, c := range []struct {
 		input, line string
 		call        string

@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/source"
+	"github.com/tidelock-raft/tidelock/cli/internal/words"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 )
@@ -26,9 +27,6 @@ type Options struct {
 	RestoreBetween bool // restore the machine from a snapshot after every line
 	Language       uint32
 }
-
-// maxLine is the maximum length of a line of input.
-const maxLine = 16 << 20
 
 // New returns the command.
 func New(s program.Streams) *cli.Command {
@@ -73,7 +71,7 @@ func run(ctx context.Context, o Options) error {
 	l.use(machine)
 	defer func() { l.machine.Close() }()
 	out := bufio.NewWriter(o.Out)
-	in := plain.Lines(o.Input(), maxLine)
+	in := plain.Lines(o.Input(), words.MaxCallText)
 	for in.Scan() && ctx.Err() == nil {
 		l.number++
 		if line := bytes.TrimSpace(in.Bytes()); len(line) == 0 || line[0] == '#' {

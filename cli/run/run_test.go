@@ -17,6 +17,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/words"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -92,7 +93,7 @@ func TestBadLinesChangeNothing(t *testing.T) {
 			t.Errorf("%s: got %d %s", line, code, out)
 		}
 	}
-	code, _, err := runLine(t, strings.Repeat(" ", maxLine+1), counter)
+	code, _, err := runLine(t, strings.Repeat(" ", words.MaxCallText+1), counter)
 	if code != exit.Failed || !strings.Contains(err, "read calls") {
 		t.Errorf("a line without end: got %d %s", code, err)
 	}

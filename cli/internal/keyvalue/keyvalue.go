@@ -124,9 +124,9 @@ func TTL(c *cli.Context, least time.Duration) (time.Duration, error) {
 	return ttl.Truncate(time.Millisecond), nil
 }
 
-// ReadFile returns the content of a file, or of standard input if the path is a hyphen. The error
-// is exit.ErrUsage.
-func ReadFile(s program.Streams, path string) ([]byte, error) {
+// ReadFile returns the content of a file, or of standard input if the path is a hyphen. It refuses
+// more than maxBytes, a whole number of MiB that no call can exceed. The error is exit.ErrUsage.
+func ReadFile(s program.Streams, path string, maxBytes int) ([]byte, error) {
 	var input io.Reader
 	if path == "-" {
 		input = s.Input()
@@ -138,9 +138,9 @@ func ReadFile(s program.Streams, path string) ([]byte, error) {
 		defer file.Close()
 		input = file
 	}
-	content, err := io.ReadAll(io.LimitReader(input, scripting.MaxCall+1))
-	if err == nil && len(content) > scripting.MaxCall {
-		err = fmt.Errorf("%s is larger than %d MiB, the limit of a command", path, scripting.MaxCall>>20)
+	content, err := io.ReadAll(io.LimitReader(input, int64(maxBytes)+1))
+	if err == nil && len(content) > maxBytes {
+		err = fmt.Errorf("%s is larger than %d MiB, which no call can hold", path, maxBytes>>20)
 	}
 	if errors.Is(err, context.Canceled) {
 		return nil, err

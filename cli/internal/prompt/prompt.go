@@ -14,12 +14,10 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/words"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 )
-
-// MaxLine is the maximum length of a line that does not come from a terminal, in bytes.
-const MaxLine = 4 << 20
 
 // Prompt reads lines. Write may be called from any goroutine, also during ReadLine.
 type Prompt interface {
@@ -40,7 +38,7 @@ func Open(in io.Reader, out io.Writer, complete Completer) (Prompt, error) {
 	if isTerminal(in) && isTerminal(out) {
 		return openTerminal(in.(*os.File), out.(*os.File), complete)
 	}
-	return &stream{lines: plain.Lines(in, MaxLine), out: out}, nil
+	return &stream{lines: plain.Lines(in, words.MaxCallText), out: out}, nil
 }
 
 func isTerminal(stream any) bool {
@@ -61,7 +59,7 @@ func (s *stream) ReadLine(text string) (string, error) {
 		return s.lines.Text(), err
 	}
 	if errors.Is(s.lines.Err(), bufio.ErrTooLong) {
-		return "", fmt.Errorf("a line has more than %d bytes", MaxLine)
+		return "", fmt.Errorf("a line has more than %d bytes", words.MaxCallText)
 	}
 	return "", cmp.Or(s.lines.Err(), io.EOF)
 }

@@ -8,14 +8,15 @@ import (
 	"io"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/words"
 	"github.com/tidelock-raft/tidelock/core/msgpack"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 )
 
-// maxRow bounds the text of a row, in bytes. JSON may need six times the size of a value.
-const maxRow = 32 << 20
+// maxRow bounds the text of a row, in bytes. A row becomes the arguments of a call.
+const maxRow = words.MaxCallText
 
 // Field is a field of a row.
 type Field struct {

@@ -170,7 +170,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 		"a:json\nyes\n":                         `line 2: a: "yes" is not JSON`,
 		"[\n{\"a\":1}\n]":                       "line 1: want one object on each line",
 		"{}":                                    "line 1: the object has no fields",
-		"a\n" + strings.Repeat("x", maxRow+1):   "line 2: the row has more than 32 MiB",
+		"a\n" + strings.Repeat("x", maxRow+1):   "line 2: the row has more than 36 MiB",
 		"a\n" + strings.Repeat(",", maxColumns): "line 2: the row has more than 16384 cells",
 	} {
 		if got := read(text, ""); !strings.Contains(got, want) {

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/keyvalue"
+	"github.com/tidelock-raft/tidelock/cli/internal/words"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
@@ -44,7 +45,7 @@ func New(env connect.Env) *cli.Command {
 				return exit.Usagef("txn: use either JSON or --file")
 			}
 			if path != "" {
-				text, err = keyvalue.ReadFile(env.Streams, path)
+				text, err = keyvalue.ReadFile(env.Streams, path, words.MaxCallText)
 			}
 			o := Options{Options: common}
 			if errors.Is(err, context.Canceled) {

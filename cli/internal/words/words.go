@@ -6,8 +6,14 @@ import (
 	"unicode"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 )
+
+// MaxCallText bounds the text of one call, as a line of words or as JSON, in bytes. It admits the
+// largest call even if each byte is written as an escape, such as \u0000. So it only ends input
+// that is no call at all, and the limits that a user meets are those of the cluster.
+const MaxCallText = 6 * scripting.MaxLargeCall
 
 // Split splits a line into words. A line that begins with # has none. Errors are exit.ErrUsage.
 func Split(line string) ([]string, error) {
