@@ -39,17 +39,61 @@ func tagged(block, tag string) (list []string) {
 	return list
 }
 
-// signature formats the parameters and results of a function.
-func signature(name, block string) string {
-	parameters := tagged(block, "---@param")
-	for i, p := range parameters {
-		parameters[i] = strings.Replace(p, " ", ": ", 1)
+// cutType splits the type at the start of an annotation from the description that follows it. A
+// type ends at the first space that is neither within brackets nor after a colon or comma.
+func cutType(text string) (kind, description string) {
+	depth := 0
+	for i, r := range text {
+		switch {
+		case strings.ContainsRune("({[<", r):
+			depth++
+		case strings.ContainsRune(")}]>", r):
+			depth--
+		case r == ' ' && depth == 0 && text[i-1] != ':' && text[i-1] != ',':
+			return text[:i], text[i+1:]
+		}
 	}
-	text := fmt.Sprintf("%s(%s)", name, strings.Join(parameters, ", "))
-	if results := tagged(block, "---@return"); results != nil {
-		text += ": " + strings.Join(results, ", ")
+	return text, ""
+}
+
+// entry formats a function: its signature, its comment, and the descriptions of its parameters and
+// results.
+func entry(name, block string) string {
+	var parameters, results []string
+	sentences := tagged(block, "---")
+	for _, p := range tagged(block, "---@param") {
+		parameter, rest, _ := strings.Cut(p, " ")
+		kind, description := cutType(rest)
+		parameters = append(parameters, parameter+": "+kind)
+		if description != "" {
+			sentences = append(sentences,
+				fmt.Sprintf("`%s` is %s.", strings.TrimSuffix(parameter, "?"), description))
+		}
 	}
-	return text
+	for _, r := range tagged(block, "---@return") {
+		kind, description := cutType(r)
+		if description == "..." { // any number of results
+			kind = r
+		} else if description != "" {
+			sentences = append(sentences, "The result is "+description+".")
+		}
+		results = append(results, kind)
+	}
+	signature := fmt.Sprintf("%s(%s)", name, strings.Join(parameters, ", "))
+	if results != nil {
+		signature += ": " + strings.Join(results, ", ")
+	}
+	return fmt.Sprintf("\n`%s`\\\n%s\n", signature, strings.Join(sentences, " "))
+}
+
+func TestEntryKeepsDescriptionsOutOfTypes(t *testing.T) {
+	got := entry("f", "--- Does it.\n---@param a? { b: integer } a table\n"+
+		"---@param c fun(): string\n---@return integer a count\n---@return any ...\n")
+	want := "\n`f(a?: { b: integer }, c: fun(): string): integer, any ...`\\\n" +
+		"Does it. `a` is a table. The result is a count.\n"
+	if got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }
 
 // section formats a section of the definitions: the comment below its title, its functions, and
@@ -60,8 +104,7 @@ func section(text string) string {
 	functions, types := "", ""
 	for block := range strings.SplitSeq(text, "\n\n") {
 		if name := function.FindStringSubmatch(block); name != nil {
-			functions += fmt.Sprintf("\n`%s`\\\n%s\n", signature(name[1], block),
-				strings.Join(tagged(block, "---"), " "))
+			functions += entry(name[1], block)
 		}
 		for _, alias := range tagged(block, "---@alias") {
 			types += "\n`" + strings.Replace(alias, " ", "` is `", 1) + "`.\n"
@@ -70,8 +113,9 @@ func section(text string) string {
 			if i == 0 {
 				types += "\nFields of `" + tagged(block, "---@class")[0] + "`:\n\n"
 			}
-			parts := strings.SplitN(field, " ", 3)
-			types += fmt.Sprintf("- `%s: %s` – %s\n", parts[0], parts[1], parts[2])
+			name, rest, _ := strings.Cut(field, " ")
+			kind, description := cutType(rest)
+			types += fmt.Sprintf("- `%s: %s` – %s\n", name, kind, description)
 		}
 	}
 	return "\n## " + comment + "\n" + functions + types
