@@ -72,6 +72,17 @@ func TestLines(t *testing.T) {
 	}
 }
 
+func TestLinesEndBetweenReads(t *testing.T) {
+	lines := plain.Lines(iotest.OneByteReader(strings.NewReader("abc\r\n\r\nde\rf\n\rgh")), 100)
+	var got []string
+	for lines.Scan() {
+		got = append(got, lines.Text())
+	}
+	if want := []string{"abc", "", "de", "f", "", "gh"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, %v, want %q", got, lines.Err(), want)
+	}
+}
+
 // TestLinesDoNotWait checks that a line is returned before the next one is written.
 func TestLinesDoNotWait(t *testing.T) {
 	r, w := io.Pipe()
