@@ -25,8 +25,9 @@ func statsCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "stats", Usage: "show the calls, failures, steps and latency of each function",
 		Description: "Counts each call in the cluster once. A crash is an error in the script or a\n" +
-			"limit; any other failure is a refusal. STEPS is the mean. P50 and P99 are times in the\n" +
-			"machine, without the wait for the log. Nodes keep the counts in memory.\n\n" +
+			"limit. REFUSALS are those by the script, as with fail, and not those by a node, such as\n" +
+			"busy. STEPS is the mean. P50 and P99 are times in the machine, without the wait for\n" +
+			"the log. Nodes keep the counts in memory.\n\n" +
 			"  raft-client script stats\n" +
 			"  raft-client script stats --on-machine shop --output json",
 		Flags: connect.QueryFlags(),

@@ -59,7 +59,7 @@ func New(s program.Streams) *cli.Command {
 		Name: "sim", Usage: "simulate clusters with random faults",
 		ArgsUsage: "[SCRIPT]",
 		Description: "Simulates a cluster, its faults and its clients in virtual time. A seed\n" +
-			"determines all of them, so that the same seed gives the same history. The simulator\n" +
+			"determines all of them, so that the same seed gives the same run. The simulator\n" +
 			"checks the guarantees of Raft, of the log and of the machine, and the invariant of\n" +
 			"SCRIPT. Clients run the workload in the test file of SCRIPT; without one, they call\n" +
 			"its commands and queries at random. The services in that file answer outside calls. No\n" +

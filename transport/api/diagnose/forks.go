@@ -162,7 +162,7 @@ func forkedMachines(v *View) (list []Finding) {
 		if forked == nil {
 			continue
 		}
-		f := finding(Error, causeOtherEntries, forked, "machine %s has two histories: the committed "+
+		f := finding(Error, causeOtherEntries, forked, "machine %s has two logs: the committed "+
 			"entries of %s differ from those of node %d, the leader, as after a data directory was "+
 			"replaced by an older copy", m.group.Name, names(forked), m.Leader.ID)
 		f.Machines = []string{m.group.Name}

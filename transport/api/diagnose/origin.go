@@ -54,7 +54,8 @@ var (
 	})
 	causeOtherHistory = declareCause(cause{
 		name: "other_history", severity: Error,
-		meaning: "A node has a log from before a restore or recovery, or from another cluster.",
+		meaning: "A node's log is of another history: from before a restore or recovery, or from " +
+			"another cluster.",
 	})
 )
 
