@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -20,7 +21,10 @@ const (
 // ascending returns an error for the first message whose token is not above the previous one.
 func ascending(msgs []core.Message) error {
 	for i := 1; i < len(msgs); i++ {
-		if msgs[i].Token <= msgs[i-1].Token {
+		if msgs[i].Token == msgs[i-1].Token {
+			return fmt.Errorf("message %d arrived twice", msgs[i].Token)
+		}
+		if msgs[i].Token < msgs[i-1].Token {
 			return fmt.Errorf("message %d arrived after %d", msgs[i].Token, msgs[i-1].Token)
 		}
 	}
@@ -45,8 +49,7 @@ func checkOrder(w *world) error {
 	}
 	const count = 1000
 	burst(a, b, 1, count)
-	err = w.await("1000 messages arrive", b.inbox, func() bool { return len(b.msgs) >= count })
-	return errors.Join(err, ascending(b.delivered()))
+	return errors.Join(w.awaitCount(b, count), ascending(b.delivered()))
 }
 
 func checkFaithful(w *world) error {
@@ -66,29 +69,9 @@ func checkFaithful(w *world) error {
 	sent = append(sent, big, empty, PlacedSample(a.id, b.id), extremeSample(a.id, b.id),
 		epochSample(a.id, b.id), core.Message{Kind: core.MsgVote, From: a.id, To: b.id})
 	a.Send(b.addr, sent)
-	err = w.await("every message arrives", b.inbox, func() bool { return len(b.msgs) >= len(sent) })
+	_ = w.awaitCount(b, len(sent)) // compare names what is missing
 	w.quiet()
-	got := b.delivered()
-	for i := range got {
-		if !contains(sent, &got[i]) {
-			return errors.Join(err, fmt.Errorf("never sent: %+v", got[i]))
-		}
-	}
-	for i := range sent {
-		if !contains(got, &sent[i]) {
-			return errors.Join(err, fmt.Errorf("never arrived: %+v", sent[i]))
-		}
-	}
-	return err
-}
-
-func contains(msgs []core.Message, m *core.Message) bool {
-	for i := range msgs {
-		if Equal(&msgs[i], m) {
-			return true
-		}
-	}
-	return false
+	return compare(b.delivered(), sent)
 }
 
 func checkDuplex(w *world) error {
@@ -102,9 +85,7 @@ func checkDuplex(w *world) error {
 	burst(a, b, 1, 200)
 	burst(b, a, 1, 200)
 	for _, n := range []*node{a, b} {
-		err = errors.Join(err, w.await("200 messages arrive", n.inbox, func() bool {
-			return len(n.msgs) >= 200
-		}), ascending(n.delivered()))
+		err = errors.Join(err, w.awaitCount(n, 200), ascending(n.delivered()))
 	}
 	return err
 }
@@ -120,9 +101,7 @@ func checkConcurrent(w *world) error {
 		group.Go(func() { burst(a, b, s<<32, count) })
 	}
 	group.Wait()
-	err = w.await("the messages of 8 goroutines arrive", b.inbox, func() bool {
-		return len(b.msgs) >= senders*count
-	})
+	err = w.awaitCount(b, senders*count)
 	for s := range uint64(senders) {
 		var of []core.Message
 		for _, m := range b.delivered() {
@@ -203,15 +182,23 @@ func checkCallersSlice(w *world) error {
 	if err != nil {
 		return err
 	}
-	const count = 500
+	const count, overwritten = 500, 1 << 50
 	batch := make([]core.Message, 1)
 	for i := range uint64(count) {
 		batch[0] = numbered(a.id, b.id, 1+i)
 		a.Send(b.addr, batch)
-		batch[0] = numbered(a.id, b.id, 1<<50)
+		batch[0] = numbered(a.id, b.id, overwritten)
 	}
-	err = w.await("500 messages arrive", b.inbox, func() bool { return len(b.msgs) >= count })
-	return errors.Join(err, ascending(b.delivered()))
+	err = w.awaitCount(b, count)
+	got := b.delivered()
+	wrong := ascending(got)
+	if slices.ContainsFunc(got, func(m core.Message) bool { return m.Token == overwritten }) {
+		wrong = errors.New("a message arrived that was never sent")
+	}
+	if wrong != nil {
+		wrong = fmt.Errorf("%w, as if the slice was read after Send had returned", wrong)
+	}
+	return errors.Join(err, wrong)
 }
 
 func checkReadOnly(w *world) error {
@@ -219,6 +206,7 @@ func checkReadOnly(w *world) error {
 	if err != nil {
 		return err
 	}
+	b.keepCopies()
 	const count = 2000
 	sent := make([]core.Message, count)
 	for i := range sent {
@@ -230,18 +218,17 @@ func checkReadOnly(w *world) error {
 		sent[i] = m
 		a.Send(b.addr, sent[i:i+1])
 	}
-	err = w.await("2000 messages arrive", b.inbox, func() bool { return len(b.msgs) >= count })
-	for i, m := range b.delivered() { // later messages must not have changed it
-		if i >= count || !Equal(&m, &sent[i]) {
-			return errors.Join(err, fmt.Errorf("message %d has changed to %v", i, m))
-		}
-	}
+	_ = w.awaitCount(b, count) // compare names what is missing
 	for i := range sent {
 		if !bytes.Equal(sent[i].Data, bytes.Repeat([]byte{byte(i)}, i%200)) {
-			return errors.Join(err, fmt.Errorf("data of message %d was changed at the sender", i))
+			return fmt.Errorf("data of message %d was changed at the sender", i)
 		}
 	}
-	return err
+	if err := b.checkCopies(); err != nil {
+		return err
+	}
+	got := b.delivered()
+	return errors.Join(compare(got, sent), ascending(got))
 }
 
 func checkFullInbox(w *world) error {

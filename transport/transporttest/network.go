@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -61,13 +62,12 @@ func checkSlowPeer(w *world) error {
 		return err
 	}
 	slow.hold()
-	flood(a, slow)
+	if err := w.within("Send to a node that stalls", func() { flood(a, slow) }); err != nil {
+		return err
+	}
 	const count = 200
 	burst(a, b, 1, count)
-	err = w.await("200 messages arrive despite a slow node", b.inbox, func() bool {
-		return len(b.msgs) >= count
-	})
-	return errors.Join(err, ascending(b.delivered()))
+	return errors.Join(w.awaitCount(b, count), ascending(b.delivered()))
 }
 
 // checkBig sends a message of bigBytes, which every transport must carry, and one of hugeBytes,
@@ -99,15 +99,12 @@ func checkBig(w *world) error {
 		next++
 	}, b.inbox, func() bool { n := len(b.msgs); return n > 0 && b.msgs[n-1].Token > 2 })
 	got := b.delivered()
-	if !contains(got, &big) {
-		err = errors.Join(err, fmt.Errorf("a message of %d bytes did not arrive as sent", bigBytes))
+	sent := []core.Message{big}
+	if slices.ContainsFunc(got, func(m core.Message) bool { return m.Token == huge.Token }) {
+		sent = append(sent, huge)
 	}
-	for i := range got {
-		if m := &got[i]; m.Token == huge.Token && !Equal(m, &huge) {
-			err = errors.Join(err, fmt.Errorf("sent %d bytes, %d arrived", hugeBytes, len(m.Data)))
-		}
-	}
-	return errors.Join(err, ascending(got))
+	early := slices.DeleteFunc(slices.Clone(got), func(m core.Message) bool { return m.Token > 2 })
+	return errors.Join(err, compare(early, sent), ascending(got))
 }
 
 func checkManyPeers(w *world) error {
@@ -132,13 +129,11 @@ func checkManyPeers(w *world) error {
 		burst(n, a, 1, count)
 	}
 	for _, n := range others {
-		err = errors.Join(err, w.await("50 messages arrive at each of 20 nodes", n.inbox, func() bool {
-			return len(n.msgs) >= count
-		}), ascending(n.delivered()))
+		if err := errors.Join(w.awaitCount(n, count), ascending(n.delivered())); err != nil {
+			return err
+		}
 	}
-	return errors.Join(err, w.await("50 messages of each of 20 nodes arrive", a.inbox, func() bool {
-		return len(a.msgs) >= peers*count
-	}))
+	return w.awaitCount(a, peers*count)
 }
 
 // checkReborn restarts the sender.
@@ -159,9 +154,7 @@ func checkReborn(w *world) error {
 			return fmt.Errorf("after the sender came back: %w", err)
 		}
 		burst(a, b, 1000, 100)
-		err = w.await("100 messages of the new incarnation arrive", b.inbox, func() bool {
-			return len(b.msgs) >= 100
-		})
+		err = w.awaitCount(b, 100)
 		for _, m := range b.delivered() {
 			if m.Token < 1000 {
 				err = errors.Join(err, fmt.Errorf("message %d of the old incarnation arrived late", m.Token))

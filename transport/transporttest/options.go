@@ -83,7 +83,8 @@ func (v *verifier) wasRefused(reason error) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if !errors.Is(v.refusal, reason) {
-		return fmt.Errorf("the refused node got no call of Refused with that reason, but %v", v.refusal)
+		return fmt.Errorf("the Verifier of the refused node got no call of Refused with that reason; "+
+			"the last reason was %v", v.refusal)
 	}
 	return nil
 }

@@ -67,7 +67,8 @@ func (w *world) connect(a, b *node) error {
 			a.Send(b.addr, []core.Message{numbered(a.id, b.id, 1<<40+w.probes)})
 		}
 	}
-	return w.repeat("the last message arrives", send, b.inbox, func() bool {
+	what := fmt.Sprintf("a first message of node %d reaches node %d at %s", a.id, b.id, b.addr)
+	return w.repeat(what, send, b.inbox, func() bool {
 		last := func(m core.Message) bool { return m.Token == 1<<40+w.probes }
 		if !slices.ContainsFunc(b.msgs, last) {
 			return false
@@ -90,6 +91,15 @@ func (w *world) close() {
 // await waits until cond, called with the inbox locked, holds.
 func (w *world) await(what string, in *inbox, cond func() bool) error {
 	return w.repeat(what, func() {}, in, cond)
+}
+
+// awaitCount waits until a node has received count messages.
+func (w *world) awaitCount(n *node, count int) error {
+	if w.await("messages arrive", n.inbox, func() bool { return len(n.msgs) >= count }) == nil {
+		return nil
+	}
+	return fmt.Errorf("only %d of %d messages arrived at node %d within %v",
+		len(n.delivered()), count, n.id, w.suite.Patience)
 }
 
 // repeat calls do repeatedly until cond, called with the inbox locked, holds.
@@ -136,6 +146,7 @@ type inbox struct {
 	mu          sync.Mutex
 	changed     chan struct{} // closed and replaced when something happened
 	msgs        []core.Message
+	copies      []core.Message // if not nil, msgs as they were when they were delivered
 	unreachable map[core.Addr]int
 	room        int // messages accepted by one Deliver; negative: all
 	running     int // calls under way
@@ -162,7 +173,39 @@ func (b *inbox) Deliver(msgs []core.Message) int {
 		n = min(n, b.room)
 	}
 	b.msgs = append(b.msgs, msgs[:n]...)
+	for i := 0; i < n && b.copies != nil; i++ {
+		b.copies = append(b.copies, cloned(msgs[i]))
+	}
 	return n
+}
+
+// cloned returns a message with data and entries of its own.
+func cloned(m core.Message) core.Message {
+	m.Data, m.Entries = slices.Clone(m.Data), slices.Clone(m.Entries)
+	for i := range m.Entries {
+		m.Entries[i].Data = slices.Clone(m.Entries[i].Data)
+	}
+	return m
+}
+
+// keepCopies empties the inbox, and makes Deliver keep copies for checkCopies.
+func (b *inbox) keepCopies() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.msgs, b.copies = nil, []core.Message{}
+}
+
+// checkCopies returns an error for the first message that has changed since it was delivered.
+func (b *inbox) checkCopies() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i := range b.copies {
+		if d := differences(&b.msgs[i], &b.copies[i]); d != nil {
+			return fmt.Errorf("%s changed after it was delivered, as if its memory were reused: %s",
+				describe(&b.copies[i]), d[0])
+		}
+	}
+	return nil
 }
 
 // Unreachable implements core.Inbox.
