@@ -4,13 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"maps"
-	"net"
 	"os"
-	"slices"
 	"strings"
-	"syscall"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/calls"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -25,15 +20,11 @@ import (
 )
 
 func transportChecks(s subject) ([]check, error) {
-	suite := transporttest.Suite{Open: s.openTransport}
+	suite := transporttest.Plugin(s.name, s.options)
 	var list []check
-	for _, c := range append(transporttest.Checks(), transporttest.OptionChecks()...) {
+	for _, c := range suite.Checks() {
 		list = append(list, check{c.Name, c.Rule, func() error {
-			err := suite.Verify(c)
-			if errors.Is(err, errNoTLS) {
-				return exit.Mark(errNoTLS, errNotApplicable)
-			}
-			return marked(err, transporttest.ErrNotApplicable)
+			return marked(suite.Verify(c), transporttest.ErrNotApplicable)
 		}})
 	}
 	return list, nil
@@ -45,79 +36,6 @@ func marked(err, notApplicable error) error {
 		return exit.Mark(err, errNotApplicable)
 	}
 	return err
-}
-
-// errNoTLS is returned for a node with TLS of a transport without the options for it.
-var errNoTLS = errors.New("the transport has no options tls.cert, tls.key and tls.ca")
-
-// optionsFor returns the options of a transport for a node: those of the user, and what the check
-// asks for, by the names of link.Options.
-func (s subject) optionsFor(n transporttest.Node) (map[string]string, error) {
-	options := maps.Clone(s.options)
-	has := func(names ...string) bool {
-		return !slices.ContainsFunc(names, func(name string) bool {
-			return !slices.ContainsFunc(s.known, func(o plugins.Option) bool { return o.Name == name })
-		})
-	}
-	if n.TLS.Enabled() {
-		if !has("tls.cert", "tls.key", "tls.ca") {
-			return nil, errNoTLS
-		}
-		options["tls.cert"], options["tls.key"], options["tls.ca"] = n.TLS.Cert, n.TLS.Key, n.TLS.CA
-	}
-	timeouts := map[string]time.Duration{
-		"handshake-timeout": n.Timeouts.Handshake, "write-timeout": n.Timeouts.Write,
-		"idle-timeout": n.Timeouts.Idle,
-	}
-	if has(slices.Collect(maps.Keys(timeouts))...) { // else one may do the work of another
-		for name, d := range timeouts {
-			if d != 0 {
-				options[name] = d.String()
-			}
-		}
-	}
-	return options, nil
-}
-
-// attempts is the number of ports to try, because other programs may take a free port meanwhile.
-const attempts = 50
-
-func (s subject) openTransport(n transporttest.Node, inbox core.Inbox,
-) (transport core.Transport, addr core.Addr, err error) {
-	options, err := s.optionsFor(n)
-	if err != nil {
-		return nil, "", err
-	}
-	for range attempts {
-		if addr = n.Addr; addr == "" {
-			if addr, err = freeAddr(); err != nil {
-				return nil, "", err
-			}
-		}
-		transport, err = plugins.OpenTransport(s.name, plugins.Env{
-			Node: n.ID, Cluster: n.Cluster, Inbox: inbox, Listen: addr, Seed: uint64(n.ID),
-			Verifier: n.Verifier,
-		}, options)
-		if !errors.Is(err, syscall.EADDRINUSE) {
-			break
-		}
-	}
-	return transport, addr, err
-}
-
-// freeAddr returns a local address that is free for both TCP and UDP.
-func freeAddr() (core.Addr, error) {
-	stream, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", fmt.Errorf("find a free port: %w", err)
-	}
-	defer stream.Close()
-	addr := stream.Addr().String()
-	datagrams, err := net.ListenPacket("udp", addr)
-	if err != nil {
-		return freeAddr()
-	}
-	return core.Addr(addr), datagrams.Close()
 }
 
 // volatile is implemented by stores that lose their data when the process ends.

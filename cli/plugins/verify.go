@@ -82,7 +82,7 @@ func (o Options) verify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return o.runChecks(p, subject{p.Name, p.Options, options, c.String("calls"), p.Version})
+			return o.runChecks(p, subject{p.Name, options, c.String("calls"), p.Version})
 		},
 	}
 }
@@ -90,7 +90,6 @@ func (o Options) verify() *cli.Command {
 // subject is a plugin that is opened by name.
 type subject struct {
 	name    string
-	known   []plugins.Option
 	options map[string]string
 	calls   string
 	version int // of a library

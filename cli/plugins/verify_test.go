@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -178,9 +177,7 @@ func TestVerifyGivesATransportItsOptions(t *testing.T) {
 		"blind":  {"TLS": fail, "Identities": fail},
 		"memory": {"TLS": skipped, "Identities": pass, "SilentPeer": skipped},
 	} {
-		all := plugins.List(plugins.Transport)
-		p := all[slices.IndexFunc(all, func(p plugins.Plugin) bool { return p.Name == name })]
-		checks, _ := transportChecks(subject{name: name, known: p.Options, options: map[string]string{}})
+		checks, _ := transportChecks(subject{name: name})
 		for _, c := range checks {
 			if want[c.name] == "" {
 				continue

@@ -1,25 +1,9 @@
-package pigeon_test
+package pigeon
 
 import (
 	"testing"
 
-	"example.org/pigeon"
-	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/transport/link"
 	"github.com/tidelock-raft/tidelock/transport/transporttest"
 )
 
-func TestConformance(t *testing.T) {
-	open := func(n transporttest.Node, inbox core.Inbox) (core.Transport, core.Addr, error) {
-		c := link.Config{Node: n.ID, Cluster: n.Cluster, Listen: "127.0.0.1:0"}
-		if n.Addr != "" {
-			c.Listen = string(n.Addr)
-		}
-		t, err := pigeon.Open(c, inbox)
-		if err != nil {
-			return nil, "", err
-		}
-		return t, t.Addr(), nil
-	}
-	transporttest.Suite{Open: open}.Run(t)
-}
+func TestConformance(t *testing.T) { transporttest.Plugin("pigeon", nil).Run(t) }

@@ -9,7 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/transporttest"
 )
 
-// This runs the first check on the transport tcp. A test runs all of them with suite.Run(t).
+// This runs the first check on the transport tcp. A test calls suite.Run(t).
 func ExampleSuite_Verify() {
 	open := func(n transporttest.Node, inbox core.Inbox) (core.Transport, core.Addr, error) {
 		t, err := tcp.Open(tcp.Config{

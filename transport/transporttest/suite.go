@@ -1,17 +1,18 @@
-// Package transporttest is the conformance suite for implementations of core.Transport. A
-// transport's test is one call:
+// Package transporttest is the conformance suite for implementations of core.Transport. The test of
+// a registered transport is one call, which runs the same checks as "tidelock plugins verify":
 //
-//	transporttest.Suite{Open: open}.Run(t)
+//	transporttest.Plugin("name", nil).Run(t)
 //
 // Each Check quotes the sentence of core/transport.go that it enforces, and prints it when it
-// fails. Run causes no network faults except by closing nodes. OptionChecks returns the checks of
-// TLS, identities and silent networks.
+// fails. A Suite with an Open of your own leaves out OptionChecks, those of TLS, identities and
+// silent networks.
 package transporttest
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -40,6 +41,8 @@ type Suite struct {
 	Open     Open
 	Patience time.Duration // bounds the wait for an expected event; default 20 s
 	Quiet    time.Duration // the wait for an event that must not happen; default 150 ms
+
+	appliesOptions bool // Open applies all fields of a Node
 }
 
 // Check tests one rule.
@@ -49,7 +52,7 @@ type Check struct {
 	run  func(w *world) error
 }
 
-// Checks returns all checks.
+// Checks returns the checks that every Suite runs. They cause no faults except by closing nodes.
 func Checks() []Check {
 	return []Check{
 		{"Order", "Send hands messages for one node over, in order.", checkOrder},
@@ -81,14 +84,34 @@ func Checks() []Check {
 	}
 }
 
-// Run runs every check as a subtest.
+// Checks returns the checks that Run runs: those of the function Checks and, for the suite of a
+// Plugin, OptionChecks.
+func (s Suite) Checks() []Check {
+	if s.appliesOptions {
+		return append(Checks(), OptionChecks()...)
+	}
+	return Checks()
+}
+
+// Run runs the checks of the suite as subtests. It logs "not checked", with the reason, for each
+// check that has exercised nothing, and for those that the suite leaves out.
 func (s Suite) Run(t *testing.T) {
-	for _, c := range Checks() {
+	for _, c := range s.Checks() {
 		t.Run(c.Name, func(t *testing.T) {
-			if err := s.Verify(c); err != nil {
+			if err := s.Verify(c); s.appliesOptions && errors.Is(err, ErrNotApplicable) {
+				t.Log("not checked:", err)
+			} else if err != nil {
 				t.Error(err)
 			}
 		})
+	}
+	if !s.appliesOptions {
+		var names []string
+		for _, c := range OptionChecks() {
+			names = append(names, c.Name)
+		}
+		t.Logf("not checked by this suite: %s; that of transporttest.Plugin has them",
+			strings.Join(names, ", "))
 	}
 }
 
@@ -100,6 +123,9 @@ func (s Suite) Verify(c Check) error {
 	w := &world{suite: s}
 	defer w.close()
 	err := c.run(w)
+	if reason, ok := errors.AsType[unchecked](err); ok {
+		return reason
+	}
 	if err != nil && !errors.Is(err, ErrNotApplicable) {
 		return fmt.Errorf("broken rule: %s\n%w", c.Rule, err)
 	}
