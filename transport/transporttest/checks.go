@@ -18,6 +18,9 @@ const (
 	maxHeldBytes  = 128 << 20
 )
 
+// longestBurst is the most messages that a check sends at once and expects to arrive.
+const longestBurst = 2000
+
 // ascending returns an error for the first message whose token is not above the previous one.
 func ascending(msgs []core.Message) error {
 	for i := 1; i < len(msgs); i++ {
@@ -207,7 +210,7 @@ func checkReadOnly(w *world) error {
 		return err
 	}
 	b.keepCopies()
-	const count = 2000
+	const count = longestBurst
 	sent := make([]core.Message, count)
 	for i := range sent {
 		m := numbered(a.id, b.id, uint64(i))

@@ -23,7 +23,8 @@ func (u unchecked) Error() string      { return string(u) }
 func (unchecked) Is(target error) bool { return target == ErrNotApplicable }
 
 // OptionChecks returns the checks for a Suite whose Open also applies the Verifier, TLS and
-// Timeouts of a Node. Those of timeouts need addresses of TCP or UDP on this host.
+// Timeouts of a Node. Those of timeouts need addresses of TCP or UDP on this host, or the broker of
+// a Plugin.
 func OptionChecks() []Check {
 	return []Check{
 		{"Identities", "A Transport that has a PeerVerifier exchanges identities before any message.",
@@ -31,10 +32,11 @@ func OptionChecks() []Check {
 		{"RefusedPeer", "VerifyPeer decides whether to accept messages from a peer.", checkRefusedPeer},
 		{"TLS", "It never accepts a message from a host that it has not authenticated.", checkTLS},
 		{"SilentPeer", "Unreachable tells that a connection could not be made, even if nobody answers.",
-			checkSilentPeer},
+			orAtBroker(checkSilentPeer, checkSilentSubscriber)},
 		{"SilentNetwork", "Unreachable tells that messages were lost, even if no connection is seen to " +
-			"break.", checkSilentNetwork},
-		{"CloseInterrupts", "Close stops the transport, whatever it waits for.", checkCloseInterrupts},
+			"break.", orAtBroker(checkSilentNetwork, checkSilentBroker)},
+		{"CloseInterrupts", "Close stops the transport, whatever it waits for.",
+			orAtBroker(checkCloseInterrupts, checkCloseAtSilentBroker)},
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -18,7 +19,9 @@ import (
 // under a name. The options, which may be nil, are those of its flag --option.
 //
 // Each node gets a free address of 127.0.0.1 as Env.Listen. The checks of TLS and timeouts set the
-// options that link.Options has for them, if the transport has options of these names.
+// options that link.Options has for them, if the transport has options of these names. If it
+// listens on no port, the checks of silent networks put a relay in front of the HOST:PORT or URL in
+// its option "broker".
 func Plugin(name string, options map[string]string) Suite {
 	p := &plugin{name: name, options: map[string]string{}, given: map[core.Addr]bool{}}
 	maps.Copy(p.options, options)
@@ -27,7 +30,7 @@ func Plugin(name string, options map[string]string) Suite {
 			p.known = registered.Options
 		}
 	}
-	return Suite{Open: p.open, appliesOptions: true}
+	return Suite{Open: p.open, appliesOptions: true, broker: brokerIn(p.value(brokerOption))}
 }
 
 // plugin opens the nodes of a registered transport.
@@ -78,6 +81,10 @@ func (p *plugin) optionsFor(n Node) (map[string]string, error) {
 		}
 		options["tls.cert"], options["tls.key"], options["tls.ca"] = n.TLS.Cert, n.TLS.Key, n.TLS.CA
 	}
+	if n.broker != "" {
+		value := p.value(brokerOption)
+		options[brokerOption] = strings.Replace(value, string(brokerIn(value)), string(n.broker), 1)
+	}
 	// All three or none, because otherwise one may do the work of another.
 	if p.has("handshake-timeout") && p.has("write-timeout") && p.has("idle-timeout") {
 		for name, d := range map[string]time.Duration{
@@ -95,6 +102,17 @@ func (p *plugin) optionsFor(n Node) (map[string]string, error) {
 // has reports whether the transport has an option.
 func (p *plugin) has(name string) bool {
 	return slices.ContainsFunc(p.known, func(o plugins.Option) bool { return o.Name == name })
+}
+
+// value returns what the user has given for an option, or else its default.
+func (p *plugin) value(name string) string {
+	value, isGiven := p.options[name]
+	for _, o := range p.known {
+		if o.Name == name && !isGiven {
+			return o.Default
+		}
+	}
+	return value
 }
 
 // freeAddr returns a local address that is free for both TCP and UDP. It prefers one that it has

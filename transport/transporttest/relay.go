@@ -51,6 +51,13 @@ func (r *Relay) Thaw() {
 	r.thaw()
 }
 
+// isUsed reports whether the relay has forwarded a connection.
+func (r *Relay) isUsed() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.conns) > 0
+}
+
 func (r *Relay) thaw() {
 	select {
 	case <-r.thawed:

@@ -30,6 +30,8 @@ type Node struct {
 	Verifier core.PeerVerifier
 	TLS      secure.Files
 	Timeouts Timeouts
+
+	broker core.Addr // if not empty, a relay to use in place of Suite.broker
 }
 
 // Open opens a node's transport and returns it with its address. Nodes of one suite must be able to
@@ -42,8 +44,12 @@ type Suite struct {
 	Patience time.Duration // bounds the wait for an expected event; default 20 s
 	Quiet    time.Duration // the wait for an event that must not happen; default 150 ms
 
-	appliesOptions bool // Open applies all fields of a Node
+	appliesOptions bool      // Open applies all fields of a Node
+	broker         core.Addr // where nodes meet, if they listen on no port; empty: unknown
 }
+
+// defaultPatience is the default of Suite.Patience.
+const defaultPatience = 20 * time.Second
 
 // Check tests one rule.
 type Check struct {
@@ -118,7 +124,7 @@ func (s Suite) Run(t *testing.T) {
 // Verify runs one check. The error has the broken rule and what was observed, or is
 // ErrNotApplicable.
 func (s Suite) Verify(c Check) error {
-	s.Patience = cmp.Or(s.Patience, 20*time.Second)
+	s.Patience = cmp.Or(s.Patience, defaultPatience)
 	s.Quiet = cmp.Or(s.Quiet, 150*time.Millisecond)
 	w := &world{suite: s}
 	defer w.close()

@@ -58,16 +58,24 @@ func checkSilentPeer(w *world) error {
 	return nil
 }
 
-// checkSilentNetwork freezes the network under an idle connection, and under one that is written.
-func checkSilentNetwork(w *world) error {
-	for _, c := range []struct {
-		what     string
-		timeouts Timeouts
-		bytes    int
-	}{
+// silence is a use of a connection whose network falls silent.
+type silence struct {
+	what     string
+	timeouts Timeouts
+	bytes    int // of each message
+}
+
+// silences returns an idle connection, and one that is written.
+func silences() []silence {
+	return []silence{
 		{"an idle connection", Timeouts{Idle: brief, Write: brief}, 0},
 		{"a blocked write", Timeouts{Idle: endless, Write: brief}, 1 << 20},
-	} {
+	}
+}
+
+// checkSilentNetwork freezes the network under a connection.
+func checkSilentNetwork(w *world) error {
+	for _, c := range silences() {
 		a, far, err := w.frozenPair(c.timeouts)
 		if err == nil {
 			err = w.awaitLoss("Unreachable reports "+c.what+" in a silent network", a, far, c.bytes)
@@ -161,7 +169,7 @@ func networkOf(addr core.Addr) (string, error) {
 		}
 		_ = free.Close() // unused
 	}
-	return "", unchecked("the transport listens on no port of TCP or UDP")
+	return "", errNoPort
 }
 
 // silentPeers returns addresses in the network of a node that never answer, by their behaviour.
