@@ -1,6 +1,7 @@
-// Package codec (not meant for users) encodes messages as msgpack in frames with a length prefix.
-// It is not a general msgpack codec: it encodes only core.Message, without reflection and with few
-// allocations. Any transport over byte streams may use it.
+// Package codec encodes messages as msgpack in frames with a length prefix. It is not a general
+// msgpack codec: it encodes only core.Message, without reflection and with few allocations. A
+// transport over byte streams uses Batch and Reader; one of messages uses Limits.AppendFrame and
+// Limits.DecodeFrame.
 //
 // A stream is a sequence of frames:
 //
