@@ -109,4 +109,11 @@ type stream struct {
 
 func (s stream) LocalAddr() net.Addr  { return s.conn.LocalAddr() }
 func (s stream) RemoteAddr() net.Addr { return s.conn.RemoteAddr() }
-func (s stream) Close() error         { return s.conn.CloseWithError(0, "closed") }
+
+// Close implements net.Conn. The connection lingers, because closing it would drop what was written
+// last, such as the reason why a peer is refused.
+func (s stream) Close() error {
+	time.AfterFunc(silence, func() { _ = s.conn.CloseWithError(0, "closed") })
+	s.CancelRead(0)
+	return s.Stream.Close()
+}
