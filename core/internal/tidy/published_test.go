@@ -6,7 +6,7 @@ import (
 )
 
 // published matches a command that asks a registry or GitHub for Tidelock.
-var published = regexp.MustCompile(`tidelock-raft/tidelock\S*@\S+|` +
+var published = regexp.MustCompile(`\bgo (get|install|run)\b.*tidelock-raft\S*@\S+|` +
 	`\b(pip3? install|uv add|npm (install|i)|yarn add|docker pull)( -\S+)* tidelock(\s|$|[=@:])|` +
 	`(https://|git@)github\.com[/:]tidelock-raft`)
 
