@@ -37,13 +37,21 @@ func orAtBroker(direct, brokered func(*world) error) func(*world) error {
 		if err := direct(w); !errors.Is(err, errNoPort) || w.suite.broker == "" {
 			return err
 		}
-		probe, err := net.DialTimeout("tcp", string(w.suite.broker), w.suite.Patience)
-		if err != nil {
-			return unchecked("the broker cannot be reached by TCP: " + err.Error())
+		if err := w.probeBroker(); err != nil {
+			return err
 		}
-		_ = probe.Close() // unused
 		return brokered(w)
 	}
+}
+
+// probeBroker returns an ErrNotApplicable unless a relay can reach the broker.
+func (w *world) probeBroker() error {
+	probe, err := net.DialTimeout("tcp", string(w.suite.broker), w.suite.Patience)
+	if err != nil {
+		return unchecked("the broker cannot be reached by TCP: " + err.Error())
+	}
+	_ = probe.Close() // unused
+	return nil
 }
 
 // openDirect opens a node that connects to the broker itself.
@@ -51,26 +59,30 @@ func (w *world) openDirect(t Timeouts) (*node, error) {
 	return w.open(Node{ID: w.unusedID(), Cluster: cluster, Timeouts: t})
 }
 
-// openCutOff opens a node behind a relay, connects it in both directions with another, and freezes
-// the relay. The broker still has the node's connections then.
-func (w *world) openCutOff(t Timeouts) (cut, other *node, err error) {
+// openRelayed opens a node behind a relay, and connects it in both directions with another.
+func (w *world) openRelayed(t Timeouts) (relayed, other *node, relay *Relay, err error) {
 	if other, err = w.openDirect(t); err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
-	relay, err := NewRelay(w.suite.broker)
-	if err != nil {
-		return nil, nil, err
+	if relay, err = NewRelay(w.suite.broker); err != nil {
+		return nil, nil, nil, err
 	}
 	w.held = append(w.held, relay)
-	cut, err = w.open(Node{ID: w.unusedID(), Cluster: cluster, Timeouts: t, broker: relay.Addr()})
+	relayed, err = w.open(Node{ID: w.unusedID(), Cluster: cluster, Timeouts: t, broker: relay.Addr()})
 	if err == nil {
-		err = errors.Join(w.connect(cut, other), w.connect(other, cut))
+		err = errors.Join(w.connect(relayed, other), w.connect(other, relayed))
 	}
+	if err == nil && !relay.isUsed() {
+		err = unchecked("the transport does not connect to its option " + brokerOption)
+	}
+	return relayed, other, relay, err
+}
+
+// openCutOff is openRelayed with a frozen relay. The broker still has the node's connections.
+func (w *world) openCutOff(t Timeouts) (cut, other *node, err error) {
+	cut, other, relay, err := w.openRelayed(t)
 	if err != nil {
 		return nil, nil, err
-	}
-	if !relay.isUsed() {
-		return nil, nil, unchecked("the transport does not connect to its option " + brokerOption)
 	}
 	for _, n := range []*node{cut, other} {
 		n.mu.Lock()
@@ -83,6 +95,29 @@ func (w *world) openCutOff(t Timeouts) (cut, other *node, err error) {
 
 // unusedID returns an id above those of the nodes that were opened.
 func (w *world) unusedID() core.NodeID { return core.NodeID(len(w.nodes) + 1) }
+
+// checkBrokerReconnect ends the connections between a node and its broker, and expects messages in
+// both directions afterwards. If there is no broker to relay, the checks of silent networks say so.
+func checkBrokerReconnect(w *world) error {
+	if w.suite.broker == "" || w.probeBroker() != nil {
+		return nil
+	}
+	relayed, other, relay, err := w.openRelayed(w.briefTimeouts())
+	if errors.Is(err, ErrNotApplicable) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	relay.cut()
+	if err = w.connect(relayed, other); err == nil {
+		err = w.connect(other, relayed)
+	}
+	if err != nil {
+		return fmt.Errorf("after the connection of node %d to the broker was closed: %w", relayed.id, err)
+	}
+	return nil
+}
 
 // checkSilentSubscriber sends a first message to a node that is known to the broker, and is silent.
 func checkSilentSubscriber(w *world) error {

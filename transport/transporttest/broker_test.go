@@ -22,7 +22,7 @@ type letter struct {
 	Messages []core.Message
 }
 
-// startBroker forwards each letter to the connection whose first letter came from that address.
+// startBroker forwards each letter to the connection whose letters came from that address last.
 func startBroker(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -37,7 +37,7 @@ func startBroker(t *testing.T) string {
 			if in.Decode(&l) != nil {
 				return
 			}
-			subscribers.LoadOrStore(l.From, out)
+			subscribers.Store(l.From, out)
 			if to, ok := subscribers.Load(l.To); ok {
 				_ = to.(*gob.Encoder).Encode(l) // letters may be lost
 			}
@@ -52,6 +52,9 @@ func startBroker(t *testing.T) string {
 }
 
 type postOptions struct {
+	// The shorter of the first two limits the wait for an acknowledgement.
+	HandshakeTimeout, WriteTimeout, IdleTimeout time.Duration `default:"1h"`
+
 	Broker string
 	Direct string // if not empty, it is dialled in place of Broker
 	// Defect is "deaf" to report no loss, "trusting" to report only that of the broker, and "patient"
@@ -59,7 +62,7 @@ type postOptions struct {
 	Defect string
 }
 
-// post is as much of a transport through a broker as the checks of silent networks need.
+// post is as much of a transport through a broker as the checks of outages need.
 type post struct {
 	plugins.Env
 	postOptions
@@ -128,7 +131,7 @@ func (p *post) Send(to core.Addr, msgs []core.Message) {
 		p.enqueue(letter{From: p.Listen, To: p.Listen})
 	}
 	since, _ := p.waits.LoadOrStore(acknowledger, time.Now())
-	if time.Since(since.(time.Time)) > time.Second && p.Defect != "deaf" {
+	if time.Since(since.(time.Time)) > min(p.WriteTimeout, p.HandshakeTimeout) && p.Defect != "deaf" {
 		p.Inbox.Unreachable(to)
 	}
 	p.enqueue(letter{From: p.Listen, To: to, Messages: append([]core.Message(nil), msgs...)})
@@ -143,16 +146,18 @@ func (p *post) Close() error {
 	return p.conn.Close()
 }
 
-func TestChecksOfSilentNetworksCutOffTheBroker(t *testing.T) {
+func TestChecksCutOffTheBroker(t *testing.T) {
 	var running sync.WaitGroup // the checks mostly wait
 	defer running.Wait()
 	for _, c := range []struct{ check, scheme, defect, want string }{
 		{"SilentPeer", "", "", ""},
 		{"SilentNetwork", "post://", "", ""},
 		{"CloseInterrupts", "", "", ""},
+		{"Unreachable", "", "", ""}, // passes only if the check shortens the timeouts
 		{"SilentPeer", "", "deaf", "is connected to the broker and never answers"},
 		{"SilentNetwork", "", "deaf", "Unreachable reports a silent broker"},
 		{"SilentNetwork", "", "trusting", "a peer that is cut off from the broker"},
+		{"Reconnect", "", "", "to the broker was closed"}, // post never connects again
 		{"CloseInterrupts", "", "patient", "Close of a node whose broker is silent still runs"},
 	} {
 		suite := transporttest.Plugin("post",

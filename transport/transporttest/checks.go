@@ -252,7 +252,7 @@ func checkFullInbox(w *world) error {
 }
 
 func checkUnreachable(w *world) error {
-	a, b, err := w.pair()
+	a, b, err := w.pairWith(w.briefTimeouts())
 	if err != nil {
 		return err
 	}
@@ -265,7 +265,7 @@ func checkUnreachable(w *world) error {
 	if err != nil {
 		return err
 	}
-	c, err := w.open(Node{ID: 3, Cluster: cluster})
+	c, err := w.open(Node{ID: 3, Cluster: cluster, Timeouts: w.briefTimeouts()})
 	if err != nil {
 		return err
 	}
@@ -275,7 +275,7 @@ func checkUnreachable(w *world) error {
 }
 
 func checkReconnect(w *world) error {
-	a, b, err := w.pair()
+	a, b, err := w.pairWith(w.briefTimeouts())
 	if err != nil {
 		return err
 	}
@@ -293,14 +293,15 @@ func checkReconnect(w *world) error {
 		if err != nil {
 			return err
 		}
-		if b, err = w.open(Node{ID: b.id, Cluster: cluster, Addr: b.addr}); err != nil {
+		again := Node{ID: b.id, Cluster: cluster, Addr: b.addr, Timeouts: w.briefTimeouts()}
+		if b, err = w.open(again); err != nil {
 			return err
 		}
 		if err := w.connect(a, b); err != nil {
 			return fmt.Errorf("after the peer came back: %w", err)
 		}
 	}
-	return nil
+	return checkBrokerReconnect(w)
 }
 
 func checkForeignCluster(w *world) error {

@@ -58,6 +58,15 @@ func (r *Relay) isUsed() bool {
 	return len(r.conns) > 0
 }
 
+// cut ends the connections that exist, as a restart of the destination would.
+func (r *Relay) cut() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, conn := range r.conns {
+		_ = conn.Close() // it may have ended already
+	}
+}
+
 func (r *Relay) thaw() {
 	select {
 	case <-r.thawed:

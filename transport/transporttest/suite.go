@@ -3,8 +3,8 @@
 //
 //	transporttest.Plugin("name", nil).Run(t)
 //
-// Each Check quotes the sentence of core/transport.go that it enforces, and prints it when it
-// fails. A Suite with an Open of your own leaves out OptionChecks, those of TLS, identities and
+// Each Check has the rule of core/transport.go that it enforces, and prints it when it fails.
+// A Suite with an Open of your own leaves out OptionChecks, those of TLS, identities and
 // silent networks.
 package transporttest
 
@@ -54,7 +54,7 @@ const defaultPatience = 20 * time.Second
 // Check tests one rule.
 type Check struct {
 	Name string
-	Rule string // the sentence in core/transport.go that it checks
+	Rule string // what it demands, after core/transport.go
 	run  func(w *world) error
 }
 
@@ -62,16 +62,18 @@ type Check struct {
 func Checks() []Check {
 	return []Check{
 		{"Order", "Send hands messages for one node over, in order.", checkOrder},
-		{"Faithful", "It never alters or invents one.", checkFaithful},
+		{"Faithful", "Between connected nodes, each message arrives as it was sent, and no other.",
+			checkFaithful},
 		{"Duplex", "Transport carries messages between nodes.", checkDuplex},
 		{"Concurrent", "Send may be called from several goroutines.", checkConcurrent},
 		{"NeverBlocks", "Send never blocks: what does not fit is dropped.", checkNeverBlocks},
 		{"Bounded", "The queue for each address is bounded.", checkBounded},
 		{"CallersSlice", "The slice is the caller's again when Send returns.", checkCallersSlice},
-		{"ReadOnlyForEver", "What the messages point to is read-only for ever.", checkReadOnly},
+		{"ReadOnlyForEver", "A burst of messages arrives whole, and what they point to is read-only " +
+			"for ever.", checkReadOnly},
 		{"SlowPeer", "The queue for each address is bounded: a slow node holds up no other.",
 			checkSlowPeer},
-		{"Big", "It never alters one, however big; what does not fit is dropped.", checkBig},
+		{"Big", "The largest message of Raft arrives unchanged; a larger one may be dropped.", checkBig},
 		{"ManyPeers", "Transport carries messages between nodes, however many they are.",
 			checkManyPeers},
 		{"FullInbox", "Deliver returns how many of them, counted from the first, found room; " +

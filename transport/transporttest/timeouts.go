@@ -25,6 +25,15 @@ const (
 	endless = time.Hour
 )
 
+// briefTimeouts returns the timeouts for a check that closes a peer. A transport without
+// connections notices that only by a timeout, and its own may be longer than Suite.Patience.
+func (w *world) briefTimeouts() Timeouts {
+	if !w.suite.appliesOptions {
+		return Timeouts{}
+	}
+	return Timeouts{Handshake: brief, Write: brief, Idle: brief}
+}
+
 // checkSilentPeer dials peers that never answer, and is such a peer to a node.
 func checkSilentPeer(w *world) error {
 	a, b, err := w.pairOf(Node{Timeouts: Timeouts{Handshake: brief}},

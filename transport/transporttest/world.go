@@ -43,11 +43,11 @@ func (w *world) open(n Node) (*node, error) {
 }
 
 // pair opens nodes 1 and 2, and waits until messages from 1 reach 2.
-func (w *world) pair() (a, b *node, err error) {
-	if a, err = w.open(Node{ID: 1, Cluster: cluster}); err != nil {
-		return nil, nil, err
-	}
-	if b, err = w.open(Node{ID: 2, Cluster: cluster}); err != nil {
+func (w *world) pair() (a, b *node, err error) { return w.pairWith(Timeouts{}) }
+
+// pairWith is pair for nodes with these timeouts.
+func (w *world) pairWith(t Timeouts) (a, b *node, err error) {
+	if a, b, err = w.pairOf(Node{Timeouts: t}, Node{Timeouts: t}); err != nil {
 		return nil, nil, err
 	}
 	return a, b, w.connect(a, b)
