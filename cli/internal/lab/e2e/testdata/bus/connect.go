@@ -1,8 +1,11 @@
 package bus
 
 import (
+	"context"
 	"encoding/gob"
 	"net"
+	"sync/atomic"
+	"time"
 )
 
 // letter is what the broker of plugins_guide_test.go forwards.
@@ -12,34 +15,56 @@ type letter struct {
 }
 
 type gobClient struct {
-	conn net.Conn
-	out  *gob.Encoder
+	broker, topic string
+	out           atomic.Pointer[gob.Encoder]
+	ctx           context.Context // ends with Close
+	cancel        context.CancelFunc
 }
 
 // connect is the function that the page on writing plugins leaves to its reader.
-func connect(broker, topic string, receive func(packet []byte)) (client, error) {
-	conn, err := net.Dial("tcp", broker)
-	if err != nil {
-		return nil, err
-	}
-	c, in := gobClient{conn, gob.NewEncoder(conn)}, gob.NewDecoder(conn)
-	if err = c.Publish(topic, nil); err == nil {
-		err = in.Decode(new(letter))
-	}
+func connect(broker, topic string, receive func([]byte), changed func(error)) (client, error) {
+	c := &gobClient{broker: broker, topic: topic}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	in, err := c.subscribe()
 	if err != nil {
 		c.Close()
 		return nil, err
 	}
 	go func() { // ended by Close
-		for l := new(letter); in.Decode(l) == nil; l = new(letter) {
-			receive(l.Packet)
+		for c.ctx.Err() == nil {
+			var l letter
+			err := in.Decode(&l)
+			if err == nil {
+				receive(l.Packet)
+				continue
+			}
+			changed(err)
+			for retry := time.Tick(50 * time.Millisecond); err != nil && c.ctx.Err() == nil; <-retry {
+				in, err = c.subscribe()
+			}
+			changed(nil)
 		}
 	}()
 	return c, nil
 }
 
-func (c gobClient) Publish(topic string, packet []byte) error {
-	return c.out.Encode(letter{topic, packet})
+// subscribe makes a connection, and returns the letters that arrive on it.
+func (c *gobClient) subscribe() (*gob.Decoder, error) {
+	conn, err := new(net.Dialer).DialContext(c.ctx, "tcp", c.broker)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(c.ctx, func() { _ = conn.Close() })
+	in, out := gob.NewDecoder(conn), gob.NewEncoder(conn)
+	if err = out.Encode(letter{Topic: c.topic}); err == nil {
+		err = in.Decode(new(letter))
+	}
+	c.out.Store(out)
+	return in, err
 }
 
-func (c gobClient) Close() { _ = c.conn.Close() }
+func (c *gobClient) Publish(topic string, packet []byte) error {
+	return c.out.Load().Encode(letter{topic, packet})
+}
+
+func (c *gobClient) Close() { c.cancel() }
