@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/calls"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/keyvalue"
 	"github.com/tidelock-raft/tidelock/cli/internal/words"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
@@ -148,6 +149,9 @@ func (v verb) call(args []string) (connect.Call, error) {
 	c := connect.Call{Kind: v.kind, Name: v.function}
 	for _, arg := range args {
 		c.Args = append(c.Args, arg)
+	}
+	if v.function == "put" && len(args[1]) > keyvalue.MaxValueBytes {
+		return c, exit.Usagef("the value is larger than the limit of %d bytes", keyvalue.MaxValueBytes)
 	}
 	return c, nil
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/keyvalue"
-	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // Options are the options of put.
@@ -58,8 +57,7 @@ func New(env connect.Env) *cli.Command {
 				if c.NArg() == 2 {
 					return exit.Usagef("put: use either VALUE or --file")
 				}
-				// The machine checks the limit of a value, which depends on its script.
-				value, err = keyvalue.ReadFile(env.Streams, c.String("file"), scripting.MaxLargeCall)
+				value, err = keyvalue.ReadFile(env.Streams, c.String("file"), keyvalue.MaxValueBytes)
 				if err != nil {
 					return common.Report(err, 0)
 				}

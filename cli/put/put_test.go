@@ -9,8 +9,8 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/keyvalue"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -78,7 +78,7 @@ func TestValuesFromFiles(t *testing.T) {
 	if err := os.WriteFile(file, []byte(" a\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	large := strings.Repeat("x", scripting.MaxLargeCall+1)
+	large := strings.Repeat("x", keyvalue.MaxValueBytes+1)
 	for _, c := range []struct {
 		input, line string
 		call        string

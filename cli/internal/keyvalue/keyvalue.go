@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -124,8 +125,11 @@ func TTL(c *cli.Context, least time.Duration) (time.Duration, error) {
 	return ttl.Truncate(time.Millisecond), nil
 }
 
+// MaxValueBytes is the length of the longest string that a machine stores. Its head has 5 bytes.
+const MaxValueBytes = value.MaxLargeSize - 5
+
 // ReadFile returns the content of a file, or of standard input if the path is a hyphen. It refuses
-// more than maxBytes, a whole number of MiB that no call can exceed. The error is exit.ErrUsage.
+// more than maxBytes. The error is exit.ErrUsage.
 func ReadFile(s program.Streams, path string, maxBytes int) ([]byte, error) {
 	var input io.Reader
 	if path == "-" {
@@ -140,7 +144,7 @@ func ReadFile(s program.Streams, path string, maxBytes int) ([]byte, error) {
 	}
 	content, err := io.ReadAll(io.LimitReader(input, int64(maxBytes)+1))
 	if err == nil && len(content) > maxBytes {
-		err = fmt.Errorf("%s is larger than %d MiB, which no call can hold", path, maxBytes>>20)
+		err = fmt.Errorf("%s is larger than the limit of %d bytes", path, maxBytes)
 	}
 	if errors.Is(err, context.Canceled) {
 		return nil, err

@@ -11,8 +11,8 @@ import (
 )
 
 // MaxCallText bounds the text of one call, as a line of words or as JSON, in bytes. It admits the
-// largest call even if each byte is written as an escape, such as \u0000. So it only ends input
-// that is no call at all, and the limits that a user meets are those of the cluster.
+// largest call even if each byte is written as an escape, such as \u0000. So it only rejects input
+// that cannot be a call, and the limits that a user meets are those of the cluster.
 const MaxCallText = 6 * scripting.MaxLargeCall
 
 // Split splits a line into words. A line that begins with # has none. Errors are exit.ErrUsage.

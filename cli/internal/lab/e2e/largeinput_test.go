@@ -6,26 +6,31 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/keyvalue"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
-// largestString is the length of the longest string that a machine stores. Its head has 5 bytes.
-const largestString = value.MaxLargeSize - 5
+const largestString = keyvalue.MaxValueBytes
 
-// TestClientReadsTheLargestValue holds that it is the machine that limits a value, and not the
-// command that reads it.
+// TestClientReadsTheLargestValue checks that commands admit the longest string that the machine
+// stores. The row of txn proves that the machine stores no longer one.
 func TestClientReadsTheLargestValue(t *testing.T) {
 	c := programs.Cluster(t, 1)
 	largest := strings.Repeat("x", largestString)
-	for _, w := range []struct{ key, command, input string }{
-		{"a", "put a --file -", "%s"},
-		{"b", "batch -", "put b %s\n"},
-		{"c", "txn --file -", `{"writes": [{"op": "put", "key": "c", "value": "%s"}]}`},
+	for _, w := range []struct {
+		key, command, input string
+		code                exit.Code // for one byte more
+		limit               int
+	}{
+		{"a", "put a --file -", "%s", exit.Usage, largestString},
+		{"b", "batch -", "put b %s\n", exit.Usage, largestString},
+		{"c", "txn --file -", `{"writes": [{"op": "put", "key": "c", "value": "%s"}]}`,
+			exit.Failed, value.MaxLargeSize},
 	} {
 		words := strings.Fields(w.command)
 		c.ClientWithInput(t, fmt.Sprintf(w.input, largest), words...).Want(t, exit.OK, "OK")
 		c.ClientWithInput(t, fmt.Sprintf(w.input, largest+"y"), words...).
-			Want(t, exit.Failed, fmt.Sprint(value.MaxLargeSize))
+			Want(t, w.code, fmt.Sprint(w.limit))
 		if got := c.Client(t, "get", w.key).Out; got != largest+"\n" {
 			t.Errorf("%s: get prints %d bytes, want %d", w.command, len(got), len(largest)+1)
 		}
