@@ -115,5 +115,6 @@ func (s stream) RemoteAddr() net.Addr { return s.conn.RemoteAddr() }
 func (s stream) Close() error {
 	time.AfterFunc(silence, func() { _ = s.conn.CloseWithError(0, "closed") })
 	s.CancelRead(0)
+	_ = s.SetWriteDeadline(time.Now()) // Stream.Close does not interrupt a Write
 	return s.Stream.Close()
 }
