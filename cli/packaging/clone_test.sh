@@ -49,17 +49,21 @@ pass "the README, from top to bottom"
 
 make() { command make --no-print-directory --silent --assume-old=build "$@" 2>&1; }
 refuses() { prints "$1" eval "! make install ${*:2}"; }
-bin=$work/stage/usr/local/bin
-prints "^installed .* in $bin\$" make install DESTDIR="$work/stage"
+bin=$HOME/stage/usr/local/bin
+# shellcheck disable=SC2088 # as zsh passes it
+prints "^installed .* in $bin\$" make install DESTDIR='~/stage'
 prints '^tidelock$' readlink "$bin/raft-node"
 prints '^raft-client [0-9]' "$bin/raft-client" --version
-# shellcheck disable=SC2088 # as zsh passes it
+# shellcheck disable=SC2088
 prints "in $HOME/a b/bin.PATH finds nothing" make install PREFIX='~/a b'
 PATH=$bin:$PATH:~/.local/bin prints "PATH finds $bin/tidelock" make install PREFIX=~/.local
 PATH=~/.local/bin:$PATH prints "bin\$" make install PREFIX=~/.local
 refuses 'must be an absolute path' PREFIX=local
 refuses 'cannot write to /proc/bin' PREFIX=/proc
-pass "make install: DESTDIR, PREFIX, PATH and mistakes"
+SUDO_USER=someone prints '^installed' make install PREFIX=~/.local
+touch core/doc.go
+SUDO_USER=someone refuses 'core/doc.go is newer than the program' PREFIX=~/.local
+pass "make install: DESTDIR, PREFIX, PATH, sudo and mistakes"
 
 eventually prints '^$' ss -Hltn # the nodes of the README have stopped
 cli/packaging/clients_test.sh "$PWD/docs" ~/.local/bin/tidelock 'a clone' 'a git URL'

@@ -9,10 +9,17 @@ fail() {
 	exit 1
 }
 
-prefix=${1/#\~\//$HOME/} # sh and zsh leave the tilde of PREFIX=~/.local as it is
+# expanded PATH: replaces the tilde that sh and zsh leave in PREFIX=~/.local.
+expanded() { if [[ $1 = \~ || $1 = \~/* ]]; then echo "$HOME${1:1}"; else echo "$1"; fi; }
+
+prefix=$(expanded "$1") destdir=$(expanded "${2:-}")
 [[ $prefix = /* ]] || fail "PREFIX must be an absolute path, got '$1'"
-[ -x tidelock ] || fail "there is no program to install; first run make without sudo"
-bin=${2:-}${prefix%/}/bin
+[ -x tidelock ] || fail "there is no program to install; first run make"
+if [ -n "${SUDO_USER:-}" ]; then # make install has not built it
+	newer=$(find go.mod cli core persist plugins scripting transport -type f -newer tidelock -print -quit)
+	[ -z "$newer" ] || fail "$newer is newer than the program; first run make"
+fi
+bin=$destdir${prefix%/}/bin
 { mkdir -p "$bin" && [ -w "$bin" ]; } ||
 	fail "cannot write to $bin; use sudo make install, or make install PREFIX=~/.local"
 
@@ -27,7 +34,7 @@ ln -sf tidelock "$bin/raft-node"
 ln -sf tidelock "$bin/raft-client"
 echo "installed tidelock, raft-node and raft-client in $bin"
 
-[ -z "${2:-}" ] || exit 0
+[ -z "$destdir" ] || exit 0
 for name in tidelock raft-node raft-client; do
 	found=$(command -v $name) || found=nothing
 	[ ! "$found" -ef "$bin/tidelock" ] || continue
