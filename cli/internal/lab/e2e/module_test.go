@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// TestGoPageWorksWithAClone types the commands of the page on Go, up to the output of its first
+// TestGoGuideWorksWithAClone types the commands of the page on Go, up to the output of its first
 // program.
-func TestGoPageWorksWithAClone(t *testing.T) {
+func TestGoGuideWorksWithAClone(t *testing.T) {
 	address := ownAddress()
 	page := strings.ReplaceAll(readPage(t, "clients/go.md"), "127.0.0.1", address)
 	var commands, want string
