@@ -24,8 +24,11 @@ var varyingFields = []string{
 	"state", "time",
 }
 
-// fixedNumbers are the only numbers that do not.
-var fixedNumbers = []string{"covered", "line", "majority", "statements", "version", "voters"}
+// fixedNumbers are the numbers that are compared; "" is a result without a field. The others are
+// mostly indexes, times and sizes.
+var fixedNumbers = []string{
+	"", "answer", "covered", "line", "majority", "spare", "statements", "value", "version", "voters",
+}
 
 // TestJSONExamplesAreTrue follows the page, and checks that each command prints what the page
 // shows.
