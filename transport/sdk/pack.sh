@@ -9,11 +9,11 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 mkdir "$work"/{package,python}
-cp -R javascript/{README.md,tidelock.*,types} ../../LICENSE "$work/package"
+cp -R javascript/{LICENSE,README.md,tidelock.*,types} "$work/package"
 sed "s/\"version\": \".*\"/\"version\": \"$version\"/" javascript/package.json >"$work/package/package.json"
 tar -czf "$out/tidelock-$version.tgz" -C "$work" package
 
-cp -R python/{README.md,tidelock} ../../LICENSE "$work/python"
+cp -R python/{LICENSE,README.md,tidelock} "$work/python"
 sed "s/^VERSION = .*/VERSION = \"$version\"/" python/backend.py >"$work/python/backend.py"
 cd "$work/python"
 "${PYTHON:-python3}" -c 'import sys, backend; backend.build_wheel(sys.argv[1])' "$out"

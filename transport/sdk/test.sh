@@ -19,7 +19,7 @@ cp javascript/.eslintrc.json javascript/test/*.mjs "$work/lint"
 
 echo "the compiled files are those of the source"
 javascript/build.sh "$work/built"
-diff -rq -x '.*' -x src -x test -x build.sh -x tsconfig.json -x LICENSE javascript "$work/built" || {
+diff -rq -x '.*' -x src -x test -x build.sh -x tsconfig.json javascript "$work/built" || {
 	echo "run transport/sdk/javascript/build.sh with Debian's tsc and esbuild, and commit its files" >&2
 	exit 1
 }

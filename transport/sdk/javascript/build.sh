@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # build.sh [DIR]: checks the types, and writes the package as npm installs it into a directory.
 # Without DIR it renews the compiled files beside this one. They are committed, so that a clone
-# installs with Node alone. Needs tsc and esbuild; ../test.sh compares with what Debian's make.
+# installs with Node alone. Needs tsc and esbuild. ../test.sh compares the committed files with
+# the output of Debian's versions.
 set -euo pipefail
 out=.
 [ $# = 0 ] || out=$(mkdir -p "$1" && cd "$1" && pwd)
@@ -16,4 +17,4 @@ bundle() {
 bundle --format=esm --outfile="$out/tidelock.mjs"
 bundle --format=cjs --outfile="$out/tidelock.cjs"
 echo 'export * from "./types/index.js";' | tee "$out/tidelock.d.mts" >"$out/tidelock.d.cts"
-[ "$out" -ef . ] || cp package.json README.md ../../../LICENSE "$out"
+[ "$out" -ef . ] || cp package.json README.md LICENSE "$out"
