@@ -1,7 +1,7 @@
 """Builds the package for pip and other installers (PEP 517 and PEP 660).
 
-It uses only the standard library and writes nothing beside the source, so an installation needs no
-package index, and the clone may be read-only.
+It uses only the standard library and has no build directory, so an installation needs no package
+index, and the clone may be read-only.
 """
 
 import base64
