@@ -297,7 +297,7 @@ func TestAuditReports(t *testing.T) {
 		code   = "package x\nconst (\nmaxBytes = unit * 9 / 2\nunit = int64(1<<10) + 1\n)"
 		manual = "A [page](a.md) has\n`500` keys.\n\n" +
 			"| what | limit |\n|---|---|\n| a row | 4 KiB + 516 |\n"
-		list   = "let keys x.lua KEYS = (\\d+)\n## " + limitsPage + "\npage has {keys}\n" +
+		list = "let keys x.lua KEYS = (\\d+)\n## " + limitsPage + "\npage has {keys}\n" +
 			"row | {x.maxBytes}\n"
 	)
 	for _, c := range []struct{ old, changed, want string }{
