@@ -62,7 +62,7 @@ func New(env connect.Env) *cli.Command {
 	}
 }
 
-// parse reads conditions and writes. The machine checks what they hold.
+// parse reads conditions and writes. The machine checks what they hold, except for sizes.
 func (o *Options) parse(text []byte) error {
 	text, err := plain.Decode(text)
 	if err != nil {
@@ -84,6 +84,20 @@ func (o *Options) parse(text []byte) error {
 	}
 	if o.Conditions, o.Writes = fields["conditions"], fields["writes"]; o.Writes == nil {
 		return exit.Usagef("want an object with the field writes")
+	}
+	return checkSizes(o.Writes)
+}
+
+// checkSizes refuses a value that is too large to store, which the machine would count as a crash.
+func checkSizes(writes any) error {
+	list, _ := writes.([]any)
+	for i, write := range list {
+		fields, _ := write.(map[string]any)
+		encoded, err := value.FromAny(nil, fields["value"])
+		if err == nil && len(encoded) > value.MaxLargeSize { // encoding the call reports an error
+			return fmt.Errorf("the value of write %d has %d bytes once encoded, and the limit is %d",
+				i+1, len(encoded), value.MaxLargeSize)
+		}
 	}
 	return nil
 }

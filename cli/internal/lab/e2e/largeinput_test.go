@@ -13,7 +13,7 @@ import (
 const largestString = keyvalue.MaxValueBytes
 
 // TestClientReadsTheLargestValue checks that commands admit the longest string that the machine
-// stores. The row of txn proves that the machine stores no longer one.
+// stores. The row of call proves that the machine stores no longer one.
 func TestClientReadsTheLargestValue(t *testing.T) {
 	c := programs.Cluster(t, 1)
 	largest := strings.Repeat("x", largestString)
@@ -25,7 +25,8 @@ func TestClientReadsTheLargestValue(t *testing.T) {
 		{"a", "put a --file -", "%s", exit.Usage, largestString},
 		{"b", "batch -", "put b %s\n", exit.Usage, largestString},
 		{"c", "txn --file -", `{"writes": [{"op": "put", "key": "c", "value": "%s"}]}`,
-			exit.Failed, value.MaxLargeSize},
+			exit.Usage, value.MaxLargeSize},
+		{"e", "batch -", "call put e %s\n", exit.Failed, value.MaxLargeSize},
 	} {
 		words := strings.Fields(w.command)
 		c.ClientWithInput(t, fmt.Sprintf(w.input, largest), words...).Want(t, exit.OK, "OK")
