@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
+	"github.com/tidelock-raft/tidelock/plugins/internal/space"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer"
@@ -27,7 +28,6 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/routes"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/scrub"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/space"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
@@ -123,7 +123,7 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 		return nil, errors.Join(fmt.Errorf("open snapshots: %w", err), store.Close())
 	}
 	p.scrubber = p.newScrubber(fsys, p.snapshots)
-	guarded := disk.Guard(p.openRetained(fsys, p.snapshots))
+	guarded := disk.Guard(p.openRetained(fsys, p.snapshots), clock)
 	p.snapshots = guarded
 	p.replicas = replicas.New(p.replicasConfig())
 	p.keepSpace(guarded)

@@ -8,8 +8,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/internal/space"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/space"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -41,7 +41,7 @@ func (p *parts) keepSpace(guarded *space.Snapshots) {
 	p.keeper = space.New(space.Config{
 		Node: p.config.ID, Log: p.replicas.GroupLog(), Disk: p.disk, Snapshots: guarded,
 		Address: p.cluster.MemberAddr, Memory: p.memory(), Reusable: p.ended.ReusableBytes,
-		Machine: p.contractOf, Heartbeat: p.config.Heartbeat,
+		Machine: p.contractOf, Heartbeat: p.config.Heartbeat, Clock: p.clock,
 		LimitKept: func(keys, replies int64) {
 			if p.config.Development.ShrinkTables <= 1 { // see memoryLimit.keptBytes
 				p.node.LimitKept(keys, replies)
@@ -70,21 +70,7 @@ func (p *parts) admitSpace(
 		Group: r.ID(), Name: r.Name(), Machine: r.Contract(), Data: command, Bytes: len(q.Data),
 		IsFire: bytes.Equal(command, scripting.Fire()),
 	}
-	if q.Level < core.LevelBounds {
-		return engine.VerdictOf(p.keeper.Admit(c))
-	}
-	b, f := p.keeper.AdmitBounded(c)
-	switch {
-	case f != nil:
-		return engine.VerdictOf(f)
-	case q.Level >= core.LevelStandingBounds:
-		if b = p.keeper.Renew(c, held, b); b != held { // a nil b ends the one that is held
-			return engine.Verdict{Prefix: session.AppendStanding(nil, b, entry), Standing: b}
-		}
-	case b != nil && !space.MayOmit(c, b, p.clock.Wall()):
-		return engine.Verdict{Prefix: b.Append(nil, entry)}
-	}
-	return engine.Verdict{}
+	return p.keeper.Judge(c, q, entry)
 }
 
 // entryKindOf returns the kind of the entry for a command.

@@ -1,7 +1,7 @@
 package main
 
 // spacePath is the directory of the code that keeps the reserve of a disk.
-const spacePath = "plugins/server/internal/space/"
+const spacePath = "plugins/internal/space/"
 
 // space breaks the rules that a machine cannot take the disk from the others, and that a full disk
 // has a way out.
@@ -9,7 +9,7 @@ var space = []Mutant{
 	{
 		Name: "space: the leader admits all growth",
 		File: spacePath + "admit.go",
-		Test: "TestWhichDiskRefusesAMachine", Package: "plugins/server/internal/space",
+		Test: "TestWhichDiskRefusesAMachine", Package: "plugins/internal/space",
 		Old: "\tif full == nil {\n\t\tg.admitted.now",
 		New: "\tif true {\n\t\tg.admitted.now",
 	}, {
@@ -19,7 +19,7 @@ var space = []Mutant{
 		New: "k.reports[m.From] = heard[room]{r, 0}",
 	}, {
 		Name: "space: deletions are refused like growth",
-		File: spacePath + "admit.go", Package: "plugins/server/internal/space",
+		File: spacePath + "admit.go", Package: "plugins/internal/space",
 		Test: "TestSmallDeletionsGoOnAndRefusalsAdviseWhatWorks",
 		Old:  "return effect(m.ExpectedGrowth(c.Data))",
 		New:  "return max(grows, effect(m.ExpectedGrowth(c.Data)))",

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
@@ -203,7 +202,7 @@ func (k *Keeper) reaches(leader core.NodeID, uses []engine.DiskUse) bool {
 }
 
 // hear keeps the claims and the orders in the data of a member's report.
-func (s *stalls) hear(from core.NodeID, data []byte) {
+func (s *stalls) hear(from core.NodeID, data []byte, now core.Instant) {
 	claims, orders := decodeStalls(data)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -216,7 +215,7 @@ func (s *stalls) hear(from core.NodeID, data []byte) {
 			s.shut(o.group)
 		}
 		if g := s.gates[o.group]; g != nil {
-			if s.contactOf(o.group).hearOrder(time.Now()) {
+			if s.contactOf(o.group).hearOrder(now) {
 				g.reset()
 			}
 			g.obey(o)
@@ -286,7 +285,7 @@ func (k *Keeper) gateFor(m *core.Message) *gate {
 	if t == nil || len(t.members) == 0 { // a new replica does not know its level yet
 		t = v.groups[core.DefaultGroup]
 	}
-	if t != nil && t.byMajority && s.contactOf(m.Group).isUnbounded(m, last, time.Now()) {
+	if t != nil && t.byMajority && s.contactOf(m.Group).isUnbounded(m, last, k.config.Clock.Now()) {
 		if disks := k.view.Load(); !v.own.hasPlenty() || disks != nil && disks.rooms[disks.self] != nil {
 			s.shut(m.Group).reset()
 		}

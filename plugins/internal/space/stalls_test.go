@@ -29,7 +29,7 @@ func TestReplicaIsStalledUntilItHasCaughtUp(t *testing.T) {
 	want := func(when string, leader core.NodeID) {
 		t.Helper()
 		f.redirected = nil
-		k.findStalls(f)
+		k.FindStalls(f)
 		if got := k.LeaderIfStalled(f.group.Group); got != leader ||
 			slices.Contains(f.redirected, f.group.Group) != (leader != 0) {
 			t.Errorf("%s: got %d and redirected %v, want %d", when, got, f.redirected, leader)

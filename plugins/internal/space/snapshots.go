@@ -10,13 +10,14 @@ import (
 )
 
 // settleTime is how long a committed snapshot is expected to replace an older one and a log.
-const settleTime = 5 * time.Second
+const settleTime = core.Instant(5 * time.Second)
 
 // Snapshots are core.Snapshots that leave room for the log: a body that does not fit fails before
 // the disk is full.
 type Snapshots struct {
 	core.Snapshots
-	disk *Disk
+	disk  *Disk
+	clock core.Clock
 
 	writing atomic.Int64 // bytes of the bodies that are neither committed nor aborted
 
@@ -28,13 +29,13 @@ type Snapshots struct {
 // the older ones are removed.
 type attempt struct {
 	bytes     int64
-	committed time.Time // zero: it did not fit
+	committed core.Instant // unless it did not fit
 	didNotFit bool
 }
 
 // Guard returns snapshots that are on this disk as Snapshots.
-func (d *Disk) Guard(s core.Snapshots) *Snapshots {
-	return &Snapshots{Snapshots: s, disk: d, newest: map[core.GroupID]attempt{}}
+func (d *Disk) Guard(s core.Snapshots, clock core.Clock) *Snapshots {
+	return &Snapshots{Snapshots: s, disk: d, clock: clock, newest: map[core.GroupID]attempt{}}
 }
 
 // Create implements core.Snapshots.
@@ -72,7 +73,7 @@ func (s *Snapshots) passing() (bytes int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, a := range s.newest {
-		if !a.didNotFit && time.Since(a.committed) < settleTime {
+		if !a.didNotFit && s.clock.Now()-a.committed < settleTime {
 			bytes += a.bytes
 		}
 	}
@@ -136,7 +137,7 @@ func (w *writer) Write(p []byte) (int, error) {
 func (w *writer) Commit() (size int64, checksum uint64, err error) {
 	var a attempt
 	if size, checksum, err = w.SnapshotWriter.Commit(); err == nil {
-		a = attempt{bytes: size, committed: time.Now()}
+		a = attempt{bytes: size, committed: w.snapshots.clock.Now()}
 	}
 	w.end()
 	w.snapshots.note(w.group, a)

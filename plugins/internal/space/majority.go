@@ -98,7 +98,7 @@ func (k *Keeper) convene(v *view, mv *memoryView, uses []engine.DiskUse) {
 	if len(v.rooms) > 0 || mv.isAnyShort() || len(claims) > 0 {
 		silent = map[core.NodeID]bool{}
 		for _, p := range k.node.StatusOf(core.DefaultGroup).Peers {
-			silent[p.Node] = p.HeardMS < 0 || p.HeardMS > reportRounds*period.Milliseconds()
+			silent[p.Node] = p.HeardMS < 0 || p.HeardMS > reportRounds*Period.Milliseconds()
 		}
 	}
 	for _, u := range uses {

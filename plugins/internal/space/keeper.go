@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// period is the length of a round, in which the disk is measured once.
-	period = 200 * time.Millisecond
+	// Period is the length of a round, in which the disk is measured once.
+	Period = 200 * time.Millisecond
 	// reportRounds is how long a report holds, and how long a node may be silent and still count.
 	reportRounds = 10
 	// refusalRounds is how long a refusal counts; see group.sizeAt.
@@ -39,6 +39,7 @@ type Node interface {
 type Config struct {
 	Node      core.NodeID
 	Log       *slog.Logger
+	Clock     core.Clock
 	Disk      *Disk
 	Snapshots *Snapshots
 	Memory    Memory
@@ -124,17 +125,22 @@ func (k *Keeper) Run(ctx context.Context) {
 	var collecting sync.WaitGroup
 	defer collecting.Wait()
 	collecting.Go(func() { k.config.Memory.Gauge.run(ctx) }) // ends with ctx
-	ticker := time.NewTicker(period)
+	ticker := time.NewTicker(Period)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			k.round++
-			k.step()
+			k.Round()
 		}
 	}
+}
+
+// Round is one round of Run. A simulator calls it once in each Period instead.
+func (k *Keeper) Round() {
+	k.round++
+	k.step()
 }
 
 // step is one round.
@@ -250,7 +256,8 @@ func (k *Keeper) report(own room, v *view, mv *memoryView, uses []engine.DiskUse
 		}
 	}
 	delete(orders, own.node)
-	for id, list := range orders {
+	for _, id := range slices.Sorted(maps.Keys(orders)) {
+		list := orders[id]
 		if addr, ok := k.config.Address(id); ok {
 			k.transport.Send(addr, []core.Message{addStalls(mv.own.addTo(own.report(id)), claims, list)})
 		}

@@ -2,47 +2,51 @@ package space
 
 import (
 	"slices"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
 
 // awayTime is the silence after which the last report of a node may have expired at the leader. It
 // is not counted in rounds, because a frozen process has none.
-const awayTime = (reportRounds - 2) * period
+const awayTime = (reportRounds - 2) * Period
+
+// never is an instant long before all others.
+const never core.Instant = -1 << 62
 
 // contact tells whether a replica has been away from its leader: it is new, or its node was down,
 // frozen or cut off. The leader then admits entries without regard to its room.
 type contact struct {
-	away time.Duration // the silence that counts as an absence
+	away core.Instant // the silence that counts as an absence
 
-	heardAt time.Time
+	heardAt core.Instant
 	term    core.Term // of the leader that it heard then
 
-	backAt   time.Time // the end of its last absence; zero: an order makes up for it
-	awayTerm core.Term // term at the beginning of that
+	backAt   core.Instant // the end of its last absence; never: an order makes up for it
+	awayTerm core.Term    // term at the beginning of that
 }
 
 // contactOf returns the contact of a group. The caller holds mu.
 func (s *stalls) contactOf(id core.GroupID) *contact {
 	if s.contacts[id] == nil {
-		s.contacts[id] = &contact{away: max(awayTime, 2*s.heartbeat)}
+		s.contacts[id] = &contact{
+			away: core.Instant(max(awayTime, 2*s.heartbeat)), heardAt: never, backAt: never,
+		}
 	}
 	return s.contacts[id]
 }
 
 // isUnbounded records an append or a chunk for a log that ends at last. It reports whether that is
 // the first to bring what the leader may have admitted while the replica was away.
-func (c *contact) isUnbounded(m *core.Message, last core.Index, now time.Time) bool {
+func (c *contact) isUnbounded(m *core.Message, last core.Index, now core.Instant) bool {
 	isChunk := m.Kind == core.MsgSnapshotChunk
 	if !isChunk && len(m.Entries) == 0 && (m.Commit == 0 || m.Commit > last) {
 		return false // what the replica has missed is still to come
 	}
-	if now.Sub(c.heardAt) >= c.away {
+	if now-c.heardAt >= c.away {
 		c.backAt, c.awayTerm = now, c.term
 	}
 	c.heardAt, c.term = now, m.Term
-	if now.Sub(c.backAt) >= c.away {
+	if now-c.backAt >= c.away {
 		return false
 	}
 	// Within a term, commands may have waited in the network. A new term may mean that only the leader
@@ -52,13 +56,13 @@ func (c *contact) isUnbounded(m *core.Message, last core.Index, now time.Time) b
 	}) {
 		return false
 	}
-	c.backAt = time.Time{}
+	c.backAt = never
 	return true
 }
 
 // hearOrder records an order, and reports whether it ends an absence.
-func (c *contact) hearOrder(now time.Time) (wasAway bool) {
-	wasAway = now.Sub(c.heardAt) >= c.away || now.Sub(c.backAt) < c.away
-	c.heardAt, c.backAt = now, time.Time{}
+func (c *contact) hearOrder(now core.Instant) (wasAway bool) {
+	wasAway = now-c.heardAt >= c.away || now-c.backAt < c.away
+	c.heardAt, c.backAt = now, never
 	return wasAway
 }

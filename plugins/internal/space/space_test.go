@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
@@ -15,6 +16,12 @@ import (
 )
 
 const mib = 1 << 20
+
+// testClock is the time of the test, which may be virtual.
+type testClock struct{}
+
+func (testClock) Now() core.Instant { return core.Instant(time.Now().UnixNano()) }
+func (testClock) Wall() int64       { return time.Now().UnixNano() }
 
 // fakeDisk is a disk of 64 MiB, whose reserve is 8 MiB and whose unit is 512 KiB.
 type fakeDisk struct {
@@ -51,7 +58,7 @@ func newFakeNode(t *testing.T) *fakeNode {
 	log := slog.New(slog.DiscardHandler)
 	d := OpenDisk(n.disk, n.disk.dir, 0, log)
 	n.Keeper = New(Config{
-		Node: 1, Log: log, Disk: d, Snapshots: d.Guard(memory.New()),
+		Node: 1, Log: log, Clock: testClock{}, Disk: d, Snapshots: d.Guard(memory.New(), testClock{}),
 		Address:   func(id core.NodeID) (core.Addr, bool) { return "a", id <= 3 },
 		Machine:   func(core.GroupID) *session.Contract { return of(nil) },
 		Reusable:  func() int64 { return n.reusable },

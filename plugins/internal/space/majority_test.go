@@ -219,7 +219,7 @@ func TestReplicaThatWasAwayWaitsForAnOrder(t *testing.T) {
 				if c.isIdle || i == 0 {
 					n.Inbox(n).Deliver([]core.Message{{Kind: core.MsgAppend, Group: 2, Term: 1, Commit: 10}})
 				}
-				<-time.After(period) // in virtual time
+				<-time.After(Period) // in virtual time
 			}
 			got := n.passes(c.term, c.commit)
 			n.tell(2, memoryRoom{}, nil, order{group: 2, applied: 20, peak: mib, memory: mib})

@@ -97,20 +97,20 @@ func (k *Keeper) LeaderIfStalled(g core.GroupID) core.NodeID {
 
 // WatchStalls keeps LeaderIfStalled up to date until ctx ends.
 func (k *Keeper) WatchStalls(ctx context.Context, n Follower) {
-	ticker := time.NewTicker(period)
+	ticker := time.NewTicker(Period)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			k.findStalls(n)
+			k.FindStalls(n)
 		}
 	}
 }
 
-// findStalls is one round of WatchStalls.
-func (k *Keeper) findStalls(n Follower) {
+// FindStalls is one round of WatchStalls.
+func (k *Keeper) FindStalls(n Follower) {
 	declined, isLow := k.stalls.age(), k.isBelowReserve()
 	if len(declined) == 0 && !isLow && k.stalls.leaders.Load() == nil &&
 		!isWaiting(n.StatusOf(core.DefaultGroup).Disk) {
@@ -134,7 +134,7 @@ func (k *Keeper) findStalls(n Follower) {
 		return
 	}
 	k.stalls.leaders.Store(&leaders)
-	n.RedirectReads(slices.Collect(maps.Keys(leaders))) // those that arrived before the stall
+	n.RedirectReads(slices.Sorted(maps.Keys(leaders))) // those that arrived before the stall
 }
 
 // isWaiting reports whether a write of the log waits for space, or hangs.

@@ -77,7 +77,7 @@ func (k *Keeper) hear(m *core.Message) bool {
 	}
 	if _, isMember := k.config.Address(m.From); isMember {
 		k.memory.hear(m.From, m.Data)
-		k.stalls.hear(m.From, m.Data)
+		k.stalls.hear(m.From, m.Data, k.config.Clock.Now())
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		if r.isShort || r.free <= 2*r.reserve+2*r.used+plentyBytes {
