@@ -1,0 +1,2 @@
+// Package capacity has the thresholds of memory and disk.
+package capacity
