@@ -24,6 +24,7 @@ type cluster struct {
 
 	isShown map[string]bool // by topic
 	news    []string        // of this round
+	blockAt int64           // the rounds before this block
 	output  []string        // of this block
 }
 
@@ -121,18 +122,18 @@ func (c *cluster) round(s *step) {
 	}
 	var lines []string
 	rounds := map[string][]int{}
-	for i := range n {
+	for range n {
 		c.runRound()
 		for _, line := range c.news {
 			if rounds[line] == nil {
 				lines = append(lines, line)
 			}
-			rounds[line] = append(rounds[line], i+1)
+			rounds[line] = append(rounds[line], int(c.rounds-c.blockAt))
 		}
 		c.news = nil
 	}
 	for _, line := range lines {
-		if n > 1 {
+		if c.rounds-c.blockAt > 1 {
 			line = fmt.Sprintf("%s (%s)", line, inRounds(rounds[line]))
 		}
 		c.print("%s", line)

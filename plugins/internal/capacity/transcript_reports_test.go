@@ -133,7 +133,7 @@ func (c *cluster) sendTyped(from core.NodeID) {
 	for _, to := range sortedKeys(c.nodes) {
 		c.deliver(core.Message{
 			Kind: core.MsgReadIndexReply, Group: core.DefaultGroup, From: from, To: to, Reject: true,
-			Data: data[:cmp.Or(int(r.length), len(data))],
+			Data: data[:min(cmp.Or(int(r.length), len(data)), len(data))],
 		})
 	}
 }

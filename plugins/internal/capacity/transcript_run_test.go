@@ -65,9 +65,10 @@ var rewrite = flag.Bool("rewrite", false, "write the output of transcripts into 
 //	chunk NAME SIZE                a part of a snapshot of this size, at index=
 //	status [NAME]                  prints the status of a replica, or of the node
 //
-// A round prints what has changed, by node. show and hide choose the topics: reliefs, orders,
-// stalls and log are shown at first; reports, checkpoints, watch and kept are not, nor are the
-// texts of refusals. A block without output prints ok.
+// A round prints what has changed, by node, and in which rounds of the block if there were several.
+// show and hide choose the topics: reliefs, orders, stalls and log are shown at first; reports,
+// checkpoints, watch and kept are not, nor are the texts of refusals. A size with decimals is
+// rounded. A block without output prints ok. The flag -rewrite records the actual output.
 func TestTranscripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
@@ -107,6 +108,7 @@ func run(text string) (string, error) {
 				c.print("ok")
 			}
 			lines, c.output, isOutput = append(lines, c.output...), nil, true
+			c.blockAt = c.rounds
 		case line != "" && line[0] != '#':
 			if err := c.do(line); err != nil {
 				return "", fmt.Errorf("%d: %s: %w", i+1, line, err)
