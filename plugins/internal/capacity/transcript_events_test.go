@@ -40,6 +40,9 @@ func (c *cluster) submit(s *step) {
 	r, size := c.place(s, g).replicas[g], s.number(s.word())
 	r.command = commands[s.verb]
 	r.command.isUnboundable = s.has("unboundable")
+	if s.has("growing") {
+		r.command.growth = 1
+	}
 	s.read(map[string]any{"needs": &r.command.needs})
 	cmd := space.Command{
 		Group: g, Machine: r.contract, Data: zeros[:size], Bytes: int(size), IsFire: s.verb == "timer",

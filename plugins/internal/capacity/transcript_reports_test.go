@@ -22,7 +22,7 @@ type report struct {
 	head    []byte // up to countAt; nil: it has plenty of everything
 	records map[recordKey][]byte
 
-	format, length int64 // zero: as it should be
+	format, length, term int64 // zero: as it should be
 }
 
 type recordKey struct {
@@ -62,7 +62,7 @@ func (c *cluster) report(s *step) {
 		}
 		return
 	}
-	var size, files, limit, used, peak, format, length int64
+	var size, files, reserve, limit, used, peak, format, length, term int64
 	free, leaders, inodes, isShort, isTwice := int64(1<<60), int64(1), int64(1), false, false
 	if s.options["free"] != "" {
 		size, isShort = 64*mib, true
@@ -73,12 +73,13 @@ func (c *cluster) report(s *step) {
 	s.read(map[string]any{
 		"free": &free, "disk": &size, "files": &files, "short": &isShort, "twice": &isTwice,
 		"inodes": &inodes, "memory": &limit, "used": &used, "peak": &peak, "leaders": &leaders,
-		"format": &format, "length": &length,
+		"format": &format, "length": &length, "term": &term, "reserve": &reserve,
 	})
-	flags := flagIf(isShort, flagShort) | flagIf(isTwice, flagTwice) | flagIf(inodes == 0, flagNoInodes)
-	head := appendNumbers([]byte{2, flags}, free, size, min(size/8, 512*mib), files)
+	flags := flagIf(isShort, flagShort) | flagIf(isTwice, flagTwice)
+	flags |= flagIf(inodes == 0, flagNoInodes)
+	head := appendNumbers([]byte{2, flags}, free, size, cmp.Or(reserve, min(size/8, 512*mib)), files)
 	head = appendNumbers(head, limit, used, cmp.Or(peak, used), leaders)
-	c.retype(ids, func(r *report) { r.head, r.format, r.length = head, format, length })
+	c.retype(ids, func(r *report) { r.head, r.format, r.length, r.term = head, format, length, term })
 }
 
 func (c *cluster) claim(s *step) {
@@ -108,7 +109,8 @@ func (c *cluster) setRecord(
 	record := []byte{flagIf(key.isOrder, flagOrder) | flagIf(word == set, flagSet)}
 	record = appendNumbers(appendNumbers(record, int64(key.group)), numbers...)
 	c.retype(ids, func(r *report) {
-		if r.records[key] = record; word == "none" {
+		r.records[key] = record
+		if word == "none" {
 			delete(r.records, key)
 		}
 	})
@@ -133,7 +135,7 @@ func (c *cluster) sendTyped(from core.NodeID) {
 	for _, to := range sortedKeys(c.nodes) {
 		c.deliver(core.Message{
 			Kind: core.MsgReadIndexReply, Group: core.DefaultGroup, From: from, To: to, Reject: true,
-			Data: data[:min(cmp.Or(int(r.length), len(data)), len(data))],
+			Term: core.Term(r.term), Data: data[:min(cmp.Or(int(r.length), len(data)), len(data))],
 		})
 	}
 }

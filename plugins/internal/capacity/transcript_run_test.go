@@ -49,7 +49,7 @@ var rewrite = flag.Bool("rewrite", false, "write the output of transcripts into 
 // each round, what these steps have last said; "none" ends that.
 //
 //	report NODES        used= peak= memory=1GiB leaders=1, free= disk=64MiB files=0 short=yes,
-//	                    twice=yes inodes=0; format= and length= make an old or a damaged report
+//	                    reserve= twice=yes inodes=0; format=, length= or term= make it odd
 //	claim NODES NAME    held (it has no room for the leader's state), or catching-up
 //	order NODES NAME    excluded or counted, with applied= since= peak= memory= snapshot= size=
 //	down NODES          They are frozen and cut off; "unheard": and were never heard. up ends it.
@@ -57,13 +57,15 @@ var rewrite = flag.Bool("rewrite", false, "write the output of transcripts into 
 //
 // Events. They happen on the leader or on the first node that runs, or on=NODE. x10 repeats them.
 //
-//	round [N]                      200 ms pass. The first round of a node is its start.
-//	write, update, delete NAME SIZE  a command that is expected to grow, keep or shrink the state
-//	timer, answer NAME SIZE        a deferred command; needs= is the room that it waits for
-//	session NAME SIZE              a request without a command; "unboundable" marks a command
-//	append NAME SIZE...            a message for each size; entries=1 from= commit= kind= takes=
-//	chunk NAME SIZE                a part of a snapshot of this size, at index=
-//	status [NAME]                  prints the status of a replica, or of the node
+//	round [N]           200 ms pass. The first round of a node is its start.
+//	write NAME SIZE     A command that is expected to grow the state, and may be "unboundable".
+//	update, delete      The same for one that is expected to keep the size, or to shrink it.
+//	timer, answer       A deferred command, which shrinks unless "growing", and waits for needs=.
+//	session NAME SIZE   A request without a command.
+//	append NAME SIZE..  A message for each size, with entries=1 from= commit= kind=command.
+//	                    The node behind the guard takes all of them, or takes=N.
+//	chunk NAME SIZE     A part of a snapshot of this size, at index=.
+//	status [NAME]       Prints the status of a replica, or of the node.
 //
 // A round prints what has changed, by node, and in which rounds of the block if there were several.
 // show and hide choose the topics: reliefs, orders, stalls and log are shown at first; reports,
