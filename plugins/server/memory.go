@@ -55,7 +55,6 @@ func (p *parts) memory() space.Memory {
 	m := space.Memory{
 		Gauge:   space.FixedGauge(p.config.Development.Memory),
 		Reclaim: func(g core.GroupID) { p.node.Reclaim(g) },
-		Machine: p.contractOf,
 	}
 	if p.config.Development.Memory == nil {
 		m.Gauge = space.ProcessGauge(p.budget.Used)

@@ -11,7 +11,7 @@ import (
 )
 
 // pure are the trees under rule 30.
-var pure = []string{"core/raft", "core/engine", "core/quorum"}
+var pure = []string{"core/raft", "core/engine", "core/quorum", "plugins/internal/capacity"}
 
 // impure are the trees of the standard library that the pure core must not import: clocks,
 // chance, concurrency, input and output, and maps, whose iterators come in any order.

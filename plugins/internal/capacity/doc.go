@@ -1,2 +1,78 @@
-// Package capacity has the thresholds of memory and disk.
+// Package capacity decides what a node does as its memory and its disk fill up: which commands a
+// leader admits, which replicas stall, and when they take snapshots. Deletions still pass on a full
+// node, and one small node does not stop the others.
+//
+// The package is pure: it has no clock, lock or goroutine. Package space measures for it and
+// carries out its plans, on a node and in the simulator. All thresholds are in thresholds.go.
+//
+// # Rounds
+//
+// In each round of 200 ms a node measures itself. Unless it has 2 GiB more than it needs, it sends
+// a report to the nodes that share a machine with it. A report counts from the receiver's next
+// round on, for 10 rounds. A node without a report is taken to have room.
+//
+// # Room on one node
+//
+// A command is expected to grow, keep or shrink the state of its machine. The memory in use is that
+// of all machines and of the rest of the program. With the limit L, a node has room for a command
+// up to this use:
+//
+//	2/3 L − 1/8 of the machine   a command that grows; for a minute after a refusal 1/32 L less,
+//	                             unless the machine has shrunk
+//	7/10 L                       a command that keeps the size
+//	any                          a command that shrinks
+//
+// A disk needs space for the next snapshot of a machine, which is written beside the old one. Its
+// estimate S is the old snapshot plus the log, but at most the state. The reserve R is 1/8 of the
+// disk, up to 512 MiB, and the unit u is R/16, up to 4 MiB. A node has room for a command down to
+// this free space:
+//
+//	S + R      a command that grows; a small machine needs only 5 S + 3 u; for a minute after a
+//	           refusal S/16 more
+//	R/2        a command that keeps the size, unless growth needs less
+//	2 u        a command that shrinks
+//	about u/4  one of up to 2 KiB that shrinks
+//
+// A node is over its limit above 3/4 L, and when less than S + min(R/2, 2 u + S/4) is free. A
+// machine below R/8 never takes a disk over its limit.
+//
+// # The verdict
+//
+// The leader admits a command if a majority of the voters has room for it, on disk and in memory. A
+// voter that is down or stalled has no room, and learners do not count. Otherwise the command is
+// refused, with memory-full or disk-full. The leader answers busy instead if the lack may pass by
+// itself: if it comes from commands that the reports do not show yet, from old versions of rows,
+// or, for 10 rounds, from a log that a snapshot can free.
+//
+// The expected effect may be wrong, so the command of a Lua machine also gets a bound, which every
+// replica enforces. The bound lets the machine grow by its share of the room up to 7/10 L. Without
+// room for growth it allows none. Under such a bound even some commands that are expected to grow
+// are admitted, as trials: they fail when they run unless they add nothing, and only a flood of
+// them is refused beforehand. Timers and answers of services get no trials, and wait for room.
+//
+// # Stalls
+//
+// If a member is over its limit while a majority has room, the leader excludes it: that member's
+// room no longer limits any command. If no majority has room, the member is not excluded, and
+// growth is refused. So nodes with equal memory and disks fill up together, and none stalls.
+//
+// In each round the leader sends an excluded member an order, which says what the state takes now,
+// and the most that it has taken since a snapshot. The member does not lead, passes requests on,
+// and sets its gate by the order:
+//
+//   - If the present state would take it above 7/10 L, or leave its disk no room for growth, it
+//     stalls, and takes no commands.
+//   - If only a past state would take it above 3/4 L, it stalls too, and asks for a new snapshot.
+//   - Otherwise it catches up, and counts again once it is back within its limit.
+//
+// A replica that is new, or has been away from its leader, takes no commands until an order has
+// come. A leader that is over its limit excludes itself, and gives up the lead.
+//
+// Beside a node of version 0.5, below core.LevelMajorityRoom, nobody is excluded. Every member then
+// needs room, except on a disk that other programs have filled.
+//
+// # Read next
+//
+// The transcripts testdata/Story*.txt show these rules at work. guard.go has the round, judge.go
+// the verdict, members.go the majority, gate.go the stalls, and relief.go the early snapshots.
 package capacity

@@ -81,7 +81,6 @@ func (n *node) open() {
 		},
 		Memory: space.Memory{
 			Gauge:   space.FixedGauge(func() (limit, used int64) { return n.memory, n.heap }),
-			Machine: n.contract,
 			Reclaim: func(g core.GroupID) { n.tell("watch", n.cluster.name(g)+" reclaims memory") },
 		},
 	})

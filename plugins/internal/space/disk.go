@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/internal/capacity"
 )
 
 // The files that keep space free. Their content does not matter.
@@ -62,7 +63,8 @@ func (d *Disk) path(name string) string { return filepath.Join(d.dir, name) }
 func (d *Disk) Space() (free, size int64) {
 	s := Measure(d.fs, d.dir)
 	d.lacksInodes.Store(s.OutOfInodes)
-	return int64(min(s.FreeBytes, maxReported)), int64(min(s.SizeBytes, maxReported))
+	const most = capacity.MaxDiskBytes
+	return int64(min(s.FreeBytes, most)), int64(min(s.SizeBytes, most))
 }
 
 // SetStoreReserve sets the free space without which the store does not write.
@@ -70,22 +72,22 @@ func (d *Disk) SetStoreReserve(bytes int64) { d.forStore.Store(bytes) }
 
 // Reserve returns the reserve of a disk of this size.
 func (d *Disk) Reserve(size int64) int64 {
-	return cmp.Or(d.reserve, min(size/reserveShare, maxDefaultReserve))
+	return cmp.Or(d.reserve, capacity.DefaultReserve(size))
 }
 
 // Spare returns the free bytes beyond the reserve, and whether they are known.
 func (d *Disk) Spare() (bytes int64, isKnown bool) {
 	r := d.measure()
-	return max(r.free-r.reserve, 0), r.size > 0
+	return max(r.Free-r.Reserve, 0), r.Size > 0
 }
 
-// measure returns the room, without the fields that depend on the machines.
-func (d *Disk) measure() room {
+// measure returns the state of the disk. The retained log and the ballast count as free.
+func (d *Disk) measure() capacity.Disk {
 	free, size := d.Space()
 	free = max(free+d.retainedBytes()+d.held.Load()-d.forStore.Load(), 0)
-	return room{
-		free: free, size: size, reserve: d.Reserve(size), writesTwice: d.forStore.Load() > 0,
-		lacksInodes: d.lacksInodes.Load(),
+	return capacity.Disk{
+		Free: free, Size: size, Reserve: d.Reserve(size), WritesTwice: d.forStore.Load() > 0,
+		LacksInodes: d.lacksInodes.Load(),
 	}
 }
 
@@ -107,15 +109,15 @@ func (d *Disk) Release() bool {
 
 // tend creates the ballast once there is room. For a store that cannot wait for space, it removes
 // the ballast in advance.
-func (d *Disk) tend(r room) error {
+func (d *Disk) tend(r capacity.Disk) error {
 	forStore := d.forStore.Load()
-	if forStore > 0 && r.free-d.held.Load() < r.unit() {
+	if forStore > 0 && r.Free-d.held.Load() < r.Unit() {
 		d.Release()
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	want := 4*r.unit() + forStore
-	if r.size == 0 || d.held.Load() == want && d.hasStarter || r.free < r.reserve+want {
+	want := 4*r.Unit() + forStore
+	if r.Size == 0 || d.held.Load() == want && d.hasStarter || r.Free < r.Reserve+want {
 		return nil
 	}
 	d.held.Store(0)

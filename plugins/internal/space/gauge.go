@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core/garbage"
+	"github.com/tidelock-raft/tidelock/plugins/internal/capacity"
 )
 
 const (
@@ -28,21 +29,10 @@ const (
 	freedShare = 16
 )
 
-// reading is the limit of a node, and the memory that it uses beside what its Lua machines hold.
-// Numbers are bytes.
-type reading struct {
-	limit, softLimit int64 // zero: none is known
-	limitBy          string
-
-	lasting int64 // the least of the last collections, without the requests of clients
-	current int64 // at the last collection
-	most    int64 // now, with garbage
-}
-
 // Gauge measures the memory of a node. Only a Keeper uses it.
 type Gauge interface {
 	// read returns a reading, given what the Lua machines hold.
-	read(held int64) reading
+	read(held int64) capacity.Reading
 	// refresh asks for a garbage collection, so that a later reading is exact. It does not block.
 	refresh()
 	// run does the work of refresh until ctx ends.
@@ -53,9 +43,9 @@ type Gauge interface {
 // memory in use beside the Lua machines.
 type FixedGauge func() (limit, used int64)
 
-func (g FixedGauge) read(int64) reading {
+func (g FixedGauge) read(int64) capacity.Reading {
 	limit, used := g()
-	return reading{limit: limit, lasting: used, current: used, most: used}
+	return capacity.Reading{Limit: limit, Lasting: used, Current: used, Most: used}
 }
 
 func (FixedGauge) refresh()            {}
@@ -76,7 +66,7 @@ type processGauge struct {
 	cycles     int64   // the number of collections at the last reading
 	heldBefore int64   // by the Lua machines then
 	heldMost   int64   // by them since the gauge last collected what they had freed
-	current    int64   // of the heap; see reading
+	current    int64   // of the heap; see capacity.Reading
 	samples    []int64 // current without the clients, for the last collections
 }
 
@@ -109,9 +99,9 @@ func readHeap() heap {
 	return heap{cycles: n(0), live: n(1), objects: n(2), overhead: n(3) - n(4) - n(5) - n(2)}
 }
 
-func (g *processGauge) read(held int64) reading {
+func (g *processGauge) read(held int64) capacity.Reading {
 	r := g.divide(readHeap(), held)
-	r.softLimit = g.softLimit
+	r.SoftLimit = g.softLimit
 	if g.readings%limitReadings == 0 {
 		g.limit, g.least = garbage.FindTightestLimit(), garbage.FindHardLimit().Bytes
 	}
@@ -122,13 +112,13 @@ func (g *processGauge) read(held int64) reading {
 		g.refresh()
 	}
 	if g.limit.By != "" {
-		r.limit, r.limitBy = min(g.limit.Available(), g.least, maxMemory), g.limit.By
+		r.Limit, r.LimitBy = min(g.limit.Available(), g.least, capacity.MaxMemoryBytes), g.limit.By
 	}
 	return r
 }
 
 // divide returns the part of a heap that the Lua machines do not hold.
-func (g *processGauge) divide(h heap, held int64) reading {
+func (g *processGauge) divide(h heap, held int64) capacity.Reading {
 	if h.cycles != g.cycles || len(g.samples) == 0 {
 		// The collection ended between two readings. The lesser figure leaves more for the rest.
 		g.cycles, g.current = h.cycles, max(h.live-min(held, g.heldBefore), 0)
@@ -137,9 +127,9 @@ func (g *processGauge) divide(h heap, held int64) reading {
 	}
 	g.heldBefore = held
 	most := max(h.objects-held, 0)
-	return reading{
-		lasting: h.overhead + min(slices.Min(g.samples), most),
-		current: h.overhead + min(g.current, most), most: h.overhead + most,
+	return capacity.Reading{
+		Lasting: h.overhead + min(slices.Min(g.samples), most),
+		Current: h.overhead + min(g.current, most), Most: h.overhead + most,
 	}
 }
 

@@ -1,14 +1,12 @@
 package space
 
 import (
-	"slices"
-
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/internal/capacity"
 )
 
 // Inbox returns an inbox that keeps reports, drops the entries and snapshots that the node has no
-// room for, and passes all else to next. The log is shared, so a write that waits for space would
-// stop all machines.
+// room for, and passes all else to next.
 func (k *Keeper) Inbox(next core.Inbox) core.Inbox { return inbox{next, k} }
 
 type inbox struct {
@@ -43,19 +41,26 @@ func (in inbox) Deliver(msgs []core.Message) int {
 // takes reports whether a message is passed on as it is. Of an append that is not, so many entries
 // are.
 func (k *Keeper) takes(m *core.Message) (entries int, isWhole bool) {
-	switch v := k.view.Load(); {
-	case m.Kind == core.MsgAppend:
-		if entries = k.passingEntries(m); entries < len(m.Entries) {
-			if entries > 0 && v != nil && !k.fits(v, &shortened(*m, entries)[0]) {
-				entries = 0
-			}
-			return entries, false
+	isChunk, isReport := m.Kind == core.MsgSnapshotChunk && m.Snapshot != nil, capacity.IsReport(m)
+	if isReport {
+		if _, isMember := k.config.Address(m.From); !isMember || m.From == k.config.Node {
+			return 0, false
 		}
-		return 0, v == nil || k.fits(v, m)
-	case m.Kind == core.MsgSnapshotChunk && m.Snapshot != nil:
-		return 0, (v == nil || k.fits(v, m)) && k.holds(m) && k.passesChunk(m)
+	} else if m.Kind != core.MsgAppend && !isChunk {
+		return 0, true
 	}
-	return 0, m.Term != 0 || !k.hear(m)
+	now := k.config.Clock.Now()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	switch {
+	case isReport:
+		k.guard.Hear(m, now)
+		return 0, false
+	case isChunk:
+		return 0, k.guard.TakeChunk(m, now)
+	}
+	entries = k.guard.TakeAppend(m, now)
+	return entries, entries == len(m.Entries)
 }
 
 // shortened returns an append with only its first entries. Without any, it tells the replica of its
@@ -67,53 +72,4 @@ func shortened(m core.Message, entries int) []core.Message {
 		m.Entries, m.Round = nil, 0
 	}
 	return []core.Message{m}
-}
-
-// hear keeps a report of a member, and reports whether the message is a report.
-func (k *Keeper) hear(m *core.Message) bool {
-	r, isReport := decodeReport(m)
-	if !isReport || m.From == k.config.Node {
-		return isReport
-	}
-	if _, isMember := k.config.Address(m.From); isMember {
-		k.memory.hear(m.From, m.Data)
-		k.stalls.hear(m.From, m.Data, k.config.Clock.Now())
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		if r.isShort || r.free <= 2*r.reserve+2*r.used+plentyBytes {
-			k.reports[m.From] = heard[room]{r, reportRounds}
-		} else { // it was sent for the memory
-			delete(k.reports, m.From)
-		}
-	}
-	return true
-}
-
-// fits reports whether the disk has room for what a message brings. The entries of the default
-// group pass, unless it is large and catching up: they include the drop of a machine.
-func (k *Keeper) fits(v *view, m *core.Message) bool {
-	own, fits := v.rooms[v.self], true
-	switch {
-	case own == nil:
-	case m.Kind == core.MsgSnapshotChunk && m.Snapshot != nil:
-		fits = own.takesSnapshot(m.Snapshot.Size)
-	case m.Group == core.DefaultGroup &&
-		(v.groups[m.Group] == nil || own.isSmall(v.groups[m.Group].size) || !k.stalls.hasGate(m.Group)):
-	case m.Kind == core.MsgAppend && slices.ContainsFunc(m.Entries, isCommand):
-		n := int64(m.Size())
-		// The earlier ones count twice: each may have left nearly its length unused in a segment.
-		earlier := v.received.Add(n) - n
-		if fits = own.free-v.before-2*earlier-n >= own.floor(n); !fits {
-			v.received.Add(-n)
-		}
-	}
-	if !fits {
-		k.declined.Store(uint64(m.Group))
-		k.stalls.decline(m.Group, core.StalledDisk)
-	}
-	return fits
-}
-
-func isCommand(e core.Entry) bool {
-	return e.Kind == core.EntryCommand || e.Kind == core.EntrySession
 }

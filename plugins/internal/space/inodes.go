@@ -1,10 +1,9 @@
 package space
 
 import (
-	"fmt"
-
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/internal/capacity"
 )
 
 // minInodes is the number of free inodes below which a file system counts as full. The rest are for
@@ -31,14 +30,7 @@ func (d *Disk) Status() core.DiskStatus {
 	s := Measure(d.fs, d.dir)
 	if s.SizeBytes > 0 {
 		s.FreeBytes += uint64(d.retainedBytes())
-		s.ReserveBytes = uint64(d.Reserve(int64(min(s.SizeBytes, maxReported))))
+		s.ReserveBytes = uint64(d.Reserve(int64(min(s.SizeBytes, capacity.MaxDiskBytes))))
 	}
 	return s
-}
-
-// inodeRefusal explains a demand that does not fit into a room without inodes.
-func inodeRefusal(machine string, r *room) *core.Failure {
-	return &core.Failure{Code: core.CodeDiskFull, Message: fmt.Sprintf(
-		"machine %s cannot take this command: the disk of node %d is out of inodes. The command was "+
-			"not executed. Remove files on node %[2]d: raft-client cluster why", machine, r.node)}
 }

@@ -1,5 +1,7 @@
 package space
 
+import "github.com/tidelock-raft/tidelock/plugins/internal/capacity"
+
 // Retained is the retained log of a node: files that it does not need. They count as free space,
 // and are removed before anything else lacks room.
 type Retained interface {
@@ -8,9 +10,6 @@ type Retained interface {
 	// Limit removes files until they take at most this space, and keeps to it until the next call.
 	Limit(bytes int64)
 }
-
-// maxRetainedMargin is more than a node writes in one round.
-const maxRetainedMargin = 1 << 30
 
 // SetRetained sets the retained log. It is called before the Disk is shared.
 func (d *Disk) SetRetained(r Retained) { d.retained = r }
@@ -23,17 +22,17 @@ func (d *Disk) retainedBytes() int64 {
 }
 
 // limitRetained leaves the retained log the space that is free beyond what the usual pace of
-// compaction needs with a machine of this size. So stores and snapshots, which see only the file
-// system, find the room that they would find without it.
+// compaction needs with a machine of this size.
 func (d *Disk) limitRetained(largest int64) {
 	if d.retained == nil {
 		return
 	}
 	if free, size := d.Space(); size > 0 {
-		margin := 2*d.Reserve(size) + 2*largest + d.forStore.Load() + min(size/8, maxRetainedMargin)
+		disk := capacity.Disk{Size: size, Reserve: d.Reserve(size)}
+		margin := disk.RetainedMargin(largest) + d.forStore.Load()
 		d.retained.Limit(d.retained.Bytes() + free - margin)
 	} else {
-		d.retained.Limit(maxReported)
+		d.retained.Limit(capacity.MaxDiskBytes)
 	}
 }
 

@@ -106,13 +106,13 @@ const minAllowance = 4 << 10
 func (w *writer) makeRoom(n int64) error {
 	d := w.snapshots.disk
 	r := d.measure()
-	w.allowed = w.written + max(n, min(r.unit()/2, r.free/8), minAllowance)
-	if floor := r.writerFloor(w.written + n); r.size > 0 && r.free-n < floor {
+	w.allowed = w.written + max(n, min(r.Unit()/2, r.Free/8), minAllowance)
+	if floor := r.WriterFloor(w.written + n); r.Size > 0 && r.Free-n < floor {
 		w.snapshots.note(w.group, attempt{bytes: max(w.written+n, 1), didNotFit: true})
 		return fmt.Errorf("no space left on the disk after %d bytes: %d are free, and %d are kept for "+
-			"the log", w.written, r.free, floor)
+			"the log", w.written, r.Free, floor)
 	}
-	if r.size > 0 && r.free-d.held.Load()-n < r.unit() {
+	if r.Size > 0 && r.Free-d.held.Load()-n < r.Unit() {
 		d.Release()
 	}
 	if n == 0 {

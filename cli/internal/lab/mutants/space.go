@@ -1,28 +1,28 @@
 package main
 
-// spacePath is the directory of the code that keeps the reserve of a disk.
-const spacePath = "plugins/internal/space/"
+// capacityPath is the directory of the code that guards memory and disk.
+const capacityPath = "plugins/internal/capacity/"
 
 // space breaks the rules that a machine cannot take the disk from the others, and that a full disk
 // has a way out.
 var space = []Mutant{
 	{
 		Name: "space: the leader admits all growth",
-		File: spacePath + "admit.go",
-		Test: "TestWhichDiskRefusesAMachine", Package: "plugins/internal/space",
-		Old: "\tif full == nil {\n\t\tg.admitted.now",
-		New: "\tif true {\n\t\tg.admitted.now",
+		File: capacityPath + "admit_disk.go",
+		Test: "TestTranscripts", Package: "plugins/internal/capacity",
+		Old: "full := a.lackOfDisk(r, want); full == nil {",
+		New: "full := a.lackOfDisk(r, want); true {",
 	}, {
 		Name: "space: the leader knows only its own disk",
-		File: spacePath + "inbox.go", Parts: "space",
-		Old: "k.reports[m.From] = heard[room]{r, reportRounds}",
-		New: "k.reports[m.From] = heard[room]{r, 0}",
+		File: capacityPath + "report.go", Parts: "space",
+		Old: "heard.disk = &c.disk",
+		New: "heard.disk = nil",
 	}, {
 		Name: "space: deletions are refused like growth",
-		File: spacePath + "admit.go", Package: "plugins/internal/space",
-		Test: "TestSmallDeletionsGoOnAndRefusalsAdviseWhatWorks",
-		Old:  "return effect(m.ExpectedGrowth(c.Data))",
-		New:  "return max(grows, effect(m.ExpectedGrowth(c.Data)))",
+		File: capacityPath + "command.go", Package: "plugins/internal/capacity",
+		Test: "TestTranscripts",
+		Old:  "return effect(c.Machine.Forecaster.ExpectedGrowth(c.Data))",
+		New:  "return grows",
 	}, {
 		Name: "space: waiting commands escape the quota",
 		File: "plugins/server/internal/guard/waiting.go", Package: "cli/internal/lab/whole",
@@ -42,9 +42,9 @@ var space = []Mutant{
 		New: "false",
 	}, {
 		Name: "space: no snapshot follows deletions",
-		File: spacePath + "relief.go", Parts: "space",
-		Old: "if !isShort || u.LogBytes == 0 {",
-		New: "if !isShort || u.LogBytes >= 0 {",
+		File: capacityPath + "relief.go", Parts: "space",
+		Old: "if !r.isShortOfDisk() || r.LogBytes == 0 {",
+		New: "if !r.isShortOfDisk() || r.LogBytes >= 0 {",
 	}, {
 		Name: "space: a node on a full disk opens no port",
 		File: "plugins/server/waiting.go", Parts: "fill-kv",

@@ -1,4 +1,4 @@
-package space
+package capacity
 
 import "github.com/tidelock-raft/tidelock/core/session"
 
@@ -8,23 +8,8 @@ import "github.com/tidelock-raft/tidelock/core/session"
 // so that it lasts while the room changes a little in either direction.
 const slackShare = 8
 
-// Renew returns the standing bound for a command: held, which is in force, or one that replaces it.
-// want is the result of AdmitBounded. A nil bound limits nothing.
-func (k *Keeper) Renew(c Command, held, want *session.Bound) *session.Bound {
-	m := c.Machine
-	if held == want || m.Counted == nil || m.Estimator == nil || len(c.Data) == 0 {
-		return held
-	}
-	least, isBoundable, _ := m.Estimator.RoomFor(c.Data)
-	if !isBoundable { // so that it does not end a bound which the next call needs
-		return held
-	}
-	size, _ := m.Counted.Size()
-	// What was refused, or waits for room, must run as soon as it fits.
-	return renew(held, want, size+m.Counted.EventBytes(), least > 0 || k.refusedGrowth(c.Group) > 0)
-}
-
-// renew is Renew for a machine of a size, with its events. With isExact, it leaves out no room.
+// renew returns the standing bound for a machine of a size: held, which is in force, or one that
+// replaces it. A nil bound limits nothing. With isExact, a new bound leaves out no room.
 func renew(held, want *session.Bound, size int64, isExact bool) *session.Bound {
 	switch {
 	case want == nil:
@@ -54,3 +39,27 @@ func mayStay(held, want *session.Bound, size int64) bool {
 
 // slack returns by how much a standing bound may be below a limit of which so much is used.
 func slack(limit, used int64) int64 { return max(limit-used, 0) / slackShare }
+
+const (
+	// lateByMS is the least delay of a schedule at which one of its times is skipped.
+	lateByMS = 60_000
+	// ampleGrowth is more than the timers of one entry store within the default limits of a script.
+	ampleGrowth = 256 << 20
+	// ampleCall is the memory with which a bound lets a call allocate all that a script may allow.
+	ampleCall = (512 << 20) / 3 * 4
+)
+
+// mayOmit reports whether a command runs without its bound below core.LevelStandingBounds. There,
+// no replica emits the event for skipped times under a bound. So timers that are late enough to
+// skip a time get none while there is ample room. now is in Unix ns.
+func mayOmit(c *Command, b *session.Bound, now int64) bool {
+	if !c.IsFire || c.Machine.Timers == nil {
+		return false
+	}
+	due, ok := c.Machine.Timers.NextTimer() // zero: it has rows to sort or convert
+	if !ok || due == 0 || due > now/1e6-lateByMS {
+		return false
+	}
+	size := c.currentSize()
+	return b.Bytes-size >= ampleGrowth && (b.Memory.Peak == 0 || b.Memory.Peak-size >= ampleCall)
+}

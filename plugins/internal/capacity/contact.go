@@ -1,4 +1,4 @@
-package space
+package capacity
 
 import (
 	"slices"
@@ -21,18 +21,8 @@ type contact struct {
 	heardAt core.Instant
 	term    core.Term // of the leader that it heard then
 
-	backAt   core.Instant // the end of its last absence; never: an order makes up for it
+	backAt   core.Instant // the end of its last absence; never, once an order makes up for that
 	awayTerm core.Term    // term at the beginning of that
-}
-
-// contactOf returns the contact of a group. The caller holds mu.
-func (s *stalls) contactOf(id core.GroupID) *contact {
-	if s.contacts[id] == nil {
-		s.contacts[id] = &contact{
-			away: core.Instant(max(awayTime, 2*s.heartbeat)), heardAt: never, backAt: never,
-		}
-	}
-	return s.contacts[id]
 }
 
 // isUnbounded records an append or a chunk for a log that ends at last. It reports whether that is

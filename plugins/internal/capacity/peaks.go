@@ -1,10 +1,9 @@
-package space
+package capacity
 
 import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/engine"
 )
 
 // peakShare: amounts of memory that differ by less than this fraction count as equal.
@@ -26,15 +25,12 @@ type mark struct {
 }
 
 // notePeak adds a round to the peaks. They begin anew at a snapshot if the entries after it have
-// needed less. It may have been begun long before it is seen. A replica that is behind must then
-// fetch that snapshot, so this happens only if the peak may be too high for some node.
-func (t *tenant) notePeak(u *engine.DiskUse, mayBeTooHigh bool) {
-	p, now := &t.peaks, t.memory+t.kept
-	need := now
-	if m := t.machine.Peaker; m != nil {
-		need += max(m.TakePeak()-t.size, 0)
-	}
-	next := mark{u.Applied, max(need, p.last)} // the last round may have seen entries after its index
+// needed less. The snapshot may have been begun long before it is seen. A replica that is behind
+// must then fetch that snapshot, so the peaks begin anew only if they may not fit some node.
+func (r *replica) notePeak(mayNotFit bool) {
+	p, now := &r.peaks, r.footprint()
+	need := now + max(r.Peak-r.size, 0)
+	next := mark{r.Applied, max(need, p.last)} // the last round may have seen entries after its index
 	p.last, p.most = need, max(p.most, next.bytes)
 	for n := len(p.marks); n > 0 && !isClearlyLess(next.bytes, p.marks[n-1].bytes); n-- {
 		next.bytes, p.marks = max(next.bytes, p.marks[n-1].bytes), p.marks[:n-1]
@@ -42,12 +38,12 @@ func (t *tenant) notePeak(u *engine.DiskUse, mayBeTooHigh bool) {
 	if n := len(p.marks); n == 0 || p.marks[n-1].index != next.index {
 		p.marks = append(p.marks, next)
 	}
-	p.marks = slices.DeleteFunc(p.marks, func(m mark) bool { return m.index <= u.SnapshotIndex })
+	p.marks = slices.DeleteFunc(p.marks, func(m mark) bool { return m.index <= r.SnapshotIndex })
 	if len(p.marks) > 0 {
 		now = max(now, p.marks[0].bytes)
 	}
-	if mayBeTooHigh && isClearlyLess(now, p.most) {
-		p.since, p.most = u.SnapshotIndex, now
+	if mayNotFit && isClearlyLess(now, p.most) {
+		p.since, p.most = r.SnapshotIndex, now
 	}
 }
 

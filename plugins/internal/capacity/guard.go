@@ -1,0 +1,170 @@
+package capacity
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+)
+
+const (
+	// Period is the length of a round.
+	Period core.Instant = 200e6
+	// reportRounds is how long a report holds, and how long a node may be silent and still count.
+	reportRounds = 10
+	// calmRounds is the distance between two looks at the machines while there is plenty of room.
+	calmRounds = 5
+)
+
+// Guard decides for one node. Its methods must not be called at the same time.
+type Guard struct {
+	id    core.NodeID
+	away  core.Instant // the silence of a leader that counts as an absence; see contact
+	round int
+	heard []report // the newest of each other node, ascending
+
+	// The state of this round.
+	disk         Disk
+	memory       memory
+	self         node   // with disk and memory, unless there is plenty
+	nodes        []node // self, and those whose reports hold
+	countsDisks  bool   // one of nodes lacks plenty of disk
+	countsMemory bool   // or of memory
+	replicas     []*replica
+	byGroup      map[core.GroupID]*replica
+	sum          totals
+	wasBarring   bool // the last round has barred a replica
+
+	// Admission.
+	logged, stored meter // what all admitted commands add to the logs, and to the memory
+	shares         shares
+
+	// Messages from leaders.
+	followers                map[core.GroupID]*follower
+	hasGate                  bool  // one of followers has one
+	received, receivedBefore int64 // bytes of entries in this round, and in the one before
+	declined                 Declined
+	looks                    int // the number of calls of MayStall
+	stalled                  map[core.GroupID]core.NodeID
+}
+
+// node is what a Guard knows of a node in a round. A node that sends no reports has plenty of room,
+// or is of an earlier version.
+type node struct {
+	id     core.NodeID
+	isSelf bool
+	disk   *Disk                 // nil: it has plenty
+	memory *memory               // likewise
+	claims map[core.GroupID]bool // its replicas that have a gate, each with claim.isStalled
+}
+
+// totals has the sums and maxima of all replicas in a round. The int64 are bytes.
+type totals struct {
+	largest  int64 // the most that a snapshot of one machine may need
+	unsaved  int64 // the sum of estimate.unsaved
+	changing int   // the number of machines whose size has changed since the last round
+	active   int   // the number of Lua machines that have recently applied an entry
+	backlog  int64 // the sum of replica.backlog
+	current  int64 // the memory in use, with all that passes
+}
+
+// New returns the Guard of a node whose leaders send heartbeats at this interval. It admits
+// everything until the first Round.
+func New(id core.NodeID, heartbeat core.Instant) *Guard {
+	return &Guard{
+		id: id, away: max(awayTime, 2*heartbeat), round: -1, followers: map[core.GroupID]*follower{},
+	}
+}
+
+// SkipRound ends a round without a look at the machines if none is needed, and reports whether it
+// has done so. Otherwise the caller continues with Round.
+func (g *Guard) SkipRound(d Disk) bool {
+	isCalm := !g.countsDisks && !g.countsMemory && !g.hasGate && d.hasPlenty(g.sum.largest) &&
+		!slices.ContainsFunc(g.heard, func(r report) bool { return r.disk != nil || r.claims != nil })
+	if !isCalm || (g.round+1)%calmRounds == 0 {
+		return false
+	}
+	g.round++
+	return true
+}
+
+// Round takes the measurements of a round, and returns what the node has to do.
+func (g *Guard) Round(in *Input) *Plan {
+	g.round++
+	p, countedDisks := new(Plan), g.countsDisks
+	g.received, g.receivedBefore = 0, g.received
+	g.shares = shares{askedBefore: g.shares.asked}
+	p.Declined, g.declined = g.declined, Declined{}
+
+	g.sum = totals{}
+	g.updateReplicas(in.Replicas)
+	g.measureDisk(in.Disk, p)
+	g.measureMemory(in.Memory, p)
+	g.updateNodes()
+	g.updateMembers(in.Peers)
+
+	reliefs, extra := make([]engine.Relief, len(g.replicas)), 0
+	for i, r := range g.replicas {
+		g.tendMemory(r, p)
+		reliefs[i] = g.reliefOf(r, &extra)
+	}
+	claims := g.stepGates(reliefs)
+	p.Reports = g.reports(claims)
+	p.IsCounting = g.countsDisks || g.countsMemory
+
+	isBarring := slices.ContainsFunc(reliefs, func(r engine.Relief) bool { return r.Bar })
+	if g.countsDisks || countedDisks {
+		p.KeyBytes, p.ReplyBytes = g.keptLimits()
+	}
+	if g.countsDisks || countedDisks || len(claims) > 0 || isBarring || g.wasBarring {
+		p.Reliefs = reliefs
+	}
+	g.wasBarring = isBarring
+	return p
+}
+
+// updateReplicas gives each replica its measurements, and forgets those that are gone.
+func (g *Guard) updateReplicas(measured []Replica) {
+	byGroup := make(map[core.GroupID]*replica, len(measured))
+	followers := make(map[core.GroupID]*follower, len(measured))
+	g.replicas = make([]*replica, len(measured))
+	for i := range measured {
+		m := &measured[i]
+		r := g.byGroup[m.Group]
+		if r == nil {
+			r = newReplica(m, g.round)
+		}
+		r.update(m, g.round)
+		g.replicas[i], byGroup[m.Group], followers[m.Group] = r, r, g.followerOf(m.Group)
+	}
+	g.byGroup, g.followers = byGroup, followers
+}
+
+// updateNodes takes the reports that still hold.
+func (g *Guard) updateNodes() {
+	g.self = node{id: g.id, isSelf: true}
+	if g.disk.isShort || !g.disk.hasPlenty(g.sum.largest) {
+		g.self.disk = &g.disk
+	}
+	if !g.memory.hasPlenty() {
+		g.self.memory = &g.memory
+	}
+	g.heard = slices.DeleteFunc(g.heard, func(r report) bool { return r.rounds == 0 })
+	g.nodes = append(g.nodes[:0], g.self)
+	for i := range g.heard {
+		g.heard[i].rounds--
+		g.nodes = append(g.nodes, g.heard[i].node)
+	}
+	g.countsDisks = g.isAnyNode(func(n node) bool { return n.disk != nil })
+	g.countsMemory = g.isAnyNode(func(n node) bool { return n.memory != nil })
+}
+
+func (g *Guard) isAnyNode(is func(node) bool) bool { return slices.ContainsFunc(g.nodes, is) }
+
+// node returns what is known of a node in this round.
+func (g *Guard) node(id core.NodeID) node {
+	if i := slices.IndexFunc(g.nodes, func(n node) bool { return n.id == id }); i >= 0 {
+		return g.nodes[i]
+	}
+	return node{id: id}
+}

@@ -1,0 +1,146 @@
+package capacity
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// declineRounds is how long a replica stays stalled after a message has found no room.
+const declineRounds = 5
+
+// follower is the state of a replica that messages from its leader change. A group has one even
+// before its first round.
+type follower struct {
+	gate       *gate // nil: it takes all that fits
+	contact    contact
+	lack       string // what the last message without room has lacked; see core.GroupStatus.Stalled
+	declinedAt int
+}
+
+func (g *Guard) followerOf(id core.GroupID) *follower {
+	if g.followers[id] == nil {
+		g.followers[id] = &follower{contact: contact{away: g.away, heardAt: never, backAt: never}}
+	}
+	return g.followers[id]
+}
+
+// lackOf returns what a recent message has lacked, or "".
+func (g *Guard) lackOf(f *follower) string {
+	if g.looks-f.declinedAt > declineRounds {
+		return ""
+	}
+	return f.lack
+}
+
+// decline records that a message has found no room.
+func (g *Guard) decline(f *follower, lack string) { f.lack, f.declinedAt = lack, g.looks }
+
+// shut gives a follower a gate that is closed, unless it has one.
+func (g *Guard) shut(f *follower) *gate {
+	if f.gate == nil {
+		f.gate, g.hasGate = new(gate), true
+	}
+	return f.gate
+}
+
+// TakeAppend returns how many of the first entries of an append the replica gets. The log is
+// shared, so a write that waits for space would stop all machines.
+func (g *Guard) TakeAppend(m *core.Message, now core.Instant) int {
+	f := g.followerOf(m.Group)
+	passing := *m
+	g.noteContact(f, m, now)
+	if f.gate != nil {
+		passing.Entries = m.Entries[:f.gate.passing(m)]
+	}
+	if !g.storesEntries(f, &passing) {
+		g.declined.ForDisk = m.Group
+		g.decline(f, core.StalledDisk)
+		return 0
+	}
+	return len(passing.Entries)
+}
+
+// storesEntries reports whether the disk has room for an append, and counts it if so.
+func (g *Guard) storesEntries(f *follower, m *core.Message) bool {
+	own := g.self.disk
+	if own == nil || g.isExempt(f, m) || !slices.ContainsFunc(m.Entries, isCommand) {
+		return true
+	}
+	// The earlier ones count twice: each may have left nearly its length unused in a segment.
+	n := int64(m.Size())
+	if own.Free-g.receivedBefore-2*g.received-n < own.floor(n) {
+		return false
+	}
+	g.received += n
+	return true
+}
+
+// isExempt reports whether an append is of the default group, unless that is large and catching up.
+// Its entries include the drop of a machine.
+func (g *Guard) isExempt(f *follower, m *core.Message) bool {
+	r := g.byGroup[m.Group]
+	return m.Group == core.DefaultGroup && (r == nil || g.disk.isSmall(r.next.size) || f.gate == nil)
+}
+
+// TakeChunk reports whether the replica gets a chunk of a snapshot.
+func (g *Guard) TakeChunk(m *core.Message, now core.Instant) bool {
+	f, size := g.followerOf(m.Group), m.Snapshot.Size
+	if !g.self.disk.stores(size) {
+		g.declined.ForDisk = m.Group
+		g.decline(f, core.StalledDisk)
+		return false
+	}
+	// A state is at least as large as its snapshot, and replaces the one that the replica has. One
+	// that does not fit would end the node, and with it the node's other replicas.
+	r := g.byGroup[m.Group]
+	if r != nil && g.memory.limit > 0 && size-r.memory > max(g.memory.below(Peak), 0) {
+		g.declined.ForMemory = m.Group
+		g.decline(f, core.StalledMemory)
+		return false
+	}
+	g.noteContact(f, m, now)
+	if f.gate == nil {
+		return true
+	}
+	if !f.gate.takesSnapshot || m.Snapshot.Index < f.gate.from {
+		return false
+	}
+	f.gate.fetchAt = max(f.gate.fetchAt, g.round+minRestRounds) // no other snapshot meanwhile
+	return true
+}
+
+// noteContact closes the gate of a replica if the node lacks plenty of room, and an append or a
+// chunk has commands that were admitted without regard to that.
+func (g *Guard) noteContact(f *follower, m *core.Message, now core.Instant) {
+	r, last := g.byGroup[m.Group], core.Index(0)
+	if r != nil {
+		last = r.Last
+	}
+	if r == nil || len(r.members) == 0 { // a new replica does not know its level yet
+		r = g.byGroup[core.DefaultGroup]
+	}
+	hasPlenty := g.self.disk == nil && g.self.memory == nil
+	if r != nil && r.byMajority && f.contact.isUnbounded(m, last, now) && !hasPlenty {
+		g.shut(f).reset()
+	}
+}
+
+// obey passes an order to the gate of its replica.
+func (g *Guard) obey(o order, now core.Instant) {
+	f := g.followerOf(o.group)
+	if o.isExcluded {
+		g.shut(f)
+	}
+	if f.gate == nil {
+		return
+	}
+	if f.contact.hearOrder(now) {
+		f.gate.reset()
+	}
+	f.gate.obey(o)
+}
+
+func isCommand(e core.Entry) bool {
+	return e.Kind == core.EntryCommand || e.Kind == core.EntrySession
+}
