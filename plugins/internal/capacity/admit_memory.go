@@ -122,7 +122,7 @@ func (g *Guard) lastingLack(r *replica, n int64) *member {
 func (g *Guard) ceiling(r *replica, want *memoryDemand, m *memory) int64 {
 	bytes := m.ceiling(want.effect, r.footprint())
 	if want.effect == grows && r.refusedMemory(g.round) > 0 {
-		return bytes - resumption.Of(m.limit)
+		return bytes - Resume.Of(m.limit)
 	}
 	return bytes + int64(want.leeway*float64((burst-Steady).Of(m.limit)))
 }

@@ -180,7 +180,7 @@ func (r *ownRoom) hasMemory(o *order, bytes int64, within Threshold, gain int64)
 	case !o.isExcluded: // the majority needs the replica, so only growth stops it
 		return growth <= r.memory.trialBytes()
 	}
-	return r.Group == core.DefaultGroup && bytes <= smallDefault.Of(r.memory.limit)
+	return r.Group == core.DefaultGroup && bytes <= SmallDefault.Of(r.memory.limit)
 }
 
 // hasDisk reports whether the leader's state leaves the disk within its limit. For a replica that

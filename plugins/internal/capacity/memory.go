@@ -92,10 +92,7 @@ func (g *Guard) measureMemory(in Reading, p *Plan) {
 
 // measureLua sets the memory and the backlog of a replica whose machine knows its memory.
 func (g *Guard) measureLua(r *replica) {
-	// The size overstates the memory of short rows and of indexes. Trees and hash tables add up to
-	// about half of what the rows take.
-	r.size = r.Size + r.Events
-	r.memory = min(r.size, max(r.Held-r.Idle-r.Past, 0)*3/2)
+	r.size, r.memory = r.Size+r.Events, r.StateMemory()
 	if r.Applied != r.lastApplied {
 		r.lastApplied, r.appliedAt = r.Applied, g.round
 	}
@@ -104,6 +101,13 @@ func (g *Guard) measureLua(r *replica) {
 		g.sum.backlog += r.backlog
 		g.sum.active++
 	}
+}
+
+// StateMemory returns the memory that the state of a machine takes, if the machine IsMeasured. The
+// size overstates the memory of short rows and of indexes. Trees and hash tables add up to about
+// half of what the rows take.
+func (r *Replica) StateMemory() int64 {
+	return min(r.Size+r.Events, max(r.Held-r.Idle-r.Past, 0)*3/2)
 }
 
 // tendMemory follows the peaks of a replica, and has its machine observe its functions or free old

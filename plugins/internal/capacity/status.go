@@ -35,10 +35,10 @@ func (g *Guard) AddStatus(s *core.GroupStatus) {
 	}
 }
 
-// MemoryOf returns the memory that a replica takes, in bytes.
+// MemoryOf returns the memory that a replica takes with its kept results, in bytes.
 func (g *Guard) MemoryOf(id core.GroupID) int64 {
 	if r := g.byGroup[id]; r != nil {
-		return r.memory
+		return r.footprint()
 	}
 	return 0
 }

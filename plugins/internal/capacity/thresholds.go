@@ -13,11 +13,11 @@ const (
 	lastTrial = all / 512
 	// trial is what commands that may be deletions can add to a full node before their effect shows.
 	trial = all / 64
-	// resumption lowers the ceiling after a refusal, or growth would resume with each freed buffer.
-	resumption = all / 32
-	// smallDefault is the size up to which the default machine follows its leader on any node. That
+	// Resume lowers the ceiling after a refusal, or growth would resume with each freed buffer.
+	Resume = all / 32
+	// SmallDefault is the size up to which the default machine follows its leader on any node. That
 	// machine tells the node to drop the others.
-	smallDefault = all / 32
+	SmallDefault = all / 32
 	// result bounds the result of a call, so that it fits the budget of the clients with its reply.
 	result = all / 16
 	// reusableGaps is how much of the space of deleted rows counts as free. Rows of other lengths

@@ -3,6 +3,7 @@ package space
 import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/plugins/internal/capacity"
 )
 
@@ -45,17 +46,10 @@ func (k *Keeper) measureReplica(u engine.DiskUse) capacity.Replica {
 		IsMeasured: m.Measured != nil, IsInGo: m.Measured == nil && m.Machine != nil,
 	}
 	_, r.KnowsLeader = k.config.Address(u.Leader)
-	switch {
-	case r.IsMeasured:
-		r.Held, r.Idle, r.Past, r.PerEntry = m.Measured.MemoryUse()
-	case m.Holder != nil:
+	readSizes(m, &r)
+	r.MostHeld = maxExpansion * (u.SnapshotBytes + u.LogBytes)
+	if r.IsInGo && m.Holder != nil {
 		r.MostHeld = m.Holder.HeldBytes()
-	default:
-		r.MostHeld = maxExpansion * (u.SnapshotBytes + u.LogBytes)
-	}
-	if m.Counted != nil {
-		r.Size, _ = m.Counted.Size()
-		r.Events = m.Counted.EventBytes()
 	}
 	if m.Peaker != nil {
 		r.Peak = m.Peaker.TakePeak()
@@ -64,4 +58,23 @@ func (k *Keeper) measureReplica(u engine.DiskUse) capacity.Replica {
 		r.Refused = m.Refuser.TakeRefusedGrowth()
 	}
 	return r
+}
+
+// readSizes sets what a machine knows of its size and its memory.
+func readSizes(m *session.Contract, r *capacity.Replica) {
+	if m.Measured != nil {
+		r.Held, r.Idle, r.Past, r.PerEntry = m.Measured.MemoryUse()
+	}
+	if m.Counted != nil {
+		r.Size, _ = m.Counted.Size()
+		r.Events = m.Counted.EventBytes()
+	}
+}
+
+// StateMemory returns the memory that the state of a machine takes now, in bytes, without kept
+// results. It is zero unless the machine is Measured.
+func StateMemory(m *session.Contract) int64 {
+	var r capacity.Replica
+	readSizes(m, &r)
+	return r.StateMemory()
 }
