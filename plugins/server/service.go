@@ -56,6 +56,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Libraries: p.libraries, RoomBytes: p.roomBytes,
 		ReplicaBytes: func(g core.GroupID) int64 { return p.cluster.Group(g).DiskBytes },
 		Memory:       p.keeper.MemoryStatus, ReplicaMemory: p.keeper.MemoryOf,
+		GrowthBytes: p.growthBytes, IsUnrestored: p.isUnrestored,
 		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt,
 	}, n)
 	below = route.NewRouter(route.Config{

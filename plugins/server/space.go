@@ -97,3 +97,11 @@ func (p *parts) addSpace(s *core.DiskStatus) {
 	s.FreeInodes, s.Inodes, s.OutOfInodes = m.FreeInodes, m.Inodes, m.OutOfInodes
 	s.NeededBytes, s.Usage = uint64(p.keeper.NeededBytes()), p.usage.Load()
 }
+
+// growthBytes returns placement.Offer.GrowthBytes.
+func (p *parts) growthBytes() int64 {
+	if s := p.disk.Status(); s.SizeBytes > 0 {
+		return max(p.keeper.NeededBytes()-int64(s.ReserveBytes), 0)
+	}
+	return 0
+}

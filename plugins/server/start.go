@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
+	"github.com/tidelock-raft/tidelock/plugins/internal/space"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
@@ -246,7 +247,7 @@ func (p *parts) openSeeds() (err error) {
 		ServicesOf: replicas.ServicesOf, LibrariesOf: replicas.LibrariesOf,
 		WebhooksOf: replicas.WebhooksOf, FreeBytes: p.disk.Spare,
 		Directory:   func() *directory.Directory { return p.cluster.Directory() },
-		CheckMemory: p.keeper.CheckMemory,
+		CheckMemory: p.keeper.CheckMemory, MemoryOf: space.StateMemory,
 	})
 	return err
 }

@@ -39,3 +39,10 @@ func (p *parts) unrestoredStatus() []string {
 	}
 	return slices.Clone((*names)[:min(len(*names), maxUnrestored)])
 }
+
+// isUnrestored reports whether the backup that the node was restored from has a machine that the
+// cluster still lacks.
+func (p *parts) isUnrestored(machine string) bool {
+	names := p.unrestored.Load()
+	return names != nil && slices.Contains(*names, machine)
+}

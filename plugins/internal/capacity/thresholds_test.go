@@ -57,7 +57,7 @@ func TestRowsOfTheTableAscendAndHaveReasons(t *testing.T) {
 func TestOnlyTheTableHasFractionsOfALimit(t *testing.T) {
 	const limit = `(?:[Ll]imit|LimitBytes|Reserve|\b(?:d|disk)\.Size)\b`
 	fraction := regexp.MustCompile(limit + ` ?[*/] ?\d|\d ?\* ?[\w.]*` + limit)
-	for _, dir := range []string{".", "../space"} {
+	for _, dir := range []string{".", "../space", "../placement"} {
 		names, _ := filepath.Glob(dir + "/*.go")
 		if len(names) == 0 {
 			t.Errorf("%s has no source", dir)

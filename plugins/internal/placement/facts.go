@@ -27,6 +27,18 @@ type Offer struct {
 	// The memory of the node, in bytes. A zero limit is unknown.
 	MemoryLimit int64 `json:"memory_limit,omitempty"`
 	MemoryUsed  int64 `json:"memory_used,omitempty"`
+
+	// Held is what each of its replicas takes of these figures, also that of core.DefaultGroup. Nodes
+	// of earlier versions send none, and are filled as if they had no machines.
+	Held map[core.GroupID]Share `json:"held,omitempty"`
+	// GrowthBytes is the part of RoomBytes without which its largest machine cannot grow.
+	GrowthBytes int64 `json:"growth_bytes,omitempty"`
+}
+
+// Share is what a replica takes of a node.
+type Share struct {
+	Bytes  int64 `json:"bytes,omitempty"`  // on the disk
+	Memory int64 `json:"memory,omitempty"` // bytes in memory
 }
 
 // Need is what a replica of a machine needs. Nodes send it to each other in JSON.
@@ -37,6 +49,11 @@ type Need struct {
 	Services []string `json:"services,omitempty"`
 
 	Libraries []core.LibraryStatus `json:"libraries,omitempty"`
+
+	// IsUnplaced says that a node has made the state of the machine, and is choosing its nodes.
+	IsUnplaced bool `json:"unplaced,omitempty"`
+	// IsRebuilt says that the replica replaces one that was lost; see room.go.
+	IsRebuilt bool `json:"-"`
 }
 
 // missing returns a library of a machine that a node is not known to have, if there is one.
@@ -47,23 +64,6 @@ func (n *node) missing(need Need) (core.LibraryStatus, bool) {
 		}
 	}
 	return core.LibraryStatus{}, false
-}
-
-// fits reports whether a node may have the space and the memory for a replica. An empty one fits
-// everywhere.
-func (n *node) fits(need Need) bool {
-	return n.hasMemory(need) && (!n.hasAnswered || need.Bytes == 0 || need.Bytes <= n.RoomBytes)
-}
-
-// hasMemory reports whether a node may have the memory for a replica. The bound is above the one
-// for growth, so that a full machine fits on a node like those that it has filled.
-func (n *node) hasMemory(need Need) bool {
-	return n.MemoryLimit == 0 || need.Memory == 0 || n.MemoryUsed+need.Memory <= n.MemoryLimit/4*3
-}
-
-// reserve subtracts a replica that a node is to get from its offer.
-func (n *node) reserve(need Need) {
-	n.RoomBytes, n.MemoryUsed = n.RoomBytes-need.Bytes, n.MemoryUsed+need.Memory
 }
 
 // lack ranks a node by the services of a machine: 0 if it has them, 1 if that is not known, and 2
@@ -78,11 +78,4 @@ func (n *node) lack(need Need) int {
 		return 2
 	}
 	return 0
-}
-
-// isShort reports whether a node would have no space for the next snapshot of a replica, which is
-// written beside the old one, or would use more than half of its memory.
-func (n *node) isShort(need Need) bool {
-	return n.hasAnswered && n.RoomBytes <= 2*need.Bytes ||
-		n.MemoryLimit > 0 && n.MemoryUsed+need.Memory > n.MemoryLimit/2
 }

@@ -46,6 +46,9 @@ func Drain(d *directory.Directory, f Facts, id core.NodeID) ([]directory.Move, e
 		return nil, fmt.Errorf("the directory has no node %d", id)
 	}
 	from.Draining = true
+	l.expect(slices.DeleteFunc(slices.Clone(d.Plan), func(m directory.Move) bool {
+		return slices.Contains(d.Group(m.Group).Replicas, id) // vacate plans it again
+	}))
 	unmovable := from.replicas
 	for _, g := range l.groups {
 		isOn := slices.Contains(g.on, from)
@@ -130,6 +133,7 @@ func (l *layout) obstacles(g *group) string {
 		return "all other nodes already hold one"
 	}
 	var reasons []string
+	var full []*node
 	nodes := map[string][]core.NodeID{}
 	for _, n := range l.nodes {
 		reason := fmt.Sprintf("full with %d replicas", directory.MaxNodeReplicas)
@@ -142,10 +146,8 @@ func (l *layout) obstacles(g *group) string {
 			reason = "down"
 		case lacks:
 			reason = without(library)
-		case !n.hasMemory(g.need):
-			reason = fmt.Sprintf("without memory for its %d bytes", g.need.Memory)
 		case !n.fits(g.need):
-			reason = fmt.Sprintf("without space for its %d bytes", g.need.Bytes)
+			reason, full = "without room", append(full, n)
 		}
 		if nodes[reason] = append(nodes[reason], n.ID); len(nodes[reason]) == 1 {
 			reasons = append(reasons, reason)
@@ -154,6 +156,9 @@ func (l *layout) obstacles(g *group) string {
 	for i, reason := range reasons {
 		reasons[i] = fmt.Sprintf("%s: nodes %v", reason, nodes[reason])
 	}
+	if len(full) > 0 {
+		return strings.Join(reasons, ", ") + ". It needs " + explain(full, g.need)
+	}
 	return strings.Join(reasons, ", ")
 }
 
@@ -161,7 +166,7 @@ func (l *layout) obstacles(g *group) string {
 func (g *group) move(from, to *node) {
 	g.on[slices.Index(g.on, from)] = to
 	from.replicas, to.replicas = from.replicas-1, to.replicas+1
-	to.reserve(g.need)
+	to.add(g.need)
 	if g.leader == from {
 		g.lead(bestLeader(g.on, g.need))
 	}
@@ -176,7 +181,7 @@ func (g *group) lead(n *node) {
 // services or space.
 func (g *group) suits(to, from *node) bool {
 	_, lacks := to.missing(g.need)
-	return !lacks && !to.isShort(g.need) && to.lack(g.need) <= from.lack(g.need)
+	return !lacks && to.fits(g.need) && !to.isShort(g.need) && to.lack(g.need) <= from.lack(g.need)
 }
 
 // separate moves one replica of a group to a zone with fewer of them, and reports whether it could.

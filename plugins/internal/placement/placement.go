@@ -4,7 +4,8 @@
 // that have answered, even numbers of replicas, even numbers of leaders, and few moves.
 //
 // A node gets no replica while it is down, is drained, lacks the room or a library for it, or has
-// directory.MaxNodeReplicas. A node without a zone shares its zone with no other.
+// directory.MaxNodeReplicas. room.go says what room is. A node without a zone shares its zone with
+// no other.
 package placement
 
 import (
@@ -20,6 +21,7 @@ import (
 type layout struct {
 	nodes  []*node // ascending
 	groups []*group
+	needs  map[core.GroupID]Need
 }
 
 type node struct {
@@ -27,6 +29,9 @@ type node struct {
 	Offer             // less the replicas that it is to get
 	hasAnswered       bool
 	replicas, leaders int
+
+	tenants  tenants
+	expected Share // what the replicas that it is to get have changed in Offer
 }
 
 type group struct {
@@ -38,10 +43,12 @@ type group struct {
 
 // newLayout returns the placement in a directory. Groups that are not Ready only count.
 func newLayout(d *directory.Directory, f Facts) *layout {
-	l := new(layout)
+	l := &layout{needs: f.Needs}
 	for _, n := range d.Nodes {
 		offer, ok := f.Offers[n.ID]
-		l.nodes = append(l.nodes, &node{Node: n, Offer: offer, hasAnswered: ok})
+		l.nodes = append(l.nodes, &node{
+			Node: n, Offer: offer, hasAnswered: ok, tenants: tenantsOf(d, offer),
+		})
 	}
 	for _, from := range d.Groups {
 		if from.State == directory.Dropped {
@@ -52,15 +59,12 @@ func newLayout(d *directory.Directory, f Facts) *layout {
 		}
 		g := &group{need: f.Needs[from.ID]}
 		l.assign(g, from)
-		for _, n := range g.on {
-			if from.From != nil && !slices.Contains(from.From, n.ID) {
-				n.reserve(g.need)
-			}
-		}
+		g.expectReplicas()
 		if from.State == directory.Ready && len(g.on) == len(from.Replicas) {
 			l.groups = append(l.groups, g)
 		}
 	}
+	l.expectUnplaced(d, f)
 	return l
 }
 
@@ -128,6 +132,7 @@ func (l *layout) best(others []*node, except *node, need Need) (best *node) {
 			continue
 		}
 		if best == nil || cmp.Or(n.lack(need)-best.lack(need),
+			rank(n.crowds(need))-rank(best.crowds(need)),
 			rank(n.isShort(need))-rank(best.isShort(need)),
 			neighbours(n, others, except)-neighbours(best, others, except),
 			rank(best.hasAnswered)-rank(n.hasAnswered), n.replicas-best.replicas) < 0 {
@@ -153,7 +158,9 @@ func New(
 	if err := checkReplicas(replicas); err != nil {
 		return nil, 0, err
 	}
-	return newLayout(d, f).fill(nil, replicas, 0, need)
+	l := newLayout(d, f)
+	l.expect(d.Plan)
+	return l.fill(nil, replicas, 0, need)
 }
 
 func checkReplicas(n int) error {
@@ -168,8 +175,9 @@ func checkReplicas(n int) error {
 func Repair(
 	d *directory.Directory, f Facts, g *directory.Group,
 ) ([]core.NodeID, core.NodeID, error) {
-	l := newLayout(d, f)
-	return l.fill(l.keep(g), len(g.Replicas), g.Leader, f.Needs[g.ID])
+	l, need := newLayout(d, f), f.Needs[g.ID]
+	need.IsRebuilt = true
+	return l.fill(l.keep(g), len(g.Replicas), g.Leader, need)
 }
 
 // keep returns the nodes of a group that are members, and excludes those that cannot join it.
@@ -194,9 +202,7 @@ func (l *layout) fill(
 	for len(on) < want {
 		n := l.best(on, nil, need)
 		if n == nil {
-			return nil, 0, fmt.Errorf("%d replicas need as many nodes that answer, are not drained and "+
-				"have fewer than %d replicas; there are %d%s", want, directory.MaxNodeReplicas, len(on),
-				l.shortage(on, need))
+			return nil, 0, l.shortage(on, want, need)
 		}
 		on = append(on, n)
 	}
@@ -211,26 +217,25 @@ func (l *layout) fill(
 	return ids, leader, nil
 }
 
-// shortage returns clauses that name the nodes besides on that only lack a library or room.
-func (l *layout) shortage(on []*node, need Need) (clauses string) {
-	var ids []core.NodeID
+// shortage returns why no node besides on can take a replica.
+func (l *layout) shortage(on []*node, want int, need Need) error {
+	var full []*node
+	var clauses string
 	for _, n := range l.nodes {
 		switch library, lacks := n.missing(need); {
 		case !n.canTake(Need{}) || slices.Contains(on, n):
 		case lacks:
 			clauses += fmt.Sprintf(", besides node %d, which is %s", n.ID, without(library))
-		case !n.hasMemory(need):
-			clauses += fmt.Sprintf(", besides node %d, which lacks the memory for %d bytes", n.ID,
-				need.Memory)
 		default:
-			ids = append(ids, n.ID)
+			full = append(full, n)
 		}
 	}
-	if len(ids) == 0 {
-		return clauses
+	if len(full) > 0 {
+		return fmt.Errorf("the nodes have room for %d of %d replicas%s. Each needs %s; or add a node",
+			len(on), want, clauses, explain(full, need))
 	}
-	return fmt.Sprintf("%s, besides the nodes %v, which lack the space for %d bytes", clauses, ids,
-		need.Bytes)
+	return fmt.Errorf("%d replicas need as many nodes that answer, are not drained and have fewer "+
+		"than %d replicas; there are %d%s", want, directory.MaxNodeReplicas, len(on), clauses)
 }
 
 func without(l core.LibraryStatus) string {

@@ -18,6 +18,7 @@ func Resize(
 		return nil, 0, err
 	}
 	l, need := newLayout(d, f), f.Needs[g.ID]
+	l.expect(d.Plan)
 	stay := l.keep(g)
 	for len(stay) > replicas {
 		stay = slices.DeleteFunc(stay, is(leastWanted(stay, g.Leader, need)))

@@ -30,6 +30,8 @@ type creator struct {
 	language uint32
 	services map[string]*outbox.Service
 
+	isUnrestored func(machine string) bool
+
 	cluster   *cluster.State
 	records   *records.Records
 	seeds     *seeds.Keeper
@@ -44,7 +46,7 @@ func newCreator(c Config, ed *editor, in *inventory, sc *scriptChecker) *creator
 	return &creator{
 		id: c.Node, log: c.Log, language: c.Language, services: c.Services,
 		cluster: c.Cluster, records: c.Records, seeds: c.Seeds, editor: ed, inventory: in, scripts: sc,
-		placing: make(chan struct{}, 1),
+		isUnrestored: c.IsUnrestored, placing: make(chan struct{}, 1),
 	}
 }
 

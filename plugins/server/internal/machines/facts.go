@@ -17,10 +17,12 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
+	"github.com/tidelock-raft/tidelock/plugins/internal/space"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 )
 
 // factsTime bounds the wait for the facts of a node.
@@ -38,12 +40,14 @@ type inventory struct {
 	cluster  *cluster.State
 	replicas *replicas.Set
 	relay    *relay.Relay
+	seeds    *seeds.Keeper
 
 	// What this node has; see Config.
 	services     map[string]*outbox.Service
 	webhooks     map[string]access.Machines
 	libraries    []core.LibraryStatus
 	roomBytes    func() int64
+	growthBytes  func() int64
 	replicaBytes func(core.GroupID) int64
 
 	memory        func() *core.MemoryStatus
@@ -52,9 +56,9 @@ type inventory struct {
 
 func newInventory(c Config) *inventory {
 	return &inventory{
-		cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay,
+		cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay, seeds: c.Seeds,
 		services: c.Services, webhooks: c.Webhooks, libraries: c.Libraries,
-		roomBytes: c.RoomBytes, replicaBytes: c.ReplicaBytes,
+		roomBytes: c.RoomBytes, growthBytes: c.GrowthBytes, replicaBytes: c.ReplicaBytes,
 		memory: c.Memory, replicaMemory: c.ReplicaMemory,
 	}
 }
@@ -70,7 +74,8 @@ func (in *inventory) ownFacts() nodeFacts {
 	f := nodeFacts{Needs: map[core.GroupID]placement.Need{}, Offer: placement.Offer{
 		RoomBytes: in.roomBytes(), Services: slices.Sorted(maps.Keys(in.services)),
 		Libraries: in.libraries, Machines: map[string]access.Machines{},
-		Webhooks: in.webhooks,
+		Webhooks: in.webhooks, GrowthBytes: in.growthBytes(),
+		Held: map[core.GroupID]placement.Share{core.DefaultGroup: in.shareOf(core.DefaultGroup)},
 	}}
 	if m := in.memory(); m != nil {
 		f.Offer.MemoryLimit, f.Offer.MemoryUsed = m.LimitBytes, m.UsedBytes
@@ -80,14 +85,37 @@ func (in *inventory) ownFacts() nodeFacts {
 			f.Offer.Machines[name] = machines
 		}
 	}
+	arrivals := in.seeds.Arrivals() // first, or a state that arrives meanwhile would be in neither
 	for _, r := range in.replicas.Others() {
+		held := in.shareOf(r.ID())
+		f.Offer.Held[r.ID()] = held
 		f.Needs[r.ID()] = placement.Need{
-			Bytes: in.replicaBytes(r.ID()), Services: replicas.ServicesOf(r.Machine()),
+			Bytes: held.Bytes, Services: replicas.ServicesOf(r.Machine()),
 			Libraries: replicas.LibrariesOf(r.Machine()), Machine: r.Name(),
-			Memory: in.replicaMemory(r.ID()),
+			Memory: memoryNeed(r, held, f.Offer.MemoryUsed),
 		}
 	}
+	for _, a := range arrivals {
+		need := f.Needs[a.Group]
+		need.Bytes, need.Memory = max(need.Bytes, a.Bytes), max(need.Memory, a.Memory)
+		need.IsUnplaced = a.IsUnplaced
+		f.Needs[a.Group] = need
+	}
 	return f
+}
+
+// memoryNeed returns the memory that another node needs for a replica of this one. held is an
+// estimate, which may exceed all that this node uses, or predate the arrival of the state.
+func memoryNeed(r *replicas.Replica, held placement.Share, used int64) int64 {
+	if held.Memory > used {
+		return used
+	}
+	return max(held.Memory, space.StateMemory(r.Contract()))
+}
+
+// shareOf returns what a replica takes of this node, as last measured.
+func (in *inventory) shareOf(g core.GroupID) placement.Share {
+	return placement.Share{Bytes: in.replicaBytes(g), Memory: in.replicaMemory(g)}
 }
 
 // facts implements Operations.Facts.
@@ -128,6 +156,8 @@ func (in *inventory) factsOf(ctx context.Context, ids []core.NodeID) placement.F
 				Libraries: append(f.Needs[g].Libraries, libraries...),
 				Machine:   cmp.Or(need.Machine, f.Needs[g].Machine),
 				Memory:    max(f.Needs[g].Memory, need.Memory),
+
+				IsUnplaced: f.Needs[g].IsUnplaced || need.IsUnplaced,
 			}
 		}
 	}

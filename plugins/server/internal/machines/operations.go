@@ -32,10 +32,14 @@ type Config struct {
 
 	Libraries    []core.LibraryStatus     // those of the program that are not built in
 	RoomBytes    func() int64             // see placement.Offer
+	GrowthBytes  func() int64             // likewise
 	ReplicaBytes func(core.GroupID) int64 // the space that a replica of this node takes
 
 	Memory        func() *core.MemoryStatus // of this node; it may return nil
 	ReplicaMemory func(core.GroupID) int64  // the memory that a replica of this node takes
+
+	// IsUnrestored reports whether the cluster lacks a machine of the backup that it began with.
+	IsUnrestored func(machine string) bool
 
 	Store    core.Store
 	Records  *records.Records

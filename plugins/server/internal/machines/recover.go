@@ -106,7 +106,7 @@ func (rc *recoverer) planRecovery(ctx context.Context, a *asked) (plan recovery,
 	if err := checkLost(&plan, found); err != nil {
 		return plan, err
 	}
-	a.Replicas = cmp.Or(a.Replicas, len(plan.old.Replicas))
+	a.Replicas, a.need.IsRebuilt = cmp.Or(a.Replicas, len(plan.old.Replicas)), true
 	if _, err := rc.creator.newGroup(ctx, a, plan.Source, plan.silent...); err != nil {
 		return plan, answer.Refusal(directory.CodeInvalid,
 			"machine %s cannot be placed (%v): add nodes, or "+

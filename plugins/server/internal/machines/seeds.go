@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"time"
 
@@ -16,6 +17,9 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 )
 
+// rivalTime bounds the wait for another restore to be placed.
+const rivalTime = 3 * time.Second
+
 // upload implements directory.Upload.
 func (cr *creator) upload(_ context.Context, a *asked) (any, error) {
 	return nil, cr.seeds.Upload(a.user, a.Stream, a.Offset, a.Data)
@@ -26,8 +30,12 @@ func (cr *creator) restoreMachine(ctx context.Context, a *asked) (any, error) {
 	key := fmt.Sprintf("restore %s from %d of %q", a.Name, a.Stream, a.user)
 	return cr.seeds.Once(ctx, key, func(ctx context.Context) (any, error) {
 		g, err := cr.createSeeded(ctx, a, key, nil, func(g *directory.Group) error {
+			check, err := cr.admitUpload(a)
+			if err != nil {
+				return err
+			}
 			to := seeds.Target{
-				Group: g.ID, Key: key, Name: a.Name,
+				Group: g.ID, Key: key, Name: a.Name, Check: check,
 				Level: cr.cluster.Group(core.DefaultGroup).FeatureLevel,
 			}
 			cluster := session.Destination{
@@ -45,6 +53,42 @@ func (cr *creator) restoreMachine(ctx context.Context, a *asked) (any, error) {
 		}
 		return g, err
 	})
+}
+
+// admitUpload refuses a backup for which this node has no room, before it is loaded. Its length is
+// only a lower bound of its memory, so check repeats the test with what the node has loaded so far.
+// check is nil if the machine is rebuilt, which admitUpload notes in a.need.
+func (cr *creator) admitUpload(a *asked) (check func() error, _ error) {
+	meta, bytes := cr.seeds.Peek(a.user, a.Stream)
+	d, keepsName := cr.cluster.Directory(), meta.Name == a.Name
+	a.need.IsRebuilt = keepsName && cr.isUnrestored(a.Name) ||
+		placement.IsEmpty(d, a.facts, keepsName, time.Now())
+	own, hasAnswered := a.facts.Offers[cr.id]
+	if a.need.IsRebuilt || !hasAnswered {
+		return nil, nil
+	}
+	// The upload takes the space that the state will. Other uploads are left to placeSeeded.
+	f := placement.Facts{Offers: a.facts.Offers, Needs: maps.Clone(a.facts.Needs)}
+	maps.DeleteFunc(f.Needs, func(_ core.GroupID, n placement.Need) bool { return n.IsUnplaced })
+	room := placement.RoomOn(d, f, cr.id)
+	check = func() error {
+		need := placement.Need{Memory: bytes}
+		if m := cr.inventory.memory(); m != nil {
+			need.Memory = max(bytes, m.UsedBytes-own.MemoryUsed)
+		}
+		return refuseSeed(a.Name, room(need))
+	}
+	return check, check()
+}
+
+// refuseSeed returns the refusal for a lack of room on the node that has the backup, or nil. That
+// node holds the first replica until the others have the state, even if it is to keep none.
+func refuseSeed(machine string, lack error) error {
+	if lack == nil {
+		return nil
+	}
+	return answer.Refusal(directory.CodeInvalid, "machine %s does not fit the node that has received "+
+		"the backup: %v; or restore through a node with room, by --endpoints", machine, lack)
 }
 
 // createSeeded creates a group that begins on this node, unless a job with this key has done so.
@@ -92,8 +136,7 @@ func (cr *creator) placeSeeded(
 	ctx, cancel := context.WithTimeout(ctx, taskTime)
 	defer cancel()
 	first, _ := cr.seeds.First(g.ID)
-	a.facts = cr.inventory.facts(ctx)
-	a.need = placement.Need{Bytes: first.Size, Services: cr.seeds.Services(g.ID)}
+	a.need.Bytes, a.need.Services = first.Size, cr.seeds.Services(g.ID)
 	a.need.Libraries, a.need.Memory = cr.seeds.Libraries(g.ID), cr.seeds.Memory(g.ID)
 	if a.Verb == directory.Restore { // a recovery has lost members
 		if err := cr.scripts.checkLibraries(ctx, a.need.Libraries); err != nil {
@@ -103,10 +146,13 @@ func (cr *creator) placeSeeded(
 			return err
 		}
 	}
-	if own, ok := a.facts.Offers[cr.id]; ok { // it has the state already
-		own.RoomBytes = min(own.RoomBytes, math.MaxInt64-first.Size) + first.Size
-		own.MemoryLimit = 0 // it has just loaded the state, which may still count as in use
-		a.facts.Offers[cr.id] = own
+	before := a.facts.Offers[cr.id]
+	a.facts = cr.factsBeside(ctx, g.ID)
+	if err := cr.cluster.CatchUp(ctx); err != nil { // with the groups that others have placed
+		return err
+	}
+	if own, ok := a.facts.Offers[cr.id]; ok {
+		a.facts.Offers[cr.id] = withoutSeed(own, before, a)
 	}
 	select {
 	case cr.placing <- struct{}{}:
@@ -115,9 +161,49 @@ func (cr *creator) placeSeeded(
 		return core.ErrBusy
 	}
 	placed, err := cr.newGroup(ctx, a, cr.id, avoid...)
+	if err == nil && !a.need.IsRebuilt {
+		err = refuseSeed(a.Name, placement.RoomOn(cr.cluster.Directory(), a.facts, cr.id)(a.need))
+	}
 	if err != nil {
 		return err
 	}
 	g.Replicas, g.Leader = placed.Replicas, placed.Leader
 	return cr.commitGroup(ctx, a, g)
+}
+
+// factsBeside returns the facts without a group that this node is placing. Of two such groups at
+// least one sees the other, because a node reports its state before it asks. The one with the lower
+// id then waits for the outcome of the other, or each could be refused because of the other.
+func (cr *creator) factsBeside(ctx context.Context, g core.GroupID) (f placement.Facts) {
+	awaitTrue(ctx, rivalTime, func() bool {
+		f = cr.inventory.facts(ctx)
+		delete(f.Needs, g)
+		for id, need := range f.Needs {
+			if need.IsUnplaced && id > g {
+				return false
+			}
+		}
+		return true
+	})
+	return f
+}
+
+// withoutSeed returns the offer of this node as it would be without the state that it has just
+// made. That may still count as memory in use, so the use is that from before, and what the
+// replicas have gained since.
+func withoutSeed(own, before placement.Offer, a *asked) placement.Offer {
+	written := a.need.Bytes
+	if a.Verb == directory.Restore { // the upload is about to be removed
+		written *= 2
+	}
+	own.RoomBytes = min(own.RoomBytes, math.MaxInt64-written) + written
+	if a.need.IsRebuilt || before.Held == nil { // it was able to load the state
+		own.MemoryLimit = 0
+	}
+	used := before.MemoryUsed
+	for id, held := range own.Held {
+		used += held.Memory - before.Held[id].Memory
+	}
+	own.MemoryUsed = min(own.MemoryUsed, used)
+	return own
 }

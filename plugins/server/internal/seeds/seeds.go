@@ -24,6 +24,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
@@ -49,6 +50,8 @@ type Config struct {
 
 	// CheckMemory returns an error once the memory has no room for more of a state that is loaded.
 	CheckMemory func() error
+	// MemoryOf returns the bytes that a state takes in memory, without its kept results.
+	MemoryOf func(*session.Contract) int64
 
 	LibrariesOf func(core.StateMachine) []core.LibraryStatus // those that a replica needs
 }
@@ -204,6 +207,28 @@ func (k *Keeper) Memory(g core.GroupID) int64 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.seeds[g].memory
+}
+
+// Arrival is a state that this node has made, and that the replicas of its group may not have yet.
+type Arrival struct {
+	Group         core.GroupID
+	Bytes, Memory int64 // on the disk, and in memory
+	IsUnplaced    bool  // its job is still to commit the group
+}
+
+// Arrivals returns the states whose groups are being placed or created, in no order.
+func (k *Keeper) Arrivals() (list []Arrival) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	d := k.config.Directory()
+	for id, s := range k.seeds {
+		g := d.Group(id)
+		isUnplaced := g == nil && !s.isAbandoned && k.jobs[s.key] != nil
+		if isUnplaced || g != nil && g.State == directory.Creating {
+			list = append(list, Arrival{id, s.first.Size, s.memory, isUnplaced})
+		}
+	}
+	return list
 }
 
 // Created returns the group whose state was made under a key, unless it is dropped, or else nil.

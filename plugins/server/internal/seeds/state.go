@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -27,6 +28,23 @@ type Target struct {
 	// For FromUpload.
 	Name  string            // of the machine
 	Level core.FeatureLevel // of the cluster
+	Check func() error      // ends the loading with its error; may be nil
+}
+
+// Peek returns the description of an upload, which is not verified yet, and its length. Both are
+// zero if FromUpload would fail for them.
+func (k *Keeper) Peek(user string, stream uint64) (meta backup.Meta, bytes int64) {
+	file, release, err := k.openUpload(user, stream)
+	if err != nil {
+		return meta, 0
+	}
+	defer release()
+	body, err := backup.NewReader(file, "the backup")
+	if err != nil {
+		return meta, 0
+	}
+	bytes, _ = file.Seek(0, io.SeekEnd) // zero after an error
+	return body.Meta(), bytes
 }
 
 // FromUpload verifies an upload, and makes its state, without users and directory, the first of a
@@ -41,7 +59,11 @@ func (k *Keeper) FromUpload(
 			return core.SnapshotMeta{}, err
 		}
 		defer release()
-		if meta, err = readBackup(m, interruptible{k.checker(ctx), file}); err == nil {
+		var state io.Reader = interruptible{k.checker(ctx), file}
+		if to.Check != nil {
+			state = interruptible{to.Check, state}
+		}
+		if meta, err = readBackup(m, state); err == nil {
 			lostKeys = m.DetachInto(cluster, meta.History.ID)
 			err = to.adopt(m, meta.Snapshot.Membership.FeatureLevel())
 		}
@@ -217,9 +239,8 @@ func (k *Keeper) write(to Target, m *session.Machine, first core.SnapshotMeta) e
 		return fmt.Errorf("write the state: %w", errors.Join(err, k.discard(to.Group)))
 	}
 	made := seed{first: first, key: to.Key, made: time.Now(), memory: first.Size}
-	if inner := session.ContractOf(m.Inner()).Sized; inner != nil {
-		size, _ := inner.Size()
-		made.memory = max(made.memory, size)
+	if k.config.MemoryOf != nil {
+		made.memory = max(made.memory, k.config.MemoryOf(session.ContractOf(m.Inner()))+keptBytes(m))
 	}
 	if k.config.WebhooksOf != nil {
 		made.webhooks = k.config.WebhooksOf(m.Inner())
@@ -234,6 +255,14 @@ func (k *Keeper) write(to Target, m *session.Machine, first core.SnapshotMeta) e
 	defer k.mu.Unlock()
 	k.seeds[to.Group] = made
 	return nil
+}
+
+// keptBytes returns the size of the results that a machine keeps for keys and sessions.
+func keptBytes(m *session.Machine) int64 {
+	keeper := session.NewKeeper(math.MaxInt32)
+	keeper.Note(m)
+	keys, replies := keeper.Bytes()
+	return int64(keys + replies)
 }
 
 // checker returns a function that fails once ctx has ended, or the memory is used up.

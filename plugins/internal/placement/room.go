@@ -1,0 +1,248 @@
+package placement
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/internal/capacity"
+)
+
+// A node has room for a replica if it can hold it, and its other machines still grow afterwards:
+//
+//	        it can hold it       its other machines grow
+//	memory  used + need ≤ Stall  used + need ≤ GrowthCeiling(largest of them) − Resume
+//	disk    need ≤ RoomBytes     need ≤ RoomBytes − GrowthBytes
+//
+// The names are those of package capacity. The figures of a node include the replicas that it is to
+// get. Only the first column holds
+//   - on a node without other machines, so that a full machine fits an equal node; a small default
+//     machine does not count;
+//   - for a replica that IsRebuilt, because a lost replica is worse than refused growth;
+//   - for a replica that is negligible.
+//
+// An empty replica fits everywhere.
+
+const (
+	// negligibleShare: replicas that together take at most this fraction of the memory of a node, or
+	// of its GrowthBytes, do not decide whether its machines grow.
+	negligibleShare = 1024
+	// restoreTime is how long a cluster with only restored machines counts as empty.
+	restoreTime = time.Hour
+	// maxExplained is the number of nodes whose figures an error states.
+	maxExplained = 3
+)
+
+// tenants describes the machines of a node whose growth a replica must not stop.
+type tenants struct {
+	exist   bool
+	largest int64 // in memory
+	added   Share // by this placement
+}
+
+// tenantsOf returns those that a node has now.
+func tenantsOf(d *directory.Directory, o Offer) (t tenants) {
+	for id, held := range o.Held {
+		if g := d.Group(id); g != nil && g.State != directory.Dropped ||
+			id == core.DefaultGroup && !o.hasSmallDefault() {
+			t.exist, t.largest = true, max(t.largest, held.Memory)
+		}
+	}
+	return t
+}
+
+func (o Offer) hasSmallDefault() bool {
+	return o.MemoryLimit == 0 ||
+		o.Held[core.DefaultGroup].Memory <= capacity.SmallDefault.Of(o.MemoryLimit)
+}
+
+// IsEmpty reports whether a cluster has no machine but a small default. With a backup that keeps
+// its name, those that were restored within restoreTime do not count: they come one by one.
+func IsEmpty(d *directory.Directory, f Facts, keepsName bool, now time.Time) bool {
+	for _, o := range f.Offers {
+		if !o.hasSmallDefault() {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(d.Groups, func(g *directory.Group) bool {
+		isRestored := g.History.After != 0 && g.Epoch == 1 &&
+			now.Sub(time.Unix(0, g.Changed)) < restoreTime
+		return g.State != directory.Dropped && !(keepsName && isRestored)
+	})
+}
+
+// RoomOn returns a function that fails, with the figures, unless a node has room for a replica.
+func RoomOn(d *directory.Directory, f Facts, id core.NodeID) func(Need) error {
+	l := newLayout(d, f)
+	l.expect(d.Plan)
+	n := l.node(id)
+	return func(need Need) error {
+		if n == nil || n.fits(need) {
+			return nil
+		}
+		return fmt.Errorf("it needs at least %s", explain([]*node{n}, need))
+	}
+}
+
+// fits reports whether a node may have the space and the memory for a replica.
+func (n *node) fits(need Need) bool { return n.hasMemory(need) && n.hasSpace(need) }
+
+func (n *node) hasMemory(need Need) bool {
+	return n.MemoryLimit == 0 || need.Memory == 0 || need.Memory <= n.spareMemory(need)
+}
+
+func (n *node) hasSpace(need Need) bool {
+	return !n.hasAnswered || need.Bytes == 0 || need.Bytes <= n.spareBytes(need)
+}
+
+// spareMemory returns the memory that a node can give to a replica.
+func (n *node) spareMemory(need Need) int64 {
+	if n.guardsMemory(need) {
+		return n.growthCeiling() - capacity.Resume.Of(n.MemoryLimit) - n.MemoryUsed
+	}
+	return capacity.Stall.Of(n.MemoryLimit) - n.MemoryUsed
+}
+
+// spareBytes returns the space that a node can give to a replica.
+func (n *node) spareBytes(need Need) int64 {
+	if n.guardsSpace(need) {
+		return n.RoomBytes - n.GrowthBytes
+	}
+	return n.RoomBytes
+}
+
+// guardsMemory reports whether a replica must leave the machines of a node the memory to grow.
+func (n *node) guardsMemory(need Need) bool {
+	return n.tenants.exist && !need.IsRebuilt &&
+		n.tenants.added.Memory+need.Memory > n.MemoryLimit/negligibleShare
+}
+
+// guardsSpace is guardsMemory for the disk. A small machine grows within the reserve, so it has no
+// GrowthBytes.
+func (n *node) guardsSpace(need Need) bool {
+	return n.GrowthBytes > 0 && !need.IsRebuilt &&
+		n.tenants.added.Bytes+need.Bytes > n.GrowthBytes/negligibleShare
+}
+
+func (n *node) growthCeiling() int64 {
+	return capacity.GrowthCeiling(n.MemoryLimit, n.tenants.largest)
+}
+
+// crowds reports whether a replica fits a node only because it IsRebuilt.
+func (n *node) crowds(need Need) bool {
+	need.IsRebuilt = false
+	return !n.fits(need)
+}
+
+// isShort reports whether a node would have no space for the next snapshot of a replica, which is
+// written beside the old one, or would warn of its memory.
+func (n *node) isShort(need Need) bool {
+	return n.hasAnswered && n.RoomBytes <= 2*need.Bytes ||
+		n.MemoryLimit > 0 && n.MemoryUsed+need.Memory > capacity.Warning.Of(n.MemoryLimit)
+}
+
+// reserve adds a replica that a node is to get to its figures, less what it holds of it already.
+func (n *node) reserve(need Need, held Share) {
+	bytes, memory := max(need.Bytes-held.Bytes, 0), max(need.Memory-held.Memory, 0)
+	n.RoomBytes, n.MemoryUsed = n.RoomBytes-bytes, n.MemoryUsed+memory
+	n.expected = Share{n.expected.Bytes + bytes, n.expected.Memory + memory}
+	if n.Held != nil {
+		n.tenants.exist, n.tenants.largest = true, max(n.tenants.largest, need.Memory)
+		n.GrowthBytes = max(n.GrowthBytes, need.Bytes)
+	}
+}
+
+// add is reserve for a replica that this placement gives to the node.
+func (n *node) add(need Need) {
+	n.reserve(need, Share{})
+	n.tenants.added.Bytes += need.Bytes
+	n.tenants.added.Memory += need.Memory
+}
+
+// expectReplicas reserves what the nodes of a group do not show yet.
+func (g *group) expectReplicas() {
+	for _, n := range g.on {
+		switch held := n.Held[g.ID]; {
+		case g.State == directory.Creating || g.From != nil && !slices.Contains(g.From, n.ID):
+			n.reserve(g.need, held)
+		case n.Held != nil: // it may lag, or not have measured the state yet; logs differ in any case
+			n.reserve(Need{Memory: g.need.Memory}, held)
+		}
+	}
+}
+
+// expectUnplaced reserves the machines that other requests are placing on all nodes.
+func (l *layout) expectUnplaced(d *directory.Directory, f Facts) {
+	for id, need := range f.Needs {
+		if need.IsUnplaced && d.Group(id) == nil {
+			for _, n := range l.nodes {
+				n.reserve(need, Share{})
+			}
+		}
+	}
+}
+
+// expect reserves the replicas of moves that have not begun.
+func (l *layout) expect(plan []directory.Move) {
+	for _, m := range plan {
+		if n := l.node(m.To); n != nil {
+			n.reserve(l.needs[m.Group], Share{})
+		}
+	}
+}
+
+// explain returns what a replica needs, why it does not fit some nodes, and what to do.
+func explain(nodes []*node, need Need) string {
+	var needs, lacking, reasons []string
+	if slices.ContainsFunc(nodes, func(n *node) bool { return !n.hasMemory(need) }) {
+		needs, lacking = append(needs, inUnits(need.Memory)+" of memory"), append(lacking, "memory")
+	}
+	if slices.ContainsFunc(nodes, func(n *node) bool { return !n.hasSpace(need) }) {
+		needs, lacking = append(needs, inUnits(need.Bytes)+" of disk"), append(lacking, "disk space")
+	}
+	for _, n := range nodes[:min(len(nodes), maxExplained)] {
+		reasons = append(reasons, n.figures(need))
+	}
+	if rest := len(nodes) - maxExplained; rest > 0 {
+		reasons = append(reasons, fmt.Sprintf("%d more of the nodes lack room", rest))
+	}
+	return fmt.Sprintf("%s, but %s. Give the nodes more %s, delete data, or drop a machine",
+		strings.Join(needs, " and "), strings.Join(reasons, "; "), strings.Join(lacking, " and "))
+}
+
+// figures returns why a replica does not fit a node.
+func (n *node) figures(need Need) string {
+	var has, bound string
+	isExpecting := n.expected.Bytes > 0
+	spare := n.spareBytes(need)
+	if n.hasMemory(need) {
+		has = fmt.Sprintf("has %s free on its disk beyond the reserve", inUnits(n.RoomBytes))
+		if n.guardsSpace(need) {
+			bound = ", and its other machines stop growing below " + inUnits(n.GrowthBytes)
+		}
+	} else {
+		has = fmt.Sprintf("uses %s of its %s of memory", inUnits(n.MemoryUsed), inUnits(n.MemoryLimit))
+		spare, isExpecting = n.spareMemory(need), n.expected.Memory > n.MemoryLimit/negligibleShare
+		bound = ", and stalls at " + inUnits(capacity.Stall.Of(n.MemoryLimit))
+		if n.guardsMemory(need) {
+			bound = ", and its other machines stop growing at " + inUnits(n.growthCeiling())
+		}
+	}
+	if isExpecting {
+		has += " with the replicas that it is to get"
+	}
+	return fmt.Sprintf("node %d %s%s, so it can take %s", n.ID, has, bound, inUnits(spare))
+}
+
+func inUnits(bytes int64) string {
+	switch {
+	case bytes < 1<<10:
+		return fmt.Sprint(max(bytes, 0), " bytes")
+	case bytes < 1<<20:
+		return fmt.Sprint(bytes>>10, " KiB")
+	}
+	return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
+}
