@@ -33,9 +33,6 @@ endurance: ## Python and JavaScript through nginx, while leaders of 512 MiB are 
 	go run ./cli/internal/lab/clients endurance -program '$(CURDIR)/tidelock' -dir '$(DIR)' \
 		-calls $(or $(CALLS),3000000) -limit $(or $(LIMIT),1h)
 
-drift: ## rows of drifting lengths in three containers of 512 MiB, beside a neighbour; needs Docker: FOR=20m FLAGS=
-	CGO_ENABLED=0 go run ./cli/internal/lab/drift -dir '$(DIR)' -for $(or $(FOR),20m) $(FLAGS)
-
 apis: ## HTTP, gRPC, the gateway, TLS and access control; needs h2load
 	$(COMPARE) apis $(OURS)
 
