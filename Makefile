@@ -52,7 +52,7 @@ test-all: ## run the tests of both targets
 
 # Packages whose tests run on one goroutine although .ci/concurrent lists them, or start other programs.
 NO_RACE := tidelock/plugins/sim|machinesim|scripting/(lua|luatest|internal/(luagen|redislib))
-NO_RACE := $(NO_RACE)|core/(raft|internal/tidy)|cli/internal/lab/(e2e|scale)|cli/plugins|examples|tidelock/scripting
+NO_RACE := $(NO_RACE)|core/(raft|internal/tidy)|cli/internal/lab/e2e|cli/plugins|examples|tidelock/scripting
 RACE = $$(.ci/concurrent | grep -vE '/($(NO_RACE)$(if $(WITHOUT),|$(WITHOUT)))$$' | grep -E '/($(or $(IN),.*))$$')
 
 race: ## run the tests with concurrency under the race detector, but for those of whole programs: IN=regexp WITHOUT=regexp

@@ -57,8 +57,8 @@ redis: ## redis-benchmark on three nodes and on Redis: REQUESTS=50000
 matrix: ## writes a second and p99 on every transport and store: TIME=of each
 	MATRIX=$(or $(TIME),5s) go test -count=1 -vet=off -timeout 20m -v -run TestMatrix ./cli/internal/lab/e2e
 
-scale: ## more and more nodes, keys, connections and groups: PARTS=
-	go run ./cli/internal/lab/scale $(if $(PARTS),-parts $(PARTS))
+shards: ## processor time of a write to one of many groups, beside dragonboat: FLAGS=
+	$(COMPARE) shards -dir '$(DIR)' $(FLAGS)
 
 crowd: ## peak memory of a node and a gateway whose clients send much and read nothing: APIS=
 	$(CROWD) $(if $(APIS),-apis $(APIS))

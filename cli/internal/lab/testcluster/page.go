@@ -16,11 +16,6 @@ type Section string
 
 // Replace replaces the text of the section in a file.
 func (s Section) Replace(path, text string) error {
-	return s.Update(path, func(string) string { return text })
-}
-
-// Update replaces the text of the section in a file by a function of that text.
-func (s Section) Update(path string, change func(old string) string) error {
 	content, err := os.ReadFile(path)
 	if err != nil {
 		return err
@@ -31,7 +26,7 @@ func (s Section) Update(path string, change func(old string) string) error {
 	if at == nil {
 		return fmt.Errorf("%s has no line <!-- %s: begin --> with <!-- %[2]s: end --> after it", path, s)
 	}
-	return os.WriteFile(path, []byte(page[:at[2]]+change(page[at[2]:at[3]])+page[at[3]:]), 0o644)
+	return os.WriteFile(path, []byte(page[:at[2]]+text+page[at[3]:]), 0o644)
 }
 
 // Number formats a number with commas between thousands.

@@ -59,9 +59,6 @@ func memory(field string, pids []int) (sum int64) {
 	return sum
 }
 
-// AvailableMemory returns the bytes of memory that are available for new processes.
-func AvailableMemory() int64 { return bytesIn("/proc/meminfo", "MemAvailable") }
-
 // bytesIn returns the value of the line "field: N kB" of a file, or zero.
 func bytesIn(path, field string) int64 {
 	text, _ := os.ReadFile(path)
@@ -69,20 +66,4 @@ func bytesIn(path, field string) int64 {
 	var kib int64
 	_, _ = fmt.Sscan(rest, &kib)
 	return kib << 10
-}
-
-// HostTime returns the idle time and the total time of all processors so far.
-func HostTime() (idle, all time.Duration) {
-	text, _ := os.ReadFile("/proc/stat")
-	line, _, _ := strings.Cut(string(text), "\n")
-	for i, field := range strings.Fields(line) {
-		ticks, _ := strconv.Atoi(field) // the first field is a name
-		if i == 4 || i == 5 {
-			idle += time.Duration(ticks) * Tick // includes waiting for the disk
-		}
-		if i <= 8 { // the time of guests is part of the user time
-			all += time.Duration(ticks) * Tick
-		}
-	}
-	return idle, all
 }

@@ -23,7 +23,7 @@ func TestMemoryIsThatOfAllProcesses(t *testing.T) {
 	if both := PeakResident(pid, ended, pid); own < 1<<20 || both < 2*own {
 		t.Errorf("got %d bytes of one process and %d of two", own, both)
 	}
-	if Resident(ended) != 0 || Resident(pid) < 1<<20 || AvailableMemory() < 1<<20 {
-		t.Errorf("got %d, %d and %d bytes", Resident(ended), Resident(pid), AvailableMemory())
+	if Resident(ended) != 0 || Resident(pid) < 1<<20 {
+		t.Errorf("got %d and %d bytes", Resident(ended), Resident(pid))
 	}
 }
