@@ -63,12 +63,3 @@ shards: ## processor time of a write to one of many groups, beside dragonboat: F
 crowd: ## peak memory of a node and a gateway whose clients send much and read nothing: APIS=
 	$(CROWD) $(if $(APIS),-apis $(APIS))
 	$(CROWD) -gateway $(if $(APIS),-apis $(APIS))
-
-users: ## end users beside a greedy one, on three nodes of 1 GiB: USERS=
-	$(CROWD) -users $(or $(USERS),10000) -for 9s
-
-visitors: ## visitors with two connections each beside a webhook, on three nodes of 1 GiB: VISITORS=
-	$(CROWD) -visitors $(or $(VISITORS),10000) -for 9s
-
-followers: ## delay of updates to followed lists: FOLLOWERS= WRITES= FROM=directory of other programs
-	$(CROWD) -followers $(or $(FOLLOWERS),10000) -writes $(or $(WRITES),1000) -for 20s $(if $(FROM),-programs $(FROM))

@@ -48,19 +48,10 @@ func groupsOf(l load, apis []protocol) (groups []group) {
 
 // measure runs groups against a new process, and returns the last three cells of the row.
 func measure(ctx context.Context, o options, dir string, groups []group) (row string, err error) {
-	if o.profiles != "" {
-		o.profiles = filepath.Join(o.profiles, filepath.Base(dir))
-		if err := os.MkdirAll(o.profiles, 0o755); err != nil {
-			return "| |", err
-		}
-	}
 	address, server, stop, err := launch(ctx, o, dir)
 	defer stop()
 	if err != nil {
 		return "| |", err
-	}
-	if o.profiles != "" {
-		defer saveProfiles(ctx, o, address, "", o.profiles)()
 	}
 	c := crowd{address: address, outcomes: map[string]int{}}
 	running, cancel := context.WithCancel(ctx)
@@ -149,14 +140,6 @@ func launch(ctx context.Context, o options, dir string) (
 	for i, args := range commands {
 		command := exec.Command(filepath.Join(o.programs, "tidelock"), args...)
 		command.Env = append(os.Environ(), fmt.Sprintf("GOMEMLIMIT=%dMiB", o.limitMiB))
-		if o.profiles != "" {
-			log, err := os.Create(filepath.Join(o.profiles, args[0]+".log"))
-			if err != nil {
-				return "", nil, stop, err
-			}
-			defer log.Close() // the process has a copy
-			command.Stderr = log
-		}
 		if server, err = testcluster.Start(command); err != nil {
 			return "", nil, stop, err
 		}
