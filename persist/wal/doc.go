@@ -10,7 +10,7 @@
 //   - format.go draws the files byte by byte.
 //   - recover.go distinguishes an unfinished write from damage; damage.go reads past damage,
 //     with rebuild.go and loss.go; salvage.go reads what is intact of a log that cannot be opened.
-//   - write.go writes, read.go reads.
+//   - write.go writes, read.go reads; pages.go keeps the cached pages that a write changes small.
 //   - maintain.go makes new segments and removes old ones; clean.go moves live entries out of an
 //     old segment so that it can be removed; tidy.go does so for a log without load.
 //   - check.go finds damage while the log is open, and repair.go removes the damaged segments.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/internal/pagecache"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
@@ -22,6 +23,10 @@ type segment struct {
 	refs atomic.Int32 // by the index and by each read in progress; the last release closes the file
 
 	isDamaged atomic.Bool // see Repair; its file is not reused
+
+	// Guarded by Log.writing; see pages.go.
+	isAppended bool  // a frame was written since the file was opened or reused
+	unusedEnd  int64 // no summary or proof begins before this offset
 
 	// Set by recovery.
 	patches       []patch // see rebuild.go
@@ -81,6 +86,7 @@ func (r *recovery) openSegment(
 	case err != nil:
 		err = s.corrupt(0, err)
 	default:
+		s.unusedEnd = s.proofAt() - summaryFixed - maxSummaryBytes
 		return s, nil
 	}
 	return nil, errors.Join(err, s.file.Close())
@@ -153,6 +159,8 @@ func makeSegment(
 		err = syncError(fsys.SyncDir(dir))
 	}
 	if err == nil {
+		pagecache.DropFrom(s.file, 0) // so that the first Write need not wait for that
+		s.unusedEnd = s.proofAt()
 		return s, nil
 	}
 	if s.file != nil {

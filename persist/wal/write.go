@@ -129,7 +129,7 @@ func (l *Log) append(kind frameKind) error {
 		return fmt.Errorf("%w: %v of %d bytes at %d of %s, room for %d",
 			errRoom, kind, n, off, s.path, room)
 	}
-	_, err := s.file.WriteAt(l.builder.buf, off)
+	err := s.writeFrame(&l.builder, off)
 	if vfs.IsFull(err) && s.lacks(l.builder.buf[:frameHeader+f.length], off) {
 		l.refused.Store(true)
 		return fmt.Errorf("write to the log: %w", fullError(s.named(err)))
@@ -186,7 +186,9 @@ func (l *Log) prove() error {
 	summary := l.encodeSummary()
 	l.builder.reset(l.end.chain)
 	l.builder.frame(frameProof, sequence, s, s.proofAt())
-	_, err := s.file.WriteAt(append(summary, l.builder.buf...), s.proofAt()-int64(len(summary)))
+	at := s.proofAt() - int64(len(summary))
+	s.unusedEnd = min(s.unusedEnd, at)
+	_, err := s.file.WriteAt(append(summary, l.builder.buf...), at)
 	if vfs.IsFull(err) {
 		if l.postponed != sequence {
 			l.config.Logger.Warn("the proof of the last batch is postponed", "cause", s.named(err))

@@ -8,7 +8,7 @@ import (
 
 // setDirect sets or clears O_DIRECT, and reports whether that has succeeded.
 func setDirect(f vfs.File, isOn bool) bool {
-	host, ok := f.(interface{ Fd() uintptr })
+	host, ok := f.(hostFile)
 	if !ok {
 		return false
 	}

@@ -7,6 +7,8 @@
 // Writing the data again is no cure: it may have been acknowledged, and a power cut during the
 // write could damage it. A copy of the file needs space, which a full disk lacks. Reset writes
 // nothing.
+//
+// Reader reads past the cache, and DropFrom evicts the end of a file.
 package pagecache
 
 import (
