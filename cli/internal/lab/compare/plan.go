@@ -82,7 +82,17 @@ func (p *plan) run() error {
 		}
 	}
 	r := report{plan: p, contestants: all}
-	return r.write()
+	return errors.Join(r.write(), absences(all))
+}
+
+// absences returns an error for each contestant that could not be measured.
+func absences(all []*contestant) (err error) {
+	for _, c := range all {
+		if c.Absent != "" {
+			err = errors.Join(err, fmt.Errorf("measure %s: %s", c.Name, c.Absent))
+		}
+	}
+	return err
 }
 
 func (p *plan) contestants() []*contestant {

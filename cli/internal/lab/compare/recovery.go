@@ -75,6 +75,7 @@ type recovered struct {
 func (r *recovery) run() error {
 	began := time.Now()
 	var all []*recovered
+	var failures error
 	for _, s := range system.All {
 		if r.Systems != "" && !strings.Contains(","+r.Systems+",", ","+s.Name+",") {
 			continue
@@ -87,11 +88,11 @@ func (r *recovery) run() error {
 			out.Err = errors.Join(out.Err, r.failovers(out))
 		}
 		if out.Err != nil {
-			fmt.Fprintf(os.Stderr, "%s: %v\n", s.Name, out.Err)
+			failures = errors.Join(failures, fmt.Errorf("%s: %w", s.Name, out.Err))
 		}
 		all = append(all, out)
 	}
-	return r.write(all, time.Since(began))
+	return errors.Join(r.write(all, time.Since(began)), failures)
 }
 
 // tell prints the progress.
