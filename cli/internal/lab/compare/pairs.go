@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"time"
 )
@@ -24,9 +25,18 @@ const (
 
 // addFlags declares the flags of a schedule. Its fields are their defaults.
 func (s *schedule) addFlags(f *flag.FlagSet) {
-	f.IntVar(&s.pairs, "pairs", s.pairs, "pairs of laps of each row")
+	f.IntVar(&s.pairs, "pairs", s.pairs, "pairs of laps of each row; with 1, no ratio is judged")
 	f.DurationVar(&s.warmUp, "warm-up", s.warmUp, "of each side of a row, before its first lap")
 	f.DurationVar(&s.duration, "duration", s.duration, "of each lap")
+}
+
+// isTooLow reports whether a ratio is below least, or is no number. A single pair of laps is too
+// noisy for that comparison, so it fails only if a side has answered nothing.
+func (s schedule) isTooLow(ratio, least float64) bool {
+	if s.pairs == 1 {
+		return !(ratio > 0) || math.IsInf(ratio, 0)
+	}
+	return !(ratio >= least)
 }
 
 func (s schedule) check() error {

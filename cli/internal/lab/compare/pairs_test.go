@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -26,5 +27,20 @@ func TestBothSidesAreWarmedAndTakeTurns(t *testing.T) {
 	}
 	if got, want := row.ratios(), []float64{4.0 / 3, 5.0 / 6, 8.0 / 7}; !slices.Equal(got, want) {
 		t.Errorf("got the ratios %v, want %v", got, want)
+	}
+}
+
+func TestSinglePairFailsOnlyWithoutAnswers(t *testing.T) {
+	for _, c := range []struct {
+		pairs int
+		ratio float64
+		want  bool
+	}{
+		{1, 0.5, false}, {1, 0, true}, {1, math.NaN(), true}, {1, math.Inf(1), true},
+		{3, 0.5, true}, {3, 0.9, false}, {3, math.NaN(), true},
+	} {
+		if got := (schedule{pairs: c.pairs}).isTooLow(c.ratio, 0.9); got != c.want {
+			t.Errorf("%v of %d pairs: got %v, want %v", c.ratio, c.pairs, got, c.want)
+		}
 	}
 }

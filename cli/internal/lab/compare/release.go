@@ -255,13 +255,15 @@ func (r *release) report(w io.Writer, before, after string) error {
 		fmt.Fprintf(w, "| %s | %.1f | %.1f | %.2f | %.2f–%.2f | %s |\n", row.name,
 			row.ours.median()/1000, row.theirs.median()/1000, ratio,
 			slices.Min(ratios), slices.Max(ratios), row.busy())
-		if !(ratio >= 1-maxLoss) { // also if nothing was answered
+		if r.laps.isTooLow(ratio, 1-maxLoss) {
 			lost = append(lost, fmt.Sprintf("%s (%.2f)", row.key, ratio))
 		}
 	}
 	if len(lost) > 0 {
 		return fmt.Errorf("%w: %s", errLost, strings.Join(lost, ", "))
 	}
-	fmt.Fprintf(w, "\nNo load has %v.\n", errLost)
+	if r.laps.pairs != 1 {
+		fmt.Fprintf(w, "\nNo load has %v.\n", errLost)
+	}
 	return nil
 }

@@ -109,7 +109,7 @@ func (s *routeSpeed) write(rows []*routeRow, measured string) error {
 	if s.docs != "" {
 		err = errors.Join(err, routesPart.Replace(s.docs, w.String()))
 	}
-	if ratio := medianOf(rows[0].ratios()); ratio < leastRouteRatio {
+	if ratio := medianOf(rows[0].ratios()); s.isTooLow(ratio, leastRouteRatio) {
 		err = errors.Join(err, fmt.Errorf("a route has %.2f of the rate of a command, want %v", ratio,
 			leastRouteRatio))
 	}
