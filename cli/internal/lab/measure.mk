@@ -11,8 +11,8 @@ OURS := -program '$(CURDIR)/tidelock' -dir '$(DIR)'
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make measure WHAT=%-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-packages: ## the benchmarks of the Go packages
-	go test -run '^$$' -bench . -benchmem ./...
+packages: ## the benchmarks of the Go packages: IN=./... FLAGS=
+	go test -vet=off -run '^$$' -bench . -benchmem $(FLAGS) $(or $(IN),./...)
 
 table: ## logic, sessions, HTTP and Redis beside other systems; needs h2load, Redis: FLAGS=
 	$(COMPARE) table $(OURS) -docs '$(PAGE)' $(FLAGS)
@@ -33,14 +33,14 @@ endurance: ## Python and JavaScript through nginx, while leaders of 512 MiB are 
 	go run ./cli/internal/lab/clients endurance -program '$(CURDIR)/tidelock' -dir '$(DIR)' \
 		-calls $(or $(CALLS),3000000) -limit $(or $(LIMIT),1h)
 
-apis: ## HTTP, gRPC, the gateway, TLS and access control; needs h2load
-	$(COMPARE) apis $(OURS)
+apis: ## HTTP, gRPC, the gateway, TLS and access control; needs h2load: FLAGS=
+	$(COMPARE) apis $(OURS) $(FLAGS)
 
-systems: ## every load on etcd, Redis and three Raft libraries: TIME=of each
-	$(COMPARE) run -duration $(or $(TIME),1s) -dir '$(DIR)'
+systems: ## every load on etcd, Redis and three Raft libraries: TIME=of each FLAGS=
+	$(COMPARE) run -duration $(or $(TIME),1s) -dir '$(DIR)' $(FLAGS)
 
-recovery: ## deaths, snapshots and restarts of those systems: SYSTEMS=with,commas
-	$(COMPARE) recover -docs '$(PAGE)' -systems '$(SYSTEMS)' -dir '$(DIR)'
+recovery: ## deaths, snapshots and restarts of those systems: SYSTEMS=with,commas FLAGS=
+	$(COMPARE) recover -docs '$(PAGE)' -systems '$(SYSTEMS)' -dir '$(DIR)' $(FLAGS)
 
 rows: ## memory, longest write and restart with ten million rows, beside RELEASE=commit or directory: FLAGS=
 	$(COMPARE) rows -after '$(CURDIR)' -before '$(BEFORE)' -dir '$(DIR)' $(FLAGS)
@@ -48,18 +48,18 @@ rows: ## memory, longest write and restart with ten million rows, beside RELEASE
 routes: ## fails if a route has less than 0.9 of the rate of a command; needs h2load: PAIRS=7 FLAGS=
 	$(COMPARE) routes $(OURS) -pairs $(or $(PAIRS),7) $(FLAGS)
 
-budget: ## where the processor time of a write goes
-	$(COMPARE) budget
+budget: ## where the processor time of a write goes: FLAGS=
+	$(COMPARE) budget $(FLAGS)
 
 redis: ## redis-benchmark on three nodes and on Redis: REQUESTS=50000
 	@go run ./cli/internal/lab/rediscompare -requests $(or $(REQUESTS),50000) -dir '$(DIR)'
 
-matrix: ## writes a second and p99 on every transport and store: TIME=of each
-	MATRIX=$(or $(TIME),5s) go test -count=1 -vet=off -timeout 20m -v -run TestMatrix ./cli/internal/lab/e2e
+matrix: ## writes a second and p99 on every transport and store: TIME=of each ONLY=regexp, as tcp.wal
+	MATRIX=$(or $(TIME),5s) go test -count=1 -vet=off -timeout 20m -v -run 'TestMatrix/$(ONLY)' ./cli/internal/lab/e2e
 
 shards: ## processor time of a write to one of many groups, beside dragonboat: FLAGS=
 	$(COMPARE) shards -dir '$(DIR)' $(FLAGS)
 
-crowd: ## peak memory of a node and a gateway whose clients send much and read nothing: APIS=
-	$(CROWD) $(if $(APIS),-apis $(APIS))
-	$(CROWD) -gateway $(if $(APIS),-apis $(APIS))
+crowd: ## peak memory of a node and a gateway whose clients send much and read nothing: APIS= FLAGS=
+	$(CROWD) $(if $(APIS),-apis $(APIS)) $(FLAGS)
+	$(CROWD) -gateway $(if $(APIS),-apis $(APIS)) $(FLAGS)
