@@ -122,8 +122,7 @@ func (g *Guard) lackOfDisk(r *replica, want demand) *member {
 // mayOutvoteSelf reports whether this node stores a command for which only the others have room. It
 // does so until it is over its limit, and excluded.
 func (g *Guard) mayOutvoteSelf(r *replica, want demand) bool {
-	return r.byMajority && want.effect > shrinks && !g.disk.isSmall(r.next.size) &&
-		g.disk.fits(demand{shrinks, 0, want.bytes})
+	return r.byMajority && !g.disk.isSmall(r.next.size) && g.disk.fits(demand{shrinks, 0, want.bytes})
 }
 
 // bars reports whether this node must leave the lead to the others, because they can accept
@@ -136,7 +135,7 @@ func (g *Guard) bars(r *replica) bool {
 		if own.fits(want) || g.mayOutvoteSelf(r, want) {
 			continue
 		}
-		stopsAnyLeader := !r.byMajority && want.effect == grows && own.binds(want.size)
+		stopsAnyLeader := !r.byMajority && own.binds(want.size)
 		// A follower may not hear the others, so silence does not count.
 		if !stopsAnyLeader &&
 			r.isMajority(func(m *member) bool { return !m.isStalled && m.disk.fits(want) }) {
@@ -184,7 +183,7 @@ func (a admission) awaitsSnapshot(written int64) bool {
 // growth since the last one has used up the room.
 func (a admission) awaitsSize() bool {
 	r := a.r
-	if r.next.unsaved == 0 || a.lacksDisk(0, true) == nil {
+	if a.lacksDisk(0, true) == nil {
 		r.forSize.end()
 		return false
 	}

@@ -98,7 +98,7 @@ func (g *Guard) lackOfMemory(r *replica, want memoryDemand) (full *member, isLas
 	}
 	if full = r.refuser(func(m *member) bool {
 		return lacks(m) || m.memory != nil && want.peakOn(m.memory) > g.ceiling(r, &want, m.memory)
-	}, r.hasMemoryVeto, false); full != nil || !r.byMajority || want.pending == 0 {
+	}, r.hasMemoryVeto, false); full != nil || want.pending == 0 {
 		return full, false
 	}
 	for i := range r.members {

@@ -24,16 +24,16 @@ type Guard struct {
 	heard []report // the newest of each other node, ascending
 
 	// The state of this round.
-	disk         Disk
-	memory       memory
-	self         node   // with disk and memory, unless there is plenty
-	nodes        []node // self, and those whose reports hold
-	countsDisks  bool   // one of nodes lacks plenty of disk
-	countsMemory bool   // or of memory
-	replicas     []*replica
-	byGroup      map[core.GroupID]*replica
-	sum          totals
-	wasBarring   bool // the last round has barred a replica
+	disk          Disk
+	memory        memory
+	self          node   // with disk and memory, unless there is plenty
+	nodes         []node // self, and those whose reports hold
+	countsDisks   bool   // one of nodes lacks plenty of disk
+	countsMemory  bool   // or of memory
+	replicas      []*replica
+	byGroup       map[core.GroupID]*replica
+	sum           totals
+	neededReliefs bool // in the last round
 
 	// Admission.
 	logged, stored meter // what all admitted commands add to the logs, and to the memory
@@ -91,7 +91,7 @@ func (g *Guard) SkipRound(d Disk) bool {
 // Round takes the measurements of a round, and returns what the node has to do.
 func (g *Guard) Round(in *Input) *Plan {
 	g.round++
-	p, countedDisks := new(Plan), g.countsDisks
+	p := new(Plan)
 	g.received, g.receivedBefore = 0, g.received
 	g.shares = shares{askedBefore: g.shares.asked}
 	p.Declined, g.declined = g.declined, Declined{}
@@ -112,14 +112,13 @@ func (g *Guard) Round(in *Input) *Plan {
 	p.Reports = g.reports(claims)
 	p.IsCounting = g.countsDisks || g.countsMemory
 
-	isBarring := slices.ContainsFunc(reliefs, func(r engine.Relief) bool { return r.Bar })
-	if g.countsDisks || countedDisks {
+	// Reliefs wake idle replicas, so they are given only while needed, and once more to end them.
+	needsReliefs := g.countsDisks || len(claims) > 0
+	if needsReliefs || g.neededReliefs {
+		p.Reliefs = reliefs
 		p.KeyBytes, p.ReplyBytes = g.keptLimits()
 	}
-	if g.countsDisks || countedDisks || len(claims) > 0 || isBarring || g.wasBarring {
-		p.Reliefs = reliefs
-	}
-	g.wasBarring = isBarring
+	g.neededReliefs = needsReliefs
 	return p
 }
 

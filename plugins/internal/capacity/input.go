@@ -47,9 +47,9 @@ type Plan struct {
 	// Reports go to other nodes. They must be sent before the next call of Judge, because the entry
 	// that Judge admits may have no bound for a replica that a report excludes.
 	Reports []core.Message
-	Reliefs []engine.Relief // nil: there is nothing to tell the replicas
-	// KeyBytes and ReplyBytes limit the results that the node keeps. Zero: the limits stay.
-	KeyBytes, ReplyBytes int64
+
+	Reliefs              []engine.Relief // nil: these and the next two stay as they are
+	KeyBytes, ReplyBytes int64           // the limits of the results that the node keeps
 
 	Watch, Unwatch []core.GroupID // the machines that are to observe their functions, or to stop
 	Reclaim        []core.GroupID // those that are to free old versions of their rows

@@ -24,10 +24,8 @@ func (m *member) isVoter() bool { return m.role&(core.Voter|core.Outgoing) != 0 
 // updateMembers sets the members of each replica.
 func (g *Guard) updateMembers(peers []core.PeerStatus) {
 	var silent []core.NodeID
-	isTight := g.countsDisks ||
-		g.isAnyNode(func(n node) bool { return n.memory.isShort() || n.claims != nil })
 	for _, p := range peers {
-		if isTight && (p.HeardMS < 0 || p.HeardMS > int64(reportRounds*Period/1e6)) {
+		if p.HeardMS < 0 || p.HeardMS > int64(reportRounds*Period/1e6) {
 			silent = append(silent, p.Node)
 		}
 	}

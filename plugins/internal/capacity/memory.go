@@ -118,8 +118,7 @@ func (g *Guard) tendMemory(r *replica, p *Plan) {
 	})
 	r.notePeak(mayNotFit)
 
-	watches := r.IsGrowing && r.isShortOfDisk() ||
-		r.isAnyMember(func(m member) bool { return m.memory.isShort() })
+	watches := r.isShortOfDisk() || r.isAnyMember(func(m member) bool { return m.memory.isShort() })
 	if watches {
 		p.Watch = append(p.Watch, r.Group)
 	} else if r.watches {

@@ -40,7 +40,7 @@ func (r *replica) notePeak(mayNotFit bool) {
 	}
 	p.marks = slices.DeleteFunc(p.marks, func(m mark) bool { return m.index <= r.SnapshotIndex })
 	if len(p.marks) > 0 {
-		now = max(now, p.marks[0].bytes)
+		now = p.marks[0].bytes
 	}
 	if mayNotFit && isClearlyLess(now, p.most) {
 		p.since, p.most = r.SnapshotIndex, now

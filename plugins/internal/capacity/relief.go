@@ -51,7 +51,7 @@ func (g *Guard) reliefOf(r *replica, extra *int) engine.Relief {
 	switch need := g.needOf(r); {
 	case need == urgent:
 		do.Snapshot, past.inVain = true, 0
-	case need == needless || do.Snapshot || *extra == maxExtraSnapshots:
+	case need == needless || *extra == maxExtraSnapshots:
 	case need == useful && hasRested(0):
 		do.Snapshot, past.inVain = true, 0
 		*extra++

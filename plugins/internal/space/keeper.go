@@ -144,10 +144,8 @@ func (k *Keeper) carryOut(p *capacity.Plan) {
 	if p.Collect {
 		k.config.Memory.Gauge.refresh()
 	}
-	if p.KeyBytes > 0 {
-		k.config.LimitKept(p.KeyBytes, p.ReplyBytes)
-	}
 	if p.Reliefs != nil {
+		k.config.LimitKept(p.KeyBytes, p.ReplyBytes)
 		k.node.Relieve(p.Reliefs)
 	}
 	k.log.plan(p)
