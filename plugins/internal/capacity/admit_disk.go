@@ -116,7 +116,7 @@ func (g *Guard) lackOfDisk(r *replica, want demand) *member {
 			return binds && m.disk.Free >= r.next.size
 		}
 		return binds && m.isVoter()
-	}, true)
+	})
 }
 
 // mayOutvoteSelf reports whether this node stores a command for which only the others have room. It

@@ -93,12 +93,12 @@ func (g *Guard) lackOfMemory(r *replica, want memoryDemand) (full *member, isLas
 	lacks := func(m *member) bool {
 		return m.memory != nil && m.memory.used+want.least > g.ceiling(r, &want, m.memory)
 	}
-	if full = r.refuser(lacks, r.hasMemoryVeto, false); full != nil {
+	if full = r.refuser(lacks, r.hasMemoryVeto); full != nil {
 		return full, true
 	}
 	if full = r.refuser(func(m *member) bool {
 		return lacks(m) || m.memory != nil && want.peakOn(m.memory) > g.ceiling(r, &want, m.memory)
-	}, r.hasMemoryVeto, false); full != nil || want.pending == 0 {
+	}, r.hasMemoryVeto); full != nil || want.pending == 0 {
 		return full, false
 	}
 	for i := range r.members {

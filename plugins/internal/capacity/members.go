@@ -35,7 +35,6 @@ func (g *Guard) updateMembers(peers []core.PeerStatus) {
 			m := member{node: g.node(known.ID), role: known.Role}
 			m.isSilent = r.Leader == g.id && slices.Contains(silent, m.id) // followers hear only it
 			m.isStalled, m.hasGate = m.claims[r.Group]
-			m.isStalled = m.isStalled && r.byMajority
 			r.members = append(r.members, m)
 		}
 		r.isExcluded = false
@@ -99,13 +98,13 @@ func (r *replica) hasMajority(has func(*member) bool) bool {
 
 // refuser returns the member because of which a leader must refuse a command, or nil. That member
 // lacks room, and either has a veto, or the voters with room are no majority.
-func (r *replica) refuser(lacks, hasVeto func(*member) bool, namesLast bool) (full *member) {
+func (r *replica) refuser(lacks, hasVeto func(*member) bool) (full *member) {
 	for i := range r.members {
 		switch m := &r.members[i]; {
 		case !lacks(m):
 		case hasVeto(m):
 			return m
-		case m.isVoter() && (full == nil || namesLast && !m.isExcluded || !namesLast && full.isExcluded):
+		case m.isVoter() && (full == nil || full.isExcluded):
 			full = m
 		}
 	}
