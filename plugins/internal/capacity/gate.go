@@ -83,7 +83,6 @@ func (g *Guard) stepGates(reliefs []engine.Relief) (claims []claim) {
 		reliefs[i].Bar = reliefs[i].Bar || isExcluded && r.Leader != 0
 		claims = append(claims, claim{r.Group, f.gate.isStalled})
 	}
-	g.hasGate = len(claims) > 0
 	return claims
 }
 

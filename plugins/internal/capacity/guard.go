@@ -41,10 +41,8 @@ type Guard struct {
 
 	// Messages from leaders.
 	followers                map[core.GroupID]*follower
-	hasGate                  bool  // one of followers has one
 	received, receivedBefore int64 // bytes of entries in this round, and in the one before
 	declined                 Declined
-	looks                    int // the number of calls of MayStall
 	stalled                  map[core.GroupID]core.NodeID
 }
 
@@ -79,8 +77,7 @@ func New(id core.NodeID, heartbeat core.Instant) *Guard {
 // SkipRound ends a round without a look at the machines if none is needed, and reports whether it
 // has done so. Otherwise the caller continues with Round.
 func (g *Guard) SkipRound(d Disk) bool {
-	isCalm := !g.countsDisks && !g.countsMemory && !g.hasGate && d.hasPlenty(g.sum.largest) &&
-		!slices.ContainsFunc(g.heard, func(r report) bool { return r.disk != nil || r.claims != nil })
+	isCalm := !g.countsDisks && !g.countsMemory && len(g.heard) == 0 && d.hasPlenty(g.sum.largest)
 	if !isCalm || (g.round+1)%calmRounds == 0 {
 		return false
 	}

@@ -27,19 +27,19 @@ func (g *Guard) followerOf(id core.GroupID) *follower {
 
 // lackOf returns what a recent message has lacked, or "".
 func (g *Guard) lackOf(f *follower) string {
-	if g.looks-f.declinedAt > declineRounds {
+	if g.round-f.declinedAt > declineRounds {
 		return ""
 	}
 	return f.lack
 }
 
 // decline records that a message has found no room.
-func (g *Guard) decline(f *follower, lack string) { f.lack, f.declinedAt = lack, g.looks }
+func (g *Guard) decline(f *follower, lack string) { f.lack, f.declinedAt = lack, g.round }
 
 // shut gives a follower a gate that is closed, unless it has one.
-func (g *Guard) shut(f *follower) *gate {
+func (f *follower) shut() *gate {
 	if f.gate == nil {
-		f.gate, g.hasGate = new(gate), true
+		f.gate = new(gate)
 	}
 	return f.gate
 }
@@ -122,7 +122,7 @@ func (g *Guard) noteContact(f *follower, m *core.Message, now core.Instant) {
 	}
 	hasPlenty := g.self.disk == nil && g.self.memory == nil
 	if r != nil && r.byMajority && f.contact.isUnbounded(m, last, now) && !hasPlenty {
-		g.shut(f).reset()
+		f.shut().reset()
 	}
 }
 
@@ -130,7 +130,7 @@ func (g *Guard) noteContact(f *follower, m *core.Message, now core.Instant) {
 func (g *Guard) obey(o order, now core.Instant) {
 	f := g.followerOf(o.group)
 	if o.isExcluded {
-		g.shut(f)
+		f.shut()
 	}
 	if f.gate == nil {
 		return

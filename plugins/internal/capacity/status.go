@@ -55,7 +55,6 @@ func (g *Guard) CheckMemory() error {
 
 // MayStall reports whether Stalled may find a replica, even if no write of the log waits.
 func (g *Guard) MayStall() bool {
-	g.looks++
 	return len(g.stalled) > 0 || g.isBelowReserve() ||
 		slices.ContainsFunc(g.replicas, func(r *replica) bool { return g.holdsBack(r.Group) })
 }
