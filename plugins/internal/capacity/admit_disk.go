@@ -155,23 +155,13 @@ func (r *replica) isOverrun(written int64) bool {
 	})
 }
 
-// isPressed reports whether a replica with this much log has to take a snapshot before written more
-// bytes are stored: the snapshot fits on the disk of a member now, but soon would not.
-func (r *replica) isPressed(log, written int64) bool {
-	size := r.next.size
-	return r.isAnyDisk(func(d *Disk) bool {
-		keptRoom := min(d.snapshotRoom(size)+segments.Of(d.Reserve), d.needs(grows, size))
-		return log >= worthFreeing.Of(d.Reserve) && d.Free >= d.snapshotRoom(size) &&
-			d.freeAfter(written) < keptRoom
-	})
-}
-
 // awaitsSnapshot reports whether a command that does not grow the state has to wait for a snapshot.
 // Its entry takes space until then, and if such entries took the room of the snapshot, nothing
 // could free them.
 func (a admission) awaitsSnapshot(written int64) bool {
 	r := a.r
-	isPressed := r.isPressed(r.LogBytes+r.logged.recent(a.round), written)
+	log := r.LogBytes + r.logged.recent(a.round)
+	isPressed := r.isAnyDisk(func(d *Disk) bool { return d.isPressed(r.next.size, log, written) })
 	if !isPressed || r.LogBytes < r.waitingLog { // or a snapshot has been taken since
 		r.forSnapshot.end()
 	}

@@ -93,6 +93,14 @@ func (d *Disk) snapshotFloor(size int64) int64 {
 // snapshotRoom returns the free space that the snapshot of a machine of this size needs.
 func (d *Disk) snapshotRoom(size int64) int64 { return size + d.snapshotFloor(size) }
 
+// isPressed reports whether a machine with this much log has to take a snapshot before written more
+// bytes are stored: the snapshot fits now, but soon would not.
+func (d *Disk) isPressed(size, log, written int64) bool {
+	keptRoom := min(d.snapshotRoom(size)+segments.Of(d.Reserve), d.needs(grows, size))
+	return log >= worthFreeing.Of(d.Reserve) && d.Free >= d.snapshotRoom(size) &&
+		d.freeAfter(written) < keptRoom
+}
+
 // stores reports whether a snapshot of this size can be written. d may be nil.
 func (d *Disk) stores(size int64) bool { return d == nil || d.Free-size >= d.WriterFloor(size) }
 

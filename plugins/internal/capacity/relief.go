@@ -100,8 +100,11 @@ func (g *Guard) needOf(r *replica) need {
 		}
 		return blind
 	}
+	soonWaits := r.isAnyDisk(func(d *Disk) bool {
+		return d.isPressed(e.size, r.LogBytes, 2*worthFreeing.Of(d.Reserve))
+	})
 	switch {
-	case hasDrifted || freesMuch || r.isPressed(r.LogBytes, 2*worthFreeing.Of(own.Reserve)):
+	case hasDrifted || freesMuch || soonWaits:
 		return urgent
 	case isLow && max(r.LogBytes, e.drift()) >= leastGain:
 		return useful
