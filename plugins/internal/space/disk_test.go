@@ -99,3 +99,21 @@ func TestBallastIsUsedWhenNeededAndComesBack(t *testing.T) {
 		t.Error("the ballast has not come back")
 	}
 }
+
+// fakeRetained is an empty retained log that remembers its limit.
+type fakeRetained struct{ limit int64 }
+
+func (*fakeRetained) Bytes() int64        { return 0 }
+func (r *fakeRetained) Limit(bytes int64) { r.limit = bytes }
+
+func TestRetainedLogLeavesRoomForTheLargestMachine(t *testing.T) {
+	n, retained := newFakeNode(t), new(fakeRetained)
+	n.config.Disk.SetRetained(retained)
+	n.bytes = 10 * mib
+	n.next(60 * mib)
+	n.next(60 * mib)
+	// The ballast, two reserves, two snapshots, and an eighth of the disk.
+	if want := int64(60-2-16-20-8) * mib; retained.limit != want {
+		t.Errorf("got %d bytes, want %d", retained.limit, want)
+	}
+}
