@@ -1,6 +1,7 @@
 package capacity
 
 import (
+	"fmt"
 	"go/ast"
 	"go/constant"
 	"go/parser"
@@ -70,6 +71,23 @@ func TestOnlyTheTableHasFractionsOfALimit(t *testing.T) {
 			if found := fraction.Find(text); found != nil && !strings.HasSuffix(name, "_test.go") {
 				t.Errorf("%s has %q, want a row of thresholds.go", name, found)
 			}
+		}
+	}
+}
+
+// Package diagnose cannot import the table; see also warnings_test.go.
+func TestDiagnoseKnowsTheFloorOfSnapshots(t *testing.T) {
+	text, err := os.ReadFile("../../../transport/api/diagnose/space.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	small, large := Disk{Reserve: 8 * mib}, Disk{Reserve: maxDefaultReserve}
+	for _, want := range []string{
+		fmt.Sprintf("min(d.ReserveBytes/%d, maxSnapshotFloor)", small.Reserve/small.snapshotFloor(0)),
+		fmt.Sprintf("maxSnapshotFloor = %d << 20", large.snapshotFloor(0)>>20),
+	} {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("diagnose lacks %q", want)
 		}
 	}
 }

@@ -84,7 +84,7 @@ func cannotGrow(v *View) []Finding {
 			f.saw("%d KiB of %d KiB are free; the reserve is %d KiB", d.FreeBytes>>10, d.SizeBytes>>10,
 				d.ReserveBytes>>10)
 		}
-		canDelete = d.FreeBytes >= min(d.ReserveBytes/8, maxSnapshotFloor)
+		canDelete = !fitsNoSnapshot(d)
 	}
 	f.explainDisk(full.ID, d)
 	f.advise(makeRoom(full.ID, d)...)
