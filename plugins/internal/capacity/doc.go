@@ -18,7 +18,7 @@
 // up to this use:
 //
 //	2/3 L − 1/8 of the machine   a command that grows; for a minute after a refusal 1/32 L less,
-//	                             unless the machine has shrunk
+//	                             until the machine shrinks
 //	7/10 L                       a command that keeps the size
 //	any                          a command that shrinks
 //
@@ -27,7 +27,7 @@
 // disk, up to 512 MiB, and the unit u is R/16, up to 4 MiB. A node has room for a command down to
 // this free space:
 //
-//	S + R      a command that grows; a small machine needs only 5 S + 3 u; for a minute after a
+//	S + R      a command that grows; 5 S + 3 u if that is less; for a minute after a
 //	           refusal S/16 more
 //	R/2        a command that keeps the size, unless growth needs less
 //	2 u        a command that shrinks
@@ -39,37 +39,39 @@
 // # The verdict
 //
 // The leader admits a command if a majority of the voters has room for it, on disk and in memory. A
-// voter that is down or stalled has no room, and learners do not count. Otherwise the command is
-// refused, with memory-full or disk-full. The leader answers busy instead if the lack may pass by
-// itself: if it comes from commands that the reports do not show yet, from old versions of rows,
-// or, for 10 rounds, from a log that a snapshot can free.
+// voter that is stalled, or has not answered for 10 rounds, has no room. Learners do not count.
+// Without that majority the answer is memory-full or disk-full, by what a member lacks. It is busy
+// instead if the lack may pass by itself: if the lack comes from commands that the reports do not
+// show yet, from old versions of rows, or, for 10 rounds, from a log that a snapshot can free.
 //
 // The expected effect may be wrong, so the command of a Lua machine also gets a bound, which every
-// replica enforces. The bound lets the machine grow by its share of the room up to 7/10 L. Without
-// room for growth it allows none. Under such a bound even some commands that are expected to grow
-// are admitted, as trials: they fail when they run unless they add nothing, and only a flood of
-// them is refused beforehand. Timers and answers of services get no trials, and wait for room.
+// replica enforces. The machines of a node share the room that the bounds leave: on the disk, and
+// in memory up to 7/10 L, or up to 17/20 L on a member that has less than the majority.
+//
+// Without room for growth, the bound allows none. Some hundred calls that would be refused are then
+// admitted under that bound, as trials, and fail when they run unless they add nothing. Further
+// ones are refused at once. Timers and answers of services get no trials, and wait for room.
 //
 // # Stalls
 //
-// If a member is over its limit while a majority has room, the leader excludes it: that member's
-// room no longer limits any command. If no majority has room, the member is not excluded, and
-// growth is refused. So nodes with equal memory and disks fill up together, and none stalls.
+// While a member is over its limit and a majority has room for growth, the leader excludes it, and
+// the bounds no longer protect it. Without that majority nobody is excluded, and growth is refused.
+// So nodes with equal memory and disks fill up together, and none stalls.
 //
 // In each round the leader sends an excluded member an order, which says what the state takes now,
 // and the most that it has taken since a snapshot. The member does not lead, passes requests on,
 // and sets its gate by the order:
 //
 //   - If the present state would take it above 7/10 L, or leave its disk no room for growth, it
-//     stalls, and takes no commands.
+//     stalls, and takes no commands. It stays excluded while the others can commit without it.
 //   - If only a past state would take it above 3/4 L, it stalls too, and asks for a new snapshot.
-//   - Otherwise it catches up, and counts again once it is back within its limit.
+//   - Otherwise it catches up, and counts again unless it is still over its limit.
 //
 // A replica that is new, or has been away from its leader, takes no commands until an order has
 // come. A leader that is over its limit excludes itself, and gives up the lead.
 //
-// Beside a node of version 0.5, below core.LevelMajorityRoom, nobody is excluded. Every member then
-// needs room, except on a disk that other programs have filled.
+// Beside a node of version 0.5, below core.LevelMajorityRoom, nobody is excluded, and every member
+// needs room. The exception is a disk with less than R/2 free, of which machines take under 1/4.
 //
 // # Read next
 //
