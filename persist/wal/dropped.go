@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math/bits"
+
+	"github.com/tidelock-raft/tidelock/persist/internal/pagecache"
 )
 
 // How Open tells a damaged last batch from an unfinished one. It drops both (recover.go), so a
@@ -57,7 +59,7 @@ func (c *scanner) hasLostHeader(e end) bool {
 // hasAllSectors reports whether the batch at c.at, which has the header f, seems complete.
 func (c *scanner) hasAllSectors(f frame) bool {
 	at, length := c.at+frameHeader, int64(f.length)
-	isReused := !isZero(c.available(c.at+frameRoom(length), sectorBytes))
+	isReused := c.hasOldContentAfter(c.at + frameRoom(length))
 	body := c.available(at, length)
 	if int64(len(body)) < max(length, recordFixed) {
 		return false
@@ -84,6 +86,13 @@ func (c *scanner) hasAllSectors(f frame) bool {
 		return !c.hasZeroSector(at, at+int64(r.slot.length))
 	}
 	return !c.hasZeroSector(at, at+recordHeader)
+}
+
+// hasOldContentAfter reports whether other bytes than zeros follow a frame that ends at off, or
+// follow its padding (pages.go).
+func (c *scanner) hasOldContentAfter(off int64) bool {
+	padded := roundUp(off, max(pagecache.PageBytes(c.s.file), 1))
+	return !isZero(c.available(off, sectorBytes)) || !isZero(c.available(padded, sectorBytes))
 }
 
 // hasFlippedBit reports whether the first record of body is valid after sum, but for one bit.

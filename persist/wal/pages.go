@@ -8,7 +8,8 @@ import "github.com/tidelock-raft/tidelock/persist/internal/pagecache"
 //
 // Zeros, the earlier life of a reused file, recovery, and any reader of the active segment leave
 // large pages after the end of the log. So a frame that enters a new page first evicts all pages
-// after the end, and gets pages no larger than itself. The entries before the end stay cached.
+// after the end, and gets pages no larger than itself. The entries before the end stay cached,
+// except for the last large page when a segment is first appended to.
 //
 // Linux reads an evicted page from the disk before it changes a part of it. So that frame is padded
 // with zeros to the end of its last page. The zeros replace only unused bytes.

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math"
 	"os"
+	"path/filepath"
 	"runtime"
 	"testing"
 
@@ -206,5 +207,32 @@ func BenchmarkCountedWrite(b *testing.B) {
 			b.ReportMetric(float64(read)/float64(b.N*commandBytes), "read/payload")
 			b.ReportMetric(float64(written)/float64(b.N*commandBytes), "written/payload")
 		})
+	}
+}
+
+// The zeros after a padded frame do not show that its file is reused. Old content in its middle
+// must not look like damage for that reason.
+func TestTornPaddedFrameInAReusedFileIsNoDamage(t *testing.T) {
+	r := newHostRun(t)
+	r.fillUntil(3, 1000)
+	r.reuse()
+	page := int64(os.Getpagesize())
+	for range 6 {
+		r.add(3)
+		path, lost := r.active().path, roundUp(r.end.at, page)+page
+		old, err := os.ReadFile(path)
+		must(t, err)
+		r.add(core.Index(5 * page / commandBytes))
+		dir := t.TempDir()
+		must(t, os.CopyFS(dir, os.DirFS(r.dir)))
+		file, err := os.OpenFile(filepath.Join(dir, filepath.Base(path)), os.O_WRONLY, 0)
+		must(t, err)
+		_, err = file.WriteAt(old[lost:lost+page], lost)
+		must(t, errors.Join(err, file.Close()))
+		l, err := Open(vfs.OS(), dir, Config{
+			SegmentBytes: 8 << 20, Inline: true, Logger: slog.New(slog.DiscardHandler),
+		})
+		must(t, err)
+		must(t, errors.Join(l.Dropped(), l.Close()))
 	}
 }
