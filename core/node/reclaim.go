@@ -15,13 +15,15 @@ type upkeep struct {
 // written goes on without pauses, or is given up if another is replacing the state. The machine
 // frees more than it does by itself; see session.Contract.Reclaimer. Reclaim does not block.
 func (n *Node) Reclaim(g core.GroupID) {
-	reclaim := func() {
-		if i, isOpen := n.handler.machineAt(g); isOpen {
-			n.handler.machines[i].reclaim()
-		}
-	}
-	if n.mailbox.post(reclaim) {
+	if n.mailbox.post(func() { n.handler.Reclaim(g) }) {
 		n.notify()
+	}
+}
+
+// Reclaim is Node.Reclaim for the goroutine of the handler.
+func (h *Handler) Reclaim(g core.GroupID) {
+	if i, isOpen := h.machineAt(g); isOpen {
+		h.machines[i].reclaim()
 	}
 }
 

@@ -4,15 +4,17 @@ import "github.com/tidelock-raft/tidelock/core/engine"
 
 // DiskUses returns what the replicas keep on the disk, or nothing if the node has stopped.
 func (n *Node) DiskUses() []engine.DiskUse {
-	uses, _ := inHandler(n, func() []engine.DiskUse {
-		h := n.handler
-		uses := h.engine.DiskUses()
-		for i := range uses {
-			keys, replies := h.keeper.BytesOf(h.machine(uses[i].Group).sm)
-			uses[i].KeyBytes, uses[i].ReplyBytes = int64(keys), int64(replies)
-		}
-		return uses
-	})
+	uses, _ := inHandler(n, n.handler.DiskUses)
+	return uses
+}
+
+// DiskUses is Node.DiskUses for the goroutine of the handler.
+func (h *Handler) DiskUses() []engine.DiskUse {
+	uses := h.engine.DiskUses()
+	for i := range uses {
+		keys, replies := h.keeper.BytesOf(h.machine(uses[i].Group).sm)
+		uses[i].KeyBytes, uses[i].ReplyBytes = int64(keys), int64(replies)
+	}
 	return uses
 }
 
