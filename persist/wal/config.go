@@ -44,7 +44,8 @@ type Config struct {
 	// MaxRecordBytes bounds the Data of an entry. Default 64 MiB.
 	MaxRecordBytes int
 	// Inline creates and removes segments within Write, which is deterministic. Default: a
-	// goroutine does it, and Write does not wait for it. Only that goroutine shrinks an idle log.
+	// goroutine does it, and Write does not wait for it. With Inline, only Log.Tidy shrinks an
+	// idle log.
 	Inline bool
 	// BlockingSync calls fdatasync from the goroutine of Write. Default: on Linux the kernel runs it
 	// (io_submit), so that no thread blocks; if the system refuses that, the Log logs it and blocks.

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -39,6 +40,16 @@ type tidier struct {
 
 // removes reports whether an update may remove entries.
 func removes(u *core.Update) bool { return u.Remove || u.Install != nil || u.Compact != 0 }
+
+// Tidy takes one step to shrink an idle log that has Config.Inline, and returns the pause before
+// the next. It does nothing for another log, whose goroutine takes these steps.
+func (l *Log) Tidy() time.Duration {
+	if !l.config.Inline {
+		return tidyPause
+	}
+	defer l.maintain()
+	return cmp.Or(l.tidier.tidy(), tidyPause)
+}
 
 // tidy takes one step, and returns the pause before the next, or zero if the log is tidy. The
 // caller runs maintain afterwards, which removes the segments.

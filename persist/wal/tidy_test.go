@@ -57,6 +57,20 @@ func TestIdleLogGivesBackItsFiles(t *testing.T) {
 	})
 }
 
+func TestTidyShrinksAnInlineLog(t *testing.T) {
+	m := vfs.NewMemory(1)
+	l := open(t, smallDisk{m}, Config{Inline: true, Logger: small().Logger})
+	emptied(t, l, 24, 32<<10)
+	before := logBytes(t, m)
+	for passed := time.Duration(0); passed < 3*time.Second; {
+		passed += l.Tidy()
+	}
+	if got := logBytes(t, m); got > before/4 {
+		t.Errorf("got %d bytes of files, want at most a quarter of %d", got, before)
+	}
+	must(t, l.Close())
+}
+
 // TestTidyingSurvivesAPowerCutAtEveryOperation begins on a large disk, so that the active segment
 // is replaced too.
 func TestTidyingSurvivesAPowerCutAtEveryOperation(t *testing.T) {
