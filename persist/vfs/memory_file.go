@@ -44,12 +44,18 @@ func resized(data []byte, size int64) []byte {
 		return data[:size]
 	}
 	old := len(data)
-	data = slices.Grow(data, int(size)-old)[:size]
+	if size > int64(cap(data)) { // append would grow it by a quarter, and so copy it more often
+		return append(make([]byte, 0, max(size, 2*int64(old))), data...)[:size]
+	}
+	data = data[:size]
 	clear(data[old:])
 	return data
 }
 
 func (n *node) sync() {
+	if n.durable == nil {
+		n.durable = make([]byte, 0, len(n.data))
+	}
 	for _, c := range n.pending {
 		n.durable = c.do(n.durable)
 	}
