@@ -27,7 +27,7 @@ type write struct {
 // drops records that the directory has dropped the group.
 func (l *ledger) drops(mayServe bool) {
 	if len(l.acknowledged) > 0 && !l.isCondemned {
-		l.w.fail(ruleWrites, "group %d has acknowledged writes, but is dropped without a request", l.id)
+		l.w.Fail(ruleWrites, "group %d has acknowledged writes, but is dropped without a request", l.id)
 	}
 	l.isDropped, l.hasEnded = true, !mayServe
 }
@@ -36,7 +36,7 @@ func (l *ledger) drops(mayServe bool) {
 func (l *ledger) checkItems(items []byte, n int) {
 	for _, wr := range l.acknowledged[:n] {
 		if wr.at > len(items) || !bytes.HasPrefix(items[wr.at:], wr.item) {
-			l.w.fail(ruleWrites, "group %d lacks the write %x at %d, in %d bytes", l.id, wr.item, wr.at,
+			l.w.Fail(ruleWrites, "group %d lacks the write %x at %d, in %d bytes", l.id, wr.item, wr.at,
 				len(items))
 		}
 	}
@@ -48,14 +48,14 @@ func (w *world) request() {
 	h := pick(w, w.hosts, func(h *host) bool {
 		return h.isUp() && h.process.directory().Index < w.truth.Index
 	})
-	if h == nil || w.chance(0.6) {
+	if h == nil || w.Chance(0.6) {
 		h = pick(w, w.hosts, (*host).isUp)
 	}
 	if h == nil {
 		return
 	}
 	if g := pick(w, h.process.directory().Groups, isReady); g != nil {
-		h.process.ask(g, w.users.draw(w), w.chance(0.7), nil)
+		h.process.ask(g, w.users.draw(w), w.Chance(0.7), nil)
 	}
 }
 
@@ -79,9 +79,9 @@ func (p *process) ask(g *directory.Group, user string, isWrite bool, carriedOut 
 		case !succeeded(reply):
 			return
 		case isBarred():
-			w.fail(ruleRevoked, "group %d serves user %q through node %d", g.ID, user, p.id)
+			w.Fail(ruleRevoked, "group %d serves user %q through node %d", g.ID, user, p.id)
 		case hasEnded && l.hasEnded && !w.hasStrays():
-			w.fail(ruleDropped, "group %d serves a request through node %d", g.ID, p.id)
+			w.Fail(ruleDropped, "group %d serves a request through node %d", g.ID, p.id)
 		case isWrite:
 			w.count(written)
 			at := int(binary.BigEndian.Uint64(reply.Result.Value))
@@ -117,17 +117,17 @@ func (w *world) newRequest(g core.GroupID, s access.Stamp, isWrite bool) (core.R
 // route submits a request to the replica of the node, or relays it to one that its directory names.
 func (p *process) route(g *directory.Group, r core.Request, done func(core.Reply)) {
 	if p.policy(g.ID) != nil {
-		p.submit(r, done)
+		p.Submit(r, done)
 		return
 	}
 	w := p.w
 	to := pick(w, w.hosts, func(h *host) bool {
-		return h.process != nil && slices.Contains(g.Holders, h.id) && w.network.links(p.id, h.id, g.ID)
+		return h.process != nil && slices.Contains(g.Holders, h.id) && w.Network.Links(p.id, h.id, g.ID)
 	})
 	if to != nil {
 		w.count(relayed)
 		replica := to.process
-		replica.after(w.delay(w.chance(w.network.late)), func() { replica.submit(r, done) })
+		replica.After(w.Delay(w.Chance(w.Network.Late)), func() { replica.Submit(r, done) })
 	}
 }
 

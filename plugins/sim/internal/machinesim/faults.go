@@ -5,33 +5,34 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
 )
 
 // faults strike the node that they run at, or the network. Power cuts in the middle of a creation
 // or deletion are in process.endanger.
 var faults = []action{
-	{6, func(p *process) { p.restart(p.w.span(millisecond, second)) }},
-	{3, func(p *process) { p.restart(p.w.span(second, 8*second)) }},
-	{3, func(p *process) { p.fuse, p.reason = 1+p.w.rng.IntN(20), cutAtWrite }},
-	{3, func(p *process) { p.slow = p.w.now + p.w.span(0, 5*second) }},
+	{6, func(p *process) { p.restart(p.w.Span(millisecond, second)) }},
+	{3, func(p *process) { p.restart(p.w.Span(second, 8*second)) }},
+	{3, func(p *process) { p.fuse, p.reason = 1+p.w.Rand.IntN(20), cutAtWrite }},
+	{3, func(p *process) { p.SlowUntil = p.w.Now() + p.w.Span(0, 5*second) }},
 	{2, (*process).loseDisk},
 	{1, func(p *process) { p.loseLog(pick(p.w, p.directory().Groups, isLive)) }},
 	{1, (*process).destroy},
-	{3, func(p *process) { p.w.cutOff(everyGroup, p.id) }},
-	{2, func(p *process) { p.w.cutOff(everyGroup, p.w.drawSide()...) }},
+	{3, func(p *process) { p.w.cutOff(virtual.EveryGroup, p.id) }},
+	{2, func(p *process) { p.w.cutOff(virtual.EveryGroup, p.w.drawSide()...) }},
 	{5, func(p *process) { p.w.cutOff(defaultGroup, p.id) }},
 	{3, func(p *process) { p.w.cutOff(defaultGroup, p.w.drawSide()...) }},
 	{3, func(p *process) { p.w.cutOff(machineGroups, p.id) }},
 	{3, (*process).surprise},
 	{1, func(p *process) { p.w.splitDefault() }},
-	{2, func(p *process) { p.w.spoil(&p.w.network.loss) }},
-	{3, func(p *process) { p.w.spoil(&p.w.network.repeated) }},
-	{3, func(p *process) { p.w.spoil(&p.w.network.late) }},
+	{2, func(p *process) { p.w.spoil(&p.w.Network.Loss) }},
+	{3, func(p *process) { p.w.spoil(&p.w.Network.Repeated) }},
+	{3, func(p *process) { p.w.spoil(&p.w.Network.Late) }},
 }
 
 func (w *world) drawSide() (side []core.NodeID) {
 	for _, h := range w.hosts {
-		if w.chance(0.4) {
+		if w.Chance(0.4) {
 			side = append(side, h.id)
 		}
 	}
@@ -40,11 +41,11 @@ func (w *world) drawSide() (side []core.NodeID) {
 
 // cutOff separates hosts from the others for a while.
 func (w *world) cutOff(stops func(core.GroupID) bool, side ...core.NodeID) {
-	join := w.network.separate(stops, side...)
-	w.logf("nodes %v are cut off: default group %t, others %t", side,
+	join := w.Network.Separate(stops, side...)
+	w.Logf("nodes %v are cut off: default group %t, others %t", side,
 		stops(core.DefaultGroup), stops(0))
-	w.after(w.span(second/2, 6*second), func() {
-		w.logf("nodes %v are back", side)
+	w.After(w.Span(second/2, 6*second), func() {
+		w.Logf("nodes %v are back", side)
 		join()
 	})
 }
@@ -57,10 +58,10 @@ func (p *process) surprise() {
 		return
 	}
 	w.cutOff(defaultGroup, g.Replicas[(len(g.Replicas)-1)/2:]...)
-	if w.chance(0.4) {
+	if w.Chance(0.4) {
 		p.drop(g)
 	}
-	if w.chance(0.7) {
+	if w.Chance(0.7) {
 		w.revoke()
 	}
 }
@@ -75,8 +76,8 @@ func (w *world) splitDefault() {
 
 // spoil raises a probability of the network for a while.
 func (w *world) spoil(p *float64) {
-	*p = 0.3 * w.rng.Float64()
-	w.after(w.span(second, 5*second), func() { *p = 0 })
+	*p = 0.3 * w.Rand.Float64()
+	w.After(w.Span(second, 5*second), func() { *p = 0 })
 }
 
 // canSpare reports whether core.DefaultGroup is sure to keep a majority without the disk of a host.
@@ -94,8 +95,8 @@ func (w *world) canSpare(h *host) bool {
 func (p *process) loseDisk() {
 	if w := p.w; w.canSpare(p.host) {
 		w.count(diskLost)
-		w.logf("node %d loses its disk", p.id)
-		p.restart(w.span(millisecond, 4*second))
+		w.Logf("node %d loses its disk", p.id)
+		p.restart(w.Span(millisecond, 4*second))
 		p.loseReplicas()
 		p.insertDisk()
 		p.first = w.joining(p.id)
@@ -109,10 +110,10 @@ func (p *process) loseLog(g *directory.Group) {
 	}
 	w := p.w
 	w.count(logLost)
-	w.logf("node %d loses the log of group %d", p.id, g.ID)
-	p.restart(w.span(millisecond, 2*second))
+	w.Logf("node %d loses the log of group %d", p.id, g.ID)
+	p.restart(w.Span(millisecond, 2*second))
 	w.ledger(g.ID).disks[p.replicas[g.ID]] = lost
-	w.must(p.removeLog(g.ID))
+	w.Must(p.removeLog(g.ID))
 }
 
 // destroy ends the node permanently. The operator removes it by force.
@@ -126,7 +127,7 @@ func (p *process) destroy() {
 
 // abandon gives up a host and its replicas.
 func (h *host) abandon() {
-	h.w.logf("node %d is given up", h.id)
+	h.w.Logf("node %d is given up", h.id)
 	h.isGone = true
 	h.loseReplicas()
 }

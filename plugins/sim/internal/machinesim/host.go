@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/persist/wal"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
+	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
 )
 
 // The file of the records of a host, and its limit.
@@ -53,11 +54,11 @@ func (w *world) addHost() *host {
 }
 
 func (h *host) insertDisk() {
-	h.disk, h.diskID = vfs.NewMemory(h.w.rng.Uint64()), h.w.newDiskID()
+	h.disk, h.diskID = vfs.NewMemory(h.w.Rand.Uint64()), h.w.newDiskID()
 	h.history, h.lostLog, h.replicas = core.History{}, false, map[core.GroupID]core.DiskID{}
 }
 
-func (w *world) newDiskID() core.DiskID { return core.DiskID(w.rng.Uint64()>>1 | 1) }
+func (w *world) newDiskID() core.DiskID { return core.DiskID(w.Rand.Uint64()>>1 | 1) }
 
 // isUp reports whether clients and the operator can use the node.
 func (h *host) isUp() bool { return h.process != nil && !h.isGone }
@@ -68,15 +69,17 @@ func (h *host) start() {
 		return
 	}
 	h.runs++
-	h.w.logf("node %d starts", h.id)
-	p := &process{host: h, busy: map[node.Worker]core.Instant{}, states: map[core.GroupID][]byte{}}
+	h.w.Logf("node %d starts", h.id)
+	p := &process{host: h, states: map[core.GroupID][]byte{}}
+	p.Process = h.w.NewProcess(p.stepped)
 	h.process = p
 	if err := p.open(); err != nil {
+		p.End()
 		h.process = nil
-		h.w.fail(ruleRuns, "start node %d: %v", h.id, err)
+		h.w.Fail(virtual.RuleRuns, "start node %d: %v", h.id, err)
 		return
 	}
-	p.tick()
+	p.Tick()
 	p.tickReconciler()
 }
 
@@ -85,9 +88,10 @@ func (h *host) stop() {
 	if h.process == nil {
 		return
 	}
-	h.w.logf("node %d stops", h.id)
+	h.w.Logf("node %d stops", h.id)
+	h.process.End()
 	h.process = nil
-	if h.w.chance(0.7) {
+	if h.w.Chance(0.7) {
 		h.disk = h.disk.Crash()
 	} else {
 		h.disk = h.disk.Kill()
@@ -97,7 +101,7 @@ func (h *host) stop() {
 // restart stops the process, and starts another one later.
 func (h *host) restart(downtime core.Instant) {
 	h.stop()
-	h.w.after(downtime, h.start)
+	h.w.After(downtime, h.start)
 }
 
 // openStores opens the log and the snapshots on a disk.
@@ -136,7 +140,7 @@ func (p *process) open() (err error) {
 	if err != nil {
 		return err
 	}
-	p.handler, err = node.NewHandler(node.Config{
+	p.Handler, err = node.NewHandler(node.Config{
 		Engine: p.engineConfig(), Cluster: 1, Clock: p.w,
 		Store: watchedStore{p.store, p}, Snapshots: p.snapshots,
 		Groups:  []node.Group{{ID: core.DefaultGroup, Members: p.first}},
@@ -146,7 +150,7 @@ func (p *process) open() (err error) {
 			return nil
 		},
 		OnOlderCopy: func(c core.OlderCopy) {
-			p.w.fail(ruleDisks, "node %d is taken for an older copy: %v", c.Node, c)
+			p.w.Fail(ruleDisks, "node %d is taken for an older copy: %v", c.Node, c)
 		},
 		Replica: func(g core.GroupID) (engine.Replica, bool) {
 			at := slices.IndexFunc(records, func(r reconcile.Record) bool { return r.Group == g })
@@ -159,7 +163,7 @@ func (p *process) open() (err error) {
 	if err != nil {
 		return err
 	}
-	p.handler.Connect(p)
+	p.Handler.Connect(p)
 	p.reconciler = reconcile.New(agent{p}, reconcile.Config{
 		Node: p.id, Zone: p.zone, Disk: p.diskID, Records: records, Log: slog.New(slog.DiscardHandler),
 	})
@@ -169,16 +173,10 @@ func (p *process) open() (err error) {
 func (h *host) engineConfig() engine.Config {
 	return engine.Config{
 		Node: h.id, Incarnation: h.runs, Disk: h.diskID, Readiness: true,
-		History: h.history, NewHistory: core.HistoryID(h.w.rng.Uint64() | 1),
+		History: h.history, NewHistory: core.HistoryID(h.w.Rand.Uint64() | 1),
 		SnapshotEntries: h.w.snapshotEntries, TailEntries: h.w.snapshotEntries / 2,
 		Raft: raft.Config{
-			Seed: h.w.rng.Uint64(), FeatureLevel: core.NewestFeatureLevel(), Lost: h.lostLog,
+			Seed: h.w.Rand.Uint64(), FeatureLevel: core.NewestFeatureLevel(), Lost: h.lostLog,
 		},
 	}
 }
-
-// Now implements core.Clock. All hosts have the same exact clock.
-func (w *world) Now() core.Instant { return w.now }
-
-// Wall implements core.Clock.
-func (w *world) Wall() int64 { return 1_700_000_000e9 + int64(w.now) }

@@ -61,7 +61,7 @@ func (l *ledger) writes(previous core.Term, entries []core.Entry) {
 		case old == nil:
 			l.add(&entry{Entry: e, previous: previous})
 		case old.previous != previous || old.Time != e.Time || !bytes.Equal(old.Data, e.Data):
-			l.w.fail(ruleEntries, "group %d has two entries at %v", l.id, e.Position)
+			l.w.Fail(ruleEntries, "group %d has two entries at %v", l.id, e.Position)
 		}
 		previous = e.Term
 	}
@@ -72,7 +72,7 @@ func (l *ledger) add(e *entry) {
 	if e.Kind == core.EntryMembership {
 		var err error
 		e.members, _, err = core.DecodeMembership(e.Data)
-		l.w.must(err)
+		l.w.Must(err)
 		l.proposed = append(l.proposed, e)
 	}
 }
@@ -80,14 +80,14 @@ func (l *ledger) add(e *entry) {
 // leads records the leader of a term and its commit index.
 func (l *ledger) leads(id core.NodeID, term core.Term, commit core.Index) {
 	if other := l.leaders[term]; other != 0 && other != id {
-		l.w.fail(ruleLeaders, "nodes %d and %d lead group %d in term %d", other, id, l.id, term)
+		l.w.Fail(ruleLeaders, "nodes %d and %d lead group %d in term %d", other, id, l.id, term)
 	}
 	l.leaders[term] = id
 	var fresh []*entry // a leader commits only up to entries of its own term
 	for e := l.entries[core.Position{Term: term, Index: commit}]; e != nil; {
 		if known, ok := l.committed[e.Index]; ok {
 			if known != e.Term {
-				l.w.fail(ruleEntries, "group %d commits %v after term %d there", l.id, e.Position, known)
+				l.w.Fail(ruleEntries, "group %d commits %v after term %d there", l.id, e.Position, known)
 			}
 			break
 		}
@@ -107,15 +107,15 @@ func (l *ledger) commits(e *entry) {
 	if e.Kind != core.EntryMembership {
 		return
 	}
-	l.w.logf("group %d commits %v at %v", l.id, e.members, e.Position)
+	l.w.Logf("group %d commits %v at %v", l.id, e.members, e.Position)
 	if e.members.Epoch < l.members.Epoch {
-		l.w.fail(ruleEpochs, "group %d commits %v after %v", l.id, e.members, l.members)
+		l.w.Fail(ruleEpochs, "group %d commits %v after %v", l.id, e.members, l.members)
 	}
 	l.checkStrength(e.members)
 	l.members = e.members
 	for _, m := range l.members.Members {
 		if l.disks[m.Disk] == deleted && !l.isDropped {
-			l.w.fail(ruleNeeded, "group %d gives a vote to the deleted replica of node %d", l.id, m.ID)
+			l.w.Fail(ruleNeeded, "group %d gives a vote to the deleted replica of node %d", l.id, m.ID)
 		}
 	}
 }
@@ -124,12 +124,12 @@ func (l *ledger) commits(e *entry) {
 func (l *ledger) creates(id core.NodeID, disk core.DiskID, first core.Membership) {
 	self, _ := first.Find(id)
 	isSeed := slices.Equal(first.With(core.Voter), []core.NodeID{self.ID})
-	l.w.logf("node %d creates a replica of group %d on %v with %v", id, l.id, disk, first)
+	l.w.Logf("node %d creates a replica of group %d on %v with %v", id, l.id, disk, first)
 	switch {
 	case l.disks[disk] != 0:
-		l.w.fail(ruleDisks, "node %d creates a second replica of group %d on %v", id, l.id, disk)
+		l.w.Fail(ruleDisks, "node %d creates a second replica of group %d on %v", id, l.id, disk)
 	case isSeed && l.isBegun:
-		l.w.fail(ruleBegun, "node %d begins group %d again", id, l.id)
+		l.w.Fail(ruleBegun, "node %d begins group %d again", id, l.id)
 	case isSeed:
 		l.isBegun, l.members = true, first
 	}
@@ -141,14 +141,14 @@ func (l *ledger) creates(id core.NodeID, disk core.DiskID, first core.Membership
 
 // deletes records that a node begins to delete its replica.
 func (l *ledger) deletes(id core.NodeID, disk core.DiskID) {
-	l.w.logf("node %d deletes its replica of group %d", id, l.id)
+	l.w.Logf("node %d deletes its replica of group %d", id, l.id)
 	if l.isDropped {
 		l.disks[disk] = lost // a recovery may undo the drop
 		return
 	}
 	l.disks[disk] = deleted
 	if m, _ := l.members.Find(id); m.Disk == disk {
-		l.w.fail(ruleNeeded, "node %d deletes its replica of group %d, which has %v", id, l.id, l.members)
+		l.w.Fail(ruleNeeded, "node %d deletes its replica of group %d, which has %v", id, l.id, l.members)
 	}
 }
 
@@ -182,7 +182,7 @@ type watchedStore struct {
 
 // Write implements core.Store.
 func (s watchedStore) Write(batch []core.Update) error {
-	if !s.p.isRunning() {
+	if !s.p.IsRunning() {
 		return errPowerCut
 	}
 	var created []core.Update
@@ -225,6 +225,6 @@ func (s watchedStore) termAt(g core.GroupID, i core.Index, written []core.Positi
 		}
 	}
 	term, err := s.Term(g, i)
-	s.p.w.must(err)
+	s.p.w.Must(err)
 	return term
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
+	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
 )
 
 // maxHosts is the number of hosts, gone or not, at which the operator adds none without need.
@@ -48,7 +49,7 @@ func isAnyNode(directory.Node) bool    { return true }
 func isDraining(n directory.Node) bool { return n.Draining }
 
 // drawSize draws a number of replicas.
-func (w *world) drawSize() int { return []int{1, 3, 3, 3, 3, 5}[w.rng.IntN(6)] }
+func (w *world) drawSize() int { return []int{1, 3, 3, 3, 3, 5}[w.Rand.IntN(6)] }
 
 func (p *process) freeName() string {
 	d := p.directory()
@@ -61,7 +62,7 @@ func (p *process) freeName() string {
 func (p *process) create(name string, replicas int, items []byte, replaces core.GroupID) {
 	w := p.w
 	g, err := reconcile.NewGroup(p.directory(), placement.Facts{},
-		reconcile.Wanted{Name: name, Replicas: replicas}, p.history.ID, w.rng.Uint64)
+		reconcile.Wanted{Name: name, Replicas: replicas}, p.history.ID, w.Rand.Uint64)
 	if err != nil || name == "" || p.history.ID == 0 {
 		return
 	}
@@ -84,7 +85,7 @@ func (p *process) replace(g *directory.Group) {
 		Group: g.ID, Kind: core.RequestQuery, Level: core.Stale, Data: []byte("all"),
 		User: access.NodeUser,
 	}
-	p.submit(query, func(reply core.Reply) {
+	p.Submit(query, func(reply core.Reply) {
 		if succeeded(reply) && len(reply.Result.Value) > 0 {
 			p.w.ledger(g.ID).isCondemned = true
 			p.create(g.Name, len(g.Replicas), slices.Clone(reply.Result.Value), g.ID)
@@ -126,8 +127,8 @@ func (p *process) moveAndBack(g *directory.Group) {
 // plan begins moves. The operator often cancels them while they are in progress.
 func (p *process) plan(drained core.NodeID, moves []directory.Move) {
 	p.change(directory.Change{Op: directory.OpPlan, Node: drained, Moves: moves, Strict: true})
-	if p.w.chance(p.w.regret) {
-		p.after(p.w.span(0, second), func() { p.cancel(drained) })
+	if p.w.Chance(p.w.regret) {
+		p.After(p.w.Span(0, second), func() { p.cancel(drained) })
 	}
 }
 
@@ -137,8 +138,8 @@ func (p *process) cancel(drained core.NodeID) {
 
 // change proposes a change of the directory.
 func (p *process) change(c directory.Change) {
-	p.w.logf("operator at node %d: %s", p.id, directory.Encode(c))
-	p.submit(directoryEntry(c), func(core.Reply) {})
+	p.w.Logf("operator at node %d: %s", p.id, directory.Encode(c))
+	p.Submit(directoryEntry(c), func(core.Reply) {})
 }
 
 func directoryEntry(c directory.Change) core.Request {
@@ -180,7 +181,7 @@ func (w *world) joining(self core.NodeID) (m core.Membership) {
 		if h.id == self {
 			role = core.Learner
 		}
-		m.Members = append(m.Members, core.Member{ID: h.id, Role: role, Addr: address(h.id)})
+		m.Members = append(m.Members, core.Member{ID: h.id, Role: role, Addr: virtual.Address(h.id)})
 	}
 	return m
 }
@@ -191,7 +192,7 @@ func (p *process) retire() {
 	if w := p.w; w.canSpare(p.host) && len(w.living()) > 3 {
 		w.count(removed)
 		p.abandon()
-		p.after(w.span(0, 6*second), p.stop)
+		p.After(w.Span(0, 6*second), p.stop)
 	}
 }
 
@@ -211,7 +212,7 @@ func (w *world) nextStep() (core.Change, bool) {
 		case isMember && h.isGone:
 			step.Op = core.ChangeRemove
 		case !isMember && !h.isGone:
-			step.Op, step.Addr, step.Learner = core.ChangeAdd, address(h.id), true
+			step.Op, step.Addr, step.Learner = core.ChangeAdd, virtual.Address(h.id), true
 		case isMember && m.Role == core.Learner && !hasVoters:
 			step.Op = core.ChangePromote
 		default:
@@ -226,7 +227,7 @@ func (w *world) nextStep() (core.Change, bool) {
 func (w *world) keepMembers() {
 	c, ok := w.nextStep()
 	if p := w.leader(core.DefaultGroup); ok && p != nil {
-		p.submit(core.Request{
+		p.Submit(core.Request{
 			Group: core.DefaultGroup, Kind: core.RequestChange, Local: true, Data: directory.Encode(c),
 		}, func(core.Reply) {})
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
 )
 
 // recoverFrom stops all nodes, and continues core.DefaultGroup in a new history from the log of
@@ -14,7 +15,7 @@ import (
 // taken here, so that the others may have acted on a directory that is lost.
 func (w *world) recoverFrom(source *host, destroyed ...*host) {
 	w.count(recovered)
-	w.logf("the cluster is recovered from node %d", source.id)
+	w.Logf("the cluster is recovered from node %d", source.id)
 	for _, h := range w.hosts {
 		h.stop()
 	}
@@ -28,12 +29,12 @@ func (w *world) recoverFrom(source *host, destroyed ...*host) {
 	w.truth, w.recoveries = new(directory.Directory), w.recoveries+1
 	w.users.relax()
 	w.users.revoked = nil
-	w.must(source.continueLog())
+	w.Must(source.continueLog())
 	for _, h := range w.living() {
 		if h != source {
-			w.must(h.setLogAside(source.history.After))
+			w.Must(h.setLogAside(source.history.After))
 		}
-		w.after(w.span(0, second), h.start)
+		w.After(w.Span(0, second), h.start)
 	}
 }
 
@@ -63,7 +64,7 @@ func (h *host) continueLog() error {
 	}
 	var members []core.Member
 	for _, o := range h.w.living() {
-		m := core.Member{ID: o.id, Role: core.Learner, Addr: address(o.id)}
+		m := core.Member{ID: o.id, Role: core.Learner, Addr: virtual.Address(o.id)}
 		if o == h {
 			m.Role, m.Disk = core.Voter, h.diskID
 		}
@@ -73,7 +74,8 @@ func (h *host) continueLog() error {
 	data, err := after.AppendBinary(nil)
 	h.w.ledger(core.DefaultGroup).members = after
 	last := state.Last.Index
-	h.history = core.History{ID: core.HistoryID(h.w.rng.Uint64() | 1), After: h.history.ID, From: last}
+	id := core.HistoryID(h.w.Rand.Uint64() | 1)
+	h.history = core.History{ID: id, After: h.history.ID, From: last}
 	hard := core.HardState{Term: state.Hard.Term + 1, Vote: h.id, Commit: state.Hard.Commit}
 	entries := []core.Entry{
 		{Kind: core.EntryNoop, Data: h.history.Encode()}, {Kind: core.EntryMembership, Data: data},
@@ -115,16 +117,16 @@ func (w *world) setBack() {
 		func(g *directory.Group) bool { return g.State == directory.Creating },
 		func(g *directory.Group) bool { return isReady(g) && len(g.Removed) > 0 },
 		isLive,
-	}[w.rng.IntN(4)]
-	w.repeat(2*millisecond, func() bool {
+	}[w.Rand.IntN(4)]
+	w.Repeat(2*millisecond, func() bool {
 		if source == nil || w.healed {
 			return false
 		}
 		if !source.isUp() || !slices.ContainsFunc(source.process.directory().Groups, isUnderWay) {
 			return true
 		}
-		join, disk := w.network.separate(defaultGroup, source.id), source.diskID
-		w.after(w.span(second, 7*second), func() {
+		join, disk := w.Network.Separate(defaultGroup, source.id), source.diskID
+		w.After(w.Span(second, 7*second), func() {
 			join()
 			if !w.healed && !source.isGone && source.diskID == disk && source.history.ID != 0 {
 				w.recoverFrom(source, w.drawDestroyed(source)...)
@@ -136,7 +138,7 @@ func (w *world) setBack() {
 
 func (w *world) drawDestroyed(survivor *host) (destroyed []*host) {
 	for _, h := range w.living() {
-		if h != survivor && w.chance(0.2) && len(w.living())-len(destroyed) > 3 {
+		if h != survivor && w.Chance(0.2) && len(w.living())-len(destroyed) > 3 {
 			destroyed = append(destroyed, h)
 		}
 	}

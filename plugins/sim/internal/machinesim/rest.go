@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
+	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
 )
 
 // Times after healing.
@@ -19,8 +20,8 @@ const (
 
 // heal ends all faults.
 func (w *world) heal() {
-	w.logf("all is healed")
-	w.healed, w.network, w.crashes, w.hesitation = true, network{}, 0, 0
+	w.Logf("all is healed")
+	w.healed, w.Network, w.crashes, w.hesitation = true, virtual.Network{}, 0, 0
 	for _, h := range w.hosts {
 		if h.isGone {
 			h.stop()
@@ -32,16 +33,16 @@ func (w *world) heal() {
 // rest checks ruleRest in a healed world, and then that all machines serve and have their writes.
 func (w *world) rest() {
 	var err error
-	rescueAt := w.now + patience
-	isAtRest := w.until(restLimit, func() bool {
-		if err = w.unrest(); err != nil && w.now >= rescueAt {
-			rescueAt = w.now + patience
+	rescueAt := w.Now() + patience
+	isAtRest := w.Until(restLimit, func() bool {
+		if err = w.unrest(); err != nil && w.Now() >= rescueAt {
+			rescueAt = w.Now() + patience
 			w.rescue()
 		}
 		return err == nil
 	})
 	if !isAtRest {
-		w.fail(ruleRest, "%v", err)
+		w.Fail(ruleRest, "%v", err)
 		return
 	}
 	for _, g := range w.truth.Groups {
@@ -159,13 +160,13 @@ func (h *host) unrest() error {
 		return fmt.Errorf("the directory has %+v", n)
 	}
 	records, err := h.readRecords()
-	h.w.must(err)
+	h.w.Must(err)
 	for id := range h.replicas {
 		g := d.Group(id)
 		isWanted := g != nil && slices.Contains(g.Replicas, h.id)
 		hasRecord := slices.ContainsFunc(records, func(r reconcile.Record) bool { return r.Group == id })
 		bodies, err := p.snapshots.List(id)
-		h.w.must(err)
+		h.w.Must(err)
 		if !hasRecord && (isWanted || len(bodies) > 0 || agent{p}.IsStored(id)) {
 			return errors.New("it lacks a record, or has data without one")
 		}
@@ -197,17 +198,17 @@ func (w *world) checkServes(g *directory.Group) {
 func (w *world) insist(h *host, g core.GroupID, isWrite bool) []byte {
 	var reply core.Reply
 	isAsking, isDone := false, false
-	if !w.until(restLimit, func() bool {
+	if !w.Until(restLimit, func() bool {
 		if !isAsking && !isDone {
 			isAsking = true
 			r, _ := w.newRequest(g, access.Stamp{User: access.NodeUser}, isWrite)
-			h.process.submit(r, func(got core.Reply) {
+			h.process.Submit(r, func(got core.Reply) {
 				reply, isAsking, isDone = got, false, succeeded(got)
 			})
 		}
 		return isDone
 	}) {
-		w.fail(ruleRest, "group %d does not serve at node %d: %+v", g, h.id, reply)
+		w.Fail(ruleRest, "group %d does not serve at node %d: %+v", g, h.id, reply)
 	}
 	return reply.Result.Value
 }
@@ -219,12 +220,12 @@ func (l *ledger) checkWhole(items []byte) {
 		begins = []byte(install)
 	}
 	if !slices.Equal(items[:min(len(items), len(begins))], begins) {
-		l.w.fail(ruleWrites, "group %d has %x, want the beginning %x", l.id, items, begins)
+		l.w.Fail(ruleWrites, "group %d has %x, want the beginning %x", l.id, items, begins)
 	}
 	seen := map[string]bool{}
 	for item := range slices.Chunk(items, itemBytes) {
 		if seen[string(item)] {
-			l.w.fail(ruleWrites, "group %d has the item %x twice", l.id, item)
+			l.w.Fail(ruleWrites, "group %d has the item %x twice", l.id, item)
 		}
 		seen[string(item)] = true
 	}

@@ -1,15 +1,11 @@
 package machinesim
 
-import (
-	"fmt"
-
-	"github.com/tidelock-raft/tidelock/core"
-)
+import "github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
 
 // rule names a property that the simulator checks.
-type rule string
+type rule = virtual.Rule
 
-// The rules.
+// The rules, beside virtual.RuleRuns.
 const (
 	// ledger.go
 	ruleLeaders rule = "leaders" // A group has at most one leader in a term.
@@ -30,33 +26,4 @@ const (
 
 	// rest.go
 	ruleRest rule = "rest" // After healing all operations end, and replicas equal the directory.
-
-	// host.go
-	ruleRuns rule = "runs" // A node starts with what a crash has left, and never stops by itself.
 )
-
-// violation is the violation of a rule.
-type violation struct {
-	rule rule
-	what string
-	at   core.Instant
-}
-
-func (v *violation) Error() string {
-	return fmt.Sprintf("%s violated at %.3f s: %s", v.rule, float64(v.at)/1e9, v.what)
-}
-
-// fail reports the violation of a rule. Later violations are ignored.
-func (w *world) fail(r rule, format string, args ...any) {
-	if w.violation == nil {
-		w.violation = &violation{r, fmt.Sprintf(format, args...), w.now}
-		w.logf("%v", w.violation)
-	}
-}
-
-// must reports an error of the production code that no fault explains.
-func (w *world) must(err error) {
-	if err != nil {
-		w.fail(ruleRuns, "%v", err)
-	}
-}

@@ -25,29 +25,29 @@ func draw(seed uint64, log io.Writer) options {
 // run runs the world of a seed up to its rest, or to a violation.
 func run(seed uint64, log io.Writer) *world {
 	w := newWorld(draw(seed, log))
-	w.logf("%d nodes, %d voters, %d zones, snapshots after %d entries", w.nodes, w.voters, w.zones,
+	w.Logf("%d nodes, %d voters, %d zones, snapshots after %d entries", w.nodes, w.voters, w.zones,
 		w.snapshotEntries)
 	if !w.begin() {
 		return w
 	}
-	for _, name := range names[:w.rng.IntN(4)] {
+	for _, name := range names[:w.Rand.IntN(4)] {
 		w.hosts[0].process.create(name, 3, nil, 0)
 	}
 	w.addUser()
-	w.pass(second / 2)
-	if w.chance(0.6) {
+	w.Pass(second / 2)
+	if w.Chance(0.6) {
 		w.enableAccess()
 	}
-	w.pass(second / 2)
-	level := func(most float64) float64 { return most * float64(w.rng.IntN(3)) / 2 }
+	w.Pass(second / 2)
+	level := func(most float64) float64 { return most * float64(w.Rand.IntN(3)) / 2 }
 	w.crashes, w.hesitation, w.regret = level(0.15), level(0.05), level(0.5)
-	w.act(operations, w.span(second/5, second/2))
-	w.act(faults, w.span(second/2, 3*second))
+	w.act(operations, w.Span(second/5, second/2))
+	w.act(faults, w.Span(second/2, 3*second))
 	w.serve()
-	if w.chance(0.3) {
-		w.after(w.span(0, turmoil/2), w.setBack)
+	if w.Chance(0.3) {
+		w.After(w.Span(0, turmoil/2), w.setBack)
 	}
-	w.pass(turmoil)
+	w.Pass(turmoil)
 	w.heal()
 	w.rest()
 	return w
@@ -55,18 +55,18 @@ func run(seed uint64, log io.Writer) *world {
 
 // begin enables the directory, and waits until all nodes are in it.
 func (w *world) begin() bool {
-	w.repeat(second/4, func() bool {
+	w.Repeat(second/4, func() bool {
 		w.keepMembers()
 		return true
 	})
-	ok := w.until(restLimit, func() bool {
+	ok := w.Until(restLimit, func() bool {
 		if p := w.leader(core.DefaultGroup); p != nil && !w.truth.IsEnabled() {
 			p.change(directory.Change{Op: directory.OpEnable})
 		}
 		return w.unrest() == nil
 	})
 	if !ok {
-		w.fail(ruleRest, "at the beginning: %v", w.unrest())
+		w.Fail(ruleRest, "at the beginning: %v", w.unrest())
 	}
 	w.addUser()
 	return ok
@@ -74,7 +74,7 @@ func (w *world) begin() bool {
 
 // serve makes clients send requests until all is healed.
 func (w *world) serve() {
-	w.repeat(40*millisecond, func() bool {
+	w.Repeat(40*millisecond, func() bool {
 		w.request()
 		return !w.healed
 	})
@@ -85,13 +85,13 @@ func (w *world) serve() {
 func (w *world) act(actions []action, mean core.Instant) {
 	var urn []action
 	for _, a := range actions {
-		for range a.weight * []int{1, 1, 2, 6}[w.rng.IntN(4)] {
+		for range a.weight * []int{1, 1, 2, 6}[w.Rand.IntN(4)] {
 			urn = append(urn, a)
 		}
 	}
-	w.repeat(mean, func() bool {
+	w.Repeat(mean, func() bool {
 		if h := pick(w, w.hosts, (*host).isUp); h != nil && !w.healed {
-			urn[w.rng.IntN(len(urn))].run(h.process)
+			urn[w.Rand.IntN(len(urn))].run(h.process)
 		}
 		return !w.healed
 	})

@@ -36,8 +36,8 @@ func TestPowerCutAtEachStep(t *testing.T) {
 				victim := s.at(node)
 				victim.fuse, victim.reason = step, cutAtWrite
 				s.commit(change) // which is refused if the first attempt was carried out
-				s.until(restLimit, func() bool { return !victim.isRunning() || s.unrest() == nil })
-				if isCut = !victim.isRunning(); isCut {
+				s.Until(restLimit, func() bool { return !victim.IsRunning() || s.unrest() == nil })
+				if isCut = !victim.IsRunning(); isCut {
 					cuts++
 				}
 				s.end()
@@ -60,7 +60,7 @@ func TestNodeIsDownDuringDropAndCreate(t *testing.T) {
 	s.drop(old)
 	s.await("end of the drop", func() bool { return s.ledger(old).hasEnded })
 	id := s.machine("a", 1, 2, 3)
-	s.network.separate(defaultGroup, 4)
+	s.Network.Separate(defaultGroup, 4)
 	s.host(4).start()
 	if s.serves(old, 4, "", true) || !s.has(4, old) {
 		t.Error("the old replica serves, or is gone before its node knows of the drop")
@@ -72,7 +72,7 @@ func TestNodeIsDownDuringDropAndCreate(t *testing.T) {
 // The node restarts with a snapshot in which it has to begin a group that it has left since.
 func TestNodeDoesNotActOnAReplayedDirectory(t *testing.T) {
 	s := newScenario(t, 4)
-	resume := s.network.separate(machineGroups, 2)
+	resume := s.Network.Separate(machineGroups, 2)
 	id := s.beginMachine("a", 4, 2, 3)
 	for s.at(4).directory().Group(id) == nil || !s.hasSnapshotOfDirectory(4) {
 		s.do(directory.Change{Op: directory.OpEnable})
@@ -82,7 +82,7 @@ func TestNodeDoesNotActOnAReplayedDirectory(t *testing.T) {
 	s.move(id, 2, 4, 1)
 	s.settle(id)
 	s.host(4).stop()
-	s.network.separate(defaultGroup, 4)
+	s.Network.Separate(defaultGroup, 4)
 	s.host(4).start()
 	if g := s.at(4).directory().Group(id); g == nil || g.State != directory.Creating {
 		t.Fatalf("the node starts with %s, want a creation", directory.Encode(g))
@@ -94,7 +94,7 @@ func TestNodeDoesNotActOnAReplayedDirectory(t *testing.T) {
 // hasSnapshotOfDirectory reports whether a node has a snapshot with the first group.
 func (s scenario) hasSnapshotOfDirectory(node core.NodeID) bool {
 	state, err := s.at(node).store.State(core.DefaultGroup)
-	s.must(err)
+	s.Must(err)
 	return state.Snapshot.Time >= s.truth.Groups[0].Changed
 }
 

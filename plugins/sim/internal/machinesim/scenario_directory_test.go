@@ -6,6 +6,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
 )
 
 func TestMachinesWorkWhileTheDirectoryHasNoMajority(t *testing.T) {
@@ -32,12 +33,12 @@ func (s scenario) freeze(node core.NodeID, id core.GroupID, ok func(*directory.G
 		return g != nil && ok(g)
 	})
 	s.wait(5 * millisecond) // for its disk
-	return s.network.separate(defaultGroup, node)
+	return s.Network.Separate(defaultGroup, node)
 }
 
 func TestRecoveryKeepsMachinesThatTheDirectoryHasLost(t *testing.T) {
 	s := newScenario(t, 4)
-	join := s.network.separate(defaultGroup, 4)
+	join := s.Network.Separate(defaultGroup, 4)
 	id := s.machine("a", 1, 2, 3)
 	join()
 	s.recoverFrom(s.host(4))
@@ -51,7 +52,7 @@ func TestRecoveryKeepsMachinesThatTheDirectoryHasLost(t *testing.T) {
 func TestRecoveredRemovalSparesALaterReplica(t *testing.T) {
 	s := newScenario(t, 6)
 	id := s.machine("a", 1, 2, 4)
-	resume := s.network.separate(defaultGroup, 4)
+	resume := s.Network.Separate(defaultGroup, 4)
 	s.move(id, 1, 4, 5, 4, 5, 4)
 	join := s.freeze(6, id, func(g *directory.Group) bool { return len(g.Removed) > 0 })
 	resume()
@@ -59,8 +60,8 @@ func TestRecoveredRemovalSparesALaterReplica(t *testing.T) {
 	s.write(id, 4)
 	join()
 	s.recoverFrom(s.host(6))
-	s.network.separate(machineGroups, 1) // so that the nodes act before the group has a leader
-	s.network.separate(machineGroups, 2)
+	s.Network.Separate(machineGroups, 1) // so that the nodes act before the group has a leader
+	s.Network.Separate(machineGroups, 2)
 	s.wait(5 * second)
 	s.end()
 	s.wantReplicas(id, 1, 2, 4)
@@ -72,11 +73,11 @@ func TestRecoveredRemovalSparesALaterReplica(t *testing.T) {
 func TestRecoveredRemovalEndsIfTheLaterReplicaHasNotJoined(t *testing.T) {
 	s := newScenario(t, 6)
 	id := s.machine("a", 1, 2, 4)
-	resume := s.network.separate(defaultGroup, 4)
+	resume := s.Network.Separate(defaultGroup, 4)
 	s.move(id, 1, 4, 5, 4)
 	join := s.freeze(6, id, func(g *directory.Group) bool { return len(g.Removed) > 0 })
 	for _, node := range []core.NodeID{1, 2} {
-		s.network.separate(machineGroups, node)
+		s.Network.Separate(machineGroups, node)
 	}
 	s.wait(3 * second / 2) // the leader steps down
 	resume()
@@ -97,8 +98,8 @@ func TestRecoveredCreationKeepsItsData(t *testing.T) {
 	s.settle(id)
 	join()
 	s.recoverFrom(s.host(5))
-	s.network.separate(everyGroup, 3)
-	s.network.separate(machineGroups, 2)
+	s.Network.Separate(virtual.EveryGroup, 3)
+	s.Network.Separate(machineGroups, 2)
 	s.wait(8 * second)
 	s.end()
 	s.wantReplicas(id, 2, 3, 4)
@@ -128,7 +129,7 @@ func TestRevokedUserAtANodeThatIsCutOffFromTheDirectory(t *testing.T) {
 	s := newScenario(t, 5)
 	id := s.machine("a", 1, 2, 4)
 	user := s.enforce()
-	s.network.separate(defaultGroup, 4, 5)
+	s.Network.Separate(defaultGroup, 4, 5)
 	for _, want := range []bool{true, false} {
 		for _, node := range []core.NodeID{4, 5} { // with a replica, and without one
 			if s.serves(id, node, user, true) != want || s.serves(id, node, user, false) != want {
@@ -145,7 +146,7 @@ func TestDropAndRevocationWaitForReplicasThatStillServe(t *testing.T) {
 	s := newScenario(t, 5)
 	id := s.machine("a", 4, 5, 1)
 	user := s.enforce()
-	s.network.separate(defaultGroup, 4, 5)
+	s.Network.Separate(defaultGroup, 4, 5)
 	s.drop(id)
 	s.remove(user)
 	s.wait(second)
@@ -159,10 +160,10 @@ func TestDropAndRevocationWaitForReplicasThatStillServe(t *testing.T) {
 func TestMachineBecomesReadyOnlyAtTheFloor(t *testing.T) {
 	s := newScenario(t, 4)
 	user := s.enforce()
-	resume := s.network.separate(machineGroups, 1)
+	resume := s.Network.Separate(machineGroups, 1)
 	id := s.beginMachine("a", 4, 1, 2)
 	s.await("floor", func() bool { return s.has(4, id) && s.at(4).policy(id).Enabled })
-	s.network.separate(defaultGroup, 4)
+	s.Network.Separate(defaultGroup, 4)
 	stale := s.at(4).policy(id).Floor.Index
 	s.remove(user)
 	s.await("revocation", s.isRevoked)

@@ -6,16 +6,17 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
 )
 
 func TestReplicaMovesAwayAndBackAmongStaleMessages(t *testing.T) {
 	s := newScenario(t, 4)
 	id := s.machine("a", 1, 2, 3)
 	s.serve()
-	s.network.repeated = 0.5
+	s.Network.Repeated = 0.5
 	s.move(id, 2, 1, 4, 1, 4, 1, 4, 1)
 	s.settle(id)
-	s.wait(maxDelay)
+	s.wait(virtual.MaxDelay)
 	s.end()
 	s.wantReplicas(id, 1, 2, 3)
 	if s.coverage[returned] != 5 {
@@ -26,7 +27,7 @@ func TestReplicaMovesAwayAndBackAmongStaleMessages(t *testing.T) {
 func TestReplicaReturnsOnlyAfterItsDeletion(t *testing.T) {
 	s := newScenario(t, 5)
 	id := s.machine("a", 1, 2, 4)
-	s.network.separate(defaultGroup, 4)
+	s.Network.Separate(defaultGroup, 4)
 	s.move(id, 1, 4, 5, 4)
 	s.wait(2 * second)
 	s.wantReplicas(id, 1, 2, 5)
@@ -45,7 +46,7 @@ func TestChangeOfAnEarlierEpochIsRefused(t *testing.T) {
 	s.settle(id)
 	late := core.Change{Epoch: 2, Steps: []core.ChangeStep{{Op: core.ChangeAdd, Node: 4}}}
 	r := core.Request{Group: id, Kind: core.RequestChange, Data: directory.Encode(late)}
-	s.leader(id).submit(r, func(core.Reply) {})
+	s.leader(id).Submit(r, func(core.Reply) {})
 	s.wait(second)
 	s.end()
 }
@@ -55,7 +56,7 @@ func TestReportOfAnEarlierEpochIsRefused(t *testing.T) {
 	id := s.machine("a", 1, 2, 3)
 	s.move(id, 1, 3, 4)
 	s.settle(id)
-	s.network.separate(machineGroups, 3)
+	s.Network.Separate(machineGroups, 3)
 	s.move(id, 1, 4, 3)
 	s.await("move", func() bool { return s.truth.Group(id).IsMoving() })
 	s.commit(directory.Change{
@@ -88,7 +89,7 @@ func TestLeaderReportsOnlyACommittedMembership(t *testing.T) {
 func TestMoveWaitsForTheVoteOfItsNode(t *testing.T) {
 	s := newScenario(t, 4)
 	id := s.machine("a", 1, 2, 3)
-	s.network.separate(machineGroups, 4)
+	s.Network.Separate(machineGroups, 4)
 	s.move(id, 1, 3, 4)
 	s.wait(3 * second)
 	s.host(2).stop()
@@ -129,7 +130,7 @@ func TestDrainToARemovedNodeTurnsBack(t *testing.T) {
 func TestMoveThatLosesTwoTargetsIsRepairedAgain(t *testing.T) {
 	s := newScenario(t, 7)
 	id := s.machine("a", 1, 2, 3)
-	s.network.separate(machineGroups, 4, 5)
+	s.Network.Separate(machineGroups, 4, 5)
 	wants := func(node core.NodeID) func() bool {
 		return func() bool { return slices.Contains(s.truth.Group(id).Replicas, node) }
 	}

@@ -29,8 +29,8 @@ func newScenario(t *testing.T, nodes int) scenario {
 
 func (s scenario) check() {
 	s.t.Helper()
-	if s.violation != nil {
-		s.t.Fatal(s.violation)
+	if s.Violation != nil {
+		s.t.Fatal(s.Violation)
 	}
 }
 
@@ -39,15 +39,15 @@ func (s scenario) at(id core.NodeID) *process { return s.host(id).process }
 // wait lets time pass.
 func (s scenario) wait(span core.Instant) {
 	s.t.Helper()
-	s.pass(span)
+	s.Pass(span)
 	s.check()
 }
 
 // await lets time pass until a condition holds. It asks after each event.
 func (s scenario) await(what string, ok func() bool) {
 	s.t.Helper()
-	for end := s.now + restLimit; !ok(); s.pass(s.queue[0].at - s.now) {
-		if s.now > end || s.violation != nil {
+	for end := s.Now() + restLimit; !ok(); s.Pass(s.Next() - s.Now()) {
+		if s.Now() > end || s.Violation != nil {
 			s.t.Fatalf("no %s: %v", what, cmp.Or(s.err(), s.unrest()))
 		}
 	}
@@ -56,16 +56,16 @@ func (s scenario) await(what string, ok func() bool) {
 // awaitRest lets time pass until the cluster is at rest, without healing it.
 func (s scenario) awaitRest() {
 	s.t.Helper()
-	if !s.until(restLimit, func() bool { return s.unrest() == nil }) {
+	if !s.Until(restLimit, func() bool { return s.unrest() == nil }) {
 		s.t.Fatalf("no rest: %v", cmp.Or(s.err(), s.unrest()))
 	}
 }
 
 func (s scenario) err() error {
-	if s.violation == nil {
+	if s.Violation == nil {
 		return nil
 	}
-	return s.violation
+	return s.Violation
 }
 
 // end heals the world, and checks that it comes to rest.
@@ -85,11 +85,11 @@ func (s scenario) commit(c directory.Change) *core.Failure {
 		s.await("leader", func() bool { return s.leader(core.DefaultGroup) != nil })
 		p := s.leader(core.DefaultGroup)
 		reply = nil
-		p.submit(directoryEntry(c), func(r core.Reply) {
+		p.Submit(directoryEntry(c), func(r core.Reply) {
 			reply = &r
 			p.directory() // which becomes the truth
 		})
-		s.await("reply", func() bool { return reply != nil || !p.isRunning() })
+		s.await("reply", func() bool { return reply != nil || !p.IsRunning() })
 	}
 	return reply.Result.Failure
 }
@@ -106,7 +106,7 @@ func (s scenario) do(c directory.Change) {
 func (s scenario) creation(name string, on ...core.NodeID) directory.Change {
 	seed := s.host(on[0])
 	return directory.Change{Op: directory.OpCreate, New: &directory.Group{
-		ID: core.GroupID(1000 + s.rng.IntN(1e6)), Name: name, History: core.History{ID: 1},
+		ID: core.GroupID(1000 + s.Rand.IntN(1e6)), Name: name, History: core.History{ID: 1},
 		Replicas: slices.Sorted(slices.Values(on)), Leader: seed.id,
 		Seed: &directory.Seed{
 			Node: seed.id, Disk: seed.diskID, History: seed.history.ID, Install: []byte(install),
@@ -159,7 +159,7 @@ func (s scenario) drop(id core.GroupID) {
 // serves reports whether a write or a read of a user through a node is carried out within 3 s.
 func (s scenario) serves(id core.GroupID, node core.NodeID, user string, isWrite bool) (ok bool) {
 	s.t.Helper()
-	for end := s.now + 3*second; !ok && s.now < end; s.wait(20 * millisecond) {
+	for end := s.Now() + 3*second; !ok && s.Now() < end; s.wait(20 * millisecond) {
 		p := s.at(node)
 		if g := p.directory().Group(id); g != nil && isReady(g) {
 			p.ask(g, user, isWrite, func() { ok = true })

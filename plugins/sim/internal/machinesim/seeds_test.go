@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
 )
 
 var (
@@ -39,21 +41,21 @@ func TestSeeds(t *testing.T) {
 	if *first != 0 {
 		from, n = *first, *seeds
 	}
-	total, failed, virtual, began := coverage{}, 0, 0.0, time.Now()
+	total, failed, seconds, began := coverage{}, 0, 0.0, time.Now()
 	for seed := from; seed < from+uint64(n); seed++ {
 		w := run(seed, logWriter())
-		virtual += float64(w.now) / 1e9
-		if w.violation != nil {
+		seconds += float64(w.Now()) / 1e9
+		if w.Violation != nil {
 			failed++
 			t.Errorf("seed %d: %v\nto see it again: make sim-machines SEED=%d SEEDS=1 LOG=1", seed,
-				w.violation, seed)
+				w.Violation, seed)
 		}
 		for c, times := range w.coverage {
 			total[c] += times
 		}
 	}
 	t.Logf("%d seeds from %d on, %d failed: %.0f s of virtual time in %.1f s\n%v", n, from, failed,
-		virtual, time.Since(began).Seconds(), total)
+		seconds, time.Since(began).Seconds(), total)
 	for _, c := range counters {
 		if total[c] == 0 && (n >= 200 || *first == 0 && !slices.Contains(rare, c)) {
 			t.Errorf("no seed has reached the case %q", c)
@@ -62,16 +64,16 @@ func TestSeeds(t *testing.T) {
 }
 
 func TestSeedRepeatsItself(t *testing.T) {
-	if a, b := run(1, nil), run(1, nil); a.trace != b.trace || a.scheduled != b.scheduled {
-		t.Errorf("got trace %x of %d events, then %x of %d", a.trace, a.scheduled, b.trace, b.scheduled)
+	if a, b := run(1, nil), run(1, nil); a.Trace != b.Trace || a.Scheduled != b.Scheduled {
+		t.Errorf("got trace %x of %d events, then %x of %d", a.Trace, a.Scheduled, b.Trace, b.Scheduled)
 	}
 }
 
 // TestUntilCaught is run by cli/internal/lab/mutants, with a fault in production code.
 func TestUntilCaught(t *testing.T) {
 	for n := 1; n <= *until; n++ {
-		if v := run(uint64(n), nil).violation; v != nil && v.rule == rule(*want) {
-			t.Fatalf("caught by %s after %d seeds: %v", v.rule, n, v)
+		if v := run(uint64(n), nil).Violation; v != nil && v.Rule == virtual.Rule(*want) {
+			t.Fatalf("caught by %s after %d seeds: %v", v.Rule, n, v)
 		}
 	}
 }

@@ -16,14 +16,14 @@ func (w *world) learn(d *directory.Directory) {
 	w.truth = d
 	for _, old := range before.Groups {
 		if d.Group(old.ID) == nil {
-			w.logf("directory %d: group %d is gone", d.Index, old.ID)
+			w.Logf("directory %d: group %d is gone", d.Index, old.ID)
 			w.ledger(old.ID).drops(false)
 		}
 	}
 	for _, g := range d.Groups {
 		old := before.Group(g.ID)
-		if w.log != nil && string(directory.Encode(old)) != string(directory.Encode(g)) {
-			w.logf("directory %d: %s", d.Index, directory.Encode(g))
+		if w.Log != nil && string(directory.Encode(old)) != string(directory.Encode(g)) {
+			w.Logf("directory %d: %s", d.Index, directory.Encode(g))
 		}
 		if l := w.ledger(g.ID); l.size == 0 && isReady(g) {
 			l.size = len(g.Replicas)
@@ -65,7 +65,7 @@ func (w *world) checkMoves(before *directory.Directory, g *directory.Group) {
 		}
 		for _, n := range d.Nodes {
 			if takesPart(g, n.ID) && takesPart(other, n.ID) {
-				w.fail(ruleMoves, "node %d is in the moves of groups %d and %d", n.ID, other.ID, g.ID)
+				w.Fail(ruleMoves, "node %d is in the moves of groups %d and %d", n.ID, other.ID, g.ID)
 			}
 		}
 	}
@@ -79,7 +79,7 @@ func takesPart(g *directory.Group, id core.NodeID) bool {
 func (l *ledger) checkStrength(next core.Membership) {
 	before, after := len(l.members.With(core.Voter)), len(next.With(core.Voter))
 	if after < before && after < l.size && l.w.recoveries == 0 {
-		l.w.fail(ruleStrength, "group %d of %d replicas commits %v after %v", l.id, l.size, next,
+		l.w.Fail(ruleStrength, "group %d of %d replicas commits %v after %v", l.id, l.size, next,
 			l.members)
 	}
 }

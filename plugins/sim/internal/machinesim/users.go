@@ -19,7 +19,7 @@ type users struct {
 
 // draw returns one of the newest users, or the one who was revoked last.
 func (u *users) draw(w *world) string {
-	if n := len(u.revoked); n > 0 && w.chance(0.2) {
+	if n := len(u.revoked); n > 0 && w.Chance(0.2) {
 		return u.revoked[n-1]
 	}
 	return pick(w, u.names[max(0, len(u.names)-3):], func(string) bool { return true })
@@ -71,13 +71,13 @@ func (w *world) changeAccess(c access.Change, returned func()) {
 	if p == nil {
 		return
 	}
-	w.logf("operator: %v", &c)
+	w.Logf("operator: %v", &c)
 	r := stamped(access.OfChange, access.Encode(c))
 	r.Local = true // a forwarded change could overtake a later one
-	p.submit(r, func(reply core.Reply) {
+	p.Submit(r, func(reply core.Reply) {
 		if succeeded(reply) {
 			p.spreadFloor(func() {
-				w.logf("operator: %v has returned", &c)
+				w.Logf("operator: %v has returned", &c)
 				returned()
 			})
 		}
@@ -109,7 +109,7 @@ func (p *process) spreadFloor(done func()) {
 				})
 			}
 		}
-		p.after(200*millisecond, attempt)
+		p.After(200*millisecond, attempt)
 	}
 	attempt()
 }
