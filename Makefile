@@ -51,7 +51,7 @@ test-all: ## run the tests of both targets
 	.ci/test all ./...
 
 # Packages whose tests run on one goroutine although .ci/concurrent lists them, or start other programs.
-NO_RACE := tidelock/plugins/sim|machinesim|scripting/(lua|luatest|internal/(luagen|redislib))
+NO_RACE := tidelock/plugins/sim|machinesim|capacitysim|scripting/(lua|luatest|internal/(luagen|redislib))
 NO_RACE := $(NO_RACE)|core/(raft|internal/tidy)|cli/internal/lab/e2e|cli/plugins|examples|tidelock/scripting
 RACE = $$(.ci/concurrent | grep -vE '/($(NO_RACE)$(if $(WITHOUT),|$(WITHOUT)))$$' | grep -E '/($(or $(IN),.*))$$')
 
@@ -115,6 +115,10 @@ sim: ## run simulated clusters under all checkers: SEED=first SEEDS=number
 sim-machines: ## simulate many machines, moves and revocations with faults: SEED=first SEEDS=number LOG=1
 	cd plugins/sim/internal/machinesim && $(GOTEST) -timeout 60m -v \
 		-run 'TestSeeds$(if $(LOG),,|TestPowerCut)' -args -sim.stride 1 \
+		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
+
+sim-capacity: ## simulate nodes that run out of memory and disk: SEED=first SEEDS=number LOG=1
+	cd plugins/sim/internal/capacitysim && $(GOTEST) -timeout 60m -v -run TestSeeds -args \
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
 whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number WITH=parts WITHOUT=parts ONLY=parts LOG=1 STRICT=1

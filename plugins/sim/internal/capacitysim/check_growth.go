@@ -1,0 +1,43 @@
+package capacitysim
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
+)
+
+// ruleGrowth: while a majority has room, a write that is retried is accepted within patience.
+const ruleGrowth virtual.Rule = "growth"
+
+// patience is the manual's "within seconds". It begins anew when a node leaves or returns.
+const patience = 6 * second
+
+// checkGrowth insists on one write after the other, until the clients end.
+func (m *machine) checkGrowth() {
+	w := m.w
+	if w.phase == ending {
+		return
+	}
+	m.insist(m.write(), func(since core.Instant) bool {
+		if w.Now()-max(since, w.struckAt, w.majorityHasRoomSince()) > patience {
+			w.Fail(ruleGrowth, "machine %d does not grow, though a majority has room", m.group)
+		}
+		return w.phase != ending
+	}, func() { w.After(w.Span(0, 2*second), m.checkGrowth) })
+}
+
+// majorityHasRoomSince returns since when the same majority has had room, or else the present.
+func (w *world) majorityHasRoomSince() core.Instant {
+	var since []core.Instant
+	for _, h := range w.hosts {
+		if h.roomSince != 0 {
+			since = append(since, h.roomSince)
+		}
+	}
+	if 2*len(since) <= len(w.hosts) {
+		return w.Now()
+	}
+	slices.Sort(since)
+	return since[len(w.hosts)/2]
+}

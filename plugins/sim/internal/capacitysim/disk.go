@@ -1,0 +1,80 @@
+package capacitysim
+
+import (
+	"io/fs"
+	"path/filepath"
+	"syscall"
+
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+)
+
+// blockBytes is the unit in which a disk gives out space.
+const blockBytes = 4 * kib
+
+// The directories of a node.
+const (
+	dataDir      = "."
+	logDir       = "wal"
+	snapshotsDir = "snapshots"
+)
+
+// disk is a file system with a size. A removed file counts as free at once.
+type disk struct {
+	files     *vfs.Memory
+	size      int64
+	neighbour int64 // what another program uses
+
+	used      int64 // by files, if isCounted
+	isCounted bool
+}
+
+// volume is a disk as one process sees it.
+type volume struct {
+	vfs.FS
+	disk *disk
+}
+
+// Space implements vfs.SpaceOf.
+func (v volume) Space(string) (free, size uint64) {
+	return uint64(v.disk.free()), uint64(v.disk.size)
+}
+
+func (d *disk) mount() vfs.FS { return volume{vfs.NewFaulty(d.files, d.operate), d} }
+
+// replace sets the files that the end of a process has left.
+func (d *disk) replace(files *vfs.Memory) { d.files, d.isCounted = files, false }
+
+func (d *disk) free() int64 {
+	if !d.isCounted {
+		d.used, d.isCounted = 0, true
+		for _, dir := range []string{dataDir, logDir, snapshotsDir} {
+			names, _ := d.files.List(dir) // it may not exist yet
+			for _, name := range names {
+				size, _ := d.files.Size(filepath.Join(dir, name))
+				d.used += inBlocks(size)
+			}
+		}
+	}
+	return max(d.size-d.neighbour-d.used, 0)
+}
+
+// operate is called before each operation, and refuses one that needs more space than is free.
+func (d *disk) operate(op vfs.Op) error {
+	switch op.Kind {
+	case vfs.OpCreate, vfs.OpRemove, vfs.OpRename:
+		d.isCounted = false
+	case vfs.OpWrite, vfs.OpPreallocate:
+		size, err := d.files.Size(op.Path)
+		more := inBlocks(op.Offset+op.Length) - inBlocks(size)
+		if err != nil || more <= 0 { // a removed file takes no space
+			return nil
+		}
+		if more > d.free() {
+			return &fs.PathError{Op: "write", Path: op.Path, Err: syscall.ENOSPC}
+		}
+		d.used += more
+	}
+	return nil
+}
+
+func inBlocks(bytes int64) int64 { return (bytes + blockBytes - 1) / blockBytes * blockBytes }

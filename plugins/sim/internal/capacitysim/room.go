@@ -1,0 +1,88 @@
+package capacitysim
+
+import (
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// The manual says "about 60%" for growth, and "within 70%" for catching up. The checkers demand
+// either only well below that, in percent of the limit.
+const (
+	growsWithin     = 50
+	catchesUpWithin = 62
+)
+
+// observe finds the leader of a machine, and its present state.
+func (m *machine) observe() {
+	m.leader = nil
+	var last core.Index
+	for _, h := range m.w.hosts {
+		if h.process == nil {
+			continue
+		}
+		u := h.process.DiskUses()[m.group-core.DefaultGroup]
+		if u.Leader == h.id && (m.leader == nil || m.leader.isAway || !h.isAway && u.Last > last) {
+			m.leader, last = h, u.Last
+		}
+		if u.Applied >= m.applied {
+			m.applied, m.held = u.Applied, h.held(m.group)
+			m.size, _ = h.process.contracts[m.group].Measured.Size()
+		}
+	}
+}
+
+// observe notes whether a host has room to grow, and counts its stalls.
+func (h *host) observe() {
+	if h.isAway || !h.hasMemory(growsWithin, mostGrowth) || !h.hasDisk() {
+		h.roomSince = 0
+	} else if h.roomSince == 0 {
+		h.roomSince = h.w.Now()
+	}
+	if h.process == nil {
+		return
+	}
+	for _, u := range h.process.DiskUses() {
+		lack := h.process.stalled(&u)
+		h.w.countIf(stalledByMemory, lack == core.StalledMemory)
+		h.w.countIf(stalledByDisk, lack == core.StalledDisk)
+	}
+	if h.w.Log != nil && h.w.Now()/lookEvery%5 == 0 {
+		h.w.Logf("%v", h)
+	}
+}
+
+// hasMemory reports whether the present states of all machines, and more bytes, fit within a
+// percentage of the limit.
+func (h *host) hasMemory(percent, more int64) bool {
+	bytes := baseBytes + h.neighbour + more
+	for _, m := range h.w.machines {
+		bytes += max(m.held, m.size)
+	}
+	return bytes <= h.limit*percent/100
+}
+
+// hasDisk reports whether the disk has room for the present states of all machines to grow. It
+// has if the reserve and new snapshots of all fit beside its files. Whatever those are, it has if
+// no neighbour uses it, and it has four times the data beside twice the reserve.
+func (h *host) hasDisk() bool {
+	data, reserve := mostGrowth, h.disk.size/8
+	for _, m := range h.w.machines {
+		data += m.size
+	}
+	return h.disk.free() >= 2*data+reserve || h.disk.neighbour == 0 && h.disk.size >= 4*data+2*reserve
+}
+
+// String describes the room and the replicas of a host.
+func (h *host) String() string {
+	text := fmt.Sprintf("node %d uses %d of %d KiB, has %d of %d KiB free", h.id, h.used()/kib,
+		h.limit/kib, h.disk.free()/kib, h.disk.size/kib)
+	if h.process == nil {
+		return text
+	}
+	for _, u := range h.process.DiskUses() {
+		text += fmt.Sprintf(" [led by %d, at %d of %d, holds %d, stores %d+%d %s]", u.Leader, u.Applied,
+			u.Last, h.held(u.Group)/kib, u.SnapshotBytes/kib, u.LogBytes/kib, h.process.stalled(&u))
+	}
+	return text
+}

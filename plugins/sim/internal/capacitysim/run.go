@@ -1,0 +1,117 @@
+package capacitysim
+
+import (
+	"io"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
+)
+
+// Units of time and space.
+const (
+	millisecond = virtual.Millisecond
+	second      = virtual.Second
+
+	kib int64 = 1 << 10
+	mib       = kib << 10
+)
+
+// lookEvery is the time between two looks of the checkers at all hosts.
+const lookEvery = 100 * millisecond
+
+// world is a simulated cluster with its environment.
+type world struct {
+	*virtual.World
+	hosts    []*host // the host with id n is hosts[n-1]; all are voters of all machines
+	machines []*machine
+	coverage coverage
+
+	isEqual   bool // all hosts have the same memory and the same disk
+	hasFaults bool // or a neighbour
+	isHealed  bool // no fault begins any more
+
+	phase      phase
+	longestRow int64
+	struckAt   core.Instant // when the last fault of a process or a link began or ended
+}
+
+// run runs the world of a seed up to its end, or to a violation.
+func run(seed uint64, log io.Writer) *world {
+	w := newWorld(seed, log)
+	if !w.Until(10*second, w.isReady) {
+		w.Fail(virtual.RuleRuns, "the machines do not reach the newest feature level")
+		return w
+	}
+	w.look()
+	w.serve()
+	if w.hasFaults {
+		w.strike()
+	}
+	w.enter(filling, w.Span(4*second, 9*second))
+	w.enter(draw(w, churning, emptying, emptying), w.Span(second, 4*second))
+	w.enter(draw(w, filling, filling, resting), w.Span(3*second, 8*second))
+	w.heal()
+	w.enter(draw(w, filling, churning, resting), w.Span(0, 7*second))
+	w.enter(ending, 0)
+	w.checkDeletionsFree()
+	w.checkReplicasEndEqual()
+	return w
+}
+
+// newWorld draws the hosts and the machines, and starts the nodes.
+func newWorld(seed uint64, log io.Writer) *world {
+	w := &world{World: virtual.NewWorld(seed, log)}
+	w.Network.IsOrdered = true
+	w.isEqual = w.Chance(0.4)
+	w.hasFaults = w.Chance(0.8) && (!w.isEqual || w.Chance(0.6))
+	w.longestRow = draw(w, 8*kib, 40*kib, 40*kib)
+	for i := range draw(w, 1, 2, 2, 3, 6) {
+		w.machines = append(w.machines, &machine{w: w, group: core.DefaultGroup + core.GroupID(i)})
+	}
+	// One resource runs out first, or either may.
+	least := draw(w, [2]int64{2 * mib, 12 * mib}, [2]int64{8 * mib, 3 * mib},
+		[2]int64{2 * mib, 3 * mib})
+	least[0] += int64(len(w.machines)) * 128 * kib // for the blocks that are partly used
+	var memory, disk int64
+	for i := range draw(w, 3, 3, 3, 3, 5) {
+		if i == 0 || !w.isEqual {
+			memory, disk = w.between(least[0], 2*least[0]), w.between(least[1], 2*least[1])
+		}
+		w.addHost(memory, disk)
+	}
+	w.Logf("%d machines, rows of up to %d KiB, faults: %t", len(w.machines), w.longestRow/kib,
+		w.hasFaults)
+	for _, h := range w.hosts {
+		h.start()
+	}
+	return w
+}
+
+// isReady reports whether all replicas are at the newest feature level.
+func (w *world) isReady() bool {
+	return !slices.ContainsFunc(w.hosts, func(h *host) bool {
+		return h.process == nil || slices.ContainsFunc(h.process.Status().Groups,
+			func(s core.GroupStatus) bool { return s.FeatureLevel < core.NewestFeatureLevel() })
+	})
+}
+
+// look lets the checkers look at all hosts, from now on.
+func (w *world) look() {
+	for _, m := range w.machines {
+		m.observe()
+	}
+	for _, h := range w.hosts {
+		h.observe()
+		h.checkDisk()
+		h.checkCatchUp()
+		h.checkEqualNodes()
+	}
+	w.After(lookEvery, w.look)
+}
+
+// between draws a number from lo up to hi.
+func (w *world) between(lo, hi int64) int64 { return lo + w.Rand.Int64N(hi-lo) }
+
+// draw draws one of the choices.
+func draw[T any](w *world, choices ...T) T { return choices[w.Rand.IntN(len(choices))] }

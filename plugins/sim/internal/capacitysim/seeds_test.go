@@ -1,0 +1,76 @@
+package capacitysim
+
+import (
+	"cmp"
+	"flag"
+	"io"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
+)
+
+var (
+	first = flag.Uint64("sim.first", 0, "the seed to begin with; 0: run the fixed seeds")
+	seeds = flag.Int("sim.seeds", 1, "with -sim.first, how many seeds to run")
+	logs  = flag.Bool("sim.log", false, "print phases, faults, and the room of each node")
+
+	until = flag.Int("sim.until", 0, "run up to so many seeds, until one violates -sim.rule")
+	want  = flag.String("sim.rule", "", "with -sim.until, the rule")
+)
+
+// fixed are the seeds that run in every test of the package. Together they reach every case.
+var fixed = []uint64{1, 2, 3, 4}
+
+func TestSeeds(t *testing.T) {
+	list, log := fixed, io.Writer(nil)
+	if *first != 0 {
+		list = nil
+		for i := range uint64(*seeds) {
+			list = append(list, *first+i)
+		}
+	}
+	if *logs {
+		log = os.Stdout
+	}
+	total, failed, seconds, began := coverage{}, 0, 0.0, time.Now()
+	for _, seed := range list {
+		w := run(seed, log)
+		seconds += float64(w.Now()) / 1e9
+		if w.Violation != nil {
+			failed++
+			t.Errorf("seed %d: %v\nto see it again: make sim-capacity SEED=%d SEEDS=1 LOG=1", seed,
+				w.Violation, seed)
+		}
+		for c, times := range w.coverage {
+			total[c] += times
+		}
+	}
+	t.Logf("%d seeds, %d failed: %.0f s of virtual time in %.1f s\n%v", len(list), failed, seconds,
+		time.Since(began).Seconds(), total)
+	for c, times := range total {
+		if times == 0 && (*first == 0 || len(list) >= 200) {
+			t.Errorf("no seed has reached the case %q", counterNames[c])
+		}
+	}
+}
+
+func TestSeedRepeatsItself(t *testing.T) {
+	for i := range uint64(*seeds) {
+		seed := cmp.Or(*first, fixed[0]) + i
+		if a, b := run(seed, nil), run(seed, nil); a.Trace != b.Trace || a.Scheduled != b.Scheduled {
+			t.Errorf("seed %d: got trace %x of %d events, then %x of %d", seed, a.Trace, a.Scheduled,
+				b.Trace, b.Scheduled)
+		}
+	}
+}
+
+// TestUntilCaught is run by cli/internal/lab/mutants, with a fault in production code.
+func TestUntilCaught(t *testing.T) {
+	for n := 1; n <= *until; n++ {
+		if v := run(uint64(n), nil).Violation; v != nil && v.Rule == virtual.Rule(*want) {
+			t.Fatalf("caught by %s after %d seeds: %v", v.Rule, n, v)
+		}
+	}
+}
