@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -85,4 +86,19 @@ func TestCleaningAnIntactLogReportsNothing(t *testing.T) {
 		}
 		must(t, l.Close())
 	}
+}
+
+func TestCleaningKeepsNoBatchFromAFullDisk(t *testing.T) {
+	isFull := false
+	fsys := vfs.NewFaulty(vfs.NewMemory(1), func(op vfs.Op) error {
+		if isFull && op.Kind == vfs.OpCreate {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	l := open(t, fsys, Config{Inline: true, Logger: small().Logger})
+	write(t, l, install(1))
+	isFull, l.cleaner.need = true, 2*l.config.SegmentBytes // an entry that fits into no segment
+	write(t, l, core.Update{Group: 1, Entries: entries(1, 1, 2, 20)})
+	must(t, l.Close())
 }

@@ -92,8 +92,11 @@ func (l *Log) makeRoom(need int64) error {
 }
 
 func (l *Log) write(batch []core.Update, length int64) error {
-	need := frameRoom(length) + alignUp(l.cleaner.need) // so that clean has room for its next record
-	if err := l.makeRoom(need); err != nil {
+	err := l.makeRoom(frameRoom(length) + alignUp(l.cleaner.need)) // with the next record of clean
+	if errors.Is(err, core.ErrFull) && l.cleaner.need > 0 {        // the batch may be the one that frees space
+		err = l.makeRoom(frameRoom(length))
+	}
+	if err != nil {
 		return err
 	}
 	b := &l.builder
