@@ -7,11 +7,12 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
 )
 
-// ruleGrowth: while a majority has room, a write that is retried is accepted within patience.
+// ruleGrowth: while a majority has room, a write that is retried is accepted within growthPatience.
 const ruleGrowth virtual.Rule = "growth"
 
-// patience is the manual's "within seconds". It begins anew when a node leaves or returns.
-const patience = 6 * second
+// growthPatience begins anew when a node leaves or returns. It allows for an election, and for a
+// node to stall.
+const growthPatience = 4 * second
 
 // checkGrowth insists on one write after the other, until the clients end.
 func (m *machine) checkGrowth() {
@@ -20,7 +21,7 @@ func (m *machine) checkGrowth() {
 		return
 	}
 	m.insist(m.write(), func(since core.Instant) bool {
-		if w.Now()-max(since, w.struckAt, w.majorityHasRoomSince()) > patience {
+		if w.Now()-max(since, w.struckAt, w.majorityHasRoomSince()) > growthPatience {
 			w.Fail(ruleGrowth, "machine %d does not grow, though a majority has room", m.group)
 		}
 		return w.phase != ending

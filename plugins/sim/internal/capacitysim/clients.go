@@ -37,6 +37,7 @@ type phase string
 // The phases.
 const (
 	filling  phase = "fill"
+	hoarding phase = "hoard"
 	churning phase = "churn"
 	emptying phase = "empty"
 	resting  phase = "rest" // but for the clients that insist
@@ -45,7 +46,7 @@ const (
 
 // mixes has the number of commands of each kind among 20.
 var mixes = map[phase]struct{ writes, overwrites, deletions int }{
-	filling: {16, 3, 1}, churning: {6, 8, 6}, emptying: {1, 1, 18},
+	filling: {16, 3, 1}, hoarding: {20, 0, 0}, churning: {6, 8, 6}, emptying: {1, 1, 18},
 }
 
 // machine is a group, as clients and checkers see it.
@@ -73,7 +74,7 @@ func (w *world) enter(p phase, span core.Instant) {
 // also has two that insist, one on a write and one on a deletion.
 func (w *world) serve() {
 	burst, favourite := draw(w, 1, 1, 4, 16), draw(w, w.machines...)
-	pause := core.Instant(w.longestRow/kib+16) * w.Span(millisecond/3, millisecond)
+	pause := core.Instant(w.longestRow/kib+8) * w.Span(millisecond/3, millisecond)
 	w.Repeat(core.Instant(burst)*pause, func() bool {
 		if w.phase == emptying && w.Chance(0.05) { // so that another machine takes the room
 			favourite = draw(w, w.machines...)
@@ -119,8 +120,14 @@ func (m *machine) write() []byte {
 	return m.call("fill", key, count, length)
 }
 
-// rowLength draws one of a few lengths. A machine keeps a block for each, which is not scaled down.
-func (w *world) rowLength() int64 { return draw(w, 300, 2*kib, w.longestRow, w.longestRow) }
+// rowLength draws a short length or a long one. A machine keeps a block for each class of lengths,
+// and blocks are not scaled down.
+func (w *world) rowLength() int64 {
+	if w.Chance(0.3) {
+		return 300
+	}
+	return w.longestRow - w.Rand.Int64N(w.longestRow/64)
+}
 
 func (m *machine) recentKey() int64 { return m.keys - m.w.Rand.Int64N(100) }
 

@@ -21,9 +21,6 @@ func (w *world) strike() {
 	})
 }
 
-// heal lets no more faults begin. Those that have begun end by themselves.
-func (w *world) heal() { w.isHealed = true }
-
 func (h *host) restart(span core.Instant) {
 	h.leave("stops", restarted)
 	h.stop()
@@ -70,11 +67,11 @@ func (h *host) drawFreeMemory() int64 {
 	return h.w.between(free/4, free*9/10+1)
 }
 
-// takeDisk lets the neighbour take some of the free space, or all.
+// takeDisk lets the neighbour take some of the free space, or all of it and some that becomes free.
 func (h *host) takeDisk(span core.Instant) {
 	h.w.count(diskTaken)
 	free := h.disk.free()
-	h.squeeze("disk", &h.disk.neighbour, min(h.w.between(free/4, free*5/4+1), free), span)
+	h.squeeze("disk", &h.disk.neighbour, h.w.between(free/4, free*5/4+1), span)
 }
 
 // squeeze changes an amount of the host for a span of time, and a little longer.

@@ -19,8 +19,8 @@ import (
 
 // The limits of a node in bytes, scaled down with its memory and disk.
 const (
-	snapshotBytes = 512 << 10 // also of the tail, and of the entries that are not committed
-	messageBytes  = 128 << 10 // also of a chunk, and of the entries that are being applied
+	snapshotBytes = 512 << 10 // also of the tail
+	queueBytes    = 128 << 10 // of the entries that are not committed, or are being applied
 )
 
 // process is one incarnation of a node. It connects the parts as plugins/server does.
@@ -60,7 +60,7 @@ func (p *process) open() error {
 	})
 	c := node.Config{
 		Engine: p.engineConfig(), Cluster: 1, Clock: w, Store: p.store, Snapshots: snapshots,
-		Machine: p.makeMachine, ChunkBytes: messageBytes,
+		Machine: p.makeMachine, ChunkBytes: queueBytes,
 		OnHistory: func(known core.History) error {
 			p.history = known
 			return nil
@@ -80,7 +80,8 @@ func (p *process) engineConfig() engine.Config {
 		SnapshotBytes: snapshotBytes, TailBytes: snapshotBytes,
 		Raft: raft.Config{
 			Seed: p.w.Rand.Uint64(), FeatureLevel: core.NewestFeatureLevel(),
-			MaxMessageBytes: messageBytes, MaxApplyBytes: messageBytes, MaxUncommittedBytes: snapshotBytes,
+			MaxMessageBytes: int(p.w.longestRow + 4*kib),
+			MaxApplyBytes:   queueBytes, MaxUncommittedBytes: queueBytes,
 		},
 	}
 }

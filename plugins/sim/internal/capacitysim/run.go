@@ -17,8 +17,12 @@ const (
 	mib       = kib << 10
 )
 
-// lookEvery is the time between two looks of the checkers at all hosts.
-const lookEvery = 100 * millisecond
+const (
+	// lookEvery is the time between two looks of the checkers at all hosts.
+	lookEvery = 100 * millisecond
+	// patience is the manual's "within seconds". It begins anew when a node leaves or returns.
+	patience = 6 * second
+)
 
 // world is a simulated cluster with its environment.
 type world struct {
@@ -50,9 +54,9 @@ func run(seed uint64, log io.Writer) *world {
 	}
 	w.enter(filling, w.Span(4*second, 9*second))
 	w.enter(draw(w, churning, emptying, emptying), w.Span(second, 4*second))
-	w.enter(draw(w, filling, filling, resting), w.Span(3*second, 8*second))
-	w.heal()
-	w.enter(draw(w, filling, churning, resting), w.Span(0, 7*second))
+	w.enter(draw(w, filling, hoarding, resting), w.Span(3*second, 8*second))
+	w.isHealed = true // the faults that have begun end by themselves
+	w.enter(draw(w, hoarding, churning, resting), w.Span(second, 9*second))
 	w.enter(ending, 0)
 	w.checkDeletionsFree()
 	w.checkReplicasEndEqual()
@@ -65,7 +69,6 @@ func newWorld(seed uint64, log io.Writer) *world {
 	w.Network.IsOrdered = true
 	w.isEqual = w.Chance(0.4)
 	w.hasFaults = w.Chance(0.8) && (!w.isEqual || w.Chance(0.6))
-	w.longestRow = draw(w, 8*kib, 40*kib, 40*kib)
 	for i := range draw(w, 1, 2, 2, 3, 6) {
 		w.machines = append(w.machines, &machine{w: w, group: core.DefaultGroup + core.GroupID(i)})
 	}
@@ -73,10 +76,16 @@ func newWorld(seed uint64, log io.Writer) *world {
 	least := draw(w, [2]int64{2 * mib, 12 * mib}, [2]int64{8 * mib, 3 * mib},
 		[2]int64{2 * mib, 3 * mib})
 	least[0] += int64(len(w.machines)) * 128 * kib // for the blocks that are partly used
+	// A message is at most 1/128 of a disk, as one of 2 MiB is of 256 MiB.
+	w.longestRow = min(draw(w, 6*kib, 14*kib, 40*kib), least[1]/128-4*kib)
 	var memory, disk int64
 	for i := range draw(w, 3, 3, 3, 3, 5) {
 		if i == 0 || !w.isEqual {
 			memory, disk = w.between(least[0], 2*least[0]), w.between(least[1], 2*least[1])
+		}
+		if i == 0 && !w.isEqual && seed%3 == 0 { // one host is much smaller than the others
+			memory, disk = least[0], least[1]
+			least = [2]int64{memory * 3 / 2, disk * 3 / 2}
 		}
 		w.addHost(memory, disk)
 	}

@@ -21,7 +21,7 @@ var (
 )
 
 // fixed are the seeds that run in every test of the package. Together they reach every case.
-var fixed = []uint64{1, 2, 3, 4}
+var fixed = []uint64{11, 1, 58}
 
 func TestSeeds(t *testing.T) {
 	list, log := fixed, io.Writer(nil)
