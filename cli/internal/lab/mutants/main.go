@@ -56,7 +56,7 @@ var lists = [][]Mutant{
 	damage, alarms,
 	web,
 	functions, providers,
-	space,
+	space, fullNodes,
 	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
 	requests, health, streams, rules, applications, machines,
 	backups,
