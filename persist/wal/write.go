@@ -92,8 +92,9 @@ func (l *Log) makeRoom(need int64) error {
 }
 
 func (l *Log) write(batch []core.Update, length int64) error {
-	err := l.makeRoom(frameRoom(length) + alignUp(l.cleaner.need)) // with the next record of clean
-	if errors.Is(err, core.ErrFull) && l.cleaner.need > 0 {        // the batch may be the one that frees space
+	// The room includes the next record of clean, unless the disk is full: the batch may free space.
+	err := l.makeRoom(frameRoom(length) + alignUp(l.cleaner.need))
+	if errors.Is(err, core.ErrFull) && l.cleaner.need > 0 {
 		err = l.makeRoom(frameRoom(length))
 	}
 	if err != nil {
