@@ -17,6 +17,8 @@ const (
 	reactionTime = second
 	// longestWait is how long a write of the log may wait for space.
 	longestWait = 3 * second
+	// rowBlockBytes is the memory that a machine may take for an overwrite which does not grow it.
+	rowBlockBytes = 80 * kib
 )
 
 // tolerance is what ruleFits allows a node that has lost memory.
@@ -46,7 +48,7 @@ func (h *host) checkMemory() {
 			t.marks = append(t.marks, u.Last)
 		}
 	}
-	most := used - h.neighbour + mostGrowth
+	most := used - h.neighbour + mostGrowth + int64(len(h.w.machines))*rowBlockBytes
 	if t.marks != nil || most < t.bytes {
 		t.bytes = most
 	}
