@@ -118,7 +118,7 @@ sim-machines: ## simulate many machines, moves and revocations with faults: SEED
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
 sim-capacity: ## simulate nodes that run out of memory and disk: SEED=first SEEDS=number LOG=1
-	cd plugins/sim/internal/capacitysim && $(GOTEST) -timeout 60m -v -run TestSeeds -args \
+	cd plugins/sim/internal/capacitysim && $(GOTEST) -timeout 60m -v -run 'TestSeeds$$' -args \
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
 whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number WITH=parts WITHOUT=parts ONLY=parts LOG=1 STRICT=1
