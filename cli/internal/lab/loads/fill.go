@@ -17,6 +17,7 @@ type fillLoad struct {
 	space        *rules.Space
 	valueBytes   int
 	fresh        core.GroupStatus // of the large machine when it was new
+	peakSize     int64            // its highest known size in the present strike
 	isBusy       bool             // a strike of this round uses the large machine
 }
 
@@ -81,7 +82,7 @@ func (l *fillLoad) strike(name string, weight int, atRest bool, f func(*whole.Wo
 		if l.isBusy {
 			return false
 		}
-		l.isBusy = true
+		l.isBusy, l.peakSize = true, 0
 		if atRest && w.Has("full-disks") {
 			w.Pass(time.Second) // for the reports of disks that were freed
 		}

@@ -46,7 +46,7 @@ func (l *fillLoad) empty(w *whole.World) {
 	w.Note("delete the keys")
 	l.space.Verify()
 	l.dropDeferred(w)
-	before := l.status(w).Size
+	l.notePeak(l.status(w))
 	l.space.DeleteAll()
 	l.space.AwaitRoom(l.valueBytes)
 	l.space.DeleteAll()
@@ -54,11 +54,14 @@ func (l *fillLoad) empty(w *whole.World) {
 	w.AwaitCatchUp()
 	most := l.fresh.Size + nearBytes + l.space.Large.Residue()
 	g := l.status(w)
-	j := w.Judge("shrunk", "The size and the files of an emptied machine are near those of a new one.")
+	j := w.Judge("shrunk", "The size of an emptied machine is near that of a new one. So are its "+
+		"files, if that size is less than half of its peak.")
 	j.Holds("sizes", g.Size <= most, "the emptied machine has the size %d, a new one %d",
 		g.Size, l.fresh.Size)
-	if before > 0 && g.Size >= before/2 { // most of it is residue, so no snapshot is due
-		w.Note("the size has gone from %d to %d", before, g.Size)
+	// Deletions make a snapshot due only below half of the peak; see core/engine/due.go. What outlives
+	// them, such as the ids of webhook deliveries, may be more. The log then stays until it is long.
+	if l.peakSize > 0 && g.Size >= l.peakSize/2 {
+		w.Note("the size has gone from %d to %d", l.peakSize, g.Size)
 		l.endIfViolated(w)
 		return
 	}
@@ -72,6 +75,9 @@ func (l *fillLoad) empty(w *whole.World) {
 		l.fresh.DiskBytes)
 	l.endIfViolated(w)
 }
+
+// notePeak is called with the status of the large machine before its keys are deleted.
+func (l *fillLoad) notePeak(g core.GroupStatus) { l.peakSize = max(l.peakSize, g.Size) }
 
 // logBytes is what the files of an emptied machine may have beside its state: the entries since its
 // last snapshot, sessions, and the users and the machine directory of the default machine.

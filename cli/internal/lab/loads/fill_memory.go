@@ -112,6 +112,7 @@ func (l *fillLoad) freeMemory(w *whole.World) {
 	l.space.Verify()
 	l.space.AwaitDeferred()
 	l.dropDeferred(w)
+	l.notePeak(l.status(w))
 	l.space.DeleteAll()
 	l.space.AwaitRoom(memoryValueBytes)
 	w.AwaitCatchUp()

@@ -27,6 +27,7 @@ func (l *fillLoad) meetFullDisks(w *whole.World) {
 	ids = ids[:whole.Pick(w, 1, len(ids)/2+1, len(ids))]
 	w.Pass(w.Between(0, 3*time.Second))
 	g := l.status(w)
+	l.notePeak(g)
 	isOnDisk := g.DiskBytes >= g.Size/2 // a deferred command is far shorter than its value
 	w.Unsettle(fmt.Sprint("other programs fill the disks of ", ids))
 	for _, id := range ids {
