@@ -147,8 +147,9 @@ func (l *fillLoad) grow(w *whole.World) {
 	l.space.Delete(2)
 	hasStalled := func(id core.NodeID) bool { return w.Host(id).Group().Stalled != "" }
 	if l.large.Name == core.DefaultMachine && slices.ContainsFunc(w.IDs(), hasStalled) {
-		l.leave(w, full) // that node gets no changes of the directory, so other strikes could not end
-		return
+		// That node gets no changes of the members, the users and the directory, which are entries of
+		// the same log. So strikes that wait for such a change could not end.
+		w.Round.Admitted = []string{"crashes", "hangs", "cuts", "delays", "clocks", "gateway"}
 	}
 	w.AfterHeal(func() { l.leave(w, full) })
 }
