@@ -79,7 +79,7 @@ func (l *fillLoad) start(w *whole.World) whole.Load {
 // strike returns a strike of which a round has at most one.
 func (l *fillLoad) strike(name string, weight int, atRest bool, f func(*whole.World)) whole.Strike {
 	return whole.Strike{Name: name, Weight: weight, AtRest: atRest, Begin: func(w *whole.World) bool {
-		if l.isBusy {
+		if l.isBusy || atRest && !w.HasGateway() { // its clients demand service there too
 			return false
 		}
 		l.isBusy, l.peakSize = true, 0
