@@ -44,9 +44,11 @@ func (w *World) Unrest() (census directory.Census, err error) {
 			return census, err
 		case !w.answers(id):
 			return census, fmt.Errorf("node %d does not run", id)
-		case w.mayStall(w.Host(id).Group()):
+		case w.mayStall(id, core.DefaultMachine, w.Host(id).Group()):
 			stalled = append(stalled, id)
 			continue
+		case w.Host(id).Group().Stalled != "":
+			return census, fmt.Errorf("the default machine has stalled on node %d, which has room", id)
 		case m.ID == 0 || m.Role == "joining" || m.Place != "" || !m.Alive && id != leader ||
 			m.Role == "voter" && m.Disk != w.Host(id).Status().DiskID:
 			return census, fmt.Errorf("the leader has node %d as %+v", id, m)
@@ -68,8 +70,20 @@ func (w *World) Unrest() (census directory.Census, err error) {
 	return census, w.compareReplicas(census)
 }
 
-// mayStall reports whether a replica has stalled while a load keeps the room that it lacks.
-func (w *World) mayStall(g core.GroupStatus) bool { return g.Stalled != "" && w.Truth.LacksRoom() }
+// mayStall reports whether a replica has stalled, and may stay so at rest. A machine grows as far
+// as a majority has room, so a load may keep it too large for one disk. That disk must lack the
+// reserve beside a copy of the leader's files, or beside two copies once the replica's own files
+// are gone. No load keeps the memory full until a rest.
+func (w *World) mayStall(id core.NodeID, machine string, own core.GroupStatus) bool {
+	h := w.Host(id)
+	if own.Stalled != core.StalledDisk || !w.Truth.LacksRoom() || h.Disk == nil {
+		return false
+	}
+	ahead, _ := w.Replica(cmp.Or(own.Leader, id), machine)
+	free, _ := h.Volume.Space("")
+	needed := ahead.DiskBytes + max(ahead.DiskBytes-own.DiskBytes, 0)
+	return int64(free) < needed+int64(h.Status().Disk.ReserveBytes)
+}
 
 // AwaitCatchUp checks that no replica stays stalled, now that there is room.
 func (w *World) AwaitCatchUp() {
@@ -105,7 +119,7 @@ func (w *World) compareReplicas(census directory.Census) error {
 	stalled := map[core.GroupID][]core.NodeID{}
 	for _, h := range census.Nodes {
 		for _, r := range h.Replicas {
-			if w.mayStall(r.GroupStatus) {
+			if w.mayStall(h.Node, r.Name, r.GroupStatus) {
 				stalled[r.Group] = append(stalled[r.Group], h.Node)
 			}
 		}
@@ -118,7 +132,11 @@ func (w *World) compareReplicas(census directory.Census) error {
 			if g := d.Group(r.Group); g == nil || !slices.Contains(g.Replicas, h.Node) {
 				return fmt.Errorf("node %d keeps a replica of %s that does not belong there", h.Node, r.Name)
 			}
-			if r.Error != "" || r.Leader == 0 || r.Unready != "" && !w.mayStall(r.GroupStatus) {
+			isExcused := slices.Contains(stalled[r.Group], h.Node)
+			if r.Stalled != "" && !isExcused {
+				return fmt.Errorf("%s lacks %s on node %d, which has room", r.Name, r.Stalled, h.Node)
+			}
+			if r.Error != "" || r.Leader == 0 || r.Unready != "" && !isExcused {
 				return fmt.Errorf("%s on node %d: %s", r.Name, h.Node, cmp.Or(r.Error, r.Unready, "no leader"))
 			}
 			held[r.Group]++
