@@ -32,7 +32,7 @@ var acts = map[string]act{
 	"fix_network":  fixNetwork,
 	"fix_script":   fixScript,
 	"stop_node":    onEach((*operator).end),
-	"fix_host":     onEach((*operator).reboot),
+	"fix_host":     onEach(fixHost),
 	"retire_node":  onEach(retire),
 	"delete_data":  onEach(func(_ *operator, h *host) { h.wipe() }),
 	"put_back":     onEach(func(o *operator, h *host) { restoreFiles(o, h, h.spare) }),
@@ -77,6 +77,15 @@ func synchronize(o *operator, _ *host) {
 		o.Node(id).Clock = 0
 		o.Host(id).SetClock(0)
 	}
+}
+
+// fixHost restarts a node, with the memory that was taken from it.
+func fixHost(o *operator, h *host) {
+	if h.widen != nil {
+		h.widen()
+		h.widen = nil
+	}
+	o.reboot(h)
 }
 
 func retire(o *operator, h *host) {

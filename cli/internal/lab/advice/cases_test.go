@@ -158,8 +158,8 @@ func TestPushAsksOnlyTheMembersThatAnswerForItsWebhook(t *testing.T) {
 	})
 }
 
-// TestOperatorMeetsAndCures has the findings that need a gateway, backups, an old feature level or
-// a size limit.
+// TestOperatorMeetsAndCures has the findings that need a gateway, backups, an old feature level, a
+// size limit or a node without room.
 func TestOperatorMeetsAndCures(t *testing.T) {
 	for _, c := range []struct{ cause, parts, strike string }{
 		{"gateway", "mistakes", "leave only the gateway in reach"},
@@ -169,6 +169,8 @@ func TestOperatorMeetsAndCures(t *testing.T) {
 		{"not_upgraded", "tally,old-level", ""},
 		{"machine_not_upgraded", "mistakes,old-level", "upgrade while a machine has no leader"},
 		{"machine_full", "mistakes", "set a size limit too low"},
+		{"stalled", "mistakes", "leave a replica no disk"},
+		{"stalled", "mistakes", "leave a replica no memory"},
 	} {
 		t.Run(c.cause, func(t *testing.T) {
 			scenario{seed: 1, voters: 4, parts: c.parts}.run(t, func(o *operator) {

@@ -41,8 +41,11 @@ var claims = map[string]claim{
 	"disk_full":    lacksSpace,
 	"disk_low":     lacksSpace,
 	"no_room":      lacksSpace,
-	"stalled":      lacksSpace,
 	"no_snapshots": lacksSpace,
+	"memory_low":   lacksMemory,
+	"stalled": func(o *operator, y asking, h *host) bool {
+		return lacksSpace(o, y, h) || lacksMemory(o, y, h)
+	},
 
 	"wrong_certificate": ofHost((*host).hasBadTLS),
 	"certificate_ends":  ofHost(func(h *host) bool { return time.Until(h.expires) < whole.Year/2 }),
@@ -111,6 +114,8 @@ func isAnyHarmed(o *operator, y asking) bool {
 func lacksSpace(o *operator, _ asking, h *host) bool {
 	return h.wasFilled || h.Disk != nil && o.hasOtherLoads()
 }
+
+func lacksMemory(_ *operator, _ asking, h *host) bool { return h.wasSqueezed }
 
 // isSilent reports whether a node cannot answer one who asks in some way, or its leader.
 func isSilent(o *operator, y asking, h *host) bool {

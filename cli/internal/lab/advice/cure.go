@@ -123,7 +123,8 @@ func (o *operator) checkSilence() {
 			isFull = free <= size/16
 		}
 		isDialed := !h.isLearner && len(o.members()) > 1
-		isWrong := h.hasBadTLS() || h.lacksService || isFull || isDialed && h.isAtOtherAddress()
+		isWrong := h.hasBadTLS() || h.lacksService || isFull || h.widen != nil ||
+			isDialed && h.isAtOtherAddress()
 		o.demand(ruleCured, "nodes", o.answers(h) && (h.isUnreached || !isWrong),
 			"nothing is said to be wrong, but node %d is %+v", h.ID, h)
 	}
@@ -193,6 +194,7 @@ func (o *operator) checkQuiet() {
 	o.Pass(2 * time.Second) // the loss of the last second of a log cannot be detected
 	for _, h := range o.hosts {
 		h.isHarmed, h.isStruck, h.wasFilled, h.spare, h.mend = false, false, false, nil, nil
+		h.wasSqueezed = false
 	}
 	o.app.hasIssuerFailed, o.app.wasFlawed = false, false
 	lines := o.logged.take()

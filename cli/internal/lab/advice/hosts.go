@@ -21,10 +21,12 @@ type host struct {
 	exit  error                 // why the node has refused to start, or has stopped by itself
 	spare func()                // puts the newest copy of its directory back; nil: there is none
 	mend  func()                // puts only the damaged files back; nil: there is no copy
+	widen func()                // gives it its memory back; nil: it has that
 
 	isEmpty     bool // its data directory is lost, and the node has not run since
 	isHarmed    bool // some of its data were lost or damaged since the last cure
 	wasFilled   bool // its disk, since the last cure
+	wasSqueezed bool // its memory, since the last cure
 	isStruck    bool // by a fault of this package, since the last cure
 	isUnreached bool // the operator is cut off from it
 	isLearner   bool

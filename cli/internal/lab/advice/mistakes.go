@@ -43,6 +43,8 @@ func (o *operator) mistakesPart() whole.Part {
 			o.alone("leave only the gateway in reach", 1, "gateway", reachOnlyGateway),
 			o.alone("forget the backups", 3, "backup_missing", forgetBackups),
 			o.alone("set a size limit too low", 1, "machine_full", limitSize),
+			o.alone("leave a replica no disk", 3, "stalled", stallOnDisk),
+			o.alone("leave a replica no memory", 1, "stalled", stallOnMemory),
 		},
 	}
 }
