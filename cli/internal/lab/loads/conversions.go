@@ -75,7 +75,7 @@ func (l *conversionLoad) grow(w *whole.World) bool {
 	w.Pass(2 * rules.SettleTime)
 	for _, id := range w.IDs() {
 		used := w.Host(id).Status().Memory.UsedBytes
-		l.judge.Holds("uses after conversions", used <= conversionMemory*7/8,
+		l.judge.Holds("uses after conversions", used <= conversionMemory*3/4,
 			"node %d uses %d bytes of %d", id, used, conversionMemory)
 	}
 	why, _ := w.Try("cluster why --output json") // findings are an error
