@@ -64,7 +64,7 @@ func (l *fillLoad) fillMemory(w *whole.World) {
 			m := w.Host(id).Status().Memory
 			allowed := m.LimitBytes * 3 / 4
 			if isMinority || i == 0 && !isEqual { // it may be outvoted
-				allowed = m.LimitBytes * 9 / 10
+				allowed = m.LimitBytes * 17 / 20
 			}
 			j.Holds("uses", m.UsedBytes <= allowed, "node %d uses %d bytes of %d", id, m.UsedBytes,
 				m.LimitBytes)

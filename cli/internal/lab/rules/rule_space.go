@@ -19,7 +19,7 @@ const (
 	SpaceSays = "A machine cannot take the disk from the others: its growth is refused with the " +
 		"cause and the remedy, and all else goes on."
 	MemorySays = "Memory is guarded as the disk is: the machines leave a quarter of it free on a " +
-		"majority, and a tenth on the other nodes, which stall."
+		"majority, and 3/20 on the other nodes, which stall."
 	EmptySays = "Whatever is full can be emptied. Reads and deletions pass at every limit, and " +
 		"the machine then takes writes again."
 )

@@ -83,11 +83,12 @@ func (h hoard) hasFinding(cause string, id core.NodeID) bool {
 	})
 }
 
-// wantWithinMemory checks that no node uses more than nine tenths of its memory.
-func (h hoard) wantWithinMemory() {
+// wantWithinMemory checks that no node uses more than a part of its memory.
+func (h hoard) wantWithinMemory(percent int64) {
 	h.t.Helper()
 	for _, id := range h.Running() {
-		if m := h.Host(id).Status().Memory; m.LimitBytes > 0 && m.UsedBytes > m.LimitBytes/10*9 {
+		m := h.Host(id).Status().Memory
+		if m.LimitBytes > 0 && m.UsedBytes > m.LimitBytes*percent/100 {
 			h.t.Fatalf("node %d uses %d bytes of %d", id, m.UsedBytes, m.LimitBytes)
 		}
 	}
@@ -98,7 +99,7 @@ func (h hoard) wantCaughtUp(id core.NodeID) {
 	h.t.Helper()
 	for range 40 {
 		h.Pass(500 * time.Millisecond)
-		h.wantWithinMemory()
+		h.wantWithinMemory(90) // a test may have lowered the limit
 	}
 	own, other := h.replica(id), h.replica(id%3+1)
 	if own.Stalled != "" || own.AppliedIndex != other.AppliedIndex || own.Digest != other.Digest {
@@ -119,7 +120,7 @@ func (h hoard) outgrow(via core.NodeID, isShort bool) (rows int) {
 			h.Check(h.call(via, "keep", rows, strings.Repeat("x", hoardBytes)))
 		}
 		h.Pass(10 * time.Millisecond)
-		h.wantWithinMemory()
+		h.wantWithinMemory(85)
 	}
 	return rows
 }
@@ -149,7 +150,7 @@ func TestMinorityWithoutRoomStallsAndCatchesUp(t *testing.T) {
 					h.Host(3).Start()
 				}
 				h.Pass(5 * time.Second)
-				h.wantWithinMemory()
+				h.wantWithinMemory(85)
 				if g := h.replica(3); g.Stalled != c.lack || g.Leader == 0 || g.Leader == 3 {
 					t.Fatalf("got %+v, want a follower that has stalled", g)
 				}
@@ -198,7 +199,7 @@ func (h hoard) wantStall(id core.NodeID) {
 	h.t.Helper()
 	for range 100 {
 		h.Pass(100 * time.Millisecond)
-		h.wantWithinMemory()
+		h.wantWithinMemory(90) // a test may have lowered the limit
 	}
 	if g := h.replica(id); g.Stalled != core.StalledMemory {
 		h.t.Fatalf("got %+v, want a replica that has stalled", g)
