@@ -37,9 +37,9 @@ func (a admission) admitToMemory() (growth int64, _ *core.Failure) {
 		_, _, _, perEntry := m.MemoryUse()
 		growth = max(least, perEntry+perEntry/4)
 	}
-	want := memoryDemand{effect: grows, least: least, expected: least}
-	if want.pending = a.stored.recent(a.round); want.pending > 0 {
-		want.expected = growth // otherwise an estimate that is too high would stop the machine
+	want := memoryDemand{grows, least, least, a.stored.recent(a.round), 0}
+	if r.stored.recent(a.round) > 0 { // its first command corrects an estimate that is too high
+		want.expected = growth
 	}
 	full, isLasting := a.lackOfMemory(r, want)
 	if full == nil {
