@@ -189,7 +189,7 @@ func (r *ownRoom) hasDisk(o *order, size, freed int64) bool {
 	if d == nil {
 		return true
 	}
-	outgrows := o.size-r.next.size > segments.Of(d.Reserve) &&
+	outgrows := o.size-r.next.size-r.next.unsaved > segments.Of(d.Reserve) &&
 		d.Free+r.fileBytes()-o.size < d.snapshotRoom(o.size)
 	return !outgrows && (!o.isExcluded || d.isSmall(size) || d.Free+freed >= d.needs(grows, size))
 }
