@@ -37,10 +37,10 @@ func (d *Disk) RetainedMargin(largest int64) int64 {
 }
 
 // WriterFloor returns the space that a snapshot leaves free once this much of it is written. It is
-// less for a short one: the deletions that have emptied a machine may have used the rest, and only
-// the next snapshot frees the old one.
+// less for a short one: the deletions that have emptied a machine may have used all but floor, and
+// only the next snapshot frees the old one.
 func (d *Disk) WriterFloor(size int64) int64 {
-	return min(d.snapshotFloor(size), max(d.floor(0), 4*size))
+	return min(d.snapshotFloor(size), max(d.floor(0)/4, 4*size))
 }
 
 // usualRoom returns the free space that compaction at the usual pace needs for a machine.
