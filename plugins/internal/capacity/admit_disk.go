@@ -63,7 +63,7 @@ func (a admission) refuseDisk(e effect) *core.Failure {
 	asReported := demand{e, size + n, n}
 	full := a.lackOfDisk(r, asReported)
 	atBest := r.afterSnapshot(e, size-r.next.size+n, n)
-	if full == nil || a.lackOfDisk(r, atBest) == nil && waited < waitRounds {
+	if full == nil || waited < waitRounds && a.lackOfDisk(r, atBest) == nil {
 		return busy()
 	}
 	r.forDisk = refusal{round: a.round, bytes: n}
@@ -111,7 +111,8 @@ func (g *Guard) lackOfDisk(r *replica, want demand) *member {
 		case m.isSelf && !m.isExcluded && !g.mayOutvoteSelf(r, want):
 			return true
 		case r.byMajority:
-			return binds && m.disk.isOverLimit(r.next.size) && !m.isExcluded
+			isOverLimit := binds && m.disk.isOverLimit(r.next.size)
+			return (isOverLimit || m.isLate && want.effect > trims) && !m.isExcluded
 		case m.role&core.Joining != 0: // it may be a voter before the next round
 			return binds && m.disk.Free >= r.next.size
 		}

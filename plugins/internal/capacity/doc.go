@@ -56,7 +56,12 @@
 //
 // While a member is over its limit and a majority has room for growth, the leader excludes it, and
 // the bounds no longer protect it. Without that majority nobody is excluded, and growth is refused.
-// So nodes with equal memory and disks fill up together, and none stalls.
+// So nodes with equal memory fill up together, and none stalls.
+//
+// Equal disks differ too, because replicas take their snapshots at different times. So a nearly
+// full disk that has the size of the others refuses growth for all if its own files explain the
+// difference. If up to R and a third of its files remain unexplained, it does so for 30 rounds, and
+// a round for each 4 MiB of S, before it is excluded.
 //
 // In each round the leader sends an excluded member an order, which says what the state takes now,
 // and the most that it has taken since a snapshot. The member does not lead, passes requests on,
