@@ -133,7 +133,7 @@ func (a admission) memoryBound() *session.Bound {
 		if m.memory == nil {
 			return anyAmount
 		}
-		return m.memory.below(Steady)
+		return m.caughtUp.below(Steady)
 	}
 	agreed := r.agreed(spare)
 	for i := range r.members {
@@ -152,7 +152,7 @@ func (a admission) memoryBound() *session.Bound {
 //	Stall   by growth that the script has exempted
 //	Peak    while a call runs, and by the results that are kept
 func (a admission) boundOf(of *member, isOutvoted bool) *session.Bound {
-	r, m := a.r, of.memory
+	r, m := a.r, &of.caughtUp
 	active := int64(max(a.sum.active, 1))
 	sharers, running := min(int64(len(a.replicas)), max(active, maxSharers)), min(active, maxSharers)
 	room := max(m.below(Steady), 0)

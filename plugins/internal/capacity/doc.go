@@ -46,7 +46,8 @@
 //
 // The expected effect may be wrong, so the command of a Lua machine also gets a bound, which every
 // replica enforces. The machines of a node share the room that the bounds leave: on the disk, and
-// in memory up to 7/10 L, or up to 17/20 L on a member that has less than the majority.
+// in memory up to 7/10 L, or up to 17/20 L on a member that has less than the majority. Bounds and
+// exclusions add to a report what the leader has stored since.
 //
 // Without room for growth, the bound allows none. Some hundred calls that would be refused are then
 // admitted under that bound, as trials, and fail when they run unless they add nothing. Further

@@ -51,9 +51,12 @@ type Guard struct {
 type node struct {
 	id     core.NodeID
 	isSelf bool
-	disk   *Disk                 // nil: it has plenty
-	memory *memory               // likewise
-	claims map[core.GroupID]bool // its replicas that have a gate, each with claim.isStalled
+	disk   *Disk   // nil: it has plenty
+	memory *memory // likewise
+	// caughtUp is memory once the node has the states of this node's replicas. Its report is older
+	// than those, and would grant the same room twice. Without a limit, it has plenty.
+	caughtUp memory
+	claims   map[core.GroupID]bool // its replicas that have a gate, each with claim.isStalled
 }
 
 // totals has the sums and maxima of all replicas in a round. The int64 are bytes.
@@ -130,7 +133,7 @@ func (g *Guard) updateReplicas(measured []Replica) {
 		if r == nil {
 			r = newReplica(m, g.round)
 		}
-		r.update(m, g.round)
+		r.update(m, g.id, g.round)
 		g.replicas[i], byGroup[m.Group], followers[m.Group] = r, r, g.followerOf(m.Group)
 	}
 	g.byGroup, g.followers = byGroup, followers
@@ -143,13 +146,15 @@ func (g *Guard) updateNodes() {
 		g.self.disk = &g.disk
 	}
 	if !g.memory.hasPlenty() {
-		g.self.memory = &g.memory
+		g.self.memory, g.self.caughtUp = &g.memory, g.memory
 	}
 	g.heard = slices.DeleteFunc(g.heard, func(r report) bool { return r.rounds == 0 })
 	g.nodes = append(g.nodes[:0], g.self)
 	for i := range g.heard {
-		g.heard[i].rounds--
-		g.nodes = append(g.nodes, g.heard[i].node)
+		r := &g.heard[i]
+		r.rounds--
+		r.catchUp(g.replicas)
+		g.nodes = append(g.nodes, r.node)
 	}
 	g.countsDisks = g.isAnyNode(func(n node) bool { return n.disk != nil })
 	g.countsMemory = g.isAnyNode(func(n node) bool { return n.memory != nil })

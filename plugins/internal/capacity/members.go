@@ -88,12 +88,12 @@ func (r *replica) excludes(m *member) bool {
 }
 
 func (r *replica) isOverLimit(m *member) bool {
-	return m.disk.isOverLimit(r.next.size) && !m.isLate || m.memory.isOverLimit(r.byBound.bytes)
+	return m.disk.isOverLimit(r.next.size) && !m.isLate || m.caughtUp.isOverLimit(r.byBound.bytes)
 }
 
 func (r *replica) hasRoom(m *member) bool {
 	return m.disk.fits(demand{grows, r.next.size, 0}) &&
-		(m.memory == nil || r.byBound.bytes <= m.memory.below(Steady))
+		(m.memory == nil || r.byBound.bytes <= m.caughtUp.below(Steady))
 }
 
 func (r *replica) isAnyMember(is func(member) bool) bool {

@@ -26,6 +26,7 @@ type replica struct {
 	// The memory.
 	size        int64 // of its state and events, as bounds count it; in Go, its memory
 	memory      int64 // of its state, with the copies of a machine in Go
+	grown       int64 // the change of its rows since the last round, if it has led in both
 	backlog     int64 // the expected growth by entries that are not applied yet
 	lastApplied core.Index
 	appliedAt   int // the round in which lastApplied changed
@@ -67,7 +68,11 @@ func newReplica(m *Replica, round int) *replica {
 }
 
 // update begins a round with the measurements of the replica.
-func (r *replica) update(m *Replica, round int) {
+func (r *replica) update(m *Replica, self core.NodeID, round int) {
+	r.grown = 0
+	if r.IsMeasured && r.Leader == self && m.Leader == self {
+		r.grown = m.Held - m.Past - (r.Held - r.Past)
+	}
 	r.Replica, r.byMajority = *m, m.Level >= core.LevelMajorityRoom
 	r.size, r.memory, r.backlog, r.bounds = 0, 0, 0, roundBounds{}
 	r.next.update(m)

@@ -11,6 +11,36 @@ import (
 type report struct {
 	node
 	rounds int
+
+	// These outlast a report.
+	stored        int64 // the sum of replica.grown, for the replicas whose entries the node takes
+	stores, shown trend // of stored, and of memory.used
+}
+
+// catchUp begins a round, and sets caughtUp: it adds the recent growth that no report has shown.
+func (r *report) catchUp(replicas []*replica) {
+	if r.memory == nil {
+		return
+	}
+	for _, own := range replicas {
+		isMember := slices.ContainsFunc(own.Members, func(m core.Member) bool { return m.ID == r.id })
+		if isMember && !r.claims[own.Group] {
+			r.stored += own.grown
+		}
+	}
+	unseen := max(r.stores.grownTo(r.stored)-r.shown.grownTo(r.memory.used), 0)
+	r.caughtUp = *r.memory
+	r.caughtUp.used += unseen
+	r.caughtUp.peak += unseen
+}
+
+// trend has the values of a number in the last reportRounds rounds, and in this one.
+type trend []int64
+
+// grownTo adds the value of a round, and returns how far it is above the least.
+func (t *trend) grownTo(n int64) int64 {
+	*t = append(slices.Delete(*t, 0, max(len(*t)-reportRounds, 0)), n)
+	return n - slices.Min(*t)
 }
 
 // claim is what a replica with a gate tells the other members in each round.
@@ -70,7 +100,7 @@ func (g *Guard) reports(claims []claim) []core.Message {
 
 // Hear keeps the report of another member of the cluster. IsReport must be true of the message.
 func (g *Guard) Hear(m *core.Message, now core.Instant) {
-	c, heard := decode(m.Data), report{node{id: m.From}, reportRounds}
+	c, heard := decode(m.Data), node{id: m.From}
 	if c.disk.isShort || c.disk.Free <= c.disk.usualRoom(c.disk.used)+plentyBytes {
 		heard.disk = &c.disk
 	}
@@ -86,11 +116,10 @@ func (g *Guard) Hear(m *core.Message, now core.Instant) {
 	i, isKnown := slices.BinarySearchFunc(g.heard, m.From, func(r report, id core.NodeID) int {
 		return cmp.Compare(r.id, id)
 	})
-	if isKnown {
-		g.heard[i] = heard
-	} else {
-		g.heard = slices.Insert(g.heard, i, heard)
+	if !isKnown {
+		g.heard = slices.Insert(g.heard, i, report{})
 	}
+	g.heard[i].node, g.heard[i].rounds = heard, reportRounds
 	for _, o := range c.orders {
 		g.obey(o, now)
 	}
