@@ -71,7 +71,8 @@
 //   - If the present state would take it above 7/10 L, or leave its disk no room for growth, it
 //     stalls, and takes no commands. It stays excluded while the others can commit without it.
 //   - If only a past state would take it above 3/4 L, it stalls too, and asks for a new snapshot.
-//   - Otherwise it catches up, and counts again unless it is still over its limit.
+//   - Otherwise it catches up, and counts again unless it is still over its limit. Entries that
+//     were admitted without regard to it pass only once the leader has run them.
 //
 // A replica that is new, or has been away from its leader, takes no commands until an order has
 // come. A leader that is over its limit excludes itself, and gives up the lead.
