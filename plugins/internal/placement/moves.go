@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,6 +50,7 @@ func Drain(d *directory.Directory, f Facts, id core.NodeID) ([]directory.Move, e
 	l.expect(slices.DeleteFunc(slices.Clone(d.Plan), func(m directory.Move) bool {
 		return slices.Contains(d.Group(m.Group).Replicas, id) // vacate plans it again
 	}))
+	slices.SortStableFunc(l.groups, largestFirst)
 	unmovable := from.replicas
 	for _, g := range l.groups {
 		isOn := slices.Contains(g.on, from)
@@ -68,6 +70,13 @@ func Drain(d *directory.Directory, f Facts, id core.NodeID) ([]directory.Move, e
 			"the replacement of a removed node", id, unmovable)
 	}
 	return moves, nil
+}
+
+// largestFirst is the order of a drain. What fits a node depends on what it got before, so the
+// order must not be that of the ids, which are random.
+func largestFirst(a, b *group) int {
+	return cmp.Or(cmp.Compare(b.need.Memory, a.need.Memory), cmp.Compare(b.need.Bytes, a.need.Bytes),
+		cmp.Compare(a.Name, b.Name))
 }
 
 // vacate moves the replica of a group off a node. That replaces the planned moves of the group, so

@@ -40,7 +40,7 @@ const (
 type tenants struct {
 	exist   bool
 	largest int64 // in memory
-	added   Share // by this placement
+	added   Share // by the negligible replicas of this placement
 }
 
 // tenantsOf returns those that a node has now.
@@ -158,8 +158,12 @@ func (n *node) reserve(need Need, held Share) {
 // add is reserve for a replica that this placement gives to the node.
 func (n *node) add(need Need) {
 	n.reserve(need, Share{})
-	n.tenants.added.Bytes += need.Bytes
-	n.tenants.added.Memory += need.Memory
+	if need.Bytes <= n.GrowthBytes/negligibleShare {
+		n.tenants.added.Bytes += need.Bytes
+	}
+	if need.Memory <= n.MemoryLimit/negligibleShare {
+		n.tenants.added.Memory += need.Memory
+	}
 }
 
 // expectReplicas reserves what the nodes of a group do not show yet.
