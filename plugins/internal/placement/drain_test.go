@@ -86,3 +86,55 @@ func TestDrainDoesNotDependOnTheIDs(t *testing.T) {
 		}
 	}
 }
+
+func TestFullNodeIsReplacedByAnEmptyOneOfItsSize(t *testing.T) {
+	const moved, refused = "[4 4 4] <nil>", "stop growing"
+	sizes := inMemory(300<<10, 295<<10, 2)
+	for name, c := range map[string]struct {
+		further []Offer
+		want    string
+	}{
+		"equal":           {[]Offer{empty(960, 1)}, moved},
+		"about equal":     {[]Offer{empty(930, 1)}, moved},
+		"smaller":         {[]Offer{empty(929, 1)}, refused},
+		"a large default": {[]Offer{holding(31)}, refused},
+		"two equal ones":  {[]Offer{empty(960, 1), empty(960, 1)}, "[4 5 4] <nil>"},
+	} {
+		if got := drainInAnyOrder(t, sizes, c.further...); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+	for memory, fits := range map[int64]bool{960: true, 900: false} {
+		d, f := crowded(sizes, []int{0, 1, 2}, empty(memory, 1))
+		delete(f.Offers, 1)
+		if _, err := Drain(d, f, 1); (err == nil) != fits {
+			t.Errorf("from a node that is down to one with %d MiB: got %v", memory, err)
+		}
+	}
+}
+
+// halfDrained returns a cluster in which node 4 has one machine, and node 1 is to give it another
+// that fills it.
+func halfDrained(hasBegun bool, epoch uint64) (*directory.Directory, Facts) {
+	d, f := crowded(inMemory(300<<10, 295<<10), []int{0, 1}, holding(0, 300))
+	d.Nodes[0].Draining = hasBegun
+	d.Groups[0].Replicas, d.Groups[0].Epoch = []core.NodeID{2, 3, 4}, epoch
+	return d, f
+}
+
+func TestRepeatedDrainGoesOnReplacing(t *testing.T) {
+	for name, c := range map[string]struct {
+		hasBegun bool
+		epoch    uint64
+		fits     bool
+	}{
+		"moved there by the drain": {true, 2, true},
+		"restored there":           {true, 1, false},
+		"moved there before":       {false, 2, false},
+	} {
+		d, f := halfDrained(c.hasBegun, c.epoch)
+		if _, err := Drain(d, f, 1); (err == nil) != c.fits {
+			t.Errorf("beside a machine that was %s: got %v", name, err)
+		}
+	}
+}

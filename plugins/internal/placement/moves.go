@@ -46,6 +46,7 @@ func Drain(d *directory.Directory, f Facts, id core.NodeID) ([]directory.Move, e
 	if from == nil {
 		return nil, fmt.Errorf("the directory has no node %d", id)
 	}
+	l.findSuccessors(d, from)
 	from.Draining = true
 	l.expect(slices.DeleteFunc(slices.Clone(d.Plan), func(m directory.Move) bool {
 		return slices.Contains(d.Group(m.Group).Replicas, id) // vacate plans it again

@@ -30,8 +30,9 @@ type node struct {
 	hasAnswered       bool
 	replicas, leaders int
 
-	tenants  tenants
-	expected Share // what the replicas that it is to get have changed in Offer
+	tenants     tenants
+	expected    Share // what the replicas that it is to get have changed in Offer
+	isSuccessor bool  // it replaces the node that is being drained
 }
 
 type group struct {

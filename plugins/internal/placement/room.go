@@ -21,6 +21,7 @@ import (
 // get. Only the first column holds
 //   - on a node without other machines, so that a full machine fits an equal node; a small default
 //     machine does not count;
+//   - on a successor of a drained node, for all replicas of that drain; see findSuccessors;
 //   - for a replica that IsRebuilt, because a lost replica is worse than refused growth;
 //   - for a replica that is negligible.
 //
@@ -30,6 +31,8 @@ const (
 	// negligibleShare: replicas that together take at most this fraction of the memory of a node, or
 	// of its GrowthBytes, do not decide whether its machines grow.
 	negligibleShare = 1024
+	// equalShare: a node that lacks at most this fraction of the memory of another is as large.
+	equalShare = 32
 	// restoreTime is how long a cluster with only restored machines counts as empty.
 	restoreTime = time.Hour
 	// maxExplained is the number of nodes whose figures an error states.
@@ -114,16 +117,20 @@ func (n *node) spareBytes(need Need) int64 {
 	return n.RoomBytes
 }
 
+// guards reports whether a replica must let the machines of a node grow, unless it is negligible.
+func (n *node) guards(need Need) bool {
+	return n.tenants.exist && !n.isSuccessor && !need.IsRebuilt
+}
+
 // guardsMemory reports whether a replica must leave the machines of a node the memory to grow.
 func (n *node) guardsMemory(need Need) bool {
-	return n.tenants.exist && !need.IsRebuilt &&
-		n.tenants.added.Memory+need.Memory > n.MemoryLimit/negligibleShare
+	return n.guards(need) && n.tenants.added.Memory+need.Memory > n.MemoryLimit/negligibleShare
 }
 
 // guardsSpace is guardsMemory for the disk. A small machine grows within the reserve, so it has no
 // GrowthBytes.
 func (n *node) guardsSpace(need Need) bool {
-	return n.GrowthBytes > 0 && !need.IsRebuilt &&
+	return n.GrowthBytes > 0 && !n.isSuccessor && !need.IsRebuilt &&
 		n.tenants.added.Bytes+need.Bytes > n.GrowthBytes/negligibleShare
 }
 
@@ -131,10 +138,12 @@ func (n *node) growthCeiling() int64 {
 	return capacity.GrowthCeiling(n.MemoryLimit, n.tenants.largest)
 }
 
-// crowds reports whether a replica fits a node only because it IsRebuilt.
+// crowds reports whether a replica fits a node only because it IsRebuilt, or the node is a
+// successor.
 func (n *node) crowds(need Need) bool {
-	need.IsRebuilt = false
-	return !n.fits(need)
+	guarded := *n
+	guarded.isSuccessor, need.IsRebuilt = false, false
+	return !guarded.fits(need)
 }
 
 // isShort reports whether a node would have no space for the next snapshot of a replica, which is

@@ -169,3 +169,15 @@ func TestFullClusterIsRestoredIntoAnEqualOne(t *testing.T) {
 		}
 	})
 }
+
+func TestFullNodeIsReplacedByAnEqualOne(t *testing.T) {
+	withLittleMemory(t, 4, func(t *testing.T, o operator) {
+		o.says("1", "cluster drain 4", "OK")
+		o.CreateMachine("locks", adder, 3)
+		o.heap("shop", 3, 24)
+		o.heap("bulk", 3, 80)
+		o.says("1", "cluster drain 4 --cancel", "OK")
+		o.Pass(3 * time.Second)
+		o.says("1", "cluster drain 3", "OK moves=3")
+	})
+}
