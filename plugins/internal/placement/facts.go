@@ -52,7 +52,7 @@ type Need struct {
 
 	// IsUnplaced says that a node has made the state of the machine, and is choosing its nodes.
 	IsUnplaced bool `json:"unplaced,omitempty"`
-	// IsRebuilt says that the replica replaces one that was lost; see room.go.
+	// IsRebuilt says that the replica replaces one that was lost, or is wanted; see room.go.
 	IsRebuilt bool `json:"-"`
 }
 

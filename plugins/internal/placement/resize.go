@@ -10,7 +10,8 @@ import (
 )
 
 // Resize returns the nodes and the leader for a group with more or fewer replicas. All its nodes
-// must be in the directory. It only adds nodes, or only removes some.
+// must be in the directory. It only adds nodes, or only removes some. Replicas that the group
+// wants are rebuilt; see room.go.
 func Resize(
 	d *directory.Directory, f Facts, g *directory.Group, replicas int,
 ) ([]core.NodeID, core.NodeID, error) {
@@ -18,6 +19,7 @@ func Resize(
 		return nil, 0, err
 	}
 	l, need := newLayout(d, f), f.Needs[g.ID]
+	need.IsRebuilt = replicas <= g.Wanted
 	l.expect(d.Plan)
 	stay := l.keep(g)
 	for len(stay) > replicas {

@@ -181,3 +181,15 @@ func TestClusterIsEmptyWhileItIsRestored(t *testing.T) {
 		t.Error("want a restored machine to count for a copy, and after restoreTime")
 	}
 }
+
+func TestWantedReplicasAreRebuilt(t *testing.T) {
+	d := hosting(5, []core.NodeID{1}, []core.NodeID{1, 2, 3, 4, 5})
+	other := holding(0, 0, 320)
+	f, g := offering(holding(0, 320, 320), other, other, other, other), d.Groups[0]
+	for _, c := range []struct{ wanted, replicas int }{{0, 3}, {3, 3}, {5, 3}, {3, 5}} {
+		g.Wanted = c.wanted
+		if _, _, err := Resize(d, f, g, c.replicas); (err == nil) != (c.replicas <= c.wanted) {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}

@@ -181,3 +181,28 @@ func TestFullNodeIsReplacedByAnEqualOne(t *testing.T) {
 		o.says("1", "cluster drain 3", "OK moves=3")
 	})
 }
+
+func TestAdviceToRegainReplicasIsFollowedInAFullCluster(t *testing.T) {
+	withLittleMemory(t, 3, func(t *testing.T, o operator) {
+		o.heap("shop", 3, 25)
+		o.heap("bulk", 3, 80)
+		o.says("1", "cluster snapshot save DIR/all.tar --all", "OK")
+		ids := o.Running()
+		for _, id := range ids {
+			o.Host(id).Stop()
+		}
+		o.missesMachines = true
+		o.Restore(ids, o.Dir+"/all.tar")
+		for _, id := range ids {
+			o.Host(id).Start()
+		}
+		o.Pass(5 * time.Second)
+		o.says("1", "machine restore --all DIR/all.tar --replicas 1", "OK restored=2")
+		for _, name := range []string{"shop", "bulk"} {
+			o.Pass(5 * time.Second)
+			advice := "machine set " + name + " --replicas 3"
+			o.says("1", "cluster why", advice)
+			o.says("1", advice, "OK")
+		}
+	})
+}
