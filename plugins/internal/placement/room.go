@@ -62,11 +62,17 @@ func (o Offer) hasSmallDefault() bool {
 		o.Held[core.DefaultGroup].Memory <= capacity.SmallDefault.Of(o.MemoryLimit)
 }
 
-// IsEmpty reports whether a cluster has no machine but a small default. With a backup that keeps
-// its name, those that were restored within restoreTime do not count: they come one by one.
+// IsEmpty reports whether a cluster has no machine but a small default, and none is being placed.
+// With a backup that keeps its name, those that are being restored, or were within restoreTime, do
+// not count: they come one by one.
 func IsEmpty(d *directory.Directory, f Facts, keepsName bool, now time.Time) bool {
 	for _, o := range f.Offers {
 		if !o.hasSmallDefault() {
+			return false
+		}
+	}
+	for _, need := range f.Needs {
+		if need.IsUnplaced && !keepsName {
 			return false
 		}
 	}

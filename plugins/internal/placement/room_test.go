@@ -193,3 +193,11 @@ func TestWantedReplicasAreRebuilt(t *testing.T) {
 		}
 	}
 }
+
+func TestClusterIsNotEmptyForACopyBesideAnother(t *testing.T) {
+	d, f := hosting(1), offering(holding(1))
+	f.Needs[2] = Need{Memory: mib, IsUnplaced: true}
+	if now := time.Unix(0, 0); IsEmpty(d, f, false, now) || !IsEmpty(d, f, true, now) {
+		t.Error("want a machine that is being placed to count like one that was just restored")
+	}
+}

@@ -2,6 +2,7 @@ package whole
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -204,5 +205,38 @@ func TestAdviceToRegainReplicasIsFollowedInAFullCluster(t *testing.T) {
 			o.says("1", "cluster why", advice)
 			o.says("1", advice, "OK")
 		}
+	})
+}
+
+func TestOfTwoCopiesAtOnceOnlyOneFindsTheClusterEmpty(t *testing.T) {
+	withLittleMemory(t, 3, func(t *testing.T, o operator) {
+		o.heap("shop", 3, 27)
+		h := hosting(o)
+		file := h.backupOf(1, "shop")
+		o.says("1", "machine drop shop --confirm shop", "OK")
+		o.Pass(10 * time.Second)
+		var errs [2]error
+		var asking sync.WaitGroup
+		for i := range errs {
+			at := int64(0)
+			for piece := range slices.Chunk(file, 1<<19) {
+				h.Check(h.Ask(core.NodeID(i+1), directory.Request{
+					Verb: directory.Upload, Stream: uint64(i + 1), Offset: at, Data: piece,
+				}, nil))
+				at += int64(len(piece))
+			}
+		}
+		for i := range errs {
+			r := restoring(fmt.Sprint("copy", i), uint64(i+1))
+			asking.Go(func() { errs[i] = h.Ask(core.NodeID(i+1), r, nil) }) // ends with the answer
+		}
+		asking.Wait()
+		placed := slices.Index(errs[:], nil)
+		if placed < 0 {
+			t.Fatalf("got %v, want one refusal", errs)
+		}
+		h.wantFailure(errs[1-placed], "stop growing")
+		o.Pass(3 * time.Second)
+		o.wantGrowth(fmt.Sprint("copy", placed))
 	})
 }

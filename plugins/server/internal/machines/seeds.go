@@ -57,20 +57,17 @@ func (cr *creator) restoreMachine(ctx context.Context, a *asked) (any, error) {
 
 // admitUpload refuses a backup for which this node has no room, before it is loaded. Its length is
 // only a lower bound of its memory, so check repeats the test with what the node has loaded so far.
-// check is nil if the machine is rebuilt, which admitUpload notes in a.need.
+// check is nil if the machine is rebuilt.
 func (cr *creator) admitUpload(a *asked) (check func() error, _ error) {
-	meta, bytes := cr.seeds.Peek(a.user, a.Stream)
-	d, keepsName := cr.cluster.Directory(), meta.Name == a.Name
-	a.need.IsRebuilt = keepsName && cr.isUnrestored(a.Name) ||
-		placement.IsEmpty(d, a.facts, keepsName, time.Now())
+	_, bytes := cr.seeds.Peek(a.user, a.Stream)
 	own, hasAnswered := a.facts.Offers[cr.id]
-	if a.need.IsRebuilt || !hasAnswered {
+	if cr.isRebuilt(a) || !hasAnswered {
 		return nil, nil
 	}
 	// The upload takes the space that the state will. Other uploads are left to placeSeeded.
 	f := placement.Facts{Offers: a.facts.Offers, Needs: maps.Clone(a.facts.Needs)}
 	maps.DeleteFunc(f.Needs, func(_ core.GroupID, n placement.Need) bool { return n.IsUnplaced })
-	room := placement.RoomOn(d, f, cr.id)
+	room := placement.RoomOn(cr.cluster.Directory(), f, cr.id)
 	check = func() error {
 		need := placement.Need{Memory: bytes}
 		if m := cr.inventory.memory(); m != nil {
@@ -79,6 +76,17 @@ func (cr *creator) admitUpload(a *asked) (check func() error, _ error) {
 		return refuseSeed(a.Name, room(need))
 	}
 	return check, check()
+}
+
+// isRebuilt returns placement.Need.IsRebuilt for a recovery or a restore, as of a.facts.
+func (cr *creator) isRebuilt(a *asked) bool {
+	if a.Verb == directory.Recover {
+		return true
+	}
+	meta, _ := cr.seeds.Peek(a.user, a.Stream)
+	keepsName := meta.Name == a.Name
+	return keepsName && cr.isUnrestored(a.Name) ||
+		placement.IsEmpty(cr.cluster.Directory(), a.facts, keepsName, time.Now())
 }
 
 // refuseSeed returns the refusal for a lack of room on the node that has the backup, or nil. That
@@ -151,14 +159,15 @@ func (cr *creator) placeSeeded(
 	if err := cr.cluster.CatchUp(ctx); err != nil { // with the groups that others have placed
 		return err
 	}
-	if own, ok := a.facts.Offers[cr.id]; ok {
-		a.facts.Offers[cr.id] = withoutSeed(own, before, a)
-	}
 	select {
 	case cr.placing <- struct{}{}:
 		defer func() { <-cr.placing }()
 	case <-ctx.Done():
 		return core.ErrBusy
+	}
+	a.need.IsRebuilt = cr.isRebuilt(a)
+	if own, ok := a.facts.Offers[cr.id]; ok {
+		a.facts.Offers[cr.id] = withoutSeed(own, before, a)
 	}
 	placed, err := cr.newGroup(ctx, a, cr.id, avoid...)
 	if err == nil && !a.need.IsRebuilt {
