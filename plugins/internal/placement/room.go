@@ -77,10 +77,19 @@ func IsEmpty(d *directory.Directory, f Facts, keepsName bool, now time.Time) boo
 		}
 	}
 	return !slices.ContainsFunc(d.Groups, func(g *directory.Group) bool {
-		isRestored := g.History.After != 0 && g.Epoch == 1 &&
-			now.Sub(time.Unix(0, g.Changed)) < restoreTime
-		return g.State != directory.Dropped && !(keepsName && isRestored)
+		return g.State != directory.Dropped && !(keepsName && isJustRestored(d, g, now))
 	})
+}
+
+// isJustRestored reports whether a group was made from a backup within restoreTime. A recovered one
+// also continues a history, and has Replaces only until it is Ready. Then it is known by the group
+// that it has replaced, which was dropped later and stays until its nodes are back or removed.
+func isJustRestored(d *directory.Directory, g *directory.Group, now time.Time) bool {
+	return g.History.After != 0 && g.Epoch == 1 && g.Replaces == 0 &&
+		now.Sub(time.Unix(0, g.Changed)) < restoreTime &&
+		!slices.ContainsFunc(d.Groups, func(old *directory.Group) bool {
+			return old.History.ID == g.History.After && old.Name == g.Name && old.Changed > g.Changed
+		})
 }
 
 // RoomOn returns a function that fails, with the figures, unless a node has room for a replica.

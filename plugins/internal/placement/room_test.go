@@ -201,3 +201,22 @@ func TestClusterIsNotEmptyForACopyBesideAnother(t *testing.T) {
 		t.Error("want a machine that is being placed to count like one that was just restored")
 	}
 }
+
+func TestRecoveredMachineIsNotARestoredOne(t *testing.T) {
+	d, f, now := hosting(1, []core.NodeID{1}, []core.NodeID{1}), offering(holding(1)), time.Unix(1, 0)
+	old, g := d.Groups[0], d.Groups[1]
+	old.Name, old.State, old.History.ID = g.Name, directory.Dropped, 7
+	g.History.After, g.Epoch, g.Changed = 7, 1, 100
+	old.Changed = 99
+	if !IsEmpty(d, f, true, now) {
+		t.Error("a machine that was dropped and then restored counts")
+	}
+	old.Changed = 101
+	if IsEmpty(d, f, true, now) {
+		t.Error("a machine that has replaced another does not count")
+	}
+	d.Groups, g.Replaces = d.Groups[1:], old.ID
+	if IsEmpty(d, f, true, now) {
+		t.Error("a machine that is to replace another does not count")
+	}
+}
