@@ -57,9 +57,13 @@ func tenantsOf(d *directory.Directory, o Offer) (t tenants) {
 	return t
 }
 
+// hasSmallDefault judges by the memory or, if the limit of that is unknown, by the disk.
 func (o Offer) hasSmallDefault() bool {
-	return o.MemoryLimit == 0 ||
-		o.Held[core.DefaultGroup].Memory <= capacity.SmallDefault.Of(o.MemoryLimit)
+	held := o.Held[core.DefaultGroup]
+	if o.MemoryLimit == 0 {
+		return held.Bytes <= capacity.SmallDefault.Of(max(o.RoomBytes, 0))
+	}
+	return held.Memory <= capacity.SmallDefault.Of(o.MemoryLimit)
 }
 
 // IsEmpty reports whether a cluster has no machine but a small default, and none is being placed.
@@ -145,7 +149,7 @@ func (n *node) guardsMemory(need Need) bool {
 // guardsSpace is guardsMemory for the disk. A small machine grows within the reserve, so it has no
 // GrowthBytes.
 func (n *node) guardsSpace(need Need) bool {
-	return n.GrowthBytes > 0 && !n.isSuccessor && !need.IsRebuilt &&
+	return n.guards(need) && n.GrowthBytes > 0 &&
 		n.tenants.added.Bytes+need.Bytes > n.GrowthBytes/negligibleShare
 }
 

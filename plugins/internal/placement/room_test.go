@@ -163,7 +163,8 @@ func TestRebalanceLeavesTheSpaceForSnapshots(t *testing.T) {
 	d := cluster(t, "---", 3)
 	grow(d, "-")
 	f := factsOf(d, 1000, 1000, 1000)
-	f.Offers[4] = Offer{RoomBytes: 1000, GrowthBytes: 950}
+	large := map[core.GroupID]Share{core.DefaultGroup: {Bytes: 950}}
+	f.Offers[4] = Offer{RoomBytes: 1000, GrowthBytes: 950, Held: large}
 	if moved := follow(t, d, Rebalance(d, f)); moved > 0 {
 		t.Errorf("a rebalance moves %d replicas", moved)
 	}
@@ -218,5 +219,26 @@ func TestRecoveredMachineIsNotARestoredOne(t *testing.T) {
 	d.Groups, g.Replaces = d.Groups[1:], old.ID
 	if IsEmpty(d, f, true, now) {
 		t.Error("a machine that is to replace another does not count")
+	}
+}
+
+func TestSmallDefaultDoesNotGuardTheDisk(t *testing.T) {
+	for _, c := range []struct {
+		limit   int64
+		held    Share
+		isSmall bool
+	}{
+		{limit, Share{100 * mib, 30 * mib}, true},
+		{limit, Share{100 * mib, 31 * mib}, false},
+		{0, Share{30 * mib, 30 * mib}, true},
+		{0, Share{31 * mib, 30 * mib}, false},
+	} {
+		f := offering(Offer{
+			RoomBytes: 960 * mib, GrowthBytes: 30 * mib, MemoryLimit: c.limit,
+			Held: map[core.GroupID]Share{core.DefaultGroup: c.held},
+		})
+		if _, _, err := New(hosting(1), f, 1, Need{Bytes: 960 * mib}); (err == nil) != c.isSmall {
+			t.Errorf("%+v: got %v", c, err)
+		}
 	}
 }
