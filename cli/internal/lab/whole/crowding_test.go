@@ -240,3 +240,21 @@ func TestOfTwoCopiesAtOnceOnlyOneFindsTheClusterEmpty(t *testing.T) {
 		o.wantGrowth(fmt.Sprint("copy", placed))
 	})
 }
+
+func TestBackupIsJudgedByItsMemoryAndNotByItsLength(t *testing.T) {
+	const counter = `local rows = state.map("rows")
+		return { name = "counter", version = 1, commands = {
+		  fill = function(at) for i = 1, 1000 do rows:set(at .. i, i) end return "filled" end } }`
+	withLittleMemory(t, 3, func(t *testing.T, o operator) {
+		o.CreateMachine("small", counter, 3)
+		for i := range 60 {
+			o.says("1", fmt.Sprintf("call fill %c%c --on-machine small", 'a'+i/26, 'a'+i%26), "filled")
+		}
+		o.Pass(2 * time.Second)
+		o.says("1", "cluster snapshot save DIR/small.snap --on-machine small", "OK")
+		if length := len(hosting(o).backupOf(1, "small")); length > 1<<20 {
+			t.Fatalf("the backup has %d bytes, want a length that fits easily", length)
+		}
+		o.says("1", "machine restore copy DIR/small.snap", "stop growing")
+	})
+}

@@ -30,12 +30,11 @@ func (cr *creator) restoreMachine(ctx context.Context, a *asked) (any, error) {
 	key := fmt.Sprintf("restore %s from %d of %q", a.Name, a.Stream, a.user)
 	return cr.seeds.Once(ctx, key, func(ctx context.Context) (any, error) {
 		g, err := cr.createSeeded(ctx, a, key, nil, func(g *directory.Group) error {
-			check, err := cr.admitUpload(a)
-			if err != nil {
+			if err := cr.admitUpload(a); err != nil {
 				return err
 			}
 			to := seeds.Target{
-				Group: g.ID, Key: key, Name: a.Name, Check: check,
+				Group: g.ID, Key: key, Name: a.Name,
 				Level: cr.cluster.Group(core.DefaultGroup).FeatureLevel,
 			}
 			cluster := session.Destination{
@@ -56,26 +55,17 @@ func (cr *creator) restoreMachine(ctx context.Context, a *asked) (any, error) {
 }
 
 // admitUpload refuses a backup for which this node has no room, before it is loaded. Its length is
-// only a lower bound of its memory, so check repeats the test with what the node has loaded so far.
-// check is nil if the machine is rebuilt.
-func (cr *creator) admitUpload(a *asked) (check func() error, _ error) {
-	_, bytes := cr.seeds.Peek(a.user, a.Stream)
-	own, hasAnswered := a.facts.Offers[cr.id]
-	if cr.isRebuilt(a) || !hasAnswered {
-		return nil, nil
+// only a lower bound of its memory, so placeSeeded repeats the test with the loaded state.
+func (cr *creator) admitUpload(a *asked) error {
+	if cr.isRebuilt(a) {
+		return nil
 	}
 	// The upload takes the space that the state will. Other uploads are left to placeSeeded.
 	f := placement.Facts{Offers: a.facts.Offers, Needs: maps.Clone(a.facts.Needs)}
 	maps.DeleteFunc(f.Needs, func(_ core.GroupID, n placement.Need) bool { return n.IsUnplaced })
 	room := placement.RoomOn(cr.cluster.Directory(), f, cr.id)
-	check = func() error {
-		need := placement.Need{Memory: bytes}
-		if m := cr.inventory.memory(); m != nil {
-			need.Memory = max(bytes, m.UsedBytes-own.MemoryUsed)
-		}
-		return refuseSeed(a.Name, room(need))
-	}
-	return check, check()
+	_, bytes := cr.seeds.Peek(a.user, a.Stream)
+	return refuseSeed(a.Name, room(placement.Need{Memory: bytes}))
 }
 
 // isRebuilt returns placement.Need.IsRebuilt for a recovery or a restore, as of a.facts.

@@ -28,7 +28,6 @@ type Target struct {
 	// For FromUpload.
 	Name  string            // of the machine
 	Level core.FeatureLevel // of the cluster
-	Check func() error      // ends the loading with its error; may be nil
 }
 
 // Peek returns the description of an upload, which is not verified yet, and its length. Both are
@@ -59,11 +58,7 @@ func (k *Keeper) FromUpload(
 			return core.SnapshotMeta{}, err
 		}
 		defer release()
-		var state io.Reader = interruptible{k.checker(ctx), file}
-		if to.Check != nil {
-			state = interruptible{to.Check, state}
-		}
-		if meta, err = readBackup(m, state); err == nil {
+		if meta, err = readBackup(m, interruptible{k.checker(ctx), file}); err == nil {
 			lostKeys = m.DetachInto(cluster, meta.History.ID)
 			err = to.adopt(m, meta.Snapshot.Membership.FeatureLevel())
 		}
