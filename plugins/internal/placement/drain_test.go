@@ -138,3 +138,20 @@ func TestRepeatedDrainGoesOnReplacing(t *testing.T) {
 		}
 	}
 }
+
+func TestMoveIsCheckedLikeItsDrain(t *testing.T) {
+	m := directory.Move{Group: 3, From: 1, To: 4, Leader: 2}
+	d, f := halfDrained(true, 2)
+	d.Plan = []directory.Move{m}
+	d.Groups = append(d.Groups, &directory.Group{
+		ID: 4, State: directory.Ready, Epoch: 1, Replicas: []core.NodeID{4}, Leader: 4,
+	})
+	f.Needs[4] = Need{Memory: 2000}
+	if err := CheckMove(d, f, m); err != nil {
+		t.Errorf("beside a machine of the drain, and a tiny new one: %v", err)
+	}
+	f.Needs[4] = Need{Memory: 10 * mib}
+	if err := CheckMove(d, f, m); !strings.Contains(fmt.Sprint(err), "stop growing") {
+		t.Errorf("beside a new machine: got %v, want the figures", err)
+	}
+}

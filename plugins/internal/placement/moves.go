@@ -73,6 +73,16 @@ func Drain(d *directory.Directory, f Facts, id core.NodeID) ([]directory.Move, e
 	return moves, nil
 }
 
+// CheckMove fails, with the figures, if the target of a planned move has no room for it any more.
+// The other planned moves do not count: each is checked when it begins.
+func CheckMove(d *directory.Directory, f Facts, m directory.Move) error {
+	l := newLayout(d, f)
+	if from := l.node(m.From); from != nil && from.Draining {
+		l.findSuccessors(d, from)
+	}
+	return l.node(m.To).checkRoom(f.Needs[m.Group])
+}
+
 // largestFirst is the order of a drain. What fits a node depends on what it got before, so the
 // order must not be that of the ids, which are random.
 func largestFirst(a, b *group) int {

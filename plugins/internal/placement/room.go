@@ -100,13 +100,15 @@ func isJustRestored(d *directory.Directory, g *directory.Group, now time.Time) b
 func RoomOn(d *directory.Directory, f Facts, id core.NodeID) func(Need) error {
 	l := newLayout(d, f)
 	l.expect(d.Plan)
-	n := l.node(id)
-	return func(need Need) error {
-		if n == nil || n.fits(need) {
-			return nil
-		}
-		return fmt.Errorf("it needs at least %s", explain([]*node{n}, need))
+	return l.node(id).checkRoom
+}
+
+// checkRoom is fits with the figures. n may be nil.
+func (n *node) checkRoom(need Need) error {
+	if n == nil || n.fits(need) {
+		return nil
 	}
+	return fmt.Errorf("it needs at least %s", explain([]*node{n}, need))
 }
 
 // fits reports whether a node may have the space and the memory for a replica.

@@ -174,14 +174,35 @@ func (r *Reconciler) startMoves() {
 		switch {
 		case len(on) != len(g.Replicas) || slices.Contains(g.Replicas, m.To) || d.HasLost(on) ||
 			d.HasLost(g.Replicas) || !slices.Contains(on, m.Leader):
-			r.change(task{kind: coordinating, group: g.ID},
-				directory.Change{Op: directory.OpPlace, Group: g.ID, Epoch: g.Epoch, Skip: true})
+			r.skip(g)
 			starts++
 		case !to.Down && !mustDelete:
-			r.place(g, on, m.Leader)
+			r.startMove(g, m, on)
 			starts++
 		}
 	}
+}
+
+// startMove begins a planned move to the nodes on, or drops it if its target has no room by now.
+func (r *Reconciler) startMove(g *directory.Group, m directory.Move, on []core.NodeID) {
+	if m.To != 0 {
+		if !r.isDue(task{kind: coordinating}) || !r.isDue(task{kind: coordinating, group: g.ID}) ||
+			r.directory.IsBusy(g.ID, g.Replicas, on) || !r.hasFacts() {
+			return
+		}
+		if err := placement.CheckMove(r.directory, r.facts, m); err != nil {
+			r.config.Log.Warn("dropping a planned move", "machine", g.Name, "to", m.To, "err", err)
+			r.skip(g)
+			return
+		}
+	}
+	r.place(g, on, m.Leader)
+}
+
+// skip drops the first planned move of a group.
+func (r *Reconciler) skip(g *directory.Group) {
+	r.change(task{kind: coordinating, group: g.ID},
+		directory.Change{Op: directory.OpPlace, Group: g.ID, Epoch: g.Epoch, Skip: true})
 }
 
 // place proposes a placement, unless one of its nodes is in another move or has one proposed.

@@ -258,3 +258,21 @@ func TestBackupIsJudgedByItsMemoryAndNotByItsLength(t *testing.T) {
 		o.says("1", "machine restore copy DIR/small.snap", "stop growing")
 	})
 }
+
+func TestPlannedMoveIsDroppedIfItsTargetHasNoRoomByThen(t *testing.T) {
+	withLittleMemory(t, 4, func(t *testing.T, o operator) {
+		o.says("1", "cluster drain 4", "OK")
+		o.heap("shop", 3, 19)
+		bulk := o.heap("bulk", 3, 17)
+		o.says("1", "cluster drain 4 --cancel", "OK")
+		o.Host(4).Stop() // so the second move waits
+		o.Check(hosting(o).Ask(1, directory.Request{Verb: directory.Drain, Node: 3}, nil))
+		o.Host(4).MemoryLimit.Store(5 << 20)
+		o.Host(4).Start()
+		o.Pass(30 * time.Second)
+		if g := o.Settle().Group(bulk.ID); !slices.Equal(g.Replicas, bulk.Replicas) {
+			t.Errorf("bulk is on %v, want %v", g.Replicas, bulk.Replicas)
+		}
+		o.says("1", "cluster drain 3", "stop growing")
+	})
+}
