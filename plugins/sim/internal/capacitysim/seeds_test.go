@@ -56,6 +56,14 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
+func TestSeedsThatFailedOnce(t *testing.T) {
+	for _, seed := range []uint64{51, 88, 110, 151, 161, 177, 206, 211, 344, 381, 516, 583} {
+		if v := run(seed, nil).Violation; v != nil {
+			t.Errorf("seed %d: %v", seed, v)
+		}
+	}
+}
+
 func TestSeedRepeatsItself(t *testing.T) {
 	for i := range uint64(*seeds) {
 		seed := cmp.Or(*first, fixed[0]) + i
