@@ -12,6 +12,9 @@ type Disk struct {
 	Free    int64 // with the ballast, and without what the store needs for itself
 	Size    int64 // zero: unknown
 	Reserve int64
+	// Passing is the part of Free that new snapshots take until they have replaced the old ones.
+	// Reports do not have it.
+	Passing int64
 
 	WritesTwice bool // its store may keep an entry in two files for a while
 	LacksInodes bool

@@ -69,7 +69,7 @@ func (g *Guard) storesEntries(f *follower, m *core.Message) bool {
 	}
 	// The earlier ones count twice: each may have left nearly its length unused in a segment.
 	n := int64(m.Size())
-	if own.Free-g.receivedBefore-2*g.received-n < own.floor(n) {
+	if own.Free-own.Passing-g.receivedBefore-2*g.received-n < own.floor(n) {
 		return false
 	}
 	g.received += n

@@ -21,7 +21,8 @@ func (k *Keeper) measureDisk() capacity.Disk {
 	k.config.Disk.limitRetained(largest)
 	d := k.config.Disk.measure()
 	k.log.ballast(k.config.Disk.tend(d))
-	d.Free += k.config.Snapshots.passing()
+	d.Passing = k.config.Snapshots.passing()
+	d.Free += d.Passing
 	d.AddFreePages(k.config.Reusable())
 	return d
 }
