@@ -33,8 +33,19 @@ func (g *Guard) lackOf(f *follower) string {
 	return f.lack
 }
 
-// decline records that a message has found no room.
-func (g *Guard) decline(f *follower, lack string) { f.lack, f.declinedAt = lack, g.round }
+// decline records that a message has found no room, unless it is from a former leader, which goes
+// on sending its snapshot for a while.
+func (g *Guard) decline(f *follower, m *core.Message, lack string) {
+	if m.Term < f.contact.term {
+		return
+	}
+	f.lack, f.declinedAt = lack, g.round
+	if lack == core.StalledDisk {
+		g.declined.ForDisk = m.Group
+	} else {
+		g.declined.ForMemory = m.Group
+	}
+}
 
 // shut gives a follower a gate that is closed, unless it has one.
 func (f *follower) shut() *gate {
@@ -54,8 +65,7 @@ func (g *Guard) TakeAppend(m *core.Message, now core.Instant) int {
 		passing.Entries = m.Entries[:f.gate.passing(m)]
 	}
 	if !g.storesEntries(f, &passing) {
-		g.declined.ForDisk = m.Group
-		g.decline(f, core.StalledDisk)
+		g.decline(f, m, core.StalledDisk)
 		return 0
 	}
 	return len(passing.Entries)
@@ -87,16 +97,14 @@ func (g *Guard) isExempt(f *follower, m *core.Message) bool {
 func (g *Guard) TakeChunk(m *core.Message, now core.Instant) bool {
 	f, size := g.followerOf(m.Group), m.Snapshot.Size
 	if !g.self.disk.stores(size) {
-		g.declined.ForDisk = m.Group
-		g.decline(f, core.StalledDisk)
+		g.decline(f, m, core.StalledDisk)
 		return false
 	}
 	// A state is at least as large as its snapshot, and replaces the one that the replica has. One
 	// that does not fit would end the node, and with it the node's other replicas.
 	r := g.byGroup[m.Group]
 	if r != nil && g.memory.limit > 0 && size-r.memory > max(g.memory.below(Peak), 0) {
-		g.declined.ForMemory = m.Group
-		g.decline(f, core.StalledMemory)
+		g.decline(f, m, core.StalledMemory)
 		return false
 	}
 	g.noteContact(f, m, now)
