@@ -83,9 +83,14 @@ func (d *Disk) freeAfter(written int64) int64 {
 	return d.Free - written
 }
 
-// fits reports whether the disk has room for a demand. d may be nil.
+// fits reports whether the disk has room for a demand. The entry needs space that is really free. d
+// may be nil.
 func (d *Disk) fits(want demand) bool {
-	return d == nil || d.freeAfter(want.bytes) >= d.needs(want.effect, want.size)
+	if d == nil {
+		return true
+	}
+	free := d.freeAfter(want.bytes)
+	return free >= d.needs(want.effect, want.size) && free-d.Passing >= d.floor(0)
 }
 
 // snapshotFloor returns the space that a snapshot of this size should leave free.

@@ -86,11 +86,16 @@ func (g *Guard) storesEntries(f *follower, m *core.Message) bool {
 	return true
 }
 
-// isExempt reports whether an append is of the default group, unless that is large and catching up.
-// Its entries include the drop of a machine.
+// isExempt reports whether an append is stored even below the floor, because it may have the drop
+// of a machine. It must be of the default group, and that must not be large and catching up. It
+// must also be short if the replica can stall, and so get the drop in a snapshot.
 func (g *Guard) isExempt(f *follower, m *core.Message) bool {
 	r := g.byGroup[m.Group]
-	return m.Group == core.DefaultGroup && (r == nil || g.disk.isSmall(r.next.size) || f.gate == nil)
+	if m.Group != core.DefaultGroup || r == nil {
+		return m.Group == core.DefaultGroup
+	}
+	isLargeAndBehind := !g.disk.isSmall(r.next.size) && f.gate != nil
+	return !isLargeAndBehind && (!r.byMajority || m.Size() <= maxSmallBytes)
 }
 
 // TakeChunk reports whether the replica gets a chunk of a snapshot.

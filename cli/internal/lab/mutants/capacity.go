@@ -12,8 +12,7 @@ var fullNodes = []Mutant{
 	}, {
 		Name: "capacity: the disks refuse nothing",
 		File: capacityPath + "disk.go", Package: capacitysim, Violates: "fits",
-		Old: "return d == nil || d.freeAfter(want.bytes) >= d.needs(want.effect, want.size)",
-		New: "return true",
+		Old: "if d == nil {\n\t\treturn true", New: "if true {\n\t\treturn true",
 	}, {
 		Name: "capacity: growth is refused at a third of the memory",
 		File: capacityPath + "thresholds.go", Package: capacitysim, Violates: "growth",

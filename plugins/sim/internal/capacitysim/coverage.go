@@ -34,7 +34,7 @@ const (
 var counterNames = [counters]string{
 	"command accepted", "command answered with busy", "refusal by memory", "refusal by disk",
 	"look at a stall by memory", "look at a stall by disk", "leader barred", "snapshot fetched",
-	"chunk of a snapshot sent", "snapshot taken early", "node caught up", "log waited for space",
+	"chunk of a snapshot sent", "snapshot taken early", "node caught up",
 	"node restarted", "node cut off", "node paused", "memory taken", "limit lowered", "disk taken",
 }
 
