@@ -117,9 +117,9 @@ sim-machines: ## simulate many machines, moves and revocations with faults: SEED
 		-run 'TestSeeds$(if $(LOG),,|TestPowerCut)' -args -sim.stride 1 \
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
-sim-capacity: ## simulate nodes that run out of memory and disk: SEED=first SEEDS=number LOG=1
+sim-capacity: ## simulate nodes that run out of memory and disk: SEED=first SEEDS=number TIGHT=1 LOG=1
 	cd plugins/sim/internal/capacitysim && $(GOTEST) -timeout 60m -v -run 'TestSeeds$$' -args \
-		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
+		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(TIGHT),-sim.tight) $(if $(LOG),-sim.log)
 
 whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number WITH=parts WITHOUT=parts ONLY=parts LOG=1 STRICT=1
 	cd cli/internal/lab/whole && $(GOTEST) -timeout 180m -run '^TestSeeds$$' -args \

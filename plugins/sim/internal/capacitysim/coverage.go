@@ -21,7 +21,6 @@ const (
 	snapshotSent
 	snapshotAsked
 	caughtUp
-	logWaited
 	restarted
 	separated
 	paused

@@ -190,7 +190,6 @@ func (s *store) Write(batch []core.Update) error {
 	if !errors.Is(err, core.ErrFull) {
 		s.fullSince = 0
 	} else if s.fullSince == 0 {
-		s.w.count(logWaited)
 		s.fullSince = s.w.Now()
 	}
 	return err

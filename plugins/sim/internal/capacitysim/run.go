@@ -24,6 +24,17 @@ const (
 	patience = 6 * second
 )
 
+// scale has the least memory and disk of a host in three kinds of worlds: the memory runs out
+// first, or the disk, or either may.
+type scale [3][2]int64
+
+// The clients are equally fast at both scales. In a tight world they fill a disk within 3 s, and a
+// segment of the log is as long as the guard's last margin, so the guard does not always keep up.
+var (
+	usual = scale{{2 * mib, 12 * mib}, {12 * mib, 6 * mib}, {4 * mib, 6 * mib}}
+	tight = scale{{2 * mib, 12 * mib}, {8 * mib, 3 * mib}, {2 * mib, 3 * mib}}
+)
+
 // world is a simulated cluster with its environment.
 type world struct {
 	*virtual.World
@@ -41,8 +52,8 @@ type world struct {
 }
 
 // run runs the world of a seed up to its end, or to a violation.
-func run(seed uint64, log io.Writer) *world {
-	w := newWorld(seed, log)
+func run(seed uint64, sizes scale, log io.Writer) *world {
+	w := newWorld(seed, sizes, log)
 	if !w.Until(10*second, w.isReady) {
 		w.Fail(virtual.RuleRuns, "the machines do not reach the newest feature level")
 		return w
@@ -64,7 +75,7 @@ func run(seed uint64, log io.Writer) *world {
 }
 
 // newWorld draws the hosts and the machines, and starts the nodes.
-func newWorld(seed uint64, log io.Writer) *world {
+func newWorld(seed uint64, sizes scale, log io.Writer) *world {
 	w := &world{World: virtual.NewWorld(seed, log)}
 	w.Network.IsOrdered = true
 	w.isEqual = w.Chance(0.4)
@@ -72,12 +83,12 @@ func newWorld(seed uint64, log io.Writer) *world {
 	for i := range draw(w, 1, 2, 2, 3, 6) {
 		w.machines = append(w.machines, &machine{w: w, group: core.DefaultGroup + core.GroupID(i)})
 	}
-	// One resource runs out first, or either may.
-	least := draw(w, [2]int64{2 * mib, 12 * mib}, [2]int64{8 * mib, 3 * mib},
-		[2]int64{2 * mib, 3 * mib})
+	least := draw(w, sizes[:]...)
 	least[0] += int64(len(w.machines)) * 128 * kib // for the blocks that are partly used
-	// A message is at most 1/128 of a disk, as one of 2 MiB is of 256 MiB.
-	w.longestRow = min(draw(w, 6*kib, 14*kib, 40*kib), least[1]/128-4*kib)
+	w.longestRow = draw(w, 6*kib, 14*kib, 40*kib)
+	if least[1] < sizes[0][1] {
+		w.longestRow = min(w.longestRow, 20*kib)
+	}
 	var memory, disk int64
 	for i := range draw(w, 3, 3, 3, 3, 5) {
 		if i == 0 || !w.isEqual {

@@ -12,9 +12,10 @@ import (
 )
 
 var (
-	first = flag.Uint64("sim.first", 0, "the seed to begin with; 0: run the fixed seeds")
-	seeds = flag.Int("sim.seeds", 1, "with -sim.first, how many seeds to run")
-	logs  = flag.Bool("sim.log", false, "print phases, faults, and the room of each node")
+	first   = flag.Uint64("sim.first", 0, "the seed to begin with; 0: run the fixed seeds")
+	seeds   = flag.Int("sim.seeds", 1, "with -sim.first, how many seeds to run")
+	logs    = flag.Bool("sim.log", false, "print phases, faults, and the room of each node")
+	isTight = flag.Bool("sim.tight", false, "use smaller hosts, on which some seeds fail")
 
 	until = flag.Int("sim.until", 0, "run up to so many seeds, until one violates -sim.rule")
 	want  = flag.String("sim.rule", "", "with -sim.until, the rule")
@@ -22,6 +23,13 @@ var (
 
 // fixed are the seeds that run in every test of the package. Together they reach every case.
 var fixed = []uint64{11, 1, 58}
+
+func drawnScale() scale {
+	if *isTight {
+		return tight
+	}
+	return usual
+}
 
 func TestSeeds(t *testing.T) {
 	list, log := fixed, io.Writer(nil)
@@ -36,7 +44,7 @@ func TestSeeds(t *testing.T) {
 	}
 	total, failed, seconds, began := coverage{}, 0, 0.0, time.Now()
 	for _, seed := range list {
-		w := run(seed, log)
+		w := run(seed, drawnScale(), log)
 		seconds += float64(w.Now()) / 1e9
 		if w.Violation != nil {
 			failed++
@@ -57,8 +65,10 @@ func TestSeeds(t *testing.T) {
 }
 
 func TestSeedsThatFailedOnce(t *testing.T) {
-	for _, seed := range []uint64{51, 88, 110, 151, 161, 177, 206, 211, 344, 381, 516, 583} {
-		if v := run(seed, nil).Violation; v != nil {
+	for _, seed := range []uint64{
+		51, 88, 110, 151, 161, 177, 206, 211, 344, 381, 396, 516, 583, 660, 948, 2258, 2803, 2822,
+	} {
+		if v := run(seed, tight, nil).Violation; v != nil {
 			t.Errorf("seed %d: %v", seed, v)
 		}
 	}
@@ -67,7 +77,8 @@ func TestSeedsThatFailedOnce(t *testing.T) {
 func TestSeedRepeatsItself(t *testing.T) {
 	for i := range uint64(*seeds) {
 		seed := cmp.Or(*first, fixed[0]) + i
-		if a, b := run(seed, nil), run(seed, nil); a.Trace != b.Trace || a.Scheduled != b.Scheduled {
+		a, b := run(seed, drawnScale(), nil), run(seed, drawnScale(), nil)
+		if a.Trace != b.Trace || a.Scheduled != b.Scheduled {
 			t.Errorf("seed %d: got trace %x of %d events, then %x of %d", seed, a.Trace, a.Scheduled,
 				b.Trace, b.Scheduled)
 		}
@@ -77,7 +88,7 @@ func TestSeedRepeatsItself(t *testing.T) {
 // TestUntilCaught is run by cli/internal/lab/mutants, with a fault in production code.
 func TestUntilCaught(t *testing.T) {
 	for n := 1; n <= *until; n++ {
-		if v := run(uint64(n), nil).Violation; v != nil && v.Rule == virtual.Rule(*want) {
+		if v := run(uint64(n), usual, nil).Violation; v != nil && v.Rule == virtual.Rule(*want) {
 			t.Fatalf("caught by %s after %d seeds: %v", v.Rule, n, v)
 		}
 	}
