@@ -112,7 +112,7 @@ func (g *Guard) lackOfDisk(r *replica, want demand) *member {
 			return true
 		case r.byMajority:
 			isOverLimit := binds && m.disk.isOverLimit(r.next.size)
-			return (isOverLimit || m.isLate && want.effect > trims) && !m.isExcluded
+			return (isOverLimit || m.isLate && want.effect > shrinks) && !m.isExcluded
 		case m.role&core.Joining != 0: // it may be a voter before the next round
 			return binds && m.disk.Free >= r.next.size
 		}

@@ -60,16 +60,18 @@
 // So nodes with equal memory fill up together, and none stalls.
 //
 // Equal disks differ too, because replicas take their snapshots at different times. So a nearly
-// full disk that has the size of the others refuses growth for all if its own files explain the
-// difference. If up to R and a third of its files remain unexplained, it does so for 30 rounds, and
-// a round for each 4 MiB of S, before it is excluded.
+// full disk that has the size of the others is late, and an exception to both majorities: it is not
+// excluded, and only deletions pass without its room. That lasts while its files are at most a
+// third larger, and explain the difference. If they are larger, or up to R and a third of them
+// remain unexplained, it lasts for 30 rounds, and a round for each 4 MiB of S.
 //
 // In each round the leader sends an excluded member an order, which says what the state takes now,
 // and the most that it has taken since a snapshot. The member does not lead, passes requests on,
 // and sets its gate by the order:
 //
 //   - If the present state would take it above 7/10 L, or leave its disk no room for growth, it
-//     stalls, and takes no commands. It stays excluded while the others can commit without it.
+//     stalls, and takes no commands. It stays excluded while the others can commit without it. If it
+//     lacks memory, it also waits for a voter that has failed while entries were on their way.
 //   - If only a past state would take it above 3/4 L, it stalls too, and asks for a new snapshot.
 //   - Otherwise it catches up, and counts again unless it is still over its limit. Entries that
 //     were admitted without regard to it pass only once the leader has run them.

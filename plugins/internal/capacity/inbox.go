@@ -79,7 +79,11 @@ func (g *Guard) storesEntries(f *follower, m *core.Message) bool {
 	}
 	// The earlier ones count twice: each may have left nearly its length unused in a segment.
 	n := int64(m.Size())
-	if own.Free-own.Passing-g.receivedBefore-2*g.received-n < own.floor(n) {
+	floor := own.floor(n)
+	if m.Group == core.DefaultGroup { // a drop may wait behind it
+		floor = own.floor(0)
+	}
+	if own.Free-own.Passing-g.receivedBefore-2*g.received-n < floor {
 		return false
 	}
 	g.received += n
@@ -88,7 +92,7 @@ func (g *Guard) storesEntries(f *follower, m *core.Message) bool {
 
 // isExempt reports whether an append is stored even below the floor, because it may have the drop
 // of a machine. It must be of the default group, and that must not be large and catching up. It
-// must also be short if the replica can stall, and so get the drop in a snapshot.
+// must also be short if the replica can stall.
 func (g *Guard) isExempt(f *follower, m *core.Message) bool {
 	r := g.byGroup[m.Group]
 	if m.Group != core.DefaultGroup || r == nil {

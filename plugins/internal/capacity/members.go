@@ -33,6 +33,7 @@ func (u *unbounded) update(isExcluded bool, last core.Index) {
 	if u.rounds > 0 {
 		u.to, u.rounds = last, u.rounds-1
 	}
+	u.to = min(u.to, last) // the log may have lost its end
 	if isExcluded {
 		u.rounds = 2
 	}
@@ -78,7 +79,7 @@ const deadShare = 3
 // findLate marks the members whose disks are nearly full, but like those of a majority. Replicas
 // take their snapshots at different times, so equal disks differ by more than the distance between
 // having room and being over the limit. A late member is neither outvoted nor excluded. If another
-// program may have made the difference, that holds only for a while.
+// program or machine may have made the difference, that holds only for a while.
 func (r *replica) findLate(round int) {
 	isAnyDoubtful := false
 	for i := range r.members {
@@ -86,8 +87,11 @@ func (r *replica) findLate(round int) {
 		if d == nil || !m.isVoter() || m.isStalled || !r.byMajority || !d.isNearlyFull(r.next.size) {
 			continue
 		}
+		hasSameMachines := r.hasMajority(func(other *member) bool {
+			return other.disk != nil && d.used <= other.disk.used+other.disk.used/deadShare
+		})
 		switch more := r.agreed(func(other *member) int64 { return other.disk.moreThan(d) }); {
-		case more <= segments.Of(d.Reserve):
+		case more <= segments.Of(d.Reserve) && hasSameMachines:
 			m.isLate = true
 		case more <= d.Reserve+d.used/deadShare:
 			isAnyDoubtful, m.isLate = true, r.forLate.rounds(round) < r.patience()
@@ -114,7 +118,7 @@ func (r *replica) excludes(m *member) bool {
 // while it is excluded, and then until the leader has run the entries of that time, if the members
 // without a gate can commit those. A member that has stalled for memory waits for silent ones too.
 func (r *replica) waitsForLeader(m *member) bool {
-	mayRunOut := m.isStalled && m.memory.isShort()
+	mayRunOut := m.isStalled && m.memory.isShort() && m.disk.fits(demand{grows, r.next.size, 0})
 	return m.isExcluded || r.Applied < m.unbounded.to && r.isMajority(func(other *member) bool {
 		return !other.hasGate && !other.isExcluded && (!other.isSilent || mayRunOut)
 	})

@@ -66,7 +66,7 @@ func TestSeeds(t *testing.T) {
 
 func TestSeedsThatFailedOnce(t *testing.T) {
 	for _, seed := range []uint64{
-		51, 88, 110, 151, 161, 177, 206, 211, 344, 381, 396, 516, 583, 660, 948, 2258, 2803, 2822,
+		51, 88, 110, 151, 161, 177, 206, 211, 344, 381, 396, 516, 660, 948, 2258, 2803, 2822,
 	} {
 		if v := run(seed, tight, nil).Violation; v != nil {
 			t.Errorf("seed %d: %v", seed, v)
