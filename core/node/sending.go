@@ -132,6 +132,10 @@ func (s *sending) pump() {
 		return
 	}
 	if h.now-s.resent > resendAfter {
+		if !h.engine.IsOpen(s.group) || h.engine.StatusOf(s.group).Leader != h.config.Engine.Node {
+			s.end() // a former leader would keep the file until giveUpAfter
+			return
+		}
 		s.acked, s.next, s.resent = s.heard, s.heard, h.now
 		s.window = int64(h.config.ChunkBytes)
 	}

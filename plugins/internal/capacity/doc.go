@@ -70,8 +70,8 @@
 // and sets its gate by the order:
 //
 //   - If the present state would take it above 7/10 L, or leave its disk no room for growth, it
-//     stalls, and takes no commands. It stays excluded while the others can commit without it. If it
-//     lacks memory, it also waits for a voter that has failed while entries were on their way.
+//     stalls, and takes no commands. It stays excluded while the others can commit without it. If
+//     it lacks memory, it also waits for a voter that has failed while entries were on their way.
 //   - If only a past state would take it above 3/4 L, it stalls too, and asks for a new snapshot.
 //   - Otherwise it catches up, and counts again unless it is still over its limit. Entries that
 //     were admitted without regard to it pass only once the leader has run them.

@@ -33,12 +33,8 @@ func (g *Guard) lackOf(f *follower) string {
 	return f.lack
 }
 
-// decline records that a message has found no room, unless it is from a former leader, which goes
-// on sending its snapshot for a while.
+// decline records that a message has found no room.
 func (g *Guard) decline(f *follower, m *core.Message, lack string) {
-	if m.Term < f.contact.term {
-		return
-	}
 	f.lack, f.declinedAt = lack, g.round
 	if lack == core.StalledDisk {
 		g.declined.ForDisk = m.Group

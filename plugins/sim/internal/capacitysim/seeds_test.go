@@ -74,6 +74,12 @@ func TestSeedsThatFailedOnce(t *testing.T) {
 	}
 }
 
+func TestFormerLeaderFreesTheSnapshotThatItWasSending(t *testing.T) {
+	if v := run(100774, usual, nil).Violation; v != nil {
+		t.Error(v)
+	}
+}
+
 func TestSeedRepeatsItself(t *testing.T) {
 	for i := range uint64(*seeds) {
 		seed := cmp.Or(*first, fixed[0]) + i
