@@ -285,6 +285,8 @@ func (m *machine) add(row replica, s *core.GroupStatus) {
 		row.Role, row.Term, row.Commit, row.Applied = s.Role, s.Term, s.CommitIndex, s.AppliedIndex
 		if s.Quarantined != nil {
 			row.Note = "quarantined"
+		} else if s.Stalled != "" {
+			row.Note = "stalled for " + s.Stalled
 		}
 		if s.Role == "leader" && s.Term >= m.term {
 			m.Leader, m.term, m.Script = row.Node, s.Term, s.Machine

@@ -45,3 +45,11 @@ func TestDefaultIsReadyIfOnlyItsFollowersHearTheLeader(t *testing.T) {
 		t.Errorf("got %+v, want ready with leader 1", m)
 	}
 }
+
+func TestStalledReplicaHasANote(t *testing.T) {
+	var m machine
+	m.add(replica{Node: 3}, &core.GroupStatus{Role: "follower", Stalled: core.StalledMemory})
+	if got := m.Nodes[0].Note; got != "stalled for memory" {
+		t.Errorf("got %q", got)
+	}
+}
