@@ -84,7 +84,7 @@ func (c *cluster) report(s *step) {
 
 func (c *cluster) claim(s *step) {
 	ids, g := s.nodes(s.word()), c.group(s.word())
-	c.setRecord(s, ids, recordKey{g, false}, "held", "catching-up")
+	c.setRecord(s, ids, recordKey{g, false}, "stalled", "catching-up")
 }
 
 func (c *cluster) order(s *step) {
@@ -193,7 +193,7 @@ func (n *node) noteRecords(to core.NodeID, data []byte) {
 		isOrder, isSet, numbers := data[0]&flagOrder != 0, data[0]&flagSet != 0, data[1:]
 		name := n.cluster.name(core.GroupID(numberAt(numbers, 0)))
 		if !isOrder {
-			text := map[bool]string{true: " is held", false: " is catching up"}[isSet]
+			text := map[bool]string{true: " is stalled", false: " is catching up"}[isSet]
 			if end := "claims nothing for " + name; n.facts[end].text != "claims that "+name+text {
 				n.note(true, "orders", "claims that "+name+text, end)
 			}

@@ -50,7 +50,7 @@ var rewrite = flag.Bool("rewrite", false, "write the output of transcripts into 
 //
 //	report NODES        used= peak= memory=1GiB leaders=1, free= disk=64MiB files=0 short=yes,
 //	                    reserve= twice=yes inodes=0; format=, length= or term= make it odd
-//	claim NODES NAME    held (it has no room for the leader's state), or catching-up
+//	claim NODES NAME    stalled (it has no room for the leader's state), or catching-up
 //	order NODES NAME    excluded or counted, with applied= since= peak= memory= snapshot= size=
 //	down NODES          They are frozen and cut off; "unheard": and were never heard. up ends it.
 //	restart NODES       They begin again with a new guard.

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// TestConversionStopsBeforeEqualNodesAreSpent converts rows so fast that the reports of the
+// TestConversionKeepsEqualNodesWithinTheirLimit converts rows so fast that the reports of the
 // followers lag far behind the leader's own figure. It must not take them for nodes with more room.
-func TestConversionStopsBeforeEqualNodesAreSpent(t *testing.T) {
+func TestConversionKeepsEqualNodesWithinTheirLimit(t *testing.T) {
 	const (
 		limit, rows = 4 << 20, 200
 		padded      = `local rows = state.map("rows")
