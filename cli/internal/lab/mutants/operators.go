@@ -22,9 +22,9 @@ var operators = []Mutant{
 		Old: "\t\treturn 2\n", New: "\t\treturn 0\n",
 	}, {
 		Name: "operators: a replica goes to a node without space",
-		File: "plugins/internal/placement/facts.go", Parts: "machines,moves,small-disks",
+		File: "plugins/internal/placement/room.go", Parts: "machines,moves,small-disks",
 		Rule: "placement",
-		Old:  "need.Bytes <= n.RoomBytes", New: "true",
+		Old:  "need.Bytes <= n.spareBytes(need)", New: "true",
 	}, {
 		Name: "operators: a node that is back counts as down",
 		File: "plugins/server/internal/machines/facts.go", Parts: "machines", Rule: "placement",
