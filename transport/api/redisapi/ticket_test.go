@@ -65,7 +65,7 @@ func TestOneEntryServesAllReaders(t *testing.T) {
 			readers[i] = n.dial()
 			readers[i].send("xread block 0 streams s $")
 		}
-		c.hear(time.Second, "")
+		c.hear(3*time.Second, "") // an idle leader appends a checkpoint after a second
 		before := n.applied()
 		c.say("xadd s 1 f v; xdel s 1", "$3 1-0 :1")
 		for _, r := range readers {
