@@ -174,7 +174,7 @@ func (a admission) awaitsSnapshot(written int64) bool {
 // growth since the last one has used up the room.
 func (a admission) awaitsSize() bool {
 	r := a.r
-	if a.lacksDisk(0, true) == nil {
+	if r.next.unsaved == 0 || a.lacksDisk(0, true) == nil { // the first saves a look at all disks
 		r.forSize.end()
 		return false
 	}
