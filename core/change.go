@@ -18,6 +18,9 @@ const (
 	ChangeDemote  ChangeOp = "demote"  // a voter becomes a learner
 	ChangeRemove  ChangeOp = "remove"  // a member leaves permanently: its id is never reused
 	ChangeAddress ChangeOp = "address" // a member gets another address
+	// ChangeReplace demotes a voter that does not answer, and makes the learner By a voter in the
+	// same joint change. The learner must have caught up. Leaders up to version 0.6 refuse it.
+	ChangeReplace ChangeOp = "replace"
 )
 
 // ChangeStep is one operation of a Change.
@@ -26,6 +29,10 @@ type ChangeStep struct {
 	Node    NodeID   `json:"node"`
 	Addr    Addr     `json:"addr,omitempty"`    // for ChangeAdd and ChangeAddress
 	Learner bool     `json:"learner,omitempty"` // with ChangeAdd: the node stays a learner
+	By      NodeID   `json:"by,omitempty"`      // for ChangeReplace
+	// Now, with ChangePromote, makes the learner a voter at once, and is refused unless it has caught
+	// up. Leaders up to version 0.6 refuse it.
+	Now bool `json:"now,omitempty"`
 }
 
 // Change is the data of a RequestChange: steps that take effect together.

@@ -141,6 +141,9 @@ func nextMembership(
 		first, err = assignDisks(s)
 		return first.Members, first, err
 	}
+	if change.Steps, err = expandReplacements(s, change.Steps); err != nil {
+		return nil, first, err
+	}
 	next, first, err = enterSteps(s, change)
 	if change.Force && errors.Is(err, core.ErrMembership) {
 		// The disks of a majority must be known, so the new voters have to answer first.
@@ -186,7 +189,8 @@ func applySteps(m core.Membership, change core.Change) ([]core.Member, error) {
 	}
 	for _, s := range change.Steps {
 		at := slices.IndexFunc(next, func(m core.Member) bool { return m.ID == s.Node })
-		if change.Force && at >= 0 && next[at].Role&core.Joining != 0 {
+		votesNow := change.Force || s.Now && s.Op == core.ChangePromote
+		if votesNow && at >= 0 && next[at].Role&core.Joining != 0 {
 			next[at].Role = core.Voter
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/raft"
 )
 
 // Status returns the status of every group in ascending order. Fields that only the node knows are
@@ -28,6 +29,9 @@ func (e *Engine) History() core.History {
 func (e *Engine) StatusOf(id core.GroupID) core.GroupStatus {
 	return e.byID[id].status(e.moment())
 }
+
+// RaftStatus returns the status of the Raft replica of an open group.
+func (e *Engine) RaftStatus(id core.GroupID) raft.Status { return e.byID[id].raft.Status() }
 
 func (g *group) status(at moment) core.GroupStatus {
 	s := g.raft.Status()

@@ -87,6 +87,7 @@ type Status struct {
 	Removed     bool        // it was removed from the group
 	Transfer    core.NodeID // the target of a leadership transfer; zero: none
 	Counted     bool        // it leads and has checked its quorum, so that Peer.Active is valid
+	Settled     bool        // see Raft.Settled
 	Uncommitted int         // bytes of uncommitted proposals
 	Membership  core.Membership
 	Peers       []Peer // all members, including this replica, in ascending order of ID
@@ -103,7 +104,7 @@ func (r *Raft) Status() Status {
 		Removed:  r.removed, Transfer: r.transfer.to, Counted: r.quorumChecked && r.role == Leader,
 		ReadyToRead: r.role == Leader && r.commit >= r.termStart,
 		Uncommitted: r.uncommitted.bytes,
-		Membership:  r.membership(),
+		Membership:  r.membership(), Settled: r.Settled(),
 	}
 	s.Peers = slices.Grow(s.Peers, len(r.peers))
 	for i := range r.peers {
@@ -116,6 +117,13 @@ func (r *Raft) Status() Status {
 		})
 	}
 	return s
+}
+
+// IsCaughtUp reports whether a leader may make a learner a voter at once: it answers, has the
+// committed entries, names its disk where that is needed, and supports the feature level.
+func (s Status) IsCaughtUp(p *Peer) bool {
+	hasDisk := !s.Membership.Placed || p.Disk != 0
+	return p.Active && p.Current && !p.Differs && hasDisk && p.Level >= s.Membership.Level
 }
 
 // Backlog holds the sizes in bytes of the entries that are not committed and not applied, with
