@@ -5,7 +5,8 @@
 // names and the host are not checked, so a node may move to another host. A dialler accepts only
 // the certificate of the node that it dials. The other side requires a certificate that names a
 // node; the transport then checks with Verify that it is the node of the hello. A certificate
-// whose key usage is for clients only is never that of a node, whatever its names.
+// whose key usage is for clients only is never that of a node, whatever its names. A certificate
+// with SharedName is that of every node.
 //
 // The files are read for each new connection, and used when their content has changed, because the
 // time and the size of a file do not show every change. Open connections are not affected. Invalid
@@ -41,7 +42,7 @@ func Verify(state tls.ConnectionState, node core.NodeID) error {
 
 func names(certificate *x509.Certificate, node core.NodeID) error {
 	for _, name := range certificate.DNSNames {
-		if name == Name(node) {
+		if name == Name(node) || name == SharedName {
 			return checkServer(certificate)
 		}
 	}
@@ -54,7 +55,7 @@ func namesNode(state tls.ConnectionState) error {
 		return fmt.Errorf("%w: %w", ErrStranger, err)
 	}
 	for _, name := range state.PeerCertificates[0].DNSNames {
-		if strings.HasPrefix(name, "node-") {
+		if strings.HasPrefix(name, "node-") || name == SharedName {
 			return nil
 		}
 	}
@@ -89,14 +90,19 @@ func checkPeer(c *x509.Certificate, node core.NodeID) error {
 
 // Server returns the configuration of the side that is dialled. It disables the resumption of
 // sessions, so that each connection is authenticated.
-func (d *Identity) Server(protocols ...string) *tls.Config {
+func (d *Identity) Server(protocols ...string) *tls.Config { return d.server(namesNode, protocols) }
+
+// verifyFunc checks the names of the other side, whose chain of certificates is verified.
+type verifyFunc = func(tls.ConnectionState) error
+
+func (d *Identity) server(verify verifyFunc, protocols []string) *tls.Config {
 	base := &tls.Config{MinVersion: tls.VersionTLS12, SessionTicketsDisabled: true}
 	base.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		creds := d.current()
 		c := base.Clone()
 		c.GetConfigForClient = nil
 		c.Certificates, c.ClientCAs = []tls.Certificate{creds.certificate}, creds.authorities
-		c.ClientAuth, c.VerifyConnection = tls.RequireAndVerifyClientCert, namesNode
+		c.ClientAuth, c.VerifyConnection = tls.RequireAndVerifyClientCert, verify
 		c.NextProtos = protocols
 		return c, nil
 	}
@@ -105,9 +111,24 @@ func (d *Identity) Server(protocols ...string) *tls.Config {
 
 // Client returns the configuration of the side that dials a node.
 func (d *Identity) Client(to core.NodeID, protocols ...string) *tls.Config {
+	return d.client(Name(to), func(s tls.ConnectionState) error { return Verify(s, to) }, protocols)
+}
+
+// client returns a configuration that asks for a name, and leaves the check of the names to verify:
+// package tls would accept only that name, and any wildcard for it.
+func (d *Identity) client(name string, verify verifyFunc, protocols []string) *tls.Config {
 	creds := d.current()
 	return &tls.Config{
-		MinVersion: tls.VersionTLS12, ServerName: Name(to), RootCAs: creds.authorities,
+		MinVersion: tls.VersionTLS12, ServerName: name, RootCAs: creds.authorities,
 		Certificates: []tls.Certificate{creds.certificate}, NextProtos: protocols,
+		InsecureSkipVerify: true, // VerifyConnection replaces the verification
+		VerifyConnection: func(state tls.ConnectionState) error {
+			if err := verifyChain(state, creds.authorities, ""); err != nil {
+				return &tls.CertificateVerificationError{
+					UnverifiedCertificates: state.PeerCertificates, Err: err,
+				}
+			}
+			return verify(state)
+		},
 	}
 }
