@@ -158,6 +158,9 @@ type NodeStatus struct {
 	// why a node waits to start.
 	Unreached string `json:"unreached,omitempty"`
 
+	// Discovery is nil unless the node runs with discovery. Node is zero while it waits for an id.
+	Discovery *DiscoveryStatus `json:"discovery,omitempty"`
+
 	PeerPorts []PeerPort `json:"peer_ports,omitempty"` // earlier versions report none
 	Insecure  bool       `json:"insecure,omitempty"`   // warnings about unprotected ports are silenced
 

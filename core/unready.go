@@ -13,4 +13,5 @@ const (
 	UnreadyCatchingUp   = "catching_up"   // it has yet to apply what was committed before its start
 	UnreadyNoScript     = "no_script"     // the machine has no script yet
 	UnreadyNoReplica    = "no_replica"    // the node relays, and no replica answers it
+	UnreadyForming      = "forming"       // a new cluster has yet to commit three voters
 )

@@ -1,0 +1,54 @@
+package core
+
+// The states of a node that runs with discovery.
+const (
+	DiscoveryWaiting = "waiting" // it has no log, and waits to join a cluster or for init
+	DiscoveryForming = "forming" // its new cluster has yet to commit three voters, and serves nobody
+	DiscoveryMember  = "member"  // it has the data of a member
+	DiscoveryRemoved = "removed" // it was removed, and joins under a new id at its next start
+)
+
+// The reasons for which a node in the state DiscoveryWaiting has not joined a cluster.
+const (
+	WaitsForCluster = "no_cluster"    // no node that it reaches has data
+	WaitsForHistory = "two_histories" // the nodes that it reaches belong to several histories
+	WaitsForLeader  = "no_leader"     // nodes with data answer, but none of them leads
+	WaitsForID      = "no_id"         // the leader has refused it, or has not answered
+)
+
+// DiscoveryStatus describes a node that finds its cluster by discovery. Its JSON form is stable.
+type DiscoveryStatus struct {
+	Names []string `json:"names"` // where it looks for nodes, each as host:port
+	DiscoveredNode
+
+	// Cause is the code of the reason for which it waits, such as WaitsForCluster. Reason is the same
+	// in words. Both are empty unless the state is DiscoveryWaiting.
+	Cause  string `json:"cause,omitempty"`
+	Reason string `json:"reason,omitempty"`
+
+	// Seen has the result of its last survey, one element for each node and each failure.
+	Seen []DiscoveredNode `json:"seen,omitempty"`
+	// Moved has the members whose messages it sends to another address than the recorded one.
+	Moved map[NodeID]Addr `json:"moved,omitempty"`
+	// Former are the directories of the ids that it had before it was removed. It does not use them.
+	Former []string `json:"former,omitempty"`
+	// Unreplaced says why a leader does not replace a voter that has been silent for long enough.
+	Unreplaced string `json:"unreplaced,omitempty"`
+}
+
+// DiscoveredNode is a node as discovery sees it, or an address at which none answers.
+type DiscoveredNode struct {
+	Address string `json:"address"`         // of the discovery port, or the name that does not resolve
+	Error   string `json:"error,omitempty"` // why nothing answers; the other fields are empty then
+
+	State   string    `json:"state,omitempty"`   // such as DiscoveryWaiting
+	Cluster string    `json:"cluster,omitempty"` // the name of its cluster
+	Node    NodeID    `json:"node,omitempty"`    // zero: it has no id yet
+	History HistoryID `json:"history,omitzero"`  // zero: none, or not known yet
+	Addr    Addr      `json:"addr,omitempty"`    // the peer address that it advertises
+	API     string    `json:"api,omitempty"`     // its client address
+	Dir     string    `json:"dir,omitempty"`     // its data directory; without an id, the data path
+	Zone    string    `json:"zone,omitempty"`
+	Learner bool      `json:"learner,omitempty"` // it is never promoted automatically
+	Leads   bool      `json:"leads,omitempty"`
+}
