@@ -31,12 +31,17 @@ const (
 	nodePattern = `^node-[0-9]+$`
 )
 
+// sharedFiles is the name of the files of the certificate that all nodes share.
+const sharedFiles = "node"
+
 // options are the options of all subcommands.
 type options struct {
 	dir   string
 	days  int
 	hosts string
 	args  []string
+
+	isShared bool
 }
 
 // New returns the command.
@@ -52,7 +57,7 @@ func New(s program.Streams) *cli.Command {
 		Description: "Writes certificates and keys to a directory. Repeating a command renews the\n" +
 			"certificate and keeps its key. Running nodes use the new file without a restart.\n\n" +
 			"  tidelock certs init\n" +
-			"  tidelock certs node 1 2 3\n" +
+			"  tidelock certs node --shared --hosts 'db.example.org,*.db.example.org'\n" +
 			"  tidelock certs node 4 --hosts d.example.org,10.0.0.4\n" +
 			"  tidelock certs client ann",
 		Subcommands: []*cli.Command{
@@ -62,8 +67,14 @@ func New(s program.Streams) *cli.Command {
 					"  tidelock certs init --dir certs",
 			}),
 			command(s, 365, options.nodes, &cli.Command{
-				Name: "node", ArgsUsage: "ID…", Usage: "create node-ID.pem and node-ID.key", Flags: hosts(),
-				Description: "The certificate identifies a node to its peers and to its clients.\n\n" +
+				Name: "node", ArgsUsage: "[ID…]",
+				Usage: "create node.pem and node.key for all nodes, or node-ID.pem and node-ID.key",
+				Flags: append(hosts(), &cli.BoolFlag{
+					Name: "shared", Usage: "create one certificate for all nodes, instead of one for each ID",
+				}),
+				Description: "The certificate identifies a node to its peers and to its clients. Nodes up to\n" +
+					"version 0.6 refuse a shared one.\n\n" +
+					"  tidelock certs node --shared --hosts 'db.example.org,*.db.example.org'\n" +
 					"  tidelock certs node 1 --hosts a.example.org,10.0.0.1",
 			}),
 			command(s, 365, options.clients, &cli.Command{
@@ -91,14 +102,20 @@ func command(
 		program.OutputFlag())
 	least, most := 0, 0
 	if cmd.ArgsUsage != "" {
-		least, most = 1, connect.Any
+		most = connect.Any
+	}
+	if cmd.ArgsUsage != "" && !strings.HasPrefix(cmd.ArgsUsage, "[") {
+		least = 1
 	}
 	cmd.Action = func(c *cli.Context) error {
 		common, err := connect.ParseLocal(connect.Env{Streams: s}, c, least, most)
 		if err != nil {
 			return err
 		}
-		o := options{c.String("dir"), c.Int("days"), args.List(c.String("hosts")), c.Args().Slice()}
+		o := options{
+			dir: c.String("dir"), days: c.Int("days"), hosts: args.List(c.String("hosts")),
+			args: c.Args().Slice(), isShared: c.Bool("shared"),
+		}
 		if o.days < 1 || o.days > maxDays {
 			return exit.Usagef("--days must be from 1 to %d, got %d", maxDays, o.days)
 		}
@@ -118,13 +135,22 @@ func command(
 }
 
 func (o options) nodes() ([]issued, error) {
+	switch {
+	case o.isShared && len(o.args) > 0:
+		return nil, exit.Usagef("certs node: --shared is for all nodes, and takes no ID, got %q",
+			o.args[0])
+	case o.isShared:
+		return o.shared()
+	case len(o.args) == 0:
+		return nil, exit.Usagef("certs node: wrong number of arguments: got 0, want ID… or --shared")
+	}
 	var requests []request
 	for word := range strings.SplitSeq(args.List(strings.Join(o.args, " ")), ",") {
 		id, err := connect.ParseNode("certs node", word)
 		if err != nil {
 			return nil, err
 		}
-		r, err := o.server(secure.Name(id))
+		r, err := o.server(secure.Name(id), secure.Name(id))
 		if err != nil {
 			return nil, err
 		}
@@ -134,8 +160,19 @@ func (o options) nodes() ([]issued, error) {
 	return o.issue(requests...)
 }
 
+// shared issues the certificate of all nodes. It has no common name, which would name a user.
+func (o options) shared() ([]issued, error) {
+	r, err := o.server(sharedFiles, secure.SharedName)
+	if err != nil {
+		return nil, err
+	}
+	r.template.Subject = pkix.Name{Organization: []string{"Tidelock nodes"}}
+	r.template.ExtKeyUsage = append(r.template.ExtKeyUsage, x509.ExtKeyUsageClientAuth)
+	return o.issue(r)
+}
+
 func (o options) gateway() ([]issued, error) {
-	r, err := o.server("gateway")
+	r, err := o.server("gateway", "gateway")
 	if err != nil {
 		return nil, err
 	}
@@ -150,6 +187,9 @@ func (o options) clients() ([]issued, error) {
 			return nil, exit.Usagef("certs client: a name has 1 to 64 letters, digits and _.@+-, got %q",
 				name)
 		}
+		if strings.EqualFold(name, secure.SharedName) {
+			return nil, exit.Usagef("certs client: the name %s is reserved for certs node --shared", name)
+		}
 		requests = append(requests, request{"client-" + name, &x509.Certificate{
 			Subject:     pkix.Name{CommonName: name},
 			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
@@ -158,13 +198,13 @@ func (o options) clients() ([]issued, error) {
 	return o.issue(requests...)
 }
 
-// server returns the request for the certificate of a server with this name.
-func (o options) server(name string) (request, error) {
+// server returns the request for the certificate of a server with this name, in these files.
+func (o options) server(files, name string) (request, error) {
 	hosts := []string{name, "localhost", "127.0.0.1", "::1"}
 	if o.hosts != "" {
 		hosts = append(hosts, strings.Split(strings.ToLower(o.hosts), ",")...)
 	} else {
-		hosts = append(hosts, hostsOf(o.files(name).Cert)...)
+		hosts = append(hosts, hostsOf(o.files(files).Cert)...)
 	}
 	slices.Sort(hosts)
 	c := &x509.Certificate{
@@ -178,11 +218,14 @@ func (o options) server(name string) (request, error) {
 			c.IPAddresses = append(c.IPAddresses, ip)
 		case !hostName.MatchString(host):
 			return request{}, exit.Usagef("--hosts: %q is neither a host name nor an IP address", host)
-		case nodeName.MatchString(host) && host != name:
+		case host == secure.SharedName && host != name:
+			return request{}, exit.Usagef("--hosts: the name %s would let %s act as any node; it is "+
+				"reserved for certs node --shared", host, name)
+		case nodeName.MatchString(host) && host != name && name != secure.SharedName:
 			return request{}, exit.Usagef("--hosts: the name %s would let %s act as that node", host, name)
 		default:
 			c.DNSNames = append(c.DNSNames, host)
 		}
 	}
-	return request{name, c}, nil
+	return request{files, c}, nil
 }

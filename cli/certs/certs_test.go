@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/transport/secure"
@@ -27,8 +28,8 @@ func certificate(t *testing.T, run func() ([]issued, error)) *x509.Certificate {
 func TestRenewalKeepsKeyAndHosts(t *testing.T) {
 	dir, ids := t.TempDir(), []string{"1"}
 	authority := certificate(t, options{dir: dir, days: 100}.authority)
-	first := certificate(t, options{dir, 1, "A.test,10.0.0.1", ids}.nodes)
-	second := certificate(t, options{dir, 365, "", ids}.nodes)
+	first := certificate(t, options{dir, 1, "A.test,10.0.0.1", ids, false}.nodes)
+	second := certificate(t, options{dir, 365, "", ids, false}.nodes)
 	for _, host := range []string{"node-1", "localhost", "::1", "a.test", "10.0.0.1"} {
 		if err := second.VerifyHostname(host); err != nil {
 			t.Error(err)
@@ -40,7 +41,7 @@ func TestRenewalKeepsKeyAndHosts(t *testing.T) {
 	if !second.NotAfter.Equal(authority.NotAfter) {
 		t.Errorf("expires at %v, want %v, with its authority", second.NotAfter, authority.NotAfter)
 	}
-	if certificate(t, options{dir, 1, "b.test", ids}.nodes).VerifyHostname("a.test") == nil {
+	if certificate(t, options{dir, 1, "b.test", ids, false}.nodes).VerifyHostname("a.test") == nil {
 		t.Error("--hosts has not replaced the hosts")
 	}
 }
@@ -52,6 +53,43 @@ func TestClientsAndGatewaysAreNoPeers(t *testing.T) {
 		err := secure.Verify(tls.ConnectionState{PeerCertificates: []*x509.Certificate{c}}, 1)
 		if !errors.Is(err, secure.ErrStranger) {
 			t.Errorf("%s: got %v", c.Subject, err)
+		}
+	}
+}
+
+func TestSharedCertificateIsThatOfEveryNode(t *testing.T) {
+	o := options{dir: t.TempDir(), days: 1, hosts: "db.test,*.db.test,node-1", isShared: true}
+	certificate(t, o.authority)
+	certificate(t, o.nodes)
+	o.hosts = "" // a renewal
+	c := certificate(t, o.nodes)
+	files := o.files("node")
+	files.CA = o.files("ca").Cert
+	if _, err := secure.LoadShared(files, nil); err != nil {
+		t.Error(err)
+	}
+	if err := errors.Join(c.VerifyHostname("db.test"), c.VerifyHostname("a.db.test")); err != nil {
+		t.Error(err)
+	}
+	if c.Subject.CommonName != "" {
+		t.Errorf("it names the user %s", c.Subject.CommonName)
+	}
+	o.args = []string{"1"}
+	if _, err := o.nodes(); err == nil {
+		t.Error("--shared has taken an id")
+	}
+}
+
+func TestSharedNameIsReserved(t *testing.T) {
+	dir := t.TempDir()
+	certificate(t, options{dir: dir, days: 1}.authority)
+	for _, name := range []string{secure.SharedName, strings.ToUpper(secure.SharedName)} {
+		asHost := options{dir: dir, days: 1, hosts: "a.test," + name, args: []string{"1"}}
+		asUser := options{dir: dir, days: 1, args: []string{name}}
+		for _, run := range []func() ([]issued, error){asHost.nodes, asHost.gateway, asUser.clients} {
+			if _, err := run(); err == nil || !strings.Contains(err.Error(), "reserved") {
+				t.Errorf("%s: got %v", name, err)
+			}
 		}
 	}
 }

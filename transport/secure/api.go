@@ -124,9 +124,10 @@ func (s *Server) Config() *tls.Config {
 	return c
 }
 
-// User returns the common name of the client's verified certificate, or "" if there is none.
+// User returns the common name of the client's verified certificate, or "" if there is none. The
+// certificate that the nodes share names no user, whatever its common name.
 func User(state tls.ConnectionState) string {
-	if len(state.VerifiedChains) == 0 {
+	if len(state.VerifiedChains) == 0 || isShared(state.VerifiedChains[0][0]) {
 		return ""
 	}
 	return state.VerifiedChains[0][0].Subject.CommonName

@@ -83,6 +83,9 @@ func Load(f Files, node core.NodeID, log *slog.Logger) (*Identity, error) {
 	return &Identity{source}, nil
 }
 
+// IsShared reports whether the certificate in use has SharedName.
+func (d *Identity) IsShared() bool { return isShared(d.current().certificate.Leaf) }
+
 // checkPeer returns an error unless a node can both accept and dial with the certificate.
 func checkPeer(c *x509.Certificate, node core.NodeID) error {
 	return cmp.Or(names(c, node), CheckClient(c))
@@ -114,8 +117,8 @@ func (d *Identity) Client(to core.NodeID, protocols ...string) *tls.Config {
 	return d.client(Name(to), func(s tls.ConnectionState) error { return Verify(s, to) }, protocols)
 }
 
-// client returns a configuration that asks for a name, and leaves the check of the names to verify:
-// package tls would accept only that name, and any wildcard for it.
+// client returns a configuration that accepts a certificate for the name, or the shared one, if
+// verify accepts it too. Package tls alone would accept only the name.
 func (d *Identity) client(name string, verify verifyFunc, protocols []string) *tls.Config {
 	creds := d.current()
 	return &tls.Config{
@@ -123,7 +126,11 @@ func (d *Identity) client(name string, verify verifyFunc, protocols []string) *t
 		Certificates: []tls.Certificate{creds.certificate}, NextProtos: protocols,
 		InsecureSkipVerify: true, // VerifyConnection replaces the verification
 		VerifyConnection: func(state tls.ConnectionState) error {
-			if err := verifyChain(state, creds.authorities, ""); err != nil {
+			host := name
+			if name == SharedName || isShared(state.PeerCertificates[0]) {
+				host = "" // left to verify
+			}
+			if err := verifyChain(state, creds.authorities, host); err != nil {
 				return &tls.CertificateVerificationError{
 					UnverifiedCertificates: state.PeerCertificates, Err: err,
 				}

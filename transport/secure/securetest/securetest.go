@@ -61,6 +61,15 @@ func (a *Authority) Server(id core.NodeID) (secure.Files, error) {
 	})
 }
 
+// Shared issues the credentials that all nodes share. They also serve clients at 127.0.0.1, and at
+// the host names.
+func (a *Authority) Shared(hosts ...string) (secure.Files, error) {
+	return a.Issue(func(c *x509.Certificate) {
+		c.DNSNames = append([]string{secure.SharedName}, hosts...)
+		c.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1)}
+	})
+}
+
 // Client issues the credentials of a user.
 func (a *Authority) Client(user string) (secure.Files, error) {
 	return a.Issue(func(c *x509.Certificate) {
