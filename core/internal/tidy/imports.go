@@ -11,7 +11,9 @@ import (
 )
 
 // pure are the trees under rule 30.
-var pure = []string{"core/raft", "core/engine", "core/quorum", "plugins/internal/capacity"}
+var pure = []string{
+	"core/raft", "core/engine", "core/quorum", "plugins/internal/capacity", "plugins/internal/roster",
+}
 
 // impure are the trees of the standard library that the pure core must not import: clocks,
 // chance, concurrency, input and output, and maps, whose iterators come in any order.
@@ -110,6 +112,7 @@ var arrows = []arrow{
 	{"plugins/defaults", nil, false},
 	{"plugins/sim", []string{"core", "transport", "persist", "scripting", "plugins/internal"}, true},
 	{"plugins/internal/capacity", []string{"core"}, false},
+	{"plugins/internal/roster", []string{"core!", "core/raft"}, false},
 	{"plugins/internal/space", []string{"core", "persist/vfs", "plugins/internal/capacity"}, false},
 	{"plugins/internal/placement", []string{"core", "plugins/internal/capacity"}, false},
 	{"plugins/internal", []string{"core", "scripting", "transport/secure",
@@ -131,6 +134,8 @@ var arrows = []arrow{
 		"transport/api/login", "transport/api/port", "plugins/internal/neterr"}, true},
 	part("routes", "webhook", "core", "scripting/value", "transport/api", "transport/secure"),
 	part("webhook", "", "core", "scripting/value"),
+	part("discovery", "", "core!", "core/raft", "persist/nodedir", "persist/vfs",
+		"plugins/internal/roster", "transport/secure"),
 	part("relay", "", "core", "transport/api!"),
 	part("requests", "", "core!", "persist/backup"),
 	part("seeds", "answer", "core", "persist"),

@@ -1,0 +1,119 @@
+package roster
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/raft"
+)
+
+// VacantAfter is how long a member must be silent before an empty node gets its id. If hosts swap
+// their addresses, the member may be about to answer elsewhere.
+const VacantAfter = 10 * second
+
+// ErrNotReady is returned by Admit unless this node is a leader that may begin a change.
+var ErrNotReady = errors.New("the leader has changed, or another change of members is under way")
+
+// Request is the request of a node without a log for an id.
+type Request struct {
+	Addr  core.Addr   // the peer address that it advertises
+	Want  core.NodeID // the id that its configuration or its directory has; zero: any
+	Above core.NodeID // a new id must be higher: the node has directories up to this one
+}
+
+// Grant is an id for a node.
+type Grant struct {
+	Node core.NodeID
+	// Steps add the node as a learner, and must be committed before the node learns its id. They are
+	// empty for the id of a member.
+	Steps []core.ChangeStep
+}
+
+// Admit returns the id for a node without a log. A member's address gets that member's id, unless
+// the member answers elsewhere. Any other address gets an id above all present and retired ones.
+// The caller has confirmed its leadership. After an error the node may ask again.
+func (r *Roster) Admit(v View, q Request, now core.Instant) (Grant, error) {
+	if !r.observe(v, now) {
+		return Grant{}, ErrNotReady
+	}
+	if p := memberFor(v, q); p != nil {
+		return Grant{Node: p.ID}, r.checkVacant(v, p, now)
+	}
+	m := v.Raft.Membership
+	id := q.Want
+	if id == 0 {
+		id = max(highestID(m), q.Above) + 1
+	}
+	switch {
+	case m.Retired.Has(id):
+		return Grant{}, fmt.Errorf("node %d was removed, and an id is never used again", id)
+	case len(m.Members) >= core.MaxMembers:
+		return Grant{}, fmt.Errorf("the cluster has %d members, which is the limit: remove those "+
+			"that are gone with raft-client cluster remove", core.MaxMembers)
+	}
+	add := core.ChangeStep{Op: core.ChangeAdd, Node: id, Addr: q.Addr, Learner: true}
+	return Grant{Node: id, Steps: []core.ChangeStep{add}}, nil
+}
+
+// Added reports that the steps of a Grant are committed. If the node then asks again, because the
+// answer was lost, it gets its id at once.
+func (r *Roster) Added(id core.NodeID, now core.Instant) {
+	if r.members != nil {
+		r.members[id] = record{heard: now, isSilent: true, isNew: true}
+	}
+}
+
+// memberFor returns the member whose id a request asks for, or nil. Of several members with its
+// address, that is the newest.
+func memberFor(v View, q Request) (member *raft.Peer) {
+	for i := range v.Raft.Peers {
+		p := &v.Raft.Peers[i]
+		found, isFound := v.Found[p.ID]
+		// The new address of a member that answers the leader is about to be recorded.
+		hasLeft := isFound && !isSameAddr(found.Addr, q.Addr) && !p.Active
+		if p.ID == q.Want || q.Want == 0 && isSameAddr(p.Member.Addr, q.Addr) && !hasLeft {
+			member = p
+		}
+	}
+	return member
+}
+
+// checkVacant returns an error unless an empty node may take the id of a member.
+func (r *Roster) checkVacant(v View, p *raft.Peer, now core.Instant) error {
+	found, isFound := v.Found[p.ID]
+	switch m := r.members[p.ID]; {
+	case isFound:
+		return fmt.Errorf("this node would be node %d, which runs at %s", p.ID, found.Addr)
+	case !m.isSilent:
+		return fmt.Errorf("this node would be node %d, which still answers the leader", p.ID)
+	case !m.isNew && now-m.heard < VacantAfter:
+		return fmt.Errorf("this node becomes node %d once that has been silent for %d s", p.ID,
+			VacantAfter/second)
+	}
+	return nil
+}
+
+// isSameAddr reports whether two addresses are equal. Host names ignore case.
+func isSameAddr(a, b core.Addr) bool { return strings.EqualFold(string(a), string(b)) }
+
+// highestID returns the highest id that a cluster has ever had.
+func highestID(m core.Membership) core.NodeID {
+	highest := m.Retired.Floor
+	for _, id := range m.Retired.IDs {
+		highest = max(highest, id)
+	}
+	for _, member := range m.Members {
+		highest = max(highest, member.ID)
+	}
+	return highest
+}
+
+// IsFormed reports whether a replica knows that its cluster has committed MinVoters. A follower
+// knows it once a membership with them is no longer joint.
+func IsFormed(s raft.Status) bool {
+	m := s.Membership // that of a node which has just joined is not placed
+	hasVoters := m.Placed && !m.Joint() && len(m.With(core.Voter)) >= MinVoters
+	return hasVoters && (s.Role != raft.Leader || s.Settled)
+}
