@@ -42,6 +42,10 @@ type Identity struct {
 	// Earlier versions ignore it, and drop it when they write the file.
 	Removed bool `json:"removed,omitzero"`
 
+	// Forming records that the node belongs to a cluster that init has begun, and that has yet to
+	// commit three voters. Earlier versions ignore it, and drop it when they write the file.
+	Forming bool `json:"forming,omitzero"`
+
 	// RestoredLevel is the feature level of the backup that the directory was made from.
 	RestoredLevel core.FeatureLevel `json:"restored_level,omitzero"`
 	// RestoredIndex is the last entry in that backup, if it has a history.

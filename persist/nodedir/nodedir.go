@@ -60,11 +60,7 @@ func Retained(dir string) string { return filepath.Join(dir, "retained") }
 // previous holder may have replaced a file without a successful sync. Errors: vfs.ErrLocked if
 // another process uses the directory, core.ErrCorrupt.
 func Lock(fsys vfs.FS, dir string) (io.Closer, error) {
-	lock, err := fsys.Lock(filepath.Join(dir, lockName))
-	for n := 0; n < lockRetries && errors.Is(err, vfs.ErrLocked); n++ {
-		time.Sleep(lockPause)
-		lock, err = fsys.Lock(filepath.Join(dir, lockName))
-	}
+	lock, err := LockFile(fsys, filepath.Join(dir, lockName))
 	if errors.Is(err, vfs.ErrLocked) {
 		return nil, fmt.Errorf("%s is in use: stop the node first, or copy the directory (%w)", dir, err)
 	}
@@ -75,6 +71,16 @@ func Lock(fsys vfs.FS, dir string) (io.Closer, error) {
 		return nil, errors.Join(fmt.Errorf("sync data directory: %w", err), lock.Close())
 	}
 	return lock, nil
+}
+
+// LockFile is vfs.FS.Lock, but waits for a process that was just killed.
+func LockFile(fsys vfs.FS, path string) (io.Closer, error) {
+	lock, err := fsys.Lock(path)
+	for n := 0; n < lockRetries && errors.Is(err, vfs.ErrLocked); n++ {
+		time.Sleep(lockPause)
+		lock, err = fsys.Lock(path)
+	}
+	return lock, err
 }
 
 // readJSON reads one of the small files. Errors: fs.ErrNotExist, core.ErrCorrupt.

@@ -20,4 +20,7 @@ const (
 	Retain    = time.Hour // of --history
 
 	CheckFiles = 24 * time.Hour
+
+	DiscoveryPort = 9000 // the same for all nodes
+	ReplaceAfter  = 5 * time.Minute
 )

@@ -78,6 +78,21 @@ func New(c Config) (*Monitor, error) {
 	return m, nil
 }
 
+// Identify sets Config.Node for a node that learns its id from discovery. The node calls it before
+// Attach.
+func (m *Monitor) Identify(id core.NodeID) error {
+	m.config.Node = id
+	if m.tracer == nil {
+		return nil
+	}
+	named, err := newTracer(m.config, m.tracer.spans)
+	if err == nil {
+		m.tracer.close()
+		m.tracer = named
+	}
+	return err
+}
+
 // Registry returns the registry of the metrics, to which a program may add its own.
 func (m *Monitor) Registry() *prometheus.Registry { return m.registry }
 

@@ -54,6 +54,7 @@ func (t Traces) Validate() error {
 type tracer struct {
 	trace.Tracer
 	provider *sdk.TracerProvider
+	spans    *prometheus.CounterVec
 	ratio    float64
 	log      *slog.Logger
 }
@@ -85,7 +86,8 @@ func newTracer(c Config, spans *prometheus.CounterVec) (*tracer, error) {
 	}
 	p := sdk.NewTracerProvider(sdk.WithResource(self), sdk.WithBatcher(e),
 		sdk.WithSampler(sdk.AlwaysSample())) // choose decides, without an allocation
-	return &tracer{p.Tracer("github.com/tidelock-raft/tidelock"), p, c.Traces.Ratio, c.Log}, nil
+	own := p.Tracer("github.com/tidelock-raft/tidelock")
+	return &tracer{own, p, spans, c.Traces.Ratio, c.Log}, nil
 }
 
 // choose reports whether a request is traced. If it has a trace, its client has decided.

@@ -34,14 +34,15 @@ func (c Config) withAddresses() (Config, error) {
 		return c, err
 	}
 	if c.listen[0] == "" {
-		address, err := defaultAddress("Listen", c.Bind, c.BasePort, c.ID)
+		address, err := defaultAddress("Listen", c.Bind, c.BasePort, c.portID())
 		if err != nil {
 			return c, err
 		}
 		c.listen[0] = core.Addr(address)
 	}
 	if c.APIListen == "" {
-		if c.APIListen, err = defaultAddress("APIListen", c.Bind, defaults.APIPort, c.ID); err != nil {
+		c.APIListen, err = defaultAddress("APIListen", c.Bind, defaults.APIPort, c.portID())
+		if err != nil {
 			return c, err
 		}
 	}
@@ -50,6 +51,11 @@ func (c Config) withAddresses() (Config, error) {
 	}
 	if err := c.checkListening(); err != nil {
 		return c, err
+	}
+	if c.discovers() {
+		if c.Advertise, err = c.discoveredAddress(); err != nil {
+			return c, err
+		}
 	}
 	c.Advertise = cmp.Or(c.Advertise, string(c.listen[0]))
 	if _, _, err := c.transportOf("Advertise", c.Advertise); err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/problems"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/scrub"
 	"github.com/tidelock-raft/tidelock/transport/secure"
@@ -38,7 +39,8 @@ type Peer struct {
 	API  string // its client address; default: its host, and 8100 plus the id
 }
 
-// Config describes a node. Only ID is required. The zero value of any other field is its default.
+// Config describes a node. It needs ID or Discovery. The zero value of any other field is its
+// default.
 type Config struct {
 	ID      core.NodeID // a positive number that no other node of the cluster has ever had
 	Peers   []Peer      // the other nodes of a new cluster, or those to join; default none
@@ -46,6 +48,8 @@ type Config struct {
 	Cluster string      // cluster name; messages of other clusters are refused; default tidelock
 	Dir     string      // data directory; default data/node<ID>
 	Zone    string      // failure domain; replicas are spread across zones; default none
+
+	Discovery Discovery // finds ID, Peers and Join; default none
 
 	Bind      string // host to listen on; default 127.0.0.1
 	BasePort  int    // the port for peers is BasePort plus ID; default 9000
@@ -119,7 +123,8 @@ type Config struct {
 
 	listen []core.Addr // where each of Transports listens; from Listen
 
-	problems *problems.List // of Log, while the node runs
+	problems *problems.List   // of Log, while the node runs
+	agent    *discovery.Agent // nil: the node runs without discovery
 }
 
 // Limits of a Config.
@@ -142,8 +147,12 @@ func (c Config) Complete() (Config, error) {
 
 // complete is Complete without the plugins.
 func (c Config) complete() (Config, error) {
-	if c.ID == 0 {
+	if c.ID == 0 && !c.discovers() {
 		return c, invalid("ID", " is missing: set this node's id, 1 or higher")
+	}
+	c, err := c.withDiscoveryNames()
+	if err != nil {
+		return c, err
 	}
 	c.Cluster = cmp.Or(c.Cluster, defaults.Cluster)
 	c.Bind = cmp.Or(c.Bind, defaults.Bind)
@@ -172,12 +181,16 @@ func (c Config) complete() (Config, error) {
 			return c, invalid("Backup", ": %w", err)
 		}
 	}
-	var err error
 	if c, err = c.withAddresses(); err != nil {
 		return c, err
 	}
 	if err := c.checkRoutes(); err != nil {
 		return c, mismatch("Routes", "routes: %w", err)
+	}
+	if c.discovers() {
+		if c, err = c.withDiscoveryPort(); err != nil {
+			return c, err
+		}
 	}
 	if c, err = c.withHeartbeat(); err != nil {
 		return c, err

@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/peers"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 )
@@ -67,6 +68,8 @@ func asConfigError(err error) error {
 	switch e := err.(type) {
 	case *records.OwnerError:
 		return mismatch(Field(e.Field), "%s", e.Text)
+	case *discovery.DirError:
+		return mismatch("Dir", "%s", e.Text)
 	case *peers.JoinError:
 		return invalid(Field(e.Field), ": %s", e.Text)
 	}

@@ -44,7 +44,7 @@ func (w *waiting) watchStart() {
 			w.phase.Store(&phase)
 			if isDue {
 				_ = w.serve() // the node reports the error when it opens the ports itself
-				w.config.Log.Info("node is starting", "progress", phase)
+				w.config.Load().Log.Info("node is starting", "progress", phase)
 			}
 		}
 	})

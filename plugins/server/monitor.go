@@ -25,3 +25,6 @@ type machineMonitor interface {
 	AttachMachines(func() *directory.Directory, func() directory.Holding)
 	MeterMachine(core.GroupID, *scripting.Machine)
 }
+
+// identifiedMonitor is a Monitor that is told the id which discovery has found, before Attach.
+type identifiedMonitor interface{ Identify(core.NodeID) error }

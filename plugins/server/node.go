@@ -31,7 +31,8 @@ type Node struct {
 }
 
 // Start starts a node, which runs until ctx ends or Close is called. It returns once the node
-// serves clients; at that time, the cluster may have no leader yet. Errors: as Run.
+// serves clients or, with Discovery, waits for an id; at that time, the cluster may have no leader
+// yet. Errors: as Run.
 func Start(ctx context.Context, c Config) (*Node, error) {
 	ctx, stop := context.WithCancel(ctx)
 	n := &Node{stop: stop, done: make(chan struct{}), err: new(error)}
@@ -39,9 +40,16 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	go func() { // ends with the node
 		defer close(n.done)
 		defer stop()
-		*n.err = run(ctx, c, func(service core.Service, addr string) {
-			n.service, n.host, n.addr = service, service.(core.Host), addr
-			n.machine = &api.Machine{Service: service}
+		latest := new(current)
+		*n.err = run(ctx, c, func(host core.Host, addr string) {
+			if latest.host.Swap(new(host)) != nil {
+				return
+			}
+			if _, isWaiting := host.(*waiting); isWaiting {
+				host = latest
+			}
+			n.service, n.host, n.addr = host, host, addr
+			n.machine = &api.Machine{Service: host}
 			close(started)
 		})
 	}()
@@ -95,7 +103,7 @@ func (n *Node) Machine(ctx context.Context, name string) (*Node, error) {
 			on.service = service
 			break
 		}
-		if !errors.Is(err, core.ErrBusy) {
+		if !errors.Is(err, core.ErrBusy) && !errors.Is(err, core.ErrNotLeader) {
 			return nil, err
 		}
 		select {

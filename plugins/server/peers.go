@@ -22,8 +22,15 @@ func (p *parts) openTransport(inbox core.Inbox) (core.Transport, error) {
 			Name: t.Name, Options: c.optionsOf(t), Listen: c.listen[i], TLS: c.tlsOf(t).InForce(),
 		})
 	}
-	transport, ports, err := peers.Open(open, p.witness.Inbox(inbox))
+	inbox = p.witness.Inbox(inbox)
+	if c.agent != nil {
+		inbox = c.agent.Inbox(inbox)
+	}
+	transport, ports, err := peers.Open(open, inbox)
 	if err == nil {
+		if c.agent != nil {
+			transport = c.agent.Transport(transport)
+		}
 		p.ports.Store(&ports)
 		p.witness.Connect(transport)
 	}
@@ -32,7 +39,7 @@ func (p *parts) openTransport(inbox core.Inbox) (core.Transport, error) {
 
 func (p *parts) verifier() core.PeerVerifier {
 	c := peers.VerifierConfig{
-		Records: p.records, Dir: p.config.Dir, Machine: p.config.Machine.Name, Addr: p.cluster.Addr,
+		Records: p.records, Dir: p.config.Dir, Machine: p.config.Machine.Name, Addr: p.peerAddr,
 		Group: func() core.GroupStatus { return p.cluster.Group(core.DefaultGroup) },
 		Log:   p.config.Log, Standing: &p.standing,
 		End: func(reason error) { p.end(asConfigError(reason)) },
@@ -42,12 +49,22 @@ func (p *parts) verifier() core.PeerVerifier {
 			}
 		},
 	}
-	if p.config.Join {
+	if p.config.Join && p.config.agent == nil { // discovery has compared history and machine
 		for _, peer := range p.config.Peers {
 			c.Join = append(c.Join, peer.ID)
 		}
 	}
 	return peers.NewVerifier(c)
+}
+
+// peerAddr returns the address to which the messages for a node go; empty: unknown.
+func (p *parts) peerAddr(id core.NodeID) core.Addr {
+	if agent := p.config.agent; agent != nil {
+		if addr, hasMoved := agent.Redirect(id); hasMoved {
+			return addr
+		}
+	}
+	return p.cluster.Addr(id)
 }
 
 func (p *parts) newWitness() *peers.Witness {

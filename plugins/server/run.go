@@ -18,32 +18,42 @@ import (
 // Run runs a node until ctx ends, and then shuts it down gracefully: a leader first transfers
 // leadership. Errors: *ConfigError, those of package plugins and of the machine, core.ErrCorrupt
 // for damaged data, and the error that made the node stop by itself.
-func Run(ctx context.Context, c Config) error { return run(ctx, c, func(core.Service, string) {}) }
+func Run(ctx context.Context, c Config) error { return run(ctx, c, func(core.Host, string) {}) }
 
-// run is Run. It calls started once the node serves clients.
-func run(ctx context.Context, c Config, started func(core.Service, string)) error {
+// run is Run. It calls started once the node serves clients, and before that with its stand-in if
+// it waits for an id.
+func run(ctx context.Context, c Config, started func(core.Host, string)) error {
 	c, err := c.complete()
 	if err != nil {
 		return err
 	}
 	c.problems = new(problems.List)
-	c.Log = c.problems.Watch(c.Log).With("node", uint64(c.ID))
+	c.Log = c.problems.Watch(c.Log)
+	if c.ID != 0 {
+		c.Log = c.Log.With("node", uint64(c.ID))
+	}
 	logMemory(c.Log)
 	if err := checkPlugins(c); err != nil {
 		return err
 	}
-	w := &waiting{config: &c, loading: &loading{stop: func() {}}}
+	w := newWaiting(&c)
+	s := &seeker{config: c, waiting: w, started: started}
 	for again := true; again; {
-		again, err = w.await(ctx, runOnce(ctx, c, w, started))
+		if c.discovers() {
+			err = s.runOnce(ctx)
+		} else {
+			err = runOnce(ctx, c, w, started)
+		}
+		again, err = w.await(ctx, err)
 	}
-	if closing := w.Close(); err == nil {
+	if closing := closeAll(nil, w, s); err == nil {
 		return closing
 	}
 	return err
 }
 
 // runOnce opens the data directory, and runs the node. It closes w once the node has opened.
-func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Service, string)) error {
+func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Host, string)) error {
 	fsys := c.fs()
 	if err := fsys.MkdirAll(c.Dir); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
@@ -118,6 +128,11 @@ func checkPlugins(c Config) error {
 	}
 	if err := c.checkPeerTLS(); err != nil {
 		return err
+	}
+	if c.discovers() {
+		if err := c.checkDiscoveryAccess(); err != nil {
+			return err
+		}
 	}
 	for _, transport := range c.Transports {
 		err := plugins.Validate(plugins.Transport, transport.Name, c.optionsOf(transport))

@@ -21,6 +21,7 @@ import (
 //
 //	route.Host           gives it the group of its machine
 //	Monitor.Measure      counts and traces it, if there is a monitor
+//	formingGate          refuses it while a new cluster has fewer than three voters
 //	guard.Guard          checks its user and quota
 //	route.Router         answers it if it is about the directory; else passes it on by its group, to
 //	  relay.Relay          a replica on another node, or to the local replica's
@@ -69,6 +70,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		return l, err
 	}
 	clients, program, routes := core.Service(p.guard), p.guard.Trusted(), p.guard.Routes()
+	clients, program, routes = p.gated(clients), p.gated(program), p.gated(routes)
 	if m := c.Monitor; m != nil {
 		m.Attach(n, p.replicas.Default().Machine(), below.Status)
 		clients, program, routes = m.Measure(clients), m.Measure(program), m.Measure(routes)

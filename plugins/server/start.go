@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -26,7 +27,7 @@ import (
 
 // run connects the parts and runs the node until ctx ends or the node stops by itself. It closes
 // everything that is open.
-func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, string)) error {
+func (p *parts) run(ctx context.Context, w *waiting, started func(core.Host, string)) error {
 	c := &p.config
 	if err := p.prepare(); err != nil {
 		return closeAll(err, p.store)
@@ -60,10 +61,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	first := replicas.OfGroup(n, core.DefaultGroup)
 	defer p.replicas.Start(service)()
 	defer install(ctx, *c, p.replicas.Default().Machine(), first, p.machines.CheckLibraries)()
-	defer background.Go(p.watch)()
-	defer background.Go(p.witness.Run)()
-	defer background.Go(p.keeper.Run)()
-	defer background.Go(func(ctx context.Context) { p.keeper.WatchStalls(ctx, n) })()
+	defer p.watchAll()()
 	stopDigests := saveDigests(p.digests, p.end)
 	defer p.replicas.WatchCommands()()
 	defer p.replicas.LogOutputs()()
@@ -76,6 +74,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 		Replicas: p.replicas, Seeds: p.seeds, Changed: layers.endDropped, End: p.end,
 		Relay: p.relay, Facts: p.machines.Facts,
 	}, n)
+	stopDiscovery := p.attend()
 	started(layers.program, api.Addr())
 	select {
 	case <-ctx.Done():
@@ -88,6 +87,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	case err = <-p.ending:
 		c.Log.Error("node cannot continue", "err", err)
 	}
+	stopDiscovery()
 	stopBackups()
 	stopDigests()
 	stopChecks()
@@ -95,6 +95,19 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 		return err
 	}
 	return cmp.Or(p.recordEnd(), p.digests.Flush())
+}
+
+// watchAll watches the data directory, the peers and the room of the node, until stop is called.
+func (p *parts) watchAll() (stop func()) {
+	stops := []func(){
+		background.Go(p.watch), background.Go(p.witness.Run), background.Go(p.keeper.Run),
+		background.Go(func(ctx context.Context) { p.keeper.WatchStalls(ctx, p.node) }),
+	}
+	return func() {
+		for _, stop := range slices.Backward(stops) {
+			stop()
+		}
+	}
 }
 
 // logRunning logs that the node is running, after a warning if its port is open to anyone.
@@ -140,7 +153,9 @@ func (f closeFunc) Close() error { return f() }
 // released.
 func (p *parts) prepare() error {
 	err := logAudit(p.config)
-	if p.records.Recovery.Confirm == "" { // else the members have changed, even in an empty log
+	if p.config.agent != nil {
+		err = errors.Join(checkLog(p.config, p.store), err)
+	} else if p.records.Recovery.Confirm == "" { // else the members have changed, even in an empty log
 		err = errors.Join(checkMembers(p.config, p.store, p.records.HasHeardPeers()), err)
 	}
 	if err == nil {

@@ -46,6 +46,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 	s.Files, s.Unconfirmed = filesStatus(p), unconfirmed(p)
 	s.Backup, s.Unrestored = p.backupStatus(r.ID()), p.unrestoredStatus()
 	p.addRoutes(&s)
+	p.addDiscovery(&s)
 	for i := range s.Peers {
 		peer := &s.Peers[i]
 		heard := p.records.Heard()[peer.Node]

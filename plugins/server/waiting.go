@@ -12,23 +12,32 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
 )
 
 // roomPeriod is the time between two attempts to start on a full disk.
 const roomPeriod = time.Second
 
-// waiting stands in for a node that takes long to load its data, or cannot start because its disk
-// is full. Not every service manager restarts a node that exits, and an open port can say what is
-// wrong. It is a core.Host and a core.Guard that refuses everything but a status without data: the
-// users are not known yet.
+// waiting stands in for a node that waits for an id, takes long to load its data, or cannot start
+// because its disk is full. Not every service manager restarts a node that exits, and an open port
+// can say what is wrong. It is a core.Host and a core.Guard that refuses everything but a status
+// without data: the users are not known yet.
 type waiting struct {
-	config *Config
-	server *clients.Server // nil: the node does not wait
-	isOver bool            // the node has opened its groups
+	config atomic.Pointer[Config] // never nil; replaced when discovery has found the id
+	server *clients.Server        // nil: the node does not wait
+	isOver bool                   // the node has opened its groups
 
 	disk    atomic.Pointer[core.DiskStatus] // after the last attempt; nil: it is not known to be full
 	loading *loading                        // of the present attempt
 	phase   atomic.Pointer[string]          // the last progress of a long attempt
+
+	agent atomic.Pointer[discovery.Agent] // set while the node waits for an id
+}
+
+func newWaiting(c *Config) *waiting {
+	w := &waiting{loading: &loading{stop: func() {}}}
+	w.config.Store(c)
+	return w
 }
 
 func isFull(err error) bool { return vfs.IsFull(err) || errors.Is(err, core.ErrFull) }
@@ -38,8 +47,9 @@ func (w *waiting) await(ctx context.Context, err error) (bool, error) {
 	if w.isOver || !isFull(err) {
 		return false, err
 	}
-	if w.disk.Swap(w.config.fullDisk()) == nil {
-		w.config.Log.Error("the disk is full: the node starts as soon as there is room", "err", err)
+	if w.disk.Swap(w.config.Load().fullDisk()) == nil {
+		log := w.config.Load().Log
+		log.Error("the disk is full: the node starts as soon as there is room", "err", err)
 	}
 	w.phase.Store(nil)
 	if failed := w.serve(); failed != nil {
@@ -58,7 +68,7 @@ func (w *waiting) serve() (err error) {
 	if w.server != nil {
 		return nil
 	}
-	c := w.config
+	c := w.config.Load()
 	apis := c.apis(&plugins.Clients{MaxConns: c.APIConnections})
 	if apis.TLS, err = c.APITLS.Load(c.Log); err == nil {
 		w.server, err = clients.Serve(apis, w)
@@ -78,11 +88,17 @@ func (w *waiting) Close() error {
 }
 
 func (w *waiting) refusal() error {
-	if phase := w.phase.Load(); phase != nil {
-		return fmt.Errorf("node %d is starting: %s: %w", w.config.ID, *phase, &core.NotLeaderError{})
+	id, noLeader := w.config.Load().ID, &core.NotLeaderError{}
+	switch agent, phase := w.agent.Load(), w.phase.Load(); {
+	case agent != nil:
+		return fmt.Errorf("the node is waiting for its cluster: %s: %w", agent.Status().Reason, noLeader)
+	case phase != nil:
+		return fmt.Errorf("node %d is starting: %s: %w", id, *phase, noLeader)
+	case w.disk.Load() == nil:
+		return fmt.Errorf("node %d is starting: %w", id, noLeader)
 	}
-	return fmt.Errorf("the disk of node %d is %s, and it starts as soon as there is room: %w",
-		w.config.ID, w.lack(), &core.NotLeaderError{})
+	return fmt.Errorf("the disk of node %d is %s, and it starts as soon as there is room: %w", id,
+		w.lack(), noLeader)
 }
 
 func (w *waiting) lack() string {
@@ -97,17 +113,26 @@ func (w *waiting) Submit(requests []core.Request) { answer.All(requests, w.refus
 
 // Status implements core.Service.
 func (w *waiting) Status() core.NodeStatus {
-	c := w.config
+	c := w.config.Load()
 	s := core.NodeStatus{
 		Node: c.ID, Cluster: core.ClusterIDOf(c.Cluster), Version: c.Version, Time: time.Now().UnixNano(),
 		Groups: []core.GroupStatus{},
 	}
-	if phase := w.phase.Load(); phase != nil {
-		s.Unreached = "it is starting: " + *phase
-		return s
+	if c.agent != nil {
+		s.Discovery = c.agent.Status()
 	}
-	s.Disk = new(*w.disk.Load())
-	s.Unreached = "its disk is " + w.lack() + ", and it starts as soon as there is room"
+	switch agent, phase := w.agent.Load(), w.phase.Load(); {
+	case agent != nil:
+		s.Discovery, s.ClusterName, s.API = agent.Status(), c.Cluster, c.clientsAt()
+		s.Node, s.Unreached = s.Discovery.Node, "it is waiting for its cluster: "+s.Discovery.Reason
+	case phase != nil:
+		s.Unreached = "it is starting: " + *phase
+	case w.disk.Load() == nil:
+		s.Unreached = "it is starting: it has joined its cluster"
+	default:
+		s.Disk = new(*w.disk.Load())
+		s.Unreached = "its disk is " + w.lack() + ", and it starts as soon as there is room"
+	}
 	return s
 }
 

@@ -92,6 +92,23 @@ func (g *Guard) record(c *call) core.Reply {
 	return ask(ctx, g.config.Service, r)
 }
 
+// Audit logs an operation of the node itself and, if access control is on, adds it to the audit
+// trail.
+func (g *Guard) Audit(note string) error {
+	g.config.Log.Info("audit", "user", access.NodeUser, "action", note)
+	if !g.policy().Enabled {
+		return nil
+	}
+	reply := g.record(&call{policy: g.policy(), user: access.NodeUser, note: note})
+	if f := reply.Result.Failure; f != nil {
+		reply.Err = f
+	}
+	if reply.Err != nil {
+		return fmt.Errorf("the audit record was not committed: %w", reply.Err)
+	}
+	return nil
+}
+
 // recordRefusal adds a second record for a command that another group has refused, and answers it.
 // The first was committed before the outcome was known.
 func (g *Guard) recordRefusal(c *call, r core.Reply) {

@@ -1,0 +1,200 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/raft"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
+	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+// errNoLog ends the start of a node with discovery that has an id, but needs peers to get its log.
+var errNoLog = errors.New("server: the log is empty")
+
+// seeker finds the id, the directory and the peers of a node with discovery.
+type seeker struct {
+	config  Config // complete, without what discovery finds
+	waiting *waiting
+	started func(core.Host, string)
+	agent   *discovery.Agent // nil: not open yet
+}
+
+// runOnce is the function runOnce for a node with discovery. It first waits for an id if the node
+// has no log.
+func (s *seeker) runOnce(ctx context.Context) error {
+	if err := s.open(); err != nil {
+		return advise(asConfigError(err), s.config.Dir)
+	}
+	seat, hasID, err := s.agent.Resume(ctx)
+	if hasID {
+		if err = s.runAt(ctx, seat); !errors.Is(err, errNoLog) {
+			return err
+		}
+		s.agent.Wait()
+	} else if err != nil {
+		return asConfigError(err)
+	}
+	s.waiting.agent.Store(s.agent)
+	if err := s.waiting.serve(); err != nil {
+		return err
+	}
+	s.started(s.waiting, s.waiting.server.Addr())
+	if seat, err = s.agent.Join(ctx); err != nil && errors.Is(err, ctx.Err()) {
+		s.config.Log.Info("node is stopping")
+		return nil
+	}
+	s.waiting.agent.Store(nil)
+	if err != nil {
+		return asConfigError(err)
+	}
+	return s.runAt(ctx, seat)
+}
+
+// open opens the agent, unless it is open.
+func (s *seeker) open() error {
+	if s.agent != nil {
+		return nil
+	}
+	c := &s.config
+	network, err := c.discoveryNetwork()
+	if err != nil {
+		return err
+	}
+	s.agent, err = discovery.Open(discovery.Config{
+		Network: network, Names: c.Discovery.Names, Listen: c.Discovery.Listen,
+		Address: string(c.discoveryAddress()), Cluster: c.Cluster, Store: c.Store.Name,
+		Machine: c.Machine.Name, Addr: core.Addr(c.Advertise), API: c.clientsAt(), Zone: c.Zone,
+		IsLearner: c.Discovery.Learner, ReplaceAfter: c.Discovery.ReplaceAfter,
+		ID: c.ID, Path: c.Dir, FS: c.fs(), Log: c.Log,
+	})
+	return err
+}
+
+// runAt runs the node with the id, the directory and the peers of a seat.
+func (s *seeker) runAt(ctx context.Context, seat discovery.Seat) error {
+	c := s.config
+	if c.ID == 0 {
+		c.Log = c.Log.With("node", uint64(seat.ID))
+	}
+	c.ID, c.Dir, c.Join, c.agent = seat.ID, seat.Dir, len(seat.Peers) > 0, s.agent
+	for _, peer := range seat.Peers {
+		c.Peers = append(c.Peers, Peer{ID: peer.ID, Addr: string(peer.Addr)})
+	}
+	if m, ok := c.Monitor.(identifiedMonitor); ok {
+		if err := m.Identify(c.ID); err != nil {
+			return err
+		}
+	}
+	s.waiting.config.Store(&c)
+	return runOnce(ctx, c, s.waiting, s.started)
+}
+
+// Close closes the discovery port.
+func (s *seeker) Close() error {
+	if s.agent == nil {
+		return nil
+	}
+	return s.agent.Close()
+}
+
+// checkLog is checkMembers for a node with discovery, whose configuration names no members.
+func checkLog(c Config, store core.Store) error {
+	_, err := store.State(core.DefaultGroup)
+	switch {
+	case !errors.Is(err, core.ErrNoGroup):
+		return err
+	case len(c.Peers) == 0 && !c.agent.IsFounder():
+		return errNoLog
+	}
+	return nil
+}
+
+// attend runs the discovery of a started node, if it has any, until stop is called.
+func (p *parts) attend() (stop func()) {
+	if p.config.agent == nil {
+		return func() {}
+	}
+	n := discovery.Node{
+		Raft:     func() raft.Status { return p.node.RaftStatus(core.DefaultGroup) },
+		Status:   func() core.NodeStatus { return p.node.StatusOf(core.DefaultGroup) },
+		Identity: func() core.PeerIdentity { return p.records.PeerIdentity(0) },
+		History:  p.records.History,
+		IsAccepted: func(peer core.NodeID, disk core.DiskID, run uint32) bool {
+			heard := p.records.Heard()[peer]
+			return heard.Disk == disk && heard.Run == run
+		},
+		Zone: func(id core.NodeID) string {
+			known, _ := p.cluster.Directory().Node(id)
+			return known.Zone
+		},
+		Confirm: p.cluster.CatchUp, Change: p.changeMembers, Audit: p.guard.Audit,
+		RecordFormed: p.records.RecordFormed, RecordRemoval: p.removed, IsRemoved: p.cluster.IsRemoved,
+		Clock: p.clock, Log: p.config.Log,
+	}
+	return background.Go(func(ctx context.Context) { p.config.agent.Attend(ctx, n) })
+}
+
+// changeMembers commits a change of the members, if this node leads.
+func (p *parts) changeMembers(ctx context.Context, steps []core.ChangeStep) error {
+	_, err := new(api.Sender).Do(ctx, p.guard.Trusted(), core.Request{
+		Group: core.DefaultGroup, Kind: core.RequestChange, Local: true,
+		Data: directory.Encode(core.Change{Steps: steps}),
+	}, api.Retry{Busy: true, LastPause: 50 * time.Millisecond})
+	return err
+}
+
+// isForming reports whether the node belongs to a new cluster that has yet to commit three voters.
+func (p *parts) isForming() bool { return p.config.agent != nil && p.config.agent.IsForming() }
+
+// formingReason says why a cluster that is forming serves no clients.
+const formingReason = "the cluster is forming, and serves once it has three voters"
+
+// addDiscovery adds discovery to a status.
+func (p *parts) addDiscovery(s *core.NodeStatus) {
+	if p.config.agent == nil {
+		return
+	}
+	s.Discovery = p.config.agent.Status()
+	for i := range s.Groups {
+		if g := &s.Groups[i]; s.Discovery.State == core.DiscoveryForming {
+			g.Unready, g.UnreadyCause = formingReason, core.UnreadyForming
+		}
+	}
+}
+
+// formingGate refuses requests while the cluster is forming. It lets an operator change the
+// members.
+type formingGate struct {
+	core.Service
+	isForming func() bool
+}
+
+// gated returns a service behind a formingGate, unless the cluster has formed.
+func (p *parts) gated(s core.Service) core.Service {
+	if !p.isForming() {
+		return s
+	}
+	return formingGate{s, p.isForming}
+}
+
+// Submit implements core.Service.
+func (g formingGate) Submit(requests []core.Request) {
+	if !g.isForming() {
+		g.Service.Submit(requests)
+		return
+	}
+	for i := range requests {
+		if one := requests[i : i+1]; one[0].Kind == core.RequestChange {
+			g.Service.Submit(one)
+		} else {
+			answer.All(one, fmt.Errorf("%s: %w", formingReason, &core.NotLeaderError{}))
+		}
+	}
+}

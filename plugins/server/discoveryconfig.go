@@ -1,0 +1,249 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
+	"github.com/tidelock-raft/tidelock/transport/secure"
+)
+
+// Discovery lets all nodes of a cluster have the same Config, without ID, Peers and Join. A node
+// with data starts from it. A node without waits until the leader gives it an id, or until Init
+// forms a new cluster. The leader promotes new nodes, records new addresses, and lets a spare take
+// the place of a dead voter.
+//
+// Without Config.ID, these defaults differ:
+//
+//	Dir        is the parent of the node's directory nodeN; default data
+//	Bind       all addresses, unless Names are loopback addresses or Listen is set
+//	Listen     the port of node 1, as for APIListen
+//	Advertise  the host name, if the node listens on all addresses; the port may be omitted
+//
+// Discovery needs PeerTLS with a certificate for secure.SharedName, unless all ports are on
+// loopback or Config.Insecure is set.
+type Discovery struct {
+	// Names say where to look for nodes: DNS names or IP addresses, each with an optional port,
+	// by default 9000. Empty: the node runs without discovery.
+	Names []string
+	// Listen is the host:port for discovery; default the host for peers, and the port of Names.
+	Listen string
+	// Learner keeps the leader from promoting this node.
+	Learner bool
+	// ReplaceAfter is how long a voter must be silent before a spare takes its place, while this node
+	// leads; default 5 minutes; negative: never.
+	ReplaceAfter time.Duration
+
+	// Open, Dial and Resolve are for a program that has its own network; default net.Listen, TCP,
+	// and net.Resolver.LookupHost.
+	Open    func(network, address string) (net.Listener, error)
+	Dial    func(ctx context.Context, address string) (net.Conn, error)
+	Resolve func(ctx context.Context, host string) ([]string, error)
+}
+
+const (
+	// maxNames bounds Discovery.Names.
+	maxNames = core.MaxMembers
+	// minReplaceAfter is the least Discovery.ReplaceAfter. It is longer than a restart.
+	minReplaceAfter = 5 * time.Second
+)
+
+// discovers reports whether the node runs with discovery.
+func (c Config) discovers() bool { return len(c.Discovery.Names) > 0 }
+
+// portID is the id from which the default ports follow.
+func (c Config) portID() core.NodeID { return cmp.Or(c.ID, 1) }
+
+// withDiscoveryNames checks Discovery, and sets the defaults that the addresses depend on.
+func (c Config) withDiscoveryNames() (Config, error) {
+	d := &c.Discovery
+	switch {
+	case !c.discovers() && d.Learner:
+		return c, invalid("Discovery.Learner", " needs %s", Field("Discovery.Names"))
+	case !c.discovers() && d.Listen != "":
+		return c, invalid("Discovery.Listen", " needs %s", Field("Discovery.Names"))
+	case !c.discovers():
+		return c, nil
+	case c.Join:
+		return c, invalid("Discovery.Names", " finds the other nodes, so omit %s", Field("Join"))
+	case len(c.Peers) > 0:
+		return c, invalid("Discovery.Names", " finds the other nodes, so omit %s", Field("Peers"))
+	case len(d.Names) > maxNames:
+		return c, invalid("Discovery.Names", ": %d names, at most %d", len(d.Names), maxNames)
+	case d.ReplaceAfter > 0 && d.ReplaceAfter < minReplaceAfter:
+		return c, invalid("Discovery.ReplaceAfter", " is %v, want at least %v", d.ReplaceAfter,
+			minReplaceAfter)
+	}
+	d.Names = slices.Clone(d.Names)
+	isLocal := true
+	for i, name := range d.Names {
+		d.Names[i] = withPort(strings.TrimSpace(name), strconv.Itoa(defaults.DiscoveryPort))
+		if err := core.Addr(d.Names[i]).Check(); err != nil || strings.Contains(name, "/") {
+			return c, invalid("Discovery.Names", ": %.300q is not a name or an IP address, with an "+
+				"optional port from 1 to 65535", name)
+		}
+		host, _, _ := net.SplitHostPort(d.Names[i])
+		isLocal = isLocal && (host == "localhost" || net.ParseIP(host).IsLoopback())
+	}
+	if c.ID == 0 {
+		c.Dir = cmp.Or(c.Dir, "data")
+		if c.Bind == "" && c.Listen == "" && !isLocal {
+			c.Bind = net.IPv4zero.String()
+		}
+	}
+	return c, nil
+}
+
+// withPort adds a port to a host that has none.
+func withPort(address, port string) string {
+	transport, rest := core.Addr(address).Split()
+	if _, _, err := net.SplitHostPort(string(rest)); err == nil {
+		return address
+	}
+	address = net.JoinHostPort(strings.Trim(string(rest), "[]"), port)
+	if transport != "" {
+		return transport + "://" + address
+	}
+	return address
+}
+
+// discoveredAddress returns the peer address that a node with discovery advertises.
+func (c Config) discoveredAddress() (string, error) {
+	host, port, _ := net.SplitHostPort(string(c.listen[0])) // it is checked
+	if c.Advertise != "" {
+		return withPort(c.Advertise, port), nil
+	}
+	if host != "" && !net.ParseIP(host).IsUnspecified() {
+		return string(c.listen[0]), nil
+	}
+	host, err := os.Hostname()
+	if err = cmp.Or(err, core.CheckHost(host)); err != nil || host == "localhost" {
+		return "", invalid("Advertise", " is missing, and other nodes cannot use the host name %q", host)
+	}
+	return net.JoinHostPort(host, port), nil
+}
+
+// withDiscoveryPort sets and checks Discovery.Listen. The other addresses are complete.
+func (c Config) withDiscoveryPort() (Config, error) {
+	d := &c.Discovery
+	if d.Listen == "" {
+		_, port, _ := net.SplitHostPort(d.Names[0])
+		if slices.ContainsFunc(d.Names, func(n string) bool { return !strings.HasSuffix(n, ":"+port) }) {
+			return c, invalid("Discovery.Names", " has several ports; name that of this node with %s",
+				Field("Discovery.Listen"))
+		}
+		host, _, _ := net.SplitHostPort(string(c.listen[0]))
+		if strings.HasPrefix(host, "/") { // the transport has no network
+			host = c.Bind
+		}
+		d.Listen = net.JoinHostPort(host, port)
+	}
+	if err := checkAddress(d.Listen); err != nil {
+		return c, invalid("Discovery.Listen", ": %q %w", d.Listen, err)
+	}
+	if err := core.Addr(c.Advertise).Check(); err != nil || c.discoveryAddress().Check() != nil ||
+		discovery.HostOf(c.discoveryAddress()) == "" {
+		return c, invalid("Advertise", ": other nodes cannot reach this one at %s and %s; each needs "+
+			"a host and a port", c.Advertise, c.discoveryAddress())
+	}
+	for _, p := range c.ports() {
+		if p.field != "Discovery.Listen" && collide(p.address, d.Listen) {
+			return c, invalid("Discovery.Names", ": discovery cannot listen on %s, because %s is %s; "+
+				"name another port on all nodes, as in NAME:9100", d.Listen, p.field, p.address)
+		}
+	}
+	return c, nil
+}
+
+// discoveryAddress returns the address at which other nodes reach the discovery port.
+func (c Config) discoveryAddress() core.Addr {
+	host, port, _ := net.SplitHostPort(c.Discovery.Listen)
+	return core.Addr(net.JoinHostPort(cmp.Or(discovery.HostOf(core.Addr(c.Advertise)), host), port))
+}
+
+// listenPort is an address that a node listens on.
+type listenPort struct {
+	field   Field
+	address string
+}
+
+// ports returns the addresses that a node with discovery listens on.
+func (c Config) ports() []listenPort {
+	var ports []listenPort
+	for _, address := range c.listen {
+		ports = append(ports, listenPort{"Listen", string(address)})
+	}
+	ports = append(ports, listenPort{"Discovery.Listen", c.Discovery.Listen},
+		listenPort{"APIListen", c.APIListen})
+	if c.Routes.Listen != "" {
+		ports = append(ports, listenPort{"Routes.Listen", c.Routes.Listen})
+	}
+	return ports
+}
+
+// checkDiscoveryAccess returns an error if anyone who reaches a port could become a member.
+func (c Config) checkDiscoveryAccess() error {
+	if _, err := c.discoveryNetwork(); err != nil {
+		return err
+	}
+	lacksTLS := func(t Plugin) bool { return c.tlsOf(t).InForce() != secure.Required }
+	if c.Insecure || !slices.ContainsFunc(c.Transports, lacksTLS) {
+		return nil
+	}
+	for _, p := range c.ports() {
+		if !c.isLocalOnly(p.address) {
+			return invalid("Discovery.Names", " needs TLS between nodes, because other hosts reach %s, "+
+				"and any of them could become a member. Run tidelock certs init and tidelock certs node "+
+				"--shared, and set %s, %s and %s without the mode optional; or accept the risk with %s",
+				p.address, Field("PeerTLS.Cert"), Field("PeerTLS.Key"), Field("PeerTLS.CA"),
+				Field("Insecure"))
+		}
+	}
+	return nil
+}
+
+// isLocalOnly reports whether only this host reaches a listening address.
+func (c Config) isLocalOnly(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	if ip := net.ParseIP(host); ip != nil || host == "" || strings.HasPrefix(host, "/") {
+		return ip.IsLoopback() || strings.HasPrefix(host, "/")
+	}
+	resolve := c.Discovery.Resolve
+	if resolve == nil {
+		resolve = net.DefaultResolver.LookupHost
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), c.peerWait())
+	defer cancel()
+	ips, err := resolve(ctx, host)
+	isRemote := func(ip string) bool { return !net.ParseIP(ip).IsLoopback() }
+	return err == nil && !slices.ContainsFunc(ips, isRemote)
+}
+
+// discoveryNetwork returns how discovery reaches other nodes: with the certificate of the first
+// transport that has one.
+func (c Config) discoveryNetwork() (n discovery.Network, err error) {
+	d := &c.Discovery
+	n = discovery.Network{Listen: d.Open, Dial: d.Dial, Resolve: d.Resolve, Timeout: c.peerWait()}
+	at := slices.IndexFunc(c.Transports, func(t Plugin) bool { return c.tlsOf(t).Enabled() })
+	if at < 0 {
+		return n, nil
+	}
+	n.TLS, err = secure.LoadShared(c.tlsOf(c.Transports[at]).Files, c.Log)
+	if errors.Is(err, secure.ErrNotShared) {
+		return n, invalid("Discovery.Names", " needs the certificate that all nodes share: create it "+
+			"with tidelock certs node --shared, once no node runs version 0.6 or earlier (%w)", err)
+	}
+	if err != nil {
+		return n, mismatch("PeerTLS", "TLS between nodes: %w", err)
+	}
+	return n, nil
+}

@@ -1,0 +1,133 @@
+package discovery
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/transport/secure"
+)
+
+// idleTime is how long a connection stays open without a request. It is longer than calmPeriod.
+const idleTime = 30 * time.Second
+
+// Network is how discovery reaches other nodes. A nil function is that of package net.
+type Network struct {
+	Listen  func(network, address string) (net.Listener, error)
+	Dial    func(ctx context.Context, address string) (net.Conn, error)
+	Resolve func(ctx context.Context, host string) ([]string, error)
+
+	TLS     *secure.Shared // nil: none
+	Timeout time.Duration  // of one lookup, and of one request for a description
+}
+
+// client sends the requests of discovery. Its methods may be called from several goroutines.
+type client struct {
+	Network
+	transport *http.Transport
+}
+
+func newClient(n Network) *client {
+	if n.Dial == nil {
+		n.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "tcp", address)
+		}
+	}
+	if n.Resolve == nil {
+		n.Resolve = net.DefaultResolver.LookupHost
+	}
+	c := &client{Network: n}
+	c.transport = &http.Transport{DialContext: c.connect, IdleConnTimeout: idleTime / 2}
+	return c
+}
+
+// connect dials a discovery port. Package http goes on dialling after a request has ended, so the
+// time limit is set here.
+func (c *client) connect(ctx context.Context, _, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	conn, err := c.Dial(ctx, address)
+	if err != nil || c.TLS == nil {
+		return conn, err
+	}
+	return secure.Handshake(ctx, conn, address, c.TLS.Client())
+}
+
+func (c *client) close() { c.transport.CloseIdleConnections() }
+
+// describe returns the description of the node at an address.
+func (c *client) describe(ctx context.Context, address string) (*description, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	d := new(description)
+	if err := c.post(ctx, address, pathDescribe, struct{}{}, d); err != nil {
+		return nil, err
+	}
+	if d.Process == 0 || d.State == "" {
+		return nil, errNoDiscovery
+	}
+	return d, nil
+}
+
+var (
+	errNoDiscovery = errors.New("this is not the discovery port of a node")
+	errNoAnswer    = errors.New("no answer in time")
+)
+
+// refusal is the answer of a node that has not carried out a request.
+type refusal string
+
+// Error returns the text of the node.
+func (r refusal) Error() string { return string(r) }
+
+// post sends a request, and decodes the answer.
+func (c *client) post(ctx context.Context, address, path string, body, answer any) error {
+	data, err := json.Marshal(body)
+	if err != nil {
+		return fmt.Errorf("encode request: %w", err)
+	}
+	to := url.URL{Scheme: "http", Host: address, Path: path} // connect adds TLS
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(),
+		bytes.NewReader(data))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", contentType)
+	if path == pathDescribe {
+		request.Header["Idempotency-Key"] = nil // package http repeats it if a connection was stale
+	}
+	response, err := c.transport.RoundTrip(request)
+	if err == nil {
+		defer response.Body.Close()
+		data, err = io.ReadAll(io.LimitReader(response.Body, maxBodyBytes+1))
+	}
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return errNoAnswer
+	case err != nil:
+		return err
+	case len(data) > maxBodyBytes:
+		return fmt.Errorf("the answer is longer than %d bytes", maxBodyBytes)
+	case response.StatusCode == http.StatusConflict:
+		return refusal(clip(string(data)))
+	case c.TLS == nil && bytes.Contains(data, []byte("HTTPS server")):
+		return errors.New("the port requires TLS with the shared certificate of the nodes")
+	case response.StatusCode != http.StatusOK || json.Unmarshal(data, answer) != nil:
+		return errNoDiscovery
+	}
+	return nil
+}
+
+// clip makes a text of another host fit for one line of a message.
+func clip(text string) string {
+	return quote.Terminal(strings.TrimSpace(text[:min(len(text), maxTextBytes)]))
+}

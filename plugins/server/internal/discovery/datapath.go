@@ -1,0 +1,131 @@
+package discovery
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+)
+
+// lockName is the file that a node locks in its data path, so that no second node chooses among the
+// same directories.
+const lockName = "discovery.lock"
+
+// DirError says that the data path does not fit the configuration.
+type DirError struct{ Text string }
+
+// Error returns the text.
+func (e *DirError) Error() string { return e.Text }
+
+// directory is a data directory with its identity.
+type directory struct {
+	path string
+	nodedir.Identity
+}
+
+// holdings are the data directories in a data path.
+type holdings struct {
+	current *directory  // nil: the node has no id
+	former  []directory // of removed nodes
+}
+
+// DirOf returns the directory of a node in a data path.
+func DirOf(path string, id core.NodeID) string {
+	return filepath.Join(path, fmt.Sprintf("node%d", id))
+}
+
+// readHoldings reads the data path itself, which is the directory of a node with a fixed id, and
+// otherwise also its subdirectories nodeN.
+func readHoldings(c *Config) (h holdings, err error) {
+	paths := []string{c.Path}
+	if c.ID == 0 {
+		if paths, err = withSubdirectories(c.Path); err != nil {
+			return h, err
+		}
+	}
+	for _, path := range paths {
+		switch d, err := readDirectory(c, path); {
+		case err != nil:
+			return h, err
+		case d == nil:
+		case d.Removed:
+			h.former = append(h.former, *d)
+		case h.current != nil:
+			return h, &DirError{fmt.Sprintf("%s holds several nodes: node %d in %s, and node %d in %s; "+
+				"give each node a data path of its own, or name the directory of this one", c.Path,
+				h.current.Node, h.current.path, d.Node, d.path)}
+		default:
+			h.current = d
+		}
+	}
+	return h, nil
+}
+
+// withSubdirectories returns a path, and the paths nodeN in it.
+func withSubdirectories(path string) ([]string, error) {
+	entries, err := os.ReadDir(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read data path: %w", err)
+	}
+	paths := []string{path}
+	for _, e := range entries {
+		number, isNode := strings.CutPrefix(e.Name(), "node")
+		if _, err := strconv.ParseUint(number, 10, 64); isNode && err == nil && !e.Type().IsRegular() {
+			paths = append(paths, filepath.Join(path, e.Name()))
+		}
+	}
+	return paths, nil
+}
+
+// readDirectory returns a data directory, or nil if it holds no data.
+func readDirectory(c *Config, path string) (*directory, error) {
+	identity, err := nodedir.ReadIdentity(nodedir.Corrected(c.FS), path)
+	if err == nil {
+		return &directory{path, identity}, nil
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	for _, dir := range []string{filepath.Join(path, c.Store), nodedir.Snapshots(path)} {
+		if hasData, err := nodedir.HasFiles(c.FS, dir); err != nil {
+			return nil, err
+		} else if hasData {
+			return nil, &core.CorruptError{
+				Path: filepath.Join(path, nodedir.IdentityName), Offset: -1,
+				Err: fmt.Errorf("the file is missing, but there is data in %s. Restore the file or, if "+
+					"other nodes have the data, move %s away", dir, path),
+			}
+		}
+	}
+	return nil, nil
+}
+
+// write makes the identity of a directory durable.
+func (d *directory) write(fsys vfs.FS) error {
+	if err := fsys.MkdirAll(d.path); err != nil {
+		return fmt.Errorf("create data directory: %w", err)
+	}
+	lock, err := nodedir.Lock(fsys, d.path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Identity.Write(fsys, d.path), lock.Close())
+}
+
+// hasData reports whether the node has or had an id.
+func (h holdings) hasData() bool { return h.current != nil || len(h.former) > 0 }
+
+// highestFormer returns the highest id of a removed node; zero: there is none.
+func (h holdings) highestFormer() (id core.NodeID) {
+	for i := range h.former {
+		id = max(id, h.former[i].Node)
+	}
+	return id
+}

@@ -1,0 +1,23 @@
+// Package discovery lets nodes that share one configuration find each other. It gives a node its id
+// and its peers before the node starts, and then keeps the members and their addresses current.
+//
+// Discovery has a port of its own, so it works with every transport. The port serves three requests
+// in JSON, over TLS with the shared certificate on both sides if the node has TLS:
+//
+//	describe  returns a description of the node
+//	join      asks the leader for an id
+//	found     makes a waiting node the first member of a new cluster; only Init sends it
+//
+// These rules hold:
+//
+//  1. Names only supply addresses. They never decide who is a member.
+//  2. A node without data never forms a cluster by itself, because empty volumes look like a first
+//     start.
+//  3. A node stores its id and the history of its cluster before it starts.
+//  4. A new cluster serves no client until it has three voters. So a second founder, which finds no
+//     nodes to join it, acknowledges no write.
+//  5. No directory is deleted or replaced.
+//
+// Package plugins/internal/roster makes the decisions of the leader. Read next: Open, Agent.Join,
+// Agent.Attend, then Init.
+package discovery

@@ -1,0 +1,255 @@
+package discovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/internal/roster"
+)
+
+// patience is how long Init waits for nodes that are just starting, before it refuses.
+const patience = 5 * time.Second
+
+// Errors of Init. The texts of the returned errors say more.
+var (
+	// ErrHasData is returned if a node has or had an id. Nothing was changed.
+	ErrHasData = errors.New("a cluster exists already")
+	// ErrNotReady is returned if too few nodes wait, or an address does not answer. Nothing was
+	// changed.
+	ErrNotReady = errors.New("no cluster was formed")
+)
+
+// InitConfig says where Init finds the nodes.
+type InitConfig struct {
+	Network Network
+	Names   []string // each as host:port; empty: those of the node at Local
+	Local   string   // the discovery port of a node on this host
+	Cluster string   // used with Names
+}
+
+// Init makes the waiting node with the lowest address the founder of a new cluster, and returns the
+// members once they serve clients. It never tries a second founder. Errors: ErrHasData,
+// ErrNotReady; after any other, the cluster may still form.
+func Init(ctx context.Context, c InitConfig) ([]core.DiscoveredNode, error) {
+	client := newClient(c.Network)
+	defer client.close()
+	from, founder, err := awaitFounder(ctx, client, c)
+	if err != nil {
+		return nil, err
+	}
+	var founded description
+	err = client.post(ctx, founder.via, pathFound, foundRequest{founder.Process}, &founded)
+	if text, isRefused := errors.AsType[refusal](err); isRefused {
+		for _, known := range []error{ErrHasData, ErrNotReady} {
+			if rest, is := strings.CutPrefix(string(text), known.Error()); is {
+				return nil, fmt.Errorf("%w%s", known, rest)
+			}
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the node at %s may have founded the cluster; raft-client cluster why "+
+			"says whether it has: %w", founder.Address, err)
+	}
+	from.members = []Peer{{founded.Node, founded.Addr}}
+	return awaitFormed(ctx, client, from, founder)
+}
+
+// awaitFounder surveys the nodes until they are ready, for at most patience.
+func awaitFounder(ctx context.Context, client *client, c InitConfig) (search, *node, error) {
+	for began := time.Now(); ; {
+		var founder *node
+		from, err := c.search(ctx, client)
+		if err == nil {
+			founder, err = chooseFounder(client.survey(ctx, from), from.cluster)
+		}
+		if !errors.Is(err, ErrNotReady) || time.Since(began) >= patience {
+			return from, founder, err
+		}
+		select {
+		case <-ctx.Done():
+			return from, nil, err
+		case <-time.After(waitPeriod):
+		}
+	}
+}
+
+// search returns where the survey of Init begins.
+func (c InitConfig) search(ctx context.Context, client *client) (search, error) {
+	from := search{names: c.Names, cluster: c.Cluster}
+	if len(c.Names) == 0 {
+		local, err := client.describe(ctx, c.Local)
+		if err == nil && len(local.Names) == 0 {
+			err = errNoDiscovery
+		}
+		if err != nil {
+			return from, fmt.Errorf("%w: no node answers on this host, at %s (%w); run init where a node "+
+				"waits, with its configuration, or name the nodes with --discover", ErrNotReady, c.Local, err)
+		}
+		from.names, from.cluster = local.Names, local.Cluster
+	}
+	_, from.port, _ = net.SplitHostPort(from.names[0])
+	return from, nil
+}
+
+// chooseFounder returns the node that is to found a cluster. Each node has asked the addresses that
+// its own DNS gives, so what the nodes have seen counts too.
+func chooseFounder(s *survey, cluster string) (*node, error) {
+	if err := checkNoData(s); err != nil {
+		return nil, err
+	}
+	if len(s.failures) > 0 {
+		return nil, silence("", s.failures[0])
+	}
+	var candidates []*node
+	for _, n := range s.nodes {
+		if n.Cluster != cluster {
+			return nil, fmt.Errorf("%w: the node at %s is of cluster %q, not %q", ErrNotReady, n.via,
+				n.Cluster, cluster)
+		}
+		if err := checkSameView(s, n); err != nil {
+			return nil, err
+		}
+		if !n.Learner {
+			candidates = append(candidates, n)
+		}
+	}
+	if len(candidates) < roster.MinVoters {
+		return nil, fmt.Errorf("%w: it takes %d waiting nodes without --learner, but got %d%s",
+			ErrNotReady, roster.MinVoters, len(candidates), listAddresses(candidates))
+	}
+	return candidates[0], nil
+}
+
+// checkNoData returns an ErrHasData if a node of a survey has data, or has seen one that has.
+func checkNoData(s *survey) error {
+	for _, n := range s.nodes {
+		holders := slices.DeleteFunc(slices.Clone(n.Seen), func(seen core.DiscoveredNode) bool {
+			return seen.Error != "" || seen.State == core.DiscoveryWaiting
+		})
+		if n.HasData {
+			holders = []core.DiscoveredNode{n.DiscoveredNode}
+		}
+		if len(holders) > 0 {
+			return fmt.Errorf("%w: the node at %s has data in %s. Empty nodes join their cluster by "+
+				"themselves; if they do not, raft-client cluster why says why", ErrHasData,
+				holders[0].Address, holders[0].Dir)
+		}
+	}
+	return nil
+}
+
+// checkSameView returns an ErrNotReady unless a waiting node reaches just the nodes of a survey.
+// With different views, two calls of Init could choose different founders.
+func checkSameView(s *survey, n *node) error {
+	for _, seen := range n.Seen {
+		if seen.Error != "" {
+			return silence(" the node at "+n.Address, seen)
+		}
+		if !slices.ContainsFunc(s.nodes, func(o *node) bool { return o.Address == seen.Address }) {
+			return fmt.Errorf("%w: the node at %s finds a node at %s, but this host does not; give all "+
+				"the same --discover", ErrNotReady, n.Address, seen.Address)
+		}
+	}
+	for _, other := range s.nodes {
+		isOther := func(seen core.DiscoveredNode) bool { return seen.Address == other.Address }
+		if other != n && !slices.ContainsFunc(n.Seen, isOther) {
+			return fmt.Errorf("%w: the node at %s does not find the node at %s; give all the same "+
+				"--discover", ErrNotReady, n.Address, other.Address)
+		}
+	}
+	return nil
+}
+
+// silence returns the error for an address that does not answer.
+func silence(asker string, failure core.DiscoveredNode) error {
+	return fmt.Errorf("%w: %s does not answer%s (%s). A node there may have data, so start it, or "+
+		"take it out of --discover. If a running node advertises that address, correct its --advertise",
+		ErrNotReady, failure.Address, asker, failure.Error)
+}
+
+func listAddresses(nodes []*node) string {
+	var list []string
+	for _, n := range nodes {
+		list = append(list, n.Address)
+	}
+	if len(list) == 0 {
+		return ""
+	}
+	return ": " + strings.Join(list, ", ")
+}
+
+// awaitFormed returns the members of the founder's cluster once none of them is forming.
+func awaitFormed(
+	ctx context.Context, client *client, from search, founder *node,
+) ([]core.DiscoveredNode, error) {
+	var history core.HistoryID
+	for {
+		s := client.survey(ctx, from)
+		var members []core.DiscoveredNode
+		for _, n := range s.nodes {
+			if n.Address == founder.Address && !n.isWaiting() {
+				history = cmp.Or(history, n.History)
+			}
+			if n.isOf(from.cluster, history) {
+				members = append(members, n.DiscoveredNode)
+			}
+		}
+		isForming := func(n core.DiscoveredNode) bool { return n.State == core.DiscoveryForming }
+		if len(members) >= roster.MinVoters && !slices.ContainsFunc(members, isForming) {
+			slices.SortFunc(members, func(a, b core.DiscoveredNode) int {
+				return cmp.Compare(a.Node, b.Node)
+			})
+			return members, nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil, fmt.Errorf("the node at %s has founded the cluster, but it has no %d voters yet. "+
+				"Do not run init again; raft-client cluster why says what it waits for: %w",
+				founder.Address, roster.MinVoters, ctx.Err())
+		case <-time.After(waitPeriod / 2):
+		}
+	}
+}
+
+// answerFound makes this node the founder, if its own survey chooses it too.
+func (a *Agent) answerFound(
+	ctx context.Context, from string, q foundRequest,
+) (*description, error) {
+	founder, err := chooseFounder(a.survey(ctx), a.config.Cluster)
+	if err == nil && (q.Process != a.process || founder.Process != a.process) {
+		err = fmt.Errorf("%w: the waiting nodes have changed; run init again", ErrNotReady)
+	}
+	if err == nil {
+		err = a.found()
+	}
+	if err != nil {
+		return nil, err
+	}
+	a.config.Log.Info("node has founded a cluster, which serves once it has three voters", "by", from)
+	return a.describe(), nil
+}
+
+// found stores the identity of a founder, and ends Join.
+func (a *Agent) found() error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.holdings.hasData() {
+		return fmt.Errorf("%w: the node at %s has just founded or joined it", ErrHasData,
+			a.config.Address)
+	}
+	d := a.newDirectory(cmp.Or(a.config.ID, 1))
+	d.Forming = true
+	if err := d.write(a.config.FS); err != nil {
+		return err
+	}
+	a.hold(d)
+	a.founded <- struct{}{}
+	return nil
+}

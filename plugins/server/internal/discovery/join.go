@@ -1,0 +1,259 @@
+package discovery
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+)
+
+const (
+	// waitPeriod is the time between two surveys of a node that waits, or misses a member.
+	waitPeriod = 500 * time.Millisecond
+	// removalTime bounds the survey by which a node with data learns of its removal before it starts.
+	removalTime = time.Second
+	// reasonPause is the time after which a waiting node logs the same reason again.
+	reasonPause = time.Minute
+)
+
+// Resume returns the seat of a node that has an id, and false for a node that must Join. A node
+// that was removed while it was stopped learns it here, if the leader answers at once.
+func (a *Agent) Resume(ctx context.Context) (Seat, bool, error) {
+	if own := a.describe(); own.History != 0 {
+		ctx, cancel := context.WithTimeout(ctx, removalTime)
+		defer cancel()
+		if err := a.retireIfRemoved(a.survey(ctx)); err != nil {
+			return Seat{}, false, err
+		}
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if d := a.holdings.current; d != nil {
+		return Seat{ID: cmp.Or(a.config.ID, d.Node), Dir: d.path}, true, nil
+	}
+	return Seat{}, false, nil
+}
+
+// isRemovedIn reports whether the leader of a node's history has removed the node.
+func isRemovedIn(s *survey, own *description) bool {
+	return slices.ContainsFunc(s.nodes, func(n *node) bool {
+		return n.isOf(own.Cluster, own.History) && n.hasRetired(own.Node)
+	})
+}
+
+// retireIfRemoved records the removal of a node that does not run, which then has no id.
+func (a *Agent) retireIfRemoved(s *survey) error {
+	if !isRemovedIn(s, a.describe()) {
+		return nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	d, err := readDirectory(&a.config, a.holdings.current.path)
+	if d == nil {
+		return err
+	}
+	d.Removed = true
+	if err := d.write(a.config.FS); err != nil {
+		return err
+	}
+	a.config.Log.Warn("this node was removed from its cluster while it was stopped; its directory "+
+		"is kept", "former", uint64(d.Node), "data", d.path)
+	a.holdings.former = append(a.holdings.former, *d)
+	a.hold(nil)
+	if a.lock == nil {
+		err = a.lockPath()
+	}
+	return cmp.Or(a.checkFixedID(), err)
+}
+
+// Wait declares that the node has no log, although it may have an id. Join must follow.
+func (a *Agent) Wait() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.isWaiting = true
+}
+
+// Join waits until a leader gives the node an id, or Init makes it the founder of a new cluster.
+// The id is durable when Join returns. Errors: that of ctx, *DirError, and those of the disk.
+func (a *Agent) Join(ctx context.Context) (Seat, error) {
+	var logged time.Time
+	for {
+		s := a.survey(ctx)
+		if err := a.retireIfRemoved(s); err != nil {
+			return Seat{}, err
+		}
+		leader, cause, reason := chooseLeader(s, a.describe())
+		if leader != nil {
+			granted, err := a.askForID(ctx, leader)
+			if err == nil {
+				return a.take(granted)
+			}
+			cause = core.WaitsForID
+			reason = fmt.Sprintf("the leader, node %d at %s, has given it no id: %v", leader.Node,
+				leader.Address, err)
+		}
+		if ctx.Err() == nil && (a.setReason(cause, reason) || time.Since(logged) >= reasonPause) {
+			a.config.Log.Info("node is waiting for its cluster", "reason", reason)
+			logged = time.Now()
+		}
+		select {
+		case <-ctx.Done():
+			return Seat{}, ctx.Err()
+		case <-a.founded:
+			own := a.describe()
+			return Seat{ID: own.Node, Dir: a.dirOf(own.Node)}, nil
+		case <-time.After(waitPeriod):
+		}
+	}
+}
+
+// setReason records why the node waits, and reports whether that is new.
+func (a *Agent) setReason(cause, reason string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	isNew := a.isWaiting && reason != a.reason
+	a.cause, a.reason = cause, reason
+	return isNew
+}
+
+// chooseLeader returns the leader that a waiting node is to ask for an id, or else why it waits.
+func chooseLeader(s *survey, own *description) (leader *node, cause, reason string) {
+	var members []*node
+	for _, n := range s.nodes {
+		if n.Cluster == own.Cluster && !n.isWaiting() && n.State != core.DiscoveryRemoved {
+			members = append(members, n)
+			if n.Leads && (leader == nil || len(leader.Members) < len(n.Members)) {
+				leader = n
+			}
+		}
+	}
+	switch {
+	case len(members) == 0:
+		return nil, core.WaitsForCluster, describeNoCluster(s, own)
+	case hasSeveralHistories(members, leader):
+		return nil, core.WaitsForHistory, "it joins no cluster while it sees several: " +
+			listHistories(members)
+	case own.History != 0 && leader != nil && leader.History != own.History:
+		return nil, core.WaitsForHistory, fmt.Sprintf("%s belongs to history %v, but it sees %s. To "+
+			"join those nodes, move the directory away", own.Dir, own.History, listHistories(members))
+	case leader == nil:
+		return nil, core.WaitsForLeader, describeNoLeader(members)
+	}
+	return leader, "", ""
+}
+
+// hasSeveralHistories reports whether nodes with logs belong to different clusters. A node that
+// does not know its history yet is a cluster of its own, unless the leader has it as a member.
+func hasSeveralHistories(members []*node, leader *node) bool {
+	var history core.HistoryID
+	for _, n := range members {
+		isStranger := n.History == 0 && leader != nil && n != leader &&
+			!slices.Contains(leader.Members, Peer{n.Node, n.Addr})
+		history = cmp.Or(history, n.History)
+		if isStranger || n.History != 0 && n.History != history {
+			return true
+		}
+	}
+	return false
+}
+
+func listHistories(members []*node) string {
+	var parts []string
+	for _, n := range members {
+		parts = append(parts, fmt.Sprintf("node %d at %s with history %v", n.Node, n.Address, n.History))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func describeNoLeader(members []*node) string {
+	var ids []string
+	for _, n := range members {
+		if n.Leader != 0 {
+			return fmt.Sprintf("the leader, node %d, does not answer on its discovery port: it has "+
+				"just stopped, or runs without --discover", n.Leader)
+		}
+		ids = append(ids, fmt.Sprint(n.Node))
+	}
+	return "its cluster has no leader to give it an id; nodes with data: " + strings.Join(ids, ", ")
+}
+
+func describeNoCluster(s *survey, own *description) string {
+	waiting, foreign := 1, ""
+	for _, n := range s.nodes {
+		if n.Cluster != own.Cluster {
+			foreign = fmt.Sprintf("; the node at %s is of cluster %q, not %q", n.via, n.Cluster,
+				own.Cluster)
+		} else if n.isWaiting() && n.Process != own.Process {
+			waiting++
+		}
+	}
+	text := fmt.Sprintf("no node with data answers (waiting nodes: %d%s", waiting, foreign)
+	if len(s.failures) > 0 {
+		text += fmt.Sprintf("; %s: %s", s.failures[0].Address, s.failures[0].Error)
+	}
+	if own.HasData {
+		return text + "). Start the other nodes of its cluster"
+	}
+	return text + "). If the cluster has had data, check that the volumes are mounted at " + own.Dir +
+		"; if it is new, run raft-node init once"
+}
+
+// askForID sends join to a leader.
+func (a *Agent) askForID(ctx context.Context, leader *node) (granted joinAnswer, err error) {
+	c, own := &a.config, a.describe()
+	a.mu.Lock()
+	q := joinRequest{
+		Cluster: c.Cluster, History: leader.History, Machine: c.Machine, Process: a.process,
+		Address: c.Address, Addr: c.Addr, Want: own.Node, Above: a.holdings.highestFormer(),
+	}
+	a.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	defer cancel()
+	err = a.client.post(ctx, leader.via, pathJoin, q, &granted)
+	isValid := granted.Node != 0 && len(granted.Peers) > 0 && (q.Want == 0 || granted.Node == q.Want)
+	if err == nil && !isValid {
+		err = errNoDiscovery
+	}
+	return granted, err
+}
+
+// take stores the id and the history that a leader has granted. A node that was made the founder
+// meanwhile stays the founder.
+func (a *Agent) take(granted joinAnswer) (Seat, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	d := a.holdings.current
+	if !a.isWaiting {
+		return Seat{ID: d.Node, Dir: d.path}, nil
+	}
+	var err error
+	if d == nil {
+		d = a.newDirectory(granted.Node)
+	} else if d, err = readDirectory(&a.config, d.path); d == nil { // a start may have changed it
+		return Seat{}, cmp.Or(err, error(&DirError{a.holdings.current.path + " has lost its files"}))
+	}
+	d.History, d.Forming = granted.History, granted.IsForming
+	if err := d.write(a.config.FS); err != nil {
+		return Seat{}, err
+	}
+	a.hold(d)
+	a.config.Log.Info("node has joined its cluster", "id", uint64(d.Node), "history", d.History.ID)
+	return Seat{ID: d.Node, Dir: d.path, Peers: granted.Peers}, nil
+}
+
+// newDirectory returns the directory for a new id, which is not written yet.
+func (a *Agent) newDirectory(id core.NodeID) *directory {
+	return &directory{a.dirOf(id), nodedir.NewIdentity(id, a.config.Cluster, a.config.Store)}
+}
+
+func (a *Agent) dirOf(id core.NodeID) string {
+	if a.config.ID != 0 {
+		return a.config.Path
+	}
+	return DirOf(a.config.Path, id)
+}

@@ -1,0 +1,148 @@
+package discovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/internal/roster"
+)
+
+// lead makes the next change of the members, if this node leads.
+func (m *member) lead(ctx context.Context) {
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	action := m.roster.Step(m.view(m.agent.last.Load()), m.Clock.Now())
+	m.unreplaced.Store(new(m.roster.Unreplaced()))
+	if len(action.Steps) == 0 || time.Since(m.refused) < changePause {
+		return
+	}
+	limited, cancel := context.WithTimeout(ctx, requestTime)
+	defer cancel()
+	log := m.Log.With("reason", action.Reason, "change", describeSteps(action.Steps))
+	err := m.Change(limited, action.Steps)
+	if err == nil {
+		m.refusal = ""
+		log.Info("the leader has changed the members")
+		return
+	}
+	m.refused = time.Now()
+	if err.Error() != m.refusal && ctx.Err() == nil {
+		m.refusal = err.Error()
+		log.Warn("a change of the members has failed, and is tried again", "err", err)
+	}
+}
+
+func describeSteps(steps []core.ChangeStep) (text string) {
+	for _, s := range steps {
+		if text != "" {
+			text += ", "
+		}
+		text += fmt.Sprintf("%s %d", s.Op, s.Node)
+		switch {
+		case s.By != 0:
+			text += fmt.Sprintf(" by %d", s.By)
+		case s.Addr != "":
+			text += " " + string(s.Addr)
+		}
+	}
+	return text
+}
+
+// view returns the input of the roster. The caller holds changing.
+func (m *member) view(s *survey) roster.View {
+	a, own := m.agent, m.agent.describe()
+	v := roster.View{
+		Raft: m.Raft(), Found: map[core.NodeID]roster.Found{}, Moved: map[core.NodeID]core.Addr{},
+		IsForming: a.IsForming(),
+	}
+	maps.Copy(v.Moved, own.Moved)
+	zones := map[core.NodeID]string{own.Node: own.Zone}
+	for id, n := range membersIn(s, own) {
+		v.Found[id] = roster.Found{Addr: n.Addr, Disk: n.Disk, IsLearner: n.Learner}
+		zones[id] = n.Zone
+		if n.Moved[own.Node] == own.Addr {
+			v.Moved[own.Node] = own.Addr
+		}
+	}
+	if len(v.Raft.Peers) == 1 { // there is nobody to confirm its address
+		v.Moved[own.Node] = own.Addr
+	}
+	for _, p := range v.Raft.Peers {
+		if _, isKnown := zones[p.ID]; isKnown {
+			continue
+		}
+		zones[p.ID] = cmp.Or(m.zones[p.ID], m.Zone(p.ID))
+	}
+	m.zones, v.Zones = zones, zones
+	return v
+}
+
+// answerJoin gives a waiting node an id, if this node leads.
+func (a *Agent) answerJoin(ctx context.Context, from string, q joinRequest) (joinAnswer, error) {
+	m := a.member.Load()
+	if m == nil || !a.describe().Leads {
+		return joinAnswer{}, roster.ErrNotReady
+	}
+	if err := m.checkJoiner(ctx, q); err != nil {
+		return joinAnswer{}, err
+	}
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	if err := m.Confirm(ctx); err != nil {
+		return joinAnswer{}, fmt.Errorf("no majority confirms the leader: %w", err)
+	}
+	request := roster.Request{Addr: q.Addr, Want: q.Want, Above: q.Above}
+	grant, err := m.roster.Admit(m.view(a.last.Load()), request, m.Clock.Now())
+	if err != nil {
+		return joinAnswer{}, err
+	}
+	if len(grant.Steps) > 0 {
+		if err := m.Change(ctx, grant.Steps); err != nil {
+			return joinAnswer{}, err
+		}
+		m.roster.Added(grant.Node, m.Clock.Now())
+	}
+	note := fmt.Sprintf("cluster join node %d at %s, from %s", grant.Node, q.Addr, from)
+	if err := m.Audit(note); err != nil {
+		return joinAnswer{}, err
+	}
+	granted := joinAnswer{Node: grant.Node, History: m.History(), IsForming: a.IsForming()}
+	for _, one := range m.Raft().Membership.Members {
+		if one.ID != grant.Node {
+			granted.Peers = append(granted.Peers, Peer{one.ID, one.Addr})
+		}
+	}
+	m.surveySoon()
+	return granted, nil
+}
+
+// checkJoiner returns an error unless a node fits the cluster, and waits at the address that it
+// advertises. Otherwise it would be a member that nobody reaches.
+func (m *member) checkJoiner(ctx context.Context, q joinRequest) error {
+	c, history := &m.agent.config, m.History().ID
+	switch invalid := q.Addr.Check(); {
+	case invalid != nil:
+		return fmt.Errorf("its peer address %.300q %w", q.Addr, invalid)
+	case history == 0:
+		return errors.New("the cluster has no history yet; if that lasts, run raft-client cluster " +
+			"upgrade")
+	case q.Cluster != c.Cluster || q.History != history:
+		return errors.New("the leader belongs to another cluster")
+	case q.Machine != c.Machine:
+		return fmt.Errorf("it runs machine %.64s, but the cluster runs machine %s", q.Machine, c.Machine)
+	}
+	there, err := m.agent.client.describe(ctx, q.Address)
+	if err == nil && (there.Process != q.Process || there.Addr != q.Addr || !there.isWaiting()) {
+		err = errors.New("another node answers there")
+	}
+	if err != nil {
+		return fmt.Errorf("the leader does not reach it at %.300s (%w); set --advertise to an address "+
+			"that the other nodes reach", q.Address, err)
+	}
+	return nil
+}

@@ -1,0 +1,241 @@
+package discovery
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/raft"
+	"github.com/tidelock-raft/tidelock/plugins/internal/roster"
+)
+
+const (
+	// stepPeriod is the time between two looks at the status of the node.
+	stepPeriod = 250 * time.Millisecond
+	// calmPeriod is the time between two surveys while all members answer.
+	calmPeriod = 5 * time.Second
+	// silentTime is the time without a message after which a member does not answer. Members report
+	// to each other every second.
+	silentTime = 2 * time.Second
+	// changePause is the time after a refused change before the next.
+	changePause = 2 * time.Second
+)
+
+// Node is a running node, as far as discovery needs it. All fields are required.
+type Node struct {
+	Raft     func() raft.Status     // of core.DefaultGroup
+	Status   func() core.NodeStatus // for Peers and UptimeMS
+	Identity func() core.PeerIdentity
+	History  func() core.History
+	// IsAccepted reports whether an incarnation is the newest of a peer that has connected.
+	IsAccepted func(peer core.NodeID, disk core.DiskID, run uint32) bool
+	Zone       func(core.NodeID) string // from the machine directory; empty: unknown
+
+	// Confirm waits until a majority has confirmed the leader.
+	Confirm func(context.Context) error
+	// Change commits a change of the members, if this node leads.
+	Change func(context.Context, []core.ChangeStep) error
+	// Audit adds a note to the audit trail.
+	Audit func(note string) error
+
+	RecordFormed  func() error // clears nodedir.Identity.Forming
+	RecordRemoval func()
+	IsRemoved     func() bool
+
+	Clock core.Clock
+	Log   *slog.Logger
+}
+
+// member is the discovery of a running node.
+type member struct {
+	Node
+	agent *Agent
+
+	status     atomic.Pointer[raft.Status] // at the last step; never nil
+	unreplaced atomic.Pointer[string]      // never nil
+	hurry      chan struct{}               // ends the pause between two surveys
+
+	// changing is held while a change is decided and committed. It guards the fields below.
+	changing sync.Mutex
+	roster   *roster.Roster
+	zones    map[core.NodeID]string // as members have last told them
+	refused  time.Time              // when the last change was refused
+	refusal  string                 // why
+}
+
+// Attend heals the addresses of a running node and, while it leads, changes the members, until ctx
+// ends.
+func (a *Agent) Attend(ctx context.Context, n Node) {
+	m := &member{
+		Node: n, agent: a, hurry: make(chan struct{}, 1), zones: map[core.NodeID]string{},
+		roster: roster.New(roster.Config{ReplaceAfter: core.Instant(a.config.ReplaceAfter)}),
+	}
+	m.status.Store(new(n.Raft()))
+	m.unreplaced.Store(new(""))
+	a.member.Store(m)
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { m.keepSurveying(ctx) })                // ends with ctx
+	running.Go(func() { repeat(ctx, func() { m.lead(ctx) }) }) // ends with ctx
+	repeat(ctx, m.follow)
+}
+
+// repeat calls step every stepPeriod, until ctx ends.
+func repeat(ctx context.Context, step func()) {
+	ticker := time.NewTicker(stepPeriod)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+			step()
+		}
+	}
+}
+
+// keepSurveying surveys every calmPeriod, and every waitPeriod while follow asks for it.
+func (m *member) keepSurveying(ctx context.Context) {
+	for {
+		m.agent.survey(ctx)
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(waitPeriod):
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-m.hurry:
+		case <-time.After(calmPeriod - waitPeriod):
+		}
+	}
+}
+
+// describe adds what the running node knows.
+func (m *member) describe(d *description) {
+	s, is := m.status.Load(), m.Identity()
+	d.History, d.Disk, d.Run = is.History, is.Disk, is.Run
+	d.Leader, d.Leads = s.Leader, s.Role == raft.Leader
+	for _, one := range s.Membership.Members {
+		d.Members = append(d.Members, Peer{one.ID, one.Addr})
+	}
+	if s.Settled {
+		d.Retired = retired(s.Membership.Retired)
+	}
+	if m.IsRemoved() {
+		d.State = core.DiscoveryRemoved
+	}
+}
+
+// follow acts on the status of the node and on the last survey, whatever the node's role.
+func (m *member) follow() {
+	a, s := m.agent, m.Raft()
+	m.status.Store(&s)
+	own, last := a.describe(), a.last.Load()
+	if !m.IsRemoved() && isRemovedIn(last, own) {
+		m.Log.Warn("this node was removed from its cluster; it joins under a new id at its next start")
+		m.RecordRemoval()
+	}
+	found := membersIn(last, own)
+	if a.IsForming() && (roster.IsFormed(s) || hasFormedLeader(found)) {
+		m.endForming()
+	}
+	isCalm := m.heal(&s, found) && s.Leader != 0 && !a.IsForming()
+	if !isCalm && !m.IsRemoved() {
+		m.surveySoon()
+	}
+}
+
+// surveySoon shortens the pause before the next survey.
+func (m *member) surveySoon() {
+	select {
+	case m.hurry <- struct{}{}:
+	default: // already signalled
+	}
+}
+
+// membersIn returns the other nodes of a node's history that answer at the addresses that they
+// advertise. It leaves out an id that two processes claim.
+func membersIn(s *survey, own *description) map[core.NodeID]*node {
+	found, twice := map[core.NodeID]*node{}, []core.NodeID{own.Node}
+	for _, n := range s.nodes {
+		if !n.isOf(own.Cluster, own.History) || !n.isReachable {
+			continue
+		}
+		if found[n.Node] != nil {
+			twice = append(twice, n.Node)
+		}
+		found[n.Node] = n
+	}
+	for _, id := range twice {
+		delete(found, id)
+	}
+	return found
+}
+
+func hasFormedLeader(found map[core.NodeID]*node) bool {
+	for _, n := range found {
+		if n.Leads && n.State == core.DiscoveryMember {
+			return true
+		}
+	}
+	return false
+}
+
+// endForming lets the node serve clients, once that is durable.
+func (m *member) endForming() {
+	if err := m.RecordFormed(); err != nil {
+		m.Log.Warn("recording that the cluster has formed", "error", err)
+		return
+	}
+	m.agent.isForming.Store(false)
+	m.Log.Info("the cluster has formed, and serves clients")
+}
+
+// heal redirects the messages for members that have moved. It reports whether the transport reaches
+// all members at their recorded addresses, as far as is known.
+func (m *member) heal(s *raft.Status, found map[core.NodeID]*node) (isCalm bool) {
+	r := &m.agent.redirects
+	before, next, isCalm := r.all(), map[core.NodeID]redirect{}, true
+	for i := range s.Peers {
+		p := &s.Peers[i]
+		n := found[p.ID]
+		hasMoved := p.ID == s.ID && p.Member.Addr != m.agent.config.Addr
+		isCalm = isCalm && !hasMoved && !r.hasFailed(p.Member.Addr)
+		if n == nil || n.Addr == p.Member.Addr || n.Addr.Check() != nil {
+			continue
+		}
+		one := redirect{p.Member.Addr, n.Addr}
+		if before[p.ID] == one {
+			next[p.ID] = one
+		} else if m.hasLeft(s, p, n) {
+			next[p.ID] = one
+			m.Log.Info("a member is found at a new address", "peer", uint64(p.ID), "was", one.from,
+				"addr", one.to)
+		}
+	}
+	r.byNode.Store(&next)
+	return isCalm && len(next) == 0
+}
+
+// hasLeft reports whether a member that is found elsewhere does not answer at its recorded address.
+// While messages of the member arrive, they must come from the process that was found: that may be
+// a copy, and the member may run without discovery.
+func (m *member) hasLeft(s *raft.Status, p *raft.Peer, n *node) bool {
+	isFailing := m.agent.redirects.hasFailed(p.Member.Addr) || s.Counted && !p.Active
+	if isFailing && m.IsAccepted(p.ID, n.Disk, n.Run) {
+		return true
+	}
+	status := m.Status()
+	silentMS := status.UptimeMS
+	at := slices.IndexFunc(status.Peers, func(peer core.PeerStatus) bool { return peer.Node == p.ID })
+	if at >= 0 && status.Peers[at].HeardMS >= 0 {
+		silentMS = status.Peers[at].HeardMS
+	}
+	return silentMS >= silentTime.Milliseconds()
+}

@@ -1,0 +1,100 @@
+package discovery
+
+import (
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// The paths of the requests. Each is a POST with a body in JSON. The answer is JSON with status
+// 200, or else a refusal in plain text. Unknown fields are ignored.
+const (
+	pathDescribe = "/discovery/1/describe"
+	pathJoin     = "/discovery/1/join"
+	pathFound    = "/discovery/1/found"
+)
+
+const (
+	// maxBodyBytes bounds a request and an answer.
+	maxBodyBytes = 1 << 20
+	// maxAddresses bounds the addresses of one survey.
+	maxAddresses = 4 * core.MaxMembers
+	// maxTextBytes bounds the text of a refusal or a failure.
+	maxTextBytes = 1 << 10
+)
+
+// description is the answer to describe.
+type description struct {
+	core.DiscoveredNode
+
+	Process uint64   `json:"process,string"` // random for each start
+	Names   []string `json:"names"`          // Config.Names
+
+	Disk    core.DiskID `json:"disk,omitzero"`
+	Run     uint32      `json:"run,omitempty"`    // its incarnation; zero: the node has not started
+	HasData bool        `json:"has_data"`         // it has or had an id
+	Leader  core.NodeID `json:"leader,omitempty"` // as far as it knows
+
+	Members []Peer `json:"members,omitempty"`
+	// Retired has the ids of removed nodes. Only a leader sets it, while no change is under way.
+	Retired retired                   `json:"retired,omitzero"`
+	Moved   map[core.NodeID]core.Addr `json:"moved,omitempty"`
+	// Seen is its last survey. Only a waiting node sets it.
+	Seen []core.DiscoveredNode `json:"seen,omitempty"`
+}
+
+// retired is core.Retired in JSON.
+type retired struct {
+	Floor core.NodeID   `json:"floor,omitempty"`
+	IDs   []core.NodeID `json:"ids,omitempty"`
+}
+
+// Peer is a member of a cluster.
+type Peer struct {
+	ID   core.NodeID `json:"id"`
+	Addr core.Addr   `json:"addr"`
+}
+
+// isWaiting reports whether the node has no log.
+func (d *description) isWaiting() bool { return d.State == core.DiscoveryWaiting }
+
+// isOf reports whether the node has a log of a history, and is not known to be removed.
+func (d *description) isOf(cluster string, history core.HistoryID) bool {
+	return d.Cluster == cluster && d.History == history && history != 0 && !d.isWaiting() &&
+		d.State != core.DiscoveryRemoved
+}
+
+// hasRetired reports whether the node is a leader that has removed another.
+func (d *description) hasRetired(id core.NodeID) bool {
+	for _, m := range d.Members {
+		if m.ID == id {
+			return false
+		}
+	}
+	return core.Retired(d.Retired).Has(id)
+}
+
+// joinRequest is the body of join.
+type joinRequest struct {
+	Cluster string         `json:"cluster"`
+	History core.HistoryID `json:"history"` // of the leader, as the node has seen it
+	Machine string         `json:"machine"` // the name of the plugin
+
+	Process uint64    `json:"process,string"`
+	Address string    `json:"address"` // of its discovery port
+	Addr    core.Addr `json:"addr"`
+
+	Want  core.NodeID `json:"want,omitempty"` // see roster.Request
+	Above core.NodeID `json:"above,omitempty"`
+}
+
+// joinAnswer is the answer to join.
+type joinAnswer struct {
+	Node      core.NodeID  `json:"node"`
+	History   core.History `json:"history"`
+	Peers     []Peer       `json:"peers"` // the other members
+	IsForming bool         `json:"forming,omitempty"`
+}
+
+// foundRequest is the body of found. The answer is the description of the founder.
+type foundRequest struct {
+	Process uint64 `json:"process,string"` // of the node that was chosen
+}

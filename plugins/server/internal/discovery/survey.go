@@ -1,0 +1,195 @@
+package discovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// survey is what has answered at the addresses that a node knows. It must not be modified.
+type survey struct {
+	nodes    []*node               // one for each process, ordered by peer address
+	failures []core.DiscoveredNode // ordered by address
+}
+
+// node is a process that has answered a survey.
+type node struct {
+	*description
+	via string // an address at which it has answered
+	// isReachable says that it has also answered at the address that it advertises.
+	isReachable bool
+}
+
+// search says where a survey begins, and which nodes it follows to further addresses.
+type search struct {
+	names   []string // host:port; a host may have several addresses
+	members []Peer   // asked at the host of their peer address
+	port    string   // of the discovery of members
+
+	cluster string
+	history core.HistoryID // zero: any
+}
+
+// surveyor holds the answers of a survey that is in progress.
+type surveyor struct {
+	*client
+	search
+	running sync.WaitGroup
+
+	mu      sync.Mutex
+	answers map[string]answer // by address, or by a name that does not resolve
+	isCut   bool              // there were more than maxAddresses
+}
+
+type answer struct {
+	*description // nil: there is none
+	err          error
+}
+
+// survey asks every address of the names, and every node that it hears of.
+func (c *client) survey(ctx context.Context, from search) *survey {
+	s := &surveyor{client: c, search: from, answers: map[string]answer{}}
+	for _, name := range from.names {
+		s.running.Go(func() { s.resolve(ctx, name) }) // ends with its time limit
+	}
+	s.askMembers(ctx, from.members)
+	s.running.Wait()
+	return s.result()
+}
+
+// resolve asks all addresses of a name.
+func (s *surveyor) resolve(ctx context.Context, name string) {
+	host, port, _ := net.SplitHostPort(name) // an invalid name does not resolve
+	if _, err := netip.ParseAddr(host); err == nil || host == "localhost" {
+		s.ask(ctx, name)
+		return
+	}
+	limited, cancel := context.WithTimeout(ctx, s.Timeout)
+	defer cancel()
+	hosts, err := s.Resolve(limited, host)
+	if err == nil && len(hosts) == 0 {
+		err = errors.New("the name has no address")
+	}
+	if err != nil && s.reserve(name) {
+		s.record(name, answer{err: err})
+	}
+	for _, host := range hosts {
+		s.ask(ctx, net.JoinHostPort(host, port))
+	}
+}
+
+func (s *surveyor) askMembers(ctx context.Context, members []Peer) {
+	for _, m := range members {
+		if host := HostOf(m.Addr); host != "" {
+			s.ask(ctx, net.JoinHostPort(host, s.port))
+		}
+	}
+}
+
+// ask asks an address in the background, unless it was asked before.
+func (s *surveyor) ask(ctx context.Context, address string) {
+	if !s.reserve(address) {
+		return
+	}
+	s.running.Go(func() { // ends with its time limit
+		d, err := s.describe(ctx, address)
+		s.record(address, answer{d, err})
+		if err != nil || d.Cluster != s.cluster {
+			return
+		}
+		s.ask(ctx, d.Address)
+		if s.history == 0 || s.history == d.History {
+			s.askMembers(ctx, d.Members)
+		}
+	})
+}
+
+// reserve reports whether an address is new, and within the limit.
+func (s *surveyor) reserve(address string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, isKnown := s.answers[address]; isKnown {
+		return false
+	}
+	if len(s.answers) >= maxAddresses {
+		s.isCut = true
+		return false
+	}
+	s.answers[address] = answer{}
+	return true
+}
+
+func (s *surveyor) record(address string, a answer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.answers[address] = a
+}
+
+// result merges the answers of each process.
+func (s *surveyor) result() *survey {
+	var r survey
+	fail := func(address, text string) {
+		r.failures = append(r.failures, core.DiscoveredNode{Address: clip(address), Error: clip(text)})
+	}
+	for _, address := range slices.Sorted(maps.Keys(s.answers)) {
+		a := s.answers[address]
+		if a.err != nil {
+			fail(address, a.err.Error())
+			continue
+		}
+		if r.find(a.Process) != nil {
+			continue
+		}
+		there := s.answers[a.Address].description
+		n := &node{a.description, address, there != nil && there.Process == a.Process}
+		r.nodes = append(r.nodes, n)
+		if there != nil && !n.isReachable {
+			fail(a.Address, "the node at "+address+" advertises this address, but another answers there")
+		}
+	}
+	if s.isCut {
+		fail(strings.Join(s.names, ","), fmt.Sprintf("more than %d addresses", maxAddresses))
+	}
+	slices.SortStableFunc(r.nodes, func(a, b *node) int { return cmp.Compare(a.Addr, b.Addr) })
+	return &r
+}
+
+// find returns the node of a process, or nil.
+func (s *survey) find(process uint64) *node {
+	for _, n := range s.nodes {
+		if n.Process == process {
+			return n
+		}
+	}
+	return nil
+}
+
+// seen returns the nodes other than one process, and then the failures.
+func (s *survey) seen(except uint64) (list []core.DiscoveredNode) {
+	for _, n := range s.nodes {
+		if n.Process != except {
+			list = append(list, n.DiscoveredNode)
+		}
+	}
+	return append(list, s.failures...)
+}
+
+// HostOf returns the host of a peer address. It is empty for a wildcard, and for the path that a
+// transport without a network has in its place.
+func HostOf(addr core.Addr) string {
+	_, hostPort := addr.Split()
+	host, _, err := net.SplitHostPort(string(hostPort))
+	if err != nil || strings.HasPrefix(host, "/") || net.ParseIP(host).IsUnspecified() {
+		return ""
+	}
+	return host
+}
