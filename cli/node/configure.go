@@ -68,6 +68,13 @@ func (s *settings) hasOnlySections() bool {
 // check checks the configuration of the node that --id names, or else of all nodes of the file.
 func (o Options) check(s *settings) error {
 	ids := []core.NodeID{s.id()}
+	if s.id() == 0 && s.discovers() {
+		if err := o.checkNode(s, true); err != nil {
+			return err
+		}
+		_, err := fmt.Fprintln(o.Out, "OK")
+		return err
+	}
 	if s.id() == 0 && len(s.file.Nodes) > 0 {
 		ids = nil
 		for _, n := range s.file.Nodes {
@@ -80,24 +87,29 @@ func (o Options) check(s *settings) error {
 		if err := s.applyFor(id); err != nil {
 			return err
 		}
-		config, err := o.config(s)
-		if err == nil {
-			if id == ids[0] { // the others have the same options
-				s.warnOfUnused(config)
-			}
-			for _, c := range config.PeerTLS.Inspect(id, time.Now()) {
-				if c.Error != "" {
-					config.Log.Warn("the node will not reach its peers with this certificate", "node", id,
-						"file", c.File, "error", c.Error)
-				}
-			}
-			_, err = config.Complete()
-			err = ExitError(err)
-		}
-		if err != nil {
+		if err := o.checkNode(s, id == ids[0]); err != nil { // the others have the same options
 			return fmt.Errorf("node %d: %w", id, err)
 		}
 	}
 	_, err := fmt.Fprintf(o.Out, "OK nodes=%s\n", strings.Trim(fmt.Sprint(ids), "[]"))
 	return err
+}
+
+// checkNode checks the configuration of one node.
+func (o Options) checkNode(s *settings, warnsOfUnused bool) error {
+	config, err := o.config(s)
+	if err != nil {
+		return err
+	}
+	if warnsOfUnused {
+		s.warnOfUnused(config)
+	}
+	for _, c := range config.PeerTLS.Inspect(config.ID, time.Now()) {
+		if c.Error != "" {
+			config.Log.Warn("the node will not reach its peers with this certificate", "node", config.ID,
+				"file", c.File, "error", c.Error)
+		}
+	}
+	_, err = config.Complete()
+	return ExitError(err)
 }

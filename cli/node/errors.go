@@ -46,6 +46,9 @@ var flagNames = map[server.Field]string{
 	"DiskReserve": "disk-reserve", "RetainBytes": "history-bytes", "CheckFiles": "check-files",
 	"PeerTLS.Cert": "transport.tls.cert", "PeerTLS.Key": "transport.tls.key",
 	"PeerTLS.CA": "transport.tls.ca", "PeerTLS.Mode": "transport.tls.mode",
+	"Discovery.Names": "discover", "Discovery.Listen": "discover-listen", "Insecure": "insecure",
+	"Discovery.Learner": "learner", "Discovery.ReplaceAfter": "replace-after",
+	"Routes.Listen": "routes.listen",
 }
 
 func flagOf(f server.Field) string { return "--" + flagNames[f] }

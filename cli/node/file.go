@@ -125,9 +125,9 @@ func (s *settings) set(name, value string, from origin) error {
 	return s.Set(name, value)
 }
 
-// namesPeers reports whether --peers or --join is set.
+// namesPeers reports whether --peers, --join or --discover is set.
 func (s *settings) namesPeers() bool {
-	return s.origins["peers"].location+s.origins["join"].location != ""
+	return s.origins["peers"].location+s.origins["join"].location != "" || s.discovers()
 }
 
 // applyNodes sets the flags that follow from the section [nodes]: the addresses of this node and,
@@ -226,7 +226,7 @@ func (s *settings) checkID() error {
 	}
 	list := strings.Join(ids, ", ")
 	switch {
-	case len(ids) == 0:
+	case len(ids) == 0 || s.discovers():
 		return nil
 	case s.id() == 0:
 		return exit.Usagef("--id is missing: choose one of the nodes %s in %s", list, s.file.Path)
@@ -245,7 +245,7 @@ func (s *settings) warnIfAlone(c server.Config) {
 			return slices.Contains(names, s.Name)
 		})
 	}
-	if len(c.Peers)+len(s.file.Nodes) > 0 || sets("id") ||
+	if len(c.Peers)+len(s.file.Nodes) > 0 || sets("id") || s.discovers() ||
 		!sets(configfile.BasePort, configfile.BaseAddress, configfile.StatePath) {
 		return
 	}

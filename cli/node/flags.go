@@ -36,11 +36,21 @@ func flags() []cli.Flag {
 func identityFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.Uint64Flag{
-			Name: "id", EnvVars: variable("id"), DefaultText: "required",
+			Name: "id", EnvVars: variable("id"), DefaultText: "required without discover",
 			Usage: "`ID` of this node: a positive number, never reused",
 		},
 		text("peers", "", "none", "the other nodes of a new cluster: a `LIST` of id or id=host:port"),
 		text("join", "", "none", "nodes of a running cluster to join: a `LIST` as for --peers"),
+		text("discover", "", "none", "find id and peers by a DNS name with several addresses, or a "+
+			"`LIST` of host[:port]; the port is 9000 by default"),
+		&cli.BoolFlag{
+			Name: "learner", EnvVars: variable("learner"),
+			Usage: "with --discover: never become a voter automatically",
+		},
+		&cli.DurationFlag{
+			Name: "replace-after", Value: defaults.ReplaceAfter, EnvVars: variable("replace-after"),
+			Usage: "with --discover: `TIME` of silence after which a spare replaces a voter; 0: never",
+		},
 		text("cluster", defaults.Cluster, "",
 			"`NAME` of the cluster; messages from other clusters are refused"),
 		text("zone", "", "none", "`NAME` of the failure zone; replicas are spread over zones"),
@@ -50,11 +60,15 @@ func identityFlags() []cli.Flag {
 
 func addressFlags() []cli.Flag {
 	return []cli.Flag{
-		text("bind", defaults.Bind, "", "`HOST` to listen on"),
+		text("bind", defaults.Bind, "",
+			"`HOST` to listen on; with --discover and no --id, all by default"),
 		number("base-port", defaults.BasePort, "", "node N listens for peers on `PORT` plus N"),
 		text("listen", "", "bind and base-port",
 			"`ADDRESS` to listen on for peers; for several transports, a list of TRANSPORT://host:port"),
-		text("advertise", "", "listen", "`ADDRESS` that peers connect to"),
+		text("advertise", "", "listen", "`ADDRESS` that peers connect to; with --discover, the host "+
+			"name by default"),
+		text("discover-listen", "", "the host of listen, the port of discover",
+			"`ADDRESS` to listen on for discovery"),
 		text("transport", defaults.Transport, "", "transport `PLUGIN`, or a list; addresses without "+
 			"TRANSPORT:// use the first"),
 		text("api-listen", "", "bind, 8100 plus id", "`ADDRESS` to listen on for clients"),
@@ -69,7 +83,8 @@ func dataFlags() []cli.Flag {
 	return []cli.Flag{
 		text("script", "", "kv", "Lua `FILE` of the machine, or redis; same as --machine.lua.script"),
 		text("machine", defaults.Machine, "", "machine `PLUGIN` to replicate"),
-		text("data", "", "data/node<id>", "data `DIRECTORY`"),
+		text("data", "", "data/node<id>",
+			"data `DIRECTORY`; with --discover and no --id, the parent of node<id>"),
 		text("store", defaults.Store, "", "`PLUGIN` that stores the log"),
 		number("snapshot-entries", 0, "1000000",
 			"`NUMBER` of entries between snapshots; more while the log is smaller than the state"),

@@ -2,6 +2,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -35,7 +36,10 @@ func (o Options) Command(name string) *cli.Command {
 	return &cli.Command{
 		Name: name, Usage: "run a node of a cluster",
 		Description: "Runs a node until SIGINT or SIGTERM. By default, node N listens for peers on\n" +
-			"port 9000+N and for clients on port 8100+N.\n\n" +
+			"port 9000+N and for clients on port 8100+N. With --discover and no --id, these\n" +
+			"ports are 9001 and 8101, and discovery uses port 9000.\n\n" +
+			"  " + name + " --config tidelock.ini --discover db.example.org    (on every host)\n" +
+			"  " + name + " init --config tidelock.ini    (once, to form that cluster)\n" +
 			"  " + name + " --id 1 --peers 2,3\n" +
 			"  " + name + " --id 1 --peers 2=b:9002,3=c:9003 --bind 0.0.0.0 --advertise a:9001\n" +
 			"  " + name + " --id 1 --script bank.lua --store.wal.segment 16MiB\n" +
@@ -43,7 +47,7 @@ func (o Options) Command(name string) *cli.Command {
 			"  " + name + " --id 1 --config config.ini    (with the nodes and flags of the file)\n\n" +
 			"--peers and --join are only used while the data directory is empty. After that, the\n" +
 			"membership comes from the log.",
-		Flags: Flags(), Subcommands: []*cli.Command{o.configCommand(name)},
+		Flags: Flags(), Subcommands: []*cli.Command{o.initCommand(name), o.configCommand(name)},
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 0 {
 				return exit.Usagef("%s: unexpected argument %q; quote lists that have spaces", name,
@@ -89,7 +93,7 @@ func (o Options) config(c *settings) (server.Config, error) {
 		APITLS:     tlsflags.API(c.Context), Insecure: c.Bool("insecure"),
 		PeerTLS: tlsflags.Peers(c.Context), CheckFiles: c.Duration("check-files"),
 	}
-	if err := checkUnusedTLS(c.Context, config); err != nil {
+	if err := cmp.Or(c.addDiscovery(&config), checkUnusedTLS(c.Context, config)); err != nil {
 		return config, err
 	}
 	if script := c.String("script"); script != "" {

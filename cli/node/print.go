@@ -31,7 +31,7 @@ type printer struct {
 // described.
 func (o Options) print(s *settings) (invalid error) {
 	p := &printer{settings: s, Writer: o.Out, inForce: map[string]string{}}
-	if s.id() != 0 {
+	if s.id() != 0 || s.discovers() {
 		var config server.Config
 		if config, invalid = o.config(s); invalid == nil {
 			config, invalid = config.Complete()
@@ -83,11 +83,12 @@ func valuesOf(c server.Config) map[string]string {
 		peers = append(peers, fmt.Sprintf("%d=%s", peer.ID, peer.Addr))
 		apis = append(apis, fmt.Sprintf("%d=%s", peer.ID, peer.API))
 	}
-	listen := cmp.Or(c.Listen, net.JoinHostPort(c.Bind, fmt.Sprint(c.BasePort+int(c.ID))))
+	listen := cmp.Or(c.Listen, net.JoinHostPort(c.Bind, fmt.Sprint(c.BasePort+int(max(c.ID, 1)))))
 	return map[string]string{
 		"data": c.Dir, "listen": listen, "advertise": c.Advertise, "api-listen": c.APIListen,
 		"api-connections": fmt.Sprint(c.APIConnections), "peers": strings.Join(peers, ","),
-		"peer-apis": strings.Join(apis, ","), "heartbeat": c.Heartbeat.String(),
+		"peer-apis": strings.Join(apis, ","), "heartbeat": c.Heartbeat.String(), "bind": c.Bind,
+		"discover-listen": c.Discovery.Listen,
 	}
 }
 

@@ -24,6 +24,7 @@ func (s *settings) warnOfUnused(c server.Config) {
 	}
 	warnOfIdleTracing(s.Context, c.Log)
 	warnOfIdleRules(c)
+	s.warnOfIdleDiscovery(c)
 }
 
 // warnOfSharedWebhooks warns of the webhooks that every machine may use, on a port that serves

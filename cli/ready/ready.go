@@ -87,7 +87,9 @@ func parse(s program.Streams, c *cli.Context) (Options, error) {
 	}
 	address := cmp.Or(c.Args().First(), c.String("api.http.listen"), config.APIListen)
 	if address == "" {
-		config.ID = cmp.Or(config.ID, 1)
+		if len(config.Discovery.Names) == 0 {
+			config.ID = cmp.Or(config.ID, 1)
+		}
 		config.Services, config.Webhooks = nil, nil // a node outlives a fault in their files
 		if config, err = config.Complete(); err != nil {
 			return o, node.ExitError(err)

@@ -4,6 +4,7 @@ package restore
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,6 +76,12 @@ func action(c *cli.Context, s program.Streams) error {
 	config, err := node.Options{Streams: s}.Config(c)
 	if err != nil {
 		return err
+	}
+	if config.ID == 0 && len(config.Discovery.Names) > 0 { // the others join it
+		if config, err = config.Complete(); err != nil {
+			return node.ExitError(err)
+		}
+		config.ID, config.Dir = 1, filepath.Join(config.Dir, "node1")
 	}
 	o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: local.JSON}
 	o.ResetTime = c.Bool("reset-time")

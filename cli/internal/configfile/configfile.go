@@ -69,6 +69,9 @@ func (s Setting) Flag(id core.NodeID) (name, value string) {
 	case BaseAddress:
 		return flagOf[s.Name], s.Value
 	case StatePath:
+		if id == 0 { // discovery chooses the directory
+			return flagOf[s.Name], s.Value
+		}
 		return flagOf[s.Name], filepath.Join(s.Value, fmt.Sprintf("node%d", id))
 	}
 	return s.Name, s.Value
