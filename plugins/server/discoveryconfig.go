@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
@@ -150,8 +151,8 @@ func (c Config) withDiscoveryPort() (Config, error) {
 	if err := checkAddress(d.Listen); err != nil {
 		return c, invalid("Discovery.Listen", ": %q %w", d.Listen, err)
 	}
-	if err := core.Addr(c.Advertise).Check(); err != nil || c.discoveryAddress().Check() != nil ||
-		discovery.HostOf(c.discoveryAddress()) == "" {
+	isUsable := func(a core.Addr) bool { return a.Check() == nil && cluster.HostOf(string(a)) != "" }
+	if !isUsable(core.Addr(c.Advertise)) || !isUsable(c.discoveryAddress()) {
 		return c, invalid("Advertise", ": other nodes cannot reach this one at %s and %s; each needs "+
 			"a host and a port", c.Advertise, c.discoveryAddress())
 	}

@@ -118,8 +118,9 @@ func (w *waiting) Status() core.NodeStatus {
 		Node: c.ID, Cluster: core.ClusterIDOf(c.Cluster), Version: c.Version, Time: time.Now().UnixNano(),
 		Groups: []core.GroupStatus{},
 	}
-	if c.agent != nil {
-		s.Discovery = c.agent.Status()
+	if c.agent != nil { // a member does not show the other nodes to clients without credentials
+		own := c.agent.Status()
+		s.Discovery = &core.DiscoveryStatus{Names: own.Names, DiscoveredNode: own.DiscoveredNode}
 	}
 	switch agent, phase := w.agent.Load(), w.phase.Load(); {
 	case agent != nil:

@@ -88,6 +88,7 @@ func (a *Agent) answerJoin(ctx context.Context, from string, q joinRequest) (joi
 	if m == nil || !a.describe().Leads {
 		return joinAnswer{}, roster.ErrNotReady
 	}
+	defer m.surveySoon()
 	if err := m.checkJoiner(ctx, q); err != nil {
 		return joinAnswer{}, err
 	}
@@ -117,7 +118,6 @@ func (a *Agent) answerJoin(ctx context.Context, from string, q joinRequest) (joi
 			granted.Peers = append(granted.Peers, Peer{one.ID, one.Addr})
 		}
 	}
-	m.surveySoon()
 	return granted, nil
 }
 

@@ -18,6 +18,8 @@ const (
 	stepPeriod = 250 * time.Millisecond
 	// calmPeriod is the time between two surveys while all members answer.
 	calmPeriod = 5 * time.Second
+	// hurryTime is how long surveys are frequent after a member has stopped answering.
+	hurryTime = time.Minute
 	// silentTime is the time without a message after which a member does not answer. Members report
 	// to each other every second.
 	silentTime = 2 * time.Second
@@ -58,6 +60,10 @@ type member struct {
 	status     atomic.Pointer[raft.Status] // at the last step; never nil
 	unreplaced atomic.Pointer[string]      // never nil
 	hurry      chan struct{}               // ends the pause between two surveys
+
+	// Only follow uses these.
+	troubles int       // members whose recorded addresses fail
+	troubled time.Time // when their number last rose
 
 	// changing is held while a change is decided and committed. It guards the fields below.
 	changing sync.Mutex
@@ -145,10 +151,26 @@ func (m *member) follow() {
 	if a.IsForming() && (roster.IsFormed(s) || hasFormedLeader(found)) {
 		m.endForming()
 	}
-	isCalm := m.heal(&s, found) && s.Leader != 0 && !a.IsForming()
-	if !isCalm && !m.IsRemoved() {
+	m.heal(&s, found)
+	if !m.IsRemoved() && (m.hasNewTrouble(&s) || s.Leader == 0 || a.IsForming()) {
 		m.surveySoon()
 	}
+}
+
+// hasNewTrouble reports whether a member's recorded address has begun to fail within hurryTime.
+func (m *member) hasNewTrouble(s *raft.Status) bool {
+	r, troubles := &m.agent.redirects, 0
+	for _, one := range s.Membership.Members {
+		_, isRedirected := r.all()[one.ID]
+		if isRedirected || r.hasFailed(one.Addr) || one.ID == s.ID && one.Addr != m.agent.config.Addr {
+			troubles++
+		}
+	}
+	if troubles > m.troubles {
+		m.troubled = time.Now()
+	}
+	m.troubles = troubles
+	return troubles > 0 && time.Since(m.troubled) < hurryTime
 }
 
 // surveySoon shortens the pause before the next survey.
@@ -197,16 +219,13 @@ func (m *member) endForming() {
 	m.Log.Info("the cluster has formed, and serves clients")
 }
 
-// heal redirects the messages for members that have moved. It reports whether the transport reaches
-// all members at their recorded addresses, as far as is known.
-func (m *member) heal(s *raft.Status, found map[core.NodeID]*node) (isCalm bool) {
+// heal redirects the messages for members that have moved.
+func (m *member) heal(s *raft.Status, found map[core.NodeID]*node) {
 	r := &m.agent.redirects
-	before, next, isCalm := r.all(), map[core.NodeID]redirect{}, true
+	before, next := r.all(), map[core.NodeID]redirect{}
 	for i := range s.Peers {
 		p := &s.Peers[i]
 		n := found[p.ID]
-		hasMoved := p.ID == s.ID && p.Member.Addr != m.agent.config.Addr
-		isCalm = isCalm && !hasMoved && !r.hasFailed(p.Member.Addr)
 		if n == nil || n.Addr == p.Member.Addr || n.Addr.Check() != nil {
 			continue
 		}
@@ -220,7 +239,6 @@ func (m *member) heal(s *raft.Status, found map[core.NodeID]*node) (isCalm bool)
 		}
 	}
 	r.byNode.Store(&next)
-	return isCalm && len(next) == 0
 }
 
 // hasLeft reports whether a member that is found elsewhere does not answer at its recorded address.

@@ -1,0 +1,199 @@
+package discovery
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/transport/secure"
+	"github.com/tidelock-raft/tidelock/transport/secure/securetest"
+)
+
+var discard = slog.New(slog.DiscardHandler)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// configFor returns the configuration of a node with an empty data path.
+func configFor(t *testing.T) Config {
+	return Config{
+		Network: Network{Timeout: time.Minute}, Listen: "127.0.0.1:0", Cluster: "tidelock",
+		Store: "wal", Machine: "lua", Path: t.TempDir(), FS: vfs.OS(), Log: discard,
+	}
+}
+
+// openAgent opens an agent on a free port, until the test ends.
+func openAgent(t *testing.T, c Config) *Agent {
+	t.Helper()
+	listener := must(net.Listen("tcp", c.Listen))
+	c.Network.Listen = func(string, string) (net.Listener, error) { return listener, nil }
+	c.Address = listener.Addr().String()
+	a := must(Open(c))
+	t.Cleanup(func() { check(t, a.Close()) })
+	return a
+}
+
+func TestPortAdmitsOnlyTheSharedCertificateOfItsAuthority(t *testing.T) {
+	own, other := must(securetest.New(t.TempDir())), must(securetest.New(t.TempDir()))
+	shared, c := must(own.Shared()), configFor(t)
+	c.Network.TLS = must(secure.LoadShared(shared, discard))
+	address := openAgent(t, c).config.Address
+	for name, files := range map[string]secure.Files{
+		"shared": shared, "none": {}, "a client's": must(own.Client("ada")),
+		"a gateway's": must(own.Server(1)), "one node's": must(own.Node(1)),
+		"another authority's": must(other.Shared()),
+	} {
+		config := &tls.Config{RootCAs: must(secure.ReadAuthorities(shared.CA))}
+		config.ServerName = secure.SharedName
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			if files.Cert == "" {
+				return new(tls.Certificate), nil
+			}
+			return new(must(files.KeyPair())), nil
+		}
+		client := newClient(Network{Timeout: time.Minute,
+			Dial: func(ctx context.Context, address string) (net.Conn, error) {
+				return (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", address)
+			}})
+		err := client.post(t.Context(), address, pathJoin, joinRequest{}, new(joinAnswer))
+		if _, isAnswered := errors.AsType[refusal](err); isAnswered != (name == "shared") {
+			t.Errorf("%s: got %v", name, err)
+		}
+		client.close()
+	}
+	plain := newClient(Network{Timeout: time.Minute})
+	if d, err := plain.describe(t.Context(), address); err == nil {
+		t.Errorf("without TLS: got %+v", d)
+	}
+	stranger := newClient(Network{
+		Timeout: time.Minute, TLS: must(secure.LoadShared(must(other.Shared()), discard)),
+	})
+	if _, err := stranger.describe(t.Context(), address); !strings.Contains(fmt.Sprint(err), "x509") {
+		t.Errorf("a node of another authority: got %v", err)
+	}
+}
+
+func TestPortRefusesWebPagesAndLongBodies(t *testing.T) {
+	url := "http://" + openAgent(t, configFor(t)).config.Address + pathDescribe
+	for _, c := range []struct {
+		kind, origin, body string
+		want               int
+	}{
+		{contentType, "", "{}", http.StatusOK},
+		{"text/plain", "", "{}", http.StatusBadRequest},
+		{contentType, "http://example.org", "{}", http.StatusBadRequest},
+		{contentType, "", "{", http.StatusBadRequest},
+		{contentType, "", strings.Repeat(" ", maxBodyBytes) + "{}", http.StatusBadRequest},
+	} {
+		request := must(http.NewRequest(http.MethodPost, url, strings.NewReader(c.body)))
+		request.Header.Set("Content-Type", c.kind)
+		request.Header.Set("Origin", c.origin)
+		response := must(http.DefaultClient.Do(request))
+		check(t, response.Body.Close())
+		if response.StatusCode != c.want {
+			t.Errorf("%s from %q, %d bytes: got %s", c.kind, c.origin, len(c.body), response.Status)
+		}
+	}
+}
+
+func TestSurveyMergesAddressesAndNamesFailures(t *testing.T) {
+	a := openAgent(t, configFor(t))
+	web := httptest.NewServer(http.NotFoundHandler())
+	defer web.Close()
+	client := newClient(Network{
+		Timeout: time.Minute,
+		Resolve: func(_ context.Context, host string) ([]string, error) {
+			return map[string][]string{"db": {"10.0.0.1", "10.0.0.2", "10.0.0.3"}}[host], nil
+		},
+		Dial: func(_ context.Context, address string) (net.Conn, error) {
+			if address == "10.0.0.3:9000" {
+				return net.Dial("tcp", web.Listener.Addr().String())
+			}
+			return net.Dial("tcp", a.config.Address)
+		},
+	})
+	defer client.close()
+	s := client.survey(t.Context(), search{names: []string{"db:9000", "x:9000"}, cluster: "tidelock"})
+	if len(s.nodes) != 1 || !s.nodes[0].isReachable || len(s.failures) != 2 ||
+		s.failures[0].Error != errNoDiscovery.Error() || s.failures[1].Address != "x:9000" {
+		t.Errorf("got %+v", s.seen(0))
+	}
+}
+
+// Nodes of different versions exchange these messages.
+func TestMessagesKeepTheirJSON(t *testing.T) {
+	for text, message := range map[string]any{
+		`{"address":"a:9000","state":"member","cluster":"c","node":2,"history":"0000000000000007",` +
+			`"addr":"a:9001","api":"a:8101","dir":"/d","zone":"z","learner":true,"leads":true,` +
+			`"process":"5","names":["db:9000"],"disk":"0000000000000009","run":3,"has_data":true,` +
+			`"leader":2,"members":[{"id":2,"addr":"a:9001"}],"retired":{"floor":1,"ids":[4]},` +
+			`"moved":{"3":"b:9001"},"seen":[{"address":"x:9000","error":"e"}]}`: new(description),
+		`{"cluster":"c","history":"0000000000000007","machine":"lua","process":"5",` +
+			`"address":"a:9000","addr":"a:9001","want":2,"above":1}`: new(joinRequest),
+		`{"node":2,"history":{"history":"0000000000000007"},"peers":[{"id":1,"addr":"b:9001"}],` +
+			`"forming":true}`: new(joinAnswer),
+		`{"process":"5"}`: new(foundRequest),
+	} {
+		check(t, json.Unmarshal([]byte(text), message))
+		if got := string(must(json.Marshal(message))); got != text {
+			t.Errorf("got  %s\nwant %s", got, text)
+		}
+	}
+}
+
+// FuzzDescription checks that no description makes a decision panic.
+func FuzzDescription(f *testing.F) {
+	f.Add(must(json.Marshal(waitingNodes(2).nodes[0].description)))
+	f.Add([]byte(`{"state":"member","cluster":"tidelock","leads":true,"retired":{"ids":[3,1]}}`))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		s, d := waitingNodes(3), new(description)
+		if json.Unmarshal(data, d) != nil {
+			return
+		}
+		s.nodes = append(s.nodes, &node{d, "d:9000", true})
+		if _, err := chooseFounder(s, "tidelock"); err == nil && d.HasData {
+			t.Error("a cluster is founded beside a node with data")
+		}
+		chooseLeader(s, s.nodes[0].description)
+		isRemovedIn(s, d)
+		membersIn(s, d)
+	})
+}
+
+// recorder is a transport and an inbox that records the addresses of its calls.
+type recorder struct {
+	core.Transport
+	core.Inbox
+	calls []string
+}
+
+func (r *recorder) Send(to core.Addr, msgs []core.Message) {
+	r.calls = append(r.calls, fmt.Sprint(to, "=", len(msgs)))
+}
+
+func (r *recorder) Unreachable(to core.Addr) { r.calls = append(r.calls, "!"+string(to)) }
+
+func TestRedirectFollowsTheNodeAndNotItsAddress(t *testing.T) {
+	a, r := new(Agent), new(recorder)
+	a.redirects.byNode.Store(&map[core.NodeID]redirect{2: {"old", "new"}})
+	a.Transport(r).Send("old", []core.Message{{To: 2}, {To: 2}, {To: 3}})
+	a.Inbox(r).Unreachable("new")
+	if got := strings.Join(r.calls, " "); got != "new=2 old=1 !old" {
+		t.Errorf("got %s", got)
+	}
+}
