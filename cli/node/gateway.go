@@ -123,7 +123,7 @@ func gatewayValues(file *configfile.File) (values map[string]string, err error) 
 }
 
 // endpointsOf lists where the nodes of a file serve clients: as peer-apis says, or else on the
-// default port of their hosts in [nodes].
+// default port of their hosts in [nodes], or else at the names of discovery.
 func endpointsOf(file *configfile.File) string {
 	var list []string
 	for _, s := range file.Settings {
@@ -138,6 +138,9 @@ func endpointsOf(file *configfile.File) string {
 			host, _, _ := net.SplitHostPort(string(address)) // configfile has checked it
 			list = append(list, id+net.JoinHostPort(host, strconv.Itoa(defaults.APIPort+int(n.ID))))
 		}
+	}
+	if len(list) == 0 {
+		list = file.Discovered()
 	}
 	return strings.Join(list, ",")
 }

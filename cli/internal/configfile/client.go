@@ -26,19 +26,18 @@ type Client struct {
 func ReadClient(path string) (Client, error) {
 	p := newParser(path, []string{
 		"id", "bind", "api-listen", "peers", "join", "peer-apis", "api.tls.cert", "api.tls.ca",
-		"api.tls.mode", "transport.tls.ca",
+		"api.tls.mode", "transport.tls.ca", "discover",
 	})
 	p.isLenient = true
 	file, err := p.read()
 	if err != nil {
 		return Client{}, err
 	}
-	flags := map[string]string{}
-	for _, s := range file.Settings {
-		name, value := s.Flag(0)
-		flags[name] = value
+	flags := file.flags()
+	c := Client{Endpoints: file.Discovered()}
+	if c.Endpoints == nil {
+		c.Endpoints = endpoints(file.Nodes, flags)
 	}
-	c := Client{Endpoints: endpoints(file.Nodes, flags)}
 	if flags["api.tls.cert"] != "" && !strings.EqualFold(flags["api.tls.mode"], "optional") {
 		c.TLS, c.CA = true, cmp.Or(flags["transport.tls.ca"], flags["api.tls.ca"])
 	}
@@ -76,6 +75,35 @@ func endpoints(nodes []Node, flags map[string]string) (list []string) {
 		case self:
 			list = slices.Insert(list, 0, endpoint)
 		default:
+			list = append(list, endpoint)
+		}
+	}
+	return list
+}
+
+// flags returns the values of the file by the names of their flags.
+func (f *File) flags() map[string]string {
+	flags := map[string]string{}
+	for _, s := range f.Settings {
+		name, value := s.Flag(0)
+		flags[name] = value
+	}
+	return flags
+}
+
+// Discovered returns the addresses for clients, if the nodes run with discovery and without ids.
+func (f *File) Discovered() (list []string) {
+	flags := f.flags()
+	if flags["discover"] == "" || flags["id"] != "" || len(f.Nodes) > 0 {
+		return nil
+	}
+	port := strconv.Itoa(defaults.APIPort + 1)
+	if _, own, err := net.SplitHostPort(args.Address(flags["api-listen"])); err == nil {
+		port = own
+	}
+	for name := range strings.SplitSeq(args.List(flags["discover"]), ",") {
+		endpoint := net.JoinHostPort(hostOf(core.Addr(name)), port)
+		if !slices.Contains(list, endpoint) {
 			list = append(list, endpoint)
 		}
 	}
