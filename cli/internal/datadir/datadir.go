@@ -11,6 +11,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -76,10 +78,26 @@ func openOn(
 func readOwner(fsys vfs.FS, dir string) (nodedir.Identity, error) {
 	owner, err := nodedir.ReadIdentity(fsys, dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = exit.Usagef("%s is not the data directory of a node: it has no %s",
-			dir, nodedir.IdentityName)
+		err = exit.Usagef("%s is not the data directory of a node: it has no %s%s",
+			dir, nodedir.IdentityName, nodesBelow(dir))
 	}
 	return owner, err
+}
+
+// nodesBelow names the data directories in a data path, as the end of a message.
+func nodesBelow(path string) string {
+	var dirs []string
+	entries, _ := os.ReadDir(path) // without any there is no hint
+	for _, e := range entries {
+		dir := filepath.Join(path, e.Name())
+		if owner, err := nodedir.ReadIdentity(vfs.OS(), dir); err == nil && !owner.Removed {
+			dirs = append(dirs, dir)
+		}
+	}
+	if len(dirs) == 0 {
+		return ""
+	}
+	return "; did you mean " + strings.Join(dirs, " or ") + "?"
 }
 
 // OriginOf returns the cluster and the history of a data directory. Errors: exit.ErrUsage,

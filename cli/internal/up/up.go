@@ -67,9 +67,10 @@ func commonFlags() []cli.Flag {
 	}}
 }
 
-// ofOneNode are the flags of a node that cannot be the same for all.
+// ofOneNode are the flags of a node that cannot be the same for all, and those of discovery.
 var ofOneNode = []string{
 	"id", "peers", "join", "data", "listen", "advertise", "api-listen", "peer-apis", "zone",
+	"discover", "discover-listen", "learner", "replace-after",
 }
 
 // nodeFlags returns the flags that are passed on to all nodes.
