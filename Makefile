@@ -153,6 +153,7 @@ churn: ## add, kill, replace, move and remove nodes under 64 clients, and measur
 upgrade: ## upgrade a cluster from each released version under 16 clients, and one node back: PARTS=
 	for commit in $(RELEASED); do \
 		.ci/upgrade $$commit $(or $(PARTS),wal:tcp pebble:grpc bbolt:http) || exit; done
+	.ci/upgrade-discovery $(lastword $(RELEASED))
 
 released: build ## open the data, repeat the requests and run the program of the released versions
 	$(RELEASED_DATA)/check.sh .
