@@ -325,7 +325,7 @@ func (l *listener) handshake(c *Conn) {
 	t := l.t
 	if t.identity != nil {
 		if err := c.encryptAccepted(); err != nil {
-			c.Ended(fmt.Errorf("handshake: %w", err))
+			c.Ended(t.explainShared(fmt.Errorf("handshake: %w", err), err))
 			_ = c.Close() // unused, so the error is irrelevant
 			return
 		}

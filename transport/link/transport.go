@@ -27,8 +27,9 @@
 //
 // Without TLS the node id in a hello is trusted. With TLS (package secure), the protocol receives a
 // connection only after its certificate was verified, and a hello is accepted only from the node
-// that the certificate names. A connection counts against Config.MaxPending until its hello is
-// accepted, at most for Config.HandshakeTimeout, and against Config.MaxInbound until it is closed.
+// that the certificate names; the shared one names every node. A connection counts against
+// Config.MaxPending until its hello is accepted, at most for Config.HandshakeTimeout, and against
+// Config.MaxInbound until it is closed.
 //
 // The mode secure.Optional is for turning TLS on or off while nodes restart, and protects nothing.
 // The first bytes of an accepted connection decide whether it has TLS. A dialler tries TLS first.

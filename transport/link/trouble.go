@@ -25,6 +25,9 @@ var statusCauses = map[Status]string{
 	OtherMachine: trouble.OtherMachine,
 }
 
+// alertBadCertificate is the alert for a certificate that lacks the expected name.
+const alertBadCertificate = tls.AlertError(42)
+
 // tlsError marks an error of package tls, most of which have no type.
 type tlsError struct{ error }
 
@@ -81,6 +84,24 @@ func isAlert(err error) bool {
 	return ok && (op.Op == "remote error" || op.Op == "local error")
 }
 
+// errSharedRefused is added to the error of a node whose shared certificate a peer refuses.
+var errSharedRefused = errors.New("the peer refuses this node's shared certificate, as nodes up " +
+	"to version 0.6 do: upgrade it first, or give each node the certificate of its id")
+
+// explainShared adds errSharedRefused to err if the peer has ended a connection as version 0.6
+// does when it is shown the shared certificate. cause is err, or the error whose text err has.
+func (t *Transport) explainShared(err, cause error) error {
+	op, _ := errors.AsType[*net.OpError](cause)
+	isRefused := op != nil && op.Op == "remote error" && op.Err.Error() == alertBadCertificate.Error()
+	if refused, ok := errors.AsType[*RefusedError](cause); ok {
+		isRefused = refused.Status == NotVerified // a host name that begins with node- gets so far
+	}
+	if !isRefused || t.identity == nil || !t.identity.IsShared() {
+		return err
+	}
+	return fmt.Errorf("%w: %w", errSharedRefused, err)
+}
+
 func has[E error](err error) bool {
 	_, ok := errors.AsType[E](err)
 	return ok
@@ -107,12 +128,18 @@ func (t *Transport) noteCause(to core.NodeID, err error) error {
 	return err
 }
 
+// withCause returns the error that has ended a session, or the noted one if only that has a cause.
+func (p *peer) withCause(err error) error {
+	if noted := p.noted.Load(); noted != nil && causeOf(err) == trouble.Other {
+		return *noted
+	}
+	return err
+}
+
 // troubleOf describes the error that has ended a session.
 func (p *peer) troubleOf(err error) *core.Trouble {
 	text := err.Error()
-	if noted := p.noted.Load(); noted != nil && causeOf(err) == trouble.Other {
-		err = *noted
-	}
+	err = p.withCause(err)
 	t := &core.Trouble{Node: p.key.Node, Error: clip(text), Cause: causeOf(err)}
 	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
 		t.Unresolved = clip(lookup.Name)

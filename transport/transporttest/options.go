@@ -178,7 +178,7 @@ func checkTLS(w *world) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	one, two, foreign, err := certificates(dir)
+	one, two, shared, foreign, err := certificates(dir)
 	if err != nil {
 		return err
 	}
@@ -207,27 +207,45 @@ func checkTLS(w *world) error {
 			return fmt.Errorf("node 3 has %s: %w", c.what, err)
 		}
 	}
+	return w.connectShared(a, shared)
+}
+
+// connectShared connects two nodes with the shared certificate to each other, and to a node that
+// has its own.
+func (w *world) connectShared(own *node, shared secure.Files) error {
+	c, first := w.open(Node{ID: 4, Cluster: cluster, TLS: shared})
+	d, second := w.open(Node{ID: 5, Cluster: cluster, TLS: shared})
+	err := errors.Join(first, second)
+	for _, way := range [][2]*node{{c, d}, {d, own}, {own, c}} {
+		if err == nil {
+			err = w.connect(way[0], way[1])
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("nodes 4 and 5 have the shared certificate: %w", err)
+	}
 	return nil
 }
 
-// certificates issues those of nodes 1 and 2 by one authority, and that of node 3 by another. Node
-// 3 trusts both.
-func certificates(dir string) (one, two, foreign secure.Files, err error) {
+// certificates issues those of nodes 1 and 2 and the shared one by one authority, and that of node
+// 3 by another. Node 3 trusts both.
+func certificates(dir string) (one, two, shared, foreign secure.Files, err error) {
 	elsewhere := filepath.Join(dir, "other")
 	err = os.Mkdir(elsewhere, 0o700)
 	ours, first := securetest.New(dir)
 	theirs, second := securetest.New(elsewhere)
 	if err = errors.Join(err, first, second); err != nil {
-		return one, two, foreign, err
+		return one, two, shared, foreign, err
 	}
 	one, first = ours.Node(1)
 	two, second = ours.Node(2)
+	shared, third := ours.Shared()
 	foreign, err = theirs.Node(3)
-	if err = errors.Join(err, first, second); err != nil {
-		return one, two, foreign, err
+	if err = errors.Join(err, first, second, third); err != nil {
+		return one, two, shared, foreign, err
 	}
 	own, first := os.ReadFile(foreign.CA)
 	trusted, second := os.ReadFile(one.CA)
 	err = os.WriteFile(foreign.CA, append(own, trusted...), 0o600)
-	return one, two, foreign, errors.Join(first, second, err)
+	return one, two, shared, foreign, errors.Join(first, second, err)
 }

@@ -50,6 +50,8 @@ func Run(t *testing.T, open Open) {
 		"StrangersAreRefusedBeforeTheySpeak": badCertificates,
 		"ImpostorsAreRefused":                impostors,
 		"ServerOfAnotherNodeIsRefused":       wrongServer,
+		"SharedCertificateIsAccepted":        sharedCertificate,
+		"RefusalOfSharedCertificateIsTold":   sharedRefused,
 		"NewCertificatesAreUsed":             reload,
 		"OptionalTLSReachesEveryMode":        optionalTLS,
 		"TLSIsNotGivenUp":                    noFallback,
