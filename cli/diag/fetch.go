@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/monitor"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // maxFileBytes limits each answer of a node.
@@ -128,7 +130,10 @@ func (o Options) get(ctx context.Context, address string, r route) ([]byte, erro
 	defer cancel()
 	scheme, transport := "http://", &http.Transport{DisableKeepAlives: true}
 	if o.TLS != nil {
-		scheme, transport.TLSClientConfig = "https://", o.TLS.Config()
+		scheme = "https://"
+		transport.DialTLSContext = func(context.Context, string, string) (net.Conn, error) {
+			return o.TLS.Dial(secure.WithEndpoints(ctx, o.Addresses()), address)
+		}
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+address+r.path, nil)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -52,11 +53,14 @@ type Config struct {
 	// files that may be renewed while the client runs.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	// TLS, if set, encrypts the connections that Dial opens. Its ServerName defaults to the host of
-	// each endpoint.
+	// each endpoint. At an address that the client has learned from the cluster, the certificate may
+	// instead be valid for the host of one of Endpoints; also with a secure.Dialer.
 	TLS *tls.Config
 	// Credentials holds the token, or the user and password, sent with every request. By default the
 	// client is the user that its certificate names, or anonymous.
 	Credentials *core.Credentials
+
+	given []string // the Endpoints of the user, where this package has replaced them
 }
 
 // Request is a request to the cluster.
@@ -93,6 +97,9 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if len(c.Endpoints) > MaxEndpoints {
 		return c, errors.New("client: too many endpoints")
+	}
+	if c.given == nil {
+		c.given = slices.Clone(c.Endpoints)
 	}
 	if c.Machine == core.DefaultMachine {
 		c.Machine = ""

@@ -90,6 +90,7 @@ type conn struct {
 func dial(
 	ctx context.Context, config *Config, address string, version uint32,
 ) (*conn, error) {
+	ctx = secure.WithEndpoints(ctx, config.given)
 	link, err := config.Dial(ctx, address)
 	if err == nil {
 		_ = keepalive.Watch(link) // a system without these options keeps its own timeouts

@@ -43,6 +43,7 @@ func (o *owners) add(user, owner string) {
 // Sibling is New for a client that shares with c what Guard knows as a core.TokenOwners. Both must
 // be clients of one cluster. Each is closed by itself.
 func (c *Client) Sibling(config Config) (*Client, error) {
+	config.given = c.config.given
 	sibling, err := New(config)
 	if err == nil {
 		sibling.owners = c.owners

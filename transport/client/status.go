@@ -7,9 +7,9 @@ import (
 )
 
 // StatusAt requests the status of the node at an endpoint, on a connection that it closes
-// afterwards. It ignores Endpoints.
+// afterwards. It uses Endpoints only to verify a certificate.
 func (c Config) StatusAt(ctx context.Context, endpoint string) (core.NodeStatus, error) {
-	c.Endpoints = []string{endpoint}
+	c.given, c.Endpoints = c.Endpoints, []string{endpoint}
 	client, err := New(c)
 	if err != nil {
 		return core.NodeStatus{}, err

@@ -82,11 +82,12 @@ func dial(ctx context.Context, address string, c *tls.Config) (net.Conn, error) 
 var errPlain = trouble.ErrNoTLS
 
 // Handshake begins TLS as a client on a connection to host:port. The default of c.ServerName is the
-// host. After an error the connection is closed.
+// host; see also WithEndpoints. After an error the connection is closed.
 func Handshake(ctx context.Context, raw net.Conn, address string, c *tls.Config) (net.Conn, error) {
 	if c.ServerName == "" {
 		c = c.Clone()
 		c.ServerName, _, _ = net.SplitHostPort(address) // without a name the handshake fails
+		acceptHosts(c, vouchingHosts(ctx, address))
 	}
 	conn := tls.Client(raw, c)
 	if err := conn.HandshakeContext(ctx); err != nil {
@@ -149,10 +150,17 @@ func addAuthorities(pool *x509.CertPool, paths []string) {
 
 // verifyChain verifies the certificate of a server, and its host unless that is empty.
 func verifyChain(state tls.ConnectionState, roots *x509.CertPool, host string) error {
+	_, err := state.PeerCertificates[0].Verify(verifyOptions(state.PeerCertificates, roots, host))
+	return err
+}
+
+// verifyOptions returns the options that verify the first certificate of a chain by the others.
+func verifyOptions(
+	chain []*x509.Certificate, roots *x509.CertPool, host string,
+) x509.VerifyOptions {
 	options := x509.VerifyOptions{Roots: roots, DNSName: host, Intermediates: x509.NewCertPool()}
-	for _, c := range state.PeerCertificates[1:] {
+	for _, c := range chain[1:] {
 		options.Intermediates.AddCert(c)
 	}
-	_, err := state.PeerCertificates[0].Verify(options)
-	return err
+	return options
 }

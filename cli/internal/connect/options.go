@@ -282,9 +282,15 @@ func (o *Options) Insist(c *cli.Context, id core.NodeID) (err error) {
 
 // OpenClient connects a client to the endpoints.
 func (o Options) OpenClient() (Client, error) {
-	c := client.Config{Timeout: o.Timeout, NoSession: o.NoSession, Cluster: o.Cluster}
+	return o.Connect(client.Config{
+		Endpoints: o.Addresses(), Timeout: o.Timeout, NoSession: o.NoSession, Cluster: o.Cluster,
+	})
+}
+
+// Addresses returns those of the endpoints.
+func (o Options) Addresses() (list []string) {
 	for _, e := range o.Endpoints {
-		c.Endpoints = append(c.Endpoints, e.Address)
+		list = append(list, e.Address)
 	}
-	return o.Connect(c)
+	return list
 }

@@ -1,10 +1,14 @@
 package connect
 
 import (
+	"context"
+	"net"
+
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
 	"github.com/tidelock-raft/tidelock/transport/client"
+	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // parseTLS reads the flags for TLS. If any is set, all clients of Connect use TLS.
@@ -13,9 +17,14 @@ func (o *Options) parseTLS(c *cli.Context) error {
 	if dialer == nil {
 		return err
 	}
-	connect := o.Connect
+	connect, dial := o.Connect, dialer.Dial
+	if given := o.Addresses(); len(given) > 0 { // a command may make a client for a learned address
+		dial = func(ctx context.Context, address string) (net.Conn, error) {
+			return dialer.Dial(secure.WithEndpoints(ctx, given), address)
+		}
+	}
 	o.TLS, o.Connect = dialer, func(config client.Config) (Client, error) {
-		config.Dial = dialer.Dial
+		config.Dial = dial
 		return connect(config)
 	}
 	return nil

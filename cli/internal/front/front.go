@@ -89,6 +89,11 @@ func serve(ctx context.Context, o Config, former []string) (members []string, er
 		ids[n.Address] = n.ID
 		config.Endpoints = append(config.Endpoints, n.Address)
 	}
+	if dial, given := config.Dial, slices.Clone(config.Endpoints); dial != nil {
+		config.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			return dial(secure.WithEndpoints(ctx, given), address) // the former members were learned
+		}
+	}
 	former = slices.DeleteFunc(former, func(address string) bool {
 		return slices.Contains(config.Endpoints, address)
 	})
