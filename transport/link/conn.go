@@ -107,6 +107,9 @@ func (c *Conn) answer(h Hello, s Status, err error) (Answer, error) {
 	if s == Accepted {
 		return a, nil
 	}
+	if h.Ask {
+		a.Identity = core.PeerIdentity{} // version 0.6 would take it for that of the node it asks for
+	}
 	err = errors.Join(t.refusal(s, h.From, h.Cluster, h.Version, h.Identity), err)
 	t.logStranger("peer refused: "+s.String(), host(c.raw), err)
 	return a, err

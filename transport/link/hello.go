@@ -28,7 +28,7 @@ type Answer struct {
 	Status      Status         `json:"status"`
 	Cluster     core.ClusterID `json:"cluster,string"`
 	Node        core.NodeID    `json:"node"`
-	Incarnation uint64         `json:"incarnation,string"` // informative; not used by the code
+	Incarnation uint64         `json:"incarnation,string"` // as in Hello
 
 	Identity core.PeerIdentity `json:"identity,omitzero"`
 }
@@ -151,7 +151,9 @@ func (t *Transport) checkAnswer(a Answer, to core.NodeID) error {
 	verifier, reason := t.config.Verifier, reasons[s]
 	switch {
 	case t.probed != nil:
-		*t.probed = a.Identity
+		if s == Accepted { // else another node, or one of another cluster, has the address
+			*t.probed = a
+		}
 	case verifier == nil || a.Identity == (core.PeerIdentity{}):
 	case reason != nil:
 		verifier.Refused(to, a.Identity, reason)

@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -28,7 +29,7 @@ func (t *Transport) verifyIdentity(h Hello) (Status, error) {
 	if t.config.Verifier == nil || h.Identity == (core.PeerIdentity{}) {
 		return Accepted, nil
 	}
-	probe := func(at core.Addr) (core.PeerIdentity, error) { return t.probe(h.From, at) }
+	probe := func(at core.Addr) (core.PeerIdentity, error) { return t.probe(h, at) }
 	if err := t.config.Verifier.VerifyPeer(h.From, h.Identity, probe); err != nil {
 		return statusOf(err), err
 	}
@@ -38,29 +39,34 @@ func (t *Transport) verifyIdentity(h Hello) (Status, error) {
 // errNoAddress is returned by probe if the address is unknown or belongs to another transport.
 var errNoAddress = errors.New("link: no address of this transport is known")
 
-// probe returns the identity of the node that answers at an address. It connects by a temporary
-// transport, which does not listen and records the identity of any answer.
-func (t *Transport) probe(node core.NodeID, at core.Addr) (core.PeerIdentity, error) {
+// probe returns the identity with which the node of a hello answers at an address. It connects by a
+// temporary transport, which does not listen. The answer of any other node is an error. So is that
+// of another process which the identity does not tell from the sender: core.ErrRunsTwice.
+func (t *Transport) probe(h Hello, at core.Addr) (core.PeerIdentity, error) {
 	name, addr := at.Split()
 	if addr == "" || name != "" && name != t.protocol.Name {
 		return core.PeerIdentity{}, errNoAddress
 	}
-	ctx, cancel := context.WithTimeout(t.ctx, min(probeTimeout, t.config.HandshakeTimeout))
+	ctx, cancel := context.WithTimeout(t.ctx, min(probeTimeout, t.config.HandshakeTimeout/2))
 	defer cancel()
-	var is core.PeerIdentity
+	var a Answer
 	prober := &Transport{
 		protocol: t.protocol, config: t.config, identity: t.identity, incarnation: t.incarnation,
-		dialled: map[*Conn]struct{}{}, ctx: ctx, probed: &is,
+		dialled: map[*Conn]struct{}{}, ctx: ctx, probed: &a,
 	}
-	session, err := t.protocol.Connect(ctx, prober, Target{Addr: addr, Node: node})
+	session, err := t.protocol.Connect(ctx, prober, Target{Addr: addr, Node: h.From})
 	if err == nil {
 		err = session.Close()
 	}
 	prober.closeConns()
-	if is != (core.PeerIdentity{}) {
-		err = nil
+	switch is := a.Identity; {
+	case is == core.PeerIdentity{}:
+		return is, err
+	case is.Disk == h.Identity.Disk && is.Run == h.Identity.Run && a.Incarnation != h.Incarnation:
+		return is, fmt.Errorf("%w: two copies of the directory of node %d were started at the same time",
+			core.ErrRunsTwice, h.From)
 	}
-	return is, err
+	return a.Identity, nil
 }
 
 // closeConns closes the connections of a temporary transport.

@@ -101,7 +101,7 @@ type Transport struct {
 	running     sync.WaitGroup // all goroutines of the transport
 	attempts    atomic.Uint64  // the sessions that were begun
 	counters    counters
-	probed      *core.PeerIdentity // set only by probe: receives the identity in the answer
+	probed      *Answer // set only by probe: receives the answer of the node that was asked for
 
 	mu      sync.RWMutex
 	closed  bool

@@ -1,7 +1,6 @@
 package memory
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -35,7 +34,7 @@ func (t *Transport) verify(from *Transport) bool {
 	}
 	is, own := other.Identity(t.config.Node), to.Identity(from.config.Node)
 	err := to.VerifyPeer(from.config.Node, is, func(core.Addr) (core.PeerIdentity, error) {
-		return t.network.probe(from)
+		return t.network.probe(from), nil
 	})
 	if err != nil {
 		other.Refused(t.config.Node, own, err)
@@ -44,18 +43,15 @@ func (t *Transport) verify(from *Transport) bool {
 	return other.VerifyPeer(t.config.Node, own, nil) == nil
 }
 
-// errUnique is returned by probe if no other node has the same id.
-var errUnique = errors.New("memory: no other node has this id")
-
-// probe returns the identity of another node with the same id.
-func (n *Network) probe(as *Transport) (core.PeerIdentity, error) {
+// probe returns the identity of another node with the same id, or else that of the node itself.
+func (n *Network) probe(as *Transport) core.PeerIdentity {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, t := range n.nodes {
 		if t != as && t.config.Node == as.config.Node && t.config.Cluster == as.config.Cluster &&
 			t.config.Verifier != nil {
-			return t.config.Verifier.Identity(as.config.Node), nil
+			return t.config.Verifier.Identity(as.config.Node)
 		}
 	}
-	return core.PeerIdentity{}, errUnique
+	return as.config.Verifier.Identity(as.config.Node)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/link"
+	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // verifier is a core.PeerVerifier that records its calls.
@@ -32,7 +33,8 @@ func (v *verifier) VerifyPeer(
 	peer core.NodeID, is core.PeerIdentity, ask func(core.Addr) (core.PeerIdentity, error),
 ) error {
 	if v.asks != "" && ask != nil {
-		if there, err := ask(v.asks); err == nil && there.Run != is.Run {
+		if there, err := ask(v.asks); err == nil && there.Run != is.Run ||
+			errors.Is(err, core.ErrRunsTwice) {
 			return core.ErrRunsTwice
 		}
 	}
@@ -136,8 +138,13 @@ func earlierVersion(t *testing.T, open Open) {
 
 // copies checks that a probe of the address of a running node detects its copy.
 func copies(t *testing.T, open Open) {
+	for _, ofCopy := range []core.PeerIdentity{full(20), full(10)} { // even with the same identity
+		findCopy(t, open, &verifier{PeerIdentity: ofCopy})
+	}
+}
+
+func findCopy(t *testing.T, open Open, other *verifier) {
 	original := &verifier{PeerIdentity: full(10)}
-	other := &verifier{PeerIdentity: full(20)}
 	one := start(t, open, link.Config{Node: 1, Verifier: original})
 	strict := &verifier{PeerIdentity: full(30), asks: one.target().Addr}
 	two := start(t, open, link.Config{Node: 2, Verifier: strict})
@@ -152,10 +159,32 @@ func copies(t *testing.T, open Open) {
 	again.sendUntil(t, two.target(), "its copy is refused", func() bool {
 		return other.refusedFor(core.ErrRunsTwice)
 	})
-	if strict.has(1, other.Identity(2)) {
+	if !strict.has(1, original.Identity(2)) {
 		t.Error("the copy was accepted")
 	}
 	if _, lost := one.count(); lost > 0 {
 		t.Error("node 1 has lost its connection")
+	}
+}
+
+// successor checks that a node is not taken for a copy when another node has its address.
+func successor(t *testing.T, open Open) {
+	shared := must(t)(authority(t).Shared())
+	for _, files := range []secure.Files{{}, shared} {
+		three := start(t, open, link.Config{
+			Node: 3, TLS: files, Verifier: &verifier{PeerIdentity: full(20)},
+		})
+		two := start(t, open, link.Config{
+			Node: 2, TLS: files, Verifier: &verifier{PeerIdentity: full(30), asks: three.Addr()},
+		})
+		moved := &verifier{PeerIdentity: full(10)}
+		one := start(t, open, link.Config{Node: 1, TLS: files, Verifier: moved})
+		one.sendUntil(t, two.target(), "node 1 is received", func() bool {
+			got, _ := two.count()
+			return got > 0 || moved.refusedFor(core.ErrRunsTwice)
+		})
+		if moved.refusedFor(core.ErrRunsTwice) {
+			t.Error("the answer of node 3 was taken for that of node 1")
+		}
 	}
 }

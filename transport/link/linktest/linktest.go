@@ -64,6 +64,7 @@ func Run(t *testing.T, open Open) {
 		"EarlierVersionIsHeard":              earlierVersion,
 		"TroublesHaveTheirCause":             causes,
 		"CopyOfARunningNodeIsFoundOut":       copies,
+		"NodeAtAFormerAddressIsNoCopy":       successor,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
