@@ -40,11 +40,13 @@ const (
 // has just started. Its methods may be called from several goroutines.
 type Standing struct {
 	hasServed atomic.Bool
+	hasPeer   atomic.Bool               // it has accepted a node of its own history
 	heldUntil atomic.Pointer[time.Time] // nil: it takes messages
 
 	mu       sync.Mutex
 	accusers map[core.NodeID]time.Time // that answer at their addresses, and when they last did
 	logged   time.Time
+	doubted  time.Time // the first call of hasWaited
 }
 
 // Observe notes the status of core.DefaultGroup. The caller has given the peers time to connect,
@@ -97,6 +99,16 @@ func (s *Standing) isOutvoted(by core.NodeID, g core.GroupStatus) bool {
 	return 2*votersOf(g, recent...) <= votersOf(g)
 }
 
+// hasWaited reports whether holdTime has passed since its first call.
+func (s *Standing) hasWaited() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.doubted.IsZero() {
+		s.doubted = time.Now()
+	}
+	return time.Since(s.doubted) >= holdTime
+}
+
 // mayLog reports whether a dispute is to be logged now.
 func (s *Standing) mayLog() bool {
 	s.mu.Lock()
@@ -109,14 +121,10 @@ func (s *Standing) mayLog() bool {
 }
 
 // forgotten returns the refusal of a peer that accuses this node, and stops the node if the peer is
-// to be believed. ask is nil if this node has dialled the peer at its address.
-func (v *verifier) forgotten(peer core.NodeID, own, is core.PeerIdentity, ask askFunc) error {
+// to be believed.
+func (v *verifier) forgotten(peer core.NodeID, own, is core.PeerIdentity, isAtAddress bool) error {
 	if is.HeardDisk != own.Disk || v.Records.Knows(is.HeardRun) {
 		return nil
-	}
-	isAtAddress, err := v.locate(peer, is, ask)
-	if err != nil {
-		return err
 	}
 	g, isLost := v.Group(), is.HeardRun == records.LostRun
 	switch {

@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -18,7 +19,7 @@ type VerifierConfig struct {
 	Dir     string                      // the data directory
 	Machine string                      // the name of the plugin
 	Join    []core.NodeID               // the nodes of the cluster to join
-	Addr    func(core.NodeID) core.Addr // the address of a node; empty: unknown
+	Addr    func(core.NodeID) core.Addr // where messages to a node go; empty: unknown
 	Group   func() core.GroupStatus     // the status of core.DefaultGroup
 	Log     *slog.Logger
 
@@ -42,6 +43,10 @@ func (e *JoinError) Error() string { return e.Text }
 
 // NewVerifier returns a verifier that compares peers with the records of the data directory. It
 // stops the node if a peer proves that the directory must not be used.
+//
+// Only the process that answers at the address of a peer, and so receives its messages, changes the
+// record of that peer. Any other may be a copy. It is heard, because it may also be the peer itself
+// at an address that this node has yet to learn, and it is recorded once this node dials it.
 func NewVerifier(c VerifierConfig) core.PeerVerifier { return &verifier{c} }
 
 type verifier struct{ VerifierConfig }
@@ -55,48 +60,76 @@ func (v *verifier) VerifyPeer(
 ) error {
 	own := v.Identity(peer)
 	if !own.SameHistory(is) {
-		v.stranger(peer, own, is)
+		v.stranger(peer, own, is, ask)
 		if isOriginal := own.After == 0; isOriginal && ask != nil && v.Claimed != nil {
 			v.Claimed(peer)
 		}
 		return fmt.Errorf("%w: %s, node %d has %s", core.ErrOtherHistory, historyText(own), peer,
 			historyText(is))
 	}
-	if is.Machine != 0 && is.Machine != own.Machine {
-		return v.otherMachine(peer, is)
+	if runsOther(is, own) {
+		return v.otherMachine(peer, is, ask)
 	}
-	if err := v.forgotten(peer, own, is, ask); err != nil {
+	isAtAddress, conflict := v.locate(peer, is, ask)
+	if conflict == nil {
+		if err := v.forgotten(peer, own, is, isAtAddress); err != nil {
+			return err
+		}
+	}
+	if err := cmp.Or(v.setBack(peer, is, isAtAddress), conflict); err != nil {
 		return err
 	}
-	if err := v.setBack(peer, is); err != nil {
-		return err
+	if own.History != 0 && is.History == own.History {
+		v.Standing.hasPeer.Store(true)
 	}
 	now, known := incarnationOf(is), v.Records.Heard()[peer]
-	if now.Disk == known.Disk && now.Run == known.Run || is.Disk == 0 {
+	switch {
+	case now.Disk == known.Disk && now.Run == known.Run || is.Disk == 0:
 		return nil
+	case isAtAddress:
+		return v.Records.Hear(peer, now)
+	case v.Addr(peer) != "" && v.Standing.mayLog():
+		v.Log.Warn("a node has connected, but does not answer at its address. If it has moved, run "+
+			"raft-client cluster address; if it runs on a copy of a data directory, stop it",
+			"peer", uint64(peer), "addr", v.Addr(peer))
 	}
-	if _, err := v.locate(peer, is, ask); err != nil {
-		return err
-	}
-	return v.Records.Hear(peer, now)
+	return nil
 }
 
 // askFunc returns the identity of the node that answers at an address.
 type askFunc = func(core.Addr) (core.PeerIdentity, error)
 
 // locate reports whether a peer is the process that answers at its address. ask is nil if this node
-// has dialled it there. Errors: core.ErrRunsTwice if another process answers.
+// has dialled it there. A node of another history or machine counts as no answer.
+//
+// Errors: core.ErrRunsTwice if another process answers; a temporary one instead, if only the peer
+// has the disk that this node knows.
 func (v *verifier) locate(peer core.NodeID, is core.PeerIdentity, ask askFunc) (bool, error) {
 	if ask == nil {
 		return true, nil
 	}
 	there, err := ask(v.Addr(peer))
-	if now := incarnationOf(is); err == nil && there.Disk != 0 && incarnationOf(there) != now {
-		return false, fmt.Errorf("%w: disk %v, incarnation %d answers at the address of node %d, but "+
-			"disk %v, incarnation %d has connected",
-			core.ErrRunsTwice, there.Disk, there.Run, peer, is.Disk, is.Run)
+	switch own := v.Identity(peer); {
+	case errors.Is(err, core.ErrRunsTwice):
+		return false, err
+	case err != nil || there.Disk == 0:
+		return false, nil
+	case incarnationOf(there) == incarnationOf(is):
+		return true, nil
+	case !there.SameHistory(own) || !there.SameHistory(is) || runsOther(there, own):
+		return false, nil
+	case there.Disk != is.Disk && is.Disk == own.HeardDisk:
+		return false, fmt.Errorf("the unknown disk %v answers at the address of node %d, whose disk %v "+
+			"has connected", there.Disk, peer, is.Disk)
 	}
-	return err == nil && there.Disk != 0, nil
+	return false, fmt.Errorf("%w: disk %v, incarnation %d answers at the address of node %d, but "+
+		"disk %v, incarnation %d has connected",
+		core.ErrRunsTwice, there.Disk, there.Run, peer, is.Disk, is.Run)
+}
+
+// runsOther reports whether a peer is known to run another machine than this node.
+func runsOther(is, own core.PeerIdentity) bool {
+	return is.Machine != 0 && is.Machine != own.Machine
 }
 
 // incarnationOf returns the incarnation that a peer reports for itself.
@@ -104,9 +137,9 @@ func incarnationOf(is core.PeerIdentity) nodedir.PeerRun {
 	return nodedir.PeerRun{Disk: is.Disk, Run: is.Run}
 }
 
-// setBack returns core.ErrSetBack if the directory of a peer is an older copy, and records the
-// evidence.
-func (v *verifier) setBack(peer core.NodeID, is core.PeerIdentity) error {
+// setBack returns core.ErrSetBack if the directory of a peer is an older copy. It records the
+// evidence if that copy has taken the place of the peer.
+func (v *verifier) setBack(peer core.NodeID, is core.PeerIdentity, isAtAddress bool) error {
 	known := v.Records.Heard()[peer]
 	switch {
 	case !v.isOlder(peer, is):
@@ -115,7 +148,7 @@ func (v *verifier) setBack(peer core.NodeID, is core.PeerIdentity) error {
 		return fmt.Errorf("%w: %v", core.ErrSetBack, known.Older)
 	}
 	var failed error
-	if !hasLostRuns(is) {
+	if isAtAddress && !hasLostRuns(is) {
 		_, failed = v.Records.Accuse(core.OlderCopy{
 			Node: peer, Disk: is.Disk, Witness: v.Records.Identity().Node,
 		})
@@ -142,11 +175,24 @@ func (v *verifier) isOlder(peer core.NodeID, is core.PeerIdentity) bool {
 // incarnations. Records.Revoke then leaves the number 1.
 func hasLostRuns(is core.PeerIdentity) bool { return is.Before <= 1 }
 
+// isToJoin reports whether a peer that does not fit this node stands for the cluster to join: it
+// has the id and the address of one of its nodes, and this node has met none of its own history.
+func (v *verifier) isToJoin(peer core.NodeID, is core.PeerIdentity, ask askFunc) bool {
+	if !slices.Contains(v.Join, peer) || v.Standing.hasPeer.Load() {
+		return false
+	}
+	isAtAddress, _ := v.locate(peer, is, ask)
+	return isAtAddress
+}
+
 // stranger stops this node if a peer with another history belongs to the cluster to join. A peer
 // that the recovery or restore of this node's history has left out does not.
-func (v *verifier) stranger(peer core.NodeID, own, is core.PeerIdentity) {
+//
+// A node that has been a member may only have met the new owner of an address. It stops only if
+// the peer continues its history or dials it, and after its own peers have had time to answer.
+func (v *verifier) stranger(peer core.NodeID, own, is core.PeerIdentity, ask askFunc) {
 	isLeftOut := own.History != 0 && own.After != 0 && own.After == is.History
-	if isLeftOut || !slices.Contains(v.Join, peer) {
+	if isLeftOut || !v.isToJoin(peer, is, ask) {
 		return
 	}
 	text := fmt.Sprintf("%s holds the data of another cluster: %s, and node %d has %s. To join as an "+
@@ -161,15 +207,22 @@ func (v *verifier) stranger(peer core.NodeID, own, is core.PeerIdentity) {
 			"lost, it must not run. Keep this directory, which may have the only copy of a machine",
 			v.Dir, peer, is.History)
 	}
-	v.End(&JoinError{"Join", text})
+	wasMember := own.History != 0 && v.Records.HasHeardPeers()
+	if !wasMember || (is.After == own.History || ask != nil) && v.Standing.hasWaited() {
+		v.End(&JoinError{"Join", text})
+	} else if v.Standing.mayLog() {
+		v.Log.Error("a node of another history has the address of a peer. Either that address is "+
+			"outdated, or "+text, "peer", uint64(peer), "addr", v.Addr(peer))
+	}
 }
 
 // otherMachine returns the refusal of a peer with another machine. It stops this node if the peer
 // belongs to the cluster to join, and this node has not joined it yet.
-func (v *verifier) otherMachine(peer core.NodeID, is core.PeerIdentity) error {
+func (v *verifier) otherMachine(peer core.NodeID, is core.PeerIdentity, ask askFunc) error {
 	text := fmt.Sprintf("this node runs machine %s, node %d %s", v.Machine, peer,
 		machineText(is.Machine))
-	if slices.Contains(v.Join, peer) && v.Records.Identity().History.ID == 0 {
+	if v.Records.Identity().History.ID == 0 && !v.Records.HasHeardPeers() &&
+		v.isToJoin(peer, is, ask) {
 		v.End(&JoinError{"Machine", text})
 	}
 	return fmt.Errorf("%w: %s", core.ErrOtherMachine, text)
@@ -189,9 +242,9 @@ func (v *verifier) Refused(by core.NodeID, is core.PeerIdentity, reason error) {
 	own := v.Identity(by)
 	switch {
 	case errors.Is(reason, core.ErrOtherHistory):
-		v.stranger(by, own, is)
+		v.stranger(by, own, is, nil)
 	case errors.Is(reason, core.ErrOtherMachine):
-		_ = v.otherMachine(by, is) // the transport reports the refusal
+		_ = v.otherMachine(by, is, nil) // the transport reports the refusal
 	case errors.Is(reason, core.ErrRunsTwice):
 		if v.Standing.hasServed.Load() && isServing(v.Group()) {
 			return // a majority reaches this process, so the peer has met a copy
@@ -201,8 +254,8 @@ func (v *verifier) Refused(by core.NodeID, is core.PeerIdentity, reason error) {
 			"one is %s. To make copies a cluster of their own: tidelock recover --all DIR… --copy NAME "+
 			"--plan", by, v.Dir)))
 	default:
-		_ = v.setBack(by, is)             // the peer may have refused because it is the older copy
-		_ = v.forgotten(by, own, is, nil) // may stop the node
+		_ = v.setBack(by, is, true)        // the peer may have refused because it is the older copy
+		_ = v.forgotten(by, own, is, true) // may stop the node
 	}
 }
 

@@ -68,7 +68,7 @@ func TestPeersAreVerified(t *testing.T) {
 		{name: "earlier version"},
 		{name: "same run", is: id{Disk: 9, Run: 5, Before: 4}},
 		{name: "next run", is: id{Disk: 9, Run: 8, Before: 5, History: 7}, there: id{Disk: 9, Run: 8}},
-		{name: "next run but one", is: id{Disk: 9, Run: 8, Before: 6}},
+		{name: "next run but one", is: id{Disk: 9, Run: 8, Before: 6}, there: id{Disk: 9, Run: 8}},
 		{name: "new disk", is: id{Disk: 10, Run: 1}, there: id{Disk: 10, Run: 1}},
 		{name: "set back", is: id{Disk: 9, Run: 8, Before: 4}, want: core.ErrSetBack},
 		{name: "set back to its first run", is: id{Disk: 9, Run: 8}, want: core.ErrSetBack},
@@ -76,10 +76,9 @@ func TestPeersAreVerified(t *testing.T) {
 			want: core.ErrRunsTwice},
 		{name: "another disk beside it", is: id{Disk: 10, Run: 1}, there: id{Disk: 9, Run: 5},
 			want: core.ErrRunsTwice},
-		{name: "another cluster", is: id{Disk: 9, Run: 5, History: 8}, want: core.ErrOtherHistory,
-			ended: errJoin},
-		{name: "restored from this one", is: id{Disk: 10, Run: 1, After: 7}, want: core.ErrOtherHistory,
-			ended: errJoin},
+		{name: "another cluster", is: id{Disk: 9, Run: 5, History: 8}, want: core.ErrOtherHistory},
+		{name: "restored from this one", is: id{Disk: 10, Run: 1, After: 7},
+			want: core.ErrOtherHistory},
 		{name: "knows this run", is: id{Disk: 9, Run: 5, HeardDisk: 1, HeardRun: 3}},
 		{name: "knows the run before", is: id{Disk: 9, Run: 5, HeardDisk: 1, HeardRun: 2}},
 		{name: "knows another disk", is: id{Disk: 9, Run: 5, HeardDisk: 2, HeardRun: 9}},
@@ -160,7 +159,7 @@ func TestRefusalEndsTheNode(t *testing.T) {
 
 func TestSurvivorKeepsItsDirectoryWhileARecoveryIsUnfinished(t *testing.T) {
 	v, ended := verifierForTest(t, fsForTest(t))
-	v.stranger(2, core.PeerIdentity{After: 7}, core.PeerIdentity{History: 7})
+	v.stranger(2, core.PeerIdentity{After: 7}, core.PeerIdentity{History: 7}, nil)
 	if got := fmt.Sprint(*ended); !strings.Contains(got, "finish tidelock recover") ||
 		strings.Contains(got, "move the directory") {
 		t.Errorf("got %s", got)
@@ -180,6 +179,7 @@ func TestPeerWithAnotherMachineIsRefused(t *testing.T) {
 		!strings.Contains(err.Error(), "this node runs machine ticks, node 2 machine lua") {
 		t.Errorf("got %v, and the member ended with %v", err, *ended)
 	}
+	v, ended = verifierForTest(t, fsForTest(t))
 	if err := v.Records.Learn(core.History{}); err != nil {
 		t.Fatal(err)
 	}
