@@ -110,6 +110,8 @@ func (o Options) checkNode(s *settings, warnsOfUnused bool) error {
 				"file", c.File, "error", c.Error)
 		}
 	}
-	_, err = config.Complete()
+	if _, err = config.Complete(); err == nil {
+		err = config.CheckListeners()
+	}
 	return ExitError(err)
 }

@@ -108,6 +108,14 @@ func (s *settings) applyFor(id core.NodeID) error {
 
 func (s *settings) id() core.NodeID { return core.NodeID(s.Uint64("id")) }
 
+// bind returns --bind, or "" if nothing sets it: a listener on loopback is then not a choice.
+func (s *settings) bind() string {
+	if _, isSet := s.origins["bind"]; !isSet {
+		return ""
+	}
+	return s.String("bind")
+}
+
 // at names a line of the file.
 func (s *settings) at(line int) string { return fmt.Sprintf("%s:%d", s.file.Path, line) }
 

@@ -79,7 +79,7 @@ func (o Options) config(c *settings) (server.Config, error) {
 	}
 	config := server.Config{
 		ID: core.NodeID(c.Uint64("id")), Peers: peers, Join: join != "", Cluster: c.String("cluster"),
-		Dir: c.String("data"), Bind: c.String("bind"), BasePort: c.Int("base-port"),
+		Dir: c.String("data"), Bind: c.bind(), BasePort: c.Int("base-port"),
 		Listen: c.String("listen"), Advertise: c.String("advertise"),
 		APIListen: args.Address(c.String("api-listen")), APIConnections: c.Int("api-connections"),
 		Seed: c.Uint64("seed"), Tick: c.Duration("tick"), Heartbeat: c.Duration("heartbeat"),

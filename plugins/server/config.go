@@ -121,7 +121,8 @@ type Config struct {
 	// according to APITLS.
 	DialAPI func(ctx context.Context, address string) (net.Conn, error)
 
-	listen []core.Addr // where each of Transports listens; from Listen
+	listen        []core.Addr // where each of Transports listens; from Listen
+	isDefaultBind bool        // Bind was empty
 
 	problems *problems.List   // of Log, while the node runs
 	agent    *discovery.Agent // nil: the node runs without discovery
@@ -155,7 +156,9 @@ func (c Config) complete() (Config, error) {
 		return c, err
 	}
 	c.Cluster = cmp.Or(c.Cluster, defaults.Cluster)
-	c.Bind = cmp.Or(c.Bind, defaults.Bind)
+	if c.Bind == "" {
+		c.Bind, c.isDefaultBind = defaults.Bind, true
+	}
 	c.BasePort = cmp.Or(c.BasePort, defaults.BasePort)
 	c.Dir = cmp.Or(c.Dir, filepath.Join("data", fmt.Sprintf("node%d", c.ID)))
 	if len(c.Transports) == 0 {

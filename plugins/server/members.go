@@ -10,8 +10,9 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
-// checkMembers compares Config.Peers with the members in the log, which count. A difference is an
-// error only if the members have never changed: after a change, the old configuration still works.
+// checkMembers compares Config.Peers with the members in the log, which count. Other ids, or no
+// address in common as in a copy of the cluster, are an error if the members have never changed:
+// after a change, the old configuration still works. Some other addresses are those of moved nodes.
 func checkMembers(c Config, store core.Store, hadPeers bool) error {
 	state, err := store.State(core.DefaultGroup)
 	if errors.Is(err, core.ErrNoGroup) && len(c.Peers) == 0 && hadPeers {
@@ -19,18 +20,24 @@ func checkMembers(c Config, store core.Store, hadPeers bool) error {
 		return mismatch("Peers", "%s: the log is empty, but this node had peers, which have its data: "+
 			"name them with %s ID=HOST:PORT,…", c.Dir, Field("Peers"))
 	}
-	if errors.Is(err, core.ErrNoGroup) || len(c.Peers) == 0 {
+	if errors.Is(err, core.ErrNoGroup) {
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("read members: %w", err)
 	}
+	if len(c.Peers) == 0 {
+		return checkStoredListeners(c, store, state)
+	}
 	if c.Join {
 		return checkJoined(c, store, state)
 	}
 	held, named := state.Snapshot.Membership, c.Members()
-	if held.Equal(named) {
-		return nil
+	isSameNodes := slices.EqualFunc(held.Members, named.Members, func(a, b core.Member) bool {
+		return a.ID == b.ID && a.Role == b.Role
+	})
+	if isSameNodes && len(moved(held, named)) < len(named.Members) {
+		return warnIfMoved(c, store, state)
 	}
 	if changed, err := membersChanged(store, state); err != nil {
 		return err
@@ -38,25 +45,42 @@ func checkMembers(c Config, store core.Store, hadPeers bool) error {
 		return warnIfMoved(c, store, state)
 	}
 	return mismatch("Peers", "%s: the data belong to a cluster of %s; the flags name %s. Omit %s "+
-		"to use the stored membership. If the hosts have new addresses, or this is a copy, stop all "+
-		"nodes, and run: tidelock recover --all DIR… --addresses %s --plan", c.Dir, listed(held),
-		listed(named), Field("Peers"), strings.ReplaceAll(listed(named), " ", ""))
+		"to use the stored membership, as when only this node has moved. If the hosts have new "+
+		"addresses, or this is a copy, stop all nodes, and run: tidelock recover --all DIR… "+
+		"--addresses %s --plan", c.Dir, listed(held), listed(named), Field("Peers"),
+		strings.ReplaceAll(listed(named), " ", ""))
 }
 
-// warnIfMoved warns if the configuration has no address in common with the members, which count.
+// moved returns the named members that are not held with the same host and port.
+func moved(held, named core.Membership) []core.Member {
+	return slices.DeleteFunc(slices.Clone(named.Members), func(m core.Member) bool {
+		was, _ := held.Find(m.ID)
+		_, before := was.Addr.Split()
+		_, now := m.Addr.Split()
+		return before == now
+	})
+}
+
+// warnIfMoved warns if the configuration has other addresses than the members, which count.
 func warnIfMoved(c Config, store core.Store, state core.State) error {
 	held, err := nodedir.NewestMembers(store, state)
 	if err != nil {
 		return err
 	}
 	named := c.Members()
-	if !slices.ContainsFunc(named.Members, func(m core.Member) bool {
-		was, _ := held.Find(m.ID)
-		return was.Addr == m.Addr
-	}) {
+	list := moved(held, named)
+	if len(list) == len(named.Members) {
 		c.Log.Warn("the node uses the addresses in its log, not those of its flags. If the hosts have "+
 			"new addresses, or this is a copy, stop all nodes, and run tidelock recover --all",
 			"log", listed(held), "flags", listed(named))
+		return nil
+	}
+	for _, m := range list {
+		if was, isMember := held.Find(m.ID); isMember {
+			c.Log.Warn("the log has another address for a node than the flags, and the log counts. If "+
+				"the node has moved, run raft-client cluster address, unless that was done",
+				"member", uint64(m.ID), "log", was.Addr, "flags", m.Addr)
+		}
 	}
 	return nil
 }

@@ -105,3 +105,32 @@ func TestPeerThatDoesNotFitNamesTheField(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestMovedNodeStartsButACopyOfTheClusterDoesNot(t *testing.T) {
+	members := func(own, two, three string) Config {
+		c, err := Config{ID: 1, Listen: own, Peers: []Peer{{ID: 2, Addr: two}, {ID: 3, Addr: three}}}.
+			complete()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c
+	}
+	store, begun := memory.New(), members("a:1", "b:1", "c:1").Members()
+	err := store.Write([]core.Update{
+		{Group: core.DefaultGroup, Install: &core.SnapshotMeta{Membership: begun}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for addresses, want := range map[[3]string]error{
+		{"x:1", "b:1", "c:1"}:             nil,
+		{"a:1", "y:1", "z:1"}:             nil,
+		{"x:1", "tcp://b:1", "tcp://c:1"}: nil,
+		{"x:1", "y:1", "z:1"}:             ErrConfig,
+	} {
+		c := members(addresses[0], addresses[1], addresses[2])
+		if got := checkMembers(c, store, true); !errors.Is(got, want) {
+			t.Errorf("%v: got %v, want %v", addresses, got, want)
+		}
+	}
+}

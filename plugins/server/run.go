@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,7 @@ func run(ctx context.Context, c Config, started func(core.Host, string)) error {
 		c.Log = c.Log.With("node", uint64(c.ID))
 	}
 	logMemory(c.Log)
-	if err := checkPlugins(c); err != nil {
+	if err := cmp.Or(checkPlugins(c), c.checkListeners()); err != nil {
 		return err
 	}
 	w := newWaiting(&c)

@@ -1,0 +1,117 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/hosts"
+)
+
+// CheckListeners returns a *ConfigError if the node, started on this machine, would listen only on
+// loopback while its peers on other machines expect it elsewhere. It logs a warning instead where a
+// proxy or a tunnel may be meant. It may look up names. Run makes the same check.
+func (c Config) CheckListeners() error {
+	c, err := c.complete()
+	if err != nil {
+		return err
+	}
+	return c.checkListeners()
+}
+
+// checkListeners is CheckListeners for a complete configuration.
+func (c Config) checkListeners() error { return c.checkLoopback(hosts.System(), c.Members()) }
+
+// checkStoredListeners is CheckListeners for a node whose peers are only in its log.
+func checkStoredListeners(c Config, store core.Store, state core.State) error {
+	held, err := nodedir.NewestMembers(store, state)
+	if err != nil {
+		return err
+	}
+	return c.checkLoopback(hosts.System(), held)
+}
+
+// checkLoopback is CheckListeners on a machine, for some members.
+func (c Config) checkLoopback(m hosts.Machine, members core.Membership) error {
+	self, isMember := members.Find(c.ID)
+	at, _, err := c.transportOf("Advertise", string(self.Addr))
+	if !isMember || err != nil {
+		return nil // no peer is meant to reach a listener of this node
+	}
+	listen := string(c.listen[at])
+	host := cluster.HostOf(listen)
+	line, isMapped := m.LoopbackLine(host)
+	hidden := c.hiddenPorts(m)
+	if !isMapped && !hosts.IsLoopback(host) && len(hidden) == 0 {
+		return nil
+	}
+	remote := slices.IndexFunc(members.Members, func(p core.Member) bool {
+		return p.ID != c.ID && m.IsRemote(cluster.HostOf(string(p.Addr)))
+	})
+	if remote < 0 {
+		return nil
+	}
+	if isMapped || hosts.IsLoopback(host) {
+		text := fmt.Sprintf("the node listens for peers on %s, which is loopback", listen)
+		if isMapped {
+			text += fmt.Sprintf(" because of %v", line)
+		} else if line, ok := m.LoopbackLine(cluster.HostOf(string(self.Addr))); ok {
+			text += fmt.Sprintf(", as its advertised name is by %v", line)
+		}
+		peer := members.Members[remote]
+		text += fmt.Sprintf(", so node %d at %s cannot reach it at %s", peer.ID, peer.Addr, self.Addr)
+		if (isMapped || c.isDefaultBind && c.Listen == "") && isUnreachable(m, listen, self.Addr) {
+			return c.loopbackError(text, isMapped, self.Addr)
+		}
+		c.Log.Warn(text + ", unless a proxy or a tunnel forwards its connections")
+	}
+	for _, text := range hidden {
+		c.Log.Warn(text)
+	}
+	return nil
+}
+
+// isUnreachable reports whether peers expect a listener on loopback at its own port of this
+// machine, where nothing forwards to it.
+func isUnreachable(m hosts.Machine, listen string, advertised core.Addr) bool {
+	_, hostPort := advertised.Split()
+	host, port, first := net.SplitHostPort(string(hostPort))
+	_, own, second := net.SplitHostPort(listen)
+	return errors.Join(first, second) == nil && port == own && m.IsUnserved(host, port)
+}
+
+// loopbackError adds the remedies to the description of a listener on loopback.
+func (c Config) loopbackError(text string, isMapped bool, advertised core.Addr) error {
+	_, hostPort := advertised.Split()
+	_, port, _ := net.SplitHostPort(string(hostPort)) // isUnreachable has checked it
+	remedy := "Listen on an address that they reach, or on all"
+	if isMapped {
+		remedy = "Put the address that they reach into that line, or listen on it, or on all"
+	}
+	if c.Listen != "" && cluster.HostOf(string(c.listen[0])) != c.Bind {
+		return mismatch("Listen", "%s. %s: %s 0.0.0.0:%s %s %s. Behind a proxy, name the loopback "+
+			"address itself", text, remedy, Field("Listen"), port, Field("Advertise"), advertised)
+	}
+	return mismatch("Bind", "%s. %s: %s 0.0.0.0 %s %s. Behind a proxy, name the loopback address "+
+		"itself", text, remedy, Field("Bind"), Field("Advertise"), advertised)
+}
+
+// hiddenPorts describes the other listeners whose names the hosts file maps to loopback.
+func (c Config) hiddenPorts(m hosts.Machine) (list []string) {
+	ports := [][2]string{{"clients", c.APIListen}, {"routes", c.Routes.Listen}}
+	for i, listen := range c.listen[1:] {
+		ports = append(ports, [2]string{"transport " + c.Transports[i+1].Name, string(listen)})
+	}
+	for _, port := range ports {
+		if line, ok := m.LoopbackLine(cluster.HostOf(port[1])); ok {
+			list = append(list, fmt.Sprintf("the node listens for %s on %s, which is loopback because "+
+				"of %v, so other hosts cannot reach that port; correct the line, or listen on an IP address",
+				port[0], port[1], line))
+		}
+	}
+	return list
+}
