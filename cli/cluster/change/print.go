@@ -46,9 +46,12 @@ func (o outcome) Text(w io.Writer) error {
 		for _, note := range o.Notes {
 			quote.Fprintf(&b, "%s\n", note)
 		}
-		if strings.Contains(o.Start, tlsCert+" ") {
+		if name := secure.Name(o.added); strings.Contains(o.Start, tlsCert+" ") {
+			if !strings.Contains(o.Start, name) { // the nodes may share the file
+				name += ", unless it is the shared one,"
+			}
 			quote.Fprintf(&b, "its certificate needs the name %s and the authority of the other nodes\n",
-				secure.Name(o.added))
+				name)
 		}
 	}
 	_, err := io.WriteString(w, b.String())
