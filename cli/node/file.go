@@ -108,9 +108,10 @@ func (s *settings) applyFor(id core.NodeID) error {
 
 func (s *settings) id() core.NodeID { return core.NodeID(s.Uint64("id")) }
 
-// bind returns --bind, or "" if nothing sets it: a listener on loopback is then not a choice.
+// bind returns --bind, or "" if only --advertise is set, so that the server can tell a forgotten
+// --bind from a chosen listener on loopback.
 func (s *settings) bind() string {
-	if _, isSet := s.origins["bind"]; !isSet {
+	if _, isSet := s.origins["bind"]; !isSet && s.String("advertise") != "" {
 		return ""
 	}
 	return s.String("bind")

@@ -143,6 +143,7 @@ var arrows = []arrow{
 	part("problems", "", "core!"),
 	part("scrub", "", "core!", "persist/vfs"),
 	part("background", ""),
+	part("hosts", ""),
 	{"plugins/server", []string{"plugins/internal",
 		"core", "plugins!", "plugins/defaults", "plugins/clients", "transport",
 		"persist", "scripting"}, false},
