@@ -99,14 +99,14 @@ var records = []Mutant{
 	}, {
 		Name: "a second copy of a node can connect",
 		File: "plugins/server/internal/peers/verify.go",
-		Old:  "there.Disk != 0 && incarnationOf(there) != now {",
-		New:  "there.Disk != 0 && there.Disk != now.Disk {",
+		Old:  "case incarnationOf(there) == incarnationOf(is):",
+		New:  "case there.Disk == is.Disk:",
 		Test: "TestPeersAreVerified", Package: "plugins/server/internal/peers",
 	}, {
 		Name: "two disks of one node can connect",
 		File: "plugins/server/internal/peers/verify.go",
-		Old:  "there.Disk != 0 && incarnationOf(there) != now {",
-		New:  "there.Disk == now.Disk && there.Run != now.Run {",
+		Old:  "case incarnationOf(there) == incarnationOf(is):",
+		New:  "case there.Disk != is.Disk || there.Run == is.Run:",
 		Test: "TestPeersAreVerified", Package: "plugins/server/internal/peers",
 	}, {
 		Name: "a node starts with a log that lacks its last entries",
