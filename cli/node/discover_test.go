@@ -60,6 +60,9 @@ func TestDiscoveryThatIsRefused(t *testing.T) {
 		remote + tls(authority.Node(1)):                                     "needs the certificate that all nodes share",
 		remote + tls(authority.Shared()) + " --transport.tls.mode optional": "needs TLS",
 
+		remote + " --insecure --bind 127.0.0.1":      "so the nodes at 10.0.0.1:9000 cannot reach it",
+		remote + " --insecure --advertise localhost": "--advertise is localhost:9001, which is loopback",
+
 		local + " --api-listen :8101":       "other hosts reach :8101",
 		local + " --id 1 --peers 2,3":       "so omit --peers",
 		local + " --id 4 --join 2,3":        "so omit --join",

@@ -126,10 +126,6 @@ func (p *parts) attend() (stop func()) {
 		Status:   func() core.NodeStatus { return p.node.StatusOf(core.DefaultGroup) },
 		Identity: func() core.PeerIdentity { return p.records.PeerIdentity(0) },
 		History:  p.records.History,
-		IsAccepted: func(peer core.NodeID, disk core.DiskID, run uint32) bool {
-			heard := p.records.Heard()[peer]
-			return heard.Disk == disk && heard.Run == run
-		},
 		Zone: func(id core.NodeID) string {
 			known, _ := p.cluster.Directory().Node(id)
 			return known.Zone

@@ -24,7 +24,46 @@ func (c Config) CheckListeners() error {
 }
 
 // checkListeners is CheckListeners for a complete configuration.
-func (c Config) checkListeners() error { return c.checkLoopback(hosts.System(), c.Members()) }
+func (c Config) checkListeners() error {
+	if c.discovers() {
+		return c.checkDiscoverable(hosts.System())
+	}
+	return c.checkLoopback(hosts.System(), c.Members())
+}
+
+// checkDiscoverable is checkLoopback for a node whose peers are at the names of its discovery.
+func (c Config) checkDiscoverable(m hosts.Machine) error {
+	listen, advertised := string(c.listen[0]), cluster.HostOf(c.Advertise)
+	line, isMapped := m.LoopbackLine(cluster.HostOf(listen))
+	hidden := c.hiddenPorts(m)
+	isLoopback := isMapped || hosts.IsLoopback(cluster.HostOf(listen))
+	if !isLoopback && !hosts.IsLoopback(advertised) && len(hidden) == 0 {
+		return nil
+	}
+	remote := slices.IndexFunc(c.Discovery.Names, func(n string) bool { return !c.isLocalOnly(n) })
+	if remote < 0 {
+		return nil
+	}
+	text := fmt.Sprintf("the node listens for peers on %s, which is loopback", listen)
+	if isMapped {
+		text += fmt.Sprintf(" because of %v", line)
+	}
+	text += ", so the nodes at " + c.Discovery.Names[remote] + " cannot reach it"
+	switch {
+	case isMapped || isLoopback && (c.isDefaultBind || hosts.IsLoopback(advertised)):
+		return mismatch("Bind", "%s. Listen on an address that they reach, or on all: %s 0.0.0.0", text,
+			Field("Bind"))
+	case hosts.IsLoopback(advertised):
+		return invalid("Advertise", " is %s, which is loopback, so the nodes at %s cannot reach it",
+			c.Advertise, c.Discovery.Names[remote])
+	case isLoopback:
+		c.Log.Warn(text + ", unless a proxy or a tunnel forwards its connections")
+	}
+	for _, text := range hidden {
+		c.Log.Warn(text)
+	}
+	return nil
+}
 
 // checkStoredListeners is CheckListeners for a node whose peers are only in its log.
 func checkStoredListeners(c Config, store core.Store, state core.State) error {

@@ -69,7 +69,14 @@ func (w *waiting) serve() (err error) {
 		return nil
 	}
 	c := w.config.Load()
-	apis := c.apis(&plugins.Clients{MaxConns: c.APIConnections})
+	apis := c.apis(&plugins.Clients{
+		MaxConns: c.APIConnections, APIAddr: func(id core.NodeID) string {
+			if leader := w.leader(); leader.Node == id {
+				return leader.API
+			}
+			return ""
+		},
+	})
 	if apis.TLS, err = c.APITLS.Load(c.Log); err == nil {
 		w.server, err = clients.Serve(apis, w)
 	}
@@ -87,8 +94,22 @@ func (w *waiting) Close() error {
 	return server.Close()
 }
 
+// leader returns the leader that the node is asking for an id, or the zero value. A client that has
+// come here by the name of all nodes is sent there.
+func (w *waiting) leader() core.DiscoveredNode {
+	if agent := w.agent.Load(); agent != nil {
+		s := agent.Status()
+		for _, n := range s.Seen {
+			if s.Cause == core.WaitsForID && n.Leads && n.Cluster == s.Cluster {
+				return n
+			}
+		}
+	}
+	return core.DiscoveredNode{}
+}
+
 func (w *waiting) refusal() error {
-	id, noLeader := w.config.Load().ID, &core.NotLeaderError{}
+	id, noLeader := w.config.Load().ID, &core.NotLeaderError{Leader: w.leader().Node}
 	switch agent, phase := w.agent.Load(), w.phase.Load(); {
 	case agent != nil:
 		return fmt.Errorf("the node is waiting for its cluster: %s: %w", agent.Status().Reason, noLeader)

@@ -33,9 +33,7 @@ type Node struct {
 	Status   func() core.NodeStatus // for Peers and UptimeMS
 	Identity func() core.PeerIdentity
 	History  func() core.History
-	// IsAccepted reports whether an incarnation is the newest of a peer that has connected.
-	IsAccepted func(peer core.NodeID, disk core.DiskID, run uint32) bool
-	Zone       func(core.NodeID) string // from the machine directory; empty: unknown
+	Zone     func(core.NodeID) string // from the machine directory; empty: unknown
 
 	// Confirm waits until a majority has confirmed the leader.
 	Confirm func(context.Context) error
@@ -125,7 +123,7 @@ func (m *member) keepSurveying(ctx context.Context) {
 // describe adds what the running node knows.
 func (m *member) describe(d *description) {
 	s, is := m.status.Load(), m.Identity()
-	d.History, d.Disk, d.Run = is.History, is.Disk, is.Run
+	d.History, d.Disk = is.History, is.Disk
 	d.Leader, d.Leads = s.Leader, s.Role == raft.Leader
 	for _, one := range s.Membership.Members {
 		d.Members = append(d.Members, Peer{one.ID, one.Addr})
@@ -232,7 +230,7 @@ func (m *member) heal(s *raft.Status, found map[core.NodeID]*node) {
 		one := redirect{p.Member.Addr, n.Addr}
 		if before[p.ID] == one {
 			next[p.ID] = one
-		} else if m.hasLeft(s, p, n) {
+		} else if m.hasLeft(s, p) {
 			next[p.ID] = one
 			m.Log.Info("a member is found at a new address", "peer", uint64(p.ID), "was", one.from,
 				"addr", one.to)
@@ -241,15 +239,13 @@ func (m *member) heal(s *raft.Status, found map[core.NodeID]*node) {
 	r.byNode.Store(&next)
 }
 
-// hasLeft reports whether a member that is found elsewhere does not answer at its recorded address.
-// While messages of the member arrive, they must come from the process that was found: that may be
-// a copy, and the member may run without discovery.
-func (m *member) hasLeft(s *raft.Status, p *raft.Peer, n *node) bool {
-	isFailing := m.agent.redirects.hasFailed(p.Member.Addr) || s.Counted && !p.Active
-	if isFailing && m.IsAccepted(p.ID, n.Disk, n.Run) {
+// hasLeft reports whether a member does not answer at its recorded address. While it does, a process
+// with its id at another address is a copy.
+func (m *member) hasLeft(s *raft.Status, p *raft.Peer) bool {
+	if m.agent.redirects.hasFailed(p.Member.Addr) || s.Counted && !p.Active {
 		return true
 	}
-	status := m.Status()
+	status := m.Status() // a transport need not report its failures
 	silentMS := status.UptimeMS
 	at := slices.IndexFunc(status.Peers, func(peer core.PeerStatus) bool { return peer.Node == p.ID })
 	if at >= 0 && status.Peers[at].HeardMS >= 0 {

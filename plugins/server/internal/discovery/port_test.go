@@ -140,7 +140,7 @@ func TestMessagesKeepTheirJSON(t *testing.T) {
 	for text, message := range map[string]any{
 		`{"address":"a:9000","state":"member","cluster":"c","node":2,"history":"0000000000000007",` +
 			`"addr":"a:9001","api":"a:8101","dir":"/d","zone":"z","learner":true,"leads":true,` +
-			`"process":"5","names":["db:9000"],"disk":"0000000000000009","run":3,"has_data":true,` +
+			`"process":"5","names":["db:9000"],"disk":"0000000000000009","has_data":true,` +
 			`"leader":2,"members":[{"id":2,"addr":"a:9001"}],"retired":{"floor":1,"ids":[4]},` +
 			`"moved":{"3":"b:9001"},"seen":[{"address":"x:9000","error":"e"}]}`: new(description),
 		`{"cluster":"c","history":"0000000000000007","machine":"lua","process":"5",` +

@@ -29,7 +29,6 @@ type description struct {
 	Names   []string `json:"names"`          // Config.Names
 
 	Disk    core.DiskID `json:"disk,omitzero"`
-	Run     uint32      `json:"run,omitempty"`    // its incarnation; zero: the node has not started
 	HasData bool        `json:"has_data"`         // it has or had an id
 	Leader  core.NodeID `json:"leader,omitempty"` // as far as it knows
 
