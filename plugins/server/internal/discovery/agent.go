@@ -58,6 +58,7 @@ type Agent struct {
 	member    atomic.Pointer[member] // nil: the node does not run
 	isForming atomic.Bool
 	redirects redirects
+	callers   callers
 
 	mu        sync.Mutex
 	holdings  holdings
@@ -178,8 +179,16 @@ func (a *Agent) Status() *core.DiscoveryStatus {
 	return s
 }
 
-func (a *Agent) answerDescribe(context.Context, string, struct{}) (*description, error) {
-	return a.describe(), nil
+func (a *Agent) answerDescribe(
+	_ context.Context, _ string, q describeRequest,
+) (*description, error) {
+	own := a.describe()
+	if q.History != 0 && q.History == own.History && a.callers.add(q.Address) {
+		if m := a.member.Load(); m != nil {
+			m.surveySoon()
+		}
+	}
+	return own, nil
 }
 
 // describe returns the description of the node. It does not wait for the node.
@@ -214,7 +223,8 @@ func (a *Agent) survey(ctx context.Context) *survey {
 	_, port, _ := net.SplitHostPort(a.config.Address)
 	from := search{names: a.config.Names, members: own.Members, port: port, cluster: own.Cluster}
 	if !own.isWaiting() {
-		from.history = own.History
+		from.own = describeRequest{own.History, own.Address}
+		from.names = slices.Concat(from.names, a.callers.recent())
 	}
 	s := a.client.survey(ctx, from)
 	if ctx.Err() == nil {

@@ -65,11 +65,13 @@ func (c *client) connect(ctx context.Context, _, address string) (net.Conn, erro
 func (c *client) close() { c.transport.CloseIdleConnections() }
 
 // describe returns the description of the node at an address.
-func (c *client) describe(ctx context.Context, address string) (*description, error) {
+func (c *client) describe(
+	ctx context.Context, address string, q describeRequest,
+) (*description, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	d := new(description)
-	if err := c.post(ctx, address, pathDescribe, struct{}{}, d); err != nil {
+	if err := c.post(ctx, address, pathDescribe, q, d); err != nil {
 		return nil, err
 	}
 	if d.Process == 0 || d.State == "" {

@@ -84,7 +84,7 @@ func awaitFounder(ctx context.Context, client *client, c InitConfig) (search, *n
 func (c InitConfig) search(ctx context.Context, client *client) (search, error) {
 	from := search{names: c.Names, cluster: c.Cluster}
 	if len(c.Names) == 0 {
-		local, err := client.describe(ctx, c.Local)
+		local, err := client.describe(ctx, c.Local, describeRequest{})
 		if err == nil && len(local.Names) == 0 {
 			err = errNoDiscovery
 		}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 	"github.com/tidelock-raft/tidelock/transport/secure/securetest"
@@ -77,13 +78,14 @@ func TestPortAdmitsOnlyTheSharedCertificateOfItsAuthority(t *testing.T) {
 		client.close()
 	}
 	plain := newClient(Network{Timeout: time.Minute})
-	if d, err := plain.describe(t.Context(), address); err == nil {
+	if d, err := plain.describe(t.Context(), address, describeRequest{}); err == nil {
 		t.Errorf("without TLS: got %+v", d)
 	}
 	stranger := newClient(Network{
 		Timeout: time.Minute, TLS: must(secure.LoadShared(must(other.Shared()), discard)),
 	})
-	if _, err := stranger.describe(t.Context(), address); !strings.Contains(fmt.Sprint(err), "x509") {
+	_, err := stranger.describe(t.Context(), address, describeRequest{})
+	if !strings.Contains(fmt.Sprint(err), "x509") {
 		t.Errorf("a node of another authority: got %v", err)
 	}
 }
@@ -135,6 +137,22 @@ func TestSurveyMergesAddressesAndNamesFailures(t *testing.T) {
 	}
 }
 
+func TestMemberIsFoundAtAnAddressThatNoNameHas(t *testing.T) {
+	open := func(id core.NodeID, names ...string) *Agent {
+		c := configFor(t)
+		d := directory{c.Path, nodedir.NewIdentity(id, c.Cluster, c.Store)}
+		d.History.ID, c.Names = 7, names
+		check(t, d.write(c.FS))
+		return openAgent(t, c)
+	}
+	stayed := open(1)
+	moved := open(2, stayed.config.Address)
+	moved.survey(t.Context())
+	if found := membersIn(stayed.survey(t.Context()), stayed.describe()); found[2] == nil {
+		t.Errorf("got %+v", stayed.Status().Seen)
+	}
+}
+
 // Nodes of different versions exchange these messages.
 func TestMessagesKeepTheirJSON(t *testing.T) {
 	for text, message := range map[string]any{
@@ -147,6 +165,7 @@ func TestMessagesKeepTheirJSON(t *testing.T) {
 			`"address":"a:9000","addr":"a:9001","want":2,"above":1}`: new(joinRequest),
 		`{"node":2,"history":{"history":"0000000000000007"},"peers":[{"id":1,"addr":"b:9001"}],` +
 			`"forming":true}`: new(joinAnswer),
+		`{"history":"0000000000000007","address":"a:9000"}`: new(describeRequest),
 		`{"process":"5"}`: new(foundRequest),
 	} {
 		check(t, json.Unmarshal([]byte(text), message))

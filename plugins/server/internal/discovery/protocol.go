@@ -21,6 +21,13 @@ const (
 	maxTextBytes = 1 << 10
 )
 
+// describeRequest is the body of describe. A node with a log names itself, so that the others find
+// it at an address that their names do not have.
+type describeRequest struct {
+	History core.HistoryID `json:"history,omitzero"`
+	Address string         `json:"address,omitempty"` // of its discovery port
+}
+
 // description is the answer to describe.
 type description struct {
 	core.DiscoveredNode

@@ -36,7 +36,7 @@ type search struct {
 	port    string   // of the discovery of members
 
 	cluster string
-	history core.HistoryID // zero: any
+	own     describeRequest // zero: the survey follows nodes of any history
 }
 
 // surveyor holds the answers of a survey that is in progress.
@@ -101,13 +101,13 @@ func (s *surveyor) ask(ctx context.Context, address string) {
 		return
 	}
 	s.running.Go(func() { // ends with its time limit
-		d, err := s.describe(ctx, address)
+		d, err := s.describe(ctx, address, s.own)
 		s.record(address, answer{d, err})
 		if err != nil || d.Cluster != s.cluster {
 			return
 		}
 		s.ask(ctx, d.Address)
-		if s.history == 0 || s.history == d.History {
+		if s.own.History == 0 || s.own.History == d.History {
 			s.askMembers(ctx, d.Members)
 		}
 	})
