@@ -36,7 +36,7 @@ func newTrio(tb testing.TB, priorities ...int) *trio {
 	}
 	w := &trio{}
 	for i := range w.nodes {
-		c := raft.Config{ID: core.NodeID(i + 1), Group: 1}
+		c := raft.Config{ID: core.NodeID(i + 1), Group: 1, SlowWaitTicks: slowWait}
 		if len(priorities) > 0 {
 			c.Priority = priorities[i]
 		}

@@ -38,6 +38,13 @@ type Config struct {
 	// election timeouts to each of its timeouts, and a leader transfers leadership to a voter with
 	// a lower number that has caught up.
 	Priority int
+	// SlowWaitTicks makes a leader with a slow disk hand over. If most commits of SlowPeriodTicks
+	// wait longer than this for its own disk, it ranks below every Priority for YieldTicks. Its
+	// election timeout stays the same. Default: it never does. The other two default to 100 and 6,000
+	// times SlowWaitTicks.
+	SlowWaitTicks   int
+	SlowPeriodTicks int
+	YieldTicks      int
 	// Leases makes a replica refuse votes for ElectionTicks after its start, because it may have
 	// acknowledged a leader just before the restart (thesis §6.4.1). It must be set on all replicas
 	// if leaders serve reads under a lease.
@@ -133,6 +140,9 @@ func (c Config) withDefaults() (Config, error) {
 		{"SnapshotTicks", &c.SnapshotTicks, 10 * cmp.Or(c.ElectionTicks, 10)},
 		{"MaxReads", &c.MaxReads, 65536},
 		{"Priority", &c.Priority, 0},
+		{"SlowWaitTicks", &c.SlowWaitTicks, 0},
+		{"SlowPeriodTicks", &c.SlowPeriodTicks, 100 * c.SlowWaitTicks},
+		{"YieldTicks", &c.YieldTicks, 6000 * c.SlowWaitTicks},
 	} {
 		if *f.value < 0 {
 			return c, fmt.Errorf("raft: %s is %d, must not be negative", f.name, *f.value)

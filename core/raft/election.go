@@ -274,6 +274,7 @@ func (r *Raft) becomeLeader() {
 	r.electionElapsed, r.heartbeatElapsed, r.round = 0, 0, 1
 	r.transfer, r.catchUpIndex, r.quorumChecked = transfer{}, r.log.last.Index, false
 	r.uncommitted.clear()
+	r.slowDisk = slowDisk{}
 	withDisks, begin := r.firstDisks()
 	for i := range r.peers {
 		p := &r.peers[i]

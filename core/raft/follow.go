@@ -164,5 +164,5 @@ func (r *Raft) announcedPriority() uint64 {
 	if r.barred || r.removed {
 		return ineligible
 	}
-	return uint64(r.config.Priority)
+	return r.priority()
 }

@@ -45,6 +45,10 @@ type Output struct {
 	// OlderCopies are the followers that this leader has found without entries that they had
 	// acknowledged. Each is reported once, because the messages in Send repair its log.
 	OlderCopies []core.OlderCopy
+
+	// YieldsTo is the voter to which this leader has begun to hand over because its own disk is slow,
+	// or zero. See Config.SlowWaitTicks.
+	YieldsTo core.NodeID
 }
 
 // ReadState is a confirmed read. It may be answered once the entry at Index is applied.
@@ -72,6 +76,7 @@ type staged struct {
 	lostReads        []uint64
 	droppedFrom      core.Index
 	olderCopies      []core.OlderCopy
+	yieldsTo         core.NodeID
 	reported         softState
 	reportedHistory  core.History // the last Output.History
 }
@@ -106,11 +111,12 @@ func (r *Raft) Take(out *Output) bool {
 	out.LostReads, r.staged.lostReads = r.staged.lostReads, out.LostReads
 	out.DroppedFrom, r.staged.droppedFrom = r.staged.droppedFrom, 0
 	out.OlderCopies, r.staged.olderCopies = r.staged.olderCopies, nil
+	out.YieldsTo, r.staged.yieldsTo = r.staged.yieldsTo, 0
 	now := softState{r.role, r.term, r.leader}
 	out.RoleChanged, r.staged.reported = now != r.staged.reported, now
 	out.Role, out.Term, out.Leader = r.role, r.term, r.leader
 	return out.HasWrite || out.RoleChanged || out.DroppedFrom != 0 || out.Restore != nil ||
-		out.History != (core.History{}) || out.OlderCopies != nil ||
+		out.History != (core.History{}) || out.OlderCopies != nil || out.YieldsTo != 0 ||
 		len(out.Send)+len(out.AfterWrite)+len(out.Apply)+len(out.Reads)+len(out.LostReads) > 0
 }
 

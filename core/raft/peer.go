@@ -50,7 +50,7 @@ type peer struct {
 	sentRound      uint64     // the newest round that it was asked to confirm
 	confirmedRound uint64     // the newest round that it confirmed
 	inReadQuorum   bool       // read rounds ask it first: see needsReadRound
-	priority       uint64     // its Config.Priority, or ineligible
+	priority       uint64     // its Config.Priority, slowPriority or ineligible
 	declined       bool       // it was asked to take over and did not in time
 	matchRound     uint64     // the newest round when match last rose
 
@@ -78,6 +78,9 @@ func (p *peer) remainsVoter() bool { return p.counts && p.member.Role&core.Voter
 
 // barred reports whether the peer has reported that it must not lead.
 func (p *peer) barred() bool { return p.priority == ineligible }
+
+// yields reports whether the peer has reported that its disk was too slow for a leader.
+func (p *peer) yields() bool { return p.priority == slowPriority }
 
 // needsCommit reports whether the peer has entries that it does not know to be committed.
 func (p *peer) needsCommit(commit core.Index) bool {

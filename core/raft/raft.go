@@ -53,6 +53,8 @@ type Raft struct {
 	transfer      transfer   // leader: the leadership transfer in progress
 	catchUpIndex  core.Index // leader: a learner whose log reaches this index has caught up
 	quorumChecked bool       // leader: tickLeader has checked the quorum in this term
+	slowDisk      slowDisk   // leader: how long commits wait for its disk
+	yielding      int        // ticks for which this replica still has slowPriority, in any role
 
 	termStart     core.Index // leader: the first entry of its term
 	lastTime      int64      // leader: Entry.Time of the last entry
@@ -155,6 +157,7 @@ func (r *Raft) Tick() {
 		return
 	}
 	r.ticks = (r.ticks + 1) % r.config.HeartbeatTicks
+	r.yielding = max(r.yielding-1, 0)
 	if !r.timerReset { // a tick may have been due before the reset
 		r.electionElapsed++
 		r.sinceLeader = min(r.sinceLeader+1, r.config.ElectionTicks)
@@ -261,7 +264,8 @@ func (r *Raft) rejectStaleTerm(m *core.Message) {
 	case core.MsgVote:
 		r.replyToCandidate(*m, core.Message{Kind: core.MsgVoteReply, Reject: true})
 	case core.MsgAppend, core.MsgSnapshot:
-		r.send(core.Message{Kind: core.MsgAppendReply, To: m.From, Reject: true, Log: m.Log})
+		r.send(core.Message{Kind: core.MsgAppendReply, To: m.From, Reject: true, Log: m.Log,
+			Token: r.announcedPriority()}) // the sender may lead this term by now
 	case core.MsgReadIndex:
 		r.rejectReadIndex(*m)
 	}

@@ -98,6 +98,7 @@ func (r *Raft) append(entries []core.Entry) {
 		r.appendedBytes += uint64(e.Size())
 	}
 	r.log.append(entries)
+	r.followEntry()
 	r.adoptMemberships(entries)
 }
 
@@ -116,6 +117,7 @@ func (r *Raft) tickLeader() {
 		}
 	}
 	r.tickTransfer()
+	r.tickSlowDisk()
 	if r.electionElapsed < r.config.ElectionTicks {
 		return
 	}

@@ -67,6 +67,7 @@ func (r *Raft) Transfer(to core.NodeID) error {
 }
 
 // transferTarget returns the voter with the longest matching log among those that answer, or nil.
+// One that yields is chosen only if there is no other.
 func (r *Raft) transferTarget() *peer {
 	var best *peer
 	for i := range r.peers {
@@ -74,26 +75,36 @@ func (r *Raft) transferTarget() *peer {
 		if p.id == r.config.ID || !p.remainsVoter() || !p.recentlyActive() || p.barred() {
 			continue
 		}
-		if best == nil || p.match > best.match {
+		if best == nil || best.yields() && !p.yields() ||
+			best.yields() == p.yields() && p.match > best.match {
 			best = p
 		}
 	}
 	return best
 }
 
-// transferByPriority starts a transfer to a caught-up voter that has a lower Config.Priority. A
-// voter that did not take over before is not asked again in this term, because proposals are
-// refused while the leader waits for it.
+// transferByPriority starts a transfer to the caught-up voter with the lowest priority, if that is
+// lower than the leader's. Among equals it chooses the longest matching log, which suggests the
+// fastest disk. A voter that did not take over before is not asked again in this term, because
+// proposals are refused while the leader waits for it.
 func (r *Raft) transferByPriority() {
-	best, priority := core.NodeID(0), uint64(r.config.Priority)
+	var best *peer
 	for i := range r.peers {
 		p := &r.peers[i]
-		if p.current && !p.declined && p.priority < priority && p.remainsVoter() {
-			best, priority = p.id, p.priority
+		if !p.current || p.declined || p.priority >= r.priority() || !p.remainsVoter() {
+			continue
+		}
+		if best == nil || p.priority < best.priority ||
+			p.priority == best.priority && p.match > best.match {
+			best = p
 		}
 	}
-	if best != 0 && best != r.config.ID && r.transfer.to == 0 && r.Settled() {
-		r.transfer = transfer{to: best, leaseEnded: r.transfer.leaseEnded}
+	if best == nil || best.id == r.config.ID || r.transfer.to != 0 || !r.Settled() {
+		return
+	}
+	r.transfer = transfer{to: best.id, leaseEnded: r.transfer.leaseEnded}
+	if r.yielding > 0 {
+		r.staged.yieldsTo = best.id
 	}
 }
 

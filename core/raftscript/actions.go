@@ -19,7 +19,8 @@ func limit(c *raft.Config, name string) *int {
 		"inflight-bytes": &c.MaxInflightBytes, "uncommitted-bytes": &c.MaxUncommittedBytes,
 		"apply-bytes": &c.MaxApplyBytes, "cache-bytes": &c.CacheBytes, "reads": &c.MaxReads,
 		"hold-bytes": &c.MaxHoldBytes, "hold-ticks": &c.MaxHoldTicks,
-		"snapshot-ticks": &c.SnapshotTicks,
+		"snapshot-ticks": &c.SnapshotTicks, "slow-wait": &c.SlowWaitTicks,
+		"slow-period": &c.SlowPeriodTicks, "yield": &c.YieldTicks,
 	}[name]
 }
 

@@ -17,6 +17,9 @@ func (n *Node) printOutput() {
 	if out.RoleChanged {
 		say("%v term=%d leader=%d", out.Role, out.Term, out.Leader)
 	}
+	if out.YieldsTo != 0 {
+		say("yields to %d", out.YieldsTo)
+	}
 	if out.DroppedFrom != 0 {
 		say("dropped from %d", out.DroppedFrom)
 	}
