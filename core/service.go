@@ -336,7 +336,7 @@ type Quarantine struct {
 }
 
 // MemberStatus describes a member of a group as one replica sees it. Only the leader knows State,
-// Alive, Barred, Match and Next.
+// Alive, Barred, Yields, Match and Next.
 type MemberStatus struct {
 	ID   NodeID `json:"id"`
 	Addr Addr   `json:"addr"`
@@ -347,6 +347,7 @@ type MemberStatus struct {
 	State    string `json:"state,omitempty"`
 	Alive    bool   `json:"alive,omitempty"`   // it answered recently
 	Barred   bool   `json:"barred,omitempty"`  // it reports that it may not lead
+	Yields   bool   `json:"yields,omitempty"`  // it reports that its disk was too slow to lead
 	Differs  bool   `json:"differs,omitempty"` // its committed entries differ from the leader's
 	Match    Index  `json:"match,omitempty"`
 	Next     Index  `json:"next,omitempty"`

@@ -70,8 +70,10 @@ func (e *Engine) Open(id core.GroupID, st core.State, log raft.Log) error {
 	c.Incarnation, c.Disk = e.config.Incarnation, e.config.Disk
 	if id == core.DefaultGroup {
 		c.History, c.NewHistory = e.config.History, e.config.NewHistory
+		e.watchDisk(&c)
 	} else {
 		c.RestoredIndex = 0 // a backup has only the default group
+		c.SlowWaitTicks = 0
 	}
 	return e.open(id, c, st, log)
 }

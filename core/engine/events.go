@@ -207,7 +207,7 @@ type RoleChange struct {
 type Finding struct {
 	Group       core.GroupID
 	Kind        FindingKind
-	Node        core.NodeID   // the node whose state differs
+	Node        core.NodeID   // the node whose state differs, or that is to take over
 	At          core.Position // of the checkpoint
 	Collections []string      // the parts that differ, as far as they are known
 }
@@ -225,6 +225,8 @@ const (
 
 	ReplayDiffers    FindingKind = 6 // its state differs from that of its earlier run: see Expect
 	OwnDigestDiffers FindingKind = 7 // the same for a replica that continues to serve
+
+	SlowLeader FindingKind = 8 // this leader's disk is slow, and it hands over to Node
 )
 
 // Installed reports that this step's Write records a snapshot. Once it is durable, older bodies may

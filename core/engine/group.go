@@ -222,6 +222,9 @@ func (e *Engine) effects(g *group, out *Effects) {
 		out.History = o.History
 	}
 	out.OlderCopies = append(out.OlderCopies, o.OlderCopies...)
+	if o.YieldsTo != 0 {
+		out.Findings = append(out.Findings, Finding{Group: g.id, Kind: SlowLeader, Node: o.YieldsTo})
+	}
 	if o.DroppedFrom != 0 {
 		g.dropped(o.DroppedFrom, out)
 	}

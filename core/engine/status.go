@@ -70,7 +70,7 @@ func (g *group) status(at moment) core.GroupStatus {
 		}
 		if g.leads() && p.ID != g.node {
 			m.State, m.Match, m.Next = p.State.String(), p.Match, p.Next
-			m.Alive, m.Barred, m.Differs = p.Active, p.Barred, p.Differs
+			m.Alive, m.Barred, m.Yields, m.Differs = p.Active, p.Barred, p.Yields, p.Differs
 		}
 		if p.ID == g.node {
 			m.Differs = g.raft.Differs()

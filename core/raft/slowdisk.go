@@ -43,7 +43,8 @@ func (r *Raft) followEntry() {
 	if r.config.SlowWaitTicks == 0 {
 		return
 	}
-	if r.countEntry(); r.slowDisk.entry == 0 {
+	r.countEntry()
+	if r.slowDisk.entry == 0 {
 		r.slowDisk.entry = r.log.last.Index
 	}
 }
@@ -66,7 +67,8 @@ func (r *Raft) countEntry() {
 // tickSlowDisk advances the measurement, and yields if most entries of a period were slow.
 func (r *Raft) tickSlowDisk() {
 	s := &r.slowDisk
-	switch r.countEntry(); {
+	r.countEntry()
+	switch {
 	case s.entry > r.commit:
 		s.replicating++
 	case s.entry != 0:

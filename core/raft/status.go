@@ -64,6 +64,7 @@ type Peer struct {
 	Active   bool       // it answered since the quorum check before the last
 	Current  bool       // at the last quorum check it held all that was committed at the one before
 	Barred   bool       // it has reported that it must not lead
+	Yields   bool       // it has reported that its disk was too slow for a leader
 	Differs  bool       // its committed entries differ from the leader's
 
 	Level core.FeatureLevel // the highest that it has announced, or is assumed to support
@@ -113,7 +114,7 @@ func (r *Raft) Status() Status {
 			ID: p.id, Member: p.member, Disk: p.disk, Counts: p.counts,
 			State: p.state, Match: p.match, Next: p.next,
 			Inflight: p.inflight.len(), Active: p.recentlyActive(), Current: p.current, Barred: p.barred(),
-			Differs: p.differs, Level: p.level,
+			Yields: p.yields(), Differs: p.differs, Level: p.level,
 		})
 	}
 	return s

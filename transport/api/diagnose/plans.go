@@ -41,7 +41,7 @@ func PlanTransfer(g core.GroupStatus, node, to core.NodeID) TransferPlan {
 		case m.ID == to && m.Barred:
 			p.Refused = fmt.Sprintf("node %d may not lead", to)
 			return p
-		case m.ID == to, to == 0 && eligible && !m.Barred && (best == nil || m.Match > best.Match):
+		case m.ID == to, to == 0 && eligible && !m.Barred && isBetterLeader(m, best):
 			best = m
 		}
 	}
@@ -96,4 +96,9 @@ func (v *View) PlanResync(id core.NodeID) ResyncPlan {
 	}
 	out.Replay = v.Commit - min(out.Snapshot, v.Commit)
 	return out
+}
+
+// isBetterLeader reports whether a transfer without a target prefers m to best, which may be nil.
+func isBetterLeader(m, best *core.MemberStatus) bool {
+	return best == nil || best.Yields && !m.Yields || best.Yields == m.Yields && m.Match > best.Match
 }
