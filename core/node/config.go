@@ -29,6 +29,11 @@ type Config struct {
 	// stop that node. Default: the evidence is only logged.
 	OnOlderCopy func(core.OlderCopy)
 
+	// OnLeading is called with a term once this node leads a group in it, and has applied the term's
+	// first entry. It is called with zero when that leadership ends, also because the group is closed
+	// or the node stops. It must neither block nor call the node. Default: none.
+	OnLeading func(core.GroupID, core.Term)
+
 	// Cluster and Version are reported by Status.
 	Cluster core.ClusterID
 	Version string

@@ -196,6 +196,7 @@ func (h *Handler) carryOut(out *engine.Effects) {
 	h.answer()
 	for _, r := range out.Roles {
 		h.logRoleChange(r)
+		h.machine(r.Group).reportLeading()
 	}
 	h.warnLeaderless()
 	h.greet()
@@ -245,6 +246,7 @@ func (h *Handler) fail(err error) {
 	if h.err == nil {
 		h.err = err
 		h.config.Log.Error("node stops", "err", err)
+		h.endLeading()
 	}
 }
 
@@ -262,6 +264,7 @@ func (h *Handler) Stop(done ...func()) error {
 	if h.err == nil {
 		h.err = core.ErrClosed
 	}
+	h.endLeading()
 	for _, f := range done {
 		f()
 	}
@@ -337,6 +340,10 @@ var findings = [...]string{
 }
 
 func (h *Handler) logFinding(f *engine.Finding) {
+	if f.Kind == engine.SlowLeader {
+		h.logYielding(f)
+		return
+	}
 	level := slog.LevelError
 	if f.Kind == engine.Recovered || f.Kind == engine.Removed {
 		level = slog.LevelInfo

@@ -204,6 +204,8 @@ func (m *machine) done(err error) {
 	m.reportServed(m.answered, nil)
 	m.answered = 0
 	m.publish()
+	m.leadership.applied = m.at.Term
+	m.reportLeading()
 	if h.keeper.IsShort() {
 		m.relieve(h.config.Clock.Wall(), &h.completed.Requests)
 	}

@@ -104,6 +104,7 @@ func (h *Handler) closeGroup(g core.GroupID, drained func()) {
 	h.states.Delete(g)
 	m := h.machine(g)
 	m.drained, h.draining = drained, append(h.draining, m)
+	m.reportLeading()
 }
 
 // beginChange begins to open or delete a group, and returns the function that ends it and calls

@@ -26,7 +26,7 @@ const (
 // elections that never end would fill the disk.
 const maxRoleLines = 10
 
-// leadership is what has been logged about the leader of a group.
+// leadership is what has been logged and reported about the leader of a group.
 //
 // Invariants:
 //  1. since is when the leader was lost, and zero while one is known.
@@ -41,6 +41,38 @@ type leadership struct {
 
 	period core.Instant // when the current rolePeriod began
 	lines  int          // in this period, including suppressed ones
+
+	applied  core.Term // of the newest entry applied
+	reported core.Term // as last passed to Config.OnLeading
+}
+
+// reportLeading calls Config.OnLeading if the term in which this node leads the group has changed.
+func (m *machine) reportLeading() {
+	h, s := m.handler, &m.leadership
+	if h.config.OnLeading == nil {
+		return
+	}
+	var term core.Term
+	if s.applied == s.last.Term && s.last.Role == "leader" && m.drained == nil && h.err == nil {
+		term = s.applied
+	}
+	if term != s.reported {
+		s.reported = term
+		h.config.OnLeading(m.group, term)
+	}
+}
+
+// endLeading reports the end of all leaderships of a handler that has stopped.
+func (h *Handler) endLeading() {
+	for _, m := range h.machines {
+		m.reportLeading()
+	}
+}
+
+// logYielding logs a finding of the kind engine.SlowLeader.
+func (h *Handler) logYielding(f *engine.Finding) {
+	h.config.Log.Warn("handing over leadership: commits have waited for this node's slow disk",
+		"group", f.Group, "to", f.Node)
 }
 
 // logRoleChange logs a change of leader, or that this node no longer leads.

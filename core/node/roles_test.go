@@ -62,3 +62,31 @@ func TestLogOfLeadershipIsBounded(t *testing.T) {
 		t.Errorf("got %d lines, want %d at most:\n%s", lines, most, strings.Join(log.lines, "\n"))
 	}
 }
+
+// TestLeadingIsReportedBetweenFirstEntryAndLoss cuts off the leader, and stops the next one.
+func TestLeadingIsReportedBetweenFirstEntryAndLoss(t *testing.T) {
+	w := newWorld(t, 5, 3)
+	leading := map[core.NodeID]core.Term{}
+	for _, h := range w.hosts {
+		h.handler.config.OnLeading = func(g core.GroupID, term core.Term) {
+			if applied := h.handler.machine(g).at.Term; term != 0 && applied != term {
+				t.Errorf("node %d reports term %d, and has applied term %d", h.id, term, applied)
+			}
+			leading[h.id] = term
+		}
+	}
+	old := w.awaitLeader()
+	w.run(minute, "report", func() bool { return leading[old.id] != 0 })
+	for _, h := range w.hosts {
+		w.cut[[2]core.NodeID{old.id, h.id}], w.cut[[2]core.NodeID{h.id, old.id}] = true, true
+	}
+	w.sleep(5 * second)
+	next := w.awaitLeader()
+	if leading[old.id] != 0 || leading[next.id] != next.handler.Status().Groups[0].Term {
+		t.Errorf("got %v after node %d has replaced node %d", leading, next.id, old.id)
+	}
+	next.handler.fail(core.ErrCorrupt)
+	if leading[next.id] != 0 {
+		t.Errorf("got %v after node %d has failed", leading, next.id)
+	}
+}
