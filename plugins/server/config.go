@@ -104,6 +104,16 @@ type Config struct {
 	Clock   core.Clock   // default the system's
 	Monitor Monitor      // records metrics and traces; default none
 
+	// OnLeader is called in its own goroutine, once for each term in which this node leads a machine,
+	// after the term's first entry is applied. ctx ends with that leadership, and when the node begins
+	// to stop. A node's calls for one machine never overlap: the next waits, and is left out if its
+	// term ends meanwhile. It is no lock, because two nodes can briefly both believe that they lead;
+	// whatever receives the work should refuse a term below the highest that it has seen.
+	//
+	// The function may block and call the node, but may begin before Start has returned. A node that
+	// stops waits up to 2 s for it, and then logs a warning. A panic is not recovered. Default none.
+	OnLeader func(ctx context.Context, machine string, term core.Term)
+
 	// StoreFS is the file system of a store that uses plugins.Env.FS, for injecting faults; default
 	// the system's. One with a method Space, see vfs.SpaceOf, also holds the node's other files.
 	StoreFS vfs.FS

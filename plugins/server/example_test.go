@@ -6,6 +6,7 @@ import (
 	"log"
 	"os"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	_ "github.com/tidelock-raft/tidelock/plugins/standard"
 )
@@ -31,4 +32,33 @@ func Example() {
 	// Output:
 	// OK <nil>
 	// hello <nil>
+}
+
+// Example_onLeader runs a job on the node that leads, for as long as it does.
+func Example_onLeader() {
+	dir, err := os.MkdirTemp("", "")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+
+	working := make(chan struct{})
+	node, err := server.Start(context.Background(), server.Config{
+		ID: 1, Dir: dir, Listen: "127.0.0.1:0", APIListen: "127.0.0.1:0",
+		OnLeader: func(ctx context.Context, machine string, term core.Term) {
+			fmt.Println("leading", machine, "in term", term)
+			close(working) // a single node has only one term
+			<-ctx.Done()
+			fmt.Println("no longer leading")
+		},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	<-working
+	fmt.Println("closed:", node.Close())
+	// Output:
+	// leading default in term 1
+	// no longer leading
+	// closed: <nil>
 }

@@ -64,6 +64,7 @@ type parts struct {
 	digests  *records.Digests
 	seeds    *seeds.Keeper
 	witness  *peers.Witness
+	leading  *leaderCalls
 	relay    *relay.Relay
 	machines *machines.Operations
 	guard    *guard.Guard

@@ -103,7 +103,7 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Host, 
 	}
 	p, err := openParts(c, fsys, disk, r)
 	if err == nil {
-		err = p.run(ctx, w, started)
+		err = p.runWithLeaderCalls(ctx, w, started)
 	}
 	return advise(nodedir.Damaged(err, c.Dir), c.Dir)
 }

@@ -212,7 +212,7 @@ func (p *parts) nodeConfig(l *loading) node.Config {
 			SnapshotEntries: c.SnapshotEntries, SnapshotBytes: c.SnapshotBytes, Readiness: true,
 			MaxLargeCommandBytes: engine.MaxLargeCommandBytes, PeerWait: c.peerWait().Nanoseconds(),
 		},
-		OnOlderCopy: p.witness.Found, OnLoad: l.count,
+		OnOlderCopy: p.witness.Found, OnLoad: l.count, OnLeading: p.leading.changed,
 
 		OnHistory: p.records.Learn, OnRemoved: p.removed, OnDamage: p.replicas.Damaged,
 		Cluster: core.ClusterIDOf(c.Cluster), Version: c.Version,
