@@ -13,6 +13,7 @@ func Checkers(w *World) []Observer {
 		s,
 		newAppendOnlyChecker(s),
 		newLeadersChecker(s),
+		newYieldingChecker(s),
 		newProgressChecker(s),
 		newMessagesChecker(s),
 		newCommitChecker(s),

@@ -27,6 +27,8 @@ func init() {
 	register(FaultShort, class{name: "short write", perMinute: 3, draw: drawShort, operation: short})
 	register(FaultFull, class{name: "full disk", perMinute: 3, operation: full})
 	register(FaultLatency, class{name: "slow disk", perMinute: 3, draw: drawLatency})
+	register(FaultCrawl, class{name: "crawling disk", perMinute: 2, minSpan: 12 * Second,
+		maxSpan: 30 * Second, draw: drawCrawl})
 	register(FaultStall, class{name: "disk stall", perMinute: 2, minSpan: Second, maxSpan: Minute,
 		begin: stall})
 	register(FaultHang, class{name: "disk hang", perMinute: 1, minSpan: Second, maxSpan: 20 * Second,
@@ -119,6 +121,14 @@ func drawLatency(d *drawer, f *Fault) {
 	f.Span = d.span(Millisecond/10, 20*Millisecond)
 }
 
+// drawCrawl aims half of the faults at the leader.
+func drawCrawl(d *drawer, f *Fault) {
+	f.Span = d.span(120*Millisecond, 400*Millisecond)
+	if d.rng.IntN(2) == 0 {
+		f.Node = d.host()
+	}
+}
+
 // usesDisk reports whether jobs of the worker use the disk.
 func usesDisk(worker node.Worker) bool {
 	return worker.Kind != node.WorkerApply && worker.Kind != node.WorkerQuery
@@ -139,7 +149,8 @@ func (h *Host) faultDelay(worker node.Worker) core.Instant {
 		case a.Kind == FaultLatency && usesDisk(worker):
 			longer += h.w.Net.exponential(a.Span)
 			h.w.countFault(a.Kind)
-		case a.Kind == FaultSlowApply && worker.Kind == node.WorkerApply:
+		case a.Kind == FaultSlowApply && worker.Kind == node.WorkerApply,
+			a.Kind == FaultCrawl && worker.Kind == node.WorkerDisk:
 			longer += a.Span
 			h.w.countFault(a.Kind)
 		}

@@ -69,7 +69,9 @@ const (
 
 	FaultForeign // messages of a cluster with another history arrive: Rate
 	FaultReturn  // a host gets its previous disk back
-	faultKinds   = iota + 1
+
+	FaultCrawl // each write to the log takes Span longer, which makes a leader hand over
+	faultKinds = iota + 1
 )
 
 // Fault is one fault of a run, as data: it can be printed, left out and repeated.

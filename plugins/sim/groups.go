@@ -26,6 +26,9 @@ func Groups() []string {
 
 // Group returns the name of the group.
 func (k FaultKind) Group() string {
+	if k == FaultCrawl { // it follows the other kinds, which keep their numbers
+		return FaultLatency.Group()
+	}
 	name := ""
 	for _, g := range groups {
 		if k >= g.first {
