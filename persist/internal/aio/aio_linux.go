@@ -73,8 +73,9 @@ func (s *Syncer) Sync(f *os.File) error {
 		return s.lost
 	}
 	s.request.fd = uint32(f.Fd())
-	// io_submit only queues the sync, and so does not block.
-	n, _, errno := syscall.RawSyscall(unix.SYS_IO_SUBMIT, s.context, 1,
+	// io_submit only queues the sync, but a tracer or a sandbox can delay it. In a raw call, that
+	// would stop a whole node with one processor, which then could not tell that its disk is slow.
+	n, _, errno := syscall.Syscall(unix.SYS_IO_SUBMIT, s.context, 1,
 		uintptr(unsafe.Pointer(&s.list)))
 	if n != 1 {
 		return fmt.Errorf("%w: io_submit: %v", ErrRefused, errno)
@@ -103,7 +104,7 @@ func (s *Syncer) wait(path string) error {
 func (s *Syncer) collect(uintptr) bool {
 	var now syscall.Timespec
 	for {
-		n, _, errno := syscall.RawSyscall6(unix.SYS_IO_GETEVENTS, s.context, 0, 1,
+		n, _, errno := syscall.Syscall6(unix.SYS_IO_GETEVENTS, s.context, 0, 1,
 			uintptr(unsafe.Pointer(&s.event)), uintptr(unsafe.Pointer(&now)), 0)
 		s.errno = errno
 		if errno != syscall.EINTR {
