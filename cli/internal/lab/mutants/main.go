@@ -61,7 +61,7 @@ var lists = [][]Mutant{
 	requests, health, streams, rules, applications, machines,
 	backups,
 	tables,
-	operators,
+	operators, leading,
 	settings, tasks,
 	nodeShares,
 	routesPort,
