@@ -124,13 +124,13 @@ func TestSlowLeaderStaysAwayForYieldTicks(t *testing.T) {
 	w.want(t, 1, 1)
 }
 
-// TestEquallySlowDisksKeepTheLeader starts the leader's writes at each offset from the others.
+// TestEquallySlowDisksKeepTheLeader starts the followers' writes at each offset from the leader's.
 func TestEquallySlowDisksKeepTheLeader(t *testing.T) {
 	for offset := range 30 {
 		w := newSpindles(t)
-		w.disks[1].takes, w.disks[2].takes = 30, 30
-		w.run(offset)
 		w.disks[0].takes = 30
+		w.run(offset)
+		w.disks[1].takes, w.disks[2].takes = 30, 30
 		w.run(2 * slowPeriod)
 		w.want(t, 1, 0)
 	}
