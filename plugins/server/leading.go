@@ -56,9 +56,10 @@ func newLeaderCalls(
 // runWithLeaderCalls is parts.run with the calls of Config.OnLeader. When ctx ends, the node stops
 // only after them, so that they can still use it, and end before another node takes over.
 func (p *parts) runWithLeaderCalls(
-	ctx context.Context, w *waiting, started func(core.Service, string),
+	ctx context.Context, w *waiting, started func(core.Host, string),
 ) error {
 	p.leading = newLeaderCalls(ctx, &p.config, p.machineOf)
+	p.leading.mayCall = func() bool { return !p.isForming() }
 	defer p.leading.stop()
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
@@ -66,8 +67,8 @@ func (p *parts) runWithLeaderCalls(
 		p.leading.stop()
 		stop()
 	})()
-	return p.run(running, w, func(service core.Service, addr string) {
-		started(service, addr)
+	return p.run(running, w, func(host core.Host, addr string) {
+		started(host, addr)
 		p.leading.start()
 	})
 }
