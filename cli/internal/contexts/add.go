@@ -5,11 +5,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
@@ -25,7 +27,10 @@ func newAdd(env connect.Env) *cli.Command {
 		"Saves the flags of this command line under a name; environment variables are not\n"+
 			"saved. Files are saved as absolute paths. A secret from standard input is stored in a\n"+
 			"file that only you can read.\n\n"+
+			"With --force, it changes the given settings of an existing context, and keeps the\n"+
+			"others. An empty value clears a setting, and --tls=false all those of TLS.\n\n"+
 			"  raft-client context add prod --endpoints a:8101,b:8102,c:8103 --tls.ca ca.pem --use\n"+
+			"  raft-client context add prod --endpoints a:8101,b:8102,d:8104 --force\n"+
 			"  raft-client context add ci --endpoints a:8101 --token-stdin < token\n"+
 			"  raft-client context add me --endpoints a:8101 --user ada --password-file pw")
 	saved := connect.Context{TLS: true}.Flags()
@@ -44,7 +49,7 @@ func newAdd(env connect.Env) *cli.Command {
 	for _, f := range [][2]string{
 		{"password-stdin", "save the password of --user from standard input"},
 		{"token-stdin", "save a token from standard input"},
-		{"use", "make it the current context"}, {"force", "replace an existing context"},
+		{"use", "make it the current context"}, {"force", "change an existing context"},
 	} {
 		c.Flags = append(c.Flags, &cli.BoolFlag{Name: f[0], Usage: f[1], DisableDefaultText: true})
 	}
@@ -68,9 +73,13 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 	if err != nil {
 		return nil, exit.Mark(err, exit.ErrUsage)
 	}
-	return change(path, name, func(all *connect.Contexts) error {
-		if _, exists := all.ByName[name]; exists && !c.Bool("force") {
-			return exit.Usagef("the context %s exists; use --force to replace it", name)
+	var kept []string
+	result, err := change(path, name, func(all *connect.Contexts) error {
+		if old, exists := all.ByName[name]; exists && !c.Bool("force") {
+			return exit.Usagef("the context %s exists; use --force to change the given settings, and "+
+				"keep the others", name)
+		} else if exists {
+			kept = inherit(c, &x, old)
 		}
 		all.ByName[name] = x
 		if c.Bool("use") {
@@ -78,6 +87,41 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 		}
 		return nil
 	})
+	if err == nil && len(kept) > 0 {
+		fmt.Fprintf(s.Err, "kept from before: %s\n", strings.Join(kept, ", "))
+	}
+	return result, err
+}
+
+// inherit gives x the settings of old that the command line leaves open, and returns their names.
+// Settings that only work together, such as a user and its password, are kept or replaced together.
+func inherit(c *cli.Context, x *connect.Context, old connect.Context) (kept []string) {
+	keep := func(name string, to *string, from string, flags ...string) {
+		if from != "" && !slices.ContainsFunc(flags, c.IsSet) {
+			*to, kept = from, append(kept, name)
+		}
+	}
+	keep("endpoints", &x.Endpoints, old.Endpoints, "endpoints")
+	keep("cluster", &x.Cluster, old.Cluster, "cluster")
+	keep(args.OnMachine, &x.Machine, old.Machine, args.OnMachine)
+	if !c.IsSet("tls") || x.TLS {
+		if old.TLS && !x.TLS {
+			x.TLS, kept = true, append(kept, "tls")
+		}
+		keep("tls.ca", &x.CA, old.CA, "tls.ca")
+		keep("tls.name", &x.ServerName, old.ServerName, "tls.name")
+		keep("tls.cert", &x.Cert, old.Cert, "tls.cert", "tls.key")
+		keep("tls.key", &x.Key, old.Key, "tls.cert", "tls.key")
+	}
+	secrets := []string{"password-file", "password-stdin", "token-file", "token-stdin"}
+	keep("user", &x.User, old.User, "user", "token-file", "token-stdin")
+	if x.User == old.User {
+		keep("password", &x.Password, old.Password, secrets...)
+		keep("password-file", &x.PasswordFile, old.PasswordFile, secrets...)
+		keep("token", &x.Token, old.Token, secrets...)
+		keep("token-file", &x.TokenFile, old.TokenFile, secrets...)
+	}
+	return kept
 }
 
 // parse reads and checks the flags.

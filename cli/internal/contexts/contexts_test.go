@@ -140,7 +140,25 @@ func TestAddChecksItsFlags(t *testing.T) {
 		h.run("context add "+flags, exit.Usage, want)
 	}
 	h.run("context add a --endpoints b:1 --force", 0, "OK")
-	h.run("probe --context a", 0, "[{0 b:1}] tls=false.")
+}
+
+func TestChangeKeepsTheSettingsThatAreNotGiven(t *testing.T) {
+	h := newHost(t)
+	h.run("context add a --endpoints a:1 --tls.name n --token-stdin --on-machine m --use", 0, "OK")
+	for _, c := range []struct{ flags, want string }{
+		{"--endpoints b:1", "[{0 b:1}] tls=true ::s3cret."},
+		{"--user ada --password-stdin", "[{0 b:1}] tls=true ada:s3cret:."},
+		{"--endpoints c:1 --user ada", "[{0 c:1}] tls=true ada:s3cret:."},
+		{"--token-stdin", "[{0 c:1}] tls=true ::s3cret."},
+		{"--tls=false", "[{0 c:1}] tls=false ::s3cret."},
+		{"--token-file=", "[{0 c:1}] tls=false."},
+	} {
+		h.run("context add a --force "+c.flags, 0, "on-machine")
+		h.run("probe", 0, c.want)
+	}
+	h.run("context add a --force --user ada --password-stdin", 0, "OK")
+	h.run("context add a --force --user bob", 0, "OK")
+	h.run("probe", exit.Usage, "--user needs")
 }
 
 func TestConcurrentChangesAreAllKept(t *testing.T) {
