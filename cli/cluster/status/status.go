@@ -97,7 +97,7 @@ func cellsOf(r diagnose.Row) []string {
 		node = fmt.Sprint(r.Node)
 	}
 	problem := cmp.Or(strings.Join(r.Problems, ","), r.Error, "-")
-	if r.Role == "unreachable" || r.Role == "stranger" {
+	if r.Role == "unreachable" || r.Role == "stranger" || r.Role == "waiting" {
 		if len(r.Problems) > 0 && r.Error != "" {
 			problem += ": " + r.Error
 		}
@@ -106,7 +106,7 @@ func cellsOf(r diagnose.Row) []string {
 	role, lag, contact := r.Role, fmt.Sprint(r.LagEntries), "-"
 	switch {
 	case r.Member == "voter" && r.Outgoing:
-		role += " (in both halves)"
+		role += " (old and new voter)"
 	case r.Member != "" && r.Member != "voter":
 		role += " (" + r.Member + ")"
 	}

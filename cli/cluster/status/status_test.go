@@ -85,12 +85,12 @@ func TestJointMembershipIsShown(t *testing.T) {
 	members[0].Outgoing, members[1].Outgoing, members[2].Outgoing = true, true, true
 	members[2].Role, members[3].Role = "outgoing", "voter"
 	check(t, cluster.Run(t, New, "", "status", "--endpoints", endpoints), exit.OK,
-		"3 voters and 3 outgoing voters, tolerates 1 failure",
-		"NODE  ROLE                       TERM  COMMIT  APPLIED  LAG    CONTACT  PROBLEM",
-		"1     leader (in both halves)    3     20      20       0      -        -",
-		"2     follower (in both halves)  3     20      20       0      50ms     -",
-		"3     follower (outgoing)        3     18      18       2, 2s  50ms     change_pending",
-		"4     follower                   3     20      20       0      50ms     change_pending",
+		"the voters are changing from 1,2,3 to 1,2,4, tolerates 1 failure",
+		"NODE  ROLE                          TERM  COMMIT  APPLIED  LAG    CONTACT  PROBLEM",
+		"1     leader (old and new voter)    3     20      20       0      -        -",
+		"2     follower (old and new voter)  3     20      20       0      50ms     -",
+		"3     follower (outgoing)           3     18      18       2, 2s  50ms     change_pending",
+		"4     follower                      3     20      20       0      50ms     change_pending",
 		"see raft-client cluster why for details")
 	got := cluster.Run(t, New, "", "status", "--output", "json", "--endpoints", endpoints)
 	for _, want := range []string{
@@ -140,4 +140,20 @@ func TestJSONIsWhatIsDocumented(t *testing.T) {
 		s.Nodes[2].ContactMS != 50 {
 		t.Errorf("got %s\nwant %s", got.Out, first)
 	}
+}
+
+func TestWaitingNodesHaveARowEach(t *testing.T) {
+	cluster := &connecttest.Cluster{Nodes: map[string]core.NodeStatus{}}
+	for _, host := range []string{"a", "b"} {
+		cluster.Nodes[host+":1"] = core.NodeStatus{Unreached: "it waits",
+			Discovery: &core.DiscoveryStatus{
+				DiscoveredNode: core.DiscoveredNode{State: core.DiscoveryWaiting, Addr: core.Addr(host + ":2")},
+			}}
+	}
+	check(t, cluster.Run(t, New, "", "status", "--endpoints", "a:1,b:1"), exit.Unhealthy,
+		"2 nodes wait without data, and no member answers",
+		"NODE  ROLE     TERM  COMMIT  APPLIED  LAG  CONTACT  PROBLEM",
+		"-     waiting  -     -       -        -    -        waiting: a:1 has no data",
+		"-     waiting  -     -       -        -    -        waiting: b:1 has no data",
+		"see raft-client cluster why for details")
 }

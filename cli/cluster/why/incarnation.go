@@ -52,7 +52,7 @@ func checkIncarnation(v *diagnose.View, id core.NodeID, dir string) error {
 			if p.Node != id || p.Disk != owner.Disk || own.HasHad(p.Incarnation) {
 				continue
 			}
-			seen := fmt.Sprintf("node %d has seen its incarnation %d", r.ID, p.Incarnation)
+			seen := fmt.Sprintf("node %d has seen a later state of it, number %d", r.ID, p.Incarnation)
 			if own.Last <= 1 { // a start that a peer has refused writes 1
 				return &core.CorruptError{Path: filepath.Join(dir, nodedir.RunsName), Offset: -1,
 					Err: fmt.Errorf("%w, but %s", errLostRuns, seen)}

@@ -105,7 +105,9 @@ func run(ctx context.Context, o Options, flags []string) error {
 			if errors.Is(err, errOlderCopy) || errors.Is(err, errLostEntries) {
 				e.findMoved(dir)
 			}
-			r.Findings = append([]diagnose.Finding{badDirectory(id, dir, err, e)}, r.Findings...)
+			f := badDirectory(id, dir, err, e)
+			v.FitToDiscovery(&f)
+			r.Findings = append([]diagnose.Finding{f}, r.Findings...)
 		}
 	}
 	r.Connect(flags)

@@ -67,7 +67,7 @@ func TestOneWayPartition(t *testing.T) {
 	leader := s.leader()
 	other := follower(leader)
 	s.drop(other, func(m *core.Message) bool { return m.To == leader })
-	f := s.found("one_way", "nc -vz 127.0.0.1", min(leader, other), max(leader, other))
+	f := s.found("one_way", "transport faulty needs", min(leader, other), max(leader, other))
 	if want := "what node " + string(rune('0'+other)) + " sends"; !strings.HasPrefix(f.Text, want) {
 		t.Errorf("got %q, want %q", f.Text, want)
 	}

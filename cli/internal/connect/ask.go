@@ -46,6 +46,9 @@ func (o Options) ask(ctx context.Context, confirms bool) ([]diagnose.Node, error
 			return nodes, n.Err
 		}
 	}
+	if o.Target == "" && confirms {
+		nodes = diagnose.AskSeen(ctx, c, nodes)
+	}
 	if o.Target == "" {
 		nodes = diagnose.Search(ctx, c, nodes)
 	}

@@ -31,6 +31,10 @@ type cause struct {
 	// fitsCopies means that a cluster without a leader has the cause if all its directories were
 	// copied or moved.
 	fitsCopies bool
+	// excludesCopies means that the cause explains a missing leader, so that nothing suggests copies.
+	excludesCopies bool
+	// needsCluster means that the finding forming takes its place while the cluster is forming.
+	needsCluster bool
 }
 
 // errorOrWarning is the severity of a cause whose findings may have either. Its meaning says when.

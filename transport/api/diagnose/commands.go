@@ -70,7 +70,8 @@ func (o *culprit) finding() Finding {
 	case o.function == reserved.Expiry:
 		f.advise(do(actFixScript, "many rows have expired at once: spread their times"))
 	case o.function == reserved.Install || o.function == reserved.Upgrade:
-		f.advise(do(actWait, "the script is compiled and set up only once; no call is to blame"))
+		f.advise(do(actWait, "the entry compiles and sets up a script, which happens only once; no "+
+			"client has caused this"))
 		f.adviseIf(persists(), do(actFixHost, "check the load of the hosts").at(f.Nodes...))
 	case o.function == reserved.Push || o.function == reserved.Rollback:
 		f.advise(do(actFixScript, "migrate a large state in parts, by commands of the new version; "+

@@ -23,7 +23,16 @@ func Complete(ctx context.Context, c Client, nodes []Node) []Node {
 			candidates = append(candidates, Node{Endpoint: address, ID: r.ID, isGuess: r.Member.API == ""})
 		}
 	}
-	for i, n := range Ask(ctx, c, candidates) {
+	seen := slices.DeleteFunc(seenCandidates(nodes), func(n Node) bool {
+		return slices.ContainsFunc(candidates, func(o Node) bool { return o.Endpoint == n.Endpoint })
+	})
+	answers := Ask(ctx, c, slices.Concat(candidates, seen))
+	nodes = withSeen(nodes, answers[len(candidates):])
+	for i, n := range answers[:len(candidates)] {
+		if n.waits() && !n.isGuess {
+			nodes = append(nodes, n)
+			continue
+		}
 		if n.ID != candidates[i].ID || n.Err == nil && !n.isMember(n.ID, v.source.Node) {
 			continue // the address is that of another node
 		}

@@ -95,19 +95,19 @@ func TestBothHalvesOfAJointMembershipCount(t *testing.T) {
 		first    string // finding
 		text     string // in it
 	}{
-		"nobody": {nil, "3 voters and 3 outgoing voters, tolerates 1 failure", 1, "change_pending",
-			"of 3 outgoing voters (node 1, node 2, node 3) a majority of 2 is needed; 3 answer"},
-		"one that goes": {[]core.NodeID{3}, "3 voters and 3 outgoing voters, 2 answer, tolerates 0 " +
-			"failures", 0, "down", "[3]"},
-		"one that comes": {[]core.NodeID{4}, "3 voters, 2 answer and 3 outgoing voters, tolerates 0 " +
-			"failures", 0, "down", "[4]"},
-		"a majority of those that were": {[]core.NodeID{2, 3}, "3 voters, 2 answer and 3 outgoing " +
-			"voters, 1 answer of 2 needed: nothing can be committed", -1, "no_quorum",
-			"no quorum: 1 of 3 outgoing voters, a majority of 2 is needed; nothing can be written " +
+		"nobody": {nil, "1,2,3 to 1,2,4, tolerates 1 failure", 1, "change_pending",
+			"3 of the 3 old voters (node 1, node 2, node 3) answer, and 2 are needed"},
+		"one that goes": {[]core.NodeID{3}, "1,2,3 (no answer from 3) to 1,2,4, tolerates 0 failures", 0,
+			"down", "[3]"},
+		"one that comes": {[]core.NodeID{4}, "1,2,3 to 1,2,4 (no answer from 4), tolerates 0 failures", 0,
+			"down", "[4]"},
+		"a majority of those that were": {[]core.NodeID{2, 3}, "1,2,3 (no answer from 2,3) to 1,2,4 " +
+			"(no answer from 2): nothing can be committed", -1, "no_quorum",
+			"no quorum: 1 of 3 old voters, a majority of 2 is needed; nothing can be written " +
 				"[2 3] --survivors 1,4"},
-		"both majorities": {[]core.NodeID{2, 3, 4}, "3 voters, 1 answer of 2 needed and 3 outgoing " +
-			"voters, 1 answer of 2 needed: nothing can be committed", -1, "no_quorum",
-			"no quorum: 1 of 3 voters, a majority of 2 is needed, and 1 of 3 outgoing voters, a majority " +
+		"both majorities": {[]core.NodeID{2, 3, 4}, "1,2,3 (no answer from 2,3) to 1,2,4 " +
+			"(no answer from 2,4): nothing can be committed", -1, "no_quorum",
+			"no quorum: 1 of 3 new voters, a majority of 2 is needed, and 1 of 3 old voters, a majority " +
 				"of 2 is needed; nothing can be written [2 3 4] --survivors 1"},
 	} {
 		w := joint(healthyNodes())
@@ -115,6 +115,7 @@ func TestBothHalvesOfAJointMembershipCount(t *testing.T) {
 			silent(w, id)
 		}
 		v := NewView(w)
+		c.headline = "the voters are changing from " + c.headline
 		if got := v.Summary(); got != c.headline || v.Tolerance() != c.spare {
 			t.Errorf("%s: got %q, %d to spare; want %q, %d", name, got, v.Tolerance(), c.headline, c.spare)
 		}
@@ -146,7 +147,7 @@ func TestNewVotersAreAChange(t *testing.T) {
 	v := NewView(w)
 	if f := v.Findings(); len(f) != 1 || f[0].Cause != "change_pending" ||
 		fmt.Sprint(f[0].Nodes) != "[4]" ||
-		v.Summary() != "4 voters and 3 outgoing voters, tolerates 1 failure" {
+		v.Summary() != "the voters are changing from 1,2,3 to 1,2,3,4, tolerates 1 failure" {
 		t.Errorf("got %+v, %s", f, v.Summary())
 	}
 }
@@ -196,7 +197,7 @@ var problems = []struct {
 			w[i].Status.History = &core.History{ID: 7}
 		}
 		w[2].Status.History = &core.History{ID: 5}
-	}, "other_history", "[3]", Error, "move its data directory away"},
+	}, "other_history", "[3]", Error, "start node 3 on an empty directory"},
 	{func(w []Node) { // node 3 was recovered without the others, which run again
 		for i := range w {
 			w[i].Status.History = &core.History{ID: 7}
@@ -340,7 +341,7 @@ func TestHeadlines(t *testing.T) {
 		"3 voters, 2 answer, tolerates 0 failures": func(w []Node) { silent(w, 3) },
 		"3 voters, 1 answer, no leader: nothing can be " +
 			"committed here": func(w []Node) { silent(w, 1); silent(w, 2) },
-		"3 voters, 1 answer of 2 needed: nothing can be committed": func(w []Node) {
+		"3 voters, 1 answer but 2 are needed: nothing can be committed": func(w []Node) {
 			silent(w, 2)
 			silent(w, 3)
 		},

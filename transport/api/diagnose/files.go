@@ -55,7 +55,7 @@ func damagedFiles(v *View, r *Replica) *Finding {
 			f.advise(append(steps, do(actWait, "keep it running: the repair needs that room"))...)
 		}
 		f.advise(do(actWait, "keep node %d running: it repairs them from its memory", r.ID).at(r.ID))
-		f.adviseIf(c, do(actSeeOthers, "cure the other findings: the repair needs a leader and room on "+
+		f.adviseIf(c, do(actSeeOthers, "fix the other findings: the repair needs a leader and room on "+
 			"the disk"))
 	}
 	v.adviseNewFiles(&f, r, c)
@@ -94,7 +94,7 @@ func (v *View) adviseNewFiles(f *Finding, r *Replica, c *Condition) {
 	}
 	if v.Tolerance() < 1 || v.surveyErr != nil || slices.ContainsFunc(v.machines, needsIt) {
 		f.adviseIf(c, append(save,
-			do(actSeeOthers, "cure the other findings before you stop node %d", r.ID))...)
+			do(actSeeOthers, "fix the other findings before you stop node %d", r.ID))...)
 		return
 	}
 	before, after := v.copiesElsewhere(r.ID)
@@ -141,8 +141,8 @@ func (v *View) adviseToMoveByBackups(f *Finding, r *Replica) *Condition {
 	f.adviseLoss(when(ifChosen, nil, "the clients of %s can be stopped", machineNames(names)),
 		Loss{names, []core.NodeID{id}}, slices.Concat(v.roomForRepair(r), []Step{halt}, saves,
 			[]Step{v.startEmpty(id), do(actWait, "wait until node %d has caught up", id)}, restores)...)
-	return when(ifChosen, nil, "they cannot, and node %d may exit on the way and lose their writes "+
-		"since the backup", id)
+	return when(ifChosen, nil, "those clients cannot be stopped, and you accept that node %d may "+
+		"exit meanwhile and lose their writes since the backup", id)
 }
 
 // copiesElsewhere returns the steps that give each machine of a node a majority without it, and
@@ -159,7 +159,7 @@ func (v *View) copiesElsewhere(id core.NodeID) (before, after []Step) {
 			before = append(before, setReplicas(g.Name, wanted))
 		default:
 			before = append(before, setReplicas(g.Name, safeReplicas).saying("too few nodes can take the "+
-				"%d replicas that machine %s should have, and this makes why forget that number", wanted,
+				"%d replicas that machine %s should have, so lower that number for now", wanted,
 				g.Name))
 			after = append(after,
 				setReplicas(g.Name, wanted).saying("once the cluster has %d nodes", wanted))

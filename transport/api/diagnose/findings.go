@@ -49,12 +49,18 @@ func (v *View) Findings() []Finding {
 	v.quoteLogs(findings)
 	v.adviseOnCopies(findings)
 	adviseOnce(findings)
+	for i := range findings {
+		v.FitToDiscovery(&findings[i])
+	}
 	return findings
 }
 
 // ownFindings returns the findings about the nodes and the default group.
 func (v *View) ownFindings() []Finding {
 	findings := v.apply(nodeRules)
+	if v.isForming() {
+		return slices.DeleteFunc(findings, func(f Finding) bool { return f.cause().needsCluster })
+	}
 	return append(findings, v.notReady(findings)...)
 }
 

@@ -54,7 +54,7 @@ func (v *View) membersBut(id core.NodeID) (others []core.NodeID) {
 
 // keeping returns the decision for the side of a node.
 func keeping(id core.NodeID) *Condition {
-	return when(ifChosen, []core.NodeID{id}, "the data of node %d are to be kept", id)
+	return when(ifChosen, []core.NodeID{id}, "you choose to keep the data of node %d", id)
 }
 
 var causeOtherEntries = declareCause(cause{
@@ -232,7 +232,7 @@ func (a adviser) adviseToDrainForked(id core.NodeID) {
 		return
 	}
 	lost := v.forkedOn(id)
-	a.finding.adviseLoss(when(ifChosen, nil, "the data of the leaders are to be kept"),
+	a.finding.adviseLoss(when(ifChosen, nil, "you choose to keep the data of the leaders"),
 		Loss{lost, []core.NodeID{id}}, append(saveAndRestart(id, lost...),
 			run("raft-client cluster drain %d", id).saying("move its replicas away"))...)
 }

@@ -81,7 +81,8 @@ func failingCalls(v *View) (list []Finding) {
 		f.advise(look("raft-client calls list %s", s.Name).saying("see the call"),
 			do(actFixService, "have the service give it a final answer; it is repeated for 23 hours"))
 		f.adviseIf(when(ifChosen, nil, "the script can do without its answer"),
-			do(actDecideCalls, "delete the call with calls drop; the service may have carried it out"))
+			do(actDecideCalls, "delete the call with raft-client calls drop; the service may have carried "+
+				"it out"))
 		list = append(list, f)
 	}
 	return list

@@ -7,8 +7,8 @@ import (
 )
 
 // IsGateway reports whether a gateway has answered. Its status is that of a node without the id: of
-// the leader, if it reaches that.
-func (n *Node) IsGateway() bool { return n.Status != nil && n.Status.Node == 0 }
+// the leader, if it reaches that. A node that waits for an id is none.
+func (n *Node) IsGateway() bool { return n.Status != nil && n.Status.Node == 0 && !n.waits() }
 
 // gateway returns the first gateway of this cluster that has answered, or nil.
 func (v *View) gateway() *Node {
@@ -64,14 +64,16 @@ func onlyGateway(v *View) []Finding {
 }
 
 // WithoutGuesses removes the endpoints that have not answered and stand for no member. It is for
-// endpoints that are a default, and keeps all as long as no answer names the members.
+// endpoints that are a default, and keeps all as long as no answer names the members, or has
+// discovery.
 func WithoutGuesses(nodes []Node) []Node {
 	var known []core.MemberStatus
 	for i := range nodes {
 		known = append(known, members(&nodes[i])...)
 	}
+	isKnown := len(known) > 0 || slices.ContainsFunc(nodes, func(n Node) bool { return n.waits() })
 	return slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool {
-		return len(known) > 0 && n.Status == nil && !core.IsDenied(n.Err) &&
+		return isKnown && n.Status == nil && !core.IsDenied(n.Err) &&
 			!slices.ContainsFunc(known, func(m core.MemberStatus) bool { return m.ID == n.ID })
 	})
 }

@@ -35,7 +35,7 @@ func fullMachines(v *View) []Finding {
 	}
 	return f.end("little or no room is left under the size limit of %s", func(name string) {
 		f.advise(run("raft-client machine set %s --max-size SIZE", name).saying("raise the limit"))
-		f.adviseIf(when(ifChosen, nil, "the limit is to stay"), do(actFixScript, "delete data"))
+		f.adviseIf(when(ifChosen, nil, "you keep the limit"), do(actFixScript, "delete data"))
 	})
 }
 

@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"fmt"
 	"iter"
 	"net"
 	"slices"
@@ -227,8 +228,8 @@ func (a adviser) adviseOnAddress(r *Replica) {
 		return
 	}
 	f.saw("its address cannot be changed while there is no leader")
-	move := reconfigure(r.ID, "--listen %s", r.Member.Addr).saying("stop what listens there, and "+
-		"restart node %d on its data, at the host with that address, with", r.ID)
+	move := reconfigure(r.ID, "--listen %s", r.Member.Addr).saying("stop what listens at that "+
+		"address, and restart node %d on its data, on the host that has the address, with", r.ID)
 	f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "no other member needs the address %s",
 		r.Member.Addr), a.view.withJoin(r, move))
 }
@@ -349,6 +350,7 @@ func (v *View) partitionFinding(a, b *Replica) Finding {
 		f.saw("neither leads; they need each other to elect the next leader")
 	}
 	var steps []Step
+	also := ""
 	for i, r := range both {
 		other := both[1-i]
 		if ago, ever := r.Heard(other.ID); ever {
@@ -362,12 +364,15 @@ func (v *View) partitionFinding(a, b *Replica) Finding {
 		if peer := r.peer(other.ID); peer != nil && peer.Error != "" {
 			f.saw("node %d cannot send to node %d: %s", r.ID, other.ID, peer.Error)
 		}
-		if host, port, ok := splitAddress(string(other.Member.Addr)); ok {
+		by := r.Node.TransportTo(other.Member.Addr)
+		if host, port, ok := splitAddress(string(other.Member.Addr)); !usesTCP(by) {
+			also = fmt.Sprintf(", or what else transport %s needs, such as a broker", by)
+		} else if ok {
 			steps = append(steps, look("nc -vz "+operand(host)+" %d", host, port).at(r.ID))
 		}
 	}
-	f.advise(append(steps, do(actFixNetwork, "repair the network between nodes %d and %d", a.ID,
-		b.ID).at(a.ID, b.ID))...)
+	f.advise(append(steps, do(actFixNetwork, "repair the network between nodes %d and %d%s", a.ID,
+		b.ID, also).at(a.ID, b.ID))...)
 	return f
 }
 

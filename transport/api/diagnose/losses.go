@@ -69,18 +69,18 @@ func rivalLogs(survivors []*Replica, uncounted []core.NodeID) []core.NodeID {
 
 // planRecovery returns the steps that plan a recovery, which needs the log of each survivor.
 func planRecovery(survivors []core.NodeID) []Step {
-	list := strings.ReplaceAll(strings.Trim(fmt.Sprint(survivors), "[]"), " ", ",")
+	list := commaList(survivors)
 	plan := run("tidelock recover DIR --survivors %s --plan", list).as(actPlan).at(survivors...)
 	if len(survivors) == 1 {
 		return []Step{plan}
 	}
 	return []Step{
 		look("tidelock recover DIR --survivors ID --plan").at(survivors...).
-			saying("if these hosts differ, print the value for --held on each, with its node's id as ID, " +
-				"and do not confirm that plan"),
-		plan.saying("but only on one, that of a node whose vote does not count if there is one; give " +
-			"the directories of all survivors on that host as DIR, and add the newest entries of the " +
-			"others as --held ID=TERM.INDEX,ID=TERM.INDEX"),
+			saying("if the survivors are on several hosts, first note the --held value that this prints " +
+				"on each, with the id of its node as ID; do not confirm this plan"),
+		plan.saying("choose one host (that of a node whose vote does not count, if why reports one); " +
+			"DIR stands for the directories of the survivors on it; for those on other hosts, add the " +
+			"noted values as --held ID=TERM.INDEX,ID=TERM.INDEX"),
 	}
 }
 
@@ -328,7 +328,7 @@ func (a adviser) adviseOnRemoved(r *Replica) {
 	case v.foreign(r.ID) != nil: // it may have writes that a recovery has given up
 		f.advise(keep)
 	case unlisted != nil:
-		f.saw("it has replicas of %s that the machine directory does not list", machineNames(unlisted))
+		f.saw("it has replicas of %s that the cluster does not list", machineNames(unlisted))
 		f.advise(keep)
 	default:
 		f.advise(do(actRetire, "stop it").at(r.ID), do(actDelete, "delete its data directory if you "+

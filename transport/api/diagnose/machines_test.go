@@ -183,7 +183,7 @@ var machineCases = map[string]struct {
 	"a removed node has nothing that is needed": {func(h *hosting) { h.removed(10, "m0") },
 		"removed", 1, []string{"delete its data directory if you wish"}},
 	"a removed node has an unlisted replica": {func(h *hosting) { h.removed(30, "s") },
-		"removed", 1, []string{"machine s that the machine directory does not list", "!delete its"}},
+		"removed", 1, []string{"machine s that the cluster does not list", "!delete its"}},
 	"a removed node does not name its replicas": {func(h *hosting) {
 		h.removed(10, "m0")
 		h.outside = nil
@@ -234,7 +234,7 @@ var machineCases = map[string]struct {
 		"m0: node 3 has entries up to 50; the machine runs on the nodes [1]"}},
 	"the directory was set back to before a move": {func(h *hosting) {
 		h.Directory.Groups[0].Replicas = []core.NodeID{1, 2}
-	}, "replica_fails unknown_replica", 1, []string{"may have rolled the machine directory back"}},
+	}, "replica_fails unknown_replica", 1, []string{"may have rolled the list of machines back"}},
 	"the node of the only replica was started empty": {func(h *hosting) {
 		h.only(6, 2)
 		h.Nodes[1].Replicas = h.Nodes[1].Replicas[:6]

@@ -93,7 +93,7 @@ func unconfirmed(_ *View, r *Replica) *Finding {
 		"node has confirmed", r.ID, machineNames(names))
 	f.saw("no other node has reached it since its start; only they can tell whether the directory " +
 		"is an older copy, which lacks acknowledged writes")
-	f.advise(do(actSeeOthers, "cure the other findings; if the directory was restored from a copy, "+
+	f.advise(do(actSeeOthers, "fix the other findings; if the directory was restored from a copy, "+
 		"stop the clients of these machines until another node has reached node %d", r.ID))
 	return &f
 }
@@ -165,12 +165,18 @@ func saveOlderCopy(id core.NodeID) Step {
 func (v *View) adviseOnCopies(findings []Finding) {
 	at := slices.IndexFunc(findings, func(f Finding) bool { return f.cause().fitsCopies })
 	isEmpty := func(r *Replica) bool { return r.Group.LastIndex == 0 }
-	if at < 0 || v.Leader != nil || v.RemoteLeader != nil ||
+	isExplained := slices.ContainsFunc(findings, func(f Finding) bool {
+		return f.cause().excludesCopies
+	})
+	if at < 0 || v.isLed() || isExplained ||
 		slices.ContainsFunc(v.answered(), isEmpty) ||
 		findings[at].Cause == causeNotCounted.name && len(v.silent()) > 0 {
 		return
 	}
-	findings[at].adviseIf(when(ifAllCopied, nil, "the hosts have new addresses, or all nodes run on "+
-		"copies of their directories"),
+	text := "all nodes run on copies of their directories"
+	if !v.discovers(0) { // discovery finds new addresses
+		text = "the hosts have new addresses, or " + text
+	}
+	findings[at].adviseIf(when(ifAllCopied, nil, "%s", text),
 		run("tidelock recover --all DIRS --plan").as(actPlan).saying("stop all nodes, and run"))
 }

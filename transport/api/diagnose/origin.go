@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -12,7 +13,9 @@ import (
 func (v *View) origin() (home core.ClusterID, history core.HistoryID) {
 	clusters, histories := map[core.ClusterID]int{}, map[core.HistoryID]int{}
 	for _, n := range v.Nodes {
-		if n.Status != nil {
+		if n.waits() {
+			home = cmp.Or(home, n.Status.Cluster) // unless a node has data
+		} else if n.Status != nil {
 			clusters[n.Status.Cluster]++
 			histories[n.history()]++
 		}
@@ -54,6 +57,7 @@ var (
 	})
 	causeOtherHistory = declareCause(cause{
 		name: "other_history", severity: Error,
+		excludesCopies: true,
 		meaning: "A node's log is of another history: from before a restore or recovery, or from " +
 			"another cluster.",
 	})
@@ -63,30 +67,70 @@ func wrongCluster(v *View) (list []Finding) {
 	if v.isGiven && len(v.Foreign) > 0 && len(v.answered()) == 0 {
 		return []Finding{v.abandoned()}
 	}
+	own, others := v.sides()
+	var compared []*Node
+	for _, other := range others {
+		if own != nil && (other.told.Cluster == v.home || own.meets(other)) {
+			list, compared = append(list, v.metHistories(own, other)...), append(compared, other.nodes...)
+		}
+	}
 	for _, n := range v.Foreign {
-		if n.Status.Cluster == v.home {
+		switch {
+		case slices.Contains(compared, n):
+		case n.Status.Cluster == v.home:
 			list = append(list, v.otherHistory(n))
-			continue
+		default:
+			list = append(list, v.otherCluster(n))
 		}
-		f := finding(Error, causeWrongCluster, []*Replica{{ID: n.ID}},
-			"node %d at %s belongs to another cluster", n.ID, n.Endpoint)
-		f.saw("its cluster is %d, that of the others %d", n.Status.Cluster, v.home)
-		for _, r := range v.Replicas {
-			if peer := r.peer(n.ID); peer != nil && peer.Error != "" {
-				f.saw("node %d cannot send to it: %s", r.ID, peer.Error)
-			}
-		}
-		f.advise(do(actAskThere, "take %s out of --endpoints, unless it is meant to be a member",
-			n.Endpoint))
-		if v.worksWithout(n.ID) {
-			join := v.startEmpty(n.ID)
-			join.Flags, join.Fill = append(join.Flags, "--cluster", "NAME"), []string{"NAME"}
-			f.adviseLoss(when(ifChosen, f.Nodes, "it is to be a member, and its cluster is not needed"),
-				Loss{Nodes: f.Nodes}, join)
-		}
-		list = append(list, f)
 	}
 	return list
+}
+
+// metHistories returns the findings about a history that claims the place of that of the view. The
+// first compares the two.
+func (v *View) metHistories(own, other *side) (list []Finding) {
+	if other.told.Cluster != v.home {
+		f := v.twoHistories(own, other)
+		f.Cause = causeWrongCluster.name
+		f.saw("their --cluster differs: %s and %s", clusterName(own.told), clusterName(other.told))
+		return []Finding{f}
+	}
+	for _, n := range other.nodes {
+		if own.continues(other) && n.Status != nil { // the operator has chosen already
+			list = append(list, v.otherHistory(n))
+		}
+	}
+	if list == nil {
+		return []Finding{v.twoHistories(own, other)}
+	}
+	v.compare(&list[0], own, other)
+	newAdviser(v, &list[0]).adviseToKeep(other, own)
+	return list
+}
+
+// otherCluster returns the finding about a node with another --cluster.
+func (v *View) otherCluster(n *Node) Finding {
+	f := finding(Error, causeWrongCluster, []*Replica{{ID: n.ID}},
+		"node %d at %s belongs to another cluster", n.ID, n.Endpoint)
+	home := &core.NodeStatus{Cluster: v.home}
+	if own := v.answered(); len(own) > 0 {
+		home = own[0].Node.Status
+	}
+	f.saw("its --cluster is %s, that of the others %s", clusterName(n.Status), clusterName(home))
+	for _, r := range v.Replicas {
+		if peer := r.peer(n.ID); peer != nil && peer.Error != "" {
+			f.saw("node %d cannot send to it: %s", r.ID, peer.Error)
+		}
+	}
+	f.advise(do(actAskThere, "take %s out of --endpoints, unless it is meant to be a member",
+		n.Endpoint))
+	if v.worksWithout(n.ID) {
+		join := v.startEmpty(n.ID)
+		join.Flags, join.Fill = append(join.Flags, "--cluster", "NAME"), []string{"NAME"}
+		f.adviseLoss(when(ifChosen, f.Nodes, "it should be a member of this cluster, and you do not "+
+			"need its data"), Loss{Nodes: f.Nodes}, join)
+	}
+	return f
 }
 
 // abandoned returns the finding about a gateway that only nodes of other histories answer.
@@ -100,7 +144,7 @@ func (v *View) abandoned() Finding {
 	}
 	slices.Sort(f.Nodes)
 	f.advise(do(actStart, "start the nodes of its cluster"))
-	f.adviseIf(when(ifChosen, nil, "it is to serve the other one"),
+	f.adviseIf(when(ifChosen, nil, "the gateway should serve the cluster that answers"),
 		do(actReconfigure, "restart the gateway"))
 	return f
 }
@@ -134,8 +178,13 @@ func (v *View) otherHistory(n *Node) Finding {
 
 // adviseOnHistory adds the remedy for a member whose log has an unrelated history.
 func (a adviser) adviseOnHistory(id core.NodeID) {
-	a.adviseToEmpty(when(ifChosen, []core.NodeID{id}, "its data is not needed, which tidelock log "+
-		"show prints"), id)
+	at := []core.NodeID{id}
+	a.finding.adviseIf(when(ifKept, at, "node %d may have the data that you need", id),
+		askAtAll().saying("see what each history holds, and how to keep either; node %d must run, "+
+			"and LIST has the --api-listen addresses of all nodes", id))
+	a.adviseToEmpty(when(ifChosen, at, "you do not need the data of node %d (tidelock log show "+
+		"prints "+
+		"its writes)", id), id)
 }
 
 var (
@@ -165,10 +214,10 @@ var refusals = []struct {
 	{trouble.WrongNode, "another node has this address", causeWrongAddress},
 	{trouble.SameNode, "both have the same node id", causeWrongAddress},
 	{trouble.OtherHistory, "the logs have different histories", causeOtherHistory},
-	{trouble.SetBack, "the disk was set back", causeSetBack},
-	{trouble.RunsTwice, "another process runs", causeRunsTwice},
+	{trouble.SetBack, "its data directory is an older copy", causeSetBack},
+	{trouble.RunsTwice, "another process runs under its id", causeRunsTwice},
 	{trouble.OtherMachine, "the nodes run different machines", causeOtherMachine},
-	{trouble.NotVerified, "identity not verified", causeWrongCertificate},
+	{trouble.NotVerified, "its certificate does not name it", causeWrongCertificate},
 }
 
 // adviseOnRefusal adds the remedies for one of the refusals.
@@ -176,7 +225,8 @@ func (a adviser) adviseOnRefusal(refusal string, r *Replica) {
 	f := a.finding
 	switch id := r.ID; refusal {
 	case trouble.WrongCluster:
-		f.advise(reconfigure(id, "--cluster NAME").saying("restart node %d with the name of the others",
+		f.advise(reconfigure(id, "--cluster NAME").saying("restart node %d with the --cluster of the "+
+			"other nodes",
 			id))
 	case trouble.WrongVersion:
 		f.advise(update(id))
@@ -191,7 +241,8 @@ func (a adviser) adviseOnRefusal(refusal string, r *Replica) {
 	case trouble.RunsTwice:
 		f.advise(do(actRetire, "stop one of the two processes that run as node %d", id).at(id))
 	case trouble.OtherMachine:
-		f.advise(reconfigure(id, "--machine NAME").saying("restart node %d with the name of the others",
+		f.advise(reconfigure(id, "--machine NAME").saying("restart node %d with the --machine of the "+
+			"other nodes",
 			id))
 	case trouble.NotVerified:
 		f.advise(do(actRenew, "give node %d a certificate that names it", id).at(id))
@@ -200,10 +251,17 @@ func (a adviser) adviseOnRefusal(refusal string, r *Replica) {
 
 // refusedLinks detects nodes that refuse connections with a known reason.
 func refusedLinks(v *View) (list []Finding) {
+	own, others := v.sides()
+	isCompared := func(r *Replica) bool {
+		return own != nil && slices.ContainsFunc(others, func(s *side) bool {
+			return s.told.Cluster == v.home && s.has(r)
+		})
+	}
 	for _, r := range v.Replicas {
 		for _, o := range v.Replicas {
 			failed := r.sendErrorTo(o)
 			if failed.text == "" || o == r || v.foreign(o.ID) != nil || v.olderCopyOf(o).Node != 0 ||
+				isCompared(o) ||
 				r == v.Leader && o.Member != nil && o.Member.Alive && !v.misses(o, r) || // it is over
 				v.Leader != nil && r != v.Leader && !(v.Answers(r) && v.Answers(o) && v.misses(o, r)) {
 				continue

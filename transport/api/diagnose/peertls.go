@@ -47,7 +47,8 @@ func (o *brokenLink) lacksTLS() bool {
 
 var causeTLSMismatch = declareCause(cause{
 	name: "tls_mismatch", severity: Error, page: "docs/operate/tls.md",
-	meaning: "Only one side of a connection has TLS.",
+	excludesCopies: true,
+	meaning:        "Only one side of a connection has TLS.",
 })
 
 // tlsMismatch detects nodes that require TLS beside nodes without it. The finding is about the side

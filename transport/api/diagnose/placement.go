@@ -204,10 +204,11 @@ func unknownReplicas(v *View) []Finding {
 					"cluster upgrade, the node deletes them")
 				newAdviser(v, &moved.Finding).adviseToReplace()
 			}),
-		f.end("the machine directory does not list replicas of %s; they are kept, and serve no client",
+		f.end("the cluster does not list replicas of %s that nodes have; they are kept, and serve no "+
+			"client",
 			func(string) {
 				f.saw("an earlier data directory may have been put back, or a restore or a recovery of the " +
-					"cluster may have rolled the machine directory back")
+					"cluster may have rolled the list of machines back")
 				newAdviser(v, &f.Finding).adviseToReplace()
 			}))
 }

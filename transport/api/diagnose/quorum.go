@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 // VoterSet is a set of voters that needs a majority. A joint membership has two.
@@ -16,8 +18,10 @@ func (h VoterSet) Majority() int { return min(len(h), len(h)/2+1) }
 // voterSets yields the sets of voters that each need a majority, with the name of a member.
 func (v *View) voterSets() iter.Seq2[string, VoterSet] {
 	return func(yield func(string, VoterSet) bool) {
-		if len(v.Voters) > 0 && yield("voter", v.Voters) && len(v.Outgoing) > 0 {
-			yield("outgoing voter", v.Outgoing)
+		if len(v.Voters) > 0 && len(v.Outgoing) == 0 {
+			yield("voter", v.Voters)
+		} else if len(v.Voters) > 0 && yield("new voter", v.Voters) {
+			yield("old voter", v.Outgoing)
 		}
 	}
 }
@@ -59,6 +63,13 @@ func (v *View) ownSummary() string {
 	if len(v.Voters) == 0 && v.gateway() != nil {
 		return "only a gateway answers, and it reaches no leader"
 	}
+	if v.isForming() {
+		return fmt.Sprintf("the cluster is forming, with %d of %d voters: nothing is served yet",
+			len(v.Voters), foundingVoters)
+	}
+	if len(v.waiting) > 0 && len(v.answered()) == 0 {
+		return waitCount(len(v.waiting)) + " without data, and no member answers"
+	}
 	if v.isBlind() && len(v.Voters) == 0 {
 		return "the nodes cannot be asked: state unknown"
 	}
@@ -73,20 +84,7 @@ func (v *View) ownSummary() string {
 		return fmt.Sprintf("%s, led by node %d, which is unreachable from here",
 			count(len(v.Voters), "voter"), v.RemoteLeader.ID)
 	}
-	var halves []string
-	for what, h := range v.voterSets() {
-		text := count(len(h), what)
-		if there, away := v.partition(h); len(away) > 0 {
-			text += fmt.Sprintf(", %d answer", len(there))
-			if v.Leader != nil && len(there) < h.Majority() {
-				text += fmt.Sprintf(" of %d needed", h.Majority())
-			} else if v.Leader != nil && slices.ContainsFunc(away, isCutOff) {
-				text += " the leader"
-			}
-		}
-		halves = append(halves, text)
-	}
-	text := strings.Join(halves, " and ")
+	text := v.describeVoters()
 	switch spare := v.Tolerance(); {
 	case v.Leader == nil:
 		text += ", no leader: nothing can be committed"
@@ -110,6 +108,38 @@ func (v *View) ownSummary() string {
 	return text
 }
 
+// describeVoters says how many voters there are, and how many of them answer.
+func (v *View) describeVoters() string {
+	if len(v.Outgoing) > 0 {
+		return fmt.Sprintf("the voters are changing from %s to %s",
+			v.describeSet(v.Outgoing), v.describeSet(v.Voters))
+	}
+	text := count(len(v.Voters), "voter")
+	if there, away := v.partition(v.Voters); len(away) > 0 {
+		text += fmt.Sprintf(", %d answer", len(there))
+		if v.Leader != nil && len(there) < v.Voters.Majority() {
+			text += fmt.Sprintf(" but %d are needed", v.Voters.Majority())
+		} else if v.Leader != nil && slices.ContainsFunc(away, isCutOff) {
+			text += " the leader"
+		}
+	}
+	return text
+}
+
+// describeSet lists a set of voters, and names those that do not answer.
+func (v *View) describeSet(h VoterSet) string {
+	text := commaList(ids(h))
+	if _, away := v.partition(h); len(away) > 0 {
+		text += fmt.Sprintf(" (no answer from %s)", commaList(ids(away)))
+	}
+	return text
+}
+
+// commaList formats ids as 1,2,3.
+func commaList(nodes []core.NodeID) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(nodes), "[]"), " ", ",")
+}
+
 // isCutOff reports whether a member answers this client, but not its leader.
 func isCutOff(r *Replica) bool { return r.Group != nil && !r.Member.Alive }
 
@@ -126,7 +156,7 @@ var causeNobodyAnswers = declareCause(cause{
 })
 
 func nobodyAnswers(v *View) []Finding {
-	if len(v.answered())+len(v.Foreign)+len(v.refusers()) > 0 || v.gateway() != nil ||
+	if len(v.answered())+len(v.Foreign)+len(v.refusers())+len(v.waiting) > 0 || v.gateway() != nil ||
 		slices.ContainsFunc(v.Replicas, (*Replica).hasNotStarted) {
 		return nil
 	}
@@ -144,9 +174,10 @@ func nobodyAnswers(v *View) []Finding {
 
 var causeNoQuorum = declareCause(cause{
 	name: "no_quorum", severity: Error, page: "docs/operate/recover.md#a-majority-is-lost",
-	fitsCopies: true,
-	scope:      ofMachine,
-	meaning:    "No majority answers.",
+	needsCluster: true,
+	fitsCopies:   true,
+	scope:        ofMachine,
+	meaning:      "No majority answers.",
 })
 
 func noQuorum(v *View) []Finding {
@@ -164,7 +195,7 @@ func noQuorum(v *View) []Finding {
 		lacks = append(lacks, fmt.Sprintf("%d of %s, a majority of %d is needed", len(there),
 			count(len(h), what), h.Majority()))
 		lost := slices.DeleteFunc(slices.Clone(missing), func(r *Replica) bool {
-			return r.Member.Alive || v.foreign(r.ID) != nil
+			return r.Member.Alive || v.foreign(r.ID) != nil || r.Node.waits()
 		})
 		if lack := h.Majority() - len(h) + len(missing); len(lost) >= lack {
 			next = append(next, start(ids(lost)...).saying("start any %d of %s as before, on the same "+
@@ -186,6 +217,9 @@ func noQuorum(v *View) []Finding {
 		strings.Join(lacks, ", and "), sure)
 	for _, r := range v.sorted(away) {
 		f.saw("%s", v.describeAbsence(r))
+	}
+	if len(v.waiting) > 0 {
+		f.adviseIf(when(ifChosen, nil, "the waiting nodes were members"), mountVolumes())
 	}
 	for _, step := range next {
 		f.advise(step)
@@ -213,8 +247,11 @@ func (v *View) describeAbsence(r *Replica) string {
 	case stray != nil:
 		return fmt.Sprintf("node %d answers at %s, but belongs to another cluster or history",
 			r.ID, stray.Endpoint)
+	case r.Node.waits():
+		return fmt.Sprintf("node %d has no data: it waits at %s", r.ID, r.Node.Endpoint)
 	case r.Member != nil && r.Member.Alive:
-		return fmt.Sprintf("node %d answers its leader, but does not count", r.ID)
+		return fmt.Sprintf("node %d answers its leader, but its vote does not count: it has a new "+
+			"disk, or other entries", r.ID)
 	case r.Node == nil:
 		text = fmt.Sprintf("node %d: its client endpoint is unknown (--endpoints %d=HOST:PORT)",
 			r.ID, r.ID)
@@ -231,7 +268,8 @@ func (v *View) describeAbsence(r *Replica) string {
 
 var causeNoLeader = declareCause(cause{
 	name: "no_leader", severity: Error,
-	isSymptom: true, fitsCopies: true,
+	needsCluster: true,
+	isSymptom:    true, fitsCopies: true,
 	sparesReplicas: true,
 	meaning:        "A majority answers, but has no leader.",
 })
@@ -256,8 +294,8 @@ func noLeader(v *View) []Finding {
 	if !slices.ContainsFunc(voters, func(r *Replica) bool {
 		return r.Group != nil && r.Group.LastIndex > 0
 	}) {
-		f.advise(do(actStart, "nodes whose logs were lost wait for one that has the data: start the "+
-			"others").at(ids(v.silent())...))
+		f.advise(do(actStart, "the nodes that answer have empty logs: start the nodes that have the "+
+			"data").at(ids(v.silent())...))
 		f.adviseLoss(disksLost(f.Nodes...), Loss{}, restoreCluster())
 	}
 	return []Finding{f}

@@ -242,7 +242,11 @@ func (v *View) withholdLosses(findings []Finding) {
 }
 
 // destroys reports whether a remedy gives up data, or would if a node had more than is known.
+// A choice between histories keeps every file, and no client may be able to ask both.
 func (r Remedy) destroys() bool {
+	if r.If != nil && r.If.Name == ifKept {
+		return false
+	}
 	return r.Loses != nil || slices.ContainsFunc(r.Steps, func(s Step) bool {
 		return s.Act == actDelete
 	})

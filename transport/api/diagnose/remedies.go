@@ -86,6 +86,8 @@ const (
 	actRevert       = "revert_node"   // restart it with the program that it ran before
 	actStopClients  = "stop_clients"  // of a machine, until the remedy is finished
 	actDeleteAside  = "delete_aside"  // run Command, which removes files that were set aside
+	actSetAside     = "set_aside"     // stop it, move its data directory away, and keep that
+	actStartNew     = "start_new"     // a node with discovery, on a host without data
 )
 
 // The names of conditions.
@@ -98,6 +100,9 @@ const (
 	ifHostsGone = "hosts_gone" // the nodes will never run again
 	ifAllCopied = "all_copied" // all data directories are copies, or the hosts have new addresses
 	ifChosen    = "chosen"     // a decision that the text describes
+
+	ifKept = "history_kept" // of two histories, that of the nodes is to continue
+	ifNew  = "new_cluster"  // the cluster has never had data
 )
 
 // when returns a condition.

@@ -60,7 +60,7 @@ func replayDiffers(v *View) []Finding {
 		accept := run("tidelock accept-replay DIR --on-machine %s", core.DefaultMachine).at(r.ID)
 		steps = append(steps, stop(r.ID), copyData(r.ID), accept, start(r.ID))
 	}
-	f.adviseLoss(when(ifChosen, f.Nodes, "all nodes are to run the new program, although it may "+
+	f.adviseLoss(when(ifChosen, f.Nodes, "you want all nodes to run the new program, although it may "+
 		"drop or alter acknowledged writes"), Loss{Machines: []string{core.DefaultMachine}}, steps...)
 	return []Finding{f}
 }

@@ -1,6 +1,10 @@
 package diagnose
 
-import "github.com/tidelock-raft/tidelock/core"
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
 
 // Report lists the problems of a cluster. Its JSON form is stable.
 type Report struct {
@@ -46,7 +50,7 @@ type Row struct {
 	Node       core.NodeID `json:"node"` // zero: unknown
 	Endpoint   string      `json:"endpoint,omitempty"`
 	Zone       string      `json:"zone,omitempty"`
-	Role       string      `json:"role"`             // as in status, or unreachable, stranger
+	Role       string      `json:"role"`             // as in status, or unreachable, stranger, waiting
 	Member     string      `json:"member,omitempty"` // voter, learner, joining, outgoing
 	Outgoing   bool        `json:"outgoing,omitempty"`
 	Term       core.Term   `json:"term"`
@@ -81,12 +85,21 @@ func (v *View) Overview() Overview {
 			ContactMS: -1})
 	}
 	for i := range v.Nodes {
-		if n := &v.Nodes[i]; n.ID == 0 && !n.IsGateway() {
+		if n := &v.Nodes[i]; n.ID == 0 && !n.IsGateway() && !n.waits() {
 			s.Nodes = append(s.Nodes, v.row(&Replica{Node: n}))
 		}
 	}
+	for _, n := range v.waiting {
+		if !slices.ContainsFunc(v.Replicas, func(r *Replica) bool { return r.Node == n }) {
+			s.Nodes = append(s.Nodes, v.row(&Replica{ID: n.ID, Node: n}))
+		}
+	}
 	for i := range s.Nodes {
-		s.Nodes[i].Problems = causes(findings, s.Nodes[i].Node)
+		row := &s.Nodes[i]
+		row.Problems = causes(findings, row.Node)
+		if row.Role == core.DiscoveryWaiting && !slices.Contains(row.Problems, causeWaiting.name) {
+			row.Problems = []string{causeWaiting.name}
+		}
 	}
 	return s
 }
@@ -105,6 +118,11 @@ func (v *View) row(r *Replica) Row {
 		return line
 	}
 	line.Endpoint, line.Error = r.Node.Endpoint, r.Node.Error
+	if r.Node.waits() {
+		line.Role, line.Zone = core.DiscoveryWaiting, r.Node.discovery().Zone
+		line.Error = r.Node.Endpoint + " has no data"
+		return line
+	}
 	g := r.Group
 	if g == nil {
 		if r.ID != 0 && r.Member == nil && v.Leader != nil {

@@ -364,7 +364,8 @@ func adviseOnce(findings []Finding) {
 				return s.Act == actRetire && len(s.Nodes) > 1
 			}):
 			case slices.ContainsFunc(given, func(o Remedy) bool { return reflect.DeepEqual(o, r) }):
-				f.Remedies[k] = Remedy{Steps: []Step{do(actSeeOthers, "the remedy above covers this node")}}
+				f.Remedies[k] = Remedy{Steps: []Step{do(actSeeOthers, "the remedy of an earlier finding also "+
+					"fixes this one")}}
 				f.rewrite(func(command []string) []string { return command })
 			default:
 				given = append(given, r)

@@ -7,7 +7,7 @@ type rule func(*View) []Finding
 
 // nodeRules check the nodes and the default machine. The most severe come first.
 var nodeRules = []rule{
-	startsWithoutRoom, loading, cannotGrow, refused, notAsked,
+	startsWithoutRoom, loading, cannotGrow, refused, notAsked, waitingNodes, forming,
 	each((*View).all, olderCopy), each((*View).answered, unconfirmed),
 	nobodyAnswers, onlyGateway, otherEntries, noQuorum, wrongTransport, tlsMismatch,
 	wrongCertificate,
@@ -21,9 +21,10 @@ var nodeRules = []rule{
 	each((*View).answered, quarantined), diverged, each((*View).all, outdated),
 	each((*View).answered, stalled),
 	each((*View).answered, lagging), each((*View).all, notPromoted), changePending,
+	unreplaced, moved,
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
 	logAhead, each((*View).answered, memoryLow),
-	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
+	each((*View).answered, scriptMismatch), each((*View).all, removed), backupFails,
 	archiveLags, notRestored,
 	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
 	failedTimers, skippedTimes, stalledSchedule, keysLow,

@@ -60,7 +60,7 @@ func services(v *View) (list []Finding) {
 			f := finding(Warning, causeCallsHeld, leader, "the service %s has %s", s.Name,
 				count(s.Held-s.Forbidden, "held call"))
 			f.advise(look("raft-client calls list"),
-				do(actDecideCalls, "use calls retry, answer or drop for each"))
+				do(actDecideCalls, "for each, run raft-client calls retry, calls answer or calls drop"))
 			list = append(list, f)
 		}
 	}

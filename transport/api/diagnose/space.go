@@ -20,11 +20,14 @@ func (r *Replica) waitsForRoom() bool {
 // isLoading reports whether a node answers, but is still loading its data.
 func (r *Replica) isLoading() bool {
 	return r.Group == nil && r.Node != nil && r.Node.Status != nil && !r.Node.IsGateway() &&
-		r.Node.Status.Disk == nil && r.Node.Status.Unreached != ""
+		r.Node.Status.Disk == nil && r.Node.Status.Unreached != "" && !r.Node.waits() &&
+		!r.Node.isIn(core.DiscoveryRemoved)
 }
 
 // hasNotStarted reports whether a node answers before it has started.
-func (r *Replica) hasNotStarted() bool { return r.waitsForRoom() || r.isLoading() }
+func (r *Replica) hasNotStarted() bool {
+	return r.waitsForRoom() || r.isLoading() || r.Node.waits()
+}
 
 func loading(v *View) (list []Finding) {
 	for _, r := range v.Replicas {

@@ -30,7 +30,7 @@ func quarantined(v *View, r *Replica) *Finding {
 		cmp.Or(strings.Join(q.Collections, ", "), "not known"))
 	newAdviser(v, &f).adviseToResync(nil, r)
 	f.adviseIf(persists(), do(actFixHost, "test the memory of its host; if the cluster runs a "+
-		"machine in Go, check that with plugins verify --calls").at(r.ID))
+		"machine in Go, check that with tidelock plugins verify --calls").at(r.ID))
 	return &f
 }
 
@@ -135,7 +135,8 @@ func lagging(v *View, r *Replica) *Finding {
 		f.advise(seeOthers())
 		return &f
 	}
-	f.advise(do(actWait, "wait"), look("raft-client cluster status").saying("see the lag shrink"))
+	f.advise(do(actWait, "wait"), look("raft-client cluster status").saying("check that its LAG "+
+		"falls"))
 	f.adviseIf(persists(), v.resync(r.ID, "--plan").as(actLook), v.resync(r.ID))
 	return &f
 }
@@ -150,6 +151,7 @@ func laggingVoter(v *View, r *Replica) *Finding {
 
 var causeNotPromoted = declareCause(cause{
 	name: "not_promoted", severity: Warning, page: "docs/operate/nodes.md",
+	needsCluster:    true,
 	isSymptom:       true,
 	explainsUnready: true,
 	meaning:         "A new node has not caught up.",
@@ -176,8 +178,9 @@ func notPromoted(v *View, r *Replica) *Finding {
 
 var causeChangePending = declareCause(cause{
 	name: "change_pending", severity: Warning, page: "docs/operate/nodes.md",
-	isSymptom: true,
-	meaning:   "A membership change is unfinished.",
+	needsCluster: true,
+	isSymptom:    true,
+	meaning:      "A membership change is unfinished.",
 })
 
 // changePending detects a joint membership. The affected nodes are in one of the two voter sets.
@@ -192,12 +195,12 @@ func changePending(v *View) []Finding {
 	if moving == nil {
 		return nil
 	}
-	f := finding(Warning, causeChangePending, moving, "a change of membership is under way: both "+
-		"majorities must agree until it completes")
+	f := finding(Warning, causeChangePending, moving, "a change of membership is under way: until "+
+		"it completes, a write needs a majority of the old voters and one of the new")
 	for what, h := range v.voterSets() {
 		there, _ := v.partition(h)
-		f.saw("of %s (%s) a majority of %d is needed; %d answer", count(len(h), what), names(h),
-			h.Majority(), len(there))
+		f.saw("%d of the %s (%s) answer, and %d are needed", len(there), count(len(h), what), names(h),
+			h.Majority())
 	}
 	f.advise(look("raft-client cluster members"), askAgain("later"))
 	return []Finding{f}
@@ -277,9 +280,18 @@ var causeRemoved = declareCause(cause{
 
 func removed(v *View, r *Replica) *Finding {
 	f := r.finding(Warning, causeRemoved, "node %d was removed, but is still running", r.ID)
+	if r.Node.discovery() != nil {
+		f.Text += "; stop it, and its service too: at its next start, it joins under a new id"
+	}
 	switch g := r.Group; {
-	case g.Role == "removed":
-		f.saw("its own status reports this; its reports are ignored")
+	case g == nil && r.Node.isIn(core.DiscoveryRemoved):
+		f.saw("its own status reports this")
+		f.advise(do(actRetire, "stop node %d, and keep its data directory", r.ID).at(r.ID))
+		return &f
+	case g == nil:
+		return nil
+	case g.Role == "removed" || r.Node.isIn(core.DiscoveryRemoved):
+		f.saw("its own status says so; it is not counted")
 	case v.Leader != nil && r.Member == nil && g.Leader == 0 && g.LastIndex > 0 &&
 		slices.ContainsFunc(g.Members, func(m core.MemberStatus) bool { return m.ID == r.ID }):
 		f.saw("it is not in the leader's membership, and has not learned that yet")

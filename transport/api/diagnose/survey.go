@@ -16,7 +16,8 @@ import (
 const surveyPause = 500 * time.Millisecond
 
 // errOutsider is the error of a survey by a node whose machine directory is no longer updated.
-var errOutsider = errors.New("the node that was asked is no member, and knows old placements")
+var errOutsider = errors.New("the node that was asked is no member, so its list of machines may " +
+	"be out of date")
 
 // AskFunc sends a core.RequestDirectory with this data to the node at an endpoint, and returns the
 // reply. Another node may answer instead. Calls do not overlap.
@@ -27,7 +28,7 @@ type AskFunc func(endpoint string, data []byte) ([]byte, error)
 // If it fails, that is a finding.
 func (v *View) Survey(ctx context.Context, ask AskFunc) {
 	at := v.answered()
-	if !slices.ContainsFunc(at, func(r *Replica) bool {
+	if v.isForming() || !slices.ContainsFunc(at, func(r *Replica) bool {
 		return r.Group.FeatureLevel >= core.LevelDirectory
 	}) {
 		return
@@ -53,12 +54,10 @@ func (v *View) Survey(ctx context.Context, ask AskFunc) {
 
 // surveyOutside asks the nodes that are no members for their replicas, which no census has.
 func (v *View) surveyOutside(ask AskFunc) {
-	v.outside = map[core.NodeID]directory.Holding{}
+	v.outside, v.held = map[core.NodeID]directory.Holding{}, map[*Node]directory.Holding{}
 	all := v.answered()
 	for _, n := range v.Foreign {
-		if n.Status.Cluster == v.home {
-			all = append(all, &Replica{ID: n.ID, Node: n})
-		}
+		all = append(all, &Replica{ID: n.ID, Node: n})
 	}
 	for _, r := range all {
 		if r.Member != nil {
@@ -66,7 +65,10 @@ func (v *View) surveyOutside(ask AskFunc) {
 		}
 		own, err := ask.census(r, directory.Request{Verb: directory.Survey, Stale: true})
 		if err == nil && len(own.Nodes) == 1 && own.Nodes[0].Node == r.ID && own.Nodes[0].Error == "" {
-			v.outside[r.ID] = own.Nodes[0]
+			v.held[r.Node] = own.Nodes[0]
+			if r.Node.Status.Cluster == v.home {
+				v.outside[r.ID] = own.Nodes[0]
+			}
 		}
 	}
 }
@@ -112,7 +114,7 @@ func (ask AskFunc) census(r *Replica, survey directory.Request) (*directory.Cens
 		err = json.Unmarshal(reply, &census)
 	}
 	if err == nil && (census.Directory == nil || slices.Contains(census.Directory.Groups, nil)) {
-		err = errors.New("the reply has no directory")
+		err = errors.New("the reply has no list of machines")
 	}
 	return &census, err
 }

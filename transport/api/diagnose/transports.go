@@ -26,6 +26,12 @@ func (n *Node) RunsTransport(transport string) bool {
 		slices.Contains(strings.Split(n.Status.Transport, ","), transport)
 }
 
+// usesTCP reports whether a transport is known to listen on the TCP port of a member's address. A
+// node that names no transport is of an earlier version.
+func usesTCP(transport string) bool {
+	return slices.Contains([]string{"", "tcp", "grpc", "http"}, transport)
+}
+
 // missingTransport returns the transport that is necessary for messages in one direction and does
 // not run on one of the two nodes, or nil.
 func missingTransport(from, to *Replica) (on *Replica, transport string) {
@@ -43,19 +49,24 @@ func missingTransport(from, to *Replica) (on *Replica, transport string) {
 }
 
 var causeWrongTransport = declareCause(cause{
-	name: "wrong_transport", severity: Error,
-	meaning: "A member's address names a transport that a node does not run.",
+	name: "wrong_transport", severity: Error, page: "docs/operate/plugins.md#another-transport",
+	excludesCopies: true,
+	meaning:        "A node lacks a transport that the others use, or that a member's address names.",
 })
 
 // wrongTransport detects nodes without a transport that the addresses of members require.
 func wrongTransport(v *View) (list []Finding) {
 	for _, r := range v.Replicas {
+		if by := v.transportOf(r); !r.Node.RunsTransport(by) {
+			list = append(list, swappedTransport(r, by))
+			continue
+		}
 		var f Finding
 		for _, o := range v.Replicas {
 			for _, way := range [][2]*Replica{{r, o}, {o, r}} {
 				from, to := way[0], way[1]
 				on, transport := missingTransport(from, to)
-				if on != r || from == to {
+				if on != r || from == to || !o.Node.RunsTransport(v.transportOf(o)) {
 					continue
 				}
 				if f.Cause == "" {
@@ -72,6 +83,41 @@ func wrongTransport(v *View) (list []Finding) {
 		}
 	}
 	return list
+}
+
+// transportOf returns the transport by which the cluster sends to a member: that of the leader, or
+// else of most members. It is empty if it is unknown.
+func (v *View) transportOf(r *Replica) (by string) {
+	if r.Member == nil {
+		return ""
+	}
+	if v.Leader != nil {
+		return v.Leader.Node.TransportTo(r.Member.Addr)
+	}
+	senders := map[string]int{}
+	for _, o := range v.answeringMembers() {
+		name := o.Node.TransportTo(r.Member.Addr)
+		if senders[name]++; senders[name] > senders[by] {
+			by = name
+		}
+	}
+	return by
+}
+
+// swappedTransport returns the finding about a member that lacks the transport of its own address.
+// The others are right, although they lack the one by which it sends.
+func swappedTransport(r *Replica, by string) Finding {
+	f := r.finding(Error, causeWrongTransport, "node %d runs transport %s, but the cluster reaches "+
+		"it "+
+		"by %s; its data are intact", r.ID, r.Node.Status.Transport, by)
+	f.saw("its address in the membership is %s; to change the transport of a cluster, the nodes run "+
+		"both for a while", r.Member.Addr)
+	if name, _ := r.Member.Addr.Split(); name != "" {
+		f.advise(reconfigure(r.ID, "--transport %s --listen %s", by, r.Member.Addr))
+	} else {
+		f.advise(reconfigure(r.ID, "--transport %s", by))
+	}
+	return f
 }
 
 // lacksTransport reports whether a transport is missing in either direction.

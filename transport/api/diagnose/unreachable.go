@@ -8,7 +8,8 @@ import (
 
 var causeDown = declareCause(cause{
 	name: "down", severity: Error,
-	meaning: "A member is unreachable.",
+	needsCluster: true,
+	meaning:      "A member is unreachable.",
 })
 
 // down detects members that answer neither this client nor the leader.
@@ -27,6 +28,7 @@ func down(v *View, r *Replica) *Finding {
 	gone := when(ifDirGone, []core.NodeID{r.ID}, "the data directory of node %d is gone", r.ID)
 	f.adviseIf(gone, v.startEmpty(r.ID))
 	f.adviseIf(persists(), do(actFixNetwork, "repair the network to it").at(r.ID))
+	v.explainExchange(&f, r)
 	newAdviser(v, &f).adviseToRemove(r.ID)
 	return &f
 }

@@ -123,8 +123,8 @@ func (f *Finding) adviseOnAside(id core.NodeID, u *core.DiskUsage) {
 	for _, name := range u.SetAsideNames {
 		s.Command = append(s.Command, cmp.Or(u.Dir, "DIR")+"/"+name)
 	}
-	f.adviseLoss(when(ifChosen, s.Nodes, "no machine needs what rejoin, recover or migrate-store "+
-		"has set aside"), Loss{Nodes: s.Nodes}, s)
+	f.adviseLoss(when(ifChosen, s.Nodes, "you no longer need the files that rejoin, recover or "+
+		"migrate-store has set aside"), Loss{Nodes: s.Nodes}, s)
 }
 
 // makeRoom returns the steps that free the space or the inodes of a disk. d may be nil.
@@ -161,5 +161,5 @@ func (v *View) notes(findings []Finding) (list []Note) {
 		list = append(list, Note{r.ID, quote.Sprintf("node %d keeps %s in files that were set aside",
 			r.ID, inUnits(d.Usage.SetAside.Bytes)), f.Next, f.Remedies})
 	}
-	return list
+	return append(list, v.formerNotes()...)
 }

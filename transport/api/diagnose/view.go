@@ -37,6 +37,9 @@ type View struct {
 	cluster   *View // in the view of a machine: that of its nodes, which knows their links
 
 	outside map[core.NodeID]directory.Holding // of the nodes that answer, and are no members
+	held    map[*Node]directory.Holding       // of those, and of all in Foreign
+
+	waiting []*Node // they have no log, and are in Replicas only in the place of a member
 }
 
 // Replica is a node with its own status and its membership according to others.
@@ -63,6 +66,10 @@ func NewViewOf(nodes []Node, cluster core.ClusterID, history core.HistoryID) *Vi
 func (v *View) combine() *View {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
+		if n.waits() {
+			v.addWaiting(n)
+			continue
+		}
 		if n.Status != nil && (n.Status.Cluster != v.home || differ(v.history, n.history())) {
 			v.Foreign = append(v.Foreign, n)
 			continue
@@ -78,6 +85,7 @@ func (v *View) combine() *View {
 	v.adoptRelayed()
 	v.findLeader()
 	v.findMembers()
+	v.placeWaiting()
 	for _, r := range v.Replicas {
 		if r.Group != nil && !v.isForked(r) {
 			v.Commit = max(v.Commit, r.Group.CommitIndex, r.Group.AppliedIndex)

@@ -33,7 +33,8 @@ func (v *View) votersOnOtherDisks(h VoterSet) VoterSet {
 
 var causeNotCounted = declareCause(cause{
 	name: "not_counted", severity: errorOrWarning, page: "docs/operate/recover.md#a-node-is-lost",
-	isSymptom: true, fitsCopies: true,
+	needsCluster: true,
+	isSymptom:    true, fitsCopies: true,
 	sparesReplicas: true, explainsUnready: true,
 	meaning: "Too many voters have new disks. It is a warning while one catches up.",
 })
@@ -53,8 +54,8 @@ func notCounted(v *View) (list []Finding) {
 				list = append(list, v.catchingUp(r))
 			}
 		case lack > 0 && len(lost) > 0:
-			f := finding(Error, causeNotCounted, lost, "no leader can be elected: of %s, %d answer, and "+
-				"the votes of %d count; a majority of %d is needed",
+			f := finding(Error, causeNotCounted, lost, "no leader can be elected: of %s, %d answer, but "+
+				"only %d of these may vote, because the others have new disks; %d votes are needed",
 				count(len(h), what), len(there),
 				len(there)-len(lost), h.Majority())
 			v.explainDisks(&f, h, lack)

@@ -48,16 +48,16 @@ func TestVotersWhoseDiskHasNoPlaceDoNotCount(t *testing.T) {
 		"one was never there": {
 			func(w []Node) { empty(w); withoutLeader(w); groupOf(&w[1]).LastIndex++ },
 			"3 voters, 2 answer, no leader: nothing can be committed here",
-			"error [3] no leader can be elected: of 3 voters, 2 answer, and the votes of 1 count; a " +
-				"majority of 2 is needed",
+			"error [3] no leader can be elected: of 3 voters, 2 answer, but only 1 of these may vote, " +
+				"because the others have new disks; 2 votes are needed",
 			[]string{"start node 1 as before, on the same data directory",
 				"if node 3 has never had another disk than this one: raft-client cluster admit 3"},
 		},
 		"one has lost its disk": {
 			func(w []Node) { withoutLeader(w); w[2].Status.DiskID = 9 },
 			"3 voters, 2 answer, no leader: nothing can be committed here",
-			"error [3] no leader can be elected: of 3 voters, 2 answer, and the votes of 1 count; a " +
-				"majority of 2 is needed",
+			"error [3] no leader can be elected: of 3 voters, 2 answer, but only 1 of these may vote, " +
+				"because the others have new disks; 2 votes are needed",
 			[]string{"start node 1 as before, on the same data directory",
 				"only if its earlier disk exists; this gives up the writes to machine default that only " +
 					"node 3 has:",
@@ -66,13 +66,13 @@ func TestVotersWhoseDiskHasNoPlaceDoNotCount(t *testing.T) {
 				"only if no newer or intact copy of the data of node 1, node 3 is left; this gives up the " +
 					"writes to machine default that only node 1, node 2, node 3 have:", "  stop node 2, node 3",
 				"  then copy the data directories of node 2, node 3: " + onlyNewestLog,
-				"  then on the host of node 2, node 3, if these hosts differ, print the value for --held on " +
-					"each, with its node's id as ID, and do not confirm that plan: tidelock recover DIR " +
-					"--survivors ID --plan",
-				"  then on the host of node 2, node 3, but only on one, that of a node whose vote does not " +
-					"count if there is one; give the directories of all survivors on that host as DIR, and add " +
-					"the newest entries of the others as --held ID=TERM.INDEX,ID=TERM.INDEX: tidelock recover " +
-					"DIR --survivors 2,3 --plan"},
+				"  then on the host of node 2, node 3, if the survivors are on several hosts, first note the " +
+					"--held value that this prints on each, with the id of its node as ID; do not confirm this " +
+					"plan: tidelock recover DIR --survivors ID --plan",
+				"  then on the host of node 2, node 3, choose one host (that of a node whose vote does not " +
+					"count, if why reports one); DIR stands for the directories of the survivors on it; for " +
+					"those on other hosts, add the noted values as --held ID=TERM.INDEX,ID=TERM.INDEX: tidelock " +
+					"recover DIR --survivors 2,3 --plan"},
 		},
 		"one is being filled": {
 			func(w []Node) { m := &groupOf(&w[0]).Members[2]; m.Disk, m.Place = 9, core.PlaceTaken },

@@ -80,7 +80,7 @@ function notChecked({ unchecked }) {
 }
 
 // answers reports whether a row of /v1/cluster/nodes is from the status of the node.
-const answers = (node) => node.role !== "unreachable" && node.role !== "stranger";
+const answers = (node) => !["unreachable", "stranger", "waiting"].includes(node.role);
 
 export function roleBadge(node) {
   const tone = { leader: "accent", follower: "" }[node.role] ?? (answers(node) ? "warn" : "bad");

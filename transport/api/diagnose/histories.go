@@ -1,0 +1,224 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// This file compares two histories that have met. Only the operator knows which has the data that
+// matter, so there are remedies for either, and none deletes a file.
+
+// side is the nodes of one history, including those that refuse this client but name their history.
+type side struct {
+	*View // of its nodes alone
+
+	told  *core.NodeStatus // of its first node
+	nodes []*Node          // ascending by id
+}
+
+// told returns the status of a node, or else its public part, or nil.
+func (n *Node) told() *core.NodeStatus { return cmp.Or(n.Status, n.public) }
+
+// sides returns the history of the view, or nil if that is unknown, and the other histories.
+func (v *View) sides() (own *side, others []*side) {
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		s := n.told()
+		if s == nil || s.History == nil || s.History.ID == 0 || s.Node == 0 || n.waits() {
+			continue
+		}
+		at := slices.IndexFunc(others, func(o *side) bool {
+			return o.told.Cluster == s.Cluster && o.history() == s.History.ID
+		})
+		if at < 0 {
+			at, others = len(others), append(others, &side{told: s})
+		}
+		if o := others[at]; !slices.Contains(o.ids(), n.ID) {
+			o.nodes = append(o.nodes, n)
+		}
+	}
+	for _, s := range others {
+		slices.SortFunc(s.nodes, func(a, b *Node) int { return cmp.Compare(a.ID, b.ID) })
+		var nodes []Node
+		for _, n := range s.nodes {
+			nodes = append(nodes, *n)
+		}
+		s.View = NewViewOf(nodes, s.told.Cluster, s.history())
+		if own == nil && slices.ContainsFunc(v.answered(), s.has) {
+			own, s.View = s, v
+		}
+	}
+	return own, slices.DeleteFunc(others, func(s *side) bool { return s == own })
+}
+
+func (s *side) history() core.HistoryID { return s.told.History.ID }
+
+func (s *side) has(r *Replica) bool { return slices.Contains(s.nodes, r.Node) }
+
+func (s *side) ids() (list []core.NodeID) {
+	for _, n := range s.nodes {
+		list = append(list, n.ID)
+	}
+	return list
+}
+
+// continues reports whether a restore or a recovery has made a history of another.
+func (s *side) continues(o *side) bool { return s.told.History.After == o.history() }
+
+// meets reports whether two histories claim the same place: one continues the other, or they have a
+// member in common.
+func (s *side) meets(o *side) bool {
+	return s.continues(o) || o.continues(s) || slices.ContainsFunc(s.Replicas, func(r *Replica) bool {
+		same := o.find(r.ID)
+		return r.Member != nil && same != nil && same.Member != nil && same.Member.Addr == r.Member.Addr
+	})
+}
+
+// entries returns the length of the longest log that is known.
+func (s *side) entries() (n core.Index) {
+	for _, r := range s.answered() {
+		n = max(n, r.Group.LastIndex)
+	}
+	return n
+}
+
+// describeSide says what a history holds.
+func (v *View) describeSide(s *side) string {
+	text := fmt.Sprintf("history %v is on %s", s.history(), nodeNames(s.ids()))
+	if s.told.Cluster != v.home {
+		text += ", in the cluster " + clusterName(s.told)
+	}
+	if s.newest == nil {
+		return text + ", where access control refuses this client: to see what it holds, ask why " +
+			"again with a token of that history"
+	}
+	leader, g := "no leader", s.newest.Group
+	if s.isLed() {
+		leader = "a leader"
+	}
+	parts := []string{fmt.Sprintf("entries up to %d", s.entries())}
+	if g.AppliedIndex < s.entries() && !s.isLed() {
+		parts[0] += fmt.Sprintf(", of which only %d are applied and counted here", g.AppliedIndex)
+	}
+	if g.Size > 0 {
+		parts = append(parts, fmt.Sprintf("%d bytes of state in %s", g.Size, core.DefaultMachine))
+	}
+	if names := v.machinesOf(s); names != nil {
+		parts = append(parts, "also "+machineNames(names))
+	}
+	if g.AppliedTime != 0 {
+		parts = append(parts, "last applied entry written at "+
+			time.Unix(0, g.AppliedTime).UTC().Format(time.RFC3339))
+	}
+	return fmt.Sprintf("%s, has %s and %s, and holds: %s", text, count(len(s.Voters), "voter"), leader,
+		strings.Join(parts, "; "))
+}
+
+// machinesOf returns the named machines that a history is known to have, ascending.
+func (v *View) machinesOf(s *side) (names []string) {
+	for _, m := range s.machines {
+		names = append(names, m.group.Name)
+	}
+	for _, n := range s.nodes {
+		for _, r := range v.held[n].Replicas {
+			names = append(names, nameOf(r))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// clusterName returns the name of the cluster of a node, or the id if it reports none.
+func clusterName(s *core.NodeStatus) string { return cmp.Or(s.ClusterName, fmt.Sprint(s.Cluster)) }
+
+// twoHistories returns the finding about a history that the one of the view does not continue.
+func (v *View) twoHistories(own, other *side) Finding {
+	f := finding(Error, causeOtherHistory, nil, "two histories have met, and refuse each other's "+
+		"connections: one is on %s, the other on %s; they cannot be merged, so choose one",
+		nodeNames(own.ids()), nodeNames(other.ids()))
+	f.Nodes = other.ids()
+	v.compare(&f, own, other)
+	newAdviser(v, &f).adviseToKeepEither(own, other)
+	return f
+}
+
+// compare adds what two histories hold.
+func (v *View) compare(f *Finding, own, other *side) {
+	f.saw("%s", v.describeSide(own))
+	f.saw("%s", v.describeSide(other))
+}
+
+// adviseToKeepEither adds the remedies for both histories, first for one that could not be read, or
+// else for the longer log.
+func (a adviser) adviseToKeepEither(one, other *side) {
+	if other.newest == nil || other.entries() > one.entries() {
+		one, other = other, one
+	}
+	a.adviseToKeep(one, other)
+	a.adviseToKeep(other, one)
+}
+
+// adviseToKeep adds the remedies that continue one history, and set another aside. All nodes of the
+// other stop first, because an empty node would follow a leader of either.
+func (a adviser) adviseToKeep(kept, other *side) {
+	aside := do(actSetAside, "stop %s; move each data directory away, and keep it: tidelock log "+
+		"show reads it", nodeNames(other.ids())).at(other.ids()...)
+	advise := func(also string, steps ...Step) {
+		a.finding.adviseLoss(when(ifKept, kept.ids(), "you keep history %v, that of %s%s", kept.history(),
+			nodeNames(kept.ids()), also), Loss{Nodes: other.ids()}, append([]Step{aside}, steps...)...)
+	}
+	counts := func(r *Replica) bool { return r.Group != nil && kept.diskProblem(r) == "" }
+	switch {
+	case len(kept.Voters) == 0:
+		advise("", do(actLogIn, "ask why again with a token of that history"))
+	case kept.isLed() || kept.spare(counts) >= 0:
+		advise("", kept.refill(other)...)
+	default:
+		absent := ids(slices.DeleteFunc(slices.Clone(kept.Voters), counts))
+		advise(fmt.Sprintf(", and a majority still has its directories (look for unmounted volumes on "+
+			"%s)", nodeNames(absent)),
+			do(actPutBack, "mount or put back those directories, and start their nodes as before; start "+
+				"no node on an empty directory").at(absent...), askAgain("when they run"))
+		survivors := ids(kept.answeringMembers())
+		advise(fmt.Sprintf(", and no majority has its directories any more, even with the volumes of %s",
+			nodeNames(absent)),
+			append([]Step{
+				do(actStop, "stop %s", nodeNames(survivors)).at(survivors...),
+				do(actCopyData, "keep a copy of the data directory of %s",
+					nodeNames(survivors)).at(survivors...),
+			}, planRecovery(survivors)...)...)
+	}
+}
+
+// refill returns the steps that bring the hosts of another history into one with a majority.
+func (s *side) refill(other *side) (steps []Step) {
+	var through []string
+	for _, r := range s.answeringMembers() {
+		through = append(through, fmt.Sprintf("%d=%s", r.ID, r.Member.Addr))
+	}
+	hasStrangers := false
+	for _, id := range other.ids() {
+		if !s.isMember(id) || slices.Contains(s.ids(), id) {
+			hasStrangers = true
+			continue
+		}
+		step := do(actStartEmpty, "start node %d on an empty directory, without --peers, but with",
+			id).at(id).without("--peers").with("--join %s", strings.Join(through, ","))
+		if s.told.Cluster != other.told.Cluster {
+			step.Flags = append(step.Flags, "--cluster", clusterName(s.told))
+		}
+		steps = append(steps, step)
+	}
+	if hasStrangers {
+		add := addNode().saying("add each remaining host with an id that was never used, and start it " +
+			"as this prints")
+		add.Command = append(add.Command, "--endpoints", endpoints(s.answeringMembers()))
+		steps = append(steps, add)
+	}
+	return steps
+}

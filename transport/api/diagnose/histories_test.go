@@ -1,0 +1,142 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// scenario is a change to healthyNodes with the report about it.
+type scenario struct {
+	change func(w []Node) []Node
+	causes string   // of all findings, each after its severity
+	has    []string // parts of the report, in order
+	lacks  []string
+}
+
+func (s scenario) check(t *testing.T) {
+	v := NewView(s.change(healthyNodes()))
+	r := v.Report()
+	var causes []string
+	text := r.Headline + "\n"
+	for _, f := range r.Findings {
+		causes = append(causes, f.Severity+" "+f.Cause)
+		text += strings.Join(slices.Concat([]string{f.Text}, f.Evidence, f.Next), "\n") + "\n"
+	}
+	for _, n := range r.Notes {
+		text += fmt.Sprintln(n.Text, n.Next)
+	}
+	for _, row := range v.Overview().Nodes {
+		text += fmt.Sprintln("row", row.Node, row.Role, row.Problems)
+	}
+	t.Log(text)
+	if got := strings.Join(causes, ", "); got != s.causes {
+		t.Errorf("got %s, want %s", got, s.causes)
+	}
+	rest, ok := text, false
+	for _, part := range s.has {
+		if _, rest, ok = strings.Cut(rest, part); !ok {
+			t.Fatalf("the report lacks %q, or has it too early", part)
+		}
+	}
+	for _, part := range s.lacks {
+		if strings.Contains(text, part) {
+			t.Errorf("the report has %q", part)
+		}
+	}
+}
+
+// apart gives node 3 another history than the others, in which it knows no leader.
+func apart(w []Node, others, third core.History) []Node {
+	w[0].Status.History, w[1].Status.History, w[2].Status.History = &others, &others, &third
+	groupOf(&w[0]).Members[2].Alive = false
+	g := groupOf(&w[2])
+	g.Role, g.Leader, g.LastIndex, g.AppliedIndex, g.Size = "candidate", 0, 900, 900, 4096
+	return w
+}
+
+func TestEitherOfTwoHistoriesCanBeKept(t *testing.T) {
+	for name, s := range map[string]scenario{
+		"two empty nodes and an old one": {
+			func(w []Node) []Node { return apart(w, core.History{ID: 7}, core.History{ID: 5}) },
+			"error other_history",
+			[]string{"on node 1, node 2, has 3 voters and a leader", "entries up to 900; 4096 bytes",
+				"1970-01-01T00:00:01Z", "mount or put back", "tidelock recover DIR --survivors 3 --plan",
+				"start node 3 on an empty directory", "--join 1=h:1,2=h:2"}, []string{"--all"},
+		},
+		"a node alone": {
+			func(w []Node) []Node {
+				g := groupOf(&apart(w, core.History{ID: 7}, core.History{ID: 5})[2])
+				g.Role, g.Leader, g.Members = "leader", 3, g.Members[2:]
+				return w
+			}, "error other_history",
+			[]string{"cluster add ID HOST:PORT --endpoints 3=e:3", "--join 1=h:1,2=h:2"},
+			[]string{"tidelock recover"},
+		},
+		"a recovered cluster and an old node": {
+			func(w []Node) []Node { return apart(w, core.History{ID: 7, After: 5}, core.History{ID: 5}) },
+			"error other_history", []string{"entries up to 900", "stop it permanently", "--survivors 3"},
+			nil,
+		},
+		"a restored cluster and an old node": {
+			func(w []Node) []Node {
+				w[2].Status.Cluster, w[0].Status.ClusterName = 8, "second"
+				return apart(w, core.History{ID: 7, After: 5}, core.History{ID: 5})
+			}, "error wrong_cluster", []string{"--survivors 3", "--cluster second"}, nil,
+		},
+		"the old node refuses the client": {
+			func(w []Node) []Node {
+				apart(w, core.History{ID: 7}, core.History{ID: 5})
+				w[2].public, w[2].Status = w[2].Status, nil
+				w[0].Status.Peers[1].Error = "the logs have different histories"
+				return w
+			}, "error denied, error other_history",
+			[]string{"access control refuses", "that of node 3", "a token of", "--join 1=h:1,2=h:2"}, nil,
+		},
+	} {
+		t.Run(name, s.check)
+	}
+}
+
+func TestSwappedTransportIsBlamedAlone(t *testing.T) {
+	run := func(w []Node, transports ...string) []Node {
+		for i := range w {
+			w[i].Status.Transport = transports[i]
+		}
+		return w
+	}
+	for name, s := range map[string]scenario{
+		"one node": {
+			func(w []Node) []Node { return run(w, "tcp", "tcp", "grpc") }, "error wrong_transport",
+			[]string{"restart node 3 as before, but with: --transport tcp\n"}, []string{"recover"},
+		},
+		"no leader is left": {
+			func(w []Node) []Node {
+				leaderless(w)
+				return run(w, "tcp", "http", "grpc")
+			}, "error wrong_transport, error wrong_transport, error no_leader", nil, []string{"recover"},
+		},
+		"a transport without ports": {
+			func(w []Node) []Node {
+				w[1].Status.Peers[0].HeardMS = 9000
+				return run(w, "bus", "bus", "bus")
+			}, "error one_way", []string{"transport bus needs"}, []string{"nc "},
+		},
+	} {
+		t.Run(name, s.check)
+	}
+}
+
+func leaderless(w []Node) {
+	for i := range w {
+		if g := w[i].Group(); g != nil {
+			g.Role, g.Leader = "candidate", 0
+			for j := range g.Members {
+				g.Members[j].Alive = false
+			}
+		}
+	}
+}

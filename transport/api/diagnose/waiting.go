@@ -1,0 +1,292 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// foundingVoters is the number of voters from which on a cluster with discovery serves.
+const foundingVoters = 3
+
+var causeWaiting = declareCause(cause{
+	name: "waiting", severity: errorOrWarning, page: "docs/operate/deploy.md",
+	excludesCopies: true,
+	meaning: "A node with `--discover` has no data, and has not joined a cluster. It is a warning " +
+		"if " +
+		"there is a leader, and the node is in the place of no member.",
+})
+
+// waitingNodes detects the nodes that wait for a cluster, in one finding.
+func waitingNodes(v *View) []Finding {
+	if len(v.waiting) == 0 {
+		return nil
+	}
+	places := slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {
+		return !r.Node.waits()
+	})
+	f := finding(Error, causeWaiting, places, "%s without data to join a cluster",
+		waitCount(len(v.waiting)))
+	if v.isLed() && len(places) == 0 {
+		f.Severity = Warning
+	}
+	for _, n := range v.waiting {
+		f.saw("%s", v.describeWaiting(n))
+	}
+	v.describeSurvey(&f)
+	switch {
+	case !v.knowsOfData():
+		f.Text = waitCount(len(v.waiting)) + " without data, and no node with data is seen: nothing " +
+			"is served"
+		v.adviseOnAllEmpty(&f)
+	case v.waitsFor(core.WaitsForHistory):
+		v.adviseOnSeenHistories(&f)
+	case v.isLed():
+		v.adviseOnJoining(&f)
+	default:
+		v.adviseOnLeaderless(&f)
+	}
+	return []Finding{f}
+}
+
+func waitCount(n int) string {
+	if n == 1 {
+		return "1 node waits"
+	}
+	return fmt.Sprint(n, " nodes wait")
+}
+
+// waitsFor reports whether a node waits for a reason, such as core.WaitsForLeader.
+func (v *View) waitsFor(cause string) bool {
+	return slices.ContainsFunc(v.waiting, func(n *Node) bool { return n.discovery().Cause == cause })
+}
+
+// describeWaiting says where a node waits, and why.
+func (v *View) describeWaiting(n *Node) string {
+	d := n.discovery()
+	reason := d.Reason
+	if d.Cause == core.WaitsForCluster { // its own words may advise init, but it knows less
+		reason = "it finds no node with data at " + strings.Join(d.Names, ", ")
+	}
+	if n.Status.Cluster != v.home {
+		reason += fmt.Sprintf("; its --cluster is %s, unlike that of the others", d.Cluster)
+	}
+	return fmt.Sprintf("%s has no log in %s: %s", n.Endpoint, d.Dir, reason)
+}
+
+// describeSurvey adds the addresses that fail, and the nodes that were seen but not asked.
+func (v *View) describeSurvey(f *Finding) {
+	for _, s := range v.seen() {
+		switch {
+		case s.Error != "":
+			f.saw("discovery gets no answer from %s: %s", s.Address, s.Error)
+		case v.hasAnswered(s):
+		case s.State == core.DiscoveryWaiting && s.Node == 0:
+			f.saw("discovery sees another node without data at %s", s.Address)
+		default:
+			f.saw("discovery sees node %d (%s) of the cluster %s, history %v, at %s; it does not answer "+
+				"here at %s", s.Node, s.State, s.Cluster, s.History, s.Address, s.API)
+		}
+	}
+}
+
+// hasAnswered reports whether a node that was seen has given this client its status.
+func (v *View) hasAnswered(s core.DiscoveredNode) bool {
+	return slices.ContainsFunc(v.Nodes, func(n Node) bool {
+		return n.discovery() != nil && isSame(n.discovery(), s.Addr)
+	})
+}
+
+// knowsOfData reports whether anything shows that a cluster exists, or has existed.
+func (v *View) knowsOfData() bool {
+	return slices.ContainsFunc(v.Nodes, func(n Node) bool {
+		if !n.waits() {
+			return n.outcome() != gotNothing && !(n.IsGateway() && n.Group() == nil && n.history() == 0)
+		}
+		d := n.discovery()
+		return n.ID != 0 || len(d.Former) > 0 || d.Cause != "" && d.Cause != core.WaitsForCluster
+	}) || slices.ContainsFunc(v.seen(), func(s core.DiscoveredNode) bool {
+		return s.Error == "" && (s.State != core.DiscoveryWaiting || s.Node != 0)
+	})
+}
+
+// mountVolumes returns the act of giving the waiting nodes their data back.
+func mountVolumes() Step {
+	return do(actPutBack, "stop the waiting nodes, mount the volumes that have their data or correct "+
+		"--data, and start them")
+}
+
+// adviseOnAllEmpty adds the remedies for nodes that see no data. Empty volumes look exactly like a
+// first start, so the remedy that begins a cluster comes last.
+func (v *View) adviseOnAllEmpty(f *Finding) {
+	f.adviseIf(when(ifChosen, nil, "this cluster has run before (its volumes may not be mounted)"),
+		mountVolumes())
+	var steps []Step
+	waiting := len(v.waiting)
+	for _, s := range v.seen() {
+		if s.Error == "" && !v.hasAnswered(s) {
+			waiting++
+		}
+	}
+	if slices.ContainsFunc(v.seen(), func(s core.DiscoveredNode) bool { return s.Error != "" }) {
+		f.adviseIf(when(ifChosen, nil, "a host that does not answer has data"),
+			do(actStart, "start its node; the waiting nodes join once it has a leader"))
+		steps = append(steps, do(actFixNetwork, "make each address above answer, or take it out of "+
+			"--discover or DNS"))
+	}
+	if waiting < foundingVoters {
+		steps = append(steps, do(actStartNew, "start the same raft-node --discover command on %s",
+			count(foundingVoters-waiting, "more host")))
+	}
+	f.adviseIf(when(ifChosen, nil, "the data are lost, and there is a backup"),
+		do(actRestore, "restore one node by tidelock restore; the others join it"))
+	f.adviseIf(when(ifNew, nil, "this is a new cluster, which has never had data"),
+		append(steps, run("raft-node init").saying("run this once, on any one host, with the --config "+
+			"or the flags of its node"))...)
+}
+
+// adviseOnSeenHistories adds the remedies for nodes that cannot choose among several histories.
+func (v *View) adviseOnSeenHistories(f *Finding) {
+	f.Text = waitCount(len(v.waiting)) + " without data, because discovery finds several histories"
+	if own, others := v.sides(); own != nil && len(others) > 0 {
+		f.advise(do(actSeeOthers, "keep one history, as the other findings describe; the waiting nodes "+
+			"then join it"))
+	} else {
+		f.advise(v.askSeen().saying("to see what each holds, and how to keep either, ask from a host " +
+			"that reaches these nodes"))
+	}
+	f.adviseIf(when(ifChosen, nil, "they are separate clusters"), do(actFixNetwork, "take the "+
+		"addresses of the other cluster out of --discover or DNS"))
+}
+
+// askSeen returns the act of asking the nodes with data that were seen.
+func (v *View) askSeen() Step {
+	var list []string
+	for _, s := range v.seen() {
+		if s.API != "" && s.State != core.DiscoveryWaiting && !slices.Contains(list, s.API) {
+			list = append(list, s.API)
+		}
+	}
+	if list == nil {
+		return askAtAll()
+	}
+	return run("raft-client cluster why --endpoints %s", strings.Join(list, ",")).as(actAskThere).
+		saying("on a host that reaches the nodes with data")
+}
+
+// adviseOnJoining adds the remedies for nodes that wait beside a leader.
+func (v *View) adviseOnJoining(f *Finding) {
+	f.advise(askAgain("in a few seconds: a waiting node joins by itself"))
+	if len(f.Nodes) > 0 {
+		f.adviseIf(when(ifChosen, f.Nodes, "their old volumes still exist"), mountVolumes())
+	}
+	f.adviseIf(persists(), do(actFixNetwork, "remove the cause above; a node needs the --cluster, "+
+		"the "+
+		"--discover and the shared certificate of the members, and must reach their discovery port"))
+}
+
+// adviseOnLeaderless adds the remedies for nodes that wait while no leader is known.
+func (v *View) adviseOnLeaderless(f *Finding) {
+	if len(v.answered()) == 0 {
+		f.advise(v.askSeen())
+	}
+	if !v.isForming() {
+		f.adviseIf(when(ifChosen, nil, "these hosts were members"), mountVolumes())
+	}
+	if len(v.answered()) == 0 {
+		f.advise(do(actStart, "start the nodes that have data; the waiting nodes join once there is a "+
+			"leader"))
+		return
+	}
+	f.advise(do(actSeeOthers, "see the other findings, and leave the waiting nodes running: they "+
+		"join "+
+		"by themselves once there is a leader, also after a recovery"))
+}
+
+// isForming reports whether the cluster has yet to serve, according to all nodes that know it.
+func (v *View) isForming() bool {
+	return len(v.answered()) > 0 && !slices.ContainsFunc(v.answered(), func(r *Replica) bool {
+		return !r.Node.isIn(core.DiscoveryForming)
+	}) && !slices.ContainsFunc(v.seen(), func(s core.DiscoveredNode) bool {
+		return s.State == core.DiscoveryMember && !differ(s.History, v.history) && !v.hasAnswered(s)
+	})
+}
+
+var causeForming = declareCause(cause{
+	name: "forming", severity: Error, page: "docs/operate/deploy.md",
+	meaning: "After `raft-node init`, the new cluster has yet to commit three voters, and serves " +
+		"nobody.",
+})
+
+// forming detects a new cluster that does not serve yet.
+func forming(v *View) []Finding {
+	if !v.isForming() {
+		return nil
+	}
+	f := finding(Error, causeForming, v.answered(), "the new cluster serves nobody until it has %d "+
+		"voters; it has %d", foundingVoters, len(v.Voters))
+	f.saw("the cluster has formed on %s so far", names(v.answered()))
+	v.describeSurvey(&f)
+	var away []*Replica
+	for _, r := range v.Replicas {
+		if r.Member != nil && r.Group == nil && !r.Member.Alive {
+			away = append(away, r)
+			f.saw("%s", v.describeAbsence(r))
+		}
+	}
+	if stopped := slices.DeleteFunc(slices.Clone(away), (*Replica).hasNotStarted); len(stopped) > 0 {
+		f.advise(start(ids(stopped)...))
+	}
+	switch lack := foundingVoters - len(v.answered()) - len(v.waiting); {
+	case !v.isLed():
+		if away == nil {
+			f.advise(askAgain("in a few seconds"))
+		}
+		v.adviseToFormAgain(&f, away)
+	case lack > 0:
+		f.advise(do(actStartNew, "start the same raft-node --discover command on %s",
+			count(lack, "more host")))
+	default:
+		f.adviseToAskAgain("in 15 s, when the other nodes have joined and caught up")
+	}
+	return []Finding{f}
+}
+
+// adviseToFormAgain adds the remedy for a new cluster that has lost its founder. It names the
+// directories to clear, unless a node may have served.
+func (v *View) adviseToFormAgain(f *Finding, away []*Replica) {
+	lost := ids(away)
+	if len(v.Voters) == 0 { // the others have heard nothing from the founder
+		lost = []core.NodeID{1}
+	}
+	mayHaveServed := slices.ContainsFunc(v.Nodes, func(n Node) bool {
+		return n.Group() != nil && !n.isIn(core.DiscoveryForming)
+	}) || slices.ContainsFunc(v.seen(), func(s core.DiscoveredNode) bool {
+		return s.State == core.DiscoveryMember || s.State == core.DiscoveryRemoved
+	})
+	if len(lost) == 0 || mayHaveServed {
+		f.adviseIf(persists(), seeOthers())
+		return
+	}
+	steps := []Step{do(actStop, "stop %s", names(v.answered())).at(ids(v.answered())...)}
+	for _, r := range v.answered() {
+		steps = append(steps, do(actSetAside, "on the host of node %d, move %s out of the data path",
+			r.ID, cmp.Or(r.Node.discovery().Dir, "its directory")).at(r.ID))
+	}
+	for _, s := range v.seen() {
+		if s.State == core.DiscoveryForming && !v.hasAnswered(s) {
+			steps = append(steps, do(actSetAside, "at %s, stop node %d, and move %s out of the data path",
+				s.Address, s.Node, s.Dir).at(s.Node))
+		}
+	}
+	steps = append(steps, do(actStart, "start all nodes with their usual command, and ask why again"))
+	if len(lost) > 1 { // they may have been a majority that has served
+		f.adviseLoss(disksLost(lost...), Loss{}, steps...)
+		return
+	}
+	f.saw("no node that has data has served, so no write was acknowledged")
+	f.adviseIf(disksLost(lost...), steps...)
+}
