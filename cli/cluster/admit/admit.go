@@ -77,7 +77,8 @@ func run(ctx context.Context, o Options) (outcome, error) {
 	}
 	reply, err := c.Do(ctx, client.Request{Kind: core.RequestProbe}) // waits for a leader
 	if err != nil {
-		err = fmt.Errorf("the disk is admitted, but there is no leader yet: %w", err)
+		err = fmt.Errorf("the disk is admitted, but there is no leader yet (raft-client cluster why "+
+			"shows the reason): %w", err)
 		return outcome{}, exit.Mark(err, exit.ErrUnhealthy)
 	}
 	return outcome{exit.Node(reply.Leader), reply.Index, admission.Disk, reply.Leader, o.Node}, nil
@@ -101,7 +102,7 @@ func (o Options) admission(nodes []diagnose.Node) (core.Admission, error) {
 			client.ErrUnavailable, o.Node)
 	case nodes[i].Status.DiskID == 0:
 		return core.Admission{}, &core.Failure{Code: "invalid", Message: fmt.Sprintf(
-			"node %d has no disk id: it runs an earlier version", o.Node)}
+			"node %d has no disk id: it runs an earlier version; update its program first", o.Node)}
 	}
 	return core.Admission{Node: o.Node, Disk: nodes[i].Status.DiskID}, nil
 }

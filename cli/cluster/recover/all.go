@@ -30,9 +30,10 @@ func checkFlags(c *cli.Context) error {
 	others, text := []string{"addresses", "copy", "describe"}, "needs --all"
 	if c.Bool("describe") && c.Bool("all") {
 		others = []string{"addresses", "copy", "destroyed", "plan", "confirm"}
-		text = "does not go with --describe"
+		text = "cannot be used with --describe"
 	} else if c.Bool("all") {
-		others, text = []string{"survivors", "held", "on-machine", "replicas"}, "does not go with --all"
+		others, text = []string{"survivors", "held", "on-machine", "replicas"}, "cannot be used with "+
+			"--all"
 	}
 	if at := slices.IndexFunc(others, c.IsSet); at >= 0 {
 		return exit.Usagef("recover: --%s %s", others[at], text)
@@ -249,6 +250,9 @@ func (r allOutcome) writeSteps(b *strings.Builder) {
 		}
 		quote.Fprintf(b, "  raft-node --id %d%s, otherwise as before; it needs no --peers or --join\n",
 			n.Node, flags)
+	}
+	if !r.IsCopy {
+		b.WriteString("  with --discover, start each node with its usual command instead\n")
 	}
 	if r.IsCopy && slices.ContainsFunc(r.Nodes, func(n datadir.AllNode) bool {
 		return n.Addr == n.Was

@@ -8,6 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -22,7 +23,7 @@ func checkEndpoints(ctx context.Context, o Options) error {
 		return err
 	}
 	for _, n := range nodes {
-		if n.Status == nil || n.Status.Cluster != cluster {
+		if n.Status == nil || n.Status.Cluster != cluster || waits(n) {
 			continue
 		}
 		for _, g := range n.Status.Groups {
@@ -32,11 +33,18 @@ func checkEndpoints(ctx context.Context, o Options) error {
 			}
 		}
 		if !slices.Contains(o.Survivors, n.ID) {
-			return &core.Failure{Code: "not_lost", Message: fmt.Sprintf("%s: node %d answers, but "+
-				"is not in --survivors", n.Endpoint, n.ID)}
+			return &core.Failure{Code: "not_lost", Message: fmt.Sprintf("%s: node %d answers, but is not "+
+				"in --survivors: stop it, and add it to --survivors if it has the data of this cluster",
+				n.Endpoint, n.ID)}
 		}
 	}
 	return nil
+}
+
+// waits reports whether a node has no log, and waits for a leader. It is no survivor, and cannot
+// continue the old cluster either.
+func waits(n diagnose.Node) bool {
+	return n.Status.Discovery != nil && n.Status.Discovery.State == core.DiscoveryWaiting
 }
 
 // search tries to reach the other members at their addresses in the log. It returns an error if a

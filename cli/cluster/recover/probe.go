@@ -82,7 +82,7 @@ func probe(
 		}
 	}
 	found, ok := diagnose.Find(ctx, c, own.Cluster, m, given)
-	if ok && !isNamesake(found, own.History, m) {
+	if ok && !waits(found) && !isNamesake(found, own.History, m) {
 		s.State, s.Seen = stateRunning, "answers at "+found.Endpoint
 		if g := found.Group(); g != nil {
 			s.Group = *g

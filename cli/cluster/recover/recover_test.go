@@ -45,6 +45,11 @@ func TestWhatRecoverAsksFor(t *testing.T) {
 			`{"error":"leader_known","message":"127.0.0.1:8102: node 2 knows a leader, node 2`},
 		{dir + " --survivors 1 --plan", node(2, 0, "c"), exit.Failed,
 			`{"error":"not_lost","message":"127.0.0.1:8102: node 2 answers`},
+		{dir + " --survivors 1 --plan", map[string]core.NodeStatus{"127.0.0.1:8102": {
+			Cluster: core.ClusterIDOf("c"), Discovery: &core.DiscoveryStatus{
+				DiscoveredNode: core.DiscoveredNode{State: core.DiscoveryWaiting},
+			},
+		}}, exit.Failed, dir + "/wal: "},
 		{dir + " --survivors 1 --plan", node(2, 2, "d"), exit.Failed, dir + "/wal: "},
 	} {
 		cluster := &connecttest.Cluster{Nodes: c.nodes}

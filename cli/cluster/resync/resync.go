@@ -70,7 +70,8 @@ func run(ctx context.Context, o Options) (outcome, error) {
 	defer s.Close()
 	reply, err := s.Resync(ctx)
 	if err == nil && reply.Node != o.Node {
-		err = fmt.Errorf("%s is node %d, not %d; node %[2]d was resynced", o.Target, reply.Node, o.Node)
+		err = fmt.Errorf("%s is node %d, not %d; node %[2]d was resynced, which is harmless: correct "+
+			"--endpoints, and repeat the command", o.Target, reply.Node, o.Node)
 	}
 	return outcome{exit.Node(reply.Node), reply.Index}, err
 }

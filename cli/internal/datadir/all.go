@@ -142,7 +142,8 @@ func (v *allRecovery) open() error {
 				return err
 			}
 			if slices.ContainsFunc(v.files, func(o Description) bool { return o.Node == d.Node }) {
-				return exit.Usagef("%s is another description of node %d", path, d.Node)
+				return exit.Usagef("%s is another description of node %d: give only one for each node", path,
+					d.Node)
 			}
 			v.files = append(v.files, d)
 		} else if err := v.openDir(path); err != nil {
@@ -158,7 +159,8 @@ func (v *allRecovery) openDir(path string) (err error) {
 		return err
 	}
 	if v.dirOf(d.owner.Node) != nil {
-		return exit.Usagef("%s is another directory of node %d", path, d.owner.Node)
+		return exit.Usagef("%s is another directory of node %d: give only one for each node", path,
+			d.owner.Node)
 	}
 	held, err := lockAny(vfs.OS(), path)
 	if err != nil {

@@ -106,7 +106,8 @@ func (p *allPlan) checkOrigin() error {
 		}
 		switch {
 		case d.Cluster != first.Cluster:
-			return exit.Usagef("node %d belongs to cluster %q, node %d to %q", d.Node, d.Cluster,
+			return exit.Usagef("node %d belongs to cluster %q, node %d to %q: give only the directories "+
+				"of one cluster", d.Node, d.Cluster,
 				first.Node, first.Cluster)
 		case d.History != 0 && d.History != first.History:
 			return exit.Usagef("node %d has history %v, node %d has %v: they are of different clusters, "+

@@ -30,7 +30,7 @@ func (v *allRecovery) carryOut(p *allPlan) error {
 				err = step(d)
 			}
 			if err != nil {
-				return fmt.Errorf("recover %s: %w; repeat the command once that is mended", d.path, err)
+				return fmt.Errorf("recover %s: %w; repeat the command once that is fixed", d.path, err)
 			}
 		}
 	}

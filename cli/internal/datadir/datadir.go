@@ -79,25 +79,26 @@ func readOwner(fsys vfs.FS, dir string) (nodedir.Identity, error) {
 	owner, err := nodedir.ReadIdentity(fsys, dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = exit.Usagef("%s is not the data directory of a node: it has no %s%s",
-			dir, nodedir.IdentityName, nodesBelow(dir))
+			dir, nodedir.IdentityName, hintAtNodes(fsys, dir))
 	}
 	return owner, err
 }
 
-// nodesBelow names the data directories in a data path, as the end of a message.
-func nodesBelow(path string) string {
-	var dirs []string
-	entries, _ := os.ReadDir(path) // without any there is no hint
+// hintAtNodes names the data directories below a data path, if there are any.
+func hintAtNodes(fsys vfs.FS, dir string) string {
+	entries, _ := os.ReadDir(dir) // the error that gets the hint says enough
+	var found []string
 	for _, e := range entries {
-		dir := filepath.Join(path, e.Name())
-		if owner, err := nodedir.ReadIdentity(vfs.OS(), dir); err == nil && !owner.Removed {
-			dirs = append(dirs, dir)
+		if path := filepath.Join(dir, e.Name()); strings.HasPrefix(e.Name(), "node") {
+			if _, err := nodedir.ReadIdentity(fsys, path); err == nil {
+				found = append(found, path)
+			}
 		}
 	}
-	if len(dirs) == 0 {
+	if found == nil {
 		return ""
 	}
-	return "; did you mean " + strings.Join(dirs, " or ") + "?"
+	return "; give the directory of the node, which is below it: " + Some(found)
 }
 
 // OriginOf returns the cluster and the history of a data directory. Errors: exit.ErrUsage,

@@ -81,7 +81,8 @@ func (v *recovery) check(before core.Membership) error {
 	all, shown := v.RecoverRequest.Survivors, core.Membership{Members: before.Members}
 	for _, id := range all {
 		if _, member := before.Find(id); !member {
-			return exit.Usagef("survivor %d is not a member; the members are %v", id, shown)
+			return exit.Usagef("--survivors names node %d, which is not a member; the members are %v", id,
+				shown)
 		}
 	}
 	majority := func(role core.Role) bool {
@@ -108,7 +109,8 @@ func (v *recovery) check(before core.Membership) error {
 	}
 	for _, s := range v.Recovery.Survivors {
 		if s.Dir != "" && s.owner.Cluster != v.cluster() {
-			return exit.Usagef("%s belongs to cluster %q, others to %q", s.Dir, s.owner.Cluster,
+			return exit.Usagef("%s belongs to cluster %q, others to %q: give only the directories of one "+
+				"cluster", s.Dir, s.owner.Cluster,
 				v.cluster())
 		}
 	}
@@ -184,6 +186,8 @@ func (v *recovery) commands() []string {
 	for range v.Lost {
 		list = append(list, "raft-client cluster add ID HOST:PORT, with an id that was never used")
 	}
+	list = append(list, "with --discover, in place of the raft-node and cluster add lines: start the "+
+		"survivors with their usual command; empty nodes then join by themselves")
 	if slices.ContainsFunc(v.Recovery.Survivors, func(s Survivor) bool { return s.Machines != nil }) {
 		list = append(list, "raft-client cluster recover --on-machine NAME --plan, for each machine "+
 			"that has no leader; raft-client cluster why prints these commands")

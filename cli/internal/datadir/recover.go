@@ -121,7 +121,7 @@ func (v *recovery) gather() error {
 		s, err := v.read(dir)
 		known := func(o Survivor) bool { return o.Node == s.Node }
 		if err == nil && slices.ContainsFunc(v.Recovery.Survivors, known) {
-			err = exit.Usagef("%s is another directory of node %d", dir, s.Node)
+			err = exit.Usagef("%s is another directory of node %d: give only one for each node", dir, s.Node)
 		}
 		if err != nil && s.data != nil {
 			err = closeAll(err, s.data)
@@ -133,7 +133,8 @@ func (v *recovery) gather() error {
 	}
 	for id, last := range v.Held {
 		if slices.ContainsFunc(v.Recovery.Survivors, func(o Survivor) bool { return o.Node == id }) {
-			return exit.Usagef("--held: node %d is already given by its directory", id)
+			return exit.Usagef("--held: node %d is already given by its directory: take it out of --held",
+				id)
 		}
 		v.Recovery.Survivors = append(v.Recovery.Survivors, Survivor{Node: id, Last: last})
 	}
@@ -141,7 +142,8 @@ func (v *recovery) gather() error {
 	slices.SortFunc(list, func(a, b Survivor) int { return cmp.Compare(a.Node, b.Node) })
 	for _, s := range list {
 		if !slices.Contains(v.RecoverRequest.Survivors, s.Node) {
-			return exit.Usagef("node %d is not one of --survivors", s.Node)
+			return exit.Usagef("node %d is not one of --survivors: add it, or leave out its directory and "+
+				"its --held", s.Node)
 		}
 	}
 	for _, id := range v.RecoverRequest.Survivors {
@@ -169,7 +171,8 @@ func (v *recovery) read(dir string) (s Survivor, err error) {
 	s.Node = s.owner.Node
 	store := s.data.Store
 	if s.state, err = store.State(core.DefaultGroup); errors.Is(err, core.ErrNoGroup) {
-		err = exit.Usagef("%s holds no log of group %d, so it is not a survivor", dir, core.DefaultGroup)
+		err = exit.Usagef("%s holds no log of group %d, so it is not a survivor: leave it out, and "+
+			"take its node out of --survivors", dir, core.DefaultGroup)
 	}
 	if err == nil {
 		s.members, err = nodedir.NewestMembers(store, s.state)
