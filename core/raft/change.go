@@ -23,6 +23,23 @@ func (r *Raft) Concluded() bool {
 	return r.memberships[len(r.memberships)-1].index <= r.commit && !r.membership().Joint()
 }
 
+// CallRoll makes a leader ask every member for a reply at once. It returns the round that
+// HasAnswered takes.
+func (r *Raft) CallRoll() uint64 {
+	r.round++
+	for i := range r.peers {
+		r.peers[i].heartbeatDue = true
+	}
+	return r.round
+}
+
+// HasAnswered reports whether a member has replied to a message that this leader sent in a round of
+// its current term, or later.
+func (r *Raft) HasAnswered(id core.NodeID, round uint64) bool {
+	p := r.peer(id)
+	return p != nil && (id == r.config.ID || p.confirmedRound >= round)
+}
+
 // Removed reports whether this replica knows that it was removed from the group.
 func (r *Raft) Removed() bool { return r.removed }
 
@@ -101,14 +118,19 @@ func (r *Raft) advanceMembership() {
 
 // promoteLearners returns the members with the joining learners that have caught up as voters, or
 // nil if none has. A learner has caught up if, within one election timeout, it received everything
-// that was committed at the beginning of that timeout (thesis §4.2.1).
+// that was committed at the beginning of that timeout (thesis §4.2.1). It may have
+// stopped since, so it must also have answered after that timeout, and have the newest membership.
 func (r *Raft) promoteLearners(m core.Membership) []core.Member {
 	var next []core.Member
+	newest := r.memberships[len(r.memberships)-1].index
 	for i, member := range m.Members {
 		p := &r.peers[i]
 		if member.Role&core.Joining == 0 || !p.current || m.Placed && p.disk == 0 ||
 			!r.supportsLevel(p) {
 			continue
+		}
+		if !p.active || p.match < newest {
+			return nil // the others wait for it, at most until the next quorum checks
 		}
 		if next == nil {
 			next = slices.Clone(m.Members)
