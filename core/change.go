@@ -38,7 +38,7 @@ type ChangeStep struct {
 // Change is the data of a RequestChange: steps that take effect together.
 type Change struct {
 	Steps []ChangeStep `json:"steps"`
-	Force bool         `json:"force,omitempty"` // proceed even if fault tolerance drops
+	Force bool         `json:"force,omitempty"` // accept a risk, if the change can be committed
 	Plan  bool         `json:"plan,omitempty"`  // only report what would happen
 
 	// Places, without steps, turns on voting by disk: see Membership.Placed. Nodes of earlier
@@ -80,7 +80,7 @@ type ChangeReport struct {
 	Before  Strength       `json:"before"`
 	After   Strength       `json:"after"`
 	Joint   bool           `json:"joint"`             // the change passes through a joint membership
-	Refused string         `json:"refused,omitempty"` // why the change is refused unless forced
+	Refused string         `json:"refused,omitempty"` // why; Force helps unless a Spare is negative
 	Members []MemberStatus `json:"members"`           // the members after the change
 }
 

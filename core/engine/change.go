@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/raft"
@@ -22,35 +21,60 @@ type pendingChange struct {
 const (
 	codeInvalid = "invalid"     // the request is not valid
 	codePending = "pending"     // another one is in progress
-	codeUnsafe  = "unsafe"      // it needs to be forced
+	codeUnsafe  = "unsafe"      // it would stop the group, or needs to be forced
 	codeRemains = "no_takeover" // the node did not take over in time
 	codeBarred  = "barred"      // the node must not lead: it is quarantined, or its disk is sick
 )
 
-// startChange starts a membership change, or refuses it with the reason.
+// startChange starts a membership change, or refuses it with the reason. A change with steps waits
+// for a roll call first.
 func (g *group) startChange(data []byte, wall int64, c Call, out *Effects) {
 	change, err := core.DecodeChange(data)
 	status := g.raft.Status()
 	switch {
 	case err != nil:
 		g.fail(&c, codeInvalid, err.Error(), out)
-		return
-	case !status.Counted || !status.ReadyToRead:
-		g.refuse(&c, core.ErrBusy, out) // elected too recently to know who answers
-		return
-	case g.change == nil && !g.raft.Settled() && g.changesOnlyAPIs(status):
-		g.refuse(&c, core.ErrBusy, out) // no operator has asked for that change, and it ends at once
-		return
-	case g.change != nil || !g.raft.Settled():
-		g.fail(&c, codePending, "another change is under way: "+status.Membership.String(), out)
-		return
+	case !g.mayChange(status, &c, out):
+	case len(change.Steps) == 0:
+		g.decideChange(status, change, wall, c, out)
+	default:
+		if _, _, err := nextMembership(status, change); err != nil {
+			g.fail(&c, codeInvalid, err.Error(), out)
+			return
+		}
+		g.roll = &rollCall{
+			call: c, change: change, term: status.Term, commit: status.Commit, round: g.raft.CallRoll(),
+		}
 	}
-	next, first, err := nextMembership(status, change)
+}
+
+// mayChange reports whether a change can begin now. If not, it answers the call.
+func (g *group) mayChange(status raft.Status, c *Call, out *Effects) bool {
+	switch {
+	case !status.Counted || !status.ReadyToRead:
+		g.refuse(c, core.ErrBusy, out) // elected too recently to know who answers
+	case g.roll != nil, g.change == nil && !g.raft.Settled() && g.changesOnlyAPIs(status):
+		g.refuse(c, core.ErrBusy, out) // it ends soon, and may change nothing that an operator sees
+	case g.change != nil || !g.raft.Settled():
+		g.fail(c, codePending, "another change of the members is under way; try again when it has "+
+			"ended, or run raft-client cluster why to see what it waits for", out)
+	default:
+		return true
+	}
+	return false
+}
+
+// decideChange proposes a change, reports its plan, or refuses it.
+func (g *group) decideChange(s raft.Status, change core.Change, wall int64, c Call, out *Effects) {
+	next, first, err := nextMembership(s, change)
+	if err == nil {
+		err = checkAddresses(s, change.Steps, next)
+	}
 	if err != nil {
 		g.fail(&c, codeInvalid, err.Error(), out)
 		return
 	}
-	report := assessChange(status, next)
+	report := assessChange(s, change.Steps, next)
 	report.Joint = first.Joint()
 	encoded, err := json.Marshal(report)
 	switch {
@@ -58,8 +82,10 @@ func (g *group) startChange(data []byte, wall int64, c Call, out *Effects) {
 		g.fail(&c, codeInvalid, err.Error(), out)
 	case change.Plan:
 		g.reply(&c, core.Reply{Result: core.Result{Value: encoded}, Leader: g.node}, out)
+	case report.Before.Spare < 0 || report.After.Spare < 0:
+		g.fail(&c, codeUnsafe, report.Refused+"; --force does not override this", out)
 	case report.Refused != "" && !change.Force:
-		g.fail(&c, codeUnsafe, report.Refused+"; the change can be forced", out)
+		g.fail(&c, codeUnsafe, report.Refused+"; --force accepts the risk", out)
 	default:
 		g.proposeChange(first, wall, pendingChange{c, encoded}, out)
 	}
@@ -160,6 +186,10 @@ func enterSteps(
 	if next, err = applySteps(s.Membership, change); err != nil {
 		return nil, first, err
 	}
+	if len(core.Membership{Members: next}.With(core.Voter)) == 0 {
+		return nil, first, fmt.Errorf("%w: no voter would be left; add or promote another node first",
+			errStep)
+	}
 	assignNewDisks(s, next)
 	first = s.Membership.Enter(next)
 	first.Epoch = change.Epoch
@@ -181,8 +211,8 @@ func applySteps(m core.Membership, change core.Change) ([]core.Member, error) {
 		if change, ok := steps[s.Op]; !ok {
 			return nil, fmt.Errorf("%w: unknown operation %q", errStep, s.Op)
 		} else if known == (s.Op == core.ChangeAdd) {
-			return nil, fmt.Errorf("%w: node %d is %s member", errStep, s.Node,
-				map[bool]string{true: "already a", false: "not a"}[known])
+			return nil, fmt.Errorf("%w: node %d is %s member; raft-client cluster members lists them",
+				errStep, s.Node, map[bool]string{true: "already a", false: "not a"}[known])
 		} else if problem := change(&next, at, s); problem != "" {
 			return nil, fmt.Errorf("%w: node %d %s", errStep, s.Node, problem)
 		}
@@ -233,76 +263,4 @@ var steps = map[core.ChangeOp]func(all *[]core.Member, at int, s *core.ChangeSte
 		(*all)[at].Addr = s.Addr
 		return ""
 	},
-}
-
-// assessChange compares the voters before and after a change. It refuses a change after which
-// nothing could be committed, or fewer nodes could fail than now.
-func assessChange(s raft.Status, next []core.Member) core.ChangeReport {
-	silent := make(map[core.NodeID]bool)
-	for _, p := range s.Peers {
-		silent[p.ID] = !p.Active && p.ID != s.ID || p.Differs || diskProblem(s.Membership, &p) != ""
-	}
-	report := core.ChangeReport{
-		Before: countVoters(s.Membership.Members, silent), After: countVoters(next, silent),
-	}
-	var absent []string
-	for _, member := range next {
-		mute, known := silent[member.ID]
-		report.Members = append(report.Members, core.MemberStatus{
-			ID: member.ID, Addr: member.Addr, Role: roleName(member.Role), Alive: known && !mute,
-			Disk: member.Disk,
-		})
-		if mute && member.Role&core.Voter != 0 {
-			absent = append(absent, fmt.Sprint("node ", member.ID))
-		}
-	}
-	before, after := report.Before, report.After
-	count := fmt.Sprintf("%d voters need a majority of %d, and %d answer", after.Voters,
-		after.Majority, after.Answer)
-	if len(absent) > 0 {
-		count += " (not " + strings.Join(absent, ", ") + ")"
-	}
-	switch {
-	case after.Spare < 0:
-		report.Refused = "nothing could be committed afterwards: " + count
-	case after.Spare < before.Spare:
-		report.Refused = fmt.Sprintf("the number of tolerated failures would fall from %d to %d: %s%s",
-			before.Spare, after.Spare, count,
-			suggestPromotion(s.Membership.Members, next, silent, before.Voters-after.Voters))
-	}
-	return report
-}
-
-// suggestPromotion names n learners that answer and can replace the n voters that a change takes
-// away. It returns an empty string if there are not enough.
-func suggestPromotion(now, next []core.Member, silent map[core.NodeID]bool, n int) string {
-	var ids []string
-	for _, member := range now {
-		mute, known := silent[member.ID]
-		stays := slices.ContainsFunc(next, func(m core.Member) bool { return m.ID == member.ID })
-		if member.Role&core.Voter == 0 && known && !mute && stays {
-			ids = append(ids, fmt.Sprint(member.ID))
-		}
-	}
-	if n <= 0 || len(ids) < n {
-		return ""
-	}
-	return "; to avoid that, first run raft-client cluster promote " + strings.Join(ids[:n], " ")
-}
-
-// countVoters counts the voters, and those that answer. A new voter has not answered yet.
-func countVoters(members []core.Member, silent map[core.NodeID]bool) core.Strength {
-	var s core.Strength
-	for _, member := range members {
-		if member.Role&core.Voter == 0 {
-			continue
-		}
-		s.Voters++
-		if mute, known := silent[member.ID]; known && !mute {
-			s.Answer++
-		}
-	}
-	s.Majority = s.Voters/2 + 1
-	s.Spare = s.Answer - s.Majority
-	return s
 }

@@ -160,7 +160,7 @@ func TestChangesFromOneToThreeAndBack(t *testing.T) {
 		})
 		p.sleep(2)
 	}
-	r := p.do(p.desk(3), asking(t, core.Change{Force: true,
+	r := p.do(p.desk(3), asking(t, core.Change{
 		Steps: []core.ChangeStep{step(core.ChangeRemove, 1), step(core.ChangeRemove, 2)}}))
 	var report core.ChangeReport
 	if err := json.Unmarshal(r.Result.Value, &report); err != nil || said(r) != "ok" {
@@ -196,22 +196,20 @@ func TestChangesThatAreRefused(t *testing.T) {
 	id := leader.engine.config.Node
 	other := id%3 + 1
 	const wrong = "invalid: change of membership: "
+	const list = "; raft-client cluster members lists them"
 	for what, c := range map[string]struct {
 		q    core.Request
 		want string
 	}{
 		"no steps": {change(t), "invalid: core: invalid change of membership: 0 steps, want 1 to 64"},
 		"no op":    {change(t, step("x", 1)), wrong + `unknown operation "x"`},
-		"twice":    {change(t, step(core.ChangeAdd, 1)), wrong + "node 1 is already a member"},
-		"nobody":   {change(t, step(core.ChangeRemove, 9)), wrong + "node 9 is not a member"},
+		"twice":    {change(t, step(core.ChangeAdd, 1)), wrong + "node 1 is already a member" + list},
+		"nobody":   {change(t, step(core.ChangeRemove, 9)), wrong + "node 9 is not a member" + list},
 		"voter":    {change(t, step(core.ChangePromote, 2)), wrong + "node 2 is already a voter"},
 		"nowhere":  {change(t, step(core.ChangeAddress, 2)), wrong + "node 2 already has that address"},
 		"all": {change(t, step(core.ChangeRemove, 1), step(core.ChangeRemove, 2),
 			step(core.ChangeRemove, 3)),
-			"invalid: core: invalid membership: no voter"},
-		"weaker": {change(t, step(core.ChangeRemove, other)), "unsafe: the number of tolerated " +
-			"failures would fall from 1 to 0: 2 voters need a majority of 2, and 2 answer; the change " +
-			"can be forced"},
+			wrong + "no voter would be left; add or promote another node first"},
 	} {
 		if got := said(p.do(leader, c.q)); got != c.want {
 			t.Errorf("%s: got %s\nwant %s", what, got, c.want)
@@ -220,8 +218,9 @@ func TestChangesThatAreRefused(t *testing.T) {
 	p.cut[other] = true
 	p.sleep(150)
 	third := 6 - id - other
-	want := fmt.Sprintf("unsafe: nothing could be committed afterwards: 2 voters need a majority of "+
-		"2, and 1 answer (not node %d); the change can be forced", other)
+	want := fmt.Sprintf("unsafe: the cluster would stop: it would need 2 of 2 voters, and node %d "+
+		"does not answer (start it first, or remove it if it is gone for good); --force does not "+
+		"override this", other)
 	if got := said(p.do(leader, change(t, step(core.ChangeRemove, third)))); got != want {
 		t.Errorf("got %s\nwant %s", got, want)
 	}
@@ -243,7 +242,7 @@ func TestPlanChangesNothing(t *testing.T) {
 	if err := json.Unmarshal(r.Result.Value, &report); err != nil {
 		t.Fatal(err, said(r))
 	}
-	if report.Refused == "" || len(report.Members) != 3 || report.Members[2].Role != "learner" {
+	if report.Refused != "" || len(report.Members) != 3 || report.Members[2].Role != "learner" {
 		t.Errorf("got %+v", report)
 	}
 	if after := leader.engine.Status()[0].LastIndex; after != before {

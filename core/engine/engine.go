@@ -324,6 +324,7 @@ func (e *Engine) advance(g *group, batch uint64, out *Effects) {
 	if !e.holds(g) {
 		g.propose(e.now, out)
 	}
+	g.finishRoll(e.wall, out)
 	e.startRead(g, out)
 	g.replay.noteSnapshot(g, out)
 	for g.raft.Take(&g.out) {

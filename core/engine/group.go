@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -46,6 +47,7 @@ type group struct {
 	stranger    core.Member // the latest node that sent an address which the log does not have
 	outdated    core.Addr   // the address of stranger in the log at that time, if any
 
+	roll           *rollCall        // a membership change that has yet to be decided, or nil
 	change         *pendingChange   // a membership change that a caller waits for, or nil
 	leaderTransfer *pendingTransfer // a leadership transfer that a caller waits for, or nil
 	removed        bool             // this node was removed, and a Finding has reported it
@@ -275,6 +277,9 @@ func (g *group) route(messages []core.Message, wall int64, box *Outbox, out *Eff
 // addr returns the address of a node: a current or former member, or the newest stranger. The
 // address that the leader states counts until the log has another one for it than it had then.
 func (g *group) addr(id core.NodeID) (core.Addr, bool) {
+	if addr := g.roll.addr(id); addr != "" {
+		return addr, true
+	}
 	addr, ok := g.addresses().Addr(id)
 	if id == g.stranger.ID && id != 0 && (!ok || addr == g.outdated && id == g.raft.Leader()) {
 		return g.stranger.Addr, true
@@ -284,7 +289,8 @@ func (g *group) addr(id core.NodeID) (core.Addr, bool) {
 
 // ownAddr returns this node's address, for peers whose log does not have it yet.
 func (g *group) ownAddr() []byte {
-	if addr, _ := g.addresses().Addr(g.node); string(addr) != string(g.self) {
+	addr, _ := g.addresses().Addr(g.node)
+	if addr = cmp.Or(g.roll.addr(g.node), addr); string(addr) != string(g.self) {
 		g.self = []byte(addr)
 	}
 	return g.self

@@ -133,6 +133,10 @@ func (g *group) abandon(err error, out *Effects) {
 	}
 	g.failCalls(out)
 	g.failRequests(out)
+	if g.roll != nil {
+		g.refuse(&g.roll.call, err, out)
+		g.roll = nil
+	}
 	g.refuseReads(err, out)
 	g.endResync(core.Reply{Err: err}, out)
 }

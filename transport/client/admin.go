@@ -12,7 +12,7 @@ import (
 // the change is committed; a node that is to vote once it has caught up may not do so yet.
 //
 // Errors: *core.Failure with code invalid, pending (another change is under way) or unsafe (not
-// done unless forced), and those of Do.
+// done unless forced, and never if it could not be committed), and those of Do.
 func (c *Client) Change(ctx context.Context, change core.Change) (core.ChangeReport, Reply, error) {
 	var report core.ChangeReport
 	data, err := json.Marshal(change)

@@ -23,7 +23,8 @@ export async function propose(title, operation, args) {
   try {
     const plan = await ask(own.path, { body: JSON.stringify({ ...args, plan: true }) });
     if (own !== proposal) return;
-    const canForce = plan.refused && operation === "change";
+    const canForce = plan.refused && operation === "change" &&
+      plan.before.spare >= 0 && plan.after.spare >= 0;
     showState(own,
       (!plan.refused || canForce) && describe[operation](plan, args),
       plan.refused
