@@ -154,7 +154,10 @@ func rejoin(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere, c *dia
 	if !e.isKnown { // a removal needs a leader, and gives up the directory
 		return
 	}
-	remove := []string{"raft-client", "cluster", "remove", fmt.Sprint(id), "--force"}
+	remove := []string{"raft-client", "cluster", "remove", fmt.Sprint(id)}
+	if r.Loses != nil {
+		remove = append(remove, "--force")
+	}
 	r.Steps = slices.Concat(saves, []diagnose.Step{{
 		Act: "run", Text: "or add a node with a new id, and start it as this prints",
 		Command: strings.Fields("raft-client cluster add ID HOST:PORT"),

@@ -289,11 +289,11 @@ func (a adviser) adviseToRemove(id core.NodeID) {
 	if !v.worksWithout(id) || v.surveyErr != nil {
 		return
 	}
-	step := run("raft-client cluster remove %d --force", id)
 	if _, dependent := v.placedOn(id); dependent != nil {
-		a.finding.adviseLoss(hostsGone(id), Loss{dependent, []core.NodeID{id}}, step)
+		a.finding.adviseLoss(hostsGone(id), Loss{dependent, []core.NodeID{id}},
+			run("raft-client cluster remove %d --force", id))
 	} else {
-		a.finding.adviseIf(hostsGone(id), step)
+		a.finding.adviseIf(hostsGone(id), run("raft-client cluster remove %d", id))
 	}
 }
 

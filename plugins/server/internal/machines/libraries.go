@@ -208,6 +208,8 @@ func (sc *scriptChecker) checkVoters(ctx context.Context, c core.Change) error {
 				list[0].Name, list[0].Version, s.Node)
 		case s.Op == core.ChangePromote && isMember:
 			promoted = append(promoted, s.Node)
+		case s.Op == core.ChangeReplace && slices.Contains(memberIDs(sc.cluster), s.By):
+			promoted = append(promoted, s.By)
 		}
 	}
 	return cmp.Or(sc.askLibraries(ctx, promoted, list))

@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -66,17 +67,16 @@ func (rc *recoverer) servesClients(ctx context.Context, id core.NodeID) bool {
 	return hasData && s.Node == id && s.Cluster == own.Cluster
 }
 
-// checkRemoval refuses a forced change that takes the majority of a machine, if a member reaches
-// one of the removed nodes. The leader alone cannot tell a node that is cut off from one that is
-// down. Such a node does not learn of its removal, and may go on acknowledging writes.
+// checkRemoval is AdmitRemoval and checkDrained with the nodes that answer now: the directory
+// learns of a failure only after seconds. It also refuses a forced change that takes the majority
+// of a machine, if a member reaches one of the removed nodes. The leader alone cannot tell a node
+// that is cut off from one that is down. Such a node does not learn of its removal, and may go on
+// acknowledging writes.
 func (rc *recoverer) checkRemoval(ctx context.Context, c core.Change, isLocal bool) error {
-	var removed []core.NodeID
-	for _, s := range c.Steps {
-		if s.Op == core.ChangeRemove && slices.Contains(memberIDs(rc.cluster), s.Node) {
-			removed = append(removed, s.Node)
-		}
-	}
-	if !c.Force || len(removed) == 0 {
+	removed := slices.DeleteFunc(removedBy(c), func(id core.NodeID) bool {
+		return !slices.Contains(memberIDs(rc.cluster), id)
+	})
+	if len(removed) == 0 {
 		return nil
 	}
 	switch s := rc.cluster.Group(core.DefaultGroup); {
@@ -89,22 +89,50 @@ func (rc *recoverer) checkRemoval(ctx context.Context, c core.Change, isLocal bo
 		}
 	}
 	d := rc.cluster.Directory()
-	if f := admitForced(d, c); f != nil {
+	if f := admitForced(d, c); c.Force && f != nil {
 		return f
 	}
-	if g, _ := d.Endangered(c, func(directory.Node) bool { return true }); g == nil {
+	asked := nodesToSearch(d, c, removed)
+	if len(asked) == 0 {
 		return nil
 	}
-	found := rc.search(ctx, slices.Compact(slices.Sorted(slices.Values(removed))))
+	found := rc.search(ctx, asked)
 	if ctx.Err() != nil {
 		return answer.Busy("timed out before all nodes were asked")
 	}
-	g, id := d.Endangered(c, func(n directory.Node) bool { _, ok := found[n.ID]; return ok })
-	if g == nil {
+	isFound := func(n directory.Node) bool { _, ok := found[n.ID]; return ok }
+	isUp := func(n directory.Node) bool { return !n.Down && isFound(n) }
+	g, id := d.Endangered(c, isFound)
+	if g == nil || !c.Force {
+		if f := cmp.Or(checkDrained(d, c, isUp), checkMajorities(d, c, isUp)); f != nil {
+			return f
+		}
 		return nil
 	}
 	return answer.Refusal(codeNotLost, "node %d is cut off but runs, and machine %s would lose its "+
 		"majority: repair the network, or stop the node", id, g.Name)
+}
+
+// nodesToSearch returns the nodes of the machines that have a replica on a removed node. It omits
+// those that are down, unless the change takes the majority of a machine.
+func nodesToSearch(d *directory.Directory, c core.Change, removed []core.NodeID) []core.NodeID {
+	var ids []core.NodeID
+	for _, g := range d.Groups {
+		if slices.ContainsFunc(removed, func(id core.NodeID) bool {
+			return slices.Contains(g.Holders, id)
+		}) {
+			ids = append(ids, g.Holders...)
+		}
+	}
+	ids = slices.DeleteFunc(ids, func(id core.NodeID) bool {
+		n, ok := d.Node(id)
+		return !ok || n.Down
+	})
+	if g, _ := d.Endangered(c, func(directory.Node) bool { return true }); g != nil {
+		ids = append(ids, removed...)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // checkLost refuses a recovery if a node that has not answered was found with data of the machine.

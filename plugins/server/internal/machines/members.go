@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -19,7 +20,7 @@ const (
 	maxVoters = 5
 	// maxNamed is the number of machines that a refusal lists.
 	maxNamed = 5
-	// codeUnsafe is the code of the refusal of a change that can be forced.
+	// codeUnsafe is the code of the refusal of a change that puts a machine at risk.
 	codeUnsafe = "unsafe"
 )
 
@@ -56,6 +57,9 @@ func limitVoters(c *core.Change, members []core.MemberStatus) (isChanged bool) {
 		switch s.Op {
 		case core.ChangePromote:
 			voters[s.Node] = true
+		case core.ChangeReplace:
+			voters[s.By] = true
+			delete(voters, s.Node)
 		case core.ChangeRemove, core.ChangeDemote:
 			delete(voters, s.Node)
 		}
@@ -72,20 +76,73 @@ func limitVoters(c *core.Change, members []core.MemberStatus) (isChanged bool) {
 	return isChanged
 }
 
-// AdmitRemoval refuses a change of core.DefaultGroup that removes a node with replicas, unless it
-// is forced. Even then it must not take the majority of a machine that could be moved instead.
+// AdmitRemoval refuses a change of core.DefaultGroup that leaves a machine without a majority of
+// replicas that are up, unless it is forced. Even then it must not stop a machine that works.
 func AdmitRemoval(d *directory.Directory, data []byte) *core.Failure {
 	c, _ := core.DecodeChange(data) // the engine refuses what cannot be decoded
+	isUp := func(n directory.Node) bool { return !n.Down }
 	if c.Force {
-		return admitForced(d, c)
+		return cmp.Or(admitForced(d, c), checkMajorities(d, c, isUp))
 	}
+	return checkMajorities(d, c, isUp)
+}
+
+// removedBy returns the nodes that a change removes.
+func removedBy(c core.Change) (ids []core.NodeID) {
 	for _, s := range c.Steps {
-		if s.Op != core.ChangeRemove {
+		if s.Op == core.ChangeRemove {
+			ids = append(ids, s.Node)
+		}
+	}
+	return ids
+}
+
+// checkMajorities refuses a change that removes a replica of a machine whose other replicas are not
+// a majority that is up. A forced change passes if the machine has no such majority now either.
+func checkMajorities(
+	d *directory.Directory, c core.Change, isUp func(directory.Node) bool,
+) *core.Failure {
+	removed := removedBy(c)
+	isRemoved := func(id core.NodeID) bool { return slices.Contains(removed, id) }
+	isDown := func(id core.NodeID) bool { n, ok := d.Node(id); return !ok || !isUp(n) }
+	for _, g := range d.Groups {
+		at := slices.IndexFunc(g.Holders, isRemoved)
+		if at < 0 || g.State != directory.Ready {
+			continue
+		}
+		for _, voters := range [][]core.NodeID{g.Replicas, g.From} {
+			up := slices.DeleteFunc(slices.Clone(voters), isDown)
+			kept := slices.DeleteFunc(slices.Clone(up), isRemoved)
+			switch {
+			case len(voters) == 0 || 2*len(kept) > len(voters):
+			case 2*len(up) > len(voters):
+				return answer.Refusal(codeUnsafe, "machine %s would stop, with %d of its %d replicas "+
+					"running: move the replica first with raft-client cluster drain %d; if that node has "+
+					"just stopped, try again in a few seconds", g.Name, len(kept), len(voters),
+					up[slices.IndexFunc(up, isRemoved)])
+			case !c.Force:
+				return answer.Refusal(codeUnsafe, "node %d has a replica of machine %s, which has only %d "+
+					"of its %d replicas running elsewhere: start the nodes that are down; if they are gone "+
+					"for good, --force gives up the replica, and writes may be lost", g.Holders[at], g.Name,
+					len(kept), len(voters))
+			}
+		}
+	}
+	return nil
+}
+
+// checkDrained refuses an unforced change that removes a node which is up and has replicas. They
+// can be moved first, so that no machine is short of a replica for a while.
+func checkDrained(
+	d *directory.Directory, c core.Change, isUp func(directory.Node) bool,
+) *core.Failure {
+	for _, id := range removedBy(c) {
+		if n, ok := d.Node(id); c.Force || !ok || !isUp(n) {
 			continue
 		}
 		var names []string
 		for _, g := range d.Groups {
-			if slices.Contains(g.Holders, s.Node) {
+			if slices.Contains(g.Holders, id) {
 				names = append(names, g.Name)
 			}
 		}
@@ -94,10 +151,8 @@ func AdmitRemoval(d *directory.Directory, data []byte) *core.Failure {
 			names = append(names[:maxNamed], fmt.Sprintf("and %d more", len(names)-maxNamed))
 		}
 		if len(names) > 0 {
-			return answer.Refusal(codeUnsafe,
-				"node %d has replicas of %s: move them first with raft-client "+
-					"cluster drain %[1]d; if the node is lost, the removal can be forced", s.Node,
-				strings.Join(names, ", "))
+			return answer.Refusal(codeUnsafe, "node %d has replicas of %s: move them first with "+
+				"raft-client cluster drain %[1]d", id, strings.Join(names, ", "))
 		}
 	}
 	return nil

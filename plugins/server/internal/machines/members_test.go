@@ -23,6 +23,8 @@ func TestVotersAreLimited(t *testing.T) {
 		{[]core.ChangeStep{add(6), add(7)}, 1},
 		{[]core.ChangeStep{add(6), add(7), remove}, 0},
 		{[]core.ChangeStep{add(6), {Op: core.ChangePromote, Node: 5}}, 1},
+		{[]core.ChangeStep{add(6), {Op: core.ChangeReplace, Node: 1, By: 5}}, 0},
+		{[]core.ChangeStep{add(6), add(7), {Op: core.ChangeReplace, Node: 1, By: 5}}, 1},
 	} {
 		isChanged, learners := limitVoters(&core.Change{Steps: c.steps}, members), 0
 		for _, s := range c.steps {
