@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"text/tabwriter"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -28,6 +29,8 @@ type PushOptions struct {
 	Wait bool // wait until all rows are converted
 
 	Language uint32 // the newest version to ask for; default the newest that all nodes know
+
+	waitLimit time.Duration // of Wait; zero: none
 }
 
 func checkCommand(env connect.Env) *cli.Command {
@@ -62,7 +65,7 @@ func pushCommand(env connect.Env) *cli.Command {
 		}),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			o := PushOptions{Options: common, File: c.Args().First(), Plan: c.Bool("plan")}
-			o.Wait = c.Bool("wait")
+			o.Wait, o.waitLimit = c.Bool("wait"), o.WaitLimit(c)
 			return push(c.Context, o, c.Bool("force"))
 		}),
 	}
@@ -115,7 +118,7 @@ func pushSource(ctx context.Context, o PushOptions, src scripting.Source, succee
 			return &refusal{s.withRemedy(ctx, src, err)}
 		}
 		if c.converts > 0 && o.Wait {
-			if err := c.awaitConversions(ctx); err != nil {
+			if err := c.awaitConversionsFor(ctx, o.waitLimit); err != nil {
 				return err
 			}
 		} else if c.converts > 0 {

@@ -151,6 +151,18 @@ func (c *change) show(what string, work answer) {
 	c.meter.Set(work.number("done"))
 }
 
+// awaitConversionsFor is awaitConversions with a time limit, unless that is zero.
+func (c *change) awaitConversionsFor(ctx context.Context, limit time.Duration) error {
+	ctx, cancel := connect.Within(ctx, limit)
+	defer cancel()
+	err := c.awaitConversions(ctx)
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("the script is installed, and its rows are still being converted; "+
+			"raft-client script show prints the progress: %w", ctx.Err())
+	}
+	return err
+}
+
 // awaitConversions waits until all rows are converted. It fails if a conversion has stopped.
 func (c *change) awaitConversions(ctx context.Context) error {
 	defer c.meter.Clear()

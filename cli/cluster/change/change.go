@@ -34,7 +34,8 @@ var verbs = []verb{
 	{core.ChangeAdd, "add a node", true,
 		"Adds a node. It receives the log and becomes a voter once it has caught up, or stays a\n" +
 			"learner with --learner. Ids of removed nodes cannot be used again. The command prints\n" +
-			"how to start the node. The node may be running already.\n\n" +
+			"how to start the node. The node may be running already. With --wait, a --timeout that\n" +
+			"you give also limits the wait.\n\n" +
 			"  raft-client cluster add 4 10.0.0.4:9004\n" +
 			"  raft-client cluster add 4 10.0.0.4:9004 --learner",
 		[]cli.Flag{&cli.BoolFlag{Name: "learner", Usage: "keep the node as a non-voting learner"},
@@ -49,6 +50,9 @@ var verbs = []verb{
 	{core.ChangeRemove, "remove nodes permanently", false,
 		"Removes nodes, which may then be stopped. A leader transfers leadership first. To\n" +
 			"replace a node, add the new one before you remove the old one.\n\n" +
+			"The replicas of a running node are moved first. A machine with more replicas than\n" +
+			"nodes remain gets fewer. A --timeout on the command line also limits the wait for that.\n" +
+			"The replicas of a node that is down are rebuilt afterwards.\n\n" +
 			"  raft-client cluster remove 3 --plan\n" +
 			"  raft-client cluster remove 4 5", nil},
 	{core.ChangeAddress, "change the address of a node", true,
@@ -75,19 +79,25 @@ func (v *verb) command(env connect.Env) *cli.Command {
 		Name: string(v.op), Usage: v.usage, Description: v.text, ArgsUsage: arguments,
 		Flags: append(append(connect.Flags(), v.additional...),
 			connect.PlanFlag(),
-			&cli.BoolFlag{Name: "force", Usage: "allow changes that reduce fault tolerance"}),
+			&cli.BoolFlag{Name: "force", Usage: "accept a risk; a change that would stop the cluster " +
+				"is still refused"}),
 		Action: connect.Action(env, least, most, func(c *cli.Context, common connect.Options) error {
 			steps, err := v.steps(c)
 			if err != nil {
 				return err
 			}
-			out, err := run(c.Context, Options{common, core.Change{
-				Steps: steps, Force: c.Bool("force"), Plan: c.Bool("plan"),
-			}})
+			limit := common.WaitLimit(c)
+			if c.Bool("wait") && c.IsSet("timeout") { // the node may never start
+				limit = common.Timeout
+			}
+			waiting, cancel := connect.Within(c.Context, limit)
+			defer cancel()
+			o := Options{common, core.Change{Steps: steps, Force: c.Bool("force"), Plan: c.Bool("plan")}}
+			out, err := run(c.Context, waiting, o)
 			if err := common.Print(out, err); err != nil || out.Plan || !c.Bool("wait") {
 				return err
 			}
-			if err := awaitMember(c.Context, common, out.added, out.Index); err != nil {
+			if err := awaitMember(waiting, common, out.added, out.Index); err != nil {
 				return common.Report(err, 0)
 			}
 			return nil
@@ -122,8 +132,8 @@ func (v *verb) steps(c *cli.Context) ([]core.ChangeStep, error) {
 }
 
 // run sends the change to the leader. After an addition, the outcome has the command that starts
-// the new node.
-func run(ctx context.Context, o Options) (outcome, error) {
+// the new node. moving bounds the moves that precede a removal.
+func run(ctx, moving context.Context, o Options) (outcome, error) {
 	s, err := o.Open()
 	if err != nil {
 		return outcome{}, err
@@ -136,6 +146,9 @@ func run(ctx context.Context, o Options) (outcome, error) {
 		return outcome{}, err
 	}
 	report, reply, err := s.Change(ctx, o.Change)
+	if mayNeedMoves(o.Change, err) {
+		report, reply, err = moveAndRemove(ctx, moving, o, s, err)
+	}
 	if err != nil {
 		return outcome{}, err
 	}
@@ -145,17 +158,26 @@ func run(ctx context.Context, o Options) (outcome, error) {
 	if reply.Leader != 0 {
 		out.Leader = exit.Node(reply.Leader)
 	}
-	if o.Change.Force && o.Change.Steps[0].Op == core.ChangeRemove {
-		warnOfMachines(ctx, o, report.Members)
-	}
-	if step := o.Change.Steps[0]; step.Op == core.ChangeAdd {
-		status, err := s.Status(ctx)
+	switch step := o.Change.Steps[0]; step.Op {
+	case core.ChangeRemove:
+		if o.Change.Force {
+			warnOfMachines(ctx, o, report.Members)
+		}
+	case core.ChangeDemote:
+		warnOfPromotion(ctx, o)
+	case core.ChangeAddress:
+		warnOfSilence(o, step, report.Members)
+	case core.ChangeAdd:
+		status, err := glance(ctx, s)
 		if err != nil {
 			return outcome{}, err
 		}
 		out.Start, out.added = start(step, report.Members, &status), step.Node
 		for _, b := range blanks(&status) {
 			out.Notes = append(out.Notes, b.note)
+		}
+		if status.Discovery != nil {
+			out.Notes = append(out.Notes, discoveryNote(status.Discovery, step.Node))
 		}
 	}
 	return out, nil
@@ -178,7 +200,7 @@ func checkTransport(ctx context.Context, o Options) error {
 		return nil
 	}
 	n := nodes[at]
-	return &core.Failure{Code: "unsafe", Message: fmt.Sprintf("node %d runs transport %[2]s, but "+
+	return &core.Failure{Code: codeUnsafe, Message: fmt.Sprintf("node %d runs transport %[2]s, but "+
 		"the address needs %[3]s; start the node with --transport %[2]s,%[3]s first", n.ID,
 		n.Status.Transport, name)}
 }

@@ -42,7 +42,7 @@ func clusterForTest(err error) *connecttest.Cluster {
 }
 
 func TestChanges(t *testing.T) {
-	table := "3 voters, majority 2, 3 answer: 1 may fail\n" +
+	table := "3 voters, tolerates 1 failure\n" +
 		"NODE  ROLE     STATE   MATCH  ANSWERS  ADDRESS\n" +
 		"1     voter    leader  -      yes      h:9001\n" +
 		"4     joining  -       -      no       k:9004\n"
@@ -63,9 +63,9 @@ func TestChanges(t *testing.T) {
 			"OK leader=1 index=1\n" + table},
 		"remove 2 3 --plan": {
 			`change {"steps":[{"op":"remove","node":2},{"op":"remove","node":3}],"plan":true}`,
-			"nothing was changed; the plan is:\nbefore  2 voters, majority 2, 2 answer: 0 may fail\n" +
-				"after   " + strings.Replace(table, "fail\n", "fail\nway     joint: until it is "+
-				"complete, both majorities must agree\nrefused without --force: because\n", 1)},
+			"nothing was changed; the plan is:\nbefore  2 voters, tolerates 0 failures\n" +
+				"after   " + strings.Replace(table, "failure\n", "failure\nneeds   a majority of the "+
+				"voters before, and one of the voters after\nrefused without --force: because\n", 1)},
 	} {
 		cluster := clusterForTest(nil)
 		line := append([]string{"cluster"}, strings.Fields(words)...)
@@ -185,5 +185,29 @@ func TestStartAsksForTheFileAndTheZone(t *testing.T) {
 		"<zone> is the zone of its host; node 1 is in zone a\n"
 	if !strings.HasSuffix(got.Out, want) {
 		t.Errorf("got  %s\nwant %s", got.Out, want)
+	}
+}
+
+func TestChangesInAClusterWithDiscovery(t *testing.T) {
+	for _, c := range []struct {
+		words     string
+		isLearner bool
+		want      string
+	}{
+		{"demote 1", false, "warning: node 1 runs with --discover and without --learner"},
+		{"demote 1", true, ""},
+		{"demote 4", true, "warning: if node 4 runs with --discover"},
+		{"add 4 k:9004", false, "only the same raft-node --discover db:9000 command"},
+	} {
+		cluster := clusterForTest(nil)
+		status := cluster.Nodes["h:1"]
+		status.Discovery = &core.DiscoveryStatus{Names: []string{"db:9000"}}
+		status.Discovery.Learner = c.isLearner
+		cluster.Nodes["h:1"] = status
+		got := cluster.Run(t, commands, "", strings.Fields("cluster "+c.words+" --endpoints h:1")...)
+		if got.Code != exit.OK || !strings.Contains(got.Out+got.Err, c.want) ||
+			c.want == "" && got.Err != "" {
+			t.Errorf("%s: got %+v, want %q", c.words, got, c.want)
+		}
 	}
 }

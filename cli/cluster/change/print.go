@@ -30,9 +30,11 @@ func (o outcome) Text(w io.Writer) error {
 		quote.Fprintf(&b, "nothing was changed; the plan is:\nbefore  %s\nafter   %s\n",
 			words(o.Before), words(o.After))
 		if o.Joint {
-			b.WriteString("way     joint: until it is complete, both majorities must agree\n")
+			b.WriteString("needs   a majority of the voters before, and one of the voters after\n")
 		}
-		if o.Refused != "" {
+		if wouldStop(o.ChangeReport) {
+			quote.Fprintf(&b, "refused, even with --force: %s\n", o.Refused)
+		} else if o.Refused != "" {
 			quote.Fprintf(&b, "refused without --force: %s\n", o.Refused)
 		}
 	} else {
@@ -58,11 +60,25 @@ func (o outcome) Text(w io.Writer) error {
 	return err
 }
 
+// wouldStop reports whether a change could not be committed, so that no flag allows it.
+func wouldStop(r core.ChangeReport) bool { return r.Before.Spare < 0 || r.After.Spare < 0 }
+
 // words formats a strength.
 func words(s core.Strength) string {
-	text := fmt.Sprintf("%d voters, majority %d, %d answer: ", s.Voters, s.Majority, s.Answer)
-	if s.Spare < 0 {
-		return text + "nothing can be committed"
+	text := count(s.Voters, "voter")
+	if s.Answer < s.Voters {
+		text += fmt.Sprintf(" (%d not answering)", s.Voters-s.Answer)
 	}
-	return text + fmt.Sprintf("%d may fail", s.Spare)
+	if s.Spare < 0 {
+		return text + fmt.Sprintf(", but a write needs %d", s.Majority)
+	}
+	return text + ", tolerates " + count(s.Spare, "failure")
+}
+
+// count formats a number of things.
+func count(n int, thing string) string {
+	if n == 1 {
+		return "1 " + thing
+	}
+	return fmt.Sprintf("%d %ss", n, thing)
 }

@@ -1,15 +1,17 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -17,40 +19,85 @@ import (
 const pollEvery = 200 * time.Millisecond
 
 // awaitMember waits until a node that was added by the entry at index has caught up: until it
-// votes or, as a learner, has that entry. It fails if no node has answered for Options.Timeout.
+// votes or, as a learner, has that entry. It fails when ctx ends, or if no node has answered for
+// Options.Timeout.
 func awaitMember(ctx context.Context, o connect.Options, id core.NodeID, index core.Index) error {
-	s, err := o.Open()
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	meter := progress.New(o.Err)
-	defer meter.Clear()
+	w := waiter{options: o, id: id, index: index, meter: progress.New(o.Err)}
+	w.options.Target, w.options.Timeout = "", lookTime(o.Timeout)
+	defer w.meter.Clear()
 	for answered := time.Now(); ; {
-		g, _, err := s.Group(ctx)
-		if err != nil && (!errors.Is(err, client.ErrUnavailable) || time.Since(answered) > o.Timeout) {
-			return fmt.Errorf("wait for node %d: %w", id, err)
-		}
-		if err == nil {
+		switch isDone, err := w.look(ctx); {
+		case isDone:
+			return nil
+		case err == nil:
 			answered = time.Now()
-		}
-		if err == nil && g.Role == "leader" && g.CommitIndex >= index {
-			at := slices.IndexFunc(g.Members, func(m core.MemberStatus) bool { return m.ID == id })
-			if at < 0 {
-				return fmt.Errorf("node %d was removed in the meantime", id)
-			}
-			m := g.Members[at]
-			if m.Role == "voter" || m.Role == "learner" && m.Match >= index {
-				return nil
-			}
-			show(meter, m, g.CommitIndex)
+		case ctx.Err() != nil:
+		case !errors.Is(err, client.ErrUnavailable) || time.Since(answered) > o.Timeout:
+			return fmt.Errorf("wait for node %d: %w", id, err)
 		}
 		select {
 		case <-ctx.Done():
-			return ctx.Err()
+			return exit.Mark(fmt.Errorf("node %d was added, but has not caught up yet; start it if it "+
+				"does not run, and see raft-client cluster why", id), ctx.Err())
 		case <-time.After(pollEvery):
 		}
 	}
+}
+
+// waiter follows a node that was added by the entry at index.
+type waiter struct {
+	options connect.Options
+	id      core.NodeID
+	index   core.Index
+	meter   *progress.Meter
+}
+
+// look reports whether the node has caught up. Any member knows whether it votes, but only the
+// leader how far it has come.
+func (w waiter) look(ctx context.Context) (isDone bool, _ error) {
+	nodes, err := w.options.AskAll(ctx)
+	if err = cmp.Or(err, diagnose.Reachable(nodes)); err != nil {
+		return false, err
+	}
+	var best *core.GroupStatus
+	for _, n := range nodes {
+		if g := n.Group(); g != nil && g.CommitIndex >= w.index && (best == nil || g.Term > best.Term ||
+			g.Term == best.Term && g.Role == "leader") {
+			best = g
+		}
+	}
+	if best == nil {
+		return false, nil
+	}
+	switch m := among(best.Members, []core.NodeID{w.id}); {
+	case len(m) == 0:
+		return false, fmt.Errorf("node %d was removed in the meantime", w.id)
+	case m[0].Role == "voter":
+		return true, nil
+	case best.Role == "leader":
+		if isDone = m[0].Role == "learner" && m[0].Match >= w.index; !isDone {
+			show(w.meter, m[0], best.CommitIndex)
+		}
+		return isDone, nil
+	default:
+		w.meter.Step(fmt.Sprintf("node %d has not caught up yet", w.id), 0, progress.Entries)
+		w.meter.Set(0)
+		return m[0].Role == "learner" && w.couldVote(ctx), nil
+	}
+}
+
+// couldVote asks the leader, through any node, for the plan of an immediate promotion. It has one
+// only for a learner that has caught up.
+func (w waiter) couldVote(ctx context.Context) bool {
+	s, err := w.options.Open()
+	if err != nil {
+		return false
+	}
+	defer s.Close()
+	_, _, err = s.Change(ctx, core.Change{Plan: true, Force: true, Steps: []core.ChangeStep{
+		{Op: core.ChangePromote, Node: w.id, Now: true},
+	}})
+	return err == nil
 }
 
 // show shows a member as its leader sees it.

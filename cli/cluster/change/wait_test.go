@@ -2,6 +2,7 @@ package change
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -17,6 +18,7 @@ import (
 type catchingUp struct {
 	*connecttest.Cluster
 	begun time.Time
+	role  string // of the node that answers
 }
 
 func (c catchingUp) Status(context.Context, string) (core.NodeStatus, error) {
@@ -28,14 +30,14 @@ func (c catchingUp) Status(context.Context, string) (core.NodeStatus, error) {
 		m.Role = "voter"
 	}
 	return core.NodeStatus{Node: 1, Groups: []core.GroupStatus{{
-		Group: 1, Role: "leader", Leader: 1, CommitIndex: 60, Members: []core.MemberStatus{m},
+		Group: 1, Role: c.role, Leader: 1, CommitIndex: 60, Members: []core.MemberStatus{m},
 	}}}, nil
 }
 
 func TestWaitEndsWhenTheNodeVotes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		c := catchingUp{new(connecttest.Cluster), time.Now()}
+		c := catchingUp{new(connecttest.Cluster), time.Now(), "leader"}
 		o := connect.Options{Timeout: time.Second, Endpoints: []connect.Endpoint{{Address: "h:1"}}}
 		o.Err, o.Connect = &log, func(client.Config) (connect.Client, error) { return c, nil }
 		err := awaitMember(t.Context(), o, 4, 50)
@@ -46,6 +48,25 @@ func TestWaitEndsWhenTheNodeVotes(t *testing.T) {
 		}
 		if err := awaitMember(t.Context(), o, 5, 50); err == nil {
 			t.Error("waited for a node that is no member")
+		}
+	})
+}
+
+func TestWaitThroughAFollowerEndsAtItsLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := catchingUp{new(connecttest.Cluster), time.Now(), "follower"}
+		o := connect.Options{Timeout: time.Second, Endpoints: []connect.Endpoint{{Address: "h:1"}}}
+		o.Err = new(strings.Builder)
+		o.Connect = func(client.Config) (connect.Client, error) { return c, nil }
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		defer cancel()
+		err := awaitMember(ctx, o, 4, 50)
+		if took := time.Since(c.begun); !errors.Is(err, context.DeadlineExceeded) ||
+			took != 3*time.Second {
+			t.Errorf("got %v after %v, want a timeout after 3s", err, took)
+		}
+		if err := awaitMember(t.Context(), o, 4, 50); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -21,7 +21,7 @@ func New(env connect.Env) *cli.Command {
 		"Lists the members as the leader sees them. A joining node becomes a voter once it has\n"+
 			"caught up; a learner never votes. During a change of voters, a majority of the old\n"+
 			"voters and one of the new voters must agree: an outgoing voter counts only towards the\n"+
-			"old majority, and a voter in both sets towards both.\n\n"+
+			"old majority, and a voter that stays one towards both.\n\n"+
 			"  raft-client cluster members\n"+
 			"  raft-client cluster members --output json",
 		run)
@@ -62,9 +62,18 @@ func (l list) Text(w io.Writer) error {
 	if leads {
 		_, _ = fmt.Fprintf(w, "node %d leads in term %d\n", l.Node, l.Term) // an error recurs in Table
 	} else {
-		_, _ = fmt.Fprintf(w, "as known to node %d, which is not the leader\n", l.Node)
+		_, _ = fmt.Fprintf(w, "as known to node %d; only the leader knows who answers, and %s\n",
+			l.Node, l.whereToAsk())
 	}
 	return l.table(w, leads)
+}
+
+// whereToAsk says how to get the view of the leader.
+func (l list) whereToAsk() string {
+	if l.Leader == 0 {
+		return "there is none: run raft-client cluster why"
+	}
+	return fmt.Sprintf("that is node %d: add it to --endpoints", l.Leader)
 }
 
 // Table prints members. Only a leader knows their progress and whether they answer.
@@ -95,7 +104,7 @@ func (l list) table(w io.Writer, known bool) error {
 		}
 		role := m.Role
 		if m.Outgoing && role == "voter" {
-			role += " in both halves"
+			role += " (stays one)"
 		}
 		quote.Fprintf(table, "%d\t%s\t%s\t%s\t%s\t%s", m.ID, role, state, match, answers, m.Addr)
 		if len(l.Zones) > 0 {

@@ -35,7 +35,8 @@ func TestMembersAreTheLeaders(t *testing.T) {
 			"1     voter    leader       -      yes      h:9001\n" +
 			"2     joining  replicating  41     yes      h:9002\n"}},
 		{[]string{"--endpoints", "h:2"}, connecttest.Outcome{
-			Out: "as known to node 2, which is not the leader\n" +
+			Out: "as known to node 2; only the leader knows who answers, and that is node 1: add it to " +
+				"--endpoints\n" +
 				"NODE  ROLE     STATE  MATCH  ANSWERS  ADDRESS\n" +
 				"1     voter    -      -      -        h:9001\n" +
 				"2     joining  -      -      -        h:9002\n"}},
@@ -43,9 +44,9 @@ func TestMembersAreTheLeaders(t *testing.T) {
 			Out: `{"node":2,"leader":1,"term":7,"members":[{"id":1,"addr":"h:9001","role":"voter"},` +
 				`{"id":2,"addr":"h:9002","role":"joining"}]}` + "\n"}},
 		{[]string{"--endpoints", "h:4"}, connecttest.Outcome{Out: "node 4 leads in term 7\n" +
-			"NODE  ROLE                  STATE        MATCH  ANSWERS  ADDRESS\n" +
-			"4     voter in both halves  leader       -      yes      h:9004\n" +
-			"5     outgoing              replicating  41     yes      h:9005\n"}},
+			"NODE  ROLE               STATE        MATCH  ANSWERS  ADDRESS\n" +
+			"4     voter (stays one)  leader       -      yes      h:9004\n" +
+			"5     outgoing           replicating  41     yes      h:9005\n"}},
 		{[]string{"--endpoints", "h:3"}, connecttest.Outcome{Code: exit.Unavailable,
 			Out: `{"error":"unavailable","message":"client: no endpoint could answer in time: ` +
 				`dial h:3: connection refused"}` + "\n"}},

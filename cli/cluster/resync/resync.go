@@ -47,12 +47,25 @@ func New(env connect.Env) *cli.Command {
 			if o.Plan {
 				return o.Print(o.plan(c.Context))
 			}
-			if err := o.Insist(c, o.Node); err != nil {
+			if err := o.Insist(c, o.Node); err != nil && !o.find(c.Context) {
 				return err
 			}
 			return o.Print(run(c.Context, o))
 		}),
 	}
+}
+
+// find sets Target to the client address of a node that the endpoints do not name, and reports
+// whether the node answers there.
+func (o *Options) find(ctx context.Context) bool {
+	nodes, _ := o.AskAll(ctx) // the caller reports that the node has no endpoint
+	for _, n := range nodes {
+		if n.Status != nil && !n.IsGateway() && n.Status.Node == o.Node {
+			o.Target = n.Endpoint
+			return true
+		}
+	}
+	return false
 }
 
 // outcome is the result in JSON.

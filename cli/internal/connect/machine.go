@@ -154,11 +154,8 @@ func (o Options) Administer(
 	if limit < 0 {
 		return exit.Usagef("--wait must not be negative, got %v", limit)
 	}
-	if limit > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, limit)
-		defer cancel()
-	}
+	ctx, cancel := Within(ctx, limit)
+	defer cancel()
 	var result Result
 	err := o.WithDirectory(func(to *client.Client) (err error) {
 		result, err = do(ctx, to)
@@ -168,6 +165,36 @@ func (o Options) Administer(
 		return err
 	}
 	return o.Print(result, err)
+}
+
+// WaitLimit returns the limit of a wait that has none of its own: --timeout if that is on the
+// command line, else zero. RAFT_TIMEOUT is meant for all commands, so it only limits requests.
+func (o Options) WaitLimit(c *cli.Context) time.Duration {
+	if program.Said(c, "timeout") {
+		return o.Timeout
+	}
+	return 0
+}
+
+// Within is context.WithTimeout, but a limit of zero is none.
+func Within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	if limit == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, limit)
+}
+
+// Await is Administer for an operation that the cluster completes by itself, so that the command
+// can end at any time. Without --wait, WaitLimit applies too.
+func (o Options) Await(
+	c *cli.Context, do func(context.Context, *client.Client) (Result, error),
+) error {
+	if !c.IsSet("wait") {
+		var cancel context.CancelFunc
+		c.Context, cancel = Within(c.Context, o.WaitLimit(c))
+		defer cancel()
+	}
+	return o.Administer(c, do)
 }
 
 // WithDirectory calls do with a client of the cluster. The directory is not asked at a Target.

@@ -51,7 +51,7 @@ func New(env connect.Env) []*cli.Command {
 		Action: connect.Action(env, 0, 0, action),
 	}, {
 		Name: "drain", Usage: "move the machines off a node", ArgsUsage: "NODE",
-		Description: "Moves all replicas off a node, typically before cluster remove, and waits for\n" +
+		Description: "Moves all replicas off a node that is to stay a member, and waits for\n" +
 			"the moves. The node gets no new replicas until --cancel. It keeps the machine default,\n" +
 			"which every member has. If the command is interrupted, the moves continue. With\n" +
 			"--cancel, --wait is 30s by default.\n\n" +
@@ -63,6 +63,17 @@ func New(env connect.Env) []*cli.Command {
 	}}
 }
 
+// Drain moves all replicas off a node, and shows the progress.
+func Drain(ctx context.Context, o connect.Options, c *client.Client, node core.NodeID) error {
+	w := watcher{meter: progress.New(o.Err), err: o.Err}
+	moves, err := c.Drain(ctx, node, client.MoveOptions{Progress: w.show})
+	w.meter.Clear()
+	if err == nil {
+		o.WarnOfServices(ctx, c, moves)
+	}
+	return err
+}
+
 func action(c *cli.Context, common connect.Options) (err error) {
 	o := options{Options: common, plan: c.Bool("plan")}
 	if c.NArg() == 1 {
@@ -72,16 +83,16 @@ func action(c *cli.Context, common connect.Options) (err error) {
 	}
 	switch {
 	case !c.Bool("cancel"):
-		return o.Administer(c, o.move)
+		return o.Await(c, o.move)
 	case o.plan:
 		return exit.Usagef("--cancel excludes --plan")
 	}
 	if !c.IsSet("wait") { // a move is often cancelled because it is stuck, and may stay so
-		if err := c.Set("wait", stallTime.String()); err != nil {
-			return err
-		}
+		var cancel context.CancelFunc
+		c.Context, cancel = context.WithTimeout(c.Context, stallTime)
+		defer cancel()
 	}
-	return o.Administer(c, o.cancel)
+	return o.Await(c, o.cancel)
 }
 
 // cancel ends the moves, and waits until those under way have returned.

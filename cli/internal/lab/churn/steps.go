@@ -104,8 +104,7 @@ func kill(ctx context.Context, c *cluster, n *testcluster.Node) error {
 	return err
 }
 
-// removeDead removes the killed node after the leader has noticed its failure. Before that, the
-// leader would refuse, because the change reduces the number of tolerated failures.
+// removeDead removes the killed node after the leader has noticed its failure.
 func removeDead(ctx context.Context, c *cluster) error {
 	i := slices.IndexFunc(c.Members(), func(n *testcluster.Node) bool { return !n.IsRunning() })
 	dead := c.Members()[i]
@@ -128,7 +127,7 @@ const linger = 2 * time.Second
 
 // remove removes a running node, and stops it after linger.
 func remove(ctx context.Context, c *cluster, n *testcluster.Node) error {
-	_, err := c.command(ctx, "cluster", "remove", fmt.Sprint(n.ID), "--force")
+	_, err := c.command(ctx, "cluster", "remove", fmt.Sprint(n.ID))
 	if err != nil {
 		return err
 	}

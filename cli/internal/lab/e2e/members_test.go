@@ -97,20 +97,17 @@ func TestThreeToFiveToThree(t *testing.T) {
 	progress("a transfer")
 	c.Client(t, "cluster", "add", "4", "127.0.0.1:1").Want(t, exit.Failed, "already a member")
 	c.Node(3).Kill(t)
-	Eventually(t, "removal of the dead node", func() bool { // refused until its failure is noticed
+	Eventually(t, "removal of the dead node", func() bool {
 		return c.Client(t, "cluster", "remove", "3").Code == exit.OK
 	})
 	c.Await(t, 3, "")
 	c.Await(t, c.Join(t).ID, "voter")
 	progress("a dead node was replaced")
 	Eventually(t, "a plan while all answer", func() bool {
-		return strings.Contains(c.Client(t, "cluster", "remove", "1", "4", "--plan").Out, "refused "+
-			"without --force: the number of tolerated failures would fall from 2 to 1: 3 voters need a "+
-			"majority of 2, and 3 answer")
+		return strings.Contains(c.Client(t, "cluster", "remove", "1", "4", "--plan").Out,
+			"before  5 voters, tolerates 2 failures\nafter   3 voters, tolerates 1 failure\n")
 	})
-	c.Client(t, "cluster", "remove", "1", "4").Want(t, exit.Failed, `{"error":"unsafe"`)
-	c.Client(t, "cluster", "remove", "1", "4", "--force", "--timeout", "20s").Want(t, exit.OK,
-		"3 voters, majority 2, ")
+	c.Client(t, "cluster", "remove", "1", "4", "--timeout", "20s").Want(t, exit.OK, "\n3 voters")
 	for _, id := range []core.NodeID{1, 4} {
 		c.Node(id).WaitFor(t, "this node was removed")
 		c.Await(t, id, "")

@@ -52,6 +52,7 @@ func TestAdviceForAMachineWhoseOnlyNodeIsRemoved(t *testing.T) {
 		others := strings.Replace("123", fmt.Sprint(only), "", 1)
 		o.each((*Host).Kill, only)
 		o.Pass(5 * time.Second)
+		o.says(others, fmt.Sprint("cluster remove ", only), "--force gives up the replica")
 		o.says(others, fmt.Sprint("cluster remove --force ", only), "drop it, and restore a backup")
 		o.Pass(time.Second)
 		o.says(others, "cluster why", fmt.Sprintf("node %d was removed from the cluster", only))
@@ -90,4 +91,19 @@ func TestReplicaThatWasMovedAwayIsDeletedWithoutAnAlarm(t *testing.T) {
 			t.Errorf("want a match of %s to be %v in\n%s", pattern, want, log)
 		}
 	}
+}
+
+func TestShrinkMovesReplicasWithoutForce(t *testing.T) {
+	withOperator(t, "", func(o operator) {
+		o.CreateMachine("all", adder, 3)
+		o.CreateMachine("one", adder, 1)
+		o.Pass(2 * time.Second)
+		o.says("123", "cluster remove 3 --plan", "machine all goes from 3 replicas to 1")
+		o.says("3", "cluster remove 3", "2 voters, tolerates 0 failures")
+		o.Pass(2 * time.Second)
+		o.says("12", "cluster remove 2", "1 voter, tolerates 0 failures")
+		o.Pass(2 * time.Second)
+		o.says("1", "cluster health --on-machine all", "OK committed leader=1")
+		o.says("1", "cluster health --on-machine one", "OK committed leader=1")
+	})
 }

@@ -132,15 +132,18 @@ func TestDrainToADeadNodeIsCancelled(t *testing.T) {
 	})
 }
 
-func TestNodeWithReplicasIsOnlyRemovedByForce(t *testing.T) {
+func TestDeadNodeWithReplicasIsRemovedWithoutForce(t *testing.T) {
 	withHosting(t, Options{Nodes: 4}, func(t *testing.T, h hosting) {
 		h.CreateMachine("a", adder, 0)
 		h.add(1, "a", 1)
-		h.Host(1).Kill()
 		h.Pass(2 * time.Second)
 		remove := core.ChangeStep{Op: core.ChangeRemove, Node: 1}
 		h.wantRefusal(h.changeMembers(false, remove), "unsafe", "node 1 has replicas of a")
-		h.Check(h.changeMembers(true, remove))
+		h.Host(1).Kill()
+		h.Pass(2 * time.Second)
+		other := core.ChangeStep{Op: core.ChangeRemove, Node: 2}
+		h.wantRefusal(h.changeMembers(true, other), "unsafe", "machine a would stop")
+		h.Check(h.changeMembers(false, remove))
 		h.Pass(time.Second)
 		h.Settle()
 		h.wantHoldings("2:a 3:a 4:a")

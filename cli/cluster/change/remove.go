@@ -1,0 +1,163 @@
+package change
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/moves"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// codeUnsafe is the code of the refusal of a change that puts the cluster or a machine at risk.
+const codeUnsafe = "unsafe"
+
+// mayNeedMoves reports whether a removal may have been refused because of replicas.
+func mayNeedMoves(c core.Change, err error) bool {
+	f, ok := errors.AsType[*core.Failure](err)
+	return ok && f.Code == codeUnsafe && !c.Force && c.Steps[0].Op == core.ChangeRemove
+}
+
+// moveAndRemove moves the replicas off the nodes of a refused removal, and repeats it. It returns
+// the refusal, and moves nothing, if moves cannot help.
+func moveAndRemove(
+	ctx, moving context.Context, o Options, s *connect.Session, refusal error,
+) (report core.ChangeReport, reply client.Reply, err error) {
+	var leaving []core.NodeID
+	for _, step := range o.Change.Steps {
+		leaving = append(leaving, step.Node)
+	}
+	err = refusal // it stands for an earlier version, and for a user who may not read the directory
+	_ = o.WithDirectory(func(c *client.Client) error {
+		d, unread := c.Machines(ctx)
+		if unread != nil || !hasReplicas(d, leaving) {
+			return nil
+		}
+		if report, reply, err = planVoters(ctx, s, leaving); err != nil {
+			return nil
+		}
+		isMovable := canMove(d, leaving, report.Members)
+		report.Members = slices.DeleteFunc(report.Members, func(m core.MemberStatus) bool {
+			return slices.Contains(leaving, m.ID)
+		})
+		switch {
+		case report.Refused != "" && o.Change.Plan:
+		case report.Refused != "" && !wouldStop(report):
+			err = &core.Failure{Code: codeUnsafe, Message: report.Refused + "; --force accepts the risk"}
+		case report.Refused != "":
+			err = &core.Failure{Code: codeUnsafe, Message: report.Refused}
+		case !isMovable:
+			err = refusal
+		default:
+			if err = reduce(moving, o, c, d, leaving, report.Members); err == nil {
+				err = drain(moving, o, c, d, leaving)
+			}
+		}
+		return nil
+	})
+	if err != nil && moving.Err() != nil {
+		err = fmt.Errorf("no node was removed yet; run the command again: %w", err)
+	}
+	if err != nil || o.Change.Plan {
+		return report, reply, err
+	}
+	return s.Change(ctx, o.Change)
+}
+
+// planVoters returns the plan of a change that leaves the same voters as a removal, but keeps all
+// members, so that replicas do not matter. The promotion of a learner changes no voter at once.
+func planVoters(
+	ctx context.Context, s *connect.Session, leaving []core.NodeID,
+) (core.ChangeReport, client.Reply, error) {
+	status, err := glance(ctx, s)
+	if err != nil {
+		return core.ChangeReport{}, client.Reply{}, err
+	}
+	g, _ := status.Group(core.DefaultGroup)
+	plan := core.Change{Plan: true}
+	for _, id := range leaving {
+		step := core.ChangeStep{Op: core.ChangeDemote, Node: id}
+		if m := among(g.Members, []core.NodeID{id}); len(m) > 0 && m[0].Role == "learner" {
+			step.Op = core.ChangePromote
+		}
+		plan.Steps = append(plan.Steps, step)
+	}
+	return s.Change(ctx, plan)
+}
+
+// holds reports whether one of some nodes has a replica of a group.
+func holds(g *directory.Group, nodes []core.NodeID) bool {
+	return slices.ContainsFunc(nodes, func(id core.NodeID) bool {
+		return slices.Contains(g.Holders, id)
+	})
+}
+
+// hasReplicas reports whether one of some nodes has a replica of any machine.
+func hasReplicas(d *directory.Directory, nodes []core.NodeID) bool {
+	return slices.ContainsFunc(d.Groups, func(g *directory.Group) bool { return holds(g, nodes) })
+}
+
+// canMove reports whether each machine on the leaving nodes has the majority that a move needs.
+func canMove(d *directory.Directory, leaving []core.NodeID, members []core.MemberStatus) bool {
+	return !slices.ContainsFunc(d.Groups, func(g *directory.Group) bool {
+		up := slices.DeleteFunc(among(members, g.Replicas), isSilent)
+		return g.State == directory.Ready && holds(g, leaving) && 2*len(up) <= len(g.Replicas)
+	})
+}
+
+func isSilent(m core.MemberStatus) bool { return !m.Alive }
+
+// reduce gives each machine on the leaving nodes that has more replicas than members stay the
+// largest odd number that fits.
+func reduce(
+	ctx context.Context, o Options, c *client.Client, d *directory.Directory,
+	leaving []core.NodeID, staying []core.MemberStatus,
+) error {
+	fitting := (len(staying) - 1) | 1
+	for _, g := range d.Groups {
+		if g.State != directory.Ready || !holds(g, leaving) || len(g.Replicas) <= len(staying) {
+			continue
+		}
+		if at := slices.IndexFunc(staying, isSilent); at >= 0 {
+			return &core.Failure{Code: codeUnsafe, Message: fmt.Sprintf("machine %s would need fewer "+
+				"replicas, and node %d does not answer; start or remove that node first", g.Name,
+				staying[at].ID)}
+		}
+		quote.Fprintf(o.Err, "warning: too few nodes remain, so machine %s goes from %d replicas to %d; "+
+			"after adding nodes, run raft-client machine set %[1]s --replicas %[2]d\n", g.Name,
+			len(g.Replicas), fitting)
+		if o.Change.Plan {
+			continue
+		}
+		if _, err := c.SetMachine(ctx, g.Name, client.MachineSettings{Replicas: fitting}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// drain moves all replicas off the leaving nodes.
+func drain(
+	ctx context.Context, o Options, c *client.Client, d *directory.Directory, leaving []core.NodeID,
+) error {
+	isIdle := func(id core.NodeID) bool { return !hasReplicas(d, []core.NodeID{id}) }
+	idle := slices.DeleteFunc(slices.Clone(leaving), func(id core.NodeID) bool { return !isIdle(id) })
+	// Nodes without replicas come first: once drained, they get none from the others.
+	for _, id := range append(idle, slices.DeleteFunc(slices.Clone(leaving), isIdle)...) {
+		if !isIdle(id) {
+			quote.Fprintf(o.Err, "the replicas of node %d move to other nodes first\n", id)
+		}
+		if o.Change.Plan {
+			continue
+		}
+		if err := moves.Drain(ctx, o.Options, c, id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
