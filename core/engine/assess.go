@@ -126,7 +126,7 @@ func checkAddresses(s raft.Status, steps []core.ChangeStep, next []core.Member) 
 			continue
 		}
 		for _, m := range holders {
-			if m.ID == step.Node || !hostport.Equal(m.Addr, step.Addr) {
+			if m.ID == step.Node || !isSamePort(m.Addr, step.Addr) {
 				continue
 			}
 			switch p := findPeer(s, m.ID); {
@@ -140,4 +140,11 @@ func checkAddresses(s raft.Status, steps []core.ChangeStep, next []core.Member) 
 		}
 	}
 	return nil
+}
+
+// isSamePort compares two addresses without their transports, which cannot share a port.
+func isSamePort(a, b core.Addr) bool {
+	_, a = a.Split()
+	_, b = b.Split()
+	return hostport.Equal(string(a), string(b))
 }

@@ -4,27 +4,23 @@ package hostport
 import (
 	"net/netip"
 	"strings"
-
-	"github.com/tidelock-raft/tidelock/core"
 )
 
 // Equal reports whether two addresses are spellings of the same host and port.
-func Equal(a, b core.Addr) bool { return canonical(a) == canonical(b) }
+func Equal(a, b string) bool { return canonical(a) == canonical(b) }
 
-// canonical returns the same text for the spellings of a host and port that need no resolver. It
-// omits the transport, because two transports cannot share a port.
-func canonical(a core.Addr) string {
-	_, hostPort := a.Split()
-	colon := strings.LastIndexByte(string(hostPort), ':')
-	if colon < 0 || hostPort[0] == '/' {
-		return string(a)
+// canonical returns the same text for the spellings of a host and port that need no resolver.
+func canonical(addr string) string {
+	colon := strings.LastIndexByte(addr, ':')
+	if colon < 0 || addr[0] == '/' {
+		return addr
 	}
-	host := strings.TrimSuffix(strings.ToLower(strings.Trim(string(hostPort[:colon]), "[]")), ".")
+	host := strings.TrimSuffix(strings.ToLower(strings.Trim(addr[:colon], "[]")), ".")
 	switch ip, err := netip.ParseAddr(host); {
 	case host == "localhost" || err == nil && ip.IsUnspecified():
 		host = "127.0.0.1"
 	case err == nil:
 		host = ip.Unmap().String()
 	}
-	return host + ":" + strings.TrimLeft(string(hostPort[colon+1:]), "0")
+	return host + ":" + strings.TrimLeft(addr[colon+1:], "0")
 }
