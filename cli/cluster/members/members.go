@@ -49,11 +49,8 @@ func read(ctx context.Context, o connect.Options) (list, error) {
 	}
 	defer s.Close()
 	status, zones, err := s.Zones(ctx)
-	g, ok := status.Group(core.DefaultGroup)
-	if err == nil && !ok {
-		err = core.ErrNoGroup
-	}
-	return list{status.Node, g.Leader, g.Term, g.Members, zones}, err
+	g, missing := connect.GroupIn(status)
+	return list{status.Node, g.Leader, g.Term, g.Members, zones}, cmp.Or(err, missing)
 }
 
 // Text implements connect.Result.

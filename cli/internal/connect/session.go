@@ -158,10 +158,24 @@ func (s *Session) Group(ctx context.Context) (core.GroupStatus, core.NodeID, err
 	if err != nil {
 		return core.GroupStatus{}, 0, err
 	}
-	if g, ok := status.Group(core.DefaultGroup); ok {
-		return g, status.Node, nil
+	g, err := GroupIn(status)
+	if err != nil {
+		return g, 0, err
 	}
-	return core.GroupStatus{}, 0, core.ErrNoGroup
+	return g, status.Node, nil
+}
+
+// GroupIn returns the default group of a status, or why the node has none.
+func GroupIn(s core.NodeStatus) (core.GroupStatus, error) {
+	g, ok := s.Group(core.DefaultGroup)
+	switch {
+	case ok:
+		return g, nil
+	case s.Discovery != nil:
+		return g, exit.Mark(fmt.Errorf("no member answers, only the node at %s: %s", s.Discovery.API,
+			s.Unreached), client.ErrUnavailable)
+	}
+	return g, core.ErrNoGroup
 }
 
 // Call makes one call and prints its result. It does not print errors.

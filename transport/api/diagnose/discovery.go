@@ -218,17 +218,18 @@ func (v *View) explainExchange(f *Finding, r *Replica) {
 	if v.Leader == nil || v.Leader.Node.discovery() == nil {
 		return
 	}
+	const when = "after the silence of --replace-after (five minutes by default)"
 	const stays = "stays a learner until it returns as a spare, or raft-client cluster remove " +
 		"removes it"
 	switch spares := v.spares(); {
 	case !r.isVoter():
 		f.saw("it is no voter, so the majority does not need it; it %s", stays)
 	case len(spares) > 0:
-		f.saw("after five minutes of silence, the leader gives its vote to a spare (%s); node %d then %s",
-			names(spares), r.ID, stays)
+		f.saw("%s, the leader gives its vote to a spare (%s); node %d then %s", when, names(spares),
+			r.ID, stays)
 	default:
-		f.saw("there is no spare; with one, the leader gives it the vote after five minutes of silence, "+
-			"and node %d then %s", r.ID, stays)
+		f.saw("there is no spare; with one, the leader gives it the vote %s, and node %d then %s",
+			when, r.ID, stays)
 		f.adviseIf(hostsGone(r.ID), startNew())
 	}
 }
@@ -244,8 +245,8 @@ func unreplaced(v *View) []Finding {
 		return nil
 	}
 	_, away := v.partition(v.Voters)
-	f := finding(Warning, causeUnreplaced, away, "a voter has been silent for five minutes, and the "+
-		"leader does not replace it")
+	f := finding(Warning, causeUnreplaced, away, "a voter has been silent for longer than "+
+		"--replace-after, and the leader does not replace it")
 	f.saw("node %d, the leader, says: %s", v.Leader.ID, v.Leader.Node.discovery().Unreplaced)
 	if len(away) > 0 {
 		f.advise(start(ids(away)...))
