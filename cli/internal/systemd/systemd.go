@@ -61,9 +61,9 @@ func New(getenv func(string) string, log *slog.Logger) (*Notifier, error) {
 
 // Run reports that the node has started, and then its role, until ctx ends or the node stops.
 //
-// The start does not wait for a leader, because the first node of a cluster has none. The watchdog
-// is reset whenever the event loop answers: a restart helps a node that hangs, but not one that
-// lacks a majority.
+// The start waits for neither a leader nor an id, because the first node of a cluster has none. The
+// watchdog is reset whenever the event loop answers: a restart helps a node that hangs, but not one
+// that lacks a majority.
 func (n *Notifier) Run(ctx context.Context, node Node) {
 	n.notify("READY=1")
 	defer n.notify("STOPPING=1\nSTATUS=stopping")
@@ -106,6 +106,9 @@ func send(socket, message string) error {
 func describe(s core.NodeStatus) string {
 	checks, _ := api.Checks(s, false)
 	for _, check := range checks {
+		if !check.OK && s.Node == 0 { // discovery has not given it an id yet
+			return "the node is not ready: " + check.Message
+		}
 		if !check.OK {
 			return fmt.Sprintf("node %d is not ready: %s", s.Node, check.Message)
 		}

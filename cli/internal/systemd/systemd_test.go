@@ -60,6 +60,13 @@ func TestWatchdogIsResetOnlyWhileTheNodeAnswers(t *testing.T) {
 	})
 }
 
+func TestStatusOfANodeWithoutIDNamesNone(t *testing.T) {
+	got := describe(core.NodeStatus{Unreached: "it is waiting for its cluster"})
+	if want := "the node is not ready: it is waiting for its cluster"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestEnvironmentSetsThePeriod(t *testing.T) {
 	if n, err := New(environment("", "x", ""), nil); n != nil || err != nil {
 		t.Errorf("without a socket: got %v, %v", n, err)
