@@ -14,6 +14,8 @@ COPY --chown=65532:65532 cli/packaging/roots.pem /etc/ssl/certs/ca-certificates.
 USER 65532:65532
 ENV RAFT_BIND=0.0.0.0
 VOLUME /data
+# A node that waits for init is not ready. Docker and Compose only report that. Swarm replaces such a
+# container, so give it the check "tidelock ready --live".
 HEALTHCHECK --interval=5s --timeout=10s --start-period=1m CMD ["tidelock", "ready"]
 ENTRYPOINT ["tidelock"]
 CMD ["node"]

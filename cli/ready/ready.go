@@ -39,6 +39,7 @@ type Options struct {
 	Cert, Key string       // the files of the server; empty: no TLS
 	Client    secure.Files // a certificate to present if the server's own is not accepted
 	Timeout   time.Duration
+	Live      bool // ask only whether the server runs
 }
 
 // New returns the command.
@@ -55,6 +56,8 @@ func New(s program.Streams) *cli.Command {
 		Flags: append(flags(), &cli.DurationFlag{
 			Name: "timeout", Value: client.DefaultTimeout, EnvVars: []string{"RAFT_TIMEOUT"},
 			Usage: "`TIME` limit of the request, which is not retried",
+		}, &cli.BoolFlag{
+			Name: "live", Usage: "request /livez, which a node also passes while it waits for its cluster",
 		}),
 		Action: func(c *cli.Context) error {
 			o, err := parse(s, c)
@@ -74,7 +77,7 @@ func flags() []cli.Flag {
 }
 
 func parse(s program.Streams, c *cli.Context) (Options, error) {
-	o := Options{Streams: s, Timeout: c.Duration("timeout")}
+	o := Options{Streams: s, Timeout: c.Duration("timeout"), Live: c.Bool("live")}
 	if c.NArg() > 1 {
 		return o, exit.Usagef("ready: wrong number of arguments: got %d, want [ADDRESS]", c.NArg())
 	}
@@ -119,7 +122,11 @@ func run(ctx context.Context, o Options) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/readyz", nil)
+	path, state := "/readyz", "ready"
+	if o.Live {
+		path, state = "/livez", "live"
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url+path, nil)
 	if err != nil {
 		return exit.Mark(err, exit.ErrUsage)
 	}
@@ -129,9 +136,10 @@ func run(ctx context.Context, o Options) (err error) {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return exit.Mark(fmt.Errorf("%s is not ready: %s", url, reasons(response)), exit.ErrUnhealthy)
+		err = fmt.Errorf("%s is not %s: %s", url, state, reasons(response))
+		return exit.Mark(err, exit.ErrUnhealthy)
 	}
-	_, err = quote.Fprintf(o.Out, "OK %s is ready\n", url)
+	_, err = quote.Fprintf(o.Out, "OK %s is %s\n", url, state)
 	return err
 }
 

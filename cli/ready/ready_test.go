@@ -53,6 +53,17 @@ func TestExitCodeSaysWhetherTheServerIsReady(t *testing.T) {
 	expect(t, exit.Usage, "wrong number", "a", "b")
 }
 
+func TestLiveServerNeedNotBeReady(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/livez" {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}))
+	defer s.Close()
+	expect(t, exit.Unhealthy, "is not ready", s.Listener.Addr().String())
+	expect(t, exit.OK, "is live", "--live", s.Listener.Addr().String())
+}
+
 func TestAddressIsThatOfTheNode(t *testing.T) {
 	address, file := serve(t, 200, ""), filepath.Join(t.TempDir(), "config.ini")
 	text := "api-listen = " + strings.Replace(address, "127.0.0.1", "0.0.0.0", 1)
