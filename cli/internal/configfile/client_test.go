@@ -7,18 +7,21 @@ import (
 	"testing"
 )
 
-func TestClientUsesTheNamesOfDiscovery(t *testing.T) {
+func TestClientsAskTheNamesOfDiscovery(t *testing.T) {
 	for text, want := range map[string]string{
-		"discover = db.example.org":                         "db.example.org:8101",
-		"discover = a:9100, [::1]:9100\napi-listen = :8100": "a:8100 [::1]:8100",
-		"discover = a\nid = 2\nbind = 10.0.0.2":             "2=10.0.0.2:8102",
+		"discover = db":                                  "db:8101",
+		"discover = db\nbind = 0.0.0.0":                  "db:8101",
+		"discover = db:9100\napi-listen = 0.0.0.0:8100":  "db:8100",
+		"discover = a, 10.0.0.2:9000, ::1, [::2]:9000,a": "a:8101 10.0.0.2:8101 [::1]:8101 [::2]:8101",
+		"discover = db\nid = 2":                          "2=127.0.0.1:8102",
 	} {
 		path := filepath.Join(t.TempDir(), "tidelock.ini")
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if c, err := ReadClient(path); err != nil || strings.Join(c.Endpoints, " ") != want {
-			t.Errorf("%q: got %q, %v; want %s", text, c.Endpoints, err, want)
+		c, err := ReadClient(path)
+		if got := strings.Join(c.Endpoints, " "); err != nil || got != want {
+			t.Errorf("%q: got %s, %v, want %s", text, got, err, want)
 		}
 	}
 }
