@@ -123,4 +123,46 @@ systemctl restart tidelock
 eventually prints '^earlier$' raft-client get greeting
 pass "links replace the programs of an earlier release, whose node keeps running and its data"
 
+# The service and two more processes read the file, edited as its comments say. Loopback addresses
+# stand for hosts.
+systemctl stop tidelock
+mv /var/lib/tidelock/node1 /var/lib/tidelock/single
+quietly tidelock certs init
+quietly tidelock certs node --shared --hosts 127.0.0.2,127.0.0.3
+install -m 644 certs/{ca,node}.pem /etc/tidelock
+install -m 640 -g tidelock certs/node.key /etc/tidelock
+sed -i -E 's/^# (discover =|[a-z]+\.tls\.)/\1/; /^(id =|\[nodes\]|1 =)/d
+	s/db.example.org/127.0.0.1,127.0.0.2,127.0.0.3/' $config
+prints '^OK$' raft-node config check $config
+unset RAFT_ENDPOINTS
+quietly timeout 60 systemctl enable --now tidelock
+eventually prints '^the node is not ready: it is waiting for its cluster' unit StatusText
+pid=$(unit MainPID)
+eventually differs WatchdogTimestampMonotonic "$(unit WatchdogTimestampMonotonic)"
+pass "with discovery, the start returns while the node waits"
+
+# other_hosts DIR: starts the nodes of the two other hosts, with their data below DIR.
+other_hosts() {
+	for n in 2 3; do
+		systemd-run --quiet --collect --unit "host$n" \
+			raft-node --config $config --bind "127.0.0.$n" --data "$1/$n"
+	done
+}
+
+other_hosts /var/tmp/new
+prints '^OK cluster=tidelock nodes=3' raft-node init --config $config
+eventually prints '^node [0-9] (leads|follows)' unit StatusText
+eventually prints '^3 voters' raft-client cluster status
+prints "^$pid$" unit MainPID
+pass "init forms a cluster, which raft-client finds in the file: $(unit StatusText)"
+
+systemctl stop tidelock host2 host3
+rm -r /var/lib/tidelock/node?
+mv /var/lib/tidelock/single /var/lib/tidelock/node1
+systemctl start tidelock
+other_hosts /var/tmp/grown
+eventually prints '^3 voters' raft-client cluster status
+prints '^earlier$' raft-client get greeting
+pass "with the same file, the single node of the earlier release grows to three"
+
 echo "package: $passed passed, 0 failed"
