@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # test.sh [COMMIT]: runs docker-compose.yml under writes while nodes stop, move and are cut off. Then
-# it follows docs/operate/deploy.md, and upgrades a cluster of the released version, COMMIT. Needs Docker with
+# it follows docs/operate/deploy.md, and upgrades a cluster of the released version, COMMIT. Before
+# that, it grows and shrinks the cluster of discover.yml; ONLY=discovery ends there. Needs Docker with
 # Compose, curl, jq and haproxy, but no registry. It uses a project and images of its own, and removes
 # them. GATEWAY_PORT= chooses a free port instead of 8001.
 set -euo pipefail
@@ -28,7 +29,7 @@ clean_up() {
 	((${#writers[@]} == 0)) || kill "${writers[@]}"
 	((code == 0)) || compose logs --no-color --tail 30
 	{
-		COMPOSE_PROFILES=node6,balancer compose down --volumes --timeout 0
+		COMPOSE_PROFILES=node6,balancer,five compose down --volumes --timeout 0
 		docker network rm ${project}_minority
 		docker rmi $project:new $project:old $project:haproxy
 	} &>/dev/null
@@ -276,8 +277,76 @@ test_upgrade() {
 	pass "rolling upgrade from $released: $(acknowledged) writes, none failed; five nodes have $state"
 }
 
+inside() { docker exec "$(container node1)" "$@"; }
+voters() { eventually prints "^$1 voters, tolerates $(($1 / 2))" inside raft-client cluster status; }
+health() { inspect "node$1" '{{.State.Health.Status}} {{.RestartCount}}'; }
+
+# waits NODE: checks that a node has failed its health check because it waits, and is left running.
+waits() {
+	eventually prints 'waiting for its cluster' inspect "node$1" '{{json .State.Health.Log}}'
+	prints '^(starting|unhealthy) 0$' health "$1"
+	prints '^OK .* is live' docker exec "$(container "node$1")" tidelock ready --live
+}
+
+# form_by_discovery: switches to discover.yml, and follows the guide up to the first write.
+form_by_discovery() {
+	local n
+	quietly ./tidelock certs init --dir "$TIDELOCK_CERTS"
+	quietly ./tidelock certs node --shared --hosts node1,node2,node3,node4,node5 --dir "$TIDELOCK_CERTS"
+	chmod 700 "$TIDELOCK_CERTS" && chmod 644 "$TIDELOCK_CERTS"/{ca.pem,node.*}
+	{ # as isolated.yml, which also names other services
+		echo services:
+		printf '  node%s: {dns: 127.0.0.1, dns_search: .}\n' "${nodes[@]}"
+	} >"$work/isolated.yml"
+	files=(-f examples/docker/discover.yml -f "$work/isolated.yml")
+	quietly compose up -d
+	for n in 1 2 3; do waits $n; done
+	prints '^OK cluster=tidelock nodes=3' inside raft-node init
+	for n in 1 2 3; do eventually prints '^healthy 0$' health $n; done
+	prints '^OK' inside raft-client put hello world --timeout 60s
+	pass "discovery: three containers wait, and are healthy after init"
+}
+
+test_discovery() {
+	local usual=("${files[@]}")
+	form_by_discovery
+	quietly compose up -d node4 node5
+	voters 5
+	quietly inside raft-client cluster remove 4 5 --timeout 60s
+	quietly compose rm --stop --force node4 node5
+	voters 3
+	quietly compose up -d node4 node5
+	voters 5
+	pass "discovery: from three nodes to five, three and five, with the same volumes"
+
+	export COMPOSE_PROFILES=five
+	quietly compose down
+	quietly compose up -d
+	voters 5
+	prints '^world$' inside raft-client get hello --timeout 60s
+	pass "discovery: all containers are removed and created again, and have their data"
+
+	inside raft-client cluster snapshot save - --all --timeout 60s >"$work/monday.tar"
+	chmod 644 "$work/monday.tar"
+	quietly compose down --volumes --timeout 0
+	unset COMPOSE_PROFILES
+	export TIDELOCK_CLUSTER=second
+	quietly compose run --rm -T -v "$work/monday.tar:/backup:ro" node1 restore /backup
+	quietly compose up -d
+	voters 3
+	prints '^world$' inside raft-client get hello --timeout 60s
+	pass "discovery: a backup is restored into one volume, and two empty nodes join"
+
+	quietly compose down --volumes --timeout 0
+	rm -r "$TIDELOCK_CERTS"
+	files=("${usual[@]}")
+	unset TIDELOCK_CLUSTER
+}
+
 trap clean_up EXIT
 quietly make build # Compose builds the image
+test_discovery
+[ "${ONLY-}" != discovery ] || exit 0
 quietly build_balancer
 mkdir "$work/released"
 flags=$(.ci/released "$released" "$work/released")
