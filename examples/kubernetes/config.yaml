@@ -1,22 +1,28 @@
-# The configuration of all nodes. They know each other by name, so a pod may get another address.
+# The configuration of all nodes, however many there are.
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: tidelock
+  name: tidelock-config
 data:
   tidelock.ini: |
-    persistent_state_path = /data
-    bind = 0.0.0.0
+    # The headless Service has the address of every pod.
+    discover = tidelock-peers:9100
+    listen = 0.0.0.0:9000
     api-listen = 0.0.0.0:8100
-    peer-apis = 1=tidelock-1.tidelock-peers:8100,2=tidelock-2.tidelock-peers:8100,3=tidelock-3.tidelock-peers:8100
+    persistent_state_path = /data
     log-format = json
     # The script of a new cluster, from the ConfigMap tidelock-script. Default: a key-value store.
     # script = /script/machine.lua
 
-    [nodes]
-    1 = tidelock-1.tidelock-peers:9000
-    2 = tidelock-2.tidelock-peers:9000
-    3 = tidelock-3.tidelock-peers:9000
+    [transport.tls]
+    cert = /tls/node.pem
+    key = /tls/node.key
+    ca = /tls/ca.pem
+
+    [api.tls]
+    cert = /tls/node.pem
+    key = /tls/node.key
+    ca = /tls/ca.pem
 
     # Requests come from the pods of the Ingress controller. Without proxies, all visitors would share
     # the rate of one host. These are all private networks; narrow them to that of your controller.

@@ -1,3 +1,3 @@
-// Package kubernetes has manifests for a cluster of three nodes, and their tests. It is a module of
+// Package kubernetes has manifests for a cluster with discovery, and their tests. It is a module of
 // its own so that Tidelock does not depend on k8s.io. See docs/operate/deploy.md.
 package kubernetes

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	apps "k8s.io/api/apps/v1"
+	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
@@ -28,7 +30,7 @@ func must(t *testing.T, err error) {
 func decode(t *testing.T, document string) (runtime.Object, error) {
 	s := runtime.NewScheme()
 	must(t, errors.Join(apps.AddToScheme(s), core.AddToScheme(s), policy.AddToScheme(s),
-		networking.AddToScheme(s)))
+		networking.AddToScheme(s), batch.AddToScheme(s)))
 	return runtime.Decode(json.NewSerializerWithOptions(json.DefaultMetaFactory, s, s,
 		json.SerializerOptions{Yaml: true, Strict: true}), []byte(document))
 }
@@ -112,5 +114,52 @@ func TestManifestsFitTogether(t *testing.T) {
 	}
 	if 2*budget.MaxUnavailable.IntVal >= *set.Replicas {
 		t.Errorf("%v of %d pods may be evicted, want a minority", budget.MaxUnavailable, *set.Replicas)
+	}
+}
+
+func TestNoContainerRunsInit(t *testing.T) {
+	for _, pod := range []core.PodSpec{
+		find[*apps.StatefulSet](t, "tidelock").Spec.Template.Spec,
+		find[*batch.Job](t, "tidelock-access").Spec.Template.Spec,
+	} {
+		for _, c := range slices.Concat(pod.InitContainers, pod.Containers) {
+			if slices.Contains(slices.Concat(c.Command, c.Args), "init") {
+				t.Errorf("the container %s runs init", c.Name)
+			}
+		}
+	}
+}
+
+func TestPolicyOpensEachPortToItsCallers(t *testing.T) {
+	nodes := find[*apps.StatefulSet](t, "tidelock").Spec.Template
+	policy := find[*networking.NetworkPolicy](t, "tidelock").Spec
+	if !labels.Equals(policy.PodSelector.MatchLabels, nodes.Labels) {
+		t.Errorf("selector %v, want %v", policy.PodSelector.MatchLabels, nodes.Labels)
+	}
+	for _, c := range []struct {
+		caller labels.Set
+		want   []int32
+	}{
+		{nodes.Labels, []int32{8100, 8200, 9000, 9100}},
+		{find[*batch.Job](t, "tidelock-access").Spec.Template.Labels, []int32{8100, 8200}},
+		{nil, []int32{8200}},
+	} {
+		selects := func(p networking.NetworkPolicyPeer) bool {
+			return labels.SelectorFromSet(p.PodSelector.MatchLabels).Matches(c.caller)
+		}
+		var open []int32
+		for _, rule := range policy.Ingress {
+			if len(rule.Ports) == 0 {
+				t.Fatalf("the rule %+v opens all ports", rule)
+			}
+			if len(rule.From) == 0 || slices.ContainsFunc(rule.From, selects) {
+				for _, p := range rule.Ports {
+					open = append(open, port(t, nodes.Spec.Containers[0], *p.Port))
+				}
+			}
+		}
+		if slices.Sort(open); !slices.Equal(slices.Compact(open), c.want) {
+			t.Errorf("a pod with the labels %v reaches %v, want %v", c.caller, open, c.want)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -9,11 +10,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	apps "k8s.io/api/apps/v1"
+	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 )
 
@@ -26,13 +30,23 @@ var optional = map[string]map[string]string{
 	"webhooks": {"stripe": "whsec_test"},
 }
 
-// pod is a pod of the StatefulSet as a local process. Loopback addresses stand for the names of
-// pods, and directories for volumes.
+// cluster runs the manifests as local processes. Loopback addresses stand for the names of pods,
+// and directories for volumes.
+type cluster struct {
+	set             *apps.StatefulSet
+	program, secret string
+	network         string         // the address of a pod, without its ordinal
+	claims          map[int]string // by ordinal; a claim outlives its pod
+	pods            []*pod
+	hasScript       bool // the lines of the configuration that are comments are in force
+}
+
+// pod is a container with its environment.
 type pod struct {
 	core.Container
 	program, ip string
 	environment []string
-	hasScript   bool // the lines of the configuration that are comments are in force
+	stop        func()
 }
 
 // TestPodsFormACluster runs nodes with the arguments, variables, files and probes of the manifests.
@@ -40,43 +54,127 @@ func TestPodsFormACluster(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "tidelock")
 	must(t, run(exec.Command("go", "build", "-C", "../..", "-o", program, "./cli/tidelock")))
 	t.Run("as they stand", func(t *testing.T) {
-		testPods(t, program, false, "client put k v", http.StatusNotFound)
+		t.Parallel()
+		c := newCluster(t, program)
+		c.form(t, "client put k v", http.StatusNotFound)
+		c.growAndShrink(t)
 	})
 	t.Run("with a script and a webhook", func(t *testing.T) {
-		testPods(t, program, true, "client call put", http.StatusOK)
+		t.Parallel()
+		c := newCluster(t, program)
+		c.hasScript = true
+		c.form(t, "client call put", http.StatusOK)
 	})
 }
 
-// testPods checks that a command line writes, and that the Ingress answers GET / with a status.
-func testPods(t *testing.T, program string, hasScript bool, write string, status int) {
-	set, secret := find[*apps.StatefulSet](t, "tidelock"), t.TempDir()
-	must(t, run(exec.Command(program, "certs", "init", "--dir", secret)))
-	network := fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), 1+rand.IntN(250))
-	var pods []pod
-	for i := range *set.Spec.Replicas {
-		index := fmt.Sprint(set.Spec.Ordinals.Start + i)
-		p := pod{Container: set.Spec.Template.Spec.Containers[0], program: program, ip: network + index}
-		p.hasScript, p.environment = hasScript, []string{"RAFT_ROUTES_RATE=host=1"}
-		must(t, run(p.command("certs", "node", index, "--hosts", p.ip, "--dir", secret)))
-		p.configure(t, set, secret, index,
-			set.Name+"-", network, "."+set.Spec.ServiceName, "", "0.0.0.0", p.ip,
-			"10.0.0.0/8", "127.0.0.0/8")
+// newCluster creates the secret.
+func newCluster(t *testing.T, program string) *cluster {
+	c := &cluster{
+		set: find[*apps.StatefulSet](t, "tidelock"), program: program, secret: t.TempDir(),
+		network: fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), 1+rand.IntN(250)),
+		claims:  map[int]string{},
+	}
+	shared := "node --shared --hosts *.tidelock-peers," + c.hosts(5, "")
+	for _, line := range []string{"init", shared, "client admin"} {
+		must(t, run(exec.Command(program, strings.Fields("certs "+line+" --dir "+c.secret)...)))
+	}
+	return c
+}
+
+// hosts lists the addresses of the first n pods, each with a suffix.
+func (c *cluster) hosts(n int, suffix string) string {
+	var list []string
+	for i := range n {
+		list = append(list, fmt.Sprint(c.network, i+1, suffix))
+	}
+	return strings.Join(list, ",")
+}
+
+// form follows the guide. It checks that a command line writes, and that the Ingress answers GET /
+// with a status.
+func (c *cluster) form(t *testing.T, write string, status int) {
+	c.scale(t, int(*c.set.Spec.Replicas))
+	for _, p := range c.pods {
+		must(t, run(p.command("ready --live")))
+		if p.probe(t, p.ReadinessProbe) == nil {
+			t.Error("a pod is ready before init")
+		}
+	}
+	job := c.startJob(t)
+	must(t, run(c.pods[0].command("node init")))
+	must(t, <-job)
+	for _, p := range c.pods {
+		eventually(t, func() error { return p.probe(t, p.ReadinessProbe) })
+		for _, line := range []string{"ready", write, "client cluster members"} {
+			eventually(t, func() error { return run(p.command(line)) })
+		}
+	}
+	stranger := c.pods[0].command(write)
+	stranger.Env = append(stranger.Env, "RAFT_TLS_CERT=", "RAFT_TLS_KEY=")
+	if err := run(stranger); err == nil || !strings.Contains(err.Error(), "access control is on") {
+		t.Errorf("a write without credentials: got %v", err)
+	}
+	c.await(t, "client status --output json", `"zone": ?"zone-1"`)
+	url := fmt.Sprintf("http://%s:%d/", c.pods[0].ip, ingressPort(t, c.set.Spec.Template))
+	checkVisitors(t, url, status)
+}
+
+// growAndShrink goes from three pods to five, three and five, with the same claims.
+func (c *cluster) growAndShrink(t *testing.T) {
+	c.scale(t, 5)
+	c.await(t, "client cluster status", "^5 voters, tolerates 2")
+	must(t, run(c.pods[0].command("client cluster remove 4 5 --timeout 1m")))
+	c.scale(t, 3)
+	c.await(t, "client cluster status", "^3 voters, tolerates 1")
+	c.scale(t, 5)
+	c.await(t, "client cluster members", `(?s)\n6 +voter.*\n7 +voter`)
+	c.await(t, "client get k", "^v\n")
+}
+
+// await repeats a command line in the first pod until it succeeds, and prints a match of a pattern.
+func (c *cluster) await(t *testing.T, line, pattern string) {
+	t.Helper()
+	eventually(t, func() error {
+		out, err := c.pods[0].command(line).Output()
+		if err != nil || !regexp.MustCompile(pattern).Match(out) {
+			return fmt.Errorf("%s: got %s (%v), want %s", line, out, err, pattern)
+		}
+		return nil
+	})
+}
+
+// scale stops the last pods, or starts further ones, until there are n.
+func (c *cluster) scale(t *testing.T, n int) {
+	for ; len(c.pods) > n; c.pods = c.pods[:len(c.pods)-1] {
+		c.pods[len(c.pods)-1].stop()
+	}
+	for spec := c.set.Spec.Template.Spec; len(c.pods) < n; {
+		p := c.newPod(t, spec, spec.Containers[0], int(c.set.Spec.Ordinals.Start)+len(c.pods))
 		p.start(t)
 		eventually(t, func() error { return p.probe(t, p.StartupProbe) })
 		eventually(t, func() error { return p.probe(t, p.LivenessProbe) })
-		if i == 0 && p.probe(t, p.ReadinessProbe) == nil {
-			t.Error("a pod is ready without a majority")
-		}
-		pods = append(pods, p)
+		c.pods = append(c.pods, p)
 	}
-	for _, p := range pods {
-		eventually(t, func() error { return p.probe(t, p.ReadinessProbe) })
-		for _, line := range []string{"ready", write, "client cluster members"} {
-			eventually(t, func() error { return run(p.command(strings.Fields(line)...)) })
-		}
+}
+
+// startJob runs the containers of the Job in order, each once, and returns their outcome.
+func (c *cluster) startJob(t *testing.T) <-chan error {
+	spec := find[*batch.Job](t, "tidelock-access").Spec.Template.Spec
+	var commands []*exec.Cmd
+	for _, container := range slices.Concat(spec.InitContainers, spec.Containers) {
+		command := exec.CommandContext(t.Context(), c.program, container.Args...)
+		command.Env = append(c.newPod(t, spec, container, 0).environment, "RAFT_TIMEOUT=2m")
+		commands = append(commands, command)
 	}
-	url := fmt.Sprintf("http://%s:%d/", pods[0].ip, ingressPort(t, set.Spec.Template))
-	checkVisitors(t, url, status)
+	done := make(chan error, 1)
+	go func() { // ends with the test
+		var err error
+		for _, command := range commands {
+			err = errors.Join(err, run(command))
+		}
+		done <- err
+	}()
+	return done
 }
 
 // checkVisitors sends requests as an Ingress controller does. Each visitor has a rate of its own.
@@ -100,27 +198,19 @@ func checkVisitors(t *testing.T, url string, status int) {
 	}
 }
 
-// configure fills the volumes and sets the environment. Names are pairs for strings.NewReplacer.
-func (p *pod) configure(
-	t *testing.T, set *apps.StatefulSet, secret, index string, names ...string,
-) {
-	dirs := map[string]string{set.Spec.VolumeClaimTemplates[0].Name: t.TempDir()}
-	files := map[string]string{}
-	for _, v := range set.Spec.Template.Spec.Volumes {
-		data := optional[v.Name]
-		if data == nil && v.Secret != nil {
-			dirs[v.Name] = secret
-			continue
-		} else if data == nil {
-			data = find[*core.ConfigMap](t, v.ConfigMap.Name).Data
-		}
-		dirs[v.Name] = t.TempDir()
-		for name, text := range data {
-			if p.hasScript {
-				text = regexp.MustCompile(`(?m)^# (\[|\w+ =)`).ReplaceAllString(text, "$1")
-			}
-			files[filepath.Join(dirs[v.Name], name)] = text
-		}
+// newPod fills the volumes of a container, and sets its environment.
+func (c *cluster) newPod(t *testing.T, spec core.PodSpec, of core.Container, ordinal int) *pod {
+	p := &pod{Container: of, program: c.program, ip: fmt.Sprint(c.network, ordinal)}
+	p.environment = []string{"RAFT_ROUTES_RATE=host=1"}
+	if c.claims[ordinal] == "" {
+		c.claims[ordinal] = t.TempDir()
+	}
+	dirs, files := c.volumes(t, spec)
+	dirs[c.set.Spec.VolumeClaimTemplates[0].Name] = c.claims[ordinal]
+	peers := c.set.Spec.ServiceName
+	names := []string{ // pairs for strings.NewReplacer
+		peers + ":9100", c.hosts(3, ":9100"), "tidelock:8100", c.network + "1:8100",
+		c.set.Name + "-", c.network, "." + peers, "", "0.0.0.0", p.ip, "10.0.0.0/8", "127.0.0.0/8",
 	}
 	for _, m := range p.VolumeMounts {
 		if dirs[m.Name] == "" {
@@ -131,7 +221,10 @@ func (p *pod) configure(
 	for path, text := range files {
 		must(t, os.WriteFile(path, []byte(strings.NewReplacer(names...).Replace(text)), 0o600))
 	}
-	fields := map[string]string{"metadata.labels['" + apps.PodIndexLabel + "']": index}
+	fields := map[string]string{"metadata.name": p.ip}
+	if ordinal != 3 { // the host of that pod has no zone
+		fields["metadata.labels['"+core.LabelTopologyZone+"']"] = fmt.Sprint("zone-", ordinal)
+	}
 	for _, v := range p.Env {
 		value := strings.NewReplacer(names...).Replace(v.Value)
 		if v.ValueFrom != nil {
@@ -140,20 +233,43 @@ func (p *pod) configure(
 		names = append(names, "$("+v.Name+")", value)
 		p.environment = append(p.environment, v.Name+"="+value)
 	}
+	return p
 }
 
-func (p *pod) command(args ...string) *exec.Cmd {
-	c := exec.Command(p.program, args...)
-	c.Env = p.environment
+// volumes returns a directory for each volume of a pod, and the texts of the files to write there.
+func (c *cluster) volumes(t *testing.T, spec core.PodSpec) (dirs, files map[string]string) {
+	dirs, files = map[string]string{}, map[string]string{}
+	for _, v := range spec.Volumes {
+		data := optional[v.Name]
+		if data == nil && v.Secret != nil {
+			dirs[v.Name] = c.secret
+			continue
+		} else if data == nil {
+			data = find[*core.ConfigMap](t, v.ConfigMap.Name).Data
+		}
+		dirs[v.Name] = t.TempDir()
+		for name, text := range data {
+			if c.hasScript {
+				text = regexp.MustCompile(`(?m)^# (\[|\w+ =)`).ReplaceAllString(text, "$1")
+			}
+			files[filepath.Join(dirs[v.Name], name)] = text
+		}
+	}
+	return dirs, files
+}
+
+func (p *pod) command(line string) *exec.Cmd {
+	c := exec.Command(p.program, strings.Fields(line)...)
+	c.Env = slices.Clone(p.environment)
 	return c
 }
 
 func (p *pod) start(t *testing.T) {
 	var log strings.Builder
-	node := p.command(p.Args...)
+	node := p.command(strings.Join(p.Args, " "))
 	node.Stderr = &log
 	must(t, node.Start())
-	t.Cleanup(func() {
+	p.stop = sync.OnceFunc(func() {
 		node.Process.Kill()
 		node.Wait()
 		t.Log(&log)
@@ -161,6 +277,7 @@ func (p *pod) start(t *testing.T) {
 			t.Error("the node does not know a variable")
 		}
 	})
+	t.Cleanup(p.stop)
 }
 
 // probe asks as the kubelet does, which verifies no certificate.

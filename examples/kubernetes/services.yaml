@@ -1,4 +1,5 @@
-# A name for each pod. It has to resolve before the pod is ready: without peers there is no leader.
+# The addresses of all pods, for discovery, and a name for each. They have to resolve before a pod is
+# ready: a node waits until it has found the others.
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,6 +10,7 @@ spec:
   selector:
     app.kubernetes.io/name: tidelock
   ports:
+    - {name: discovery, port: 9100, targetPort: discovery}
     - {name: peers, port: 9000, targetPort: peers}
     - {name: clients, port: 8100, targetPort: clients}
 ---

@@ -1,4 +1,6 @@
-# Three nodes: the pod tidelock-N is node N. docs/operate/deploy.md says how to make the secret tidelock-tls.
+# The nodes. They wait until you run raft-node init once; docs/operate/deploy.md has the steps. The
+# cluster gives out the ids, so the pod tidelock-N need not be node N.
+# These manifests have not been run on a Kubernetes cluster.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -34,28 +36,37 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: tidelock
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway # DoNotSchedule enforces it, but needs hosts with zones
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: tidelock
       containers:
         - name: tidelock
           image: tidelock # the name in your registry
           imagePullPolicy: IfNotPresent
           args: [node]
           env:
-            - name: RAFT_ID
+            - name: POD
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            # Kubernetes 1.35 and later copy this label from the host. Before, the node has no zone.
+            - name: RAFT_ZONE
               valueFrom:
                 fieldRef:
-                  fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+                  fieldPath: metadata.labels['topology.kubernetes.io/zone']
             - {name: RAFT_CONFIG, value: /config/tidelock.ini}
-            - {name: RAFT_TRANSPORT_TCP_TLS_CA, value: /tls/ca.pem}
-            - {name: RAFT_TRANSPORT_TCP_TLS_CERT, value: /tls/node-$(RAFT_ID).pem}
-            - {name: RAFT_TRANSPORT_TCP_TLS_KEY, value: /tls/node-$(RAFT_ID).key}
-            - {name: RAFT_API_TLS_CA, value: /tls/ca.pem}
-            - {name: RAFT_API_TLS_CERT, value: /tls/node-$(RAFT_ID).pem}
-            - {name: RAFT_API_TLS_KEY, value: /tls/node-$(RAFT_ID).key}
-            # For kubectl exec tidelock-1 -- tidelock client …
-            - {name: RAFT_ENDPOINTS, value: "tidelock-$(RAFT_ID).tidelock-peers:8100"}
+            - {name: RAFT_ADVERTISE, value: $(POD).tidelock-peers}
+            # For kubectl exec tidelock-1 -- raft-client …, as the user admin.
+            - {name: RAFT_ENDPOINTS, value: "$(POD).tidelock-peers:8100"}
             - {name: RAFT_TLS_CA, value: /tls/ca.pem}
+            - {name: RAFT_TLS_CERT, value: /tls/client-admin.pem}
+            - {name: RAFT_TLS_KEY, value: /tls/client-admin.key}
             - {name: TMPDIR, value: /data}
           ports:
+            - {name: discovery, containerPort: 9100}
             - {name: peers, containerPort: 9000}
             - {name: clients, containerPort: 8100}
             - {name: routes, containerPort: 8200}
@@ -63,7 +74,7 @@ spec:
             httpGet: {scheme: HTTPS, port: clients, path: /livez}
             periodSeconds: 3
             failureThreshold: 300
-          livenessProbe: # not /readyz: a restart does not bring a majority back
+          livenessProbe: # not /readyz, which fails while a node waits for init or for a majority
             httpGet: {scheme: HTTPS, port: clients, path: /livez}
             timeoutSeconds: 5
             failureThreshold: 6
@@ -89,7 +100,7 @@ spec:
             - {name: webhooks, mountPath: /webhooks, readOnly: true}
       volumes:
         - name: config
-          configMap: {name: tidelock}
+          configMap: {name: tidelock-config}
         - name: tls
           secret: {secretName: tidelock-tls, defaultMode: 0440}
         - name: script
