@@ -27,6 +27,8 @@ var (
 	// some time to catch up or to notice a failure.
 	settling = regexp.MustCompile(`(cluster (status|why|members|upgrade)|--read stale|` +
 		`machine (list|describe .*)|log blame .*|client status .*|^curl .*/(put|get\?.*|metrics .*))$`)
+	// otherHost matches a loopback address that stands for a further host.
+	otherHost = regexp.MustCompile(`\b127\.0\.0\.([2-9])\b`)
 	// followed counts the pages, so that each has another address.
 	followed atomic.Uint32
 )
@@ -82,6 +84,7 @@ func followIn(t *testing.T, dir, address, page string) {
 		programs.dir)
 	script.WriteString(installing(t, page))
 	page = strings.ReplaceAll(page, "127.0.0.1", address)
+	page = otherHost.ReplaceAllString(page, address[:strings.LastIndex(address, ".")]+".$1")
 	page = strings.ReplaceAll(page, "tidelock up --", "tidelock up --gateway "+address+":8001 --")
 	parts := strings.Split(page, "```") // text and examples by turns
 	for i := 1; i < len(parts); i += 2 {
