@@ -46,10 +46,7 @@ func ReadClient(path string) (Client, error) {
 
 // endpoints returns the addresses for clients, as the nodes derive them from their flags.
 func endpoints(nodes []Node, flags map[string]string) (list []string) {
-	self, _ := args.Node(flags["id"])                            // zero: the nodes have it as a flag
-	if self == 0 && flags["discover"] != "" && len(nodes) == 0 { // with [nodes], --id is a flag
-		return discovered(flags["discover"], flags["api-listen"])
-	}
+	self, _ := args.Node(flags["id"]) // zero: the nodes have it as a flag
 	local := reachable(flags["bind"], "127.0.0.1")
 	hosts := map[core.NodeID]string{}
 	for id, address := range members(flags["peers"] + "," + flags["join"]) {
@@ -84,17 +81,29 @@ func endpoints(nodes []Node, flags map[string]string) (list []string) {
 	return list
 }
 
-// discovered returns the addresses for clients at the names of discovery. Nodes without an id all
-// have the same port.
-func discovered(names, apiListen string) (list []string) {
-	_, port, _ := net.SplitHostPort(args.Address(apiListen))
-	port = cmp.Or(port, strconv.Itoa(defaults.APIPort+1))
-	for name := range strings.SplitSeq(args.List(names), ",") {
-		host, _, err := net.SplitHostPort(name)
-		if err != nil { // it has no port
-			host = strings.Trim(name, "[]")
-		}
-		if endpoint := net.JoinHostPort(host, port); !slices.Contains(list, endpoint) {
+// flags returns the values of the file by the names of their flags.
+func (f *File) flags() map[string]string {
+	flags := map[string]string{}
+	for _, s := range f.Settings {
+		name, value := s.Flag(0)
+		flags[name] = value
+	}
+	return flags
+}
+
+// Discovered returns the addresses for clients, if the nodes run with discovery and without ids.
+func (f *File) Discovered() (list []string) {
+	flags := f.flags()
+	if flags["discover"] == "" || flags["id"] != "" || len(f.Nodes) > 0 {
+		return nil
+	}
+	port := strconv.Itoa(defaults.APIPort + 1)
+	if _, own, err := net.SplitHostPort(args.Address(flags["api-listen"])); err == nil {
+		port = own
+	}
+	for name := range strings.SplitSeq(args.List(flags["discover"]), ",") {
+		endpoint := net.JoinHostPort(hostOf(core.Addr(name)), port)
+		if !slices.Contains(list, endpoint) {
 			list = append(list, endpoint)
 		}
 	}
