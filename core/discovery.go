@@ -34,6 +34,8 @@ type DiscoveryStatus struct {
 	Former []string `json:"former,omitempty"`
 	// Unreplaced says why a leader does not replace a voter that has been silent for long enough.
 	Unreplaced string `json:"unreplaced,omitempty"`
+	// Successors has, for each voter, the spare that a leader would promote after its removal.
+	Successors map[NodeID]NodeID `json:"successors,omitempty"`
 }
 
 // DiscoveredNode is a node as discovery sees it, or an address at which none answers.

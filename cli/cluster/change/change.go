@@ -145,7 +145,7 @@ func run(ctx, moving context.Context, o Options) (outcome, error) {
 	if err := checkCutOff(ctx, o); err != nil {
 		return outcome{}, err
 	}
-	report, reply, err := s.Change(ctx, o.Change)
+	report, reply, err := s.Change(ctx, withSuccessor(ctx, s, o.Change))
 	if mayNeedMoves(o.Change, err) {
 		report, reply, err = moveAndRemove(ctx, moving, o, s, err)
 	}

@@ -66,7 +66,21 @@ func moveAndRemove(
 	if err != nil || o.Change.Plan {
 		return report, reply, err
 	}
-	return s.Change(ctx, o.Change)
+	return s.Change(ctx, withSuccessor(ctx, s, o.Change))
+}
+
+// withSuccessor adds to the removal of one voter the promotion of the spare that the leader would
+// promote afterwards. The cluster then never has fewer voters.
+func withSuccessor(ctx context.Context, s *connect.Session, c core.Change) core.Change {
+	if len(c.Steps) != 1 || c.Steps[0].Op != core.ChangeRemove {
+		return c
+	}
+	status, _ := glance(ctx, s) // the change reports a cluster that does not answer
+	if d := status.Discovery; d != nil && d.Successors[c.Steps[0].Node] != 0 {
+		spare := core.ChangeStep{Op: core.ChangePromote, Node: d.Successors[c.Steps[0].Node], Now: true}
+		c.Steps = []core.ChangeStep{c.Steps[0], spare}
+	}
+	return c
 }
 
 // planVoters returns the plan of a change that leaves the same voters as a removal, but keeps all

@@ -109,6 +109,26 @@ func (r *Roster) Step(v View, now core.Instant) Action {
 // enough. It is empty if there is no such voter, or this node does not lead.
 func (r *Roster) Unreplaced() string { return r.unreplaced }
 
+// Successors returns, for each of three or five voters, the spare that can take its place if an
+// operator removes it. It goes by the last Step, and is nil unless this node leads.
+func (r *Roster) Successors(v View, now core.Instant) (next map[core.NodeID]core.NodeID) {
+	voters := v.Raft.Membership.With(core.Voter)
+	if len(voters) != MinVoters && len(voters) != maxVoters {
+		return nil
+	}
+	spares := r.spares(v, now)
+	for i, id := range voters {
+		staying := slices.Delete(slices.Clone(voters), i, i+1)
+		if chosen := choose(v.Zones, voters, staying, spares, 1); chosen != nil {
+			if next == nil {
+				next = map[core.NodeID]core.NodeID{}
+			}
+			next[id] = chosen[0]
+		}
+	}
+	return next
+}
+
 // observe updates the records, and reports whether this node is a leader that may begin a change.
 func (r *Roster) observe(v View, now core.Instant) bool {
 	s := &v.Raft

@@ -137,6 +137,19 @@ func TestUnreplacedSaysWhy(t *testing.T) {
 	}
 }
 
+func TestSuccessors(t *testing.T) {
+	for members, want := range map[string]string{
+		"v v v l": "map[1:4 2:4 3:4]", "v/a v/b v/c l/b": "map[2:4]", "v v v lk": "map[]",
+		"v v vx v l": "map[]",
+	} {
+		r, v := New(Config{}), viewOf(members)
+		r.Step(v, 0)
+		if got := fmt.Sprint(r.Successors(v, SpareAfter)); got != want {
+			t.Errorf("%s: got %s, want %s", members, got, want)
+		}
+	}
+}
+
 func TestAddressesOfMembersThatAnswerAreRecordedTogether(t *testing.T) {
 	v := viewOf("v v v lx")
 	v.Moved = map[core.NodeID]core.Addr{1: "h2:1", 2: "h1:1", 3: "h3:1", 4: "h9:1"}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"path/filepath"
@@ -166,7 +167,8 @@ func (a *Agent) Status() *core.DiscoveryStatus {
 		Seen: a.last.Load().seen(a.process), Moved: a.redirects.moved(),
 	}
 	if m := a.member.Load(); m != nil {
-		s.Unreplaced = *m.unreplaced.Load()
+		o := m.outlook.Load()
+		s.Unreplaced, s.Successors = o.unreplaced, maps.Clone(o.successors)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

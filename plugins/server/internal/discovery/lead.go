@@ -12,12 +12,19 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/internal/roster"
 )
 
+// outlook is what a leader says of its voters in its status. It must not be modified.
+type outlook struct {
+	unreplaced string
+	successors map[core.NodeID]core.NodeID
+}
+
 // lead makes the next change of the members, if this node leads.
 func (m *member) lead(ctx context.Context) {
 	m.changing.Lock()
 	defer m.changing.Unlock()
-	action := m.roster.Step(m.view(m.agent.last.Load()), m.Clock.Now())
-	m.unreplaced.Store(new(m.roster.Unreplaced()))
+	v, now := m.view(m.agent.last.Load()), m.Clock.Now()
+	action := m.roster.Step(v, now)
+	m.outlook.Store(&outlook{m.roster.Unreplaced(), m.roster.Successors(v, now)})
 	if len(action.Steps) == 0 || time.Since(m.refused) < changePause {
 		return
 	}

@@ -55,9 +55,9 @@ type member struct {
 	Node
 	agent *Agent
 
-	status     atomic.Pointer[raft.Status] // at the last step; never nil
-	unreplaced atomic.Pointer[string]      // never nil
-	hurry      chan struct{}               // ends the pause between two surveys
+	status  atomic.Pointer[raft.Status] // at the last step; never nil
+	outlook atomic.Pointer[outlook]     // never nil
+	hurry   chan struct{}               // ends the pause between two surveys
 
 	// Only follow uses these.
 	troubles int       // members whose recorded addresses fail
@@ -79,7 +79,7 @@ func (a *Agent) Attend(ctx context.Context, n Node) {
 		roster: roster.New(roster.Config{ReplaceAfter: core.Instant(a.config.ReplaceAfter)}),
 	}
 	m.status.Store(new(n.Raft()))
-	m.unreplaced.Store(new(""))
+	m.outlook.Store(new(outlook))
 	a.member.Store(m)
 	var running sync.WaitGroup
 	defer running.Wait()
