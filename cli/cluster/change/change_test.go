@@ -211,3 +211,20 @@ func TestChangesInAClusterWithDiscovery(t *testing.T) {
 		}
 	}
 }
+
+func TestSpareIsPromotedWithTheRemovalOfAVoter(t *testing.T) {
+	for words, want := range map[string]string{
+		"2":   `[{"op":"remove","node":2},{"op":"promote","node":4,"now":true}]`,
+		"3":   `[{"op":"remove","node":3}]`,
+		"2 4": `[{"op":"remove","node":2},{"op":"remove","node":4}]`,
+	} {
+		cluster := clusterForTest(nil)
+		status := cluster.Nodes["h:1"]
+		status.Discovery = &core.DiscoveryStatus{Successors: map[core.NodeID]core.NodeID{2: 4}}
+		cluster.Nodes["h:1"] = status
+		cluster.Run(t, commands, "", strings.Fields("cluster remove "+words+" --endpoints h:1")...)
+		if got := strings.Join(cluster.Calls, "\n"); got != `change {"steps":`+want+"}" {
+			t.Errorf("%s: got %s, want %s", words, got, want)
+		}
+	}
+}
