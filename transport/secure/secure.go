@@ -21,6 +21,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -118,24 +119,32 @@ func (d *Identity) Client(to core.NodeID, protocols ...string) *tls.Config {
 }
 
 // client returns a configuration that accepts a certificate for the name, or the shared one, if
-// verify accepts it too. Package tls alone would accept only the name.
+// verify accepts it too. Package tls alone would accept only the name. Both callbacks make the whole
+// check, so that a transport may replace one of them with its own.
 func (d *Identity) client(name string, verify verifyFunc, protocols []string) *tls.Config {
 	creds := d.current()
+	check := func(state tls.ConnectionState) error {
+		host := name
+		if name == SharedName || isShared(state.PeerCertificates[0]) {
+			host = "" // left to verify
+		}
+		if err := verifyChain(state, creds.authorities, host); err != nil {
+			return &tls.CertificateVerificationError{
+				UnverifiedCertificates: state.PeerCertificates, Err: err,
+			}
+		}
+		return verify(state)
+	}
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12, ServerName: name, RootCAs: creds.authorities,
 		Certificates: []tls.Certificate{creds.certificate}, NextProtos: protocols,
-		InsecureSkipVerify: true, // VerifyConnection replaces the verification
-		VerifyConnection: func(state tls.ConnectionState) error {
-			host := name
-			if name == SharedName || isShared(state.PeerCertificates[0]) {
-				host = "" // left to verify
+		InsecureSkipVerify: true, VerifyConnection: check,
+		VerifyPeerCertificate: func(raw [][]byte, _ [][]*x509.Certificate) error {
+			chain, err := x509.ParseCertificates(slices.Concat(raw...))
+			if err != nil {
+				return err
 			}
-			if err := verifyChain(state, creds.authorities, host); err != nil {
-				return &tls.CertificateVerificationError{
-					UnverifiedCertificates: state.PeerCertificates, Err: err,
-				}
-			}
-			return verify(state)
+			return check(tls.ConnectionState{PeerCertificates: chain})
 		},
 	}
 }

@@ -93,6 +93,21 @@ func TestSharedCertificateIsThatOfEveryNode(t *testing.T) {
 	}
 }
 
+func TestTransportMayReplaceEitherCallbackOfTheClient(t *testing.T) {
+	log := slog.New(slog.DiscardHandler)
+	own := valid(secure.Load(valid(authority(t).Node(1)), 1, log))
+	foreign := valid(secure.Load(valid(authority(t).Node(2)), 2, log))
+	first, second := own.Client(2), own.Client(2)
+	first.VerifyConnection, second.VerifyPeerCertificate = nil, nil
+	for _, client := range []*tls.Config{first, second} {
+		_, err := meet(client, foreign.Server())
+		if _, is := errors.AsType[*tls.CertificateVerificationError](err); !is ||
+			!strings.Contains(err.Error(), "remote error") {
+			t.Errorf("got %v", err)
+		}
+	}
+}
+
 func TestSharedAdmitsOnlyTheSharedCertificate(t *testing.T) {
 	a, log := authority(t), slog.New(slog.DiscardHandler)
 	shared := valid(secure.LoadShared(valid(a.Shared()), log))
