@@ -249,14 +249,24 @@ func (v *verifier) Refused(by core.NodeID, is core.PeerIdentity, reason error) {
 		if v.Standing.hasServed.Load() && isServing(v.Group()) {
 			return // a majority reaches this process, so the peer has met a copy
 		}
-		v.End(nodedir.Corrupt(fmt.Errorf("another process runs as this node: node %d reaches it at the "+
-			"node's address. Stop one of them, and never use two copies of a data directory; this "+
-			"one is %s. To make copies a cluster of their own: tidelock recover --all DIR… --copy NAME "+
-			"--plan", by, v.Dir)))
+		v.End(nodedir.Corrupt(v.runsTwice(by, is.HeardDisk != 0 && is.HeardDisk != own.Disk)))
 	default:
 		_ = v.setBack(by, is, true)        // the peer may have refused because it is the older copy
 		_ = v.forgotten(by, own, is, true) // may stop the node
 	}
+}
+
+// runsTwice returns the reason to stop for a node whose id another process has.
+func (v *verifier) runsTwice(by core.NodeID, hasOtherDisk bool) error {
+	if hasOtherDisk {
+		return fmt.Errorf("another process runs as this node: node %d reaches it at the node's address. "+
+			"It has started on an empty directory, and has taken the id. To go on with %s, which may "+
+			"have the only replica of a machine, stop that process, move its directory away, and start "+
+			"this node again. Otherwise move this directory away", by, v.Dir)
+	}
+	return fmt.Errorf("another process runs as this node: node %d reaches it at the node's address. "+
+		"Stop one of them, and never use two copies of a data directory; this one is %s. To make "+
+		"copies a cluster of their own: tidelock recover --all DIR… --copy NAME --plan", by, v.Dir)
 }
 
 // machineText names the machine of a peer, if this program has it.

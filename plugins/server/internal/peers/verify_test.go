@@ -148,6 +148,7 @@ func TestRefusalEndsTheNode(t *testing.T) {
 		{3, core.PeerIdentity{HeardDisk: 1, HeardRun: 9}, core.ErrSetBack, core.ErrCorrupt, "rejoin d"},
 		{3, core.PeerIdentity{}, core.ErrSetBack, nil, ""},
 		{3, core.PeerIdentity{}, core.ErrRunsTwice, core.ErrCorrupt, "another process runs as this node"},
+		{3, core.PeerIdentity{HeardDisk: 99}, core.ErrRunsTwice, core.ErrCorrupt, "has taken the id"},
 	} {
 		v, ended := verifierForTest(t, fsForTest(t))
 		v.Refused(c.by, c.is, c.reason)
