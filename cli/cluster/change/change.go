@@ -51,8 +51,8 @@ var verbs = []verb{
 		"Removes nodes, which may then be stopped. A leader transfers leadership first. To\n" +
 			"replace a node, add the new one before you remove the old one.\n\n" +
 			"The replicas of a running node are moved first. A machine with more replicas than\n" +
-			"nodes remain gets fewer. A --timeout on the command line also limits the wait for that.\n" +
-			"The replicas of a node that is down are rebuilt afterwards.\n\n" +
+			"nodes remain gets fewer, but at least three. A --timeout on the command line also\n" +
+			"limits the wait. The replicas of a node that is down are rebuilt afterwards.\n\n" +
 			"  raft-client cluster remove 3 --plan\n" +
 			"  raft-client cluster remove 4 5", nil},
 	{core.ChangeAddress, "change the address of a node", true,

@@ -127,7 +127,7 @@ func canMove(d *directory.Directory, leaving []core.NodeID, members []core.Membe
 func isSilent(m core.MemberStatus) bool { return !m.Alive }
 
 // reduce gives each machine on the leaving nodes that has more replicas than members stay the
-// largest odd number that fits.
+// largest odd number that fits. It refuses to leave such a machine with a single replica.
 func reduce(
 	ctx context.Context, o Options, c *client.Client, d *directory.Directory,
 	leaving []core.NodeID, staying []core.MemberStatus,
@@ -136,6 +136,11 @@ func reduce(
 	for _, g := range d.Groups {
 		if g.State != directory.Ready || !holds(g, leaving) || len(g.Replicas) <= len(staying) {
 			continue
+		}
+		if fitting == 1 {
+			return &core.Failure{Code: codeUnsafe, Message: fmt.Sprintf("machine %s has %d replicas, and "+
+				"too few nodes would remain for more than one; add another node first, or give up the "+
+				"other copies with raft-client machine set %[1]s --replicas 1", g.Name, len(g.Replicas))}
 		}
 		if at := slices.IndexFunc(staying, isSilent); at >= 0 {
 			return &core.Failure{Code: codeUnsafe, Message: fmt.Sprintf("machine %s would need fewer "+
