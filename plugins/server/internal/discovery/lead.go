@@ -20,8 +20,10 @@ type outlook struct {
 
 // lead makes the next change of the members, if this node leads.
 func (m *member) lead(ctx context.Context) {
-	m.changing.Lock()
-	defer m.changing.Unlock()
+	if !m.beginChange(ctx) {
+		return
+	}
+	defer m.endChange()
 	v, now := m.view(m.agent.last.Load()), m.Clock.Now()
 	action := m.roster.Step(v, now)
 	m.outlook.Store(&outlook{m.roster.Unreplaced(), m.roster.Successors(v, now)})
@@ -43,6 +45,18 @@ func (m *member) lead(ctx context.Context) {
 		log.Warn("a change of the members has failed, and is tried again", "err", err)
 	}
 }
+
+// beginChange waits until it holds changing, and reports false if ctx ends first.
+func (m *member) beginChange(ctx context.Context) bool {
+	select {
+	case m.changing <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (m *member) endChange() { <-m.changing }
 
 func describeSteps(steps []core.ChangeStep) (text string) {
 	for _, s := range steps {
@@ -99,8 +113,10 @@ func (a *Agent) answerJoin(ctx context.Context, from string, q joinRequest) (joi
 	if err := m.checkJoiner(ctx, q); err != nil {
 		return joinAnswer{}, err
 	}
-	m.changing.Lock()
-	defer m.changing.Unlock()
+	if !m.beginChange(ctx) {
+		return joinAnswer{}, roster.ErrNotReady
+	}
+	defer m.endChange()
 	if err := m.Confirm(ctx); err != nil {
 		return joinAnswer{}, fmt.Errorf("no majority confirms the leader: %w", err)
 	}

@@ -63,8 +63,9 @@ type member struct {
 	troubles int       // members whose recorded addresses fail
 	troubled time.Time // when their number last rose
 
-	// changing is held while a change is decided and committed. It guards the fields below.
-	changing sync.Mutex
+	// changing is full while a change is decided and committed. It guards the fields below. It is no
+	// mutex, because its holder waits for other nodes, and a request must end at its time limit.
+	changing chan struct{}
 	roster   *roster.Roster
 	zones    map[core.NodeID]string // as members have last told them
 	refused  time.Time              // when the last change was refused
@@ -76,7 +77,8 @@ type member struct {
 func (a *Agent) Attend(ctx context.Context, n Node) {
 	m := &member{
 		Node: n, agent: a, hurry: make(chan struct{}, 1), zones: map[core.NodeID]string{},
-		roster: roster.New(roster.Config{ReplaceAfter: core.Instant(a.config.ReplaceAfter)}),
+		roster:   roster.New(roster.Config{ReplaceAfter: core.Instant(a.config.ReplaceAfter)}),
+		changing: make(chan struct{}, 1),
 	}
 	m.status.Store(new(n.Raft()))
 	m.outlook.Store(new(outlook))
