@@ -197,7 +197,7 @@ func (r *Roster) replace(v View, spares []core.NodeID, now core.Instant) Action 
 			continue
 		}
 		staying := slices.Delete(slices.Clone(voters), i, i+1)
-		if chosen := choose(v.Zones, voters, staying, spares, 1); chosen != nil {
+		if chosen := choose(v, voters, staying, spares, 1); chosen != nil {
 			r.unreplaced = ""
 			return Action{
 				Steps:  []core.ChangeStep{{Op: core.ChangeReplace, Node: dead, By: chosen[0]}},
@@ -206,10 +206,18 @@ func (r *Roster) replace(v View, spares []core.NodeID, now core.Instant) Action 
 		}
 		r.unreplaced = fmt.Sprintf("no spare can take the place of node %d", dead)
 		if len(spares) > 0 {
-			r.unreplaced += ": each would give its zone a majority of the voters"
+			r.unreplaced += ": each would give its zone a majority of the voters" + doubt(v, voters)
 		}
 	}
 	return Action{}
+}
+
+// doubt returns the end of a sentence on zones, if that of a voter is not known.
+func doubt(v View, voters []core.NodeID) string {
+	if ids := ofUnknownZone(v, voters); len(ids) > 0 {
+		return fmt.Sprintf(", or might, because the zone of node %d is not known", ids[0])
+	}
+	return ""
 }
 
 // promote returns the promotion of the spares that bring the voters to three or five, if all voters
@@ -231,7 +239,7 @@ func promote(v View, spares []core.NodeID) (a Action) {
 	if len(voters) >= want {
 		return a
 	}
-	for _, id := range choose(v.Zones, voters, voters, spares, want-len(voters)) {
+	for _, id := range choose(v, voters, voters, spares, want-len(voters)) {
 		a.Steps = append(a.Steps, core.ChangeStep{Op: core.ChangePromote, Node: id, Now: true})
 		a.Reason = fmt.Sprintf("spares bring the voters to %d", want)
 	}

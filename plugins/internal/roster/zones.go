@@ -7,14 +7,19 @@ import (
 )
 
 // choose returns the n spares that spread the voters best over the zones, together with those that
-// stay. It returns nil if there are too few, or if each choice would give a zone a majority that it
-// lacked before. Fewer than MinVoters tolerate no failure, so any choice improves on them.
-func choose(zones map[core.NodeID]string, before, staying, spares []core.NodeID, n int) (
-	chosen []core.NodeID,
-) {
-	after, left := slices.Clone(staying), slices.Clone(spares)
+// stay. It leaves out each spare that could give its zone a majority that it lacked before, and
+// returns nil if too few are left. Fewer than MinVoters tolerate no failure, so any choice improves
+// on them.
+func choose(v View, before, staying, spares []core.NodeID, n int) (chosen []core.NodeID) {
+	zones, after, left := v.Zones, slices.Clone(staying), slices.Clone(spares)
+	half, unknown := (len(staying)+n)/2, len(ofUnknownZone(v, staying))
+	givesMajority := func(id core.NodeID) bool {
+		had, gets := inZone(zones, before, zones[id]), inZone(zones, after, zones[id])+1
+		more := min(unknown, len(before)/2-had) // may be in the zone, without its having a majority
+		return len(before) >= MinVoters && zones[id] != "" && more >= 0 && gets+more > half
+	}
 	for ; n > 0; n-- {
-		if len(left) == 0 {
+		if left = slices.DeleteFunc(left, givesMajority); len(left) == 0 {
 			return nil
 		}
 		best := slices.MinFunc(left, func(a, b core.NodeID) int {
@@ -23,15 +28,19 @@ func choose(zones map[core.NodeID]string, before, staying, spares []core.NodeID,
 		left = slices.DeleteFunc(left, func(id core.NodeID) bool { return id == best })
 		after, chosen = append(after, best), append(chosen, best)
 	}
-	hasMajority := func(voters []core.NodeID, zone string) bool {
-		return 2*inZone(zones, voters, zone) > len(voters)
-	}
-	for _, id := range chosen {
-		if len(before) >= MinVoters && hasMajority(after, zones[id]) && !hasMajority(before, zones[id]) {
-			return nil
+	return chosen
+}
+
+// ofUnknownZone returns the silent ones of some members that have no known zone. Nodes learn zones
+// from those that run, so a zone is forgotten once all others have restarted.
+func ofUnknownZone(v View, members []core.NodeID) (ids []core.NodeID) {
+	for i := range v.Raft.Peers {
+		p := &v.Raft.Peers[i]
+		if !p.Active && p.ID != v.Raft.ID && v.Zones[p.ID] == "" && slices.Contains(members, p.ID) {
+			ids = append(ids, p.ID)
 		}
 	}
-	return chosen
+	return ids
 }
 
 // inZone counts the nodes in a zone. A node without a zone is in none.

@@ -1,0 +1,57 @@
+package roster
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/raft"
+)
+
+// stepAmongZones returns the step of leader 1 after a long time. Each word is the zone of a member;
+// a voter is followed by ! if it is silent, and ? is a silent voter whose zone is not known.
+func stepAmongZones(voters, spares string) (steps []core.ChangeStep, unreplaced string) {
+	v := View{Found: map[core.NodeID]Found{}, Zones: map[core.NodeID]string{}}
+	v.Raft = raft.Status{ID: 1, Role: raft.Leader, Term: 1, Counted: true, Settled: true}
+	for i, word := range strings.Fields(voters + " " + spares) {
+		m := core.Member{ID: core.NodeID(i + 1), Role: core.Voter}
+		if i >= len(strings.Fields(voters)) {
+			m.Role, v.Found[m.ID] = core.Learner, Found{}
+		}
+		v.Zones[m.ID] = strings.TrimRight(word, "!?")
+		v.Raft.Membership.Members = append(v.Raft.Membership.Members, m)
+		v.Raft.Peers = append(v.Raft.Peers, raft.Peer{
+			ID: m.ID, Member: m, Active: v.Zones[m.ID] == word, Current: true, Counts: true,
+		})
+	}
+	r := New(Config{})
+	r.Step(v, second)
+	return r.Step(v, second+DefaultReplaceAfter).Steps, r.Unreplaced()
+}
+
+func TestSpareThatWouldGiveAMajorityDoesNotHideAnother(t *testing.T) {
+	got, _ := stepAmongZones("a b a", "b b a")
+	want := []core.ChangeStep{
+		{Op: core.ChangePromote, Node: 4, Now: true}, {Op: core.ChangePromote, Node: 6, Now: true},
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("promotion: got %v, want %v", got, want)
+	}
+	got, _ = stepAmongZones("a b! b b a", "a b")
+	want = []core.ChangeStep{{Op: core.ChangeReplace, Node: 2, By: 7}}
+	if !slices.Equal(got, want) {
+		t.Errorf("exchange: got %v, want %v", got, want)
+	}
+}
+
+func TestSilentVoterOfAnUnknownZoneMayBeInThatOfTheSpare(t *testing.T) {
+	got, why := stepAmongZones("a b b ? ?", "a")
+	if len(got) > 0 || !strings.Contains(why, "zone of node 4 is not known") {
+		t.Errorf("got %v and %q, although zone a may get three of five voters", got, why)
+	}
+	got, _ = stepAmongZones("a b b ? ?", "a c")
+	if want := []core.ChangeStep{{Op: core.ChangeReplace, Node: 4, By: 7}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
