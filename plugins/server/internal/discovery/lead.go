@@ -83,7 +83,8 @@ func (m *member) view(s *survey) roster.View {
 	}
 	maps.Copy(v.Moved, own.Moved)
 	zones := map[core.NodeID]string{own.Node: own.Zone}
-	for id, n := range membersIn(s, own) {
+	found := membersIn(s, own)
+	for id, n := range found {
 		v.Found[id] = roster.Found{Addr: n.Addr, Disk: n.Disk, IsLearner: n.Learner}
 		zones[id] = n.Zone
 		if n.Moved[own.Node] == own.Addr {
@@ -97,9 +98,13 @@ func (m *member) view(s *survey) roster.View {
 		if _, isKnown := zones[p.ID]; isKnown {
 			continue
 		}
-		zones[p.ID] = cmp.Or(m.zones[p.ID], m.Zone(p.ID))
+		zones[p.ID] = cmp.Or(own.Zones[p.ID], m.Zone(p.ID))
+		for _, n := range found { // this node may have started after that member has stopped
+			zones[p.ID] = cmp.Or(zones[p.ID], n.Zones[p.ID])
+		}
 	}
-	m.zones, v.Zones = zones, zones
+	v.Zones = zones
+	m.zones.Store(&zones)
 	return v
 }
 

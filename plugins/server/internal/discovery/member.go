@@ -55,9 +55,10 @@ type member struct {
 	Node
 	agent *Agent
 
-	status  atomic.Pointer[raft.Status] // at the last step; never nil
-	outlook atomic.Pointer[outlook]     // never nil
-	hurry   chan struct{}               // ends the pause between two surveys
+	status  atomic.Pointer[raft.Status]            // at the last step; never nil
+	outlook atomic.Pointer[outlook]                // never nil
+	zones   atomic.Pointer[map[core.NodeID]string] // as members have last told them; never nil
+	hurry   chan struct{}                          // ends the pause between two surveys
 
 	// Only follow uses these.
 	troubles int       // members whose recorded addresses fail
@@ -67,21 +68,21 @@ type member struct {
 	// mutex, because its holder waits for other nodes, and a request must end at its time limit.
 	changing chan struct{}
 	roster   *roster.Roster
-	zones    map[core.NodeID]string // as members have last told them
-	refused  time.Time              // when the last change was refused
-	refusal  string                 // why
+	refused  time.Time // when the last change was refused
+	refusal  string    // why
 }
 
 // Attend heals the addresses of a running node and, while it leads, changes the members, until ctx
 // ends.
 func (a *Agent) Attend(ctx context.Context, n Node) {
 	m := &member{
-		Node: n, agent: a, hurry: make(chan struct{}, 1), zones: map[core.NodeID]string{},
+		Node: n, agent: a, hurry: make(chan struct{}, 1),
 		roster:   roster.New(roster.Config{ReplaceAfter: core.Instant(a.config.ReplaceAfter)}),
 		changing: make(chan struct{}, 1),
 	}
 	m.status.Store(new(n.Raft()))
 	m.outlook.Store(new(outlook))
+	m.zones.Store(&map[core.NodeID]string{})
 	a.member.Store(m)
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -126,7 +127,7 @@ func (m *member) keepSurveying(ctx context.Context) {
 func (m *member) describe(d *description) {
 	s, is := m.status.Load(), m.Identity()
 	d.History, d.Disk = is.History, is.Disk
-	d.Leader, d.Leads = s.Leader, s.Role == raft.Leader
+	d.Leader, d.Leads, d.Zones = s.Leader, s.Role == raft.Leader, *m.zones.Load()
 	for _, one := range s.Membership.Members {
 		d.Members = append(d.Members, Peer{one.ID, one.Addr})
 	}

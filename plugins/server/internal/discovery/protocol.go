@@ -43,6 +43,8 @@ type description struct {
 	// Retired has the ids of removed nodes. Only a leader sets it, while no change is under way.
 	Retired retired                   `json:"retired,omitzero"`
 	Moved   map[core.NodeID]core.Addr `json:"moved,omitempty"`
+	// Zones has the zones of the members, also of those that no longer run.
+	Zones map[core.NodeID]string `json:"zones,omitempty"`
 	// Seen is its last survey. Only a waiting node sets it.
 	Seen []core.DiscoveredNode `json:"seen,omitempty"`
 }
