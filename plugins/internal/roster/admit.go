@@ -3,6 +3,7 @@ package roster
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -21,6 +22,9 @@ type Request struct {
 	Addr  core.Addr   // the peer address that it advertises
 	Want  core.NodeID // the id that its configuration or its directory has; zero: any
 	Above core.NodeID // a new id must be higher: the node has directories up to this one
+
+	Zone      string
+	IsLearner bool // it must not be promoted automatically
 }
 
 // Grant is an id for a node.
@@ -32,8 +36,9 @@ type Grant struct {
 }
 
 // Admit returns the id for a node without a log. A member's address gets that member's id, unless
-// the member answers elsewhere. Any other address gets an id above all present and retired ones.
-// The caller has confirmed its leadership. After an error the node may ask again.
+// the member answers elsewhere, or is a voter whose place the node may not take. Any other address
+// gets an id above all present and retired ones. The caller has confirmed its leadership. After an
+// error the node may ask again.
 func (r *Roster) Admit(v View, q Request, now core.Instant) (Grant, error) {
 	if !r.observe(v, now) {
 		return Grant{}, ErrNotReady
@@ -73,11 +78,34 @@ func memberFor(v View, q Request) (member *raft.Peer) {
 		found, isFound := v.Found[p.ID]
 		// The new address of a member that answers the leader is about to be recorded.
 		hasLeft := isFound && !isSameAddr(found.Addr, q.Addr) && !p.Active
-		if p.ID == q.Want || q.Want == 0 && isSameAddr(p.Member.Addr, q.Addr) && !hasLeft {
+		isAtAddr := q.Want == 0 && isSameAddr(p.Member.Addr, q.Addr) && !hasLeft
+		if p.ID == q.Want || isAtAddr && mayStandFor(v, q, p.Member) {
 			member = p
 		}
 	}
 	return member
+}
+
+// mayStandFor reports whether a node may take the id of a member by its address. With the id of a
+// voter it will vote, so the rules of an exchange apply. If the zone of the voter is not known, the
+// node is taken for the same host.
+func mayStandFor(v View, q Request, m core.Member) bool {
+	switch zone := v.Zones[m.ID]; {
+	case m.Role == core.Learner:
+		return true
+	case q.IsLearner:
+		return false
+	case zone == "" || zone == q.Zone:
+		return true
+	}
+	const node = 0 // stands for the node, which has no id
+	voters, zones := v.Raft.Membership.With(core.Voter), map[core.NodeID]string{node: q.Zone}
+	for _, id := range voters {
+		zones[id] = v.Zones[id]
+	}
+	v.Zones = zones
+	staying := slices.DeleteFunc(slices.Clone(voters), func(id core.NodeID) bool { return id == m.ID })
+	return choose(v, voters, staying, []core.NodeID{node}, 1) != nil
 }
 
 // checkVacant returns an error unless an empty node may take the id of a member.

@@ -9,13 +9,13 @@ import (
 	"github.com/tidelock-raft/tidelock/core/raft"
 )
 
-// stepAmongZones returns the step of leader 1 after a long time. Each word is the zone of a member;
-// a voter is followed by ! if it is silent, and ? is a silent voter whose zone is not known.
-func stepAmongZones(voters, spares string) (steps []core.ChangeStep, unreplaced string) {
+// viewOfZones returns the view of leader 1. Each word is the zone of a member; a voter is followed
+// by ! if it is silent, and ? is a silent voter whose zone is not known.
+func viewOfZones(voters, spares string) View {
 	v := View{Found: map[core.NodeID]Found{}, Zones: map[core.NodeID]string{}}
 	v.Raft = raft.Status{ID: 1, Role: raft.Leader, Term: 1, Counted: true, Settled: true}
 	for i, word := range strings.Fields(voters + " " + spares) {
-		m := core.Member{ID: core.NodeID(i + 1), Role: core.Voter}
+		m := core.Member{ID: core.NodeID(i + 1), Role: core.Voter, Addr: core.Addr(word)}
 		if i >= len(strings.Fields(voters)) {
 			m.Role, v.Found[m.ID] = core.Learner, Found{}
 		}
@@ -25,7 +25,12 @@ func stepAmongZones(voters, spares string) (steps []core.ChangeStep, unreplaced 
 			ID: m.ID, Member: m, Active: v.Zones[m.ID] == word, Current: true, Counts: true,
 		})
 	}
-	r := New(Config{})
+	return v
+}
+
+// stepAmongZones returns the step for viewOfZones after a long time.
+func stepAmongZones(voters, spares string) (steps []core.ChangeStep, unreplaced string) {
+	r, v := New(Config{}), viewOfZones(voters, spares)
 	r.Step(v, second)
 	return r.Step(v, second+DefaultReplaceAfter).Steps, r.Unreplaced()
 }
@@ -53,5 +58,27 @@ func TestSilentVoterOfAnUnknownZoneMayBeInThatOfTheSpare(t *testing.T) {
 	got, _ = stepAmongZones("a b b ? ?", "a c")
 	if want := []core.ChangeStep{{Op: core.ChangeReplace, Node: 4, By: 7}}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestAddressOfAVoterGivesNoVoteThatAnExchangeWouldRefuse(t *testing.T) {
+	for _, c := range []struct {
+		voters string
+		q      Request
+		want   core.NodeID
+	}{
+		{"a b c!", Request{Addr: "c!", Zone: "c"}, 3},
+		{"a b c!", Request{Addr: "c!", Zone: "d"}, 3},
+		{"a b c!", Request{Addr: "c!", Zone: "a"}, 4},
+		{"a b c!", Request{Addr: "c!", Zone: "c", IsLearner: true}, 4},
+		{"a b c!", Request{Addr: "c!", Zone: "a", IsLearner: true, Want: 3}, 3},
+		{"a b a!", Request{Addr: "a!", Zone: "a"}, 3},
+		{"a b ?", Request{Addr: "?", Zone: "a"}, 3},
+	} {
+		r, v := New(Config{}), viewOfZones(c.voters, "")
+		r.Step(v, second)
+		if got, err := r.Admit(v, c.q, second+VacantAfter); err != nil || got.Node != c.want {
+			t.Errorf("%s, %+v: got node %d and %v, want node %d", c.voters, c.q, got.Node, err, c.want)
+		}
 	}
 }

@@ -210,6 +210,7 @@ func (a *Agent) askForID(ctx context.Context, leader *node) (granted joinAnswer,
 	q := joinRequest{
 		Cluster: c.Cluster, History: leader.History, Machine: c.Machine, Process: a.process,
 		Address: c.Address, Addr: c.Addr, Want: own.Node, Above: a.holdings.highestFormer(),
+		Zone: c.Zone, IsLearner: c.IsLearner,
 	}
 	a.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, requestTime)

@@ -125,7 +125,9 @@ func (a *Agent) answerJoin(ctx context.Context, from string, q joinRequest) (joi
 	if err := m.Confirm(ctx); err != nil {
 		return joinAnswer{}, fmt.Errorf("no majority confirms the leader: %w", err)
 	}
-	request := roster.Request{Addr: q.Addr, Want: q.Want, Above: q.Above}
+	request := roster.Request{
+		Addr: q.Addr, Want: q.Want, Above: q.Above, Zone: q.Zone, IsLearner: q.IsLearner,
+	}
 	grant, err := m.roster.Admit(m.view(a.last.Load()), request, m.Clock.Now())
 	if err != nil {
 		return joinAnswer{}, err

@@ -92,6 +92,9 @@ type joinRequest struct {
 
 	Want  core.NodeID `json:"want,omitempty"` // see roster.Request
 	Above core.NodeID `json:"above,omitempty"`
+
+	Zone      string `json:"zone,omitempty"`
+	IsLearner bool   `json:"learner,omitempty"`
 }
 
 // joinAnswer is the answer to join.
