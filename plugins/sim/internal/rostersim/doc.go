@@ -1,0 +1,9 @@
+// Package rostersim simulates clusters whose members plugins/internal/roster manages, with its
+// default times. Each node runs a node.Handler on a disk in memory. A model of discovery supplies
+// the roster with surveys that may be outdated, and submits its changes, sometimes late.
+//
+// A seed forms a cluster under faults, lets it rest, and may then kill a voter beside a spare. The
+// rules are in check.go and rest.go. Real discovery runs in cli/internal/lab/discovered.
+//
+// Read next: run.go, agent.go, and docs/contribute/testing.md.
+package rostersim
