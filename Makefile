@@ -51,7 +51,7 @@ test-all: ## run the tests of both targets
 	.ci/test all ./...
 
 # Packages whose tests run on one goroutine although .ci/concurrent lists them, or start other programs.
-NO_RACE := tidelock/plugins/sim|machinesim|capacitysim|scripting/(lua|luatest|internal/(luagen|redislib))
+NO_RACE := tidelock/plugins/sim|machinesim|capacitysim|rostersim|scripting/(lua|luatest|internal/(luagen|redislib))
 NO_RACE := $(NO_RACE)|core/(raft|internal/tidy)|cli/internal/lab/e2e|cli/plugins|examples|tidelock/scripting
 RACE = $$(.ci/concurrent | grep -vE '/($(NO_RACE)$(if $(WITHOUT),|$(WITHOUT)))$$' | grep -E '/($(or $(IN),.*))$$')
 
@@ -121,10 +121,19 @@ sim-capacity: ## simulate nodes that run out of memory and disk: SEED=first SEED
 	cd plugins/sim/internal/capacitysim && $(GOTEST) -timeout 60m -v -run 'TestSeeds$$' -args \
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(TIGHT),-sim.tight) $(if $(LOG),-sim.log)
 
+sim-roster: ## simulate joins, promotions and exchanges of voters with faults: SEED=first SEEDS=number LOG=1
+	cd plugins/sim/internal/rostersim && $(GOTEST) -timeout 60m -v -run 'TestSeeds$$' -args \
+		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
+
 whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number WITH=parts WITHOUT=parts ONLY=parts LOG=1 STRICT=1
 	cd cli/internal/lab/whole && $(GOTEST) -timeout 180m -run '^TestSeeds$$' -args \
 		-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),100) -whole.with '$(WITH)' \
 		-whole.without '$(WITHOUT)' -whole.only '$(ONLY)' $(if $(LOG),-whole.log) $(if $(STRICT),-whole.strict)
+
+whole-discovery: ## run whole nodes with --discover through drawn failures: SEED=first SEEDS=number ONLY=episodes WITHOUT=episodes LOG=1
+	cd cli/internal/lab/discovered && $(GOTEST) -timeout 180m -run '^TestSeeds$$' -args \
+		-discovered.first $(or $(SEED),1) -discovered.seeds $(or $(SEEDS),100) \
+		-discovered.only '$(ONLY)' -discovered.without '$(WITHOUT)' $(if $(LOG),-discovered.log)
 
 prices: ## measure the time of a step and the memory of a byte on the worst inputs, and bulk operations on a million rows: RUN=regexp FROM=language
 	go test -run '^$$' -bench Prices -benchtime 1x -timeout 30m ./scripting/internal/language -args \
