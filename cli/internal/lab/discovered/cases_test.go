@@ -40,9 +40,9 @@ func TestZoneOfADeadVoterOutlastsARollingRestart(t *testing.T) {
 
 func TestEmptyLearnerAtTheAddressOfAVoterGetsANewID(t *testing.T) {
 	withZones(t, []string{"", "", ""}, func(s *site) {
-		h := s.hosts[0]
-		h.kill()
-		h.volume, h.isLearner = s.newVolume(), true
+		voter, h := s.hosts[0], s.addHost()
+		h.ip, h.isLearner = voter.ip, true
+		s.dropHost(voter)
 		h.start()
 		s.rest()
 		if s.isVoter(h) {
