@@ -40,7 +40,7 @@ type Grant struct {
 // gets an id above all present and retired ones. The caller has confirmed its leadership. After an
 // error the node may ask again.
 func (r *Roster) Admit(v View, q Request, now core.Instant) (Grant, error) {
-	if !r.observe(v, now) {
+	if !r.observe(&v.Raft, now) {
 		return Grant{}, ErrNotReady
 	}
 	if p := memberFor(v, q); p != nil {

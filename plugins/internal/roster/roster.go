@@ -92,7 +92,7 @@ func New(c Config) *Roster {
 // Step observes a view, and returns the next change. The caller calls it several times a second on
 // every node, and submits the change to this node only. It need not report the outcome.
 func (r *Roster) Step(v View, now core.Instant) Action {
-	if !r.observe(v, now) {
+	if !r.observe(&v.Raft, now) {
 		return Action{}
 	}
 	if a := recordAddresses(v); len(a.Steps) > 0 {
@@ -104,6 +104,10 @@ func (r *Roster) Step(v View, now core.Instant) Action {
 	}
 	return promote(v, spares)
 }
+
+// Observe is Step without a decision. The caller calls it while it waits for a change, so that no
+// answer of a member is missed.
+func (r *Roster) Observe(s raft.Status, now core.Instant) { r.observe(&s, now) }
 
 // Unreplaced returns why the last Step has not replaced a voter that has been silent for long
 // enough. It is empty if there is no such voter, or this node does not lead.
@@ -130,8 +134,7 @@ func (r *Roster) Successors(v View, now core.Instant) (next map[core.NodeID]core
 }
 
 // observe updates the records, and reports whether this node is a leader that may begin a change.
-func (r *Roster) observe(v View, now core.Instant) bool {
-	s := &v.Raft
+func (r *Roster) observe(s *raft.Status, now core.Instant) bool {
 	if s.Role != raft.Leader || s.Term != r.term {
 		r.term, r.members, r.unreplaced = s.Term, nil, ""
 	}

@@ -24,9 +24,11 @@ func (m *member) lead(ctx context.Context) {
 		return
 	}
 	defer m.endChange()
+	m.mu.Lock()
 	v, now := m.view(m.agent.last.Load()), m.Clock.Now()
 	action := m.roster.Step(v, now)
 	m.outlook.Store(&outlook{m.roster.Unreplaced(), m.roster.Successors(v, now)})
+	m.mu.Unlock()
 	if len(action.Steps) == 0 || time.Since(m.refused) < changePause {
 		return
 	}
@@ -128,7 +130,9 @@ func (a *Agent) answerJoin(ctx context.Context, from string, q joinRequest) (joi
 	request := roster.Request{
 		Addr: q.Addr, Want: q.Want, Above: q.Above, Zone: q.Zone, IsLearner: q.IsLearner,
 	}
+	m.mu.Lock()
 	grant, err := m.roster.Admit(m.view(a.last.Load()), request, m.Clock.Now())
+	m.mu.Unlock()
 	if err != nil {
 		return joinAnswer{}, err
 	}
@@ -136,7 +140,9 @@ func (a *Agent) answerJoin(ctx context.Context, from string, q joinRequest) (joi
 		if err := m.Change(ctx, grant.Steps); err != nil {
 			return joinAnswer{}, err
 		}
+		m.mu.Lock()
 		m.roster.Added(grant.Node, m.Clock.Now())
+		m.mu.Unlock()
 	}
 	note := fmt.Sprintf("cluster join node %d at %s, from %s", grant.Node, q.Addr, from)
 	if err := m.Audit(note); err != nil {

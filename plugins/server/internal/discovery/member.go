@@ -64,10 +64,12 @@ type member struct {
 	troubles int       // members whose recorded addresses fail
 	troubled time.Time // when their number last rose
 
+	mu     sync.Mutex // guards roster; not held during a change
+	roster *roster.Roster
+
 	// changing is full while a change is decided and committed. It guards the fields below. It is no
 	// mutex, because its holder waits for other nodes, and a request must end at its time limit.
 	changing chan struct{}
-	roster   *roster.Roster
 	refused  time.Time // when the last change was refused
 	refusal  string    // why
 }
@@ -141,7 +143,7 @@ func (m *member) describe(d *description) {
 
 // follow acts on the status of the node and on the last survey, whatever the node's role.
 func (m *member) follow() {
-	a, s := m.agent, m.Raft()
+	a, s := m.agent, m.observe()
 	m.status.Store(&s)
 	own, last := a.describe(), a.last.Load()
 	if !m.IsRemoved() && isRemovedIn(last, own) {
@@ -172,6 +174,15 @@ func (m *member) hasNewTrouble(s *raft.Status) bool {
 	}
 	m.troubles = troubles
 	return troubles > 0 && time.Since(m.troubled) < hurryTime
+}
+
+// observe returns the status of the node, which the roster sees also while lead waits for a change.
+func (m *member) observe() raft.Status {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := m.Raft()
+	m.roster.Observe(s, m.Clock.Now())
+	return s
 }
 
 // surveySoon shortens the pause before the next survey.

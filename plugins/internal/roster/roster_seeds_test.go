@@ -82,3 +82,15 @@ func TestAddressOfAVoterGivesNoVoteThatAnExchangeWouldRefuse(t *testing.T) {
 		}
 	}
 }
+
+func TestAnswerDuringAChangeEndsTheSilence(t *testing.T) {
+	r, silent, q := New(Config{}), viewOfZones("a b c!", ""), Request{Addr: "c!", Zone: "c"}
+	r.Step(silent, second)
+	r.Observe(viewOfZones("a b c", "").Raft, 5*second)
+	if got, err := r.Admit(silent, q, second+VacantAfter); err == nil {
+		t.Errorf("got node %d, which has answered 6 s ago", got.Node)
+	}
+	if _, err := r.Admit(silent, q, 5*second+VacantAfter); err != nil {
+		t.Error(err)
+	}
+}
