@@ -77,6 +77,10 @@ func (s *site) look() {
 		}
 		s.require(running[h.id()] == nil, ruleIDs, "%v runs beside %v", h, running[h.id()])
 		running[h.id()], t.hosts[h.id()], t.seen[h.id()] = h, h, time.Now()
+		// Any log counts, because the leader may have been killed since the last look.
+		g, _ := h.status.Group(core.DefaultGroup)
+		hasVoters := g.Placed && !isJoint(g.Members) && len(votersOf(g.Members)) >= minVoters
+		t.hasFormed = t.hasFormed || hasVoters
 		if h.status.History != nil {
 			s.checkHistory(h.status.History.ID, h)
 		}
@@ -88,9 +92,7 @@ func (s *site) look() {
 	}
 	if leader := s.leader(); leader != nil {
 		g, _ := leader.status.Group(core.DefaultGroup)
-		t.hasFormed = t.hasFormed || len(votersOf(g.Members)) >= minVoters
-		isJoint := slices.ContainsFunc(g.Members, func(m core.MemberStatus) bool { return m.Outgoing })
-		if !isJoint && g.CommitIndex == g.LastIndex && g.CommitIndex >= t.index {
+		if !isJoint(g.Members) && g.CommitIndex == g.LastIndex && g.CommitIndex >= t.index {
 			s.checkChange(t.members, g.Members)
 			t.members, t.index = g.Members, g.CommitIndex
 		}
@@ -200,6 +202,10 @@ func votersOf(members []core.MemberStatus) (ids []core.NodeID) {
 		}
 	}
 	return ids
+}
+
+func isJoint(members []core.MemberStatus) bool {
+	return slices.ContainsFunc(members, func(m core.MemberStatus) bool { return m.Outgoing })
 }
 
 func has(members []core.MemberStatus, id core.NodeID) bool {

@@ -183,6 +183,10 @@ func (s *site) startCopy() {
 	h.isCopy, h.zone, h.isLearner = true, original.zone, original.isLearner
 	s.Check(os.CopyFS(h.volume.path, os.DirFS(original.volume.path)))
 	s.note("%v has a copy of %v", h, original)
+	if s.chance(0.3) { // both then count the same number of starts
+		original.stop()
+		original.start()
+	}
 	s.pass(s.upTo(3 * time.Second))
 	h.start()
 	s.pass(s.upTo(20 * time.Second))
@@ -200,7 +204,8 @@ func (s *site) resize() {
 	var former []core.NodeID
 	for _, h := range leaving {
 		former = append(former, h.id())
-		if s.chance(0.3) { // it learns of its removal when it starts
+		hasSpareVote := len(votersOf(s.truth.members)) >= minVoters
+		if s.chance(0.3) && hasSpareVote { // it learns of its removal when it starts
 			h.stop()
 		}
 		s.remove(h.id())
@@ -240,7 +245,9 @@ func (s *site) exchange() {
 	s.ledger.period = 10 * writePeriod
 	s.pass(replaceAfter - 2*callTime)
 	resume := s.hush() // so that the next change of a disk belongs to the exchange
-	switch pick(s.world, "spare", "leader", "voter", "nobody") {
+	struck := pick(s.world, "spare", "leader", "voter", "nobody")
+	s.count("exchange that strikes " + struck)
+	switch struck {
 	case "spare":
 		for _, h := range s.where(s.isSpare) {
 			h.process.fuse.Store(1 + s.rand.Int64N(6))

@@ -12,7 +12,7 @@ import (
 )
 
 // founderSteps is more than the changes of its disk with which a founder forms a cluster.
-const founderSteps = 120
+const founderSteps = 220
 
 // beginnings are the ways in which the waiting nodes of a site are formed into a cluster.
 var beginnings = []episode{

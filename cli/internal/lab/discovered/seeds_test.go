@@ -18,7 +18,7 @@ var (
 	only     = flag.String("discovered.only", "", "the beginnings and episodes to draw from")
 	excluded = flag.String("discovered.without", "", "those that no seed has")
 	verbose  = flag.Bool("discovered.log", false, "print the story, and the logs of the nodes")
-	stride   = flag.Int("discovered.stride", 13, "kill the founder at every so many steps")
+	stride   = flag.Int("discovered.stride", 17, "kill the founder at every so many steps")
 )
 
 func optionsOf(t *testing.T, seed uint64, counts map[string]int) options {
@@ -71,7 +71,7 @@ func TestClusterFormsWhereverItsFounderIsKilled(t *testing.T) {
 		}
 		t.Run(fmt.Sprint(step), func(t *testing.T) {
 			isKilled = false
-			withSite(t, optionsOf(t, uint64(step), map[string]int{}), func(s *site) {
+			withSite(t, optionsOf(t, *first, map[string]int{}), func(s *site) {
 				isKilled = s.initKilled(s.founder(), step)
 				s.rest()
 			})

@@ -70,6 +70,7 @@ func (p *process) keepStepping() {
 	}
 	p.volume.isForming = p.volume.isForming && !roster.IsFormed(s)
 	if p.isChanging {
+		p.roster.Observe(s, w.Now())
 		return
 	}
 	a := p.roster.Step(p.view(s), w.Now())

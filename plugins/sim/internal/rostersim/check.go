@@ -167,7 +167,6 @@ func (p *process) checkProposal(before, after core.Membership) {
 	w := p.w
 	w.Logf("node %d proposes %v", p.volume.id, after)
 	was, is, all := before.With(core.Voter), after.With(core.Voter), after.With(^core.Role(0))
-	w.hasVoters = w.hasVoters || len(is) >= minVoters && !after.Joint()
 	for _, id := range without(before.With(^core.Role(0)), all) {
 		if !w.removing[id] {
 			w.Fail(ruleVoters, "node %d is removed", id)

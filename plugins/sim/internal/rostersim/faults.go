@@ -151,17 +151,15 @@ func (w *world) readdress() {
 
 // strikeExchange kills the spare or the leader of an exchange that was just decided, or lets the
 // dead voter return.
-func (w *world) strikeExchange(dead *host, leader *process, s core.ChangeStep) {
+func (w *world) strikeExchange(c counter, dead *host, leader *process, s core.ChangeStep) {
 	w.After(w.Span(0, draw(w, 2*millisecond, 10*millisecond, second)), func() {
-		switch c := draw(w, spareKilled, leaderKilled, voterBack); c {
+		w.count(c)
+		switch c {
 		case spareKilled:
-			w.count(c)
 			w.holders[s.By].owner.restart(w.Span(millisecond, 15*second))
 		case leaderKilled:
-			w.count(c)
 			leader.restart(w.Span(millisecond, 15*second))
 		default:
-			w.count(c)
 			dead.isGone = false
 			dead.start()
 		}
@@ -183,7 +181,11 @@ func (w *world) killVoter() {
 	dead := voters[0]
 	dead.stop()
 	dead.isGone, w.hesitation = true, draw(w, 0.0, 0.5)
-	w.onExchange = func(leader *process, s core.ChangeStep) { w.strikeExchange(dead, leader, s) }
+	c := draw(w, spareKilled, leaderKilled, voterBack)
+	if c == voterBack { // a node takes longer to start than a change that is not late
+		w.hesitation = 0.9
+	}
+	w.onExchange = func(leader *process, s core.ChangeStep) { w.strikeExchange(c, dead, leader, s) }
 	if len(voters) == maxVoters && w.Chance(0.5) {
 		voters[1].stop()
 		voters[1].isGone = true

@@ -53,6 +53,9 @@ func (p *process) status() raft.Status {
 		p.checkProposal(p.members, s.Membership)
 	}
 	p.members = s.Membership
+	if m := s.Membership; p.leads() && !m.Joint() && len(m.With(core.Voter)) >= minVoters {
+		p.w.hasVoters = true
+	}
 	if p.leads() && s.Settled {
 		p.w.commit(s.Membership, s.Commit)
 	}

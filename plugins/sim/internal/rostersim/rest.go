@@ -65,7 +65,7 @@ func (w *world) unrest() error {
 	}
 	s := leader.status()
 	if !s.Settled {
-		return errors.New("a change is under way")
+		return fmt.Errorf("a change is under way: %+v", s)
 	}
 	for _, h := range w.hosts {
 		m, isMember := s.Membership.Find(h.volume.id)
