@@ -2,6 +2,7 @@ package discovered
 
 import (
 	"log/slog"
+	"net/netip"
 	"testing"
 	"time"
 )
@@ -49,4 +50,31 @@ func TestEmptyLearnerAtTheAddressOfAVoterGetsANewID(t *testing.T) {
 			t.Errorf("%v votes", h)
 		}
 	})
+}
+
+// TestLeaderThatHasMovedTwiceIsFoundByALaggingVoter: the leader states the address that its own log
+// has, which is neither its present one nor that in the log of the voter.
+func TestLeaderThatHasMovedTwiceIsFoundByALaggingVoter(t *testing.T) {
+	for _, movesBack := range []bool{false, true} {
+		withZones(t, []string{"", "", ""}, func(s *site) {
+			mover, lagging, lost, first := s.hosts[0], s.hosts[1], s.hosts[2], s.hosts[0].ip
+			move := func(to netip.Addr) {
+				mover.kill()
+				mover.ip = to
+				s.publish()
+				mover.start()
+			}
+			lagging.kill()
+			move(s.newIP())
+			s.rest()
+			lost.kill()
+			if movesBack {
+				move(first)
+			} else {
+				move(s.newIP())
+			}
+			lagging.start()
+			s.rest()
+		})
+	}
 }

@@ -238,11 +238,11 @@ func (m *member) heal(s *raft.Status, found map[core.NodeID]*node) {
 	for i := range s.Peers {
 		p := &s.Peers[i]
 		n := found[p.ID]
-		if n == nil || n.Addr == p.Member.Addr || n.Addr.Check() != nil {
+		if n == nil || n.Addr.Check() != nil {
 			continue
 		}
 		one := redirect{p.Member.Addr, n.Addr}
-		if before[p.ID] == one {
+		if before[p.ID] == one || one.from == one.to {
 			next[p.ID] = one
 		} else if m.hasLeft(s, p) {
 			next[p.ID] = one

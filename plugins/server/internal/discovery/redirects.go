@@ -12,11 +12,12 @@ import (
 // two attempts of a transport to connect.
 const failureTime = 5 * time.Second
 
-// redirect sends the messages for a member to another address than its recorded one.
+// redirect sends the messages for a member to the address at which it was found. from is its
+// recorded address, and may be the same.
 type redirect struct{ from, to core.Addr }
 
-// redirects are the members that discovery has found at new addresses. Its methods may be called
-// from several goroutines.
+// redirects are the members that discovery has found. Its methods may be called from several
+// goroutines.
 type redirects struct {
 	byNode atomic.Pointer[map[core.NodeID]redirect] // nil: none
 
@@ -34,6 +35,9 @@ func (r *redirects) all() map[core.NodeID]redirect {
 // moved returns the new address of each member; nil if there is none.
 func (r *redirects) moved() (moved map[core.NodeID]core.Addr) {
 	for id, one := range r.all() {
+		if one.from == one.to {
+			continue
+		}
 		if moved == nil {
 			moved = map[core.NodeID]core.Addr{}
 		}
@@ -62,8 +66,8 @@ func (r *redirects) hasFailed(at core.Addr) bool {
 // Redirect returns the address to which the messages for a member go in place of its recorded one,
 // and whether there is one.
 func (a *Agent) Redirect(id core.NodeID) (core.Addr, bool) {
-	one, ok := a.redirects.all()[id]
-	return one.to, ok
+	one := a.redirects.all()[id]
+	return one.to, one.from != one.to
 }
 
 // Transport returns a transport that sends to the addresses of Redirect. It is a core.Diagnoser.
@@ -76,7 +80,9 @@ type redirectedTransport struct {
 	agent *Agent
 }
 
-// Send implements core.Transport. Members may have the same recorded address.
+// Send implements core.Transport. It goes by the id, whatever the address: members may have the
+// same recorded one, and a follower answers to the one in the log of its leader, which may be
+// outdated too.
 func (t redirectedTransport) Send(to core.Addr, msgs []core.Message) {
 	all := t.agent.redirects.all()
 	if len(all) == 0 {
@@ -88,7 +94,7 @@ func (t redirectedTransport) Send(to core.Addr, msgs []core.Message) {
 		for n < len(msgs) && msgs[n].To == msgs[0].To {
 			n++
 		}
-		if one, ok := all[msgs[0].To]; ok && one.from == to {
+		if one, ok := all[msgs[0].To]; ok {
 			addr = one.to
 		}
 		t.Transport.Send(addr, msgs[:n])
@@ -117,7 +123,7 @@ type redirectedInbox struct {
 func (in redirectedInbox) Unreachable(to core.Addr) {
 	in.agent.redirects.noteFailure(to)
 	for _, one := range in.agent.redirects.all() {
-		if one.to == to {
+		if one.to == to && one.from != to {
 			to = one.from
 			break
 		}

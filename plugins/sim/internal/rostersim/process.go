@@ -1,6 +1,7 @@
 package rostersim
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -67,10 +68,7 @@ func (p *process) Send(to core.Addr, messages []core.Message) {
 	w := p.w
 	for _, m := range messages {
 		p.hasProposals = p.hasProposals || slices.ContainsFunc(m.Entries, isMembership)
-		addr, hasMoved := p.moved[m.To]
-		if !hasMoved {
-			addr = to
-		}
+		addr := cmp.Or(p.found[m.To].Addr, to)
 		at := slices.IndexFunc(w.hosts, func(h *host) bool { return h.addr == addr && h.runs() })
 		if at < 0 || w.hosts[at].volume.id != m.To {
 			continue
