@@ -48,6 +48,9 @@ func (w *world) rest() {
 func (w *world) restartOutsiders() {
 	for _, h := range w.where((*host).runs) {
 		switch v := h.volume; {
+		case w.members.Retired.Has(v.id) && v.id == w.highest: // only the leader remembers that id
+			h.restart(millisecond)
+			h.empty()
 		case w.members.Retired.Has(v.id):
 			h.restart(millisecond)
 		case w.holders[v.id] != v:
