@@ -20,7 +20,7 @@ func TestGoPageShowsCodeThatRuns(t *testing.T) {
 	words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
 	tested := words(read("goclient/main.go") + read("goclient/main_test.go") +
 		read("goclient/shop.lua") + read("stock/main.go") +
-		read("../transport/tidelock/example_test.go"))
+		read("../transport/tidelock/example_test.go") + read("../plugins/server/example_test.go"))
 	blocks := regexp.MustCompile("(?s)```(?:go|lua)\n(.*?)```").
 		FindAllStringSubmatch(read("../docs/clients/go.md"), -1)
 	for _, block := range blocks {

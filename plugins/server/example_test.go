@@ -43,15 +43,19 @@ func Example_onLeader() {
 	defer os.RemoveAll(dir)
 
 	working := make(chan struct{})
-	node, err := server.Start(context.Background(), server.Config{
-		ID: 1, Dir: dir, Listen: "127.0.0.1:0", APIListen: "127.0.0.1:0",
-		OnLeader: func(ctx context.Context, machine string, term core.Term) {
-			fmt.Println("leading", machine, "in term", term)
-			close(working) // a single node has only one term
-			<-ctx.Done()
-			fmt.Println("no longer leading")
-		},
-	})
+	export := func(ctx context.Context, term core.Term) {
+		fmt.Println("leading default in term", term)
+		close(working) // a single node has only one term
+		<-ctx.Done()
+		fmt.Println("no longer leading")
+	}
+	config := server.Config{ID: 1, Dir: dir, Listen: "127.0.0.1:0", APIListen: "127.0.0.1:0"}
+	config.OnLeader = func(ctx context.Context, machine string, term core.Term) {
+		if machine == core.DefaultMachine {
+			export(ctx, term) // returns when ctx ends
+		}
+	}
+	node, err := server.Start(context.Background(), config)
 	if err != nil {
 		log.Fatal(err)
 	}
