@@ -14,6 +14,10 @@ import (
 // their addresses, the member may be about to answer elsewhere.
 const VacantAfter = 10 * second
 
+// settleTime is how long no empty node gets the id of a member after another member has moved. The
+// hosts may be swapping their addresses, and not all start at once.
+const settleTime = 30 * second
+
 // ErrNotReady is returned by Admit unless this node is a leader that may begin a change.
 var ErrNotReady = errors.New("the leader has changed, or another change of members is under way")
 
@@ -21,7 +25,7 @@ var ErrNotReady = errors.New("the leader has changed, or another change of membe
 type Request struct {
 	Addr  core.Addr   // the peer address that it advertises
 	Want  core.NodeID // the id that its configuration or its directory has; zero: any
-	Above core.NodeID // a new id must be higher: the node has directories up to this one
+	Above core.NodeID // any other id must be higher: it keeps directories up to this one
 
 	Zone      string
 	IsLearner bool // it must not be promoted automatically
@@ -78,7 +82,7 @@ func memberFor(v View, q Request) (member *raft.Peer) {
 		found, isFound := v.Found[p.ID]
 		// The new address of a member that answers the leader is about to be recorded.
 		hasLeft := isFound && !isSameAddr(found.Addr, q.Addr) && !p.Active
-		isAtAddr := q.Want == 0 && isSameAddr(p.Member.Addr, q.Addr) && !hasLeft
+		isAtAddr := q.Want == 0 && p.ID > q.Above && isSameAddr(p.Member.Addr, q.Addr) && !hasLeft
 		if p.ID == q.Want || isAtAddr && mayStandFor(v, q, p.Member) {
 			member = p
 		}
@@ -119,6 +123,9 @@ func (r *Roster) checkVacant(v View, p *raft.Peer, now core.Instant) error {
 	case !m.isNew && now-m.heard < VacantAfter:
 		return fmt.Errorf("this node becomes node %d once that has been silent for %d s", p.ID,
 			VacantAfter/second)
+	case !m.isNew && now < r.settled:
+		return fmt.Errorf("this node becomes node %d unless that answers elsewhere within %d s, as "+
+			"other members have just done", p.ID, settleTime/second)
 	}
 	return nil
 }

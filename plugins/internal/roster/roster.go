@@ -72,6 +72,7 @@ type Roster struct {
 	term       core.Term
 	members    map[core.NodeID]record
 	unreplaced string
+	settled    core.Instant // settleTime after it has last recorded an address
 }
 
 // record is what the leader has observed of a member.
@@ -96,6 +97,7 @@ func (r *Roster) Step(v View, now core.Instant) Action {
 		return Action{}
 	}
 	if a := recordAddresses(v); len(a.Steps) > 0 {
+		r.settled = now + settleTime
 		return a
 	}
 	spares := r.spares(v, now)
@@ -123,7 +125,7 @@ func (r *Roster) Successors(v View, now core.Instant) (next map[core.NodeID]core
 	spares := r.spares(v, now)
 	for i, id := range voters {
 		staying := slices.Delete(slices.Clone(voters), i, i+1)
-		if chosen := choose(v.Zones, voters, staying, spares, 1); chosen != nil {
+		if chosen := choose(v, voters, staying, spares, 1); chosen != nil {
 			if next == nil {
 				next = map[core.NodeID]core.NodeID{}
 			}

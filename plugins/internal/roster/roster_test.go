@@ -175,6 +175,7 @@ func TestAdmit(t *testing.T) {
 		{"v v v", nil, Request{Addr: "new:1"}, 0, "4: add 4 new:1"},
 		{"v v v", retired, Request{Addr: "new:1"}, 0, "9: add 9 new:1"},
 		{"v v v", nil, Request{Addr: "new:1", Above: 6}, 0, "7: add 7 new:1"},
+		{"v v vx", nil, Request{Addr: "h3:1", Above: 3}, 10, "4: add 4 h3:1"},
 		{"v v vx", nil, Request{Addr: "H3:1"}, 10, "3: "},
 		{"v v vx", nil, Request{Addr: "h3:1"}, 9, "once that has been silent for 10 s"},
 		{"v v vn", nil, Request{Addr: "h3:1"}, 10, "still answers the leader"},
@@ -197,6 +198,18 @@ func TestAdmit(t *testing.T) {
 		if err != nil && !strings.Contains(err.Error(), c.want) || err == nil && got != c.want {
 			t.Errorf("%s, %+v: got %q, %v; want %q", c.members, c.q, got, err, c.want)
 		}
+	}
+}
+
+func TestSilentMemberKeepsItsIDLongerWhileOthersMove(t *testing.T) {
+	r, v, q := New(Config{}), viewOf("v v vx"), Request{Addr: "h3:1"}
+	v.Moved[2] = "h9:1"
+	r.Step(v, 0)
+	if g, err := r.Admit(v, q, settleTime-1); err == nil {
+		t.Errorf("got %+v", g)
+	}
+	if g, err := r.Admit(v, q, settleTime); err != nil || g.Node != 3 {
+		t.Errorf("later: got %+v, %v", g, err)
 	}
 }
 

@@ -74,6 +74,15 @@ func TestLogWithoutAnIdentityIsNoEmptyNode(t *testing.T) {
 	}
 }
 
+func TestJoinReplacesNoDirectory(t *testing.T) {
+	c := configFor(t)
+	writeNode(t, DirOf(c.Path, 3), 2, true)
+	_, err := openAgent(t, c).take(joinAnswer{Node: 3, Peers: []Peer{{1, "x:1"}}})
+	if kept := must(nodedir.ReadIdentity(c.FS, DirOf(c.Path, 3))); err == nil || !kept.Removed {
+		t.Errorf("got %v, and the identity %+v", err, kept)
+	}
+}
+
 func TestFounderStaysTheFounderUntilItHasAHistory(t *testing.T) {
 	c := configFor(t)
 	a, err := Open(c)

@@ -235,6 +235,10 @@ func (a *Agent) take(granted joinAnswer) (Seat, error) {
 	var err error
 	if d == nil {
 		d = a.newDirectory(granted.Node)
+		if kept, err := readDirectory(&a.config, d.path); kept != nil || err != nil {
+			return Seat{}, cmp.Or(err, error(&DirError{fmt.Sprintf("the leader has given this node the id "+
+				"%d, but %s holds other data; move that directory away", d.Node, d.path)}))
+		}
 	} else if d, err = readDirectory(&a.config, d.path); d == nil { // a start may have changed it
 		return Seat{}, cmp.Or(err, error(&DirError{a.holdings.current.path + " has lost its files"}))
 	}
