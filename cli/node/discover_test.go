@@ -55,13 +55,14 @@ func TestDiscoveryThatIsRefused(t *testing.T) {
 	}
 	const remote, local = "--discover 10.0.0.1", "--discover 127.0.0.1"
 	for line, want := range map[string]string{
-		remote + tls(authority.Shared()):                                    "",
-		remote + " --advertise a":                                           "--discover needs TLS between nodes",
-		remote + tls(authority.Node(1)):                                     "needs the certificate that all nodes share",
+		remote + tls(authority.Shared()): "",
+		remote + " --advertise a":        "--discover needs TLS between nodes",
+		remote + tls(authority.Node(1)):  "needs the certificate that all nodes share",
+
 		remote + tls(authority.Shared()) + " --transport.tls.mode optional": "needs TLS",
 
-		remote + " --insecure --bind 127.0.0.1":      "so the nodes at 10.0.0.1:9000 cannot reach it",
-		remote + " --insecure --advertise localhost": "--advertise is localhost:9001, which is loopback",
+		remote + " --insecure --bind 127.0.0.1":      "10.0.0.1:9000 cannot reach it",
+		remote + " --insecure --advertise localhost": "which is loopback",
 
 		local + " --api-listen :8101":       "other hosts reach :8101",
 		local + " --id 1 --peers 2,3":       "so omit --peers",

@@ -15,6 +15,10 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
+// ErrRemoved is returned by Run for a node with Discovery that was removed from its cluster while
+// it was stopped, and learns that only after its start. At its next start it joins under a new id.
+var ErrRemoved = discovery.ErrRemovedEarlier
+
 // errNoLog ends the start of a node with discovery that has an id, but needs peers to get its log.
 var errNoLog = errors.New("server: the log is empty")
 
@@ -122,17 +126,17 @@ func (p *parts) attend() (stop func()) {
 		return func() {}
 	}
 	n := discovery.Node{
-		Raft:     func() raft.Status { return p.node.RaftStatus(core.DefaultGroup) },
-		Status:   func() core.NodeStatus { return p.node.StatusOf(core.DefaultGroup) },
-		Identity: func() core.PeerIdentity { return p.records.PeerIdentity(0) },
-		History:  p.records.History,
+		Raft:    func() raft.Status { return p.node.RaftStatus(core.DefaultGroup) },
+		Status:  func() core.NodeStatus { return p.node.StatusOf(core.DefaultGroup) },
+		Disk:    p.records.Identity().Disk,
+		History: p.records.History,
 		Zone: func(id core.NodeID) string {
 			known, _ := p.cluster.Directory().Node(id)
 			return known.Zone
 		},
 		Confirm: p.cluster.CatchUp, Change: p.changeMembers, Audit: p.guard.Audit,
 		RecordFormed: p.records.RecordFormed, RecordRemoval: p.removed, IsRemoved: p.cluster.IsRemoved,
-		Clock: p.clock, Log: p.config.Log,
+		End: p.end, Clock: p.clock, Log: p.config.Log,
 	}
 	return background.Go(func(ctx context.Context) { p.config.agent.Attend(ctx, n) })
 }

@@ -18,7 +18,8 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// discoveringConfigs returns the configurations of n nodes on this host, which find the first three.
+// discoveringConfigs returns the configurations of n nodes on this host, which find the first
+// three.
 func discoveringConfigs(t *testing.T, n int) (configs []Config) {
 	var names []string
 	for i := range n {

@@ -119,8 +119,8 @@ func (d *Identity) Client(to core.NodeID, protocols ...string) *tls.Config {
 }
 
 // client returns a configuration that accepts a certificate for the name, or the shared one, if
-// verify accepts it too. Package tls alone would accept only the name. Both callbacks make the whole
-// check, so that a transport may replace one of them with its own.
+// verify accepts it too. Package tls alone would accept only the name. Both callbacks make the
+// whole check, so that a transport may replace one of them with its own.
 func (d *Identity) client(name string, verify verifyFunc, protocols []string) *tls.Config {
 	creds := d.current()
 	check := func(state tls.ConnectionState) error {

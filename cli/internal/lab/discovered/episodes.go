@@ -216,14 +216,6 @@ func (s *site) resize() {
 	s.hosts = append(s.hosts, leaving...)
 	s.publish()
 	s.startAll()
-	s.pass(5 * time.Second)
-	for _, h := range leaving { // one that has learnt of its removal only now stays out while it runs
-		if h.state() == core.DiscoveryRemoved {
-			s.count("removed node restarted twice")
-			h.stop()
-			h.start()
-		}
-	}
 	s.settle()
 	for _, h := range leaving {
 		s.require(!slices.Contains(former, h.id()), ruleIDs, "%v has the id of a removed node", h)

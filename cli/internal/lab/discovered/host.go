@@ -2,6 +2,7 @@ package discovered
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"os"
@@ -215,6 +216,11 @@ func (h *host) look() {
 	case <-p.Done():
 		err := p.Close()
 		h.kill()
+		if errors.Is(err, server.ErrRemoved) && !h.isCopy { // as a service manager does
+			h.s.count("removed node restarted twice")
+			h.start()
+			return
+		}
 		h.s.require(h.isCopy, ruleRuns, "%v has ended by itself: %v", h, err)
 	default:
 		h.status = p.Status()

@@ -171,7 +171,7 @@ func (s *site) remove(id core.NodeID) {
 		if !has(s.truth.members, id) {
 			return nil
 		}
-		_, err := s.operate("cluster remove --force", id)
+		_, err := s.operate("cluster remove", id)
 		s.pass(time.Second)
 		return errors.Join(err, fmt.Errorf("node %d is still a member", id))
 	})

@@ -2,6 +2,7 @@ package discovery
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -27,13 +28,17 @@ const (
 	changePause = 2 * time.Second
 )
 
+// ErrRemovedEarlier ends a node that learns only after its start that it was removed before.
+var ErrRemovedEarlier = errors.New("this node was removed from its cluster while it was stopped; " +
+	"start it again, and it joins under a new id")
+
 // Node is a running node, as far as discovery needs it. All fields are required.
 type Node struct {
-	Raft     func() raft.Status     // of core.DefaultGroup
-	Status   func() core.NodeStatus // for Peers and UptimeMS
-	Identity func() core.PeerIdentity
-	History  func() core.History
-	Zone     func(core.NodeID) string // from the machine directory; empty: unknown
+	Disk    core.DiskID
+	Raft    func() raft.Status     // of core.DefaultGroup
+	Status  func() core.NodeStatus // for Peers and UptimeMS
+	History func() core.History
+	Zone    func(core.NodeID) string // from the machine directory; empty: unknown
 
 	// Confirm waits until a majority has confirmed the leader.
 	Confirm func(context.Context) error
@@ -45,6 +50,7 @@ type Node struct {
 	RecordFormed  func() error // clears nodedir.Identity.Forming
 	RecordRemoval func()
 	IsRemoved     func() bool
+	End           func(reason error) // stops the node
 
 	Clock core.Clock
 	Log   *slog.Logger
@@ -61,8 +67,10 @@ type member struct {
 	hurry   chan struct{}                          // ends the pause between two surveys
 
 	// Only follow uses these.
-	troubles int       // members whose recorded addresses fail
-	troubled time.Time // when their number last rose
+	firstCommit core.Index // when Attend began
+	wasLed      bool       // it has known a leader since
+	troubles    int        // members whose recorded addresses fail
+	troubled    time.Time  // when their number last rose
 
 	mu     sync.Mutex // guards roster; not held during a change
 	roster *roster.Roster
@@ -83,6 +91,7 @@ func (a *Agent) Attend(ctx context.Context, n Node) {
 		changing: make(chan struct{}, 1),
 	}
 	m.status.Store(new(n.Raft()))
+	m.firstCommit = m.status.Load().Commit
 	m.outlook.Store(new(outlook))
 	m.zones.Store(&map[core.NodeID]string{})
 	a.member.Store(m)
@@ -127,8 +136,8 @@ func (m *member) keepSurveying(ctx context.Context) {
 
 // describe adds what the running node knows.
 func (m *member) describe(d *description) {
-	s, is := m.status.Load(), m.Identity()
-	d.History, d.Disk = is.History, is.Disk
+	s := m.status.Load()
+	d.History, d.Disk = m.History().ID, m.Disk
 	d.Leader, d.Leads, d.Zones = s.Leader, s.Role == raft.Leader, *m.zones.Load()
 	for _, one := range s.Membership.Members {
 		d.Members = append(d.Members, Peer{one.ID, one.Addr})
@@ -146,10 +155,7 @@ func (m *member) follow() {
 	a, s := m.agent, m.observe()
 	m.status.Store(&s)
 	own, last := a.describe(), a.last.Load()
-	if !m.IsRemoved() && isRemovedIn(last, own) {
-		m.Log.Warn("this node was removed from its cluster; it joins under a new id at its next start")
-		m.RecordRemoval()
-	}
+	m.noticeRemoval(&s, isRemovedIn(last, own))
 	found := membersIn(last, own)
 	if a.IsForming() && (roster.IsFormed(s) || hasFormedLeader(found)) {
 		m.endForming()
@@ -160,11 +166,24 @@ func (m *member) follow() {
 	}
 }
 
+// noticeRemoval records a removal that only discovery has seen. A node that was removed before this
+// start, and could not learn it then, ends: it would otherwise stay out until somebody restarts it.
+func (m *member) noticeRemoval(s *raft.Status, isRetired bool) {
+	if isRetired && !m.IsRemoved() {
+		m.Log.Warn("this node was removed from its cluster; it joins under a new id at its next start")
+		m.RecordRemoval()
+	}
+	m.wasLed = m.wasLed || s.Leader != 0 || s.Commit != m.firstCommit
+	if m.IsRemoved() && !m.wasLed {
+		m.End(ErrRemovedEarlier)
+	}
+}
+
 // hasNewTrouble reports whether a member's recorded address has begun to fail within hurryTime.
 func (m *member) hasNewTrouble(s *raft.Status) bool {
 	r, troubles := &m.agent.redirects, 0
 	for _, one := range s.Membership.Members {
-		_, isRedirected := r.all()[one.ID]
+		_, isRedirected := m.agent.Redirect(one.ID)
 		if isRedirected || r.hasFailed(one.Addr) || one.ID == s.ID && one.Addr != m.agent.config.Addr {
 			troubles++
 		}
@@ -250,11 +269,16 @@ func (m *member) heal(s *raft.Status, found map[core.NodeID]*node) {
 				"addr", one.to)
 		}
 	}
+	for id, n := range found { // a leader or a candidate may be missing from an outdated log
+		if _, isMember := s.Membership.Find(id); !isMember && n.Addr.Check() == nil {
+			next[id] = redirect{n.Addr, n.Addr}
+		}
+	}
 	r.byNode.Store(&next)
 }
 
-// hasLeft reports whether a member does not answer at its recorded address. While it does, a process
-// with its id at another address is a copy.
+// hasLeft reports whether a member does not answer at its recorded address. While it does, a
+// process with its id at another address is a copy.
 func (m *member) hasLeft(s *raft.Status, p *raft.Peer) bool {
 	if m.agent.redirects.hasFailed(p.Member.Addr) || s.Counted && !p.Active {
 		return true

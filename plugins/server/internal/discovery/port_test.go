@@ -160,9 +160,11 @@ func TestMessagesKeepTheirJSON(t *testing.T) {
 			`"addr":"a:9001","api":"a:8101","dir":"/d","zone":"z","learner":true,"leads":true,` +
 			`"process":"5","names":["db:9000"],"disk":"0000000000000009","has_data":true,` +
 			`"leader":2,"members":[{"id":2,"addr":"a:9001"}],"retired":{"floor":1,"ids":[4]},` +
-			`"moved":{"3":"b:9001"},"seen":[{"address":"x:9000","error":"e"}]}`: new(description),
+			`"moved":{"3":"b:9001"},"zones":{"3":"y"},` +
+			`"seen":[{"address":"x:9000","error":"e"}]}`: new(description),
 		`{"cluster":"c","history":"0000000000000007","machine":"lua","process":"5",` +
-			`"address":"a:9000","addr":"a:9001","want":2,"above":1}`: new(joinRequest),
+			`"address":"a:9000","addr":"a:9001","want":2,"above":1,"zone":"z",` +
+			`"learner":true}`: new(joinRequest),
 		`{"node":2,"history":{"history":"0000000000000007"},"peers":[{"id":1,"addr":"b:9001"}],` +
 			`"forming":true}`: new(joinAnswer),
 		`{"history":"0000000000000007","address":"a:9000"}`: new(describeRequest),
@@ -209,10 +211,10 @@ func (r *recorder) Unreachable(to core.Addr) { r.calls = append(r.calls, "!"+str
 
 func TestRedirectFollowsTheNodeAndNotItsAddress(t *testing.T) {
 	a, r := new(Agent), new(recorder)
-	a.redirects.byNode.Store(&map[core.NodeID]redirect{2: {"old", "new"}})
-	a.Transport(r).Send("old", []core.Message{{To: 2}, {To: 2}, {To: 3}})
+	a.redirects.byNode.Store(&map[core.NodeID]redirect{2: {"old", "new"}, 4: {"b", "b"}})
+	a.Transport(r).Send("old", []core.Message{{To: 2}, {To: 2}, {To: 3}, {To: 4}})
 	a.Inbox(r).Unreachable("new")
-	if got := strings.Join(r.calls, " "); got != "new=2 old=1 !old" {
+	if got := strings.Join(r.calls, " "); got != "new=2 old=1 b=1 !old" {
 		t.Errorf("got %s", got)
 	}
 }
