@@ -184,19 +184,6 @@ func Within(ctx context.Context, limit time.Duration) (context.Context, context.
 	return context.WithTimeout(ctx, limit)
 }
 
-// Await is Administer for an operation that the cluster completes by itself, so that the command
-// can end at any time. Without --wait, WaitLimit applies too.
-func (o Options) Await(
-	c *cli.Context, do func(context.Context, *client.Client) (Result, error),
-) error {
-	if !c.IsSet("wait") {
-		var cancel context.CancelFunc
-		c.Context, cancel = Within(c.Context, o.WaitLimit(c))
-		defer cancel()
-	}
-	return o.Administer(c, do)
-}
-
 // WithDirectory calls do with a client of the cluster. The directory is not asked at a Target.
 func (o Options) WithDirectory(do func(*client.Client) error) error {
 	opened, err := o.OfCluster().OpenClient()

@@ -63,7 +63,7 @@ func newCreate(env connect.Env) *cli.Command {
 			if err != nil {
 				return err
 			}
-			return o.Await(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
+			return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
 				g, err := to.CreateMachine(ctx, m)
 				if err != nil {
 					return nil, err
@@ -160,7 +160,7 @@ func newDrop(env connect.Env) *cli.Command {
 			if c.String("confirm") != name {
 				return exit.Usagef("drop deletes all data of machine %s; add --confirm %[1]s", name)
 			}
-			return o.Await(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
+			return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
 				if err := to.DropMachine(ctx, name); err != nil {
 					return nil, err
 				}

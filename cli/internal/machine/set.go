@@ -34,7 +34,7 @@ func newSet(env connect.Env) *cli.Command {
 			if err != nil {
 				return err
 			}
-			return o.Await(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
+			return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
 				g, err := to.SetMachine(ctx, name, s)
 				result := settings{Machine: name, MaxSize: s.MaxSize}
 				if err == nil && s.Replicas != 0 {
