@@ -259,6 +259,37 @@ func unreplaced(v *View) []Finding {
 	return []Finding{f}
 }
 
+var causeZoneNeeded = declareCause(cause{
+	name: "zone_needed", severity: Warning, page: "docs/operate/nodes.md",
+	meaning: "With `--discover`, the voters are in three or more zones, but have no majority " +
+		"without one of them.",
+})
+
+// neededZones detects voters that are spread over enough zones to outlive one, and do not.
+func neededZones(v *View) []Finding {
+	zones, fullest := map[string][]*Replica{}, ""
+	for _, r := range v.Voters {
+		if d := r.Node.discovery(); d != nil && d.Zone != "" {
+			zones[d.Zone] = append(zones[d.Zone], r)
+			if len(zones[d.Zone]) > len(zones[fullest]) {
+				fullest = d.Zone
+			}
+		}
+	}
+	if len(zones) < foundingVoters || len(v.Voters)-len(zones[fullest]) >= v.Voters.Majority() {
+		return nil
+	}
+	f := finding(Warning, causeZoneNeeded, zones[fullest], "the cluster stops if zone %s fails",
+		fullest)
+	f.saw("%s are in it, and the other voters are no majority of the %d", names(zones[fullest]),
+		len(v.Voters))
+	step := startNew()
+	step.Text += "; choose a host outside of zone " + fullest
+	f.advise(step)
+	f.advise(run("raft-client cluster remove %d", zones[fullest][0].ID).saying("or shrink"))
+	return []Finding{f}
+}
+
 var causeMoved = declareCause(cause{
 	name: "moved", severity: Warning,
 	meaning: "With `--discover`, a member runs at a new address, which the leader has not recorded " +

@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
@@ -137,6 +138,16 @@ func TestMembersWithDiscovery(t *testing.T) {
 		"a stale address": {with(func(w []Node) {
 			w[0].discovery().Seen = []core.DiscoveredNode{{Address: "d:9", Error: "no route"}}
 		}), "", nil, []string{"d:9"}},
+		"a node that cannot be asked": {with(func(w []Node) {
+			w[0].discovery().Seen = []core.DiscoveredNode{discovered(4, 0, core.DiscoveryWaiting)}
+		}), "warning waiting", []string{"advertises h:4", "--advertise"}, noFlags},
+		"another authority": {with(func(w []Node) {
+			w[0].discovery().Seen = []core.DiscoveredNode{{Address: "d:9", Error: "bad certificate"}}
+		}), "warning waiting", []string{"d:9", "shared certificate"}, noFlags},
+		"a closed client port": {with(func(w []Node) {
+			groupOf(&w[0]).Members[2].API = w[2].Endpoint
+			w[2] = Node{Endpoint: w[2].Endpoint, Err: errors.New("closed"), Error: "closed"}
+		}), "warning api_unreachable", []string{"closed"}, nil},
 		"a spare": {with(spare), "", nil, nil},
 		"a former directory": {with(func(w []Node) { w[1].discovery().Former = []string{"/data/node7"} }),
 			"", []string{"may be deleted", "rm -r -- /data/node7"}, nil},
@@ -179,6 +190,20 @@ func TestNodesThatDiscoveryHasSeenAreAsked(t *testing.T) {
 	} {
 		if len(nodes) != 2 || len(NewView(nodes).waiting) != 2 {
 			t.Errorf("%s: got %+v, want the hosts 1 and 2", name, nodes)
+		}
+	}
+}
+
+func TestZoneWithoutWhichNoMajorityIsLeft(t *testing.T) {
+	for zones, want := range map[string]int{"abc": 0, "aabc": 1, "aabbc": 0, "aaabc": 1, "aab": 0} {
+		v := new(View)
+		for i, zone := range zones {
+			n := waitingAt(i, "")
+			n.discovery().Zone = string(zone)
+			v.Voters = append(v.Voters, &Replica{ID: core.NodeID(i + 1), Node: &n})
+		}
+		if got := neededZones(v); len(got) != want {
+			t.Errorf("%s: got %+v", zones, got)
 		}
 	}
 }

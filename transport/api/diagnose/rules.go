@@ -21,7 +21,7 @@ var nodeRules = []rule{
 	each((*View).answered, quarantined), diverged, each((*View).all, outdated),
 	each((*View).answered, stalled),
 	each((*View).answered, lagging), each((*View).all, notPromoted), changePending,
-	unreplaced, moved,
+	unreplaced, moved, neededZones,
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
 	logAhead, each((*View).answered, memoryLow),
 	each((*View).answered, scriptMismatch), each((*View).all, removed), backupFails,

@@ -167,6 +167,11 @@ func (v *View) findMembers() {
 		m := &best.Group.Members[i]
 		r := v.replica(m.ID)
 		r.Member = m
+		if at := slices.IndexFunc(v.Nodes, func(n Node) bool {
+			return n.ID == 0 && n.Status == nil && n.Endpoint == m.API
+		}); r.Node == nil && at >= 0 && best.Node.discovery() != nil { // its endpoints have no ids
+			r.Node = &v.Nodes[at]
+		}
 		if m.Role == "voter" {
 			v.Voters = append(v.Voters, r)
 		}

@@ -23,7 +23,7 @@ var causeWaiting = declareCause(cause{
 // waitingNodes detects the nodes that wait for a cluster, in one finding.
 func waitingNodes(v *View) []Finding {
 	if len(v.waiting) == 0 {
-		return nil
+		return v.onlySeen()
 	}
 	places := slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {
 		return !r.Node.waits()
@@ -37,6 +37,9 @@ func waitingNodes(v *View) []Finding {
 		f.saw("%s", v.describeWaiting(n))
 	}
 	v.describeSurvey(&f)
+	if slices.ContainsFunc(v.seen(), hasOtherCertificate) {
+		f.advise(shareCertificate())
+	}
 	switch {
 	case !v.knowsOfData():
 		f.Text = waitCount(len(v.waiting)) + " without data, and no node with data is seen: nothing " +
@@ -50,6 +53,44 @@ func waitingNodes(v *View) []Finding {
 		v.adviseOnLeaderless(&f)
 	}
 	return []Finding{f}
+}
+
+// onlySeen is waitingNodes for nodes that only the discovery of members has met: they wait at a
+// client address that does not answer here, or have a certificate that the members do not accept.
+func (v *View) onlySeen() []Finding {
+	f := finding(Warning, causeWaiting, nil, "discovery finds a node that has not joined the cluster")
+	var hasWaiting, hasStranger bool
+	for _, s := range v.seen() {
+		if s.State == core.DiscoveryWaiting {
+			f.saw("a node without data advertises %s, and does not answer here at %s", s.Addr, s.API)
+			hasWaiting = true
+		} else if hasOtherCertificate(s) {
+			f.saw("discovery gets no answer from %s: %s", s.Address, s.Error)
+			hasStranger = true
+		}
+	}
+	if hasWaiting {
+		f.advise(askAgain("in a few seconds: a waiting node joins by itself"))
+		f.adviseIf(persists(), do(actFixNetwork, "read the log of that node, which says why it waits; "+
+			"the leader must reach it at the address of its --advertise"))
+	}
+	if hasStranger {
+		f.advise(shareCertificate())
+	}
+	if !hasWaiting && !hasStranger {
+		return nil
+	}
+	return []Finding{f}
+}
+
+// hasOtherCertificate reports whether TLS has failed at an address of discovery.
+func hasOtherCertificate(s core.DiscoveredNode) bool {
+	return strings.Contains(s.Error, "certificate")
+}
+
+func shareCertificate() Step {
+	return do(actReconfigure, "give all nodes the same shared certificate and authority, or take the "+
+		"addresses of another cluster out of --discover or DNS")
 }
 
 func waitCount(n int) string {

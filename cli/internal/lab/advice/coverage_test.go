@@ -46,6 +46,7 @@ var notAdvised = map[string]string{
 		"calls_held calls_forbidden timers_held timers_lost runs_given_up times_skipped",
 	"it ends with the finding about the other nodes":        "unconfirmed",
 	"no node of these seeds runs with discovery":            "waiting forming unreplaced moved",
+	"no node of these seeds has a zone":                     "zone_needed",
 	"it depends on the zone rules of the host":              "timezones_old",
 	"a running node repairs its files by itself":            "files_damaged files_repaired",
 	"no command brings a damaged last write back":           "write_dropped",
