@@ -81,6 +81,11 @@ func action(c *cli.Context, s program.Streams) error {
 		if config, err = config.Complete(); err != nil {
 			return node.ExitError(err)
 		}
+		lock, err := lockDataPath(config.Dir)
+		if err != nil {
+			return err
+		}
+		defer lock.Close()
 		config.ID, config.Dir = 1, filepath.Join(config.Dir, "node1")
 	}
 	o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: local.JSON}

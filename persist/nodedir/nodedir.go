@@ -39,6 +39,10 @@ const (
 	AuditName    = "recovered.json"
 )
 
+// PathLockName is the file that a node with discovery locks in the parent of its data directory, so
+// that no second process chooses among the directories there.
+const PathLockName = "discovery.lock"
+
 // maxFile is the maximum size of IdentityName and RunsName, in bytes.
 const maxFile = 4096
 

@@ -109,7 +109,7 @@ func (a *Agent) lockPath() (err error) {
 	if err := c.FS.MkdirAll(c.Path); err != nil {
 		return fmt.Errorf("create data path: %w", err)
 	}
-	a.lock, err = nodedir.LockFile(c.FS, filepath.Join(c.Path, lockName))
+	a.lock, err = nodedir.LockFile(c.FS, filepath.Join(c.Path, nodedir.PathLockName))
 	if errors.Is(err, vfs.ErrLocked) {
 		return &DirError{c.Path + " is in use by another node; give each node a data path of its own"}
 	}

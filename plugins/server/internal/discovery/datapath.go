@@ -14,10 +14,6 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// lockName is the file that a node locks in its data path, so that no second node chooses among the
-// same directories.
-const lockName = "discovery.lock"
-
 // DirError says that the data path does not fit the configuration.
 type DirError struct{ Text string }
 

@@ -169,6 +169,10 @@ func checkSameView(s *survey, n *node) error {
 
 // silence returns the error for an address that does not answer.
 func silence(asker string, failure core.DiscoveredNode) error {
+	if strings.Contains(failure.Error, "certificate") || strings.Contains(failure.Error, "TLS") {
+		return fmt.Errorf("%w: %s does not answer%s (%s). Give all nodes, and init, the same shared "+
+			"certificate and authority", ErrNotReady, failure.Address, asker, failure.Error)
+	}
 	return fmt.Errorf("%w: %s does not answer%s (%s). A node there may have data, so start it, or "+
 		"take it out of --discover. If a running node advertises that address, correct its --advertise",
 		ErrNotReady, failure.Address, asker, failure.Error)
@@ -244,7 +248,10 @@ func (a *Agent) found() error {
 		return fmt.Errorf("%w: the node at %s has just founded or joined it", ErrHasData,
 			a.config.Address)
 	}
-	d := a.newDirectory(cmp.Or(a.config.ID, 1))
+	d, err := a.newDirectory(cmp.Or(a.config.ID, 1))
+	if err != nil {
+		return err
+	}
 	d.Forming = true
 	if err := d.write(a.config.FS); err != nil {
 		return err

@@ -234,10 +234,8 @@ func (a *Agent) take(granted joinAnswer) (Seat, error) {
 	}
 	var err error
 	if d == nil {
-		d = a.newDirectory(granted.Node)
-		if kept, err := readDirectory(&a.config, d.path); kept != nil || err != nil {
-			return Seat{}, cmp.Or(err, error(&DirError{fmt.Sprintf("the leader has given this node the id "+
-				"%d, but %s holds other data; move that directory away", d.Node, d.path)}))
+		if d, err = a.newDirectory(granted.Node); err != nil {
+			return Seat{}, err
 		}
 	} else if d, err = readDirectory(&a.config, d.path); d == nil { // a start may have changed it
 		return Seat{}, cmp.Or(err, error(&DirError{a.holdings.current.path + " has lost its files"}))
@@ -252,8 +250,14 @@ func (a *Agent) take(granted joinAnswer) (Seat, error) {
 }
 
 // newDirectory returns the directory for a new id, which is not written yet.
-func (a *Agent) newDirectory(id core.NodeID) *directory {
-	return &directory{a.dirOf(id), nodedir.NewIdentity(id, a.config.Cluster, a.config.Store)}
+func (a *Agent) newDirectory(id core.NodeID) (*directory, error) {
+	d := &directory{a.dirOf(id), nodedir.NewIdentity(id, a.config.Cluster, a.config.Store)}
+	kept, err := readDirectory(&a.config, d.path)
+	if kept != nil {
+		err = &DirError{fmt.Sprintf("this node would be node %d, but %s holds other data; start the "+
+			"node again to use that directory, or move it away", id, d.path)}
+	}
+	return d, err
 }
 
 func (a *Agent) dirOf(id core.NodeID) string {
