@@ -93,6 +93,16 @@ func TestInitFormsOneClusterAndJoinsAreAudited(t *testing.T) {
 	}
 }
 
+func TestNodeOnLoopbackStartsWithoutDNS(t *testing.T) {
+	c := Config{Bind: "127.0.0.2", Discovery: Discovery{
+		Names:   []string{"db"},
+		Resolve: func(context.Context, string) ([]string, error) { return nil, errors.New("no DNS") },
+	}}
+	if err := c.CheckListeners(); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestFounderThatNobodyJoinsServesNothing(t *testing.T) {
 	c := discoveringConfigs(t, 1)[0]
 	founder := nodedir.NewIdentity(1, c.Cluster, "wal")

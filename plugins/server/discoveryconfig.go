@@ -201,7 +201,7 @@ func (c Config) checkDiscoveryAccess() error {
 		return nil
 	}
 	for _, p := range c.ports() {
-		if !c.isLocalOnly(p.address) {
+		if isLocal, _ := c.isLocalOnly(p.address); !isLocal {
 			return invalid("Discovery.Names", " needs TLS between nodes, because other hosts reach %s, "+
 				"and any of them could become a member. Run tidelock certs init and tidelock certs node "+
 				"--shared, and set %s, %s and %s without the mode optional; or accept the risk with %s",
@@ -212,11 +212,12 @@ func (c Config) checkDiscoveryAccess() error {
 	return nil
 }
 
-// isLocalOnly reports whether only this host reaches a listening address.
-func (c Config) isLocalOnly(address string) bool {
+// isLocalOnly reports whether only this host reaches an address. isKnown is false, like isLocal, if
+// its name does not resolve.
+func (c Config) isLocalOnly(address string) (isLocal, isKnown bool) {
 	host, _, _ := net.SplitHostPort(address)
 	if ip := net.ParseIP(host); ip != nil || host == "" || strings.HasPrefix(host, "/") {
-		return ip.IsLoopback() || strings.HasPrefix(host, "/")
+		return ip.IsLoopback() || strings.HasPrefix(host, "/"), true
 	}
 	resolve := c.Discovery.Resolve
 	if resolve == nil {
@@ -226,7 +227,8 @@ func (c Config) isLocalOnly(address string) bool {
 	defer cancel()
 	ips, err := resolve(ctx, host)
 	isRemote := func(ip string) bool { return !net.ParseIP(ip).IsLoopback() }
-	return err == nil && !slices.ContainsFunc(ips, isRemote)
+	isKnown = err == nil && len(ips) > 0
+	return isKnown && !slices.ContainsFunc(ips, isRemote), isKnown
 }
 
 // discoveryNetwork returns how discovery reaches other nodes: with the certificate of the first

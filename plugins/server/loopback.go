@@ -40,7 +40,10 @@ func (c Config) checkDiscoverable(m hosts.Machine) error {
 	if !isLoopback && !hosts.IsLoopback(advertised) && len(hidden) == 0 {
 		return nil
 	}
-	remote := slices.IndexFunc(c.Discovery.Names, func(n string) bool { return !c.isLocalOnly(n) })
+	remote := slices.IndexFunc(c.Discovery.Names, func(name string) bool {
+		isLocal, isKnown := c.isLocalOnly(name) // a node with data starts without DNS
+		return isKnown && !isLocal
+	})
 	if remote < 0 {
 		return nil
 	}
