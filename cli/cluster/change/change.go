@@ -83,6 +83,9 @@ func (v *verb) command(env connect.Env) *cli.Command {
 				"is still refused"}),
 		Action: connect.Action(env, least, most, func(c *cli.Context, common connect.Options) error {
 			steps, err := v.steps(c)
+			if err == nil && v.op != core.ChangeAdd {
+				err = common.CheckNodeNames(c.Context, c.Args().Slice())
+			}
 			if err != nil {
 				return err
 			}

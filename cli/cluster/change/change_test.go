@@ -228,3 +228,16 @@ func TestSpareIsPromotedWithTheRemovalOfAVoter(t *testing.T) {
 		}
 	}
 }
+
+func TestNameOfANodeThatIsTheHostOfAnotherIsRefused(t *testing.T) {
+	for word, want := range map[string]exit.Code{"node2": exit.Usage, "node1": exit.OK, "2": exit.OK} {
+		cluster := clusterForTest(nil)
+		cluster.Nodes["h:1"].Groups[0].Members = []core.MemberStatus{
+			{ID: 1, Addr: "node1:9001"}, {ID: 3, Addr: "node2.example.org:9001"},
+		}
+		got := cluster.Run(t, commands, "", "cluster", "remove", word, "--endpoints", "h:1")
+		if got.Code != want || (len(cluster.Calls) > 0) != (want == exit.OK) {
+			t.Errorf("%s: got %+v after %q", word, got, cluster.Calls)
+		}
+	}
+}

@@ -76,11 +76,16 @@ func withSuccessor(ctx context.Context, s *connect.Session, c core.Change) core.
 		return c
 	}
 	status, _ := glance(ctx, s) // the change reports a cluster that does not answer
-	if d := status.Discovery; d != nil && d.Successors[c.Steps[0].Node] != 0 {
-		spare := core.ChangeStep{Op: core.ChangePromote, Node: d.Successors[c.Steps[0].Node], Now: true}
-		c.Steps = []core.ChangeStep{c.Steps[0], spare}
-	}
+	c.Steps = slices.Concat(c.Steps, successorOf(c.Steps[0].Node, &status))
 	return c
+}
+
+// successorOf returns the promotion of the spare that a leader has for a voter, if it has one.
+func successorOf(voter core.NodeID, leader *core.NodeStatus) []core.ChangeStep {
+	if d := leader.Discovery; d != nil && d.Successors[voter] != 0 {
+		return []core.ChangeStep{{Op: core.ChangePromote, Node: d.Successors[voter], Now: true}}
+	}
+	return nil
 }
 
 // planVoters returns the plan of a change that leaves the same voters as a removal, but keeps all
@@ -100,6 +105,9 @@ func planVoters(
 			step.Op = core.ChangePromote
 		}
 		plan.Steps = append(plan.Steps, step)
+	}
+	if len(leaving) == 1 {
+		plan.Steps = append(plan.Steps, successorOf(leaving[0], &status)...)
 	}
 	return s.Change(ctx, plan)
 }

@@ -53,6 +53,9 @@ func New(env connect.Env) *cli.Command {
 			}
 			if c.NArg() == 1 {
 				to, err := connect.ParseNode(c.Command.Name, c.Args().First())
+				if err == nil {
+					err = o.CheckNodeNames(c.Context, c.Args().Slice())
+				}
 				if err != nil {
 					return err
 				}

@@ -92,8 +92,24 @@ func (s *Session) leaderAmong(
 	best := highest(nodes, ours)
 	if g := best.Group(); g != nil && (g.Leader == 0 || g.Role == "removed") {
 		best = highest(diagnose.Search(ctx, s.client, nodes), ours)
+	} else if g != nil && g.Role != "leader" && best.Status.Discovery != nil {
+		best = highest(append(nodes, s.askLeader(ctx, g)...), ours) // one name may stand for all
 	}
 	return *best.Status, best.Endpoint, nil
+}
+
+// leaderTime bounds the request to a leader that is none of the endpoints.
+const leaderTime = time.Second
+
+// askLeader asks the leader of a group at the client address in its membership, if it has one.
+func (s *Session) askLeader(ctx context.Context, g *core.GroupStatus) []diagnose.Node {
+	at := slices.IndexFunc(g.Members, func(m core.MemberStatus) bool { return m.ID == g.Leader })
+	if at < 0 || g.Members[at].API == "" || s.options.Target != "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaderTime)
+	defer cancel()
+	return diagnose.Ask(ctx, s.client, []diagnose.Node{{Endpoint: g.Members[at].API, ID: g.Leader}})
 }
 
 // highest returns the first answer of the highest rank among those of an origin.

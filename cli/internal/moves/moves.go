@@ -81,9 +81,12 @@ func action(c *cli.Context, common connect.Options) (err error) {
 			return err
 		}
 	}
+	if err := common.CheckNodeNames(c.Context, c.Args().Slice()); err != nil {
+		return err
+	}
 	switch {
 	case !c.Bool("cancel"):
-		return o.Await(c, o.move)
+		return o.Administer(c, o.move)
 	case o.plan:
 		return exit.Usagef("--cancel excludes --plan")
 	}
@@ -92,7 +95,7 @@ func action(c *cli.Context, common connect.Options) (err error) {
 		c.Context, cancel = context.WithTimeout(c.Context, stallTime)
 		defer cancel()
 	}
-	return o.Await(c, o.cancel)
+	return o.Administer(c, o.cancel)
 }
 
 // cancel ends the moves, and waits until those under way have returned.
