@@ -244,7 +244,7 @@ func TestRecoveryIsRefused(t *testing.T) {
 	for text, r := range map[string]RecoverRequest{
 		"node 3 is not one of --survivors": {Dirs: []string{one, three}, Survivors: ids(1)},
 		"the log of survivor 2 is unknown": {Dirs: []string{one}, Survivors: ids(1, 2)},
-		"node 9, which is not a member":       {Dirs: []string{one}, Survivors: ids(1, 9), Held: at(9)},
+		"node 9, which is not a member":    {Dirs: []string{one}, Survivors: ids(1, 9), Held: at(9)},
 		"recovery is not necessary; start them": {
 			Dirs: []string{one, three}, Survivors: ids(1, 3, 4), Held: at(4)},
 		`belongs to cluster "d", others to "c"`: {Dirs: []string{one, stray}, Survivors: ids(1, 3)},
