@@ -12,7 +12,7 @@ import (
 
 // assessChange compares the voters before and after a change. It refuses a change unless both have
 // a majority that answers. It also refuses one after which fewer nodes could fail than now, except
-// an operator's shrink to voters that all answer.
+// an operator's shrink to voters that all answer, and still tolerate a failure.
 func assessChange(s raft.Status, steps []core.ChangeStep, next []core.Member) core.ChangeReport {
 	silent := make(map[core.NodeID]bool)
 	for _, p := range s.Peers {
@@ -28,7 +28,7 @@ func assessChange(s raft.Status, steps []core.ChangeStep, next []core.Member) co
 			Disk: member.Disk,
 		})
 	}
-	isOrdinary := after.Answer == after.Voters && s.Membership.Epoch == 0
+	isOrdinary := after.Answer == after.Voters && after.Spare > 0 && s.Membership.Epoch == 0
 	switch {
 	case before.Spare < 0 && movedTo(steps, s.ID) != "":
 		report.Refused = fmt.Sprintf("the cluster would stop: the other voters do not reach node %d, "+

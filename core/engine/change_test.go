@@ -160,7 +160,7 @@ func TestChangesFromOneToThreeAndBack(t *testing.T) {
 		})
 		p.sleep(2)
 	}
-	r := p.do(p.desk(3), asking(t, core.Change{
+	r := p.do(p.desk(3), asking(t, core.Change{Force: true,
 		Steps: []core.ChangeStep{step(core.ChangeRemove, 1), step(core.ChangeRemove, 2)}}))
 	var report core.ChangeReport
 	if err := json.Unmarshal(r.Result.Value, &report); err != nil || said(r) != "ok" {
@@ -210,6 +210,8 @@ func TestChangesThatAreRefused(t *testing.T) {
 		"all": {change(t, step(core.ChangeRemove, 1), step(core.ChangeRemove, 2),
 			step(core.ChangeRemove, 3)),
 			wrong + "no voter would be left; add or promote another node first"},
+		"weaker": {change(t, step(core.ChangeRemove, other)), "unsafe: the number of tolerated " +
+			"failures would fall from 1 to 0; --force accepts the risk"},
 	} {
 		if got := said(p.do(leader, c.q)); got != c.want {
 			t.Errorf("%s: got %s\nwant %s", what, got, c.want)
@@ -242,7 +244,7 @@ func TestPlanChangesNothing(t *testing.T) {
 	if err := json.Unmarshal(r.Result.Value, &report); err != nil {
 		t.Fatal(err, said(r))
 	}
-	if report.Refused != "" || len(report.Members) != 3 || report.Members[2].Role != "learner" {
+	if report.Refused == "" || len(report.Members) != 3 || report.Members[2].Role != "learner" {
 		t.Errorf("got %+v", report)
 	}
 	if after := leader.engine.Status()[0].LastIndex; after != before {

@@ -56,7 +56,7 @@ func TestLearnerThatHasJustDiedIsNotPromoted(t *testing.T) {
 	}
 }
 
-func TestOnlyAShrinkBesideASilentVoterNeedsForce(t *testing.T) {
+func TestShrinkNeedsForceBesideASilentVoterAndBelowThree(t *testing.T) {
 	p := newPool(t, Config{}, 1, 2, 3, 4, 5, 6)
 	leader := p.lead()
 	nth := func(n core.NodeID) core.NodeID { return (leader.engine.config.Node+n-1)%6 + 1 }
@@ -71,9 +71,8 @@ func TestOnlyAShrinkBesideASilentVoterNeedsForce(t *testing.T) {
 	wants(change(t, step(core.ChangeRemove, nth(3))), fmt.Sprintf("unsafe: the number of tolerated "+
 		"failures would fall from 1 to 0, because node %d does not answer", nth(2)))
 	wants(forced(t, step(core.ChangeRemove, nth(3))), "ok")
-	for _, n := range []core.NodeID{2, 4, 5} {
-		wants(change(t, step(core.ChangeRemove, nth(n))), "ok")
-	}
+	wants(change(t, step(core.ChangeRemove, nth(2))), "ok")
+	wants(change(t, step(core.ChangeRemove, nth(4))), "unsafe: the number of tolerated failures")
 }
 
 func TestAddressOfALiveMemberIsRefused(t *testing.T) {

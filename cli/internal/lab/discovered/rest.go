@@ -171,7 +171,11 @@ func (s *site) remove(id core.NodeID) {
 		if !has(s.truth.members, id) {
 			return nil
 		}
-		_, err := s.operate("cluster remove", id)
+		command := "cluster remove"
+		if voters := votersOf(s.truth.members); len(voters) <= minVoters && slices.Contains(voters, id) {
+			command += " --force"
+		}
+		_, err := s.operate(command, id)
 		s.pass(time.Second)
 		return errors.Join(err, fmt.Errorf("node %d is still a member", id))
 	})

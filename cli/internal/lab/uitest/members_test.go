@@ -20,7 +20,7 @@ func members(c *cluster, b *browser) {
 
 	const weaker = "Voters 3 2 Majority 2 2 Answering 3 2 May fail 1 0"
 	eventually(b.t, func() error { return b.step(button("Demote", 1), weaker) })
-	b.see("#apply:enabled", "Apply")
+	b.see("#force, #apply:disabled", "Force this change Apply")
 	b.look("plan")
 	b.press("#plan-close", "\r")
 	if got := c.run("client", "cluster", "members"); strings.Contains(got, "learner") {

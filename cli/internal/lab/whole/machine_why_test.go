@@ -98,6 +98,8 @@ func TestShrinkMovesReplicasWithoutForce(t *testing.T) {
 		o.CreateMachine("all", adder, 3)
 		o.CreateMachine("one", adder, 1)
 		o.Pass(2 * time.Second)
+		o.says("123", "cluster remove 3", "--force accepts the risk")
+		o.says("123", "cluster demote 3 --force", "2 voters, tolerates 0 failures")
 		o.says("123", "cluster remove 3", "give up the other copies")
 		o.says("123", "machine set all --replicas 1", "OK")
 		o.Pass(2 * time.Second)
