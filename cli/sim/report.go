@@ -262,7 +262,7 @@ func (r *report) print(took time.Duration) error {
 	r.clear()
 	r.Real = took.Seconds()
 	r.Ratio = r.Virtual / max(r.Real, 1e-9)
-	for k, n := range r.coverage.Faults {
+	for k, n := range r.coverage.AllFaults() {
 		if n > 0 {
 			r.Faults[sim.FaultKind(k).String()] = n
 		}
@@ -319,7 +319,7 @@ func duration(seconds float64) time.Duration {
 func (r *report) counts(b *strings.Builder) {
 	for _, group := range sim.Groups() {
 		var all []string
-		for k, n := range r.coverage.Faults {
+		for k, n := range r.coverage.AllFaults() {
 			if kind := sim.FaultKind(k); n > 0 && kind.Group() == group {
 				all = append(all, fmt.Sprintf("%v %d", kind, n))
 			}

@@ -212,4 +212,4 @@ func (w *World) EndFaults() {
 }
 
 // countFault counts a fault that had an effect.
-func (w *World) countFault(k FaultKind) { w.Coverage.Faults[k]++ }
+func (w *World) countFault(k FaultKind) { w.Coverage.addFaults(k, 1) }

@@ -22,7 +22,7 @@ func TestEverythingIsReached(t *testing.T) {
 		total.Add(&out.Coverage)
 	}
 	for k := FaultKind(1); k < faultKinds; k++ {
-		for seed := uint64(1); seed <= 20 && total.Faults[k] == 0; seed++ {
+		for seed := uint64(1); seed <= 20 && total.AllFaults()[k] == 0; seed++ {
 			o := Options{Seed: seed, Nodes: 3 + int(seed)%3, Clients: 2, Span: 3 * Second}
 			o.Schedule = append(drawOnly(o, k, 3), drawOnly(o, FaultKill, 1)...)
 			o.Schedule = append(o.Schedule, drawOnly(o, FaultIsolate, 1)...)
