@@ -2,7 +2,7 @@
 // entries after it, and writes it as a backup. Where these come from is not its concern: a source
 // describes what it has as a list of Span.
 //
-// Read next: player.go, save.go, and package source for the flags and the sources.
+// Read next: player.go, replay.go, save.go, and package source for the flags and the sources.
 package moment
 
 import (

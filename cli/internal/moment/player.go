@@ -80,6 +80,9 @@ func (p *Player) Play(e *core.Entry) (err error) {
 	return nil
 }
 
+// Results returns the results of the last command that was played. The next one overwrites them.
+func (p *Player) Results() []core.Result { return p.results }
+
 // Describe returns m with what the state says of itself, for WriteBackup.
 func (p *Player) Describe(m backup.Meta) backup.Meta {
 	m.Snapshot = p.At

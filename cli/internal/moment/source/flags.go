@@ -26,11 +26,16 @@ func Flags() []cli.Flag {
 			Usage: "restore the state of a `TIME`: 2030-01-31T12:00:00Z, 10m for that long ago, or latest"},
 		&cli.Uint64Flag{Name: "before", DefaultText: "none",
 			Usage: "restore the state just before the entry with this `INDEX`"},
-		&cli.StringFlag{Name: "from", DefaultText: "none",
-			Usage: "running `CLUSTER` that has the moment: a list of host:port, or the name of a context"},
+		FromFlag(),
 		&cli.BoolFlag{Name: assumeIdle, DisableDefaultText: true,
 			Usage: "accept a machine whose archived log ends before --at, while others go on"},
 	}
+}
+
+// FromFlag is the flag that Of reads.
+func FromFlag() cli.Flag {
+	return &cli.StringFlag{Name: "from", DefaultText: "none",
+		Usage: "running `CLUSTER` that has the moment: a list of host:port, or the name of a context"}
 }
 
 // Request is what the flags ask for.
@@ -79,17 +84,24 @@ func Parse(
 			return r, err
 		}
 	}
-	r.path, r.from, r.cluster = path, c.String("from"), own
-	switch {
-	case c.IsSet("from") && (path != "" || r.from == ""):
-		return r, exit.Usagef("--from takes a running cluster, in place of a URL or a directory")
-	case r.from != "":
-		r.cluster, err = connectTo(c, env, r.from)
-	case path == "" && own == nil:
-		err = exit.Usagef("%v needs a source: the URL of scheduled backups, the data directory of a "+
-			"stopped node, or --from with a running cluster", r.Moment)
+	if !c.IsSet("from") && path == "" && own == nil {
+		return r, exit.Usagef("%v needs a source: the URL of scheduled backups, the data directory of "+
+			"a stopped node, or --from with a running cluster", r.Moment)
 	}
+	r.Source, err = Of(c, env, path, own)
 	return r, err
+}
+
+// Of returns the source that --from names, else the one at path, else the cluster own.
+func Of(c *cli.Context, env connect.Env, path string, own *connect.Options) (s Source, err error) {
+	s.path, s.from, s.cluster = path, c.String("from"), own
+	switch {
+	case c.IsSet("from") && (path != "" || s.from == ""):
+		err = exit.Usagef("--from takes a running cluster, in place of a URL or a directory")
+	case s.from != "":
+		s.cluster, err = connectTo(c, env, s.from)
+	}
+	return s, err
 }
 
 // connectTo returns the options that raft-client would have with only --endpoints or --context. The

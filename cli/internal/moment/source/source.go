@@ -42,16 +42,24 @@ type Machine struct {
 func (r Request) Save(
 	ctx context.Context, w io.Writer, m Machine, o moment.Options,
 ) (moment.Saved, error) {
-	spans, release, err := r.open(ctx, m, o)
+	spans, release, err := r.Spans(ctx, m, o)
 	if err != nil {
 		return moment.Saved{}, err
 	}
 	defer release()
-	isOther := func(s moment.Span) bool { return m.Group != 0 && s.Meta.Group != m.Group }
-	return moment.Save(ctx, w, slices.DeleteFunc(spans, isOther), r.Moment, o)
+	return moment.Save(ctx, w, spans, r.Moment, o)
 }
 
-// open returns the spans of a machine, which can be read until release is called.
+// Spans returns the spans of a machine, which can be read until release is called.
+func (r Request) Spans(
+	ctx context.Context, m Machine, o moment.Options,
+) (_ []moment.Span, release func(), _ error) {
+	spans, release, err := r.open(ctx, m, o)
+	isOther := func(s moment.Span) bool { return m.Group != 0 && s.Meta.Group != m.Group }
+	return slices.DeleteFunc(spans, isOther), release, err
+}
+
+// open is Spans for all groups that have had the name of the machine.
 func (r Request) open(
 	ctx context.Context, m Machine, o moment.Options,
 ) (_ []moment.Span, release func(), _ error) {

@@ -1,0 +1,190 @@
+package moment
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
+)
+
+// Options are the options of Open and Save. The zero value is for a Lua machine, and prints
+// nothing.
+type Options struct {
+	Machine        string // the plugin
+	MachineOptions map[string]string
+	Meter          *progress.Meter
+	Warnings       io.Writer // gets a line for each span that could not be read
+
+	// Copies is the number of machines of this size that the caller holds at once. Zero means one.
+	Copies int
+}
+
+// Replay is a machine in the state of a moment, with the entries after it. Close closes the
+// machine.
+type Replay struct {
+	*Player
+	replay
+	span *Span // from which the state is
+}
+
+// replay is the search for a state in some spans.
+type replay struct {
+	ctx     context.Context
+	options Options
+	moment  Moment
+	spans   []Span // newest first; they lose what could not be read
+
+	unread  []core.Index // entries that some span has failed to read
+	failure error        // the first
+}
+
+// Open computes the state at a moment. It replays the span with the newest base that covers the
+// moment, and others if that cannot be read. The error for a moment that no readable span covers
+// lists those that are covered. It is exit.ErrUsage if all spans were readable.
+func Open(ctx context.Context, spans []Span, m Moment, o Options) (*Replay, error) {
+	defer o.Meter.Clear()
+	r := replay{ctx: ctx, options: o, moment: m, spans: slices.Clone(spans)}
+	slices.SortStableFunc(r.spans, func(a, b Span) int {
+		return cmp.Compare(b.Meta.Snapshot.Index, a.Meta.Snapshot.Index)
+	})
+	if m.IsLatest { // never an earlier state in its place
+		r.moment = Moment{Before: Last(spans) + 1}
+	}
+	for i := range r.spans {
+		s := &r.spans[i]
+		if !s.covers(r.moment) || !r.avoidsDamage(s) {
+			continue
+		}
+		p, err := NewPlayer(cmp.Or(o.Machine, defaults.Machine), o.MachineOptions,
+			max(s.Meta.Group, core.DefaultGroup))
+		if err != nil {
+			return nil, err
+		}
+		isDone, err := r.try(p, s)
+		if err == nil {
+			return &Replay{p, r, s}, nil
+		}
+		_ = p.Close() // nothing of it lasts
+		if isDone {
+			return nil, err
+		}
+	}
+	if r.failure == nil {
+		return nil, exit.Usagef("%v is not covered; covered is %s", m, Covered(r.spans))
+	}
+	if f, ok := errors.AsType[*core.Failure](r.failure); ok { // only its message would be printed
+		r.failure = errors.New(f.Message)
+	}
+	return nil, Unreplayable(m, r.failure, r.spans)
+}
+
+// Last returns the newest entry of some spans.
+func Last(spans []Span) (last core.Index) {
+	for _, s := range spans {
+		last = max(last, s.Last)
+	}
+	return last
+}
+
+// Entries returns the entries lo to hi, both included. Each comes from any span that can read it.
+// The sequence ends after an error.
+func Entries(
+	ctx context.Context, spans []Span, lo, hi core.Index,
+) iter.Seq2[*core.Entry, error] {
+	read := func(dst []core.Entry, lo, hi core.Index) (_ []core.Entry, failure error) {
+		for _, s := range spans {
+			if lo <= s.Meta.Snapshot.Index || lo > s.Last {
+				continue
+			}
+			entries, err := s.Entries(dst, lo, min(hi, s.Last+1))
+			if err = cmp.Or(ctx.Err(), err); err == nil || ctx.Err() != nil || core.IsDenied(err) {
+				return entries, err
+			}
+			failure = cmp.Or(failure, err)
+		}
+		if failure != nil {
+			return dst, fmt.Errorf("read entry %d: %w", lo, failure)
+		}
+		return dst, fmt.Errorf("the log lacks entry %d; covered is %s", lo, Covered(spans))
+	}
+	return core.EachEntry(lo, hi+1, read)
+}
+
+// avoidsDamage reports whether a span can read the entries that others could not. Spans share
+// files, and each would otherwise be replayed up to the same damage.
+func (r *replay) avoidsDamage(s *Span) bool {
+	for _, i := range r.unread {
+		if i <= s.Meta.Snapshot.Index || i > s.Last {
+			continue
+		}
+		if _, err := s.Entries(nil, i, i+1); err != nil {
+			s.endBefore(i)
+		}
+	}
+	return s.covers(r.moment)
+}
+
+// try replays a span up to the moment. After an error, isDone is false if another span may succeed.
+func (r *replay) try(p *Player, s *Span) (isDone bool, _ error) {
+	if err := p.Begin(s.Meta.Snapshot, r.metered(s)); err != nil {
+		s.Last = 0 // it covers nothing
+		return r.isFinal(err), err
+	}
+	last, meter := s.Last, r.options.Meter
+	if r.moment.Before != 0 {
+		last = r.moment.Before - 1
+	}
+	meter.Step("replaying", int64(last-p.At.Index), progress.Entries)
+	for e, err := range core.EachEntry(p.At.Index+1, last+1, s.Entries) {
+		if err != nil {
+			r.unread = append(r.unread, p.At.Index+1)
+			s.Last, s.Until = p.At.Index, p.At.Time
+			return r.isFinal(err), err
+		}
+		if r.moment.Before == 0 && e.Time > r.moment.At.UnixNano() {
+			break
+		}
+		if err := cmp.Or(p.Play(e), r.ctx.Err()); err != nil {
+			return true, err
+		}
+		meter.Add(1)
+	}
+	return true, nil
+}
+
+// metered returns Span.Body, with a step of the meter.
+func (r *replay) metered(s *Span) func() (io.ReadCloser, error) {
+	if s.Body == nil {
+		return nil
+	}
+	return func() (io.ReadCloser, error) {
+		r.options.Meter.Step("loading a snapshot", s.Meta.Snapshot.Size, progress.Bytes)
+		body, err := s.Body()
+		return struct {
+			io.Reader
+			io.Closer
+		}{io.TeeReader(body, r.options.Meter), body}, err
+	}
+}
+
+// isFinal notes an error of a span, and reports whether every other span would have it too.
+func (r *replay) isFinal(err error) bool {
+	if r.ctx.Err() != nil || core.IsDenied(err) {
+		return true
+	}
+	r.failure = cmp.Or(r.failure, err)
+	if w := r.options.Warnings; w != nil {
+		r.options.Meter.Clear()
+		quote.Fprintf(w, "warning: %v; looking for another copy\n", err)
+	}
+	return false
+}
