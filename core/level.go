@@ -15,8 +15,9 @@ const (
 	FeatureLevel4 FeatureLevel = 4 // version 0.4: language 8
 	FeatureLevel5 FeatureLevel = 5 // version 0.5: language 9
 	FeatureLevel6 FeatureLevel = 6 // version 0.6: language 10
+	FeatureLevel7 FeatureLevel = 7 // version 0.7
 
-	newestLevel = FeatureLevel6
+	newestLevel = FeatureLevel7
 )
 
 // The lowest level that enables each feature. Code that needs a feature compares with one of these.
@@ -66,6 +67,9 @@ const (
 	LevelMajorityRoom = FeatureLevel6 // a majority decides about room; a replica without it stalls
 
 	LevelEvalRecords = FeatureLevel6 // evaluations have a bounded part of the audit trail
+
+	LevelBackup8 = FeatureLevel7 // a backup has version 8: readers of version 7 refuse the level
+	LevelUndo    = FeatureLevel7 // an admin may give rows of a script their earlier values
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

@@ -22,7 +22,8 @@ const (
 	withName    = 4 // as 3, with the name of a machine of the directory
 	withLevel4  = 5 // as 4, with the level core.LevelBackup5; the name may be empty
 	withLevel5  = 6 // as 5, with the level core.LevelBackup6, and Meta.Replicas
-	latest      = 7 // as 6, with a level of at least core.LevelBackup7
+	withLevel6  = 7 // as 6, with the level core.LevelBackup7
+	latest      = 8 // as 7, with a level of at least core.LevelBackup8
 	fixedBytes  = 16
 	sumBytes    = 4
 	endBytes    = 4 + 8 + 8
@@ -101,8 +102,10 @@ func (m Meta) head() ([]byte, error) {
 	}
 	texts := []string{m.Machine, m.Version}
 	switch {
-	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup7:
+	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup8:
 		format, texts = latest, append(texts, m.Name)
+	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup7:
+		format, texts = withLevel6, append(texts, m.Name)
 	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup6:
 		format, texts = withLevel5, append(texts, m.Name)
 	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup5:
