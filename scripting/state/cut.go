@@ -357,6 +357,7 @@ func (s Cutter) Unfreed() int {
 
 // Free is Commit, and frees up to n more of what Unfreed counts.
 func (s Cutter) Free(n int) {
+	s.callHook()
 	if s.shared() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
