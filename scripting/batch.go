@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/garbage"
 	"github.com/tidelock-raft/tidelock/core/msgpack"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -188,7 +189,11 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 	}
 	m.inTransaction = false
 	if result.Failure != nil {
+		if m.listener != nil {
+			m.listener.Abort()
+		}
 		m.space.Rollback(0)
+		m.space.KeepMisses(0)
 		m.effects.Abort()
 	}
 	m.commit(e)
@@ -211,12 +216,23 @@ func (m *Machine) runBatch(e *core.Entry) core.Result {
 			s.Reset()
 			return m.execute(e, o, salt)
 		}
-		m.executing.set(e.Index, script.Text(o.Name), m.user)
-		s.Clock = script.Clock{Time: e.Time, Seed: seedOf(e, salt)}
-		m.lowerLimits()
-		defer m.restoreLimits(0)
-		return m.judgeMemory(s.QueryCall(m.live, &o.Call, err, m.caller()))
+		return m.executeQuery(e, o, salt)
 	})
+}
+
+// executeQuery is execute for a query in a batch with commands.
+func (m *Machine) executeQuery(e *core.Entry, o *opened, salt uint64) (result core.Result) {
+	s := m.writer
+	m.executing.set(e.Index, script.Text(o.Name), m.user)
+	s.Clock = script.Clock{Time: e.Time, Seed: seedOf(e, salt)}
+	if m.listener != nil {
+		s.Caller = m.caller()
+		tapped := m.beginCall(e, o, stats.LoggedQuery, salt)
+		defer func() { m.listener.EndCall(tapped, result) }()
+	}
+	m.lowerLimits()
+	defer m.restoreLimits(0)
+	return m.judgeMemory(s.QueryCall(m.live, &o.Call, o.err, m.caller()))
 }
 
 // batch answers the query batch.Name.

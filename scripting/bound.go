@@ -6,6 +6,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Only running a command shows whether it deletes. So a leader that is short of room proposes it
@@ -141,7 +142,7 @@ func (a *active) RoomFor(command []byte) (least int64, isBoundable, isDeferred b
 			least = a.waiting.least()
 		}
 		return least, true, true
-	case pushCommand, rollbackCommand, upgradeCommand:
+	case pushCommand, rollbackCommand, upgradeCommand, names.Undo:
 		return 0, true, false
 	}
 	for range calls.Functions(command, false) {

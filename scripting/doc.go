@@ -11,6 +11,7 @@
 //	value               the encoding of commands, results and stored values
 //	lua                 the interpreter of the current version of the language
 //	sandbox             the interpreter of version 5, which release 0.1 ran; frozen
+//	replay              tools that run logged calls again: explain, compare and undo
 //	internal/bundle     the text of scripts: their files, and errors by file and line
 //	internal/calls      the functions of the script that a request runs
 //	internal/installed  the script that runs: loading, history, libraries, types
@@ -19,6 +20,9 @@
 //	internal/language5  the same for version 5; frozen
 //	internal/effects    events and timers
 //	internal/watch      what observers and subscribers learn of the commands
+//	internal/journal    the writes of a command as changes of rows
+//	internal/undo       the command that gives rows their earlier values
+//	internal/tap        what package replay has of a machine
 //	internal/lint       warnings about a script, and about a push
 //
 // Frozen packages must not change: replicas that apply a log of that version must get the results

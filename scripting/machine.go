@@ -15,7 +15,10 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
+	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
@@ -74,7 +77,12 @@ type Machine struct {
 	spent     script.Usage // used by the last command or query
 	ahead     lookahead
 
-	group core.GroupID // see UseGroup; zero: core.DefaultGroup
+	group core.GroupID      // see UseGroup; zero: core.DefaultGroup
+	level core.FeatureLevel // see SetLevel
+
+	guard    undo.Guard
+	journal  journal.Reader // for guard
+	listener tap.Listener   // nil: none
 
 	arguments arguments // of the current reserved command
 	batches   batchRun
@@ -216,6 +224,8 @@ func (m *Machine) activate(next *installed.Script, s *script.Script, space *stat
 		was.Close()
 	}
 	m.writer, m.space, m.live, m.orders = s, space, space.Live(), s.Orders()
+	m.guard.End() // its step was planned for another script
+	m.hookCommits()
 	m.effects.UseLargeLimits(s.Rules.LargeValues)
 	m.sweeper.findExpiry()
 	m.outside.findOutbox()
@@ -270,6 +280,7 @@ func (m *Machine) Parameters(name string) int {
 // Digest returns a digest of the state that does not depend on how the state came about.
 func (m *Machine) Digest() uint64 {
 	sum := m.space.Digest() + m.effects.Digest() + m.installed.Load().Digest + m.limit.digest()
+	sum += m.guard.Digest()
 	if m.isEmptied() {
 		sum += emptiedDigest
 	}
@@ -288,6 +299,9 @@ func (m *Machine) Digests(dst []core.NamedDigest) []core.NamedDigest {
 	}
 	if m.isEmptied() {
 		part("@emptied", emptiedDigest)
+	}
+	if m.guard.IsOn() {
+		part(names.Undo, m.guard.Digest())
 	}
 	m.space.Parts(part)
 	m.effects.Space().Parts(part)
@@ -351,6 +365,9 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	if c := m.writer.Counter; c != nil {
 		c.Enter(e)
 	}
+	if m.space.IsHooked() {
+		m.beforeHookedEntry(e)
+	}
 	if m.bounds.refusal != nil {
 		m.effects.Trim() // or the size of the events would depend on where the batch began
 	}
@@ -358,7 +375,7 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 		m.sweeper.beforeEntry(e)
 	}
 	p := &m.ahead.calls[n]
-	if p.Store != nil && m.allowsStore(p.Store, 1, len(p.key)+len(p.val)) {
+	if p.Store != nil && m.listener == nil && m.allowsStore(p.Store, 1, len(p.key)+len(p.val)) {
 		if m.growth.isWatched.Load() {
 			return m.storeWatched(e, n), nil
 		}
@@ -394,7 +411,7 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	s.Group, s.Caller, s.IsTimer = m.group, m.caller(), salt > 0 && salt <= MaxFired
 	s.Seed(seedOf(e, salt), true)
 	m.executing.set(e.Index, script.Text(o.Name), m.user)
-	owned, mark := m.sweeper.ownedRows(), m.space.Mark()
+	owned, mark, misses := m.sweeper.ownedRows(), m.space.Mark(), len(m.space.Misses())
 	var room int64
 	if !m.inTransaction { // which is checked as a whole
 		room = max(m.roomOf(o), m.timerRoom)
@@ -404,16 +421,17 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	if s.Counter != nil {
 		s.Counter.Begin(m.kindOfCall(), script.Text(o.Name))
 	}
-	m.lowerLimits()
-	result, done := m.bulk.storeAll(o, e.Index)
-	if o.route.RouteSpec != nil {
-		result = s.AnswerRoute(o.route, &o.Call)
-	} else if !done {
-		result = s.Answer(script.Command, &o.Call, o.err)
+	var tapped *tap.Call
+	if m.listener != nil {
+		tapped = m.beginCall(e, o, m.kindOfCall(), salt)
 	}
-	result = m.judgeMemory(result)
+	m.lowerLimits()
+	result := m.judgeMemory(m.answer(e, o))
 	if s.Exemptions.Size != nil {
 		result, grown = m.judge(result, room)
+	}
+	if tapped != nil {
+		m.listener.EndCall(tapped, result)
 	}
 	if result.Failure != nil {
 		script.Remover{Script: s}.ChargeUndo(mark)
@@ -428,6 +446,7 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	}
 	if result.Failure != nil {
 		m.space.Rollback(mark)
+		m.space.KeepMisses(misses)
 		m.effects.Rollback(0)
 	}
 	if isWatched {
@@ -448,6 +467,20 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	}
 	m.pacer.add(m.spent.Bytes)
 	return result
+}
+
+// answer runs the call of execute.
+func (m *Machine) answer(e *core.Entry, o *opened) core.Result {
+	switch {
+	case o.route.RouteSpec != nil:
+		return m.writer.AnswerRoute(o.route, &o.Call)
+	case o.undo != nil:
+		return o.undo.Run(m.writer, &m.guard)
+	}
+	if result, isDone := m.bulk.storeAll(o, e.Index); isDone {
+		return result
+	}
+	return m.writer.Answer(script.Command, &o.Call, o.err)
 }
 
 // commit commits a command or a transaction.

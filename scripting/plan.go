@@ -92,6 +92,7 @@ func (m *Machine) plan(e *core.Entry, p *plan) core.Result {
 	t.check = func() *core.Failure { return m.exceedsUnder(s, room) }
 	t.bound, _ = m.boundMigration(s) // s is dropped
 	result := t.run(e, m.space, m.effects)
+	m.space.KeepMisses(0)
 	m.space.Commit() // of nothing; it frees the memory of what was rolled back
 	return result
 }

@@ -95,6 +95,9 @@ var reservedCalls = map[string]reservedRow{
 		&query{(*view).listCalls, ofAdmin}},
 	names.Seed: {noSubject, &command{fromLanguage8, runSeed, ofAdmin, noNote, bySize, isSeed}, nil},
 
+	// Rows.
+	names.Undo: {noSubject, &command{hasUndo, (*Machine).undo, ofAdmin, noteUndo, bySize, never}, nil},
+
 	// Streams. They send Outdated for any one of their clients, and any user who may publish gets the
 	// count of Receivers.
 	eventsQuery:    {"events", nil, &query{(*view).history, ofEvents}},

@@ -11,25 +11,35 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
 // Snapshot freezes the state in constant time; see core.StateMachine.
 func (m *Machine) Snapshot() (core.Snapshot, error) {
-	var tail []byte
-	if m.isEmptied() {
-		tail = []byte(emptiedMark)
+	s := &snapshot{
+		installed: m.installed.Load(), View: m.space.View(), effects: m.effects.Space().View(),
+		guard: m.guard.Append(nil), limit: m.limit.append(nil),
 	}
-	return &snapshot{
-		m.installed.Load(), m.space.View(), m.effects.Space().View(), m.limit.append(tail),
-	}, nil
+	if m.isEmptied() {
+		s.emptied = []byte(emptiedMark)
+	}
+	return s, nil
 }
 
 type snapshot struct {
 	installed *installed.Script
 	*state.View
 	effects *state.View
-	tail    []byte
+
+	emptied, guard, limit []byte // what follows the effects; each may be empty
+}
+
+// WithoutUndo returns s without the guard of an undo; see the same method in package session.
+func (s *snapshot) WithoutUndo() core.Snapshot {
+	rest := *s
+	rest.guard = nil
+	return &rest
 }
 
 // Release lets go of the state.
@@ -38,7 +48,8 @@ func (s *snapshot) Release() {
 	s.effects.Release()
 }
 
-// WriteTo writes head, collections, effects, and perhaps emptiedMark and the size limit.
+// WriteTo writes head, collections, effects, and perhaps emptiedMark, the guard of an undo and the
+// size limit.
 func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 	n, err := w.Write(s.installed.Head)
 	if err != nil {
@@ -50,10 +61,11 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 	}
 	last, err := s.effects.WriteTo(w)
 	rest += int64(n) + last
-	if err != nil || len(s.tail) == 0 {
+	tail := slices.Concat(s.emptied, s.guard, s.limit)
+	if err != nil || len(tail) == 0 {
 		return rest, err
 	}
-	n, err = w.Write(s.tail)
+	n, err = w.Write(tail)
 	return rest + int64(n), err
 }
 
@@ -84,6 +96,10 @@ func (m *Machine) Restore(r io.Reader) error {
 		return refused(err)
 	}
 	isEmptied := readEmptiedMark(in)
+	guard, err := undo.ReadGuard(in)
+	if err != nil {
+		return refused(err)
+	}
 	limit, err := readSizeLimit(in)
 	if err != nil {
 		return err
@@ -91,6 +107,8 @@ func (m *Machine) Restore(r io.Reader) error {
 	m.limit, m.hadRows = limit, isEmptied
 	m.effects.SetSizeLimit(limit.bytes)
 	m.activate(next, s, space)
+	m.guard = guard
+	m.hookCommits()
 	m.noteRows()
 	m.linked.addRestored(next)
 	m.last = core.Entry{}

@@ -4,6 +4,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
+	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
@@ -33,6 +34,7 @@ type opened struct {
 	all  *script.Store // the command, if it is a store of many items
 
 	route script.Routed // set while Machine.route runs
+	undo  *undo.Step    // set while Machine.undo runs
 }
 
 // decode decodes the calls of the next entries. The interpreter executes a store whose key is not a
@@ -133,7 +135,7 @@ func (m *Machine) store(e *core.Entry, p *put, at *state.Sought) core.Result {
 	if m.meter != nil {
 		m.meter.add(m.writer, p.Name, m.spent, result.Failure != nil)
 	}
-	if room != 0 || m.observers.IsActive() {
+	if room != 0 || m.observers.IsActive() || m.space.IsHooked() {
 		m.observers.Observe(e, m.writer, m.space)
 		m.space.Commit()
 	}

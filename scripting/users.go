@@ -28,6 +28,7 @@ func (m *Machine) ApplyWithClaims(
 // users have shares of the timers and of the outbox; see also core.LevelBounds and
 // core.LevelAccounts. It is not in a snapshot; nodes call it.
 func (m *Machine) SetLevel(level core.FeatureLevel) {
+	m.level = level
 	m.effects.UseShares(level)
 	m.bounds.isEnabled.Store(level >= core.LevelBounds)
 	m.bounds.isLenient = level >= core.LevelStandingBounds

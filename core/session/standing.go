@@ -42,6 +42,16 @@ func (s *snapshot) WithoutBound() core.Snapshot {
 	return &rest
 }
 
+// WithoutUndo is WithoutBound for what the inner machine keeps during an undo, which versions
+// before core.LevelUndo cannot read.
+func (s *snapshot) WithoutUndo() core.Snapshot {
+	rest := *s
+	if inner, ok := s.Snapshot.(interface{ WithoutUndo() core.Snapshot }); ok {
+		rest.Snapshot = inner.WithoutUndo()
+	}
+	return &rest
+}
+
 // stand makes a bound, which may be nil, the standing one of a term. Nothing may be staged.
 func (m *Machine) stand(b *Bound, term core.Term) {
 	if b == nil || b.Refusal.Code == "" {

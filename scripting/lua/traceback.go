@@ -5,6 +5,10 @@ import "fmt"
 // maxTraceback is the maximum number of calls that Traceback lists. It keeps both ends.
 const maxTraceback = 20
 
+// Raised returns the error that was raised last. Within Rollback, it is the one that pcall has
+// caught.
+func (vm *VM) Raised() Value { return vm.raised }
+
 // Traceback returns the calls that were running when the last call ended by an error, the innermost
 // first. It is valid until the next call, and charges nothing. Tail calls leave no trace.
 func (vm *VM) Traceback() (calls []string) {

@@ -96,6 +96,20 @@ func (i *Script) LoadProfiled(p *lua.Profile) (*script.Script, error) {
 	return s, err
 }
 
+// LoadTraced is LoadProfiled for an interpreter that also reports to t.
+func (i *Script) LoadTraced(t script.Tracer, p *lua.Profile) (*script.Script, error) {
+	program, err := language.CompileLinked(i.Name+".lua", i.Text, lua.RulesOf(i.Language),
+		i.Links.find, p)
+	if err != nil {
+		return nil, err
+	}
+	s, err := program.(language.Program).LoadTraced(t)
+	if err == nil {
+		i.attachTypes(s)
+	}
+	return s, err
+}
+
 // attachTypes gives a new interpreter the types in the comments of the script.
 func (i *Script) attachTypes(s *script.Script) {
 	i.types.attach(s)

@@ -472,7 +472,7 @@ func (s *interpreter) pairs(f *lua.Frame, args []lua.Value) []lua.Value {
 	var page []state.Pair
 	next, more := 0, true
 	f.Charge(0, script.PageSize*32)
-	return f.Give(lua.FromNative(func(f *lua.Frame, _ []lua.Value) []lua.Value {
+	return f.Give(s.iterator(args[0], func(f *lua.Frame, _ []lua.Value) []lua.Value {
 		if left--; left < 0 {
 			return f.Give(lua.Value{})
 		}

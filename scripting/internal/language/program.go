@@ -79,7 +79,16 @@ func (p Program) Reject(message string) error {
 
 // Load implements script.Program.
 func (p Program) Load() (*script.Script, error) {
-	s := newInterpreter(p.rules)
+	s, err := p.load(nil)
+	if s == nil {
+		return nil, err
+	}
+	return s.Script, err
+}
+
+// load is Load with a tracer, which may be nil.
+func (p Program) load(t script.Tracer) (*interpreter, error) {
+	s := newTraced(p.rules, t)
 	s.suspicions.text = p.text
 	s.TimeZones.Used = p.zones
 	if p.rules.Additions8 && !p.Assigns(libraryName) { // as in library = library or {}
@@ -92,8 +101,9 @@ func (p Program) Load() (*script.Script, error) {
 	}
 	d := definition{s: s, p: p.Program, result: result}
 	if err := d.read(); err != nil {
-		return s.Script, err
+		return s, err
 	}
+	s.Restore = s.restore
 	_, s.TimeZones.Line = p.End()
 	s.FindCompanions()
 	s.findLookups()
@@ -101,7 +111,7 @@ func (p Program) Load() (*script.Script, error) {
 	if s.HasAllow = !s.allow.IsNil(); !s.HasAllow { // stores bypass the interpreter
 		s.findStores()
 	}
-	return s.Script, nil
+	return s, nil
 }
 
 // definition reads the table that a script returns.

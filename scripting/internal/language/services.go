@@ -28,7 +28,7 @@ func (s *interpreter) defineServices() {
 	if s.Rules.Additions8 {
 		methods["request"] = s.request
 	}
-	s.services = &lua.Class{Methods: s.vm.Library(methods)}
+	s.services = &lua.Class{Methods: s.vm.Library(s.traceAll("", methods))}
 	s.vm.Define("service", lua.FromNative(s.declareService))
 }
 

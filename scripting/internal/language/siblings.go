@@ -70,7 +70,7 @@ func (s *interpreter) pairsOfChoice(f *lua.Frame, args []lua.Value) []lua.Value 
 	view, loop := s.beginLoop(f, script.PageSize*32), s.LastLoop()
 	var page []state.Pair
 	next := 0
-	return f.Give(lua.FromNative(func(f *lua.Frame, _ []lua.Value) []lua.Value {
+	return f.Give(s.iterator(args[0], func(f *lua.Frame, _ []lua.Value) []lua.Value {
 		if loop != nil && loop.IsUndone {
 			f.Raisef("pairs: pcall has undone the rows of this loop; call pairs again")
 		}

@@ -23,7 +23,7 @@ func Attach(vm *lua.VM, find script.FindLibrary) *Values {
 
 // defineStateless defines the globals that scripts and test files share.
 func (s *interpreter) defineStateless() {
-	s.vm.Define("fail", lua.FromNative(s.fail))
+	s.vm.Define("fail", s.traced("fail", s.fail))
 	s.vm.Define("strict", lua.FromNative(s.declareStrict))
 	s.vm.Define("compile", lua.FromNative(compile))
 	s.vm.Define("sha1", lua.FromNative(sha1Hex))

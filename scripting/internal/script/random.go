@@ -76,3 +76,10 @@ func (s *Script) Draw() (block []byte, ok bool) {
 	mac.Write(message)
 	return mac.Sum(message[:0]), true
 }
+
+// ContinueDraws makes the next blocks of s those that another script would draw next.
+func (s *Script) ContinueDraws(other *Script) {
+	if s.Draws {
+		s.draws = draws{other.draws.index, other.draws.count, slices.Index(s.Names(), RandomName)}
+	}
+}

@@ -48,6 +48,10 @@ type Script struct {
 	// Convert returns the new form of a row of a map that Converts. It has the limits of a call.
 	Convert func(number int, row state.Pair) (val string, _ *core.Failure)
 
+	// Restore writes or deletes a row within a command, as the script's own call would. It has the
+	// limits of a call. It is nil in version 5 of the language.
+	Restore func(Restored) *core.Failure
+
 	CheckQuery func(request []byte) *core.Failure // refuses queries before they run; may be nil
 
 	// ResultTypes has the declared types of results that describe tables; for a route, that of its
@@ -145,6 +149,14 @@ type Program interface {
 	Rename(file string)
 	// Reject returns an error about the table that the script returns.
 	Reject(message string) error
+}
+
+// Restored is the argument of Script.Restore. Its keys are those of package state.
+type Restored struct {
+	Number     int    // of the collection
+	Owner, Key string // Owner is empty unless the collection is within the rows of another
+	Value      string // encoded; empty deletes
+	Expires    int64  // in milliseconds; zero: never
 }
 
 // Usage is the steps and bytes that a call has used, or may use.

@@ -180,6 +180,10 @@ func SeedAt(name string) int {
 	return 0
 }
 
+// Undo is the command by which raft-client log undo gives rows their earlier values, from
+// core.LevelUndo on. Package replay makes it.
+const Undo = "@undo"
+
 // Withdraw is the name of a command that no machine may ever have. Sent in a session in place of
 // another command, it uses up that command's number, so that no copy of it is applied later; or it
 // gets the result of a copy that was. Whoever may have a session may send it.

@@ -26,6 +26,8 @@ const (
 	namedFormat = 4
 	// boundFormat is the first version whose readers know a state with a standing bound.
 	boundFormat = 7
+	// undoFormat is the first version whose readers know a state with the guard of an undo.
+	undoFormat = 8
 )
 
 // codeBackup is the code of the failure that ends a backup. The client can begin another.
@@ -207,7 +209,10 @@ func (s *stream) run() {
 }
 
 // bounded is a snapshot of a session.Machine.
-type bounded interface{ WithoutBound() core.Snapshot }
+type bounded interface {
+	WithoutBound() core.Snapshot
+	WithoutUndo() core.Snapshot
+}
 
 // Save writes the current state of a group. format is the newest version that the reader knows.
 func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
@@ -230,6 +235,9 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 	m.Snapshot.Membership = readableIn(format, meta.Membership)
 	if s, ok := snapshot.(bounded); ok && format < boundFormat {
 		snapshot = s.WithoutBound()
+	}
+	if s, ok := snapshot.(bounded); ok && format < undoFormat {
+		snapshot = s.WithoutUndo()
 	}
 	if format >= 2 && status.History != nil {
 		m.History = *status.History

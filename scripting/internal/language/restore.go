@@ -1,0 +1,38 @@
+package language
+
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// restore implements script.Script.Restore.
+func (s *interpreter) restore(r script.Restored) *core.Failure {
+	s.written, s.lost = 0, nil
+	_, err := s.vm.Call(lua.FromNative(func(f *lua.Frame, _ []lua.Value) []lua.Value {
+		s.within, s.row = nil, ""
+		if r.Owner != "" {
+			_, hasOwner := s.View.Get(s.Collections[r.Number].Of-1, script.Raw(r.Owner))
+			if !hasOwner && r.Value == "" {
+				return nil
+			}
+			inner := s.of(f, []lua.Value{lua.FromObject(s.declared[r.Number]), keyValue(r.Owner)})
+			s.enter(f, inner[0].Object().Value.(*within))
+		}
+		key := []byte(s.row + r.Key)
+		s.write(f, r.Number, key, script.Raw(r.Value))
+		if times, ok := s.Companion(r.Number, script.ExpiryTimes); ok && r.Value != "" {
+			var expiry []byte
+			if r.Expires != 0 {
+				expiry = value.AppendNumber(nil, float64(r.Expires))
+			}
+			s.Space.Set(times, key, expiry)
+		}
+		return nil
+	}))
+	if err != nil {
+		return s.failure(err).Failure
+	}
+	return nil
+}

@@ -1,0 +1,187 @@
+package replay
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
+)
+
+// maxGroups is the number of groups of a Report. Further calls of a function are in one group
+// without fields.
+const maxGroups = 100
+
+// Report is the result of a Comparison.
+type Report struct {
+	From    core.Index `json:"from"` // the first entry whose calls were compared; zero: none
+	Since   int64      `json:"-"`    // its time
+	Running string     `json:"running"`
+	// Push is the entry that has installed the running script, if that was played.
+	Push core.Index `json:"push,omitempty"`
+	// AwaitedConversion: the comparison began late, after the running script had converted its rows.
+	AwaitedConversion bool `json:"awaited_conversion,omitempty"`
+
+	Calls   int     `json:"calls"`
+	Differ  int     `json:"differ"`
+	Skipped int     `json:"skipped"` // calls for which a node had no room
+	Groups  []Group `json:"groups"`  // the largest first
+
+	NotRun         []string `json:"not_run"`         // commands and routes of the candidate
+	Migrated       bool     `json:"migrated"`        // its function migrate has run
+	OtherSchedules bool     `json:"other_schedules"` // its schedules are not the real ones
+}
+
+// Group is the calls of a function that differ in the same fields.
+type Group struct {
+	Function string       `json:"function"`
+	Fields   []string     `json:"fields"`
+	Calls    int          `json:"calls"`
+	Index    core.Index   `json:"index"`   // the entry of the first call
+	Example  []Difference `json:"example"` // the first differences of that call
+}
+
+// Summary returns the fields as one text.
+func (g *Group) Summary() string { return cmp.Or(list(g.Fields), "other fields") }
+
+// Comparison runs the calls of a machine in another script too. It begins again whenever the
+// running script changes, so it reports the calls since the last push.
+type Comparison struct {
+	// OnDifference, unless it is nil, is called for each call that differs.
+	OnDifference func(index core.Index, function string, differences []Difference)
+
+	twin
+	source  scripting.Source
+	running *installed.Script // beside which the candidate was installed, or refused
+	refusal *core.Failure
+	waits   bool // for a conversion of the running script
+
+	report Report
+	groups map[string]*Group
+	ran    map[string]bool
+}
+
+// Compare returns a comparison of the next entries of a machine. The caller calls Next before it
+// plays each.
+func Compare(m *scripting.Machine, src scripting.Source) *Comparison {
+	c := &Comparison{source: src}
+	c.machine = m.Tap()
+	c.machine.Listen(comparing{c})
+	return c
+}
+
+// Next prepares for an entry.
+func (c *Comparison) Next(e *core.Entry) {
+	running, real := c.machine.Running()
+	if running == c.running && (!c.waits || isConverting(c.real())) {
+		return
+	}
+	c.report = Report{Running: running.Label, AwaitedConversion: running == c.running}
+	if c.running != nil && running != c.running || c.report.AwaitedConversion {
+		c.report.Push = running.Index
+	}
+	c.running, c.groups, c.ran, c.candidate = running, map[string]*Group{}, map[string]bool{}, nil
+	c.candidate, c.refusal = newCandidate(c.machine, c.source, e)
+	c.report.From, c.report.Since = e.Index, e.Time
+	if c.waits = c.refusal != nil && isConverting(c.real()); c.refusal == nil {
+		s := c.candidate.s
+		c.report.Migrated = s.Has(script.Migrate) && s.Version > real.Version
+		c.report.OtherSchedules = !slices.Equal(s.Schedules, real.Schedules)
+	}
+}
+
+func isConverting(x side) bool {
+	return slices.ContainsFunc(x.s.Companions, func(c script.Companion) bool {
+		return c.What == script.Converting && x.space.Live().Len(c.At) > 0
+	})
+}
+
+// End ends the comparison. next stands for the entry after the last one. The error is a
+// *core.Failure if a push at Report.From would have been refused.
+func (c *Comparison) End(next *core.Entry) (Report, error) {
+	c.Next(next)
+	c.machine.Listen(nil)
+	r := c.report
+	switch {
+	case c.err != nil:
+		return r, c.err
+	case c.refusal != nil:
+		return r, c.refusal
+	}
+	r.Groups, r.NotRun = []Group{}, []string{}
+	for _, g := range c.groups {
+		r.Groups = append(r.Groups, *g)
+	}
+	slices.SortFunc(r.Groups, func(a, b Group) int {
+		return cmp.Or(b.Calls-a.Calls, cmp.Compare(a.Index, b.Index), cmp.Compare(a.Function, b.Function),
+			slices.Compare(a.Fields, b.Fields))
+	})
+	s := c.candidate.s
+	functions := slices.AppendSeq(slices.Collect(maps.Keys(s.Commands)), maps.Keys(s.Internal))
+	for pattern, route := range s.Routes.ByPattern {
+		if !route.IsQuery() {
+			functions = append(functions, pattern)
+		}
+	}
+	r.NotRun = append(r.NotRun, slices.DeleteFunc(functions, func(f string) bool { return c.ran[f] })...)
+	slices.Sort(r.NotRun)
+	return r, nil
+}
+
+// comparing is the listener of a Comparison.
+type comparing struct{ *Comparison }
+
+func (c comparing) BeginCall(call *tap.Call) { c.begin(call, nil) }
+func (c comparing) Abort()                   { c.abort() }
+func (c comparing) Commit(cause string)      { c.commit(cause) }
+
+func (c comparing) EndCall(call *tap.Call, r core.Result) {
+	differences, isCompared := c.end(call, r)
+	if !isCompared {
+		if c.candidate != nil && call.Undo == nil {
+			c.report.Skipped++
+		}
+		return
+	}
+	c.report.Calls++
+	if name := script.Text(call.Name); !c.ran[name] && declares(c.candidate.s, name) {
+		c.ran[string(call.Name)] = true
+	}
+	if len(differences) > 0 {
+		c.add(call.Entry.Index, functionOf(call), differences)
+	}
+}
+
+func declares(s *script.Script, function string) bool {
+	_, ok := s.Callable(function)
+	return ok || s.HasRoute(function)
+}
+
+// functionOf returns the name of the function of a call, which a client may have invented.
+func functionOf(call *tap.Call) string { return cut(string(call.Name)) }
+
+// add adds a call to its group.
+func (c *Comparison) add(index core.Index, function string, differences []Difference) {
+	if c.report.Differ++; c.OnDifference != nil {
+		c.OnDifference(index, function, differences)
+	}
+	fields := make([]string, len(differences))
+	for i, d := range differences {
+		fields[i] = d.Field
+	}
+	slices.Sort(fields)
+	fields = slices.Compact(fields)
+	key := function + "\x00" + list(fields)
+	if c.groups[key] == nil && len(c.groups) >= maxGroups {
+		key, fields = function, []string{}
+	}
+	if c.groups[key] == nil {
+		example := slices.Clone(differences[:min(len(differences), maxListed)])
+		c.groups[key] = &Group{Function: function, Fields: fields, Index: index, Example: example}
+	}
+	c.groups[key].Calls++
+}

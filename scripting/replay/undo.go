@@ -1,0 +1,317 @@
+package replay
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
+	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
+)
+
+// Selection names the calls that an undo takes back.
+type Selection struct {
+	From, To core.Index // both included
+	Command  string     // only calls of this function; empty: all
+	User     string     // only calls of this user; empty: all
+	Keep     []string   // collections that stay as they are
+}
+
+// String returns the name by which a repeated undo knows its own entries.
+func (s Selection) String() string {
+	name := fmt.Sprint(s.From)
+	if s.To != s.From {
+		name += fmt.Sprint("-", s.To)
+	}
+	if s.Command != "" {
+		name += " --command " + s.Command
+	}
+	if s.User != "" {
+		name += " --by " + s.User
+	}
+	return name
+}
+
+// keptByKV are the collections of the built-in kv that are never undone. A fencing token must not
+// be given out twice, and a lock must not return to an owner that has lost it.
+var keptByKV = []string{"locks", "tokens", "since"}
+
+// Undo finds the rows that some calls have changed, follows what happens to them later, and makes
+// the commands that restore them. The caller plays every entry from Selection.From on, and calls
+// Next before each.
+type Undo struct {
+	follower
+	selection Selection
+	running   *installed.Script
+	entry     core.Entry // the last one, without its data
+
+	targets     map[journal.Row]*target
+	ordered     []*target                    // as they were found
+	touches     map[journal.Touch]laterTouch // all by which a target may conflict
+	collections map[string]bool              // of the targets
+	clock       uint64                       // counts the calls and commits
+
+	unchecked []*target // found during a conversion; checkForm runs the script, so it waits for Next
+
+	pending []func() // what the calls since the last commit have done; a transaction may fail
+	seen    position // up to which the journal has been read
+
+	report  Plan                 // the parts that are counted while entries are played
+	calls   map[caller]int       // the selected ones that have written
+	kept    map[journal.Row]bool // rows that they have changed, and that stay
+	refusal error
+
+	queue    []*target // see Guard
+	step     []*target // guarded
+	isAtomic bool      // the queue of the plan fits one entry
+}
+
+// target is a row that a selected call has changed.
+type target struct {
+	undo.Row                  // with its content before the first selected call
+	conflicts []journal.Touch // all that may apply; see undo.Conflicts
+	found     uint64          // Undo.clock then
+
+	isSame     bool // the selected calls have left it as it was
+	exists     bool // after them
+	isRestored bool
+	obstacle   string // why it cannot be written; empty: it can
+	attempts   int
+}
+
+// laterTouch is the last write by another call that has touched something.
+type laterTouch struct {
+	clock uint64
+	index core.Index
+}
+
+// caller is a function and who has called it.
+type caller struct{ function, user string }
+
+// NewUndo returns the undo of some calls, for a machine in the state before the first.
+func NewUndo(m *scripting.Machine, s Selection) *Undo {
+	u := &Undo{
+		selection: s, targets: map[journal.Row]*target{}, touches: map[journal.Touch]laterTouch{},
+		collections: map[string]bool{}, calls: map[caller]int{}, kept: map[journal.Row]bool{},
+	}
+	u.machine = m.Tap()
+	u.running, _ = u.machine.Running()
+	u.machine.Listen(undoing{u})
+	return u
+}
+
+// Next prepares for an entry.
+func (u *Undo) Next(e *core.Entry) {
+	u.followScript()
+	u.entry = core.Entry{Position: e.Position, Time: max(e.Time, u.entry.Time)}
+}
+
+// followScript checks the targets against a script that the last entry has installed.
+func (u *Undo) followScript() {
+	running, s := u.machine.Running()
+	for _, t := range u.unchecked {
+		u.checkForm(s, t)
+	}
+	if u.unchecked = nil; running == u.running {
+		return
+	}
+	if u.running = running; running.Index <= u.selection.To {
+		u.report.Pushes = append(u.report.Pushes, running.Index)
+	}
+	for _, t := range u.ordered {
+		if !t.isRestored {
+			u.checkForm(s, t)
+		}
+	}
+}
+
+// checkForm refuses the undo if a script would convert the earlier value of a row.
+func (u *Undo) checkForm(s *script.Script, t *target) {
+	if next, f := convert(s, t.Row.Row, t.Value); f != nil || next != t.Value {
+		u.refuse(t.Collection, fmt.Sprintf("version %d of the script has converted the rows of '%s'",
+			s.Version, t.Collection))
+	}
+}
+
+// undoing is the listener of an Undo.
+type undoing struct{ *Undo }
+
+func (u undoing) BeginCall(*tap.Call) {
+	u.readTouches("")
+	u.began = u.seen
+}
+
+func (u undoing) EndCall(call *tap.Call, r core.Result) {
+	real := u.real()
+	if r.Failure != nil {
+		return
+	}
+	switch {
+	case u.isSelected(call, real.s.Caller.User):
+		w, from := real.since(u.began), caller{functionOf(call), real.s.Caller.User}
+		u.pending = append(u.pending, func() { u.addCall(from, w) })
+	case call.Undo != nil && call.Undo.Name == u.selection.String():
+		u.noteRestored(call.Undo.Rows, true)
+		u.report.First, u.report.Last = cmp.Or(u.report.First, call.Entry.Index), call.Entry.Index
+	case call.Undo != nil: // it may have taken this undo back
+		u.noteRestored(call.Undo.Rows, false)
+		u.readTouches("")
+	default:
+		u.readTouches("")
+	}
+	u.seen = real.position()
+}
+
+func (u undoing) Abort() { u.pending, u.seen = u.pending[:0], position{} }
+
+func (u undoing) Commit(cause string) {
+	u.readTouches(cause)
+	for _, do := range u.pending {
+		u.clock++
+		do()
+	}
+	clear(u.pending)
+	u.pending, u.seen = u.pending[:0], position{}
+}
+
+func (u *Undo) isSelected(call *tap.Call, user string) bool {
+	s, index := u.selection, call.Entry.Index
+	return s.From <= index && index <= s.To && (s.User == "" || s.User == user) &&
+		(s.Command == "" || s.Command == script.Text(call.Name))
+}
+
+func (u *Undo) noteRestored(rows []undo.Row, isRestored bool) {
+	for _, r := range rows {
+		if t := u.targets[r.Row]; t != nil {
+			t.isRestored = isRestored // a step is in no transaction
+		}
+	}
+}
+
+// readTouches notes the writes that have not been read yet as those of another call. cause is that
+// of a commit, or empty.
+func (u *Undo) readTouches(cause string) {
+	real, index := u.real(), u.entry.Index
+	var touched []journal.Touch
+	if len(u.targets)+len(u.pending) > 0 {
+		u.journal.Touches(real.space, u.seen.rows, u.seen.misses, real.s.Owners, func(t journal.Touch) {
+			// The targets of a transaction are not known before its commit.
+			if _, ok := u.touches[t]; ok || len(u.pending) > 0 {
+				t.Owner, t.Key = strings.Clone(t.Owner), strings.Clone(t.Key)
+				touched = append(touched, t)
+			}
+			if changesScript(cause) {
+				u.checkMigration(t.Collection, index)
+			}
+		})
+	}
+	if u.seen = real.position(); touched == nil {
+		return
+	}
+	u.pending = append(u.pending, func() {
+		for _, t := range touched {
+			if _, ok := u.touches[t]; ok {
+				u.touches[t] = laterTouch{u.clock, index}
+			}
+		}
+	})
+}
+
+// checkMigration refuses the undo if it has rows of a collection that a push has written to. The
+// rows that it would bring back have missed that migration.
+func (u *Undo) checkMigration(collection string, index core.Index) {
+	if u.refusal == nil && u.collections[collection] {
+		u.refuse(collection, fmt.Sprintf("the change of the script in entry %d has rewritten rows of "+
+			"'%s'", index, collection))
+	}
+}
+
+// addCall adds what a selected call has written.
+func (u *Undo) addCall(from caller, w writes) {
+	if w.isEmpty() {
+		return
+	}
+	u.calls[from]++
+	u.report.Events += len(w.Events)
+	u.report.Requests += len(w.requests)
+	u.report.Timers += len(w.Timers)
+	u.report.Cancelled += len(w.Cancelled)
+	real := u.real()
+	for _, c := range w.rows {
+		if u.isKept(real.s, c.Collection) {
+			u.kept[c.Row] = true
+			continue
+		}
+		t := u.targets[c.Row]
+		if t == nil {
+			t = u.addTarget(real, c)
+		}
+		t.exists = c.After.Value != ""
+		t.isSame = t.Content == c.After && u.laterWrite(t) == 0
+	}
+}
+
+func (u *Undo) isKept(s *script.Script, collection string) bool {
+	if of := s.Collections[s.Number(collection)].Of; of > 0 && u.isKept(s, s.Collections[of-1].Name) {
+		return true
+	}
+	return slices.Contains(u.selection.Keep, collection) ||
+		s.Name == "kv" && slices.Contains(keptByKV, collection)
+}
+
+func (u *Undo) addTarget(real side, c journal.Change) *target {
+	t := &target{Row: undo.Row{Row: c.Row, Content: c.Before}, found: u.clock}
+	// An owner whose time passes is deleted, so it gets the conflicts of a deletion too.
+	t.conflicts = undo.Conflicts(real.s, &undo.Row{Row: c.Row})
+	for _, touch := range t.conflicts {
+		u.touches[touch] = u.touches[touch]
+	}
+	if isUnconverted(real, c.Collection) {
+		u.unchecked = append(u.unchecked, t)
+	}
+	u.targets[c.Row], u.ordered, u.collections[c.Collection] = t, append(u.ordered, t), true
+	return t
+}
+
+// isUnconverted reports whether a map has rows that are not converted yet.
+func isUnconverted(x side, collection string) bool {
+	at, ok := x.s.Companion(x.s.Number(collection), script.Converting)
+	return ok && x.space.Live().Len(at) > 0
+}
+
+// laterWrite returns an entry that has written a row since the first selected call did, or zero.
+func (u *Undo) laterWrite(t *target) (index core.Index) {
+	for _, touch := range t.conflicts {
+		if later := u.touches[touch]; later.clock > t.found &&
+			(touch.Aspect != journal.Inner || u.wanted(t).Value == "") {
+			index = cmp.Or(index, later.index)
+		}
+	}
+	return index
+}
+
+// wanted returns what a row is to become: its earlier content, unless that, or its owner's, would
+// have expired by now.
+func (u *Undo) wanted(t *target) undo.Row {
+	if u.hasExpired(t) {
+		return undo.Row{Row: t.Row.Row}
+	}
+	return t.Row
+}
+
+func (u *Undo) hasExpired(t *target) bool {
+	if t.Expires != 0 && t.Expires <= u.entry.Time/1e6 {
+		return true
+	}
+	if t.Owner == "" || t.Value == "" {
+		return false
+	}
+	owner := u.targets[t.conflicts[1].Row]
+	return owner != nil && !owner.isSame && u.hasExpired(owner) && u.laterWrite(owner) == 0
+}

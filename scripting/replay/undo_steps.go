@@ -1,0 +1,149 @@
+package replay
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
+)
+
+// An undo that fits one entry takes one. A larger one takes steps that delay other commands by some
+// milliseconds.
+const (
+	entryHeads = 64 << 10 // more than an entry has besides its rows
+	stepBytes  = 1 << 20
+	stepRows   = 5000
+)
+
+// maxAttempts is the number of steps that may have a row, without a write that the log shows.
+const maxAttempts = 10
+
+// ErrChanged is returned by Undo.Restore if a row has changed since the plan.
+var ErrChanged = errors.New("replay: a row has changed since the plan")
+
+// IsRepeatable reports whether a command of Undo.Restore has failed in such a way that the caller
+// goes on with the next Guard.
+func IsRepeatable(err error) bool {
+	f, ok := errors.AsType[*core.Failure](err)
+	return ok && (f.Code == undo.Touched || f.Code == undo.Unguarded)
+}
+
+// EndGuard returns the command that ends a guard whose step is given up.
+func EndGuard() []byte { return undo.EncodeGuard(nil) }
+
+// Guard returns the first command of the next step, or nil if no row is left. It is called after
+// Plan. The caller sends the command, plays the log up to the index that it returns, and calls
+// Restore. Errors:
+// *RefusalError.
+func (u *Undo) Guard() ([]byte, error) {
+	if u.followScript(); u.refusal != nil {
+		return nil, u.refusal
+	}
+	u.queue = slices.DeleteFunc(u.queue, func(t *target) bool { return !u.isLeft(t) })
+	if len(u.queue) == 0 {
+		return nil, nil
+	}
+	_, s := u.machine.Running()
+	var touches []journal.Touch
+	u.step = slices.Clone(u.queue[:u.stepLength(u.queue)])
+	for _, t := range u.step {
+		if err := undo.Check(s, &t.Row); err != nil {
+			return nil, &RefusalError{t.Collection, err.Error()}
+		}
+		if t.attempts++; t.attempts > maxAttempts {
+			return nil, fmt.Errorf("%s was not restored in %d attempts; another undo may be running",
+				undo.Show(t.Row.Row), maxAttempts)
+		}
+		touches = append(touches, t.conflicts...)
+	}
+	return undo.EncodeGuard(touches), nil
+}
+
+// Restore returns the second command of the step whose guard is the entry with this index. The
+// caller sends it, and plays the log up to its entry. With skips, the step leaves out the rows that
+// have changed. Errors: ErrChanged, *RefusalError.
+func (u *Undo) Restore(guard core.Index, skips bool) ([]byte, error) {
+	if u.followScript(); u.refusal != nil {
+		return nil, u.refusal
+	}
+	if !skips && u.HasChanged() {
+		return nil, ErrChanged
+	}
+	u.step = slices.DeleteFunc(u.step, func(t *target) bool { return !u.isLeft(t) })
+	step := undo.Step{Name: u.selection.String(), Guard: guard, Skips: skips, Rows: u.rowsOf(u.step)}
+	return step.Encode(), nil
+}
+
+// HasChanged reports whether a row that is not restored has changed.
+func (u *Undo) HasChanged() bool {
+	return slices.ContainsFunc(u.ordered, func(t *target) bool {
+		return !t.isSame && !t.isRestored && u.isChanged(t)
+	})
+}
+
+// enqueue sorts the rows that are left so that each can be written after those before it. Deletions
+// and updates free the fields of unique indexes, and inner rows need their owners.
+func (u *Undo) enqueue() {
+	u.queue = slices.DeleteFunc(slices.Clone(u.ordered), func(t *target) bool { return !u.isLeft(t) })
+	rank := func(t *target) (n int) {
+		switch {
+		case u.wanted(t).Value == "":
+		case t.exists:
+			n = 1
+		default:
+			n = 2
+		}
+		if t.Owner != "" {
+			n += 3
+		}
+		return n
+	}
+	slices.SortStableFunc(u.queue, func(a, b *target) int { return cmp.Compare(rank(a), rank(b)) })
+}
+
+func (u *Undo) rowsOf(targets []*target) []undo.Row {
+	rows := make([]undo.Row, len(targets))
+	for i, t := range targets {
+		rows[i] = u.wanted(t)
+	}
+	return rows
+}
+
+// divide returns the steps of a queue.
+func (u *Undo) divide(queue []*target) (steps [][]*target) {
+	for u.isAtomic = u.fitsOneEntry(queue); len(queue) > 0; {
+		n := u.stepLength(queue)
+		steps, queue = append(steps, queue[:n]), queue[n:]
+	}
+	return steps
+}
+
+func (u *Undo) fitsOneEntry(queue []*target) bool {
+	most := script.MaxCall
+	if _, s := u.machine.Running(); s.Rules.LargeValues {
+		most = script.MaxLargeCall
+	}
+	return fitting(queue, undo.MaxRows, most-entryHeads) == len(queue)
+}
+
+func (u *Undo) stepLength(queue []*target) int {
+	if u.isAtomic {
+		return len(queue)
+	}
+	return max(fitting(queue, stepRows, stepBytes), 1)
+}
+
+// fitting returns how many of the first rows of a queue are within some limits.
+func fitting(queue []*target, rows, bytes int) int {
+	for i, t := range queue {
+		if bytes -= t.Size(); i == rows || bytes < 0 {
+			return i
+		}
+	}
+	return len(queue)
+}

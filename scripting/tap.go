@@ -1,0 +1,96 @@
+package scripting
+
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
+	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+)
+
+// Tap returns what package replay needs of a machine. It is not meant for other programs.
+func (m *Machine) Tap() tap.Machine { return tapped{m} }
+
+// tapped implements tap.Machine.
+type tapped struct{ m *Machine }
+
+func (t tapped) Listen(l tap.Listener) {
+	t.m.listener = l
+	t.m.hookCommits()
+}
+
+func (t tapped) Running() (*installed.Script, *script.Script) {
+	return t.m.installed.Load(), t.m.writer
+}
+
+func (t tapped) UseWriter(s *script.Script)            { t.m.writer = s }
+func (t tapped) State() (*state.Space, *effects.Store) { return t.m.space, t.m.effects }
+
+func (t tapped) Language() uint32 {
+	return max(languageAt(t.m.level), t.m.installed.Load().Language)
+}
+
+func (t tapped) Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Failure) {
+	m := t.m
+	var seed []byte // a new key would change every token
+	if !script.HasRandomKey(m.live) {
+		seed = make([]byte, len(Seed{}))
+	}
+	view := m.space.View()
+	space := view.Copy()
+	view.Release()
+	m.effects.Begin(e.Index)
+	defer m.effects.Rewind(m.effects.Position())
+	s.Group = m.group
+	if _, f := takeState(s, e, m.writer, space, m.effects, seed, migrationBound{}); f != nil {
+		return nil, f
+	}
+	space.Commit()
+	return space, nil
+}
+
+func (t tapped) SizeCheck() func() *core.Failure {
+	room := t.m.room()
+	return func() *core.Failure { return t.m.exceeds(room) }
+}
+
+// hookCommits has beforeCommit called while there is a listener or a guard. Other machines keep
+// their direct paths, which bypass the journal.
+func (m *Machine) hookCommits() {
+	if m.listener != nil || m.guard.IsOn() {
+		m.space.OnCommit(m.beforeCommit)
+	} else {
+		m.space.OnCommit(nil)
+		m.journal = journal.Reader{}
+	}
+}
+
+// beforeHookedEntry is called before an entry while commits are hooked.
+func (m *Machine) beforeHookedEntry(e *core.Entry) {
+	m.space.KeepMisses(0) // those of a failed push; a snapshot would not have them
+	if m.guard.Expire(e.Time); !m.guard.IsOn() && m.listener == nil {
+		m.hookCommits()
+	}
+}
+
+func (m *Machine) beforeCommit() {
+	if m.guard.IsOn() {
+		m.journal.Touches(m.space, 0, 0, m.writer.Owners, m.guard.Touch)
+	}
+	if m.listener != nil {
+		m.listener.Commit(m.executing.function)
+	}
+}
+
+// beginCall tells the listener of a call, and returns what its EndCall takes.
+func (m *Machine) beginCall(e *core.Entry, o *opened, kind stats.Kind, salt uint64) *tap.Call {
+	c := &tap.Call{
+		Call: o.Call, Err: o.err, Entry: e, Kind: kind, Data: o.data, Route: o.route, Undo: o.undo,
+		Seed: seedOf(e, salt),
+	}
+	m.listener.BeginCall(c)
+	return c
+}
