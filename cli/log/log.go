@@ -1,5 +1,6 @@
 // Package log (not meant for users) is the group of commands that read the replicated log of a
-// running or stopped node: they print it, replay it in memory, and find the entry that wrote a key.
+// running or stopped node: they print it, replay it in memory, find the entry that wrote a key,
+// explain an entry, and undo it.
 package log
 
 import (
@@ -63,6 +64,8 @@ func New(env connect.Env) *cli.Command {
 		Description: "Reads the replicated log of a running or stopped node.\n\n" +
 			"  raft-client log show --last 20\n" +
 			"  raft-client log blame x --target 2\n" +
+			"  raft-client log explain 1090\n" +
+			"  raft-client log undo 1090\n" +
 			"  tidelock log show data/node1 --from 100 --to 120\n" +
 			"  tidelock log replay data/node1 --to 120 --query get x",
 		Subcommands: []*cli.Command{
@@ -103,6 +106,8 @@ func New(env connect.Env) *cli.Command {
 					Usage: "search only the collection `NAME`", DefaultText: "all"})...),
 				Action: action(env, 1, 2, blame),
 			},
+			newExplain(env),
+			newUndo(env),
 			newAudit(env),
 		},
 	}

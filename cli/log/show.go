@@ -46,6 +46,8 @@ type row struct {
 	User      string     `json:"user,omitempty"`
 	Command   string     `json:"command,omitempty"`
 	Bytes     int        `json:"bytes"`
+
+	request []byte // the command for the machine; nil: the entry has none
 }
 
 // known formats whether an entry is known to be committed.
@@ -96,7 +98,7 @@ func rowOf(e *core.Entry, commit core.Index) row {
 	}
 	switch e.Kind {
 	case core.EntryCommand:
-		r.Command = describe(e.Data)
+		r.Command, r.request = describe(e.Data), e.Data
 	case core.EntrySession:
 		h, command, err := session.Decode(e.Data)
 		switch r.Client, r.Sequence = h.Session, h.Sequence; {
@@ -107,7 +109,7 @@ func rowOf(e *core.Entry, commit core.Index) row {
 		case h.Op == session.OpClose:
 			r.Command = "(close the session)"
 		default:
-			r.Command = describe(command)
+			r.Command, r.request = describe(command), command
 		}
 	case core.EntryMembership:
 		members, _, err := core.DecodeMembership(e.Data)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -51,23 +52,35 @@ func checkCommand(env connect.Env) *cli.Command {
 
 func pushCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "push", Usage: "install a new version", ArgsUsage: "FILE",
+		Name: "push", Usage: "install a new version", ArgsUsage: "FILE [SOURCE]",
 		Description: "Replaces the running script, on all nodes at the same index of the log. If\n" +
 			"the script is refused or its function migrate fails, nothing changes. Before that, the\n" +
 			"functions of convert are tried on all rows, and new indexes are built, while the\n" +
 			"current script keeps running. FILE may be kv or redis: the newest version of that\n" +
 			"built-in machine.\n\n" +
+			"With --replay it pushes nothing. It runs the recent calls again in this process, in the\n" +
+			"new script and each on the real state, and exits with 1 if any would end differently.\n" +
+			"SOURCE may then be the data directory of a stopped node, or the URL of scheduled backups.\n\n" +
 			"  raft-client script push kv\n" +
 			"  raft-client script push shop.lua\n" +
+			"  raft-client script push shop.lua --replay 1h\n" +
 			"  raft-client script push shop.lua --plan   # the same as check",
 		Flags: append(connect.MachineFlags(), planFlag(), forceFlag(), &cli.BoolFlag{
 			Name: "wait", Usage: "wait until all rows are converted, and show the progress",
-		}),
-		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
-			o := PushOptions{Options: common, File: c.Args().First(), Plan: c.Bool("plan")}
-			o.Wait, o.waitLimit = c.Bool("wait"), o.WaitLimit(c)
-			return push(c.Context, o, c.Bool("force"))
-		}),
+		}, replayFlag(), source.FromFlag()),
+		Action: func(c *cli.Context) error {
+			if c.IsSet("replay") {
+				return replayAction(env, c)
+			}
+			if c.IsSet("from") {
+				return exit.Usagef("--from needs --replay")
+			}
+			return connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
+				o := PushOptions{Options: common, File: c.Args().First(), Plan: c.Bool("plan")}
+				o.Wait, o.waitLimit = c.Bool("wait"), o.WaitLimit(c)
+				return push(c.Context, o, c.Bool("force"))
+			})(c)
+		},
 	}
 }
 

@@ -1,0 +1,168 @@
+package log
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	"github.com/tidelock-raft/tidelock/scripting/value/byname"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// reservedWords says what the commands of the machine itself are.
+var reservedWords = map[string]string{
+	byname.Name:        "a command with named arguments",
+	reserved.Wait:      "a command that may wait",
+	reserved.Route:     "an HTTP request to a route",
+	"@fire":            "the timers, expiries and conversions that were due",
+	"@answer":          "the answer of a service",
+	"@calls":           "a change to an outgoing request",
+	reserved.Timers:    "an operator's change to a timer",
+	reserved.Install:   "the installation of the first script",
+	reserved.Push:      "a push of a script, or its plan",
+	reserved.Rollback:  "a rollback of the script",
+	reserved.Upgrade:   "an upgrade of the script's language, or its plan",
+	reserved.Prepare:   "the preparation of a push, which builds its indexes",
+	"@cancel":          "the end of the preparation of a push",
+	reserved.Seed:      "a new secret for state.random",
+	reserved.TimeZones: "an update of the rules of time zones",
+	reserved.Announce:  "a count of the subscribers of a server",
+	reserved.Withdraw:  "the withdrawal of a command by its client",
+	reserved.Undo:      "a step of log undo",
+}
+
+// about says what kind of entry this is.
+func (x *explained) about(e *core.Entry) string {
+	request := x.Entry.request
+	switch {
+	case e.Kind == core.EntryMembership:
+		return "the members of the cluster: " + x.Entry.Command
+	case request == nil && x.Entry.Command == "":
+		return "an entry without a command, such as the first of a new leader"
+	case request == nil:
+		return "no command of the machine " + x.Entry.Command
+	}
+	r := value.NewReader(request)
+	r.Array()
+	name, _ := r.Text()
+	if b := (batch.Batch{Scopes: batch.MaxScopes}); string(name) == batch.Name && b.Decode(r) == nil {
+		items := slices.DeleteFunc(b.Items, func(i batch.Item) bool { return i.Kind == batch.Want })
+		if b.IsTransaction {
+			return "a transaction of " + counted(len(items), "call")
+		}
+		return "a batch of " + counted(len(items), "call") + ", as of an import or a Redis client"
+	}
+	return cmp.Or(reservedWords[string(name)], "a command")
+}
+
+// counted returns a number with a noun in the singular or the plural.
+func counted(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// Text implements connect.Result.
+func (x *explained) Text(w io.Writer) error {
+	var b strings.Builder
+	quote.Fprintf(&b, "entry %d at %s", x.Entry.Index, x.Entry.Time)
+	if x.Entry.User != "" {
+		quote.Fprintf(&b, " by %s", x.Entry.User)
+	}
+	quote.Fprintf(&b, ": %s\n", x.About)
+	if len(x.Calls) > 0 && x.Script != "" {
+		quote.Fprintf(&b, "script %s\n", x.Script)
+	}
+	for i := range x.Calls {
+		printCall(&b, &x.Calls[i])
+	}
+	if x.OmittedCalls > 0 {
+		fmt.Fprintf(&b, "... and %s; --limit shows more\n", counted(x.OmittedCalls, "more call"))
+	}
+	x.printEnd(&b)
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// printEnd prints what the calls do not show.
+func (x *explained) printEnd(w io.Writer) {
+	isCall := func(c rerun.Call) bool { return c.Function != "" }
+	hasRun := slices.ContainsFunc(x.Calls, isCall)
+	isShown := slices.ContainsFunc(x.Calls, func(c rerun.Call) bool {
+		return c.Error == x.Error && c.Message == x.Message
+	})
+	switch {
+	case x.Entry.request == nil:
+	case x.Error == reserved.Wait:
+	case x.Error != "" && !isShown && !(x.isOther && hasRun):
+		quote.Fprintf(w, "the entry fails with %s: %s\n", x.Error, x.Message)
+	case !hasRun && x.Entry.callsScript():
+		fmt.Fprintln(w, "nothing has run: the entry repeats a command, and got its recorded result")
+	case len(x.Calls) == 0:
+		fmt.Fprintln(w, "no function of the script has run, and no row has changed")
+	}
+	switch {
+	case !x.isOther || !hasRun:
+	case x.Differ == 0:
+		fmt.Fprintln(w, "nothing differs from what really happened")
+	default:
+		fmt.Fprintf(w, "calls that differ from what really happened: %d\n", x.Differ)
+	}
+}
+
+// callsScript reports whether the entry has the command of a client.
+func (r *row) callsScript() bool {
+	reader := value.NewReader(reserved.CallIn(r.request))
+	reader.Array()
+	name, _ := reader.Text()
+	return !strings.HasPrefix(string(name), "@") || string(name) == batch.Name ||
+		string(name) == byname.Name
+}
+
+func printCall(w io.Writer, c *rerun.Call) {
+	quote.Fprintf(w, "%s\n", c.Title)
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	hasPlaces := slices.ContainsFunc(c.Lines, func(l rerun.Line) bool { return l.Place != "" })
+	for _, l := range c.Lines {
+		mark := ""
+		if l.IsUndone {
+			mark = "undone: "
+		}
+		if hasPlaces {
+			quote.Fprintf(table, "  %s\t%s\t%s%s\n", l.Place, l.Verb, mark, l.Text)
+		} else {
+			quote.Fprintf(table, "  %s\t%s%s\n", l.Verb, mark, l.Text)
+		}
+	}
+	_ = table.Flush() // w is in memory
+	if c.OmittedLines > 0 {
+		fmt.Fprintf(w, "  ... and %s; --limit shows more\n", counted(c.OmittedLines, "more line"))
+	}
+	if c.Ending != "" {
+		quote.Fprintf(w, "  %s\n", c.Ending)
+	}
+	for _, call := range c.Traceback {
+		quote.Fprintf(w, "    at %s\n", call)
+	}
+	if c.IsUndone && strings.HasPrefix(c.Ending, "returns") {
+		fmt.Fprintln(w, "  undone, since its transaction has failed")
+	}
+	if len(c.Hottest) > 0 {
+		fmt.Fprintf(w, "  %d steps, the most at:\n", c.Steps)
+	}
+	for _, cost := range c.Hottest {
+		quote.Fprintf(w, "    %s  %d steps in %s\n", cost.Place, cost.Steps, counted(int(cost.Runs), "run"))
+	}
+	for _, d := range c.Differences {
+		quote.Fprintf(w, "  differs: %s\n", d)
+	}
+}

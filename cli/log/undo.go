@@ -1,0 +1,211 @@
+package log
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
+	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+// maxFilter bounds --command and --by, in bytes.
+const maxFilter = 400
+
+// undoOptions are the options of undo.
+type undoOptions struct {
+	connect.Options
+	selection      rerun.Selection
+	confirm, skips bool
+}
+
+func newUndo(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "undo", Usage: "give the rows that entries have changed their earlier values",
+		ArgsUsage: "INDEX|FIRST-LAST",
+		Description: "Replays the log in this process to find the rows that an entry or a range has\n" +
+			"changed, and prints a plan. With --confirm it writes their earlier values, beside the\n" +
+			"writes of other clients. It never overwrites a later write. If it is interrupted, repeat it.\n" +
+			"Events, outgoing requests and timers are not undone.\n\n" +
+			"  raft-client log undo 1090\n" +
+			"  raft-client log undo 1090 --confirm\n" +
+			"  raft-client log undo 1090-1400 --command del_prefix --by ann --skip-changed --confirm",
+		Flags: flags(
+			&cli.StringFlag{Name: "command", DefaultText: "all",
+				Usage: "undo only the calls of this `FUNCTION` or route"},
+			&cli.StringFlag{Name: "by", DefaultText: "all", Usage: "undo only the calls of this `USER`"},
+			&cli.StringSliceFlag{Name: "keep",
+				Usage: "leave this `COLLECTION` as it is, such as a counter; repeatable"},
+			&cli.BoolFlag{Name: "skip-changed", DisableDefaultText: true,
+				Usage: "leave out the rows that were written since, and restore the others"},
+			&cli.BoolFlag{Name: "confirm", DisableDefaultText: true, Usage: "carry out the plan"}),
+		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) (err error) {
+			o := undoOptions{Options: common, confirm: c.Bool("confirm"), skips: c.Bool("skip-changed")}
+			if o.selection, err = parseSelection(c); err != nil {
+				return err
+			}
+			return report(o.Options, undo(c.Context, o))
+		}),
+	}
+}
+
+func parseSelection(c *cli.Context) (s rerun.Selection, err error) {
+	s.Command, s.User, s.Keep = c.String("command"), c.String("by"), c.StringSlice("keep")
+	first, last, isRange := strings.Cut(c.Args().First(), "-")
+	if !isRange {
+		last = first
+	}
+	if s.From, err = parseIndex(first); err != nil {
+		return s, err
+	}
+	if s.To, err = parseIndex(last); err == nil && s.To < s.From {
+		err = exit.Usagef("the range %d-%d ends before it begins", s.From, s.To)
+	}
+	for _, flag := range []string{"command", "by"} { // an empty one would undo every call
+		if n := len(c.String(flag)); c.IsSet(flag) && (n == 0 || n > maxFilter) {
+			err = exit.Usagef("--%s must have 1 to %d bytes, got %d", flag, maxFilter, n)
+		}
+	}
+	return s, err
+}
+
+// undoing is a run of undo.
+type undoing struct {
+	undoOptions
+	session *connect.Session
+	meter   *progress.Meter
+	replay  *moment.Replay
+	undo    *rerun.Undo
+	log     *connect.Log // that catchUp has read last; nil: none
+}
+
+func undo(ctx context.Context, o undoOptions) (err error) {
+	u := &undoing{undoOptions: o, meter: progress.New(o.Err)}
+	defer u.meter.Clear()
+	if u.session, err = o.Open(); err != nil {
+		return err
+	}
+	defer u.session.Close()
+	if err := u.checkCluster(ctx); err != nil {
+		return u.withRemedy(err)
+	}
+	options := moment.Options{Meter: u.meter, Warnings: o.Err}
+	request := source.Request{Source: source.OfCluster(o.Options)}
+	spans, release, err := request.Spans(ctx, source.Machine{Name: o.OnMachine}, options)
+	if err != nil {
+		return err
+	}
+	defer release()
+	s := o.selection
+	if err := cmp.Or(checkRetained(spans, s.From), checkRetained(spans, s.To)); err != nil {
+		return err
+	}
+	if u.replay, err = moment.Open(ctx, spans, moment.Moment{Before: max(s.From, 2)}, options); err != nil {
+		return err
+	}
+	defer u.replay.Close() // nothing of it lasts
+	plan, err := u.plan(ctx, spans)
+	if err != nil {
+		return u.withRemedy(err)
+	}
+	if !o.confirm {
+		return o.Print(&undoPlan{plan, o}, nil)
+	}
+	return u.carryOut(ctx, plan)
+}
+
+// checkCluster returns why the cluster cannot undo anything, or nil.
+func (u *undoing) checkCluster(ctx context.Context) error {
+	g, _, err := u.session.Group(ctx)
+	if err != nil {
+		return err
+	}
+	_, reply, err := u.session.Ask(ctx, core.RequestQuery, api.DescribeQuery())
+	if _, isRefused := errors.AsType[*core.Failure](err); err != nil && (!isRefused || core.IsDenied(err)) {
+		return err
+	}
+	if d, _ := api.DecodeDescription(reply.Value); d.Language == 0 {
+		return &rerun.RefusalError{Reason: "the machine runs no Lua script"}
+	}
+	if g.FeatureLevel < core.LevelUndo {
+		return &rerun.RefusalError{Reason: fmt.Sprintf("an undo needs feature level %d, and the machine "+
+			"has %d until raft-client cluster upgrade has run", core.LevelUndo, g.FeatureLevel)}
+	}
+	return nil
+}
+
+// withRemedy adds to a refusal the command that gets the earlier rows.
+func (u *undoing) withRemedy(err error) error {
+	refusal, ok := errors.AsType[*rerun.RefusalError](err)
+	if !ok {
+		return err
+	}
+	return &core.Failure{Code: "refused", Message: fmt.Sprintf("cannot undo: %s. This saves the earlier "+
+		"rows: raft-client export %s old.jsonl --before %d%s", refusal.Reason,
+		quote.Shell(cmp.Or(refusal.Collection, "COLLECTION")), u.selection.From,
+		connect.MachineSuffix(u.Options))}
+}
+
+// plan plays the log from the first selected entry to its end.
+func (u *undoing) plan(ctx context.Context, spans []moment.Span) (rerun.Plan, error) {
+	m, ok := u.replay.Inner().(*scripting.Machine)
+	if !ok {
+		return rerun.Plan{}, errNoScript
+	}
+	u.undo = rerun.NewUndo(m, u.selection)
+	first, last := u.replay.At.Index+1, moment.Last(spans)
+	u.meter.Step("looking for later writes", int64(last-first+1), progress.Entries)
+	for e, err := range moment.Entries(ctx, spans, first, last) {
+		if err == nil {
+			err = u.play(e)
+		}
+		if err != nil {
+			return rerun.Plan{}, err
+		}
+		u.meter.Add(1)
+	}
+	if err := u.catchUp(ctx, 0); err != nil { // so that the first guard need not wait for them
+		return rerun.Plan{}, err
+	}
+	u.meter.Clear()
+	for _, name := range u.selection.Keep {
+		if !slices.ContainsFunc(m.Collections(), func(c scripting.Collection) bool { return c.Name == name }) {
+			return rerun.Plan{}, exit.Usagef("--keep: the script has no collection %.80q", name)
+		}
+	}
+	plan, err := u.undo.Plan(time.Now().UnixNano())
+	if err == nil && len(plan.Collections) == 0 {
+		err = u.nothingToUndo(plan)
+	}
+	return plan, err
+}
+
+func (u *undoing) nothingToUndo(plan rerun.Plan) error {
+	s := u.selection
+	message := fmt.Sprintf("nothing to undo: no call in %s has left a row changed", s)
+	if len(plan.Pushes) > 0 {
+		message += "; raft-client script rollback takes back a push"
+	} else if s.From == s.To {
+		message += fmt.Sprintf("; see raft-client log explain %d%s", s.From, connect.MachineSuffix(u.Options))
+	}
+	return &core.Failure{Code: "not_found", Message: message}
+}
+
+func (u *undoing) play(e *core.Entry) error {
+	u.undo.Next(e)
+	return u.replay.Play(e)
+}

@@ -1,0 +1,150 @@
+package log
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/core"
+	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// codeChanged is the code of an undo that a later write has stopped.
+const codeChanged = "changed"
+
+// logPause is the pause before the log is asked for again, while no node has the entries.
+const logPause = 50 * time.Millisecond
+
+// carryOut restores the rows of a plan, and prints how far it has come.
+func (u *undoing) carryOut(ctx context.Context, plan rerun.Plan) error {
+	var err error
+	if plan.Changed > 0 && !u.skips {
+		err = rerun.ErrChanged
+	}
+	u.meter.Step("restoring", int64(plan.Left()), progress.Rows)
+	for isDone := false; err == nil && !isDone; {
+		isDone, err = u.step(ctx)
+	}
+	u.meter.Clear()
+	if err == nil && !u.skips && u.undo.HasChanged() {
+		err = rerun.ErrChanged
+	}
+	now := u.undo.Progress()
+	now.Values, now.Invariant, now.Steps = plan.Values, plan.Invariant, plan.Steps
+	if err != nil {
+		return u.stopped(now, u.withRemedy(err))
+	}
+	return u.Print(&undone{now, plan.Restored, u.undoOptions}, nil)
+}
+
+// step guards the next rows and restores them.
+func (u *undoing) step(ctx context.Context) (isDone bool, _ error) {
+	guard, err := u.undo.Guard()
+	if guard == nil {
+		return true, err
+	}
+	index, _, err := u.send(ctx, guard)
+	if err == nil {
+		err = u.catchUp(ctx, core.Index(index))
+	}
+	if err != nil {
+		return false, err
+	}
+	restore, err := u.undo.Restore(core.Index(index), u.skips)
+	if err != nil {
+		_, _, _ = u.send(ctx, rerun.EndGuard()) // it would also end by itself
+		return false, err
+	}
+	rows, reply, err := u.send(ctx, restore)
+	if rerun.IsRepeatable(err) { // the log up to the next guard shows why
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	u.meter.Add(rows)
+	return false, u.catchUp(ctx, reply.Index)
+}
+
+// send sends a command whose result is a number.
+func (u *undoing) send(ctx context.Context, command []byte) (int64, client.Reply, error) {
+	_, reply, err := u.session.Ask(ctx, core.RequestCommand, command)
+	if err != nil {
+		return 0, reply, err
+	}
+	n, err := govalue.Decode[int64](reply.Value)
+	return n, reply, err
+}
+
+// catchUp plays the log up to an entry that is committed or, for zero, up to the newest one. While
+// it makes no progress, it tries the node that leads now, for as long as --timeout.
+func (u *undoing) catchUp(ctx context.Context, index core.Index) error {
+	for deadline := time.Now().Add(u.Timeout); ; {
+		before := u.replay.At.Index
+		isFinal, err := u.readLog(ctx, index)
+		if err == nil || isFinal || ctx.Err() != nil || core.IsDenied(err) {
+			return err
+		}
+		if u.log = nil; u.replay.At.Index > before {
+			deadline = time.Now().Add(u.Timeout)
+		} else if time.Now().After(deadline) {
+			return fmt.Errorf("read the log after entry %d: %w", before, err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(logPause):
+		}
+	}
+}
+
+// readLog is one attempt of catchUp. isFinal is true for an error of the machine.
+func (u *undoing) readLog(ctx context.Context, index core.Index) (isFinal bool, err error) {
+	if u.log == nil {
+		if u.log, err = u.session.Log(ctx); err != nil {
+			return false, err
+		}
+	}
+	state, _, err := u.log.State()
+	if err != nil {
+		return false, err
+	}
+	committed := min(max(state.Hard.Commit, state.Snapshot.Index), state.Last.Index)
+	if committed < index {
+		return false, fmt.Errorf("%w: the node has committed only entry %d", client.ErrUnavailable, committed)
+	}
+	if index == 0 {
+		index = committed
+	}
+	err = each(u.log, u.replay.At.Index+1, index, func(e *core.Entry) error {
+		err := u.play(e)
+		isFinal = err != nil
+		return err
+	})
+	return isFinal, err
+}
+
+// stopped returns the error of an undo that has not ended, with how far it has come.
+func (u *undoing) stopped(now rerun.Plan, err error) error {
+	state := "Nothing was restored"
+	if now.Restored > 0 {
+		state = fmt.Sprintf("Restored so far: %d rows, in entries %d to %d; left: %d", now.Restored,
+			now.First, now.Last, now.Left())
+	}
+	if errors.Is(err, rerun.ErrChanged) {
+		c := now.Conflicts[0]
+		return &core.Failure{Code: codeChanged, Message: fmt.Sprintf("%s changed since; %s: %s. %s. "+
+			"--skip-changed restores the others", counted(now.Changed, "row"), c.Row, c.Reason, state)}
+	}
+	if exit.Of(err) == exit.Unavailable || errors.Is(err, context.Canceled) {
+		state += ", apart from a step whose outcome is unknown"
+	}
+	body := exit.BodyOf(err)
+	return exit.WithCode(&core.Failure{Code: body.Error, Message: fmt.Sprintf(
+		"%s. %s. The same command goes on from there", cmp.Or(body.Message, err.Error()), state)}, exit.Of(err))
+}

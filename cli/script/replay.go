@@ -1,0 +1,215 @@
+package script
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/replay"
+)
+
+func replayFlag() cli.Flag {
+	return &cli.StringFlag{Name: "replay", DefaultText: "push",
+		Usage: "only compare: run the calls of this `PERIOD`, such as 1h, or since a time, in FILE"}
+}
+
+// replayOptions are the options of push --replay.
+type replayOptions struct {
+	connect.Options
+	file   string
+	source source.Source
+	period string // a duration before the end of the log, or a time
+}
+
+func replayAction(env connect.Env, c *cli.Context) (err error) {
+	o := replayOptions{file: c.Args().First(), period: c.String("replay")}
+	if o.Options, o.source, err = source.OfCommand(env, c, 1); err != nil {
+		return err
+	}
+	for _, flag := range []string{"plan", "wait", "force"} {
+		if program.Said(c, flag) {
+			return exit.Usagef("--replay pushes nothing, so it cannot be used with --%s", flag)
+		}
+	}
+	if _, _, err := moment.ParseTime(o.period, time.Now()); err != nil {
+		return exit.Usagef("--replay: %w", err)
+	}
+	src, err := scripting.ReadSource(o.file)
+	if err != nil {
+		return exit.Mark(err, exit.ErrUsage)
+	}
+	r, err := compare(c.Context, o, src)
+	if exit.Of(err) == exit.Usage {
+		return err
+	}
+	if err := o.Print(r, err); err != nil || r.Differ == 0 {
+		return err
+	}
+	return exit.Reported(errors.New("calls differ"))
+}
+
+// replayed is the result of push --replay.
+type replayed struct {
+	replay.Report
+	To    core.Index `json:"to"`    // the last entry
+	Since string     `json:"since"` // the time of the first
+	// IsShort: the log does not reach as far back as was asked.
+	IsShort bool `json:"short,omitempty"`
+
+	options replayOptions
+}
+
+// compare runs the calls of a period in the real script and in src.
+func compare(ctx context.Context, o replayOptions, src scripting.Source) (*replayed, error) {
+	if _, err := functionsOf(src, scripting.NewestLanguage); err != nil {
+		if _, old := functionsOf(src, scripting.OldestLanguage); old != nil { // spare the replay
+			return nil, exit.WithCode(&core.Failure{Code: scripting.Refused, Message: err.Error()},
+				exit.Refused)
+		}
+	}
+	options := moment.Options{Meter: progress.New(o.Err), Warnings: o.Err, Copies: 2}
+	defer options.Meter.Clear()
+	request := source.Request{Source: o.source, Moment: moment.Moment{IsLatest: true}}
+	spans, release, err := request.Spans(ctx, source.Machine{Name: o.OnMachine}, options)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	out := &replayed{To: moment.Last(spans), options: o}
+	start, err := out.start(ctx, spans, o.period)
+	if err != nil {
+		return nil, err
+	}
+	r, err := moment.Open(ctx, spans, start, options)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close() // nothing of it lasts
+	m, ok := r.Inner().(*scripting.Machine)
+	if !ok {
+		return nil, exit.Usagef("--replay needs a Lua machine")
+	}
+	c := replay.Compare(m, src)
+	options.Meter.Step("comparing", int64(out.To-r.At.Index), progress.Entries)
+	for e, err := range moment.Entries(ctx, spans, r.At.Index+1, out.To) {
+		if err != nil {
+			return nil, err
+		}
+		c.Next(e)
+		if err := r.Play(e); err != nil {
+			return nil, err
+		}
+		options.Meter.Add(1)
+	}
+	next := core.Entry{Position: core.Position{Term: r.At.Term, Index: out.To + 1}, Time: r.At.Time}
+	out.Report, err = c.End(&next)
+	out.Since, out.IsShort = moment.Format(out.Report.Since), out.IsShort && out.Push == 0
+	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code != scripting.NoScript {
+		message := fmt.Sprintf("%s (on the state before entry %d, where the replay begins)", f.Message,
+			out.From)
+		err = exit.WithCode(&core.Failure{Code: f.Code, Message: message}, exit.Refused)
+	}
+	return out, err
+}
+
+// start returns the moment at which a period begins, or else the earliest from which the spans
+// reach their end without a gap.
+func (r *replayed) start(
+	ctx context.Context, spans []moment.Span, period string,
+) (moment.Moment, error) {
+	base, end := r.To, int64(0)
+	for _, s := range slices.SortedFunc(slices.Values(spans), func(a, b moment.Span) int {
+		return cmp.Compare(b.Last, a.Last)
+	}) {
+		if s.Last >= base {
+			base, end = min(base, s.Meta.Snapshot.Index), max(end, s.Until)
+		}
+	}
+	since, _, _ := moment.ParseTime(period, time.Unix(0, end)) // the caller has checked it
+	if since.UnixNano() > end {
+		return moment.Moment{}, exit.Usagef("--replay: the log ends at %s", moment.Format(end))
+	}
+	first := max(base, 1) + 1
+	for e, err := range moment.Entries(ctx, spans, first, r.To) {
+		if err != nil || e.Time != 0 && e.Time <= since.UnixNano() {
+			return moment.Moment{At: since}, err
+		}
+		if e.Time != 0 { // a log begins without a time
+			break
+		}
+	}
+	r.IsShort = base > 1 && !slices.ContainsFunc(spans, func(s moment.Span) bool {
+		return s.Meta.Snapshot.Index == base && s.Meta.Snapshot.Time <= since.UnixNano()
+	})
+	return moment.Moment{Before: first}, nil
+}
+
+// Text implements connect.Result.
+func (r *replayed) Text(w io.Writer) error {
+	var b strings.Builder
+	calls, verb := "calls", "differ"
+	if r.Calls == 1 {
+		calls = "call"
+	}
+	if r.Differ == 1 {
+		verb = "differs"
+	}
+	fmt.Fprintf(&b, "%d %s ran again; %d %s. Nothing was pushed.\n", r.Calls, calls, r.Differ, verb)
+	o, width := r.options, len(fmt.Sprint(r.Differ))
+	for _, g := range r.Groups {
+		indent := strings.Repeat(" ", width+4)
+		quote.Fprintf(&b, "  %s  %s  %s\n", fmt.Sprintf("%*d", width, g.Calls), g.Function, g.Summary())
+		quote.Fprintf(&b, "%s%s\n", indent, g.Example[0])
+		quote.Fprintf(&b, "%sraft-client log explain%s %d --script %s%s\n", indent, o.source.Suffix(),
+			g.Index, quote.Path(o.file), connect.MachineSuffix(o.Options))
+	}
+	for _, note := range r.notes() {
+		quote.Fprintf(&b, "%s\n", note)
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// notes returns what the comparison has not covered.
+func (r *replayed) notes() []string {
+	notes := []string{fmt.Sprintf("Compared: entries %d to %d, since %s", r.From, r.To, r.Since)}
+	if r.Calls == 0 {
+		notes[0] = "warning: nothing was compared, as the log has no calls since " + r.Since
+	}
+	switch {
+	case r.AwaitedConversion:
+		notes[0] += ", when the running script had converted its rows"
+	case r.Push != 0:
+		notes[0] += fmt.Sprintf(", after entry %d has installed the running script", r.Push)
+	case r.IsShort:
+		notes[0] += "; the log reaches back no further"
+	}
+	notes[0] += "."
+	add := func(applies bool, note string) {
+		if applies {
+			notes = append(notes, note)
+		}
+	}
+	add(len(r.NotRun) > 0, "Never ran: "+strings.Join(r.NotRun, ", ")+".")
+	add(true, "Queries are not in the log, so they were not compared.")
+	add(r.Skipped > 0, fmt.Sprintf("Not compared, as the nodes had no room for them: %d calls.", r.Skipped))
+	add(r.OtherSchedules, "The schedules differ; their commands ran at the times of the running script.")
+	add(r.Migrated, "migrate ran once, at the start. Later rows have their old form, and may differ falsely.")
+	return notes
+}
