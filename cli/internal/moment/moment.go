@@ -2,12 +2,14 @@
 // entries after it, and writes it as a backup. Where these come from is not its concern: a source
 // describes what it has as a list of Span.
 //
-// Read next: player.go, replay.go, save.go, and package source for the flags and the sources.
+// Read next: player.go, replay.go, memory.go, save.go, and package source for the flags and
+// the sources.
 package moment
 
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -44,10 +46,11 @@ func Format(ns int64) string { return time.Unix(0, ns).UTC().Format(time.RFC3339
 // The years whose times fit into Unix nanoseconds.
 const minYear, maxYear = 1970, 2261
 
-// ParseTime reads a time with a zone, or a duration such as 10m, which means that long before now.
+// ParseTime reads a time with a zone, or a duration such as 10m or 1d12h, which means that long
+// before now. A day has 24 hours.
 func ParseTime(text string, now time.Time) (t time.Time, isRelative bool, err error) {
 	text = strings.TrimSpace(text)
-	ago, err := time.ParseDuration(strings.TrimSpace(strings.TrimSuffix(text, "ago")))
+	ago, err := parseDuration(strings.TrimSpace(strings.TrimSuffix(text, "ago")))
 	t, isRelative = now.Add(-ago.Abs()), err == nil
 	if !isRelative {
 		t, err = parseDate(text)
@@ -57,6 +60,18 @@ func ParseTime(text string, now time.Time) (t time.Time, isRelative bool, err er
 	}
 	return t, isRelative, err
 }
+
+// parseDuration is time.ParseDuration with days, which come first.
+func parseDuration(text string) (time.Duration, error) {
+	parts := withDays.FindStringSubmatch(text)
+	if parts == nil {
+		return time.ParseDuration(text)
+	}
+	// A day is 24 times its number of hours, which leaves fractions and overflows to package time.
+	return time.ParseDuration(strings.Repeat(parts[1]+"h", 24) + parts[2])
+}
+
+var withDays = regexp.MustCompile(`^[-+]?([0-9.]+)d([0-9].*)?$`)
 
 func parseDate(text string) (time.Time, error) {
 	spelled := strings.ToUpper(text)
@@ -74,5 +89,5 @@ func parseDate(text string) (time.Time, error) {
 		}
 	}
 	return time.Time{}, fmt.Errorf("want a time such as 2030-01-31T12:00:00Z, or a duration such as "+
-		"10m for that long ago, got %.64q", text)
+		"10m or 1d for that long ago, got %.64q", text)
 }

@@ -78,12 +78,25 @@ func TestTimeNeedsAZone(t *testing.T) {
 	for text, isValid := range map[string]bool{
 		"2030-01-31T12:00:00Z": true, "2030-01-31 13:00:00.000 +0100": true,
 		"2030-01-31 12:00 UTC": true, "10m": true, "10m ago": true,
+		"0d10m": true, "d": false, "1d12": false, "1d-1h": false, "12h1d": false, "999999d": false,
 		"2030-01-31T12:00:00": false, "": false, "12:00": false,
 		"9999-01-31T12:00:00Z": false,
 	} {
 		got, _, err := ParseTime(text, noon.Add(10*time.Minute))
 		if (err == nil) != isValid || isValid && !got.Equal(noon) {
 			t.Errorf("%q: got %v, %v", text, got, err)
+		}
+	}
+}
+
+func TestDayHas24Hours(t *testing.T) {
+	now := time.Date(2030, 1, 31, 12, 0, 0, 0, time.UTC)
+	for text, hours := range map[string]time.Duration{
+		"1d": 24, "1d12h": 36, "1.5d": 36, "-2d": 48, "7d ago": 168,
+	} {
+		got, isRelative, err := ParseTime(text, now)
+		if err != nil || !isRelative || now.Sub(got) != hours*time.Hour {
+			t.Errorf("%q: got %v, %v, want %d hours ago", text, got, err, hours)
 		}
 	}
 }
