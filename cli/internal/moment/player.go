@@ -19,6 +19,7 @@ type Player struct {
 
 	plugin  string
 	results []core.Result
+	lua     *scripting.Machine // the inner machine; nil: that is another
 }
 
 // NewPlayer returns a player with an empty machine of a plugin, for the log of a group.
@@ -27,10 +28,11 @@ func NewPlayer(plugin string, options map[string]string, g core.GroupID) (*Playe
 	if err != nil {
 		return nil, err
 	}
-	if lua, ok := inner.(*scripting.Machine); ok {
+	lua, ok := inner.(*scripting.Machine)
+	if ok {
 		lua.UseGroup(g)
 	}
-	return &Player{Machine: session.Wrap(inner), plugin: plugin}, nil
+	return &Player{Machine: session.Wrap(inner), plugin: plugin, lua: lua}, nil
 }
 
 // Begin gives the machine the state of a snapshot. open is nil if that has no body.
@@ -66,6 +68,9 @@ func (p *Player) Begin(base core.SnapshotMeta, open func() (io.ReadCloser, error
 func (p *Player) Play(e *core.Entry) (err error) {
 	switch e.Kind {
 	case core.EntryCommand, core.EntrySession:
+		if p.lua != nil && p.lua.NeedsCompaction() { // or deleted rows keep their memory
+			p.lua.Compact()
+		}
 		clear(p.results)
 		p.results, err = p.Apply(p.results[:0], []core.Entry{*e})
 	case core.EntryMembership:

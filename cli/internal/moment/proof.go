@@ -30,8 +30,8 @@ func (r *replay) prove(p *Player, s *Span) (core.Index, error) {
 	}
 	want := s.Digests[i]
 	for e, err := range core.EachEntry(p.At.Index+1, want.Index+1, s.Entries) {
-		if err != nil || p.Play(e) != nil || r.ctx.Err() != nil { // that is after the moment
-			return 0, r.ctx.Err()
+		if err != nil || p.Play(e) != nil || cmp.Or(r.ctx.Err(), r.memory.check()) != nil {
+			return 0, r.ctx.Err() // that is after the moment
 		}
 	}
 	got := p.Digest()

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"runtime"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/garbage"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
@@ -33,7 +35,26 @@ type Options struct {
 type Replay struct {
 	*Player
 	replay
-	span *Span // from which the state is
+	span        *Span // from which the state is
+	stopTending func()
+}
+
+// Close closes the machine, and frees its state at once: a restore goes on to load it again.
+func (r *Replay) Close() error {
+	defer r.stopTending()
+	if r.lua != nil {
+		r.lua.Discard()
+	}
+	defer runtime.GC()
+	return r.Player.Close()
+}
+
+// Time returns the time of the state, which queries see: Moment.At, or that of the last entry.
+func (r *Replay) Time() int64 {
+	if r.moment.At.IsZero() {
+		return r.At.Time
+	}
+	return max(r.At.Time, r.moment.At.UnixNano())
 }
 
 // replay is the search for a state in some spans.
@@ -45,14 +66,34 @@ type replay struct {
 
 	unread  []core.Index // entries that some span has failed to read
 	failure error        // the first
+
+	memory    *gauge
+	hasWarned bool // of the memory
 }
 
 // Open computes the state at a moment. It replays the span with the newest base that covers the
 // moment, and others if that cannot be read. The error for a moment that no readable span covers
 // lists those that are covered. It is exit.ErrUsage if all spans were readable.
+//
+// It returns ErrMemory for a state that does not fit, if possible before it loads anything. Until
+// Close, the process has as little garbage as a node.
 func Open(ctx context.Context, spans []Span, m Moment, o Options) (*Replay, error) {
 	defer o.Meter.Clear()
-	r := replay{ctx: ctx, options: o, moment: m, spans: slices.Clone(spans)}
+	stop := garbage.Tend(1)
+	r, err := open(ctx, spans, m, o, newGauge(findLimit))
+	if err != nil {
+		stop()
+		return nil, err
+	}
+	r.stopTending = stop
+	if r.lua != nil {
+		r.lua.UseClock(r.Time)
+	}
+	return r, nil
+}
+
+func open(ctx context.Context, spans []Span, m Moment, o Options, memory *gauge) (*Replay, error) {
+	r := replay{ctx: ctx, options: o, moment: m, spans: slices.Clone(spans), memory: memory}
 	slices.SortStableFunc(r.spans, func(a, b Span) int {
 		return cmp.Compare(b.Meta.Snapshot.Index, a.Meta.Snapshot.Index)
 	})
@@ -64,6 +105,9 @@ func Open(ctx context.Context, spans []Span, m Moment, o Options) (*Replay, erro
 		if !s.covers(r.moment) || !r.avoidsDamage(s) {
 			continue
 		}
+		if err := r.checkNeed(s); err != nil {
+			return nil, err
+		}
 		p, err := NewPlayer(cmp.Or(o.Machine, defaults.Machine), o.MachineOptions,
 			max(s.Meta.Group, core.DefaultGroup))
 		if err != nil {
@@ -71,11 +115,11 @@ func Open(ctx context.Context, spans []Span, m Moment, o Options) (*Replay, erro
 		}
 		isDone, err := r.try(p, s)
 		if err == nil {
-			return &Replay{p, r, s}, nil
+			return &Replay{Player: p, replay: r, span: s}, nil
 		}
 		_ = p.Close() // nothing of it lasts
 		if isDone {
-			return nil, err
+			return nil, cmp.Or(memory.err, err)
 		}
 	}
 	if r.failure == nil {
@@ -153,15 +197,19 @@ func (r *replay) try(p *Player, s *Span) (isDone bool, _ error) {
 		if r.moment.Before == 0 && e.Time > r.moment.At.UnixNano() {
 			break
 		}
-		if err := cmp.Or(p.Play(e), r.ctx.Err()); err != nil {
+		if err := cmp.Or(p.Play(e), r.ctx.Err(), r.memory.check()); err != nil {
 			return true, err
 		}
 		meter.Add(1)
 	}
-	return true, nil
+	if p.lua == nil || r.copies() == 1 {
+		return true, nil
+	}
+	held, _, past, _ := p.lua.MemoryUse()
+	return true, r.checkCopies(held - past)
 }
 
-// metered returns Span.Body, with a step of the meter.
+// metered returns Span.Body, with a step of the meter and checks of the memory.
 func (r *replay) metered(s *Span) func() (io.ReadCloser, error) {
 	if s.Body == nil {
 		return nil
@@ -172,13 +220,13 @@ func (r *replay) metered(s *Span) func() (io.ReadCloser, error) {
 		return struct {
 			io.Reader
 			io.Closer
-		}{io.TeeReader(body, r.options.Meter), body}, err
+		}{io.TeeReader(body, io.MultiWriter(r.options.Meter, r.memory)), body}, err
 	}
 }
 
 // isFinal notes an error of a span, and reports whether every other span would have it too.
 func (r *replay) isFinal(err error) bool {
-	if r.ctx.Err() != nil || core.IsDenied(err) {
+	if r.ctx.Err() != nil || core.IsDenied(err) || r.memory.err != nil {
 		return true
 	}
 	r.failure = cmp.Or(r.failure, err)

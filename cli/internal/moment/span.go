@@ -28,6 +28,8 @@ type Span struct {
 	Entries func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error)
 	// Digests are those that are known of states in the span, ascending.
 	Digests []Digest
+	// Report is set if a running replica has the span.
+	Report Report
 }
 
 // covers reports whether the state at a moment other than the latest is in the span.

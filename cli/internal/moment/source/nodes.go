@@ -78,8 +78,9 @@ func spansOf(log Log, meta backup.Meta, idleAt int64) (spans []moment.Span, err 
 	return spans, nil
 }
 
-// openRunning returns the spans of all replicas that answer. They have taken their snapshots at
-// different times, and one that was down or is short of space has less than the others.
+// openRunning returns the spans of all replicas that answer, or of Options.Target. They have taken
+// their snapshots at different times, and one that was down or is short of space has less than the
+// others.
 func openRunning(
 	ctx context.Context, o connect.Options, machine string,
 ) (spans []moment.Span, release func(), err error) {
@@ -92,15 +93,22 @@ func openRunning(
 		return nil, nil, err
 	}
 	logs, failure := session.Logs(ctx)
+	if o.Target != "" {
+		logs = logs[:min(len(logs), 1)]
+	}
 	for _, log := range logs {
 		s := log.Status
 		meta := backup.Meta{Cluster: s.Cluster, Node: s.Node, Name: machine}
 		meta.History = *cmp.Or(s.History, new(core.History))
 		var idleAt int64
-		if g, _ := s.Group(core.DefaultGroup); g.Unready == "" && g.CommitIndex == g.LastIndex {
+		g, _ := s.Group(core.DefaultGroup)
+		if g.Unready == "" && g.CommitIndex == g.LastIndex {
 			idleAt = g.LogTime
 		}
 		own, err := spansOf(log, meta, idleAt)
+		for i := range own {
+			own[i].Report = moment.Report{Index: g.AppliedIndex, Time: g.AppliedTime, Size: g.Size}
+		}
 		if err != nil && len(logs) > 1 && !core.IsDenied(err) {
 			quote.Fprintf(o.Err, "warning: node %d is left out: %v\n", s.Node, err)
 		}
