@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/calls"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/past"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -54,22 +55,29 @@ func New(env connect.Env) *cli.Command {
 func NewQuery(env connect.Env) *cli.Command {
 	return program.WithArgumentHelp(&cli.Command{
 		Name: "query", Usage: "run a query of the machine", ArgsUsage: "NAME [ARGS…]",
-		Description: "Runs a query of the machine and prints the result. " + literal +
+		Description: "Runs a query of the machine and prints the result. " + literal + past.Help +
 			"  raft-client query range a m 10\n" +
+			"  raft-client query get x --at 10m\n" +
 			"  raft-client query len --output json",
-		Flags: connect.QueryFlags(), Action: action(env, connect.Query),
+		Flags: append(connect.QueryFlags(), past.Flags()...), Action: action(env, connect.Query),
 	})
 }
 
 func action(env connect.Env, call func(string, ...any) connect.Call) cli.ActionFunc {
 	return connect.Action(env, 1, connect.Any, func(c *cli.Context, common connect.Options) error {
-		if program.WantsHelp(c) {
-			return describe.Run(c.Context, common, c.Args().First())
-		}
-		if common.Wait = c.Duration("wait"); common.Wait < 0 {
+		if common.Wait = c.Duration("wait"); common.Wait < 0 && !program.WantsHelp(c) {
 			return exit.Usagef("--wait must not be negative, got %v", common.Wait)
 		}
-		return run(c.Context, Options{common, call, c.Args().First(), c.Args().Tail()})
+		at, err := past.Parse(c, env, common) // the present for call, which lacks the flags
+		if err != nil {
+			return err
+		}
+		return at.Query(c.Context, func(o connect.Options) error {
+			if program.WantsHelp(c) {
+				return describe.Run(c.Context, o, c.Args().First())
+			}
+			return run(c.Context, Options{o, call, c.Args().First(), c.Args().Tail()})
+		})
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/past"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -35,13 +37,19 @@ func New(env connect.Env) *cli.Command {
 		Description: "Runs a Lua expression, or statements with a return, on a frozen view of the\n" +
 			"machine, and prints the result. Its collections are global variables. Commands\n" +
 			"continue meanwhile. Without an argument, the Lua is read from standard input. The\n" +
-			"command waits for up to a minute, unless --timeout is set.\n\n" +
+			"command waits for up to a minute, unless --timeout is set.\n\n" + past.Help +
 			"  raft-client script eval 'orders:get(42)'\n" +
 			"  raft-client script eval 'orders:range{reverse = true, limit = 5}'\n" +
+			"  raft-client script eval 'orders:get(42)' --at 10m\n" +
 			"  raft-client script eval count.lua",
-		Flags: append(connect.QueryFlags(),
-			&cli.StringFlag{Name: "file", Usage: "read the Lua from `FILE`, whatever its name"}),
+		Flags: slices.Concat(connect.QueryFlags(), []cli.Flag{
+			&cli.StringFlag{Name: "file", Usage: "read the Lua from `FILE`, whatever its name"},
+		}, past.Flags()),
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, o connect.Options) error {
+			at, err := past.Parse(c, env, o)
+			if err != nil {
+				return err
+			}
 			source, err := sourceOf(c, o)
 			if err != nil {
 				return err
@@ -50,10 +58,15 @@ func New(env connect.Env) *cli.Command {
 			if program.Said(c, "timeout") {
 				patience = o.Timeout
 			}
-			if err := Run(c.Context, o, source, patience); err != nil {
+			if _, err := encode(source); err != nil { // before a long replay
 				return o.Report(err, 0)
 			}
-			return nil
+			return at.Query(c.Context, func(o connect.Options) error {
+				if err := Run(c.Context, o, source, patience); err != nil {
+					return o.Report(err, 0)
+				}
+				return nil
+			})
 		}),
 	}
 }

@@ -2,6 +2,7 @@
 //
 // A node sends the rows from one frozen view, and the command writes them as they arrive: see
 // source.go. A file of --snapshot, and a node before 0.6, give a whole backup: see backup.go.
+// Package past gives the rows of an earlier moment as a node would send them.
 package export
 
 import (
@@ -18,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/past"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/cli/internal/rowfile"
@@ -32,6 +34,7 @@ type options struct {
 	file       string // -: standard output
 	format     rowfile.Format
 	snapshot   string // a backup to read instead of the cluster
+	past       past.Request
 	meter      *progress.Meter
 }
 
@@ -42,13 +45,16 @@ func New(env connect.Env) *cli.Command {
 		Description: "Writes all rows of a collection from a consistent state that includes every\n" +
 			"acknowledged write. Each row is followed by its nested rows. FILE appears only when it\n" +
 			"is complete; without FILE, the rows go to standard output. The command needs the right\n" +
-			"to take a backup.\n\n" +
+			"to take a backup.\n\n" + past.Help +
 			"  raft-client export kv kv.csv\n" +
 			"  raft-client export orders | jq .value.total\n" +
+			"  raft-client export orders earlier.jsonl --before 1207\n" +
 			"  raft-client export kv monday.jsonl --snapshot monday.snap",
-		Flags: append(connect.MachineFlags(), rowfile.FormatFlag("jsonl"), &cli.StringFlag{
-			Name: "snapshot", Usage: "read this backup `FILE` instead of the cluster",
-		}, &cli.BoolFlag{Name: "force", Usage: "replace an existing file", DisableDefaultText: true}),
+		Flags: slices.Concat(connect.MachineFlags(), []cli.Flag{
+			rowfile.FormatFlag("jsonl"),
+			&cli.StringFlag{Name: "snapshot", Usage: "read this backup `FILE` instead of the cluster"},
+			&cli.BoolFlag{Name: "force", Usage: "replace an existing file", DisableDefaultText: true},
+		}, past.Flags()),
 		Action: func(c *cli.Context) error {
 			file := cmp.Or(c.Args().Get(1), "-")
 			err := export(env, c, file)
@@ -69,6 +75,9 @@ func export(env connect.Env, c *cli.Context, file string) error {
 	o := options{
 		Options: common, collection: c.Args().First(), file: file, snapshot: c.String("snapshot"),
 		meter: progress.New(env.Err),
+	}
+	if o.past, err = past.Parse(c, env, common); err != nil {
+		return err
 	}
 	if o.format, err = rowfile.FormatOf(c, o.file); err != nil {
 		return err

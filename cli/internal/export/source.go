@@ -48,6 +48,14 @@ func (o options) run(ctx context.Context) (result exported, err error) {
 	if o.snapshot != "" {
 		return o.fromBackup(ctx, o.load)
 	}
+	if !o.past.IsZero() {
+		asked := core.BackupRequest{Collection: o.collection, Passes: passesOf(o.format)}
+		err = o.past.Export(ctx, asked, func(in io.Reader) (err error) {
+			result, err = o.fromStream(ctx, in, new(core.Index))
+			return err
+		})
+		return result, err
+	}
 	s, err := o.Open()
 	if err != nil {
 		return result, err
@@ -75,7 +83,15 @@ func (o options) fromNode(ctx context.Context, s *connect.Session) (exported, er
 		b.closeWrite(s.Export(receiving, b, o.collection, passesOf(o.format),
 			func(i core.Index) { atLeast = i }))
 	}()
-	r, err := reserved.ReadExport(b)
+	return o.fromStream(ctx, b, &atLeast)
+}
+
+// fromStream writes the rows of a stream. Their state must include the entry atLeast, which is read
+// once the stream has begun.
+func (o options) fromStream(
+	ctx context.Context, in io.Reader, atLeast *core.Index,
+) (exported, error) {
+	r, err := reserved.ReadExport(in)
 	if err != nil {
 		return exported{}, err
 	}
@@ -87,12 +103,12 @@ func (o options) fromNode(ctx context.Context, s *connect.Session) (exported, er
 			return yield(row, err)
 		})
 	}, r.Count}
-	if err := from.check(atLeast); err != nil {
+	if err := from.check(*atLeast); err != nil {
 		return exported{}, err
 	}
 	result, err := o.write(ctx, from)
 	if err == nil {
-		_, _ = io.Copy(io.Discard, b) // the node frees its place at the request after the last piece
+		_, _ = io.Copy(io.Discard, in) // the node frees its place at the request after the last piece
 	}
 	result.hasBegun = result.Rows > 0 || passes > 1 // the second pass follows a header
 	return result, err

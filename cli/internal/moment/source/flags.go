@@ -1,11 +1,14 @@
-// Package source has the flags by which the commands that restore name a moment, and opens the
+// Package source has the flags by which the commands that replay name a moment, and opens the
 // sources that reach back to one: a running cluster, the data directory of a stopped node, and the
 // archive of scheduled backups.
 package source
 
 import (
+	"cmp"
 	"flag"
 	"io"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
@@ -19,13 +22,18 @@ import (
 
 const assumeIdle = "assume-idle"
 
-// Flags are the flags that Parse reads.
-func Flags() []cli.Flag {
+// Flags are the flags that Parse reads, for a command that restores.
+func Flags() []cli.Flag { return FlagsTo("restore", "that of the backup") }
+
+// FlagsTo is Flags for a command that does something else with the state. otherwise describes its
+// time without the flags.
+func FlagsTo(verb, otherwise string) []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "at", DefaultText: "that of the backup",
-			Usage: "restore the state of a `TIME`: 2030-01-31T12:00:00Z, 10m for that long ago, or latest"},
+		&cli.StringFlag{Name: "at", DefaultText: otherwise,
+			Usage: verb + " the state of a `TIME`: 2030-01-31T12:00:00Z, 10m or 1d for that long ago, " +
+				"or latest"},
 		&cli.Uint64Flag{Name: "before", DefaultText: "none",
-			Usage: "restore the state just before the entry with this `INDEX`"},
+			Usage: verb + " the state just before the entry with this `INDEX`"},
 		FromFlag(),
 		&cli.BoolFlag{Name: assumeIdle, DisableDefaultText: true,
 			Usage: "accept a machine whose archived log ends before --at, while others go on"},
@@ -35,7 +43,8 @@ func Flags() []cli.Flag {
 // FromFlag is the flag that Of reads.
 func FromFlag() cli.Flag {
 	return &cli.StringFlag{Name: "from", DefaultText: "none",
-		Usage: "running `CLUSTER` that has the moment: a list of host:port, or the name of a context"}
+		Usage: "`SOURCE` of the log: a running cluster (a list of host:port, or a context), the URL of " +
+			"scheduled backups, or the data directory of a stopped node"}
 }
 
 // Request is what the flags ask for.
@@ -63,7 +72,7 @@ func Parse(
 ) (r Request, err error) {
 	r.assumesIdle = c.Bool(assumeIdle)
 	switch at := c.String("at"); {
-	case r.assumesIdle && (!c.IsSet("at") || !Source{path: path}.IsURL()):
+	case r.assumesIdle && (!c.IsSet("at") || !Source{path: cmp.Or(path, pathIn(c))}.IsURL()):
 		return r, exit.Usagef("--%s needs --at, and the URL of an archived log", assumeIdle)
 	case c.IsSet("at") && c.IsSet("before"):
 		return r, exit.Usagef("--at and --before both name the moment; use only one of them")
@@ -97,12 +106,26 @@ func Of(c *cli.Context, env connect.Env, path string, own *connect.Options) (s S
 	s.path, s.from, s.cluster = path, c.String("from"), own
 	switch {
 	case c.IsSet("from") && (path != "" || s.from == ""):
-		err = exit.Usagef("--from takes a running cluster, in place of a URL or a directory")
+		err = exit.Usagef("--from takes one source, in place of a URL or a directory as an argument")
+	case pathIn(c) != "":
+		s.path, s.from = s.from, ""
 	case s.from != "":
 		s.cluster, err = connectTo(c, env, s.from)
 	}
 	return s, err
 }
+
+// pathIn returns --from if that is a URL or a directory. These have a slash, which tells ./data
+// from the context data. An address has one only after a scheme.
+func pathIn(c *cli.Context) string {
+	from := c.String("from")
+	if strings.ContainsAny(from, "/"+string(filepath.Separator)) && !withScheme.MatchString(from) {
+		return from
+	}
+	return ""
+}
+
+var withScheme = regexp.MustCompile(`(?i)^[^/]*\b(https?|tcp)://`)
 
 // connectTo returns the options that raft-client would have with only --endpoints or --context. The
 // other flags of the command are about the cluster that is restored.
@@ -123,7 +146,8 @@ func connectTo(c *cli.Context, env connect.Env, from string) (*connect.Options, 
 		}
 		named, err := all.Find(from)
 		if err != nil {
-			return nil, exit.Usagef("--from takes a list of host:port, or a context: %w", err)
+			return nil, exit.Usagef("--from takes a list of host:port, a context, a URL, or a "+
+				"directory with a slash, such as ./data: %w", err)
 		}
 		words = []string{"--context", from}
 		if named.Endpoints != "" { // before RAFT_ENDPOINTS

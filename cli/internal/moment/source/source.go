@@ -24,6 +24,14 @@ type Source struct {
 // IsURL reports whether the source is the archive of scheduled backups.
 func (s Source) IsURL() bool { return strings.Contains(s.path, "://") }
 
+// Cluster returns the options for the running cluster, or nil if the source is not one.
+func (s Source) Cluster() *connect.Options {
+	if s.path != "" {
+		return nil
+	}
+	return s.cluster
+}
+
 // words returns what names the source in a command line.
 func (s Source) words() string {
 	if s.path == "" {
