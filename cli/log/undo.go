@@ -207,5 +207,5 @@ func (u *undoing) nothingToUndo(plan rerun.Plan) error {
 
 func (u *undoing) play(e *core.Entry) error {
 	u.undo.Next(e)
-	return u.replay.Play(e)
+	return cmp.Or(u.replay.Play(e), u.replay.CheckMemory())
 }

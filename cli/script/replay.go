@@ -112,7 +112,7 @@ func compare(ctx context.Context, o replayOptions, src scripting.Source) (*repla
 			return nil, err
 		}
 		c.Next(e)
-		if err := r.Play(e); err != nil {
+		if err := cmp.Or(r.Play(e), r.CheckMemory()); err != nil {
 			return nil, err
 		}
 		options.Meter.Add(1)

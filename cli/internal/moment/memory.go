@@ -3,6 +3,7 @@ package moment
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"runtime/debug"
 	"runtime/metrics"
@@ -106,6 +107,16 @@ func findLimit() limit {
 		}
 	}
 	return l
+}
+
+// findHardLimit is findLimit without the limits that a process can exceed, by swapping or by
+// collecting garbage more often. A restore must not be refused if it can succeed at all.
+func findHardLimit() limit {
+	hard := garbage.FindTightestLimit()
+	if hard.By == garbage.Machine {
+		return limit{math.MaxInt64, "no limit"}
+	}
+	return limit{hard.Available(), hard.By}
 }
 
 // String returns the limit and its source.

@@ -78,9 +78,16 @@ type replay struct {
 // It returns ErrMemory for a state that does not fit, if possible before it loads anything. Until
 // Close, the process has as little garbage as a node.
 func Open(ctx context.Context, spans []Span, m Moment, o Options) (*Replay, error) {
+	return openWithin(ctx, spans, m, o, findLimit)
+}
+
+// openWithin is Open with the limit of memory that find returns.
+func openWithin(
+	ctx context.Context, spans []Span, m Moment, o Options, find func() limit,
+) (*Replay, error) {
 	defer o.Meter.Clear()
 	stop := garbage.Tend(1)
-	r, err := open(ctx, spans, m, o, newGauge(findLimit))
+	r, err := open(ctx, spans, m, o, newGauge(find))
 	if err != nil {
 		stop()
 		return nil, err

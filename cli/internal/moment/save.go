@@ -35,7 +35,7 @@ func (s Saved) String() string {
 // Save writes the state at a moment to w as a backup file; see Open. It writes nothing before it
 // has the state.
 func Save(ctx context.Context, w io.Writer, spans []Span, m Moment, o Options) (Saved, error) {
-	r, err := Open(ctx, spans, m, o)
+	r, err := openWithin(ctx, spans, m, o, findHardLimit)
 	if err != nil {
 		return Saved{}, err
 	}
