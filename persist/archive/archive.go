@@ -4,8 +4,8 @@
 //	20260102T030405.678Z-9f3c61d2a07be845-node2.snap.sha256  as sha256sum prints it
 //
 // The name contains the time in UTC, the history of the cluster, and the node. The second file is
-// written after the first was read back and verified; without it a backup does not count. Files
-// with other names are never touched.
+// written after the first was read back and verified; without it a backup does not count for the
+// schedule. Files with other names are never touched.
 //
 // The time in a name only determines when the next backup is due. The index and the time of the
 // last entry in the file determine which backup of a history is the newest: see Newest.

@@ -18,6 +18,8 @@ const (
 	pieceTime = time.Minute
 	// cursorTime is how long a leader appends to a run without listing it again.
 	cursorTime = time.Minute
+	// runsTime is how long a node lists only the last folder of its run, and not the runs.
+	runsTime = 10 * time.Minute
 	// maxRunsTried bounds the runs among which a node looks for its own.
 	maxRunsTried = 4
 	// shortLog is the number of entries up to which the first run begins with the first entry of the
@@ -36,8 +38,9 @@ type archiver struct {
 
 	cursor   cursor    // without a run if none can be continued
 	listedAt time.Time // when the cursor was read from the bucket; zero: it may be outdated
-	term     core.Term // at listedAt
-	hasRuns  bool      // the history had some at listedAt
+	runsAt   time.Time // when the runs were listed, in term; zero: they may be outdated
+	term     core.Term
+	hasRuns  bool // the history had some at runsAt
 
 	lost     core.Index // the last entry that was needed and is gone
 	gap      point      // the end of the newest run, if entries after it are gone; else zero
@@ -49,7 +52,7 @@ type archiver struct {
 func (a *archiver) step(ctx context.Context, isLast bool) (err error) {
 	defer func() {
 		if err != nil {
-			a.listedAt = time.Time{}
+			a.listedAt, a.runsAt = time.Time{}, time.Time{}
 		}
 	}()
 	status, g := a.Status(), a.Log.Group()
@@ -58,7 +61,11 @@ func (a *archiver) step(ctx context.Context, isLast bool) (err error) {
 		return nil
 	}
 	if !a.trustsCursor(history, &g) {
-		if err := a.locate(ctx, history); err != nil {
+		isCurrent, err := a.follow(ctx, history, status.Node)
+		if err == nil && !isCurrent {
+			err = a.locate(ctx, history)
+		}
+		if err != nil {
 			return err
 		}
 		g = a.Log.Group()
@@ -87,6 +94,36 @@ func (a *archiver) trustsCursor(history core.HistoryID, g *core.GroupStatus) boo
 		g.Term == a.term && time.Since(a.listedAt) < cursorTime && a.progress.hasWrittenLast()
 }
 
+// follow lists only the folder of the cursor, and reports whether that shows what is expected: to
+// the leader its own last piece, and to a follower enough new ones that it is not its turn.
+func (a *archiver) follow(
+	ctx context.Context, history core.HistoryID, self core.NodeID,
+) (bool, error) {
+	c, g := a.cursor, a.Log.Group()
+	if c.run == nil || c.run.history != history || g.Term != a.term || a.gap != (point{}) ||
+		time.Since(a.runsAt) >= runsTime {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTime)
+	defer cancel()
+	found, err := c.run.endIn(ctx, c.folder)
+	if err != nil || found.pieces >= folderPieces { // the next folder may have begun
+		return false, err
+	}
+	g = a.Log.Group()
+	isLeader := g.Role == "leader"
+	if isLeader && (found.end != c.end || !a.progress.hasWrittenLast()) ||
+		!isLeader && found.end.index <= c.end.index {
+		return false, nil
+	}
+	if ok, _ := a.continues(found.end, &g); !ok { // locate meets the error too
+		return false, nil
+	}
+	a.cursor, a.listedAt = found, time.Now()
+	a.progress.found(found)
+	return isLeader || !a.progress.isTurn(self, &g), nil
+}
+
 // locate sets the cursor to the end of the newest run that this replica can continue.
 func (a *archiver) locate(ctx context.Context, history core.HistoryID) error {
 	ctx, cancel := context.WithTimeout(ctx, listTime)
@@ -95,10 +132,10 @@ func (a *archiver) locate(ctx context.Context, history core.HistoryID) error {
 	if err != nil {
 		return err
 	}
-	a.cursor, a.hasRuns = cursor{}, len(runs) > 0
+	a.cursor, a.runsAt, a.hasRuns = cursor{}, time.Now(), len(runs) > 0
 	var gap point
 	for i, r := range runs[:min(len(runs), maxRunsTried)] {
-		c, err := r.findEnd(ctx)
+		c, err := r.endIn(ctx, r.folders[len(r.folders)-1])
 		if err != nil {
 			return err
 		}

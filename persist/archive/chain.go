@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -45,12 +46,12 @@ type cutPiece struct {
 func listChains(
 	ctx context.Context, machine Bucket, history core.HistoryID,
 ) (chains []chain, incomplete []cutPiece, _ error) {
-	runs, err := listRuns(ctx, machine, history)
+	names, err := namesInLog(ctx, machine)
 	if err != nil {
 		return nil, nil, err
 	}
 	total := 0
-	for _, r := range runs {
+	for _, r := range runsIn(names, machine, history) {
 		if total += len(r.folders) * folderPieces; total > maxPieces {
 			return nil, nil, fmt.Errorf("%s has more than %d pieces of the log", machine, maxPieces)
 		}
@@ -60,6 +61,11 @@ func listChains(
 			return err
 		}); err != nil {
 			return nil, nil, err
+		}
+		// Only the first folder is marked before it has a piece.
+		if n := len(r.folders) - 1; n > 0 && r.markers[r.folders[n]] != nil &&
+			len(whole[n])+len(cut[n]) == 0 {
+			r.lostEnd = corrupt(r.folder(r.folders[n]).String(), errors.New("its pieces are missing"))
 		}
 		found := chainsOf(r, slices.Concat(whole...))
 		for _, p := range slices.Concat(cut...) {

@@ -1,9 +1,11 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -41,9 +43,10 @@ type pieceRead struct {
 }
 
 // ReadCoverage returns the coverage of the branch of a verified backup, as far as listings show it.
-// If the history has forked, that branch ends with the log after the backup.
+// If the history has forked, that branch ends with the log after the backup. ErrNoAnswer is an
+// error, and never damage.
 func ReadCoverage(ctx context.Context, bucket Bucket, name string) (c Coverage, _ error) {
-	list, err := List(ctx, bucket)
+	list, err := listUsable(ctx, bucket)
 	if err != nil {
 		return c, err
 	}
@@ -54,7 +57,7 @@ func ReadCoverage(ctx context.Context, bucket Bucket, name string) (c Coverage, 
 	chosen := list[i]
 	list = slices.DeleteFunc(list, func(b Backup) bool { return b.History != chosen.History })
 	unreadable := readIndexes(ctx, bucket, list)
-	if err := unreadable[name]; err != nil {
+	if err := cmp.Or(noAnswerIn(unreadable), unreadable[name]); err != nil {
 		return c, err
 	}
 	var history core.HistoryID
@@ -65,11 +68,9 @@ func ReadCoverage(ctx context.Context, bucket Bucket, name string) (c Coverage, 
 	if err != nil {
 		return c, err
 	}
-	for _, b := range list {
-		if err := unreadable[b.Name]; err != nil {
-			c.Damage = append(c.Damage, err)
-		}
-	}
+	damaged := slices.DeleteFunc(slices.Clone(list), func(b Backup) bool {
+		return unreadable[b.Name] == nil
+	})
 	list = byTime(list)
 	tip := list[0]
 	if lastFork(list) >= 0 || len(tipsOf(list)) > 1 {
@@ -78,10 +79,46 @@ func ReadCoverage(ctx context.Context, bucket Bucket, name string) (c Coverage, 
 	branch, _ := branchOf(list, tip.point())
 	c.Spans, c.HasLog = spansOf(branch, chains), len(chains) > 0
 	c.Unreachable = unreachable(c.Spans[0], list, chains, incomplete)
+	for _, b := range damaged {
+		c.Damage = append(c.Damage, unreadable[b.Name])
+		if b.Time.UnixNano() > c.Spans[0].LastTime { // it may have later writes
+			c.Unreachable = cmp.Or(c.Unreachable, unreadable[b.Name])
+		}
+	}
 	for _, p := range incomplete {
 		c.Damage = append(c.Damage, p.err)
 	}
 	return c, nil
+}
+
+// LaterHistory returns a history without a backup whose archived log ends after a time of the log,
+// or zero. Newest does not see it: its cluster or machine has ended before its first backup.
+func LaterHistory(ctx context.Context, bucket Bucket, after int64) (core.HistoryID, error) {
+	list, err := listUsable(ctx, bucket)
+	if err != nil {
+		return 0, err
+	}
+	isKnown := map[string]bool{}
+	for _, b := range list {
+		isKnown[b.History] = isKnown[b.History] || b.Verified
+	}
+	names, err := namesInLog(ctx, bucket)
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		var history core.HistoryID
+		parts := folderName.FindStringSubmatch(name)
+		if parts == nil || isKnown[parts[1]] || history.UnmarshalText([]byte(parts[1])) != nil {
+			continue
+		}
+		isKnown[parts[1]] = true
+		chains, _, err := listChains(ctx, bucket, history)
+		if err != nil {
+			return 0, err
+		}
+		if slices.ContainsFunc(chains, func(c chain) bool { return c.end().time > after }) {
+			return history, nil
+		}
+	}
+	return 0, err
 }
 
 // spansOf returns a span for each backup of a branch, the newest first. The log after a backup ends
@@ -122,7 +159,7 @@ func longestWith(chains []chain, p point) (longest chain, ok bool) {
 }
 
 // unreachable returns an error if a chain ends after the newest span, and follows no backup, or if
-// an incomplete piece of the same branch ends after that span.
+// an incomplete piece of the same branch ends after that span, or the end of its run is missing.
 func unreachable(newest *Span, backups []Backup, chains []chain, incomplete []cutPiece) error {
 	end := point{newest.Last, newest.LastTime}
 	for _, c := range chains {
@@ -140,6 +177,9 @@ func unreachable(newest *Span, backups []Backup, chains []chain, incomplete []cu
 		if !isForeign && end != p.last && end.leadsTo(p.last) {
 			return p.err
 		}
+	}
+	if newest.run != nil {
+		return newest.run.lostEnd
 	}
 	return nil
 }

@@ -43,6 +43,7 @@ type machineList struct {
 func (s *Scheduler) RunDirectory(
 	ctx context.Context, n Node, current func() (at core.Index, list []byte),
 ) {
+	ctx = s.logRetries(ctx, nil)
 	var saved core.Index
 	pause := min(s.schedule.Every/4, directoryPause)
 	for wait := pause; ; {

@@ -90,6 +90,7 @@ type hung struct {
 }
 
 func (h hung) Put(ctx context.Context, name string, r io.Reader) error {
+	archive.NoteRetry(ctx, io.ErrClosedPipe)
 	<-h.back
 	return h.Dir.Put(ctx, name, r)
 }
@@ -102,6 +103,7 @@ func TestStalledBackupIsReported(t *testing.T) {
 		wantError(t, s, "")
 		pass(3 * time.Minute)
 		wantError(t, s, "stalled")
+		wantError(t, s, io.ErrClosedPipe.Error())
 		close(bucket.back)
 		synctest.Wait()
 		wantError(t, s, "")

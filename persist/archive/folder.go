@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 )
@@ -13,6 +14,27 @@ type Folders interface {
 	// Folder returns the bucket at a path, whose parts are separated by slashes. List of the outer
 	// bucket does not yield its files. It may be called from several goroutines, and does not block.
 	Folder(path string) Bucket
+}
+
+// FolderLister is a Bucket that can list its folders. A restore then finds those of the log whose
+// markers are missing.
+type FolderLister interface {
+	// ListFolders calls yield for each folder directly in the bucket, in any order, and returns its
+	// first error.
+	ListFolders(ctx context.Context, yield func(name string) error) error
+}
+
+// ListFolders implements FolderLister.
+func (d Dir) ListFolders(_ context.Context, yield func(string) error) error {
+	entries, err := os.ReadDir(string(d))
+	for _, entry := range entries {
+		if entry.IsDir() {
+			if err := yield(entry.Name()); err != nil {
+				return err
+			}
+		}
+	}
+	return unlessMissing(err)
 }
 
 // Folder implements Folders.

@@ -63,6 +63,7 @@ func (s *Scheduler) RunLog(ctx context.Context, self core.NodeID, held func() []
 	if s.schedule.LogLag == 0 {
 		return
 	}
+	ctx = s.logRetries(ctx, nil)
 	var steps sync.WaitGroup
 	slots := make(chan struct{}, maxUploading)
 	round := func(ctx context.Context, isLast bool) {

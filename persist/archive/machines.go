@@ -33,6 +33,8 @@ type shared struct {
 	dirSeen bool        // the bucket is a Dir that has existed
 	isOwn   atomic.Bool // the bucket has no backups of Schedule.CopyOf
 
+	retriedAt atomic.Pointer[time.Time] // when a retry was last logged
+
 	mu       sync.Mutex
 	machines map[core.GroupID]*tended
 }
@@ -131,6 +133,7 @@ func (s *Scheduler) takeDue(n int) []*tended {
 }
 
 func (s *Scheduler) runStep(ctx context.Context, t *tended) {
+	ctx = s.logRetries(ctx, t.folder.report)
 	t.folder.report.progress()
 	t.folder.origin = t.folder.ownOrigin()
 	var next time.Time

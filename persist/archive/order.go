@@ -3,7 +3,9 @@ package archive
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
 
@@ -18,15 +20,19 @@ const maxReaders = 8
 // while it is unclear which one that is, the result has several backups of the history.
 //
 // It reads the beginning of every verified backup. unreadable has the errors of those for which
-// that failed, by name; any of them may be newer.
+// that failed, by name; any of them may be newer. ErrNoAnswer is returned as err. If the last
+// backup of a history was not verified by its node, Newest verifies it.
 func Newest(
 	ctx context.Context, bucket Bucket,
 ) (newest []Backup, unreadable map[string]error, err error) {
-	list, err := List(ctx, bucket)
+	list, err := listUsable(ctx, bucket)
 	if err != nil {
 		return nil, nil, err
 	}
 	if unreadable = readIndexes(ctx, bucket, list); len(unreadable) > 0 {
+		if err := noAnswerIn(unreadable); err != nil {
+			return nil, nil, err
+		}
 		left, err := List(ctx, bucket)
 		if err != nil {
 			return nil, nil, err
@@ -43,6 +49,36 @@ func Newest(
 		}
 	}
 	return newest, unreadable, ctx.Err()
+}
+
+// listUsable is List, but verifies the last backup of each history if its node has not. The node
+// may have been lost just before, and the file then has writes that no other has.
+func listUsable(ctx context.Context, bucket Bucket) ([]Backup, error) {
+	list, err := List(ctx, bucket)
+	isSeen := map[string]bool{}
+	for i, b := range list {
+		if !isSeen[b.History] && !b.Verified {
+			err := fetch(ctx, bucket, &b, io.Discard)
+			if errors.Is(err, ErrNoAnswer) {
+				return nil, err
+			}
+			if b.Verified = err == nil; b.Verified {
+				list[i] = b
+			}
+		}
+		isSeen[b.History] = true
+	}
+	return list, err
+}
+
+// noAnswerIn returns one of the errors that is ErrNoAnswer, or nil.
+func noAnswerIn(errs map[string]error) error {
+	for _, err := range errs {
+		if errors.Is(err, ErrNoAnswer) {
+			return err
+		}
+	}
+	return nil
 }
 
 // stillThere returns the errors without those of backups that a running node has deleted.
@@ -65,13 +101,16 @@ func byIndex(list []Backup) []Backup {
 }
 
 // readIndexes sets Index and LogTime of the verified backups in list that have no index. It returns
-// the errors by name.
+// the errors by name. After ErrNoAnswer, it may leave some backups unread.
 func readIndexes(ctx context.Context, bucket Bucket, list []Backup) map[string]error {
 	errs := make([]error, len(list))
-	_ = inParallel(len(list), func(i int) error { // it returns no error
+	_ = inParallel(len(list), func(i int) error { // errs has its error
 		if b := &list[i]; b.Verified && b.Index == 0 {
 			meta, err := readMeta(ctx, bucket, b.Name)
 			b.Index, b.LogTime, errs[i] = meta.Snapshot.Index, meta.Snapshot.Time, err
+		}
+		if errors.Is(errs[i], ErrNoAnswer) {
+			return errs[i]
 		}
 		return nil
 	})

@@ -14,6 +14,8 @@ const (
 	maxMarks = 64
 	// maxRank bounds the followers that have turns of their own.
 	maxRank = 3
+	// reserveLags is the age of entries, in multiples of the lag, at which all followers look.
+	reserveLags = 6
 )
 
 // progress is what a node knows of the archived log of a machine, and decides when the node acts.
@@ -23,14 +25,17 @@ const (
 // round of RunLog, an election and the upload. A follower lists the archive when they are 15/10 of
 // it old, and takes over if they are not there. It then goes on at 6/10, which is more than a round
 // after the leader. So a leader that can upload again is first, and the follower ends its turns.
-// Each further follower waits another 1/10.
+// Each further follower waits another 1/10. Listings are paid for, so while entries keep coming,
+// those further ones list only at reserveLags times the lag, unless a step has failed or they hold
+// entries only for the archive.
 type progress struct {
 	lag time.Duration // Schedule.LogLag
 
 	mu        sync.Mutex
-	end       point  // of the archive; zero: unknown, or no run can be continued
-	origin    point  // of its run
-	marks     []mark // ascending; all are after end
+	end       point     // of the archive; zero: unknown, or no run can be continued
+	origin    point     // of its run
+	marks     []mark    // ascending; all are after end
+	grewAt    time.Time // when marks last got an entry
 	hasListed bool
 	wroteLast bool // this node has written the end
 	isBusy    bool // a step runs
@@ -55,9 +60,9 @@ func (p *progress) start(self core.NodeID, g *core.GroupStatus, isLast bool) boo
 	switch n := len(p.marks); {
 	case g.AppliedIndex <= p.end.index || n > 0 && g.AppliedIndex <= p.marks[n-1].index:
 	case n == maxMarks:
-		p.marks[n-1].index = g.AppliedIndex
+		p.marks[n-1].index, p.grewAt = g.AppliedIndex, time.Now()
 	default:
-		p.marks = append(p.marks, mark{g.AppliedIndex, time.Now()})
+		p.marks, p.grewAt = append(p.marks, mark{g.AppliedIndex, time.Now()}), time.Now()
 	}
 	isDue := !time.Now().Before(p.retryAt) && (!p.hasListed || p.hasTurn(self, g))
 	if isLast {
@@ -100,6 +105,8 @@ func (p *progress) hasTurn(self core.NodeID, g *core.GroupStatus) bool {
 		return isHeld || p.age() >= p.lag*4/10
 	case p.wroteLast:
 		return isHeld || p.age() >= p.lag*(6+rank)/10
+	case rank > 0 && !isHeld && p.err == nil && time.Since(p.grewAt) < p.lag*15/10:
+		return p.age() >= p.lag*(10*reserveLags+rank)/10
 	}
 	return p.age() >= p.lag*(15+rank)/10
 }

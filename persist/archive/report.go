@@ -30,6 +30,7 @@ type report struct {
 	newest  Backup            // zero: none is known
 	renewed time.Time         // when newest last changed, or the start
 	moved   time.Time         // the last progress of the running step; zero: none is running
+	retried error             // why a request was repeated since moved; nil: none was
 	late    string            // why backups are late; empty: they are not
 	doubted string            // why backups that succeed may be useless; empty: no reason is known
 }
@@ -54,7 +55,14 @@ func (r *report) current() core.BackupStatus {
 func (r *report) progress() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.moved = time.Now()
+	r.moved, r.retried = time.Now(), nil
+}
+
+// retries records that the bucket repeats a request.
+func (r *report) retries(failure error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.retried = failure
 }
 
 func (r *report) stepEnded(err error) {
@@ -127,6 +135,9 @@ func (r *report) check() {
 	late := ""
 	if idle := time.Since(r.moved); !r.moved.IsZero() && idle > r.stallTime() {
 		late = fmt.Sprintf("the backup has stalled: no progress for %v", idle.Round(time.Second))
+		if r.retried != nil {
+			late += fmt.Sprintf("; retrying after: %.1024s", r.retried)
+		}
 	} else if age := time.Since(r.renewed); age > 2*r.every+overdueSlack {
 		late = fmt.Sprintf("backups are overdue: none for %v, want one every %v",
 			age.Round(time.Second), r.every)

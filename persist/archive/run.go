@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,7 +16,7 @@ import (
 // The archived log of a machine is in the folder "log" beside its backups. It consists of runs. A
 // run has the entries after its origin, without a gap; a gap or a fork begins another run, and is
 // followed by a backup. A run is divided into numbered folders, so that a short listing finds its
-// end. Each folder has a marker, because a Bucket does not list folders:
+// end. Each folder has a marker, because not every Bucket lists folders:
 //
 //	log/9f3c61d2a07be845-400-1767323045000000000-0/            pieces: see piece.go
 //	log/9f3c61d2a07be845-400-1767323045000000000-0.node2.run   the marker; it has no content
@@ -29,8 +30,10 @@ const (
 	folderPieces = 512
 )
 
-var markerName = regexp.MustCompile(
-	`^([0-9a-f]{16})-([0-9]{1,18})-([0-9]{1,19})-([0-9]{1,9})\.node[0-9]+\.run$`)
+// folderName matches the name of a folder, of its marker, and of its files in a bucket without
+// Folders.
+var folderName = regexp.MustCompile(
+	`^([0-9a-f]{16})-([0-9]{1,18})-([0-9]{1,19})-([0-9]{1,9})(?:(\.node[0-9]+\.run)|\..*\.log)?$`)
 
 // run describes a run.
 type run struct {
@@ -39,18 +42,45 @@ type run struct {
 	origin  point
 	folders []int            // ascending
 	markers map[int][]string // the names of the markers of each folder
+
+	lostEnd error // set by listChains if the pieces of the last folder are gone
 }
 
 // listRuns returns the runs of a history, the one that began last first.
 func listRuns(ctx context.Context, machine Bucket, history core.HistoryID) ([]*run, error) {
 	sizes, err := sizesOf(ctx, folderAt(machine, logFolder))
-	if err != nil {
-		return nil, err
+	maps.DeleteFunc(sizes, func(name string, _ int64) bool { return !strings.HasSuffix(name, ".run") })
+	return runsIn(sizes, machine, history), err
+}
+
+// namesInLog returns the names of the files and of the folders in the log of a machine. A folder
+// lacks its marker after a crash between its first piece and that, or after a copy that has skipped
+// empty files.
+func namesInLog(ctx context.Context, machine Bucket) (map[string]int64, error) {
+	log := folderAt(machine, logFolder)
+	names, err := sizesOf(ctx, log)
+	lister, ok := log.(FolderLister)
+	if err != nil || !ok {
+		return names, err
 	}
-	var runs []*run
+	err = lister.ListFolders(ctx, func(name string) error {
+		names[name] = 0
+		if len(names) > maxFiles {
+			return fmt.Errorf("more than %d files", maxFiles)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list %s: %w", log, err)
+	}
+	return names, nil
+}
+
+// runsIn is listRuns for some names in the log.
+func runsIn(names map[string]int64, machine Bucket, history core.HistoryID) (runs []*run) {
 	byOrigin := map[point]*run{}
-	for name := range sizes {
-		parts := markerName.FindStringSubmatch(name)
+	for name := range names {
+		parts := folderName.FindStringSubmatch(name)
 		if parts == nil || parts[1] != history.String() {
 			continue
 		}
@@ -66,16 +96,17 @@ func listRuns(ctx context.Context, machine Bucket, history core.HistoryID) ([]*r
 			r = &run{machine: machine, history: history, origin: origin, markers: map[int][]string{}}
 			byOrigin[origin], runs = r, append(runs, r)
 		}
-		if r.markers[number] == nil {
-			r.folders = append(r.folders, number)
+		r.folders = append(r.folders, number)
+		if parts[5] != "" {
+			r.markers[number] = append(r.markers[number], name)
 		}
-		r.markers[number] = append(r.markers[number], name)
 	}
 	for _, r := range runs {
 		slices.Sort(r.folders)
+		r.folders = slices.Compact(r.folders)
 	}
 	slices.SortFunc(runs, func(a, b *run) int { return b.origin.compare(a.origin) })
-	return runs, nil
+	return runs
 }
 
 func (r *run) folderName(number int) string {
@@ -129,9 +160,9 @@ type cursor struct {
 	end    point // the last entry, or the origin
 }
 
-// findEnd returns the end of a run.
-func (r *run) findEnd(ctx context.Context) (cursor, error) {
-	c := cursor{run: r, folder: r.folders[len(r.folders)-1], end: r.origin}
+// endIn returns the end of a run, if a folder is its last.
+func (r *run) endIn(ctx context.Context, folder int) (cursor, error) {
+	c := cursor{run: r, folder: folder, end: r.origin}
 	pieces, _, err := r.list(ctx, c.folder)
 	if c.pieces = len(pieces); c.pieces > 0 {
 		c.end = pieces[c.pieces-1].last

@@ -122,6 +122,7 @@ func (s *Scheduler) Status() core.BackupStatus {
 
 // Run makes backups until ctx ends.
 func (s *Scheduler) Run(ctx context.Context, n Node) {
+	ctx = s.logRetries(ctx, s.report)
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	watching.Go(func() { s.report.watch(ctx) }) // ends with ctx

@@ -23,6 +23,7 @@ type store struct {
 	mu          sync.Mutex
 	files       map[string]string
 	puts, lists atomic.Int64
+	gets        atomic.Int64
 	isDown      atomic.Bool
 }
 
@@ -43,6 +44,7 @@ func (s *store) Put(_ context.Context, name string, r io.Reader) error {
 }
 
 func (s *store) Get(_ context.Context, name string) (io.ReadCloser, error) {
+	s.gets.Add(1)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if data, ok := s.files[name]; ok && !s.isDown.Load() {
