@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"os"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
@@ -9,7 +10,7 @@ import (
 )
 
 // parseBackup parses the value of --backup. It returns nil if that is empty.
-func parseBackup(url string) (*archive.Schedule, error) {
+func parseBackup(ctx context.Context, url string) (*archive.Schedule, error) {
 	if url == "" {
 		return nil, nil
 	}
@@ -19,6 +20,9 @@ func parseBackup(url string) (*archive.Schedule, error) {
 	}
 	if file != "" {
 		return nil, exit.Usagef("--backup must name a directory or a prefix, got the file %s", file)
+	}
+	if err := backupurl.CheckCredentials(ctx, schedule.Bucket); err != nil {
+		return nil, exit.Usagef("--backup: %w", err)
 	}
 	return &schedule, nil
 }

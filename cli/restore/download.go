@@ -36,8 +36,13 @@ func runURL(ctx context.Context, o Options) error {
 			return err
 		}
 		quote.Fprintf(o.Err, "the newest backup is %s/%s; restore all nodes from it\n", bucket, name)
+	} else if _, err := backupurl.WarnOfLog(ctx, o.Err, bucket); err != nil {
+		return err
 	}
-	rest := o.scheduled(ctx, schedule, name)
+	rest, err := o.scheduled(ctx, schedule, name)
+	if err != nil {
+		return err
+	}
 	if dir, ok := bucket.(archive.Dir); ok {
 		o.File = string(dir) + string(os.PathSeparator) + name
 		return run(o, rest)

@@ -10,7 +10,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/cli/node"
-	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
@@ -31,7 +30,7 @@ func runMoment(ctx context.Context, o Options, r source.Request) error {
 	}
 	var saved moment.Saved
 	return withCopy(o, "", func(w io.Writer) (err error) {
-		saved, err = r.Save(ctx, w, source.Machine{}, moment.Options{
+		saved, err = r.Restore(ctx, w, source.Machine{}, moment.Options{
 			Machine: c.Machine.Name, MachineOptions: c.Machine.Options, Meter: progress.New(o.Err),
 			Warnings: o.Err,
 		})
@@ -42,12 +41,18 @@ func runMoment(ctx context.Context, o Options, r source.Request) error {
 			quote.Fprintf(o.Err, "all nodes must print this entry; --before %d names it\n",
 				saved.Meta.Snapshot.Index+1)
 		}
-		return run(o, othersAt(r, saved))
+		rest, err := othersAt(ctx, o, r, saved)
+		if err != nil {
+			return err
+		}
+		return run(o, rest)
 	})
 }
 
 // othersAt returns the machines that belong to a state of the default machine.
-func othersAt(r source.Request, saved moment.Saved) others {
+func othersAt(
+	ctx context.Context, o Options, r source.Request, saved moment.Saved,
+) (others, error) {
 	at := r.Moment
 	if at.Before != 0 && saved.IsLatest && r.IsURL() { // the others may have gone on for long
 		at = moment.Moment{IsLatest: true}
@@ -55,11 +60,11 @@ func othersAt(r source.Request, saved moment.Saved) others {
 		at = moment.Moment{At: saved.Until}
 	}
 	rest := others{source: r.Words(at)}
-	for _, g := range saved.Directory.Groups {
-		if g.State == directory.Ready {
-			rest.names = append(rest.names, g.Name)
-		}
+	r.Moment = at
+	machines, err := r.Machines(ctx, o.Err, saved)
+	for _, g := range machines {
+		rest.names = append(rest.names, g.Name)
 	}
 	slices.Sort(rest.names)
-	return rest
+	return rest, err
 }

@@ -56,7 +56,8 @@ func runFile(ctx context.Context, o Options, source string) error {
 		if _, err := os.Stat(path + ".sha256"); err == nil { // it may be a scheduled backup
 			dir := archive.Dir(filepath.Dir(path))
 			if _, err := os.Stat(filepath.Join(string(dir), "machines")); err == nil {
-				rest = o.scheduled(ctx, archive.Schedule{Bucket: dir}, filepath.Base(path))
+				// A directory has no failures of a store.
+				rest, _ = o.scheduled(ctx, archive.Schedule{Bucket: dir}, filepath.Base(path))
 			}
 		}
 		return run(o, rest)
@@ -78,10 +79,10 @@ func runFile(ctx context.Context, o Options, source string) error {
 }
 
 // scheduled returns the machines that belong to a scheduled backup.
-func (o Options) scheduled(ctx context.Context, s archive.Schedule, name string) others {
+func (o Options) scheduled(ctx context.Context, s archive.Schedule, name string) (others, error) {
 	c, err := backupurl.ReadCluster(ctx, s.Bucket, name)
 	if err != nil {
-		return others{} // the restore reads the same file, and reports it
+		return others{}, backupurl.StoreFailure(err) // the restore reads the file, and reports damage
 	}
 	if c.Doubt != nil {
 		quote.Fprintf(o.Err, "warning: machines that were created after the backup are unknown: %v\n",
@@ -91,7 +92,7 @@ func (o Options) scheduled(ctx context.Context, s archive.Schedule, name string)
 	for _, g := range c.Machines {
 		rest.names = append(rest.names, g.Name)
 	}
-	return rest
+	return rest, nil
 }
 
 // all returns the names of the machines, or nil if only the backup lists them.

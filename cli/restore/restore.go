@@ -3,6 +3,7 @@
 package restore
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -90,17 +92,24 @@ func action(c *cli.Context, s program.Streams) error {
 	}
 	o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: local.JSON}
 	o.ResetTime = c.Bool("reset-time")
-	switch r, err := source.Parse(c, env, o.File, nil); {
-	case err != nil:
-		return err
-	case !r.IsZero():
-		return runMoment(c.Context, o, r)
-	case o.File == "-":
-		return runInput(c.Context, o)
-	case strings.Contains(o.File, "://"):
-		return runURL(c.Context, o)
+	c.Context = backupurl.WarnOfRetries(c.Context, s.Err)
+	r, err := source.Parse(c, env, o.File, nil)
+	if err == nil {
+		err = runSource(c.Context, o, r)
 	}
-	return runFile(c.Context, o, "")
+	return backupurl.ExitError(err)
+}
+
+func runSource(ctx context.Context, o Options, r source.Request) error {
+	switch {
+	case !r.IsZero():
+		return runMoment(ctx, o, r)
+	case o.File == "-":
+		return runInput(ctx, o)
+	case strings.Contains(o.File, "://"):
+		return runURL(ctx, o)
+	}
+	return runFile(ctx, o, "")
 }
 
 // outcome is the result in JSON.

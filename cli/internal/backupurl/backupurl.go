@@ -6,6 +6,7 @@ package backupurl
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -150,8 +151,18 @@ func bucket(u *url.URL, query url.Values, getenv func(string) string) (archive.B
 		AccessKey: env("AWS_ACCESS_KEY_ID"), SecretKey: env("AWS_SECRET_ACCESS_KEY"),
 		SessionToken: env("AWS_SESSION_TOKEN"),
 	}
-	if c.AccessKey == "" || c.SecretKey == "" {
-		return nil, errors.New("s3 needs credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	if c.UseRole = c.AccessKey == ""; c.UseRole != (c.SecretKey == "") {
+		return nil, errors.New("s3 needs credentials in both AWS_ACCESS_KEY_ID and " +
+			"AWS_SECRET_ACCESS_KEY, or in neither for a role")
 	}
 	return s3.New(c)
+}
+
+// CheckCredentials returns an error if a bucket from Parse has no source of credentials. It does
+// not contact the store.
+func CheckCredentials(ctx context.Context, bucket archive.Bucket) error {
+	if b, ok := bucket.(*s3.Bucket); ok {
+		return b.CheckCredentials(ctx)
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package backupurl
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -38,6 +39,13 @@ func ReadCluster(ctx context.Context, bucket archive.Bucket, name string) (c Clu
 	if err != nil {
 		return c, err
 	}
+	return ClusterOf(ctx, bucket, meta, d)
+}
+
+// ClusterOf is ReadCluster for a state of the default machine, and its directory.
+func ClusterOf(
+	ctx context.Context, bucket archive.Bucket, meta backup.Meta, d *directory.Directory,
+) (c Cluster, _ error) {
 	c.Meta, c.Machines = meta, backupset.Ready(d)
 	later, err := readList(ctx, bucket, meta.History.ID)
 	c.Doubt = err
@@ -47,7 +55,54 @@ func ReadCluster(ctx context.Context, bucket archive.Bucket, name string) (c Clu
 		})
 		c.Machines = backupset.Ready(later)
 	}
-	return c, nil
+	if err := StoreFailure(err); err != nil {
+		return c, err
+	}
+	if meta.Name == "" && (err != nil || later.Index == 0) {
+		err = c.addUnlisted(ctx, bucket)
+		c.Doubt = cmp.Or(c.Doubt, err)
+	}
+	return c, StoreFailure(err)
+}
+
+// addUnlisted stands in for a list that is missing or damaged. It adds the machines of the cluster
+// that were saved after the state of the default machine, in place of any of the same name.
+func (c *Cluster) addUnlisted(ctx context.Context, bucket archive.Bucket) error {
+	var names []string
+	all := bucket.(archive.Folders).Folder("machines").(archive.FolderLister)
+	err := all.ListFolders(ctx, func(name string) error {
+		if directory.CheckName(name) == nil {
+			names = append(names, name)
+		}
+		return nil
+	})
+	for i := 0; err == nil && i < len(names); i++ {
+		var meta backup.Meta
+		meta, err = c.lastOf(ctx, Folder(bucket, names[i]))
+		hasName := func(g *directory.Group) bool { return g.Name == names[i] }
+		k := slices.IndexFunc(c.Machines, hasName)
+		if meta.Name == names[i] && (k < 0 || c.Machines[k].History.ID != meta.History.ID) {
+			c.Machines = append(slices.DeleteFunc(c.Machines, hasName), &directory.Group{
+				ID: meta.Group, Name: meta.Name, State: directory.Ready, History: meta.History,
+				Replicas: make([]core.NodeID, max(meta.Replicas, 1)),
+			})
+		}
+	}
+	slices.SortFunc(c.Machines, func(a, b *directory.Group) int { return cmp.Compare(a.Name, b.Name) })
+	return err
+}
+
+// lastOf describes the last backup in a folder that the cluster has made after its state, if any.
+func (c *Cluster) lastOf(ctx context.Context, folder archive.Bucket) (last backup.Meta, _ error) {
+	list, _, err := archive.Newest(ctx, folder)
+	for i := 0; err == nil && i < len(list); i++ {
+		var meta backup.Meta
+		meta, err = ReadMeta(ctx, folder, list[i].Name)
+		if meta.Cluster == c.Meta.Cluster && meta.Taken > max(c.Meta.Taken, last.Taken) {
+			last = meta
+		}
+	}
+	return last, err
 }
 
 // readList returns the newest list of machines that the nodes have recorded, or an empty one.

@@ -34,8 +34,9 @@ func NewestAmong(
 		if len(list) == 0 {
 			return "", err
 		}
-		return "", fmt.Errorf("%w\nunreadable backups, which may be newer: %d; add a file to the URL. "+
-			"The newest that can be read:\n  %s", err, len(unreadable), choices(list))
+		return "", fmt.Errorf("%w\nunreadable backups, which may be newer: %d; add a file to the URL, "+
+			"and --at latest for an archived log. The newest that can be read:\n  %s", err,
+			len(unreadable), choices(list))
 	case len(list) == 0:
 		return "", fmt.Errorf("%s has no verified backup", bucket)
 	case len(list) > 1:

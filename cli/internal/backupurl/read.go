@@ -44,14 +44,32 @@ func ReadMeta(ctx context.Context, bucket archive.Bucket, name string) (backup.M
 
 // HasLog reports whether a bucket from Parse has an archived log beside its backups.
 func HasLog(ctx context.Context, bucket archive.Bucket) (found bool, _ error) {
-	err := bucket.(archive.Folders).Folder("log").List(ctx, func(name string, _ int64) error {
+	log := bucket.(archive.Folders).Folder("log")
+	err := log.List(ctx, func(name string, _ int64) error {
 		found = found || strings.HasSuffix(name, ".run")
 		return nil
 	})
+	if err == nil && !found { // the markers may be missing
+		err = log.(archive.FolderLister).ListFolders(ctx, func(string) error {
+			found = true
+			return nil
+		})
+	}
 	if err != nil {
 		return false, fmt.Errorf("list %s: %w", bucket, err)
 	}
 	return found, nil
+}
+
+// WarnOfLog is for a URL that names a backup in a bucket. It reports whether there is an archived
+// log, and says that this is left out. Whoever may only read that file gets no error.
+func WarnOfLog(ctx context.Context, w io.Writer, bucket archive.Bucket) (bool, error) {
+	found, err := HasLog(ctx, bucket)
+	if found {
+		fmt.Fprintln(w, "warning: the URL names a backup, so the writes in the archived log are left "+
+			"out; add --at latest for them")
+	}
+	return found, StoreFailure(err)
 }
 
 // RootOf returns the bucket of the default machine, if a schedule from Parse is that of the Folder

@@ -63,7 +63,8 @@ func openMoment(
 	if err != nil {
 		return nil, saved, err
 	}
-	saved, err = r.Save(ctx, scratch, m, moment.Options{Meter: progress.New(s.Err), Warnings: s.Err})
+	o := moment.Options{Meter: progress.New(s.Err), Warnings: s.Err}
+	saved, err = r.Restore(ctx, scratch, m, o)
 	if err == nil {
 		_, err = scratch.Seek(0, io.SeekStart)
 	}
@@ -109,7 +110,7 @@ func openClusterAt(
 			"its own indexes")
 	}
 	o := moment.Options{Meter: progress.New(s.Err), Warnings: s.Err}
-	saved, err := r.Save(ctx, io.Discard, source.Machine{}, o)
+	saved, err := r.Restore(ctx, io.Discard, source.Machine{}, o)
 	if err != nil {
 		return clusterBackup{}, err
 	}
@@ -118,17 +119,20 @@ func openClusterAt(
 			"the URL that the nodes had in --backup", saved.Meta.Name)
 	}
 	b := clusterBackup{history: saved.Meta.History.ID, close: func() {}}
-	for _, g := range saved.Directory.Groups {
-		if g.State != directory.Ready {
-			continue
+	machines, err := r.Machines(ctx, s.Err, saved)
+	for _, g := range machines {
+		m, of := backupset.Machine{Name: g.Name, History: g.History.ID}, source.Machine{
+			Name: g.Name, Group: g.ID,
 		}
-		m := backupset.Machine{Name: g.Name, History: g.History.ID}
 		m.SetReplicas(g)
-		open := func(ctx context.Context) (io.ReadCloser, error) {
-			file, _, err := openMoment(ctx, s, r, source.Machine{Name: g.Name, Group: g.ID})
-			return file, err
-		}
-		b.machines = append(b.machines, machineBackup{m, open})
+		b.machines = append(b.machines, machineBackup{
+			Machine: m,
+			open: func(ctx context.Context) (io.ReadCloser, error) {
+				file, _, err := openMoment(ctx, s, r, of)
+				return file, err
+			},
+			goesOn: func(ctx context.Context, i core.Index) (bool, error) { return r.GoesOn(ctx, of, i) },
+		})
 	}
-	return b, nil
+	return b, err
 }

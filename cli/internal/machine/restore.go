@@ -75,9 +75,10 @@ func newRestore(env connect.Env) *cli.Command {
 				if c.Bool("all") {
 					path = c.Args().First()
 				}
+				c.Context = backupurl.WarnOfRetries(c.Context, o.Err)
 				r, err := source.Parse(c, env, path, &o)
 				if err != nil {
-					return err
+					return backupurl.ExitError(err)
 				}
 				return run(c, o, r)
 			})(c)
@@ -100,7 +101,8 @@ func restoreAll(c *cli.Context, o connect.Options, at source.Request) error {
 	}
 	return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
 		r := restorer{Options: o, to: to, maxReplicas: c.Int("replicas")}
-		return r.run(ctx, c.Args().First(), at)
+		result, err := r.run(ctx, c.Args().First(), at)
+		return result, backupurl.ExitError(err)
 	})
 }
 
@@ -130,7 +132,7 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 			file, saved, err = openMoment(ctx, o.Streams, at, of)
 		}
 		if err != nil {
-			return nil, err
+			return nil, backupurl.ExitError(err)
 		}
 		defer file.Close()
 		meter.Clear()
@@ -201,7 +203,7 @@ func openBackup(
 	case path == "-":
 		return io.NopCloser(s.Input()), nil
 	case strings.Contains(path, "://"):
-		schedule, name, err := locate(ctx, s, path)
+		schedule, name, _, err := locate(ctx, s, path)
 		if err != nil {
 			return nil, err
 		}
@@ -245,21 +247,21 @@ func openMember(
 		"one under another name, extract its file with tar", file.Name(), m.Name)
 }
 
-// locate returns the backup at a URL, or the newest one below it.
+// locate returns the backup at a URL, or the newest one below it. skipsLog reports that the URL
+// names a file, and so excludes the archived log beside it.
 func locate(
 	ctx context.Context, s program.Streams, url string,
-) (_ archive.Schedule, name string, _ error) {
+) (_ archive.Schedule, name string, skipsLog bool, _ error) {
 	schedule, name, err := backupurl.Parse(url, os.Getenv)
 	if err != nil {
-		return schedule, "", exit.Usagef("restore: %w", err)
+		return schedule, "", false, exit.Usagef("restore: %w", err)
 	}
-	if name == "" {
-		if name, err = backupurl.Newest(ctx, schedule.Bucket); err != nil {
-			return schedule, "", err
-		}
+	if name != "" {
+		skipsLog, err = backupurl.WarnOfLog(ctx, s.Err, schedule.Bucket)
+	} else if name, err = backupurl.Newest(ctx, schedule.Bucket); err == nil {
 		quote.Fprintf(s.Err, "the newest backup is %s/%s\n", schedule.Bucket, name)
 	}
-	return schedule, name, nil
+	return schedule, name, skipsLog, err
 }
 
 // fetch returns a reader of a backup, which fails if that is damaged.

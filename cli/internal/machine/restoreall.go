@@ -8,6 +8,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
@@ -43,7 +44,7 @@ func (r restoredAll) Text(w io.Writer) error {
 }
 
 // run restores the machines that the cluster lacks. One that fails does not stop the others, unless
-// the cluster does not answer or refuses the user.
+// the cluster does not answer or refuses the user, or the store does not answer.
 func (r *restorer) run(
 	ctx context.Context, path string, at source.Request,
 ) (connect.Result, error) {
@@ -63,7 +64,8 @@ func (r *restorer) run(
 		if err == nil {
 			continue
 		}
-		if ctx.Err() != nil || errors.Is(err, client.ErrUnavailable) || core.IsDenied(err) {
+		if ctx.Err() != nil || errors.Is(err, client.ErrUnavailable) || core.IsDenied(err) ||
+			backupurl.StoreFailure(err) != nil {
 			return nil, connect.Summarize(err, fmt.Sprintf(
 				"stopped at machine %s, %d of %d; repeat the command to continue", m.Name, i+1,
 				len(b.machines)))
@@ -123,6 +125,16 @@ func (r *restorer) ensure(ctx context.Context, m machineBackup, result *restored
 	case m.History == 0 || g.History.After != m.History || m.Index != 0 && g.History.From != m.Index:
 		return &core.Failure{Code: directory.CodeExists, Message: fmt.Sprintf(
 			"a machine %s exists that does not come from this backup, and was left as it is", m.Name)}
+	}
+	if m.goesOn != nil {
+		switch isEarlier, err := m.goesOn(ctx, g.History.From); {
+		case err != nil:
+			return err
+		case isEarlier:
+			return &core.Failure{Code: directory.CodeExists, Message: fmt.Sprintf("machine %s was "+
+				"restored before, as of entry %d, and lacks later ones that are archived; to get them, "+
+				"drop it and repeat the command", m.Name, g.History.From)}
+		}
 	}
 	quote.Fprintf(r.Err, "machine %s was restored before\n", m.Name)
 	result.Present = append(result.Present, m.Name)

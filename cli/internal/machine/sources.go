@@ -34,6 +34,8 @@ type machineBackup struct {
 	// lacks the machine.
 	backupset.Machine
 	open func(context.Context) (io.ReadCloser, error)
+	// goesOn reports whether the state that open returns has entries after one; nil: it is not asked.
+	goesOn func(context.Context, core.Index) (bool, error)
 }
 
 // openCluster opens the argument of restore --all.
@@ -99,7 +101,7 @@ func errTerminal() error {
 // backupsIn returns the machines of a file other than the default one, with those that it lacks.
 func backupsIn(set *backupset.Set) (all []machineBackup) {
 	for _, m := range set.Machines[1:] {
-		all = append(all, machineBackup{m, func(context.Context) (io.ReadCloser, error) {
+		all = append(all, machineBackup{Machine: m, open: func(context.Context) (io.ReadCloser, error) {
 			_, err := set.Verify(m, io.Discard)
 			return io.NopCloser(set.Backup(m)), err
 		}})
@@ -108,14 +110,14 @@ func backupsIn(set *backupset.Set) (all []machineBackup) {
 		open := func(context.Context) (io.ReadCloser, error) {
 			return nil, errors.New("the backup lacks it: " + lack.Reason)
 		}
-		all = append(all, machineBackup{backupset.Machine{Name: lack.Name}, open})
+		all = append(all, machineBackup{Machine: backupset.Machine{Name: lack.Name}, open: open})
 	}
 	return all
 }
 
 // openScheduled lists the machines of the cluster whose backups are at a URL.
 func openScheduled(ctx context.Context, s program.Streams, url string) (clusterBackup, error) {
-	schedule, name, err := locate(ctx, s, url)
+	schedule, name, skipsLog, err := locate(ctx, s, url)
 	if err != nil {
 		return clusterBackup{}, err
 	}
@@ -136,15 +138,22 @@ func openScheduled(ctx context.Context, s program.Streams, url string) (clusterB
 		quote.Fprintf(s.Err, "machine %s was dropped later, and is left out; its backups are in %s\n",
 			g.Name, backupurl.OfMachine(schedule, g.Name))
 	}
-	if err := warnOfNewer(ctx, s.Err, schedule, name, c); err != nil {
+	if err := warnOfNewer(ctx, s.Err, schedule, name, c); backupurl.StoreFailure(err) != nil {
+		return clusterBackup{}, err
+	} else if err != nil {
 		quote.Fprintf(s.Err, "warning: the machines may be newer than that backup: %v\n", err)
 	}
 	b := clusterBackup{history: c.Meta.History.ID, close: func() {}}
 	for _, g := range c.Machines {
 		m := backupset.Machine{Name: g.Name, History: g.History.ID}
 		m.SetReplicas(g)
-		open := func(ctx context.Context) (io.ReadCloser, error) { return openNewest(ctx, schedule, g) }
-		b.machines = append(b.machines, machineBackup{m, open})
+		open := func(ctx context.Context) (io.ReadCloser, error) {
+			if skipsLog {
+				return openNewest(ctx, schedule, g)
+			}
+			return openLatest(ctx, s, schedule, g)
+		}
+		b.machines = append(b.machines, machineBackup{Machine: m, open: open})
 	}
 	return b, nil
 }
@@ -195,6 +204,22 @@ func around(
 		}
 	}
 	return before, after, err
+}
+
+// openLatest is openNewest with the archived log of the machine. It may have one although the
+// default machine has none.
+func openLatest(
+	ctx context.Context, s program.Streams, schedule archive.Schedule, g *directory.Group,
+) (io.ReadCloser, error) {
+	switch hasLog, err := backupurl.HasLog(ctx, backupurl.Folder(schedule.Bucket, g.Name)); {
+	case err != nil:
+		return nil, err
+	case !hasLog:
+		return openNewest(ctx, schedule, g)
+	}
+	r := source.LatestAt(backupurl.OfFile(schedule, ""))
+	file, _, err := openMoment(ctx, s, r, source.Machine{Name: g.Name, Group: g.ID})
+	return file, err
 }
 
 func openNewest(

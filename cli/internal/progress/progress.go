@@ -113,6 +113,13 @@ func (m *Meter) Clear() {
 	}
 }
 
+// Interrupt is Clear for a goroutine that does not own the meter, which will draw its line again.
+func Interrupt(w io.Writer) {
+	if m := New(w); m != nil && m.terminal != nil {
+		fmt.Fprint(w, eraseLine)
+	}
+}
+
 // Write counts the bytes of p, for io.TeeReader and io.MultiWriter. It never fails.
 func (m *Meter) Write(p []byte) (int, error) {
 	m.Add(int64(len(p)))

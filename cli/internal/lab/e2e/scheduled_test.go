@@ -2,10 +2,12 @@ package e2e
 
 import (
 	"encoding/json"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -86,6 +88,51 @@ func TestScheduledBackupsInS3(t *testing.T) {
 	restored.Client(t, "get", "colour").Want(t, exit.OK, "teal")
 }
 
+// TestRestoreTellsTheStoreFromDamage cuts and refuses downloads of the archived log.
+func TestRestoreTellsTheStoreFromDamage(t *testing.T) {
+	backend := s3mem.New()
+	if err := backend.CreateBucket("backups"); err != nil {
+		t.Fatal(err)
+	}
+	var cuts atomic.Int64
+	var isDenied atomic.Bool
+	store := gofakes3.New(backend).Server()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Method != http.MethodGet || !strings.HasSuffix(r.URL.Path, ".log"):
+		case isDenied.Load():
+			w.WriteHeader(http.StatusForbidden)
+			return
+		case cuts.Add(1) <= 3:
+			panic(http.ErrAbortHandler)
+		}
+		store.ServeHTTP(w, r)
+	}))
+	server.Config.SetKeepAlivesEnabled(false) // or net/http would repeat a request by itself
+	t.Cleanup(server.Close)
+	t.Setenv("AWS_ACCESS_KEY_ID", "key")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	url := "s3://backups?log=1s&region=north&endpoint=" + server.URL
+	c := programs.Cluster(t, 1, "--backup", url)
+	Eventually(t, "a backup", func() bool {
+		return strings.Contains(c.Node(1).Output(), "backup is saved")
+	})
+	c.Client(t, "put", "colour", "teal").Want(t, exit.OK, "OK")
+	Eventually(t, "the write to be archived", func() bool {
+		var rows []struct{ Status core.NodeStatus }
+		_ = json.Unmarshal([]byte(c.Client(t, "status", "--output", "json").Out), &rows)
+		return len(rows) == 1 && rows[0].Status.Backup.Archive != nil &&
+			rows[0].Status.Backup.Archive.Index == rows[0].Status.Groups[0].AppliedIndex
+	})
+	c.Node(1).Kill(t)
+
+	restored := restoreURL(t, url, exit.OK, "closed without an answer; retrying")
+	restored.Node(1).Restart(t)
+	restored.Client(t, "get", "colour").Want(t, exit.OK, "teal")
+	isDenied.Store(true)
+	restoreURL(t, url, exit.Failed, "; repeat the command when it can be read")
+}
+
 // TestScheduledBackupsInADirectory also starts an empty cluster of the same name, whose backups
 // must neither delete nor hide those of the first.
 func TestScheduledBackupsInADirectory(t *testing.T) {
@@ -104,7 +151,13 @@ func TestScheduledBackupsInADirectory(t *testing.T) {
 	restored.Client(t, "get", "colour").Want(t, exit.OK, "teal")
 
 	// Only a running node needs the credentials for its backups.
-	t.Setenv("AWS_ACCESS_KEY_ID", "")
+	for _, name := range []string{
+		"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_WEB_IDENTITY_TOKEN_FILE",
+		"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI",
+	} {
+		t.Setenv(name, "")
+	}
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true") // no role is looked for
 	t.Setenv("RAFT_BACKUP", "s3://backups?endpoint=http://127.0.0.1:1")
 	restoreURL(t, url+"/"+name, exit.OK, "OK node=1")
 	check(t, restored.Node(1).Launch(t), exit.Usage, "--backup: s3 needs credentials")

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,28 +67,48 @@ func (r Request) locate(ctx context.Context, m Machine) (a archived, err error) 
 	if m.Name != "" {
 		a.bucket = backupurl.Folder(a.bucket, m.Name)
 	}
+	var left []archive.Backup
+	var failure error // of the store
 	a.name, err = backupurl.NewestAmong(ctx, a.bucket, func(list []archive.Backup) []archive.Backup {
-		list = slices.DeleteFunc(list, func(b archive.Backup) bool {
+		left = slices.DeleteFunc(list, func(b archive.Backup) bool {
+			if failure != nil {
+				return false
+			}
 			meta, err := backupurl.ReadMeta(ctx, a.bucket, b.Name)
+			failure = backupurl.StoreFailure(err)
 			return err == nil && (m.Group != 0 && meta.Group != m.Group ||
 				cluster.Cluster != 0 && meta.Cluster != cluster.Cluster)
 		})
-		if len(list) < 2 || r.At.IsZero() {
-			return list
+		if failure == nil && len(left) > 1 && !r.At.IsZero() {
+			left, failure = coverers(ctx, a.bucket, left, r.At.UnixNano())
 		}
-		return coverers(ctx, a.bucket, list, r.At.UnixNano())
+		return left
 	})
+	if err = cmp.Or(failure, err); err == nil && r.IsLatest && m.Group == 0 && cluster.Cluster == 0 {
+		err = checkHistories(ctx, a.bucket, left[0])
+	}
 	return a, err
+}
+
+// checkHistories returns an error if a later history than that of the newest backup has a log.
+func checkHistories(ctx context.Context, bucket archive.Bucket, newest archive.Backup) error {
+	later, err := archive.LaterHistory(ctx, bucket, newest.LogTime)
+	if later == 0 {
+		return err
+	}
+	return exit.Usagef("%s also has the log of history %v, which is later, but has no backup to "+
+		"begin with. To restore without its writes, add %s to the URL, and --at latest", bucket, later,
+		newest.Name)
 }
 
 // coverers returns the backups whose branches cover a time, or all if none does or that is unknown.
 func coverers(
 	ctx context.Context, bucket archive.Bucket, list []archive.Backup, at int64,
-) (found []archive.Backup) {
+) (found []archive.Backup, _ error) {
 	for _, b := range list {
 		c, err := archive.ReadCoverage(ctx, bucket, b.Name)
 		if err != nil {
-			return list
+			return list, backupurl.StoreFailure(err)
 		}
 		if slices.ContainsFunc(c.Spans, func(s *archive.Span) bool {
 			return s.Backup.LogTime <= at && at <= s.LastTime
@@ -96,9 +117,9 @@ func coverers(
 		}
 	}
 	if found == nil {
-		return list
+		return list, nil
 	}
-	return found
+	return found, nil
 }
 
 // openArchive returns the spans of a machine at the URL of scheduled backups.
@@ -119,6 +140,9 @@ func (r Request) openArchive(
 	}
 	for _, s := range c.Spans {
 		span, err := a.spanOf(ctx, s)
+		if err := backupurl.StoreFailure(err); err != nil {
+			return nil, err
+		}
 		if err != nil { // a running node may have pruned it
 			c.Damage = append(c.Damage, err)
 			continue
@@ -139,19 +163,22 @@ func (r Request) openArchive(
 	if r.IsLatest && c.Unreachable != nil {
 		return nil, moment.Unreplayable(r.Moment, c.Unreachable, spans)
 	}
-	newest := &spans[0]
-	if at := r.At.UnixNano(); !r.At.IsZero() && at > newest.Until && c.HasLog &&
-		c.Unreachable == nil && c.Damage == nil && a.othersReach(ctx, meta, at) {
-		ends := fmt.Sprintf("the archived log in %s ends at %s, before that of other machines",
-			a.bucket, moment.Format(newest.Until))
-		if !r.assumesIdle {
-			return nil, exit.Usagef("%v is not covered: %s. Either this machine was idle, or its later "+
-				"writes were not archived; add --%s to take its last state. Covered is %s", r.Moment, ends,
-				assumeIdle, moment.Covered(spans))
-		}
-		warn("warning: %s; this one is taken to have been idle", ends)
-		newest.Until = at
+	newest, at := &spans[0], r.At.UnixNano()
+	if r.At.IsZero() || at <= newest.Until || !c.HasLog || c.Unreachable != nil || c.Damage != nil {
+		return spans, nil
 	}
+	if ok, err := a.othersReach(ctx, meta, at); !ok {
+		return spans, err
+	}
+	ends := fmt.Sprintf("the archived log in %s ends at %s, before that of other machines",
+		a.bucket, moment.Format(newest.Until))
+	if !r.assumesIdle {
+		return nil, exit.Usagef("%v is not covered: %s. Either this machine was idle, or its later "+
+			"writes were not archived; add --%s to take its last state. Covered is %s", r.Moment, ends,
+			assumeIdle, moment.Covered(spans))
+	}
+	warn("warning: %s; this one is taken to have been idle", ends)
+	newest.Until = at
 	return spans, nil
 }
 
@@ -161,10 +188,12 @@ func (a archived) spanOf(ctx context.Context, s *archive.Span) (moment.Span, err
 	span := moment.Span{
 		Meta: meta, Last: s.Last, Until: s.LastTime,
 		Body: func() (io.ReadCloser, error) {
-			return backupurl.OpenBody(ctx, a.bucket, s.Backup.Name)
+			body, err := backupurl.OpenBody(ctx, a.bucket, s.Backup.Name)
+			return watchedBody{body, ctx}, endReplay(ctx, err)
 		},
 		Entries: func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error) {
-			return s.Entries(ctx, dst, lo, hi)
+			dst, err := s.Entries(ctx, dst, lo, hi)
+			return dst, endReplay(ctx, err)
 		},
 	}
 	for i, sum := range s.Digests {
@@ -174,28 +203,33 @@ func (a archived) spanOf(ctx context.Context, s *archive.Span) (moment.Span, err
 }
 
 // othersReach reports whether any machine of the same cluster is archived up to a time. If none is,
-// nothing suggests that a machine was idle then, and not the archive down.
-func (a archived) othersReach(ctx context.Context, of backup.Meta, at int64) bool {
+// nothing suggests that a machine was idle then, and not the archive down. A damaged file shows
+// nothing; only a failure of the store is an error.
+func (a archived) othersReach(ctx context.Context, of backup.Meta, at int64) (bool, error) {
 	root := backupurl.RootOf(a.schedule, of.Name)
-	roots, _, _ := archive.Newest(ctx, root) // what cannot be read shows nothing
-	reaches := func(bucket archive.Bucket, name string) bool {
+	roots, _, failure := archive.Newest(ctx, root)
+	reaches := func(bucket archive.Bucket, name string) (bool, error) {
 		c, err := archive.ReadCoverage(ctx, bucket, name)
-		return err == nil && c.Spans[0].LastTime >= at
+		return err == nil && c.Spans[0].LastTime >= at, err
 	}
 	for _, b := range roots {
 		c, err := backupurl.ReadCluster(ctx, root, b.Name)
-		if err != nil || c.Meta.Cluster != of.Cluster {
-			continue
+		var ok bool
+		if err == nil && c.Meta.Cluster == of.Cluster {
+			ok, err = reaches(root, b.Name)
+		} else {
+			c.Machines = nil
 		}
-		if reaches(root, b.Name) {
-			return true
-		}
-		for _, g := range c.Machines {
-			folder := backupurl.Folder(root, g.Name)
-			if name, _ := backupurl.NewestOf(ctx, folder, g); name != "" && reaches(folder, name) {
-				return true
+		for i := 0; !ok && backupurl.StoreFailure(err) == nil && i < len(c.Machines); i++ {
+			var name string
+			folder := backupurl.Folder(root, c.Machines[i].Name)
+			if name, err = backupurl.NewestOf(ctx, folder, c.Machines[i]); name != "" {
+				ok, err = reaches(folder, name)
 			}
 		}
+		if err = backupurl.StoreFailure(err); ok || err != nil {
+			return ok, err
+		}
 	}
-	return false
+	return false, backupurl.StoreFailure(failure)
 }

@@ -1,0 +1,50 @@
+package backupurl
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/persist/archive/s3"
+)
+
+// warningPause is the least time between two warnings of retries.
+const warningPause = 5 * time.Second
+
+// WarnOfRetries returns a context in which a bucket prints to w that it repeats requests.
+func WarnOfRetries(ctx context.Context, w io.Writer) context.Context {
+	var mu sync.Mutex
+	var last time.Time
+	return archive.OnRetry(ctx, func(failure error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if time.Since(last) >= warningPause {
+			last = time.Now()
+			progress.Interrupt(w)
+			quote.Fprintf(w, "warning: %v; retrying\n", failure)
+		}
+	})
+}
+
+// StoreFailure returns err if the store cannot be used, and otherwise nil. Whoever passes over a
+// damaged file must not pass over that.
+func StoreFailure(err error) error {
+	if errors.Is(err, archive.ErrNoAnswer) || errors.Is(err, s3.ErrNoCredentials) {
+		return err
+	}
+	return nil
+}
+
+// ExitError makes missing credentials an error of usage.
+func ExitError(err error) error {
+	if errors.Is(err, s3.ErrNoCredentials) {
+		return exit.Mark(err, exit.ErrUsage)
+	}
+	return err
+}
