@@ -177,6 +177,9 @@ type ServiceStatus struct {
 	Held         int    `json:"held"`
 	Forbidden    int    `json:"forbidden,omitempty"` // among Held
 
+	// PausedFrom is set with IsPaused, to the history in which the state last sent calls, if any.
+	PausedFrom HistoryID `json:"paused_from,omitzero"`
+
 	// Machines is the list machines of the node's configuration; empty: all. For a machine that it
 	// excludes, IsConfigured is false.
 	Machines NameList `json:"machines,omitempty"`

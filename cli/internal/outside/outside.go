@@ -102,30 +102,6 @@ func dropCommand(env connect.Env) *cli.Command {
 	}
 }
 
-func resumeCommand(env connect.Env) *cli.Command {
-	return &cli.Command{
-		Name: "resume", Usage: "let a restored or recovered machine send calls",
-		Description: "A restored or recovered machine sends no calls, because its timers and commands\n" +
-			"may repeat what the original has done. Do not resume while the original runs, in this\n" +
-			"cluster or another. Calls from the backup keep their keys; calls that were made since\n" +
-			"have new ones. See calls list.\n\n" +
-			"  raft-client calls resume",
-		Flags: connect.MachineFlags(),
-		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
-			return o.With(func(s *connect.Session) error {
-				status, err := s.Status(c.Context)
-				if err == nil && status.History == nil {
-					err = errors.New("the node does not know the history of its cluster yet; try again")
-				}
-				if err != nil {
-					return err
-				}
-				return command(c.Context, o, s, scripting.EncodeResumeCalls(status.History.ID), "")
-			})
-		}),
-	}
-}
-
 func operate(ctx context.Context, o connect.Options, data []byte) error {
 	return o.With(func(s *connect.Session) error { return command(ctx, o, s, data, "") })
 }

@@ -189,6 +189,9 @@ func (r *Runner) Status(history core.History) (all []core.ServiceStatus) {
 			Pending:  loads[name].Pending, Held: loads[name].Held,
 			Forbidden: loads[name].Forbidden,
 		}
+		if s.IsPaused {
+			s.PausedFrom = o.History
+		}
 		if service := r.services[name]; service != nil {
 			s.Machines = core.NameList(strings.Join(service.machines, ","))
 		}

@@ -72,13 +72,14 @@ func (b *bank) take(c *Cluster, what string, n int) (keys []string) {
 }
 
 // wantKey checks that a machine lists a call with a key, and sends it with that key once resumed.
-func (b *bank) wantKey(c *Cluster, id core.NodeID, machine, what, key string) {
+func (b *bank) wantKey(c *Cluster, id core.NodeID, machine, what, key string, flags ...string) {
 	c.t.Helper()
 	b.mu.Lock()
 	delete(b.keys, what)
 	b.mu.Unlock()
 	operator{c}.says(fmt.Sprint(id), "calls list --on-machine "+machine, key)
-	operator{c}.says(fmt.Sprint(id), "calls resume --on-machine "+machine, "OK")
+	operator{c}.says(fmt.Sprint(id),
+		"calls resume --on-machine "+machine+" "+strings.Join(flags, " "), "OK")
 	if got := b.take(c, what, 1); !slices.Equal(got, []string{key}) {
 		c.t.Errorf("%s sends %s with the keys %v, want %s", machine, what, got, key)
 	}
@@ -107,10 +108,10 @@ func TestCallKeepsItsKeyInARestoredMachine(t *testing.T) {
 		key, file := b.take(h.Cluster, "old", 1)[0], h.backupOf(1, "a")
 		operator(h).says("1", "calls list --on-machine a", key)
 		h.drop("a")
-		for i, name := range []string{"a", "twin"} {
-			h.restore(name, uint64(i+1), file)
-			b.wantKey(h.Cluster, 1, name, "old", key)
-		}
+		h.restore("a", 1, file)
+		b.wantKey(h.Cluster, 1, "a", "old", key)
+		h.restore("twin", 2, file)
+		b.wantKey(h.Cluster, 1, "twin", "old", key, "--force")
 		h.Pass(20 * time.Second)
 		b.take(h.Cluster, "new", 2) // the timer fires in both at the same time
 
