@@ -126,6 +126,9 @@ func coverers(
 func (r Request) openArchive(
 	ctx context.Context, m Machine, o moment.Options,
 ) (spans []moment.Span, _ error) {
+	if o.Warnings != nil {
+		ctx = backupurl.WarnOfRetries(ctx, o.Warnings)
+	}
 	a, err := r.locate(ctx, m)
 	if err != nil {
 		return nil, err
