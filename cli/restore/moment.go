@@ -30,7 +30,7 @@ func runMoment(ctx context.Context, o Options, r source.Request) error {
 	}
 	var saved moment.Saved
 	return withCopy(o, "", func(w io.Writer) (err error) {
-		saved, err = r.Restore(ctx, w, source.Machine{}, moment.Options{
+		saved, err = r.Save(ctx, w, source.Machine{}, moment.Options{
 			Machine: c.Machine.Name, MachineOptions: c.Machine.Options, Meter: progress.New(o.Err),
 			Warnings: o.Err,
 		})

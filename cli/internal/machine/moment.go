@@ -64,7 +64,7 @@ func openMoment(
 		return nil, saved, err
 	}
 	o := moment.Options{Meter: progress.New(s.Err), Warnings: s.Err}
-	saved, err = r.Restore(ctx, scratch, m, o)
+	saved, err = r.Save(ctx, scratch, m, o)
 	if err == nil {
 		_, err = scratch.Seek(0, io.SeekStart)
 	}
@@ -110,7 +110,7 @@ func openClusterAt(
 			"its own indexes")
 	}
 	o := moment.Options{Meter: progress.New(s.Err), Warnings: s.Err}
-	saved, err := r.Restore(ctx, io.Discard, source.Machine{}, o)
+	saved, err := r.Save(ctx, io.Discard, source.Machine{}, o)
 	if err != nil {
 		return clusterBackup{}, err
 	}

@@ -126,7 +126,12 @@ func open(ctx context.Context, spans []Span, m Moment, o Options, memory *gauge)
 		}
 		_ = p.Close() // nothing of it lasts
 		if isDone {
-			return nil, cmp.Or(memory.err, err)
+			return nil, cmp.Or(memory.err, s.outage(), err)
+		}
+	}
+	for i := range r.spans { // covers and avoidsDamage read entries too
+		if err := r.spans[i].outage(); err != nil {
+			return nil, err
 		}
 	}
 	if r.failure == nil {
@@ -157,8 +162,11 @@ func Entries(
 				continue
 			}
 			entries, err := s.Entries(dst, lo, min(hi, s.Last+1))
-			if err = cmp.Or(ctx.Err(), err); err == nil || ctx.Err() != nil || core.IsDenied(err) {
-				return entries, err
+			if err == nil && ctx.Err() == nil {
+				return entries, nil
+			}
+			if final := cmp.Or(ctx.Err(), s.outage()); final != nil || core.IsDenied(err) {
+				return dst, cmp.Or(final, err)
 			}
 			failure = cmp.Or(failure, err)
 		}
@@ -188,7 +196,7 @@ func (r *replay) avoidsDamage(s *Span) bool {
 func (r *replay) try(p *Player, s *Span) (isDone bool, _ error) {
 	if err := p.Begin(s.Meta.Snapshot, r.metered(s)); err != nil {
 		s.Last = 0 // it covers nothing
-		return r.isFinal(err), err
+		return r.isFinal(s, err), err
 	}
 	last, meter := s.Last, r.options.Meter
 	if r.moment.Before != 0 {
@@ -199,7 +207,7 @@ func (r *replay) try(p *Player, s *Span) (isDone bool, _ error) {
 		if err != nil {
 			r.unread = append(r.unread, p.At.Index+1)
 			s.Last, s.Until = p.At.Index, p.At.Time
-			return r.isFinal(err), err
+			return r.isFinal(s, err), err
 		}
 		if r.moment.Before == 0 && e.Time > r.moment.At.UnixNano() {
 			break
@@ -232,8 +240,8 @@ func (r *replay) metered(s *Span) func() (io.ReadCloser, error) {
 }
 
 // isFinal notes an error of a span, and reports whether every other span would have it too.
-func (r *replay) isFinal(err error) bool {
-	if r.ctx.Err() != nil || core.IsDenied(err) || r.memory.err != nil {
+func (r *replay) isFinal(s *Span, err error) bool {
+	if r.ctx.Err() != nil || core.IsDenied(err) || r.memory.err != nil || s.outage() != nil {
 		return true
 	}
 	r.failure = cmp.Or(r.failure, err)

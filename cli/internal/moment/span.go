@@ -28,8 +28,18 @@ type Span struct {
 	Entries func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error)
 	// Digests are those that are known of states in the span, ascending.
 	Digests []Digest
+	// Outage, unless it is nil, returns the error with which the source has failed to answer, or nil.
+	// That is no damage, so neither another span nor an earlier moment would help.
+	Outage func() error
 	// Report is set if a running replica has the span.
 	Report Report
+}
+
+func (s *Span) outage() error {
+	if s.Outage == nil {
+		return nil
+	}
+	return s.Outage()
 }
 
 // covers reports whether the state at a moment other than the latest is in the span.

@@ -52,7 +52,7 @@ type archived struct {
 // branches, it takes the only one that covers the time of --at.
 func (r Request) locate(ctx context.Context, m Machine) (a archived, err error) {
 	if a.schedule, a.name, err = backupurl.Parse(r.path, os.Getenv); err != nil {
-		return a, exit.Usagef("restore: %w", err)
+		return a, exit.Usagef("%w", err)
 	}
 	a.bucket = a.schedule.Bucket
 	if a.name != "" && m.Name == "" {
@@ -188,15 +188,16 @@ func (r Request) openArchive(
 // spanOf converts a span of the archive.
 func (a archived) spanOf(ctx context.Context, s *archive.Span) (moment.Span, error) {
 	meta, err := backupurl.ReadMeta(ctx, a.bucket, s.Backup.Name)
+	store := new(outage)
 	span := moment.Span{
-		Meta: meta, Last: s.Last, Until: s.LastTime,
+		Meta: meta, Last: s.Last, Until: s.LastTime, Outage: store.failure,
 		Body: func() (io.ReadCloser, error) {
 			body, err := backupurl.OpenBody(ctx, a.bucket, s.Backup.Name)
-			return watchedBody{body, ctx}, endReplay(ctx, err)
+			return watchedBody{body, store}, store.note(err)
 		},
 		Entries: func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error) {
 			dst, err := s.Entries(ctx, dst, lo, hi)
-			return dst, endReplay(ctx, err)
+			return dst, store.note(err)
 		},
 	}
 	for i, sum := range s.Digests {

@@ -2,10 +2,7 @@ package source
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"slices"
 
@@ -19,43 +16,6 @@ import (
 // LatestAt returns the request for the newest state at the URL of scheduled backups.
 func LatestAt(url string) Request {
 	return Request{Source: Source{path: url}, Moment: moment.Moment{IsLatest: true}}
-}
-
-type replayKey struct{}
-
-// Restore is Save, but ends when the store of an archive fails or refuses. That is not damage, so
-// it neither looks for another copy nor offers an earlier moment.
-func (r Request) Restore(
-	ctx context.Context, w io.Writer, m Machine, o moment.Options,
-) (moment.Saved, error) {
-	replay, end := context.WithCancelCause(ctx)
-	defer end(nil)
-	saved, err := r.Save(context.WithValue(replay, replayKey{}, end), w, m, o)
-	if replay.Err() != nil && ctx.Err() == nil {
-		err = fmt.Errorf("%w; repeat the command when it can be read", context.Cause(replay))
-	}
-	return saved, err
-}
-
-// endReplay returns err. If that is a failure or a refusal of the store, it ends the Restore.
-func endReplay(ctx context.Context, err error) error {
-	end, ok := ctx.Value(replayKey{}).(context.CancelCauseFunc)
-	if ok && (backupurl.StoreFailure(err) != nil || errors.Is(err, fs.ErrPermission)) {
-		end(err)
-	}
-	return err
-}
-
-// watchedBody calls endReplay with the errors of a backup.
-type watchedBody struct {
-	io.ReadCloser
-	ctx context.Context
-}
-
-// Read implements io.Reader.
-func (b watchedBody) Read(p []byte) (int, error) {
-	n, err := b.ReadCloser.Read(p)
-	return n, endReplay(b.ctx, err)
 }
 
 // Machines returns the other machines of a saved state of the default machine. For the latest state
