@@ -70,7 +70,11 @@ func (s *shell) call(ctx context.Context, o connect.Options, words []string) err
 	if err != nil {
 		return err
 	}
-	result, err := send(ctx, o, r)
+	reply, err := replyTo(ctx, o, r)
+	if s.noteSent(r.Kind, reply.Index); err != nil {
+		return err
+	}
+	result, err := scripting.DecodeValue(reply.Value)
 	if err != nil {
 		return err
 	}
@@ -106,12 +110,18 @@ func send(ctx context.Context, o connect.Options, r client.Request) (any, error)
 	return scripting.DecodeValue(result)
 }
 
-// exchange sends a request with a client of its own. Unlike raft-client --target, it lets the
-// target forward the request, and waits while that knows no leader.
+// exchange is replyTo with only the result.
 func exchange(ctx context.Context, o connect.Options, r client.Request) ([]byte, error) {
+	reply, err := replyTo(ctx, o, r)
+	return reply.Value, err
+}
+
+// replyTo sends a request with a client of its own. Unlike raft-client --target, it lets the target
+// forward the request, and waits while that knows no leader. A failure comes with its reply.
+func replyTo(ctx context.Context, o connect.Options, r client.Request) (client.Reply, error) {
 	c, err := o.OpenClient()
 	if err != nil {
-		return nil, err
+		return client.Reply{}, err
 	}
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
@@ -119,12 +129,10 @@ func exchange(ctx context.Context, o connect.Options, r client.Request) ([]byte,
 	for r.Target, r.Level = o.Target, o.Level; ; {
 		reply, err := c.Do(ctx, r)
 		switch {
-		case err == nil:
-			return reply.Value, nil
 		case !errors.Is(err, core.ErrNotLeader) || errors.Is(err, core.ErrUnknownOutcome):
-			return nil, err
+			return reply, err
 		case pause(ctx, retryPause) != nil:
-			return nil, fmt.Errorf("%w: no leader is known", client.ErrUnavailable)
+			return client.Reply{}, fmt.Errorf("%w: no leader is known", client.ErrUnavailable)
 		}
 	}
 }

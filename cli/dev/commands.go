@@ -36,6 +36,8 @@ func yielding() []command {
 		{"state", "[NAME [PREFIX]]", 0, 2, false, (*shell).showState,
 			"show the collections, or the rows of one"},
 		{"eval", "LUA", 1, 1, false, (*shell).eval, "run read-only Lua, or a FILE.lua, on the state"},
+		{"explain", "[INDEX] [FILE]", 0, 2, false, (*shell).explain,
+			"trace the last command, or an entry, by line"},
 		{"request", "METHOD PATH [K=V]", 2, many, true, (*shell).sendRequest,
 			"call a route, with body=, id= or a header"},
 		{"timers", "", 0, 0, false, (*shell).showTimers, "show the timers that fire next"},

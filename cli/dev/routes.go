@@ -39,8 +39,9 @@ func (s *shell) sendRequest(ctx context.Context, args []string) error {
 			return err
 		}
 	}
-	result, failure := s.cluster.Do(ctx, kind, m.Encode(r))
-	response, err := reserved.DecodeResponse(result, failure)
+	reply, failure := s.cluster.Send(ctx, kind, m.Encode(r))
+	s.noteSent(kind, reply.Index)
+	response, err := reserved.DecodeResponse(reply.Result.Value, failure)
 	if err != nil {
 		return err
 	}

@@ -127,7 +127,8 @@ func (s *shell) answer(ctx context.Context, args []string) error {
 	for _, data := range [][]byte{
 		scripting.EncodeHoldCall(id), scripting.EncodeAnswerHeld(id, status, []byte(body)),
 	} {
-		if _, err := send(ctx, s.Options.Options, client.Request{Data: data}); err != nil {
+		reply, err := replyTo(ctx, s.Options.Options, client.Request{Data: data})
+		if s.noteSent(core.RequestCommand, reply.Index); err != nil {
 			return err
 		}
 	}

@@ -33,6 +33,9 @@ type shell struct {
 
 	user, claims string // the caller of calls; see the command as
 
+	hasSent bool       // a command of the machine; see the command explain
+	last    core.Index // the entry of the last one; zero: none is known
+
 	responders map[string]devcluster.Responder // the services of the test file
 	isManual   bool                            // the responders are turned off
 }

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
+	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
@@ -22,6 +24,10 @@ type finding struct {
 	Deleted    bool       `json:"deleted,omitempty"`
 	Entry      *row       `json:"entry,omitempty"`    // nil: no entry after the snapshot
 	Snapshot   core.Index `json:"snapshot,omitempty"` // without Entry: an upper bound of the index
+	// WrittenBy is the part of Entry that wrote the key; empty: Entry says it.
+	WrittenBy string `json:"written_by,omitempty"`
+
+	writer *writer // nil without Entry
 }
 
 // search records the last writes of a key.
@@ -75,17 +81,27 @@ func (d *search) replay(o Options, h source.Log) error {
 	}
 	machine.Each(func(collection string, key any) {
 		if d.matches(collection, key) {
-			note(finding{collection, key, false, nil, p.from.Index})
+			note(finding{Collection: collection, Key: key, Snapshot: p.from.Index})
 		}
 	})
+	parts := writers{matches: d.matches, calls: map[rowKey]writer{}}
+	defer rerun.OnParts(machine, parts.add)()
 	machine.Observe(func(e *core.Entry, writes []scripting.Write) {
+		parts.beginCommit()
 		for _, w := range writes {
 			if d.matches(w.Collection, w.Key) {
-				note(finding{w.Collection, w.Key, w.Value == nil, &row{Index: e.Index, Term: e.Term}, 0})
+				note(finding{
+					Collection: w.Collection, Key: w.Key, Deleted: w.Value == nil,
+					Entry: &row{Index: e.Index, Term: e.Term}, writer: parts.of(w.Collection, w.Key),
+				})
 			}
 		}
 	})
-	if err := p.play(); err != nil {
+	err = each(p.log, p.from.Index+1, p.to, func(e *core.Entry) error {
+		parts.beginEntry()
+		return p.machine.Play(e)
+	})
+	if err != nil {
 		return err
 	}
 	if _, ok := machine.Running(); !ok && !o.skipsBase { // a running node does not name its machine
@@ -130,6 +146,7 @@ func (d *search) report() error {
 		}
 		err := each(d.player.log, r.Index, r.Index, func(e *core.Entry) error {
 			*r = rowOf(e, d.player.state.Hard.Commit)
+			d.found[i].WrittenBy = d.found[i].writer.within(r)
 			return nil
 		})
 		if err != nil {
@@ -165,7 +182,8 @@ func (d *search) table() error {
 			continue
 		}
 		quote.Fprintf(table, "%s\t%s\t%d\t%d\t%s\t%s\t%s\t%s\n", f.Collection, key, f.Entry.Index,
-			f.Entry.Term, f.Entry.Time, known(f.Entry.Committed), f.Entry.client(), f.Entry.Command)
+			f.Entry.Term, f.Entry.Time, known(f.Entry.Committed), f.Entry.client(),
+			cmp.Or(f.WrittenBy, f.Entry.text()))
 	}
 	return table.Flush()
 }

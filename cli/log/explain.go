@@ -130,7 +130,7 @@ func explain(ctx context.Context, o explainOptions) error {
 			return err
 		}
 	}
-	x.About = x.about(&e)
+	x.About = aboutOf(&x.Entry)
 	return o.Print(&x, nil)
 }
 

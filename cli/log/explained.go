@@ -8,59 +8,18 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
-	"github.com/tidelock-raft/tidelock/scripting/value"
-	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// reservedWords says what the commands of the machine itself are.
-var reservedWords = map[string]string{
-	byname.Name:        "a command with named arguments",
-	reserved.Wait:      "a command that may wait",
-	reserved.Route:     "an HTTP request to a route",
-	"@fire":            "the timers, expiries and conversions that were due",
-	"@answer":          "the answer of a service",
-	"@calls":           "a change to an outgoing request",
-	reserved.Timers:    "an operator's change to a timer",
-	reserved.Install:   "the installation of the first script",
-	reserved.Push:      "a push of a script, or its plan",
-	reserved.Rollback:  "a rollback of the script",
-	reserved.Upgrade:   "an upgrade of the script's language, or its plan",
-	reserved.Prepare:   "the preparation of a push, which builds its indexes",
-	"@cancel":          "the end of the preparation of a push",
-	reserved.Seed:      "a new secret for state.random",
-	reserved.TimeZones: "an update of the rules of time zones",
-	reserved.Announce:  "a count of the subscribers of a server",
-	reserved.Withdraw:  "the withdrawal of a command by its client",
-	reserved.Undo:      "a step of log undo",
-}
-
-// about says what kind of entry this is.
-func (x *explained) about(e *core.Entry) string {
-	request := x.Entry.request
-	switch {
-	case e.Kind == core.EntryMembership:
-		return "the members of the cluster: " + x.Entry.Command
-	case request == nil && x.Entry.Command == "":
-		return "an entry without a command, such as the first of a new leader"
-	case request == nil:
-		return "no command of the machine " + x.Entry.Command
+// aboutOf says what kind of entry a row has.
+func aboutOf(r *row) string {
+	if r.request == nil {
+		return cmp.Or(r.about, "entry that cannot be read: "+r.Command)
 	}
-	r := value.NewReader(request)
-	r.Array()
-	name, _ := r.Text()
-	if b := (batch.Batch{Scopes: batch.MaxScopes}); string(name) == batch.Name && b.Decode(r) == nil {
-		items := slices.DeleteFunc(b.Items, func(i batch.Item) bool { return i.Kind == batch.Want })
-		if b.IsTransaction {
-			return "a transaction of " + counted(len(items), "call")
-		}
-		return "a batch of " + counted(len(items), "call") + ", as of an import or a Redis client"
-	}
-	return cmp.Or(reservedWords[string(name)], "a command")
+	return cmp.Or(kindOf(r.request), "command")
 }
 
 // counted returns a number with a noun in the singular or the plural.
@@ -103,6 +62,9 @@ func (x *explained) printEnd(w io.Writer) {
 	switch {
 	case x.Entry.request == nil:
 	case x.Error == reserved.Wait:
+	case x.Error != "" && !hasRun && x.Entry.callsScript():
+		quote.Fprintf(w, "nothing has run: the entry is refused, or repeats a command that has failed, "+
+			"with %s: %s\n", x.Error, x.Message)
 	case x.Error != "" && !isShown && !(x.isOther && hasRun):
 		quote.Fprintf(w, "the entry fails with %s: %s\n", x.Error, x.Message)
 	case !hasRun && x.Entry.callsScript():
@@ -119,13 +81,14 @@ func (x *explained) printEnd(w io.Writer) {
 	}
 }
 
-// callsScript reports whether the entry has the command of a client.
+// callsScript reports whether the entry has a client's call of a function of the script.
 func (r *row) callsScript() bool {
-	reader := value.NewReader(reserved.CallIn(r.request))
-	reader.Array()
-	name, _ := reader.Text()
-	return !strings.HasPrefix(string(name), "@") || string(name) == batch.Name ||
-		string(name) == byname.Name
+	request := reserved.CallIn(r.request)
+	if calls, _, ok := callsOfBatch(request); ok {
+		return len(calls) > 0
+	}
+	name := nameOf(request)
+	return !strings.HasPrefix(name, "@") || name == byname.Name || name == reserved.Route
 }
 
 func printCall(w io.Writer, c *rerun.Call) {

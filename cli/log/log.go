@@ -36,8 +36,9 @@ type Options struct {
 	Query      string // for replay
 	Collection string // for blame
 
+	suffix    string    // for show: see connect.HintSuffix
 	since     time.Time // for show: the time of the first entry; zero: any
-	skipsBase bool      // for blame: begin before a snapshot at To
+	skipsBase bool      // for blame and show: begin before a snapshot at To
 
 	save  string // for replay: the backup file to write; empty: none
 	eval  string // for replay: the argument of eval.Source; empty: none
@@ -71,7 +72,9 @@ func New(env connect.Env) *cli.Command {
 		Subcommands: []*cli.Command{
 			{
 				Name: "show", Usage: "print entries", ArgsUsage: "[DIR]",
-				Description: "Prints the entries of the log with their commands and clients.\n" + live +
+				Description: "Prints the entries of the log with their commands and clients. To name\n" +
+					"the functions of timers and answers, it replays the log if that takes little time\n" +
+					"and memory.\n" + live +
 					"  raft-client log show --last 20\n" +
 					"  raft-client log show --since 10m\n" +
 					"  tidelock log show data/node1 --from 100 --to 120 --output json",
@@ -97,7 +100,7 @@ func New(env connect.Env) *cli.Command {
 			{
 				Name: "blame", Usage: "find the entry that last wrote a key", ArgsUsage: "[DIR] KEY",
 				Description: "Replays the log in memory and prints the last entry that wrote a key, for\n" +
-					"each collection that had it: index, term, time, client and command. It begins with\n" +
+					"each collection that had it: index, term, time, client and call. It begins with\n" +
 					"the newest snapshot, and goes back through the retained ones until it finds a write.\n" +
 					live +
 					"  raft-client log blame x\n" +
@@ -147,7 +150,7 @@ func action(env connect.Env, least, most int, run func(Options, source.Log) erro
 			Args: c.Args().Slice(), save: c.String("save"), toEnd: c.Bool("to-end"),
 			salvage: c.Bool("salvage"), eval: c.String("eval"),
 		}
-		o.Machine.Name = c.String("machine")
+		o.Machine.Name, o.suffix = c.String("machine"), connect.HintSuffix(c, common)
 		if local {
 			o.Dir, o.Args = o.Args[0], o.Args[1:]
 		}

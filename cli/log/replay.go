@@ -93,11 +93,9 @@ func (p *player) chooseBase(o Options) error {
 	if p.to > p.state.Last.Index {
 		return exit.Usagef("--to %d: the log ends at %d", p.to, p.state.Last.Index)
 	}
-	for _, r := range slices.Backward(p.ranges) {
-		if i := r.Snapshot.Index; (i < p.to || i == p.to && !o.skipsBase) && p.to <= r.Last {
-			p.from = r.Snapshot
-			return nil
-		}
+	var ok bool
+	if p.from, ok = baseOf(p.ranges, p.to, o.skipsBase); ok {
+		return nil
 	}
 	if len(p.ranges) == 1 {
 		return exit.Usagef("--to %d: the log begins at %d, and its snapshot is at %d", p.to,
@@ -105,6 +103,17 @@ func (p *player) chooseBase(o Options) error {
 	}
 	return exit.Usagef("--to %d: the node retains the states after the entries %s", p.to,
 		listIntervals(intervalsOf(p.ranges, 0)))
+}
+
+// baseOf returns the newest snapshot whose entries reach an index. With isEarlier, that is not the
+// snapshot at the index.
+func baseOf(ranges []core.LogRange, to core.Index, isEarlier bool) (_ core.SnapshotMeta, ok bool) {
+	for _, r := range slices.Backward(ranges) {
+		if i := r.Snapshot.Index; (i < to || i == to && !isEarlier) && to <= r.Last {
+			return r.Snapshot, true
+		}
+	}
+	return core.SnapshotMeta{}, false
 }
 
 // machineOf returns the plugin that is to replay a log. Another machine than that of a directory

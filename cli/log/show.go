@@ -44,10 +44,22 @@ type row struct {
 	Client    uint64     `json:"client,string,omitempty"`
 	Sequence  uint64     `json:"sequence,omitempty"` // the command's number in the client's session
 	User      string     `json:"user,omitempty"`
-	Command   string     `json:"command,omitempty"`
+	Command   string     `json:"command,omitempty"` // as earlier releases print it
+	Words     string     `json:"words,omitempty"`   // for people; empty: Command will do
 	Bytes     int        `json:"bytes"`
 
 	request []byte // the command for the machine; nil: the entry has none
+	about   string // without a request, what the entry is
+}
+
+// text returns the command for people.
+func (r *row) text() string { return cmp.Or(r.Words, r.Command) }
+
+func (r *row) setRequest(request []byte) {
+	r.Command, r.request = describe(request), request
+	if words := wordsOf(request); words != r.Command {
+		r.Words = words
+	}
 }
 
 // known formats whether an entry is known to be committed.
@@ -83,22 +95,36 @@ func rowOf(e *core.Entry, commit core.Index) row {
 		case access.OfCommand:
 			e.Kind = core.EntryCommand
 		case access.OfChange, access.OfNothing:
-			r.Command = "(" + quote.Terminal(s.Note) + ")"
+			r.Command, r.about = "("+quote.Terminal(s.Note)+")", "action for the audit trail: "+s.Note
+			if s.Content == access.OfChange {
+				r.about = "change of users or their rights: " + s.Note
+			}
 			return r
 		case access.OfDirectory:
 			r.Command = describeChange(content)
+			r.about = "change to the cluster's " + strings.Trim(r.Command, "()")
 			return r
 		case access.OfSizeLimit:
 			r.Command = "(set the size limit) " + quote.Terminal(string(content))
+			r.about = "change of the machine's size limit: " + string(content)
 			return r
 		case access.OfFloor:
 			r.Command = "(follow a change of access)"
+			r.about = "notice that users or their rights have changed in the machine default"
 			return r
 		}
 	}
+	r.readContent(e)
+	return r
+}
+
+// readContent reads an entry that has lost its bound and its stamp.
+func (r *row) readContent(e *core.Entry) {
 	switch e.Kind {
+	case core.EntryNoop:
+		r.about = "empty entry, such as the first of a new leader"
 	case core.EntryCommand:
-		r.Command, r.request = describe(e.Data), e.Data
+		r.setRequest(e.Data)
 	case core.EntrySession:
 		h, command, err := session.Decode(e.Data)
 		switch r.Client, r.Sequence = h.Session, h.Sequence; {
@@ -106,10 +132,11 @@ func rowOf(e *core.Entry, commit core.Index) row {
 			r.Command = err.Error()
 		case h.Op == session.OpOpen:
 			r.Client, r.Command = 0, "(open a session)"
+			r.about = "start of a client's session, which keeps its commands from running twice"
 		case h.Op == session.OpClose:
-			r.Command = "(close the session)"
+			r.Command, r.about = "(close the session)", "end of a client's session"
 		default:
-			r.Command, r.request = describe(command), command
+			r.setRequest(command)
 		}
 	case core.EntryMembership:
 		members, _, err := core.DecodeMembership(e.Data)
@@ -117,8 +144,8 @@ func rowOf(e *core.Entry, commit core.Index) row {
 		if err != nil {
 			r.Command = err.Error()
 		}
+		r.about = "list of the members: " + r.Command
 	}
-	return r
 }
 
 // describeChange formats a change of the directory, without its script.
@@ -214,17 +241,22 @@ func show(o Options, h source.Log) error {
 	if err != nil {
 		return err
 	}
+	n := namer{options: o, log: h, ranges: source.Ranges(st, retained, st.Last.Index)}
+	defer n.close()
+	read := func(e *core.Entry) row {
+		r := rowOf(e, st.Hard.Commit)
+		n.name(e, &r)
+		return r
+	}
 	if o.JSON {
-		return each(h, lo, hi, func(e *core.Entry) error {
-			return connect.PrintJSON(o.Out, rowOf(e, st.Hard.Commit))
-		})
+		return each(h, lo, hi, func(e *core.Entry) error { return connect.PrintJSON(o.Out, read(e)) })
 	}
 	table := tabwriter.NewWriter(o.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "INDEX\tTERM\tTIME\tKIND\tCOMMITTED\tCLIENT\tCOMMAND")
 	err = each(h, lo, hi, func(e *core.Entry) error {
-		r := rowOf(e, st.Hard.Commit)
+		r := read(e)
 		_, err := quote.Fprintf(table, "%d\t%d\t%s\t%s\t%s\t%s\t%s\n", r.Index, r.Term, r.Time, r.Kind,
-			known(r.Committed), r.client(), r.Command)
+			known(r.Committed), r.client(), r.text())
 		if (e.Index-lo+1)%tableRows == 0 {
 			err = errors.Join(err, table.Flush())
 		}

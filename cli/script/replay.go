@@ -35,6 +35,7 @@ type replayOptions struct {
 	file   string
 	source source.Source
 	period string // a duration before the end of the log, or a time
+	suffix string // see connect.HintSuffix
 }
 
 func replayAction(env connect.Env, c *cli.Context) (err error) {
@@ -42,6 +43,7 @@ func replayAction(env connect.Env, c *cli.Context) (err error) {
 	if o.Options, o.source, err = source.OfCommand(env, c, 1); err != nil {
 		return err
 	}
+	o.suffix = connect.HintSuffix(c, o.Options)
 	for _, flag := range []string{"plan", "wait", "force"} {
 		if program.Said(c, flag) {
 			return exit.Usagef("--replay pushes nothing, so it cannot be used with --%s", flag)
@@ -176,8 +178,8 @@ func (r *replayed) Text(w io.Writer) error {
 		indent := strings.Repeat(" ", width+4)
 		quote.Fprintf(&b, "  %s  %s  %s\n", fmt.Sprintf("%*d", width, g.Calls), g.Function, g.Summary())
 		quote.Fprintf(&b, "%s%s\n", indent, g.Example[0])
-		quote.Fprintf(&b, "%sraft-client log explain%s %d --script %s%s\n", indent, o.source.Suffix(),
-			g.Index, quote.Path(o.file), connect.MachineSuffix(o.Options))
+		quote.Fprintf(o.Advice(&b), "%sraft-client log explain%s %d --script %s%s\n", indent,
+			o.source.Suffix(), g.Index, quote.Path(o.file), o.suffix)
 	}
 	for _, note := range r.notes() {
 		quote.Fprintf(&b, "%s\n", note)

@@ -2,6 +2,7 @@ package replay
 
 import (
 	"fmt"
+	"iter"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -10,32 +11,47 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// Part names a call, or writes outside calls.
+// Part is a call, or writes outside calls.
 type Part struct {
-	Kind     Kind
-	Function string // empty outside calls
-	Title    string // in words, with the arguments
+	Kind  Kind
+	Title string // outside calls, the kind in words
+
+	// Request is an encoded call with its arguments by position, and Keys yields the collection and
+	// the key of each row that it has written. They are nil outside calls.
+	Request []byte
+	Keys    iter.Seq2[string, any]
 }
 
-// OnParts has f called for each part of the next entries of a machine, until end is called. It costs
-// less than Explain.
+// OnParts has f called for each part of the next entries of a machine, until end is called. It
+// costs less than Explain. A part is valid until f returns. An observer of the machine gets the
+// writes of a call after f has got the call, and other writes before f gets their part.
 func OnParts(m *scripting.Machine, f func(Part)) (end func()) {
-	m.Tap().Listen(&naming{machine: m.Tap(), f: f})
+	m.Tap().Listen(&naming{follower{machine: m.Tap()}, f})
 	return func() { m.Tap().Listen(nil) }
 }
 
 // naming is the listener of OnParts.
 type naming struct {
-	machine tap.Machine
-	f       func(Part)
+	follower
+	f func(Part)
 }
 
-func (n *naming) BeginCall(call *tap.Call) {
-	n.f(Part{kindOf(call), functionOf(call), titleOf(call)})
-}
+func (n *naming) BeginCall(*tap.Call) { n.began = n.real().position() }
+func (*naming) Abort()                {}
 
-func (*naming) EndCall(*tap.Call, core.Result) {}
-func (*naming) Abort()                         {}
+func (n *naming) EndCall(call *tap.Call, r core.Result) {
+	n.f(Part{Kind: kindOf(call), Request: call.Data, Keys: func(yield func(string, any) bool) {
+		if r.Failure != nil {
+			return
+		}
+		real := n.real()
+		for _, c := range n.journal.Changes(real.space, n.began.rows, real.s.Owners) {
+			if !yield(c.Collection, script.ItemKey(c.Key)) {
+				return
+			}
+		}
+	}})
+}
 
 func (n *naming) Commit(cause string) {
 	if space, _ := n.machine.State(); space.Mark() > 0 {

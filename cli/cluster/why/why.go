@@ -16,7 +16,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
@@ -50,21 +49,9 @@ func New(env connect.Env) *cli.Command {
 		}),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
 			o := Options{common, c.StringSlice("data"), c.Bool("check-files")}
-			return run(c.Context, o, connectionFlags(c))
+			return run(c.Context, o, connect.GivenFlags(c))
 		}),
 	}
-}
-
-// connectionFlags returns the flags on the command line by which the cluster is reached. The
-// advised commands need them too. None has a secret.
-func connectionFlags(c *cli.Context) (flags []string) {
-	for _, f := range connect.Flags() {
-		name := f.Names()[0]
-		if program.Said(c, name) && name != "target" && name != "output" && name != "timeout" {
-			flags = append(flags, fmt.Sprintf("--%s=%v", name, c.Value(name)))
-		}
-	}
-	return flags
 }
 
 func run(ctx context.Context, o Options, flags []string) error {

@@ -11,6 +11,14 @@ import (
 // Do submits a command or a query within the process, at the newest leader or else at any running
 // node. Unlike a client it may send the call of a route. It may be called from any goroutine.
 func (c *Cluster) Do(ctx context.Context, kind core.RequestKind, data []byte) ([]byte, error) {
+	reply, err := c.Send(ctx, kind, data)
+	return reply.Result.Value, err
+}
+
+// Send is Do with the whole reply.
+func (c *Cluster) Send(
+	ctx context.Context, kind core.RequestKind, data []byte,
+) (core.Reply, error) {
 	var best *server.Node
 	var term core.Term
 	for _, m := range c.members {
@@ -28,8 +36,7 @@ func (c *Cluster) Do(ctx context.Context, kind core.RequestKind, data []byte) ([
 		}
 	}
 	if best == nil {
-		return nil, errors.New("no node is running")
+		return core.Reply{}, errors.New("no node is running")
 	}
-	reply, err := best.Do(ctx, core.Request{Kind: kind, Data: data})
-	return reply.Result.Value, err
+	return best.Do(ctx, core.Request{Kind: kind, Data: data})
 }

@@ -1,0 +1,253 @@
+package log
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/garbage"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
+)
+
+// The limits of the replay of show, which is a casual command.
+const (
+	// The replay may take namingTime, and namingTimePerRow for each entry that is shown.
+	namingTime, namingTimePerRow = 3 * time.Second, 20 * time.Microsecond
+	// maxLeadIn is the number of entries between a snapshot and the first entry that needs a name.
+	maxLeadIn = 500_000
+	// maxNamingMemory is the most that the state may take. It gets at most half of what is free.
+	maxNamingMemory = 256 << 20
+	// memoryPerSnapshot is the memory that a byte of a snapshot is taken to need.
+	memoryPerSnapshot = 8
+)
+
+// Why entries have no names.
+var (
+	errSlowReplay = errors.New("the replay would take too long")
+	errLargeState = errors.New("the replay would take too much memory")
+	errNoBase     = errors.New("the node has no earlier snapshot")
+	errNotLua     = errors.New("no Lua script runs")
+)
+
+// namer names the functions of timers and answers, which only the state knows. It begins to replay
+// the log at the first entry that needs it, and gives up at its limits or after any error.
+type namer struct {
+	options Options
+	log     source.Log
+	ranges  []core.LogRange
+
+	player  *player // nil: no replay is under way
+	machine *scripting.Machine
+	room    int64         // bytes that the state may take; zero: not known yet
+	spent   time.Duration // before began
+	began   time.Time     // of the current call of name
+	rows    int           // that were shown
+	failure error         // that has ended the replay
+
+	calls   callList // of the current entry
+	others  []string // the kinds of its other parts
+	isFire  bool
+	unnamed int
+	first   core.Index // of those
+	why     error
+}
+
+// needsState reports whether a request runs functions that it does not name.
+func needsState(request []byte) bool {
+	switch nameOf(request) {
+	case fireName, answerName:
+		return true
+	case callsName:
+		_, a, _ := open(request)
+		return a.text(0) == "answer"
+	}
+	return false
+}
+
+// name adds the functions that an entry has run to its row. It gets the entries in order.
+func (n *namer) name(e *core.Entry, r *row) {
+	isNeeded := needsState(r.request)
+	if n.rows++; !isNeeded && n.player == nil {
+		return
+	}
+	n.began, n.isFire = time.Now(), nameOf(r.request) == fireName
+	err := n.play(e, isNeeded)
+	n.spent += time.Since(n.began)
+	switch {
+	case !isNeeded:
+	case err != nil:
+		n.unnamed, n.first, n.why = n.unnamed+1, cmp.Or(n.first, e.Index), cmp.Or(n.why, err)
+	case !n.isFire:
+		r.Words = labelled(kindOf(r.request), n.calls.String())
+	case len(n.calls.first)+len(n.others) > 0:
+		r.Words = strings.TrimPrefix(strings.Join(slices.Insert(n.others, 0, n.calls.String()), "; "),
+			"; ")
+	default:
+		r.Words = labelled("work in the background; no function has run", "")
+	}
+}
+
+// play plays an entry, after those before it if no replay is under way.
+func (n *namer) play(e *core.Entry, isNeeded bool) error {
+	if n.failure != nil {
+		return n.failure
+	}
+	if n.player == nil {
+		if err := n.checkBase(e.Index); err != nil { // a later entry may have a better one
+			return err
+		}
+		n.failure = n.begin(e.Index)
+	}
+	if n.failure == nil {
+		if n.calls, n.others = (callList{}), nil; isNeeded {
+			defer rerun.OnParts(n.machine, n.add)()
+		}
+		n.failure = n.playWithin(e)
+	}
+	if n.failure != nil {
+		n.stop()
+	}
+	return n.failure
+}
+
+// checkBase returns why the snapshot before an entry is of no use, without reading it.
+func (n *namer) checkBase(index core.Index) error {
+	if n.room == 0 {
+		free := min(garbage.FindTightestLimit().Available(), debug.SetMemoryLimit(-1))
+		n.room = max(min(maxNamingMemory, free/2), 1)
+	}
+	base, ok := baseOf(n.ranges, index, true)
+	switch {
+	case !ok:
+		return errNoBase
+	case base.Size > n.room/memoryPerSnapshot:
+		return errLargeState
+	case index-base.Index > maxLeadIn:
+		return errSlowReplay
+	}
+	return nil
+}
+
+// begin computes the state before an entry.
+func (n *namer) begin(index core.Index) (err error) {
+	o := n.options
+	o.To, o.skipsBase = index, true
+	if o.Machine.Name, err = machineOf(o, n.log); err != nil {
+		return errNotLua // this program lacks the plugin
+	}
+	if n.player, err = newPlayer(o, checkedLog{n.log, n.checkTime}, false); err != nil {
+		return err
+	}
+	if n.machine, _ = n.player.machine.Inner().(*scripting.Machine); n.machine == nil {
+		return errNotLua
+	}
+	if err = each(n.log, n.player.from.Index+1, index-1, n.playWithin); err != nil {
+		return err
+	}
+	if !n.machine.Ready() { // a running node does not name its machine
+		return errNotLua
+	}
+	return nil
+}
+
+// playWithin plays an entry unless a limit is reached.
+func (n *namer) playWithin(e *core.Entry) error {
+	if held, _, _, _ := n.machine.MemoryUse(); held > n.room {
+		return errLargeState
+	}
+	if err := n.checkTime(); err != nil {
+		return err
+	}
+	return n.player.machine.Play(e)
+}
+
+func (n *namer) checkTime() error {
+	if n.spent+time.Since(n.began) > namingTime+time.Duration(n.rows)*namingTimePerRow {
+		return errSlowReplay
+	}
+	return nil
+}
+
+// add is the function for replay.OnParts.
+func (n *namer) add(p rerun.Part) {
+	label := string(p.Kind)
+	if p.Request == nil {
+		if label = labelled(label, ""); !slices.Contains(n.others, label) {
+			n.others = append(n.others, label)
+		}
+		return
+	}
+	if !n.isFire { // the entry has a label of its own
+		label = ""
+	}
+	n.calls.add(label, p.Request, hiddenArguments(p.Kind))
+}
+
+// stop frees the state.
+func (n *namer) stop() {
+	if n.player != nil {
+		_ = n.player.machine.Close() // nothing of it lasts
+	}
+	n.player, n.machine = nil, nil
+}
+
+// close frees the state, and prints a line if some entries have got no names.
+func (n *namer) close() {
+	if n.stop(); n.unnamed == 0 {
+		return
+	}
+	o, why := n.options, n.why
+	switch {
+	case errors.Is(why, errSlowReplay): // without the snapshot that was being loaded
+		why = errSlowReplay
+	case why != errLargeState && why != errNoBase && why != errNotLua:
+		why = fmt.Errorf("the replay has failed (%w)", why)
+	}
+	command := "raft-client log explain"
+	if o.Dir != "" {
+		command = "tidelock log explain " + quote.Path(o.Dir)
+	}
+	quote.Fprintf(o.Err, "note: the functions of timers and answers are missing from %s, as %v; try "+
+		"%s %d%s\n", countedEntries(n.unnamed), why, command, n.first, o.suffix)
+}
+
+func countedEntries(n int) string {
+	if n == 1 {
+		return "1 entry"
+	}
+	return fmt.Sprint(n, " entries")
+}
+
+// checkedLog is a log whose snapshots can be read until check fails.
+type checkedLog struct {
+	source.Log
+	check func() error
+}
+
+// Body implements source.Log.
+func (l checkedLog) Body(m core.SnapshotMeta) (io.ReadCloser, error) {
+	body, err := l.Log.Body(m)
+	return checkedBody{body, l.check}, err
+}
+
+type checkedBody struct {
+	io.ReadCloser
+	check func() error
+}
+
+// Read implements io.Reader.
+func (b checkedBody) Read(p []byte) (int, error) {
+	if err := b.check(); err != nil {
+		return 0, err
+	}
+	return b.ReadCloser.Read(p)
+}
