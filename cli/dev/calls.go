@@ -71,7 +71,8 @@ func (s *shell) call(ctx context.Context, o connect.Options, words []string) err
 		return err
 	}
 	reply, err := replyTo(ctx, o, r)
-	if s.noteSent(r.Kind, reply.Index); err != nil {
+	s.noteSent(r.Kind, reply.Index)
+	if err != nil {
 		return err
 	}
 	result, err := scripting.DecodeValue(reply.Value)

@@ -26,7 +26,8 @@ func (s *shell) explain(ctx context.Context, args []string) error {
 	switch {
 	case len(args) > 0:
 		n, err := strconv.ParseUint(args[0], 10, 53)
-		if index = core.Index(n); err != nil || n == 0 {
+		index = core.Index(n)
+		if err != nil || n == 0 {
 			return exit.Usagef("want the index of an entry, or a FILE.lua, got %.40q", args[0])
 		}
 	case !s.hasSent:

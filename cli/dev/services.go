@@ -128,7 +128,8 @@ func (s *shell) answer(ctx context.Context, args []string) error {
 		scripting.EncodeHoldCall(id), scripting.EncodeAnswerHeld(id, status, []byte(body)),
 	} {
 		reply, err := replyTo(ctx, s.Options.Options, client.Request{Data: data})
-		if s.noteSent(core.RequestCommand, reply.Index); err != nil {
+		s.noteSent(core.RequestCommand, reply.Index)
+		if err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
@@ -33,7 +34,10 @@ func counted(n int, noun string) string {
 // Text implements connect.Result.
 func (x *explained) Text(w io.Writer) error {
 	var b strings.Builder
-	quote.Fprintf(&b, "entry %d at %s", x.Entry.Index, x.Entry.Time)
+	fmt.Fprint(&b, "entry ", x.Entry.Index)
+	if x.Entry.Time != moment.Format(0) { // a log begins without a time
+		fmt.Fprint(&b, " at ", x.Entry.Time)
+	}
 	if x.Entry.User != "" {
 		quote.Fprintf(&b, " by %s", x.Entry.User)
 	}
@@ -63,14 +67,14 @@ func (x *explained) printEnd(w io.Writer) {
 	case x.Entry.request == nil:
 	case x.Error == reserved.Wait:
 	case x.Error != "" && !hasRun && x.Entry.callsScript():
-		quote.Fprintf(w, "nothing has run: the entry is refused, or repeats a command that has failed, "+
-			"with %s: %s\n", x.Error, x.Message)
+		quote.Fprintf(w, "nothing has run: the entry was refused, or repeats a command that has "+
+			"failed. Its result is %s: %s\n", x.Error, x.Message)
 	case x.Error != "" && !isShown && !(x.isOther && hasRun):
 		quote.Fprintf(w, "the entry fails with %s: %s\n", x.Error, x.Message)
 	case !hasRun && x.Entry.callsScript():
 		fmt.Fprintln(w, "nothing has run: the entry repeats a command, and got its recorded result")
 	case len(x.Calls) == 0:
-		fmt.Fprintln(w, "no function of the script has run, and no row has changed")
+		fmt.Fprintln(w, "no row has changed")
 	}
 	switch {
 	case !x.isOther || !hasRun:
@@ -123,7 +127,8 @@ func printCall(w io.Writer, c *rerun.Call) {
 		fmt.Fprintf(w, "  %d steps, the most at:\n", c.Steps)
 	}
 	for _, cost := range c.Hottest {
-		quote.Fprintf(w, "    %s  %d steps in %s\n", cost.Place, cost.Steps, counted(int(cost.Runs), "run"))
+		quote.Fprintf(w, "    %s  %d steps in %s\n", cost.Place, cost.Steps,
+			counted(int(cost.Runs), "run"))
 	}
 	for _, d := range c.Differences {
 		quote.Fprintf(w, "  differs: %s\n", d)

@@ -53,10 +53,11 @@ type namer struct {
 	rows    int           // that were shown
 	failure error         // that has ended the replay
 
-	calls   callList // of the current entry
-	others  []string // the kinds of its other parts
-	isFire  bool
-	unnamed int
+	calls         callList // of the current entry
+	before, after string   // the labels of its other parts
+	isFire        bool
+
+	unnamed int        // entries
 	first   core.Index // of those
 	why     error
 }
@@ -76,7 +77,8 @@ func needsState(request []byte) bool {
 // name adds the functions that an entry has run to its row. It gets the entries in order.
 func (n *namer) name(e *core.Entry, r *row) {
 	isNeeded := needsState(r.request)
-	if n.rows++; !isNeeded && n.player == nil {
+	n.rows++
+	if !isNeeded && n.player == nil {
 		return
 	}
 	n.began, n.isFire = time.Now(), nameOf(r.request) == fireName
@@ -88,11 +90,10 @@ func (n *namer) name(e *core.Entry, r *row) {
 		n.unnamed, n.first, n.why = n.unnamed+1, cmp.Or(n.first, e.Index), cmp.Or(n.why, err)
 	case !n.isFire:
 		r.Words = labelled(kindOf(r.request), n.calls.String())
-	case len(n.calls.first)+len(n.others) > 0:
-		r.Words = strings.TrimPrefix(strings.Join(slices.Insert(n.others, 0, n.calls.String()), "; "),
-			"; ")
 	default:
-		r.Words = labelled("work in the background; no function has run", "")
+		parts := []string{n.before, n.calls.String(), n.after}
+		parts = slices.DeleteFunc(parts, func(p string) bool { return p == "" })
+		r.Words = cmp.Or(strings.Join(parts, "; "), "(work in the background; no function has run)")
 	}
 }
 
@@ -108,7 +109,8 @@ func (n *namer) play(e *core.Entry, isNeeded bool) error {
 		n.failure = n.begin(e.Index)
 	}
 	if n.failure == nil {
-		if n.calls, n.others = (callList{}), nil; isNeeded {
+		n.calls, n.before, n.after = callList{}, "", ""
+		if isNeeded {
 			defer rerun.OnParts(n.machine, n.add)()
 		}
 		n.failure = n.playWithin(e)
@@ -179,17 +181,16 @@ func (n *namer) checkTime() error {
 
 // add is the function for replay.OnParts.
 func (n *namer) add(p rerun.Part) {
-	label := string(p.Kind)
-	if p.Request == nil {
-		if label = labelled(label, ""); !slices.Contains(n.others, label) {
-			n.others = append(n.others, label)
-		}
-		return
+	switch label := string(p.Kind); {
+	case p.Kind == rerun.Expiry:
+		n.before = labelled(label, "")
+	case p.Keys == nil:
+		n.after = labelled(label, "")
+	case n.isFire:
+		n.calls.add(label, p.Request, hiddenArguments(p.Kind))
+	default: // the entry has a label of its own
+		n.calls.add("", p.Request, hiddenArguments(p.Kind))
 	}
-	if !n.isFire { // the entry has a label of its own
-		label = ""
-	}
-	n.calls.add(label, p.Request, hiddenArguments(p.Kind))
 }
 
 // stop frees the state.
@@ -202,7 +203,8 @@ func (n *namer) stop() {
 
 // close frees the state, and prints a line if some entries have got no names.
 func (n *namer) close() {
-	if n.stop(); n.unnamed == 0 {
+	n.stop()
+	if n.unnamed == 0 {
 		return
 	}
 	o, why := n.options, n.why

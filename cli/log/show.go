@@ -97,7 +97,7 @@ func rowOf(e *core.Entry, commit core.Index) row {
 		case access.OfChange, access.OfNothing:
 			r.Command, r.about = "("+quote.Terminal(s.Note)+")", "action for the audit trail: "+s.Note
 			if s.Content == access.OfChange {
-				r.about = "change of users or their rights: " + s.Note
+				r.about = "change of access control: " + s.Note
 			}
 			return r
 		case access.OfDirectory:

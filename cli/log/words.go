@@ -70,7 +70,10 @@ func requestWords(a arguments) string {
 
 func undoWords(a arguments) string {
 	const rowFields = 5 // see package undo of scripting
-	if a.text(0) != "restore" {
+	switch {
+	case a.at(0) == "guard" && a.at(1) == "":
+		return "step of log undo that ends its watch for other writes"
+	case a.at(0) != "restore":
 		return "step of log undo that watches rows for other writes"
 	}
 	rows, _ := a.at(4).([]any)
@@ -149,7 +152,8 @@ func callsOfBatch(request []byte) (calls []batch.Item, kind string, ok bool) {
 	if name != batch.Name || b.Decode(rest) != nil {
 		return nil, "", false
 	}
-	if kind = "batch"; b.IsTransaction {
+	kind = "batch"
+	if b.IsTransaction {
 		kind = "transaction"
 	}
 	return slices.DeleteFunc(b.Items, func(i batch.Item) bool {

@@ -118,7 +118,8 @@ func (x *explaining) endShown(of side, began position, r core.Result, isTraced b
 	} else {
 		x.tracer.addWrites(Line{}, o.writes)
 	}
-	if c.end(&o); c.IsUndone {
+	c.end(&o)
+	if c.IsUndone {
 		c.undo(0)
 	}
 	if c.Kind != Restore {

@@ -114,6 +114,9 @@ func (c *Call) end(o *outcome) {
 	c.Ending = o.ending()
 	if c.IsUndone = o.Failure != nil; !c.IsUndone {
 		c.Result = jsonOf(decode(o.Value))
+		if c.Kind == Route {
+			c.Ending = showResponse(o.Value)
+		}
 	} else if o.wait == nil {
 		c.Error, c.Message = o.Failure.Code, o.Failure.Message
 	} else {

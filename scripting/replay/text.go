@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // maxText is the number of bytes to which the text of a value is cut.
@@ -219,12 +220,27 @@ func showRequest(c *script.OutsideCall) string {
 	if c.Body != "" {
 		text += " " + show(requestOf(c)["body"])
 	}
-	if text += " as " + c.ID; c.Command != "" {
+	text += " as " + c.ID
+	if c.Command != "" {
 		arguments, _ := decode(c.Arguments).([]any)
-		text += ", then " + strings.Replace(showCall(c.Command, slices.Insert(arguments, 0, any(missing{}))),
-			"(nil", "(answer", 1)
+		call := showCall(c.Command, slices.Insert(arguments, 0, any(missing{})))
+		text += ", then " + strings.Replace(call, "(nil", "(answer", 1)
 	}
 	return text
+}
+
+// showResponse formats the result of a route.
+func showResponse(result []byte) string {
+	r, err := reserved.DecodeResponse(result, nil)
+	switch {
+	case err != nil:
+		return "returns " + show(decode(result))
+	case r.IsRepeated:
+		return "does not run, as this delivery was applied before"
+	case len(r.Body) == 0:
+		return fmt.Sprint("responds with ", r.Status)
+	}
+	return fmt.Sprint("responds with ", r.Status, " ", show(string(r.Body)))
 }
 
 // showChange formats what has happened to a row.

@@ -82,7 +82,8 @@ func (t *tracer) End(results []string) {
 		t.addWrites(line, w)
 		return
 	}
-	if line.Text = describe(s.Step); len(results) > 0 {
+	line.Text = describe(s.Step)
+	if len(results) > 0 {
 		line.Text += " -> " + cut(strings.Join(results, ", "))
 	}
 	t.add(line)
@@ -136,11 +137,12 @@ func (t *tracer) add(l Line) {
 	t.call.Lines = append(t.call.Lines, l)
 }
 
-// addWrites adds a line like l for each write. Without a verb of its own, it gets that of the write.
+// addWrites adds a line like l for each write. Without a verb, it gets that of the write.
 func (t *tracer) addWrites(l Line, w writes) {
 	add := func(verb string, text func() string) {
 		line := l
-		if line.Verb, line.isWrite = verb, true; t.room > 0 {
+		line.Verb, line.isWrite = verb, true
+		if t.room > 0 {
 			line.Text = text()
 		}
 		t.add(line)
@@ -150,7 +152,9 @@ func (t *tracer) addWrites(l Line, w writes) {
 		if c.After.Value == "" {
 			verb = "delete"
 		}
-		add(cmp.Or(l.Verb, verb), func() string { return undo.Show(c.Row) + " " + showChange(c, t.entry) })
+		add(cmp.Or(l.Verb, verb), func() string {
+			return undo.Show(c.Row) + " " + showChange(c, t.entry)
+		})
 	}
 	for _, e := range w.Events {
 		add("emit", func() string { return show(e.Topic) + " " + show(decode(e.Value)) })
