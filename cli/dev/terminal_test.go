@@ -153,7 +153,15 @@ func TestLiveClusterIsReadOnlyAtFirst(t *testing.T) {
 shop (read-only)> write on
 shop (live)> restock 7 1
 1
-shop (live)> kill 1
+shop (live)> write off
+shop (read-only)> explain
+entry …: command
+…
+command restock("7", 1)
+  …
+  …
+  returns 1
+shop (read-only)> kill 1
 error: kill is not possible on a live cluster
 `, "--endpoints", endpoint, c.script)
 }

@@ -78,7 +78,8 @@ func TestWrongJSONExampleIsNoticed(t *testing.T) {
 // savingOutput returns a transcript that writes the output of a command to a file. A client that
 // should succeed gets a line of output, because follow then repeats it until it does.
 func savingOutput(command, shown, file string) string {
-	if strings.HasPrefix(command, "raft-client ") && !strings.Contains(shown, `"error"`) {
+	fails := strings.Contains(shown, `"error"`) || strings.Contains(shown, `"differ": 1`)
+	if strings.HasPrefix(command, "raft-client ") && !fails {
 		return fmt.Sprintf("$ %s >%s && echo saved\nsaved\n", command, file)
 	}
 	return fmt.Sprintf("$ %s >%s\n", command, file)
