@@ -187,5 +187,5 @@ func (x *explained) run(r *moment.Replay, e *core.Entry, o rerun.Options) (err e
 	return err
 }
 
-var errNoScript error = &core.Failure{Code: "not_found",
-	Message: "no script is installed at this entry; only the calls of a Lua machine can run again"}
+var errNoScript = fmt.Errorf("%w", &core.Failure{Code: "not_found",
+	Message: "no script is installed at this entry; only the calls of a Lua machine can run again"})

@@ -68,7 +68,7 @@ func TestExplainTakesAnotherScriptAndRefusesMistakes(t *testing.T) {
 		{"last", exit.Usage, "want the index of an entry"},
 		{"4 --limit 0", exit.Usage, "--limit must be from 1"},
 		{"4 --target 2", exit.Usage, "--target is for running nodes"},
-		{"4 --from a:1", exit.Usage, "--from takes a running cluster"},
+		{"4 --from a:1", exit.Usage, "--from takes one source"},
 	} {
 		code, out := run(dir, "log explain DIR "+c.line)
 		if code != c.code || !strings.Contains(collapse(out), c.want) {

@@ -21,13 +21,13 @@ import (
 // The limits of the replay of show, which is a casual command.
 const (
 	// The replay may take namingTime, and namingTimePerRow for each entry that is shown.
-	namingTime, namingTimePerRow = 3 * time.Second, 20 * time.Microsecond
+	namingTime, namingTimePerRow = 3 * time.Second, 50 * time.Microsecond
 	// maxLeadIn is the number of entries between a snapshot and the first entry that needs a name.
-	maxLeadIn = 500_000
-	// maxNamingMemory is the most that the state may take. It gets at most half of what is free.
-	maxNamingMemory = 256 << 20
+	maxLeadIn = 200_000
+	// maxNamingMemory is the most that the rows may take, and at most a quarter of what is free.
+	maxNamingMemory = 64 << 20
 	// memoryPerSnapshot is the memory that a byte of a snapshot is taken to need.
-	memoryPerSnapshot = 8
+	memoryPerSnapshot = 4
 )
 
 // Why entries have no names.
@@ -125,7 +125,7 @@ func (n *namer) play(e *core.Entry, isNeeded bool) error {
 func (n *namer) checkBase(index core.Index) error {
 	if n.room == 0 {
 		free := min(garbage.FindTightestLimit().Available(), debug.SetMemoryLimit(-1))
-		n.room = max(min(maxNamingMemory, free/2), 1)
+		n.room = max(min(maxNamingMemory, free/4), 1)
 	}
 	base, ok := baseOf(n.ranges, index, true)
 	switch {
