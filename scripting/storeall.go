@@ -99,12 +99,13 @@ func (b *bulk) storeSome(o *opened, some []item, index core.Index, mayFail bool)
 	}
 }
 
-// write writes a value of a store. It commits, unless there is an observer, a hook, a transaction or
-// a size limit, or the bound may still refuse the command.
+// write writes a value of a store. It commits, unless there is an observer, a hook, a transaction
+// or a size limit, or the bound may still refuse the command.
 func (b *bulk) write(
 	st *script.Store, q *state.Sought, val []byte, index core.Index, mayFail bool,
 ) {
-	if b.observers.IsActive() || b.space.IsHooked() || b.inTransaction || b.limit.bytes != 0 || mayFail {
+	if b.observers.IsActive() || b.space.IsHooked() || b.inTransaction || b.limit.bytes != 0 ||
+		mayFail {
 		b.space.SetStamped(q, val, st.Stamping, int64(index))
 		b.sweeper.findExpiry()
 	} else if b.space.PutStamped(q, val, st.Stamping, int64(index)) {

@@ -42,7 +42,8 @@ func (t tapped) Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Fa
 	view := m.space.View()
 	space := view.Copy()
 	view.Release()
-	m.effects.Begin(e.Index)
+	m.effects.Begin(tap.UnusedIndex)
+	defer m.effects.Begin(e.Index)
 	defer m.effects.Rewind(m.effects.Position())
 	s.Group = m.group
 	if _, f := takeState(s, e, m.writer, space, m.effects, seed, migrationBound{}); f != nil {

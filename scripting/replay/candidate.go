@@ -1,7 +1,6 @@
 package replay
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -24,8 +23,9 @@ import (
 // It has a copy of the rows, since its indexes may differ. It borrows the real events and timers.
 type candidate struct {
 	side
-	script *installed.Script
-	mirror mirror
+	script   *installed.Script
+	mirror   mirror
+	function string // that the last call has named; valid during the real call
 }
 
 // newCandidate returns a script as a push just before an entry would install it, except that it
@@ -56,7 +56,9 @@ func (c *candidate) try(
 	m tap.Machine, call *tap.Call, inspect func(position, core.Result),
 ) (outcome, error) {
 	running, real := m.Running()
+	c.mirror.beginCall(call.Entry.Time / 1e6)
 	s, p := c.s, c.position()
+	c.function = script.Text(call.Name)
 	s.Entry, s.Space, s.View, s.Effects = call.Entry, c.space, c.space.Live(), c.effects
 	s.Group, s.Caller, s.IsTimer, s.Clock = real.Group, real.Caller, real.IsTimer, real.Clock
 	s.MayWait, s.Scope = real.MayWait, real.Scope
@@ -68,7 +70,7 @@ func (c *candidate) try(
 	if inspect != nil {
 		inspect(p, result)
 	}
-	c.mirror.keep(p.rows, result.Failure == nil)
+	c.mirror.keep(o.rows)
 	c.space.Rollback(p.rows)
 	c.effects.Rewind(p.effects)
 	s.Release()
@@ -83,13 +85,15 @@ func (c *candidate) try(
 
 // answer passes a call to the script as a cluster would: by the script's own routes, names of
 // parameters and types.
-func (c *candidate) answer(running *installed.Script, real *script.Script, call *tap.Call) core.Result {
+func (c *candidate) answer(
+	running *installed.Script, real *script.Script, call *tap.Call,
+) core.Result {
 	s, kind := c.s, script.Command
 	if call.Kind == stats.LoggedQuery {
 		kind = script.Query
 	}
 	if call.Route.RouteSpec != nil {
-		return c.answerRoute(call)
+		return c.answerRoute(real, call)
 	}
 	opened, err, data := call.Call, call.Err, call.Data
 	if named := reserved.CallIn(call.Entry.Data); call.Kind == stats.Command && isNamed(named) {
@@ -101,7 +105,7 @@ func (c *candidate) answer(running *installed.Script, real *script.Script, call 
 	}
 	switch {
 	case call.Kind == stats.Timer && isScheduled(real, string(call.Name)):
-		opened, err = s.Open(scheduledCall(s, call))
+		opened, err = s.Open(scheduledCall(real, s, call))
 	case s.IsTimer && kind == script.Command:
 	case running.CheckTypes(kind, call.Data) == nil: // else an earlier script has admitted it
 		if f := c.script.CheckTypes(kind, data); f != nil {
@@ -119,15 +123,6 @@ func isNamed(request []byte) bool {
 	return ok
 }
 
-func (c *candidate) answerRoute(call *tap.Call) core.Result {
-	spec, opened := c.s.Routes.ByPattern[call.Route.Pattern], call.Call
-	if spec == nil || spec.Webhook != call.Route.Webhook {
-		return script.Failed("no_route", fmt.Sprintf("the script has no route %s, or with another "+
-			"webhook", call.Route.Pattern))
-	}
-	return c.s.AnswerRoute(script.Routed{RouteSpec: spec, Delivery: call.Route.Delivery}, &opened)
-}
-
 func isScheduled(s *script.Script, command string) bool {
 	return slices.ContainsFunc(s.Schedules, func(x effects.Schedule) bool {
 		return x.Command == command
@@ -135,13 +130,17 @@ func isScheduled(s *script.Script, command string) bool {
 }
 
 // scheduledCall returns the call of a schedule for a script, whose function gets the due time if it
-// has a parameter. If the real call lacks that time, the time of the entry stands for it.
-func scheduledCall(s *script.Script, call *tap.Call) []byte {
-	f, ok := s.Callable(string(call.Name))
-	switch takesTime := f.Parameters > 0 || f.Variadic; {
-	case !ok || takesTime == (call.Arguments > 0):
+// has a parameter. If the real call lacks that time, the time of the entry stands for it. timer.at
+// may have named the function too, so the call stays unless the two functions differ in that.
+func scheduledCall(real, s *script.Script, call *tap.Call) []byte {
+	takesTime := func(s *script.Script) bool {
+		f, _ := s.Callable(string(call.Name))
+		return f.Parameters > 0 || f.Variadic
+	}
+	switch {
+	case takesTime(s) == takesTime(real):
 		return call.Data
-	case takesTime:
+	case takesTime(s):
 		b := value.AppendString(value.AppendArray(nil, 2), call.Name)
 		return value.AppendNumber(b, float64(call.Entry.Time/1e6))
 	}

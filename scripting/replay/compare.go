@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -117,8 +118,8 @@ func (c *Comparison) End(next *core.Entry) (Report, error) {
 		r.Groups = append(r.Groups, *g)
 	}
 	slices.SortFunc(r.Groups, func(a, b Group) int {
-		return cmp.Or(b.Calls-a.Calls, cmp.Compare(a.Index, b.Index), cmp.Compare(a.Function, b.Function),
-			slices.Compare(a.Fields, b.Fields))
+		return cmp.Or(b.Calls-a.Calls, cmp.Compare(a.Index, b.Index),
+			cmp.Compare(a.Function, b.Function), slices.Compare(a.Fields, b.Fields))
 	})
 	s := c.candidate.s
 	functions := slices.AppendSeq(slices.Collect(maps.Keys(s.Commands)), maps.Keys(s.Internal))
@@ -127,7 +128,8 @@ func (c *Comparison) End(next *core.Entry) (Report, error) {
 			functions = append(functions, pattern)
 		}
 	}
-	r.NotRun = append(r.NotRun, slices.DeleteFunc(functions, func(f string) bool { return c.ran[f] })...)
+	functions = slices.DeleteFunc(functions, func(f string) bool { return c.ran[f] })
+	r.NotRun = append(r.NotRun, functions...)
 	slices.Sort(r.NotRun)
 	return r, nil
 }
@@ -148,8 +150,8 @@ func (c comparing) EndCall(call *tap.Call, r core.Result) {
 		return
 	}
 	c.report.Calls++
-	if name := script.Text(call.Name); !c.ran[name] && declares(c.candidate.s, name) {
-		c.ran[string(call.Name)] = true
+	if name := c.candidate.function; !c.ran[name] && declares(c.candidate.s, name) {
+		c.ran[strings.Clone(name)] = true
 	}
 	if len(differences) > 0 {
 		c.add(call.Entry.Index, functionOf(call), differences)
@@ -175,7 +177,7 @@ func (c *Comparison) add(index core.Index, function string, differences []Differ
 	}
 	slices.Sort(fields)
 	fields = slices.Compact(fields)
-	key := function + "\x00" + list(fields)
+	key := function + "\x00" + strings.Join(fields, "\x00")
 	if c.groups[key] == nil && len(c.groups) >= maxGroups {
 		key, fields = function, []string{}
 	}

@@ -3,7 +3,6 @@ package replay
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 )
 
 // Difference is one thing that a call does differently in another script.
@@ -30,61 +30,6 @@ func (d Difference) String() string {
 	return strings.TrimLeft(fmt.Sprintf("%s: %s -> %s", d.Where, d.Was, d.Now), ": ")
 }
 
-// delta is a place at which two values differ.
-type delta struct {
-	path     string // selectors
-	field    string // the first of them, unless that is a position in a list
-	was, now any
-}
-
-func exactly(a, b string) bool { return a == b }
-
-// lineNumbers matches the places that the interpreter puts into messages.
-var lineNumbers = regexp.MustCompile(`(\.lua:|function of line )\d+`)
-
-// butForLines reports whether two texts are equal except for the line numbers of errors.
-func butForLines(a, b string) bool {
-	return a == b || lineNumbers.ReplaceAllString(a, "$1") == lineNumbers.ReplaceAllString(b, "$1")
-}
-
-// diff returns the places at which two results of decode differ.
-func diff(path string, a, b any, isSame func(a, b string) bool) (all []delta) {
-	x, isTable := fieldsOf(a)
-	y, isOtherTable := fieldsOf(b)
-	if !isTable || !isOtherTable || len(x)+len(y) == 0 {
-		if !isEqual(a, b, isSame) {
-			all = append(all, delta{path: path, was: a, now: b})
-		}
-		return all
-	}
-	for _, k := range keysOf(x, y) {
-		for _, d := range diff(path+selector(k), fieldOf(x, k), fieldOf(y, k), isSame) {
-			if _, isName := k.(string); isName {
-				d.field = selector(k)
-			}
-			all = append(all, d)
-		}
-	}
-	return all
-}
-
-func fieldOf(table map[any]any, key any) any {
-	if v, ok := table[key]; ok {
-		return v
-	}
-	return missing{}
-}
-
-// isEqual compares two values, of which at most one is a table with fields.
-func isEqual(a, b any, isSame func(a, b string) bool) bool {
-	x, isText := a.(string)
-	y, isOtherText := b.(string)
-	if isText || isOtherText {
-		return isText && isOtherText && isSame(x, y)
-	}
-	return fmt.Sprintf("%T", a) == fmt.Sprintf("%T", b) && show(a) == show(b) // so NaN equals NaN
-}
-
 // differ collects the differences between two outcomes of a call.
 type differ struct {
 	candidate *script.Script
@@ -93,7 +38,7 @@ type differ struct {
 }
 
 // differencesOf compares the real outcome of a call with that in a candidate.
-func differencesOf(was, now *outcome, candidate *script.Script, e *core.Entry) []Difference {
+func differencesOf(was, now *outcome, real, candidate *script.Script, e *core.Entry) []Difference {
 	d := differ{candidate: candidate, entry: e}
 	if was.Failure != nil || now.Failure != nil {
 		d.compareFailures(was, now)
@@ -113,17 +58,58 @@ func differencesOf(was, now *outcome, candidate *script.Script, e *core.Entry) [
 	compareLists(&d, was.Cancelled, now.Cancelled, func(t *effects.Timer) (string, any) {
 		return "cancelled timer " + t.Command(), t.ID.String()
 	})
-	compareLists(&d, was.requests, now.requests, func(c *script.OutsideCall) (string, any) {
+	d.compareRequests(was.requests, now.requests)
+	if len(d.all) == 0 { // else the revisions of rows that differ would be reported too
+		d.compareRevisions(was.revised, now.revised, real)
+	}
+	return d.all
+}
+
+func (d *differ) compareRequests(was, now []script.OutsideCall) {
+	had := len(d.all)
+	compareLists(d, was, now, func(c *script.OutsideCall) (string, any) {
 		return "request to " + c.Service, requestOf(c)
 	})
-	return d.all
+	if len(d.all) == had { // different texts may decode to the same value
+		compareLists(d, was, now, func(c *script.OutsideCall) (string, any) {
+			return "request to " + c.Service, c.Body
+		})
+	}
+}
+
+// compareRevisions finds the rows that only one call has written, though with an equal value.
+func (d *differ) compareRevisions(was, now []journal.Row, real *script.Script) {
+	if slices.Equal(was, now) {
+		return
+	}
+	const inWas, inNow = 1, 2
+	in := map[journal.Row]int{}
+	for _, row := range was {
+		in[row] |= inWas
+	}
+	for _, row := range now {
+		in[row] |= inNow
+	}
+	hasRevisions := func(s *script.Script, row journal.Row) bool {
+		number := s.Number(row.Collection)
+		return number >= 0 && s.Collections[number].Changes
+	}
+	for _, row := range slices.Concat(was, now) {
+		if in[row] != inWas|inNow && hasRevisions(real, row) && hasRevisions(d.candidate, row) {
+			x := Difference{"the revision in " + row.Collection, undo.Show(row), "written", "not written"}
+			if in[row] == inNow {
+				x.Was, x.Now = x.Now, x.Was
+			}
+			d.all, in[row] = append(d.all, x), inWas|inNow
+		}
+	}
 }
 
 func (d *differ) compareFailures(was, now *outcome) {
 	field := ""
 	switch a, b := was.Failure, now.Failure; {
 	case was.wait != nil || now.wait != nil:
-		if was.wait == nil || now.wait == nil || fmt.Sprint(*was.wait) != fmt.Sprint(*now.wait) {
+		if !isSameWait(was.wait, now.wait) {
 			field = "wait"
 		}
 	case b == nil:
@@ -136,6 +122,11 @@ func (d *differ) compareFailures(was, now *outcome) {
 	if field != "" {
 		d.all = append(d.all, Difference{Field: field, Was: was.ending(), Now: now.ending()})
 	}
+}
+
+func isSameWait(a, b *batch.Wait) bool {
+	return a != nil && b != nil && a.MS == b.MS && slices.Equal(a.Topics, b.Topics) &&
+		bytes.Equal(a.Call, b.Call)
 }
 
 // ending formats how a call has ended.
@@ -158,7 +149,7 @@ func (o *outcome) ending() string {
 
 func (d *differ) compareValues(field, where string, was, now any) {
 	for _, x := range diff(where, was, now, butForLines) {
-		d.all = append(d.all, Difference{field + x.field, x.path, show(x.was), show(x.now)})
+		d.all = append(d.all, x.difference(field+x.field))
 	}
 }
 
@@ -167,29 +158,34 @@ func (d *differ) compareRows(was, now []journal.Change) {
 	if slices.Equal(was, now) {
 		return
 	}
-	others := make(map[journal.Row]journal.Content, len(now))
+	others := make(map[journal.Row]journal.Change, len(now))
 	for _, c := range now {
-		others[c.Row] = c.After
+		others[c.Row] = c
 	}
 	for _, c := range was {
 		other, ok := others[c.Row]
 		if !ok {
-			other = c.Before
+			other = journal.Change{Row: c.Row, Before: c.Before, After: c.Before}
 		}
-		d.compareRow(c.Row, c.After, other)
+		d.compareRow(c.After, other)
 		delete(others, c.Row)
 	}
 	for _, c := range now {
 		if _, ok := others[c.Row]; ok {
-			d.compareRow(c.Row, c.Before, c.After)
+			d.compareRow(c.Before, c)
 		}
 	}
 }
 
-func (d *differ) compareRow(row journal.Row, was, now journal.Content) {
-	if was.Value != now.Value {
-		d.compareValues(row.Collection, undo.Show(row), decode(d.converted(row, was.Value)),
-			decode(d.converted(row, now.Value)))
+// compareRow compares a real row with the result of the candidate's change. What the candidate
+// itself writes is not converted afterwards, so its convert must not hide a fault in that.
+func (d *differ) compareRow(was journal.Content, c journal.Change) {
+	row, now := c.Row, c.After
+	if val := now.Value; was.Value != val {
+		if val == c.Before.Value {
+			val = d.converted(row, val)
+		}
+		d.compareValues(row.Collection, undo.Show(row), decode(d.converted(row, was.Value)), decode(val))
 	}
 	if was.Expires != now.Expires && was.Value != "" && now.Value != "" {
 		d.all = append(d.all, Difference{"the expiry in " + row.Collection, undo.Show(row) + " expires",
@@ -232,13 +228,19 @@ func compareLists[T any](d *differ, was, now []T, describe func(*T) (name string
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(order[:]...)))) {
 		a, b := values[0][name], values[1][name]
 		for i := range max(len(a), len(b)) {
-			if x, y := itemAt(a, i), itemAt(b, i); len(diff("", x, y, butForLines)) > 0 {
+			x, y := itemAt(a, i), itemAt(b, i)
+			switch deltas := diff(name, x, y, butForLines); {
+			case len(deltas) == 0:
+			case show(x) == show(y): // they are cut before the difference
+				d.all = append(d.all, deltas[0].difference(name))
+			default:
 				d.all = append(d.all, Difference{name, name, show(x), show(y)})
 			}
 		}
 	}
 	if len(d.all) == had && !slices.Equal(order[0], order[1]) {
-		d.all = append(d.all, Difference{"the order of effects", "order", list(order[0]), list(order[1])})
+		d.all = append(d.all,
+			Difference{"the order of effects", "order", list(order[0]), list(order[1])})
 	}
 }
 

@@ -37,7 +37,8 @@ type writes struct {
 // outcome is how a call has ended. After a failure it has no writes.
 type outcome struct {
 	core.Result
-	wait *batch.Wait
+	wait    *batch.Wait
+	revised []journal.Row // that have got a revision; see m:changed
 	writes
 }
 
@@ -46,7 +47,8 @@ func (x side) position() position {
 }
 
 func (x side) since(p position) writes {
-	w := writes{rows: x.journal.Changes(x.space, p.rows, x.s.Owners), Made: x.effects.Since(p.effects)}
+	w := writes{Made: x.effects.Since(p.effects)}
+	w.rows = x.journal.Changes(x.space, p.rows, x.s.Owners)
 	for i, c := range w.rows {
 		w.rows[i] = c.Clone()
 	}
@@ -72,9 +74,21 @@ func requestsSince(space *state.Space, mark int) (all []script.OutsideCall) {
 func (x side) outcomeOf(p position, r core.Result) outcome {
 	o := outcome{Result: core.Result{Value: bytes.Clone(r.Value), Failure: r.Failure}, wait: x.s.Wait}
 	if r.Failure == nil {
-		o.writes = x.since(p)
+		o.writes, o.revised = x.since(p), x.revisedSince(p.rows)
 	}
 	return o
+}
+
+// revisedSince returns the rows that have got a revision since a mark, some of them repeatedly.
+func (x side) revisedSince(mark int) (rows []journal.Row) {
+	x.space.Writes(mark, func(w state.Write) {
+		if collection, ok := strings.CutSuffix(w.Collection, script.LastChanges); ok {
+			if _, exists := x.space.Live().Get(x.s.Number(collection), script.Raw(w.Key)); exists {
+				rows = append(rows, journal.Row{Collection: collection, Key: strings.Clone(w.Key)})
+			}
+		}
+	})
+	return rows
 }
 
 func (w *writes) isEmpty() bool {

@@ -49,15 +49,12 @@ func (t *twin) end(call *tap.Call, r core.Result) (_ []Difference, isCompared bo
 	if c == nil {
 		return nil, false
 	}
-	if r.Failure == nil {
-		defer c.mirror.endCall()
-	}
+	defer c.mirror.endCall(r.Failure == nil)
 	if call.Undo != nil || r.Failure != nil && reserved.IsNoRoom(r.Failure.Code) {
-		c.mirror.keep(0, false)
 		return nil, false
 	}
 	real := t.real().outcomeOf(t.began, r)
-	return differencesOf(&real, &t.tried, c.s, call.Entry), true
+	return differencesOf(&real, &t.tried, t.real().s, c.s, call.Entry), true
 }
 
 // abort follows tap.Listener.Abort.

@@ -12,6 +12,10 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
+// UnusedIndex is beyond every log. The ids that Machine.Migrate makes have it, so that they are not
+// those of real timers, outside calls or owners of rows.
+const UnusedIndex core.Index = 1 << 62
+
 // Call is a call of a function of the script, or a step of an undo. It is valid until EndCall has
 // returned.
 type Call struct {
