@@ -99,6 +99,8 @@ func samplesFor(t *testing.T, running scripting.Source) (all []sample) {
 	add("@timezones")
 	add("@timezones with rules", "2027a", "", false)
 	add("@trial", next.Name, next.Text, 6, "")
+	add("@undo", "guard", "12345678")
+	add("@undo without a guard", "restore", "1", 1, false, []any{})
 	add("@upgrade", 8, hash)
 	add("@upgrade as a plan", plan, hash)
 	return append(all, wrapperSamples(call)...)
