@@ -72,7 +72,8 @@ func (m *Machine) hookCommits() {
 // beforeHookedEntry is called before an entry while commits are hooked.
 func (m *Machine) beforeHookedEntry(e *core.Entry) {
 	m.space.KeepMisses(0) // those of a failed push; a snapshot would not have them
-	if m.guard.Expire(e.Time); !m.guard.IsOn() && m.listener == nil {
+	m.guard.Expire(e.Time)
+	if !m.guard.IsOn() && m.listener == nil {
 		m.hookCommits()
 	}
 }

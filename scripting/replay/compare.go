@@ -52,7 +52,8 @@ func (g *Group) Summary() string { return cmp.Or(list(g.Fields), "other fields")
 // Comparison runs the calls of a machine in another script too. It begins again whenever the
 // running script changes, so it reports the calls since the last push.
 type Comparison struct {
-	// OnDifference, unless it is nil, is called for each call that differs.
+	// OnDifference, unless it is nil, is called for each call that differs, also for those that the
+	// Report leaves out because a push has followed them.
 	OnDifference func(index core.Index, function string, differences []Difference)
 
 	twin
@@ -88,7 +89,8 @@ func (c *Comparison) Next(e *core.Entry) {
 	c.running, c.groups, c.ran, c.candidate = running, map[string]*Group{}, map[string]bool{}, nil
 	c.candidate, c.refusal = newCandidate(c.machine, c.source, e)
 	c.report.From, c.report.Since = e.Index, e.Time
-	if c.waits = c.refusal != nil && isConverting(c.real()); c.refusal == nil {
+	c.waits = c.refusal != nil && isConverting(c.real())
+	if c.refusal == nil {
 		s := c.candidate.s
 		c.report.Migrated = s.Has(script.Migrate) && s.Version > real.Version
 		c.report.OtherSchedules = !slices.Equal(s.Schedules, real.Schedules)
@@ -168,7 +170,8 @@ func functionOf(call *tap.Call) string { return cut(string(call.Name)) }
 
 // add adds a call to its group.
 func (c *Comparison) add(index core.Index, function string, differences []Difference) {
-	if c.report.Differ++; c.OnDifference != nil {
+	c.report.Differ++
+	if c.OnDifference != nil {
 		c.OnDifference(index, function, differences)
 	}
 	fields := make([]string, len(differences))

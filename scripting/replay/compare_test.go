@@ -44,7 +44,9 @@ function commands.put(key, v) keys:set(key, v) end
 function commands.look(key) return { keys:has(key), keys:changed(key) } end
 function commands.token() return { random:token(), math.random(1000), random:token() } end
 function commands.who() return { ctx.user(), ctx.claims() } end
-function commands.caught() return select(2, pcall(function() orders:set("x", 1) error("no") end)) end
+function commands.caught()
+  return select(2, pcall(function() orders:set("x", 1) error("no") end))
+end
 function commands.crash() return orders.x.y end
 function commands.spin() orders:set("spun", 1) while true do end end
 function commands.send() return mail:request({ body = '{"id":9007199254740993}' }, "sent") end
@@ -331,6 +333,14 @@ func TestConversionOfTheRunningScriptCausesNoDifference(t *testing.T) {
 	if !r.AwaitedConversion || r.Calls != 2 {
 		t.Errorf("got %+v without convert", r)
 	}
+}
+
+func TestCandidateFollowsANewSeed(t *testing.T) {
+	p := deskTape(t)
+	p.call("token")
+	p.fails("", scripting.WithSeed(scripting.EncodeSeed(), scripting.Seed{2}))
+	p.call("token")
+	p.isNeutral()
 }
 
 func TestGroupsKeepAllTheirFieldsApart(t *testing.T) {

@@ -37,7 +37,8 @@ func newMirror(from *state.Space, real *script.Script, to *state.Space, s *scrip
 		at := slices.Index(real.Names(), name)
 		isShared := at >= 0 && !strings.HasSuffix(name, script.Converting) &&
 			!strings.HasSuffix(name, script.Written)
-		if m.isShared = append(m.isShared, isShared); isShared {
+		m.isShared = append(m.isShared, isShared)
+		if isShared {
 			m.shared[name] = numbers{at, number}
 		}
 	}

@@ -93,7 +93,8 @@ func nestedTape(t *testing.T, shared string, language uint32, rng *rand.Rand) *t
 }
 
 func TestMapsOfTheCandidateFollowTheirOwners(t *testing.T) {
-	onlyOwnMaps := regexp.MustCompile(`^\d+ run: ((copies|tags|(the expiry in )?twins|within)(, |$))+$`)
+	onlyOwnMaps := regexp.MustCompile(
+		`^\d+ run: ((copies|tags|(the expiry in )?twins|within)(, |$))+$`)
 	for seed := *workloadSeed; seed < *workloadSeed+*workloadSeeds; seed++ {
 		for i, shared := range []string{"nil", `state.map("shared", { of = owners })`} {
 			language := scripting.NewestLanguage - uint32(seed+uint64(i)-1)%5 // from 6 on

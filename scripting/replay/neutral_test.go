@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
+	"github.com/tidelock-raft/tidelock/scripting/replay"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 )
 
@@ -52,6 +53,29 @@ func TestToolsChangeNothingInAnyLanguage(t *testing.T) {
 			p.isNeutral()
 			p.differs(p.edited("\n", "\n\n\n"), 1)
 		})
+	}
+}
+
+func TestCandidateRunsInTheLanguageOfAPush(t *testing.T) {
+	f, err := luatest.Load("../luatest/testdata/everything_test.lua")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newTape(t, f.Machine, scripting.OldestLanguage)
+	p.setUp = func(m *scripting.Machine) { m.SetLevel(core.LevelLanguage10) }
+	p.call("set", "a", 1)
+	p.call("later", 5, "b", 2)
+	p.advance(10)
+	p.fails("half", p.encode("half", "c", 3))
+	p.add(p.must(scripting.EncodeCallIn(scripting.NewestLanguage, "text", map[string]any{})))
+	p.explain(replay.Options{Script: &p.src})
+	p.differs(p.src, 1, "5 text: result") // only the newer one keeps an empty object
+	running, _ := p.machine.Running()
+	p.fails("", p.must(scripting.EncodeUpgrade(running.Hash, scripting.NewestLanguage)))
+	p.call("set", "a", 2)
+	p.explain(replay.Options{})
+	if r := p.compare(p.src, 1); r.err != nil || r.Push != 6 || r.Calls != 1 || r.Differ != 0 {
+		t.Errorf("got %+v", r)
 	}
 }
 

@@ -53,7 +53,8 @@ func writeAtRandom(s *Space, rng *rand.Rand) {
 		writeAtRandom(s, rng)
 		s.Rollback(mark)
 	default:
-		if s.Set(number, key, val); number == 0 {
+		s.Set(number, key, val)
+		if number == 0 {
 			s.Set(1+rng.IntN(2), key, val)
 		}
 	}
@@ -73,7 +74,8 @@ func TestWritesLeadBackToTheStateAtTheMark(t *testing.T) {
 			s.Writes(mark, func(w Write) { writes = append(writes, w) })
 			got := dumpOf(s)
 			for _, w := range slices.Backward(writes) {
-				if got[storedAt{w.Collection, w.Key}] = w.Before; w.Before == "" {
+				got[storedAt{w.Collection, w.Key}] = w.Before
+				if w.Before == "" {
 					delete(got, storedAt{w.Collection, w.Key})
 				}
 			}
@@ -90,7 +92,8 @@ func TestWritesLeadBackToTheStateAtTheMark(t *testing.T) {
 func TestHookSeesTheWritesAndMissesOfEachCommit(t *testing.T) {
 	s, one := New([]string{"m"}), value.AppendNumber(nil, 1)
 	a, b := StringKey(nil, "a"), StringKey(nil, "b")
-	if s.Set(0, a, nil); s.IsHooked() || len(s.Misses()) > 0 {
+	s.Set(0, a, nil)
+	if s.IsHooked() || len(s.Misses()) > 0 {
 		t.Fatalf("got the misses %q without a hook", s.Misses())
 	}
 	var got []string

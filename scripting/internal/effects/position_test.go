@@ -43,7 +43,8 @@ func TestRewoundCallMakesTheSameEffectsAgain(t *testing.T) {
 	p, digest := s.Position(), s.Digest()
 	want, id := effectsOfACall(t, s, earlier...), s.NewID()
 	got := s.Since(p)
-	if want.Events = got.Events; !reflect.DeepEqual(got, want) || len(got.Events) != 1 ||
+	want.Events = got.Events
+	if !reflect.DeepEqual(got, want) || len(got.Events) != 1 ||
 		got.Events[0].Topic != "kept" || got.Events[0].Number != 1 {
 		t.Errorf("got %+v, want %+v with the second event of the entry", got, want)
 	}

@@ -139,7 +139,8 @@ func (p *reading) isOwning(collection string) bool {
 func (p *reading) ownerOf(prefix string) (Row, bool) {
 	owner, ok := p.known[prefix]
 	if !ok {
-		if owner = p.findOwner(prefix); p.known == nil {
+		owner = p.findOwner(prefix)
+		if p.known == nil {
 			p.known = map[string]Row{}
 		}
 		p.known[prefix] = owner

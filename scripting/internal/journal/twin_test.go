@@ -63,7 +63,9 @@ return { name = "operations", version = 1,
   queries = { dump = function()
     local all = {}
     for name, m in pairs(top) do
-      for k, v in m:pairs() do all[#all + 1] = { name, "", k, v, m ~= others and m:expires(k) or 0 } end
+      for k, v in m:pairs() do
+        all[#all + 1] = { name, "", k, v, m ~= others and m:expires(k) or 0 }
+      end
     end
     for name, m in pairs(inner) do
       for owner in owner_of[name]:pairs() do
@@ -137,7 +139,8 @@ func (f *follower) Commit(string) {
 			f.t.Errorf("entry %d: got %#v, want it once, from %#v", f.index, c, f.rows[c.Row])
 		}
 		f.checkTouched(c, touched)
-		if seen[c.Row], f.rows[c.Row] = true, c.After; c.After == (journal.Content{}) {
+		seen[c.Row], f.rows[c.Row] = true, c.After
+		if c.After == (journal.Content{}) {
 			delete(f.rows, c.Row)
 		}
 	}

@@ -23,7 +23,8 @@ func (p Program) LoadTraced(t script.Tracer) (*script.Script, error) {
 		o.Accessors = nil
 	}
 	s.vm.Rollback = func(mark int) {
-		if s.examined = 0; s.function != "" {
+		s.examined = 0
+		if s.function != "" {
 			t.Caught(mark, string(s.appendPrinted(nil, s.vm.Raised(), 0)))
 		}
 		s.Rollback(mark)
@@ -112,7 +113,8 @@ const maxShownValues = 16
 
 func (s *interpreter) shown(values []lua.Value, depth int) (texts []string) {
 	for _, v := range values[:min(len(values), maxShownValues)] {
-		if s.examined = 0; v.Kind() != lua.KindNative {
+		s.examined = 0
+		if v.Kind() != lua.KindNative {
 			texts = append(texts, string(s.appendPrinted(nil, v, depth)))
 		}
 	}
