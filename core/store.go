@@ -76,6 +76,17 @@ type RoomStore interface {
 	Short() bool
 }
 
+// ErasingStore is a Store that can clear its files of the entries that it no longer has.
+type ErasingStore interface {
+	Store
+	// Erase returns nil once no file has the Data of an entry that was removed before the call, not
+	// even in space that is kept for reuse. It may run in parallel with all methods but Close and
+	// itself. It calls pace between its steps, without a lock, with the bytes that it has read or
+	// written, and returns its error. After ErrSync the node stops; after any other error, the call
+	// may be repeated.
+	Erase(pace func(bytes int) error) error
+}
+
 // Snapshots keeps the bodies of snapshots. A body is identified by group and position. It exists
 // only after its writer was committed, complete and durable.
 //

@@ -5,7 +5,7 @@
 // changed pages to free space and syncs, then writes and syncs the meta page that points to them.
 // That is two syncs and whole pages, where persist/wal needs one sync and only the bytes of the
 // records. In return there is one file, in a format that many tools can read. Freed pages are
-// reused. The file shrinks only when a node starts (shrink.go).
+// reused. The file shrinks only when a node starts (shrink.go), and erase.go clears its free pages.
 //
 // persist/keyed defines the keys and values, including a checksum for each value. Pages have no
 // checksum, and bbolt follows their pointers into mapped memory. Therefore Open first checks all
@@ -220,6 +220,8 @@ type tree struct {
 
 	committing sync.Mutex // held by Commit, so that Check reads no half of a meta page
 	committed  int        // the id of the last transaction
+
+	viewing sync.RWMutex // held for reading by each read transaction; see clearFree
 }
 
 // guard runs code that reads the mapped file. It converts page faults and panics of bbolt, which
@@ -244,15 +246,20 @@ func bucket(tx *bolt.Tx) (*bolt.Bucket, error) {
 
 // View implements keyed.Tree.
 func (t *tree) View(do func(keyed.View) error) error {
-	return t.guard(func() error {
-		return t.db.View(func(tx *bolt.Tx) error {
-			b, err := bucket(tx)
-			if err != nil {
-				return &core.CorruptError{Path: t.path, Offset: -1, Err: err}
-			}
-			return do(view{b})
-		})
+	return t.read(func(tx *bolt.Tx) error {
+		b, err := bucket(tx)
+		if err != nil {
+			return &core.CorruptError{Path: t.path, Offset: -1, Err: err}
+		}
+		return do(view{b})
 	})
+}
+
+// read runs a read transaction.
+func (t *tree) read(do func(*bolt.Tx) error) error {
+	t.viewing.RLock()
+	defer t.viewing.RUnlock()
+	return t.guard(func() error { return t.db.View(do) })
 }
 
 // Commit implements keyed.Tree.

@@ -56,9 +56,7 @@ func (c *checker) run(file *pagecache.Reader, pace func(int) error) error {
 	c.file, c.pair = file, c.checkPair
 	err := c.WhileOpen(c.checkMeta)
 	for isLeft := true; isLeft && err == nil; isLeft = len(c.pending) > 0 {
-		err = c.WhileOpen(func() error {
-			return c.tree.guard(func() error { return c.tree.db.View(c.step) })
-		})
+		err = c.WhileOpen(func() error { return c.tree.read(c.step) })
 		for i := 0; i < len(c.reads) && err == nil; i++ {
 			err = pace(c.reads[i])
 		}

@@ -46,6 +46,24 @@ func (s *Store) Write(batch []core.Update) error {
 	return unlessFull(s.sweep())
 }
 
+// Touch deletes what an unfinished Write has left in the Tree, and makes a Commit without changes.
+// It may run in parallel with Write. Errors as for Write.
+func (s *Store) Touch() error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	switch {
+	case s.closed:
+		return core.ErrClosed
+	case s.failed != nil:
+		return fmt.Errorf("%w: %w", core.ErrPoisoned, s.failed)
+	}
+	s.arena.reset()
+	if err := s.sweep(); err != nil {
+		return err
+	}
+	return s.commit(nil, nil, func(Batch) error { return nil })
+}
+
 // holder provides the stored state for the plan. It records failed reads, which the plan would
 // mistake for missing groups.
 type holder struct {

@@ -148,7 +148,7 @@ func (s store) Repair(func(bytes int) error) (err error) {
 		switch path, w := key.(string), value.(*appended); {
 		case err != nil || !w.isDamaged.Load():
 		case w.isLog:
-			err = s.dropLog(path)
+			err = s.dropLogs(path)
 		default:
 			err = s.WhileOpen(func() error { return s.tree.rewrite(path, w) })
 		}
@@ -159,9 +159,9 @@ func (s store) Repair(func(bytes int) error) (err error) {
 	return err
 }
 
-// dropLog moves the content of all logs to a table, and removes one. Pebble would keep its file for
-// reuse, and Open checks such files too.
-func (s store) dropLog(path string) error {
+// dropLogs moves the content of all logs to a table, and removes some. Pebble would keep their
+// files for reuse, and Open checks such files too.
+func (s store) dropLogs(paths ...string) error {
 	t := s.tree
 	if free, size := t.space(t.dir); size > 0 && free < t.reserve(size) {
 		return fmt.Errorf("%w: %d bytes are free, pebble needs %d", core.ErrFull, free, t.reserve(size))
@@ -183,13 +183,12 @@ func (s store) dropLog(path string) error {
 	case <-time.After(flushTime):
 		return fmt.Errorf("the flush has not ended within %v", flushTime)
 	}
-	if err := t.files.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	for _, path := range paths {
+		if err := t.files.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
 	}
-	if err := t.files.syncDir(t.dir); err != nil && !errors.Is(err, errDisabled) {
-		return t.fail(err)
-	}
-	return nil
+	return t.syncDir()
 }
 
 // rewrite overwrites a file in place, because pebble may have it open.

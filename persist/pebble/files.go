@@ -29,6 +29,9 @@ type files struct {
 	ended bool
 	fault faults
 
+	reusing   sync.Mutex // held by ReuseForWrite, and guards isErasing
+	isErasing bool       // no log is reused
+
 	written sync.Map // *appended by path
 }
 
@@ -129,8 +132,17 @@ func (f *files) OpenDir(path string) (vfs.File, error) {
 	return &directory{files: f, path: path}, nil
 }
 
-// ReuseForWrite implements vfs.FS. It creates a file in the place of one that Repair has removed.
+// ReuseForWrite implements vfs.FS. It creates a file in the place of one that Repair or Erase
+// removes.
 func (f *files) ReuseForWrite(from, to string) (vfs.File, error) {
+	f.reusing.Lock()
+	defer f.reusing.Unlock()
+	if f.isErasing {
+		if err := f.Remove(from); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		return f.Create(to)
+	}
 	f.written.Delete(from)
 	if err := f.Rename(from, to); errors.Is(err, fs.ErrNotExist) {
 		return f.Create(to)

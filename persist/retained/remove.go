@@ -2,6 +2,7 @@ package retained
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"slices"
 
@@ -73,6 +74,30 @@ func (l *Log) Expire() {
 	for _, id := range ids {
 		l.refreshStatus(id)
 	}
+}
+
+// Purge removes the chains of a group that begin before an index, with the bodies of their bases.
+// The store must have recorded a snapshot at or after the index, or Copy could add another.
+func (l *Log) Purge(id core.GroupID, before core.Index) (err error) {
+	defer l.refreshStatus(id)
+	g := l.group(id)
+	g.files.Lock()
+	defer g.files.Unlock()
+	for len(g.pieces) > 0 && g.pieces[0].base.Index < before {
+		err = errors.Join(err, l.removeFirst(id, g, len(firstChain(g.pieces))))
+	}
+	names, failure := l.config.FS.List(l.config.Dir)
+	if errors.Is(failure, fs.ErrNotExist) {
+		return err
+	}
+	for _, name := range names { // an earlier removal may have failed
+		var group, base uint64
+		if _, other := fmt.Sscanf(name, nameFormat, &group, &base); other == nil &&
+			core.GroupID(group) == id && core.Index(base) < before {
+			err = errors.Join(err, l.config.FS.Remove(l.path(name)))
+		}
+	}
+	return errors.Join(err, failure, l.config.FS.SyncDir(l.config.Dir))
 }
 
 // removeThrough removes the chains of a group up to the one with this piece.

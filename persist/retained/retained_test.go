@@ -215,3 +215,18 @@ func FuzzDecode(f *testing.F) {
 		_, _ = decodeBlock(1, 1, little.AppendUint32(src[:len(src):len(src)], sumOf(1, 1, src)))
 	})
 }
+
+func TestPurgeRemovesAllBeforeAnIndex(t *testing.T) {
+	n := newNode(t)
+	for range 3 {
+		n.advance(20 * time.Minute)
+	}
+	n.want("0-1800 600-1800 1200-1800 ")
+	n.check(n.Purge(1, 601))
+	n.want("1200-1800 ")
+	n.check(n.Purge(1, 1800))
+	n.want("")
+	if names, _ := n.config.FS.List(n.config.Dir); len(names) > 0 || n.Status(1).Index != 1800 {
+		t.Errorf("got the files %v and %+v", names, n.Status(1))
+	}
+}

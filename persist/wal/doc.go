@@ -14,6 +14,7 @@
 //   - maintain.go makes new segments and removes old ones; clean.go moves live entries out of an
 //     old segment so that it can be removed; tidy.go does so for a log without load.
 //   - check.go finds damage while the log is open, and repair.go removes the damaged segments.
+//   - erase.go removes the files that still have removed entries.
 //
 // Asynchronous writes past the cache (O_DIRECT with RWF_DSYNC, or io_uring) would take a third less
 // processor time than fdatasync, but under load the goroutine that the poller wakes waits for a

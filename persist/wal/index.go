@@ -39,6 +39,9 @@ func (x *index) segment(number uint32) *segment {
 func (x *index) released(s slot) {
 	if seg := x.segment(s.segment); seg != nil {
 		seg.live -= int64(s.length)
+		if !seg.isStale.Load() { // a store costs more, and this runs for each entry
+			seg.isStale.Store(true)
+		}
 	}
 }
 

@@ -55,6 +55,7 @@ type Log struct {
 	short         atomic.Bool   // the last attempt to create a segment failed with core.ErrFull
 	fitting       atomic.Int64  // the longest segment that the disk has room for; see measure
 	removalFailed bool          // guarded by pool.files; segments are no longer removed
+	erased        uint64        // guarded by pool.files; the segments up to this one are not reused
 	wake          chan struct{} // nil: Config.Inline
 	ended         chan struct{}
 

@@ -219,7 +219,7 @@ func (l *Log) retire() {
 // the log. The caller holds pool.files.
 func (l *Log) recycle(s *segment) error {
 	keep := s.size == l.config.SegmentBytes && s.size == l.fitting.Load() && l.pool.wantsSpare()
-	keep = keep && !s.isDamaged.Load()
+	keep = keep && !s.isDamaged.Load() && s.number > l.erased
 	if keep = keep && s.refs.Load() == 1; keep { // no read is in progress, and none can begin
 		if err := l.fs.Rename(s.path, s.path+temporary); err != nil {
 			return fmt.Errorf("retire segment: %w", err)

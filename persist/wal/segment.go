@@ -24,6 +24,9 @@ type segment struct {
 
 	isDamaged atomic.Bool // see Repair; its file is not reused
 
+	// isStale means that the file may have entries that the log has not: see erase.go.
+	isStale atomic.Bool
+
 	// Guarded by Log.writing; see pages.go.
 	isAppended bool  // a frame was written since the file was opened or reused
 	unusedEnd  int64 // no summary or proof begins before this offset
@@ -65,6 +68,7 @@ func (r *recovery) openSegment(
 ) (*segment, error) {
 	s := &segment{path: filepath.Join(dir, segmentName(number))}
 	s.refs.Store(1)
+	s.isStale.Store(number > 1) // its file may have been reused
 	var err error
 	if s.file, err = open(s.path); err != nil {
 		return nil, fmt.Errorf("open segment: %w", err)
@@ -138,6 +142,7 @@ func makeSegment(
 	var err error
 	if spare != nil {
 		from, s.file, s.size = spare.path, spare.file, spare.size
+		s.isStale.Store(true)
 	} else if s.file, err = fsys.Create(from); err == nil {
 		err = reserve(s.file, h.size, pace)
 	} else {

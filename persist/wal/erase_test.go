@@ -1,0 +1,105 @@
+package wal
+
+import (
+	"bytes"
+	"errors"
+	"log/slog"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/internal/erasetest"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+)
+
+func TestEraseLeavesNoRemovedEntry(t *testing.T) {
+	erasetest.Run(t, func(dir string) (core.Store, error) {
+		return Open(vfs.OS(), dir, Config{SegmentBytes: 64 << 10})
+	})
+}
+
+// halfRemoved returns a log with the entries 41 to 60, whose files also have the ones before.
+func halfRemoved(t *testing.T, fsys vfs.FS, segmentBytes int64) *Log {
+	l := openForErase(t, fsys, segmentBytes)
+	base := core.SnapshotMeta{}
+	base.Membership.Members = []core.Member{{ID: 1, Role: core.Voter}}
+	errs := l.Write([]core.Update{{Group: 1, Install: &base}})
+	for i := core.Index(1); i <= 60; i++ {
+		e := core.Entry{Position: core.Position{Term: 1, Index: i}, Kind: core.EntryCommand}
+		e.Data = bytes.Repeat([]byte{byte(i)}, 300)
+		errs = errors.Join(errs, l.Write([]core.Update{{Group: 1, Entries: []core.Entry{e}}}))
+	}
+	next := base
+	next.Position = core.Position{Term: 1, Index: 40}
+	errs = errors.Join(errs, l.Write([]core.Update{{Group: 1, Snapshot: &next, Compact: 40}}))
+	if errs != nil {
+		t.Fatal(errs)
+	}
+	return l
+}
+
+func openForErase(t *testing.T, fsys vfs.FS, segmentBytes int64) *Log {
+	l, err := Open(fsys, "wal", Config{
+		SegmentBytes: segmentBytes, Inline: true, Salt: 1, Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+func TestEraseOfACleanLogWritesNothing(t *testing.T) {
+	changes := 0
+	l := halfRemoved(t, vfs.NewFaulty(vfs.NewMemory(1), func(op vfs.Op) error {
+		if op.Kind.Changes() {
+			changes++
+		}
+		return nil
+	}), 8<<10)
+	err := l.Erase(unpaced)
+	changes = 0
+	if err = errors.Join(err, l.Erase(unpaced)); err != nil || changes > 0 {
+		t.Errorf("got %d changes and %v, want none", changes, err)
+	}
+}
+
+func TestPowerCutDuringEraseLosesNothing(t *testing.T) {
+	cutErase(t, 8<<10)
+	cutErase(t, 1<<20) // the active segment is stale
+}
+
+// cutErase cuts the power at each operation of Erase, and repeats it.
+func cutErase(t *testing.T, segmentBytes int64) {
+	for cut, isOver := 1, false; !isOver; cut++ {
+		disk, left := vfs.NewMemory(uint64(cut)), -1
+		var after *vfs.Memory
+		l := halfRemoved(t, vfs.NewFaulty(disk, func(vfs.Op) error {
+			if left--; left == 0 {
+				after = disk.Crash()
+			}
+			if after != nil {
+				return errors.New("no power")
+			}
+			return nil
+		}), segmentBytes)
+		left = cut
+		if err := l.Erase(unpaced); after == nil {
+			after, isOver = disk.Crash(), true
+			if err != nil || cut < 5 {
+				t.Fatalf("got %v after %d operations", err, cut)
+			}
+		}
+		l = openForErase(t, after, segmentBytes)
+		err := l.Erase(unpaced)
+		entries, failure := l.Entries(nil, 1, 41, 61, 1<<20)
+		if err != nil || failure != nil || len(entries) != 20 {
+			t.Fatalf("cut %d: got %d entries, %v, %v", cut, len(entries), err, failure)
+		}
+		names, _ := after.List("wal")
+		for _, name := range names {
+			content, _ := vfs.ReadFile(after, "wal/"+name, 1<<20)
+			if bytes.Contains(content, bytes.Repeat([]byte{40}, 100)) {
+				t.Fatalf("cut %d: %s has a removed entry", cut, name)
+			}
+		}
+	}
+}
