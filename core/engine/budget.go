@@ -38,6 +38,7 @@ type budget struct {
 	logBytes  int64       // the limit of usage.log
 	used      usage
 	replay    int64 // the sum of due.replayTime, also for a group that is alone
+	period    int   // Engine.Period in ticks
 }
 
 // usage is what groups hold.

@@ -55,6 +55,12 @@ type Config struct {
 	SnapshotEntries int
 	SnapshotBytes   int64
 
+	// LogAge is the time after a command, in nanoseconds, at which a snapshot with it is due however
+	// short the log is. After as long again, the entries up to that snapshot are removed. Both times
+	// are at least a second for each MiB of the snapshots and logs of all groups. Default 30 minutes;
+	// negative: no limit.
+	LogAge int64
+
 	// TailEntries and TailBytes limit the log kept before a snapshot for followers that lag
 	// slightly: TailEntries entries or TailBytes bytes, whichever is less, plus up to one
 	// checkpoint interval. Defaults: 10,000 (negative: none) and 64 MiB. Several groups share twice
@@ -139,6 +145,7 @@ func (c Config) withDefaults() Config {
 	c.Raft.HeartbeatTicks = cmp.Or(c.Raft.HeartbeatTicks, 10)
 	c.SnapshotEntries = cmp.Or(c.SnapshotEntries, 1_000_000)
 	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 64<<20)
+	c.LogAge = cmp.Or(c.LogAge, 30*60e9)
 	c.TailEntries = cmp.Or(c.TailEntries, 10_000)
 	c.TailBytes = cmp.Or(c.TailBytes, 64<<20)
 	c.DigestEvery = cmp.Or(c.DigestEvery, 256)

@@ -6,13 +6,14 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// Besides the entries and bytes of its log (saving.go), three things make a snapshot due:
+// Besides the entries and bytes of its log (saving.go), four things make a snapshot due:
 //
 //   - A start of the node would take long to replay the logs.
 //   - More than half of the state is gone.
 //   - The last snapshot was not recorded.
+//   - The log has a command that is too old, or a Purge asks for it (aging.go).
 //
-// All three are derived from what the machine reports, so a replay finds them again.
+// All but a Purge are derived from the log and the machine, so a replay finds them again.
 
 // The time that the machines of a node have spent on entries after their snapshots, in nanoseconds.
 // A start takes as long to replay them, which is to be less than 10 s; but see applyRatio.
@@ -96,14 +97,15 @@ func (d *due) hasShrunk(size int64) bool {
 // isUrgent reports whether the snapshot of this group must neither pause nor wait for others.
 func (d *due) isUrgent() bool {
 	g := d.group
-	return d.slowsReplay(overdueReplay) || d.smallTicks >= shrunkAfter*g.config.DigestTicks
+	return d.slowsReplay(overdueReplay) || d.smallTicks >= shrunkAfter*g.config.DigestTicks ||
+		g.aging.needsSnapshot(g)
 }
 
 // isDue reports whether one of the rules of this file calls for a snapshot. Its verdict needs a
 // leader. On a disk that is short of space, a Relief decides when one that has failed is repeated.
 func (d *due) isDue() bool {
 	g := d.group
-	if d.failures == 0 && !d.slowsReplay(longReplay) && !d.isUrgent() {
+	if d.failures == 0 && !d.slowsReplay(longReplay) && !d.isUrgent() && !g.aging.isDue(g) {
 		return false
 	}
 	isPaused := g.ticks < d.pausedUntil || g.relief.hasFailed && g.relief.isShort
@@ -199,6 +201,7 @@ func (e *Engine) SaveEarly(id core.GroupID, waiting []Work) {
 		return
 	}
 	w := &waiting[first]
+	g.aging.frozen = g.aging.since // it lacks entries that were handed out before now
 	w.Save, g.saving.at, g.saving.ruling = true, w.Entries[len(w.Entries)-1].Index, 0
 	for _, later := range waiting[first+1:] {
 		bytes := sizeOf(later.Entries)

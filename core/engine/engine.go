@@ -90,7 +90,7 @@ func (e *Engine) open(id core.GroupID, c raft.Config, st core.State, log raft.Lo
 	g := &group{
 		id: id, node: c.ID, incarnation: c.Incarnation, config: &e.config, raft: r,
 		lastHandedOut: st.Snapshot.Index, snapshotSize: st.Snapshot.Size, newestBody: st.Snapshot.Index,
-		writing: &e.writing, short: &e.short, budget: &e.budget, ticks: e.ticks,
+		writing: &e.writing, short: &e.short, budget: &e.budget, ticks: e.ticks, wall: &e.wall,
 		duplicates: duplicates{startTerm: st.Hard.Term, senders: map[core.NodeID]*sender{}},
 	}
 	g.due.group = g
@@ -111,6 +111,9 @@ func (e *Engine) open(id core.GroupID, c raft.Config, st core.State, log raft.Lo
 	e.groups = slices.Insert(e.groups, at, g)
 	e.budget.limits = r.Limits()
 	e.divide()
+	if e.budget.period == 0 {
+		e.measurePeriod()
+	}
 	if e.budget.isShared() {
 		g.takeShare()
 	}
@@ -263,6 +266,11 @@ func (e *Engine) snapshots(in *Events, out *Effects) {
 	for _, r := range in.Reliefs {
 		if g := e.touched(r.Group); g != nil {
 			g.relieve(r, e.moment(), out)
+		}
+	}
+	for _, p := range in.Purges {
+		if g := e.touched(p.Group); g != nil {
+			g.aging.notePurge(g, p.Index)
 		}
 	}
 }

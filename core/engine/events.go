@@ -15,6 +15,7 @@ type Events struct {
 	Lost        []Lost
 	Damaged     []Damaged
 	Reliefs     []Relief
+	Purges      []Purge
 	Unreachable []core.Addr // messages to these were lost
 	Short       bool        // the store will soon be full unless logs are compacted
 	Sick        bool        // the disk hangs or is full: this node leads no group meanwhile
@@ -34,6 +35,7 @@ func (e *Events) Reset() {
 		Messages: e.Messages[:0], Requests: e.Requests[:0], Applied: e.Applied[:0],
 		Served: e.Served[:0], Noted: e.Noted[:0], Saved: e.Saved[:0], Lost: e.Lost[:0],
 		Damaged: e.Damaged[:0], Reliefs: e.Reliefs[:0], Unreachable: e.Unreachable[:0],
+		Purges: e.Purges[:0],
 	}
 }
 

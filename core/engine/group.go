@@ -29,8 +29,9 @@ type group struct {
 	out         raft.Output
 	touched     bool
 
-	ticks   int // ticks received, as counted by Engine.ticks
-	wakeAt  int // the next tick that must not be delayed
+	ticks   int    // ticks received, as counted by Engine.ticks
+	wall    *int64 // Engine.wall
+	wakeAt  int    // the next tick that must not be delayed
 	isAwake bool
 
 	budget *budget
@@ -89,6 +90,7 @@ type group struct {
 	unsavedBytes int64 // before sinceBytes: their snapshot is not recorded
 	relief       relief
 	due          due
+	aging        aging
 	needed       needed
 	repair       repair
 
@@ -347,6 +349,7 @@ func (g *group) restore(meta *core.SnapshotMeta, out *Effects) {
 	g.snapshotSize, g.sinceEntries, g.sinceBytes = meta.Size, 0, 0
 	g.unsavedBytes, g.turn = 0, turnOf(g.members(), g.node, g.raft.Leader())
 	g.due.resetTimes()
+	g.aging.noteRestored(g, meta.Index)
 	g.replay.discard(g, out)
 	g.restored()
 	out.Work = append(out.Work, Work{Group: g.id, Restore: meta, Note: true})
@@ -369,6 +372,7 @@ func (g *group) apply(entries []core.Entry, out *Effects) {
 func (g *group) workFor(entries []core.Entry) Work {
 	g.lastHandedOut = entries[len(entries)-1].Index
 	g.audit.idle = 0
+	g.aging.noteEntries(g, entries)
 	var calls []Call
 	if n := g.calls.CountWhile(func(c *Call) bool { return c.Index <= g.lastHandedOut }); n > 0 {
 		calls = make([]Call, n)

@@ -127,6 +127,7 @@ func (g *group) addCheckpoint(w Work) Work {
 func (g *group) beginSnapshot() {
 	g.saving = saving{at: g.lastHandedOut, trusted: g.saving.trusted, hasty: *g.writing > 0}
 	*g.writing++
+	g.aging.frozen = g.ticks
 	g.unsavedBytes += g.sinceBytes
 	g.audit.tail.counted -= g.sinceBytes
 	g.sinceEntries, g.sinceBytes, g.turn = 0, 0, turn{1, 1}
@@ -196,4 +197,5 @@ func (g *group) record(meta core.SnapshotMeta) {
 		g.err = fmt.Errorf("record snapshot: %w", err)
 	}
 	g.trim()
+	g.aging.noteRecorded(g, meta.Index)
 }

@@ -26,6 +26,9 @@ func (e *Engine) tick(now core.Instant, out *Effects) {
 		}
 		e.lastTick += interval
 		e.ticks++
+		if e.ticks%e.config.DigestTicks == 0 {
+			e.measurePeriod()
+		}
 		e.wake()
 		for _, g := range e.dirty { // none may be late: raft ignores ticks in the Step of a heartbeat
 			e.catchUp(g)
@@ -62,6 +65,7 @@ func (e *Engine) catchUp(g *group) {
 		g.tickAudit(e.out)
 		g.replay.tick(g, e.out)
 		g.tickSaving(e.out)
+		g.aging.tick(g)
 		g.due.tick(e.moment(), e.out)
 		g.repair.tick(g, e.moment(), e.out)
 		g.tickResync(e.out)
