@@ -46,12 +46,14 @@ type Handler struct {
 	large     largeResults
 	keeper    *session.Keeper
 	relieveAt core.Instant // when to ask the keeper next
-	compactAt core.Instant // when to look for machines that need a compaction next
-	work      core.WorkStatus
-	stats     Stats // only the counters
-	now       core.Instant
-	closing   chan struct{} // closed when the node stops, which aborts snapshots being written
-	err       error
+
+	expireResultsAt core.Instant // when to look for expired results next
+	compactAt       core.Instant // when to look for machines that need a compaction next
+	work            core.WorkStatus
+	stats           Stats // only the counters
+	now             core.Instant
+	closing         chan struct{} // closed when the node stops, which aborts snapshots being written
+	err             error
 }
 
 // NewHandler opens every group in the store and in c.Groups, and restores its machine from its
@@ -123,9 +125,11 @@ func (h *Handler) Handle(done []func(), events *engine.Events) {
 	events.Lost = append(events.Lost, h.completed.Lost...)
 	events.Damaged = append(events.Damaged, h.completed.Damaged...)
 	events.Reliefs = append(events.Reliefs, h.completed.Reliefs...)
+	events.Purges = append(events.Purges, h.completed.Purges...)
 	events.Stalled = append(events.Stalled, h.completed.Stalled...)
 	events.Requests = append(events.Requests, h.completed.Requests...)
 	h.relieve(events)
+	h.expireResults(events)
 	wrote := h.completed.Wrote
 	h.completed.Reset()
 	h.completed.Wrote = wrote

@@ -87,16 +87,26 @@ func (h *Handler) relieve(events *engine.Events) {
 // relieve appends the requests for one group, if its state can be read. That is also done after
 // each batch.
 func (m *machine) relieve(wall int64, requests *[]core.Request) {
-	h := m.handler
-	if m.busy || m.freezing > 0 || m.failed || m.drained != nil ||
-		m.leadership.last.Role != "leader" || m.relieving.Load() > 0 {
+	if !m.mayRelieve() {
 		return
 	}
-	for _, r := range h.keeper.Relieve(m.sm, wall) {
-		r.Group, r.Local, r.Caller = m.group, true, &m.relieving
-		m.relieving.Add(1)
-		*requests = append(*requests, r)
+	for _, r := range m.handler.keeper.Relieve(m.sm, wall) {
+		m.submitOwn(r, requests)
 	}
+}
+
+// mayRelieve reports whether this replica leads, its state can be read, and its own requests are
+// answered.
+func (m *machine) mayRelieve() bool {
+	return !m.busy && m.freezing == 0 && !m.failed && m.drained == nil &&
+		m.leadership.last.Role == "leader" && m.relieving.Load() == 0
+}
+
+// submitOwn appends a request of the node itself.
+func (m *machine) submitOwn(r core.Request, requests *[]core.Request) {
+	r.Group, r.Local, r.Caller = m.group, true, &m.relieving
+	m.relieving.Add(1)
+	*requests = append(*requests, r)
 }
 
 // unanswered counts requests whose replies do not matter.

@@ -34,10 +34,11 @@ type machine struct {
 	slow        slowUsers
 	long        longQueries
 	upkeep      upkeep
-	drained     func()     // see closeGroup; nil: the group is open
-	relieving   unanswered // see relieve
-	unsent      logLimit   // of snapshots that cannot be read for a peer
-	unsaved     logLimit   // of failures to replace the recorded snapshot
+	drained     func()       // see closeGroup; nil: the group is open
+	relieving   unanswered   // see relieve
+	expireAt    core.Instant // see expireResults
+	unsent      logLimit     // of snapshots that cannot be read for a peer
+	unsaved     logLimit     // of failures to replace the recorded snapshot
 
 	comparison comparison // read-only once the group is open
 
@@ -63,6 +64,7 @@ func newMachine(h *Handler, g core.GroupID, sm core.StateMachine) *machine {
 	m := &machine{handler: h, group: g, sm: session.Wrap(sm), contract: session.ContractOf(sm)}
 	m.sm.Shrink(max(1, h.config.ShrinkTables))
 	m.leadership = leadership{group: g, since: h.config.Clock.Now()}
+	m.expireAt = h.config.Clock.Now() + expireEvery
 	m.reader = m.contract.Reader
 	m.usage.stateBytes = stateBytesOf(m.contract)
 	if keeper := h.config.Digests; keeper != nil {
@@ -209,6 +211,7 @@ func (m *machine) done(err error) {
 	if h.keeper.IsShort() {
 		m.relieve(h.config.Clock.Wall(), &h.completed.Requests)
 	}
+	m.expireResults(&h.completed.Requests)
 	m.compact()
 }
 

@@ -341,3 +341,14 @@ func (m *Machine) closing(id uint64, owner string) (r core.Request, ok bool) {
 	r.Data, _ = Header{Op: OpClose, Session: id}.AppendBinary(r.Data) // only a key can be invalid
 	return r, ok
 }
+
+// Expiry returns a request whose entry removes the results that have expired at a time of the log,
+// and whether there are any. It has only Kind and Data. No other method of the machine may run.
+func (m *Machine) Expiry(now int64) (r core.Request, ok bool) {
+	t, keys := &m.table, m.keys.queue
+	if t.bytes > 0 && t.oldest.time < now-IdleTime || len(keys) > 0 && keys[0].time < now-KeyTime {
+		r, _ = m.closing(MaxNumber, access.NodeUser) // there is no such session
+		return r, true
+	}
+	return r, false
+}
