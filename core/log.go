@@ -18,6 +18,12 @@ type LogRequest struct {
 	// Check has the node check all its files instead. The reply is empty, and follows the check and
 	// its repairs, or is a Failure after 5 s. NodeStatus.Files has the result.
 	Check bool `json:"check,omitempty"`
+
+	// Purge has the node remove from its files the entries up to this index, and the states before
+	// it. The reply is empty, and follows the removal. After WaitMS it is a Failure that says what is
+	// left. Only admins may ask for it, and only the node that has the replica.
+	Purge  Index `json:"purge,omitempty"`
+	WaitMS int64 `json:"wait_ms,omitempty"`
 }
 
 // LogPage is the reply to a LogRequest for entries, in JSON. A piece of a snapshot is returned as
@@ -47,6 +53,11 @@ type RetainedLog struct {
 	Index Index `json:"index"`   // the earliest state is that after this entry
 	Time  int64 `json:"time_ns"` // of that entry
 	Bytes int64 `json:"bytes"`   // of the files that are kept only for this; they count as free
+
+	// KeepMS is the node's --history, and LacksMS is by how much less the log reaches back. Nothing
+	// lacks in a log that reaches back to the creation or the restore of its machine.
+	KeepMS  int64 `json:"keep_ms,omitempty"`
+	LacksMS int64 `json:"lacks_ms,omitempty"`
 }
 
 // MaxLogPage limits the entries of a LogPage after the first, by Entry.Size.

@@ -68,6 +68,7 @@ var operations = map[string]rule{
 	"audit":    {operators, "read the audit trail"},
 	"debug":    {operators, "read the profiles, messages or configuration of a node"},
 	"script":   {admins, "change the script"},
+	"purge":    {admins, "purge the log"},
 	"access":   {admins, "manage users and access"},
 	"machines": {admins, "create, change, drop, restore or recover machines"},
 	"forward":  {[]Role{Gateway}, "forward the certificates of other users"},

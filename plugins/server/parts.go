@@ -22,6 +22,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/peers"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/purge"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
@@ -56,6 +57,7 @@ type parts struct {
 	disk      *space.Disk
 	keeper    *space.Keeper
 	scrubber  *scrub.Scrubber
+	purger    *purge.Purger
 	claims    peers.Claims
 	standing  peers.Standing
 
@@ -124,6 +126,7 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 		return nil, errors.Join(fmt.Errorf("open snapshots: %w", err), store.Close())
 	}
 	p.scrubber = p.newScrubber(fsys, p.snapshots)
+	p.newPurger(fsys, p.snapshots)
 	guarded := disk.Guard(p.openRetained(fsys, p.snapshots), clock)
 	p.snapshots = guarded
 	p.replicas = replicas.New(p.replicasConfig())
@@ -138,9 +141,9 @@ func (p *parts) replicasConfig() replicas.Config {
 		Store: p.store, Snapshots: p.snapshots, SnapshotDir: c.snapshotDir(), Services: p.services,
 		AllowSameVersion: c.AllowSameVersion, Printer: c.Development.Printer,
 		CheckFiles: p.scrubber.Request, OnLostSnapshot: p.scrubber.Report,
-		Prepare: p.withLibraries, Retained: p.retained,
+		Prepare: p.withLibraries, Retained: p.retained, Purge: p.purgeLog,
 		Status: p.status, BackupStatus: p.backupStatus,
-		AddSpace: func(s *core.GroupStatus) { p.keeper.AddStatus(s) },
+		AddSpace: p.addFiles,
 		Meter:    func(core.GroupID, *scripting.Machine) {},
 		Charge: func(g core.GroupID, user string, steps int64, commandBytes int) {
 			p.guard.Charge(g, user, steps, commandBytes) // which needs the replicas

@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -25,9 +26,40 @@ func (p *parts) openRetained(fsys vfs.FS, snapshots core.Snapshots) core.Snapsho
 	}
 	p.retained = retained.Open(retained.Config{
 		FS: fsys, Dir: nodedir.Retained(c.Dir), Disk: p.records.Identity().Disk, Store: p.store,
-		Snapshots: snapshots, Keep: max(cmp.Or(c.Retain, defaults.Retain), 0),
+		Snapshots: snapshots, Keep: c.keep(),
 		MaxBytes: cmp.Or(c.RetainBytes, maxBytes), Now: p.clock.Wall, Log: c.Log,
 	})
 	p.disk.SetRetained(p.retained)
 	return p.retained.Snapshots()
+}
+
+// keep returns how far back the retained log is to reach; zero: there is none.
+func (c *Config) keep() time.Duration { return max(cmp.Or(c.Retain, defaults.Retain), 0) }
+
+// minLack is the least by which a retained log counts as short. Clocks may differ by as much.
+const minLack = time.Second
+
+// retainedStatus returns core.GroupStatus.Retained.
+func (p *parts) retainedStatus(g core.GroupID) *core.RetainedLog {
+	s := p.retained.Status(g)
+	if s == nil {
+		return nil
+	}
+	history := p.records.History()
+	if listed := p.cluster.Directory().Group(g); listed != nil {
+		history = listed.History
+	}
+	keep := p.config.keep()
+	lacks := keep - max(time.Duration(p.clock.Wall()-s.Time), 0)
+	s.KeepMS = keep.Milliseconds()
+	if lacks >= minLack && s.Index > max(history.From, 1) {
+		s.LacksMS = lacks.Milliseconds()
+	}
+	return s
+}
+
+// addFiles adds what is known of the disks and of the retained log to the status of a replica.
+func (p *parts) addFiles(s *core.GroupStatus) {
+	p.keeper.AddStatus(s)
+	s.Retained = p.retainedStatus(s.Group)
 }

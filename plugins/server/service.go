@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/route"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -128,7 +129,7 @@ func (p *parts) relayedTo(g core.GroupID) core.Service {
 	if r == nil {
 		return nil
 	}
-	s := r.Service()
+	s := requests.WithoutPurges(r.Service())
 	if g == core.DefaultGroup {
 		s = guard.Relayed(s, r.Access)
 	}

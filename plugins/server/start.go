@@ -68,7 +68,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Host, str
 	defer p.watchCertificates()()
 	logRunning(c, service, api)
 	stopBackups := p.scheduleBackups()
-	stopChecks := background.Go(func(ctx context.Context) { p.scrubber.Run(ctx, n) })
+	stopChecks := p.tendFiles()
 	follower := machines.Follow(machines.FollowerConfig{
 		Node: c.ID, Zone: c.Zone, Store: p.store, Records: p.records, Cluster: p.cluster,
 		Replicas: p.replicas, Seeds: p.seeds, Changed: layers.endDropped, End: p.end,
@@ -107,6 +107,17 @@ func (p *parts) watchAll() (stop func()) {
 		for _, stop := range slices.Backward(stops) {
 			stop()
 		}
+	}
+}
+
+// tendFiles checks the files, and erases removed entries from them, until stop is called. That must
+// be before the store is closed.
+func (p *parts) tendFiles() (stop func()) {
+	stopChecks := background.Go(func(ctx context.Context) { p.scrubber.Run(ctx, p.node) })
+	stopErasing := background.Go(p.purger.Eraser.Run)
+	return func() {
+		stopChecks()
+		stopErasing()
 	}
 }
 
@@ -207,6 +218,7 @@ func (p *parts) nodeConfig(l *loading) node.Config {
 				MaxUncommittedBytes: room.uncommittedBytes(), MaxApplyBytes: room.applyBytes(),
 			},
 			NeededFrom:      p.neededFrom(),
+			LogAge:          c.logAge().Nanoseconds(),
 			ClockDriftPPM:   c.ClockDrift,
 			Judge:           p.judge,
 			SnapshotEntries: c.SnapshotEntries, SnapshotBytes: c.SnapshotBytes, Readiness: true,

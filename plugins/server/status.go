@@ -26,7 +26,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 	r.AddStatus(&s)
 	for i := range s.Groups {
 		p.keeper.AddStatus(&s.Groups[i])
-		s.Groups[i].Retained = p.retained.Status(r.ID())
+		s.Groups[i].Retained = p.retainedStatus(r.ID())
 	}
 	if r == p.replicas.Default() {
 		s.Script = p.scriptStatus()

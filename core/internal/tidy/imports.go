@@ -141,6 +141,7 @@ var arrows = []arrow{
 	part("seeds", "answer", "core", "persist"),
 	part("answer", "", "core!"),
 	part("problems", "", "core!"),
+	part("purge", "", "core!", "core/engine"),
 	part("scrub", "", "core!", "persist/vfs"),
 	part("background", ""),
 	part("hosts", ""),

@@ -46,8 +46,21 @@ func noteOf(r *core.Request) string {
 		}
 	case core.RequestResync:
 		return "cluster resync"
+	case core.RequestLog:
+		if through := purgedBy(r); through != 0 {
+			return fmt.Sprint("log purge through ", through)
+		}
 	}
 	return ""
+}
+
+// purgedBy returns core.LogRequest.Purge of a request, or zero.
+func purgedBy(r *core.Request) core.Index {
+	if r.Kind != core.RequestLog {
+		return 0
+	}
+	asked, _ := core.DecodeLogRequest(r.Data) // the replica refuses one that is malformed
+	return asked.Purge
 }
 
 // operate submits an operation on the cluster.

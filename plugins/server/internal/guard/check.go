@@ -245,6 +245,9 @@ func (g *Guard) intentOf(r *core.Request) (in intent, err error) {
 		return intent{action: access.Operation(access.Describe)},
 			fmt.Errorf("%w %d", errKind, r.Kind)
 	}
+	if purgedBy(r) != 0 {
+		name = "purge"
+	}
 	return intent{action: access.Operation(name), note: noteOf(r)}, checkOperation(r)
 }
 

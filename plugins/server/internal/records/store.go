@@ -19,6 +19,7 @@ type Store struct {
 	records *Records // of the last entries of other groups
 
 	isSuspended atomic.Bool
+	removals    atomic.Uint64
 }
 
 // Wrap returns the store of the data directory as a Store.
@@ -38,8 +39,16 @@ func (s *Store) Write(batch []core.Update) error {
 	if err == nil {
 		s.records.afterWrite(batch)
 	}
+	for i := range batch {
+		if u := &batch[i]; u.Remove || u.Install != nil || u.Compact != 0 {
+			s.removals.Add(1)
+		}
+	}
 	return err
 }
+
+// Removals counts the updates that may have removed entries.
+func (s *Store) Removals() uint64 { return s.removals.Load() }
 
 // Suspend makes Write return core.ErrFull until Resume. It reports whether the store can wait.
 func (s *Store) Suspend() bool {

@@ -55,6 +55,8 @@ type Config struct {
 	BackupStatus func(core.GroupID) *core.BackupStatus
 	// CheckFiles starts a check of the node's files; see requests.Logs.CheckFiles. It may be nil.
 	CheckFiles func() <-chan struct{}
+	// Purge removes the past of a replica; see requests.Logs.Purge. It may be nil.
+	Purge func(ctx context.Context, g core.GroupID, through core.Index) error
 	// OnLostSnapshot is called while the newest snapshot of a group is missing. It may be nil.
 	OnLostSnapshot func(core.GroupID, core.Index, error)
 	// AskReport passes data to Set.AnswerReport on another node.
@@ -120,6 +122,7 @@ func (s *Set) Attach(n *node.Node) {
 	s.node = n
 	s.logs = requests.NewLogs(s.config.Cluster.Group, s.config.Store, s.config.Snapshots)
 	s.logs.CheckFiles, s.logs.Retained = s.config.CheckFiles, s.config.Retained
+	s.logs.Purge = s.config.Purge
 	s.backups = requests.NewBackups(s.statusOf, n.Freeze)
 	s.backups.Replicas = func(id core.GroupID) int {
 		if g := s.config.Cluster.Directory().Group(id); g != nil {

@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -33,6 +34,8 @@ type Logs struct {
 	CheckFiles func() <-chan struct{}
 	// Retained is set before the first request; nil: there is only the store.
 	Retained Retained
+	// Purge carries out core.LogRequest.Purge. It is set before the first request; nil: it is refused.
+	Purge func(ctx context.Context, g core.GroupID, through core.Index) error
 
 	status    func(core.GroupID) core.GroupStatus
 	store     core.Store
@@ -40,47 +43,51 @@ type Logs struct {
 
 	mu      sync.Mutex
 	reading int
-	closed  bool
+	purging int
 	running sync.WaitGroup
-	closing chan struct{} // closed with closed
+	open    context.Context // ended by Close, under mu
+	end     context.CancelFunc
 }
 
 // NewLogs returns a reader of pages of the log, and of pieces of snapshots.
 func NewLogs(
 	status func(core.GroupID) core.GroupStatus, store core.Store, snapshots core.Snapshots,
 ) *Logs {
-	return &Logs{status: status, store: store, snapshots: snapshots, closing: make(chan struct{})}
+	l := &Logs{status: status, store: store, snapshots: snapshots}
+	l.open, l.end = context.WithCancel(context.Background())
+	return l
 }
 
 // Close waits for the running reads.
 func (l *Logs) Close() error {
 	l.mu.Lock()
-	if !l.closed {
-		close(l.closing)
-	}
-	l.closed = true
+	l.end()
 	l.mu.Unlock()
 	l.running.Wait()
 	return nil
 }
 
-// Answer reads a page in a goroutine, which then ends.
+// Answer reads a page, or purges the log, in a goroutine, which then ends.
 func (l *Logs) Answer(r core.Request) {
+	do, code, count, limit := l.read, codeLog, &l.reading, maxLogReads
+	if IsPurge(&r) {
+		do, code, count, limit = l.purge, codePurge, &l.purging, maxPurges
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case l.closed:
+	case l.open.Err() != nil:
 		r.Caller.Replied(r.Token, core.Reply{Err: core.ErrClosed})
-	case l.reading == maxLogReads:
+	case *count == limit:
 		r.Caller.Replied(r.Token, core.Reply{Err: core.ErrBusy})
 	default:
-		l.reading++
+		*count++
 		l.running.Go(func() {
-			value, err := l.read(&r)
+			value, err := do(&r)
 			l.mu.Lock()
-			l.reading--
+			*count--
 			l.mu.Unlock()
-			replyAs(codeLog, &r, value, err)
+			replyAs(code, &r, value, err)
 		})
 	}
 }
@@ -142,7 +149,7 @@ func (l *Logs) check() error {
 	select {
 	case <-l.CheckFiles():
 		return nil
-	case <-l.closing:
+	case <-l.open.Done():
 		return core.ErrClosed
 	case <-time.After(checkTime):
 		return fmt.Errorf("it goes on after %v; ask again later", checkTime)
