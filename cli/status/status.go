@@ -19,7 +19,8 @@ func New(env connect.Env) *cli.Command {
 			"entries that the node has not applied yet, by the highest commit index of all. If a node is\n"+
 			"quarantined, QUARANTINED is the index at which its state differed from that of the others,\n"+
 			"and the collections that differed. The last line is the earliest state that machine\n"+
-			"restore can replay. The exit code is 2 if no node answers.\n\n"+
+			"restore can replay, and says if that is less than --history. The exit code is 2 if no\n"+
+			"node answers.\n\n"+
 			"  raft-client status\n"+
 			"  raft-client status --output json --target 2",
 		run)

@@ -79,8 +79,13 @@ func printRetained(w io.Writer, nodes []diagnose.Node) error {
 		return nil
 	}
 	at := time.Unix(0, earliest.Time).UTC()
-	_, err := fmt.Fprintf(w, "--history reaches back %v, to entry %d of %s\n",
-		max(time.Since(at), 0).Round(time.Second), earliest.Index, at.Format(time.RFC3339Nano))
+	var short string
+	if earliest.LacksMS > 0 {
+		short = fmt.Sprintf("; less than its %v can be undone",
+			time.Duration(earliest.KeepMS)*time.Millisecond)
+	}
+	_, err := fmt.Fprintf(w, "--history reaches back %v, to entry %d of %s%s\n",
+		max(time.Since(at), 0).Round(time.Second), earliest.Index, at.Format(time.RFC3339Nano), short)
 	return err
 }
 

@@ -32,7 +32,7 @@ var nodeRules = []rule{
 	differentHosts, closedRoutes, hostsWithoutMachine, missingWebhooks, failingWebhooks,
 	refusedVisitors,
 	issuerKeys, differentIssuers, missingZones,
-	oldTimeZones,
+	oldTimeZones, shortHistory,
 }
 
 // machineRules are the nodeRules that also check each other machine, as a cluster of its own.
@@ -42,7 +42,7 @@ var machineRules = []rule{
 	failedTimers, skippedTimes, stalledSchedule, keysLow,
 	crashingFunctions, failingCalls, cannotGrow, each((*View).answered, stalled), missingWebhooks,
 	replayDiffers, replaying, digestChanged,
-	oldTimeZones,
+	oldTimeZones, shortHistory,
 }
 
 // surveyRules returns the rules that need a survey. Two of them add machines to own, the findings

@@ -97,6 +97,8 @@ func (o *operator) isOfOthers(f diagnose.Finding) bool {
 		return false
 	case f.Cause == fewReplicas: // see restoreReplicas
 		return true
+	case f.Cause == "history_short": // only time cures it
+		return true
 	case f.Cause == "not_upgraded": // other loads may count on their feature level
 		return o.hasOtherLoads("writes", "apis")
 	case f.Cause == "service_missing" && slices.ContainsFunc(o.about(diagnose.Step{Nodes: f.Nodes}),

@@ -52,6 +52,7 @@ var notAdvised = map[string]string{
 	"no command brings a damaged last write back":           "write_dropped",
 	"the tests may read every file that exists":             "unreadable",
 	"the cure is to wait ten times the error of the clocks": "log_ahead",
+	"the cure is to wait for an hour":                       "history_short",
 	"these seeds neither archive the log nor restore":       "archive_lags machines_not_restored",
 	"it needs a fault during a step that takes an instant here; some seeds meet it": "starting " +
 		"not_ready change_pending not_promoted create_stuck move_stuck drop_stuck no_leader lagging " +

@@ -28,9 +28,10 @@ type Truth struct {
 	MachineLogsMayBeAhead bool
 }
 
-// Allows reports whether a part of the seed may have caused a finding.
+// Allows reports whether a part of the seed may have caused a finding. Full disks, new disks and
+// moved replicas shorten the retained log for an hour, which no cure ends.
 func (t Truth) Allows(f diagnose.Finding) bool {
-	return slices.Contains(t.Causes, f.Cause) ||
+	return slices.Contains(t.Causes, f.Cause) || f.Cause == "history_short" ||
 		t.MachineLogsMayBeAhead && f.Cause == "log_ahead" && len(f.Machines) > 0
 }
 
