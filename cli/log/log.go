@@ -112,6 +112,7 @@ func New(env connect.Env) *cli.Command {
 			newExplain(env),
 			newUndo(env),
 			newAudit(env),
+			newPurge(env),
 		},
 	}
 }

@@ -93,7 +93,8 @@ func dataFlags() []cli.Flag {
 			"free `BYTES` that large machines must leave on the disk"),
 		&cli.DurationFlag{
 			Name: "history", Value: defaults.Retain, EnvVars: variable("history"),
-			Usage: "`TIME` for which old snapshots and entries are retained, for restore --at; 0: none",
+			Usage: "`TIME` for which old snapshots and entries are retained, for restore --at; 0: none. " +
+				"Deleted data is gone after twice as long",
 		},
 		text("history-bytes", "", "a quarter of the disk, at most 4GiB",
 			"most `BYTES` that --history retains; they count as free space"),
