@@ -12,7 +12,8 @@ import (
 //
 //  1. A snapshot is due one period after the first command that the newest one lacks.
 //  2. The entries before a snapshot are removed half a period after it was recorded. A leader waits
-//     for another half while a member lacks some of them.
+//     for another half while a member lacks some of them, and longer only for one that is
+//     catching up after it was sent a snapshot.
 //
 // Only commands count. The empty entries of checkpoints, elections and probes delete nothing, so a
 // group without commands comes to rest.
@@ -193,6 +194,9 @@ func (a *aging) compact(g *group, wanted, overdue core.Index) {
 		if g.leads() && p.ID != g.node {
 			wanted = min(wanted, max(p.Match, overdue))
 		}
+	}
+	if overdue >= s.First {
+		g.raft.ReleaseSilent()
 	}
 	if wanted >= s.First {
 		// This is refused while the snapshot is being restored.

@@ -52,6 +52,16 @@ func (r *Raft) Snapshotted(meta core.SnapshotMeta, compact core.Index) error {
 	return r.compact(r.compactLimit(compact))
 }
 
+// ReleaseSilent ends the holds (see Config.MaxHoldTicks) for the followers that no longer answer,
+// and are not being sent a snapshot. The next Snapshotted may remove the entries that they lack.
+func (r *Raft) ReleaseSilent() {
+	for n := range r.peers {
+		if p := &r.peers[n]; p.state != Snapshotting && !p.recentlyActive() {
+			p.hold = 0
+		}
+	}
+}
+
 // compactLimit returns the index, at most i, up to which the log may be compacted. The log after a
 // snapshot that was sent to a follower is kept until the follower has caught up. Otherwise a
 // follower whose transfer takes longer than the interval between snapshots would always need

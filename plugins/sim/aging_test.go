@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -33,20 +34,23 @@ func (c *agedChecker) check() error {
 	// A snapshot that has failed under the faults is repeated after at most 32 times DigestTicks.
 	e := &w.Options.Engine
 	limit := core.Instant(2*e.LogAge) + core.Instant(40*e.DigestTicks)*10*Millisecond
-	return w.Until(limit, fmt.Sprint("log without entry ", newest), func() bool {
-		for _, h := range hosts {
-			if h.Up() && h.Status().FirstIndex <= newest {
-				return false
-			}
-		}
-		return true
+	at := 0
+	err := w.Until(limit, fmt.Sprint("log without entry ", newest), func() bool {
+		at = slices.IndexFunc(hosts, func(h *Host) bool {
+			return h.Up() && h.Status().FirstIndex <= newest
+		})
+		return at < 0
 	})
+	if err != nil && at >= 0 {
+		return fmt.Errorf("%w: host %d is %+v", err, hosts[at].ID, hosts[at].Status())
+	}
+	return err
 }
 
 // TestAgingSeeds runs seeds with periods so short that entries grow old during the faults.
 func TestAgingSeeds(t *testing.T) {
 	for n := range uint64(cmp.Or(*seeds, 3)) {
-		seed := cmp.Or(*first, 201) + n
+		seed := cmp.Or(*first, 1024) + n // in 1024, a leader kept its log for a follower that was gone
 		var base Options
 		base.Engine.LogAge = int64(1+seed%4) * int64(500*Millisecond)
 		c := new(agedChecker)
