@@ -1,10 +1,10 @@
-// Package replay (not meant for users) has the tools that follow a Lua machine while a client plays
-// a log on it. Commands are deterministic, so each does again what it did on the nodes.
+// Package replay has the tools that follow a Lua machine while a program plays a log on it.
+// Commands are deterministic, so each does again what it did on the nodes.
 //
 //	Explain   what the calls of one entry have read and written, by line
 //	Compare   which calls would end differently in another script
 //	NewUndo   the rows that some entries have changed, and the commands that restore them
 //
-// The caller plays the entries, through the session machine that wraps the Lua one. No tool changes
-// the digest of the machine.
+// The caller applies the entries, one at a time. A machine has one tool at a time, and no tool
+// changes its digest. raft-client uses them for log explain, script push --replay and log undo.
 package replay
