@@ -15,7 +15,7 @@ import (
 
 // Full is the code of the failure of a command that would grow the state beyond its size limit. No
 // script can use it.
-const Full = "machine-full"
+const Full = script.Full
 
 // sizeLimit is the size limit of a machine. It is replicated state.
 type sizeLimit struct {

@@ -29,9 +29,6 @@ const (
 	TimerFailed = "timer_failed" // the timer has run, and has failed again
 )
 
-// heldCodes are the codes of the failures that hold a timer.
-var heldCodes = []string{Error, Limit, UnknownCommand, BadArguments, Duplicate, OutboxFull, Full}
-
 // TimerFate says what has become of a timer whose command has failed.
 type TimerFate string
 
@@ -167,7 +164,7 @@ func (ts *timers) endFailed(
 		Entry: e.Position, ID: t.ID.String(), Command: t.Command(), Failure: *f, Fate: TimerEnded,
 		hasSetTimer: hasSetTimer,
 	}
-	isRefusal := !slices.Contains(heldCodes, f.Code)
+	isRefusal := !script.HoldsTimer(f.Code)
 	t.IsRefused = t.IsRun && isRefusal && !names.IsNoRoom(f.Code)
 	switch {
 	case !hasSetTimer && isRefusal && !t.IsRun:

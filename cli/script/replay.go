@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -208,6 +209,12 @@ func (r *replayed) notes() []string {
 			notes = append(notes, note)
 		}
 	}
+	for _, name := range slices.Sorted(maps.Keys(r.OldForm)) {
+		notes = append(notes, fmt.Sprintf("warning: the new script still writes rows that convert.%s "+
+			"would change, as in entry %d. They would not be converted.", name, r.OldForm[name]))
+	}
+	add(len(r.NewHeaders) > 0,
+		"The log lacks these headers, so no route got them: "+strings.Join(r.NewHeaders, ", ")+".")
 	add(len(r.NotRun) > 0, "Never ran: "+strings.Join(r.NotRun, ", ")+".")
 	add(true, "Queries are not in the log, so they were not compared.")
 	add(r.Skipped > 0,

@@ -26,6 +26,9 @@ type candidate struct {
 	script   *installed.Script
 	mirror   mirror
 	function string // that the last call has named; valid during the real call
+
+	otherInput []Difference    // what the last call would have got, had the candidate run then
+	newHeaders map[string]bool // that only the candidate's routes list, among those that have run
 }
 
 // newCandidate returns a script as a push just before an entry would install it, except that it
@@ -46,6 +49,7 @@ func newCandidate(m tap.Machine, src scripting.Source, e *core.Entry) (*candidat
 	}
 	realSpace, fx := m.State()
 	c := &candidate{side: side{s, space, fx, new(journal.Reader)}, script: next}
+	c.newHeaders = map[string]bool{}
 	c.mirror = newMirror(realSpace, real, space, s)
 	return c, nil
 }
@@ -58,7 +62,7 @@ func (c *candidate) try(
 	running, real := m.Running()
 	c.mirror.beginCall(call.Entry.Time / 1e6)
 	s, p := c.s, c.position()
-	c.function = script.Text(call.Name)
+	c.function, c.otherInput = script.Text(call.Name), nil
 	s.Entry, s.Space, s.View, s.Effects = call.Entry, c.space, c.space.Live(), c.effects
 	s.Group, s.Caller, s.IsTimer, s.Clock = real.Group, real.Caller, real.IsTimer, real.Clock
 	s.MayWait, s.Scope = real.MayWait, real.Scope

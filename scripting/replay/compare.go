@@ -35,6 +35,12 @@ type Report struct {
 	NotRun         []string `json:"not_run"`         // commands and routes of the candidate
 	Migrated       bool     `json:"migrated"`        // its function migrate has run
 	OtherSchedules bool     `json:"other_schedules"` // its schedules are not the real ones
+
+	// NewHeaders are those that only its routes list. The log lacks them, so no call has got any.
+	NewHeaders []string `json:"new_headers,omitempty"`
+	// OldForm has, by map, the first entry in which it has written a row that its own convert would
+	// change. No conversion reaches such a row.
+	OldForm map[string]core.Index `json:"old_form,omitempty"`
 }
 
 // Group is the calls of a function that differ in the same fields.
@@ -133,6 +139,7 @@ func (c *Comparison) End(next *core.Entry) (Report, error) {
 	functions = slices.DeleteFunc(functions, func(f string) bool { return c.ran[f] })
 	r.NotRun = append(r.NotRun, functions...)
 	slices.Sort(r.NotRun)
+	r.NewHeaders = slices.Sorted(maps.Keys(c.candidate.newHeaders))
 	return r, nil
 }
 
@@ -155,8 +162,26 @@ func (c comparing) EndCall(call *tap.Call, r core.Result) {
 	if name := c.candidate.function; !c.ran[name] && declares(c.candidate.s, name) {
 		c.ran[strings.Clone(name)] = true
 	}
+	c.findOldForms(call.Entry.Index)
 	if len(differences) > 0 {
 		c.add(call.Entry.Index, functionOf(call), differences)
+	}
+}
+
+// findOldForms adds to Report.OldForm the rows of the candidate's last call.
+func (c *Comparison) findOldForms(index core.Index) {
+	for _, row := range c.tried.rows {
+		val := row.After.Value
+		if val == row.Before.Value || c.report.OldForm[row.Collection] != 0 {
+			continue
+		}
+		if next, f := convert(c.candidate.s, row.Row, val); f != nil || next == val {
+			continue
+		}
+		if c.report.OldForm == nil {
+			c.report.OldForm = map[string]core.Index{}
+		}
+		c.report.OldForm[row.Collection] = index
 	}
 }
 

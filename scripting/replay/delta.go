@@ -46,12 +46,15 @@ func showEmpty(v any) string {
 
 func exactly(a, b string) bool { return a == b }
 
-// lineNumbers matches the places that the interpreter puts into messages.
-var lineNumbers = regexp.MustCompile(`(\.lua:|function of line )\d+`)
+// lineNumbers matches the places and the names of variables that the interpreter puts into
+// messages.
+var lineNumbers = regexp.MustCompile(
+	`(\.lua:|function of line )\d+|(?:local|upvalue) '\w+'( \(an? \w+ value\))`)
 
-// butForLines reports whether two texts are equal except for the line numbers of errors.
+// butForLines reports whether two texts are equal except for those parts of errors.
 func butForLines(a, b string) bool {
-	return a == b || lineNumbers.ReplaceAllString(a, "$1") == lineNumbers.ReplaceAllString(b, "$1")
+	const rest = "$1$2"
+	return a == b || lineNumbers.ReplaceAllString(a, rest) == lineNumbers.ReplaceAllString(b, rest)
 }
 
 // diff returns the places at which two results of decode differ.

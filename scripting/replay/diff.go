@@ -10,6 +10,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
+	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
@@ -38,13 +40,20 @@ type differ struct {
 }
 
 // differencesOf compares the real outcome of a call with that in a candidate.
-func differencesOf(was, now *outcome, real, candidate *script.Script, e *core.Entry) []Difference {
-	d := differ{candidate: candidate, entry: e}
+func differencesOf(was, now *outcome, real, candidate *script.Script, call *tap.Call) []Difference {
+	d := differ{candidate: candidate, entry: call.Entry}
 	if was.Failure != nil || now.Failure != nil {
 		d.compareFailures(was, now)
+		if len(d.all) == 0 && call.Kind == stats.Timer {
+			d.compareHolding(was, now)
+		}
 		return d.all
 	}
-	if !bytes.Equal(was.Value, now.Value) {
+	switch {
+	case bytes.Equal(was.Value, now.Value):
+	case call.Route.RouteSpec != nil:
+		d.compareValues("response", "response", responseOf(was.Value), responseOf(now.Value))
+	default:
 		d.compareValues("result", "result", decode(was.Value), decode(now.Value))
 	}
 	d.compareRows(was.rows, now.rows)
@@ -122,6 +131,19 @@ func (d *differ) compareFailures(was, now *outcome) {
 	if field != "" {
 		d.all = append(d.all, Difference{Field: field, Was: was.ending(), Now: now.ending()})
 	}
+}
+
+// compareHolding compares two equal failures of a timer. One that is the script's own holds the
+// timer only if it has undone a call of timer.at.
+func (d *differ) compareHolding(was, now *outcome) {
+	if was.hasSetTimer == now.hasSetTimer || script.HoldsTimer(was.Failure.Code) {
+		return
+	}
+	x := Difference{"whether the timer is held", "the failed timer", "is held", "ends"}
+	if now.hasSetTimer {
+		x.Was, x.Now = x.Now, x.Was
+	}
+	d.all = append(d.all, x)
 }
 
 func isSameWait(a, b *batch.Wait) bool {

@@ -37,8 +37,9 @@ type writes struct {
 // outcome is how a call has ended. After a failure it has no writes.
 type outcome struct {
 	core.Result
-	wait    *batch.Wait
-	revised []journal.Row // that have got a revision; see m:changed
+	wait        *batch.Wait
+	revised     []journal.Row // that have got a revision; see m:changed
+	hasSetTimer bool          // also if that was undone
 	writes
 }
 
@@ -73,6 +74,7 @@ func requestsSince(space *state.Space, mark int) (all []script.OutsideCall) {
 // outcomeOf returns the outcome of the call that has begun at a position.
 func (x side) outcomeOf(p position, r core.Result) outcome {
 	o := outcome{Result: core.Result{Value: bytes.Clone(r.Value), Failure: r.Failure}, wait: x.s.Wait}
+	o.hasSetTimer = x.effects.HasSetTimer(p.effects)
 	if r.Failure == nil {
 		o.writes, o.revised = x.since(p), x.revisedSince(p.rows)
 	}

@@ -32,6 +32,9 @@ func (s *Store) Rewind(p Position) {
 	s.ids, s.timers = p.ids, p.timers
 }
 
+// HasSetTimer reports whether a timer was set since a position, also if that was rolled back.
+func (s *Store) HasSetTimer(p Position) bool { return s.timers != p.timers }
+
 // Since returns the effects since a position of the current command.
 func (s *Store) Since(p Position) (m Made) {
 	for i := p.events; i < len(s.made); i++ {

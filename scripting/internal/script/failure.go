@@ -65,3 +65,15 @@ func IsCode(s string) bool {
 func NotInstalled() core.Result {
 	return Failed(NoScript, "the log has not brought a script yet")
 }
+
+// Full is the code of a command that would grow the state beyond its size limit.
+const Full = "machine-full"
+
+// HoldsTimer reports whether a failure with this code holds the timer whose command has had it.
+func HoldsTimer(code string) bool {
+	switch code {
+	case Error, Limit, UnknownCommand, BadArguments, Duplicate, OutboxFull, Full:
+		return true
+	}
+	return false
+}

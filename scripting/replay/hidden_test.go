@@ -1,0 +1,60 @@
+package replay_test
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// These tests are of changes that the result and the writes of a call do not show.
+
+func TestHeaderInAnotherFormDiffers(t *testing.T) {
+	const listed = `headers = { "x-item" },`
+	p := newTape(t, tapeSource(t, deskScript, listed, `headers = { "x-item", "cookie" },`),
+		scripting.NewestLanguage)
+	p.post("/orders/a", "")
+	p.differs(p.edited(`"cookie" },`, `"cookie" }, digest = { cookie = true },`), 1,
+		"1 POST /orders/{id}: the header cookie")
+	r := p.differs(p.edited(`"cookie" },`, `"cookie", "x-new" },`), 1)
+	if !slices.Equal(r.NewHeaders, []string{"x-new"}) {
+		t.Errorf("got %q as new headers, want x-new", r.NewHeaders)
+	}
+	p.differs(p.edited(`r.headers["x-item"] })`, `r.headers["x-item"] }) return { status = 201 }`), 1,
+		"1 POST /orders/{id}: response.status")
+}
+
+func TestTimerThatIsNoLongerHeldDiffers(t *testing.T) {
+	const again = `timer.at(ctx.time() + 9, "close", id) `
+	p := newTape(t, tapeSource(t, deskScript, `orders:set(id, { status = "closed" })`,
+		again+`fail("early")`), scripting.NewestLanguage)
+	p.call("later", "a")
+	p.advance(200)
+	r := p.compare(p.edited(again, ""), 1)
+	if r.Differ != 1 || r.Groups[0].Summary() != "whether the timer is held" {
+		t.Errorf("got %+v", r)
+	}
+}
+
+func TestRenamedVariableInACrashIsNoDifference(t *testing.T) {
+	p := newTape(t, tapeSource(t, deskScript, "return orders.x.y", "local row return row.y"),
+		scripting.NewestLanguage)
+	p.fails("error", p.encode("crash"))
+	p.differs(p.edited("local row return row.y", "local order return order.y"), 1)
+}
+
+func TestRowsThatAreStillWrittenInTheOldFormAreNamed(t *testing.T) {
+	const convert = `convert = { orders = function(o) o.cur = o.cur or "EUR" return o end }, limits = {`
+	p := deskTape(t)
+	p.call("open", "a", "tea")
+	r := p.differs(p.edited("limits = {", convert), 1)
+	if !maps.Equal(r.OldForm, map[string]core.Index{"orders": 2}) {
+		t.Errorf("got %v, want orders in entry 2", r.OldForm)
+	}
+	r = p.differs(p.edited("limits = {", convert, `status = "open"`, `status = "open", cur = "EUR"`), 1)
+	if r.OldForm != nil {
+		t.Errorf("got %v for a script that writes the new form", r.OldForm)
+	}
+}
