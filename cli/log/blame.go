@@ -36,6 +36,8 @@ type search struct {
 	player  *player // of the earliest part of the log so far
 	to      core.Index
 	found   []finding
+
+	hasCollection bool // some script has declared Options.Collection
 }
 
 // blame replays the log from its newest snapshot. While it has found no write, or a key that was
@@ -104,6 +106,9 @@ func (d *search) replay(o Options, h source.Log) error {
 	if err != nil {
 		return err
 	}
+	for _, c := range machine.Collections() {
+		d.hasCollection = d.hasCollection || c.Name == o.Collection
+	}
 	if _, ok := machine.Running(); !ok && !o.skipsBase { // a running node does not name its machine
 		return &core.Failure{Code: "not_found", Message: fmt.Sprintf(
 			"no script is installed up to entry %d; only a Lua machine reports which keys it writes", p.to)}
@@ -134,6 +139,9 @@ func (d *search) of(collection string, key any) *finding {
 
 // report prints the findings. It reads their entries again for the commands.
 func (d *search) report() error {
+	if name := d.options.Collection; len(d.found) == 0 && name != "" && !d.hasCollection {
+		return &core.Failure{Code: "not_found", Message: "the script has no collection " + name}
+	}
 	if len(d.found) == 0 {
 		return &core.Failure{Code: "not_found", Message: fmt.Sprintf(
 			"no collection has or had the key %s from entry %d to %d", d.options.Args[0],

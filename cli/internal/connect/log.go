@@ -31,13 +31,18 @@ func (s *Session) Log(ctx context.Context) (*Log, error) {
 			return nil, err
 		}
 		endpoint = found
-		if g, _ := status.Group(core.DefaultGroup); g.Role != "leader" &&
-			(g.Leader == 0 || g.Unready != "") {
-			fmt.Fprintf(s.options.Err, "no leader was found: this is the log of node %d, which may "+
-				"lack acknowledged entries\n", status.Node)
-		}
+		s.warnOfNoLeader(status)
 	}
 	return s.logAt(ctx, endpoint), nil
+}
+
+// warnOfNoLeader warns of the log of a node that may be out of date.
+func (s *Session) warnOfNoLeader(status core.NodeStatus) {
+	g, _ := status.Group(core.DefaultGroup)
+	if g.Role != "leader" && (g.Leader == 0 || g.Unready != "") {
+		fmt.Fprintf(s.options.Err, "no leader was found: this is the log of node %d, which may "+
+			"lack acknowledged entries\n", status.Node)
+	}
 }
 
 // NodeLog is the log of a node, and the status that the node had before.
@@ -52,6 +57,7 @@ func (s *Session) Logs(ctx context.Context) ([]NodeLog, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.warnOfNoLeader(best)
 	logs := []NodeLog{{s.logAt(ctx, endpoint), best}}
 	for _, n := range diagnose.Search(ctx, s.client, s.askEndpoints(ctx)) {
 		if g := n.Group(); n.Err == nil && g != nil && g.Replica == 0 && !n.IsGateway() &&
