@@ -123,6 +123,7 @@ func (s *Space) setColumn(c *collection, q *Sought, val []byte) {
 	}
 	at := s.locate(c.host, q)
 	if st == 0 && (at == 0 || s.rareOf(s.item(at)).stamps[c.slot] == 0) {
+		s.noteMiss(c, q.Key)
 		return
 	}
 	if at == 0 {
