@@ -337,6 +337,7 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 		if err != nil {
 			return dst, err
 		}
+		m.space.KeepMisses(0) // those of a failed push; a snapshot would not have them
 		m.noteRows()
 		dst = append(dst, result)
 		if m.users != nil {

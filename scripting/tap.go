@@ -71,7 +71,6 @@ func (m *Machine) hookCommits() {
 
 // beforeHookedEntry is called before an entry while commits are hooked.
 func (m *Machine) beforeHookedEntry(e *core.Entry) {
-	m.space.KeepMisses(0) // those of a failed push; a snapshot would not have them
 	m.guard.Expire(e.Time)
 	if !m.guard.IsOn() && m.listener == nil {
 		m.hookCommits()
