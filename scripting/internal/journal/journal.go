@@ -66,15 +66,18 @@ type Reader struct {
 // reading is one pass over a journal.
 type reading struct {
 	*Reader
+	space     *state.Space
+	mark      int // of the first write that is read
 	live      *state.View
 	names     []string
 	hints     []script.Owner
 	known     map[string]Row // the present owners by prefix; the zero Row: none
 	isIndexed bool           // Reader.owners is up to date
+	hasFreed  bool           // noteFreed has run
 }
 
 func (r *Reader) begin(space *state.Space, hints []script.Owner) *reading {
-	return &reading{Reader: r, live: space.Live(), names: space.Names(), hints: hints}
+	return &reading{Reader: r, space: space, live: space.Live(), names: space.Names(), hints: hints}
 }
 
 // Touches calls f for what the writes since a mark, and the misses from a position on, have
@@ -87,6 +90,7 @@ func (r *Reader) Touches(
 		return
 	}
 	p := r.begin(space, hints)
+	p.mark = mark
 	touch := func(w state.Write) {
 		collection, isExpiry, ok := hostOf(w.Collection)
 		if !ok {
@@ -164,8 +168,28 @@ func (p *reading) findOwner(prefix string) Row {
 			return Row{}
 		}
 	}
+	if !p.hasFreed {
+		p.noteFreed()
+		if owner, ok := p.known[prefix]; ok {
+			return owner
+		}
+	}
 	p.index()
 	return p.owners[prefix]
+}
+
+// noteFreed notes the deleted owners whose last rows the writes have freed. Each would otherwise
+// cost a pass over all owners.
+func (p *reading) noteFreed() {
+	if p.hasFreed = true; p.known == nil {
+		p.known = map[string]Row{}
+	}
+	p.space.Writes(p.mark, func(w state.Write) {
+		if strings.HasSuffix(w.Collection, script.DeletedRows) {
+			prefix, _, _ := state.SplitKey(w.Key)
+			p.known[prefix] = Row{}
+		}
+	})
 }
 
 // useHints notes the owners that the call has used, unless they have lost their rows since.
