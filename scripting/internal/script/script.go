@@ -86,7 +86,8 @@ type Script struct {
 	last    []byte // the previous result; read-only
 	room    []byte // free memory for small results; see keep
 
-	Migration Usage  // what migrate has used, if it has run
+	Migration Usage // what migrate has used, if it has run
+	migrated  migrated
 	Doubt     string // the outcome of the invariant at its push, unless it holds
 	IsFirst   bool   // its push replaces an unrelated script in a machine without data
 	TimeZones TimeZones
