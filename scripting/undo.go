@@ -37,7 +37,7 @@ func (m *Machine) undo(e *core.Entry, a *arguments) (core.Result, error) {
 			return core.Result{Failure: failure}, nil
 		}
 		o := &opened{Call: script.Call{Name: script.Raw(names.Undo)}, data: e.Data, undo: step}
-		return m.execute(e, o, 0), nil
+		return m.applyCall(e, o)
 	default:
 		return script.Failed(BadArguments, fmt.Sprintf("%s cannot %q", names.Undo, verb)), nil
 	}
@@ -56,7 +56,8 @@ func (a *arguments) undoStep() (_ *undo.Step, rows int) {
 
 // undoRow reads a row of a step. Its value shares the memory of the entry.
 func (a *arguments) undoRow() (r undo.Row) {
-	r.Collection, r.Owner, r.Key = a.text(state.MaxName), a.text(1+value.MaxKey), a.text(1+value.MaxKey)
+	r.Collection = a.text(state.MaxName)
+	r.Owner, r.Key = a.text(1+value.MaxKey), a.text(1+value.MaxKey)
 	r.Value, r.Expires = script.Text(a.next(value.String).Bytes), a.integer()
 	return r
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -39,8 +38,8 @@ func newUndo(env connect.Env) *cli.Command {
 		ArgsUsage: "INDEX|FIRST-LAST",
 		Description: "Replays the log in this process to find the rows that an entry or a range has\n" +
 			"changed, and prints a plan. With --confirm it writes their earlier values, beside the\n" +
-			"writes of other clients. It never overwrites a later write. If it is interrupted, repeat it.\n" +
-			"Events, outgoing requests and timers are not undone.\n\n" +
+			"writes of other clients. It never overwrites a later write. If it is interrupted,\n" +
+			"repeat it. Events, outgoing requests and timers are not undone.\n\n" +
 			"  raft-client log undo 1090\n" +
 			"  raft-client log undo 1090 --confirm\n" +
 			"  raft-client log undo 1090-1400 --command del_prefix --by ann --skip-changed --confirm",
@@ -91,6 +90,8 @@ type undoing struct {
 	replay  *moment.Replay
 	undo    *rerun.Undo
 	log     *connect.Log // that catchUp has read last; nil: none
+
+	isUnsure bool // a step may have written rows beyond the entries that were played
 }
 
 func undo(ctx context.Context, o undoOptions) (err error) {
@@ -114,7 +115,8 @@ func undo(ctx context.Context, o undoOptions) (err error) {
 	if err := cmp.Or(checkRetained(spans, s.From), checkRetained(spans, s.To)); err != nil {
 		return err
 	}
-	if u.replay, err = moment.Open(ctx, spans, moment.Moment{Before: max(s.From, 2)}, options); err != nil {
+	before := moment.Moment{Before: max(s.From, 2)}
+	if u.replay, err = moment.Open(ctx, spans, before, options); err != nil {
 		return err
 	}
 	defer u.replay.Close() // nothing of it lasts
@@ -130,22 +132,27 @@ func undo(ctx context.Context, o undoOptions) (err error) {
 
 // checkCluster returns why the cluster cannot undo anything, or nil.
 func (u *undoing) checkCluster(ctx context.Context) error {
-	g, _, err := u.session.Group(ctx)
-	if err != nil {
-		return err
-	}
 	_, reply, err := u.session.Ask(ctx, core.RequestQuery, api.DescribeQuery())
-	if _, isRefused := errors.AsType[*core.Failure](err); err != nil && (!isRefused || core.IsDenied(err)) {
+	_, isRefused := errors.AsType[*core.Failure](err)
+	if err != nil && (!isRefused || core.IsDenied(err)) {
 		return err
 	}
 	if d, _ := api.DecodeDescription(reply.Value); d.Language == 0 {
 		return &rerun.RefusalError{Reason: "the machine runs no Lua script"}
 	}
-	if g.FeatureLevel < core.LevelUndo {
-		return &rerun.RefusalError{Reason: fmt.Sprintf("an undo needs feature level %d, and the machine "+
-			"has %d until raft-client cluster upgrade has run", core.LevelUndo, g.FeatureLevel)}
+	g, _, err := u.session.Group(ctx)
+	if err != nil || g.Role != "leader" { // another replica may not know the level; the log does
+		return err
 	}
-	return nil
+	return checkUndoLevel(g.FeatureLevel)
+}
+
+func checkUndoLevel(level core.FeatureLevel) error {
+	if level >= core.LevelUndo {
+		return nil
+	}
+	return &rerun.RefusalError{Reason: fmt.Sprintf("an undo needs feature level %d, and the machine "+
+		"has %d until raft-client cluster upgrade has run", core.LevelUndo, level)}
 }
 
 // withRemedy adds to a refusal the command that gets the earlier rows.
@@ -154,8 +161,8 @@ func (u *undoing) withRemedy(err error) error {
 	if !ok {
 		return err
 	}
-	return &core.Failure{Code: "refused", Message: fmt.Sprintf("cannot undo: %s. This saves the earlier "+
-		"rows: raft-client export %s old.jsonl --before %d%s", refusal.Reason,
+	return &core.Failure{Code: codeRefused, Message: fmt.Sprintf("cannot undo: %s. This saves the "+
+		"earlier rows: raft-client export %s old.jsonl --before %d%s", refusal.Reason,
 		quote.Shell(cmp.Or(refusal.Collection, "COLLECTION")), u.selection.From,
 		connect.MachineSuffix(u.Options))}
 }
@@ -182,8 +189,11 @@ func (u *undoing) plan(ctx context.Context, spans []moment.Span) (rerun.Plan, er
 		return rerun.Plan{}, err
 	}
 	u.meter.Clear()
+	if err := checkUndoLevel(u.replay.At.Membership.FeatureLevel()); err != nil {
+		return rerun.Plan{}, err
+	}
 	for _, name := range u.selection.Keep {
-		if !slices.ContainsFunc(m.Collections(), func(c scripting.Collection) bool { return c.Name == name }) {
+		if !u.undo.HasCollection(name) {
 			return rerun.Plan{}, exit.Usagef("--keep: the script has no collection %.80q", name)
 		}
 	}
@@ -200,7 +210,7 @@ func (u *undoing) nothingToUndo(plan rerun.Plan) error {
 	if len(plan.Pushes) > 0 {
 		message += "; raft-client script rollback takes back a push"
 	} else if s.From == s.To {
-		message += fmt.Sprintf("; see raft-client log explain %d%s", s.From, connect.MachineSuffix(u.Options))
+		message += fmt.Sprint("; see raft-client log explain ", s.From, connect.MachineSuffix(u.Options))
 	}
 	return &core.Failure{Code: "not_found", Message: message}
 }

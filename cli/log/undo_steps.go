@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -15,8 +16,11 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// codeChanged is the code of an undo that a later write has stopped.
-const codeChanged = "changed"
+// The codes of an undo that a later write has stopped, and of one that cannot be made.
+const (
+	codeChanged = "changed"
+	codeRefused = "refused"
+)
 
 // logPause is the pause before the log is asked for again, while no node has the entries.
 const logPause = 50 * time.Millisecond
@@ -36,7 +40,10 @@ func (u *undoing) carryOut(ctx context.Context, plan rerun.Plan) error {
 		err = rerun.ErrChanged
 	}
 	now := u.undo.Progress()
-	now.Values, now.Invariant, now.Steps = plan.Values, plan.Invariant, plan.Steps
+	now.Invariant, now.Steps = plan.Invariant, plan.Steps
+	now.Values = slices.DeleteFunc(plan.Values, func(v rerun.Value) bool {
+		return !u.undo.HasRestored(v)
+	})
 	if err != nil {
 		return u.stopped(now, u.withRemedy(err))
 	}
@@ -62,14 +69,18 @@ func (u *undoing) step(ctx context.Context) (isDone bool, _ error) {
 		return false, err
 	}
 	rows, reply, err := u.send(ctx, restore)
-	if rerun.IsRepeatable(err) { // the log up to the next guard shows why
+	if rerun.IsRepeatable(err) {
 		return false, nil
 	}
 	if err != nil {
+		_, isRefused := errors.AsType[*core.Failure](err)
+		u.isUnsure = !isRefused
 		return false, err
 	}
 	u.meter.Add(rows)
-	return false, u.catchUp(ctx, reply.Index)
+	err = u.catchUp(ctx, reply.Index)
+	u.isUnsure = err != nil
+	return false, err
 }
 
 // send sends a command whose result is a number.
@@ -91,7 +102,8 @@ func (u *undoing) catchUp(ctx context.Context, index core.Index) error {
 		if err == nil || isFinal || ctx.Err() != nil || core.IsDenied(err) {
 			return err
 		}
-		if u.log = nil; u.replay.At.Index > before {
+		u.log = nil
+		if u.replay.At.Index > before {
 			deadline = time.Now().Add(u.Timeout)
 		} else if time.Now().After(deadline) {
 			return fmt.Errorf("read the log after entry %d: %w", before, err)
@@ -116,7 +128,8 @@ func (u *undoing) readLog(ctx context.Context, index core.Index) (isFinal bool, 
 	}
 	committed := min(max(state.Hard.Commit, state.Snapshot.Index), state.Last.Index)
 	if committed < index {
-		return false, fmt.Errorf("%w: the node has committed only entry %d", client.ErrUnavailable, committed)
+		return false, fmt.Errorf("%w: the node has committed only entry %d", client.ErrUnavailable,
+			committed)
 	}
 	if index == 0 {
 		index = committed
@@ -141,10 +154,13 @@ func (u *undoing) stopped(now rerun.Plan, err error) error {
 		return &core.Failure{Code: codeChanged, Message: fmt.Sprintf("%s changed since; %s: %s. %s. "+
 			"--skip-changed restores the others", counted(now.Changed, "row"), c.Row, c.Reason, state)}
 	}
-	if exit.Of(err) == exit.Unavailable || errors.Is(err, context.Canceled) {
+	if u.isUnsure {
 		state += ", apart from a step whose outcome is unknown"
 	}
 	body := exit.BodyOf(err)
-	return exit.WithCode(&core.Failure{Code: body.Error, Message: fmt.Sprintf(
-		"%s. %s. The same command goes on from there", cmp.Or(body.Message, err.Error()), state)}, exit.Of(err))
+	message := fmt.Sprintf("%s. %s", cmp.Or(body.Message, err.Error()), state)
+	if body.Error != codeRefused {
+		message += ". The same command goes on from there"
+	}
+	return exit.WithCode(&core.Failure{Code: body.Error, Message: message}, exit.Of(err))
 }

@@ -40,10 +40,7 @@ func (p *undoPlan) Text(w io.Writer) error {
 			c.Restored, c.Kept)
 	}
 	_ = table.Flush() // b is in memory
-	if p.Expired > 0 {
-		fmt.Fprintf(&b, "deleted, since their earlier value would have expired by now: %s\n",
-			counted(p.Expired, "row"))
-	}
+	printExpired(&b, p.Expired)
 	printConflicts(&b, p.Plan, "changed since")
 	for _, v := range p.Values {
 		quote.Fprintf(&b, "state.value %s goes back from %s to %s; if it is a counter, add --keep %s\n",
@@ -71,6 +68,13 @@ func (p *undoPlan) advice() string {
 			counted(p.Left(), "row"), how)
 	}
 	return fmt.Sprintf("Nothing was changed. --confirm writes %s, %s.", counted(p.Left(), "row"), how)
+}
+
+func printExpired(w io.Writer, n int) {
+	if n > 0 {
+		fmt.Fprintf(w, "deleted, since their earlier value would have expired by now: %s\n",
+			counted(n, "row"))
+	}
 }
 
 func printConflicts(w io.Writer, p rerun.Plan, label string) {
@@ -111,6 +115,7 @@ type undone struct {
 func (p *undone) Text(w io.Writer) error {
 	var b strings.Builder
 	printConflicts(&b, p.Plan, "skipped")
+	printExpired(&b, p.Lapsed)
 	for _, v := range p.Values {
 		quote.Fprintf(&b, "state.value %s has gone back from %s to %s\n", v.Name, v.Now, v.Back)
 	}

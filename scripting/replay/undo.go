@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Selection names the calls that an undo takes back.
@@ -49,7 +50,8 @@ type Undo struct {
 	follower
 	selection Selection
 	running   *installed.Script
-	entry     core.Entry // the last one, without its data
+	script    *script.Script // of running
+	entry     core.Entry     // the last one, without its data
 
 	targets     map[journal.Row]*target
 	ordered     []*target                    // as they were found
@@ -70,6 +72,8 @@ type Undo struct {
 	queue    []*target // see Guard
 	step     []*target // guarded
 	isAtomic bool      // the queue of the plan fits one entry
+
+	entryRows, stepRows int // the most rows of an atomic undo, and of a step of another
 }
 
 // target is a row that a selected call has changed.
@@ -81,14 +85,16 @@ type target struct {
 	isSame     bool // the selected calls have left it as it was
 	exists     bool // after them
 	isRestored bool
+	isLapsed   bool   // it is restored by a deletion, as its earlier content had expired
 	obstacle   string // why it cannot be written; empty: it can
 	attempts   int
 }
 
 // laterTouch is the last write by another call that has touched something.
 type laterTouch struct {
-	clock uint64
-	index core.Index
+	clock    uint64
+	index    core.Index
+	isExpiry bool
 }
 
 // caller is a function and who has called it.
@@ -99,9 +105,10 @@ func NewUndo(m *scripting.Machine, s Selection) *Undo {
 	u := &Undo{
 		selection: s, targets: map[journal.Row]*target{}, touches: map[journal.Touch]laterTouch{},
 		collections: map[string]bool{}, calls: map[caller]int{}, kept: map[journal.Row]bool{},
+		entryRows: undo.MaxRows, stepRows: stepRows,
 	}
 	u.machine = m.Tap()
-	u.running, _ = u.machine.Running()
+	u.running, u.script = u.machine.Running()
 	u.machine.Listen(undoing{u})
 	return u
 }
@@ -110,33 +117,6 @@ func NewUndo(m *scripting.Machine, s Selection) *Undo {
 func (u *Undo) Next(e *core.Entry) {
 	u.followScript()
 	u.entry = core.Entry{Position: e.Position, Time: max(e.Time, u.entry.Time)}
-}
-
-// followScript checks the targets against a script that the last entry has installed.
-func (u *Undo) followScript() {
-	running, s := u.machine.Running()
-	for _, t := range u.unchecked {
-		u.checkForm(s, t)
-	}
-	if u.unchecked = nil; running == u.running {
-		return
-	}
-	if u.running = running; running.Index <= u.selection.To {
-		u.report.Pushes = append(u.report.Pushes, running.Index)
-	}
-	for _, t := range u.ordered {
-		if !t.isRestored {
-			u.checkForm(s, t)
-		}
-	}
-}
-
-// checkForm refuses the undo if a script would convert the earlier value of a row.
-func (u *Undo) checkForm(s *script.Script, t *target) {
-	if next, f := convert(s, t.Row.Row, t.Value); f != nil || next != t.Value {
-		u.refuse(t.Collection, fmt.Sprintf("version %d of the script has converted the rows of '%s'",
-			s.Version, t.Collection))
-	}
 }
 
 // undoing is the listener of an Undo.
@@ -190,6 +170,7 @@ func (u *Undo) noteRestored(rows []undo.Row, isRestored bool) {
 	for _, r := range rows {
 		if t := u.targets[r.Row]; t != nil {
 			t.isRestored = isRestored // a step is in no transaction
+			t.isLapsed = r.Value == "" && t.Value != ""
 		}
 	}
 }
@@ -208,28 +189,22 @@ func (u *Undo) readTouches(cause string) {
 			}
 			if changesScript(cause) {
 				u.checkMigration(t.Collection, index)
+			} else if cause == script.Converting {
+				u.checkConverted(real.s, t)
 			}
 		})
 	}
-	if u.seen = real.position(); touched == nil {
+	u.seen = real.position()
+	if touched == nil {
 		return
 	}
 	u.pending = append(u.pending, func() {
 		for _, t := range touched {
 			if _, ok := u.touches[t]; ok {
-				u.touches[t] = laterTouch{u.clock, index}
+				u.touches[t] = laterTouch{u.clock, index, cause == reserved.Expiry}
 			}
 		}
 	})
-}
-
-// checkMigration refuses the undo if it has rows of a collection that a push has written to. The
-// rows that it would bring back have missed that migration.
-func (u *Undo) checkMigration(collection string, index core.Index) {
-	if u.refusal == nil && u.collections[collection] {
-		u.refuse(collection, fmt.Sprintf("the change of the script in entry %d has rewritten rows of "+
-			"'%s'", index, collection))
-	}
 }
 
 // addCall adds what a selected call has written.
@@ -244,12 +219,15 @@ func (u *Undo) addCall(from caller, w writes) {
 	u.report.Cancelled += len(w.Cancelled)
 	real := u.real()
 	for _, c := range w.rows {
-		if u.isKept(real.s, c.Collection) {
+		t := u.targets[c.Row]
+		switch {
+		case t != nil:
+		case c.Before == c.After:
+			continue
+		case u.isKept(real.s, c.Collection):
 			u.kept[c.Row] = true
 			continue
-		}
-		t := u.targets[c.Row]
-		if t == nil {
+		default:
 			t = u.addTarget(real, c)
 		}
 		t.exists = c.After.Value != ""
@@ -267,11 +245,7 @@ func (u *Undo) isKept(s *script.Script, collection string) bool {
 
 func (u *Undo) addTarget(real side, c journal.Change) *target {
 	t := &target{Row: undo.Row{Row: c.Row, Content: c.Before}, found: u.clock}
-	// An owner whose time passes is deleted, so it gets the conflicts of a deletion too.
-	t.conflicts = undo.Conflicts(real.s, &undo.Row{Row: c.Row})
-	for _, touch := range t.conflicts {
-		u.touches[touch] = u.touches[touch]
-	}
+	u.follow(real.s, t)
 	if isUnconverted(real, c.Collection) {
 		u.unchecked = append(u.unchecked, t)
 	}
@@ -279,10 +253,15 @@ func (u *Undo) addTarget(real side, c journal.Change) *target {
 	return t
 }
 
-// isUnconverted reports whether a map has rows that are not converted yet.
-func isUnconverted(x side, collection string) bool {
-	at, ok := x.s.Companion(x.s.Number(collection), script.Converting)
-	return ok && x.space.Live().Len(at) > 0
+// follow makes readTouches note the conflicts of a row. An owner whose time passes is deleted, so
+// it gets those of a deletion too.
+func (u *Undo) follow(s *script.Script, t *target) {
+	t.conflicts = undo.Conflicts(s, &undo.Row{Row: t.Row.Row})
+	for _, touch := range t.conflicts {
+		if _, ok := u.touches[touch]; !ok {
+			u.touches[touch] = laterTouch{}
+		}
+	}
 }
 
 // laterWrite returns an entry that has written a row since the first selected call did, or zero.
@@ -313,5 +292,5 @@ func (u *Undo) hasExpired(t *target) bool {
 		return false
 	}
 	owner := u.targets[t.conflicts[1].Row]
-	return owner != nil && !owner.isSame && u.hasExpired(owner) && u.laterWrite(owner) == 0
+	return owner != nil && !owner.isSame && u.hasExpired(owner) && !u.isChanged(owner)
 }

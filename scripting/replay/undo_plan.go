@@ -10,7 +10,6 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
-	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // Plan says what an undo would do now, or has done.
@@ -20,6 +19,8 @@ type Plan struct {
 	Counts                   // of all collections
 	Conflicts   []Conflict   `json:"conflicts"` // the first of the rows that count as Changed
 	Values      []Value      `json:"values"`
+
+	Lapsed int `json:"lapsed"` // the part of Restored that had expired, and was deleted
 
 	Invariant string `json:"invariant,omitempty"` // its outcome afterwards; empty: there is none
 	Steps     int    `json:"steps"`               // 1: the undo is atomic
@@ -76,26 +77,14 @@ type Value struct {
 	Back string `json:"back"`
 }
 
-// RefusalError says why some rows cannot be undone at all.
-type RefusalError struct {
-	Collection string // empty: any
-	Reason     string
-}
-
-func (e *RefusalError) Error() string { return e.Reason }
-
-func (u *Undo) refuse(collection, reason string) {
-	if u.refusal == nil {
-		u.refusal = &RefusalError{collection, reason}
-	}
-}
-
 // Plan tries the undo on the state after the last entry, which stays as it is. now is the present
-// time in Unix nanoseconds. Errors: *RefusalError.
+// time in Unix nanoseconds, by which the plan counts expired rows. The steps go by the time of the
+// log. Errors: *RefusalError, or a *core.Failure for the size limit.
 func (u *Undo) Plan(now int64) (Plan, error) {
+	defer func(logged int64) { u.entry.Time = logged }(u.entry.Time)
 	u.entry.Time = max(u.entry.Time, now)
-	if u.check(); u.refusal != nil {
-		return Plan{}, u.refusal
+	if err := u.check(u.ordered); err != nil {
+		return Plan{}, err
 	}
 	invariant, err := u.try()
 	if err != nil {
@@ -104,29 +93,6 @@ func (u *Undo) Plan(now int64) (Plan, error) {
 	p := u.Progress()
 	p.Invariant, p.Steps = invariant, len(u.divide(u.queue))
 	return p, nil
-}
-
-// check refuses the undo if the running script cannot take its rows.
-func (u *Undo) check() {
-	u.followScript()
-	_, s := u.machine.Running()
-	switch {
-	case !u.running.Exists():
-		u.refuse("", "the machine runs no script")
-	case s.Restore == nil:
-		u.refuse("", "the script runs in version 5 of the language; raft-client script upgrade "+
-			"changes that")
-	case s.Name == "redis":
-		u.refuse("", "the machine redis keeps one key in several rows, which only its commands may write")
-	}
-	for _, t := range u.ordered {
-		if u.refusal != nil {
-			return
-		}
-		if err := undo.Check(s, &t.Row); err != nil && !t.isRestored && !t.isSame {
-			u.refuse(t.Collection, fmt.Sprintf("%s cannot be restored: %v", undo.Show(t.Row.Row), err))
-		}
-	}
 }
 
 // Progress returns the plan without what only a trial shows.
@@ -159,6 +125,12 @@ func (u *Undo) Progress() Plan {
 	return p
 }
 
+// HasRestored reports whether the undo has written a state.value.
+func (u *Undo) HasRestored(v Value) bool {
+	t := u.targets[journal.Row{Collection: v.Name, Key: script.Text(u.script.Single)}]
+	return t != nil && t.isRestored
+}
+
 func (u *Undo) counterOf(t *target, c *Counts) *int {
 	switch {
 	case t.isRestored:
@@ -182,12 +154,14 @@ func (u *Undo) isLeft(t *target) bool { return !t.isSame && !t.isRestored && !u.
 func (u *Undo) describe(t *target, p *Plan) {
 	real := u.real()
 	switch number := real.s.Number(t.Collection); {
-	case t.isRestored || number < 0:
+	case t.isRestored && t.isLapsed:
+		p.Lapsed++
+	case t.isRestored:
 	case u.isChanged(t):
 		if len(p.Conflicts) < maxListed {
 			p.Conflicts = append(p.Conflicts, u.conflictOf(t))
 		}
-	case real.s.Collections[number].Single:
+	case number >= 0 && real.s.Collections[number].Single:
 		now, _ := real.space.Live().Get(number, script.Raw(t.Key))
 		p.Values = append(p.Values, Value{t.Collection, show(decode(now)), show(decode(t.Value))})
 	}
@@ -197,84 +171,15 @@ func (u *Undo) conflictOf(t *target) Conflict {
 	c := Conflict{Row: undo.Show(t.Row.Row), Index: u.laterWrite(t), Reason: t.obstacle}
 	switch {
 	case c.Index == 0:
+	case u.touches[t.conflicts[0]].clock > t.found && u.touches[t.conflicts[0]].isExpiry:
+		c.Reason = fmt.Sprintf("it has expired at entry %d", c.Index)
 	case u.touches[t.conflicts[0]].clock > t.found:
 		c.Reason = fmt.Sprintf("entry %d has written it", c.Index)
 	case t.conflicts[1].Aspect == journal.Inner:
 		c.Reason = fmt.Sprintf("entry %d has written a row within it", c.Index)
 	default:
-		c.Reason = fmt.Sprintf("entry %d has created or deleted %s", c.Index, undo.Show(t.conflicts[1].Row))
+		owner := undo.Show(t.conflicts[1].Row)
+		c.Reason = fmt.Sprintf("entry %d has created or deleted %s", c.Index, owner)
 	}
 	return c
-}
-
-// maxTrials bounds the trials of a plan. Each leaves out the rows that have failed in the one
-// before, which may make others fail.
-const maxTrials = 16
-
-// try writes the rows that are left, finds those that cannot be written, and rolls back. It sets
-// the queue, and returns the outcome of the invariant.
-func (u *Undo) try() (invariant string, _ error) {
-	for _, t := range u.ordered {
-		t.obstacle = ""
-	}
-	for range maxTrials {
-		u.enqueue()
-		failed := 0
-		u.inTrial(func(x side) {
-			for i, f := range undo.Write(x.s, u.rowsOf(u.queue)) {
-				u.queue[i].obstacle = f.Message
-				failed++
-			}
-		})
-		if failed == 0 {
-			return u.trySteps()
-		}
-	}
-	return "", &RefusalError{Reason: "too many of the rows clash in a unique index"}
-}
-
-// trySteps is the last trial, in the steps that the undo takes.
-func (u *Undo) trySteps() (invariant string, err error) {
-	u.inTrial(func(x side) {
-		exceeds := u.machine.SizeCheck()
-		for _, step := range u.divide(u.queue) {
-			for i, f := range undo.Write(x.s, u.rowsOf(step)) {
-				err = &RefusalError{step[i].Collection, fmt.Sprintf("the rows do not fit one entry, and "+
-					"cannot be restored in steps: %s: %s", undo.Show(step[i].Row.Row), f.Message)}
-				return
-			}
-		}
-		if f := exceeds(); f != nil {
-			err = f
-		} else if x.s.Has(script.Invariant) {
-			invariant = invariantOf(x.s.CheckInvariant(x.s.View))
-		}
-	})
-	return invariant, err
-}
-
-func invariantOf(r core.Result) string {
-	switch {
-	case r.Failure != nil && r.Failure.Code == script.Limit:
-		return "is not checked: " + r.Failure.Message
-	case r.Failure != nil:
-		return "fails: " + r.Failure.Message
-	case slices.Equal(r.Value, value.AppendBool(nil, false)):
-		return "fails: the invariant returned false"
-	}
-	return "holds"
-}
-
-// inTrial calls f as a command of the next entry, and rolls back.
-func (u *Undo) inTrial(f func(side)) {
-	x, next := u.real(), u.entry
-	next.Index++
-	x.effects.Begin(next.Index)
-	x.s.Entry, x.s.Space, x.s.View, x.s.Effects = &next, x.space, x.space.Live(), x.effects
-	f(x)
-	x.space.Rollback(0)
-	x.space.KeepMisses(0)
-	x.s.Release()
-	x.s.Effects = nil
-	x.space.Commit() // of nothing; it frees what was rolled back
 }

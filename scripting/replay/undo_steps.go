@@ -27,10 +27,10 @@ const maxAttempts = 10
 var ErrChanged = errors.New("replay: a row has changed since the plan")
 
 // IsRepeatable reports whether a command of Undo.Restore has failed in such a way that the caller
-// goes on with the next Guard.
+// goes on with the next Guard. The log up to that shows which rows are in the way.
 func IsRepeatable(err error) bool {
 	f, ok := errors.AsType[*core.Failure](err)
-	return ok && (f.Code == undo.Touched || f.Code == undo.Unguarded)
+	return ok && (f.Code == undo.Touched || f.Code == undo.Unguarded || f.Code == script.Duplicate)
 }
 
 // EndGuard returns the command that ends a guard whose step is given up.
@@ -38,23 +38,23 @@ func EndGuard() []byte { return undo.EncodeGuard(nil) }
 
 // Guard returns the first command of the next step, or nil if no row is left. It is called after
 // Plan. The caller sends the command, plays the log up to the index that it returns, and calls
-// Restore. Errors:
-// *RefusalError.
+// Restore. Errors: *RefusalError.
 func (u *Undo) Guard() ([]byte, error) {
-	if u.followScript(); u.refusal != nil {
-		return nil, u.refusal
-	}
+	u.followScript()
 	u.queue = slices.DeleteFunc(u.queue, func(t *target) bool { return !u.isLeft(t) })
+	if len(u.queue) == 0 { // the clock of the plan may have been ahead of the log
+		u.queue = u.sortedLeft(u.ordered)
+		u.isAtomic = u.fitsOneEntry(u.queue)
+	}
 	if len(u.queue) == 0 {
 		return nil, nil
 	}
-	_, s := u.machine.Running()
-	var touches []journal.Touch
 	u.step = slices.Clone(u.queue[:u.stepLength(u.queue)])
+	if err := u.check(u.step); err != nil {
+		return nil, err
+	}
+	var touches []journal.Touch
 	for _, t := range u.step {
-		if err := undo.Check(s, &t.Row); err != nil {
-			return nil, &RefusalError{t.Collection, err.Error()}
-		}
 		if t.attempts++; t.attempts > maxAttempts {
 			return nil, fmt.Errorf("%s was not restored in %d attempts; another undo may be running",
 				undo.Show(t.Row.Row), maxAttempts)
@@ -67,14 +67,19 @@ func (u *Undo) Guard() ([]byte, error) {
 // Restore returns the second command of the step whose guard is the entry with this index. The
 // caller sends it, and plays the log up to its entry. With skips, the step leaves out the rows that
 // have changed. Errors: ErrChanged, *RefusalError.
-func (u *Undo) Restore(guard core.Index, skips bool) ([]byte, error) {
-	if u.followScript(); u.refusal != nil {
-		return nil, u.refusal
+func (u *Undo) Restore(guard core.Index, skips bool) (_ []byte, err error) {
+	if u.entry.Index < guard {
+		return nil, fmt.Errorf("the log is played up to entry %d, want %d", u.entry.Index, guard)
+	}
+	if err := u.check(u.step); err != nil {
+		return nil, err
+	}
+	if u.step, err = u.writable(u.step); err != nil { // a later row may have taken a unique field
+		return nil, err
 	}
 	if !skips && u.HasChanged() {
 		return nil, ErrChanged
 	}
-	u.step = slices.DeleteFunc(u.step, func(t *target) bool { return !u.isLeft(t) })
 	step := undo.Step{Name: u.selection.String(), Guard: guard, Skips: skips, Rows: u.rowsOf(u.step)}
 	return step.Encode(), nil
 }
@@ -86,10 +91,10 @@ func (u *Undo) HasChanged() bool {
 	})
 }
 
-// enqueue sorts the rows that are left so that each can be written after those before it. Deletions
-// and updates free the fields of unique indexes, and inner rows need their owners.
-func (u *Undo) enqueue() {
-	u.queue = slices.DeleteFunc(slices.Clone(u.ordered), func(t *target) bool { return !u.isLeft(t) })
+// sortedLeft returns the rows that are left, so that each can be written after those before it.
+// Deletions and updates free the fields of unique indexes, and inner rows need their owners.
+func (u *Undo) sortedLeft(targets []*target) []*target {
+	left := slices.DeleteFunc(slices.Clone(targets), func(t *target) bool { return !u.isLeft(t) })
 	rank := func(t *target) (n int) {
 		switch {
 		case u.wanted(t).Value == "":
@@ -103,7 +108,8 @@ func (u *Undo) enqueue() {
 		}
 		return n
 	}
-	slices.SortStableFunc(u.queue, func(a, b *target) int { return cmp.Compare(rank(a), rank(b)) })
+	slices.SortStableFunc(left, func(a, b *target) int { return cmp.Compare(rank(a), rank(b)) })
+	return left
 }
 
 func (u *Undo) rowsOf(targets []*target) []undo.Row {
@@ -128,14 +134,14 @@ func (u *Undo) fitsOneEntry(queue []*target) bool {
 	if _, s := u.machine.Running(); s.Rules.LargeValues {
 		most = script.MaxLargeCall
 	}
-	return fitting(queue, undo.MaxRows, most-entryHeads) == len(queue)
+	return fitting(queue, u.entryRows, most-entryHeads) == len(queue)
 }
 
 func (u *Undo) stepLength(queue []*target) int {
 	if u.isAtomic {
 		return len(queue)
 	}
-	return max(fitting(queue, stepRows, stepBytes), 1)
+	return min(max(fitting(queue, u.stepRows, stepBytes), 1), len(queue))
 }
 
 // fitting returns how many of the first rows of a queue are within some limits.

@@ -29,7 +29,8 @@ type Guard struct {
 
 // Begin replaces the guard by one with the hashes of a command.
 func (g *Guard) Begin(e *core.Entry, hashes []byte) {
-	if g.End(); len(hashes) > 0 {
+	g.End()
+	if len(hashes) > 0 {
 		g.set(e.Index, e.Time+guardTime, hashes)
 	}
 }

@@ -9,6 +9,7 @@
 //     client reads the log up to that entry, and leaves out the rows that were written before it.
 //  2. @undo("restore", name, guard, skips, rows) writes the rows that nobody has touched since the
 //     entry guard, and ends the guard. Unless skips is true, one touched row fails the whole step.
+//     With skips, it leaves out the touched rows, and the rows of the step that they own.
 //
 // hashes is a string with 8 bytes, big endian, for each journal.Touch.Hash; an empty one only ends
 // the guard. name says which entries are undone. rows is one array with five elements for each row:
@@ -68,8 +69,7 @@ func Conflicts(s *script.Script, r *Row) []journal.Touch {
 	touches := []journal.Touch{{Row: r.Row, Aspect: journal.Value}}
 	switch c := &s.Collections[s.Number(r.Collection)]; {
 	case c.Of > 0:
-		owner := journal.Row{Collection: s.Collections[c.Of-1].Name, Key: r.Owner}
-		return append(touches, journal.Touch{Row: owner, Aspect: journal.Existence})
+		return append(touches, journal.Touch{Row: ownerOf(s, r), Aspect: journal.Existence})
 	case c.Owns && r.Value == "":
 		return append(touches, journal.Touch{Row: r.Row, Aspect: journal.Inner})
 	}
@@ -147,7 +147,7 @@ func (st *Step) Run(s *script.Script, g *Guard) core.Result {
 		}
 	}
 	all := len(st.Rows)
-	st.Rows = slices.DeleteFunc(st.Rows, func(r Row) bool { return !g.isIntact(Conflicts(s, &r)) })
+	st.dropTouched(s, g)
 	if n := all - len(st.Rows); n > 0 && !st.Skips {
 		return script.Failed(Touched, fmt.Sprintf("rows written since entry %d: %d", st.Guard, n))
 	}
@@ -155,4 +155,27 @@ func (st *Step) Run(s *script.Script, g *Guard) core.Result {
 		return script.Failed(f.Code, Show(st.Rows[i].Row)+": "+f.Message)
 	}
 	return core.Result{Value: value.AppendNumber(nil, float64(len(st.Rows)))}
+}
+
+// dropTouched removes the rows that were touched, and the rows within those. What an inner row is
+// to become may depend on its owner, so the client decides about it again.
+func (st *Step) dropTouched(s *script.Script, g *Guard) {
+	touched := map[journal.Row]bool{}
+	for i := range st.Rows {
+		if r := &st.Rows[i]; !g.isIntact(Conflicts(s, r)) {
+			touched[r.Row] = true
+		}
+	}
+	if len(touched) == 0 {
+		return
+	}
+	st.Rows = slices.DeleteFunc(st.Rows, func(r Row) bool {
+		return touched[r.Row] || r.Owner != "" && touched[ownerOf(s, &r)]
+	})
+}
+
+// ownerOf returns the owner of an inner row.
+func ownerOf(s *script.Script, r *Row) journal.Row {
+	of := s.Collections[s.Number(r.Collection)].Of
+	return journal.Row{Collection: s.Collections[of-1].Name, Key: r.Owner}
 }

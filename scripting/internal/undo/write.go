@@ -7,6 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // Write writes rows that have passed Check, in order, as a command of s would. It yields the
@@ -26,7 +27,8 @@ func Write(s *script.Script, rows []Row) iter.Seq2[int, *core.Failure] {
 			if f == nil {
 				continue
 			}
-			if s.Space.Rollback(mark); !yield(i, f) {
+			s.Space.Rollback(mark)
+			if !yield(i, f) {
 				return
 			}
 		}
@@ -34,7 +36,8 @@ func Write(s *script.Script, rows []Row) iter.Seq2[int, *core.Failure] {
 }
 
 // vacate takes a row out of the indexes of its map until it is written, so that rows can exchange
-// the fields of a unique index. The row keeps its inner rows.
+// the fields of a unique index. The row gets a value without fields. A deletion would count as the
+// end of an owner.
 func vacate(s *script.Script, r *Row) {
 	number := s.Number(r.Collection)
 	c, key := &s.Collections[number], r.Key
@@ -50,7 +53,7 @@ func vacate(s *script.Script, r *Row) {
 		key = script.RowOf(id) + key
 	}
 	if _, ok := s.View.Get(number, script.Raw(key)); ok {
-		s.Space.Set(number, script.Raw(key), nil)
+		s.Space.Set(number, script.Raw(key), value.AppendMap(nil, 0))
 	}
 }
 
