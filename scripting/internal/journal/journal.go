@@ -181,7 +181,8 @@ func (p *reading) findOwner(prefix string) Row {
 // noteFreed notes the deleted owners whose last rows the writes have freed. Each would otherwise
 // cost a pass over all owners.
 func (p *reading) noteFreed() {
-	if p.hasFreed = true; p.known == nil {
+	p.hasFreed = true
+	if p.known == nil {
 		p.known = map[string]Row{}
 	}
 	p.space.Writes(p.mark, func(w state.Write) {
