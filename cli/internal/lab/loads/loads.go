@@ -32,6 +32,7 @@ func Parts() []whole.Part {
 		upgrade(),
 		savings(),
 		moments(),
+		undos(),
 		libraries(),
 		libraryMoves(),
 		replays(),

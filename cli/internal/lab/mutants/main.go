@@ -60,7 +60,7 @@ var lists = [][]Mutant{
 	rosters,
 	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
 	requests, health, streams, rules, applications, machines,
-	backups,
+	backups, undos,
 	tables,
 	operators, leading,
 	settings, tasks,

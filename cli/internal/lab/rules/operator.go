@@ -25,6 +25,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/timers"
 	"github.com/tidelock-raft/tidelock/cli/internal/timezones"
+	"github.com/tidelock-raft/tidelock/cli/log"
 	"github.com/tidelock-raft/tidelock/cli/script"
 	"github.com/tidelock-raft/tidelock/cli/users"
 	"github.com/tidelock-raft/tidelock/cli/watch"
@@ -75,7 +76,8 @@ func (w *Workload) run(ctx context.Context, out io.Writer, words []string) error
 	}
 	root := &cli.Command{Name: line[0], Subcommands: append(users.New(env),
 		cluster.New(env), script.New(env), watch.New(env), machine.New(env), outside.New(env),
-		importer.New(env), timers.New(env), timezones.New(env), clicall.NewQuery(env))}
+		importer.New(env), timers.New(env), timezones.New(env), clicall.NewQuery(env),
+		log.New(env))}
 	if code := program.Run(ctx, env.Streams, root, line); code != exit.OK {
 		return fmt.Errorf("%s: exit code %d: %s", strings.Join(words, " "), code, complaints.String())
 	}

@@ -37,6 +37,7 @@ var presets = map[string]string{
 	"whole-settings":      "settings,common",
 	"whole-upgrade":       "upgrade,settings,common",
 	"whole-backups":       "restore-all,common,access?,scheduled-backups?",
+	"whole-undo":          "undos,crashes,cuts,hangs,restarts,delays?,access?,pebble?",
 	"whole-timezones":     "timezones,common",
 	"whole-libraries":     "libraries,crashes,cuts",
 	"whole-library-moves": "library-moves,crashes,cuts",
