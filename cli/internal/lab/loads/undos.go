@@ -17,7 +17,6 @@ import (
 
 const (
 	undoAttempts = 12        // of one undo; faults may outlast them
-	undoTrips    = 12        // about the length of an attempt without faults, in commands
 	rivalWrites  = 24        // of one writer beside one attempt
 	largePad     = 100 << 10 // undoKeys rows of this size do not fit one entry
 )
@@ -30,8 +29,8 @@ type undoLoad struct {
 	machine *whole.Machine
 	client  *tidelock.Client
 	rand    *rand.Rand
-	trip    time.Duration // about the time of one command
-	begun   chan struct{} // tells a strike that waits of an attempt
+	length  time.Duration      // of a recent attempt that has restored rows
+	begun   chan time.Duration // tells a strike that waits when the steps of an attempt may come
 
 	asked    map[string]bool // the selections so far
 	previous *undoOrder      // takes back the last undo; nil: that has written nothing
@@ -70,7 +69,7 @@ func (l *undoLoad) start(w *whole.World) whole.Load {
 	l.client, err = tidelock.DialConfig(context.Background(), config)
 	w.Check(err)
 	l.w, l.rand = w, rand.New(rand.NewPCG(clients.Seed, 0))
-	l.trip, l.begun = 4*w.Options.Latency+w.Options.ApplyDelay, make(chan struct{})
+	l.length, l.begun = 50*w.Options.Latency, make(chan time.Duration)
 	if w.Options.SocketBytes == 0 {
 		l.hasLarge = true
 	}
@@ -96,13 +95,13 @@ func (l *undoLoad) start(w *whole.World) whole.Load {
 // strike begins a fault of the seed while the command runs, which may take only milliseconds.
 func (l *undoLoad) strike(w *whole.World) bool {
 	select {
-	case <-l.begun:
+	case wait := <-l.begun:
+		w.Pass(wait)
+		w.Disturb()
+		return true
 	case <-time.After(2 * time.Second):
 		return false
 	}
-	w.Pass(w.Between(0, undoTrips*l.trip))
-	w.Disturb()
-	return true
 }
 
 // pause waits, and reports whether a context still lasts.
@@ -117,6 +116,9 @@ func pause(ctx context.Context, d time.Duration) bool {
 func (l *undoLoad) upTo(d time.Duration) time.Duration {
 	return time.Duration(l.rand.Int64N(int64(d)))
 }
+
+// late returns a time in the second half of an attempt, which has its steps.
+func (l *undoLoad) late() time.Duration { return l.length - l.upTo(l.length/2) }
 
 // write calls a command for n random rows. The history shows whether it has run.
 func (l *undoLoad) write(
@@ -211,7 +213,7 @@ func (l *undoLoad) attempt(ctx context.Context, o *undoOrder) (string, error) {
 	defer writers.Wait()
 	defer cancel()
 	for range l.rand.IntN(3) {
-		r, delay := rand.New(rand.NewPCG(l.rand.Uint64(), 0)), l.upTo(undoTrips*l.trip)
+		r, delay := rand.New(rand.NewPCG(l.rand.Uint64(), 0)), l.late()
 		writers.Go(func() { // ended by cancel
 			for n := 0; n < rivalWrites && pause(ctx, delay); n, delay = n+1, 0 {
 				l.write(ctx, r, "write", 1, 0, deleteRow, writeRow, rewriteRow)
@@ -224,13 +226,18 @@ func (l *undoLoad) attempt(ctx context.Context, o *undoOrder) (string, error) {
 	}
 	limit := whole.Patience
 	if l.rand.IntN(5) == 0 {
-		limit = l.upTo(undoTrips * l.trip)
+		limit = l.late()
 	}
 	select {
-	case l.begun <- struct{}{}:
+	case l.begun <- l.late():
 	default:
 	}
-	return l.w.Operate(limit, append(strings.Fields(words), "--on-machine", l.machine.Name)...)
+	began := time.Now()
+	out, err := l.w.Operate(limit, append(strings.Fields(words), "--on-machine", l.machine.Name)...)
+	if strings.Contains(out, `"earlier":0`) && strings.Contains(out, `"first":`) {
+		l.length = min(time.Since(began), 2*l.length) // a fault may have delayed it
+	}
+	return out, err
 }
 
 // isOver judges the outcome of an attempt, and reports whether it is final.
