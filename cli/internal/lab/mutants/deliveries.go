@@ -4,8 +4,9 @@ package main
 var deliveries = []Mutant{
 	{
 		Name: "the id of a delivery is kept after a failure", File: "scripting/machine.go",
-		Old:      "\t\tresult = s.AnswerRoute(o.route, &o.Call)\n",
-		New:      "\t\tresult = s.AnswerRoute(o.route, &o.Call)\n\t\tmark = m.space.Mark()\n",
+		Old: "\tresult := m.judgeMemory(m.answer(e, o))\n",
+		New: "\tresult := m.judgeMemory(m.answer(e, o))\n" +
+			"\tif o.route.RouteSpec != nil {\n\t\tmark = m.space.Mark()\n\t}\n",
 		Violates: "no delivery is lost",
 	}, {
 		Name: "the id of a delivery is not stored", File: "scripting/internal/script/routes.go",

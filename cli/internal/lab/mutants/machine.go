@@ -31,8 +31,8 @@ var machine = []Mutant{
 		New: "_ = events",
 	}, {
 		Name: "a snapshot changes while it is being written", File: "scripting/snapshot.go",
-		Old:  "m.space.View(), m.effects.Space().View(),",
-		New:  "m.space.Live(), m.effects.Space().View(),",
+		Old:  "View: m.space.View(),",
+		New:  "View: m.space.Live(),",
 		Test: "TestSnapshotIsStable", Package: "scripting",
 	}, {
 		Name: "language 7 frees rows as slowly as 6", File: "scripting/rows.go",
