@@ -1,6 +1,7 @@
 package moment
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
@@ -47,10 +48,12 @@ func (p *Player) Begin(base core.SnapshotMeta, open func() (io.ReadCloser, error
 		return err
 	}
 	defer body.Close() // it is only read
-	if err = p.Restore(body); err == nil {
-		_, err = io.Copy(io.Discard, body) // a checksum may follow the state
+	in := &recording{Reader: body}
+	if err = p.Restore(in); err == nil {
+		_, err = io.Copy(io.Discard, in) // a checksum may follow the state
 	}
 	if err != nil {
+		err = cmp.Or(in.err, err) // a machine may take a timeout for damage
 		return fmt.Errorf("restore snapshot %v in machine %s: %w", base.Position, p.plugin, err)
 	}
 	p.SetLevel(base.Membership.FeatureLevel())
@@ -62,6 +65,21 @@ func (p *Player) Begin(base core.SnapshotMeta, open func() (io.ReadCloser, error
 		m.Resume(base.Time)
 	}
 	return nil
+}
+
+// recording keeps the first error of a reader, other than io.EOF.
+type recording struct {
+	io.Reader
+	err error
+}
+
+// Read implements io.Reader.
+func (r *recording) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	if err != io.EOF {
+		r.err = cmp.Or(r.err, err)
+	}
+	return n, err
 }
 
 // Play applies the next entry.
