@@ -13,7 +13,8 @@ import (
 //
 //  1. It removes the spares, and a next segment that was made of one.
 //  2. If the active segment is stale, it is sealed, and a short one follows.
-//  3. The live entries of the newest stale segment, and of all before it, are moved (move.go).
+//  3. The live entries of the newest stale segment, and of all before it, are moved (move.go). That
+//     is done for one segment after the other, so that each frees its space for the next.
 //  4. These segments are retired, and not kept as spares.
 //
 // As in Repair, nothing is overwritten. A log without stale files is not written.
@@ -26,8 +27,10 @@ func (l *Log) Erase(pace func(bytes int) error) error {
 	if err == nil && last != nil {
 		err = l.repairStep(func() error { return l.poison(l.leave(last)) })
 	}
-	if err == nil && last != nil {
-		err = l.evacuate(last, pace)
+	for _, s := range l.segmentsThrough(last) {
+		if err == nil {
+			err = l.evacuate(s, pace)
+		}
 	}
 	if err == nil {
 		err = l.removeErased(last)
@@ -71,6 +74,13 @@ func (l *Log) dropStale() (last *segment, err error) {
 		l.reportMaintenance(err)
 	}
 	return last, err
+}
+
+// segmentsThrough returns the segments up to s, or none if that is not in the log.
+func (l *Log) segmentsThrough(s *segment) []*segment {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return slices.Clone(l.index.segments[:slices.Index(l.index.segments, s)+1])
 }
 
 // prepareErase returns why the log cannot be erased, or nil. The caller holds writing.

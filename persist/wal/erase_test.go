@@ -103,3 +103,39 @@ func cutErase(t *testing.T, segmentBytes int64) {
 		}
 	}
 }
+
+// TestEraseNeedsLittleFreeSpace has live entries of many groups in each segment.
+func TestEraseNeedsLittleFreeSpace(t *testing.T) {
+	const groups, segmentBytes = 16, 64 << 10
+	disk := vfs.NewMemory(1)
+	l := openForErase(t, disk, segmentBytes)
+	base := core.SnapshotMeta{}
+	base.Membership.Members = []core.Member{{ID: 1, Role: core.Voter}}
+	var errs error
+	for n := range groups * 32 {
+		u := core.Update{Group: core.GroupID(1 + n%groups), Install: &base}
+		if i := core.Index(n / groups); i > 0 {
+			at := core.Position{Term: 1, Index: i}
+			u.Install = nil
+			u.Entries = []core.Entry{{Position: at, Kind: core.EntryCommand, Data: make([]byte, 4000)}}
+		}
+		errs = errors.Join(errs, l.Write([]core.Update{u}))
+	}
+	errs = errors.Join(errs, l.Write([]core.Update{{Group: 1, Remove: true}}))
+	used := func() (total int64) {
+		names, _ := disk.List("wal")
+		for _, name := range names {
+			size, _ := disk.Size("wal/" + name)
+			total += size
+		}
+		return total
+	}
+	before, peak := used(), int64(0)
+	errs = errors.Join(errs, l.Erase(func(int) error {
+		peak = max(peak, used())
+		return nil
+	}))
+	if errs != nil || peak > before+4*segmentBytes {
+		t.Errorf("the files grew from %d to %d bytes; %v", before, peak, errs)
+	}
+}
