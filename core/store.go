@@ -82,8 +82,8 @@ type ErasingStore interface {
 	// Erase returns nil once no file has the Data of an entry that was removed before the call, not
 	// even in space that is kept for reuse. It may run in parallel with all methods but Close and
 	// itself. It calls pace between its steps, without a lock, with the bytes that it has read or
-	// written, and returns its error. After ErrSync the node stops; after any other error, the call
-	// may be repeated.
+	// written, and returns its error. After ErrSync or ErrPoisoned the node stops; after any other
+	// error, the call may be repeated.
 	Erase(pace func(bytes int) error) error
 }
 

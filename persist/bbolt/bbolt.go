@@ -266,6 +266,9 @@ func (t *tree) read(do func(*bolt.Tx) error) error {
 func (t *tree) Commit(do func(keyed.Batch) error) error {
 	t.committing.Lock()
 	defer t.committing.Unlock()
+	if t.failed { // also by a sync of Erase, of which keyed.Store does not know
+		return core.ErrPoisoned
+	}
 	err := t.guard(func() error {
 		// After a panic, DB.Update would walk the damaged tree in a goroutine, and end the process.
 		tx, err := t.db.Begin(true)

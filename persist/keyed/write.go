@@ -47,7 +47,8 @@ func (s *Store) Write(batch []core.Update) error {
 }
 
 // Touch deletes what an unfinished Write has left in the Tree, and makes a Commit without changes.
-// It may run in parallel with Write. Errors as for Write.
+// It may run in parallel with Write. Errors: core.ErrFull, core.ErrClosed, and core.ErrPoisoned,
+// also if this call has failed.
 func (s *Store) Touch() error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -58,10 +59,14 @@ func (s *Store) Touch() error {
 		return fmt.Errorf("%w: %w", core.ErrPoisoned, s.failed)
 	}
 	s.arena.reset()
-	if err := s.sweep(); err != nil {
-		return err
+	err := s.sweep()
+	if err == nil {
+		err = s.commit(nil, nil, func(Batch) error { return nil })
 	}
-	return s.commit(nil, nil, func(Batch) error { return nil })
+	if s.failed != nil {
+		return fmt.Errorf("%w: %w", core.ErrPoisoned, s.failed)
+	}
+	return err
 }
 
 // holder provides the stored state for the plan. It records failed reads, which the plan would

@@ -26,6 +26,9 @@ func (s store) Erase(pace func(bytes int) error) error {
 	if err == nil {
 		err = s.awaitRemoval(pace)
 	}
+	if failure := s.tree.failed(); failure != nil {
+		err = fmt.Errorf("%w: %w", core.ErrPoisoned, failure)
+	}
 	if err != nil {
 		return fmt.Errorf("erase removed entries in %s: %w", s.tree.dir, err)
 	}

@@ -101,7 +101,7 @@ func (e *Eraser) Erase(ctx context.Context) error {
 	}
 	number, removals := e.begun.Add(1), e.config.Removals()
 	err := store.Erase(pacer(ctx))
-	if errors.Is(err, core.ErrSync) {
+	if errors.Is(err, core.ErrSync) || errors.Is(err, core.ErrPoisoned) {
 		e.config.End(err)
 	}
 	if err == nil {
