@@ -60,13 +60,15 @@ func (l *Log) dropStale() (last *segment, err error) {
 			last = s
 		}
 	}
-	isActive := last == l.active()
+	// If there is a next segment, a Write may activate it from here on. No other may be made before
+	// that has its checkpoint: Open would take it as a sign of damage.
+	needsNext := last == l.active() && l.pool.peekNext() == nil
 	l.writing.Unlock()
 	for _, s := range unused {
 		err = errors.Join(err, l.remove(s))
 	}
 	l.measure()
-	if err == nil && isActive && l.pool.peekNext() == nil {
+	if err == nil && needsNext {
 		size := max(min(l.config.SegmentBytes/firstFraction, l.fitting.Load()), minSegmentBytes)
 		err = l.makeNext(size, func() bool { return false }) // a quiet log needs few zeros
 	}

@@ -139,3 +139,50 @@ func TestEraseNeedsLittleFreeSpace(t *testing.T) {
 		t.Errorf("the files grew from %d to %d bytes; %v", before, peak, errs)
 	}
 }
+
+// TestPowerCutWhileAWriteRotatesBesideErase changes the segment while Erase removes a spare. The
+// checkpoint of the new segment never reaches the disk.
+func TestPowerCutWhileAWriteRotatesBesideErase(t *testing.T) {
+	disk := vfs.NewMemory(1)
+	var l *Log
+	isRotating := false
+	fsys := &beforeRemove{FS: vfs.NewFaulty(disk, func(op vfs.Op) error {
+		if isRotating && op.Kind == vfs.OpWrite && l.end.kind == frameSeal {
+			return errors.New("too late")
+		}
+		return nil
+	})}
+	l = halfRemoved(t, fsys, 1<<20)
+	spare, err := makeSegment(l.fs, "wal", l.header(99, minSegmentBytes), nil, atOnce)
+	if err = errors.Join(err, l.ensureNext(minSegmentBytes)); err != nil {
+		t.Fatal(err)
+	}
+	l.pool.putSpare(spare)
+	fsys.once = func() {
+		l.writing.Lock()
+		defer l.writing.Unlock()
+		isRotating = true
+		l.failed, isRotating = l.rotate(0), false
+	}
+	if err := l.Erase(unpaced); !errors.Is(err, core.ErrPoisoned) {
+		t.Fatalf("got %v, want ErrPoisoned", err)
+	}
+	l = openForErase(t, disk.Crash(), 1<<20)
+	if entries, err := l.Entries(nil, 1, 41, 61, 1<<20); len(entries) != 20 {
+		t.Errorf("got %d entries and %v", len(entries), err)
+	}
+}
+
+// beforeRemove is a file system that calls a function before the next removal.
+type beforeRemove struct {
+	vfs.FS
+	once func()
+}
+
+func (f *beforeRemove) Remove(path string) error {
+	if do := f.once; do != nil {
+		f.once = nil
+		do()
+	}
+	return f.FS.Remove(path)
+}
