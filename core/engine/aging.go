@@ -10,7 +10,8 @@ import (
 // A value that a command has deleted stays in the snapshot before that command, and in the entry
 // that wrote it. So both have a latest time, which is counted in periods (see Engine.Period):
 //
-//  1. A snapshot is due one period after the first command that the newest one lacks.
+//  1. A snapshot is due one period after the first command that the newest one lacks. It waits
+//     while Config.NeededFrom is behind that one, whose entries a further snapshot could remove.
 //  2. The entries before a snapshot are removed half a period after it was recorded. A leader waits
 //     for another half while a member lacks some of them, and longer only for one that is
 //     catching up after it was sent a snapshot.
@@ -152,7 +153,8 @@ func (a *aging) isDue(g *group) bool {
 	if a.command == 0 || period == 0 || age < period-period/4 || g.ticks < a.startsAt {
 		return false
 	}
-	return age >= period-period/4+turnOf(g.members(), g.node, 0).share(period/4)
+	return age >= period-period/4+turnOf(g.members(), g.node, 0).share(period/4) &&
+		!g.needed.isBehind(g)
 }
 
 // tick applies rule 2, and continues a Purge. Both are repeated until the entries are gone, because

@@ -145,3 +145,18 @@ func TestPurgeAndAgeWaitForAReader(t *testing.T) {
 		w.wantGone(1, last, true)
 	}
 }
+
+func TestAgeTakesNoEntryFromAReaderThatStalls(t *testing.T) {
+	w, from := newAging(t, 1), core.Index(2)
+	for _, d := range w.desks {
+		d.engine.config.NeededFrom = func(core.GroupID) core.Index { return from }
+		d.engine.budget.tailBytes = 1 // as the share of one among many groups
+	}
+	for range 4 {
+		w.command(1, period+period/2)
+	}
+	w.wantGone(1, from, false)
+	from = w.lastOf(1) + 1
+	w.run(2 * period)
+	w.wantGone(1, from-1, true)
+}

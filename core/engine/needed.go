@@ -33,6 +33,15 @@ func (n *needed) noteSnapshot(g *group) {
 	n.snapshots = n.snapshots[first:]
 }
 
+// isBehind reports whether entries before the newest snapshot are needed.
+func (n *needed) isBehind(g *group) bool {
+	if g.config.NeededFrom == nil {
+		return false
+	}
+	from := g.config.NeededFrom(g.id)
+	return from != 0 && from <= g.raft.Snapshot().Index
+}
+
 // limit returns the index, at most cut, up to which the log may be compacted now. The rest follows
 // when it is no longer needed.
 func (n *needed) limit(g *group, cut core.Index) core.Index {
