@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -53,6 +54,38 @@ func TestStoreIsErasedAfterAStartAndAfterRemovals(t *testing.T) {
 		after(20*time.Second, 1)
 		after(11*time.Second, 2)
 	})
+}
+
+func TestStoreThatFailsInAnErasureEndsTheNode(t *testing.T) {
+	for failure, want := range map[error]bool{
+		core.ErrSync: true, core.ErrPoisoned: true, core.ErrFull: false,
+	} {
+		e, hasEnded := (&store{err: failure}).eraser(), false
+		e.config.End = func(error) { hasEnded = true }
+		if err := e.Erase(t.Context()); err != failure || hasEnded != want {
+			t.Errorf("%v: got %v; the node has ended: %t", failure, err, hasEnded)
+		}
+	}
+}
+
+// The archive may have yet to read the retained log, or the entries before the newest snapshot.
+func TestPurgeRemovesNothingWhileTheArchiveIsBehindTheSnapshot(t *testing.T) {
+	for _, at := range []core.Index{5, 9} {
+		s := new(store)
+		s.state.Snapshot.Index, s.state.Start.Index = at, at
+		p := Purger{
+			Store: s, Snapshots: new(memory.Snapshots), Eraser: s.eraser(),
+			Status:       func(core.GroupID) core.GroupStatus { return core.GroupStatus{AppliedIndex: 9} },
+			NeededFrom:   func(core.GroupID) core.Index { return 4 },
+			Compact:      func(engine.Purge) { t.Error("the log is compacted") },
+			DropRetained: func(core.GroupID, core.Index) error { return nil },
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if err := p.Purge(ctx, 1, 9); err == nil || !strings.Contains(err.Error(), "not archived") {
+			t.Errorf("with a snapshot at %d: got %v", at, err)
+		}
+	}
 }
 
 func TestPurgeSaysWhatIsLeft(t *testing.T) {

@@ -62,8 +62,14 @@ func await(ctx context.Context, step func() (obstacle string, err error)) error 
 // compact asks for the removal of entries from the store, and returns why they are still there.
 func (p *Purger) compact(g core.GroupID, through core.Index) (obstacle string, _ error) {
 	state, err := p.Store.State(g)
-	if err != nil || state.Start.Index >= through {
+	switch {
+	case err != nil:
 		return "", err
+	case p.isArchiving(g, min(through, state.Snapshot.Index)):
+		// The retained log may have the only copy, and a further snapshot could remove the store's.
+		return "the scheduled backups have not archived the entries yet", nil
+	case state.Start.Index >= through:
+		return "", nil
 	}
 	s := p.Status(g)
 	if s.Quarantined != nil {
@@ -78,8 +84,6 @@ func (p *Purger) compact(g core.GroupID, through core.Index) (obstacle string, _
 		return "no snapshot can be taken: " + s.SnapshotFailure.Error, nil
 	case state.Snapshot.Index < through:
 		return "the new snapshot is not finished, or not confirmed by a majority", nil
-	case p.isArchiving(g, through):
-		return "the scheduled backups have not archived the entries yet", nil
 	}
 	return "the entries are kept for a replica that is behind", nil
 }
