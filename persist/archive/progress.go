@@ -16,6 +16,8 @@ const (
 	maxRank = 3
 	// reserveLags is the age of entries, in multiples of the lag, at which all followers look.
 	reserveLags = 6
+	// heldPause is the least time between two steps for entries that are only kept for the archive.
+	heldPause = 15 * time.Second
 )
 
 // progress is what a node knows of the archived log of a machine, and decides when the node acts.
@@ -27,7 +29,8 @@ const (
 // after the leader. So a leader that can upload again is first, and the follower ends its turns.
 // Each further follower waits another 1/10. Listings are paid for, so while entries keep coming,
 // those further ones list only at reserveLags times the lag, unless a step has failed or they hold
-// entries only for the archive.
+// entries only for the archive. For such entries, every follower also lists after pauses that
+// double, whatever the lag.
 type progress struct {
 	lag time.Duration // Schedule.LogLag
 
@@ -36,6 +39,8 @@ type progress struct {
 	origin    point     // of its run
 	marks     []mark    // ascending; all are after end
 	grewAt    time.Time // when marks last got an entry
+	snapshot  mark      // the newest of the replica
+	startedAt time.Time // of the last step
 	hasListed bool
 	wroteLast bool // this node has written the end
 	isBusy    bool // a step runs
@@ -64,15 +69,25 @@ func (p *progress) start(self core.NodeID, g *core.GroupStatus, isLast bool) boo
 	default:
 		p.marks, p.grewAt = append(p.marks, mark{g.AppliedIndex, time.Now()}), time.Now()
 	}
-	isDue := !time.Now().Before(p.retryAt) && (!p.hasListed || p.hasTurn(self, g))
+	if g.SnapshotIndex != p.snapshot.index {
+		p.snapshot = mark{g.SnapshotIndex, time.Now()}
+	}
+	isDue := !time.Now().Before(p.retryAt) && (!p.hasListed || p.hasTurn(self, g) || p.mayRelease())
 	if isLast {
 		isDue = p.err == nil
 	}
 	if p.isBusy || len(p.marks) == 0 || !isDue {
 		return false
 	}
-	p.isBusy = true
+	p.isBusy, p.startedAt = true, time.Now()
 	return true
+}
+
+// mayRelease reports whether it is time to look if the entries before the snapshot are archived.
+// Until the node knows that, it can neither remove nor erase them. The caller holds mu.
+func (p *progress) mayRelease() bool {
+	pause := max(heldPause, p.startedAt.Sub(p.snapshot.since))
+	return p.snapshot.index > p.end.index && time.Since(p.startedAt) >= pause
 }
 
 // ended records the result of a step, and returns the error of the one before.

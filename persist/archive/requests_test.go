@@ -54,3 +54,23 @@ func TestLastFollowerArchivesWhileTheOthersCannot(t *testing.T) {
 		c.wantWhole(1)
 	})
 }
+
+// A follower that did not look would delay log purge, and keep deleted data, for longer than a lag.
+func TestFollowersSoonReleaseTheEntriesBeforeASnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := hourly(newStore(), 0)
+		s.LogLag = time.Hour
+		c := newCluster(t, s, nil)
+		c.work(30, time.Second)
+		c.mu.Lock()
+		saved := c.entries[len(c.entries)-1].Index
+		c.saved = saved
+		c.mu.Unlock()
+		pass(20 * time.Second)
+		for i, s := range c.nodes[1:] {
+			if from := s.NeededFrom(1); from <= saved {
+				t.Errorf("node %d needs the entries from %d, want none up to %d", i+1, from, saved)
+			}
+		}
+	})
+}

@@ -114,6 +114,7 @@ type cluster struct {
 	leader  core.NodeID
 	term    core.Term
 	first   core.Index // earlier entries are compacted
+	saved   core.Index // by the snapshots of all nodes
 	entries []core.Entry
 	// retains reports whether a node has an entry that is compacted; nil: none has.
 	retains func(core.NodeID, core.Index) bool
@@ -205,7 +206,7 @@ func (m member) Group() core.GroupStatus {
 	last := m.entries[len(m.entries)-1]
 	g := core.GroupStatus{
 		Group: core.DefaultGroup, Role: "follower", Term: m.term, Leader: m.leader, FirstIndex: m.first,
-		LastIndex: last.Index, AppliedIndex: last.Index, AppliedTime: last.Time,
+		LastIndex: last.Index, AppliedIndex: last.Index, AppliedTime: last.Time, SnapshotIndex: m.saved,
 		Digest: uint64(last.Index), Members: []core.MemberStatus{{ID: 1}, {ID: 2}, {ID: 3}},
 	}
 	if m.id == m.leader {
