@@ -80,6 +80,7 @@ type explaining struct {
 
 func (x *explaining) BeginCall(call *tap.Call) {
 	real := x.real()
+	x.tracer.isOn = true
 	x.current = Call{
 		Kind: kindOf(call), Function: functionOf(call), User: real.s.Caller.User, Title: titleOf(call),
 		Lines: []Line{}, Rows: []Row{},
@@ -100,6 +101,7 @@ func (x *explaining) EndCall(call *tap.Call, r core.Result) {
 	if x.candidate == nil || call.Undo != nil {
 		x.endShown(x.real(), x.began, r, x.isTraced && call.Undo == nil)
 	}
+	x.tracer.isOn = false
 	differences, _ := x.end(call, r)
 	if len(differences) > 0 {
 		x.Differ++

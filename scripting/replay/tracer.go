@@ -21,6 +21,10 @@ type tracer struct {
 	room    int // the lines that the entry may still have
 	profile lua.Profile
 
+	// isOn is false outside calls. The function rollback runs in the same interpreter, and its rows
+	// are shown at their commit.
+	isOn bool
+
 	call *Call
 	side side
 	open []openStep // that have begun and not ended, the innermost last; convert may print
@@ -62,10 +66,10 @@ func (t *tracer) end() {
 
 // Begin implements script.Tracer.
 func (t *tracer) Begin() bool {
-	if t.room <= 0 {
+	if t.isOn && t.room <= 0 {
 		t.call.OmittedLines++
 	}
-	return t.room > 0
+	return t.isOn && t.room > 0
 }
 
 // Describe implements script.Tracer.
@@ -120,13 +124,20 @@ func (t *tracer) closeFailed() {
 
 // Caught implements script.Tracer.
 func (t *tracer) Caught(mark int, message string) {
+	if !t.isOn {
+		return
+	}
 	t.closeFailed()
 	t.call.undo(mark)
 	t.add(Line{Verb: "pcall", Text: "caught " + cut(message)})
 }
 
 // Failed implements script.Tracer.
-func (t *tracer) Failed(traceback []string) { t.call.Traceback = traceback }
+func (t *tracer) Failed(traceback []string) {
+	if t.isOn {
+		t.call.Traceback = traceback
+	}
+}
 
 func (t *tracer) add(l Line) {
 	if t.room <= 0 {
