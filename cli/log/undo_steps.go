@@ -27,10 +27,10 @@ const logPause = 50 * time.Millisecond
 
 // carryOut restores the rows of a plan, and prints how far it has come.
 func (u *undoing) carryOut(ctx context.Context, plan rerun.Plan) error {
-	var err error
-	if plan.Changed > 0 && !u.skips {
-		err = rerun.ErrChanged
+	if plan.Changed > 0 && !u.skips { // Progress goes by the time of the log, and may have no conflict
+		return u.stopped(plan, rerun.ErrChanged)
 	}
+	var err error
 	u.meter.Step("restoring", int64(plan.Left()), progress.Rows)
 	for isDone := false; err == nil && !isDone; {
 		isDone, err = u.step(ctx)
