@@ -58,10 +58,6 @@ func (g *Group) Summary() string { return cmp.Or(list(g.Fields), "other fields")
 // Comparison runs the calls of a machine in another script too. It begins again whenever the
 // running script changes, so it reports the calls since the last push.
 type Comparison struct {
-	// OnDifference, unless it is nil, is called for each call that differs, also for those that the
-	// Report leaves out because a push has followed them.
-	OnDifference func(index core.Index, function string, differences []Difference)
-
 	twin
 	source  scripting.Source
 	running *installed.Script // beside which the candidate was installed, or refused
@@ -71,6 +67,10 @@ type Comparison struct {
 	report Report
 	groups map[string]*Group
 	ran    map[string]bool
+
+	// onDifference lets tests see each call that differs, also those that the Report leaves out
+	// because a push has followed them. It may be nil.
+	onDifference func(index core.Index, function string, differences []Difference)
 }
 
 // Compare returns a comparison of the next entries of a machine. The caller calls Next before it
@@ -196,8 +196,8 @@ func functionOf(call *tap.Call) string { return cut(string(call.Name)) }
 // add adds a call to its group.
 func (c *Comparison) add(index core.Index, function string, differences []Difference) {
 	c.report.Differ++
-	if c.OnDifference != nil {
-		c.OnDifference(index, function, differences)
+	if c.onDifference != nil {
+		c.onDifference(index, function, differences)
 	}
 	fields := make([]string, len(differences))
 	for i, d := range differences {

@@ -204,7 +204,7 @@ func (p *tape) compare(src scripting.Source, from core.Index) (r tapeReport) {
 		p.repeat(m, &p.entries[i])
 	}
 	c := replay.Compare(m, src)
-	c.OnDifference = func(index core.Index, function string, differences []replay.Difference) {
+	*c.OnDifference() = func(index core.Index, function string, differences []replay.Difference) {
 		var fields []string
 		for _, d := range differences {
 			fields = append(fields, d.Field)
