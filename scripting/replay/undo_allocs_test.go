@@ -17,11 +17,19 @@ func TestUndoGuardDoesNotReadAllOwners(t *testing.T) {
 	}
 	r.guard(stepOfX(0).Rows[0].Row)
 	next := 0
-	allocs := testing.AllocsPerRun(5, func() {
-		r.ops(fmt.Sprint("delete users u", next))
-		next++
-	})
-	if allocs > owners/4 {
-		t.Errorf("the deletion of one of %d owners makes %v allocations", owners, allocs)
+	for _, ops := range [][]string{
+		{"delete users u%d"}, {"set items u%d/i 2", "rename users u%d 1%[1]d"},
+	} {
+		allocs := testing.AllocsPerRun(5, func() {
+			var call []string
+			for _, op := range ops {
+				call = append(call, fmt.Sprintf(op, next))
+			}
+			r.ops(call...)
+			next++
+		})
+		if allocs > owners/4 {
+			t.Errorf("%q on one of %d owners makes %v allocations", ops, owners, allocs)
+		}
 	}
 }

@@ -73,7 +73,7 @@ type reading struct {
 	hints     []script.Owner
 	known     map[string]Row // the present owners by prefix; the zero Row: none
 	isIndexed bool           // Reader.owners is up to date
-	hasFreed  bool           // noteFreed has run
+	hasNoted  bool           // noteWritten has run
 }
 
 func (r *Reader) begin(space *state.Space, hints []script.Owner) *reading {
@@ -168,8 +168,8 @@ func (p *reading) findOwner(prefix string) Row {
 			return Row{}
 		}
 	}
-	if !p.hasFreed {
-		p.noteFreed()
+	if !p.hasNoted {
+		p.noteWritten()
 		if owner, ok := p.known[prefix]; ok {
 			return owner
 		}
@@ -178,10 +178,10 @@ func (p *reading) findOwner(prefix string) Row {
 	return p.owners[prefix]
 }
 
-// noteFreed notes the deleted owners whose last rows the writes have freed. Each would otherwise
-// cost a pass over all owners.
-func (p *reading) noteFreed() {
-	p.hasFreed = true
+// noteWritten notes the owners that the writes have renamed, and the deleted ones whose last rows
+// they have freed. Each would otherwise cost a pass over all owners.
+func (p *reading) noteWritten() {
+	p.hasNoted = true
 	if p.known == nil {
 		p.known = map[string]Row{}
 	}
@@ -189,6 +189,10 @@ func (p *reading) noteFreed() {
 		if strings.HasSuffix(w.Collection, script.DeletedRows) {
 			prefix, _, _ := state.SplitKey(w.Key)
 			p.known[prefix] = Row{}
+		} else if collection, ok := strings.CutSuffix(w.Collection, script.RowIDs); ok {
+			if id := p.get(w.Collection, w.Key); id != "" {
+				p.known[script.RowOf(id)] = Row{Collection: collection, Key: w.Key}
+			}
 		}
 	})
 }
