@@ -30,6 +30,7 @@ type undoOptions struct {
 	connect.Options
 	selection      rerun.Selection
 	confirm, skips bool
+	suffix         string // see connect.HintSuffix
 }
 
 func newUndo(env connect.Env) *cli.Command {
@@ -54,6 +55,7 @@ func newUndo(env connect.Env) *cli.Command {
 			&cli.BoolFlag{Name: "confirm", DisableDefaultText: true, Usage: "carry out the plan"}),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) (err error) {
 			o := undoOptions{Options: common, confirm: c.Bool("confirm"), skips: c.Bool("skip-changed")}
+			o.suffix = connect.HintSuffix(c, common)
 			if o.selection, err = parseSelection(c); err != nil {
 				return err
 			}
@@ -163,8 +165,7 @@ func (u *undoing) withRemedy(err error) error {
 	}
 	return &core.Failure{Code: codeRefused, Message: fmt.Sprintf("cannot undo: %s. This saves the "+
 		"earlier rows: raft-client export %s old.jsonl --before %d%s", refusal.Reason,
-		quote.Shell(cmp.Or(refusal.Collection, "COLLECTION")), u.selection.From,
-		connect.MachineSuffix(u.Options))}
+		quote.Shell(cmp.Or(refusal.Collection, "COLLECTION")), u.selection.From, u.suffix)}
 }
 
 // plan plays the log from the first selected entry to its end.
@@ -210,7 +211,7 @@ func (u *undoing) nothingToUndo(plan rerun.Plan) error {
 	if len(plan.Pushes) > 0 {
 		message += "; raft-client script rollback takes back a push"
 	} else if s.From == s.To {
-		message += fmt.Sprint("; see raft-client log explain ", s.From, connect.MachineSuffix(u.Options))
+		message += fmt.Sprint("; see raft-client log explain ", s.From, u.suffix)
 	}
 	return &core.Failure{Code: "not_found", Message: message}
 }

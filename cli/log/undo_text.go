@@ -6,7 +6,6 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
 )
@@ -131,8 +130,7 @@ func (p *undone) Text(w io.Writer) error {
 		if p.First != p.Last {
 			own.Command = "@undo"
 		}
-		fmt.Fprintf(&b, "to take this back: raft-client log undo %s%s\n", own,
-			connect.MachineSuffix(p.options.Options))
+		fmt.Fprintf(&b, "to take this back: raft-client log undo %s%s\n", own, p.options.suffix)
 	}
 	fmt.Fprintf(&b, "OK restored=%d skipped=%d kept=%d\n", p.Restored, p.Changed, p.Kept)
 	_, err := io.WriteString(w, b.String())
