@@ -101,7 +101,8 @@ func probeHeaders(t *reserved.RouteTable, request map[string]any) map[string]any
 	if !ok {
 		return nil
 	}
-	_, probed := requestIn(m.Encode(reserved.RouteRequest{Header: func(string) string { return probe }}))
+	header := func(string) string { return probe }
+	_, probed := requestIn(m.Encode(reserved.RouteRequest{Header: header}))
 	headers, _ := probed["headers"].(map[string]any)
 	return headers
 }

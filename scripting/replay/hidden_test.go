@@ -46,14 +46,16 @@ func TestRenamedVariableInACrashIsNoDifference(t *testing.T) {
 }
 
 func TestRowsThatAreStillWrittenInTheOldFormAreNamed(t *testing.T) {
-	const convert = `convert = { orders = function(o) o.cur = o.cur or "EUR" return o end }, limits = {`
+	const convert = `convert = { orders = function(o) o.cur = o.cur or "EUR" return o end }, ` +
+		`limits = {`
 	p := deskTape(t)
 	p.call("open", "a", "tea")
 	r := p.differs(p.edited("limits = {", convert), 1)
 	if !maps.Equal(r.OldForm, map[string]core.Index{"orders": 2}) {
 		t.Errorf("got %v, want orders in entry 2", r.OldForm)
 	}
-	r = p.differs(p.edited("limits = {", convert, `status = "open"`, `status = "open", cur = "EUR"`), 1)
+	const withCurrency = `status = "open", cur = "EUR"`
+	r = p.differs(p.edited("limits = {", convert, `status = "open"`, withCurrency), 1)
 	if r.OldForm != nil {
 		t.Errorf("got %v for a script that writes the new form", r.OldForm)
 	}
