@@ -3,8 +3,9 @@ package main
 // timers are the mutants of held timers and schedules.
 var timers = []Mutant{
 	{
-		Name: "a timer whose command is missing is dropped", File: "scripting/timers_held.go",
-		Old: "Limit, UnknownCommand, BadArguments,", New: "Limit, BadArguments,",
+		Name: "a timer whose command is missing is dropped",
+		File: "scripting/internal/script/failure.go",
+		Old:  "Limit, UnknownCommand, BadArguments,", New: "Limit, BadArguments,",
 		Violates: "no timer is lost",
 	}, {
 		Name: "a timer that fails drops its series", File: "scripting/timers.go",
