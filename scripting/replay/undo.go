@@ -85,6 +85,7 @@ type target struct {
 	isSame     bool // the selected calls have left it as it was
 	exists     bool // after them
 	isRestored bool
+	restoredAt uint64 // Undo.clock then
 	isLapsed   bool   // it is restored by a deletion, as its earlier content had expired
 	obstacle   string // why it cannot be written; empty: it can
 	attempts   int
@@ -170,6 +171,7 @@ func (u *Undo) noteRestored(rows []undo.Row, isRestored bool) {
 	for _, r := range rows {
 		if t := u.targets[r.Row]; t != nil {
 			t.isRestored = isRestored // a step is in no transaction
+			t.restoredAt = u.clock
 			t.isLapsed = r.Value == "" && t.Value != ""
 		}
 	}

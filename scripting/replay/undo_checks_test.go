@@ -151,6 +151,10 @@ func (w *undoWorld) obstacle(s Selection, k undoKey, since int) string {
 	if k.name == "users" && deletes && slices.Contains(s.Keep, "items") {
 		return "owns kept rows"
 	}
+	if owner := k.ownerKey(); k.name == "items" && want == (undoCell{}) && w.targets(s)[owner] &&
+		w.fate(s, owner, false).want == (undoCell{}) && w.obstacle(s, owner, since) != "" {
+		return "stays with its owner"
+	}
 	for _, a := range w.acts[max(0, since-1):] {
 		if _, ok := a.after[k.ownerKey()]; k.name == "items" && !ok && want != (undoCell{}) &&
 			(!w.targets(s)[k.ownerKey()] || w.obstacle(s, k.ownerKey(), since) != "" ||

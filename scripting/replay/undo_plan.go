@@ -21,6 +21,12 @@ type Plan struct {
 	Values      []Value      `json:"values"`
 
 	Lapsed int `json:"lapsed"` // the part of Restored that had expired, and was deleted
+	// Rewritten is the part of Restored that others have written since, last in the entry RewrittenAt.
+	Rewritten   int        `json:"rewritten,omitempty"`
+	RewrittenAt core.Index `json:"rewritten_at,omitempty"`
+	// Stranded counts the new rows that are deleted although a row that their call has deleted is
+	// left out. If the call has moved data, that is in neither row afterwards.
+	Stranded int `json:"stranded,omitempty"`
 
 	Invariant string `json:"invariant,omitempty"` // its outcome afterwards; empty: there is none
 	Steps     int    `json:"steps"`               // 1: the undo is atomic
@@ -113,6 +119,7 @@ func (u *Undo) Progress() Plan {
 			u.describe(t, &p)
 		}
 	}
+	p.Stranded = u.countStranded()
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
 		p.Collections = append(p.Collections, Collection{name, *counts[name]})
 	}
@@ -145,7 +152,35 @@ func (u *Undo) counterOf(t *target, c *Counts) *int {
 	return &c.Restore
 }
 
-func (u *Undo) isChanged(t *target) bool { return t.obstacle != "" || u.laterWrite(t) != 0 }
+func (u *Undo) countStranded() (n int) {
+	isPartial := map[uint64]bool{} // by target.found, which stands for a call
+	for _, t := range u.ordered {
+		if !t.isSame && !t.isRestored && t.Value != "" && !t.exists && u.isChanged(t) {
+			isPartial[t.found] = true
+		}
+	}
+	for _, t := range u.ordered {
+		if isPartial[t.found] && t.Value == "" && (t.isRestored || u.isLeft(t)) {
+			n++
+		}
+	}
+	return n
+}
+
+func (u *Undo) isChanged(t *target) bool {
+	return t.obstacle != "" || u.laterWrite(t) != 0 || u.staysWithItsOwner(t)
+}
+
+// staysWithItsOwner reports whether a new row is within a new row that the undo leaves out. A
+// rename makes both, and the owner would be left without its rows.
+func (u *Undo) staysWithItsOwner(t *target) bool {
+	if t.Owner == "" || t.Value != "" {
+		return false
+	}
+	owner := u.targets[t.conflicts[1].Row]
+	return owner != nil && owner.Value == "" && !owner.isSame && !owner.isRestored &&
+		u.isChanged(owner)
+}
 
 // isLeft reports whether the undo has yet to write a row.
 func (u *Undo) isLeft(t *target) bool { return !t.isSame && !t.isRestored && !u.isChanged(t) }
@@ -153,6 +188,9 @@ func (u *Undo) isLeft(t *target) bool { return !t.isSame && !t.isRestored && !u.
 // describe adds a row to the conflicts or the values of a plan, if it belongs there.
 func (u *Undo) describe(t *target, p *Plan) {
 	real := u.real()
+	if later := u.touches[t.conflicts[0]]; t.isRestored && later.clock > t.restoredAt {
+		p.Rewritten, p.RewrittenAt = p.Rewritten+1, max(p.RewrittenAt, later.index)
+	}
 	switch number := real.s.Number(t.Collection); {
 	case t.isRestored && t.isLapsed:
 		p.Lapsed++
@@ -170,6 +208,8 @@ func (u *Undo) describe(t *target, p *Plan) {
 func (u *Undo) conflictOf(t *target) Conflict {
 	c := Conflict{Row: undo.Show(t.Row.Row), Index: u.laterWrite(t), Reason: t.obstacle}
 	switch {
+	case c.Index == 0 && c.Reason == "":
+		c.Reason = "it stays with " + undo.Show(t.conflicts[1].Row)
 	case c.Index == 0:
 	case u.touches[t.conflicts[0]].clock > t.found && u.touches[t.conflicts[0]].isExpiry:
 		c.Reason = fmt.Sprintf("it has expired at entry %d", c.Index)

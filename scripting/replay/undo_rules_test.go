@@ -148,6 +148,38 @@ func TestUndoKeepsTheRowsOfAnExpiredOwnerThatItSkips(t *testing.T) {
 	r.wantRows("{users  u} {2 0} {items u i} {1 0}")
 }
 
+func TestUndoLeavesASkippedNewOwnerItsRows(t *testing.T) {
+	r := newUndoRig(t, undoScript, scripting.NewestLanguage)
+	r.ops("set users u 10", "set items u/i 1")
+	s := undoOf(r.ops("rename users u 7"))
+	r.ops("set users 7 11") // so u cannot come back either
+	if p := r.mustUndo(s, true); p.Counts != (Counts{Changed: 4}) {
+		t.Errorf("got %+v, want that both owners and both inner rows are left out", p.Counts)
+	}
+	r.wantRows("{users  7} {11 0} {items 7 i} {1 0}")
+}
+
+func TestUndoCountsDeletionsOfCallsThatItUndoesInPart(t *testing.T) {
+	r := newUndoRig(t, undoScript, scripting.NewestLanguage)
+	r.ops("set kv a 1")
+	s := undoOf(r.ops("rename kv a 7"))
+	r.ops("set kv a 2")
+	if p, err := r.begin(s).plan(); err != nil || p.Stranded != 1 {
+		t.Errorf("got %+v, %v; want one stranded row", p, err)
+	}
+}
+
+func TestRepeatedUndoCountsTheRowsThatWereWrittenAgain(t *testing.T) {
+	r := newUndoRig(t, undoScript, scripting.NewestLanguage)
+	r.ops("set kv a 1", "set kv b 1")
+	s := undoOf(r.ops("delete kv a 0", "delete kv b 0"))
+	r.mustUndo(s, false)
+	again := r.ops("delete kv a 0")
+	if p := r.mustUndo(s, false); p.Restored != 2 || p.Rewritten != 1 || p.RewrittenAt != again {
+		t.Errorf("got %+v, want 1 of 2 rows written again in entry %d", p, again)
+	}
+}
+
 func TestUndoLeavesTheLocksOfKV(t *testing.T) {
 	r := newUndoRig(t, string(scripting.NewestKV().Text), scripting.NewestLanguage)
 	r.call("put", "x", "old")

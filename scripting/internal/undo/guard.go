@@ -12,8 +12,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 )
 
-// guardTime is how long a guard lasts, in nanoseconds of log time, so that a client that has gone
-// leaves nothing behind. It is replicated, so it must never change.
+// guardTime is how long a guard lasts, in nanoseconds of log time. The first command after that
+// ends the guard of a client that has gone. It is replicated, so it must never change.
 const guardTime = 60e9
 
 // Guard watches the rows of one step. It is replicated state. The zero value watches nothing.
