@@ -45,9 +45,10 @@ func newUndo(env connect.Env) *cli.Command {
 			"  raft-client log undo 1090 --confirm\n" +
 			"  raft-client log undo 1090-1400 --command del_prefix --by ann --skip-changed --confirm",
 		Flags: flags(
-			&cli.StringFlag{Name: "command", DefaultText: "all",
+			&cli.GenericFlag{Name: "command", DefaultText: "all", Value: new(once),
 				Usage: "undo only the calls of this `FUNCTION` or route"},
-			&cli.StringFlag{Name: "by", DefaultText: "all", Usage: "undo only the calls of this `USER`"},
+			&cli.GenericFlag{Name: "by", DefaultText: "all", Value: new(once),
+				Usage: "undo only the calls of this `USER`"},
 			&cli.StringSliceFlag{Name: "keep",
 				Usage: "leave this `COLLECTION` as it is, such as a counter; repeatable"},
 			&cli.BoolFlag{Name: "skip-changed", DisableDefaultText: true,
@@ -63,6 +64,24 @@ func newUndo(env connect.Env) *cli.Command {
 		}),
 	}
 }
+
+// once is the value of a flag that must not be repeated, since the user would mean both values.
+type once struct {
+	text  string
+	isSet bool
+}
+
+// Set implements flag.Value.
+func (o *once) Set(text string) error {
+	if o.isSet {
+		return errors.New("it takes one value; undo the later calls first, and then the others")
+	}
+	*o = once{text, true}
+	return nil
+}
+
+// String implements flag.Value.
+func (o *once) String() string { return o.text }
 
 func parseSelection(c *cli.Context) (s rerun.Selection, err error) {
 	s.Command, s.User, s.Keep = c.String("command"), c.String("by"), c.StringSlice("keep")
@@ -210,6 +229,9 @@ func (u *undoing) nothingToUndo(plan rerun.Plan) error {
 	message := fmt.Sprintf("nothing to undo: no call in %s has left a row changed", s)
 	if len(plan.Pushes) > 0 {
 		message += "; raft-client script rollback takes back a push"
+	} else if s.Command != "" || s.User != "" {
+		message += fmt.Sprintf("; this lists the functions and the users: raft-client log show "+
+			"--from %d --to %d%s", s.From, s.To, u.suffix)
 	} else if s.From == s.To {
 		message += fmt.Sprint("; see raft-client log explain ", s.From, u.suffix)
 	}

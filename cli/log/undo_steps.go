@@ -8,9 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
 	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -45,7 +47,7 @@ func (u *undoing) carryOut(ctx context.Context, plan rerun.Plan) error {
 		return !u.undo.HasRestored(v)
 	})
 	if err != nil {
-		return u.stopped(now, u.withRemedy(err))
+		return u.stopped(now, cmp.Or(ctx.Err(), u.withRemedy(err)))
 	}
 	return u.Print(&undone{now, plan.Restored, u.undoOptions}, nil)
 }
@@ -150,9 +152,16 @@ func (u *undoing) stopped(now rerun.Plan, err error) error {
 			now.First, now.Last, now.Left())
 	}
 	if errors.Is(err, rerun.ErrChanged) {
-		c := now.Conflicts[0]
-		return &core.Failure{Code: codeChanged, Message: fmt.Sprintf("%s changed since; %s: %s. %s. "+
-			"--skip-changed restores the others", counted(now.Changed, "row"), c.Row, c.Reason, state)}
+		c, remedy := now.Conflicts[0], "--skip-changed restores the others"
+		if now.Left() == 0 {
+			remedy = fmt.Sprintf("This prints the earlier rows: raft-client export %s --before %d%s",
+				quote.Shell(now.Collections[0].Name), u.selection.From, u.suffix)
+		}
+		return &core.Failure{Code: codeChanged, Message: fmt.Sprintf("%s changed since; %s: %s. %s. %s",
+			counted(now.Changed, "row"), c.Row, c.Reason, state, remedy)}
+	}
+	if core.IsDenied(err) {
+		return connect.Summarize(err, "an undo is for admins. "+state)
 	}
 	if u.isUnsure {
 		state += ", apart from a step whose outcome is unknown"

@@ -41,6 +41,7 @@ func (p *undoPlan) Text(w io.Writer) error {
 	_ = table.Flush() // b is in memory
 	printExpired(&b, p.Expired)
 	printConflicts(&b, p.Plan, "changed since")
+	printWarnings(&b, p.Plan)
 	for _, v := range p.Values {
 		quote.Fprintf(&b, "state.value %s goes back from %s to %s; if it is a counter, add --keep %s\n",
 			v.Name, v.Now, v.Back, v.Name)
@@ -73,6 +74,18 @@ func printExpired(w io.Writer, n int) {
 	if n > 0 {
 		fmt.Fprintf(w, "deleted, since their earlier value would have expired by now: %s\n",
 			counted(n, "row"))
+	}
+}
+
+func printWarnings(w io.Writer, p rerun.Plan) {
+	if p.Stranded > 0 {
+		fmt.Fprintf(w, "warning: the undo deletes %s, but not all that the same calls have deleted "+
+			"comes back; data that they have moved is then in neither place\n",
+			counted(p.Stranded, "new row"))
+	}
+	if p.Rewritten > 0 {
+		fmt.Fprintf(w, "warning: written or deleted again after this undo, last in entry %d: %s; they "+
+			"stay as they are\n", p.RewrittenAt, counted(p.Rewritten, "row"))
 	}
 }
 
@@ -114,6 +127,7 @@ type undone struct {
 func (p *undone) Text(w io.Writer) error {
 	var b strings.Builder
 	printConflicts(&b, p.Plan, "skipped")
+	printWarnings(&b, p.Plan)
 	printExpired(&b, p.Lapsed)
 	for _, v := range p.Values {
 		quote.Fprintf(&b, "state.value %s has gone back from %s to %s\n", v.Name, v.Now, v.Back)
