@@ -51,7 +51,8 @@ func (l *Log) dropStale() (last *segment, err error) {
 	}
 	l.pool.lockFiles() // before a Write can look for the next segment
 	defer l.pool.unlockFiles()
-	l.erased, unused = l.active().number, l.pool.takeSpares()
+	l.erased, unused = l.active().number, append(l.unremoved, l.pool.takeSpares()...)
+	l.unremoved = nil
 	if next := l.pool.peekNext(); next != nil && next.isStale.Load() {
 		unused = append(unused, l.pool.takeNext())
 	}
@@ -65,7 +66,9 @@ func (l *Log) dropStale() (last *segment, err error) {
 	needsNext := last == l.active() && l.pool.peekNext() == nil
 	l.writing.Unlock()
 	for _, s := range unused {
-		err = errors.Join(err, l.remove(s))
+		if failure := l.remove(s); failure != nil {
+			err, l.unremoved = errors.Join(err, failure), append(l.unremoved, s)
+		}
 	}
 	l.measure()
 	if err == nil && needsNext {

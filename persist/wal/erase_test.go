@@ -173,6 +173,30 @@ func TestPowerCutWhileAWriteRotatesBesideErase(t *testing.T) {
 	}
 }
 
+func TestEraseFailsUntilASpareIsRemoved(t *testing.T) {
+	disk, stuck := vfs.NewMemory(1), ""
+	l := halfRemoved(t, vfs.NewFaulty(disk, func(op vfs.Op) error {
+		if op.Kind == vfs.OpRemove && op.Path == stuck {
+			return errors.New("busy")
+		}
+		return nil
+	}), 1<<20)
+	spare, err := makeSegment(l.fs, "wal", l.header(99, minSegmentBytes), nil, atOnce)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.pool.putSpare(spare)
+	stuck = spare.path
+	if l.Erase(unpaced) == nil || l.Erase(unpaced) == nil {
+		t.Error("Erase has succeeded beside a spare that cannot be removed")
+	}
+	stuck = ""
+	err = l.Erase(unpaced)
+	if _, missing := disk.Size(spare.path); err != nil || missing == nil {
+		t.Errorf("got %v, and %v for the spare; want that it is gone", err, missing)
+	}
+}
+
 // beforeRemove is a file system that calls a function before the next removal.
 type beforeRemove struct {
 	vfs.FS

@@ -56,6 +56,7 @@ type Log struct {
 	fitting       atomic.Int64  // the longest segment that the disk has room for; see measure
 	removalFailed bool          // guarded by pool.files; segments are no longer removed
 	erased        uint64        // guarded by pool.files; the segments up to this one are not reused
+	unremoved     []*segment    // likewise; unused ones that the next Erase has to remove
 	wake          chan struct{} // nil: Config.Inline
 	ended         chan struct{}
 
@@ -271,7 +272,7 @@ func (l *Log) Close() error {
 		errs = append(errs, l.prove())
 	}
 	unused := append(l.pool.takeSpares(), l.pool.takeNext())
-	for _, list := range [][]*segment{l.index.segments, l.retired, unused} {
+	for _, list := range [][]*segment{l.index.segments, l.retired, unused, l.unremoved} {
 		for _, s := range list {
 			if s != nil {
 				errs = append(errs, s.release())
