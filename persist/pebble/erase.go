@@ -14,6 +14,9 @@ import (
 // erasePause is the time between two looks at the work that Erase waits for.
 const erasePause = 10 * time.Millisecond
 
+// removalTime bounds the wait for pebble to remove its unused tables.
+const removalTime = time.Minute
+
 var _ core.ErasingStore = store{}
 
 // Erase implements core.ErasingStore. It replaces the logs, which pebble would reuse, and compacts
@@ -87,7 +90,7 @@ func (s store) compactAll(pace func(int) error) error {
 // the background. A table that is being written counts as one until it is in use.
 func (s store) awaitRemoval(pace func(int) error) error {
 	left, err := s.tree.pathsOf(".sst")
-	for err == nil {
+	for deadline := time.Now().Add(removalTime); err == nil; {
 		var used map[string]int64
 		if used, err = s.tableSizes(); err != nil {
 			break
@@ -99,6 +102,9 @@ func (s store) awaitRemoval(pace func(int) error) error {
 		})
 		if err == nil && len(left) == 0 {
 			return s.tree.syncDir()
+		}
+		if err == nil && time.Now().After(deadline) {
+			return fmt.Errorf("%s is not removed after %v", left[0], removalTime)
 		}
 		time.Sleep(erasePause)
 		err = cmp.Or(err, s.tree.failed(), pace(0))
