@@ -1,6 +1,10 @@
 package outside
 
-import "github.com/tidelock-raft/tidelock/core"
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
 
 // member is a machine of a cluster.
 type member struct {
@@ -26,6 +30,10 @@ func relativesOf(own core.History, sentIn core.HistoryID, others []member) (foun
 		links[h.ID], links[h.After] = append(links[h.ID], h.After), append(links[h.After], h.ID)
 	}
 	isOriginal, isRelative := reachable(own.ID, parents), reachable(own.ID, links)
+	others = slices.Clone(others)
+	slices.SortStableFunc(others, func(a, b member) int { // ancestors before what has replaced one
+		return rank(isOriginal[a.history.ID]) - rank(isOriginal[b.history.ID])
+	})
 	for _, m := range others {
 		if sentIn != 0 && m.history.After == sentIn && own.After != sentIn { // it has taken its place
 			isOriginal[m.history.ID] = true
@@ -39,6 +47,13 @@ func relativesOf(own core.History, sentIn core.HistoryID, others []member) (foun
 		}
 	}
 	return found
+}
+
+func rank(isFirst bool) int {
+	if isFirst {
+		return 0
+	}
+	return 1
 }
 
 // reachable returns the histories that edges lead to. Zero is none, and links nothing.
