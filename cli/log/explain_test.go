@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/logtest"
@@ -132,7 +133,8 @@ func TestTextOfUsersForgesNoLine(t *testing.T) {
 		for _, line := range lines {
 			code, out := run(dir, line)
 			if code != exit.OK || !strings.Contains(out, "forged") || strings.Contains(out, "\nforged") ||
-				strings.ContainsAny(out, "\r\t\x1b\u009b\u202e\u2028\xff") || len(out) > 10_000 {
+				strings.ContainsAny(out, "\r\t\x1b\u009b\u202e\u2028") || !utf8.ValidString(out) ||
+				len(out) > 10_000 {
 				t.Errorf("%s: got code %d, %q", line, code, out)
 			}
 			_, out = run(dir, line+" --output json")
