@@ -134,8 +134,8 @@ func TestRefusalIsNotRepeated(t *testing.T) {
 		w.strike(func(to http.ResponseWriter, _ *http.Request) bool {
 			return refuse(to, http.StatusForbidden, "AccessDenied")
 		})
-		if _, err := b.Get(w.ctx, "file"); !errors.Is(err, fs.ErrPermission) || len(w.requests) != 1 {
-			w.Errorf("got %v after %d requests", err, len(w.requests))
+		if _, err := b.Get(w.ctx, "file"); !errors.Is(err, fs.ErrPermission) || len(w.seen()) != 1 {
+			w.Errorf("got %v after %d requests", err, len(w.seen()))
 		}
 	})
 }
@@ -146,8 +146,8 @@ func TestDownloadResumesAsLongAsItProgresses(t *testing.T) {
 		check(w.T, b.Put(w.ctx, "file", bytes.NewReader(want)))
 		w.strike(w.faults()["stall"])
 		if got, err := w.read(b, "file"); err != nil || !bytes.Equal(got, want) ||
-			len(w.requests) != len(want)/60 {
-			w.Errorf("got %d bytes in %d requests, %v", len(got), len(w.requests), err)
+			len(w.seen()) != len(want)/60 {
+			w.Errorf("got %d bytes in %d requests, %v", len(got), len(w.seen()), err)
 		}
 	})
 }
@@ -259,7 +259,7 @@ func TestFailedUploadLeavesNoParts(t *testing.T) {
 		head := bytes.NewReader(make([]byte, 17<<20))
 		cut := io.MultiReader(head, iotest.ErrReader(io.ErrUnexpectedEOF))
 		err := w.open(endpoint).Put(w.ctx, "file", cut)
-		if last := w.requests[len(w.requests)-1]; err != io.ErrUnexpectedEOF ||
+		if last := w.seen()[len(w.seen())-1]; err != io.ErrUnexpectedEOF ||
 			last.Method != http.MethodDelete {
 			w.Errorf("got %v after %s %s", err, last.Method, last.URL)
 		}

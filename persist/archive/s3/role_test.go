@@ -105,7 +105,7 @@ func TestCredentialsOfARoleAreRenewed(t *testing.T) {
 			isDown.Store(down)
 			<-time.After(pause)
 			_, err := list(w.ctx, b)
-			h := w.requests[len(w.requests)-1].Header
+			h := w.seen()[len(w.seen())-1].Header
 			if err != nil || !strings.Contains(h.Get("Authorization"), "Credential="+key+"/") ||
 				h.Get("X-Amz-Security-Token") != "token" {
 				w.Errorf("got %v with %v, want %s", err, h, key)
@@ -145,7 +145,7 @@ func TestMissingCredentialsAreReportedSoon(t *testing.T) {
 			if err := b.CheckCredentials(w.ctx); errors.Is(err, s3.ErrNoCredentials) != isInstance {
 				w.Errorf("%s: the check: got %v", name, err)
 			}
-			for _, r := range w.requests {
+			for _, r := range w.seen() {
 				if r.Host != issuer {
 					w.Errorf("%s: got a request to %s", name, r.Host)
 				}

@@ -106,6 +106,13 @@ func (w *world) ServeHTTP(to http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// seen returns the requests since the last strike.
+func (w *world) seen() []*http.Request {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.requests
+}
+
 // strike sets the fault, and forgets the requests.
 func (w *world) strike(fault func(http.ResponseWriter, *http.Request) bool) {
 	w.mu.Lock()
