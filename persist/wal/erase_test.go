@@ -187,8 +187,10 @@ func TestEraseFailsUntilASpareIsRemoved(t *testing.T) {
 	}
 	l.pool.putSpare(spare)
 	stuck = spare.path
-	if l.Erase(unpaced) == nil || l.Erase(unpaced) == nil {
-		t.Error("Erase has succeeded beside a spare that cannot be removed")
+	for attempt := range 2 {
+		if l.Erase(unpaced) == nil {
+			t.Errorf("attempt %d has succeeded beside a spare that cannot be removed", attempt+1)
+		}
 	}
 	stuck = ""
 	err = l.Erase(unpaced)
