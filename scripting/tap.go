@@ -53,6 +53,8 @@ func (t tapped) Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Fa
 	return space, nil
 }
 
+func (t tapped) Invariant() string { return outcomeOf(t.m.Invariant()) }
+
 func (t tapped) SizeCheck() func() *core.Failure {
 	room := t.m.room()
 	return func() *core.Failure { return t.m.exceeds(room) }

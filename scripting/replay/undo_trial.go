@@ -2,13 +2,10 @@ package replay
 
 import (
 	"fmt"
-	"slices"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 	"github.com/tidelock-raft/tidelock/scripting/state"
-	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // maxTrials bounds the trials of a plan. Each leaves out the rows that have failed in the one
@@ -87,22 +84,10 @@ func (u *Undo) trySteps() (invariant string, err error) {
 		if f := exceeds(); f != nil {
 			err = f
 		} else if x.s.Has(script.Invariant) {
-			invariant = invariantOf(x.s.CheckInvariant(x.s.View))
+			invariant = u.machine.Invariant()
 		}
 	})
 	return invariant, err
-}
-
-func invariantOf(r core.Result) string {
-	switch {
-	case r.Failure != nil && r.Failure.Code == script.Limit:
-		return "is not checked: " + r.Failure.Message
-	case r.Failure != nil:
-		return "fails: " + r.Failure.Message
-	case slices.Equal(r.Value, value.AppendBool(nil, false)):
-		return "fails: the invariant returned false"
-	}
-	return "holds"
 }
 
 // inTrial calls f as a command of the next entry, and rolls back.
