@@ -15,7 +15,7 @@ const (
 	FeatureLevel4 FeatureLevel = 4 // version 0.4: language 8
 	FeatureLevel5 FeatureLevel = 5 // version 0.5: language 9
 	FeatureLevel6 FeatureLevel = 6 // version 0.6: language 10
-	FeatureLevel7 FeatureLevel = 7 // version 0.7
+	FeatureLevel7 FeatureLevel = 7 // version 0.7: language 11
 
 	newestLevel = FeatureLevel7
 )
@@ -70,6 +70,8 @@ const (
 
 	LevelBackup8 = FeatureLevel7 // a backup has version 8: readers of version 7 refuse the level
 	LevelUndo    = FeatureLevel7 // an admin may give rows of a script their earlier values
+
+	LevelLanguage11 = FeatureLevel7 // scripts may run in version 11 of the language
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

@@ -153,11 +153,22 @@ type Rules struct {
 	// AnyFirstScript lets a machine that has never stored a row take an unrelated script. Otherwise
 	// a push needs the same name and a higher version. Package scripting implements it.
 	AnyFirstScript bool
+
+	// KeptNulls makes an object remember its members that are null, writes them back into the
+	// collection that they were read from, and defines json.keep_nulls. Otherwise a function without
+	// json.with_nulls erases the nulls of each row that it rewrites.
+	KeptNulls bool
+
+	// RowTypes defines the option checked of collections, and tuples, tidelock.Page and tidelock.Time
+	// in the declared types of results. Otherwise the option refuses the script, and such a type is
+	// any.
+	RowTypes bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
 func RulesOf(version uint32) Rules {
 	since7, since8, since9, since10 := version >= 7, version >= 8, version >= 9, version >= 10
+	since11 := version >= 11
 	return Rules{
 		WholeLists:    since7,
 		FrozenModules: since7,
@@ -198,6 +209,9 @@ func RulesOf(version uint32) Rules {
 		Deadlines:      since10,
 		ConvertsApart:  since10,
 		AnyFirstScript: since10,
+
+		KeptNulls: since11,
+		RowTypes:  since11,
 	}
 }
 
