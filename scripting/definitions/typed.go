@@ -86,7 +86,7 @@ func (r *reader) use(t *valuetype.Type) {
 			r.warn(r.fileName(p.Module), p.Problem)
 		}
 	}
-	for _, part := range append(s.Alternatives, s.Key, s.Element, s.Definition) {
+	for _, part := range append(append(s.Alternatives, s.Tuple...), s.Key, s.Element, s.Definition) {
 		r.use(part)
 	}
 	for _, f := range s.Fields {

@@ -1,8 +1,8 @@
 // Package comments reads the documentation of a script from its text: the comment at the top, the
 // comments above functions with their annotations, and the defaults of parameters.
-// docs/reference/lua.md describes the syntax. Of what it finds, only the type of a result affects
-// how an entry of the log is applied (see lua.Rules.KeptJSON), so reading that differently needs a
-// new version of the language.
+// docs/reference/lua.md describes the syntax. Of what it finds, the types of results and of checked
+// rows affect how an entry of the log is applied (see lua.Rules.KeptJSON and RowTypes), so reading
+// those differently needs a new version of the language.
 package comments
 
 import (

@@ -53,7 +53,18 @@ type part struct {
 
 // Declare reads the classes and aliases of a script. Each may use all others, in any order.
 func Declare(files []bundle.File) *Declarations {
-	ds := &Declarations{&valuetype.Names{}, map[string][]ModuleProblem{}, map[string]*declaration{}}
+	names := &valuetype.Names{}
+	names.AddRowTypes()
+	return declareIn(names, files)
+}
+
+// DeclareWithoutRowTypes is Declare for the results of scripts without lua.Rules.RowTypes.
+func DeclareWithoutRowTypes(files []bundle.File) *Declarations {
+	return declareIn(&valuetype.Names{}, files)
+}
+
+func declareIn(names *valuetype.Names, files []bundle.File) *Declarations {
+	ds := &Declarations{names, map[string][]ModuleProblem{}, map[string]*declaration{}}
 	var all []*declaration
 	for _, f := range files {
 		all = append(all, ds.declare(f.Module, Split(f.Text))...)

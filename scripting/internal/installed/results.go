@@ -18,7 +18,11 @@ func resultTypes(s *script.Script, text []byte) map[script.FunctionName]*valuety
 	sources, _ := bundle.Unbundle(text) // it was loaded
 	r := describer{script: s, sources: sources, files: map[string]comments.File{},
 		known: map[declaration]core.Function{}}
-	r.resolving = r.names()
+	if s.Rules.RowTypes {
+		r.resolving = r.names()
+	} else {
+		r.resolving = comments.DeclareWithoutRowTypes(sources).Names
+	}
 	types, parsed := map[script.FunctionName]*valuetype.Type{}, map[string]*valuetype.Type{}
 	add := func(kind script.Kind, name string, g script.Signature) {
 		declared := r.function(kind, name, g).Result.Type

@@ -73,6 +73,8 @@ func (t *Type) beginsWith(token value.Token) bool {
 		return token.Kind != value.String && show(token) == t.name
 	case t.kind == named || t.kind == union:
 		return slices.ContainsFunc(t.parts, func(part *Type) bool { return part.beginsWith(token) })
+	case t.kind == tuple:
+		return token.Kind == value.Array
 	case t.kind == array:
 		return token.Kind == value.Array || token.Kind == value.Map && token.Len == 0
 	case t.kind != basic:
@@ -87,7 +89,7 @@ func (t *Type) beginsWith(token value.Token) bool {
 // matchesContents is matches for a value whose first token is right. It does not look into a named
 // type, because a recursive union would take exponential time.
 func (t *Type) matchesContents(r *value.Reader, problem *string) bool {
-	if t.kind != array && t.kind != dictionary && t.kind != record {
+	if !t.isTable() {
 		err := r.Skip()
 		if err != nil && problem != nil {
 			*problem = ": " + err.Error()
@@ -134,6 +136,10 @@ func (t *Type) partFor(key value.Token) int {
 		return -1
 	case t.kind == array:
 		return 0
+	case t.kind == tuple:
+		if n, ok := value.Integer(key.Number); ok && n >= 1 && n <= int64(len(t.parts)) {
+			return int(n) - 1
+		}
 	case t.kind == record:
 		return slices.IndexFunc(t.names, func(name string) bool { return name == string(key.Bytes) })
 	case t.parts[0].beginsWith(key):

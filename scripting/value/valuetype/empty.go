@@ -32,7 +32,9 @@ func (t *Type) Field(name string) (field *Type) {
 	return field
 }
 
-func (t *Type) isTable() bool { return t.kind == array || t.kind == dictionary || t.kind == record }
+func (t *Type) isTable() bool {
+	return t.kind == array || t.kind == dictionary || t.kind == record || t.kind == tuple
+}
 
 // settle reads one value of src.
 func (t *Type) settle(r *value.Reader, src []byte) {
@@ -76,7 +78,7 @@ func (t *Type) emptyForms() (isList, isObject bool) {
 			part.partFor(value.Token{Kind: value.Number, Number: 1}) >= 0
 		hasNames := part.kind == dictionary &&
 			slices.ContainsFunc(part.parts[0].Resolved(), (*Type).mayBeName)
-		isList = isList || isAny || hasIndexes || part.kind == array ||
+		isList = isList || isAny || hasIndexes || part.kind == array || part.kind == tuple ||
 			part.kind == dictionary && !hasNames
 		isObject = isObject || isAny || hasNames || part.kind == record
 	}

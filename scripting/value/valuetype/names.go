@@ -24,7 +24,21 @@ var (
 type Names struct {
 	types  map[string]*Type // of the kind named; parts[0] is the definition
 	order  []*Type
-	fields int // of all classes
+	fields int   // of all classes
+	time   *Type // nil without AddRowTypes
+}
+
+// The names that AddRowTypes defines.
+const (
+	Time = "tidelock.Time" // milliseconds since 1970, an integer
+	Page = "tidelock.Page" // Page<K, V> is { rows: [K, V][], cursor?: string }
+)
+
+// AddRowTypes makes Parse know tuples such as [integer, string], and the names Time and Page unless
+// the script declares them. Call it before anything is parsed.
+func (n *Names) AddRowTypes() {
+	n.time = &Type{kind: named, name: Time, parts: []*Type{OrAny("integer")},
+		docs: []string{"Milliseconds since 1970."}}
 }
 
 // Field is a field of a record. In a class, it may also stand for all keys of a type.
@@ -86,15 +100,20 @@ func (n *Names) DefineClass(name string, parents []*Type, fields []Field) error 
 		n.DefineAlias(name, append(parents, OrAny("table"))[:1])
 		return nil
 	}
-	var all []Field
+	var all, mixed []Field // all has only a rough form of a parent with Shape.Mixed
 	for _, parent := range parents {
 		for i := 0; parent.kind == named && i < MaxNamedParts; i++ {
 			parent = parent.parts[0]
 		}
-		all = append(all, parent.Shape().Fields...)
+		inherited := parent.Shape().Fields
 		if parent.kind == dictionary {
-			all = append(all, Field{Key: parent.parts[0], Type: parent.parts[1]})
+			inherited = []Field{{Key: parent.parts[0], Type: parent.parts[1]}}
 		}
+		all = append(all, inherited...)
+		if parent.mixed != nil {
+			inherited = parent.mixed
+		}
+		mixed = append(mixed, inherited[:min(len(inherited), MaxNamedParts-len(mixed))]...)
 		if len(all) > MaxNamedParts || n.fields > maxFields {
 			break
 		}
@@ -105,8 +124,16 @@ func (n *Names) DefineClass(name string, parents []*Type, fields []Field) error 
 	if n.fields += len(all); n.fields > maxFields {
 		return fmt.Errorf("the classes have more than %d fields together", maxFields)
 	}
-	n.types[name].parts[0] = tableOf(all)
+	n.types[name].parts[0] = tableOf(all).withMixed(append(mixed, fields...))
 	return nil
+}
+
+// withMixed sets Shape.Mixed of a new type, if its fields are of that kind.
+func (t *Type) withMixed(fields []Field) *Type {
+	if len(fields) > 1 && slices.ContainsFunc(fields, func(f Field) bool { return f.Key != nil }) {
+		t.mixed = fields
+	}
+	return t
 }
 
 // tableOf returns a record, or a dictionary if a field stands for many keys.
@@ -207,18 +234,52 @@ func (p *parser) extended() *Type {
 			fields = append(fields, f)
 		}
 		p.expect("}")
-		return tableOf(fields)
+		return tableOf(fields).withMixed(fields)
+	}
+	hasRowTypes := p.names.time != nil
+	if hasRowTypes && p.accept("[") {
+		return p.tuple()
 	}
 	start := p.rest
 	name := p.match(dotted)
 	if t := p.names.types[name]; t != nil {
 		return t
 	}
+	switch {
+	case hasRowTypes && name == Time:
+		return p.names.time
+	case hasRowTypes && name == Page:
+		return p.page()
+	}
 	p.rest = start
 	if name != "" && !slices.Contains(basicNames, name) {
 		p.fail("unknown type %s; declare it with ---@class or ---@alias", name)
 	}
 	return nil
+}
+
+// tuple parses what follows the opening bracket.
+func (p *parser) tuple() *Type {
+	t := &Type{kind: tuple}
+	for more := true; more; more = p.accept(",") {
+		t.parts = append(t.parts, p.union())
+	}
+	p.expect("]")
+	return t
+}
+
+// page parses what follows the name Page.
+func (p *parser) page() *Type {
+	row := &Type{kind: tuple}
+	for _, before := range []string{"<", ","} {
+		if !p.accept(before) {
+			p.fail("%s needs the types of a key and a row, as in %[1]s<integer, Order>", Page)
+		}
+		row.parts = append(row.parts, p.union())
+	}
+	p.expect(">")
+	return &Type{kind: record, names: []string{"rows", "cursor"},
+		parts: []*Type{{kind: array, parts: []*Type{row}}, OrAny("string?")}}
 }
 
 func (p *parser) fieldName() (f Field, isOptional bool) {

@@ -30,6 +30,8 @@ func (t *Type) schema(isResult bool) Schema {
 		return Schema{"type": "string", "enum": t.Literals()}
 	case t.kind == array:
 		return Schema{"type": "array", "items": t.parts[0].schema(isResult)}
+	case t.kind == tuple:
+		return Schema{"type": "array", "items": Schema{}, "maxItems": len(t.parts)}
 	case t.kind == union:
 		var list []Schema
 		for _, part := range t.parts {

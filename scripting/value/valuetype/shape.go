@@ -1,14 +1,19 @@
 package valuetype
 
 // Shape is the outermost level of a type, for translating it to another language. Exactly one of
-// Basic, Literal, Constant, Element, Fields, Alternatives and Name is set.
+// Basic, Literal, Constant, Element, Fields, Tuple, Alternatives and Name is set.
 type Shape struct {
 	Basic        string  // any, nil, boolean, integer, number, string or table
 	Literal      *string // a string that is the only value
 	Constant     string  // true, false or an integer that is the only value
 	Key, Element *Type   // of a dictionary; an array has no Key
 	Fields       []Field // of a record; the type of an optional one has IsOptional
+	Tuple        []*Type // the types of a list by position
 	Alternatives []*Type // of a union
+
+	// Mixed has all fields of a class in which some have a name and others stand for many keys. The
+	// other members describe such a class only roughly.
+	Mixed []Field
 
 	Name, Doc  string // of a class or an alias
 	Definition *Type  // what Name stands for
@@ -16,6 +21,7 @@ type Shape struct {
 
 // Shape returns the outermost level of the type.
 func (t *Type) Shape() (s Shape) {
+	s.Mixed = t.mixed
 	switch t.kind {
 	case basic:
 		s.Basic = t.name
@@ -27,6 +33,8 @@ func (t *Type) Shape() (s Shape) {
 		s.Element = t.parts[0]
 	case dictionary:
 		s.Key, s.Element = t.parts[0], t.parts[1]
+	case tuple:
+		s.Tuple = append(s.Tuple, t.parts...)
 	case union:
 		s.Alternatives = append(s.Alternatives, t.parts...)
 	case named:

@@ -11,8 +11,8 @@
 //	table<K, V>              a table with keys and values of these types
 //	{ name: A, note?: B }    a table with these fields and no others
 //
-// Names.Parse also knows the classes and aliases of a script. Nodes never check arguments against
-// those, because they accepted any value for such an annotation before they could read it.
+// Names.Parse also knows the classes and aliases of a script. Check does not look into those,
+// because nodes accepted any value for such an annotation before they could read it.
 package valuetype
 
 import (
@@ -27,6 +27,7 @@ type Type struct {
 	parts []*Type  // element; key and value; alternatives; types of the fields; definition
 	names []string // field names
 	docs  []string // the comment of a named type, or none or one for each field
+	mixed []Field  // see Shape.Mixed
 }
 
 type kind uint8
@@ -40,6 +41,7 @@ const (
 	union // its parts are no unions
 	constant
 	named
+	tuple
 )
 
 // IsOptional reports whether nil has the type.
@@ -81,6 +83,8 @@ func (t *Type) String() string {
 	switch {
 	case t.kind == dictionary:
 		return "table<" + strings.Join(list, ", ") + ">"
+	case t.kind == tuple:
+		return "[" + strings.Join(list, ", ") + "]"
 	case t.kind == record:
 		return "{ " + strings.Join(list, ", ") + " }"
 	case len(list) == 2 && list[1] == "nil":
