@@ -54,7 +54,9 @@ func CheckIn(src Source, language uint32) []Finding {
 			if err := checkLocalZones(src.Name, s); err != nil {
 				add([]*ScriptError{err.ScriptError}, false)
 			}
-			add(warningsOf(s, src), true)
+			ignored, err := installed.BindRowTypes(s, src.Name, src.Text)
+			add(bundle.Problems(err), false)
+			add(warningsOf(s, src, ignored), true)
 		}
 	}
 	slices.SortStableFunc(found, func(a, b Finding) int {
@@ -66,8 +68,9 @@ func CheckIn(src Source, language uint32) []Finding {
 	})
 }
 
-// warningsOf returns the warnings about a script that no comment silences.
-func warningsOf(s *script.Script, src Source) []*ScriptError {
+// warningsOf returns the warnings about a script that no comment silences, including those of its
+// row types.
+func warningsOf(s *script.Script, src Source, ofRows []*ScriptError) []*ScriptError {
 	d, ignored := installed.Describe(s, src.Text)
 	hash := sha256.Sum256(src.Text)
 	isBuiltIn := slices.ContainsFunc(builtIns(), func(b builtIn) bool {
@@ -81,7 +84,7 @@ func warningsOf(s *script.Script, src Source) []*ScriptError {
 	}
 	ignores := bundle.IgnoresOf(src.Name, src.Text)
 	return slices.DeleteFunc(slices.Concat(s.Warnings(), ignored, lint.Warnings(subject, src.Name),
-		bundle.Foreign(src.Name, src.Text), ignores.Unknown()), ignores.Silences)
+		ofRows, bundle.Foreign(src.Name, src.Text), ignores.Unknown()), ignores.Silences)
 }
 
 // fullAnswer returns the first argument of a callback, with every field that it can have.

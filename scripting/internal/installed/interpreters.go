@@ -26,7 +26,11 @@ func (i *Script) NewUnrecorded() (*script.Script, error) {
 	if i.program == nil {
 		return Blank(i.Language), nil
 	}
-	return i.program.Load()
+	s, err := i.program.Load()
+	if err == nil {
+		s.RowTypes = i.rows
+	}
+	return s, err
 }
 
 // Acquire returns an idle interpreter for queries, or loads a new one.
@@ -113,5 +117,5 @@ func (i *Script) LoadTraced(t script.Tracer, p *lua.Profile) (*script.Script, er
 // attachTypes gives a new interpreter the types in the comments of the script.
 func (i *Script) attachTypes(s *script.Script) {
 	i.types.attach(s)
-	s.ResultTypes = i.results
+	s.ResultTypes, s.RowTypes = i.results, i.rows
 }

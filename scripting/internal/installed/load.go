@@ -70,6 +70,9 @@ func Load(
 	if err != nil {
 		return nil, nil, err
 	}
+	if _, err = BindRowTypes(s, s.Name+".lua", text); err != nil {
+		return nil, nil, err
+	}
 	types := newTypeTable(s, text)
 	types.attach(s)
 	s.ResultTypes = resultTypes(s, text)
@@ -78,7 +81,7 @@ func Load(
 			Name: s.Name, Version: s.Version, Hash: sha256.Sum256(text), Language: version,
 		},
 		Text: text, Services: s.Services, Routes: s.Routes.Table, Draws: s.Draws, Links: k.seal(),
-		program: p, types: types, results: s.ResultTypes, readers: readers,
+		program: p, types: types, results: s.ResultTypes, rows: s.RowTypes, readers: readers,
 	}, s, nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/rowtype"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -85,6 +86,7 @@ type Script struct {
 	program script.Program // nil: none is installed yet
 	types   *typeTable
 	results map[script.FunctionName]*valuetype.Type // see script.Script.ResultTypes
+	rows    []*rowtype.Type                         // see script.Script.RowTypes
 
 	catalogued sync.Once
 	listed     catalogue // see the method catalogue

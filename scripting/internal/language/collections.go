@@ -222,6 +222,7 @@ func (s *interpreter) write(f *lua.Frame, number int, key, val []byte) {
 		}
 		return
 	}
+	s.checkRow(f, number, val)
 	s.noteRowLoss(f, number, key)
 	s.Space.Set(number, key, val)
 	s.markWritten(f, number, key)

@@ -155,7 +155,9 @@ func (s *interpreter) callConverter(f *lua.Frame, number int, key, val string) s
 	if v.IsNil() || v == s.null {
 		f.Raisef("convert.%s must return the row", s.Collections[number].Name)
 	}
-	return string(s.encoded(f, v))
+	row := s.encoded(f, v)
+	s.checkRow(f, number, row)
+	return string(row)
 }
 
 // notInConvert raises an error within a function of convert, whose result may depend on the row

@@ -26,6 +26,7 @@ func (s *interpreter) declaredOptions(f *lua.Frame, o *script.Collection, v lua.
 	o.Expires = s.flag(f, t, "state.map", "expires")
 	o.Changes = s.flag(f, t, "state.map", "changes")
 	o.Scan = s.flag(f, t, "state.map", "scan")
+	o.IsChecked = s.flag(f, t, "state.map", "checked")
 	if !t.Field("keep_expiry").IsNil() {
 		o.SetForgetsExpiry = !s.flag(f, t, "state.map", "keep_expiry")
 		if !o.Expires {

@@ -100,7 +100,9 @@ func parametersOf(function string, r *lua.Rules) (list string, ok bool) {
 
 // The options of functions. Later versions of the language have added those at the end.
 var (
-	mapOptions   = []string{"order", "expires", "changes", "scan", "of", "indexes", "keep_expiry"}
+	mapOptions = []string{
+		"order", "expires", "changes", "scan", "of", "indexes", "keep_expiry", "checked",
+	}
 	orderOptions = []string{"by", "reverse", "prefix"}
 	rangeOptions = []string{
 		"by", "from", "to", "open", "skip", "limit", "reverse", "prefix", "after", "through",
@@ -139,7 +141,7 @@ func optionsOf(function string, r *lua.Rules) []string {
 	case "call":
 		return without(callOptions, len(callOptions), r.Deadlines)
 	case "state.map":
-		return without(mapOptions, 2, r.Additions)
+		return without(without(mapOptions, 1, r.RowTypes), 2, r.Additions)
 	case "json.decode":
 		return without(decodeOptions, 1, r.Additions8)
 	case "json.with_nulls":

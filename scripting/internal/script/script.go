@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/rowtype"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -57,6 +58,10 @@ type Script struct {
 	// ResultTypes has the declared types of results that describe tables; for a route, that of its
 	// body. It is nil without lua.Rules.KeptJSON. Interpreters share it.
 	ResultTypes map[FunctionName]*valuetype.Type
+
+	// RowTypes has the declared type of the rows of each of Collections, or nil for a collection or
+	// for all of them. Interpreters share it.
+	RowTypes []*rowtype.Type
 
 	View    *state.View    // for reading
 	Space   *state.Space   // for writing; nil for a query
@@ -219,6 +224,7 @@ type MapOptions struct {
 	Owns    bool   // its rows own rows of other collections
 
 	SetForgetsExpiry bool // keep_expiry = false
+	IsChecked        bool // each row that is written must have its type in Script.RowTypes
 
 	Converts    bool // the script has a function in convert for it
 	MarksWrites bool // it Converts, with lua.Rules.ConvertsOnce
@@ -257,6 +263,14 @@ func (s *Script) NewSpace() *state.Space {
 	}
 	space.Commit()
 	return space
+}
+
+// RowType returns the declared type of the rows of a collection, or nil.
+func (s *Script) RowType(number int) *rowtype.Type {
+	if number >= len(s.RowTypes) {
+		return nil
+	}
+	return s.RowTypes[number]
 }
 
 // IsName reports whether s is a valid name of a script, a command, a query or a collection.

@@ -1,0 +1,193 @@
+package rowtype
+
+import (
+	"math"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// Check costs a step for each value that it tries, one for each further alternative, and one for so
+// many bytes of a table that it skips or of a string that it looks up.
+const (
+	skippedBytes = 16
+	soughtBytes  = 256
+)
+
+// Check reads one value. It returns the steps that it has taken, and why the value does not have
+// the type, or nil. It gives up after more than limit steps, because a recursive union can take
+// exponential time; the Misfit then says so. Check does not allocate for a value that fits.
+func (t *Type) Check(r *value.Reader, limit int) (steps int, _ *Misfit) {
+	c := checker{r: *r, limit: limit}
+	if c.fits(t, 0) && c.steps <= limit {
+		*r = c.r
+		return c.steps, nil
+	}
+	if c.steps > limit {
+		return c.steps, tooCostly(limit)
+	}
+	again := checker{r: *r, limit: limit, explains: true}
+	again.fits(t, 0)
+	m, steps := again.cause.misfit()
+	return 2*c.steps + steps, m
+}
+
+// checker is one pass over a value.
+type checker struct {
+	r            value.Reader
+	steps, limit int
+
+	explains bool
+	cause    cause // of the last mismatch, if it explains
+}
+
+// fits reads one value. After a mismatch, the position of the reader is undefined.
+func (c *checker) fits(t *Type, depth int) bool {
+	if c.steps++; c.steps > c.limit {
+		return false
+	}
+	start := c.r
+	token, ok := c.next()
+	switch {
+	case !ok || depth > value.MaxDepth:
+		return c.refuse(cause{fault: unreadable})
+	case token.Kind < value.Array:
+		return c.admits(t, token) || c.refuse(cause{fault: wrongType, want: t, got: token})
+	case t.admits&allTables != 0:
+		c.r = start
+		err := c.r.Skip()
+		c.steps += (c.r.Pos() - start.Pos()) / skippedBytes
+		return err == nil || c.refuse(cause{fault: unreadable})
+	}
+	return c.fitsTable(t, token, depth)
+}
+
+func (c *checker) next() (value.Token, bool) {
+	if b, ok := c.r.Text(); ok {
+		return value.Token{Kind: value.String, Bytes: b}, true
+	}
+	if x, ok := c.r.Number(); ok {
+		return value.Token{Kind: value.Number, Number: x}, true
+	}
+	token, err := c.r.Next()
+	return token, err == nil
+}
+
+// admits reports whether a token that begins no table has a type.
+func (c *checker) admits(t *Type, token value.Token) bool {
+	switch token.Kind {
+	case value.String:
+		if t.admits&texts != 0 {
+			return true
+		}
+		c.steps += len(token.Bytes) / soughtBytes
+		return t.literals[string(token.Bytes)]
+	case value.Number:
+		kind := numbers
+		if _, ok := value.Integer(token.Number); ok {
+			kind = integers
+		} else if math.IsNaN(token.Number) {
+			kind = nan
+		}
+		return t.admits&kind != 0 || t.constants[token.Number]
+	case value.Bool:
+		return token.Bool && t.admits&truth != 0 || !token.Bool && t.admits&falsehood != 0
+	}
+	return token.Kind == value.Nil && t.isOptional()
+}
+
+// fitsTable tries the alternatives for the contents after head. If none fits, the cause is that of
+// the one which has read most.
+func (c *checker) fitsTable(t *Type, head value.Token, depth int) bool {
+	contents := c.r
+	best, furthest := cause{fault: wrongType, want: t, got: head}, -1
+	for i, alternative := range t.tables {
+		if c.steps += min(i, 1); c.steps > c.limit {
+			return false
+		}
+		if !alternative.beginsWith(head) {
+			continue
+		}
+		if c.r = contents; c.fitsContents(alternative, head, depth) {
+			return true
+		}
+		if c.explains && c.r.Pos() > furthest {
+			best, furthest = c.cause, c.r.Pos()
+		}
+	}
+	return c.refuse(best)
+}
+
+// beginsWith reports whether a table can have a head. Lua has only one empty table, and writes a
+// table with the keys 1 to n as a list.
+func (t *table) beginsWith(head value.Token) bool {
+	switch {
+	case head.Len == 0:
+		return true
+	case t.element != nil || t.tuple != nil:
+		return head.Kind == value.Array
+	}
+	return head.Kind == value.Map || t.keyed != nil
+}
+
+func (c *checker) fitsContents(t *table, head value.Token, depth int) bool {
+	contents, required := c.r, 0
+	for i := range head.Len {
+		key := value.Token{Kind: value.Number, Number: float64(i + 1)}
+		if head.Kind == value.Map {
+			key, _ = c.next() // after an error it is nil, which no table admits
+		}
+		part, isField := c.partFor(t, key, i)
+		if part == nil {
+			return c.refuse(cause{fault: unknownKey, got: key})
+		}
+		if !c.fits(part, depth+1) {
+			if c.explains {
+				c.cause.path = append(c.cause.path, key)
+			}
+			return false
+		}
+		if isField && !part.isOptional() {
+			required++
+		}
+	}
+	for i := head.Len; i < len(t.tuple); i++ {
+		if c.steps++; !t.tuple[i].isOptional() {
+			position := value.Token{Kind: value.Number, Number: float64(i + 1)}
+			return c.refuse(cause{fault: missingKey, got: position})
+		}
+	}
+	return required >= t.required ||
+		c.refuse(cause{fault: missingField, table: t, contents: contents, got: head})
+}
+
+// partFor returns the type of the value under a key, which is item i of its table, or nil.
+func (c *checker) partFor(t *table, key value.Token, i int) (_ *Type, isField bool) {
+	switch {
+	case t.element != nil:
+		return t.element, false
+	case i < len(t.tuple):
+		return t.tuple[i], false
+	case key.Kind == value.String:
+		c.steps += len(key.Bytes) / soughtBytes
+		if n, ok := t.byName[string(key.Bytes)]; ok {
+			return t.fields[n].Type, true
+		}
+	case key.Kind != value.Number:
+		return nil, false
+	}
+	for _, k := range slices.Backward(t.keyed) { // those of a class come after its parent's
+		if c.steps++; c.admits(k.key, key) {
+			return k.value, false
+		}
+	}
+	return nil, false
+}
+
+// refuse records the cause of a mismatch, and returns false.
+func (c *checker) refuse(why cause) bool {
+	if c.explains {
+		c.cause = why
+	}
+	return false
+}
