@@ -48,13 +48,14 @@ const (
 	tagNumber  = uint64(KindNumber) << kindShift // and all above
 )
 
-// The sizes that are charged for memory, in bytes.
+// The sizes that are charged for memory, in bytes. They are near those of the types, but are part
+// of the language: old logs must replay at their prices when a type changes.
 const (
-	tableBytes   = int64(unsafe.Sizeof(Table{}))
-	valueBytes   = int64(unsafe.Sizeof(Value{}))
-	entryBytes   = int64(unsafe.Sizeof(entry{}))
-	cellBytes    = int64(unsafe.Sizeof(cell{}))
-	closureBytes = int64(unsafe.Sizeof(closure{}))
+	tableBytes   int64 = 88
+	valueBytes   int64 = 16
+	entryBytes   int64 = 32
+	cellBytes    int64 = 24
+	closureBytes int64 = 40
 )
 
 // Native is a function of the host. Its arguments are valid until it calls back into the script,
