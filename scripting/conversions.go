@@ -214,12 +214,12 @@ func (b *builder) convertRows(number int, was script.Conversion) script.Conversi
 		if s.IsWritten(b.live, number, p.Key) {
 			continue
 		}
-		val, failure := s.Convert(number, p)
+		val, used, failure := convertToStore(s, number, p)
 		if failure != nil {
 			now.Next, now.Failure, now.Failed = p.Key, failure.Error(), script.RowSum(p.Val)
 			break
 		}
-		steps += s.Used().Steps
+		steps += used
 		if val != p.Val {
 			b.space.Set(number, script.Raw(p.Key), script.Raw(val))
 		}
@@ -235,4 +235,22 @@ func (b *builder) convertRows(number int, was script.Conversion) script.Conversi
 		now.Failure, now.Failed = f.Error(), script.RowSum(next.Val)
 	}
 	return now
+}
+
+// convertToStore converts a row, and returns the steps of that. If that changes a row of a checked
+// map, it also checks the type. A call that reads the row converts it without this check, so that
+// the script can still correct it.
+func convertToStore(
+	s *script.Script, number int, p state.Pair,
+) (val string, steps int64, _ *core.Failure) {
+	val, failure := s.Convert(number, p)
+	c, steps := &s.Collections[number], s.Used().Steps
+	if failure != nil || !c.IsChecked || val == p.Val {
+		return val, steps, failure
+	}
+	checking, misfit := s.CheckRow(number, val)
+	if misfit != nil {
+		failure = script.Failed(Error, misfit.In("the row that convert."+c.Name+" returns")).Failure
+	}
+	return val, steps + int64(checking), failure
 }

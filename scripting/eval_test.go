@@ -97,8 +97,9 @@ return { name = "nulls", version = 1, commands = {
 		`json.with_nulls() return m:get(1)`, `{"a":1,"why":null}`,
 		`json.with_nulls(function() return m:range() end)()`, `[[1,{"a":1,"why":null}]]`,
 		`json.with_nulls() `+count, `"n=1"`,
-		count, "begin with: json.with_nulls()\n\"n=0\"",
-		`m:get(1)`, "begin with: json.with_nulls()\n{\"a\":1}",
+		`json.keep_nulls(m:range())`, `[[1,{"a":1,"why":null}]]`,
+		count, "pass the rows to json.keep_nulls\n\"n=0\"",
+		`m:get(1)`, "pass the rows to json.keep_nulls\n{\"a\":1}",
 	)
 }
 

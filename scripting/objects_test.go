@@ -179,7 +179,9 @@ func TestConversionIgnoresWhetherItsReaderSeesNull(t *testing.T) {
 		l.expect(`["put_nulls","a",{"o":{},"x":null}]`, "null")
 		next := strings.Replace(profiles, "version = 1,",
 			"version = 2, convert = { rows = "+wrap+"(function(v) v.n = 1 return v end) },", 1)
-		l.want(l.pushNewest(Source{Name: "profiles.lua", Text: []byte(next)}), `{`)
+		running, _ := l.Running()
+		data, err := EncodePushIn(Source{Name: "profiles.lua", Text: []byte(next)}, running.Hash, 10)
+		l.want(must(t, data, err), `{`)
 		l.expect(`["get_nulls","a"]`, want)
 		l.finish()
 		l.expect(`["get_nulls","a"]`, want)

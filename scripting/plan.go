@@ -134,6 +134,9 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 			return core.Result{Failure: failure}
 		}
 	}
+	if failure := checkSmallMaps(t.s, space.Live()); failure != nil {
+		return core.Result{Failure: failure}
+	}
 	declared := t.s.Names()
 	for name, n := range space.Live().Sizes() {
 		if !isReported(name) {
@@ -154,6 +157,9 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 	answer["before"], answer["after"], answer["hidden"] = before, after, hidden
 	answer["steps"], answer["memory"] = used.Steps, used.Bytes
 	addRouteChanges(answer, t.old, t.s)
+	if len(t.s.Fitting) > 0 {
+		answer["checked"] = strings.Join(t.s.Fitting, " ")
+	}
 	if t.s.Rules.ChecksInvariant && t.s.Has(script.Invariant) {
 		answer["invariant"] = outcomeOf(invariantOf(t.s, space.Live()))
 	}

@@ -24,7 +24,11 @@ func (m *Machine) replaceScript(
 	defer restore()
 	undo, failure := takeState(s, e, m.writer, m.space, m.effects, seed, bound)
 	if failure == nil {
-		if failure = m.exceedsUnder(s, room); failure != nil {
+		failure = m.exceedsUnder(s, room)
+		if failure == nil && !isRollback(s, m.writer) {
+			failure = checkSmallMaps(s, m.space.Live())
+		}
+		if failure != nil {
 			undo()
 		}
 	}

@@ -19,10 +19,11 @@ import (
 
 // These directories have a log that a released version has run; their make.sh says how.
 const (
-	recorded6 = "testdata/language6/"
-	recorded7 = "testdata/language7/"
-	recorded8 = "testdata/language8/"
-	recorded9 = "testdata/language9/"
+	recorded6  = "testdata/language6/"
+	recorded7  = "testdata/language7/"
+	recorded8  = "testdata/language8/"
+	recorded9  = "testdata/language9/"
+	recorded10 = "testdata/language10/"
 )
 
 // ranCall is a line that tidelock run prints.
@@ -99,6 +100,8 @@ func TestVersion8RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded8
 
 func TestVersion9RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded9, 9) }
 
+func TestVersion10RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded10, 10) }
+
 func wantRecorded(t *testing.T, dir string, version uint32) {
 	got, want := runRecorded(t, dir, version, ""), recordedLines(t, dir+"results.jsonl")
 	if !slices.Equal(got, want) {
@@ -152,7 +155,9 @@ func TestRecordedLogDependsOnEverySwitch(t *testing.T) {
 			t.Errorf("the newest version lacks %s", field.Name)
 		}
 	}
-	dirs := map[uint32]string{Language: recorded6, 7: recorded7, 8: recorded8, 9: recorded9}
+	dirs := map[uint32]string{
+		Language: recorded6, 7: recorded7, 8: recorded8, 9: recorded9, 10: recorded10,
+	}
 	for old := uint32(Language); old < NewestLanguage; old++ {
 		before, after := reflect.ValueOf(lua.RulesOf(old)), reflect.ValueOf(lua.RulesOf(old+1))
 		for _, version := range []uint32{old, old + 1} {

@@ -33,7 +33,7 @@ func (c *change) warnOfLosses(ctx context.Context) error {
 	warnings, _ := losses["warnings"].([]any)
 	notes, _ := losses["notes"].([]any)
 	if c.options.JSON { // programs of earlier releases expect nothing more on standard error
-		c.notes, notes = notes, nil
+		c.notes, notes = append(c.notes, notes...), nil
 	}
 	for _, w := range append(warnings, notes...) {
 		if !strings.Contains(c.checked, fmt.Sprint(w)) {
@@ -41,6 +41,15 @@ func (c *change) warnOfLosses(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// note prints a warning or, for a program, leaves it to withNotes.
+func (c *change) note(warning string) {
+	if c.options.JSON {
+		c.notes = append(c.notes, warning)
+	} else {
+		quote.Fprintf(c.options.Err, "warning: %s\n", warning)
+	}
 }
 
 // withNotes adds the warnings that warnOfLosses has not printed to an answer.

@@ -55,9 +55,9 @@ func pushCommand(env connect.Env) *cli.Command {
 		Name: "push", Usage: "install a new version", ArgsUsage: "FILE [SOURCE]",
 		Description: "Replaces the running script, on all nodes at the same index of the log. If\n" +
 			"the script is refused or its function migrate fails, nothing changes. Before that, the\n" +
-			"functions of convert are tried on all rows, and new indexes are built, while the\n" +
-			"current script keeps running. FILE may be kv or redis: the newest version of that\n" +
-			"built-in machine.\n\n" +
+			"functions of convert are tried on all rows, the rows are compared with their declared\n" +
+			"types, and new indexes are built, while the current script keeps running. FILE may be\n" +
+			"kv or redis: the newest version of that built-in machine.\n\n" +
 			"With --replay it pushes nothing. It runs the recent calls again in this process, in the\n" +
 			"new script and each on the real state, and exits with 1 if any would end differently.\n" +
 			"SOURCE may then be the data directory of a stopped node, or the URL of scheduled backups.\n\n" +

@@ -33,7 +33,8 @@ type change struct {
 
 	from       [sha256.Size]byte // the hash of the running script
 	converts   int64             // the number of rows to convert
-	isPrepared bool              // builds may exist
+	misfits    []*misfits
+	isPrepared bool // builds may exist
 	meter      *progress.Meter
 	notes      []any  // see withNotes
 	checked    string // what warnOfSource has printed
@@ -59,6 +60,10 @@ func (c *change) run(
 	}()
 	tried, err := c.tryRows(ctx)
 	c.meter.Clear()
+	migrates := tried["migrates"] == true
+	if err == nil && !migrates { // otherwise it needs a plan, which needs the builds
+		err = c.judgeMisfits(ctx, false)
+	}
 	switch {
 	case err != nil:
 	case tried.number("builds") == 0:
@@ -72,6 +77,9 @@ func (c *change) run(
 		err = c.build(ctx)
 	}
 	c.meter.Clear()
+	if err == nil && migrates {
+		err = c.judgeMisfits(ctx, true)
+	}
 	if err == nil {
 		err = c.warnOfLosses(ctx)
 	}
@@ -81,9 +89,10 @@ func (c *change) run(
 	return last()
 }
 
-// tryRows checks the services and tries the functions of convert on all rows. It returns the answer
-// for the last page.
+// tryRows checks the services, tries the functions of convert on all rows, and compares the rows
+// with their types. It returns the answer for the last page.
 func (c *change) tryRows(ctx context.Context) (page answer, err error) {
+	var read int64
 	for cursor, more := "", true; more; cursor, more = page["next"].(string) {
 		data, err := scripting.EncodeTrial(c.src, c.language, cursor)
 		if page, err = c.query(ctx, data, err); err != nil {
@@ -101,8 +110,15 @@ func (c *change) tryRows(ctx context.Context) (page answer, err error) {
 			}
 		}
 		c.converts += page.number("rows")
-		c.meter.Step("trying convert", page.number("total"), progress.Rows)
-		c.meter.Set(c.converts)
+		c.addMisfits(page)
+		read += page.number("read")
+		if page["all"] != nil {
+			c.meter.Step("checking rows", page.number("all"), progress.Rows)
+			c.meter.Set(read)
+		} else {
+			c.meter.Step("trying convert", page.number("total"), progress.Rows)
+			c.meter.Set(c.converts)
+		}
 	}
 	return page, nil
 }

@@ -564,7 +564,7 @@ function timer.cancel(id) end
 -- ```
 
 ---@class tidelock.json
----@field null any stands for null in an array, and with `json.with_nulls` in an object
+---@field null any stands for null in an array, and for a field that is null in a copy by `json.keep_nulls`
 json = {}
 
 --- Returns compact JSON with sorted keys. A byte that is not UTF-8 becomes U+FFFD.
@@ -583,8 +583,15 @@ function json.decode(text, options) end
 ---@return table
 function json.object() end
 
---- Returns `f`, which then sees `null` in objects as `json.null`: in its arguments, in rows, and from `json.decode`.
---- With `depth = 2`, an argument's own fields that are `null` stay `nil`. Call it while the script loads.
+--- Returns a deep copy, in which the fields that were `null` in an argument, a row or decoded text are `json.null`.
+--- Store or return the copy. `json.null` is true in a condition, so test the fields of the original.
+---@generic T
+---@param value T
+---@return T
+function json.keep_nulls(value) end
+
+--- Returns `f`, which then sees every `null` as `json.null`, as in [older scripts](../older-versions.md#jsonwith_nulls).
+--- New scripts use `json.keep_nulls`.
 ---@generic F: function
 ---@param f F a command, query, route or function of `internal` or `convert`
 ---@param options? { depth: integer }

@@ -119,4 +119,7 @@ func (c *census) addTable(t *Table) {
 	if t.meta != nil {
 		c.add(new(FromTable(t.meta)))
 	}
+	if t.nulls != nil {
+		c.add(new(FromTable(t.nulls.Names)))
+	}
 }

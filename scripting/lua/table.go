@@ -19,6 +19,7 @@ type Table struct {
 	entries []entry
 	slots   []int32
 	meta    *Table
+	nulls   *Nulls
 	frozen  bool
 	tag     Tag
 	listed  uint8 // the number of items in its constructor, up to 255
@@ -141,6 +142,9 @@ func (t *Table) find(k Value, h uint32) int {
 
 // set sets t[k] = v without metamethods. k must be neither nil nor NaN.
 func (t *Table) set(f *Frame, k, v Value) {
+	if t.nulls != nil {
+		t.nulls.forget(k)
+	}
 	i := listIndex(k)
 	switch n := uint(len(t.list)); {
 	case i < n:

@@ -10,7 +10,8 @@ import (
 // WarningNames has the name of each warning about a script. A name never changes its meaning, since
 // comments and programs refer to it. Its message says what is wrong, and what to change.
 var WarningNames = []string{
-	"caught-error", "day-or-weekday", "decimal-compared", "empty-index", "entry-as-key",
+	"caught-error", "day-or-weekday", "decimal-compared", "dropped-nulls",
+	"empty-index", "entry-as-key",
 	"hidden-rows", "ignored-annotation", "ignored-argument", "kept-delivery", "key-type",
 	"late-declaration", "logged-cookie", "lost-change", "lost-cursor", "misplaced-option",
 	"moved-webhook", "new-argument", "nil-bound", "nil-prefix", "not-a-table", "not-in-query",

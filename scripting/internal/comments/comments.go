@@ -91,18 +91,22 @@ func (f File) AnnotateWith(names *valuetype.Names, fn *core.Function) (problems 
 }
 
 // Explain returns the warning for a problem of Annotate, or "" if it needs none: a type that only
-// names.Parse knows is no mistake, but an argument of it is not checked.
-func (f File) Explain(names *valuetype.Names, fn core.Function, p Problem) string {
+// names.Parse knows is no mistake, but an argument of it is checked only if isChecked says so.
+func (f File) Explain(
+	names *valuetype.Names, fn core.Function, p Problem, isChecked func(typeText string) bool,
+) string {
 	line := strings.TrimSpace(f[p.Line-1])
 	fn.Result, fn.Annotations = core.Annotation{}, make([]core.Annotation, len(fn.Parameters))
 	if !isComment(line) || annotate(names, &fn, line) != nil {
 		return "the annotation is ignored: " + p.Message
 	}
-	if found := parameter.FindStringSubmatch(line); found != nil {
-		return fmt.Sprintf("nodes do not check %s, whose type is only for tidelock types and "+
-			"editors; write the type out, or check the value in the function", found[1])
+	found := parameter.FindStringSubmatch(line)
+	if found == nil || isChecked(fn.Annotation(slices.Index(fn.Parameters, found[1])).Type) {
+		return ""
 	}
-	return ""
+	return fmt.Sprintf("nodes do not check %s, whose type is only for tidelock types and editors "+
+		"unless a map with checked = true uses it; write the type out, or check the value in the "+
+		"function", found[1])
 }
 
 // annotate adds the annotation in a line, if there is one.

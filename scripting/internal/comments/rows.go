@@ -190,7 +190,7 @@ func eachNode(v reflect.Value, visit func(node any)) {
 	}
 }
 
-// NamesIn returns the classes and aliases that types use, also through each other, in a fixed order.
+// NamesIn returns the classes and aliases that types use, also through each other.
 func NamesIn(types ...*valuetype.Type) (named []*valuetype.Type) {
 	seen := map[*valuetype.Type]bool{nil: true}
 	for open := slices.Clone(types); len(open) > 0; open = open[1:] {

@@ -67,11 +67,21 @@ func (i *Script) describedBy(s *script.Script) core.Description {
 
 // describeScript describes a loaded script, and returns the annotations that it cannot use.
 func describeScript(s *script.Script, text []byte) (core.Description, []*bundle.ScriptError) {
+	r := newDescriber(s, text)
+	d := r.describe()
+	return d, r.problems
+}
+
+func newDescriber(s *script.Script, text []byte) *describer {
 	sources, _ := bundle.Unbundle(text) // it was loaded
-	r := describer{script: s, sources: sources, files: map[string]comments.File{},
+	return &describer{script: s, sources: sources, files: map[string]comments.File{},
 		known: map[declaration]core.Function{}}
+}
+
+func (r *describer) describe() core.Description {
+	s := r.script
 	d := core.Description{Name: s.Name, Version: s.Version, Doc: r.file("").Header(),
-		ChecksTypes: comments.HasDirective(fileOf(sources, ""))}
+		ChecksTypes: comments.HasDirective(fileOf(r.sources, ""))}
 	for _, name := range slices.Sorted(maps.Keys(s.Commands)) {
 		d.Functions = append(d.Functions, r.function(script.Command, name, s.Commands[name]))
 	}
@@ -81,7 +91,7 @@ func describeScript(s *script.Script, text []byte) (core.Description, []*bundle.
 	for _, pattern := range slices.Sorted(maps.Keys(s.Routes.ByPattern)) {
 		d.Routes = append(d.Routes, r.route(s.Routes.ByPattern[pattern]))
 	}
-	return d, r.problems
+	return d
 }
 
 // describer describes functions. It reads each declaration once, because a loop can give one
@@ -93,6 +103,7 @@ type describer struct {
 	known    map[declaration]core.Function
 	problems []*bundle.ScriptError
 	declared *valuetype.Names // see the method names
+	enforced *enforcedTypes   // see the method class
 
 	resolving *valuetype.Names // the names that types may use; nil for a description
 }
@@ -112,7 +123,7 @@ func (r *describer) function(kind script.Kind, name string, g script.Signature) 
 		lines := r.file(file)
 		f = core.Function{Name: name, Parameters: names, IsVariadic: g.Variadic, File: file, Line: line}
 		for _, p := range lines.AnnotateWith(r.resolving, &f) {
-			if message := lines.Explain(r.names(), f, p); message != "" {
+			if message := lines.Explain(r.names(), f, p, r.isChecked); message != "" {
 				r.problems = append(r.problems, bundle.Warn("ignored-annotation", file, p.Line, message))
 			}
 		}

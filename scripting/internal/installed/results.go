@@ -3,8 +3,6 @@ package installed
 import (
 	"bytes"
 
-	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
@@ -15,13 +13,11 @@ func resultTypes(s *script.Script, text []byte) map[script.FunctionName]*valuety
 	if !s.Rules.KeptJSON || !bytes.Contains(text, []byte("@return")) {
 		return nil
 	}
-	sources, _ := bundle.Unbundle(text) // it was loaded
-	r := describer{script: s, sources: sources, files: map[string]comments.File{},
-		known: map[declaration]core.Function{}}
+	r := newDescriber(s, text)
 	if s.Rules.RowTypes {
 		r.resolving = r.names()
 	} else {
-		r.resolving = comments.DeclareWithoutRowTypes(sources).Names
+		r.resolving = comments.DeclareWithoutRowTypes(r.sources).Names
 	}
 	types, parsed := map[script.FunctionName]*valuetype.Type{}, map[string]*valuetype.Type{}
 	add := func(kind script.Kind, name string, g script.Signature) {

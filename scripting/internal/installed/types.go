@@ -1,14 +1,17 @@
 package installed
 
 import (
+	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
+	"github.com/tidelock-raft/tidelock/scripting/internal/rowtype"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
@@ -24,9 +27,16 @@ type typeTable [script.Query + 1]map[string]*typedFunction
 type typedFunction struct {
 	core.Function
 	types      []*valuetype.Type
-	refusesNaN []bool // by parameter; see lua.Rules.RefusesNaN
-	dropsNulls bool   // it may be sent null in objects, and does not see that
+	classes    []*rowtype.Type // by parameter; if one is not nil, it replaces that of types
+	refusesNaN []bool          // by parameter; see lua.Rules.RefusesNaN
+	dropsNulls bool            // it may be sent null in objects, and cannot see that
+	maxSteps   int             // of checking a class, besides those for the size of the call
 }
+
+// keepNulls matches a use of json.keep_nulls. Any function of such a script may see the nulls in
+// its arguments, so a null must have the declared type. Otherwise a caller could clear a field that
+// the type of a patch leaves out.
+var keepNulls = regexp.MustCompile(`[.'"]keep_nulls\b`)
 
 // newTypeTable returns nil for a script without comments.Directive.
 func newTypeTable(s *script.Script, text []byte) *typeTable {
@@ -35,14 +45,16 @@ func newTypeTable(s *script.Script, text []byte) *typeTable {
 	}
 	table := &typeTable{{}, {}}
 	parsed := map[string]*valuetype.Type{}
-	d, _ := describeScript(s, text)
-	for _, f := range d.Functions {
+	keepsNulls := s.Rules.KeptNulls && keepNulls.Match(text)
+	r := newDescriber(s, text)
+	for _, f := range r.describe().Functions {
 		typed, kind, signature := &typedFunction{Function: f}, script.Command, s.Commands[f.Name]
 		if f.IsQuery {
 			kind, signature = script.Query, s.Queries[f.Name]
 		}
-		typed.dropsNulls = s.Rules.KeptJSON && !signature.SeesNulls
-		for _, a := range f.Annotations {
+		typed.dropsNulls = s.Rules.KeptJSON && !signature.SeesNulls && !keepsNulls
+		typed.classes, typed.maxSteps = r.classesOf(&typed.Function), int(s.Limits().Steps)
+		for _, a := range typed.Annotations {
 			if parsed[a.Type] == nil {
 				parsed[a.Type] = valuetype.OrAny(a.Type)
 			}
@@ -111,7 +123,7 @@ func checkCall(functions map[string]*typedFunction, data []byte) *core.Failure {
 	}
 	for i := 0; i < len(f.types) && err == nil; i++ {
 		before := c.R
-		err = f.types[i].Check(f.Parameters[i], &c.R)
+		err = f.checkArgument(i, &c.R, len(data))
 		if err == nil && f.refusesNaN[i] && hasNaN(before, c.R.Pos()) {
 			err = fmt.Errorf("%s must be %s, got NaN", f.Parameters[i], f.Annotations[i].Type)
 		}
@@ -123,6 +135,20 @@ func checkCall(functions map[string]*typedFunction, data []byte) *core.Failure {
 		return checkCall(functions, jsonvalue.Plain(data))
 	}
 	return script.Failed(script.BadArguments, fmt.Sprintf("%v; usage: %s", err, f.Signature())).Failure
+}
+
+// checkArgument reads argument i of a call of so many bytes, if the call has it.
+func (f *typedFunction) checkArgument(i int, r *value.Reader, callBytes int) error {
+	switch {
+	case f.classes == nil || f.classes[i] == nil:
+		return f.types[i].Check(f.Parameters[i], r)
+	case !r.More():
+		return f.classes[i].Declared.Check(f.Parameters[i], r)
+	}
+	if _, misfit := f.classes[i].Check(r, f.maxSteps+callBytes/8); misfit != nil {
+		return errors.New(misfit.Of(f.Parameters[i]))
+	}
+	return nil
 }
 
 // Describe describes a loaded script. If it has comments.Directive, Describe also returns the

@@ -1,6 +1,7 @@
 package language
 
 import (
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
@@ -13,6 +14,9 @@ func (s *interpreter) checkRow(f *lua.Frame, number int, row []byte) {
 }
 
 func (s *interpreter) checkRowType(f *lua.Frame, number int, row []byte) {
+	if s.function != "" && s.kind == script.Rollback { // it writes the rows of the previous version
+		return
+	}
 	r := value.NewReader(row)
 	steps, misfit := s.RowTypes[number].Check(&r, int(s.Limits().Steps-s.Used().Steps))
 	f.Charge(steps, 0)

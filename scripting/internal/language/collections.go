@@ -151,12 +151,18 @@ func (s *interpreter) appendKey(f *lua.Frame, dst []byte, k lua.Value) []byte {
 }
 
 // encoded encodes a value for storing. The result is valid until the next call; nil deletes.
-func (s *interpreter) encoded(f *lua.Frame, v lua.Value) []byte {
+func (s *interpreter) encoded(f *lua.Frame, v lua.Value) []byte { return s.encodedInto(f, 0, v) }
+
+// encodedInto is encoded that writes the nulls of one origin back, unless that is zero.
+func (s *interpreter) encodedInto(f *lua.Frame, origin int, v lua.Value) []byte {
 	if v == s.null && s.Rules.NullDeletes {
 		return nil
 	}
-	b, err := s.encodeAt(f, s.Buf[:0], v, 0)
+	s.target, s.copied = origin, 0
+	b, err := s.encode(s.Buf[:0], v, 0)
+	s.target = 0
 	if err != nil {
+		s.chargeCopied(f)
 		s.raise(f, "this value cannot be stored: ", err)
 	}
 	s.Buf = b
@@ -180,8 +186,8 @@ func keyValue(key string) lua.Value {
 	return lua.Number(float64(n))
 }
 
-// stored converts a stored value to a value of Lua; an empty one is nil.
-func (s *interpreter) stored(f *lua.Frame, val string) lua.Value {
+// stored converts a stored value of a collection to a value of Lua; an empty one is nil.
+func (s *interpreter) stored(f *lua.Frame, number int, val string) lua.Value {
 	if val == "" {
 		return lua.Value{}
 	}
@@ -195,7 +201,9 @@ func (s *interpreter) stored(f *lua.Frame, val string) lua.Value {
 			return row
 		}
 	}
+	s.source = originOf(number)
 	v, err := s.decode(&r, 0)
+	s.source = 0
 	if err != nil {
 		s.raise(f, "", err)
 	}
@@ -351,7 +359,7 @@ func (s *interpreter) get(f *lua.Frame, number int, k lua.Value) lua.Value {
 	if !ok {
 		s.suspicions.checkMiss(s, f, number, k)
 	}
-	return s.stored(f, s.current(f, number, script.Text(key), val))
+	return s.stored(f, number, s.current(f, number, script.Text(key), val))
 }
 
 // set is m:set(k, v).
@@ -359,7 +367,7 @@ func (s *interpreter) set(f *lua.Frame, number int, k, v lua.Value) {
 	if key := s.keyOf(f, k); v.IsNil() {
 		s.write(f, number, key, nil)
 	} else {
-		s.replace(f, number, key, s.encoded(f, v))
+		s.replace(f, number, key, s.encodedRow(f, number, v))
 	}
 }
 
@@ -375,7 +383,7 @@ func (s *interpreter) setAll(f *lua.Frame, args []lua.Value) []lua.Value {
 	s.mayWrite(f)
 	f.Charge(items.Places()/8, 0)
 	for k, v := range items.All {
-		s.replace(f, number, s.keyOf(f, k), s.encoded(f, v))
+		s.replace(f, number, s.keyOf(f, k), s.encodedRow(f, number, v))
 	}
 	return nil
 }
@@ -386,7 +394,7 @@ func (s *interpreter) pair(f *lua.Frame, number int, page []state.Pair) []lua.Va
 	if len(page) == 0 {
 		return f.Give(lua.Value{})
 	}
-	v := s.stored(f, s.current(f, number, page[0].Key, page[0].Val))
+	v := s.stored(f, number, s.current(f, number, page[0].Key, page[0].Val))
 	return f.Give(keyValue(page[0].Key), v)
 }
 
@@ -451,7 +459,7 @@ func (s *interpreter) appendRow(
 	if value {
 		pair := f.NewTable(2, 0)
 		f.Append(pair, item)
-		f.Append(pair, s.stored(f, s.current(f, number, p.Key, p.Val)))
+		f.Append(pair, s.stored(f, number, s.current(f, number, p.Key, p.Val)))
 		item = lua.FromTable(pair)
 	}
 	f.Append(all, item)
@@ -495,7 +503,7 @@ func (s *interpreter) pairs(f *lua.Frame, args []lua.Value) []lua.Value {
 		visit.StopAt(page[next].Key, false)
 		next++
 		f.Charge(4, 32)
-		v := s.stored(f, s.converted(f, view, number, page[next-1].Key, page[next-1].Val))
+		v := s.stored(f, number, s.converted(f, view, number, page[next-1].Key, page[next-1].Val))
 		return f.Give(keyValue(page[next-1].Key), v)
 	}))
 }
@@ -534,15 +542,16 @@ func (s *interpreter) pageAfterWrites(
 func (s *interpreter) valueMethods() map[string]lua.Native {
 	return map[string]lua.Native{
 		"get": func(f *lua.Frame, args []lua.Value) []lua.Value {
-			val, _ := s.View.Get(s.self(f, args), s.Single)
-			return f.Give(s.stored(f, val))
+			number := s.self(f, args)
+			val, _ := s.View.Get(number, s.Single)
+			return f.Give(s.stored(f, number, val))
 		},
 		"set": func(f *lua.Frame, args []lua.Value) []lua.Value {
 			number := s.self(f, args)
 			if v := lua.Arg(args, 1); v.IsNil() {
 				s.write(f, number, s.Single, nil)
 			} else {
-				s.write(f, number, s.Single, s.encoded(f, v))
+				s.write(f, number, s.Single, s.encodedRow(f, number, v))
 			}
 			return nil
 		},

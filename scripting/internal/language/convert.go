@@ -141,7 +141,8 @@ func (s *interpreter) convert(f *lua.Frame, number int, key, val string) string 
 				"version, and index the field in the next", c.Name, script.Clip(o.Name, state.MaxName))
 		}
 	}
-	if !s.isAlike(s.callConverter(f, number, key, next), next) {
+	again := s.callConverter(f, number, key, next)
+	if !s.isAlike(again, next) && !s.differOnlyInNulls(again, next) {
 		f.Raisef("convert.%s changes a row that it has converted already; it must return such a row "+
 			"as it is", c.Name)
 	}
@@ -151,13 +152,11 @@ func (s *interpreter) convert(f *lua.Frame, number int, key, val string) string 
 // callConverter calls the function of a map once.
 func (s *interpreter) callConverter(f *lua.Frame, number int, key, val string) string {
 	f.Charge(convertSteps, 0)
-	v := lua.Arg(f.Call(s.converters[number], s.stored(f, val), keyValue(key)), 0)
+	v := lua.Arg(f.Call(s.converters[number], s.stored(f, number, val), keyValue(key)), 0)
 	if v.IsNil() || v == s.null {
 		f.Raisef("convert.%s must return the row", s.Collections[number].Name)
 	}
-	row := s.encoded(f, v)
-	s.checkRow(f, number, row)
-	return string(row)
+	return string(s.encodedRow(f, number, v))
 }
 
 // notInConvert raises an error within a function of convert, whose result may depend on the row

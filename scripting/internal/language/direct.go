@@ -42,7 +42,7 @@ func (a *accessors) Get(f *lua.Frame, key lua.Value) lua.Value {
 	if key.IsString() {
 		if val, ok := s.Fetcher.Next(a.number, key.Text()); ok {
 			f.Charge(script.KeySteps(len(key.Text())), 0)
-			return s.stored(f, val)
+			return s.stored(f, a.number, val)
 		}
 	}
 	return s.get(f, a.number, key)

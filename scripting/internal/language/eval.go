@@ -64,6 +64,7 @@ func (s *interpreter) evaluate(f *lua.Frame, args []lua.Value) []lua.Value {
 	if err != nil {
 		f.Raise(lua.String(err.Error()))
 	}
+	defer s.warnOfNull()
 	results := f.Call(chunk)
 	if len(results) == 1 && slices.Contains(s.declared, results[0].Object()) {
 		name := s.Collections[slices.Index(s.declared, results[0].Object())].Name
@@ -105,13 +106,13 @@ func (s *interpreter) refuseUndefined(f *lua.Frame, globals *lua.Table) {
 	f.Call(s.vm.Global("setmetatable"), lua.FromTable(globals), lua.FromTable(meta))
 }
 
-// warnOfNull tells the user of an Evaluator, once, that a null was left out.
+// warnOfNull tells the user of an Evaluator, that a null was left out, unless the code has asked
+// for nulls.
 func (s *interpreter) warnOfNull() {
-	if !s.hasLostNull && s.Printer != nil && s.Printer.Accepts(true) {
+	if s.hasLostNull && !s.hasKeptNulls && s.Printer != nil && s.Printer.Accepts(true) {
 		s.Printer.Print(script.Output{Text: "warning: fields that are null were left out; to see " +
-			"them as json.null, begin with: json.with_nulls()"})
+			"them as json.null, pass the rows to json.keep_nulls"})
 	}
-	s.hasLostNull = true
 }
 
 // findCollection is state.map(name) and state.value(name) of an Evaluator. They reach a collection

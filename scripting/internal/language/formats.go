@@ -30,6 +30,9 @@ func (s *interpreter) defineFormats() {
 	if s.Rules.KeptJSON {
 		s.vm.Fill(json, lua.String("with_nulls"), lua.FromNative(s.declareNulls))
 	}
+	if s.Rules.KeptNulls {
+		s.vm.Fill(json, lua.String("keep_nulls"), lua.FromNative(s.keepNulls))
+	}
 	s.vm.Define("json", lua.FromTable(json))
 	s.vm.Define("msgpack", lua.FromTable(s.vm.Library(map[string]lua.Native{
 		"pack": s.writes("msgpack.pack", func(b []byte) ([]byte, error) { return b, nil }),

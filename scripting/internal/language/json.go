@@ -130,6 +130,9 @@ func (d *jsonReader) array(depth int) (lua.Value, error) {
 		if err := d.Spend(0, 2*script.ArrayCost); err != nil {
 			return lua.Value{}, err
 		}
+		if len(list) == cap(list) {
+			list = append(make([]lua.Value, 0, roomAbove(len(list))), list...)
+		}
 		list = append(list, v)
 		if d.Take(']') {
 			return lua.FromTable(lua.List(list)), nil
@@ -140,8 +143,23 @@ func (d *jsonReader) array(depth int) (lua.Value, error) {
 	}
 }
 
+// arrayRooms are the capacities of decoded arrays, up to that of the longest text. A script pays
+// when it adds to a full list, so they are part of the language, and are not left to append.
+var arrayRooms = [...]int{
+	1, 2, 4, 8, 16, 32, 71, 143, 303, 591, 1023, 1535, 2560, 3584, 5120, 6656, 8704, 11264, 14336,
+	18432, 23552, 29696, 37376, 47104, 59392, 74752, 93696, 117760, 147456, 184832, 231424, 289792,
+	362496, 453632, 567296, 709632, 887296, 1109504, 1387520, 1734656, 2168832, 2711552, 3389952,
+	4237824,
+}
+
+// roomAbove returns the next capacity of a decoded array that is full with n values.
+func roomAbove(n int) int {
+	i, _ := slices.BinarySearch(arrayRooms[:], n+1)
+	return arrayRooms[i]
+}
+
 func (d *jsonReader) object(depth int) (lua.Value, error) {
-	t, null := lua.Map(0), map[string]bool(nil)
+	t, nulls := lua.Map(0), (*lua.Table)(nil)
 	if d.s.Rules.Additions {
 		t.SetTag(lua.ObjectTag)
 	}
@@ -153,20 +171,20 @@ func (d *jsonReader) object(depth int) (lua.Value, error) {
 		if err != nil {
 			return lua.Value{}, err
 		}
-		if !t.Field(key).IsNil() || null[key] {
+		if !t.Field(key).IsNil() || nulls != nil && !nulls.Field(key).IsNil() {
 			return lua.Value{}, fmt.Errorf("the key %q comes twice", key)
 		}
 		if v.IsNil() && d.keepsNull {
 			v = d.s.null
 		}
-		if v.IsNil() { // leaves no trace in t
+		if v.IsNil() { // is no key of t
 			if err := d.Spend(1, script.PairCost); err != nil {
 				return lua.Value{}, err
 			}
-			if null == nil {
-				null = map[string]bool{}
+			if nulls == nil {
+				nulls = lua.Map(1)
 			}
-			null[key] = true
+			d.s.vm.Fill(nulls, lua.String(key), lua.Bool(true))
 		}
 		if err := d.Spend(0, script.PairCost); err != nil {
 			return lua.Value{}, err
@@ -176,6 +194,7 @@ func (d *jsonReader) object(depth int) (lua.Value, error) {
 		}
 		d.s.vm.Fill(t, lua.String(key), v)
 		if d.Take('}') {
+			d.s.remember(t, nulls, true)
 			return lua.FromTable(t), nil
 		}
 		if !d.Take(',') {

@@ -62,9 +62,7 @@ func (s *interpreter) unusedNulls() (warnings []*bundle.ScriptError) {
 // keepsNull reports whether decode makes json.null of nil in a map with depth tables around it.
 func (s *interpreter) keepsNull(depth int) bool {
 	least, ok := s.nulls[s.running]
-	if !ok && s.evaluated != nil {
-		s.warnOfNull()
-	}
+	s.hasLostNull = s.hasLostNull || !ok
 	return ok && (!s.inArguments || depth+1 >= least)
 }
 

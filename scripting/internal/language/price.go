@@ -42,10 +42,12 @@ func (s *interpreter) encodeAt(f *lua.Frame, dst []byte, v lua.Value, depth int)
 	s.copied = 0
 	dst, err := s.encode(dst, v, depth)
 	if err != nil {
-		s.surcharge(f, s.copied/16, s.copied)
+		s.chargeCopied(f)
 	}
 	return dst, err
 }
+
+func (s *interpreter) chargeCopied(f *lua.Frame) { s.surcharge(f, s.copied/16, s.copied) }
 
 // sortSteps returns the price of sorting n fields of a table, and of copying their names, which
 // have so many bytes.

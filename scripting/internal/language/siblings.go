@@ -84,7 +84,7 @@ func (s *interpreter) pairsOfChoice(f *lua.Frame, args []lua.Value) []lua.Value 
 		p := page[next]
 		next++
 		f.Charge(4, 32)
-		v := s.stored(f, s.converted(f, view, c.order.Number, p.Key, p.Val))
+		v := s.stored(f, c.order.Number, s.converted(f, view, c.order.Number, p.Key, p.Val))
 		return f.Give(keyValue(p.Key), v)
 	}))
 }

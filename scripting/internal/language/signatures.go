@@ -58,7 +58,8 @@ var parameters = map[string]string{
 	"timer.at": "ms, command, ...", "timer.cancel": "id",
 
 	"json.decode": "text, options", "json.encode": "value", "json.object": "",
-	"json.with_nulls": "f, options", "msgpack.pack": "value", "msgpack.unpack": "data",
+	"json.keep_nulls": "value", "json.with_nulls": "f, options",
+	"msgpack.pack": "value", "msgpack.unpack": "data",
 	"cjson.decode": "text, options", "cjson.encode": "value, options",
 	"cmsgpack.pack": "...", "cmsgpack.unpack": "data", "cmsgpack.unpack_one": "data, offset",
 	"cmsgpack.unpack_limit": "data, limit, offset",

@@ -108,7 +108,8 @@ func (c *checker) fitsTable(t *Type, head value.Token, depth int) bool {
 		if !alternative.beginsWith(head) {
 			continue
 		}
-		if c.r = contents; c.fitsContents(alternative, head, depth) {
+		c.r = contents
+		if c.fitsContents(alternative, head, depth) {
 			return true
 		}
 		if c.explains && c.r.Pos() > furthest {
@@ -152,7 +153,8 @@ func (c *checker) fitsContents(t *table, head value.Token, depth int) bool {
 		}
 	}
 	for i := head.Len; i < len(t.tuple); i++ {
-		if c.steps++; !t.tuple[i].isOptional() {
+		c.steps++
+		if !t.tuple[i].isOptional() {
 			position := value.Token{Kind: value.Number, Number: float64(i + 1)}
 			return c.refuse(cause{fault: missingKey, got: position})
 		}
@@ -177,7 +179,8 @@ func (c *checker) partFor(t *table, key value.Token, i int) (_ *Type, isField bo
 		return nil, false
 	}
 	for _, k := range slices.Backward(t.keyed) { // those of a class come after its parent's
-		if c.steps++; c.admits(k.key, key) {
+		c.steps++
+		if c.admits(k.key, key) {
 			return k.value, false
 		}
 	}

@@ -126,8 +126,8 @@ func show(t value.Token) string {
 	return "a table"
 }
 
-// quote quotes the beginning of a string. strconv.Quote would depend on the tables of Unicode, which
-// differ between versions of Go.
+// quote quotes the beginning of a string. strconv.Quote would depend on the tables of Unicode,
+// which differ between versions of Go.
 func quote(text []byte) string {
 	beginning := text[:min(len(text), 4*maxShownText)]
 	return fmt.Sprintf("%+.*q", maxShownText, beginning)

@@ -93,8 +93,9 @@ type Script struct {
 
 	Migration Usage // what migrate has used, if it has run
 	migrated  migrated
-	Doubt     string // the outcome of the invariant at its push, unless it holds
-	IsFirst   bool   // its push replaces an unrelated script in a machine without data
+	Fitting   []string // the checked maps whose rows its push has all checked
+	Doubt     string   // the outcome of the invariant at its push, unless it holds
+	IsFirst   bool     // its push replaces an unrelated script in a machine without data
 	TimeZones TimeZones
 
 	Exemptions Exemptions
@@ -271,6 +272,16 @@ func (s *Script) RowType(number int) *rowtype.Type {
 		return nil
 	}
 	return s.RowTypes[number]
+}
+
+// CheckRow checks a row against its declared type within the limit of steps of a call, but outside
+// of one. It returns the steps, and a nil Misfit for a row that fits or has no type.
+func (s *Script) CheckRow(number int, val string) (steps int, _ *rowtype.Misfit) {
+	t, r := s.RowType(number), value.NewReader(Raw(val))
+	if t == nil {
+		return 0, nil
+	}
+	return t.Check(&r, int(s.Limits().Steps))
 }
 
 // IsName reports whether s is a valid name of a script, a command, a query or a collection.

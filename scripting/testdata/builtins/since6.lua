@@ -14,4 +14,5 @@ xpcall(function() return 1, 2 end, type)               --> true, 1, 2
 json.object and json.encode({ json.object(), {} })     --: nil --7: "[{},[]]"
 ctx.claims and type(ctx.claims())                      --: nil --7: "nil"
 state.scopes and select(2, pcall(state.scopes, 2)):find("while the script loads") ~= nil --: nil --7: true
+not json.keep_nulls or json.keep_nulls(json.decode('{"a":null}')).a == json.null --: true
 not json.with_nulls or select(2, pcall(json.with_nulls, function() end)):find("while the script loads") ~= nil --: true

@@ -1,0 +1,144 @@
+package language
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
+)
+
+// This file has what lua.Rules.KeptNulls adds. A decoded object remembers its members that are
+// null, with the collection that it was read from. Only a write to that collection and
+// json.keep_nulls bring them back, so results, events and requests are as in version 10.
+
+// nullState is the part of an interpreter for remembered nulls. Its numbers are from originOf.
+type nullState struct {
+	source  int // of the row that is being decoded, or zero
+	target  int // of the row that is being encoded, or zero
+	dropped int // of nulls that this row has lost, or zero
+
+	hasLostNull, hasKeptNulls bool // see warnOfNull
+}
+
+// originOf returns lua.Nulls.Origin for the rows of a collection. Zero stands for all else.
+func originOf(number int) int { return 1 + number }
+
+// remember makes a decoded table remember the keys of names, which may be nil.
+func (s *interpreter) remember(t, names *lua.Table, isNamed bool) {
+	if names != nil && s.Rules.KeptNulls {
+		t.SetNulls(&lua.Nulls{Names: names, Origin: s.source, Named: isNamed})
+	}
+}
+
+// eachNull yields the members that a table with Nulls still remembers. An object that has become a
+// list has none.
+func (s *interpreter) eachNull(t *lua.Table) func(yield func(lua.Value) bool) {
+	return func(yield func(lua.Value) bool) {
+		if t.Nulls().Named && t.Len() > 0 && s.isList(t, t.Count()) {
+			return
+		}
+		for k := range t.Nulls().Names.All {
+			if t.Get(k).IsNil() && !yield(k) { // table.insert does not make a table forget
+				return
+			}
+		}
+	}
+}
+
+// encodedRow is encoded for a row of a collection, which gets back the nulls that it had.
+func (s *interpreter) encodedRow(f *lua.Frame, number int, v lua.Value) []byte {
+	s.dropped = 0
+	row := s.encodedInto(f, originOf(number), v)
+	if s.dropped != 0 {
+		s.suspicions.warn(s, "dropped-nulls", f.Where(), func() string {
+			return fmt.Sprintf("a value from '%s' is stored in '%s' without its fields that are null; "+
+				"to keep them, store json.keep_nulls(value)", s.Collections[s.dropped-1].Name,
+				s.Collections[number].Name)
+		})
+	}
+	return row
+}
+
+// withNulls returns what encodeTable writes into a row for a table with Nulls: the table, or a copy
+// with json.null. A null then costs what any field does, and only the slots of removed keys cost
+// more.
+func (s *interpreter) withNulls(t *lua.Table) (*lua.Table, error) {
+	nulls := t.Nulls()
+	if nulls.Origin != s.target {
+		s.noteDropped(t)
+		return t, nil
+	}
+	whole := lua.Map(0)
+	whole.SetTag(t.Tag())
+	for k, v := range t.All {
+		s.vm.Fill(whole, k, v)
+	}
+	for k := range s.eachNull(t) {
+		s.vm.Fill(whole, k, s.null)
+	}
+	return whole, s.spend((t.Places()+nulls.Names.Places()-whole.Count())/8, 0)
+}
+
+// maxNoted is the number of slots of Nulls.Names that noteDropped examines, which no call pays for.
+const maxNoted = 64
+
+// noteDropped records that a table from another collection is stored without its nulls.
+func (s *interpreter) noteDropped(t *lua.Table) {
+	nulls := t.Nulls()
+	for i := 0; i < min(nulls.Names.Places(), maxNoted) && nulls.Origin != 0; i++ {
+		if _, v := nulls.Names.Place(i); !v.IsNil() {
+			s.dropped = nulls.Origin
+			return
+		}
+	}
+}
+
+// differOnlyInNulls reports whether the running converter cannot tell two rows apart.
+func (s *interpreter) differOnlyInNulls(a, b string) bool {
+	return s.Rules.KeptNulls && !s.seesNulls(s.running) &&
+		bytes.Equal(jsonvalue.Plain(script.Raw(a)), jsonvalue.Plain(script.Raw(b)))
+}
+
+// keepNulls is json.keep_nulls(v).
+func (s *interpreter) keepNulls(f *lua.Frame, args []lua.Value) []lua.Value {
+	s.hasKeptNulls = true
+	return f.Give(s.copyWithNulls(f, lua.Arg(args, 0), 0))
+}
+
+// copiedKeyBytes is the number of bytes of a key for which copyWithNulls charges another step.
+const copiedKeyBytes = 64
+
+func (s *interpreter) copyWithNulls(f *lua.Frame, v lua.Value, depth int) lua.Value {
+	t := v.Table()
+	switch {
+	case t == nil:
+		return v
+	case depth >= value.MaxDepth+answerLevels:
+		f.Raisef("json.keep_nulls: %s, or a table contains itself", script.ErrDepth)
+	case t.Meta() != nil:
+		f.Raisef("json.keep_nulls takes no table with a metatable")
+	}
+	f.Charge(tableSteps+t.Places()/4, 0)
+	copied := f.NewTable(t.Len(), t.Count()-min(t.Len(), t.Count()))
+	copied.SetTag(t.Tag())
+	set := func(k, v lua.Value) {
+		f.Charge(2, 0)
+		if k.IsString() {
+			f.Charge(len(k.Text())/copiedKeyBytes, 0)
+		}
+		f.RawSet(copied, k, v)
+	}
+	for k, v := range t.All {
+		set(k, s.copyWithNulls(f, v, depth+1))
+	}
+	if t.Nulls() != nil {
+		f.Charge(t.Nulls().Names.Places()/8, 0)
+		for k := range s.eachNull(t) {
+			set(k, s.null)
+		}
+	}
+	return lua.FromTable(copied)
+}

@@ -1,0 +1,278 @@
+package scripting
+
+import (
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// trialSteps bounds the steps of the interpreter in one page of a trial.
+const trialSteps = 5_000_000
+
+// These limits decide the outcome of a push, so they are part of the language.
+const (
+	entryTrialSteps = 2_000_000 // of checkSmallMaps: those of a command by default
+	trialRowSteps   = 4         // for reading a row whose type is checked
+	maxNamedMisfits = 3         // of a map
+)
+
+// EncodeTrial makes the query that tries the functions of convert of a new version on a page of
+// rows, and fails for the first row that they cannot convert. The first cursor is empty. It returns
+// a map of rows (how many it has tried), total, next (the cursor of the next page, if there is
+// one), builds (the number of orders that the command of EncodePrepare would build), and replaces
+// and language (the hash of the running script, and its version of the language). It has building
+// if builds exist already, and services and webhooks, with spaces between them, if the new version
+// has any. A zero Source stands for the version that a rollback returns to, which converts nothing.
+//
+// From version 11 of the language on, the query also compares the rows, after convert, with their
+// declared types. If the new version has any, the map has read and all, which are rows and total
+// for both tasks, and migrates, which says whether migrate may yet change the rows. If rows of the
+// page do not fit, it has misfits: a list of maps of collection, checked, count, and first,
+// which describes up to three of these rows.
+func EncodeTrial(src Source, language uint32, cursor string) ([]byte, error) {
+	return EncodeCall(trialQuery, src.Name, string(src.Text), language, cursor)
+}
+
+// tryRows answers trialQuery. Its cursor is the name of a map, a colon, and a key in hexadecimal.
+func (v *view) tryRows(a *arguments) core.Result {
+	src, language := a.source()
+	name, cursor, _ := strings.Cut(a.text(state.MaxName+4*value.MaxKey), ":")
+	from, err := hex.DecodeString(cursor)
+	switch failure := a.end(); {
+	case failure != nil:
+		return core.Result{Failure: failure}
+	case err != nil:
+		return script.Failed(BadArguments, "the cursor is not one that a page has returned")
+	case !installed.KnowsLanguage(language):
+		return script.Failed(Refused, installed.LanguageError(language).Error())
+	}
+	links := installed.LocalLinks(v.installed.Open)
+	_, s, failure := v.installed.LoadTarget(src.Name, src.Text, language, links, v.isUnused)
+	if failure != nil {
+		return core.Result{Failure: failure}
+	}
+	if err := v.acquire(); err != nil {
+		return script.Failed(Error, err.Error())
+	}
+	s.Watch(v.request.IsAbandoned)
+	s.TimeZones.Trial = v.v
+	answer := map[string]any{
+		"rows": 0, "total": 0, "builds": len(neededBuilds(v.v, v.s, s)),
+		"replaces": hex.EncodeToString(v.installed.Hash[:]), "language": v.installed.Language,
+	}
+	if len(src.Text) > 0 {
+		t := rowTrial{s: s, v: v.v, of: v.s, maxSteps: trialSteps}
+		if failure := t.tryPage(name, string(from), answer); failure != nil {
+			return core.Result{Failure: failure}
+		}
+	}
+	if slices.Contains(v.v.Names(), buildsName) {
+		answer["building"] = true
+	}
+	if len(s.Services) > 0 {
+		answer["services"] = strings.Join(s.Services, " ")
+	}
+	if len(s.Routes.Webhooks) > 0 {
+		answer["webhooks"] = strings.Join(s.Routes.Webhooks, " ")
+	}
+	return reply(answer)
+}
+
+// rowTrial converts rows as a new version would, and compares them with its types. It stores none.
+type rowTrial struct {
+	s        *script.Script // the new version
+	v        *state.View
+	of       *script.Script // the version that v is arranged for
+	maxSteps int64
+
+	converted, read int
+	steps           int64
+	next            string // the cursor, once maxSteps are used up
+	misfits         []*misfits
+}
+
+// misfits are the rows of a collection that lack its declared type.
+type misfits struct {
+	number int // in the new version
+	count  int
+	first  []string // descriptions
+}
+
+// tryPage tries the rows from a key of a map on, or from the beginning if its name is empty. It
+// adds the outcome to the answer of a trial.
+func (t *rowTrial) tryPage(name, from string, answer map[string]any) *core.Failure {
+	toConvert, toRead, hasTypes, names := 0, 0, false, t.v.Names()
+	for i, c := range t.s.Collections {
+		number := slices.Index(names, c.Name)
+		if !c.Converts && !t.hasType(i) || number < 0 {
+			continue
+		}
+		toRead, hasTypes = toRead+t.v.Len(number), hasTypes || t.hasType(i)
+		if c.Converts {
+			toConvert += t.v.Len(number)
+		}
+		if t.next == "" && (name == "" || name == c.Name) {
+			if failure := t.try(i, number, from); failure != nil {
+				return failure
+			}
+			name, from = "", ""
+		}
+	}
+	answer["rows"], answer["total"] = t.converted, toConvert
+	if hasTypes {
+		answer["read"], answer["all"], answer["migrates"] = t.read, toRead, t.s.Has(script.Migrate)
+	}
+	if t.misfits != nil {
+		answer["misfits"] = t.listMisfits()
+	}
+	if t.next != "" {
+		answer["next"] = t.next
+	}
+	return nil
+}
+
+func (t *rowTrial) hasType(number int) bool {
+	return t.s.Rules.RowTypes && t.s.RowType(number) != nil
+}
+
+// try tries the rows of a map from a key on, until maxSteps are used up. The map has one number in
+// the script and another in the view.
+func (t *rowTrial) try(inScript, inView int, from string) *core.Failure {
+	c := &t.s.Collections[inScript]
+	deleted := -1 // the companion with the deleted owners, whose inner rows remain for a while
+	if c.Of > 0 {
+		deleted = slices.Index(t.v.Names(), t.s.Collections[c.Of-1].Name+script.DeletedRows)
+	}
+	for page := []state.Pair(nil); from != state.BehindRank; {
+		page, from = rowsOfStep(page[:0], t.v, inView, from)
+		for _, p := range page {
+			if t.steps >= t.maxSteps {
+				t.next = c.Name + ":" + hex.EncodeToString(script.Raw(p.Key))
+				return nil
+			}
+			val, failure := t.convert(inScript, p)
+			if failure != nil {
+				return failure
+			}
+			t.read++
+			if t.hasType(inScript) {
+				t.steps += trialRowSteps
+				if !t.isDeleted(deleted, p.Key) {
+					t.check(inScript, p.Key, val)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (t *rowTrial) isDeleted(deleted int, key string) (is bool) {
+	if deleted >= 0 && state.IsWithin(key) {
+		_, is = t.v.Get(deleted, state.StringKey(nil, script.RowPrefix(key)))
+	}
+	return is
+}
+
+// convert returns a row as the new version will read it.
+func (t *rowTrial) convert(number int, p state.Pair) (string, *core.Failure) {
+	c := &t.s.Collections[number]
+	if !c.Converts || t.of == t.s && t.s.IsWritten(t.v, number, p.Key) { // by migrate
+		return p.Val, nil
+	}
+	val, f := t.s.Convert(number, p)
+	if f != nil {
+		return "", script.Failed(f.Code, fmt.Sprintf("the row %s of '%s' cannot be converted: %s",
+			script.ShownKey(p.Key), c.Name, f.Message)).Failure
+	}
+	t.converted, t.steps = t.converted+1, t.steps+t.s.Used().Steps
+	return val, nil
+}
+
+// check counts a row that lacks its type.
+func (t *rowTrial) check(number int, key, val string) {
+	steps, misfit := t.s.CheckRow(number, val)
+	t.steps += int64(steps)
+	if misfit == nil {
+		return
+	}
+	if n := len(t.misfits); n == 0 || t.misfits[n-1].number != number {
+		t.misfits = append(t.misfits, &misfits{number: number})
+	}
+	m := t.misfits[len(t.misfits)-1]
+	if m.count++; m.count <= maxNamedMisfits {
+		m.first = append(m.first, misfit.In(t.nameRow(&t.s.Collections[number], key)))
+	}
+}
+
+func (t *rowTrial) nameRow(c *script.Collection, key string) string {
+	if c.Single {
+		return "the value"
+	}
+	if number := t.of.Number(c.Name); number >= 0 {
+		return "the row " + shownRow(t.of, t.v, number, key)
+	}
+	return "the row " + script.ShownKey(key)
+}
+
+func (t *rowTrial) listMisfits() (list []any) {
+	for _, m := range t.misfits {
+		c, first := &t.s.Collections[m.number], []any{}
+		for _, text := range m.first {
+			first = append(first, text)
+		}
+		list = append(list, map[string]any{
+			"collection": c.Name, "checked": c.IsChecked, "count": m.count, "first": first,
+		})
+	}
+	return list
+}
+
+// checkSmallMaps refuses a push, after migrate, if it finds a row of a checked map that lacks its
+// type. Commands wait meanwhile, so it reads the smallest maps first, and stops after
+// entryTrialSteps. It sets Fitting of the script. Only a trial reads all rows, but before migrate.
+func checkSmallMaps(s *script.Script, v *state.View) *core.Failure {
+	var checked []int
+	for number, c := range s.Collections {
+		if c.IsChecked {
+			checked = append(checked, number)
+		}
+	}
+	slices.SortStableFunc(checked, func(a, b int) int { return cmp.Compare(v.Len(a), v.Len(b)) })
+	t := rowTrial{s: s, v: v, of: s, maxSteps: entryTrialSteps}
+	for _, number := range checked {
+		if int64(v.Len(number))*trialRowSteps > t.maxSteps-t.steps {
+			break
+		}
+		s.Entry, s.Space, s.View = nil, nil, v
+		if failure := t.try(number, number, ""); failure != nil {
+			return failure
+		}
+		if t.misfits != nil {
+			return t.refusal()
+		}
+		if t.next != "" {
+			break
+		}
+		s.Fitting = append(s.Fitting, s.Collections[number].Name)
+	}
+	return nil
+}
+
+// refusal describes the first misfits of a trial.
+func (t *rowTrial) refusal() *core.Failure {
+	m, count := t.misfits[0], fmt.Sprint(t.misfits[0].count)
+	if t.next != "" {
+		count = "at least " + count
+	}
+	return script.Failed(Refused, fmt.Sprintf("rows of '%s' that do not fit their type: %s; %s; "+
+		"correct them with convert", t.s.Collections[m.number].Name, count,
+		strings.Join(m.first, "; "))).Failure
+}
