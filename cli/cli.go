@@ -28,6 +28,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/gateway"
 	"github.com/tidelock-raft/tidelock/cli/internal/acceptreplay"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/fixture"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/types"
 	"github.com/tidelock-raft/tidelock/cli/internal/up"
@@ -62,7 +63,7 @@ func command(s program.Streams) *cli.Command {
 			program.Commands("run a cluster", node.New("node", s), client.New("client", s),
 				gateway.New(s), start, stop, certs.New(s)),
 			program.Commands("write scripts", create.New(s), dev.New(env), check.New(s), test.New(s),
-				run.New(s), profile.New(s), sim.New(s), types.New(s)),
+				run.New(s), profile.New(s), sim.New(s), types.New(s), fixture.New(s)),
 			program.Commands("inspect", ready.New(advising), log.New(env), wal.New(s), diag.New(env),
 				bench.New(env)),
 			program.Commands("repair", restore.New(advising), rejoin.New(advising),

@@ -231,7 +231,7 @@ func (c *Cluster) Restart(id core.NodeID) (err error) {
 		Routes:   server.Routes{Listen: c.RoutesAddress(id)}, Webhooks: c.config.Webhooks,
 		Development: server.Development{
 			UnsignedRoutes: true,
-			Language:       c.config.Language, Printer: &printer{output: &c.output}, UserOf: userOf,
+			Language:       c.config.Language, Printer: &printer{output: &c.output}, UserOf: UserOf,
 		},
 	}
 	for peer := core.NodeID(1); peer <= Size; peer++ {

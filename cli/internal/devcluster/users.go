@@ -12,7 +12,7 @@ import (
 const tokenSuffix = ".tidelock-dev"
 
 // As returns credentials with which the nodes take a call for one of a user, or nil for an empty
-// name. claims is a JSON object, or empty. Other nodes than those of a Cluster accept none of them.
+// name. claims is a JSON object, or empty. Only nodes that use UserOf accept them.
 func As(user, claims string) *core.Credentials {
 	if user == "" {
 		return nil
@@ -21,8 +21,9 @@ func As(user, claims string) *core.Credentials {
 	return &core.Credentials{Token: encode([]byte(user)) + "." + encode([]byte(claims)) + tokenSuffix}
 }
 
-// userOf decodes a token of As. It returns empty strings for others.
-func userOf(token string) (user, claims string) {
+// UserOf decodes a token of As. It returns empty strings for others. The packages for Python and
+// JavaScript make such tokens for tidelock fixture, so their form must stay.
+func UserOf(token string) (user, claims string) {
 	token, ok := strings.CutSuffix(token, tokenSuffix)
 	first, second, _ := strings.Cut(token, ".")
 	name, nameErr := base64.RawURLEncoding.DecodeString(first)

@@ -39,7 +39,7 @@ var notDrawn = map[string][]string{
 	},
 	"it uses no cluster, or one of its own": {
 		"context", "node config", "plugins", "up", "down", "new", "dev", "profile", "check", "test",
-		"run", "sim", "certs", "version", "completion", "man",
+		"run", "sim", "certs", "version", "completion", "man", "fixture",
 	},
 }
 
