@@ -36,6 +36,9 @@ cp python/tests/*.py javascript/test/* "$work"
 	npm install --offline --silent --no-audit --cache npm ./tidelock-1.2.3-rc1.tgz
 	cp types.ts types.mts && cp types.ts types.cts
 	tsc --noEmit --strict --target es2020 --module node16 types.mts types.cts
+	cp testing.ts testing.mts && cp testing.ts testing.cts
+	tsc --noEmit --strict --target es2020 --module node16 testing.mts testing.cts
+	tsc --noEmit --strict --target es2020 --moduleResolution node testing.ts
 	for platform in browser node; do
 		esbuild types.ts --bundle --platform=$platform --log-level=warning --outfile=bundle.js
 	done
@@ -64,6 +67,15 @@ CGO_ENABLED=0 go build -o "$work/bin/" ../../cli/tidelock
 	tsc --target es2019 --outDir ../lint/shop
 	cd ..
 	NODE_PATH=/usr/share/nodejs eslint --format unix lint/shop
+)
+
+echo "tidelock.testing and tidelock/testing"
+cp -r testdata/testing "$work"
+(
+	cd "$work"
+	export PATH=$work/bin:$PATH
+	PYTHONPATH=site timeout 10m "$PYTHON" test_testing.py
+	timeout 10m node testing.test.mjs
 )
 
 cd ../..
