@@ -1,10 +1,12 @@
-// Package create (not meant for users) is the command new, which writes the files of a new machine.
+// Package create (not meant for users) is the command new, which writes the files of a new machine,
+// and of a program that calls it.
 package create
 
 import (
 	"embed"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -22,31 +24,50 @@ type Options struct {
 	program.Streams
 	Dir        string
 	EditorOnly bool
+
+	app *application // nil: only the script
 }
 
 // New returns the command.
 func New(s program.Streams) *cli.Command {
 	return &cli.Command{
-		Name: "new", Usage: "create a script with tests", ArgsUsage: "DIRECTORY",
+		Name: "new", Usage: "create a script with tests, or a whole application", ArgsUsage: "DIRECTORY",
 		Description: "Creates a directory with a small machine of the same name, its tests, a README,\n" +
 			"and definitions for editors that use the Lua language server. It overwrites no file\n" +
-			"but these definitions.\n\n" +
+			"but these definitions. --python and --typescript add a typed client, a program, and a\n" +
+			"test of the program.\n\n" +
 			"  tidelock new shop\n" +
+			"  tidelock new shop --python\n" +
 			"  tidelock new . --editor-only   # for an existing script, or after an upgrade",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "editor-only", DisableDefaultText: true,
-			Usage: "write only the definitions and settings for editors"}},
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "python", DisableDefaultText: true, Usage: "add a program in Python"},
+			&cli.BoolFlag{Name: "typescript", DisableDefaultText: true,
+				Usage: "add a program in TypeScript"},
+			&cli.BoolFlag{Name: "editor-only", DisableDefaultText: true,
+				Usage: "write only the definitions and settings for editors"},
+		},
 		Action: func(c *cli.Context) error {
 			if c.NArg() != 1 || c.Args().First() == "" {
 				return exit.Usagef("new: want one directory, as in: tidelock new shop")
 			}
-			return run(Options{s, c.Args().First(), c.Bool("editor-only")})
+			o := Options{Streams: s, Dir: c.Args().First(), EditorOnly: c.Bool("editor-only")}
+			for _, app := range applications {
+				if !c.Bool(app.language) {
+					continue
+				}
+				if o.EditorOnly || o.app != nil {
+					return exit.Usagef("give only one of --python, --typescript and --editor-only")
+				}
+				o.app = &app
+			}
+			return run(o)
 		},
 	}
 }
 
-// templates has the files of a machine that is called NAME.
+// templates has the files of a machine that is called NAME, and a directory for each application.
 //
-//go:embed template
+//go:embed all:template
 var templates embed.FS
 
 var validName = regexp.MustCompile(`^\w[\w-]{0,63}$`)
@@ -58,7 +79,7 @@ func run(o Options) error {
 	var files []file
 	if !o.EditorOnly {
 		var err error
-		if files, err = machineFiles(o.Dir); err != nil {
+		if files, err = projectFiles(o.Dir, o.app); err != nil {
 			return err
 		}
 	}
@@ -77,14 +98,18 @@ func run(o Options) error {
 		}
 		fmt.Fprintln(o.Out, "wrote", quote.Terminal(f.path))
 	}
-	if !o.EditorOnly {
+	switch {
+	case o.app != nil:
+		fmt.Fprintln(o.Out, "next: follow", quote.Path(filepath.Join(o.Dir, "README.md")))
+	case !o.EditorOnly:
 		fmt.Fprintln(o.Out, "next: tidelock dev", quote.Path(files[0].path))
 	}
 	return nil
 }
 
-// machineFiles returns the script, its tests and the README, unless one of them exists.
-func machineFiles(dir string) (files []file, err error) {
+// projectFiles returns the script, its tests, the files of the application if there is one, and the
+// README, unless one of them exists.
+func projectFiles(dir string, app *application) ([]file, error) {
 	absolute, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
@@ -94,17 +119,40 @@ func machineFiles(dir string) (files []file, err error) {
 		return nil, exit.Usagef("%q cannot name a machine: use at most 64 letters, digits, _ and -, "+
 			"without - at the beginning or _test at the end", name)
 	}
-	fill := strings.NewReplacer("NAME", name).Replace
-	for _, template := range []string{"NAME.lua", "NAME_test.lua", "README.md"} {
-		text, err := templates.ReadFile("template/" + template)
+	fill := strings.NewReplacer("NAME", name)
+	files, err := render(fill, ".", "NAME.lua", "NAME_test.lua")
+	if err != nil {
+		return nil, err
+	}
+	top := "."
+	if app != nil {
+		added, err := app.files(files[0])
 		if err != nil {
 			return nil, err
 		}
-		path := filepath.Join(dir, fill(template))
-		if exists(path) {
-			return nil, exit.Usagef("%s exists; nothing was written", path)
+		files, top = append(files, added...), app.language
+	}
+	parts, err := render(fill, ".", path.Join(top, "README.md"), "script.md")
+	if err != nil {
+		return nil, err
+	}
+	files = append(files, file{"README.md", parts[0].text + "\n" + parts[1].text})
+	for i := range files {
+		if files[i].path = filepath.Join(dir, files[i].path); exists(files[i].path) {
+			return nil, exit.Usagef("%s exists; nothing was written", files[i].path)
 		}
-		files = append(files, file{path, fill(string(text))})
+	}
+	return files, nil
+}
+
+// render returns templates of a directory, with their names and texts filled in.
+func render(fill *strings.Replacer, dir string, names ...string) (files []file, _ error) {
+	for _, name := range names {
+		text, err := templates.ReadFile(path.Join("template", dir, name))
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file{fill.Replace(name), fill.Replace(string(text))})
 	}
 	return files, nil
 }

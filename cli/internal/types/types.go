@@ -69,12 +69,7 @@ func run(o Options) error {
 	if err != nil {
 		return err
 	}
-	m, err := scripting.New(src, scripting.Config{Language: o.Language})
-	if err != nil {
-		return exit.Mark(err, exit.ErrRefused)
-	}
-	defer m.Close() // it has no files
-	script, err := definitions.Typed(src.Name, src.Text, m.Describe())
+	script, err := Load(src, o.Language)
 	if err != nil {
 		return err
 	}
@@ -84,3 +79,22 @@ func run(o Options) error {
 	_, err = io.WriteString(o.Out, o.Generate(script))
 	return err
 }
+
+// Load returns the functions and types of a script.
+func Load(src scripting.Source, language uint32) (definitions.Script, error) {
+	m, err := scripting.New(src, scripting.Config{Language: language})
+	if err != nil {
+		return definitions.Script{}, exit.Mark(err, exit.ErrRefused)
+	}
+	defer m.Close() // it has no files
+	return definitions.Typed(src.Name, src.Text, m.Describe())
+}
+
+// Python returns the typed client of a script in Python.
+func Python(s definitions.Script) string { return pythonOf(s) }
+
+// TypeScript returns the typed client of a script in TypeScript.
+func TypeScript(s definitions.Script) string { return typeScriptOf(s) }
+
+// Class returns the name of the class in both.
+func Class(s definitions.Script) string { return className(s) }
