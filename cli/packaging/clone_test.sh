@@ -30,7 +30,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 eval "$(go env | grep -E '^GO(CACHE|MODCACHE|ENV)=' | sed 's/^/export /')"
 mkdir "$work"/{home,tmp,tools}
-for tool in go node npm; do ln -s "$(command -v $tool)" "$work/tools"; done
+for tool in go node npm tsc; do ln -s "$(command -v $tool)" "$work/tools"; done
 export HOME=$work/home TMPDIR=$work/tmp PATH=$work/tools:/usr/sbin:/usr/bin:/sbin:/bin
 export no_proxy='*' RAFT_TIMEOUT=60s
 unset MAKEFLAGS MAKELEVEL SUDO_USER PREFIX DESTDIR
@@ -67,6 +67,7 @@ pass "make install: DESTDIR, PREFIX, PATH, sudo and mistakes"
 
 eventually prints '^$' ss -Hltn # the nodes of the README have stopped
 cli/packaging/clients_test.sh "$PWD/docs" ~/.local/bin/tidelock 'a clone' 'a git URL'
+cli/packaging/new_test.sh ~/.local/bin/tidelock 'a clone'
 prints '^$' git status --porcelain
 pass "the clients from the clone and its git URL, which stays unchanged"
 echo "clone: $passed passed, 0 failed"

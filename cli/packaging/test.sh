@@ -40,6 +40,7 @@ HOME=$work/home PATH=/usr/bin:$PATH no_proxy='*' unshare --mount --net bash -euc
 	ip link set lo up
 	mount -t overlay overlay -o "lowerdir=$1/usr/share:/usr/share" /usr/share
 	cli/packaging/clients_test.sh "$1"/usr/{share/doc/tidelock/docs,bin/tidelock} "an archive" "a .deb"
+	cli/packaging/new_test.sh "$1"/usr/bin/tidelock "an archive" "a .deb"
 ' - "$work/deb"
 
 cp .ci/checks cli/packaging/testdata/installed.sh "$work/test"
