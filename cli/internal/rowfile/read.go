@@ -187,7 +187,7 @@ func (r *Reader) object(text []byte) (err error) {
 			return errNoObject(text)
 		}
 		if v := r.buf[from:in.Pos()]; v[0] != msgpack.CodeNil {
-			r.row.Fields = append(r.row.Fields, Field{Name: r.nameAt(i, name.Bytes), Value: v})
+			r.row.Fields = append(r.row.Fields, Field{Name: r.nextName(name.Bytes), Value: v})
 		}
 	}
 	if len(r.row.Fields) == 0 {
@@ -199,8 +199,10 @@ func (r *Reader) object(text []byte) (err error) {
 // isTooLarge reports whether valid JSON was refused for an integer of 2^53 or more.
 func isTooLarge(e *jsonvalue.SyntaxError) bool { return strings.HasPrefix(e.Reason, "integer ") }
 
-// nameAt returns the name of field i as a string, which most rows share with the one before.
-func (r *Reader) nameAt(i int, name []byte) string {
+// nextName returns the name of the row's next field as a string, which most rows share with the one
+// before.
+func (r *Reader) nextName(name []byte) string {
+	i := len(r.row.Fields)
 	if i == len(r.columns) {
 		r.columns = append(r.columns, column{})
 	}
