@@ -58,7 +58,6 @@ type command struct {
 	types   []*valuetype.Type
 	isOfMap bool // it was chosen by the field rowfile.Map
 	passing passing
-	wholeAt int // a line whose value was passed whole while passing was undecided; zero: none
 
 	fields  []string // the columns of the last row
 	targets []int    // the parameter index for each of fields; -1: it is omitted
@@ -126,32 +125,42 @@ func (b *binder) warn(subject, format string, args ...any) {
 	}
 }
 
-// bind returns the command for a row, and the fields to which its targets belong.
-func (b *binder) bind(row *rowfile.Row) (*command, []field, error) {
+// choose sets b.fields to the fields of a row, and returns its command.
+func (b *binder) choose(row *rowfile.Row) (*command, error) {
 	b.fields = b.fields[:0]
 	for _, f := range row.Fields {
 		b.fields = append(b.fields, b.columns.apply(f, f.Name))
 	}
-	c, err := b.commandOf(b.fields)
-	if err == nil {
-		b.fields, err = b.spread(c, b.fields, row.Line)
-	}
+	return b.commandOf(b.fields)
+}
+
+// bind sets b.fields to the fields for a command, to which its targets then belong.
+func (b *binder) bind(c *command) (err error) {
+	b.fields, err = b.spread(c, b.fields)
 	isSame := func(column string, f field) bool { return column == f.column }
 	if err == nil && (len(b.fields) == 0 || !slices.EqualFunc(c.fields, b.fields, isSame)) {
 		err = c.assign(b.fields)
 	}
-	return c, b.fields, err
+	return err
 }
 
 // appendCall appends the call for a row.
 func (b *binder) appendCall(dst []byte, row *rowfile.Row) ([]byte, error) {
-	c, fields, err := b.bind(row)
+	c, err := b.choose(row)
 	if err != nil {
+		return dst, err
+	}
+	return b.appendCallOf(dst, c, row)
+}
+
+// appendCallOf appends a call of a command with b.fields, which are those of row.
+func (b *binder) appendCallOf(dst []byte, c *command, row *rowfile.Row) (_ []byte, err error) {
+	if err := b.bind(c); err != nil {
 		return dst, err
 	}
 	b.buf = b.buf[:0]
 	b.arguments = append(b.arguments[:0], make([][]byte, slices.Max(c.targets)+1)...)
-	for i, f := range fields {
+	for i, f := range b.fields {
 		if at := c.targets[i]; at >= 0 {
 			if b.arguments[at], err = b.convert(f, b.typeOf(c, at), row); err != nil {
 				return dst, fmt.Errorf("%s: %w", f.column, err)

@@ -112,6 +112,17 @@ func (c *columns) apply(f rowfile.Field, column string) field {
 	}
 }
 
+// changesFields reports whether any flag names a field.
+func (c *columns) changesFields() bool { return len(c.ignored)+len(c.renames)+len(c.types) > 0 }
+
+// namesInner reports whether a flag names a field with innerPrefix.
+func (c *columns) namesInner(name string) bool {
+	isNamed := func(given string) bool { return strings.EqualFold(given, innerPrefix+name) }
+	isSet := func(s setting) bool { return isNamed(s.column) }
+	return slices.ContainsFunc(c.ignored, isNamed) || slices.ContainsFunc(c.renames, isSet) ||
+		slices.ContainsFunc(c.types, isSet)
+}
+
 // renamedTo returns the column that --rename gives a name, if any.
 func (c *columns) renamedTo(name string) string {
 	for _, s := range c.renames {

@@ -1,10 +1,11 @@
 // Package importer is the command import, which calls a command of the machine for each row of a
 // file.
 //
-// It first converts the whole file to calls, in a temporary file, so that a row that cannot be read
-// changes nothing. Then it sends one batch after the other, each with a core.CommandKey. Before a
-// batch is sent, a checkpoint records it. So a resumed import sends the last batch again under the
-// same key, and gets its recorded outcomes if it was carried out.
+// It first surveys the file, to learn how the commands take the values of exported rows. It then
+// converts the whole file to calls, in a temporary file, so that a row that cannot be read changes
+// nothing. Then it sends one batch after the other, each with a core.CommandKey. Before a batch is
+// sent, a checkpoint records it. So a resumed import sends the last batch again under the same key,
+// and gets its recorded outcomes if it was carried out.
 package importer
 
 import (
@@ -57,8 +58,9 @@ func New(env connect.Env) *cli.Command {
 		Name: "import", Usage: "call a command for each row of JSON lines or CSV", ArgsUsage: "FILE",
 		Description: "Checks the whole file, then calls a command once for each row, in batches. A\n" +
 			"field goes to the parameter of the same name; failing that, owner, key and value go to\n" +
-			"the first free parameters, and the fields within value to those of their names. A cell\n" +
-			"is text unless the parameter's type or --type says otherwise. If the machine refuses a\n" +
+			"the first free parameters. If the fields within value name parameters in all rows, each\n" +
+			"goes to its own; --rename value=PARAMETER passes the whole value instead. A cell is\n" +
+			"text unless the parameter's type or --type says otherwise. If the machine refuses a\n" +
 			"row, the import prints its line and stops after that batch. --resume continues an\n" +
 			"import that has stopped, and imports no row twice. FILE may be - for standard input.\n" +
 			"--timeout applies to each batch.\n\n" +

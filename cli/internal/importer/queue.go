@@ -12,7 +12,6 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/cli/internal/files"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/cli/internal/rowfile"
 	"github.com/tidelock-raft/tidelock/core"
@@ -45,24 +44,22 @@ type queue struct {
 func (o options) prepare(
 	ctx context.Context, b *binder, at *checkpoint, scratch *os.File,
 ) (*queue, error) {
-	var in io.Reader
-	if o.file == "-" {
-		in = o.Input()
-	} else {
-		file, err := os.Open(o.file)
-		if err != nil {
-			return nil, exit.Mark(err, exit.ErrUsage)
-		}
-		defer file.Close()
-		in = file
+	in, err := o.open()
+	if err != nil {
+		return nil, err
 	}
-	o.meter.Step("checking", files.Size(in), progress.Bytes)
+	defer in.close()
+	if err := b.survey(ctx, o.rowsOf(in, "reading", in.size)); err != nil {
+		return nil, err
+	}
+	again, err := in.again()
+	if err != nil {
+		return nil, err
+	}
 	q, out := new(queue), bufio.NewWriterSize(scratch, 64<<10)
 	var sum uint64
-	rows := rowfile.NewReader(io.TeeReader(in, o.meter), rowfile.Config{
-		Format: o.format, Encoding: o.encoding, ValueColumn: o.columns.renamedTo(rowfile.Value),
-	})
-	err := eachCall(rows, b, func(c call) error {
+	rows := o.rowsOf(again, "checking", in.size)
+	err = eachCall(rows, b, func(c call) error {
 		q.total++
 		if at.isDone(c.row) {
 			sum += c.sum()
@@ -91,6 +88,14 @@ func (o options) prepare(
 	o.warn(rows, b)
 	q.in = bufio.NewReaderSize(io.NewSectionReader(scratch, 0, 1<<62), 64<<10)
 	return q, nil
+}
+
+// rowsOf returns the rows of a text, and shows the reading as a step.
+func (o options) rowsOf(text io.Reader, step string, size int64) *rowfile.Reader {
+	o.meter.Step(step, size, progress.Bytes)
+	return rowfile.NewReader(io.TeeReader(text, o.meter), rowfile.Config{
+		Format: o.format, Encoding: o.encoding, ValueColumn: o.columns.renamedTo(rowfile.Value),
+	})
 }
 
 // warn prints what may be wrong with a file that was read whole.
@@ -158,7 +163,11 @@ func checkHeader(rows *rowfile.Reader, b *binder) error {
 	if len(fields) == 0 || len(b.byMap) > 0 || mayHaveRecords {
 		return nil
 	}
-	if _, _, err := b.bind(&rowfile.Row{Fields: fields}); err != nil {
+	c, err := b.choose(&rowfile.Row{Fields: fields})
+	if err == nil {
+		err = b.bind(c)
+	}
+	if err != nil {
 		return &rowfile.LineError{Line: 1, Err: err}
 	}
 	return nil

@@ -9,40 +9,41 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/rowfile"
 	"github.com/tidelock-raft/tidelock/core/msgpack"
 	"github.com/tidelock-raft/tidelock/scripting/value"
-	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 )
 
-// passing is how a command gets the value of an exported row if that is a record, a table with
-// named fields. The first record of a file decides for all.
+// passing is how a command gets the values of exported rows. It is the same for all rows of a file;
+// see survey.
 type passing uint8
 
 const (
-	undecided passing = iota
-	whole             // save(id, order)
-	byFields          // add(id, name, age)
+	whole    passing = iota // save(id, order)
+	byFields                // add(id, name, age); each value is a record, a table with named fields
 )
+
+// valueAt returns the index of the value of an exported row, or -1 if it has none or a flag says
+// what to do with it.
+func valueAt(fields []field) int {
+	return slices.IndexFunc(fields, func(f field) bool {
+		return f.Name == rowfile.Value && !f.isIgnored && !f.isRenamed
+	})
+}
+
+// isNull reports whether a field is null, as a cell of JSON can be.
+func isNull(f field) bool { return len(f.Value) == 1 && f.Value[0] == msgpack.CodeNil }
 
 // spread replaces the value among the fields of a row by its own fields, if the command takes
 // those as parameters.
-func (b *binder) spread(c *command, fields []field, line int) ([]field, error) {
-	at := slices.IndexFunc(fields, func(f field) bool {
-		return f.Name == rowfile.Value && !f.isIgnored && !f.isRenamed
-	})
-	if at < 0 || c.passing == whole {
+func (b *binder) spread(c *command, fields []field) ([]field, error) {
+	if c.passing == whole {
+		return fields, nil
+	}
+	at := valueAt(fields)
+	if at < 0 {
 		return fields, nil
 	}
 	record, isRecord := b.fieldsOf(fields[at].Value)
-	switch {
-	case !isRecord && c.passing == byFields:
-		return nil, fmt.Errorf("value has no named fields for the parameters of %s, unlike the values "+
-			"before it", c.Signature())
-	case !isRecord:
-		c.wholeAt = line
-		return fields, nil
-	case c.passing == undecided:
-		if err := b.decide(c, fields, at, record, line); err != nil || c.passing != byFields {
-			return fields, err
-		}
+	if !isRecord && !isNull(fields[at]) {
+		return nil, fmt.Errorf("value has no named fields for the parameters of %s", c.Signature())
 	}
 	return c.join(slices.Delete(fields, at, at+1), record)
 }
@@ -72,56 +73,6 @@ func (b *binder) fieldsOf(encoded []byte) (_ []field, isRecord bool) {
 		b.record = append(b.record, f)
 	}
 	return b.record, true
-}
-
-// decide sets c.passing from a record, which is the value of fields[at]. It passes fields if one of
-// them names a parameter that the rest of the row leaves free.
-func (b *binder) decide(c *command, fields []field, at int, record []field, line int) error {
-	free, target := c.freeParameters(fields, at)
-	named, hasValue := 0, false
-	isSteered := false // flags or other parameters show that the fields are meant
-	for _, f := range record {
-		isSteered = isSteered || f.isIgnored || f.isRenamed ||
-			slices.Contains(c.Parameters, f.Name) && !slices.Contains(free, f.Name)
-		if !f.isIgnored && slices.Contains(free, f.Name) {
-			named++
-			hasValue = hasValue || f.Name == rowfile.Value
-		}
-	}
-	fits := target >= 0 && c.types[target].Accepts(jsonvalue.Plain(fields[at].Value))
-	isCalledValue := target >= 0 && c.Parameters[target] == rowfile.Value
-	// The only free parameter takes the whole record too, as it does in releases before 0.6.
-	isUnclear := named > 0 && len(free) == 1 && fits && !isSteered
-	switch {
-	case c.Parameters == nil, c.IsVariadic && target < 0,
-		isCalledValue && fits && (!hasValue || named == 1):
-		c.passing = whole
-	case isUnclear && len(record) > 1:
-		c.passing = whole
-		b.warn(c.Signature(), "line %d: value has more fields than %s has parameters, so the whole "+
-			"table is passed as %s. If that is right, add --rename value=%[3]s; otherwise --ignore "+
-			"value.FIELD", line, c.Signature(), free[0])
-	case named > 0 && c.wholeAt > 0:
-		return fmt.Errorf("the fields of value name parameters of %s, but the value in line %d has no "+
-			"fields; import these rows apart, or pass each value whole with --rename value=PARAMETER",
-			c.Signature(), c.wholeAt)
-	case named > 0 || !fits || len(record) == 0 && len(free) > 1:
-		c.passing = byFields
-		if isUnclear {
-			b.warn(c.Signature(), "line %d: the field value.%s is passed to %s. To pass the whole table "+
-				"instead, add --rename value=%[2]s", line, free[0], c.Signature())
-		}
-	case len(record) == 0:
-		c.wholeAt = line
-	default:
-		c.passing = whole
-		if name := c.Parameters[target]; c.types[target].Accepts([]byte(zero)) {
-			b.warn(c.Signature(), "line %d: no field of value, such as %.64q, names a parameter of "+
-				"%s, so the whole table is passed as %s. If that is right, add --rename value=%[4]s; "+
-				"otherwise --rename FIELD=PARAMETER", line, record[0].Name, c.Signature(), name)
-		}
-	}
-	return nil
 }
 
 // freeParameters returns the parameters that the fields of a row other than number at leave free,

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -38,6 +39,15 @@ func TestRecordsGoBackThroughTheCommandThatStoredThem(t *testing.T) {
 		{"counted --rename count=n", lines(`"a"`, `{"count":3}`), ""},
 		{"save", lines("1", `{"a":1}`, "2", `{"doc":1}`), "add --rename value=doc"},
 		{"save", lines("1", `{"a":1,"doc":2}`), "the whole table is passed as doc"},
+		{"save", lines("1", `{"doc":1}`, "2", `{"a":1}`), "value does not consist of"},
+		{"save", lines("1", `{"doc":1}`, "2", "9"), "value does not consist of"},
+		{"signed", lines("1", `{"author":"ann","title":"Tides"}`), "passed as doc"},
+		{"signed", lines("1", "[]", "2", `["tea"]`), ""},
+		{"signed", lines("1", "[]", "2", "{}"), ""},
+		{"signed --rename value=doc", lines("1", `{"author":"ann"}`), ""},
+		{"person --rename value.age=age", lines("1", `{"age":2}`), ""},
+		{"required", lines("1", `{"author":"ann"}`), ""},
+		{"reading", lines(`"a"`, `{"value":2}`, `"b"`, `{"unit":"m","value":1}`), ""},
 		{"save --rename value=doc", lines("1", `{"doc":1}`), ""},
 		{"load", lines("1", `{"expires":5,"key":null,"value":{}}`, "2", "false"), ""},
 	} {
@@ -53,22 +63,44 @@ func TestRecordsGoBackThroughTheCommandThatStoredThem(t *testing.T) {
 	}
 }
 
-func TestRecordsThatWouldChangeAreRefused(t *testing.T) {
+func TestRecordsThatAreAmbiguousOrDoNotFitAreRefused(t *testing.T) {
 	t.Parallel()
 	c := start(t, "testdata/records.lua")
 	for _, test := range [][3]string{
-		{"person", lines("1", `{"age":9,"at":5}`), `no parameter for the field \"value.at\"`},
-		{"score", lines("1", `{"score":9}`, "2", "9"), "line 2: value has no named fields"},
-		{"score", lines("1", "9", "2", `{"score":9}`), "the value in line 1 has no fields"},
-		{"person", lines("1", `{"age":1,"key":2}`), `no parameter for the field \"value.key\"`},
-		{"with_id", lines("1", `{"id":2,"note":"x"}`), `no parameter for the field \"key\"`},
-		{"numbered", lines("1", `{"done":true,"title":"a"}`), `no parameter for the field \"key\"`},
-		{"typed", lines("1", `{"code":"007"}`), `no parameter for the field \"value.code\"`},
+		{"signed", lines("1", `{"author":"ann"}`), "add --rename value=doc; to pass its fields, add " +
+			"--rename value.author=author"},
+		{"save", lines("1", `{"doc":1}`, "2", "[]"), "line 2: the file fits save(id, doc) in two ways"},
+		{"save", lines("1", "{}", "2", `{"doc":1}`), "line 1: the file fits save(id, doc) in two ways"},
+		{"person --ignore value.x", lines("1", `{"age":9,"at":5,"x":1}`), `field \"value.at\"`},
+		{"counted --rename count=n", lines("1", `{"count":9}`, "2", "9"), "line 2: value has no named"},
+		{"person --rename age=age", lines("1", `{"age":1,"key":2}`), `field \"value.key\"`},
+		{"with_id --rename note=note", lines("1", `{"id":2,"note":"x"}`), `field \"key\"`},
+		{"load --rename value.a=b", lines("1", `{"a":1}`), `field \"value.a\", renamed`},
 	} {
 		c.input = test[1]
-		c.fails(exit.Failed, test[2], "import", "-", "--command", test[0])
+		c.fails(exit.Failed, test[2],
+			append([]string{"import", "-", "--command"}, strings.Fields(test[0])...)...)
 	}
 	c.exports("rows", "")
+}
+
+func TestNullIsAMissingField(t *testing.T) {
+	t.Parallel()
+	c := start(t, "testdata/records.lua")
+	c.input = `{"age":null,"id":1,"name":"a"}` + "\n" + `{"age":3,"id":2,"name":null,"x":null}`
+	c.imports("", "person")
+	c.exports("rows", lines("1", `{"name":"a"}`, "2", `{"age":3}`))
+}
+
+func TestLongPipeIsReadWholeAfterASurveyOfItsBeginning(t *testing.T) {
+	t.Parallel()
+	c := start(t, "testdata/records.lua")
+	c.input = lines("0", `{"a":1,"doc":2}`)
+	for i := range 2000 {
+		c.input += lines(fmt.Sprint(i+1), `"`+strings.Repeat("x", 100)+`"`)
+	}
+	c.imports("passed as doc", "save")
+	c.exports("rows", c.input)
 }
 
 func TestNumberIsNeverTextWithoutAWarning(t *testing.T) {

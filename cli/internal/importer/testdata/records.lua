@@ -12,7 +12,11 @@ return {
     reading = function(key, value, unit) rows:set(key, { value = value, unit = unit }) end,
     counted = function(name, n) rows:set(name, { count = n }) end,
     save = function(id, doc) rows:set(id, doc) end,
+    signed = function(id, doc, author) rows:set(id, doc) end,
     load = json.with_nulls(function(key, value, expires) rows:set(key, value) end),
+
+    ---@param doc table
+    required = function(id, doc, author) rows:set(id, doc) end,
 
     ---@param id integer
     ---@param zip string
