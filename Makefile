@@ -25,7 +25,7 @@ export AWS_EC2_METADATA_DISABLED := true
 
 # make lint runs vet. That of go test has other options, so it would analyse all dependencies again.
 GOTEST := go test -count=1 -vet=off
-TAGS := redis,monitoring,sdk
+TAGS := redis,monitoring,sdk,released
 
 .DEFAULT_GOAL := build
 .PHONY: race-compile $(shell sed -n 's/^\([a-z0-9-]*\):.*\#\# .*/\1/p' Makefile)
@@ -170,6 +170,7 @@ released: build ## open the data, repeat the requests and run the program of the
 	$(RELEASED_DATA)/check.sh .
 	for commit in $(wordlist 2,$(words $(RELEASED)),$(RELEASED)); do \
 		$(RELEASED_DATA)/$$commit/check.sh . && $(RELEASED_DATA)/$$commit/check-program.sh . || exit; done
+	.ci/released-clients
 
 monitoring: ## test the alert rules and the dashboard with Debian's prometheus and promtool
 	@command -v promtool >/dev/null || { echo 'prometheus is not installed'; exit 1; }

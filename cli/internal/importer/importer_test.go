@@ -78,9 +78,8 @@ func (c intercepted) Backup(ctx context.Context, endpoint string, w io.Writer) e
 	return c.Client.Backup(ctx, endpoint, w)
 }
 
-// run runs a command line, checks its exit code, and returns its standard output and error.
-func (c *cluster) run(want exit.Code, words ...string) string {
-	c.t.Helper()
+// try runs a command line, and returns its exit code and standard output.
+func (c *cluster) try(words ...string) (exit.Code, string) {
 	var out, log strings.Builder
 	s := program.Streams{In: strings.NewReader(c.input), Out: &out, Err: &log}
 	env := connect.Env{Streams: s, Connect: func(config client.Config) (connect.Client, error) {
@@ -90,14 +89,22 @@ func (c *cluster) run(want exit.Code, words ...string) string {
 	root := &cli.Command{Subcommands: append(users.New(env),
 		New(env), export.New(env), snapshot.New(env))}
 	line := append(append([]string{"prog"}, words...), "--endpoints", c.Endpoints(), "--timeout", "1m")
-	if got := program.Run(c.t.Context(), s, root, line); got != want {
-		c.t.Fatalf("%v: got exit code %d, want %d\n%s%s", words, got, want, &out, &log)
-	}
+	code := program.Run(c.t.Context(), s, root, line)
 	c.log = log.String()
-	if want == exit.OK {
-		return out.String() // a busy machine may log progress
+	return code, out.String()
+}
+
+// run runs a command line, checks its exit code, and returns its standard output and error.
+func (c *cluster) run(want exit.Code, words ...string) string {
+	c.t.Helper()
+	got, out := c.try(words...)
+	if got != want {
+		c.t.Fatalf("%v: got exit code %d, want %d\n%s%s", words, got, want, out, c.log)
 	}
-	return out.String() + log.String()
+	if want == exit.OK {
+		return out // a busy machine may log progress
+	}
+	return out + c.log
 }
 
 func (c *cluster) fails(want exit.Code, part string, words ...string) {
