@@ -80,11 +80,12 @@ func (s scope) takeTypes(named []*valuetype.Type) map[string]string {
 	return converted
 }
 
-// takeMethods returns the name of the method that calls each function, and of the one that follows
-// it if it is a query. A query with the name of a command gets the prefix query.
+// takeMethods returns the name of the method that calls each function, of the one that follows it
+// if it is a query, and of the one that goes through its pages if it has any. A query with the name
+// of a command gets the prefix query.
 func (s scope) takeMethods(
 	functions []definitions.Function, convert func(string) string,
-) (calls, follows []string) {
+) (calls, follows, pages []string) {
 	isCommand := map[string]bool{}
 	for _, f := range functions { // the commands come first
 		name := f.Name
@@ -101,7 +102,24 @@ func (s scope) takeMethods(
 			follows[i] = s.take(convert("follow_" + f.Name))
 		}
 	}
-	return calls, follows
+	pages = make([]string, len(functions))
+	for i, f := range functions {
+		if hasPages(f) {
+			pages[i] = s.take(convert("pages_" + f.Name))
+		}
+	}
+	return calls, follows, pages
+}
+
+// hasPages reports whether a function is a query that takes the cursor of its result as after, as
+// one with the result tidelock.Page does.
+func hasPages(f definitions.Function) bool {
+	parts := slices.DeleteFunc(f.Returns.Resolved(), func(t *valuetype.Type) bool {
+		return t.Shape().Basic == "nil"
+	})
+	isCursor := func(f valuetype.Field) bool { return f.Name == "cursor" && f.Type.IsOptional() }
+	return f.IsQuery && !isPositional(f) && slices.Contains(f.Parameters, "after") &&
+		len(parts) == 1 && slices.ContainsFunc(parts[0].Shape().Fields, isCursor)
 }
 
 // wordsOf splits a name at everything but letters and digits. The first word begins with a letter.

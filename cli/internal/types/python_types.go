@@ -110,6 +110,18 @@ func (py *python) use(name string) string {
 	return name
 }
 
+// useUnreserved is use for a name that a class of the script may have. It returns the name to write.
+func (py *python) useUnreserved(name string) string {
+	if py.aliases[name] == "" {
+		py.aliases[name] = py.module.take(name)
+	}
+	if alias := py.aliases[name]; alias != name {
+		py.use(name + " as " + alias)
+		return alias
+	}
+	return py.use(name)
+}
+
 func (py *python) generic(name string, parameters ...string) string {
 	return py.use(name) + "[" + strings.Join(parameters, ", ") + "]"
 }
@@ -137,7 +149,7 @@ func (py *python) alternatives(t *valuetype.Type, at site) (list []string) {
 		case s.Literal != nil:
 			literals = append(literals, quoted(*s.Literal))
 		case s.Constant != "":
-			literals = append(literals, strings.ToUpper(s.Constant[:1])+s.Constant[1:])
+			literals = append(literals, pythonConstant(s.Constant))
 		default:
 			list = append(list, py.forms(s, at)...)
 		}
@@ -160,7 +172,14 @@ func (py *python) forms(s valuetype.Shape, at site) []string {
 		py.record(name, "", s.Fields, at.direction)
 		return []string{name}
 	case s.Element != nil:
-		return py.container(s, at)
+		return []string{py.container(s, at)}
+	case s.Tuple != nil:
+		var items []string
+		at.hint += "Item"
+		for _, item := range s.Tuple {
+			items = append(items, py.typeOf(item, at))
+		}
+		return []string{py.generic("Tuple", items...)}
 	case s.Basic == "table" && at.direction == argument:
 		return []string{py.generic("Mapping", py.use("Any"), "Any"), py.generic("List", "Any"),
 			py.generic("Tuple", "Any", "...")}
@@ -170,18 +189,14 @@ func (py *python) forms(s valuetype.Shape, at site) []string {
 	return []string{py.use("Any")}
 }
 
-// container returns the forms of an array or a dictionary; one with the keys 1…n is a list. An
-// array is no Sequence, because a str would pass for one.
-func (py *python) container(s valuetype.Shape, at site) []string {
+// container returns the type of an array or a dictionary. An array is no Sequence, because a str
+// would pass for one.
+func (py *python) container(s valuetype.Shape, at site) string {
 	at.hint += "Item"
 	element := py.typeOf(s.Element, at)
 	if s.Key == nil {
-		return []string{py.generic("List", element)}
+		return py.generic("List", element)
 	}
 	kind := [...]string{result: "Dict", argument: "Mapping"}[at.direction]
-	list := []string{py.generic(kind, py.typeOf(s.Key, at), element)}
-	if _, hasIntegers := keysOf(s.Key); hasIntegers {
-		list = append(list, py.generic("List", element))
-	}
-	return list
+	return py.generic(kind, py.typeOf(s.Key, at), element)
 }

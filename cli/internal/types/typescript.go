@@ -32,14 +32,21 @@ func typeScriptOf(s definitions.Script) string {
 	fmt.Fprintf(ts, "\n%sexport class %s {\n  readonly client: tidelock.Client;\n\n"+
 		"  constructor(client: tidelock.Client) {\n    this.client = client;\n  }\n",
 		jsDoc("", s.Doc), class)
-	calls, follows := newScope(typeScriptMembers).takeMethods(s.Functions, camelCase)
+	calls, follows, pages := newScope(typeScriptMembers).takeMethods(s.Functions, camelCase)
+	generator := "AsyncGenerator<%s, void, undefined>"
+	if module["AsyncGenerator"] { // a class of the script hides it
+		generator = "globalThis." + generator
+	}
 	for i, f := range s.Functions {
 		if !f.IsQuery {
-			ts.method(f, calls[i], "call", "Promise")
+			ts.method(f, calls[i], "call", "Promise<%s>")
 			continue
 		}
-		ts.method(f, calls[i], "query", "Promise")
-		ts.method(f, follows[i], "follow", "tidelock.Stream")
+		ts.method(f, calls[i], "query", "Promise<%s>")
+		ts.method(f, follows[i], "follow", "tidelock.Stream<%s>")
+		if pages[i] != "" {
+			ts.method(f, pages[i], "pages", generator)
+		}
 	}
 	return ts.String() + "}\n"
 }
@@ -53,9 +60,14 @@ func (ts *typeScript) declare(s valuetype.Shape) {
 	}
 }
 
-// method writes a method that passes its arguments to the method verb of the client.
+// method writes a method that passes its arguments to the method verb of the client. wrapper is
+// the format of its result.
 func (ts *typeScript) method(f definitions.Function, name, verb, wrapper string) {
-	parameters, args := []string{"options?: tidelock." + pascalCase(verb) + "Options"}, "[]"
+	options := pascalCase(verb)
+	if verb == "pages" { // the names of the cursor are fixed
+		options = "Query"
+	}
+	parameters, args := []string{"options?: tidelock." + options + "Options"}, "[]"
 	if len(f.Parameters) > 0 || isVariadic(f) {
 		parameters, args = append([]string{ts.arguments(f)}, parameters...), "args"
 	}
@@ -65,7 +77,7 @@ func (ts *typeScript) method(f definitions.Function, name, verb, wrapper string)
 	}
 	fmt.Fprintf(ts, "\n%s%s    return this.client.%s(%s, %s, options);\n  }\n",
 		jsDoc("  ", f.Doc, returns), wrapped("  ", "  ", name+"(", parameters,
-			fmt.Sprintf("): %s<%s> {", wrapper, ts.typeOf(f.Returns, result))), verb, quoted(f.Name), args)
+			fmt.Sprintf("): "+wrapper+" {", ts.typeOf(f.Returns, result))), verb, quoted(f.Name), args)
 }
 
 // arguments returns the parameter args: an object, or a tuple if they cannot be sent by name.
@@ -125,6 +137,8 @@ func (ts *typeScript) alternatives(t *valuetype.Type, d direction) (list []strin
 		return ts.dictionary(s, d)
 	case s.Element != nil:
 		return []string{ts.array(s.Element, d)}
+	case s.Tuple != nil:
+		return []string{ts.tuple(s.Tuple, d)}
 	case s.Basic == "table" && d == argument:
 		return []string{"object"}
 	default:
@@ -142,6 +156,14 @@ func (ts *typeScript) array(element *valuetype.Type, d direction) string {
 		return "readonly " + ts.operand(element, d) + "[]"
 	}
 	return ts.operand(element, d) + "[]"
+}
+
+func (ts *typeScript) tuple(parts []*valuetype.Type, d direction) string {
+	var items []string
+	for _, part := range parts {
+		items = append(items, ts.typeOf(part, d))
+	}
+	return [...]string{result: "[", argument: "readonly ["}[d] + strings.Join(items, ", ") + "]"
 }
 
 // dictionary returns the forms of a table: with the keys 1…n it is an array, and with other integer

@@ -110,4 +110,54 @@ end
 ---@return { read: string, l?: integer }
 function queries.put(read, on_status, max_stale) return { read = read } end
 
+---@class Branch
+---@field names table<integer, string>
+---@field below? table<integer, Branch>
+
+---@alias Tagged { kind: "map", of: table<integer, string> }|{ kind: "list", of: string[] }
+---@alias Nested string|table<integer, Nested>|boolean[]
+
+---@class Numbered
+---@field list? table<integer, string>[]
+---@field named? table<string, table<integer, table<integer, integer>>>
+---@field branch? Branch
+---@field tagged? Tagged[]
+---@field either? (table<integer, string>|integer[])[]
+---@field nested? Nested
+---@field mixed? table<string|integer, boolean>
+---@field pair? [integer, table<integer, string>]
+---@field free? any
+
+---@param value Numbered
+---@return Numbered
+function queries.numbered(value) return value end
+
+---@param result? table<integer, string>
+---@param converted? [string, integer]
+---@return table<integer, string>?
+function queries.maybe(result, converted) return result end
+
+---@class Iterator
+---@field at tidelock.Time
+---@field tags table<integer, string>
+
+---@class AsyncGenerator: Iterator
+
+local visits = state.map("visits")
+
+---@param id integer
+function commands.visit(id) visits:set(id, { at = 5, tags = { "a" } }) end
+
+---@param page integer the size of a page
+---@param after? string
+---@return tidelock.Page<integer, AsyncGenerator>
+function queries.visits(page, after)
+  local rows, cursor = visits:page { after = after, limit = page }
+  return { rows = rows, cursor = cursor }
+end
+
+---@param after? string
+---@return tidelock.Page<string, Iterator>
+function queries.nothing(after) return { rows = {} } end
+
 return { name = "awkward", version = 1, commands = commands, queries = queries }

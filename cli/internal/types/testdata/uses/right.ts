@@ -32,5 +32,16 @@ export async function main(url: string): Promise<void> {
     same(result.read, "f");
     break;
   }
+
+  for (const id of [1, 2, 3]) await a.visit({ id });
+  const pages: number[][] = [];
+  for await (const page of a.pagesVisits({ page: 2 }, { read: "stale" })) {
+    pages.push(page.rows.map(([id, visit]) => id + visit.at));
+  }
+  same(pages, [[6, 7], [8]]);
+  const empty = [await a.nothing()];
+  for await (const page of a.pagesNothing()) empty.push(page);
+  same(empty, [{ rows: [] }, { rows: [] }]);
+  same(await a.maybe({ converted: ["k", 1] }), null);
   await a.client.close();
 }

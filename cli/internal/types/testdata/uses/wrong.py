@@ -24,7 +24,12 @@ async def f(shop: ShopClient, later: AsyncShopClient, a: AwkwardClient, i: BankC
     a.class_(this=4)  # wrong
     a.client_({"value": 1, "children": [{"value": "2", "children": []}]})  # wrong
     a.async_({"a": "b"})  # wrong
-    a.async_([], by_level={"middle": []})  # wrong
+    a.async_(["b"])  # wrong
+    a.async_({}).append("b")  # wrong
+    a.maybe(None, (1, "k"))  # wrong
+    next(a.pages_visits(2))["rows"][0][1]["when"]  # wrong
+    len(a.visits(2)["rows"][0][0])  # wrong
+    a.async_({}, by_level={"middle": []})  # wrong
     a.put("k", 1, None, True, result="no table")  # wrong
     a.int_(1, "no list")  # wrong
     a.import_(1)  # wrong

@@ -23,5 +23,8 @@ export async function f(shop: ShopClient, a: AwkwardClient, bank: BankClient) {
   a.put({ key: "k", self: 1, wait: true, result: "no table" }); // wrong
   a.import([1]); // wrong
   a.getUser({ id: 1 }); // wrong
+  a.maybe({ converted: [1, "k"] }); // wrong
+  for await (const page of a.pagesVisits({ page: 2 })) page.rows[0][1].when; // wrong
+  (await a.visits({ page: 2 })).rows[0][0].length; // wrong
   bank.none(); // wrong
 }
