@@ -21,6 +21,9 @@ var firstKV []byte
 // secondKV is the SHA-256 of version 2 of NewestKV, which releases 0.3 to 0.5 install.
 const secondKV = "543df98c1803a65cb0667dd3c84ac33bb172bac32b54e69c8ce490819f4cc874"
 
+// thirdKV is that of version 3, which release 0.6 installs.
+const thirdKV = "3d47bdb6280b16befb7de7adc3b5f959fce2fb50698d69fced7a55b4e907c88b"
+
 // NewestKV is the machine that a node installs in a new log when no other is asked for: a map from
 // keys to values, with times to live, revisions, transactions and locks. It needs version 7 of the
 // language, and version 10 to keep empty objects and null in objects. Replicas take its text from
@@ -47,7 +50,7 @@ type builtIn struct {
 
 func builtIns() []builtIn {
 	return []builtIn{
-		{"kv", NewestKV, 7, []func() Source{KV, Default}, []string{secondKV}},
+		{"kv", NewestKV, 7, []func() Source{KV, Default}, []string{secondKV, thirdKV}},
 		{"redis", NewestRedis, 7, []func() Source{Redis},
 			[]string{secondRedis, thirdRedis, fourthRedis}},
 	}

@@ -265,7 +265,7 @@ func TestMissingFileIsUsage(t *testing.T) {
 }
 
 func TestRefusalOfAVersionHasARemedyIfTheDefaultMachineRuns(t *testing.T) {
-	const remedy = "set version = 4 in next.lua"
+	const remedy = "set version = 5 in next.lua"
 	own := script(t, `return { name = "kv", version = 2, commands = { f = function() end } }`)
 	builtIn := fmt.Sprintf("%x", sha256.Sum256(scripting.NewestKV().Text))
 	for _, hash := range []string{builtIn, hash1} {

@@ -14,6 +14,9 @@ local with_nulls = json.with_nulls or function(f) return f end
 local CONDITION = { key = true, revision = true, value = true, lock = true, token = true }
 local WRITE = { op = true, key = true, value = true, ttl_ms = true }
 local MAX_TTL, MAX_PAGE, PAGE_BYTES, MAX_DELETED = 2^42, 10000, 512 * 1024, 5000
+local MAX_COMPARED = 20000
+local STRIPPED = " differs from the expected one only by null or {}, which raft-client, Go clients and " ..
+  "gateways up to 0.5 cannot send; upgrade them, or use a revision as the condition"
 
 local function need(ok, message)
   if not ok then fail("bad_arguments", message) end
@@ -50,6 +53,43 @@ local function same(a, b)
     return packed == msgpack.pack(b) and (not packed:find("\144", 1, true) or same_empties(a, b))
   end
   return a == b or type(a) ~= type(b) and (number(a) or a) == (number(b) or b)
+end
+
+-- is_stripped reports whether sent is what a client up to 0.5 makes of a stored value: it drops null
+-- from objects, and sends {} as []. It looks at no more than MAX_COMPARED fields, so that a conflict
+-- stays within the limit of steps.
+local function is_stripped(stored, sent)
+  local fields = 0
+  local function compare(a, b)
+    if type(a) ~= "table" or type(b) ~= "table" or a == json.null or b == json.null then
+      return a == b or a ~= a and b ~= b
+    end
+    if next(b) == nil and json.encode(b) == "{}" then return false end
+    local length, kept = #a, 0
+    for key, value in pairs(a) do
+      fields = fields + 1
+      if fields > MAX_COMPARED then return false end
+      if value ~= json.null or type(key) == "number" and key >= 1 and key <= length then
+        kept = kept + 1
+        if not compare(value, b[key]) then return false end
+      end
+    end
+    for _ in pairs(b) do
+      kept = kept - 1
+      if kept < 0 then return false end
+    end
+    return true
+  end
+  return type(stored) == "table" and compare(stored, sent)
+end
+
+-- expect_value fails unless a key has a value. A stripped one must not pass: a later client sends the
+-- same bytes for a value that has since got a null. Package wire knows the end of that message.
+local function expect_value(key, want, names_key)
+  local got = kv:get(key)
+  if same(got, want) then return end
+  local subject = names_key and "the value of " .. key or "the value"
+  fail("conflict", subject .. (is_stripped(got, want) and STRIPPED or " has changed"))
 end
 
 local function deadline(ttl_ms) return ctx.time() + integer(ttl_ms, "ttl_ms", 1, MAX_TTL) end
@@ -159,9 +199,7 @@ local function check(c)
   need(c.key ~= nil and (c.revision ~= nil or c.value ~= nil),
     "a condition needs a key with a revision or a value, or a lock with a token")
   if c.revision ~= nil then expect(c.key, c.revision) end
-  if c.value ~= nil and not same(kv:get(c.key), c.value) then
-    fail("conflict", "the value of " .. c.key .. " has changed")
-  end
+  if c.value ~= nil then expect_value(c.key, c.value, true) end
 end
 
 local function held(name, owner)
@@ -172,7 +210,7 @@ end
 
 return {
   name = "kv",
-  version = 3,
+  version = 4,
   limits = { steps = 5000000, bytes = 128 * 1024 * 1024 }, -- a write costs twice that of version 1
 
   migrate = function(from) if from == 1 then since:set(ctx.index()) end end,
@@ -271,7 +309,7 @@ return {
     ---@param new? any
     ---@return "OK"
     cas = with_nulls(function(key, old, new)
-      if not same(kv:get(key), old) then fail("conflict", "the value has changed") end
+      expect_value(key, old)
       update(key, new)
       return "OK"
     end),

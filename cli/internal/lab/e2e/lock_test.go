@@ -108,15 +108,15 @@ func TestBuiltInMachinesArePushed(t *testing.T) {
 	c := programs.Cluster(t, 1, "--script", writeScript(t, t.TempDir(), "kv.lua", string(first)))
 	c.Leader(t)
 	c.Client(t, "put", "x", "1").Want(t, exit.OK, "OK")
-	c.Client(t, "script", "show").Want(t, exit.OK, "version 3 of kv is available")
-	c.Client(t, "script", "push", "kv").Want(t, exit.OK, "OK version=3")
+	c.Client(t, "script", "show").Want(t, exit.OK, "version 4 of kv is available")
+	c.Client(t, "script", "push", "kv").Want(t, exit.OK, "OK version=4")
 	c.Client(t, "get", "x", "--details").Want(t, exit.OK, "1 revision=")
 	c.Client(t, "script", "push", "kv").Want(t, exit.OK, "nothing to do")
 
 	own := programs.Cluster(t, 1, "--script", writeScript(t, c.Dir, "kv.lua", string(first)+"-- own"))
 	own.Leader(t)
 	own.Client(t, "script", "push", "kv").Want(t, exit.Refused, "--force")
-	own.Client(t, "script", "push", "kv", "--force").Want(t, exit.OK, "OK version=3")
+	own.Client(t, "script", "push", "kv", "--force").Want(t, exit.OK, "OK version=4")
 }
 
 func TestNewClusterTakesAnyFirstScript(t *testing.T) {

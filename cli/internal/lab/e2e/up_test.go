@@ -176,5 +176,5 @@ func TestUpWarnsOfAScriptThatDoesNotRun(t *testing.T) {
 	l.says(t, "put k v", exit.OK, "OK")
 	l.up(t, "down", exit.OK, "down")
 	l.up(t, "--config "+l.config+" --script "+fileWith(t, "kv.lua", ownRows), exit.OK,
-		"runs the script of its data, kv v3")
+		"runs the script of its data, kv v4")
 }

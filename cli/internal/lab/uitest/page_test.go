@@ -119,7 +119,7 @@ func events(c *cluster, b *browser) {
 
 func scriptPushed(c *cluster, b *browser) {
 	b.view("machine")
-	b.see("#machine-name", "kv version 3")
+	b.see("#machine-name", "kv version 4")
 	script, err := filepath.Abs("testdata/greet.lua")
 	if err != nil {
 		b.t.Fatal(err)
