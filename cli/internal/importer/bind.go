@@ -167,7 +167,7 @@ func (b *binder) appendCallOf(dst []byte, c *command, row *rowfile.Row) (_ []byt
 			}
 		}
 	}
-	if err := b.check(c); err != nil {
+	if err := b.check(c, row.Line); err != nil {
 		return dst, err
 	}
 	if err := b.checkExpiry(c); err != nil {
@@ -297,8 +297,9 @@ func (c *command) noParameter(f field) error {
 }
 
 // check returns an error if the key or the value is missing, or if the leader would refuse the
-// arguments for their types. It would refuse the whole batch, and name no row.
-func (b *binder) check(c *command) error {
+// arguments for their types. It would refuse the whole batch, and name no row. It warns of a wrong
+// type that the leader would let pass.
+func (b *binder) check(c *command, line int) error {
 	for i, name := range c.Parameters {
 		var argument []byte
 		if i < len(b.arguments) {
@@ -309,11 +310,15 @@ func (b *binder) check(c *command) error {
 		if argument == nil && isRequired {
 			return fmt.Errorf("the row has no %s", name)
 		}
-		if b.checksTypes {
-			r := value.NewReader(jsonvalue.Plain(argument))
-			if err := c.types[i].Check(name, &r); err != nil {
-				return err
-			}
+		if !b.checksTypes && c.Annotation(i).Type == "" {
+			continue
+		}
+		r := value.NewReader(jsonvalue.Plain(argument))
+		if err := c.types[i].Check(name, &r); err != nil && b.checksTypes {
+			return err
+		} else if err != nil {
+			b.warn(c.Name+" "+name, "line %d: %v. The script does not check types, so such rows are "+
+				"imported as they are; correct the file, or convert text with --type FIELD=number", line, err)
 		}
 	}
 	return nil

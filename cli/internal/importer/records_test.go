@@ -92,6 +92,22 @@ func TestNullIsAMissingField(t *testing.T) {
 	c.exports("rows", lines("1", `{"name":"a"}`, "2", `{"age":3}`))
 }
 
+func TestWrongTypeThatIsNotCheckedGetsAWarning(t *testing.T) {
+	t.Parallel()
+	c := start(t, "testdata/records.lua")
+	for input, want := range map[string]string{
+		`{"id":1,"zip":"a"}` + "\n" + `{"id":"2","zip":"b"}`: "line 2: id must be integer",
+		"id,zip\n1,\n2,\n":           "line 2: zip is missing",
+		lines("1", `{"code":"007"}`): "line 1: zip must be string",
+	} {
+		c.input = input
+		c.imports(want, "typed")
+	}
+	c.input = `{"id":"2","zip":"b"}`
+	c.imports("", "typed --type id=number")
+	c.exports("rows", lines("2", `{"zip":"b"}`))
+}
+
 func TestLongPipeIsReadWholeAfterASurveyOfItsBeginning(t *testing.T) {
 	t.Parallel()
 	c := start(t, "testdata/records.lua")

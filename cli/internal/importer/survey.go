@@ -266,15 +266,11 @@ func (e *evidence) errAmbiguous(b *binder) error {
 
 // warnOfWhole warns of records that are passed whole, unless the command shows that it takes them.
 func (e *evidence) warnOfWhole(b *binder) {
-	c, at := &e.whole.command, cmp.Or(e.misfit, e.named(), e.record)
+	c, at := &e.whole.command, cmp.Or(e.named(), e.record)
 	var reason string
 	switch {
 	case e.hasOwn(&b.columns, e.adjusted):
 		at, reason = e.record, "a flag names a field within value, but no field names a parameter"
-	case at.target == "":
-		return
-	case e.misfit.line > 0:
-		reason = "neither value nor its fields have the types of the parameters"
 	case !c.isUntyped(at.target), at.target == rowfile.Value && e.namesOther.line == 0:
 		return
 	case e.named().line > 0 && e.byFields.err != nil:
