@@ -179,7 +179,7 @@ func TestCasAndTxnMatchOnlyTheSameDocument(t *testing.T) {
 	}
 }
 
-// TestConflictNamesAClientThatDropsNulls: exactly the plain form of another document gets the cause.
+// TestConflictNamesAClientThatDropsNulls: only the plain form of the document gets the cause.
 func TestConflictNamesAClientThatDropsNulls(t *testing.T) {
 	documents := []string{
 		`{}`, `[]`, `[1]`, `[1,null]`, `[null]`, `{"a":1}`, `{"a":2}`, `{"a":"1"}`, `{"a":1,"n":null}`,

@@ -2,8 +2,8 @@
 
 package importer
 
-// These tests run the clients of 0.5 and 0.6. .ci/released-clients builds them, and sets TIDELOCK_05
-// and TIDELOCK_06 to their directories.
+// These tests run the clients of 0.5 and 0.6. .ci/released-clients builds them, and sets
+// TIDELOCK_05 and TIDELOCK_06 to their directories.
 
 import (
 	"context"
@@ -93,7 +93,7 @@ func TestReleasedVersionsLoadGeneratedFilesAlike(t *testing.T) {
 			return "as in 0.5; 0.6 crashes"
 		case isAsOld && !last.isLoaded:
 			return "as in 0.5; 0.6 refuses"
-		case isAsOld && s.isNeverNamed(last.calls):
+		case isAsOld && s.dropsValues(last.calls):
 			return "as in 0.5; 0.6 passes nothing in place of the value"
 		case !got.isLoaded && !old.isLoaded && !last.isLoaded:
 			return "refused by all"
@@ -111,14 +111,14 @@ func TestReleasedVersionsLoadGeneratedFilesAlike(t *testing.T) {
 	})
 }
 
-// isNeverNamed reports whether no call has an argument for the parameter of a whole value.
-func (s sample) isNeverNamed(calls []object) bool {
-	for name := range s.wholeCalls()[0] {
-		for _, call := range calls {
-			if name != s.parameters[0] && call[name] != nil {
+// dropsValues reports whether each call has the whole value, or nothing for its parameter.
+func (s sample) dropsValues(calls []object) bool {
+	for i, want := range s.wholeCalls() {
+		for name, v := range want {
+			if got := calls[i][name]; got != nil && !reflect.DeepEqual(got, v) {
 				return false
 			}
 		}
 	}
-	return reflect.DeepEqual(calls, s.fieldCalls())
+	return true
 }

@@ -240,9 +240,13 @@ func (g *generated) take() (calls []object) {
 	return calls
 }
 
-func (o outcome) made(calls []object) bool { return o.isLoaded && reflect.DeepEqual(o.calls, calls) }
+func (o outcome) made(calls []object) bool {
+	return o.isLoaded && reflect.DeepEqual(o.calls, calls)
+}
 
-func (o outcome) isAmbiguous() bool { return !o.isLoaded && strings.Contains(o.text, "in two ways") }
+func (o outcome) isAmbiguous() bool {
+	return !o.isLoaded && strings.Contains(o.text, "in two ways")
+}
 
 var advisedFlag = regexp.MustCompile(`--rename ([\w.]+=\w+)`)
 

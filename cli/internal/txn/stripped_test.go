@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server/servertest"
 	"github.com/tidelock-raft/tidelock/scripting"
+	_ "github.com/tidelock-raft/tidelock/transport/api/httpapi" // api http
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -34,8 +35,8 @@ func post(t *testing.T, c *servertest.Cluster, path, body string) string {
 	return string(text)
 }
 
-// TestOnlyTheWireRenamesTheConflictOfAStrippedValue: a client that sends exact values has met a real
-// change, and must be able to try again.
+// TestOnlyTheWireRenamesTheConflictOfAStrippedValue: a client that sends exact values has met a
+// real change, and must be able to try again.
 func TestOnlyTheWireRenamesTheConflictOfAStrippedValue(t *testing.T) {
 	c := servertest.Start(t, "")
 	post(t, c, "/set", `{"key":"job","value":{"state":"new","error":null}}`)
@@ -64,7 +65,8 @@ func TestOnlyTheWireRenamesTheConflictOfAStrippedValue(t *testing.T) {
 			t.Fatalf("%s: got %v, want a conflict", state, err)
 		}
 		var reply wire.Reply
-		if reply.SetResult(core.Reply{Result: core.Result{Failure: failure}}); reply.Code != want {
+		reply.SetResult(core.Reply{Result: core.Result{Failure: failure}})
+		if reply.Code != want {
 			t.Errorf("%s: got the code %s on the wire, want %s", state, reply.Code, want)
 		}
 	}

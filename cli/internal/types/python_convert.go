@@ -124,7 +124,8 @@ func (c *converter) code(py *python) string {
 	for _, key := range slices.Sorted(maps.Keys(c.entries)) {
 		text += tab + key + ": " + c.entries[key] + ",\n"
 	}
-	if text += "}\n" + pythonConvert; c.hasStreams {
+	text += "}\n" + pythonConvert
+	if c.hasStreams {
 		text += pythonStreams
 	}
 	return text

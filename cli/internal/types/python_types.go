@@ -110,7 +110,7 @@ func (py *python) use(name string) string {
 	return name
 }
 
-// useUnreserved is use for a name that a class of the script may have. It returns the name to write.
+// useUnreserved is use for a name that a class of the script may have. It returns what to write.
 func (py *python) useUnreserved(name string) string {
 	if py.aliases[name] == "" {
 		py.aliases[name] = py.module.take(name)

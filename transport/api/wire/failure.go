@@ -9,7 +9,7 @@ import (
 // Clients up to 0.5 drop null from objects and send {} as [], so their condition on such a value of
 // the machine kv never holds, and they would repeat a conflict for ever. A server cannot tell them
 // from later clients. So this protocol carries that conflict under another code, which ends their
-// attempts, and Reply.Failure restores it. The other APIs get exact values, and always say conflict.
+// attempts, and Reply.Failure restores it. The other APIs get exact values, and say conflict.
 const (
 	codeConflict  = "conflict"
 	codeOldClient = "old_client"
