@@ -1,6 +1,7 @@
 // The nodes of a client, and requests to them.
 
 import { Problem, lost } from "./answers.js";
+import { type Reply, replyOf, start } from "./http.js";
 import type { ClientOptions } from "./options.js";
 import { now, randomId } from "./platform.js";
 
@@ -17,15 +18,7 @@ export interface Request {
   seconds: number;
 }
 
-/** The response to a request. */
-export interface Reply {
-  readonly url: string;
-  readonly status: number;
-  readonly headers: Headers;
-  /** Passes on the complete lines that have arrived together, and resolves to the rest. */
-  lines(take: (lines: string[]) => void): Promise<string>;
-  text(): Promise<string>;
-}
+export type { Reply };
 
 /** A node, a gateway, or a proxy in front of some. */
 export class Node {
@@ -48,62 +41,26 @@ export class Node {
     signal: AbortSignal,
     read: (reply: Reply) => Promise<T>,
   ): Promise<T | Problem> {
-    const limit = new AbortController();
-    const abort = (): void => limit.abort();
+    if (signal.aborted) return lost(this.url, "the request was cancelled");
+    const { response, abort } = start(this.url, { method, path, body, headers }, this.fetcher);
     let timer = setTimeout(abort, 1000 * seconds);
-    let isRead = false;
-    const hear = (isLast: boolean): void => {
-      isRead = isLast;
+    const hear = (): void => {
       clearTimeout(timer);
       timer = setTimeout(abort, 1000 * seconds);
     };
     signal.addEventListener("abort", abort);
-    if (signal.aborted) abort();
     try {
-      const redirect = "error"; // it would turn a POST into a GET without its arguments
-      const init: RequestInit = { method, body, headers, redirect, signal: limit.signal };
-      const response = await (this.fetcher ?? fetch)(this.url + path, init);
-      return await read(replyOf(this.url, response, limit.signal, hear));
+      return await read(replyOf(this.url, await response, hear));
     } catch (error) {
       const problem = lost(this.url, error);
       // The caller's own fetch may have tried twice, and reports only the last failure.
       return this.fetcher ? problem.with({ outcome: "unknown" }) : problem;
     } finally {
-      if (!isRead) abort(); // or the rest of the body would hold the connection
+      abort(); // or the rest of the body would hold the connection
       clearTimeout(timer);
       signal.removeEventListener("abort", abort);
     }
   }
-}
-
-function replyOf(
-  url: string,
-  response: Response,
-  signal: AbortSignal,
-  hear: (isLast: boolean) => void,
-): Reply {
-  const lines = async (take: (lines: string[]) => void): Promise<string> => {
-    const reader = response.body?.getReader();
-    const decoder = new TextDecoder();
-    // Node can forget the signal of a fetch once it has resolved.
-    signal.addEventListener("abort", () => void reader?.cancel().catch(() => undefined));
-    for (let rest = ""; ; ) {
-      const chunk = await reader?.read();
-      if (signal.aborted) throw new Error("the request has timed out, or was cancelled");
-      hear(!chunk?.value);
-      if (!chunk?.value) return rest;
-      const parts = decoder.decode(chunk.value, { stream: true }).split("\n");
-      parts[0] = rest + parts[0];
-      rest = parts.pop() ?? "";
-      if (parts.length > 0) take(parts);
-    }
-  };
-  const text = async (): Promise<string> => {
-    let all = "";
-    const rest = await lines((some) => (all += `${some.join("\n")}\n`));
-    return all + rest;
-  };
-  return { url, status: response.status, headers: response.headers, lines, text };
 }
 
 /** Stays with one node until that fails. */

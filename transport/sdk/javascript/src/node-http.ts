@@ -1,0 +1,186 @@
+// Requests by node:http and node:https, which take a third of the processor time of Node's fetch.
+
+import type { Incoming, Outgoing, Transfer } from "./http.js";
+import { now } from "./platform.js";
+
+// Few proxies close a connection sooner. The fetch of Node keeps one as long.
+const IDLE_SECONDS = 4;
+const MAX_IDLE_SOCKETS = 64; // to one host
+const MAX_TARGETS = 1024;
+const HEADERS = { "Content-Type": "text/plain;charset=UTF-8", "User-Agent": "tidelock" };
+
+// The parts of Node that this file uses. The package compiles without the types of Node.
+interface Module {
+  Agent: new (options: object) => Agent;
+  request(options: object, respond: (response: Response) => void): Request;
+}
+
+interface Agent {
+  readonly freeSockets: Record<string, { destroy(): void }[]>;
+}
+
+interface Request {
+  on(event: "error", listener: (error: Error) => void): void;
+  end(body?: string): void;
+  destroy(): void;
+}
+
+interface Response {
+  readonly statusCode: number;
+  readonly headers: Record<string, string | undefined>;
+  readonly complete: boolean;
+  setEncoding(encoding: "utf8"): void;
+  on(event: "data" | "end", listener: (text: string) => void): void;
+  on(event: "error", listener: (error: Error) => void): void;
+}
+
+const host = globalThis as {
+  process?: { getBuiltinModule?: (name: string) => Module };
+  fetch?: unknown;
+  [key: symbol]: object | undefined;
+};
+
+const FETCH_DISPATCHER = Symbol.for("undici.globalDispatcher.1");
+let checked = { fetch: undefined as unknown, dispatcher: undefined as unknown, isOfNode: false };
+
+/**
+ * Reports whether the global fetch is that of Node, as it comes. Tests, tracers and frameworks
+ * replace it, also before this package loads, so only its source tells. A dispatcher of the
+ * program's own gives it a proxy or certificates.
+ */
+export function isFetchOfNode(): boolean {
+  const { fetch, [FETCH_DISPATCHER]: dispatcher } = host;
+  if (fetch !== checked.fetch || dispatcher !== checked.dispatcher) {
+    const isOfNode = /internal\/deps\/undici|lazyUndici\(\)/.test(String(fetch));
+    checked = { fetch, dispatcher, isOfNode: isOfNode && (!dispatcher || isPlain(dispatcher)) };
+  }
+  return checked.isOfNode;
+}
+
+function isPlain(dispatcher: object): boolean {
+  const key = Object.getOwnPropertySymbols(dispatcher).find((s) => s.description === "options");
+  const options = key && (dispatcher as Record<symbol, { connect?: unknown } | undefined>)[key];
+  return dispatcher.constructor.name === "Agent" && !options?.connect;
+}
+
+/** The kept connections of one protocol. All clients share them, and they keep no process alive. */
+class Pool {
+  private readonly agent: Agent;
+  private lastUsed = 0;
+
+  constructor(private readonly module: Module) {
+    const timeout = 1000 * IDLE_SECONDS; // closes only idle sockets
+    this.agent = new module.Agent({ keepAlive: true, maxFreeSockets: MAX_IDLE_SOCKETS, timeout });
+  }
+
+  request(to: URL, outgoing: Outgoing, respond: (response: Response) => void): Request {
+    const { agent } = this;
+    // No timer runs while a process is blocked or frozen.
+    if (now() - this.lastUsed > IDLE_SECONDS) {
+      for (const socket of Object.values(agent.freeSockets).flat()) socket.destroy();
+    }
+    this.lastUsed = now();
+    return this.module.request({
+      agent,
+      host: to.hostname.replace(/^\[|\]$/g, ""),
+      port: to.port,
+      method: outgoing.method,
+      path: to.pathname + outgoing.path,
+      headers: { ...HEADERS, ...outgoing.headers },
+    }, respond);
+  }
+}
+
+const pools = new Map<string, Pool | Promise<Pool | undefined>>();
+const targets = new Map<string, URL>();
+
+/** Loads a module in ways that bundlers ignore. Resolves to undefined where a sandbox forbids it. */
+function poolOf(protocol: string): Pool | Promise<Pool | undefined> {
+  const known = pools.get(protocol);
+  if (known) return known;
+  const name = `node:${protocol.slice(0, -1)}`;
+  const keep = (module: Module): Pool => {
+    const pool = new Pool(module);
+    pools.set(protocol, pool);
+    return pool;
+  };
+  const module = host.process?.getBuiltinModule?.(name); // from Node 20.16 on
+  if (module) return keep(module);
+  const loading = import(/* webpackIgnore: true */ /* @vite-ignore */ name)
+    .then((loaded: { default: Module }) => keep(loaded.default), () => undefined);
+  pools.set(protocol, loading);
+  return loading;
+}
+
+function targetOf(url: string): URL {
+  const target = targets.get(url) ?? new URL(url);
+  if (targets.size >= MAX_TARGETS) targets.clear();
+  targets.set(url, target);
+  return target;
+}
+
+/**
+ * Begins a request, by byFetch if Node's modules cannot be loaded.
+ *
+ * A kept connection may break because the server has just closed it, or after the server has acted.
+ * The two look alike, so the error is that of a request that was sent, and nothing is repeated here.
+ */
+export function startOnNode(url: string, outgoing: Outgoing, byFetch: () => Transfer): Transfer {
+  let transfer: Transfer | undefined;
+  let isAborted = false;
+  const begin = async (): Promise<Incoming> => {
+    const to = targetOf(url);
+    const found = poolOf(to.protocol);
+    const pool = found instanceof Pool ? found : await found;
+    if (isAborted) throw aborted();
+    transfer = pool ? send(pool, to, outgoing) : byFetch();
+    return transfer.response;
+  };
+  const abort = (): void => {
+    isAborted = true;
+    transfer?.abort();
+  };
+  return { response: begin(), abort };
+}
+
+function send(pool: Pool, to: URL, outgoing: Outgoing): Transfer {
+  let reject: (error: unknown) => void; // the response, and then its body
+  let respond: (incoming: Incoming) => void;
+  let failure: unknown;
+  let isComplete = (): boolean => false;
+  let isOver = false;
+  const response = new Promise<Incoming>((...settle) => ([respond, reject] = settle));
+  const fail = (error: unknown): void => {
+    isOver = true;
+    reject((failure ??= error));
+    request.destroy();
+  };
+  const onError = (cause: Error): void => {
+    // A proxy that refuses a large request answers in full, and breaks the rest of the upload.
+    if (!isComplete()) fail(Object.assign(new TypeError("the request has failed"), { cause }));
+  };
+  const request = pool.request(to, outgoing, (message) => {
+    isComplete = () => message.complete;
+    message.on("error", onError);
+    const read = (take: (text: string) => void): Promise<void> => new Promise((resolve, stop) => {
+      reject = stop;
+      if (failure) return stop(failure);
+      message.setEncoding("utf8");
+      message.on("end", () => ((isOver = true), resolve()));
+      message.on("data", (text) => {
+        try {
+          if (!isOver) take(text);
+        } catch (error) {
+          fail(error);
+        }
+      });
+    });
+    const get = (name: string): string | null => message.headers[name.toLowerCase()] ?? null;
+    respond({ status: message.statusCode, headers: { get, has: (n) => get(n) !== null }, read });
+  });
+  request.on("error", onError);
+  request.end(outgoing.body);
+  return { response, abort: () => void (isOver || fail(aborted())) };
+}
+
+const aborted = (): Error => new Error("the request has timed out, or was cancelled");
