@@ -37,7 +37,7 @@ var headers = []struct {
 	{"Content-Security-Policy", ofBrowser},
 	{"Access-Control-Allow-Origin", ofBrowser}, {"Access-Control-Expose-Headers", ofBrowser},
 	{"Access-Control-Allow-Methods", ofBrowser}, {"Access-Control-Allow-Headers", ofBrowser},
-	{"Access-Control-Max-Age", ofBrowser},
+	{"Access-Control-Max-Age", ofBrowser}, {"Timing-Allow-Origin", ofBrowser},
 	{"X-Prometheus-Scrape-Timeout-Seconds", ofBrowser}, // no page needs it
 }
 
@@ -73,6 +73,7 @@ func (g *guard) share(w http.ResponseWriter, r *http.Request) bool {
 	}
 	w.Header().Set("Access-Control-Allow-Origin", origin)
 	w.Header().Set("Access-Control-Expose-Headers", g.exposed)
+	w.Header().Set("Timing-Allow-Origin", origin) // lets a page see whether it has HTTP/2
 	return true
 }
 
