@@ -328,13 +328,23 @@ func TestSDKInItsLanguage(t *testing.T) {
 		tokens := a.enableAccess(t, "ann", "bo")
 		variables := []string{"TIDELOCK_URL=" + a.urls[0],
 			"TIDELOCK_TOKENS=ann=" + tokens["ann"] + " bo=" + tokens["bo"]}
-		for _, words := range [][]string{{python(), "test_client.py"}, {"node", "client.test.mjs"}} {
+		for _, words := range [][]string{
+			{python(), "test_client.py"}, {"node", "client.test.mjs"}, {"node", "streams.test.mjs"},
+		} {
 			line := append(append(variables, "timeout", "3m"), words...)
 			if output, err := inSDK(t, line...).CombinedOutput(); err != nil {
 				t.Errorf("%s: %v\n%s", words[1], err, output)
 			}
 		}
 	})
+}
+
+// TestSDKSendsRequestsOnNode runs the tests of the JavaScript package that need no node.
+func TestSDKSendsRequestsOnNode(t *testing.T) {
+	output, err := inSDK(t, "timeout", "3m", "node", "http.test.mjs").CombinedOutput()
+	if err != nil {
+		t.Errorf("%v\n%s", err, output)
+	}
 }
 
 // TestSDKRunsTheProgramsOfTheReleasedFiles, with only their addresses and import path changed.

@@ -3,6 +3,7 @@
 package uitest
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"net/http"
@@ -18,7 +19,8 @@ import (
 )
 
 // TestClientInABrowser serves the page of docs/clients/javascript.md from another origin. The page
-// goes on after its token has ended, and after its node, which leads, was killed.
+// goes on after its token has ended, and after its node, which leads, was killed. Its stream ends
+// when another user logs in.
 func TestClientInABrowser(t *testing.T) {
 	c := newCluster(t)
 	guide, err := os.ReadFile("../../../../docs/clients/javascript.md")
@@ -72,24 +74,31 @@ func TestClientInABrowser(t *testing.T) {
 	b.press("#buy", "\r")
 	b.see("#left", "^3$")
 
-	token.Store(tokens["bo"])
-	admin("user remove ann")
+	token.Store(admin("token create ann"))
+	admin(fmt.Sprintf("token revoke %.6x", sha256.Sum256([]byte(tokens["ann"]))))
 	for range 3 {
 		b.press("#buy", "\r")
 	}
 	b.see("#left", "^0$")
 	b.press("#buy", "\r")
 	b.see("#left, #problem, #connection", "^0 sold_out$")
+
+	token.Store(tokens["bo"])
+	b.see("#left, #problem, #connection", "^user_changed$")
 }
 
 // serveClient builds the JavaScript package, and serves its module.
 func serveClient(t *testing.T, mux *http.ServeMux) {
 	dir := t.TempDir()
+	buildClient(t, dir)
+	mux.Handle("/tidelock.mjs", http.FileServer(http.Dir(dir)))
+}
+
+func buildClient(t *testing.T, dir string) {
 	build := exec.Command("../../../../transport/sdk/javascript/build.sh", dir)
 	if output, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, output)
 	}
-	mux.Handle("/tidelock.mjs", http.FileServer(http.Dir(dir)))
 }
 
 // TestPageFollowsAHundredQueries over HTTP/1.1, where a browser has six connections to a node. Its

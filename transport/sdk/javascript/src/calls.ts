@@ -8,6 +8,7 @@ import type { Reading } from "./nodes.js";
 import { type Args, type CallOptions, type Settings, checkOptions } from "./options.js";
 import { now, sleep } from "./platform.js";
 import { OWN_KEY, SESSION_KEY, keyOf, ticketIn } from "./sessions.js";
+import type { Starts } from "./starts.js";
 import type { Tokens } from "./tokens.js";
 import { encodeArgs } from "./values.js";
 import { Call } from "./wire.js";
@@ -30,6 +31,7 @@ export class Calls {
     private readonly dispatcher: Dispatcher,
     private readonly tokens: Tokens,
     private readonly closed: AbortSignal,
+    private readonly starts: Starts,
   ) {}
 
   async query(name: string, args: Args, signal: Signal, reading?: Reading): Promise<unknown> {
@@ -91,8 +93,11 @@ export class Calls {
     const deadline = now() + this.settings.timeout + call.wait;
     let mayRenew = typeof this.settings.token === "function";
     let wasPutOff = false;
+    const patience = (this.settings.timeout || this.settings.attempt) / 2;
+    const held = call.kind === "command" && this.starts.hold(patience, signal);
     for (let failures = 0; ; ) {
       let token = this.tokens.current(signal);
+      if (held) await held;
       if (token instanceof Promise) token = await token;
       const got =
         token instanceof Problem ? token : await this.dispatcher.attempt(call, token, signal);

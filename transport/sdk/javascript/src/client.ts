@@ -1,10 +1,12 @@
 import { Calls } from "./calls.js";
 import { Dispatcher } from "./dispatch.js";
+import type { Source } from "./feed.js";
 import { Hub, Subscription } from "./hub.js";
 import { Nodes, type Reading, baseUrl, checkedName, duration } from "./nodes.js";
 import type { Args, CallOptions, ClientOptions, FollowOptions, PageOptions } from "./options.js";
 import { type QueryOptions, type Token, type WatchOptions, checkOptions } from "./options.js";
-import type { Change, Event, Lost, Source, Stream } from "./streams.js";
+import { Starts } from "./starts.js";
+import type { Change, Event, Lost, Stream } from "./streams.js";
 import { streamOf } from "./streams.js";
 import { Tokens } from "./tokens.js";
 import { encodeArgs } from "./values.js";
@@ -20,10 +22,11 @@ const WATCH_OPTIONS = ["after", "signal", "onStatus"];
 export class Client {
   /** The URLs below which the machine is served. */
   readonly urls: readonly string[];
-  token: Token | undefined;
   attempt: number;
   timeout: number;
   silence: number;
+  /** @internal */
+  readonly tokens: Tokens;
   private readonly closed = new AbortController();
   private readonly dispatcher: Dispatcher;
   private readonly calls: Calls;
@@ -34,7 +37,6 @@ export class Client {
     checkOptions("Client", options, CLIENT_OPTIONS);
     const list: unknown[] = Array.isArray(urls) ? urls : [urls];
     this.urls = list.map((url) => baseUrl(url, options.machine));
-    this.token = options.token;
     this.attempt = options.attempt ?? 5;
     if (!(this.attempt > 0 && this.attempt <= 60)) {
       throw new TypeError(`attempt must be above 0 and at most 60 seconds, got ${this.attempt}`);
@@ -42,10 +44,27 @@ export class Client {
     this.timeout = options.timeout ?? 30;
     this.silence = options.silence ?? 15;
     const nodes = new Nodes(this.urls, options.fetch);
-    const tokens = new Tokens(this);
+    const tokens = (this.tokens = new Tokens(this, options.token));
+    const starts = new Starts();
     this.dispatcher = new Dispatcher(this, nodes);
-    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal);
-    this.source = { settings: this, hub: new Hub(this, nodes), tokens, closed: this.closed.signal };
+    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal, starts);
+    const hub = new Hub(this, nodes);
+    this.source = { settings: this, hub, tokens, starts, closed: this.closed.signal };
+    // The parts hold tokens, so loggers, which walk over the properties, must not find them.
+    for (const [name, part] of Object.entries(this)) {
+      if (name !== "urls" && typeof part === "object") {
+        Object.defineProperty(this, name, { enumerable: false });
+      }
+    }
+  }
+
+  /** A new one ends the streams, unless it is of the same user. */
+  get token(): Token | undefined {
+    return this.tokens.source;
+  }
+
+  set token(token: Token | undefined) {
+    this.tokens.source = token;
   }
 
   /** The highest log index of a result of `call` or `query`, for `atLeast`. */
@@ -97,7 +116,7 @@ export class Client {
     return streamOf(this.source, s, options);
   }
 
-  /** Yields the events of a topic, or of all. */
+  /** Yields the events of a topic, or of all, with those of each later command of this client. */
   watch<T = any>(topic = "", options: WatchOptions = {}): Stream<Event<T> | Lost> {
     return streamOf(this.source, watchOf("watch", topic, options), options);
   }
@@ -111,6 +130,11 @@ export class Client {
   close(): Promise<void> {
     this.closed.abort();
     return this.dispatcher.close();
+  }
+
+  /** @internal Node prints hidden properties too, if it is asked to. */
+  [Symbol.for("nodejs.util.inspect.custom")](): object {
+    return Object.assign(new (class Client {})(), this);
   }
 }
 

@@ -4,7 +4,9 @@ import { type ErrorLine, type Problem, lost, problemIn, problemOf } from "./answ
 import { type Node, type Nodes, type Reading, type Reply, type Request } from "./nodes.js";
 import { headersFor, segment } from "./nodes.js";
 import type { Settings } from "./options.js";
-import { isBrowser } from "./platform.js";
+import { isBrowser, now } from "./platform.js";
+import { Claim } from "./tabs.js";
+import { userOf } from "./users.js";
 import { decode, quote } from "./values.js";
 
 // Each new stream makes the node run the others of its connection again.
@@ -13,6 +15,8 @@ const MAX_REQUEST_LENGTH = 320 << 10;
 const MAX_UNREAD_LENGTH = 4 << 20; // of a watch; then it pauses until its reader has caught up
 const GATHER_SECONDS = 0.005; // for new streams to join the same request
 const LINGER_SECONDS = 1; // before a request is replaced to drop streams, or despite a slow one
+const REST_SECONDS = 1; // between the requests of a tab that may not keep its connection
+const TURN_SECONDS = 2; // after which such a request ends, even if a watch is still behind
 
 /** The data of an event of POST /v1/streams. */
 export interface Message extends Partial<ErrorLine> {
@@ -26,15 +30,19 @@ export interface Message extends Partial<ErrorLine> {
 
 /** A stream and what its reader has yet to take. */
 export class Subscription {
-  unread: Message[] = [];
-  unreadLength = 0;
   group: Group | undefined;
   /** It has had a message since it was attached. */
   isServed = false;
   /** Why it was detached. */
   problem: Problem | undefined;
+  /** The first entry whose events a watch without a position may have missed. */
+  lostFrom: number | undefined;
   wake = (): void => undefined;
   readonly length: number;
+  private unread: Message[] = [];
+  private unreadLength = 0;
+  /** The messages before unread, the last one first. */
+  private taken: Message[] = [];
 
   constructor(
     readonly kind: "follow" | "watch" | "watch_keys",
@@ -44,6 +52,42 @@ export class Subscription {
     public after: string | undefined,
   ) {
     this.length = this.line().length;
+  }
+
+  get hasUnread(): boolean {
+    return this.taken.length + this.unread.length > 0;
+  }
+
+  get isFull(): boolean {
+    return this.unreadLength > MAX_UNREAD_LENGTH;
+  }
+
+  /** Records a message, whose text has a length. */
+  put(message: Message, length: number): void {
+    if (this.lostFrom !== undefined) {
+      const to = parseInt(message.id) - 1;
+      this.unread.push({ ...message, event: "lost", from: Math.min(this.lostFrom, to), to });
+      this.lostFrom = undefined;
+    }
+    this.after = message.id;
+    this.isServed = true;
+    if (![undefined, "lost", "refused"].includes(message.event)) return;
+    if (this.kind === "follow") this.unread.length = 0;
+    else this.unreadLength += length;
+    this.unread.push(message);
+  }
+
+  take(): Message | undefined {
+    if (this.taken.length === 0) {
+      this.taken = this.unread.splice(0).reverse();
+      this.unreadLength = 0;
+    }
+    return this.taken.pop();
+  }
+
+  drop(): void {
+    this.unread = [];
+    this.taken = [];
   }
 
   line(): string {
@@ -56,11 +100,15 @@ export class Subscription {
 /** The streams that share a connection. */
 interface Group {
   token: string;
+  /** The user of the token on a page. A server may get forged tokens, so there it is the token. */
+  readonly owner: string;
   /** Its node is of version 0.5. */
   readonly isSingle: boolean;
   readonly members: Set<Subscription>;
   length: number;
   connection?: Connection;
+  /** On a page, its place among the streams of all tabs. */
+  claim?: Claim;
   /** A member is not on the connection yet. */
   isDue: boolean;
   /** Each replaces the connection. They are found by their delay. */
@@ -76,6 +124,9 @@ interface Connection {
   jitter?: number;
   /** The positions of the members that have had no message yet. */
   readonly unheard: Set<number>;
+  /** The positions of the members for which the node may have more at once. */
+  readonly behind: Set<number>;
+  readonly began: number;
 }
 
 /** Connects streams. After a failure it detaches them, and their readers attach them again. */
@@ -86,13 +137,14 @@ export class Hub {
 
   attach(s: Subscription, token: string): void {
     const isSingle = this.nodes.current.isOld;
+    const owner = isBrowser ? userOf(token) : token;
     const hasRoom = (g: Group): boolean =>
-      !isSingle && !g.isSingle && (isBrowser || g.token === token) &&
+      !isSingle && !g.isSingle && g.owner === owner &&
       g.members.size < MAX_STREAMS && g.length + s.length <= MAX_REQUEST_LENGTH;
     const group: Group = [...this.groups].find(hasRoom) ??
-      { token, isSingle, members: new Set(), length: 0, isDue: false, timers: new Map() };
+      { token, owner, isSingle, members: new Set(), length: 0, isDue: false, timers: new Map() };
     this.groups.add(group);
-    group.token = token; // the streams of a page go on with its newest
+    group.token = token; // the streams of a user go on with the newest
     group.members.add(s);
     group.length += s.length;
     s.group = group;
@@ -114,6 +166,7 @@ export class Hub {
     if (members.includes(s)) members[members.indexOf(s)] = undefined;
     if (group.members.size === 0) {
       this.groups.delete(group);
+      group.claim?.release();
       disconnect(group);
     } else {
       this.reconnect(group);
@@ -128,7 +181,10 @@ export class Hub {
   private reconnect(group: Group): void {
     const c = group.connection;
     if (c && c.unheard.size === c.members.length) return;
-    const seconds = group.isDue && !c?.unheard.size ? GATHER_SECONDS : LINGER_SECONDS;
+    this.plan(group, group.isDue && !c?.unheard.size ? GATHER_SECONDS : LINGER_SECONDS);
+  }
+
+  private plan(group: Group, seconds: number): void {
     if (group.timers.has(seconds)) return;
     group.timers.set(seconds, setTimeout(() => void this.connect(group), 1000 * seconds));
   }
@@ -137,17 +193,22 @@ export class Hub {
     const node = this.nodes.current;
     const members = [...group.members];
     const unheard = new Set(members.keys());
-    const c: Connection = { node, members, limit: new AbortController(), unheard };
+    const limit = new AbortController();
+    const c: Connection = { node, members, limit, unheard, behind: new Set(unheard), began: now() };
     disconnect(group);
     group.connection = c;
     group.isDue = false;
+    if (isBrowser) (group.claim ??= new Claim(() => this.giveWay(group))).renew(node.url);
     const request = this.request(group, members);
     let problem = await node.send(request, c.limit.signal, async (reply) => {
       const isStream = reply.headers.get("Content-Type")?.startsWith("text/event-stream");
       if (reply.status !== 200 || !isStream) return problemOf(reply);
       await events(reply, (fields, data) => {
         const message = group.isSingle ? single(fields, data, request) : (decode(data) as Message);
-        if (!c.limit.signal.aborted) this.deliver(group, c, message, data.length);
+        if (c.limit.signal.aborted) return;
+        this.deliver(group, c, message, data.length);
+        if (!c.limit.signal.aborted) group.claim?.renew(node.url);
+        this.giveWay(group);
       });
       return lost(node.url, "the stream has ended");
     });
@@ -177,6 +238,9 @@ export class Hub {
     const hasChanged = group.isDue || group.members.size < c.members.length;
     if (c.unheard.delete(message.stream) && hasChanged) this.reconnect(group);
     const s = c.members[message.stream];
+    if (s?.kind === "follow" || !s || ["alive", "end"].includes(message.event ?? "")) {
+      c.behind.delete(message.stream);
+    }
     if (!s) return;
     if (message.event === "end") {
       const problem = problemIn(message as ErrorLine);
@@ -185,15 +249,20 @@ export class Hub {
       this.detach(s, problem);
       return;
     }
-    s.after = message.id;
-    s.isServed = true;
-    if ([undefined, "lost", "refused"].includes(message.event)) {
-      if (s.kind === "follow") s.unread.length = 0;
-      else s.unreadLength += length;
-      s.unread.push(message);
-    }
-    if (s.unreadLength > MAX_UNREAD_LENGTH) this.detach(s);
+    s.put(message, length);
+    if (s.isFull) this.detach(s);
     s.wake();
+  }
+
+  /** Ends a request that has caught up, if other tabs need the connection, and plans the next. */
+  private giveWay(group: Group): void {
+    const { claim, connection: c } = group;
+    if (!claim || !c || c.limit.signal.aborted || claim.mayStay) return;
+    const isDone = c.behind.size === 0 || (c.unheard.size === 0 && now() > c.began + TURN_SECONDS);
+    if (!isDone && !claim.isAsleep) return;
+    disconnect(group);
+    group.connection = undefined;
+    this.plan(group, group.isDue ? GATHER_SECONDS : REST_SECONDS);
   }
 }
 

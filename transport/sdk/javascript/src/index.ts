@@ -14,4 +14,4 @@ export type {
   Token,
   WatchOptions,
 } from "./options.js";
-export type { Change, Event, Lost, Stream } from "./streams.js";
+export type { Change, Event, Lost, NextOptions, Stream } from "./streams.js";

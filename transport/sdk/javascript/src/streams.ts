@@ -1,16 +1,23 @@
-// Streams as their readers see them, and the rules by which they go on.
+// Streams as their readers see them.
 
-import { type ErrorLine, Problem } from "./answers.js";
+import type { ErrorLine } from "./answers.js";
 import { Refused } from "./errors.js";
-import type { Hub, Message, Subscription } from "./hub.js";
-import type { Settings, StreamOptions } from "./options.js";
-import { onAbort, sleep } from "./platform.js";
-import type { Tokens } from "./tokens.js";
+import { Feed, type Source } from "./feed.js";
+import type { Message, Subscription } from "./hub.js";
+import { type StreamOptions, checkOptions } from "./options.js";
+import { now } from "./platform.js";
 
-/** An iterator that connects when it is first read, and goes on through any outage. */
+export interface NextOptions {
+  /** The seconds after which `next` throws a `TimeoutError`. The stream goes on. */
+  timeout?: number;
+}
+
+/** An iterator that goes on through any outage, and ends when its user changes. */
 export interface Stream<T> extends AsyncGenerator<T, void, undefined> {
   /** Whether a node serves the stream now. */
   readonly online: boolean;
+  /** Resolves to the next item. It has no deadline, unless it is given one. */
+  next(options?: NextOptions): Promise<IteratorResult<T, void>>;
   /** Ends the stream, and the loop that reads it. */
   close(): void;
 }
@@ -46,118 +53,105 @@ export interface Lost {
   last: number;
 }
 
-/** @internal What the streams of a client share. */
-export interface Source {
-  readonly settings: Settings;
-  readonly hub: Hub;
-  readonly tokens: Tokens;
-  readonly closed: AbortSignal;
-}
-
 /** @internal */
 export function streamOf<T>(source: Source, s: Subscription, options: StreamOptions): Stream<T> {
   const reader = new Reader(source, s, options);
-  const items = reader.items() as AsyncGenerator<T, void, undefined>;
-  const close = (): void => reader.close();
   const stream: Stream<T> = {
     get online() {
-      return reader.isOnline;
+      return reader.feed.isOnline;
     },
-    close,
-    next: () => items.next(),
-    return: (value) => (close(), items.return(value)),
-    throw: (error) => (close(), items.throw(error)),
+    close: () => reader.close(),
+    next: (limits?: NextOptions) => reader.next(limits) as Promise<IteratorResult<T, void>>,
+    return: async (value) => (reader.leave(), { done: true, value: await value }),
+    throw: (error) => (reader.leave(), Promise.reject(error)),
     [Symbol.asyncIterator]: () => stream,
   };
   return stream;
 }
 
-/** Takes the items of a stream, and connects it again after each failure. */
+/** Takes the items of a stream, and reports its status. */
 class Reader {
-  private readonly ended = new AbortController();
-  private failures = 0;
-  private wasServed = false;
-  private hasRenewed = false;
+  readonly feed: Feed;
   private reported: boolean | undefined;
+  /** The calls of next that have not returned, the first one first. */
+  private readonly turns = new Set<object>();
 
   constructor(
     private readonly source: Source,
     private readonly s: Subscription,
     private readonly options: StreamOptions,
-  ) {}
-
-  get isOnline(): boolean {
-    return this.s.group !== undefined && this.s.isServed;
+  ) {
+    this.feed = new Feed(source, s, options.signal);
   }
 
   close(): void {
-    this.ended.abort();
-    this.source.hub.detach(this.s);
+    const { signal } = this.options;
+    this.feed.end(signal?.aborted ? { error: signal.reason } : undefined);
   }
 
-  async *items(): AsyncGenerator<unknown, void, undefined> {
-    const signals = [this.options.signal, this.source.closed];
-    const stops = signals.map((signal) => onAbort(signal, () => this.close()));
-    if (signals.some((signal) => signal?.aborted)) this.close();
+  /** Is close for a loop that has ended, and so wants no error. */
+  leave(): void {
+    this.close();
+    if (this.turns.size === 0) this.feed.failure = undefined;
+  }
+
+  async next(options: NextOptions | undefined): Promise<IteratorResult<unknown, void>> {
+    const timeout = timeoutOf(options);
+    const turn = { deadline: now() + timeout };
+    this.turns.add(turn);
     try {
-      while (!this.ended.signal.aborted) {
-        for (const message of await this.next()) {
-          if (this.ended.signal.aborted) break;
-          if (message.event === "refused") throw new Refused(message as ErrorLine);
-          yield itemOf(this.s.kind, message);
+      for (let hasWaited = false; ; hasWaited = true) {
+        // No item of a page's user is handed out after the logout.
+        const refreshing = this.s.hasUnread && this.source.tokens.refresh();
+        if (refreshing) await refreshing;
+        const [first] = this.turns;
+        const result = turn === first && this.take();
+        if (result) return result;
+        if (hasWaited && now() >= turn.deadline) {
+          const error = new Error(`the stream has had no item for ${timeout} s`);
+          throw Object.assign(error, { name: "TimeoutError" });
         }
+        await this.feed.wait(turn.deadline - now());
       }
-      if (this.options.signal?.aborted) throw this.options.signal.reason;
     } finally {
-      for (const stop of stops) stop();
-      this.close();
+      this.turns.delete(turn);
+      if (this.turns.size > 0) this.feed.announce();
     }
   }
 
-  /** Takes the unread messages, or else takes one step towards getting some. */
-  private async next(): Promise<Message[]> {
-    const { s } = this;
-    if (this.isOnline || s.unread.length > 0) {
-      this.failures = 0;
-      this.wasServed = true;
-      this.report(true);
+  /** Returns the next result, if there is one, or throws what has ended the stream. */
+  private take(): IteratorResult<unknown, void> | undefined {
+    const { feed, s } = this;
+    feed.beginReading();
+    try {
+      if (!feed.isEnded) this.report();
+      const message = s.take();
+      if (message?.event === "refused") throw new Refused(message as ErrorLine);
+      if (message) return { done: false, value: itemOf(s.kind, message) };
+    } catch (error) {
+      feed.end({ error });
     }
-    if (s.unread.length > 0) {
-      s.unreadLength = 0;
-      return s.unread.splice(0);
-    }
-    if (s.group) {
-      await new Promise<void>((resolve) => (s.wake = resolve));
-    } else if (s.problem) {
-      await this.recover(s.problem);
-    } else {
-      const token = await this.source.tokens.current(this.ended.signal);
-      if (token instanceof Problem) s.problem = token;
-      else if (!this.ended.signal.aborted) this.source.hub.attach(s, token);
-    }
-    return [];
+    const { failure } = feed;
+    feed.failure = undefined;
+    if (failure) throw failure.error;
+    return feed.isEnded ? { done: true, value: undefined } : undefined;
   }
 
-  /** Waits for the next attempt, or throws the problem that ends the stream. */
-  private async recover(problem: Problem): Promise<void> {
-    this.s.problem = undefined;
-    if (problem.lacksRoute) return;
-    this.wasServed ||= this.s.isServed;
-    let mayPass = problem.isTransient || problem.status >= 500;
-    if (problem.status === 401 && typeof this.source.settings.token === "function") {
-      mayPass = this.wasServed || !this.hasRenewed; // the next token may be late
-      this.hasRenewed = true;
-    }
-    if (!mayPass) throw new Refused(problem);
-    this.report(false, new Refused(problem));
-    await sleep(problem.pause(++this.failures), [this.ended.signal]);
-  }
-
-  private report(isOnline: boolean, error?: Refused): void {
-    if (isOnline === this.reported) return;
+  private report(): void {
+    const isOnline = this.feed.isOnline || this.s.hasUnread;
+    const error = isOnline ? undefined : this.feed.outage;
+    if (isOnline === this.reported || !(isOnline || error)) return;
     this.reported = isOnline;
     this.options.onStatus?.(isOnline, error);
   }
+}
+
+function timeoutOf(options: NextOptions | undefined): number {
+  if (options === undefined) return Infinity;
+  checkOptions("next", options, ["timeout"]);
+  const timeout = options?.timeout ?? Infinity;
+  if (typeof timeout === "number" && timeout >= 0) return timeout;
+  throw new TypeError(`timeout must be a number of seconds from 0 on, got ${timeout}`);
 }
 
 function itemOf(kind: Subscription["kind"], { id, event, value, from, to }: Message): unknown {

@@ -1,46 +1,140 @@
 import { Problem } from "./answers.js";
-import type { Settings } from "./options.js";
+import type { Settings, Token } from "./options.js";
 import { isBrowser, onAbort } from "./platform.js";
+import { userOf } from "./users.js";
 
-/** Gets the token for an attempt. */
+// How often a page with streams asks its token function, which cannot announce a logout.
+const POLL_SECONDS = 0.5;
+const UNCACHED_POLL_SECONDS = 5;
+
+type Asked = string | Problem | Promise<string | Problem>;
+
+/** Gets the token for an attempt, and notices when the user of the whole client changes. */
 export class Tokens {
+  /** The client has one user at a time. On a server, a token function may give each caller's. */
+  isOfPage = isBrowser;
+  /** The user of the whole client, if there is one and it is known. */
+  user: string | undefined;
+  private given: Token | undefined;
+  private last: string | undefined;
   private pending: Promise<string | Problem> | undefined;
+  /** The token function has last answered without waiting for anything. */
+  private isCached = true;
+  private readonly listeners = new Set<() => void>();
+  private poll: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(private readonly settings: Settings) {}
+  constructor(private readonly settings: Settings, source: Token | undefined) {
+    this.source = source;
+  }
+
+  get source(): Token | undefined {
+    return this.given;
+  }
+
+  set source(source: Token | undefined) {
+    const isNew = source !== this.given;
+    this.given = source;
+    if (isNew) this.pending = undefined;
+    if (typeof source !== "function") this.note(checked(source));
+    else if (!this.isOfPage) this.user = this.last = undefined;
+    else if (isNew && this.listeners.size > 0) void this.current(undefined);
+  }
 
   /**
    * Runs where the caller does, so on a server a token function may read the user from its context.
    * The calls of a page share one that is under way.
    */
-  current(signal: AbortSignal | undefined): string | Problem | Promise<string | Problem> {
-    const { token, timeout, attempt } = this.settings;
-    if (typeof token !== "function") return checked(token);
-    const asked = this.pending ?? ask(token, Math.max(timeout, attempt));
-    if (isBrowser && !this.pending) {
-      this.pending = asked;
-      void asked.then(() => (this.pending = undefined));
-    }
-    if (!signal) return asked;
+  current(signal: AbortSignal | undefined): Asked {
+    const { given } = this;
+    if (typeof given !== "function") return checked(given);
+    const asked = this.isOfPage ? this.pending ?? this.askForPage(given) : this.ask(given);
+    if (!signal || !(asked instanceof Promise)) return asked;
     return new Promise((resolve) => {
       const stop = onAbort(signal, () => resolve("")); // the caller sends nothing then
       void asked.then(resolve).then(stop);
     });
   }
+
+  /** Brings the user of a page up to date, unless that takes time. */
+  refresh(): Promise<unknown> | undefined {
+    const asked = this.isOfPage && this.isCached && this.current(undefined);
+    if (!(asked instanceof Promise)) return undefined;
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve);
+      void asked.then(resolve).then(() => clearTimeout(timer));
+    });
+  }
+
+  /** Calls a function soon after the user may have changed, until the result is called. */
+  listen(listener: () => void): () => void {
+    this.listeners.add(listener);
+    this.planPoll();
+    return () => {
+      this.listeners.delete(listener);
+      this.planPoll();
+    };
+  }
+
+  private planPoll(): void {
+    if (!this.isOfPage || this.listeners.size === 0) {
+      clearTimeout(this.poll);
+      this.poll = undefined;
+      return;
+    }
+    this.poll ??= setTimeout(() => {
+      this.poll = undefined;
+      void this.current(undefined);
+      this.planPoll();
+    }, 1000 * (this.isCached ? POLL_SECONDS : UNCACHED_POLL_SECONDS));
+  }
+
+  private ask(source: () => unknown): Asked {
+    return ask(source, Math.max(this.settings.timeout, this.settings.attempt));
+  }
+
+  private askForPage(source: () => unknown): Asked {
+    const asked = this.ask(source);
+    if (!(asked instanceof Promise)) {
+      this.isCached = true;
+      return this.note(asked);
+    }
+    let isCached = true;
+    const timer = setTimeout(() => (this.isCached = isCached = false));
+    const pending: Promise<string | Problem> = asked.then((token) => {
+      clearTimeout(timer);
+      if (this.pending !== pending) return token; // the function has been replaced
+      this.pending = undefined;
+      this.isCached = isCached;
+      return this.note(token);
+    });
+    return (this.pending = pending);
+  }
+
+  /** Records the token of the whole client. A function that fails says nothing about the user. */
+  private note(token: string | Problem): string | Problem {
+    if (token instanceof Problem || token === this.last) return token;
+    const before = this.user;
+    this.last = token;
+    this.user = userOf(token);
+    const isNews = this.user !== before || typeof this.given !== "function";
+    // Not at once, because React may be rendering.
+    if (isNews) void Promise.resolve().then(() => [...this.listeners].forEach((each) => each()));
+    return token;
+  }
 }
 
-async function ask(source: () => unknown, seconds: number): Promise<string | Problem> {
-  let timer: ReturnType<typeof setTimeout> | undefined;
+function ask(source: () => unknown, seconds: number): Asked {
+  const failed = (error: unknown): Problem => new Problem("no_token", String(error), "unsent");
   try {
     const token = source();
-    if (typeof token === "string") return checked(token);
+    if (typeof token !== "object" || token === null) return checked(token);
+    let timer: ReturnType<typeof setTimeout> | undefined;
     const late = new Promise((_, reject) => {
       timer = setTimeout(reject, 1000 * seconds, `no token after ${seconds} s`);
     });
-    return checked(await Promise.race([token, late]));
+    return Promise.race([token, late]).then(checked, failed).finally(() => clearTimeout(timer));
   } catch (error) {
-    return new Problem("no_token", String(error), "unsent");
-  } finally {
-    clearTimeout(timer);
+    return failed(error);
   }
 }
 

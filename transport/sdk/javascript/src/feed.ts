@@ -1,0 +1,247 @@
+// The rules by which a stream begins, goes on after a failure, and stays with its user.
+
+import { Problem } from "./answers.js";
+import { Refused } from "./errors.js";
+import type { Hub, Subscription } from "./hub.js";
+import type { Settings } from "./options.js";
+import { now, onAbort, sleep } from "./platform.js";
+import type { Starting, Starts } from "./starts.js";
+import type { Tokens } from "./tokens.js";
+import { userOf } from "./users.js";
+
+// A new watch stays connected for this long without a reader. Then only its position is kept.
+const UNREAD_SECONDS = 1;
+
+/** What the streams of a client share. */
+export interface Source {
+  readonly settings: Settings & { readonly index: number };
+  readonly hub: Hub;
+  readonly tokens: Tokens;
+  readonly starts: Starts;
+  readonly closed: AbortSignal;
+}
+
+/** Lets tasks wait for the next change of something. */
+class Changes {
+  private readonly waiters = new Set<() => void>();
+
+  get isAwaited(): boolean {
+    return this.waiters.size > 0;
+  }
+
+  /** Resolves at the next change, or after some seconds. */
+  next(seconds = Infinity): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        clearTimeout(timer);
+        this.waiters.delete(end);
+        resolve();
+      };
+      const ms = Math.min(1000 * seconds, 2 ** 31 - 1); // a longer timer would fire at once
+      const timer = seconds === Infinity ? undefined : setTimeout(end, ms);
+      this.waiters.add(end);
+    });
+  }
+
+  announce(): void {
+    for (const end of this.waiters) end();
+  }
+}
+
+/**
+ * Fills a subscription. It connects only while a reader or a command waits, and once for a new
+ * watch. So the client has no reference to a stream that is never read, once that has a position.
+ */
+export class Feed implements Starting {
+  /** Why it is offline, until it is online again. */
+  outage: Refused | undefined;
+  /** What has ended it, until the reader takes that. */
+  failure: { error: unknown } | undefined;
+  private readonly ended = new AbortController();
+  private readonly forReaders = new Changes();
+  private readonly forRun = new Changes();
+  private user: string | undefined;
+  private isRead = false;
+  private unreadUntil = 0;
+  private failures = 0;
+  private wasServed = false;
+  private hasRenewed = false;
+  private stops: (() => void)[] | undefined;
+  /** The first entry that a watch without a position may have to report as lost. */
+  private first: number | undefined;
+
+  constructor(
+    private readonly source: Source,
+    private readonly s: Subscription,
+    private readonly signal: AbortSignal | undefined,
+  ) {
+    s.wake = () => this.hear();
+    if (s.kind !== "follow" && s.after === undefined) {
+      this.first = source.settings.index + 1;
+      this.unreadUntil = now() + UNREAD_SECONDS;
+      source.starts.add(this);
+    }
+    this.run().catch((error: unknown) => this.end({ error }));
+  }
+
+  get isOnline(): boolean {
+    return this.s.group !== undefined && this.s.isServed;
+  }
+
+  get isEnded(): boolean {
+    return this.ended.signal.aborted;
+  }
+
+  /** Records that the stream has a reader, and checks it. */
+  beginReading(): void {
+    this.isRead = true;
+    this.check();
+  }
+
+  /** Waits for news, at most some seconds. */
+  wait(seconds: number): Promise<void> {
+    const news = this.forReaders.next(seconds);
+    this.wake();
+    return news;
+  }
+
+  /** Ends the waits of all readers. */
+  announce(): void {
+    this.forReaders.announce();
+  }
+
+  /** Ends the stream, and drops what is unread. Only the first call counts. */
+  end(failure?: { error: unknown }): void {
+    if (this.isEnded) return;
+    this.failure = failure;
+    this.ended.abort();
+    this.s.drop();
+    this.source.hub.detach(this.s);
+    this.source.starts.remove(this);
+    this.unlisten();
+    this.announce();
+    this.wake();
+  }
+
+  wake(): void {
+    this.forRun.announce();
+  }
+
+  giveUp(): void {
+    this.s.lostFrom = this.first;
+    this.wake();
+  }
+
+  /** Ends the stream if its signal, its client or its user says so. */
+  private check(): void {
+    if (this.signal?.aborted) this.end({ error: this.signal.reason });
+    else if (this.source.closed.aborted) this.end();
+    else this.admit(this.source.tokens.user);
+  }
+
+  private get isWanted(): boolean {
+    return this.forReaders.isAwaited || this.source.starts.isAwaited(this);
+  }
+
+  /** Is called when the hub has delivered something, or has detached the subscription. */
+  private hear(): void {
+    if (this.s.isServed) {
+      this.failures = 0;
+      this.wasServed = true;
+      this.outage = undefined;
+    }
+    if (this.s.isServed && this.first !== undefined) {
+      this.first = undefined;
+      this.unreadUntil = now() + UNREAD_SECONDS;
+      this.source.starts.remove(this);
+    }
+    this.announce();
+    this.wake();
+  }
+
+  /**
+   * Runs until the stream ends. All its steps have the asynchronous context of the stream's maker,
+   * whoever reads, so a token function that takes the user from there always gives the same one.
+   */
+  private async run(): Promise<void> {
+    const { s } = this;
+    let token: string | Problem | undefined = await this.token();
+    for (; this.check(), !this.isEnded; token = undefined) {
+      const { isWanted } = this;
+      const isNew = this.first !== undefined && now() < this.unreadUntil;
+      if (!isWanted && !isNew) {
+        if (!this.isRead) s.problem = undefined; // its reader will try for itself
+        this.unlisten();
+        await this.forRun.next();
+        continue;
+      }
+      this.listen();
+      if (s.problem) {
+        await this.recover(s.problem);
+        continue;
+      }
+      token ??= await this.token();
+      if (token instanceof Problem) s.problem = token;
+      else if (!this.isEnded) await this.connect(token);
+      if (s.problem && !s.problem.lacksRoute) this.unreadUntil = 0;
+      if (!isWanted && this.user === undefined) s.problem = undefined; // a login may have followed
+    }
+  }
+
+  /** A stream that is made before any login belongs to the user at its first read. */
+  private async token(): Promise<string | Problem> {
+    const { isRead } = this;
+    const token = await this.source.tokens.current(this.ended.signal);
+    if (token instanceof Problem) return token;
+    if (token || isRead) this.user ??= userOf(token);
+    this.admit(userOf(token));
+    return token;
+  }
+
+  private admit(user: string | undefined): void {
+    if (user === undefined || this.user === undefined || user === this.user) return;
+    const message = "the user of the stream has logged out, or the token is another user's";
+    this.end({ error: new Refused({ error: "user_changed", message }) });
+  }
+
+  /** Resolves when the subscription is detached again. */
+  private async connect(token: string): Promise<void> {
+    const { s, source } = this;
+    source.hub.attach(s, token);
+    while (s.group) {
+      if (this.isRead && this.user === undefined) {
+        if ((await this.token()) !== token) source.hub.detach(s);
+        continue;
+      }
+      const seconds = this.isRead || this.isWanted ? Infinity : this.unreadUntil - now();
+      if (seconds > 0) await this.forRun.next(seconds);
+      else source.hub.detach(s);
+    }
+  }
+
+  /** Waits for the next attempt, or ends the stream. */
+  private async recover(problem: Problem): Promise<void> {
+    this.s.problem = undefined;
+    if (problem.lacksRoute) return;
+    let mayPass = problem.isTransient || problem.status >= 500;
+    if (problem.status === 401 && typeof this.source.tokens.source === "function") {
+      mayPass = this.wasServed || !this.hasRenewed; // the next token may be late
+      this.hasRenewed = true;
+    }
+    if (!mayPass) return this.end({ error: new Refused(problem) });
+    this.outage = new Refused(problem);
+    this.announce();
+    await sleep(problem.pause(++this.failures), [this.ended.signal]);
+  }
+
+  private listen(): void {
+    const { closed, tokens } = this.source;
+    const check = (): void => this.check();
+    this.stops ??= [onAbort(this.signal, check), onAbort(closed, check), tokens.listen(check)];
+  }
+
+  private unlisten(): void {
+    for (const stop of this.stops ?? []) stop();
+    this.stops = undefined;
+  }
+}

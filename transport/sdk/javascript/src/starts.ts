@@ -1,0 +1,84 @@
+// Keeps commands back until the watches that were made before them have a position.
+
+import { onAbort } from "./platform.js";
+
+const MAX_STARTING = 1024; // watches without a position; then the oldest is given up
+
+/** A watch that no node has given a position yet. */
+export interface Starting {
+  /** Tells it that commands have begun or ceased to wait. */
+  wake(): void;
+  /** Tells it that a command goes ahead, whose events it may miss. */
+  giveUp(): void;
+}
+
+/** A command that waits for the watches up to a number. */
+interface Hold {
+  readonly last: number;
+  release(): void;
+}
+
+export class Starts {
+  private count = 0;
+  /** Both are in the order of their numbers. */
+  private readonly watches = new Map<Starting, number>();
+  private readonly holds = new Set<Hold>();
+
+  isAwaited(watch: Starting): boolean {
+    return this.holds.size > 0 && this.watches.has(watch);
+  }
+
+  add(watch: Starting): void {
+    this.watches.set(watch, ++this.count);
+    if (this.watches.size > MAX_STARTING) this.giveUp(this.oldest);
+  }
+
+  /** Records that a watch has a position, or has ended. */
+  remove(watch: Starting): void {
+    if (!this.watches.delete(watch)) return;
+    const { oldest } = this;
+    for (const hold of this.holds) {
+      if (hold.last >= oldest) break;
+      hold.release();
+    }
+  }
+
+  /**
+   * Resolves when the present watches have begun, after some seconds, or when a signal is aborted.
+   * Commands are released in their order. It returns undefined if there is nothing to wait for.
+   */
+  hold(seconds: number, signal: AbortSignal | undefined): Promise<void> | undefined {
+    if (this.watches.size === 0 || signal?.aborted) return undefined;
+    return new Promise((resolve) => {
+      const release = (): void => {
+        clearTimeout(timer);
+        stop();
+        this.holds.delete(hold);
+        if (this.holds.size === 0) this.wakeAll();
+        resolve();
+      };
+      const hold = { last: this.count, release };
+      const timer = setTimeout(() => this.giveUp(hold.last), 1000 * seconds);
+      const stop = onAbort(signal, release);
+      this.holds.add(hold);
+      if (this.holds.size === 1) this.wakeAll();
+    });
+  }
+
+  private get oldest(): number {
+    const [number = Infinity] = this.watches.values();
+    return number;
+  }
+
+  private giveUp(last: number): void {
+    for (const [watch, number] of this.watches) {
+      if (number > last) break;
+      this.remove(watch);
+      watch.giveUp();
+    }
+  }
+
+  private wakeAll(): void {
+    for (const watch of this.watches.keys()) watch.wake();
+  }
+}

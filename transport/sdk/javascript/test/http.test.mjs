@@ -1,0 +1,141 @@
+// How requests travel. Each test has a server of its own, which stands for a node.
+
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import test from "node:test";
+import { promisify } from "node:util";
+import { Client } from "tidelock";
+
+const ways = { "node:http": undefined, fetch: (to, init) => fetch(to, init) };
+const TYPE = { "Content-Type": "application/x-ndjson" };
+const answer = (response, value) =>
+  response.writeHead(200, TYPE).end(`${JSON.stringify({ call: 0, value, index: 1 })}\n`);
+const tellAgent = (request, response) => answer(response, request.headers["user-agent"]);
+
+async function serve(t, handle) {
+  const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
+    request.resume().on("end", () => {
+      if (!request.url.endsWith("/sessions")) return handle(request, response);
+      return response.end('{"session":"s","idle_ms":10000,"window":4096,"ordered":true}');
+    });
+  });
+  server.sockets = [];
+  server.on("connection", (socket) => server.sockets.push(socket));
+  server.stop = () => {
+    server.close();
+    server.sockets.forEach((socket) => socket.destroy());
+  };
+  t.after(server.stop);
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  server.url = `http://127.0.0.1:${server.address().port}`;
+  return server;
+}
+
+/** Runs a module that imports the package after some statements. Resolves to what it prints. */
+async function run(before, after) {
+  const program = `${before}; const { Client } = await import("tidelock"); ${after}`;
+  const words = ["--no-warnings", "--input-type=module", "--eval", program];
+  return (await promisify(execFile)(process.execPath, words, { timeout: 60000 })).stdout.trim();
+}
+
+test("clients share a kept connection, and close it when it is idle", async (t) => {
+  const server = await serve(t, tellAgent);
+  for (let i = 0; i < 20; i++) assert.equal(await new Client(server.url).query("a"), "tidelock");
+  assert.equal(server.sockets.length, 1);
+  await once(server.sockets[0], "close");
+});
+
+test("a kept connection does not keep the process alive", async (t) => {
+  const { url } = await serve(t, tellAgent);
+  const output = await run("", `await new Client("${url}").query("a");
+    setImmediate(() => console.log(process.getActiveResourcesInfo().join()))`);
+  assert.doesNotMatch(output, /TCP|Timeout/);
+});
+
+test("a fetch that the program has changed is used", async (t) => {
+  const { url } = await serve(t, tellAgent);
+  const ask = `console.log(await new Client("${url}").query("a") === "tidelock");`;
+  const replace = "const real = fetch; globalThis.fetch = (to, init) => real(to, init);";
+  const dispatch = `await fetch("${url}"); const key = Symbol.for("undici.globalDispatcher.1");
+    globalThis[key] = new globalThis[key].constructor({ connect: { timeout: 1e5 } });`;
+  for (const [before, after, want] of [
+    [replace, ask, "false"],
+    ["", ask + replace + ask, "true\nfalse"],
+    ["globalThis.fetch = new Proxy(fetch, {})", ask, "false"],
+    [dispatch, ask, "false"],
+    [`await fetch("${url}")`, ask, "true"],
+    ["delete process.getBuiltinModule", ask, "true"], // as in Node 18
+  ]) {
+    assert.equal(await run(before, after), want, before + after);
+  }
+});
+
+test("fetch gets only what Cloudflare Workers take", async (t) => {
+  const { url } = await serve(t, tellAgent);
+  let got;
+  await new Client(url, { fetch: (to, init) => fetch(to, (got = init)) }).query("a");
+  assert.deepEqual(Object.keys(got).sort(), ["body", "headers", "method", "redirect", "signal"]);
+  assert.equal(got.redirect, "manual");
+});
+
+for (const [way, fetch] of Object.entries(ways)) {
+  const connect = (url, options) => new Client(url, { fetch, timeout: 0, attempt: 30, ...options });
+
+  test(`${way} follows no redirect`, async (t) => {
+    const target = await serve(t, tellAgent);
+    for (const status of [301, 302, 303, 307, 308]) {
+      const { url } = await serve(t, (_, r) => r.writeHead(status, { Location: target.url }).end());
+      await assert.rejects(connect(url).call("a"), { name: "Unknown", message: /redirect/ });
+    }
+    assert.equal(target.sockets.length, 0);
+  });
+
+  test(`${way} joins characters and lines that arrive in parts`, async (t) => {
+    const value = "é😀".repeat(50000);
+    const { url } = await serve(t, (_, response) => answer(response, value));
+    assert.equal(await connect(url).query("a"), value);
+  });
+
+  test(`${way} reports a refused connection`, async (t) => {
+    const server = await serve(t, tellAgent);
+    server.stop();
+    const name = fetch ? "Unknown" : "Refused"; // the caller's own fetch may have tried twice
+    await assert.rejects(connect(server.url).call("a", [], { key: "k" }), { name, message: /ECONNREFUSED/ });
+  });
+
+  test(`${way} leaves a command unknown if a kept connection breaks`, async (t) => {
+    for (const mayAnswer of [false, true]) {
+      let requests = 0;
+      const server = await serve(t, (_, response) => {
+        if (++requests === 1) answer(response, 1);
+        else if (mayAnswer) response.writeHead(200, TYPE).write('{"call":0,', server.stop);
+        else server.stop(); // it may have applied the command, and refuses every repetition
+      });
+      const client = connect(server.url, { timeout: 2 });
+      await client.query("a");
+      await assert.rejects(client.call("a", [], { key: "k" }), { name: "Unknown" });
+    }
+  });
+
+  test(`${way} goes on after the server has just closed a kept connection`, async (t) => {
+    const server = await serve(t, (_, response) => answer(response, 1));
+    const client = connect(server.url, { timeout: 60 });
+    for (let i = 0; i < 5; i++) {
+      assert.equal(await client.call("a", [], { key: `k${i}` }), 1);
+      server.sockets.forEach((socket) => socket.destroy());
+    }
+  });
+
+  test(`${way} closes the connection of a cancelled call`, async (t) => {
+    const limit = new AbortController();
+    let closed;
+    const { url } = await serve(t, ({ socket }, response) => {
+      closed = new Promise((resolve) => socket.on("close", resolve));
+      response.writeHead(200, TYPE).write("\n", () => limit.abort());
+    });
+    await assert.rejects(connect(url).query("a", [], { signal: limit.signal }), { name: "AbortError" });
+    await closed;
+  });
+}
