@@ -37,7 +37,8 @@ cp python/tests/*.py javascript/test/* "$work"
 	cp types.ts types.mts && cp types.ts types.cts
 	tsc --noEmit --strict --target es2020 --module node16 types.mts types.cts
 	for platform in browser node; do
-		esbuild types.ts --bundle --platform=$platform --log-level=warning --outfile=bundle.js
+		esbuild types.ts --bundle --platform=$platform --log-level=warning --outfile=bundle.js \
+			--external:react
 	done
 )
 

@@ -1,6 +1,17 @@
 // Is only compiled and bundled, against the installed package.
 
 import { Client, Refused, Unknown } from "tidelock";
+import { useFollow } from "tidelock/react";
+
+export function useLeft(shop: Client): string {
+  const { value, loading, error } = useFollow<number>(shop, "left", { item: "tea" });
+  // @ts-expect-error: there may be no value yet
+  value.toFixed();
+  if (loading) return "";
+  return error ? error.code : value.toFixed();
+}
+
+export const soon = (shop: Client) => shop.follow<number>("left").next({ timeout: 1 });
 
 export async function use(shop: Client): Promise<string> {
   try {

@@ -1,0 +1,18 @@
+// Brings the rendered page to life, and counts its open streams.
+
+import { hydrateRoot } from "react-dom/client";
+import { app } from "./app.jsx";
+
+const { fetch } = window;
+window.leaks = [];
+window.streams = 0;
+window.fetch = async (url, init) => {
+  const response = await fetch(url, init);
+  if (response.ok && url.endsWith("/streams")) {
+    window.streams++;
+    const end = () => window.streams--;
+    response.clone().text().then(end, end);
+  }
+  return response;
+};
+hydrateRoot(document.getElementById("root"), app);

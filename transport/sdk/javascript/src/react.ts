@@ -1,0 +1,139 @@
+// tidelock/react: a followed query as the state of a component.
+
+import { useMemo, useSyncExternalStore } from "react";
+import type { Client } from "./client.js";
+import type { TidelockError } from "./errors.js";
+import { type Args, type ReadLevel, checkOptions } from "./options.js";
+import type { Stream } from "./streams.js";
+import { decode, encodeArgs } from "./values.js";
+
+// After an error the query is followed anew, after a pause that doubles between these.
+const MIN_RETRY_SECONDS = 1;
+const MAX_RETRY_SECONDS = 8;
+// So does this one after a change of the user, in case each call of a token function is such.
+const MIN_CHANGE_SECONDS = 0.002;
+
+export interface UseFollowOptions {
+  read?: ReadLevel;
+  /** Follows nothing, and stays `loading`. */
+  skip?: boolean;
+}
+
+/** The state of a followed query. While it is `offline`, `value` is the last result. */
+export type Followed<T> = { readonly offline: boolean } & (
+  | { readonly loading: true; readonly value: undefined; readonly error: undefined }
+  | { readonly loading: false; readonly value: T; readonly error: undefined }
+  | { readonly loading: false; readonly value: undefined; readonly error: TidelockError }
+);
+
+const LOADING: Followed<never> =
+  Object.freeze({ loading: true, offline: false, value: undefined, error: undefined });
+
+/**
+ * Returns the newest result of a query. It begins again as `loading` when the user, the client, the
+ * name or the content of the arguments changes. On a server it is `loading`, and sends nothing.
+ */
+export function useFollow<T = any>(
+  client: Client,
+  name: string,
+  args: Args = [],
+  options: UseFollowOptions = {},
+): Followed<T> {
+  checkOptions("useFollow", options, ["read", "skip"]);
+  const { read, skip } = options;
+  const json = skip ? undefined : encodeArgs(args);
+  const store = useMemo(() => new Store<T>(client, name, json, read), [client, name, json, read]);
+  return useSyncExternalStore(store.subscribe, store.snapshot, () => LOADING);
+}
+
+/** Follows a query while React is subscribed. React may drop a store that it has never used. */
+class Store<T> {
+  private state: Followed<T> = LOADING;
+  /** The user whose state it is. */
+  private user: string | undefined;
+  private changeSeconds = MIN_CHANGE_SECONDS;
+  private stream: Stream<T> | undefined;
+  private retry: ReturnType<typeof setTimeout> | undefined;
+  private onChange = (): void => undefined;
+
+  constructor(
+    private readonly client: Client,
+    private readonly name: string,
+    private readonly json: string | undefined,
+    private readonly read: ReadLevel | undefined,
+  ) {}
+
+  readonly subscribe = (onChange: () => void): (() => void) => {
+    if (this.json === undefined) return () => undefined;
+    const { tokens } = this.client;
+    tokens.isOfPage = true; // also in React Native, Electron and tests
+    this.onChange = onChange;
+    this.follow(MIN_RETRY_SECONDS);
+    this.user = tokens.user;
+    const unlisten = tokens.listen(() => {
+      if (tokens.user !== this.user || this.state.error) this.beginAgain();
+    });
+    return () => {
+      unlisten();
+      this.stop();
+      this.state = LOADING;
+    };
+  };
+
+  /** The render that shows a new user may come before any notice of the change. */
+  readonly snapshot = (): Followed<T> => {
+    if (this.state === LOADING) return LOADING;
+    const { tokens } = this.client;
+    void tokens.refresh();
+    return tokens.user === this.user ? this.state : LOADING;
+  };
+
+  private stop(): void {
+    clearTimeout(this.retry);
+    this.stream?.close();
+    this.stream = undefined;
+  }
+
+  private beginAgain(): void {
+    this.stop();
+    this.user = this.client.tokens.user;
+    this.retry = setTimeout(() => this.follow(MIN_RETRY_SECONDS), 1000 * this.changeSeconds);
+    this.changeSeconds = Math.min(2 * this.changeSeconds, MAX_RETRY_SECONDS);
+    this.set(LOADING);
+  }
+
+  private follow(retrySeconds: number): void {
+    const onStatus = (online: boolean): void => {
+      const { state } = this;
+      if (!state.error && state.offline === online) this.set({ ...state, offline: !online });
+    };
+    const args = decode(this.json ?? "[]") as Args;
+    this.stream = this.client.follow<T>(this.name, args, { read: this.read, onStatus });
+    void this.show(this.stream, retrySeconds);
+  }
+
+  private async show(stream: Stream<T>, retrySeconds: number): Promise<void> {
+    try {
+      for await (const value of stream) {
+        if (stream !== this.stream) return;
+        retrySeconds = MIN_RETRY_SECONDS;
+        this.set({ loading: false, offline: false, value, error: undefined });
+      }
+      if (stream === this.stream) this.set({ ...this.state, offline: true }); // the client is closed
+    } catch (thrown) {
+      if (stream !== this.stream) return;
+      const error = thrown as TidelockError;
+      if (error.code === "user_changed") return this.beginAgain();
+      const next = Math.min(2 * retrySeconds, MAX_RETRY_SECONDS);
+      this.retry = setTimeout(() => this.follow(next), 1000 * retrySeconds);
+      if (error.message === this.state.error?.message) return;
+      this.set({ loading: false, offline: false, value: undefined, error });
+    }
+  }
+
+  private set(state: Followed<T>): void {
+    if (state !== LOADING) this.changeSeconds = MIN_CHANGE_SECONDS;
+    this.state = state;
+    this.onChange();
+  }
+}
