@@ -71,6 +71,8 @@ const (
 	LevelBackup8 = FeatureLevel7 // a backup has version 8: readers of version 7 refuse the level
 	LevelUndo    = FeatureLevel7 // an admin may give rows of a script their earlier values
 
+	LevelOrder = FeatureLevel7 // a command of a session may name one that must precede it
+
 	LevelLanguage11 = FeatureLevel7 // scripts may run in version 11 of the language
 )
 

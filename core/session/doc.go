@@ -11,6 +11,9 @@
 //	                    │       │       └ the recorded result of 2
 //	machine             1       2               3       the result of 1 may be dropped
 //
+// Commands are applied in the order of the log, whatever their numbers, unless they have
+// Header.After.
+//
 // A command can have a key instead, which the client chooses. It needs no session: for an hour,
 // commands with the same key get the result of the first.
 //

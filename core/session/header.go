@@ -21,6 +21,9 @@ const (
 	OpKeyed Op = 4
 )
 
+// orderedBit is set in the encoded Op of a header that is Ordered.
+const orderedBit = 0x10
+
 // MaxNumber is the largest session ID and sequence number.
 const MaxNumber = 1<<63 - 1
 
@@ -31,6 +34,14 @@ type Header struct {
 	Sequence uint64          // number of the command in its session, 1 … MaxNumber; else zero
 	Done     uint64          // the client has the results of all commands up to this one
 	Key      core.CommandKey // for OpKeyed, which has no other field
+
+	// Ordered gives the header the field After. Below core.LevelOrder, such an entry gets CodeHeader
+	// and changes nothing, so OpOpen with Ordered tells a client whether it can use After.
+	Ordered bool
+	// After is an earlier command of the session; zero: none. Until that has a result or is done,
+	// this command gets CodeWindow. A sequence of commands that each name the one before is applied
+	// in order, however its entries are lost, delayed or repeated on their way to the log.
+	After uint64
 }
 
 // ErrHeader is returned by Decode for malformed data.
@@ -38,10 +49,11 @@ var ErrHeader = errors.New("session: invalid header")
 
 // AppendBinary appends the encoding of h to dst. The command follows it.
 //
-//	0  op        1 byte
+//	0  op        1 byte, plus 0x10 if Ordered
 //	1  session   uvarint
 //	   sequence  uvarint
 //	   done      uvarint
+//	   after     uvarint, only if Ordered
 //
 // OpKeyed has the encoding of its Key instead, and is the only one for which there can be an error.
 // This makes Header an encoding.BinaryAppender.
@@ -49,10 +61,18 @@ func (h Header) AppendBinary(dst []byte) ([]byte, error) {
 	if h.Op == OpKeyed {
 		return h.Key.AppendBinary(dst)
 	}
-	dst = append(dst, byte(h.Op))
+	op := byte(h.Op)
+	if h.Ordered {
+		op |= orderedBit
+	}
+	dst = append(dst, op)
 	dst = binary.AppendUvarint(dst, h.Session)
 	dst = binary.AppendUvarint(dst, h.Sequence)
-	return binary.AppendUvarint(dst, h.Done), nil
+	dst = binary.AppendUvarint(dst, h.Done)
+	if h.Ordered {
+		dst = binary.AppendUvarint(dst, h.After)
+	}
+	return dst, nil
 }
 
 // Decode decodes a header and returns the bytes after it. Its error wraps ErrHeader.
@@ -67,7 +87,7 @@ func Decode(src []byte) (Header, []byte, error) {
 
 // decode is Decode into a zero Header, which saves Apply a copy for each command.
 func (h *Header) decode(src []byte) ([]byte, error) {
-	if len(src) == 0 || src[0] < byte(OpOpen) || src[0] > byte(OpClose) {
+	if len(src) == 0 || Op(src[0]&^orderedBit) < OpOpen || Op(src[0]&^orderedBit) > OpClose {
 		k, command, ok := core.DecodeCommandKey(src)
 		if !ok {
 			return nil, fmt.Errorf("%w: no operation", ErrHeader)
@@ -75,18 +95,22 @@ func (h *Header) decode(src []byte) ([]byte, error) {
 		h.Op, h.Key = OpKeyed, k
 		return command, nil
 	}
-	h.Op, src = Op(src[0]), src[1:]
-	var fields [3]uint64
-	for i := range fields {
+	h.Op, h.Ordered, src = Op(src[0]&^orderedBit), src[0]&orderedBit != 0, src[1:]
+	var fields [4]uint64
+	count := len(fields)
+	if !h.Ordered {
+		count--
+	}
+	for i := range count {
 		v, n := binary.Uvarint(src)
 		if n <= 0 {
 			return nil, fmt.Errorf("%w: cut short", ErrHeader)
 		}
 		fields[i], src = v, src[n:]
 	}
-	h.Session, h.Sequence, h.Done = fields[0], fields[1], fields[2]
+	h.Session, h.Sequence, h.Done, h.After = fields[0], fields[1], fields[2], fields[3]
 	if (h.Op == OpOpen) != (h.Session == 0) || (h.Op == OpCommand) != (h.Sequence > 0) ||
-		h.Done > 0 && h.Done >= h.Sequence || max(h.Session, h.Sequence) > MaxNumber {
+		max(h.Done, h.After) >= max(h.Sequence, 1) || max(h.Session, h.Sequence) > MaxNumber {
 		return nil, fmt.Errorf("%w: fields that do not go together: %+v", ErrHeader, *h)
 	}
 	return src, nil

@@ -20,7 +20,8 @@ const (
 	CodeExpired = "session_expired"
 	// CodeDone: the client has confirmed the result of the command with Header.Done.
 	CodeDone = "session_done"
-	// CodeWindow: the sequence number is more than MaxWindow ahead.
+	// CodeWindow: the sequence number is more than MaxWindow ahead, or the command that
+	// Header.After names has no result yet.
 	CodeWindow = "session_window"
 	// CodeHeader: the entry has no valid Header.
 	CodeHeader = "session_header"
@@ -54,6 +55,7 @@ type Machine struct {
 	hasBounds   bool // the feature level is at least core.LevelBounds
 	hasStanding bool // likewise for core.LevelStandingBounds
 	limitsEvals bool // likewise for core.LevelEvalRecords
+	hasOrder    bool // likewise for core.LevelOrder
 	standing    standing
 	bound       *Bound // of the current entry and the staged commands; nil: they have none
 	isAlone     bool   // the current entry is in a batch of its own
@@ -211,6 +213,9 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, from sender) ([]core
 	m.expireKeys(e.Time)
 	var h Header
 	command, err := h.decode(e.Data)
+	if err == nil && h.Ordered && !m.hasOrder {
+		err = fmt.Errorf("%w: order needs feature level %d", ErrHeader, core.LevelOrder)
+	}
 	if err != nil {
 		return append(dst, failure(CodeHeader, err.Error())), nil
 	}
@@ -238,13 +243,18 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, from sender) ([]core
 }
 
 // applyCommand stages a new command, and returns the recorded result of one that was applied
-// before. It rejects a command that is too far ahead without changing the session.
+// before. It rejects a command that is too far ahead, or ahead of the one that it must follow,
+// without changing the session.
 func (m *Machine) applyCommand(
 	dst []core.Result, e *core.Entry, s *session, h *Header, command []byte, user string,
 ) ([]core.Result, error) {
-	if done := max(s.done, h.Done); h.Sequence > done+MaxWindow {
+	switch done := max(s.done, h.Done); {
+	case h.Sequence > done+MaxWindow:
 		return append(dst, failure(CodeWindow,
 			fmt.Sprintf("command %d is too far ahead of %d", h.Sequence, done))), nil
+	case h.After > done && !s.has(h.After) && !s.has(h.Sequence):
+		return append(dst, failure(CodeWindow,
+			fmt.Sprintf("command %d must follow %d, which has not arrived", h.Sequence, h.After))), nil
 	}
 	m.table.touch(s, e, h.Done)
 	if h.Sequence <= s.done {

@@ -518,6 +518,7 @@ func FuzzDecode(f *testing.F) {
 	w := &writer{}
 	f.Add([]byte{2, 0xac, 2, 5, 4, 'x'})
 	f.Add([]byte{1, 0, 0, 0})
+	f.Add([]byte{0x12, 1, 5, 2, 4, 'x'})
 	greatest, _ := Header{
 		Op: OpCommand, Session: MaxNumber, Sequence: MaxNumber, Done: MaxNumber - 1,
 	}.AppendBinary(nil)

@@ -40,7 +40,7 @@ func (m *Machine) Shrink(divisor int) {
 func (m *Machine) SetLevel(level core.FeatureLevel) {
 	m.hasShares, m.hasBounds = level >= core.LevelShares, level >= core.LevelBounds
 	m.hasStanding = level >= core.LevelStandingBounds
-	m.limitsEvals = level >= core.LevelEvalRecords
+	m.limitsEvals, m.hasOrder = level >= core.LevelEvalRecords, level >= core.LevelOrder
 	if inner := m.contract.Leveled; inner != nil {
 		inner.SetLevel(level)
 	}

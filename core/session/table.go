@@ -209,6 +209,15 @@ func (s *session) find(sequence uint64) (int, bool) {
 	})
 }
 
+// has reports whether a command has a reply, which may be pending.
+func (s *session) has(sequence uint64) bool {
+	if n := len(s.replies); n > 0 && s.replies[n-1].sequence == sequence { // usual for Header.After
+		return true
+	}
+	_, found := s.find(sequence)
+	return found
+}
+
 func (s *session) digest() uint64 {
 	return mix(mix(mix(mix(1^s.userSum, s.id), uint64(s.index)), uint64(s.time)), s.done)
 }
