@@ -82,6 +82,11 @@ func (b *batch) readSession() error {
 	case first.kind != sessionLine:
 		return nil
 	}
+	if first.isOrdered {
+		if err := b.chain(first.after); err != nil {
+			return err
+		}
+	}
 	s, err := parseSession(first.name)
 	b.header = session.Header{Op: session.OpCommand, Session: s.id, Done: first.number}
 	if err != nil || s.history == b.history() {
@@ -94,12 +99,30 @@ func (b *batch) readSession() error {
 	return err
 }
 
+// chain makes each command with a seq follow the one before it, and the first follow after. The
+// machine checks that when it applies them: only there is it certain which copies have arrived.
+func (b *batch) chain(after uint64) error {
+	for i := range b.lines {
+		l := &b.lines[i]
+		if l.number == 0 || l.err != nil { // the second is refused, and leaves no result to follow
+			continue
+		}
+		if l.number <= after {
+			return api.Malformed("in a batch with after, each seq must be above the one before; "+
+				"got %d after %d", l.number, after)
+		}
+		l.after, after = after, l.number
+	}
+	return nil
+}
+
 // formOf returns the form of the command on a line.
 func (b *batch) formOf(l *line) commandForm {
 	f := commandForm{mayWait: l.mayWait}
 	if l.number != 0 {
 		f.header = b.header
 		f.header.Sequence, f.header.Done = l.number, min(b.header.Done, l.number-1)
+		f.header.Ordered, f.header.After = l.after != 0, l.after
 	}
 	return f
 }
@@ -318,6 +341,7 @@ func (x *exchange) await(l *line) (isDue bool, err error) {
 
 // withdraw makes the refusal of a command in a session hold for all its copies, or returns the
 // result of the copy that was applied. If neither is possible, it returns the refusal as it is.
+// A withdrawal keeps the order too, or later commands could follow it past an earlier one.
 func (x *exchange) withdraw(l *line, refusal result) result {
 	reply, err := x.options.Do(x.counted(x.request.Context()), x.machine.Service, core.RequestSession,
 		withHeader(x.form.header, []byte(reserved.Withdrawal)))
@@ -325,7 +349,7 @@ func (x *exchange) withdraw(l *line, refusal result) result {
 	switch {
 	case r.isRecorded(l) && isWithdrawal(err):
 		refusal.index, refusal.isWithdrawn = r.index, true
-	case err == nil || r.isRecorded(l) || outcomeOf(err).Carried == api.Yes:
+	case err == nil || r.isRecorded(l) || outcomeOf(err).Carried == api.Yes || r.isEarly(l):
 		return r
 	}
 	return refusal

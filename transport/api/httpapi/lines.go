@@ -49,7 +49,7 @@ var (
 
 // lineMembers has the other members that each kind of line may have.
 var lineMembers = map[lineKind][]string{
-	sessionLine: {"done"},
+	sessionLine: {"done", "after"},
 	commandLine: {"args", "seq", "key", "may_wait"},
 	queryLine:   {"args", "read", "max_stale", "at_least"},
 	awaitLine:   {"args", "wait"},
@@ -65,9 +65,13 @@ type line struct {
 	args    arguments
 	options api.Options // those of the request, and its own
 	number  uint64      // seq, or done
-	mayWait bool
-	from    string
-	err     error // why the line cannot be read
+	// after is the seq of the command that must precede this one; zero: none. The line of the
+	// session has that for its first command, and isOrdered.
+	after     uint64
+	isOrdered bool
+	mayWait   bool
+	from      string
+	err       error // why the line cannot be read
 }
 
 // readLines reads a body whose lines are of some kinds.
@@ -221,13 +225,16 @@ func (l *line) set(name string, data []byte) (err error) {
 	switch name {
 	case "args":
 		l.args, err = splitArguments(data)
-	case "seq", "done", "at_least":
+	case "seq", "done", "after", "at_least":
 		if !isWhole || name == "seq" && t.Number == 0 {
 			return api.Malformed("%s must be a positive integer", name)
 		}
-		if name == "at_least" {
+		switch name {
+		case "at_least":
 			l.options.AtLeast = core.Index(t.Number)
-		} else {
+		case "after":
+			l.after, l.isOrdered = uint64(t.Number), true
+		default:
 			l.number = uint64(t.Number)
 		}
 	case "may_wait":

@@ -9,11 +9,13 @@ func manyCallsOperation(pattern string) object {
 	failure := object{"error": text, "message": text, "status": number, "retry_after_ms": number}
 	switch pattern {
 	case "POST /v1/sessions":
+		flag := object{"type": "boolean"}
 		return object{
-			"summary":     "Opens a session, in which the commands of batches are applied once.",
-			"requestBody": object{"content": inJSON(objectSchema(object{"replaces": text}))},
+			"summary": "Opens a session, in which the commands of batches are applied once.",
+			"requestBody": object{
+				"content": inJSON(objectSchema(object{"replaces": text, "ordered": flag}))},
 			"responses": responses(objectSchema(
-				object{"session": text, "idle_ms": number, "window": number},
+				object{"session": text, "idle_ms": number, "window": number, "ordered": flag},
 				"session", "idle_ms", "window")),
 		}
 	case "DELETE /v1/sessions/{session}":
@@ -61,7 +63,7 @@ func memberSchema(name string) object {
 	switch name {
 	case "args":
 		return object{"type": []string{"array", "object"}}
-	case "seq", "done", "at_least":
+	case "seq", "done", "after", "at_least":
 		return object{"type": "integer", "format": "int64"}
 	case "may_wait":
 		return object{"type": "boolean"}

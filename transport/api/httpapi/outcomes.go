@@ -59,6 +59,12 @@ func (r *result) isRecorded(l *line) bool {
 	return true
 }
 
+// isEarly reports whether a command has arrived before the one that it must follow.
+func (r *result) isEarly(l *line) bool {
+	f := failureOf(r.err)
+	return l.after != 0 && f != nil && f.Code == session.CodeWindow
+}
+
 // needsWithdrawal reports whether a command in a session was refused for a reason that its client
 // would not wait out, and nothing has recorded that.
 func (r *result) needsWithdrawal(l *line) bool {

@@ -82,7 +82,7 @@ func withHeader(h session.Header, call []byte) []byte {
 
 // openSession opens a session, and closes the one that it replaces.
 func (x *exchange) openSession() error {
-	former, err := x.readReplaced()
+	former, wantsOrder, err := x.readOpening()
 	if err != nil {
 		return err
 	}
@@ -94,8 +94,7 @@ func (x *exchange) openSession() error {
 		r.Caller, r.Credentials = unheard{}, core.CredentialsOf(ctx)
 		x.machine.Service.Submit([]core.Request{r})
 	}
-	reply, err := x.options.Do(ctx, x.machine.Service, core.RequestSession,
-		withHeader(session.Header{Op: session.OpOpen}, nil))
+	reply, isOrdered, err := x.open(ctx, wantsOrder)
 	if err != nil {
 		return err
 	}
@@ -109,32 +108,51 @@ func (x *exchange) openSession() error {
 	case before != 0 && before != s.history:
 		return client.ErrRestored
 	}
-	x.send(http.StatusOK, fmt.Appendf(nil, `{"session":"%v","idle_ms":%d,"window":%d}`+"\n", s,
-		sessionIdleTime.Milliseconds(), session.MaxWindow))
+	text := fmt.Appendf(nil, `{"session":"%v","idle_ms":%d,"window":%d`, s,
+		sessionIdleTime.Milliseconds(), session.MaxWindow)
+	if wantsOrder {
+		text = strconv.AppendBool(appendName(text, "ordered"), isOrdered)
+	}
+	x.send(http.StatusOK, append(text, "}\n"...))
 	return nil
 }
 
-// readReplaced returns the session that the body names, or the zero value.
-func (x *exchange) readReplaced() (sessionName, error) {
+// open proposes the entry that opens a session, and reports whether that can keep an order. The
+// log decides, because a gateway does not know the feature level of each machine.
+func (x *exchange) open(ctx context.Context, isOrdered bool) (core.Reply, bool, error) {
+	reply, err := x.options.Do(ctx, x.machine.Service, core.RequestSession,
+		withHeader(session.Header{Op: session.OpOpen, Ordered: isOrdered}, nil))
+	// The second code is from the access control of a leader that does not know such a header.
+	if f := failureOf(err); isOrdered && f != nil &&
+		(f.Code == session.CodeHeader || f.Code == "invalid") {
+		return x.open(ctx, false)
+	}
+	return reply, isOrdered, err
+}
+
+// readOpening reads the body of a request that opens a session. former may be the zero value.
+func (x *exchange) readOpening() (former sessionName, wantsOrder bool, err error) {
 	if err := x.refuseSingleOptions(); err != nil {
-		return sessionName{}, err
+		return former, false, err
 	}
 	text, err := x.body()
 	if err != nil || len(bytes.TrimSpace(text)) == 0 {
-		return sessionName{}, err
+		return former, false, err
 	}
 	var body struct {
 		Replaces string `json:"replaces"`
+		Ordered  bool   `json:"ordered"`
 	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
 	if len(text) > maxOpenBytes || decoder.Decode(&body) != nil {
-		return sessionName{}, api.Malformed(`the body must be empty, or {"replaces":SESSION}`)
+		return former, false, api.Malformed(
+			`the body must be empty, or have members of {"replaces":SESSION,"ordered":true}`)
 	}
-	if body.Replaces == "" {
-		return sessionName{}, nil
+	if body.Replaces != "" {
+		former, err = parseSession(body.Replaces)
 	}
-	return parseSession(body.Replaces)
+	return former, body.Ordered, err
 }
 
 // closeSession deletes a session with its results. One that is gone already is no error.

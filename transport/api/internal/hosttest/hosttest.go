@@ -21,6 +21,8 @@ type Host struct {
 
 	// Token, if set before the first request, is the only valid credential.
 	Token string
+	// Level, if set, is the feature level for the sessions of the machines that Create adds.
+	Level core.FeatureLevel
 
 	mu       sync.Mutex
 	machines map[string]*machine
@@ -81,8 +83,12 @@ func (h *Host) newMachine(src scripting.Source) *machine {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.created++
+	sessions := session.Wrap(m)
+	if h.Level != 0 {
+		sessions.SetLevel(h.Level)
+	}
 	return &machine{
-		Node: apitest.NewNode(session.Wrap(m)), host: h, history: core.History{ID: h.created},
+		Node: apitest.NewNode(sessions), host: h, history: core.History{ID: h.created},
 		dropped: make(chan struct{}),
 	}
 }
