@@ -1,22 +1,16 @@
-// What an attempt has shown, and how far that can be trusted.
+// Reads what an attempt has shown. outcomes.ts says what that proves.
 
 import type { Reply } from "./nodes.js";
-import { isUnsent } from "./platform.js";
+import { type Outcome, lacksRoute, mayHideRoute } from "./outcomes.js";
+import { outcomeOfLine, outcomeOfLoss, outcomeOfResponse } from "./outcomes.js";
+import { isHandshakeFault } from "./platform.js";
 
 const MAX_BACKOFF_SECONDS = 2;
 const TRANSIENT_STATUSES = [0, 408, 421, 429, 502, 503, 504];
 const ERROR_MEMBERS = ["error", "message", "outcome", "leader", "line"];
 
-/** The status of an attempt that the client has ended. */
-export const CANCELLED = -1;
-
-/** What has become of a command that has no result. */
-export type Outcome =
-  | "unsent" // this attempt has not left the client
-  | "refused" // no copy was applied, or will be
-  | "declined" // a node has not applied this copy; a proxy may have sent another
-  | "unknown"
-  | "applied"; // but the result is lost
+// The errors of a node that is not set up for this client. Another node may be.
+const OF_SETTINGS = ["400 tls_required", "403 host", "403 origin"];
 
 export interface Result {
   value: unknown;
@@ -42,6 +36,12 @@ export class Problem {
   wait: number | undefined;
   /** The request can be repeated at once, as version 0.5 takes it. */
   lacksRoute = false;
+  /** A proxy has not found the route. */
+  isHidden = false;
+  /** The request was ended because another node has answered first. */
+  hasMoved = false;
+  /** No attempt at this URL can succeed, until someone changes a setting or a certificate. */
+  wrongUrl: string | undefined;
   /** The number of calls in the request that has failed. */
   calls = 1;
   jitter = 0.5 + 0.5 * Math.random();
@@ -69,6 +69,11 @@ export class Problem {
     return this.status === 413 && this.outcome === "unknown";
   }
 
+  /** Whether the command has arrived before the one that it must follow. */
+  get isEarly(): boolean {
+    return this.error === "session_window" && this.outcome === "declined";
+  }
+
   /** Returns the seconds until the next attempt. Those who have failed together return so. */
   pause(failures: number): number {
     const backoff = Math.min(MAX_BACKOFF_SECONDS, 0.05 * 2 ** failures);
@@ -78,28 +83,20 @@ export class Problem {
 
 export function lost(url: string, error: unknown): Problem {
   const cause = (error as { cause?: unknown } | undefined)?.cause ?? error;
-  const outcome = isUnsent(error) ? "unsent" : "unknown";
-  return new Problem("no_answer", `${url}: ${String(cause)}`, outcome);
+  const problem = new Problem("no_answer", `${url}: ${String(cause)}`, outcomeOfLoss(error));
+  if (isHandshakeFault(error)) problem.wrongUrl = url;
+  return problem;
 }
-
-export const cancelled = (outcome: Outcome): Problem =>
-  new Problem("cancelled", "the call was cancelled, or the client is closed", outcome, CANCELLED);
 
 /** Reads the error in a line of a batch or of a stream. */
 export function problemIn(line: ErrorLine): Problem {
-  const outcome = (["refused", "declined", "applied"] as const).find((o) => o === line.outcome);
-  const problem = new Problem(line.error, line.message ?? "", outcome ?? "unknown", line.status);
+  const problem = new Problem(line.error, line.message ?? "", outcomeOfLine(line), line.status);
   problem.retryAfter = (line.retry_after_ms ?? 0) / 1000;
   if (line.waits) problem.wait = (line.wait_ms || Infinity) / 1000;
   return problem;
 }
 
-/**
- * Reads a response that is not the expected one.
- *
- * Proxies answer in JSON too, also after they have passed the request on. So the outcome is unknown
- * unless the response has the body and the headers that a node gives to an error.
- */
+/** Reads a response that is not the expected one. It may be that of a proxy. */
 export async function problemOf(reply: Reply): Promise<Problem> {
   const { url, status, headers } = reply;
   const body = status >= 400 ? errorIn(await reply.text(), status) : undefined;
@@ -107,21 +104,17 @@ export async function problemOf(reply: Reply): Promise<Problem> {
   if (status === 413 && body?.error !== "too_large") {
     const message = `${url}: the request is too large for a proxy; raise its limit, which is ` +
       "client_max_body_size in nginx";
-    return new Problem("too_large", message, "unknown", status);
+    return new Problem("too_large", message, outcomeOfResponse(reply), status);
   }
+  const outcome = outcomeOfResponse(reply, body);
   if (!body) {
-    const problem = new Problem("no_answer", `${url}: a proxy has answered ${status}`, "unknown");
-    return problem.with({ retryAfter, lacksRoute: [403, 404, 405].includes(status) });
+    const message = `${url}: a proxy has answered ${status}`;
+    return new Problem("no_answer", message, outcome)
+      .with({ retryAfter, isHidden: mayHideRoute(status) });
   }
-  const isProven = headers.has("X-Request-Id") && !headers.has("Raft-Index") &&
-    headers.get("Cache-Control")?.includes("no-store") &&
-    (status !== 401 || headers.get("WWW-Authenticate")?.includes("tidelock"));
-  let outcome: Outcome = status === 422 ? "refused" : "declined";
-  if (!isProven || status === 500 || body.outcome === "unknown") outcome = "unknown";
-  if (isProven && status === 500 && body.error !== "error") outcome = "applied";
-  const lacksRoute = ["404 no_route", "501 no_sessions"].includes(`${status} ${body.error}`);
   const problem = new Problem(body.error, body.message ?? "", outcome, status);
-  return problem.with({ retryAfter, lacksRoute });
+  const wrongUrl = OF_SETTINGS.includes(`${status} ${body.error}`) ? url : undefined;
+  return problem.with({ retryAfter, wrongUrl, lacksRoute: lacksRoute(status, body) });
 }
 
 function errorIn(text: string, status: number): ErrorLine | undefined {

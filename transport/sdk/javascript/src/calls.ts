@@ -1,12 +1,15 @@
-// The rules of a call: when it is repeated, and what its failure says about its outcome.
+// The course of a call: its attempts, its pauses, and its waiting.
 
-import { type Answer, CANCELLED, Problem } from "./answers.js";
+import { type Answer, Problem } from "./answers.js";
 import { digestOf } from "./digest.js";
 import type { Dispatcher } from "./dispatch.js";
-import { Refused, Unknown } from "./errors.js";
+import { Refused } from "./errors.js";
+import { Limit } from "./limit.js";
 import type { Reading } from "./nodes.js";
-import { type Args, type CallOptions, type Settings, checkOptions } from "./options.js";
-import { now, sleep } from "./platform.js";
+import type { Args, CallOptions, QueryOptions, Settings } from "./options.js";
+import { checkOptions, checkedSeconds } from "./options.js";
+import { Outcomes, isRefusal, noteAttempt, noteLastAttempt, noteRefusal } from "./outcomes.js";
+import { now } from "./platform.js";
 import { OWN_KEY, SESSION_KEY, keyOf, ticketIn } from "./sessions.js";
 import type { Tokens } from "./tokens.js";
 import { encodeArgs } from "./values.js";
@@ -14,16 +17,12 @@ import { Call } from "./wire.js";
 
 const MAX_ARGS_BYTES = 15 << 20; // fits into the largest body
 const MAX_WAIT_SECONDS = 3600;
-const MAX_UNKNOWN_KEYS = 4096;
 const HASTY_SECONDS = 0.25; // a shorter round of a waiting command delays the next
 
-const CALL_OPTIONS = ["key", "wait", "signal"];
-
-type Signal = AbortSignal | undefined;
+const CALL_OPTIONS = ["timeout", "key", "wait", "signal"];
 
 export class Calls {
-  /** The keys of the last commands that ended as Unknown, the oldest first. */
-  private readonly unknownKeys = new Set<string>();
+  private readonly outcomes = new Outcomes();
 
   constructor(
     private readonly settings: Settings,
@@ -32,109 +31,165 @@ export class Calls {
     private readonly closed: AbortSignal,
   ) {}
 
-  async query(name: string, args: Args, signal: Signal, reading?: Reading): Promise<unknown> {
+  async query(
+    name: string,
+    args: Args,
+    options?: QueryOptions,
+    reading?: Reading,
+  ): Promise<unknown> {
     const call = new Call("query", name, checkedArgs(args), reading);
-    const answer = await this.repeat(call, signal);
-    if (answer instanceof Problem) throw this.errorOf(call, answer, signal);
-    return answer.value;
+    const limit = this.limitOf(options, 0);
+    try {
+      const answer = await this.repeat(call, limit);
+      if (answer instanceof Problem) throw this.outcomes.errorOf(call, answer, limit.signal);
+      return answer.value;
+    } finally {
+      limit.release();
+    }
   }
 
+  /** The command has its place in the order when this returns its promise. */
   async command(name: string, args: Args, options?: CallOptions): Promise<unknown> {
-    if (options !== undefined) {
-      if (typeof options !== "object") throw new TypeError("pass a key as { key }");
-      checkOptions("call", options, CALL_OPTIONS);
-    }
-    const wait = options?.wait ?? 0;
-    const signal = options?.signal;
+    const wait = waitOf(options);
     const key = options?.key ?? undefined;
-    if (!(wait >= 0 && wait <= MAX_WAIT_SECONDS)) {
-      throw new TypeError(`wait must be 0 to ${MAX_WAIT_SECONDS} seconds, got ${wait}`);
-    }
     const call = new Call("command", name, checkedArgs(args));
-    if (key !== undefined) setKey(call, String(key));
-    call.mayBeApplied ||= call.key !== undefined && this.unknownKeys.has(call.key);
+    if (key !== undefined) this.setKey(call, String(key));
+    const limit = this.limitOf(options, wait);
     const began = wait && now();
     if (wait) call.waitUntil = began + wait;
-    for (let pause = 0; ; ) {
-      const sent = wait && now();
-      const answer = await this.repeat(call, signal);
-      if (!(answer instanceof Problem)) return answer.value;
-      if (answer.wait === undefined) throw this.errorOf(call, answer, signal);
-      // The ticket is used up. The caller may pass it again, so the same key must follow it.
-      if (key !== undefined && call.key === undefined) setKey(call, `${OWN_KEY}after:${key}`);
-      const end = began + Math.min(wait, answer.wait);
-      await sleep(Math.max(0, Math.min(pause, end - now())), [signal, this.closed]);
-      call.waitUntil = await this.awaitEvent(call, end, signal);
-      // A script that writes before it waits is always worth sending again.
-      pause = now() - sent < pause + HASTY_SECONDS ? Math.min(1, 2 * pause + 0.01) : 0;
+    try {
+      for (let pause = 0; ; ) {
+        const sent = wait && now();
+        const answer = await this.repeat(call, limit);
+        if (!(answer instanceof Problem)) return answer.value;
+        if (answer.wait === undefined) throw this.outcomes.errorOf(call, answer, limit.signal);
+        // The ticket is used up. The caller may pass it again, so the same key must follow it.
+        const hadTicket = key !== undefined && call.key === undefined;
+        if (hadTicket) this.setKey(call, `${OWN_KEY}after:${key}`);
+        const end = began + Math.min(wait, answer.wait);
+        await limit.sleep(Math.max(0, Math.min(pause, end - now())));
+        call.waitUntil = await this.awaitEvent(call, end, limit);
+        // A script that writes before it waits is always worth sending again.
+        pause = now() - sent < pause + HASTY_SECONDS ? Math.min(1, 2 * pause + 0.01) : 0;
+      }
+    } finally {
+      limit.release();
     }
+  }
+
+  private limitOf(options: CallOptions | QueryOptions | undefined, wait: number): Limit {
+    const timeout = checkedSeconds("timeout", options?.timeout ?? this.settings.timeout);
+    const grace = timeout === 0 ? this.settings.attempt + 1 : 0; // for the only attempt
+    return new Limit(timeout + wait, grace, options?.signal, this.closed);
   }
 
   /** Waits until a command is worth sending again. Resolves to the end, unless that has come. */
-  private async awaitEvent(
-    command: Call,
-    end: number,
-    signal: Signal,
-  ): Promise<number | undefined> {
+  private async awaitEvent(command: Call, end: number, limit: Limit): Promise<number | undefined> {
     const call = new Call("await", command.name, command.args);
     while (now() < end) {
       call.waitUntil = Math.min(end, now() + this.settings.silence);
-      const answer = await this.repeat(call, signal);
-      if (answer instanceof Problem) throw this.errorOf(command, answer, signal);
+      const answer = await this.repeat(call, limit);
+      if (answer instanceof Problem) throw this.outcomes.errorOf(command, answer, limit.signal);
       if (answer.value) return end;
     }
     return undefined;
   }
 
-  /** Makes attempts until one is final, or the time is up. Sets call.mayBeApplied. */
-  private async repeat(call: Call, signal: Signal): Promise<Answer> {
-    const deadline = now() + this.settings.timeout + call.wait;
-    let mayRenew = typeof this.settings.token === "function";
-    let wasPutOff = false;
-    for (let failures = 0; ; ) {
-      let token = this.tokens.current(signal);
-      if (token instanceof Promise) token = await token;
-      const got =
-        token instanceof Problem ? token : await this.dispatcher.attempt(call, token, signal);
-      if (!(got instanceof Problem) || isRefusal(call, got)) {
-        const waits = got instanceof Problem && got.wait !== undefined;
-        call.mayBeApplied &&= waits && call.key !== undefined; // waiting leaves a key free
-        const isWithdrawn = got instanceof Problem && got.error === "withdrawn";
-        const answer = (isWithdrawn && call.obstacle) || got;
-        call.settle();
-        return answer;
+  /** Makes attempts until one is final, or the time is up. Later commands wait for that. */
+  private async repeat(call: Call, limit: Limit): Promise<Answer> {
+    let retries: Retries | undefined;
+    this.dispatcher.begin(call);
+    try {
+      for (;;) {
+        let token = limit.isReached ? limit.problem("unsent") : this.tokens.current(undefined);
+        if (token instanceof Promise) token = (await limit.race(token)) ?? withoutToken(limit);
+        const got =
+          token instanceof Problem ? token : await this.dispatcher.attempt(call, token, limit);
+        if (!(got instanceof Problem)) {
+          call.settle();
+          return got;
+        }
+        if (isRefusal(call, got)) return noteRefusal(call, got);
+        const problem = noteAttempt(call, got);
+        retries ??= new Retries(typeof this.settings.token === "function", this.dispatcher.urls);
+        if (got === token && retries.failures > 0) this.dispatcher.letPass(call);
+        const pause = limit.isReached ? undefined : retries.pauseAfter(call, problem);
+        if (pause === undefined || (pause > 0 && now() + pause > limit.deadline)) {
+          noteLastAttempt(call, problem);
+          return limit.isTimedOut ? retries.last ?? problem : problem;
+        }
+        if (pause > 0) await limit.sleep(pause);
       }
-      const problem = note(call, got);
-      if (problem.isOversize && shrink(call, problem)) continue;
-      if (problem.lacksRoute || (problem.status === 401 && mayRenew)) {
-        mayRenew &&= problem.lacksRoute;
-        continue;
-      }
-      wasPutOff ||= isPutOff(problem);
-      const pause = problem.pause(failures++);
-      if (problem.isTransient && now() + pause <= deadline && !signal?.aborted) {
-        await sleep(pause, [signal, this.closed]);
-        continue;
-      }
-      if (wasPutOff && (problem.isTransient || problem.outcome === "unsent")) {
-        call.mayBeApplied = call.kind === "command";
-      }
-      if (call.ticket) call.ticket.session.isRetired = true;
-      return problem;
+    } finally {
+      this.dispatcher.end(call);
     }
   }
 
-  /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */
-  private errorOf(call: Call, problem: Problem, signal: Signal): unknown {
-    const key = call.ticket ? keyOf(call.ticket, digestOf(call.name, call.args)) : call.key;
-    if (!call.mayBeApplied) return signal?.aborted ? signal.reason : new Refused(problem, key);
-    if (call.key !== undefined) this.unknownKeys.add(call.key);
-    for (const oldest of this.unknownKeys) {
-      if (this.unknownKeys.size <= MAX_UNKNOWN_KEYS) break;
-      this.unknownKeys.delete(oldest);
+  private setKey(call: Call, key: string): void {
+    if (!/^[!-~]{1,255}$/.test(key)) {
+      throw new TypeError(`a key is 1 to 255 ASCII characters without spaces, got "${key}"`);
     }
-    return new Unknown(problem, key);
+    call.ticket = ticketIn(key);
+    const own = call.ticket && keyOf(call.ticket, digestOf(call.name, call.args));
+    if (key.startsWith(SESSION_KEY) && key !== own) {
+      const message = "the key is that of another command or other arguments, which may have " +
+        "been applied; repeat that call as it was";
+      throw new Refused({ error: "key_reused", message }, key);
+    }
+    call.key = call.ticket ? undefined : key;
+    this.outcomes.noteKey(call, key);
   }
+}
+
+/** Decides whether a call that has failed is sent again, and when. */
+class Retries {
+  failures = 0;
+  /** The last failure, which explains a timeout. */
+  last: Problem | undefined;
+  /** The URLs at which no further attempt can succeed. */
+  private readonly wrong = new Set<string>();
+
+  constructor(private mayRenew: boolean, private readonly urls: number) {}
+
+  /** Returns the seconds until the next attempt, or undefined if that would be in vain. */
+  pauseAfter(call: Call, problem: Problem): number | undefined {
+    if (problem.isEarly) {
+      call.timesEarly++;
+      return 0;
+    }
+    if (problem.lacksRoute || problem.hasMoved) return 0;
+    if (problem.isOversize && shrink(call, problem)) return 0;
+    if (problem.status === 401 && this.mayRenew) {
+      this.mayRenew = false;
+      return 0;
+    }
+    if (problem.wrongUrl === undefined) {
+      if (!problem.isTransient) return undefined;
+    } else if (!this.wrong.has(problem.wrongUrl)) {
+      this.last ??= problem;
+      return this.wrong.add(problem.wrongUrl).size < this.urls ? 0 : undefined;
+    }
+    this.last = problem;
+    return problem.pause(this.failures++);
+  }
+}
+
+/** Returns the problem of a call that has reached its limit before it had a token. */
+function withoutToken(limit: Limit): Problem {
+  const problem = limit.problem("unsent");
+  if (!limit.isTimedOut) return problem;
+  return problem.with({ error: "no_token", message: `${problem.message}, without a token` });
+}
+
+function waitOf(options: CallOptions | undefined): number {
+  if (options === undefined) return 0;
+  if (typeof options !== "object") throw new TypeError("pass a key as { key }");
+  checkOptions("call", options, CALL_OPTIONS);
+  const wait = options?.wait ?? 0;
+  if (!(wait >= 0 && wait <= MAX_WAIT_SECONDS)) {
+    throw new TypeError(`wait must be 0 to ${MAX_WAIT_SECONDS} seconds, got ${wait}`);
+  }
+  return checkedSeconds("wait", Number(wait));
 }
 
 function checkedArgs(args: Args): string {
@@ -145,21 +200,6 @@ function checkedArgs(args: Args): string {
   throw new Refused({ error: "too_large", message });
 }
 
-function setKey(call: Call, key: string): void {
-  if (!/^[!-~]{1,255}$/.test(key)) {
-    throw new TypeError(`a key is 1 to 255 ASCII characters without spaces, got "${key}"`);
-  }
-  call.ticket = ticketIn(key);
-  const own = call.ticket && keyOf(call.ticket, digestOf(call.name, call.args));
-  if (key.startsWith(SESSION_KEY) && key !== own) {
-    const message = "the key is that of another command or other arguments, which may have " +
-      "been applied; repeat that call as it was";
-    throw new Refused({ error: "key_reused", message }, key);
-  }
-  call.key = call.ticket ? undefined : key;
-  call.mayBeApplied = key.startsWith(OWN_KEY);
-}
-
 /** Makes the next request of a call smaller than one that was too large, if that is possible. */
 function shrink(call: Call, problem: Problem): boolean {
   if (problem.calls > 1) call.maxBatch = problem.calls >> 1;
@@ -167,28 +207,3 @@ function shrink(call: Call, problem: Problem): boolean {
   else return false;
   return true;
 }
-
-/** Records what an attempt without a final answer may have done. */
-function note(call: Call, problem: Problem): Problem {
-  if (call.kind !== "command") return problem;
-  if (problem.outcome === "unsent") {
-    if (!call.mayBeApplied) call.settle(); // so it is free to go to a node of any version
-    return problem;
-  }
-  if (call.ticket || problem.outcome === "unknown" || problem.outcome === "applied") {
-    call.mayBeApplied = true;
-  }
-  const isOpen = problem.outcome === "unknown" && ![410, 413, CANCELLED].includes(problem.status);
-  return isOpen ? problem.with({ status: 0 }) : problem; // only a repetition can tell
-}
-
-/** Reports whether a problem holds for all attempts. */
-function isRefusal(call: Call, problem: Problem): boolean {
-  // An earlier attempt may have met another script, or a node that takes larger calls.
-  const mayDiffer = problem.error === "key_reused" || problem.status === 413;
-  return problem.outcome === "refused" && !(mayDiffer && call.mayBeApplied);
-}
-
-/** Reports whether one node has declined what another may have accepted from a proxy. */
-const isPutOff = (problem: Problem): boolean =>
-  problem.outcome === "declined" && problem.isTransient && problem.error !== "keys_full";

@@ -4,6 +4,7 @@ import { Hub, Subscription } from "./hub.js";
 import { Nodes, type Reading, baseUrl, checkedName, duration } from "./nodes.js";
 import type { Args, CallOptions, ClientOptions, FollowOptions, PageOptions } from "./options.js";
 import { type QueryOptions, type Token, type WatchOptions, checkOptions } from "./options.js";
+import { checkedSeconds } from "./options.js";
 import type { Change, Event, Lost, Source, Stream } from "./streams.js";
 import { streamOf } from "./streams.js";
 import { Tokens } from "./tokens.js";
@@ -11,7 +12,7 @@ import { encodeArgs } from "./values.js";
 
 const READ_LEVELS = ["linearizable", "lease", "bounded", "stale"];
 const CLIENT_OPTIONS = ["token", "machine", "attempt", "timeout", "silence", "fetch"];
-const QUERY_OPTIONS = ["read", "maxStale", "atLeast", "signal"];
+const QUERY_OPTIONS = ["read", "maxStale", "atLeast", "timeout", "signal"];
 const PAGE_OPTIONS = ["cursor", "after", ...QUERY_OPTIONS];
 const FOLLOW_OPTIONS = ["read", "signal", "onStatus"];
 const WATCH_OPTIONS = ["after", "signal", "onStatus"];
@@ -39,8 +40,8 @@ export class Client {
     if (!(this.attempt > 0 && this.attempt <= 60)) {
       throw new TypeError(`attempt must be above 0 and at most 60 seconds, got ${this.attempt}`);
     }
-    this.timeout = options.timeout ?? 30;
-    this.silence = options.silence ?? 15;
+    this.timeout = checkedSeconds("timeout", options.timeout ?? 20);
+    this.silence = checkedSeconds("silence", options.silence ?? 15);
     const nodes = new Nodes(this.urls, options.fetch);
     const tokens = new Tokens(this);
     this.dispatcher = new Dispatcher(this, nodes);
@@ -62,7 +63,7 @@ export class Client {
   async query<T = any>(name: string, args: Args = [], options?: QueryOptions): Promise<T> {
     if (options) checkOptions("query", options, QUERY_OPTIONS);
     const reading = options ? readingOf(options) : undefined;
-    return (await this.calls.query(name, args, options?.signal, reading)) as T;
+    return (await this.calls.query(name, args, options, reading)) as T;
   }
 
   /** Yields the results of a query, and passes the field `cursor` of each as the next `after`. */
@@ -121,7 +122,7 @@ function readingOf({ read, maxStale, atLeast }: QueryOptions): Reading | undefin
   }
   const reading: Reading = {};
   if (read !== undefined) reading.read = read;
-  if (maxStale !== undefined) reading.max_stale = duration(maxStale);
+  if (maxStale !== undefined) reading.max_stale = duration(checkedSeconds("maxStale", maxStale));
   if (atLeast) reading.at_least = atLeast;
   return reading;
 }

@@ -1,53 +1,21 @@
 // Carries out single attempts, and sends those that are made at the same time together.
 
-import { type Answer, Problem, cancelled, lost } from "./answers.js";
+import { type Answer, Problem, lost } from "./answers.js";
+import { type Attempt, type Flight, type Lane, type SessionFor } from "./lanes.js";
+import { Queue, SLOW_SECONDS, Singles, Waits } from "./lanes.js";
+import type { Limit } from "./limit.js";
 import type { Node, Nodes } from "./nodes.js";
 import type { Settings } from "./options.js";
-import { now, onAbort, randomId } from "./platform.js";
+import { Entrance, Sequence } from "./order.js";
+import { ofOpening, outcomeOfLeaving } from "./outcomes.js";
+import { afterCallbacks, now, randomId } from "./platform.js";
+import { SILENT_SECONDS } from "./search.js";
 import { OWN_KEY, type Session } from "./sessions.js";
 import { type Call, Exchange } from "./wire.js";
 
-const MAX_BATCH_CALLS = 1024;
-const MAX_BATCH_LENGTH = 320 << 10; // in UTF-8, less than the 1 MiB that nginx takes by default
-const CALL_LENGTH = 100; // of a line, beside its name, arguments and key
-const EAGER_FLIGHTS = 2; // further calls wait for one of these, and so form a batch
-const SLOW_SECONDS = 0.05; // after which no call waits for a flight
-const MAX_FLIGHTS = 64; // of a lane
+const MAX_FLIGHTS = 64; // of all lanes, apart from those that wait
 const MAX_SESSIONS = 256; // one for each token and node
 const CLOSE_SECONDS = 1; // for closing a session
-
-/** One sending of a call. */
-interface Attempt {
-  readonly call: Call;
-  readonly resolve: (answer: Answer) => void;
-  isAnswered: boolean;
-  /** A request for the call itself has begun. */
-  isSent: boolean;
-  flight?: Flight;
-}
-
-/** A request with its attempts. */
-interface Flight {
-  readonly attempts: Attempt[];
-  readonly began: number;
-  readonly limit: AbortController;
-}
-
-/** The attempts that can share a request. */
-interface Lane {
-  readonly name: string;
-  readonly token: string;
-  /** Its node has no batches. */
-  readonly isSingle: boolean;
-  /** Its commands have neither a key nor a ticket. */
-  readonly needsSession: boolean;
-  /** Its requests last, so none waits for another. */
-  readonly isWaiting: boolean;
-  readonly flights: Set<Flight>;
-  queue: Attempt[];
-  isDue: boolean;
-  timer?: ReturnType<typeof setTimeout>;
-}
 
 /** A session takes new commands only at the node that has opened it: another may be too old. */
 interface Owner {
@@ -60,32 +28,55 @@ interface Owner {
 /** Sends attempts to the current node. */
 export class Dispatcher {
   index = 0;
+  private readonly entrance = new Entrance((attempt, user) => this.enter(attempt, user));
   private readonly lanes = new Map<string, Lane>();
+  private readonly places = new Map<Call, Sequence>();
+  private flights = 0;
+  /** The lanes that wait for one of MAX_FLIGHTS, the first to come first. */
+  private readonly starved = new Set<Lane>();
+  /** The one that was used last is the last. */
   private readonly owners = new Map<string, Owner>();
-  private isClosed = false;
 
   constructor(private readonly settings: Settings, private readonly nodes: Nodes) {}
 
-  attempt(call: Call, token: string, signal: AbortSignal | undefined): Promise<Answer> {
-    if (this.isClosed || signal?.aborted) return Promise.resolve(cancelled("unsent"));
+  /** The number of different URLs. */
+  get urls(): number {
+    return this.nodes.urls;
+  }
+
+  /** Gives a command its place in the order. Later ones wait until end is called for it. */
+  begin(call: Call): void {
+    if (call.kind === "command") this.entrance.begin(call);
+  }
+
+  /** Lets later commands go before one whose token function keeps failing. */
+  letPass(call: Call): void {
+    this.entrance.letPass(call);
+  }
+
+  end(call: Call): void {
+    if (call.kind !== "command") return;
+    const sequence = this.places.get(call);
+    if (!sequence) return this.entrance.end(call);
+    this.places.delete(call);
+    sequence.remove(call);
+    this.scheduleLate(sequence);
+  }
+
+  attempt(call: Call, token: string, limit: Limit): Promise<Answer> {
+    if (limit.isReached) return Promise.resolve(limit.problem("unsent"));
     return new Promise((resolve) => {
-      const stop = signal && onAbort(signal, () => abandon(attempt));
-      const end = stop ? (answer: Answer) => (stop(), resolve(answer)) : resolve;
-      const attempt: Attempt = { call, resolve: end, isAnswered: false, isSent: false };
-      const lane = this.laneOf(call, token);
-      lane.queue.push(attempt);
-      this.schedule(lane);
+      const attempt: Attempt =
+        { call, token, resolve, isAnswered: false, isSent: false, flight: undefined };
+      limit.interrupt = () => abandon(attempt, limit);
+      if (call.kind !== "command" || this.places.has(call)) return this.enter(attempt, "");
+      const problem = this.entrance.arrive(attempt);
+      if (problem) answer(attempt, problem);
     });
   }
 
-  /** Ends all attempts, and lets the cluster drop the last results. Open sessions would expire. */
+  /** Lets the cluster drop the last results, after all calls have ended. Else they would expire. */
   async close(): Promise<void> {
-    this.isClosed = true;
-    for (const lane of this.lanes.values()) {
-      clearTimeout(lane.timer);
-      lane.queue.splice(0).forEach(abandon);
-      for (const flight of lane.flights) flight.attempts.forEach(abandon);
-    }
     const owners = [...this.owners.values()];
     this.owners.clear();
     const { signal } = new AbortController();
@@ -95,19 +86,29 @@ export class Dispatcher {
     }
   }
 
-  private laneOf(call: Call, token: string): Lane {
-    const isSingle = !call.ticket && this.nodes.current.isOld;
-    const needsSession = call.kind === "command" && call.key === undefined && !call.ticket;
-    const isWaiting = call.kind === "await" || (isSingle && call.waitUntil !== undefined);
-    const kind = +isSingle + 2 * +needsSession + 4 * +isWaiting;
-    const name = `${kind} ${call.ticket?.session.name ?? ""} ${token}`;
-    let lane = this.lanes.get(name);
-    if (!lane) {
-      const flights = new Set<Flight>();
-      lane = { name, token, isSingle, needsSession, isWaiting, flights, queue: [], isDue: false };
-      this.lanes.set(name, lane);
+  /** Adds an attempt to its lane. The user matters for a command that has no place yet. */
+  private enter(attempt: Attempt, user: string): void {
+    const { call, token } = attempt;
+    let lane: Lane;
+    if (!call.ticket && this.nodes.current.isOld) {
+      this.end(call); // version 0.5 has no order
+      const waits = call.waitUntil !== undefined;
+      lane = this.laneOf(`single ${waits}`, (name) => new Singles(name, waits));
+    } else if (call.kind === "command") {
+      const sequence =
+        this.places.get(call) ?? this.laneOf(`command ${user}`, (name) => new Sequence(name));
+      this.places.set(call, (lane = sequence));
+    } else {
+      const kind = call.kind === "await" ? Waits : Queue;
+      lane = this.laneOf(`${call.kind} ${token}`, (name) => new kind(name));
     }
-    return lane;
+    lane.add(attempt);
+    this.schedule(lane);
+  }
+
+  private laneOf<L extends Lane>(name: string, make: (name: string) => L): L {
+    if (!this.lanes.has(name)) this.lanes.set(name, make(name));
+    return this.lanes.get(name) as L;
   }
 
   /** Pumps after the callers that are about to call have done so. */
@@ -120,43 +121,74 @@ export class Dispatcher {
     });
   }
 
-  /** Begins flights for the queue, now or when the others have become slow. */
+  /** Pumps after the callers that have just got their answers have called again. */
+  private scheduleLate(lane: Lane): void {
+    if (lane.isEmpty) return this.pump(lane);
+    if (lane.isDueLate) return;
+    lane.isDueLate = true;
+    afterCallbacks(() => {
+      lane.isDueLate = false;
+      this.pump(lane);
+    });
+  }
+
+  /** Begins the flights of a lane, now or when there is room for them. */
   private pump(lane: Lane): void {
-    while (lane.queue.length > 0 && hasSlot(lane)) {
-      const flight = { attempts: take(lane), began: now(), limit: new AbortController() };
-      for (const attempt of flight.attempts) attempt.flight = flight;
-      if (flight.attempts.length > 0) void this.fly(lane, flight);
-    }
-    if (lane.queue.length > 0) {
-      lane.timer ??= setTimeout(() => {
-        lane.timer = undefined;
-        this.pump(lane);
-      }, 1000 * SLOW_SECONDS);
-      return;
+    while (!lane.isEmpty) {
+      if (!lane.hasSlot()) {
+        lane.timer ??= setTimeout(() => {
+          lane.timer = undefined;
+          this.pump(lane);
+        }, 1000 * SLOW_SECONDS);
+        return;
+      }
+      if (!lane.isWaiting && this.flights >= MAX_FLIGHTS) return void this.starved.add(lane);
+      const flight = lane.take(this.sessionFor);
+      if (!flight) break;
+      void this.fly(lane, flight);
     }
     clearTimeout(lane.timer);
     lane.timer = undefined;
-    if (lane.flights.size === 0 && this.lanes.get(lane.name) === lane) this.lanes.delete(lane.name);
+    if (!lane.isEmpty || lane.flights.size > 0) return;
+    this.starved.delete(lane);
+    if (this.lanes.get(lane.name) === lane) this.lanes.delete(lane.name);
   }
 
   private async fly(lane: Lane, flight: Flight): Promise<void> {
     const node = this.nodes.current;
-    const exchange = new Exchange(node, lane.token, this.settings.attempt, flight.limit.signal);
+    const exchange = new Exchange(node, flight.token, this.settings.attempt, flight.limit.signal);
     lane.flights.add(flight);
-    let problem = await this.send(lane, flight, exchange).catch((error) => lost(node.url, error));
-    const unanswered = flight.attempts.filter((attempt) => !attempt.isAnswered);
-    if (unanswered[0]) {
-      problem ??= lost(node.url, "the answer is cut off");
-      if (problem.lacksRoute) node.markOld();
-      if (problem.lacksRoute && unanswered[0].call.ticket) {
-        problem = problem.with({ status: 0, lacksRoute: false }); // its session needs a newer node
-      }
-      const isFaulty = problem.isTransient || problem.outcome === "unknown";
-      if (isFaulty && !problem.lacksRoute && !problem.isOversize) this.nodes.leave(node);
-      for (const attempt of unanswered) answer(attempt, problem);
+    if (!lane.isWaiting) this.flights++;
+    const problem = await this.send(lane, flight, exchange).catch((error) => lost(node.url, error));
+    const { unanswered } = flight;
+    if (unanswered.length > 0) {
+      this.fail(unanswered, node, problem ?? lost(node.url, "the answer is cut off"));
+    } else if (flight.limit.signal.aborted && !lane.isWaiting) {
+      // Otherwise callers with less patience than an attempt would stay with a silent node.
+      if (now() - flight.began > SILENT_SECONDS) node.isHeard = false;
     }
     lane.flights.delete(flight);
-    this.schedule(lane);
+    if (!lane.isWaiting) this.flights--;
+    for (const other of this.starved) {
+      if (this.flights >= MAX_FLIGHTS) break;
+      this.starved.delete(other);
+      this.pump(other);
+    }
+    this.scheduleLate(lane);
+  }
+
+  /** Gives attempts the problem of their request. */
+  private fail(attempts: Attempt[], node: Node, problem: Problem): void {
+    const isFaulty =
+      problem.isTransient || problem.outcome === "unknown" || problem.wrongUrl !== undefined;
+    if (problem.lacksRoute) node.markOld();
+    // A command that has a ticket needs a newer node.
+    const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
+    if (isStranded) problem = problem.with({ status: 0, lacksRoute: false });
+    if (isStranded || (isFaulty && !problem.lacksRoute && !problem.isOversize)) {
+      this.nodes.leave(node);
+    }
+    for (const attempt of attempts) answer(attempt, problem);
   }
 
   /** Resolves to the problem of the attempts that it has not answered. */
@@ -172,42 +204,55 @@ export class Dispatcher {
     };
     const first = flight.attempts[0];
     if (lane.isSingle && first) {
-      if (lane.needsSession) first.call.key = `${OWN_KEY}key:${randomId()}`;
+      if (needsTicket(first)) first.call.key = `${OWN_KEY}key:${randomId()}`;
       first.isSent = true;
       const got = await exchange.single(first.call);
       if (got instanceof Problem) return got.with({ lacksRoute: false });
       deliver(first, got);
       return undefined;
     }
-    const refusal = lane.needsSession && (await this.number(flight, exchange));
-    if (refusal) return refusal.with({ outcome: "unsent" });
-    const attempts = flight.attempts.filter((attempt) => !attempt.isAnswered);
+    if (flight.attempts.some(needsTicket)) {
+      const problem = await this.number(flight, exchange);
+      if (problem) return ofOpening(problem);
+      this.schedule(lane); // later commands can follow these now
+    }
+    const attempts = flight.unanswered;
     if (attempts.length === 0) return undefined;
     for (const attempt of attempts) attempt.isSent = true;
     const calls = attempts.map((attempt) => attempt.call);
-    return exchange.batch(calls, (position, got) => deliver(attempts[position], got));
+    return exchange.batch(calls, flight.after, (position, got) => deliver(attempts[position], got));
   }
 
-  /** Gives each command a ticket, in a session that it opens if necessary. */
+  private readonly sessionFor: SessionFor = (token, commands) => {
+    const session = this.owners.get(`${this.nodes.current.url} ${token}`)?.session;
+    return session?.hasRoom(commands) ? session : undefined;
+  };
+
+  /** Gives each command without a key a ticket, in a session that it opens if necessary. */
   private async number(flight: Flight, exchange: Exchange): Promise<Problem | undefined> {
     const { token, node } = exchange;
     const name = `${node.url} ${token}`;
     const owner = this.owners.get(name) ?? { token, node };
+    this.owners.delete(name);
     this.owners.set(name, owner);
     for (const oldest of this.owners.keys()) {
       if (this.owners.size <= MAX_SESSIONS) break;
       this.owners.delete(oldest); // its session is left to expire
     }
-    while (!owner.session?.hasRoom(flight.attempts.length)) {
+    // A flight that follows another was taken for the present session, and must stay in that.
+    while (!owner.session || !(flight.after || owner.session.hasRoom(flight.attempts.length))) {
       const problem = await (owner.opening ??= open(owner, exchange));
       if (problem) return problem;
     }
-    for (const attempt of flight.attempts) {
-      if (!attempt.isAnswered) attempt.call.ticket = owner.session.number();
+    for (const attempt of flight.unanswered) {
+      if (needsTicket(attempt)) attempt.call.ticket = owner.session.number();
     }
     return undefined;
   }
 }
+
+const needsTicket = ({ call }: Attempt): boolean =>
+  call.kind === "command" && call.key === undefined && !call.ticket;
 
 async function open(owner: Owner, exchange: Exchange): Promise<Problem | undefined> {
   const old = owner.session;
@@ -219,33 +264,14 @@ async function open(owner: Owner, exchange: Exchange): Promise<Problem | undefin
   return undefined;
 }
 
-function hasSlot(lane: Lane): boolean {
-  if (lane.isWaiting) return true;
-  if (lane.flights.size >= MAX_FLIGHTS) return false;
-  const slow = now() - SLOW_SECONDS;
-  return lane.isSingle || [...lane.flights].filter((f) => f.began > slow).length < EAGER_FLIGHTS;
-}
-
-function take(lane: Lane): Attempt[] {
-  let most = lane.isSingle ? 1 : MAX_BATCH_CALLS;
-  let count = 0;
-  let length = 0;
-  for (const { call } of lane.queue) {
-    length += call.name.length + call.args.length + (call.key?.length ?? 0) + CALL_LENGTH;
-    most = Math.min(most, call.maxBatch);
-    if (count >= most || (count > 0 && length > MAX_BATCH_LENGTH)) break;
-    count++;
-  }
-  return lane.queue.splice(0, count).filter((attempt) => !attempt.isAnswered);
-}
-
 function answer(attempt: Attempt, got: Answer): void {
   attempt.isAnswered = true;
   attempt.resolve(got);
 }
 
 /** Ends an attempt whose caller has left, and its request if nobody else waits for that. */
-function abandon(attempt: Attempt): void {
-  answer(attempt, cancelled(attempt.isSent ? "unknown" : "unsent"));
+function abandon(attempt: Attempt, limit: Limit): void {
+  if (attempt.isAnswered) return;
+  answer(attempt, limit.problem(outcomeOfLeaving(attempt.isSent)));
   if (attempt.flight?.attempts.every((other) => other.isAnswered)) attempt.flight.limit.abort();
 }

@@ -2,9 +2,11 @@
 
 import { Problem, lost } from "./answers.js";
 import type { ClientOptions } from "./options.js";
-import { now, randomId } from "./platform.js";
+import { ofOwnFetch } from "./outcomes.js";
+import { now, onAbort, randomId } from "./platform.js";
+import { Search } from "./search.js";
 
-const OLD_SECONDS = 60; // after which a node without batches is asked for them again
+const OLD_SECONDS = 60; // after which a node without batches or order is asked for them again
 
 type Fields = Record<string, string>;
 
@@ -29,7 +31,16 @@ export interface Reply {
 
 /** A node, a gateway, or a proxy in front of some. */
 export class Node {
+  /** It has answered since the client has turned to it, so it is not on a host that is down. */
+  isHeard = false;
+  /** Begins a search for a request. Undefined if there is no other node. */
+  newSearch: ((request: Request) => Search) | undefined;
+  private search: Search | undefined;
   private oldUntil = 0;
+  private unorderedUntil = 0;
+  /** It has served a route that version 0.5 lacks. */
+  private wasNew = false;
+  private timesHidden = 0;
 
   constructor(readonly url: string, private readonly fetcher: ClientOptions["fetch"]) {}
 
@@ -42,8 +53,65 @@ export class Node {
     this.oldUntil = now() + OLD_SECONDS;
   }
 
+  /** Whether it knows no ordered sessions, as version 0.6 does. */
+  get lacksOrder(): boolean {
+    return now() < this.unorderedUntil;
+  }
+
+  markUnordered(): void {
+    this.unorderedUntil = now() + OLD_SECONDS;
+  }
+
+  /**
+   * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
+   * the newer routes again and again, from the start: single calls have no order.
+   */
+  send<T>(
+    request: Request,
+    signal: AbortSignal,
+    read: (reply: Reply) => Promise<T>,
+  ): Promise<T | Problem> {
+    if (this.wasNew) return this.sendOrMove(request, signal, read);
+    const isNew = /^\/(sessions|batch|streams)/.test(request.path);
+    return this.sendOrMove(request, signal, async (reply) => {
+      this.wasNew ||= isNew && reply.status === 200;
+      const got = await read(reply);
+      if (!(got instanceof Problem && got.isHidden) || this.wasNew) return got;
+      if (isNew) return got.with({ lacksRoute: ++this.timesHidden > 1 });
+      this.oldUntil = this.timesHidden = 0; // the proxy finds nothing at all
+      return got;
+    });
+  }
+
+  /** Ends the request if this node has not been heard, and another answers. */
+  private sendOrMove<T>(
+    request: Request,
+    signal: AbortSignal,
+    read: (reply: Reply) => Promise<T>,
+  ): Promise<T | Problem> {
+    if (this.isHeard || !this.newSearch || signal.aborted) {
+      return this.transfer(request, signal, read);
+    }
+    if (!this.search || this.search.hasEnded) this.search = this.newSearch(request);
+    const [search, limit] = [this.search, new AbortController()];
+    const leave = (): void => limit.abort();
+    const stop = onAbort(signal, leave);
+    search.add(leave);
+    const hear = (reply: Reply): Promise<T> => {
+      this.isHeard = true;
+      search.end();
+      return read(reply);
+    };
+    return this.transfer(request, limit.signal, hear).then((got) => {
+      stop();
+      search.remove(leave);
+      const hasMoved = limit.signal.aborted && !signal.aborted;
+      return got instanceof Problem ? got.with({ hasMoved }) : got;
+    });
+  }
+
   /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
-  async send<T>(
+  async transfer<T>(
     { method, path, body, headers, seconds }: Request,
     signal: AbortSignal,
     read: (reply: Reply) => Promise<T>,
@@ -66,8 +134,7 @@ export class Node {
       return await read(replyOf(this.url, response, limit.signal, hear));
     } catch (error) {
       const problem = lost(this.url, error);
-      // The caller's own fetch may have tried twice, and reports only the last failure.
-      return this.fetcher ? problem.with({ outcome: "unknown" }) : problem;
+      return this.fetcher ? ofOwnFetch(problem) : problem;
     } finally {
       if (!isRead) abort(); // or the rest of the body would hold the connection
       clearTimeout(timer);
@@ -109,18 +176,30 @@ function replyOf(
 /** Stays with one node until that fails. */
 export class Nodes {
   current: Node;
+  /** The number of different URLs. */
+  readonly urls: number;
   private readonly all: Node[];
 
   constructor(urls: readonly string[], fetcher: ClientOptions["fetch"]) {
     this.all = urls.map((url) => new Node(url, fetcher));
     if (!this.all[0]) throw new TypeError("a client needs at least one URL");
     this.current = this.all[0];
+    this.urls = new Set(urls).size;
+    for (const node of this.urls > 1 ? this.all : []) {
+      const others = this.all.filter((other) => other.url !== node.url);
+      node.newSearch = (request) =>
+        new Search(node, others, request, (found) => {
+          found.isHeard = true;
+          if (this.current === node) this.current = found;
+        });
+    }
   }
 
   /** Goes on to the next node, unless another failure has already done so. */
   leave(node: Node): void {
     if (node !== this.current) return;
     this.current = this.all[(this.all.indexOf(node) + 1) % this.all.length] ?? node;
+    this.current.isHeard = false;
   }
 }
 

@@ -14,7 +14,7 @@ export interface ClientOptions {
   machine?: string;
   /** The time that a node has to answer: 5 by default, at most 60. */
   attempt?: number;
-  /** No attempt of a call begins later: 30 by default. */
+  /** A call ends after this time, plus its `wait`: 20 by default. 0 makes one attempt. */
   timeout?: number;
   /** A stream that is quiet for this long moves to the next node: 15 by default. */
   silence?: number;
@@ -27,6 +27,8 @@ export interface CallOptions {
   key?: string | number;
   /** The seconds for which the script may wait, at most 3600. */
   wait?: number;
+  /** Replaces the client's `timeout`. */
+  timeout?: number;
   /** Rejects the call with `Unknown` if it may have been applied, else with the signal's reason. */
   signal?: AbortSignal;
 }
@@ -37,6 +39,8 @@ export interface QueryOptions {
   maxStale?: number;
   /** A log index that the result must reflect, such as `client.index`. */
   atLeast?: number;
+  /** Replaces the client's `timeout`. */
+  timeout?: number;
   signal?: AbortSignal;
 }
 
@@ -79,4 +83,23 @@ export function checkOptions(of: string, options: unknown, valid: readonly strin
       throw new TypeError(`${of} has no option ${name}; its options are ${valid.join(", ")}`);
     }
   }
+}
+
+// Other libraries count milliseconds, in such numbers as 500 and 30000. Long times in seconds are
+// such as 600 and 3600.
+const looksLikeMs = (n: number): boolean => n >= 500 && n % 250 === 0;
+
+const warned = new Set<string>();
+
+/** @internal Returns a time, or throws a TypeError. It warns once of each option's unit. */
+export function checkedSeconds(name: string, seconds: number): number {
+  if (typeof seconds !== "number" || !(seconds >= 0)) {
+    throw new TypeError(`${name} must be a number of seconds from 0 on, got ${String(seconds)}`);
+  }
+  if (looksLikeMs(seconds) && !warned.has(name)) {
+    warned.add(name);
+    console.warn(`tidelock: ${name} is in seconds, and ${seconds} looks like milliseconds; ` +
+      `for ${seconds} ms, pass ${seconds / 1000}`);
+  }
+  return seconds;
 }

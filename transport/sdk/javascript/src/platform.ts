@@ -12,6 +12,11 @@ export const isBrowser = !host.process?.versions?.node && "location" in globalTh
 /** Returns seconds on a clock that nobody sets. */
 export const now = (): number => performance.now() / 1000;
 
+/** Calls a function after the promise callbacks that are due, where a runtime can without delay. */
+export const afterCallbacks: (run: () => void) => void =
+  (globalThis as { setImmediate?: (run: () => void) => void }).setImmediate?.bind(globalThis) ??
+  ((run) => void Promise.resolve().then(run));
+
 /** Returns 128 random bits as text. */
 export function randomId(): string {
   const words = new Uint32Array(4);
@@ -56,4 +61,15 @@ export function onAbort(signal: AbortSignal | undefined, listener: () => void): 
   }
   all.add(listener);
   return () => all.delete(listener);
+}
+
+/**
+ * Reports whether an error says that TLS cannot be set up: one side does not accept the other's
+ * certificate, or the port is not for TLS. Browsers do not tell.
+ */
+export function isHandshakeFault(error: unknown): boolean {
+  type Fault = { code?: unknown; message?: unknown; cause?: Fault } | undefined;
+  const fault = (error as Fault)?.cause ?? (error as Fault);
+  const codes = /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^INVALID_(CA|PURPOSE)$|ALERT_UNKNOWN_CA$/;
+  return codes.test(String(fault?.code)) || /wrong version number/.test(String(fault?.message));
 }

@@ -9,6 +9,8 @@ import { now } from "./platform.js";
 export const OWN_KEY = "tidelock:";
 export const SESSION_KEY = `${OWN_KEY}session:`;
 
+const UNORDERED_SECONDS = 60; // after which a cluster is asked again for an ordered session
+
 /** The place of a command in a session. */
 export interface Ticket {
   readonly session: Session;
@@ -24,8 +26,15 @@ export class Session {
   private readonly settled = new Set<number>();
   private seen = now();
   private seenDate = Date.now(); // the other clock may stop while the host sleeps
+  private readonly opened = now();
 
-  constructor(readonly name: string, private readonly idle = 0, private readonly window = 0) {}
+  /** If it is ordered, the cluster can apply the commands of a batch in their order. */
+  constructor(
+    readonly name: string,
+    private readonly idle = 0,
+    private readonly window = 0,
+    readonly isOrdered = false,
+  ) {}
 
   /** Records that the cluster has just had the session. */
   touch(): void {
@@ -35,6 +44,7 @@ export class Session {
 
   /** Reports whether new commands fit in, and will not find the session expired. */
   hasRoom(commands: number): boolean {
+    if (!this.isOrdered && now() - this.opened > UNORDERED_SECONDS) return false;
     const age = Math.max(now() - this.seen, (Date.now() - this.seenDate) / 1000);
     return this.last + commands <= this.done + this.window && age < this.idle && !this.isRetired;
   }

@@ -3,15 +3,10 @@
 import type { Answer, ErrorLine, Problem, Result } from "./answers.js";
 import { problemIn, problemOf } from "./answers.js";
 import { type Node, type Reading, checkedName, duration, headersFor, segment } from "./nodes.js";
+import { ofBatch } from "./outcomes.js";
 import { now } from "./platform.js";
 import { Session, type Ticket } from "./sessions.js";
 import { decode, quote } from "./values.js";
-
-// The lasting errors that a node gives to a whole batch. It reports all others in lines.
-const OF_BATCHES = [
-  "400 tls_required", "401 unauthenticated", "403 host", "403 origin", "404 no_machine",
-  "404 no_route",
-];
 
 /** A command, a query, or the wait for a command to be worth sending again. */
 export class Call {
@@ -19,7 +14,11 @@ export class Call {
   ticket: Ticket | undefined;
   /** Undefined if it does not wait. */
   waitUntil: number | undefined;
+  /** outcomes.ts keeps these two. */
   mayBeApplied = false;
+  wasPutOff = false;
+  /** How often it has arrived before the command that it must follow. */
+  timesEarly = 0;
   /** The most calls that may be in its request. */
   maxBatch = Infinity;
   /** Why it cannot be sent. A withdrawal then uses up its ticket, or gets its first result. */
@@ -66,15 +65,21 @@ export class Exchange {
     private readonly signal: AbortSignal,
   ) {}
 
-  openSession(replaces: Session | undefined): Promise<Session | Problem> {
-    const body = replaces && JSON.stringify({ replaces: replaces.name });
-    return this.node.send(this.request("/sessions", body), this.signal, async (reply) => {
+  /** Asks for an ordered session, unless the node is of version 0.6, which refuses that. */
+  async openSession(replaces: Session | undefined): Promise<Session | Problem> {
+    const ordered = this.node.lacksOrder ? undefined : true;
+    const body = JSON.stringify({ replaces: replaces?.name, ordered });
+    const request = this.request("/sessions", body);
+    const got = await this.node.send(request, this.signal, async (reply) => {
       if (reply.status !== 200) return problemOf(reply);
-      type Opened = { session?: unknown; idle_ms: number; window: number };
+      type Opened = { session?: unknown; idle_ms: number; window: number; ordered?: boolean };
       const opened = JSON.parse(await reply.text()) as Opened;
       if (typeof opened.session !== "string") return problemOf(reply);
-      return new Session(opened.session, opened.idle_ms / 1000, opened.window);
+      return new Session(opened.session, opened.idle_ms / 1000, opened.window, opened.ordered);
     });
+    if (got instanceof Session || !ordered || got.error !== "malformed") return got;
+    this.node.markUnordered();
+    return this.openSession(replaces);
   }
 
   /** Resolves to whether the node has answered. */
@@ -84,22 +89,24 @@ export class Exchange {
     return typeof answer === "string";
   }
 
-  /** Delivers answers as they arrive. The calls have the same session, or none. */
+  /** Delivers answers as they arrive. The tickets of the calls are of one session. */
   batch(
     calls: readonly Call[],
+    follows: number,
     deliver: (position: number, answer: Answer) => void,
   ): Promise<Problem | undefined> {
-    const session = calls[0]?.ticket?.session;
+    const session = calls.find((call) => call.ticket)?.ticket?.session;
     const lines = calls.map((call) => call.line());
-    if (session) lines.unshift(JSON.stringify({ session: session.name, done: session.done }));
+    if (session) {
+      const after = session.isOrdered ? follows : undefined;
+      lines.unshift(JSON.stringify({ session: session.name, done: session.done, after }));
+    }
     const wait = calls[0]?.kind === "await" ? Math.max(...calls.map((call) => call.wait)) : 0;
     const request = this.request("/batch", lines.join("\n"), wait);
     return this.node.send(request, this.signal, async (reply) => {
       const isBatch = reply.headers.get("Content-Type")?.startsWith("application/x-ndjson");
       if (reply.status !== 200 || !isBatch) {
-        const problem = (await problemOf(reply)).with({ calls: calls.length });
-        const isOfBatch = OF_BATCHES.includes(`${problem.status} ${problem.error}`);
-        return problem.isTransient || isOfBatch ? problem : problem.with({ outcome: "unknown" });
+        return ofBatch(await problemOf(reply)).with({ calls: calls.length });
       }
       await reply.lines((lines) => {
         for (const text of lines.filter(Boolean)) {

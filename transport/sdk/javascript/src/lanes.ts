@@ -1,0 +1,174 @@
+// Lanes decide which attempts share a request, and when that may begin.
+
+import type { Answer } from "./answers.js";
+import { now } from "./platform.js";
+import type { Session } from "./sessions.js";
+import type { Call } from "./wire.js";
+
+const MAX_BATCH_CALLS = 1024;
+const MAX_BATCH_LENGTH = 320 << 10; // in UTF-8, less than the 1 MiB that nginx takes by default
+const CALL_LENGTH = 100; // of a line, beside its name, arguments and key
+const EAGER_FLIGHTS = 2; // further calls wait for one of these, and so form a batch
+const MAX_BATCH_FLIGHTS = 16; // of a lane, so that its slow calls leave room for other lanes
+
+// A new request for waiting commands takes over those of another, which has at most FEW_WAITS or
+// MERGE_FACTOR times as many. So there are few requests, and a command is seldom sent again.
+const FEW_WAITS = 64;
+const MERGE_FACTOR = 8;
+
+/** After this time, no call waits for a flight merely to form a batch. */
+export const SLOW_SECONDS = 0.05;
+
+/** One sending of a call. */
+export interface Attempt {
+  readonly call: Call;
+  readonly token: string;
+  readonly resolve: (answer: Answer) => void;
+  isAnswered: boolean;
+  /** A request for the call itself has begun. */
+  isSent: boolean;
+  flight: Flight | undefined;
+}
+
+/** A request with its attempts, which have the same token. */
+export class Flight {
+  readonly began = now();
+  readonly limit = new AbortController();
+
+  /** after is the number of the command that its first must follow, in their session; 0: none. */
+  constructor(public attempts: Attempt[], readonly token: string, readonly after = 0) {
+    for (const attempt of attempts) attempt.flight = this;
+  }
+
+  get unanswered(): Attempt[] {
+    return this.attempts.filter((attempt) => !attempt.isAnswered);
+  }
+}
+
+/** Collects the attempts for one request. */
+export class Batch {
+  readonly attempts: Attempt[] = [];
+  private length = 0;
+
+  constructor(private most = MAX_BATCH_CALLS) {}
+
+  /** Adds an attempt if there is room for it. */
+  add(attempt: Attempt): boolean {
+    const { call } = attempt;
+    const length = call.name.length + call.args.length + (call.key?.length ?? 0) + CALL_LENGTH;
+    // If many commands of a batch are declined, each round gets only as far as the first of them.
+    const most = Math.min(this.most, call.maxBatch, MAX_BATCH_CALLS / 2 ** call.timesEarly);
+    const count = this.attempts.length;
+    if (count > 0 && (count >= most || this.length + length > MAX_BATCH_LENGTH)) return false;
+    this.attempts.push(attempt);
+    this.length += length;
+    this.most = most;
+    return true;
+  }
+
+  flight(after = 0): Flight | undefined {
+    const first = this.attempts[0];
+    return first && new Flight(this.attempts, first.token, after);
+  }
+}
+
+/** Returns the session in which so many new commands with a token would get their tickets. */
+export type SessionFor = (token: string, commands: number) => Session | undefined;
+
+/** Attempts that can share requests. A lane exists while it has attempts or flights. */
+export abstract class Lane {
+  readonly flights = new Set<Flight>();
+  /** Its node has no batches. */
+  readonly isSingle: boolean = false;
+  /** Its requests last until something happens, so no other waits for them. */
+  readonly isWaiting: boolean = false;
+  isDue = false;
+  isDueLate = false;
+  timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(readonly name: string) {}
+
+  abstract get isEmpty(): boolean;
+
+  abstract add(attempt: Attempt): void;
+
+  /** Returns the next flight, if one may begin. */
+  abstract take(sessionFor: SessionFor): Flight | undefined;
+
+  /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
+  hasSlot(): boolean {
+    if (this.flights.size < EAGER_FLIGHTS) return true;
+    return this.flights.size < MAX_BATCH_FLIGHTS && this.youngFlights() < EAGER_FLIGHTS;
+  }
+
+  protected youngFlights(): number {
+    const slow = now() - SLOW_SECONDS;
+    return [...this.flights].filter((flight) => flight.began > slow).length;
+  }
+}
+
+/** Sends calls that have no order. */
+export class Queue extends Lane {
+  protected queue: Attempt[] = [];
+
+  get isEmpty(): boolean {
+    return this.queue.length === 0;
+  }
+
+  add(attempt: Attempt): void {
+    this.queue.push(attempt);
+  }
+
+  take(): Flight | undefined {
+    const batch = new Batch(this.isSingle ? 1 : MAX_BATCH_CALLS);
+    let taken = 0;
+    for (const attempt of this.queue) {
+      if (!attempt.isAnswered && !batch.add(attempt)) break;
+      taken++;
+    }
+    this.queue.splice(0, taken);
+    return batch.flight();
+  }
+}
+
+/** Sends each call in a request of its own, to a node of version 0.5. */
+export class Singles extends Queue {
+  override readonly isSingle = true;
+
+  constructor(name: string, override readonly isWaiting: boolean) {
+    super(name);
+  }
+
+  override hasSlot(): boolean {
+    return true;
+  }
+}
+
+/** Keeps the waiting commands of a user on a few requests. */
+export class Waits extends Queue {
+  override readonly isWaiting = true;
+
+  override hasSlot(): boolean {
+    return this.flights.size < EAGER_FLIGHTS || this.youngFlights() === 0;
+  }
+
+  override take(): Flight | undefined {
+    if (this.flights.size >= EAGER_FLIGHTS) this.merge();
+    return super.take();
+  }
+
+  /** Ends small flights, and queues their attempts again. A wait changes nothing. */
+  private merge(): void {
+    const all = [...this.flights].map((flight) => ({ flight, rest: flight.unanswered }));
+    for (const { flight, rest } of all.sort((a, b) => a.rest.length - b.rest.length)) {
+      if (rest.length > Math.max(FEW_WAITS, MERGE_FACTOR * this.queue.length)) return;
+      const batch = new Batch();
+      if (![...this.queue, ...rest].every((attempt) => batch.add(attempt))) return;
+      this.queue = batch.attempts;
+      for (const attempt of rest) attempt.flight = undefined;
+      flight.attempts = [];
+      flight.limit.abort();
+      this.flights.delete(flight);
+    }
+  }
+}

@@ -1,0 +1,269 @@
+// The time, the order and the sockets of calls. The node at TIDELOCK_URL runs testdata/app.lua,
+// and has TIDELOCK_TOKENS.
+
+import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { randomUUID } from "node:crypto";
+import { EventEmitter, once } from "node:events";
+import http from "node:http";
+import test from "node:test";
+import { setTimeout } from "node:timers/promises";
+import { Client } from "tidelock";
+
+const url = process.env.TIDELOCK_URL;
+const tokens = Object.fromEntries(process.env.TIDELOCK_TOKENS.split(" ").map((p) => p.split("=")));
+const direct = new Client(url, { token: tokens.ann });
+const never = new Promise(() => undefined);
+const range = (n) => Array.from({ length: n }, (_, i) => i + 1);
+const failure = (call) => call.then(() => assert.fail("no error"), (error) => error);
+
+/** Returns a client for which a call that is held up fails the test. */
+function connect(t, urls, options) {
+  const client = new Client(urls, { token: tokens.ann, attempt: 60, timeout: 30, ...options });
+  t.after(() => client.close());
+  return client;
+}
+
+/**
+ * Starts a proxy. It awaits before(body, path) for each request, and answers [status, text] if
+ * that is the result. It emits "request" and "response", and counts the requests that are open.
+ */
+async function proxy(t, before = () => undefined) {
+  const p = Object.assign(new EventEmitter(), { seen: [], open: 0, most: 0 });
+  const server = http.createServer(async (request, response) => {
+    p.most = Math.max(p.most, ++p.open);
+    response.on("close", () => p.open--);
+    let body = "";
+    request.setEncoding("utf8").on("data", (text) => (body += text));
+    await new Promise((resolve) => request.on("end", resolve));
+    p.seen.push(`${request.url} ${body}`);
+    p.emit("request");
+    const own = await before(body, request.url);
+    if (own) return response.writeHead(own[0]).end(own[1]);
+    const headers = { ...request.headers, authorization: `Bearer ${tokens.ann}` };
+    if (request.headers.authorization.includes(" tl.")) headers.authorization = request.headers.authorization;
+    const onward = http.request(url + request.url, { method: request.method, headers }, (answer) => {
+      answer.on("end", () => p.emit("response")).pipe(response.writeHead(answer.statusCode, answer.headers));
+    });
+    onward.on("error", () => response.destroy()).end(body);
+    return response.on("close", () => onward.destroy());
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  return Object.assign(p, { url: `http://127.0.0.1:${server.address().port}` });
+}
+
+/** Returns a promise, and the function that resolves it. */
+function latch() {
+  let open;
+  return [new Promise((resolve) => (open = resolve)), () => open()];
+}
+
+test("timeout ends a call in each of its steps", { timeout: 20000 }, async (t) => {
+  const silent = await proxy(t, () => never);
+  const swallowing = await proxy(t, (_, path) => (path.endsWith("/batch") ? never : undefined));
+  const ends = async (call) => {
+    const { name, code } = await failure(call);
+    return `${name} ${code}`;
+  };
+  const add = (client, timeout) => ends(client.call("add", [randomUUID()], { timeout }));
+  assert.equal(await add(connect(t, url, { token: () => never, attempt: 1, timeout: 1 }), 0.1), "Refused no_token");
+  assert.equal(await add(connect(t, silent.url, { timeout: 0.1 })), "Refused no_answer");
+  assert.equal(await ends(connect(t, silent.url).query("user", [], { timeout: 0.1 })), "Refused no_answer");
+
+  const client = connect(t, swallowing.url);
+  const sent = ends(client.call("add", ["a"], { key: randomUUID(), timeout: 2 }));
+  await once(swallowing, "request");
+  assert.equal(await add(client, 0.1), "Refused no_answer"); // in the queue
+  assert.equal(await sent, "Unknown no_answer");
+});
+
+test("wait adds to timeout", async (t) => {
+  const began = Date.now();
+  const client = connect(t, (await proxy(t, () => never)).url, { timeout: 0.1 });
+  assert.equal((await failure(client.call("take", ["none"], { wait: 0.4 }))).code, "no_answer");
+  assert.ok(Date.now() - began >= 490);
+});
+
+test("the default timeout ends before the 30 s of a web server", () => {
+  assert.equal(direct.timeout, 20);
+});
+
+test("times are checked, and milliseconds get one warning", async (t) => {
+  const warn = t.mock.method(console, "warn", () => undefined);
+  for (const timeout of [0, 2.5, 600, 3600, Infinity]) await direct.query("user", [], { timeout });
+  assert.equal(warn.mock.callCount(), 0);
+  await connect(t, url, { timeout: 5000 }).call("echo", [1], { wait: 2000 });
+  assert.deepEqual(warn.mock.calls.map((call) => /\w+ is in seconds/.exec(call.arguments[0])[0]),
+    ["timeout is in seconds", "wait is in seconds"]);
+  for (const timeout of [-1, NaN, "5"]) {
+    assert.throws(() => new Client(url, { timeout }), TypeError);
+    await assert.rejects(direct.call("echo", [1], { timeout }), TypeError);
+  }
+});
+
+test("a new client does not wait for silent hosts", async (t) => {
+  const urls = [(await proxy(t, () => never)).url, (await proxy(t, () => never)).url, url];
+  const name = randomUUID();
+  assert.equal(await connect(t, urls).call("add", [name]), 1);
+  assert.equal(await connect(t, urls).call("add", [name], { key: name, timeout: 0 }), 2);
+  assert.equal(await connect(t, urls).query("count", [name]), 2);
+  assert.equal((await connect(t, urls, { silence: 60 }).follow("count", [name]).next()).value, 2);
+});
+
+test("a client leaves a host that has fallen silent, although its calls end first", async (t) => {
+  let isDown = false;
+  const client = connect(t, [(await proxy(t, () => (isDown ? never : undefined))).url, url]);
+  await client.query("user");
+  isDown = true;
+  await client.query("user", [], { timeout: 0.5 }).catch(() => undefined);
+  assert.equal(await client.query("user"), "ann");
+});
+
+test("a client asks no other node while its own answers", async (t) => {
+  const asked = [];
+  const fetch = async (to) => {
+    if (asked.push(new URL(to).host) > 1) await setTimeout(400);
+    return new Response('{"call":0,"value":1}\n', { headers: { "Content-Type": "application/x-ndjson" } });
+  };
+  const client = connect(t, ["http://first", "http://second"], { fetch });
+  await client.query("quick");
+  await client.query("slow");
+  assert.deepEqual(asked, ["first", "first"]);
+});
+
+test("a node that is not set up for the client fails a call only if all are so", async (t) => {
+  const strict = async () => (await proxy(t, () => [403, '{"error":"host"}'])).url;
+  assert.equal(await connect(t, [await strict(), url]).call("add", [randomUUID()]), 1);
+  const client = connect(t, [await strict(), await strict()], { timeout: Infinity });
+  assert.equal((await failure(client.call("add", ["a"]))).code, "host");
+});
+
+for (const status of [403, 404, 405]) {
+  test(`a proxy's ${status} does not make a node one of version 0.5`, async (t) => {
+    const p = await proxy(t, () => ([1, 3].includes(p.seen.length) ? [status, "<h1>No</h1>"] : undefined));
+    assert.equal(await connect(t, p.url).call("add", [randomUUID()]), 1);
+    assert.deepEqual(p.seen.map((line) => line.split(" ")[0]),
+      ["/v1/sessions", "/v1/sessions", "/v1/batch", "/v1/batch"]);
+  });
+}
+
+test("a proxy that has only the routes of version 0.5 is used as such", async (t) => {
+  const p = await proxy(t, (_, path) => (/commands|queries/.test(path) ? undefined : [404, "No"]));
+  const name = randomUUID();
+  assert.equal(await connect(t, p.url).call("add", [name]), 1);
+  assert.equal((await connect(t, p.url).follow("count", [name]).next()).value, 1);
+});
+
+test("a command that overtakes a late one is applied after it", async (t) => {
+  const [name, [released, release]] = [randomUUID(), latch()];
+  const p = await proxy(t, (body) => (body.includes('"seq":2') ? released : undefined));
+  const client = connect(t, p.url);
+  await client.call("add", [name]);
+  const second = client.call("add", [name]);
+  await once(p, "request");
+  const third = client.call("add", [name]);
+  await once(p, "response");
+  release();
+  assert.deepEqual([await second, await third], [2, 3]);
+});
+
+const as06 = (body) => (body.includes("ordered") ? [400, '{"error":"malformed"}'] : undefined);
+
+for (const [title, keys, refuse] of [
+  ["with a key", [true, false], () => undefined], ["after one without", [false, true], () => undefined],
+  ["at a node of version 0.6", [false, false], as06],
+]) {
+  test(`a command ${title} keeps its place among separate requests`, async (t) => {
+    const [name, [released, release], [held, hold]] = [randomUUID(), latch(), latch()];
+    const p = await proxy(t, (body) => (body.includes(`"${name}",1]`) ? (hold(), released) : refuse(body)));
+    const client = connect(t, p.url);
+    const add = (i) => client.call("add", [name, i + 1], { key: keys[i] ? randomUUID() : undefined });
+    const first = add(0);
+    await held;
+    const second = add(1);
+    await client.query("user"); // which began later
+    await client.query("user");
+    assert.ok(!p.seen.some((line) => line.includes(`"${name}",2`)));
+    release();
+    assert.deepEqual([await first, await second], [1, 3]);
+  });
+}
+
+test("commands keep their order when their tokens come in reverse", async (t) => {
+  const [name, answers] = [randomUUID(), []];
+  const client = connect(t, url, { token: () => new Promise((resolve) => answers.push(resolve)) });
+  const counts = range(5).map(() => client.call("add", [name]));
+  while (answers.length > 0) await setTimeout(0, answers.pop()(tokens.ann));
+  assert.deepEqual(await Promise.all(counts), range(5));
+});
+
+test("the renewed token of an end user keeps the order", async (t) => {
+  const jwt = (sub, exp) => `h.${Buffer.from(JSON.stringify({ iss: "a", sub, exp })).toString("base64url")}.s`;
+  const [name, [released, release], [held, hold]] = [randomUUID(), latch(), latch()];
+  const p = await proxy(t, (body) => (body.includes(`"${name}",1]`) ? (hold(), released) : undefined));
+  const all = [jwt("é", 1), jwt("é", 2), jwt("other", 1)];
+  const client = connect(t, p.url, { token: () => all.shift() });
+  const first = client.call("add", [name, 1]);
+  await held;
+  const second = client.call("add", [name, 2]);
+  assert.equal(await client.call("add", [name, 10]), 10);
+  release();
+  assert.deepEqual([await first, await second], [11, 13]);
+});
+
+test("a missing token holds up nobody for long, and passes no command of its user", async (t) => {
+  const [name, source, [released, release]] = [randomUUID(), new AsyncLocalStorage(), latch()];
+  const client = connect(t, url, { token: () => source.getStore()() });
+  const add = (token) => source.run(token, () => client.call("add", [name]));
+  const late = (user) => add(() => released.then(() => tokens[user]));
+  const [anns, bos] = [failure(late("ann")), late("bo")];
+  const failing = failure(add(() => Promise.reject(new Error("logged out"))));
+  assert.equal(await add(() => tokens.ann), 1);
+  release();
+  assert.deepEqual([(await anns).name, (await anns).code, await bos], ["Refused", "no_token", 2]);
+  await client.close();
+  assert.equal((await failing).name, "Refused");
+});
+
+test("a command that waits, or is refused or unknown, holds up no later one", async (t) => {
+  const name = randomUUID();
+  const p = await proxy(t, (body) => (body.includes(`"${name}",100`) ? never : undefined));
+  const client = connect(t, p.url);
+  const taken = client.call("take", [name], { wait: 60 });
+  const refused = failure(client.call("refuse", ["no"]));
+  assert.equal(await client.call("add", [name]), 1);
+  const limit = new AbortController();
+  const lost = failure(client.call("add", [name, 100], { signal: limit.signal }));
+  while (!p.seen.some((line) => line.includes(`"${name}",100`))) await once(p, "request");
+  const later = client.call("add", [name]);
+  await once(p, "response");
+  limit.abort();
+  assert.deepEqual([(await refused).name, (await lost).name, await later], ["Refused", "Unknown", 2]);
+  await client.call("offer", [name, 7]);
+  assert.equal(await taken, 7);
+  assert.equal(await direct.call("add", [name, 100], { key: (await lost).key }), 102);
+});
+
+test("waiting commands share a few requests", async (t) => {
+  const p = await proxy(t);
+  const [client, names, jobs] = [connect(t, p.url), range(100).map(() => randomUUID()), []];
+  for (const name of names) {
+    jobs.push(client.call("take", [name], { wait: 60 }));
+    await client.call("echo", [1]);
+  }
+  await Promise.all(names.map((name, i) => direct.call("offer", [name, i + 1])));
+  assert.deepEqual(await Promise.all(jobs), range(100));
+  assert.ok(p.most <= 10, `${p.most} requests at once`);
+});
+
+test("many users share a limited number of requests, and leave little behind", async (t) => {
+  const [user, p] = [new AsyncLocalStorage(), await proxy(t)];
+  const client = new Client(p.url, { token: () => user.getStore(), attempt: 60, timeout: 60 });
+  const use = (n) => Promise.all([client.call("echo", [n]), client.query("describe", [n])]);
+  await Promise.all(range(400).map((n) => user.run(`user${n}`, use, n)));
+  assert.ok(p.most <= 2 * 64, `${p.most} requests at once`); // the proxy sees an end late
+  const { lanes, places, starved, owners, entrance } = client.dispatcher;
+  while (lanes.size > 0) await setTimeout(1);
+  assert.deepEqual([places, starved, owners, entrance.starts].map(({ size }) => size), [0, 0, 256, 0]);
+});
