@@ -21,6 +21,9 @@ export interface Source {
   readonly closed: AbortSignal;
 }
 
+/** Reports whether the next attempt has another form or node, and can follow at once. */
+const isDetour = (problem: Problem): boolean => problem.lacksRoute || problem.hasMoved;
+
 /** Lets tasks wait for the next change of something. */
 class Changes {
   private readonly waiters = new Set<() => void>();
@@ -66,6 +69,7 @@ export class Feed implements Starting {
   private failures = 0;
   private wasServed = false;
   private hasRenewed = false;
+  private readonly wrongUrls = new Set<string>();
   private stops: (() => void)[] | undefined;
   /** The first entry that a watch without a position may have to report as lost. */
   private first: number | undefined;
@@ -149,6 +153,7 @@ export class Feed implements Starting {
       this.failures = 0;
       this.wasServed = true;
       this.outage = undefined;
+      this.wrongUrls.clear();
     }
     if (this.s.isServed && this.first !== undefined) {
       this.first = undefined;
@@ -183,7 +188,7 @@ export class Feed implements Starting {
       token ??= await this.token();
       if (token instanceof Problem) s.problem = token;
       else if (!this.isEnded) await this.connect(token);
-      if (s.problem && !s.problem.lacksRoute) this.unreadUntil = 0;
+      if (s.problem && !isDetour(s.problem)) this.unreadUntil = 0;
       if (!isWanted && this.user === undefined) s.problem = undefined; // a login may have followed
     }
   }
@@ -222,8 +227,13 @@ export class Feed implements Starting {
   /** Waits for the next attempt, or ends the stream. */
   private async recover(problem: Problem): Promise<void> {
     this.s.problem = undefined;
-    if (problem.lacksRoute) return;
+    if (isDetour(problem)) return;
     let mayPass = problem.isTransient || problem.status >= 500;
+    if (problem.wrongUrl !== undefined) {
+      // A certificate that goes wrong under a running stream is an outage.
+      const hasOthers = this.wrongUrls.add(problem.wrongUrl).size < this.source.hub.urls;
+      mayPass = hasOthers || (mayPass && this.wasServed);
+    }
     if (problem.status === 401 && typeof this.source.tokens.source === "function") {
       mayPass = this.wasServed || !this.hasRenewed; // the next token may be late
       this.hasRenewed = true;

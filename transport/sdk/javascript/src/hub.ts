@@ -135,6 +135,11 @@ export class Hub {
 
   constructor(private readonly settings: Settings, private readonly nodes: Nodes) {}
 
+  /** The number of different URLs. */
+  get urls(): number {
+    return this.nodes.urls;
+  }
+
   attach(s: Subscription, token: string): void {
     const isSingle = this.nodes.current.isOld;
     const owner = isBrowser ? userOf(token) : token;
@@ -217,7 +222,7 @@ export class Hub {
     // What a proxy says does not end a stream.
     if (problem.outcome === "unknown") problem = problem.with({ status: 0 });
     if (problem.lacksRoute) node.markOld();
-    else if (problem.isTransient) this.nodes.leave(node);
+    else if (problem.isTransient || problem.wrongUrl !== undefined) this.nodes.leave(node);
     for (const s of group.members) this.detach(s, problem);
   }
 

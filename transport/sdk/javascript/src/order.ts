@@ -13,6 +13,7 @@ import { Problem } from "./answers.js";
 import { type Attempt, Batch, type Flight, Lane, type SessionFor } from "./lanes.js";
 import { isBrowser, now } from "./platform.js";
 import type { Session } from "./sessions.js";
+import { userOf } from "./users.js";
 import type { Call } from "./wire.js";
 
 const HOLD_SECONDS = 1; // for which a command waits for the token of an earlier one
@@ -105,7 +106,7 @@ export class Entrance {
       return undefined;
     }
     const number = this.late.get(attempt.call) ?? ++this.count;
-    if ((this.newest.get(userOf(attempt.token)) ?? 0) > number) {
+    if ((this.newest.get(senderOf(attempt.token)) ?? 0) > number) {
       const message = "the token has come too late: a later command of the user was sent";
       return new Problem("no_token", message, "unsent", 400);
     }
@@ -148,7 +149,7 @@ export class Entrance {
   }
 
   private pass(attempt: Attempt, number: number): void {
-    const user = userOf(attempt.token);
+    const user = senderOf(attempt.token);
     if (this.late.size > 0) this.newest.set(user, number);
     this.enter(attempt, user);
   }
@@ -166,20 +167,5 @@ export class Entrance {
   }
 }
 
-/**
- * Returns a name that is the same for all tokens of a user. Nothing has verified the token, so the
- * name only decides which commands wait for each other.
- */
-function userOf(token: string): string {
-  if (isBrowser || token === "") return ""; // a page has one user at a time
-  if (token.startsWith("tl.")) return token.slice(0, token.lastIndexOf("."));
-  const [, claims, signature] = token.split(".");
-  if (claims === undefined || signature === undefined) return token;
-  try {
-    const text = atob(claims.replace(/-/g, "+").replace(/_/g, "/"));
-    const { iss, sub } = JSON.parse(text) as { iss?: unknown; sub?: unknown };
-    return sub === undefined ? token : JSON.stringify([iss, sub]);
-  } catch {
-    return token; // it is no JSON Web Token
-  }
-}
+/** Only decides which commands wait for each other. A page has one user at a time. */
+const senderOf = (token: string): string => (isBrowser ? "" : userOf(token));

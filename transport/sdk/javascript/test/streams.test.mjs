@@ -90,6 +90,27 @@ test("a watch has them if its first attempts fail", async (t) => {
   assert.equal((await next(events)).value, 1);
 });
 
+test("a silent first host neither delays a watch nor takes it offline", async (t) => {
+  const silent = (to, init) => (to.startsWith(url) ? fetch(to, init) : new Promise((_, reject) => {
+    init.signal.addEventListener("abort", () => reject(init.signal.reason));
+  }));
+  const options = { token: tokens.ann, fetch: silent, attempt: 60, timeout: 60, silence: 120 };
+  const [client, name, statuses] = [new Client(["http://silent", url], options), randomUUID(), []];
+  t.after(() => client.close());
+  const events = client.watch(name, { onStatus: (online) => statuses.push(online) });
+  const [event] = await Promise.all([next(events), client.call("add", [name])]);
+  assert.deepEqual([event.value, statuses], [1, [true]]);
+});
+
+test("a wrong authority ends a new stream, and the wait of a command for it", async (t) => {
+  const cause = { code: "UNABLE_TO_VERIFY_LEAF_SIGNATURE" };
+  const client = connect(t, { fetch: () => Promise.reject(Object.assign(new TypeError(), { cause })) });
+  const events = client.watch("a");
+  const signal = AbortSignal.timeout(30000);
+  await assert.rejects(client.call("add", ["a"], { signal }), { code: "no_answer" });
+  await assert.rejects(next(events), { name: "Refused", code: "no_answer" });
+});
+
 test("a watch that cannot begin stops no command, and reports what it has lost", async (t) => {
   let isDown = true;
   const flaky = (to, init) =>
