@@ -81,6 +81,23 @@ func TestMoreTabsThanConnections(t *testing.T) {
 	}
 }
 
+// TestWaitingCommandsLeaveConnections to the other commands, in more tabs than there are
+// connections.
+func TestWaitingCommandsLeaveConnections(t *testing.T) {
+	page, node := tabSite(t)
+	b := newBrowser(t)
+	tabs := make([]*browser, 7)
+	for i := range tabs {
+		tabs[i], _ = b.newTab(page + node)
+		tabs[i].see("#count", "^1$")
+		tabs[i].await(fmt.Sprintf(`window.job ??= client.call("take", ["q%d"], { wait: 600 })`, i), "")
+	}
+	for i, tab := range tabs {
+		tabs[0].await(fmt.Sprintf(`await client.call("offer", ["q%d", 7])`, i), "^null$")
+		tab.await("await job", "^7$")
+	}
+}
+
 // awaitKeptConnection waits until a tab has had one request for streams for longer than two rests.
 func (b *browser) awaitKeptConnection() {
 	b.t.Helper()

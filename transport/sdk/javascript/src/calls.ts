@@ -12,6 +12,7 @@ import { Outcomes, isRefusal, noteAttempt, noteLastAttempt, noteRefusal } from "
 import { now } from "./platform.js";
 import { OWN_KEY, SESSION_KEY, keyOf, ticketIn } from "./sessions.js";
 import type { Starts } from "./starts.js";
+import { REST_SECONDS, type WaitClaim } from "./tabs.js";
 import type { Tokens } from "./tokens.js";
 import { encodeArgs } from "./values.js";
 import { Call } from "./wire.js";
@@ -31,6 +32,7 @@ export class Calls {
     private readonly tokens: Tokens,
     private readonly closed: AbortSignal,
     private readonly starts: Starts,
+    private readonly claim: WaitClaim,
   ) {}
 
   async query(
@@ -90,13 +92,20 @@ export class Calls {
   /** Waits until a command is worth sending again. Resolves to the end, unless that has come. */
   private async awaitEvent(command: Call, end: number, limit: Limit): Promise<number | undefined> {
     const call = new Call("await", command.name, command.args);
-    while (now() < end) {
-      call.waitUntil = Math.min(end, now() + this.settings.silence);
-      const answer = await this.repeat(call, limit);
-      if (answer instanceof Problem) throw this.outcomes.errorOf(command, answer, limit.signal);
-      if (answer.value) return end;
+    this.claim.enter();
+    try {
+      while (now() < end) {
+        const seconds = Math.min(this.claim.seconds(), this.settings.silence);
+        call.waitUntil = Math.min(end, now() + seconds);
+        const answer = await this.repeat(call, limit);
+        if (answer instanceof Problem) throw this.outcomes.errorOf(command, answer, limit.signal);
+        if (answer.value) return end;
+        if (seconds === 0) await limit.sleep(Math.max(0, Math.min(REST_SECONDS, end - now())));
+      }
+      return undefined;
+    } finally {
+      this.claim.leave();
     }
-    return undefined;
   }
 
   /** Makes attempts until one is final, or the time is up. Later commands wait for that. */

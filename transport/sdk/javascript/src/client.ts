@@ -9,6 +9,7 @@ import { checkedSeconds } from "./options.js";
 import { Starts } from "./starts.js";
 import type { Change, Event, Lost, Stream } from "./streams.js";
 import { streamOf } from "./streams.js";
+import { WaitClaim } from "./tabs.js";
 import { Tokens } from "./tokens.js";
 import { encodeArgs } from "./values.js";
 
@@ -48,7 +49,8 @@ export class Client {
     const tokens = (this.tokens = new Tokens(this, options.token));
     const starts = new Starts();
     this.dispatcher = new Dispatcher(this, nodes);
-    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal, starts);
+    const claim = new WaitClaim(() => nodes.current.url);
+    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal, starts, claim);
     const hub = new Hub(this, nodes);
     this.source = { settings: this, hub, tokens, starts, closed: this.closed.signal };
     // The parts hold tokens, so loggers, which walk over the properties, must not find them.

@@ -5,7 +5,7 @@ import { type Node, type Nodes, type Reading, type Reply, type Request } from ".
 import { headersFor, segment } from "./nodes.js";
 import type { Settings } from "./options.js";
 import { isBrowser, now } from "./platform.js";
-import { Claim } from "./tabs.js";
+import { Claim, REST_SECONDS, TURN_SECONDS } from "./tabs.js";
 import { userOf } from "./users.js";
 import { decode, quote } from "./values.js";
 
@@ -15,8 +15,6 @@ const MAX_REQUEST_LENGTH = 320 << 10;
 const MAX_UNREAD_LENGTH = 4 << 20; // of a watch; then it pauses until its reader has caught up
 const GATHER_SECONDS = 0.005; // for new streams to join the same request
 const LINGER_SECONDS = 1; // before a request is replaced to drop streams, or despite a slow one
-const REST_SECONDS = 1; // between the requests of a tab that may not keep its connection
-const TURN_SECONDS = 2; // after which such a request ends, even if a watch is still behind
 
 /** The data of an event of POST /v1/streams. */
 export interface Message extends Partial<ErrorLine> {

@@ -1,11 +1,17 @@
 // Shares out the connections to a host among the tabs of a site.
 //
-// Over HTTP/1.1 a browser has six, for all tabs together, and a stream holds one. So the tabs tell
-// each other which connections they want. The first few claims, those of the tabs that the user has
-// seen last, keep theirs. The others fetch their news in short requests. No token or data passes
-// between tabs, and none depends on another, which may be frozen or gone. Web Locks would need TLS.
+// Over HTTP/1.1 a browser has six, for all tabs together, and a stream or a wait holds one. So the
+// tabs tell each other which connections they want. The first few claims, those of the tabs that
+// the user has seen last, keep theirs. The others fetch their news in short requests. No token or
+// data passes between tabs, and none depends on another, which may be frozen or gone. Web Locks
+// would need TLS.
 
-import { now, randomId } from "./platform.js";
+import { isBrowser, now, randomId } from "./platform.js";
+
+/** The time between the requests of a claim that may not keep its connection. */
+export const REST_SECONDS = 1;
+/** The longest that a request keeps a connection to which it has lost its claim. */
+export const TURN_SECONDS = 2;
 
 const MAX_KEPT = 3; // connections to a host; the others are for calls and short requests
 const RENEW_SECONDS = 5; // a served stream has a message every 10 s, which renews its claim
@@ -104,7 +110,7 @@ function learnProtocols(entries: PerformanceEntry[]): void {
   }
 }
 
-/** The wish of a group of streams to keep a connection. */
+/** The wish of some streams or waiting commands to keep a connection. */
 export class Claim {
   readonly id = randomId();
   host = "";
@@ -126,7 +132,7 @@ export class Claim {
     return multiplexed.get(this.host) || (!this.isAsleep && this.board.placeOf(this) < MAX_KEPT);
   }
 
-  /** Records that the group is using the host of a URL. */
+  /** Records that the claim is for the host of a URL. */
   renew(url: string): void {
     const hasMoved = url !== this.url;
     if (!hasMoved && now() < this.renewed + RENEW_SECONDS) return;
@@ -145,5 +151,30 @@ export class Claim {
     if (this.board.own.size > 0) return;
     this.board.close();
     board = undefined;
+  }
+}
+
+/** The claim that the waiting commands of a client share on a page. */
+export class WaitClaim {
+  private claim: Claim | undefined;
+  private commands = 0;
+
+  constructor(private readonly url: () => string) {}
+
+  enter(): void {
+    if (isBrowser && this.commands++ === 0) this.claim = new Claim(() => undefined);
+  }
+
+  leave(): void {
+    if (!this.claim || --this.commands > 0) return;
+    this.claim.release();
+    this.claim = undefined;
+  }
+
+  /** Returns for how many seconds the next request may wait. With 0 it only asks. */
+  seconds(): number {
+    if (!this.claim) return Infinity;
+    this.claim.renew(this.url());
+    return this.claim.mayStay ? TURN_SECONDS : 0;
   }
 }
