@@ -94,7 +94,7 @@ class Pool {
 const pools = new Map<string, Pool | Promise<Pool | undefined>>();
 const targets = new Map<string, URL>();
 
-/** Loads a module in ways that bundlers ignore. Resolves to undefined where a sandbox forbids it. */
+/** Loads a module in ways that bundlers ignore. Resolves to undefined if a sandbox objects. */
 function poolOf(protocol: string): Pool | Promise<Pool | undefined> {
   const known = pools.get(protocol);
   if (known) return known;
@@ -123,7 +123,7 @@ function targetOf(url: string): URL {
  * Begins a request, by byFetch if Node's modules cannot be loaded.
  *
  * A kept connection may break because the server has just closed it, or after the server has acted.
- * The two look alike, so the error is that of a request that was sent, and nothing is repeated here.
+ * The two look alike, so the error is that of a request that was sent, and nothing is repeated.
  */
 export function startOnNode(url: string, outgoing: Outgoing, byFetch: () => Transfer): Transfer {
   let transfer: Transfer | undefined;

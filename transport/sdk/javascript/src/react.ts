@@ -119,7 +119,7 @@ class Store<T> {
         retrySeconds = MIN_RETRY_SECONDS;
         this.set({ loading: false, offline: false, value, error: undefined });
       }
-      if (stream === this.stream) this.set({ ...this.state, offline: true }); // the client is closed
+      if (stream === this.stream) this.set({ ...this.state, offline: true }); // a closed client
     } catch (thrown) {
       if (stream !== this.stream) return;
       const error = thrown as TidelockError;
