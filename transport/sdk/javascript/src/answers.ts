@@ -38,6 +38,8 @@ export class Problem {
   lacksRoute = false;
   /** A proxy has not found the route. */
   isHidden = false;
+  /** A proxy has forbidden the request, perhaps for what one of its calls contains. */
+  isBlocked = false;
   /** The request was ended because another node has answered first. */
   hasMoved = false;
   /** No attempt at this URL can succeed, until someone changes a setting or a certificate. */
@@ -110,7 +112,7 @@ export async function problemOf(reply: Reply): Promise<Problem> {
   if (!body) {
     const message = `${url}: a proxy has answered ${status}`;
     return new Problem("no_answer", message, outcome)
-      .with({ retryAfter, isHidden: mayHideRoute(status) });
+      .with({ retryAfter, isHidden: mayHideRoute(status), isBlocked: status === 403 });
   }
   const problem = new Problem(body.error, body.message ?? "", outcome, status);
   const wrongUrl = OF_SETTINGS.includes(`${status} ${body.error}`) ? url : undefined;

@@ -18,6 +18,7 @@ import { Call } from "./wire.js";
 const MAX_ARGS_BYTES = 15 << 20; // fits into the largest body
 const MAX_WAIT_SECONDS = 3600;
 const HASTY_SECONDS = 0.25; // a shorter round of a waiting command delays the next
+const MAX_BLOCKS = 2; // for each URL, after which a firewall is taken to mean what it says
 
 const CALL_OPTIONS = ["timeout", "key", "wait", "signal"];
 
@@ -148,6 +149,7 @@ class Retries {
   last: Problem | undefined;
   /** The URLs at which no further attempt can succeed. */
   private readonly wrong = new Set<string>();
+  private blocks = 0;
 
   constructor(private mayRenew: boolean, private readonly urls: number) {}
 
@@ -159,6 +161,12 @@ class Retries {
     }
     if (problem.lacksRoute || problem.hasMoved) return 0;
     if (problem.isOversize && shrink(call, problem)) return 0;
+    const isBlocked = problem.isBlocked && problem.outcome !== "unsent";
+    if (isBlocked && ++this.blocks > MAX_BLOCKS * this.urls) {
+      // Else one such command would hold up all later ones, and fail those of its request.
+      if (shrink(call, problem)) return 0;
+      if (!call.ticket) return undefined;
+    }
     if (problem.status === 401 && this.mayRenew) {
       this.mayRenew = false;
       return 0;
@@ -200,7 +208,7 @@ function checkedArgs(args: Args): string {
   throw new Refused({ error: "too_large", message });
 }
 
-/** Makes the next request of a call smaller than one that was too large, if that is possible. */
+/** Makes the next request of a call smaller than one that a proxy has refused, if that is possible. */
 function shrink(call: Call, problem: Problem): boolean {
   if (problem.calls > 1) call.maxBatch = problem.calls >> 1;
   else if (call.ticket && !call.obstacle) call.obstacle = problem;

@@ -17,6 +17,7 @@ import type { Call } from "./wire.js";
 
 const HOLD_SECONDS = 1; // for which a command waits for the token of an earlier one
 const TICK_SECONDS = 0.1; // between two checks of that
+const GAP_SECONDS = 0.001; // a request that follows another sooner would often overtake it
 
 /** The commands of a user that have not ended, the oldest first. */
 export class Sequence extends Lane {
@@ -34,6 +35,13 @@ export class Sequence extends Lane {
 
   remove(call: Call): void {
     this.calls.delete(call);
+  }
+
+  override hasSlot(): boolean {
+    for (const { began, attempts } of this.flights) {
+      if (!attempts[0]?.isAnswered && now() - began < GAP_SECONDS) return false;
+    }
+    return super.hasSlot();
   }
 
   take(sessionFor: SessionFor): Flight | undefined {

@@ -51,7 +51,8 @@ export class Search {
   private async ask(node: Node): Promise<void> {
     const request = { ...this.model, method: "POST", path: "/batch", body: "" };
     const problem = await node.transfer(request, this.limit.signal, problemOf);
-    if (this.hasEnded || problem.isTransient || problem.wrongUrl !== undefined) return;
+    const isOfNode = problem.outcome === "declined";
+    if (this.hasEnded || !isOfNode || problem.isTransient || problem.wrongUrl !== undefined) return;
     this.end();
     this.found(node);
     if (node !== this.node) for (const leave of this.requests) leave();

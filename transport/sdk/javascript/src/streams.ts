@@ -141,7 +141,7 @@ class Reader {
   /** Waits for the next attempt, or throws the problem that ends the stream. */
   private async recover(problem: Problem): Promise<void> {
     this.s.problem = undefined;
-    if (problem.lacksRoute) return;
+    if (problem.lacksRoute || problem.hasMoved) return;
     this.wasServed ||= this.s.isServed;
     let mayPass = problem.isTransient || problem.status >= 500;
     if (problem.status === 401 && typeof this.source.settings.token === "function") {

@@ -103,12 +103,16 @@ test("times are checked, and milliseconds get one warning", async (t) => {
 });
 
 test("a new client does not wait for silent hosts", async (t) => {
-  const urls = [(await proxy(t, () => never)).url, (await proxy(t, () => never)).url, url];
+  const answers = [never, [403, '{"error":"forbidden"}'], never];
+  const urls = [...await Promise.all(answers.map(async (a) => (await proxy(t, () => a)).url)), url];
   const name = randomUUID();
   assert.equal(await connect(t, urls).call("add", [name]), 1);
   assert.equal(await connect(t, urls).call("add", [name], { key: name, timeout: 0 }), 2);
   assert.equal(await connect(t, urls).query("count", [name]), 2);
-  assert.equal((await connect(t, urls, { silence: 60 }).follow("count", [name]).next()).value, 2);
+  const statuses = [];
+  const onStatus = (online) => statuses.push(online);
+  const counts = connect(t, urls, { silence: 60 }).follow("count", [name], { onStatus });
+  assert.deepEqual([(await counts.next()).value, statuses], [2, [true]]);
 });
 
 test("a client leaves a host that has fallen silent, although its calls end first", async (t) => {
@@ -147,6 +151,15 @@ for (const status of [403, 404, 405]) {
       ["/v1/sessions", "/v1/sessions", "/v1/batch", "/v1/batch"]);
   });
 }
+
+test("a command that a firewall blocks fails alone", async (t) => {
+  const p = await proxy(t, (body) => (body.includes("<script>") ? [403, "No"] : undefined));
+  const [name, client] = [randomUUID(), connect(t, p.url, { timeout: Infinity })];
+  const add = () => client.call("add", [name]);
+  const blocked = (key) => failure(client.call("echo", ["<script>"], { key })).then((e) => e.name);
+  assert.deepEqual(await Promise.all([add(), blocked(), add(), blocked(name), add()]),
+    [1, "Refused", 2, "Unknown", 3]);
+});
 
 test("a proxy that has only the routes of version 0.5 is used as such", async (t) => {
   const p = await proxy(t, (_, path) => (/commands|queries/.test(path) ? undefined : [404, "No"]));
@@ -259,7 +272,7 @@ test("waiting commands share a few requests", async (t) => {
 
 test("many users share a limited number of requests, and leave little behind", async (t) => {
   const [user, p] = [new AsyncLocalStorage(), await proxy(t)];
-  const client = new Client(p.url, { token: () => user.getStore(), attempt: 60, timeout: 60 });
+  const client = new Client(p.url, { token: () => user.getStore(), attempt: 60, timeout: 120 });
   const use = (n) => Promise.all([client.call("echo", [n]), client.query("describe", [n])]);
   await Promise.all(range(400).map((n) => user.run(`user${n}`, use, n)));
   assert.ok(p.most <= 2 * 64, `${p.most} requests at once`); // the proxy sees an end late
