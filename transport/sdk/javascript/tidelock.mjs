@@ -392,6 +392,202 @@ function ticketIn(key) {
   return name ? { session: new Session(name), seq: Number(seq) } : void 0;
 }
 
+// src/node-http.ts
+var IDLE_SECONDS = 4;
+var MAX_IDLE_SOCKETS = 64;
+var MAX_TARGETS = 1024;
+var HEADERS = { "Content-Type": "text/plain;charset=UTF-8", "User-Agent": "tidelock" };
+var host2 = globalThis;
+var FETCH_DISPATCHER = Symbol.for("undici.globalDispatcher.1");
+var checked = { fetch: void 0, dispatcher: void 0, isOfNode: false };
+function isFetchOfNode() {
+  const { fetch: fetch2, [FETCH_DISPATCHER]: dispatcher } = host2;
+  if (fetch2 !== checked.fetch || dispatcher !== checked.dispatcher) {
+    const isOfNode = /internal\/deps\/undici|lazyUndici\(\)/.test(String(fetch2));
+    checked = { fetch: fetch2, dispatcher, isOfNode: isOfNode && (!dispatcher || isPlain(dispatcher)) };
+  }
+  return checked.isOfNode;
+}
+function isPlain(dispatcher) {
+  const key = Object.getOwnPropertySymbols(dispatcher).find((s) => s.description === "options");
+  const options = key && dispatcher[key];
+  return dispatcher.constructor.name === "Agent" && !options?.connect;
+}
+var Pool = class {
+  constructor(module) {
+    this.module = module;
+    this.lastUsed = 0;
+    const timeout = 1e3 * IDLE_SECONDS;
+    this.agent = new module.Agent({ keepAlive: true, maxFreeSockets: MAX_IDLE_SOCKETS, timeout });
+  }
+  request(to, outgoing, respond) {
+    const { agent } = this;
+    if (now() - this.lastUsed > IDLE_SECONDS) {
+      for (const socket of Object.values(agent.freeSockets).flat())
+        socket.destroy();
+    }
+    this.lastUsed = now();
+    return this.module.request({
+      agent,
+      host: to.hostname.replace(/^\[|\]$/g, ""),
+      port: to.port,
+      method: outgoing.method,
+      path: to.pathname + outgoing.path,
+      headers: { ...HEADERS, ...outgoing.headers }
+    }, respond);
+  }
+};
+var pools = /* @__PURE__ */ new Map();
+var targets = /* @__PURE__ */ new Map();
+function poolOf(protocol) {
+  const known = pools.get(protocol);
+  if (known)
+    return known;
+  const name = `node:${protocol.slice(0, -1)}`;
+  const keep = (module2) => {
+    const pool = new Pool(module2);
+    pools.set(protocol, pool);
+    return pool;
+  };
+  const module = host2.process?.getBuiltinModule?.(name);
+  if (module)
+    return keep(module);
+  const loading = import(
+    /* webpackIgnore: true */
+    /* @vite-ignore */
+    name
+  ).then((loaded) => keep(loaded.default), () => void 0);
+  pools.set(protocol, loading);
+  return loading;
+}
+function targetOf(url) {
+  const target = targets.get(url) ?? new URL(url);
+  if (targets.size >= MAX_TARGETS)
+    targets.clear();
+  targets.set(url, target);
+  return target;
+}
+function startOnNode(url, outgoing, byFetch) {
+  let transfer;
+  let isAborted = false;
+  const begin = async () => {
+    const to = targetOf(url);
+    const found = poolOf(to.protocol);
+    const pool = found instanceof Pool ? found : await found;
+    if (isAborted)
+      throw aborted();
+    transfer = pool ? send(pool, to, outgoing) : byFetch();
+    return transfer.response;
+  };
+  const abort = () => {
+    isAborted = true;
+    transfer?.abort();
+  };
+  return { response: begin(), abort };
+}
+function send(pool, to, outgoing) {
+  let reject;
+  let respond;
+  let failure;
+  let isComplete = () => false;
+  let isOver = false;
+  const response = new Promise((...settle) => [respond, reject] = settle);
+  const fail = (error) => {
+    isOver = true;
+    reject(failure ?? (failure = error));
+    request.destroy();
+  };
+  const onError = (cause) => {
+    if (!isComplete())
+      fail(Object.assign(new TypeError("the request has failed"), { cause }));
+  };
+  const request = pool.request(to, outgoing, (message) => {
+    isComplete = () => message.complete;
+    message.on("error", onError);
+    const read = (take2) => new Promise((resolve, stop) => {
+      reject = stop;
+      if (failure)
+        return stop(failure);
+      message.setEncoding("utf8");
+      message.on("end", () => (isOver = true, resolve()));
+      message.on("data", (text) => {
+        try {
+          if (!isOver)
+            take2(text);
+        } catch (error) {
+          fail(error);
+        }
+      });
+    });
+    const get = (name) => message.headers[name.toLowerCase()] ?? null;
+    respond({ status: message.statusCode, headers: { get, has: (n) => get(n) !== null }, read });
+  });
+  request.on("error", onError);
+  request.end(outgoing.body);
+  return { response, abort: () => void (isOver || fail(aborted())) };
+}
+var aborted = () => new Error("the request has timed out, or was cancelled");
+
+// src/http.ts
+function start(url, request, fetcher) {
+  const byFetch = () => startByFetch(url, request, fetcher);
+  return fetcher || !isFetchOfNode() ? byFetch() : startOnNode(url, request, byFetch);
+}
+function replyOf(url, { status, headers, read }, hear) {
+  if (status === 0 || status >= 300 && status < 400) {
+    throw new Error("the answer is a redirect, which the client does not follow");
+  }
+  const lines = async (take2) => {
+    let rest = "";
+    await read((text2) => {
+      hear();
+      const parts = text2.split("\n");
+      parts[0] = rest + parts[0];
+      rest = parts.pop() ?? "";
+      if (parts.length > 0)
+        take2(parts);
+    });
+    return rest;
+  };
+  const text = async () => {
+    let all = "";
+    const rest = await lines((some) => all += `${some.join("\n")}
+`);
+    return all + rest;
+  };
+  return { url, status, headers, lines, text };
+}
+function startByFetch(url, request, fetcher) {
+  const { method, path, body, headers } = request;
+  const limit = new AbortController();
+  let reader;
+  let isRead = false;
+  const send2 = async () => {
+    const init = { method, body, headers, redirect: "manual", signal: limit.signal };
+    const response = await (fetcher ?? fetch)(url + path, init);
+    const read = async (take2) => {
+      reader = response.body?.getReader();
+      for (const decoder = new TextDecoder(); !isRead; ) {
+        const chunk = await reader?.read();
+        if (limit.signal.aborted)
+          throw new Error("the request has timed out, or was cancelled");
+        if (chunk?.value)
+          take2(decoder.decode(chunk.value, { stream: true }));
+        else
+          isRead = true;
+      }
+    };
+    return { status: response.status, headers: response.headers, read };
+  };
+  const abort = () => {
+    if (isRead)
+      return;
+    limit.abort();
+    void reader?.cancel().catch(() => void 0);
+  };
+  return { response: send2(), abort };
+}
+
 // src/nodes.ts
 var OLD_SECONDS = 60;
 var Node = class {
@@ -409,61 +605,27 @@ var Node = class {
   }
   /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
   async send({ method, path, body, headers, seconds }, signal, read) {
-    const limit = new AbortController();
-    const abort = () => limit.abort();
+    if (signal.aborted)
+      return lost(this.url, "the request was cancelled");
+    const { response, abort } = start(this.url, { method, path, body, headers }, this.fetcher);
     let timer = setTimeout(abort, 1e3 * seconds);
-    let isRead = false;
-    const hear = (isLast) => {
-      isRead = isLast;
+    const hear = () => {
       clearTimeout(timer);
       timer = setTimeout(abort, 1e3 * seconds);
     };
     signal.addEventListener("abort", abort);
-    if (signal.aborted)
-      abort();
     try {
-      const redirect = "error";
-      const init = { method, body, headers, redirect, signal: limit.signal };
-      const response = await (this.fetcher ?? fetch)(this.url + path, init);
-      return await read(replyOf(this.url, response, limit.signal, hear));
+      return await read(replyOf(this.url, await response, hear));
     } catch (error) {
       const problem = lost(this.url, error);
       return this.fetcher ? problem.with({ outcome: "unknown" }) : problem;
     } finally {
-      if (!isRead)
-        abort();
+      abort();
       clearTimeout(timer);
       signal.removeEventListener("abort", abort);
     }
   }
 };
-function replyOf(url, response, signal, hear) {
-  const lines = async (take2) => {
-    const reader = response.body?.getReader();
-    const decoder = new TextDecoder();
-    signal.addEventListener("abort", () => void reader?.cancel().catch(() => void 0));
-    for (let rest = ""; ; ) {
-      const chunk = await reader?.read();
-      if (signal.aborted)
-        throw new Error("the request has timed out, or was cancelled");
-      hear(!chunk?.value);
-      if (!chunk?.value)
-        return rest;
-      const parts = decoder.decode(chunk.value, { stream: true }).split("\n");
-      parts[0] = rest + parts[0];
-      rest = parts.pop() ?? "";
-      if (parts.length > 0)
-        take2(parts);
-    }
-  };
-  const text = async () => {
-    let all = "";
-    const rest = await lines((some) => all += `${some.join("\n")}
-`);
-    return all + rest;
-  };
-  return { url, status: response.status, headers: response.headers, lines, text };
-}
 var Nodes = class {
   constructor(urls, fetcher) {
     this.all = urls.map((url) => new Node(url, fetcher));
@@ -645,11 +807,12 @@ var MAX_UNKNOWN_KEYS = 4096;
 var HASTY_SECONDS = 0.25;
 var CALL_OPTIONS = ["key", "wait", "signal"];
 var Calls = class {
-  constructor(settings, dispatcher, tokens, closed) {
+  constructor(settings, dispatcher, tokens, closed, starts) {
     this.settings = settings;
     this.dispatcher = dispatcher;
     this.tokens = tokens;
     this.closed = closed;
+    this.starts = starts;
     /** The keys of the last commands that ended as Unknown, the oldest first. */
     this.unknownKeys = /* @__PURE__ */ new Set();
   }
@@ -712,8 +875,12 @@ var Calls = class {
     const deadline = now() + this.settings.timeout + call.wait;
     let mayRenew = typeof this.settings.token === "function";
     let wasPutOff = false;
+    const patience = (this.settings.timeout || this.settings.attempt) / 2;
+    const held = call.kind === "command" && this.starts.hold(patience, signal);
     for (let failures = 0; ; ) {
       let token = this.tokens.current(signal);
+      if (held)
+        await held;
       if (token instanceof Promise)
         token = await token;
       const got = token instanceof Problem ? token : await this.dispatcher.attempt(call, token, signal);
@@ -1025,12 +1192,166 @@ function abandon(attempt) {
     attempt.flight.limit.abort();
 }
 
+// src/tabs.ts
+var MAX_KEPT = 3;
+var RENEW_SECONDS = 5;
+var EXPIRY_SECONDS = 25;
+var MAX_CLAIMS = 4096;
+var VISIBLE = 2 ** 45;
+var CHANNEL = "tidelock.claims.1";
+var PAGE_EVENTS = ["visibilitychange", "focus", "freeze", "resume", "pagehide", "pageshow"];
+var Board = class {
+  constructor() {
+    this.own = /* @__PURE__ */ new Map();
+    this.isAsleep = false;
+    this.usedAt = Date.now();
+    this.others = /* @__PURE__ */ new Map();
+    this.observer = "PerformanceObserver" in globalThis && new PerformanceObserver((list) => learnProtocols(list.getEntries()));
+    this.channel = "BroadcastChannel" in globalThis && new BroadcastChannel(CHANNEL);
+    if (this.channel)
+      this.channel.onmessage = ({ data }) => this.hear(data);
+    if (this.observer)
+      this.observer.observe({ type: "resource", buffered: true });
+    for (const name of PAGE_EVENTS)
+      addEventListener(name, this, true);
+  }
+  close() {
+    if (this.channel)
+      this.channel.close();
+    if (this.observer)
+      this.observer.disconnect();
+    for (const name of PAGE_EVENTS)
+      removeEventListener(name, this, true);
+  }
+  handleEvent({ type, target }) {
+    if (type === "focus" && target !== self)
+      return;
+    if (type !== "visibilitychange")
+      this.isAsleep = type === "freeze" || type === "pagehide";
+    if (!this.isAsleep)
+      this.usedAt = Date.now();
+    for (const claim of this.own.keys())
+      this.tell(claim);
+    this.reconsider();
+  }
+  tell({ id, host: host3 }) {
+    const notice = { id, host: this.isAsleep ? "" : host3, rank: this.rank };
+    if (this.channel)
+      this.channel.postMessage(notice);
+  }
+  /** Returns the number of claims to the same host that come before one of this tab. */
+  placeOf(claim) {
+    const { rank } = this;
+    let place = 0;
+    for (const own of this.own.keys()) {
+      if (own === claim)
+        break;
+      if (own.host === claim.host)
+        place++;
+    }
+    for (const other of this.others.values()) {
+      const isBefore = other.rank > rank || other.rank === rank && other.id < claim.id;
+      if (now() > other.heard + EXPIRY_SECONDS)
+        this.others.delete(other.id);
+      else if (other.host === claim.host && isBefore)
+        place++;
+    }
+    return place;
+  }
+  reconsider() {
+    for (const onChange of this.own.values())
+      onChange();
+  }
+  get rank() {
+    return this.usedAt + (typeof document !== "undefined" && document.hidden ? 0 : VISIBLE);
+  }
+  hear({ id, host: host3, rank }) {
+    const isNew = !this.others.delete(id);
+    if (!host3 || this.others.size >= MAX_CLAIMS)
+      return;
+    this.others.set(id, { id, host: host3, rank, heard: now() });
+    if (isNew)
+      for (const claim of this.own.keys())
+        this.tell(claim);
+    this.reconsider();
+  }
+};
+var board;
+var multiplexed = /* @__PURE__ */ new Map();
+function learnProtocols(entries) {
+  for (const { name, nextHopProtocol } of entries) {
+    const host3 = name.split("/", 3).join("/");
+    if (!nextHopProtocol || !multiplexed.has(host3))
+      continue;
+    multiplexed.set(host3, /^h[23]/.test(nextHopProtocol));
+  }
+}
+var Claim = class {
+  /** onChange is called when mayStay may have become false. */
+  constructor(onChange) {
+    this.id = randomId();
+    this.host = "";
+    this.url = "";
+    this.renewed = 0;
+    this.board = board ?? (board = new Board());
+    this.board.own.set(this, onChange);
+  }
+  /** Whether the page is about to be frozen, and could not close a connection later. */
+  get isAsleep() {
+    return this.board.isAsleep;
+  }
+  get mayStay() {
+    return multiplexed.get(this.host) || !this.isAsleep && this.board.placeOf(this) < MAX_KEPT;
+  }
+  /** Records that the group is using the host of a URL. */
+  renew(url) {
+    const hasMoved = url !== this.url;
+    if (!hasMoved && now() < this.renewed + RENEW_SECONDS)
+      return;
+    this.url = url;
+    this.host = new URL(url, location.href).origin;
+    if (!multiplexed.has(this.host))
+      multiplexed.set(this.host, false);
+    this.renewed = now();
+    this.board.tell(this);
+    if (hasMoved)
+      this.board.reconsider();
+  }
+  release() {
+    this.host = "";
+    this.board.tell(this);
+    this.board.own.delete(this);
+    if (this.board.own.size > 0)
+      return;
+    this.board.close();
+    board = void 0;
+  }
+};
+
+// src/users.ts
+function userOf(token) {
+  if (token.startsWith("tl."))
+    return token.slice(0, token.lastIndexOf(".") + 1);
+  const [, claims, ...rest] = token.split(".");
+  if (!claims || rest.length !== 1)
+    return token;
+  try {
+    const text = atob(claims.replace(/-/g, "+").replace(/_/g, "/"));
+    const { iss, sub } = JSON.parse(text);
+    return typeof sub === "string" ? `jwt ${JSON.stringify([iss, sub])}` : token;
+  } catch {
+    return token;
+  }
+}
+
 // src/hub.ts
 var MAX_STREAMS = isBrowser ? 1024 : 128;
 var MAX_REQUEST_LENGTH = 320 << 10;
 var MAX_UNREAD_LENGTH = 4 << 20;
 var GATHER_SECONDS = 5e-3;
 var LINGER_SECONDS = 1;
+var REST_SECONDS = 1;
+var TURN_SECONDS = 2;
 var Subscription = class {
   constructor(kind, name, args, reading, after) {
     this.kind = kind;
@@ -1038,12 +1359,48 @@ var Subscription = class {
     this.args = args;
     this.reading = reading;
     this.after = after;
-    this.unread = [];
-    this.unreadLength = 0;
     /** It has had a message since it was attached. */
     this.isServed = false;
     this.wake = () => void 0;
+    this.unread = [];
+    this.unreadLength = 0;
+    /** The messages before unread, the last one first. */
+    this.taken = [];
     this.length = this.line().length;
+  }
+  get hasUnread() {
+    return this.taken.length + this.unread.length > 0;
+  }
+  get isFull() {
+    return this.unreadLength > MAX_UNREAD_LENGTH;
+  }
+  /** Records a message, whose text has a length. */
+  put(message, length) {
+    if (this.lostFrom !== void 0) {
+      const to = parseInt(message.id) - 1;
+      this.unread.push({ ...message, event: "lost", from: Math.min(this.lostFrom, to), to });
+      this.lostFrom = void 0;
+    }
+    this.after = message.id;
+    this.isServed = true;
+    if (![void 0, "lost", "refused"].includes(message.event))
+      return;
+    if (this.kind === "follow")
+      this.unread.length = 0;
+    else
+      this.unreadLength += length;
+    this.unread.push(message);
+  }
+  take() {
+    if (this.taken.length === 0) {
+      this.taken = this.unread.splice(0).reverse();
+      this.unreadLength = 0;
+    }
+    return this.taken.pop();
+  }
+  drop() {
+    this.unread = [];
+    this.taken = [];
   }
   line() {
     const rest = JSON.stringify({ ...this.reading, from: this.after }).slice(1, -1);
@@ -1059,8 +1416,9 @@ var Hub = class {
   }
   attach(s, token) {
     const isSingle = this.nodes.current.isOld;
-    const hasRoom = (g) => !isSingle && !g.isSingle && (isBrowser || g.token === token) && g.members.size < MAX_STREAMS && g.length + s.length <= MAX_REQUEST_LENGTH;
-    const group = [...this.groups].find(hasRoom) ?? { token, isSingle, members: /* @__PURE__ */ new Set(), length: 0, isDue: false, timers: /* @__PURE__ */ new Map() };
+    const owner = isBrowser ? userOf(token) : token;
+    const hasRoom = (g) => !isSingle && !g.isSingle && g.owner === owner && g.members.size < MAX_STREAMS && g.length + s.length <= MAX_REQUEST_LENGTH;
+    const group = [...this.groups].find(hasRoom) ?? { token, owner, isSingle, members: /* @__PURE__ */ new Set(), length: 0, isDue: false, timers: /* @__PURE__ */ new Map() };
     this.groups.add(group);
     group.token = token;
     group.members.add(s);
@@ -1084,6 +1442,7 @@ var Hub = class {
       members[members.indexOf(s)] = void 0;
     if (group.members.size === 0) {
       this.groups.delete(group);
+      group.claim?.release();
       disconnect(group);
     } else {
       this.reconnect(group);
@@ -1098,7 +1457,9 @@ var Hub = class {
     const c = group.connection;
     if (c && c.unheard.size === c.members.length)
       return;
-    const seconds = group.isDue && !c?.unheard.size ? GATHER_SECONDS : LINGER_SECONDS;
+    this.plan(group, group.isDue && !c?.unheard.size ? GATHER_SECONDS : LINGER_SECONDS);
+  }
+  plan(group, seconds) {
     if (group.timers.has(seconds))
       return;
     group.timers.set(seconds, setTimeout(() => void this.connect(group), 1e3 * seconds));
@@ -1107,10 +1468,13 @@ var Hub = class {
     const node = this.nodes.current;
     const members = [...group.members];
     const unheard = new Set(members.keys());
-    const c = { node, members, limit: new AbortController(), unheard };
+    const limit = new AbortController();
+    const c = { node, members, limit, unheard, behind: new Set(unheard), began: now() };
     disconnect(group);
     group.connection = c;
     group.isDue = false;
+    if (isBrowser)
+      (group.claim ?? (group.claim = new Claim(() => this.giveWay(group)))).renew(node.url);
     const request = this.request(group, members);
     let problem = await node.send(request, c.limit.signal, async (reply) => {
       const isStream = reply.headers.get("Content-Type")?.startsWith("text/event-stream");
@@ -1118,8 +1482,12 @@ var Hub = class {
         return problemOf(reply);
       await events(reply, (fields, data) => {
         const message = group.isSingle ? single(fields, data, request) : decode(data);
+        if (c.limit.signal.aborted)
+          return;
+        this.deliver(group, c, message, data.length);
         if (!c.limit.signal.aborted)
-          this.deliver(group, c, message, data.length);
+          group.claim?.renew(node.url);
+        this.giveWay(group);
       });
       return lost(node.url, "the stream has ended");
     });
@@ -1155,6 +1523,9 @@ var Hub = class {
     if (c.unheard.delete(message.stream) && hasChanged)
       this.reconnect(group);
     const s = c.members[message.stream];
+    if (s?.kind === "follow" || !s || ["alive", "end"].includes(message.event ?? "")) {
+      c.behind.delete(message.stream);
+    }
     if (!s)
       return;
     if (message.event === "end") {
@@ -1165,18 +1536,22 @@ var Hub = class {
       this.detach(s, problem);
       return;
     }
-    s.after = message.id;
-    s.isServed = true;
-    if ([void 0, "lost", "refused"].includes(message.event)) {
-      if (s.kind === "follow")
-        s.unread.length = 0;
-      else
-        s.unreadLength += length;
-      s.unread.push(message);
-    }
-    if (s.unreadLength > MAX_UNREAD_LENGTH)
+    s.put(message, length);
+    if (s.isFull)
       this.detach(s);
     s.wake();
+  }
+  /** Ends a request that has caught up, if other tabs need the connection, and plans the next. */
+  giveWay(group) {
+    const { claim, connection: c } = group;
+    if (!claim || !c || c.limit.signal.aborted || claim.mayStay)
+      return;
+    const isDone = c.behind.size === 0 || c.unheard.size === 0 && now() > c.began + TURN_SECONDS;
+    if (!isDone && !claim.isAsleep)
+      return;
+    disconnect(group);
+    group.connection = void 0;
+    this.plan(group, group.isDue ? GATHER_SECONDS : REST_SECONDS);
   }
 };
 function disconnect(group) {
@@ -1212,19 +1587,298 @@ function single(fields, text, request) {
   return { ...isOfWatch ? { value: data } : data, stream: 0, id, event };
 }
 
+// src/starts.ts
+var MAX_STARTING = 1024;
+var Starts = class {
+  constructor() {
+    this.count = 0;
+    /** Both are in the order of their numbers. */
+    this.watches = /* @__PURE__ */ new Map();
+    this.holds = /* @__PURE__ */ new Set();
+  }
+  isAwaited(watch) {
+    return this.holds.size > 0 && this.watches.has(watch);
+  }
+  add(watch) {
+    this.watches.set(watch, ++this.count);
+    if (this.watches.size > MAX_STARTING)
+      this.giveUp(this.oldest);
+  }
+  /** Records that a watch has a position, or has ended. */
+  remove(watch) {
+    if (!this.watches.delete(watch))
+      return;
+    const { oldest } = this;
+    for (const hold of this.holds) {
+      if (hold.last >= oldest)
+        break;
+      hold.release();
+    }
+  }
+  /**
+   * Resolves when the present watches have begun, after some seconds, or when a signal is aborted.
+   * Commands are released in their order. It returns undefined if there is nothing to wait for.
+   */
+  hold(seconds, signal) {
+    if (this.watches.size === 0 || signal?.aborted)
+      return void 0;
+    return new Promise((resolve) => {
+      const release = () => {
+        clearTimeout(timer);
+        stop();
+        this.holds.delete(hold);
+        if (this.holds.size === 0)
+          this.wakeAll();
+        resolve();
+      };
+      const hold = { last: this.count, release };
+      const timer = setTimeout(() => this.giveUp(hold.last), 1e3 * seconds);
+      const stop = onAbort(signal, release);
+      this.holds.add(hold);
+      if (this.holds.size === 1)
+        this.wakeAll();
+    });
+  }
+  get oldest() {
+    const [number = Infinity] = this.watches.values();
+    return number;
+  }
+  giveUp(last) {
+    for (const [watch, number] of this.watches) {
+      if (number > last)
+        break;
+      this.remove(watch);
+      watch.giveUp();
+    }
+  }
+  wakeAll() {
+    for (const watch of this.watches.keys())
+      watch.wake();
+  }
+};
+
+// src/feed.ts
+var UNREAD_SECONDS = 1;
+var Changes = class {
+  constructor() {
+    this.waiters = /* @__PURE__ */ new Set();
+  }
+  get isAwaited() {
+    return this.waiters.size > 0;
+  }
+  /** Resolves at the next change, or after some seconds. */
+  next(seconds = Infinity) {
+    return new Promise((resolve) => {
+      const end = () => {
+        clearTimeout(timer);
+        this.waiters.delete(end);
+        resolve();
+      };
+      const ms = Math.min(1e3 * seconds, 2 ** 31 - 1);
+      const timer = seconds === Infinity ? void 0 : setTimeout(end, ms);
+      this.waiters.add(end);
+    });
+  }
+  announce() {
+    for (const end of this.waiters)
+      end();
+  }
+};
+var Feed = class {
+  constructor(source, s, signal) {
+    this.source = source;
+    this.s = s;
+    this.signal = signal;
+    this.ended = new AbortController();
+    this.forReaders = new Changes();
+    this.forRun = new Changes();
+    this.isRead = false;
+    this.unreadUntil = 0;
+    this.failures = 0;
+    this.wasServed = false;
+    this.hasRenewed = false;
+    s.wake = () => this.hear();
+    if (s.kind !== "follow" && s.after === void 0) {
+      this.first = source.settings.index + 1;
+      this.unreadUntil = now() + UNREAD_SECONDS;
+      source.starts.add(this);
+    }
+    this.run().catch((error) => this.end({ error }));
+  }
+  get isOnline() {
+    return this.s.group !== void 0 && this.s.isServed;
+  }
+  get isEnded() {
+    return this.ended.signal.aborted;
+  }
+  /** Records that the stream has a reader, and checks it. */
+  beginReading() {
+    this.isRead = true;
+    this.check();
+  }
+  /** Waits for news, at most some seconds. */
+  wait(seconds) {
+    const news = this.forReaders.next(seconds);
+    this.wake();
+    return news;
+  }
+  /** Ends the waits of all readers. */
+  announce() {
+    this.forReaders.announce();
+  }
+  /** Ends the stream, and drops what is unread. Only the first call counts. */
+  end(failure) {
+    if (this.isEnded)
+      return;
+    this.failure = failure;
+    this.ended.abort();
+    this.s.drop();
+    this.source.hub.detach(this.s);
+    this.source.starts.remove(this);
+    this.unlisten();
+    this.announce();
+    this.wake();
+  }
+  wake() {
+    this.forRun.announce();
+  }
+  giveUp() {
+    this.s.lostFrom = this.first;
+    this.wake();
+  }
+  /** Ends the stream if its signal, its client or its user says so. */
+  check() {
+    if (this.signal?.aborted)
+      this.end({ error: this.signal.reason });
+    else if (this.source.closed.aborted)
+      this.end();
+    else
+      this.admit(this.source.tokens.user);
+  }
+  get isWanted() {
+    return this.forReaders.isAwaited || this.source.starts.isAwaited(this);
+  }
+  /** Is called when the hub has delivered something, or has detached the subscription. */
+  hear() {
+    if (this.s.isServed) {
+      this.failures = 0;
+      this.wasServed = true;
+      this.outage = void 0;
+    }
+    if (this.s.isServed && this.first !== void 0) {
+      this.first = void 0;
+      this.unreadUntil = now() + UNREAD_SECONDS;
+      this.source.starts.remove(this);
+    }
+    this.announce();
+    this.wake();
+  }
+  /**
+   * Runs until the stream ends. All its steps have the asynchronous context of the stream's maker,
+   * whoever reads, so a token function that takes the user from there always gives the same one.
+   */
+  async run() {
+    const { s } = this;
+    let token = await this.token();
+    for (; this.check(), !this.isEnded; token = void 0) {
+      const { isWanted } = this;
+      const isNew = this.first !== void 0 && now() < this.unreadUntil;
+      if (!isWanted && !isNew) {
+        if (!this.isRead)
+          s.problem = void 0;
+        this.unlisten();
+        await this.forRun.next();
+        continue;
+      }
+      this.listen();
+      if (s.problem) {
+        await this.recover(s.problem);
+        continue;
+      }
+      token ?? (token = await this.token());
+      if (token instanceof Problem)
+        s.problem = token;
+      else if (!this.isEnded)
+        await this.connect(token);
+      if (s.problem && !s.problem.lacksRoute)
+        this.unreadUntil = 0;
+      if (!isWanted && this.user === void 0)
+        s.problem = void 0;
+    }
+  }
+  /** A stream that is made before any login belongs to the user at its first read. */
+  async token() {
+    const { isRead } = this;
+    const token = await this.source.tokens.current(this.ended.signal);
+    if (token instanceof Problem)
+      return token;
+    if (token || isRead)
+      this.user ?? (this.user = userOf(token));
+    this.admit(userOf(token));
+    return token;
+  }
+  admit(user) {
+    if (user === void 0 || this.user === void 0 || user === this.user)
+      return;
+    const message = "the user of the stream has logged out, or the token is another user's";
+    this.end({ error: new Refused({ error: "user_changed", message }) });
+  }
+  /** Resolves when the subscription is detached again. */
+  async connect(token) {
+    const { s, source } = this;
+    source.hub.attach(s, token);
+    while (s.group) {
+      if (this.isRead && this.user === void 0) {
+        if (await this.token() !== token)
+          source.hub.detach(s);
+        continue;
+      }
+      const seconds = this.isRead || this.isWanted ? Infinity : this.unreadUntil - now();
+      if (seconds > 0)
+        await this.forRun.next(seconds);
+      else
+        source.hub.detach(s);
+    }
+  }
+  /** Waits for the next attempt, or ends the stream. */
+  async recover(problem) {
+    this.s.problem = void 0;
+    if (problem.lacksRoute)
+      return;
+    let mayPass = problem.isTransient || problem.status >= 500;
+    if (problem.status === 401 && typeof this.source.tokens.source === "function") {
+      mayPass = this.wasServed || !this.hasRenewed;
+      this.hasRenewed = true;
+    }
+    if (!mayPass)
+      return this.end({ error: new Refused(problem) });
+    this.outage = new Refused(problem);
+    this.announce();
+    await sleep(problem.pause(++this.failures), [this.ended.signal]);
+  }
+  listen() {
+    const { closed, tokens } = this.source;
+    const check = () => this.check();
+    this.stops ?? (this.stops = [onAbort(this.signal, check), onAbort(closed, check), tokens.listen(check)]);
+  }
+  unlisten() {
+    for (const stop of this.stops ?? [])
+      stop();
+    this.stops = void 0;
+  }
+};
+
 // src/streams.ts
 function streamOf(source, s, options) {
   const reader = new Reader(source, s, options);
-  const items = reader.items();
-  const close = () => reader.close();
   const stream = {
     get online() {
-      return reader.isOnline;
+      return reader.feed.isOnline;
     },
-    close,
-    next: () => items.next(),
-    return: (value) => (close(), items.return(value)),
-    throw: (error) => (close(), items.throw(error)),
+    close: () => reader.close(),
+    next: (limits) => reader.next(limits),
+    return: async (value) => (reader.leave(), { done: true, value: await value }),
+    throw: (error) => (reader.leave(), Promise.reject(error)),
     [Symbol.asyncIterator]: () => stream
   };
   return stream;
@@ -1234,89 +1888,84 @@ var Reader = class {
     this.source = source;
     this.s = s;
     this.options = options;
-    this.ended = new AbortController();
-    this.failures = 0;
-    this.wasServed = false;
-    this.hasRenewed = false;
-  }
-  get isOnline() {
-    return this.s.group !== void 0 && this.s.isServed;
+    /** The calls of next that have not returned, the first one first. */
+    this.turns = /* @__PURE__ */ new Set();
+    this.feed = new Feed(source, s, options.signal);
   }
   close() {
-    this.ended.abort();
-    this.source.hub.detach(this.s);
+    const { signal } = this.options;
+    this.feed.end(signal?.aborted ? { error: signal.reason } : void 0);
   }
-  async *items() {
-    const signals = [this.options.signal, this.source.closed];
-    const stops = signals.map((signal) => onAbort(signal, () => this.close()));
-    if (signals.some((signal) => signal?.aborted))
-      this.close();
+  /** Is close for a loop that has ended, and so wants no error. */
+  leave() {
+    this.close();
+    if (this.turns.size === 0)
+      this.feed.failure = void 0;
+  }
+  async next(options) {
+    const timeout = timeoutOf(options);
+    const turn = { deadline: now() + timeout };
+    this.turns.add(turn);
     try {
-      while (!this.ended.signal.aborted) {
-        for (const message of await this.next()) {
-          if (this.ended.signal.aborted)
-            break;
-          if (message.event === "refused")
-            throw new Refused(message);
-          yield itemOf(this.s.kind, message);
+      for (let hasWaited = false; ; hasWaited = true) {
+        const refreshing = this.s.hasUnread && this.source.tokens.refresh();
+        if (refreshing)
+          await refreshing;
+        const [first] = this.turns;
+        const result = turn === first && this.take();
+        if (result)
+          return result;
+        if (hasWaited && now() >= turn.deadline) {
+          const error = new Error(`the stream has had no item for ${timeout} s`);
+          throw Object.assign(error, { name: "TimeoutError" });
         }
+        await this.feed.wait(turn.deadline - now());
       }
-      if (this.options.signal?.aborted)
-        throw this.options.signal.reason;
     } finally {
-      for (const stop of stops)
-        stop();
-      this.close();
+      this.turns.delete(turn);
+      if (this.turns.size > 0)
+        this.feed.announce();
     }
   }
-  /** Takes the unread messages, or else takes one step towards getting some. */
-  async next() {
-    const { s } = this;
-    if (this.isOnline || s.unread.length > 0) {
-      this.failures = 0;
-      this.wasServed = true;
-      this.report(true);
+  /** Returns the next result, if there is one, or throws what has ended the stream. */
+  take() {
+    const { feed, s } = this;
+    feed.beginReading();
+    try {
+      if (!feed.isEnded)
+        this.report();
+      const message = s.take();
+      if (message?.event === "refused")
+        throw new Refused(message);
+      if (message)
+        return { done: false, value: itemOf(s.kind, message) };
+    } catch (error) {
+      feed.end({ error });
     }
-    if (s.unread.length > 0) {
-      s.unreadLength = 0;
-      return s.unread.splice(0);
-    }
-    if (s.group) {
-      await new Promise((resolve) => s.wake = resolve);
-    } else if (s.problem) {
-      await this.recover(s.problem);
-    } else {
-      const token = await this.source.tokens.current(this.ended.signal);
-      if (token instanceof Problem)
-        s.problem = token;
-      else if (!this.ended.signal.aborted)
-        this.source.hub.attach(s, token);
-    }
-    return [];
+    const { failure } = feed;
+    feed.failure = void 0;
+    if (failure)
+      throw failure.error;
+    return feed.isEnded ? { done: true, value: void 0 } : void 0;
   }
-  /** Waits for the next attempt, or throws the problem that ends the stream. */
-  async recover(problem) {
-    this.s.problem = void 0;
-    if (problem.lacksRoute)
-      return;
-    this.wasServed || (this.wasServed = this.s.isServed);
-    let mayPass = problem.isTransient || problem.status >= 500;
-    if (problem.status === 401 && typeof this.source.settings.token === "function") {
-      mayPass = this.wasServed || !this.hasRenewed;
-      this.hasRenewed = true;
-    }
-    if (!mayPass)
-      throw new Refused(problem);
-    this.report(false, new Refused(problem));
-    await sleep(problem.pause(++this.failures), [this.ended.signal]);
-  }
-  report(isOnline, error) {
-    if (isOnline === this.reported)
+  report() {
+    const isOnline = this.feed.isOnline || this.s.hasUnread;
+    const error = isOnline ? void 0 : this.feed.outage;
+    if (isOnline === this.reported || !(isOnline || error))
       return;
     this.reported = isOnline;
     this.options.onStatus?.(isOnline, error);
   }
 };
+function timeoutOf(options) {
+  if (options === void 0)
+    return Infinity;
+  checkOptions("next", options, ["timeout"]);
+  const timeout = options?.timeout ?? Infinity;
+  if (typeof timeout === "number" && timeout >= 0)
+    return timeout;
+  throw new TypeError(`timeout must be a number of seconds from 0 on, got ${timeout}`);
+}
 function itemOf(kind, { id, event, value, from, to }) {
   if (event === "lost")
     return { kind: "lost", id, first: from, last: to };
@@ -1328,48 +1977,130 @@ function itemOf(kind, { id, event, value, from, to }) {
 }
 
 // src/tokens.ts
+var POLL_SECONDS = 0.5;
+var UNCACHED_POLL_SECONDS = 5;
 var Tokens = class {
-  constructor(settings) {
+  constructor(settings, source) {
     this.settings = settings;
+    /** The client has one user at a time. On a server, a token function may give each caller's. */
+    this.isOfPage = isBrowser;
+    /** The token function has last answered without waiting for anything. */
+    this.isCached = true;
+    this.listeners = /* @__PURE__ */ new Set();
+    this.source = source;
+  }
+  get source() {
+    return this.given;
+  }
+  set source(source) {
+    const isNew = source !== this.given;
+    this.given = source;
+    if (isNew)
+      this.pending = void 0;
+    if (typeof source !== "function")
+      this.note(checked2(source));
+    else if (!this.isOfPage)
+      this.user = this.last = void 0;
+    else if (isNew && this.listeners.size > 0)
+      void this.current(void 0);
   }
   /**
    * Runs where the caller does, so on a server a token function may read the user from its context.
    * The calls of a page share one that is under way.
    */
   current(signal) {
-    const { token, timeout, attempt } = this.settings;
-    if (typeof token !== "function")
-      return checked(token);
-    const asked = this.pending ?? ask(token, Math.max(timeout, attempt));
-    if (isBrowser && !this.pending) {
-      this.pending = asked;
-      void asked.then(() => this.pending = void 0);
-    }
-    if (!signal)
+    const { given } = this;
+    if (typeof given !== "function")
+      return checked2(given);
+    const asked = this.isOfPage ? this.pending ?? this.askForPage(given) : this.ask(given);
+    if (!signal || !(asked instanceof Promise))
       return asked;
     return new Promise((resolve) => {
       const stop = onAbort(signal, () => resolve(""));
       void asked.then(resolve).then(stop);
     });
   }
+  /** Brings the user of a page up to date, unless that takes time. */
+  refresh() {
+    const asked = this.isOfPage && this.isCached && this.current(void 0);
+    if (!(asked instanceof Promise))
+      return void 0;
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve);
+      void asked.then(resolve).then(() => clearTimeout(timer));
+    });
+  }
+  /** Calls a function soon after the user may have changed, until the result is called. */
+  listen(listener) {
+    this.listeners.add(listener);
+    this.planPoll();
+    return () => {
+      this.listeners.delete(listener);
+      this.planPoll();
+    };
+  }
+  planPoll() {
+    if (!this.isOfPage || this.listeners.size === 0) {
+      clearTimeout(this.poll);
+      this.poll = void 0;
+      return;
+    }
+    this.poll ?? (this.poll = setTimeout(() => {
+      this.poll = void 0;
+      void this.current(void 0);
+      this.planPoll();
+    }, 1e3 * (this.isCached ? POLL_SECONDS : UNCACHED_POLL_SECONDS)));
+  }
+  ask(source) {
+    return ask(source, Math.max(this.settings.timeout, this.settings.attempt));
+  }
+  askForPage(source) {
+    const asked = this.ask(source);
+    if (!(asked instanceof Promise)) {
+      this.isCached = true;
+      return this.note(asked);
+    }
+    let isCached = true;
+    const timer = setTimeout(() => this.isCached = isCached = false);
+    const pending = asked.then((token) => {
+      clearTimeout(timer);
+      if (this.pending !== pending)
+        return token;
+      this.pending = void 0;
+      this.isCached = isCached;
+      return this.note(token);
+    });
+    return this.pending = pending;
+  }
+  /** Records the token of the whole client. A function that fails says nothing about the user. */
+  note(token) {
+    if (token instanceof Problem || token === this.last)
+      return token;
+    const before = this.user;
+    this.last = token;
+    this.user = userOf(token);
+    const isNews = this.user !== before || typeof this.given !== "function";
+    if (isNews)
+      void Promise.resolve().then(() => [...this.listeners].forEach((each) => each()));
+    return token;
+  }
 };
-async function ask(source, seconds) {
-  let timer;
+function ask(source, seconds) {
+  const failed = (error) => new Problem("no_token", String(error), "unsent");
   try {
     const token = source();
-    if (typeof token === "string")
-      return checked(token);
+    if (typeof token !== "object" || token === null)
+      return checked2(token);
+    let timer;
     const late = new Promise((_, reject) => {
       timer = setTimeout(reject, 1e3 * seconds, `no token after ${seconds} s`);
     });
-    return checked(await Promise.race([token, late]));
+    return Promise.race([token, late]).then(checked2, failed).finally(() => clearTimeout(timer));
   } catch (error) {
-    return new Problem("no_token", String(error), "unsent");
-  } finally {
-    clearTimeout(timer);
+    return failed(error);
   }
 }
-function checked(token) {
+function checked2(token) {
   const text = typeof token === "string" ? token.trim() : token ?? "";
   if (typeof text === "string" && /^[!-~]*$/.test(text))
     return text;
@@ -1390,7 +2121,6 @@ var Client = class {
     checkOptions("Client", options, CLIENT_OPTIONS);
     const list = Array.isArray(urls) ? urls : [urls];
     this.urls = list.map((url) => baseUrl(url, options.machine));
-    this.token = options.token;
     this.attempt = options.attempt ?? 5;
     if (!(this.attempt > 0 && this.attempt <= 60)) {
       throw new TypeError(`attempt must be above 0 and at most 60 seconds, got ${this.attempt}`);
@@ -1398,10 +2128,24 @@ var Client = class {
     this.timeout = options.timeout ?? 30;
     this.silence = options.silence ?? 15;
     const nodes = new Nodes(this.urls, options.fetch);
-    const tokens = new Tokens(this);
+    const tokens = this.tokens = new Tokens(this, options.token);
+    const starts = new Starts();
     this.dispatcher = new Dispatcher(this, nodes);
-    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal);
-    this.source = { settings: this, hub: new Hub(this, nodes), tokens, closed: this.closed.signal };
+    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal, starts);
+    const hub = new Hub(this, nodes);
+    this.source = { settings: this, hub, tokens, starts, closed: this.closed.signal };
+    for (const [name, part] of Object.entries(this)) {
+      if (name !== "urls" && typeof part === "object") {
+        Object.defineProperty(this, name, { enumerable: false });
+      }
+    }
+  }
+  /** A new one ends the streams, unless it is of the same user. */
+  get token() {
+    return this.tokens.source;
+  }
+  set token(token) {
+    this.tokens.source = token;
   }
   /** The highest log index of a result of `call` or `query`, for `atLeast`. */
   get index() {
@@ -1446,7 +2190,7 @@ var Client = class {
     const s = new Subscription("follow", checkedName(name), encodeArgs(args), reading, void 0);
     return streamOf(this.source, s, options);
   }
-  /** Yields the events of a topic, or of all. */
+  /** Yields the events of a topic, or of all, with those of each later command of this client. */
   watch(topic = "", options = {}) {
     return streamOf(this.source, watchOf("watch", topic, options), options);
   }
@@ -1458,6 +2202,11 @@ var Client = class {
   close() {
     this.closed.abort();
     return this.dispatcher.close();
+  }
+  /** @internal Node prints hidden properties too, if it is asked to. */
+  [Symbol.for("nodejs.util.inspect.custom")]() {
+    return Object.assign(new class Client {
+    }(), this);
   }
 };
 function readingOf({ read, maxStale, atLeast }) {

@@ -5,7 +5,6 @@ import type { Change, Event, Lost, Stream } from "./streams.js";
 export declare class Client {
     /** The URLs below which the machine is served. */
     readonly urls: readonly string[];
-    token: Token | undefined;
     attempt: number;
     timeout: number;
     silence: number;
@@ -15,6 +14,9 @@ export declare class Client {
     private readonly source;
     /** Connects to nothing yet. */
     constructor(urls: string | URL | readonly (string | URL)[], options?: ClientOptions);
+    /** A new one ends the streams, unless it is of the same user. */
+    get token(): Token | undefined;
+    set token(token: Token | undefined);
     /** The highest log index of a result of `call` or `query`, for `atLeast`. */
     get index(): number;
     /** Runs a command at most once, and resolves to its result, or throws `Refused` or `Unknown`. */
@@ -25,7 +27,7 @@ export declare class Client {
     pages<T = any>(name: string, args?: object, options?: PageOptions): AsyncGenerator<T, void, undefined>;
     /** Yields the result of a query, and then the newest one whenever it has changed. */
     follow<T = any>(name: string, args?: Args, options?: FollowOptions): Stream<T>;
-    /** Yields the events of a topic, or of all. */
+    /** Yields the events of a topic, or of all, with those of each later command of this client. */
     watch<T = any>(topic?: string, options?: WatchOptions): Stream<Event<T> | Lost>;
     /** Yields the changes of the keys with a prefix. */
     watchKeys<T = any>(prefix?: string, options?: WatchOptions): Stream<Change<T> | Lost>;

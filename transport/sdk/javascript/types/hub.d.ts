@@ -1,6 +1,7 @@
 import { type ErrorLine, type Problem } from "./answers.js";
 import { type Node, type Nodes, type Reading } from "./nodes.js";
 import type { Settings } from "./options.js";
+import { Claim } from "./tabs.js";
 /** The data of an event of POST /v1/streams. */
 export interface Message extends Partial<ErrorLine> {
     stream: number;
@@ -17,26 +18,40 @@ export declare class Subscription {
     readonly args: string | undefined;
     readonly reading: Reading | undefined;
     after: string | undefined;
-    unread: Message[];
-    unreadLength: number;
     group: Group | undefined;
     /** It has had a message since it was attached. */
     isServed: boolean;
     /** Why it was detached. */
     problem: Problem | undefined;
+    /** The first entry whose events a watch without a position may have missed. */
+    lostFrom: number | undefined;
     wake: () => void;
     readonly length: number;
+    private unread;
+    private unreadLength;
+    /** The messages before unread, the last one first. */
+    private taken;
     constructor(kind: "follow" | "watch" | "watch_keys", name: string, args: string | undefined, reading: Reading | undefined, after: string | undefined);
+    get hasUnread(): boolean;
+    get isFull(): boolean;
+    /** Records a message, whose text has a length. */
+    put(message: Message, length: number): void;
+    take(): Message | undefined;
+    drop(): void;
     line(): string;
 }
 /** The streams that share a connection. */
 interface Group {
     token: string;
+    /** The user of the token on a page. A server may get forged tokens, so there it is the token. */
+    readonly owner: string;
     /** Its node is of version 0.5. */
     readonly isSingle: boolean;
     readonly members: Set<Subscription>;
     length: number;
     connection?: Connection;
+    /** On a page, its place among the streams of all tabs. */
+    claim?: Claim;
     /** A member is not on the connection yet. */
     isDue: boolean;
     /** Each replaces the connection. They are found by their delay. */
@@ -51,6 +66,9 @@ interface Connection {
     jitter?: number;
     /** The positions of the members that have had no message yet. */
     readonly unheard: Set<number>;
+    /** The positions of the members for which the node may have more at once. */
+    readonly behind: Set<number>;
+    readonly began: number;
 }
 /** Connects streams. After a failure it detaches them, and their readers attach them again. */
 export declare class Hub {
@@ -66,8 +84,11 @@ export declare class Hub {
      * node, or a slow query from ever answering.
      */
     private reconnect;
+    private plan;
     private connect;
     private request;
     private deliver;
+    /** Ends a request that has caught up, if other tabs need the connection, and plans the next. */
+    private giveWay;
 }
 export {};

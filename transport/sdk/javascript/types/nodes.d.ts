@@ -1,4 +1,5 @@
 import { Problem } from "./answers.js";
+import { type Reply } from "./http.js";
 import type { ClientOptions } from "./options.js";
 declare type Fields = Record<string, string>;
 export interface Request {
@@ -9,15 +10,7 @@ export interface Request {
     /** For how long the node may be quiet. */
     seconds: number;
 }
-/** The response to a request. */
-export interface Reply {
-    readonly url: string;
-    readonly status: number;
-    readonly headers: Headers;
-    /** Passes on the complete lines that have arrived together, and resolves to the rest. */
-    lines(take: (lines: string[]) => void): Promise<string>;
-    text(): Promise<string>;
-}
+export type { Reply };
 /** A node, a gateway, or a proxy in front of some. */
 export declare class Node {
     readonly url: string;
@@ -51,4 +44,3 @@ export declare type Reading = {
     at_least?: number;
 };
 export declare function headersFor(token: string, attempt: number, reading?: Reading): Fields;
-export {};

@@ -1,7 +1,13 @@
-/** An iterator that connects when it is first read, and goes on through any outage. */
+export interface NextOptions {
+    /** The seconds after which `next` throws a `TimeoutError`. The stream goes on. */
+    timeout?: number;
+}
+/** An iterator that goes on through any outage, and ends when its user changes. */
 export interface Stream<T> extends AsyncGenerator<T, void, undefined> {
     /** Whether a node serves the stream now. */
     readonly online: boolean;
+    /** Resolves to the next item. It has no deadline, unless it is given one. */
+    next(options?: NextOptions): Promise<IteratorResult<T, void>>;
     /** Ends the stream, and the loop that reads it. */
     close(): void;
 }

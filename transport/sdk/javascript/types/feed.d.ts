@@ -1,0 +1,76 @@
+import { Refused } from "./errors.js";
+import type { Hub, Subscription } from "./hub.js";
+import type { Settings } from "./options.js";
+import type { Starting, Starts } from "./starts.js";
+import type { Tokens } from "./tokens.js";
+/** What the streams of a client share. */
+export interface Source {
+    readonly settings: Settings & {
+        readonly index: number;
+    };
+    readonly hub: Hub;
+    readonly tokens: Tokens;
+    readonly starts: Starts;
+    readonly closed: AbortSignal;
+}
+/**
+ * Fills a subscription. It connects only while a reader or a command waits, and once for a new
+ * watch. So the client has no reference to a stream that is never read, once that has a position.
+ */
+export declare class Feed implements Starting {
+    private readonly source;
+    private readonly s;
+    private readonly signal;
+    /** Why it is offline, until it is online again. */
+    outage: Refused | undefined;
+    /** What has ended it, until the reader takes that. */
+    failure: {
+        error: unknown;
+    } | undefined;
+    private readonly ended;
+    private readonly forReaders;
+    private readonly forRun;
+    private user;
+    private isRead;
+    private unreadUntil;
+    private failures;
+    private wasServed;
+    private hasRenewed;
+    private stops;
+    /** The first entry that a watch without a position may have to report as lost. */
+    private first;
+    constructor(source: Source, s: Subscription, signal: AbortSignal | undefined);
+    get isOnline(): boolean;
+    get isEnded(): boolean;
+    /** Records that the stream has a reader, and checks it. */
+    beginReading(): void;
+    /** Waits for news, at most some seconds. */
+    wait(seconds: number): Promise<void>;
+    /** Ends the waits of all readers. */
+    announce(): void;
+    /** Ends the stream, and drops what is unread. Only the first call counts. */
+    end(failure?: {
+        error: unknown;
+    }): void;
+    wake(): void;
+    giveUp(): void;
+    /** Ends the stream if its signal, its client or its user says so. */
+    private check;
+    private get isWanted();
+    /** Is called when the hub has delivered something, or has detached the subscription. */
+    private hear;
+    /**
+     * Runs until the stream ends. All its steps have the asynchronous context of the stream's maker,
+     * whoever reads, so a token function that takes the user from there always gives the same one.
+     */
+    private run;
+    /** A stream that is made before any login belongs to the user at its first read. */
+    private token;
+    private admit;
+    /** Resolves when the subscription is detached again. */
+    private connect;
+    /** Waits for the next attempt, or ends the stream. */
+    private recover;
+    private listen;
+    private unlisten;
+}

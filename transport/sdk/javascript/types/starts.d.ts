@@ -1,0 +1,25 @@
+/** A watch that no node has given a position yet. */
+export interface Starting {
+    /** Tells it that commands have begun or ceased to wait. */
+    wake(): void;
+    /** Tells it that a command goes ahead, whose events it may miss. */
+    giveUp(): void;
+}
+export declare class Starts {
+    private count;
+    /** Both are in the order of their numbers. */
+    private readonly watches;
+    private readonly holds;
+    isAwaited(watch: Starting): boolean;
+    add(watch: Starting): void;
+    /** Records that a watch has a position, or has ended. */
+    remove(watch: Starting): void;
+    /**
+     * Resolves when the present watches have begun, after some seconds, or when a signal is aborted.
+     * Commands are released in their order. It returns undefined if there is nothing to wait for.
+     */
+    hold(seconds: number, signal: AbortSignal | undefined): Promise<void> | undefined;
+    private get oldest();
+    private giveUp;
+    private wakeAll;
+}
