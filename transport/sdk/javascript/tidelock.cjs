@@ -28,132 +28,6 @@ __export(src_exports, {
 });
 module.exports = __toCommonJS(src_exports);
 
-// src/platform.ts
-var host = globalThis;
-var isBrowser = !host.process?.versions?.node && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
-var now = () => performance.now() / 1e3;
-function randomId() {
-  const words = new Uint32Array(4);
-  if (typeof crypto !== "undefined")
-    return crypto.getRandomValues(words).join("-");
-  return `${words.map(() => Math.random() * 2 ** 32).join("-")}-${Date.now()}`;
-}
-function isUnsent(error) {
-  const cause = error?.cause;
-  const codes = /^(ECONNREFUSED|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
-  const isConnecting = cause?.syscall === "connect" || cause?.syscall === "getaddrinfo";
-  return isConnecting || codes.test(String(cause?.code));
-}
-function sleep(seconds, signals) {
-  return new Promise((resolve) => {
-    const end = () => {
-      clearTimeout(timer);
-      for (const stop of stops)
-        stop();
-      resolve();
-    };
-    const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : 1e3 * seconds);
-    const stops = signals.map((signal) => onAbort(signal, end));
-  });
-}
-var listeners = /* @__PURE__ */ new WeakMap();
-function onAbort(signal, listener) {
-  if (!signal)
-    return () => void 0;
-  const all = listeners.get(signal) ?? /* @__PURE__ */ new Set();
-  if (!listeners.has(signal)) {
-    listeners.set(signal, all);
-    signal.addEventListener("abort", () => all.forEach((each) => each()));
-  }
-  all.add(listener);
-  return () => all.delete(listener);
-}
-
-// src/answers.ts
-var MAX_BACKOFF_SECONDS = 2;
-var TRANSIENT_STATUSES = [0, 408, 421, 429, 502, 503, 504];
-var ERROR_MEMBERS = ["error", "message", "outcome", "leader", "line"];
-var CANCELLED = -1;
-var Problem = class {
-  /** status is 0 if it is not that of a node. */
-  constructor(error, message, outcome, status = 0) {
-    this.error = error;
-    this.message = message;
-    this.outcome = outcome;
-    this.status = status;
-    this.retryAfter = 0;
-    /** The request can be repeated at once, as version 0.5 takes it. */
-    this.lacksRoute = false;
-    /** The number of calls in the request that has failed. */
-    this.calls = 1;
-    this.jitter = 0.5 + 0.5 * Math.random();
-  }
-  with(changes) {
-    return Object.assign(new Problem(this.error, this.message, this.outcome), this, changes);
-  }
-  /** Whether the same request may succeed later, or at another node. */
-  get isTransient() {
-    if (this.status === 500)
-      return this.error === "error";
-    return TRANSIENT_STATUSES.includes(this.status);
-  }
-  /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
-  get isOversize() {
-    return this.status === 413 && this.outcome === "unknown";
-  }
-  /** Returns the seconds until the next attempt. Those who have failed together return so. */
-  pause(failures) {
-    const backoff = Math.min(MAX_BACKOFF_SECONDS, 0.05 * 2 ** failures);
-    return Math.max(this.retryAfter, backoff * this.jitter);
-  }
-};
-function lost(url, error) {
-  const cause = error?.cause ?? error;
-  const outcome = isUnsent(error) ? "unsent" : "unknown";
-  return new Problem("no_answer", `${url}: ${String(cause)}`, outcome);
-}
-var cancelled = (outcome) => new Problem("cancelled", "the call was cancelled, or the client is closed", outcome, CANCELLED);
-function problemIn(line) {
-  const outcome = ["refused", "declined", "applied"].find((o) => o === line.outcome);
-  const problem = new Problem(line.error, line.message ?? "", outcome ?? "unknown", line.status);
-  problem.retryAfter = (line.retry_after_ms ?? 0) / 1e3;
-  if (line.waits)
-    problem.wait = (line.wait_ms || Infinity) / 1e3;
-  return problem;
-}
-async function problemOf(reply) {
-  const { url, status, headers } = reply;
-  const body = status >= 400 ? errorIn(await reply.text(), status) : void 0;
-  const retryAfter = Number(/^\d{1,9}$/.exec(headers.get("Retry-After") ?? "") ?? 0);
-  if (status === 413 && body?.error !== "too_large") {
-    const message = `${url}: the request is too large for a proxy; raise its limit, which is client_max_body_size in nginx`;
-    return new Problem("too_large", message, "unknown", status);
-  }
-  if (!body) {
-    const problem2 = new Problem("no_answer", `${url}: a proxy has answered ${status}`, "unknown");
-    return problem2.with({ retryAfter, lacksRoute: [403, 404, 405].includes(status) });
-  }
-  const isProven = headers.has("X-Request-Id") && !headers.has("Raft-Index") && headers.get("Cache-Control")?.includes("no-store") && (status !== 401 || headers.get("WWW-Authenticate")?.includes("tidelock"));
-  let outcome = status === 422 ? "refused" : "declined";
-  if (!isProven || status === 500 || body.outcome === "unknown")
-    outcome = "unknown";
-  if (isProven && status === 500 && body.error !== "error")
-    outcome = "applied";
-  const lacksRoute = ["404 no_route", "501 no_sessions"].includes(`${status} ${body.error}`);
-  const problem = new Problem(body.error, body.message ?? "", outcome, status);
-  return problem.with({ retryAfter, lacksRoute });
-}
-function errorIn(text, status) {
-  try {
-    const body = JSON.parse(text);
-    const isCode = status === 422 || /^[a-z_-]+$/.test(body.error);
-    const hasOthers = Object.keys(body).some((name) => !ERROR_MEMBERS.includes(name));
-    return typeof body.error === "string" && isCode && !hasOthers ? body : void 0;
-  } catch {
-    return void 0;
-  }
-}
-
 // src/values.ts
 var MAX_DEPTH = 32;
 function encodeArgs(args) {
@@ -357,26 +231,64 @@ for (const [name, type] of Object.entries({ TidelockError, Refused, Unknown })) 
   });
 }
 
-// src/options.ts
-function checkOptions(of, options, valid) {
-  if (typeof options !== "object")
-    throw new TypeError(`the options of ${of} must be an object`);
-  for (const name in options) {
-    if (!valid.includes(name) && options[name] !== void 0) {
-      throw new TypeError(`${of} has no option ${name}; its options are ${valid.join(", ")}`);
-    }
+// src/platform.ts
+var host = globalThis;
+var isBrowser = !host.process?.versions?.node && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
+var now = () => performance.now() / 1e3;
+var afterCallbacks = globalThis.setImmediate?.bind(globalThis) ?? ((run) => void Promise.resolve().then(run));
+function randomId() {
+  const words = new Uint32Array(4);
+  if (typeof crypto !== "undefined")
+    return crypto.getRandomValues(words).join("-");
+  return `${words.map(() => Math.random() * 2 ** 32).join("-")}-${Date.now()}`;
+}
+function isUnsent(error) {
+  const cause = error?.cause;
+  const codes = /^(ECONNREFUSED|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
+  const isConnecting = cause?.syscall === "connect" || cause?.syscall === "getaddrinfo";
+  return isConnecting || codes.test(String(cause?.code));
+}
+function sleep(seconds, signals) {
+  return new Promise((resolve) => {
+    const end = () => {
+      clearTimeout(timer);
+      for (const stop of stops)
+        stop();
+      resolve();
+    };
+    const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : 1e3 * seconds);
+    const stops = signals.map((signal) => onAbort(signal, end));
+  });
+}
+var listeners = /* @__PURE__ */ new WeakMap();
+function onAbort(signal, listener) {
+  if (!signal)
+    return () => void 0;
+  const all = listeners.get(signal) ?? /* @__PURE__ */ new Set();
+  if (!listeners.has(signal)) {
+    listeners.set(signal, all);
+    signal.addEventListener("abort", () => all.forEach((each) => each()));
   }
+  all.add(listener);
+  return () => all.delete(listener);
+}
+function isHandshakeFault(error) {
+  const fault = error?.cause ?? error;
+  const codes = /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^INVALID_(CA|PURPOSE)$|ALERT_UNKNOWN_CA$/;
+  return codes.test(String(fault?.code)) || /wrong version number/.test(String(fault?.message));
 }
 
 // src/sessions.ts
 var OWN_KEY = "tidelock:";
 var SESSION_KEY = `${OWN_KEY}session:`;
+var UNORDERED_SECONDS = 60;
 var Session = class {
-  // the other clock may stop while the host sleeps
-  constructor(name, idle = 0, window = 0) {
+  /** If it is ordered, the cluster can apply the commands of a batch in their order. */
+  constructor(name, idle = 0, window = 0, isOrdered = false) {
     this.name = name;
     this.idle = idle;
     this.window = window;
+    this.isOrdered = isOrdered;
     this.done = 0;
     /** It keeps the result of a command that ended as Unknown. */
     this.isRetired = false;
@@ -384,6 +296,8 @@ var Session = class {
     this.settled = /* @__PURE__ */ new Set();
     this.seen = now();
     this.seenDate = Date.now();
+    // the other clock may stop while the host sleeps
+    this.opened = now();
   }
   /** Records that the cluster has just had the session. */
   touch() {
@@ -392,6 +306,8 @@ var Session = class {
   }
   /** Reports whether new commands fit in, and will not find the session expired. */
   hasRoom(commands) {
+    if (!this.isOrdered && now() - this.opened > UNORDERED_SECONDS)
+      return false;
     const age = Math.max(now() - this.seen, (Date.now() - this.seenDate) / 1e3);
     return this.last + commands <= this.done + this.window && age < this.idle && !this.isRetired;
   }
@@ -420,13 +336,325 @@ function ticketIn(key) {
   return name ? { session: new Session(name), seq: Number(seq) } : void 0;
 }
 
+// src/outcomes.ts
+var MAX_UNKNOWN_KEYS = 4096;
+var OF_BATCHES = [
+  "400 tls_required",
+  "401 unauthenticated",
+  "403 host",
+  "403 origin",
+  "404 no_machine",
+  "404 no_route"
+];
+var CANCELLED = -1;
+var outcomeOfLoss = (error) => isUnsent(error) || isHandshakeFault(error) ? "unsent" : "unknown";
+var ofOwnFetch = (problem) => problem.with({ outcome: "unknown" });
+var outcomeOfLeaving = (isSent) => isSent ? "unknown" : "unsent";
+var outcomeOfLine = (line) => ["refused", "declined", "applied"].find((o) => o === line.outcome) ?? "unknown";
+function outcomeOfResponse({ status, headers }, body) {
+  const isOfNode = body && headers.has("X-Request-Id") && !headers.has("Raft-Index") && headers.get("Cache-Control")?.includes("no-store") && (status !== 401 || headers.get("WWW-Authenticate")?.includes("tidelock"));
+  if (!isOfNode)
+    return "unknown";
+  if (status === 500)
+    return body.error === "error" ? "unknown" : "applied";
+  if (body.outcome === "unknown")
+    return "unknown";
+  return status === 422 ? "refused" : "declined";
+}
+var lacksRoute = (status, body) => ["404 no_route", "501 no_sessions"].includes(`${status} ${body.error}`);
+var mayHideRoute = (status) => status === 404 || status === 405;
+function ofBatch(problem) {
+  const isOfNode = problem.isTransient || OF_BATCHES.includes(`${problem.status} ${problem.error}`);
+  return isOfNode ? problem : problem.with({ outcome: "unknown" });
+}
+var ofOpening = (problem) => problem.with({ outcome: "unsent" });
+var Outcomes = class {
+  constructor() {
+    /** The keys of the last commands that ended as Unknown, the oldest first. */
+    this.unknownKeys = /* @__PURE__ */ new Set();
+  }
+  /** A repetition of an Unknown may have been applied before its first attempt. */
+  noteKey(call, key) {
+    call.mayBeApplied = key.startsWith(OWN_KEY) || this.unknownKeys.has(key);
+  }
+  /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */
+  errorOf(call, problem, signal) {
+    const key = call.ticket ? keyOf(call.ticket, digestOf(call.name, call.args)) : call.key;
+    if (!call.mayBeApplied)
+      return signal?.aborted ? signal.reason : new Refused(problem, key);
+    if (call.key !== void 0)
+      this.unknownKeys.add(call.key);
+    for (const oldest of this.unknownKeys) {
+      if (this.unknownKeys.size <= MAX_UNKNOWN_KEYS)
+        break;
+      this.unknownKeys.delete(oldest);
+    }
+    return new Unknown(problem, key);
+  }
+};
+function isRefusal(call, problem) {
+  const mayDiffer = problem.error === "key_reused" || problem.status === 413;
+  return problem.outcome === "refused" && !(mayDiffer && call.mayBeApplied);
+}
+function noteRefusal(call, problem) {
+  call.mayBeApplied && (call.mayBeApplied = problem.wait !== void 0 && call.key !== void 0);
+  call.wasPutOff = false;
+  const reason = problem.error === "withdrawn" && call.obstacle || problem;
+  call.settle();
+  return reason;
+}
+function noteAttempt(call, problem) {
+  if (call.kind !== "command")
+    return problem;
+  const { outcome } = problem;
+  call.wasPutOff || (call.wasPutOff = outcome === "declined" && problem.isTransient && problem.error !== "keys_full");
+  if (outcome === "unsent") {
+    if (!call.mayBeApplied && !call.ticket?.session.isOrdered)
+      call.settle();
+    return problem;
+  }
+  if (call.ticket || outcome === "unknown" || outcome === "applied")
+    call.mayBeApplied = true;
+  const isOpen = outcome === "unknown" && ![410, 413, CANCELLED].includes(problem.status);
+  return isOpen ? problem.with({ status: 0 }) : problem;
+}
+function noteLastAttempt(call, problem) {
+  if (call.wasPutOff && (problem.isTransient || problem.outcome === "unsent")) {
+    call.mayBeApplied = true;
+  }
+  if (!call.mayBeApplied)
+    call.settle();
+  else if (call.ticket)
+    call.ticket.session.isRetired = true;
+}
+
+// src/answers.ts
+var MAX_BACKOFF_SECONDS = 2;
+var TRANSIENT_STATUSES = [0, 408, 421, 429, 502, 503, 504];
+var ERROR_MEMBERS = ["error", "message", "outcome", "leader", "line"];
+var OF_SETTINGS = ["400 tls_required", "403 host", "403 origin"];
+var Problem = class {
+  /** status is 0 if it is not that of a node. */
+  constructor(error, message, outcome, status = 0) {
+    this.error = error;
+    this.message = message;
+    this.outcome = outcome;
+    this.status = status;
+    this.retryAfter = 0;
+    /** The request can be repeated at once, as version 0.5 takes it. */
+    this.lacksRoute = false;
+    /** A proxy has not found the route. */
+    this.isHidden = false;
+    /** A proxy has forbidden the request, perhaps for what one of its calls contains. */
+    this.isBlocked = false;
+    /** The request was ended because another node has answered first. */
+    this.hasMoved = false;
+    /** The number of calls in the request that has failed. */
+    this.calls = 1;
+    this.jitter = 0.5 + 0.5 * Math.random();
+  }
+  with(changes) {
+    return Object.assign(new Problem(this.error, this.message, this.outcome), this, changes);
+  }
+  /** Whether the same request may succeed later, or at another node. */
+  get isTransient() {
+    if (this.status === 500)
+      return this.error === "error";
+    return TRANSIENT_STATUSES.includes(this.status);
+  }
+  /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
+  get isOversize() {
+    return this.status === 413 && this.outcome === "unknown";
+  }
+  /** Whether the command has arrived before the one that it must follow. */
+  get isEarly() {
+    return this.error === "session_window" && this.outcome === "declined";
+  }
+  /** Returns the seconds until the next attempt. Those who have failed together return so. */
+  pause(failures) {
+    const backoff = Math.min(MAX_BACKOFF_SECONDS, 0.05 * 2 ** failures);
+    return Math.max(this.retryAfter, backoff * this.jitter);
+  }
+};
+function lost(url, error) {
+  const cause = error?.cause ?? error;
+  const problem = new Problem("no_answer", `${url}: ${String(cause)}`, outcomeOfLoss(error));
+  if (isHandshakeFault(error))
+    problem.wrongUrl = url;
+  return problem;
+}
+function problemIn(line) {
+  const problem = new Problem(line.error, line.message ?? "", outcomeOfLine(line), line.status);
+  problem.retryAfter = (line.retry_after_ms ?? 0) / 1e3;
+  if (line.waits)
+    problem.wait = (line.wait_ms || Infinity) / 1e3;
+  return problem;
+}
+async function problemOf(reply) {
+  const { url, status, headers } = reply;
+  const body = status >= 400 ? errorIn(await reply.text(), status) : void 0;
+  const retryAfter = Number(/^\d{1,9}$/.exec(headers.get("Retry-After") ?? "") ?? 0);
+  if (status === 413 && body?.error !== "too_large") {
+    const message = `${url}: the request is too large for a proxy; raise its limit, which is client_max_body_size in nginx`;
+    return new Problem("too_large", message, outcomeOfResponse(reply), status);
+  }
+  const outcome = outcomeOfResponse(reply, body);
+  if (!body) {
+    const message = `${url}: a proxy has answered ${status}`;
+    return new Problem("no_answer", message, outcome).with({ retryAfter, isHidden: mayHideRoute(status), isBlocked: status === 403 });
+  }
+  const problem = new Problem(body.error, body.message ?? "", outcome, status);
+  const wrongUrl = OF_SETTINGS.includes(`${status} ${body.error}`) ? url : void 0;
+  return problem.with({ retryAfter, wrongUrl, lacksRoute: lacksRoute(status, body) });
+}
+function errorIn(text, status) {
+  try {
+    const body = JSON.parse(text);
+    const isCode = status === 422 || /^[a-z_-]+$/.test(body.error);
+    const hasOthers = Object.keys(body).some((name) => !ERROR_MEMBERS.includes(name));
+    return typeof body.error === "string" && isCode && !hasOthers ? body : void 0;
+  } catch {
+    return void 0;
+  }
+}
+
+// src/limit.ts
+var MAX_TIMER_MS = 2 ** 31 - 1;
+var Limit = class {
+  /** An attempt that is under way at the deadline has the seconds of grace. */
+  constructor(seconds, grace, signal, closed) {
+    this.seconds = seconds;
+    this.grace = grace;
+    this.signal = signal;
+    this.deadline = now() + seconds;
+    const ms = Math.min(Math.ceil(1e3 * (seconds + grace)), MAX_TIMER_MS);
+    this.timer = setTimeout(() => this.reach("time"), ms);
+    const cancel = () => this.reach("signal");
+    this.stops = [onAbort(signal, cancel), onAbort(closed, cancel)];
+    if (signal?.aborted || closed.aborted)
+      cancel();
+  }
+  get isReached() {
+    return this.cause !== void 0;
+  }
+  get isTimedOut() {
+    return this.cause === "time";
+  }
+  /** Returns the problem of an attempt that the limit has ended. */
+  problem(outcome) {
+    const [error, message] = this.isTimedOut ? ["no_answer", `the call has timed out after ${this.seconds + this.grace} s`] : ["cancelled", "the call was cancelled, or the client is closed"];
+    return new Problem(error, message, outcome, CANCELLED);
+  }
+  /** Resolves as a promise that never rejects does, or to undefined at the limit. */
+  race(promise) {
+    return new Promise((resolve) => {
+      this.interrupt = () => resolve(void 0);
+      if (this.isReached)
+        resolve(void 0);
+      void promise.then(resolve);
+    });
+  }
+  async sleep(seconds) {
+    let timer;
+    await this.race(new Promise((resolve) => timer = setTimeout(resolve, 1e3 * seconds)));
+    clearTimeout(timer);
+  }
+  /** Frees the timer and the listeners of a call that has ended. */
+  release() {
+    clearTimeout(this.timer);
+    for (const stop of this.stops)
+      stop();
+  }
+  reach(cause) {
+    this.cause ?? (this.cause = cause);
+    this.interrupt?.();
+  }
+};
+
+// src/options.ts
+function checkOptions(of, options, valid) {
+  if (typeof options !== "object")
+    throw new TypeError(`the options of ${of} must be an object`);
+  for (const name in options) {
+    if (!valid.includes(name) && options[name] !== void 0) {
+      throw new TypeError(`${of} has no option ${name}; its options are ${valid.join(", ")}`);
+    }
+  }
+}
+var looksLikeMs = (n) => n >= 500 && n % 250 === 0;
+var warned = /* @__PURE__ */ new Set();
+function checkedSeconds(name, seconds) {
+  if (typeof seconds !== "number" || !(seconds >= 0)) {
+    throw new TypeError(`${name} must be a number of seconds from 0 on, got ${String(seconds)}`);
+  }
+  if (looksLikeMs(seconds) && !warned.has(name)) {
+    warned.add(name);
+    console.warn(`tidelock: ${name} is in seconds, and ${seconds} looks like milliseconds; for ${seconds} ms, pass ${seconds / 1e3}`);
+  }
+  return seconds;
+}
+
+// src/search.ts
+var SILENT_SECONDS = 0.2;
+var HEAD_START_SECONDS = 0.05;
+var Search = class {
+  /** found is called with the first node that answers. */
+  constructor(node, others, model, found) {
+    this.node = node;
+    this.model = model;
+    this.found = found;
+    /** Each ends a request, because another node has answered. */
+    this.requests = /* @__PURE__ */ new Set();
+    this.limit = new AbortController();
+    this.timers = [
+      setTimeout(() => void this.ask(node), 1e3 * (SILENT_SECONDS - HEAD_START_SECONDS)),
+      setTimeout(() => others.forEach((other) => void this.ask(other)), 1e3 * SILENT_SECONDS)
+    ];
+  }
+  get hasEnded() {
+    return this.limit.signal.aborted;
+  }
+  add(leave) {
+    this.requests.add(leave);
+  }
+  remove(leave) {
+    this.requests.delete(leave);
+    if (this.requests.size === 0)
+      this.end();
+  }
+  end() {
+    for (const timer of this.timers)
+      clearTimeout(timer);
+    this.limit.abort();
+  }
+  /** Sends an empty batch. A node of any version refuses that by itself, and changes nothing. */
+  async ask(node) {
+    const request = { ...this.model, method: "POST", path: "/batch", body: "" };
+    const problem = await node.transfer(request, this.limit.signal, problemOf);
+    const isOfNode = problem.outcome === "declined";
+    if (this.hasEnded || !isOfNode || problem.isTransient || problem.wrongUrl !== void 0)
+      return;
+    this.end();
+    this.found(node);
+    if (node !== this.node)
+      for (const leave of this.requests)
+        leave();
+  }
+};
+
 // src/nodes.ts
 var OLD_SECONDS = 60;
 var Node = class {
   constructor(url, fetcher) {
     this.url = url;
     this.fetcher = fetcher;
+    /** It has answered since the client has turned to it, so it is not on a host that is down. */
+    this.isHeard = false;
     this.oldUntil = 0;
+    this.unorderedUntil = 0;
+    /** It has served a route that version 0.5 lacks. */
+    this.wasNew = false;
+    this.timesHidden = 0;
   }
   /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */
   get isOld() {
@@ -435,8 +663,57 @@ var Node = class {
   markOld() {
     this.oldUntil = now() + OLD_SECONDS;
   }
+  /** Whether it knows no ordered sessions, as version 0.6 does. */
+  get lacksOrder() {
+    return now() < this.unorderedUntil;
+  }
+  markUnordered() {
+    this.unorderedUntil = now() + OLD_SECONDS;
+  }
+  /**
+   * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
+   * the newer routes again and again, from the start: single calls have no order.
+   */
+  send(request, signal, read) {
+    if (this.wasNew)
+      return this.sendOrMove(request, signal, read);
+    const isNew = /^\/(sessions|batch|streams)/.test(request.path);
+    return this.sendOrMove(request, signal, async (reply) => {
+      this.wasNew || (this.wasNew = isNew && reply.status === 200);
+      const got = await read(reply);
+      if (!(got instanceof Problem && got.isHidden) || this.wasNew)
+        return got;
+      if (isNew)
+        return got.with({ lacksRoute: ++this.timesHidden > 1 });
+      this.oldUntil = this.timesHidden = 0;
+      return got;
+    });
+  }
+  /** Ends the request if this node has not been heard, and another answers. */
+  sendOrMove(request, signal, read) {
+    if (this.isHeard || !this.newSearch || signal.aborted) {
+      return this.transfer(request, signal, read);
+    }
+    if (!this.search || this.search.hasEnded)
+      this.search = this.newSearch(request);
+    const [search, limit] = [this.search, new AbortController()];
+    const leave = () => limit.abort();
+    const stop = onAbort(signal, leave);
+    search.add(leave);
+    const hear = (reply) => {
+      this.isHeard = true;
+      search.end();
+      return read(reply);
+    };
+    return this.transfer(request, limit.signal, hear).then((got) => {
+      stop();
+      search.remove(leave);
+      const hasMoved = limit.signal.aborted && !signal.aborted;
+      return got instanceof Problem ? got.with({ hasMoved }) : got;
+    });
+  }
   /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
-  async send({ method, path, body, headers, seconds }, signal, read) {
+  async transfer({ method, path, body, headers, seconds }, signal, read) {
     const limit = new AbortController();
     const abort = () => limit.abort();
     let timer = setTimeout(abort, 1e3 * seconds);
@@ -456,7 +733,7 @@ var Node = class {
       return await read(replyOf(this.url, response, limit.signal, hear));
     } catch (error) {
       const problem = lost(this.url, error);
-      return this.fetcher ? problem.with({ outcome: "unknown" }) : problem;
+      return this.fetcher ? ofOwnFetch(problem) : problem;
     } finally {
       if (!isRead)
         abort();
@@ -466,7 +743,7 @@ var Node = class {
   }
 };
 function replyOf(url, response, signal, hear) {
-  const lines = async (take2) => {
+  const lines = async (take) => {
     const reader = response.body?.getReader();
     const decoder = new TextDecoder();
     signal.addEventListener("abort", () => void reader?.cancel().catch(() => void 0));
@@ -481,7 +758,7 @@ function replyOf(url, response, signal, hear) {
       parts[0] = rest + parts[0];
       rest = parts.pop() ?? "";
       if (parts.length > 0)
-        take2(parts);
+        take(parts);
     }
   };
   const text = async () => {
@@ -498,12 +775,22 @@ var Nodes = class {
     if (!this.all[0])
       throw new TypeError("a client needs at least one URL");
     this.current = this.all[0];
+    this.urls = new Set(urls).size;
+    for (const node of this.urls > 1 ? this.all : []) {
+      const others = this.all.filter((other) => other.url !== node.url);
+      node.newSearch = (request) => new Search(node, others, request, (found) => {
+        found.isHeard = true;
+        if (this.current === node)
+          this.current = found;
+      });
+    }
   }
   /** Goes on to the next node, unless another failure has already done so. */
   leave(node) {
     if (node !== this.current)
       return;
     this.current = this.all[(this.all.indexOf(node) + 1) % this.all.length] ?? node;
+    this.current.isHeard = false;
   }
 };
 function baseUrl(given, machine) {
@@ -551,21 +838,17 @@ function headersFor(token, attempt, reading = {}) {
 }
 
 // src/wire.ts
-var OF_BATCHES = [
-  "400 tls_required",
-  "401 unauthenticated",
-  "403 host",
-  "403 origin",
-  "404 no_machine",
-  "404 no_route"
-];
 var Call = class {
   constructor(kind, name, args, reading) {
     this.kind = kind;
     this.name = name;
     this.args = args;
     this.reading = reading;
+    /** outcomes.ts keeps these two. */
     this.mayBeApplied = false;
+    this.wasPutOff = false;
+    /** How often it has arrived before the command that it must follow. */
+    this.timesEarly = 0;
     /** The most calls that may be in its request. */
     this.maxBatch = Infinity;
     this.head = `{"${kind}":${quote(checkedName(name))},"args":`;
@@ -601,16 +884,23 @@ var Exchange = class {
     this.attempt = attempt;
     this.signal = signal;
   }
-  openSession(replaces) {
-    const body = replaces && JSON.stringify({ replaces: replaces.name });
-    return this.node.send(this.request("/sessions", body), this.signal, async (reply) => {
+  /** Asks for an ordered session, unless the node is of version 0.6, which refuses that. */
+  async openSession(replaces) {
+    const ordered = this.node.lacksOrder ? void 0 : true;
+    const body = JSON.stringify({ replaces: replaces?.name, ordered });
+    const request = this.request("/sessions", body);
+    const got = await this.node.send(request, this.signal, async (reply) => {
       if (reply.status !== 200)
         return problemOf(reply);
       const opened = JSON.parse(await reply.text());
       if (typeof opened.session !== "string")
         return problemOf(reply);
-      return new Session(opened.session, opened.idle_ms / 1e3, opened.window);
+      return new Session(opened.session, opened.idle_ms / 1e3, opened.window, opened.ordered);
     });
+    if (got instanceof Session || !ordered || got.error !== "malformed")
+      return got;
+    this.node.markUnordered();
+    return this.openSession(replaces);
   }
   /** Resolves to whether the node has answered. */
   async closeSession(session) {
@@ -618,20 +908,20 @@ var Exchange = class {
     const answer2 = await this.node.send(request, this.signal, (reply) => reply.text());
     return typeof answer2 === "string";
   }
-  /** Delivers answers as they arrive. The calls have the same session, or none. */
-  batch(calls, deliver) {
-    const session = calls[0]?.ticket?.session;
+  /** Delivers answers as they arrive. The tickets of the calls are of one session. */
+  batch(calls, follows, deliver) {
+    const session = calls.find((call) => call.ticket)?.ticket?.session;
     const lines = calls.map((call) => call.line());
-    if (session)
-      lines.unshift(JSON.stringify({ session: session.name, done: session.done }));
+    if (session) {
+      const after = session.isOrdered ? follows : void 0;
+      lines.unshift(JSON.stringify({ session: session.name, done: session.done, after }));
+    }
     const wait = calls[0]?.kind === "await" ? Math.max(...calls.map((call) => call.wait)) : 0;
     const request = this.request("/batch", lines.join("\n"), wait);
     return this.node.send(request, this.signal, async (reply) => {
       const isBatch = reply.headers.get("Content-Type")?.startsWith("application/x-ndjson");
       if (reply.status !== 200 || !isBatch) {
-        const problem = (await problemOf(reply)).with({ calls: calls.length });
-        const isOfBatch = OF_BATCHES.includes(`${problem.status} ${problem.error}`);
-        return problem.isTransient || isOfBatch ? problem : problem.with({ outcome: "unknown" });
+        return ofBatch(await problemOf(reply)).with({ calls: calls.length });
       }
       await reply.lines((lines2) => {
         for (const text of lines2.filter(Boolean)) {
@@ -669,126 +959,183 @@ var Exchange = class {
 // src/calls.ts
 var MAX_ARGS_BYTES = 15 << 20;
 var MAX_WAIT_SECONDS = 3600;
-var MAX_UNKNOWN_KEYS = 4096;
 var HASTY_SECONDS = 0.25;
-var CALL_OPTIONS = ["key", "wait", "signal"];
+var MAX_BLOCKS = 2;
+var CALL_OPTIONS = ["timeout", "key", "wait", "signal"];
 var Calls = class {
   constructor(settings, dispatcher, tokens, closed) {
     this.settings = settings;
     this.dispatcher = dispatcher;
     this.tokens = tokens;
     this.closed = closed;
-    /** The keys of the last commands that ended as Unknown, the oldest first. */
-    this.unknownKeys = /* @__PURE__ */ new Set();
+    this.outcomes = new Outcomes();
   }
-  async query(name, args, signal, reading) {
+  async query(name, args, options, reading) {
     const call = new Call("query", name, checkedArgs(args), reading);
-    const answer2 = await this.repeat(call, signal);
-    if (answer2 instanceof Problem)
-      throw this.errorOf(call, answer2, signal);
-    return answer2.value;
+    const limit = this.limitOf(options, 0);
+    try {
+      const answer2 = await this.repeat(call, limit);
+      if (answer2 instanceof Problem)
+        throw this.outcomes.errorOf(call, answer2, limit.signal);
+      return answer2.value;
+    } finally {
+      limit.release();
+    }
   }
+  /** The command has its place in the order when this returns its promise. */
   async command(name, args, options) {
-    if (options !== void 0) {
-      if (typeof options !== "object")
-        throw new TypeError("pass a key as { key }");
-      checkOptions("call", options, CALL_OPTIONS);
-    }
-    const wait = options?.wait ?? 0;
-    const signal = options?.signal;
+    const wait = waitOf(options);
     const key = options?.key ?? void 0;
-    if (!(wait >= 0 && wait <= MAX_WAIT_SECONDS)) {
-      throw new TypeError(`wait must be 0 to ${MAX_WAIT_SECONDS} seconds, got ${wait}`);
-    }
     const call = new Call("command", name, checkedArgs(args));
     if (key !== void 0)
-      setKey(call, String(key));
-    call.mayBeApplied || (call.mayBeApplied = call.key !== void 0 && this.unknownKeys.has(call.key));
+      this.setKey(call, String(key));
+    const limit = this.limitOf(options, wait);
     const began = wait && now();
     if (wait)
       call.waitUntil = began + wait;
-    for (let pause = 0; ; ) {
-      const sent = wait && now();
-      const answer2 = await this.repeat(call, signal);
-      if (!(answer2 instanceof Problem))
-        return answer2.value;
-      if (answer2.wait === void 0)
-        throw this.errorOf(call, answer2, signal);
-      if (key !== void 0 && call.key === void 0)
-        setKey(call, `${OWN_KEY}after:${key}`);
-      const end = began + Math.min(wait, answer2.wait);
-      await sleep(Math.max(0, Math.min(pause, end - now())), [signal, this.closed]);
-      call.waitUntil = await this.awaitEvent(call, end, signal);
-      pause = now() - sent < pause + HASTY_SECONDS ? Math.min(1, 2 * pause + 0.01) : 0;
+    try {
+      for (let pause = 0; ; ) {
+        const sent = wait && now();
+        const answer2 = await this.repeat(call, limit);
+        if (!(answer2 instanceof Problem))
+          return answer2.value;
+        if (answer2.wait === void 0)
+          throw this.outcomes.errorOf(call, answer2, limit.signal);
+        const hadTicket = key !== void 0 && call.key === void 0;
+        if (hadTicket)
+          this.setKey(call, `${OWN_KEY}after:${key}`);
+        const end = began + Math.min(wait, answer2.wait);
+        await limit.sleep(Math.max(0, Math.min(pause, end - now())));
+        call.waitUntil = await this.awaitEvent(call, end, limit);
+        pause = now() - sent < pause + HASTY_SECONDS ? Math.min(1, 2 * pause + 0.01) : 0;
+      }
+    } finally {
+      limit.release();
     }
   }
+  limitOf(options, wait) {
+    const timeout = checkedSeconds("timeout", options?.timeout ?? this.settings.timeout);
+    const grace = timeout === 0 ? this.settings.attempt + 1 : 0;
+    return new Limit(timeout + wait, grace, options?.signal, this.closed);
+  }
   /** Waits until a command is worth sending again. Resolves to the end, unless that has come. */
-  async awaitEvent(command, end, signal) {
+  async awaitEvent(command, end, limit) {
     const call = new Call("await", command.name, command.args);
     while (now() < end) {
       call.waitUntil = Math.min(end, now() + this.settings.silence);
-      const answer2 = await this.repeat(call, signal);
+      const answer2 = await this.repeat(call, limit);
       if (answer2 instanceof Problem)
-        throw this.errorOf(command, answer2, signal);
+        throw this.outcomes.errorOf(command, answer2, limit.signal);
       if (answer2.value)
         return end;
     }
     return void 0;
   }
-  /** Makes attempts until one is final, or the time is up. Sets call.mayBeApplied. */
-  async repeat(call, signal) {
-    const deadline = now() + this.settings.timeout + call.wait;
-    let mayRenew = typeof this.settings.token === "function";
-    let wasPutOff = false;
-    for (let failures = 0; ; ) {
-      let token = this.tokens.current(signal);
-      if (token instanceof Promise)
-        token = await token;
-      const got = token instanceof Problem ? token : await this.dispatcher.attempt(call, token, signal);
-      if (!(got instanceof Problem) || isRefusal(call, got)) {
-        const waits = got instanceof Problem && got.wait !== void 0;
-        call.mayBeApplied && (call.mayBeApplied = waits && call.key !== void 0);
-        const isWithdrawn = got instanceof Problem && got.error === "withdrawn";
-        const answer2 = isWithdrawn && call.obstacle || got;
-        call.settle();
-        return answer2;
+  /** Makes attempts until one is final, or the time is up. Later commands wait for that. */
+  async repeat(call, limit) {
+    let retries;
+    this.dispatcher.begin(call);
+    try {
+      for (; ; ) {
+        let token = limit.isReached ? limit.problem("unsent") : this.tokens.current(void 0);
+        if (token instanceof Promise)
+          token = await limit.race(token) ?? withoutToken(limit);
+        const got = token instanceof Problem ? token : await this.dispatcher.attempt(call, token, limit);
+        if (!(got instanceof Problem)) {
+          call.settle();
+          return got;
+        }
+        if (isRefusal(call, got))
+          return noteRefusal(call, got);
+        const problem = noteAttempt(call, got);
+        retries ?? (retries = new Retries(typeof this.settings.token === "function", this.dispatcher.urls));
+        if (got === token && retries.failures > 0)
+          this.dispatcher.letPass(call);
+        const pause = limit.isReached ? void 0 : retries.pauseAfter(call, problem);
+        if (pause === void 0 || pause > 0 && now() + pause > limit.deadline) {
+          noteLastAttempt(call, problem);
+          return limit.isTimedOut ? retries.last ?? problem : problem;
+        }
+        if (pause > 0)
+          await limit.sleep(pause);
       }
-      const problem = note(call, got);
-      if (problem.isOversize && shrink(call, problem))
-        continue;
-      if (problem.lacksRoute || problem.status === 401 && mayRenew) {
-        mayRenew && (mayRenew = problem.lacksRoute);
-        continue;
-      }
-      wasPutOff || (wasPutOff = isPutOff(problem));
-      const pause = problem.pause(failures++);
-      if (problem.isTransient && now() + pause <= deadline && !signal?.aborted) {
-        await sleep(pause, [signal, this.closed]);
-        continue;
-      }
-      if (wasPutOff && (problem.isTransient || problem.outcome === "unsent")) {
-        call.mayBeApplied = call.kind === "command";
-      }
-      if (call.ticket)
-        call.ticket.session.isRetired = true;
-      return problem;
+    } finally {
+      this.dispatcher.end(call);
     }
   }
-  /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */
-  errorOf(call, problem, signal) {
-    const key = call.ticket ? keyOf(call.ticket, digestOf(call.name, call.args)) : call.key;
-    if (!call.mayBeApplied)
-      return signal?.aborted ? signal.reason : new Refused(problem, key);
-    if (call.key !== void 0)
-      this.unknownKeys.add(call.key);
-    for (const oldest of this.unknownKeys) {
-      if (this.unknownKeys.size <= MAX_UNKNOWN_KEYS)
-        break;
-      this.unknownKeys.delete(oldest);
+  setKey(call, key) {
+    if (!/^[!-~]{1,255}$/.test(key)) {
+      throw new TypeError(`a key is 1 to 255 ASCII characters without spaces, got "${key}"`);
     }
-    return new Unknown(problem, key);
+    call.ticket = ticketIn(key);
+    const own = call.ticket && keyOf(call.ticket, digestOf(call.name, call.args));
+    if (key.startsWith(SESSION_KEY) && key !== own) {
+      const message = "the key is that of another command or other arguments, which may have been applied; repeat that call as it was";
+      throw new Refused({ error: "key_reused", message }, key);
+    }
+    call.key = call.ticket ? void 0 : key;
+    this.outcomes.noteKey(call, key);
   }
 };
+var Retries = class {
+  constructor(mayRenew, urls) {
+    this.mayRenew = mayRenew;
+    this.urls = urls;
+    this.failures = 0;
+    /** The URLs at which no further attempt can succeed. */
+    this.wrong = /* @__PURE__ */ new Set();
+    this.blocks = 0;
+  }
+  /** Returns the seconds until the next attempt, or undefined if that would be in vain. */
+  pauseAfter(call, problem) {
+    if (problem.isEarly) {
+      call.timesEarly++;
+      return 0;
+    }
+    if (problem.lacksRoute || problem.hasMoved)
+      return 0;
+    if (problem.isOversize && shrink(call, problem))
+      return 0;
+    const isBlocked = problem.isBlocked && problem.outcome !== "unsent";
+    if (isBlocked && ++this.blocks > MAX_BLOCKS * this.urls) {
+      if (shrink(call, problem))
+        return 0;
+      if (!call.ticket)
+        return void 0;
+    }
+    if (problem.status === 401 && this.mayRenew) {
+      this.mayRenew = false;
+      return 0;
+    }
+    if (problem.wrongUrl === void 0) {
+      if (!problem.isTransient)
+        return void 0;
+    } else if (!this.wrong.has(problem.wrongUrl)) {
+      this.last ?? (this.last = problem);
+      return this.wrong.add(problem.wrongUrl).size < this.urls ? 0 : void 0;
+    }
+    this.last = problem;
+    return problem.pause(this.failures++);
+  }
+};
+function withoutToken(limit) {
+  const problem = limit.problem("unsent");
+  if (!limit.isTimedOut)
+    return problem;
+  return problem.with({ error: "no_token", message: `${problem.message}, without a token` });
+}
+function waitOf(options) {
+  if (options === void 0)
+    return 0;
+  if (typeof options !== "object")
+    throw new TypeError("pass a key as { key }");
+  checkOptions("call", options, CALL_OPTIONS);
+  const wait = options?.wait ?? 0;
+  if (!(wait >= 0 && wait <= MAX_WAIT_SECONDS)) {
+    throw new TypeError(`wait must be 0 to ${MAX_WAIT_SECONDS} seconds, got ${wait}`);
+  }
+  return checkedSeconds("wait", Number(wait));
+}
 function checkedArgs(args) {
   const text = encodeArgs(args);
   const bytes = text.length > MAX_ARGS_BYTES / 3 ? new TextEncoder().encode(text).length : 0;
@@ -796,19 +1143,6 @@ function checkedArgs(args) {
     return text;
   const message = `the arguments have ${bytes} bytes of JSON, at most ${MAX_ARGS_BYTES}`;
   throw new Refused({ error: "too_large", message });
-}
-function setKey(call, key) {
-  if (!/^[!-~]{1,255}$/.test(key)) {
-    throw new TypeError(`a key is 1 to 255 ASCII characters without spaces, got "${key}"`);
-  }
-  call.ticket = ticketIn(key);
-  const own = call.ticket && keyOf(call.ticket, digestOf(call.name, call.args));
-  if (key.startsWith(SESSION_KEY) && key !== own) {
-    const message = "the key is that of another command or other arguments, which may have been applied; repeat that call as it was";
-    throw new Refused({ error: "key_reused", message }, key);
-  }
-  call.key = call.ticket ? void 0 : key;
-  call.mayBeApplied = key.startsWith(OWN_KEY);
 }
 function shrink(call, problem) {
   if (problem.calls > 1)
@@ -819,32 +1153,310 @@ function shrink(call, problem) {
     return false;
   return true;
 }
-function note(call, problem) {
-  if (call.kind !== "command")
-    return problem;
-  if (problem.outcome === "unsent") {
-    if (!call.mayBeApplied)
-      call.settle();
-    return problem;
-  }
-  if (call.ticket || problem.outcome === "unknown" || problem.outcome === "applied") {
-    call.mayBeApplied = true;
-  }
-  const isOpen = problem.outcome === "unknown" && ![410, 413, CANCELLED].includes(problem.status);
-  return isOpen ? problem.with({ status: 0 }) : problem;
-}
-function isRefusal(call, problem) {
-  const mayDiffer = problem.error === "key_reused" || problem.status === 413;
-  return problem.outcome === "refused" && !(mayDiffer && call.mayBeApplied);
-}
-var isPutOff = (problem) => problem.outcome === "declined" && problem.isTransient && problem.error !== "keys_full";
 
-// src/dispatch.ts
+// src/lanes.ts
 var MAX_BATCH_CALLS = 1024;
 var MAX_BATCH_LENGTH = 320 << 10;
 var CALL_LENGTH = 100;
 var EAGER_FLIGHTS = 2;
+var MAX_BATCH_FLIGHTS = 16;
+var FEW_WAITS = 64;
+var MERGE_FACTOR = 8;
 var SLOW_SECONDS = 0.05;
+var Flight = class {
+  /** after is the number of the command that its first must follow, in their session; 0: none. */
+  constructor(attempts, token, after = 0) {
+    this.attempts = attempts;
+    this.token = token;
+    this.after = after;
+    this.began = now();
+    this.limit = new AbortController();
+    for (const attempt of attempts)
+      attempt.flight = this;
+  }
+  get unanswered() {
+    return this.attempts.filter((attempt) => !attempt.isAnswered);
+  }
+};
+var Batch = class {
+  constructor(most = MAX_BATCH_CALLS) {
+    this.most = most;
+    this.attempts = [];
+    this.length = 0;
+  }
+  /** Adds an attempt if there is room for it. */
+  add(attempt) {
+    const { call } = attempt;
+    const length = call.name.length + call.args.length + (call.key?.length ?? 0) + CALL_LENGTH;
+    const most = Math.min(this.most, call.maxBatch, MAX_BATCH_CALLS / 2 ** call.timesEarly);
+    const count = this.attempts.length;
+    if (count > 0 && (count >= most || this.length + length > MAX_BATCH_LENGTH))
+      return false;
+    this.attempts.push(attempt);
+    this.length += length;
+    this.most = most;
+    return true;
+  }
+  flight(after = 0) {
+    const first = this.attempts[0];
+    return first && new Flight(this.attempts, first.token, after);
+  }
+};
+var Lane = class {
+  constructor(name) {
+    this.name = name;
+    this.flights = /* @__PURE__ */ new Set();
+    /** Its node has no batches. */
+    this.isSingle = false;
+    /** Its requests last until something happens, so no other waits for them. */
+    this.isWaiting = false;
+    this.isDue = false;
+    this.isDueLate = false;
+  }
+  /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
+  hasSlot() {
+    if (this.flights.size < EAGER_FLIGHTS)
+      return true;
+    return this.flights.size < MAX_BATCH_FLIGHTS && this.youngFlights() < EAGER_FLIGHTS;
+  }
+  youngFlights() {
+    const slow = now() - SLOW_SECONDS;
+    return [...this.flights].filter((flight) => flight.began > slow).length;
+  }
+};
+var Queue = class extends Lane {
+  constructor() {
+    super(...arguments);
+    this.queue = [];
+  }
+  get isEmpty() {
+    return this.queue.length === 0;
+  }
+  add(attempt) {
+    this.queue.push(attempt);
+  }
+  take() {
+    const batch = new Batch(this.isSingle ? 1 : MAX_BATCH_CALLS);
+    let taken = 0;
+    for (const attempt of this.queue) {
+      if (!attempt.isAnswered && !batch.add(attempt))
+        break;
+      taken++;
+    }
+    this.queue.splice(0, taken);
+    return batch.flight();
+  }
+};
+var Singles = class extends Queue {
+  constructor(name, isWaiting) {
+    super(name);
+    this.isWaiting = isWaiting;
+    this.isSingle = true;
+  }
+  hasSlot() {
+    return true;
+  }
+};
+var Waits = class extends Queue {
+  constructor() {
+    super(...arguments);
+    this.isWaiting = true;
+  }
+  hasSlot() {
+    return this.flights.size < EAGER_FLIGHTS || this.youngFlights() === 0;
+  }
+  take() {
+    if (this.flights.size >= EAGER_FLIGHTS)
+      this.merge();
+    return super.take();
+  }
+  /** Ends small flights, and queues their attempts again. A wait changes nothing. */
+  merge() {
+    const all = [...this.flights].map((flight) => ({ flight, rest: flight.unanswered }));
+    for (const { flight, rest } of all.sort((a, b) => a.rest.length - b.rest.length)) {
+      if (rest.length > Math.max(FEW_WAITS, MERGE_FACTOR * this.queue.length))
+        return;
+      const batch = new Batch();
+      if (![...this.queue, ...rest].every((attempt) => batch.add(attempt)))
+        return;
+      this.queue = batch.attempts;
+      for (const attempt of rest)
+        attempt.flight = void 0;
+      flight.attempts = [];
+      flight.limit.abort();
+      this.flights.delete(flight);
+    }
+  }
+};
+
+// src/order.ts
+var HOLD_SECONDS = 1;
+var TICK_SECONDS = 0.1;
+var GAP_SECONDS = 1e-3;
+var Sequence = class extends Lane {
+  constructor() {
+    super(...arguments);
+    /** Each has its last attempt. */
+    this.calls = /* @__PURE__ */ new Map();
+  }
+  get isEmpty() {
+    return this.calls.size === 0;
+  }
+  /** A further attempt of a command keeps its place. */
+  add(attempt) {
+    this.calls.set(attempt.call, attempt);
+  }
+  remove(call) {
+    this.calls.delete(call);
+  }
+  hasSlot() {
+    for (const { began, attempts } of this.flights) {
+      if (!attempts[0]?.isAnswered && now() - began < GAP_SECONDS)
+        return false;
+    }
+    return super.hasSlot();
+  }
+  take(sessionFor) {
+    const batch = new Batch();
+    let before;
+    let session;
+    for (const attempt of this.calls.values()) {
+      const { call, token } = attempt;
+      const first = batch.attempts[0];
+      if (attempt.isAnswered)
+        break;
+      if (attempt.flight) {
+        if (first || !mayFollow(call.ticket?.session, before ?? call))
+          break;
+        before = call;
+        continue;
+      }
+      const own = call.ticket?.session ?? (call.key === void 0 ? "new" : void 0);
+      if (first && token !== first.token || own && session && own !== session)
+        break;
+      if (before) {
+        const next = own === "new" ? sessionFor(token, batch.attempts.length + 1) : own;
+        if (call.timesEarly > 0 || !mayFollow(next, before))
+          break;
+      }
+      if (!batch.add(attempt))
+        break;
+      session ?? (session = own);
+    }
+    return batch.flight(before?.ticket?.seq);
+  }
+};
+var mayFollow = (session, before) => session !== void 0 && session.isOrdered && session === before.ticket?.session;
+var Entrance = class {
+  constructor(enter) {
+    this.enter = enter;
+    this.count = 0;
+    this.starts = /* @__PURE__ */ new Map();
+    this.arrivals = 0;
+    // in starts
+    this.late = /* @__PURE__ */ new Map();
+    /** The number of each user's newest command that has passed a late one. */
+    this.newest = /* @__PURE__ */ new Map();
+  }
+  begin(call) {
+    this.starts.set(call, { number: ++this.count });
+  }
+  /** Takes the attempt of a command that is in no Sequence. Returns why it cannot be sent. */
+  arrive(attempt) {
+    const start = this.starts.get(attempt.call);
+    if (start) {
+      start.arrival = { attempt, time: this.starts.size > 1 ? now() : 0 };
+      this.arrivals++;
+      this.drain();
+      return void 0;
+    }
+    const number = this.late.get(attempt.call) ?? ++this.count;
+    if ((this.newest.get(userOf(attempt.token)) ?? 0) > number) {
+      const message = "the token has come too late: a later command of the user was sent";
+      return new Problem("no_token", message, "unsent", 400);
+    }
+    this.end(attempt.call);
+    this.pass(attempt, number);
+    return void 0;
+  }
+  /** Makes a command late if it has had no token yet. */
+  letPass(call) {
+    const start = this.starts.get(call);
+    if (!start || start.arrival)
+      return;
+    this.starts.delete(call);
+    this.late.set(call, start.number);
+    this.drain();
+  }
+  end(call) {
+    if (this.starts.get(call)?.arrival)
+      this.arrivals--;
+    if (this.starts.delete(call))
+      this.drain();
+    if (!this.late.delete(call))
+      return;
+    let oldest = Infinity;
+    for (const number of this.late.values())
+      oldest = Math.min(oldest, number);
+    for (const [user, number] of this.newest)
+      if (number < oldest)
+        this.newest.delete(user);
+  }
+  drain() {
+    for (const [call, { number, arrival }] of this.starts) {
+      if (!arrival)
+        break;
+      this.starts.delete(call);
+      this.arrivals--;
+      if (!arrival.attempt.isAnswered)
+        this.pass(arrival.attempt, number);
+    }
+    if (this.arrivals > 0) {
+      this.timer ?? (this.timer = setTimeout(() => this.tick(), 1e3 * TICK_SECONDS));
+    } else if (this.timer !== void 0) {
+      clearTimeout(this.timer);
+      this.timer = void 0;
+    }
+  }
+  pass(attempt, number) {
+    const user = userOf(attempt.token);
+    if (this.late.size > 0)
+      this.newest.set(user, number);
+    this.enter(attempt, user);
+  }
+  /** Makes the commands late that have held up another for too long. */
+  tick() {
+    this.timer = void 0;
+    const due = now() - HOLD_SECONDS;
+    const holding = [];
+    for (const [call, { arrival }] of [...this.starts]) {
+      if (!arrival)
+        holding.push(call);
+      else if (arrival.time <= due)
+        for (const earlier of holding.splice(0))
+          this.letPass(earlier);
+    }
+    this.drain();
+  }
+};
+function userOf(token) {
+  if (isBrowser || token === "")
+    return "";
+  if (token.startsWith("tl."))
+    return token.slice(0, token.lastIndexOf("."));
+  const [, claims, signature] = token.split(".");
+  if (claims === void 0 || signature === void 0)
+    return token;
+  try {
+    const text = atob(claims.replace(/-/g, "+").replace(/_/g, "/"));
+    const { iss, sub } = JSON.parse(text);
+    return sub === void 0 ? token : JSON.stringify([iss, sub]);
+  } catch {
+    return token;
+  }
+}
+
+// src/dispatch.ts
 var MAX_FLIGHTS = 64;
 var MAX_SESSIONS = 256;
 var CLOSE_SECONDS = 1;
@@ -853,31 +1465,57 @@ var Dispatcher = class {
     this.settings = settings;
     this.nodes = nodes;
     this.index = 0;
+    this.entrance = new Entrance((attempt, user) => this.enter(attempt, user));
     this.lanes = /* @__PURE__ */ new Map();
+    this.places = /* @__PURE__ */ new Map();
+    this.flights = 0;
+    /** The lanes that wait for one of MAX_FLIGHTS, the first to come first. */
+    this.starved = /* @__PURE__ */ new Set();
+    /** The one that was used last is the last. */
     this.owners = /* @__PURE__ */ new Map();
-    this.isClosed = false;
+    this.sessionFor = (token, commands) => {
+      const session = this.owners.get(`${this.nodes.current.url} ${token}`)?.session;
+      return session?.hasRoom(commands) ? session : void 0;
+    };
   }
-  attempt(call, token, signal) {
-    if (this.isClosed || signal?.aborted)
-      return Promise.resolve(cancelled("unsent"));
+  /** The number of different URLs. */
+  get urls() {
+    return this.nodes.urls;
+  }
+  /** Gives a command its place in the order. Later ones wait until end is called for it. */
+  begin(call) {
+    if (call.kind === "command")
+      this.entrance.begin(call);
+  }
+  /** Lets later commands go before one whose token function keeps failing. */
+  letPass(call) {
+    this.entrance.letPass(call);
+  }
+  end(call) {
+    if (call.kind !== "command")
+      return;
+    const sequence = this.places.get(call);
+    if (!sequence)
+      return this.entrance.end(call);
+    this.places.delete(call);
+    sequence.remove(call);
+    this.scheduleLate(sequence);
+  }
+  attempt(call, token, limit) {
+    if (limit.isReached)
+      return Promise.resolve(limit.problem("unsent"));
     return new Promise((resolve) => {
-      const stop = signal && onAbort(signal, () => abandon(attempt));
-      const end = stop ? (answer2) => (stop(), resolve(answer2)) : resolve;
-      const attempt = { call, resolve: end, isAnswered: false, isSent: false };
-      const lane = this.laneOf(call, token);
-      lane.queue.push(attempt);
-      this.schedule(lane);
+      const attempt = { call, token, resolve, isAnswered: false, isSent: false, flight: void 0 };
+      limit.interrupt = () => abandon(attempt, limit);
+      if (call.kind !== "command" || this.places.has(call))
+        return this.enter(attempt, "");
+      const problem = this.entrance.arrive(attempt);
+      if (problem)
+        answer(attempt, problem);
     });
   }
-  /** Ends all attempts, and lets the cluster drop the last results. Open sessions would expire. */
+  /** Lets the cluster drop the last results, after all calls have ended. Else they would expire. */
   async close() {
-    this.isClosed = true;
-    for (const lane of this.lanes.values()) {
-      clearTimeout(lane.timer);
-      lane.queue.splice(0).forEach(abandon);
-      for (const flight of lane.flights)
-        flight.attempts.forEach(abandon);
-    }
     const owners = [...this.owners.values()];
     this.owners.clear();
     const { signal } = new AbortController();
@@ -888,19 +1526,28 @@ var Dispatcher = class {
         return;
     }
   }
-  laneOf(call, token) {
-    const isSingle = !call.ticket && this.nodes.current.isOld;
-    const needsSession = call.kind === "command" && call.key === void 0 && !call.ticket;
-    const isWaiting = call.kind === "await" || isSingle && call.waitUntil !== void 0;
-    const kind = +isSingle + 2 * +needsSession + 4 * +isWaiting;
-    const name = `${kind} ${call.ticket?.session.name ?? ""} ${token}`;
-    let lane = this.lanes.get(name);
-    if (!lane) {
-      const flights = /* @__PURE__ */ new Set();
-      lane = { name, token, isSingle, needsSession, isWaiting, flights, queue: [], isDue: false };
-      this.lanes.set(name, lane);
+  /** Adds an attempt to its lane. The user matters for a command that has no place yet. */
+  enter(attempt, user) {
+    const { call, token } = attempt;
+    let lane;
+    if (!call.ticket && this.nodes.current.isOld) {
+      this.end(call);
+      const waits = call.waitUntil !== void 0;
+      lane = this.laneOf(`single ${waits}`, (name) => new Singles(name, waits));
+    } else if (call.kind === "command") {
+      const sequence = this.places.get(call) ?? this.laneOf(`command ${user}`, (name) => new Sequence(name));
+      this.places.set(call, lane = sequence);
+    } else {
+      const kind = call.kind === "await" ? Waits : Queue;
+      lane = this.laneOf(`${call.kind} ${token}`, (name) => new kind(name));
     }
-    return lane;
+    lane.add(attempt);
+    this.schedule(lane);
+  }
+  laneOf(name, make) {
+    if (!this.lanes.has(name))
+      this.lanes.set(name, make(name));
+    return this.lanes.get(name);
   }
   /** Pumps after the callers that are about to call have done so. */
   schedule(lane) {
@@ -912,48 +1559,81 @@ var Dispatcher = class {
       this.pump(lane);
     });
   }
-  /** Begins flights for the queue, now or when the others have become slow. */
-  pump(lane) {
-    while (lane.queue.length > 0 && hasSlot(lane)) {
-      const flight = { attempts: take(lane), began: now(), limit: new AbortController() };
-      for (const attempt of flight.attempts)
-        attempt.flight = flight;
-      if (flight.attempts.length > 0)
-        void this.fly(lane, flight);
-    }
-    if (lane.queue.length > 0) {
-      lane.timer ?? (lane.timer = setTimeout(() => {
-        lane.timer = void 0;
-        this.pump(lane);
-      }, 1e3 * SLOW_SECONDS));
+  /** Pumps after the callers that have just got their answers have called again. */
+  scheduleLate(lane) {
+    if (lane.isEmpty)
+      return this.pump(lane);
+    if (lane.isDueLate)
       return;
+    lane.isDueLate = true;
+    afterCallbacks(() => {
+      lane.isDueLate = false;
+      this.pump(lane);
+    });
+  }
+  /** Begins the flights of a lane, now or when there is room for them. */
+  pump(lane) {
+    while (!lane.isEmpty) {
+      if (!lane.hasSlot()) {
+        lane.timer ?? (lane.timer = setTimeout(() => {
+          lane.timer = void 0;
+          this.pump(lane);
+        }, 1e3 * SLOW_SECONDS));
+        return;
+      }
+      if (!lane.isWaiting && this.flights >= MAX_FLIGHTS)
+        return void this.starved.add(lane);
+      const flight = lane.take(this.sessionFor);
+      if (!flight)
+        break;
+      void this.fly(lane, flight);
     }
     clearTimeout(lane.timer);
     lane.timer = void 0;
-    if (lane.flights.size === 0 && this.lanes.get(lane.name) === lane)
+    if (!lane.isEmpty || lane.flights.size > 0)
+      return;
+    this.starved.delete(lane);
+    if (this.lanes.get(lane.name) === lane)
       this.lanes.delete(lane.name);
   }
   async fly(lane, flight) {
     const node = this.nodes.current;
-    const exchange = new Exchange(node, lane.token, this.settings.attempt, flight.limit.signal);
+    const exchange = new Exchange(node, flight.token, this.settings.attempt, flight.limit.signal);
     lane.flights.add(flight);
-    let problem = await this.send(lane, flight, exchange).catch((error) => lost(node.url, error));
-    const unanswered = flight.attempts.filter((attempt) => !attempt.isAnswered);
-    if (unanswered[0]) {
-      problem ?? (problem = lost(node.url, "the answer is cut off"));
-      if (problem.lacksRoute)
-        node.markOld();
-      if (problem.lacksRoute && unanswered[0].call.ticket) {
-        problem = problem.with({ status: 0, lacksRoute: false });
-      }
-      const isFaulty = problem.isTransient || problem.outcome === "unknown";
-      if (isFaulty && !problem.lacksRoute && !problem.isOversize)
-        this.nodes.leave(node);
-      for (const attempt of unanswered)
-        answer(attempt, problem);
+    if (!lane.isWaiting)
+      this.flights++;
+    const problem = await this.send(lane, flight, exchange).catch((error) => lost(node.url, error));
+    const { unanswered } = flight;
+    if (unanswered.length > 0) {
+      this.fail(unanswered, node, problem ?? lost(node.url, "the answer is cut off"));
+    } else if (flight.limit.signal.aborted && !lane.isWaiting) {
+      if (now() - flight.began > SILENT_SECONDS)
+        node.isHeard = false;
     }
     lane.flights.delete(flight);
-    this.schedule(lane);
+    if (!lane.isWaiting)
+      this.flights--;
+    for (const other of this.starved) {
+      if (this.flights >= MAX_FLIGHTS)
+        break;
+      this.starved.delete(other);
+      this.pump(other);
+    }
+    this.scheduleLate(lane);
+  }
+  /** Gives attempts the problem of their request. */
+  fail(attempts, node, problem) {
+    const isFaulty = problem.isTransient || problem.outcome === "unknown" || problem.wrongUrl !== void 0;
+    if (problem.lacksRoute)
+      node.markOld();
+    const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
+    if (isStranded)
+      problem = problem.with({ status: 0, lacksRoute: false });
+    if (isStranded || isFaulty && !problem.lacksRoute && !problem.isOversize) {
+      this.nodes.leave(node);
+    }
+    for (const attempt of attempts)
+      answer(attempt, problem);
   }
   /** Resolves to the problem of the attempts that it has not answered. */
   async send(lane, flight, exchange) {
@@ -969,7 +1649,7 @@ var Dispatcher = class {
     };
     const first = flight.attempts[0];
     if (lane.isSingle && first) {
-      if (lane.needsSession)
+      if (needsTicket(first))
         first.call.key = `${OWN_KEY}key:${randomId()}`;
       first.isSent = true;
       const got = await exchange.single(first.call);
@@ -978,40 +1658,45 @@ var Dispatcher = class {
       deliver(first, got);
       return void 0;
     }
-    const refusal = lane.needsSession && await this.number(flight, exchange);
-    if (refusal)
-      return refusal.with({ outcome: "unsent" });
-    const attempts = flight.attempts.filter((attempt) => !attempt.isAnswered);
+    if (flight.attempts.some(needsTicket)) {
+      const problem = await this.number(flight, exchange);
+      if (problem)
+        return ofOpening(problem);
+      this.schedule(lane);
+    }
+    const attempts = flight.unanswered;
     if (attempts.length === 0)
       return void 0;
     for (const attempt of attempts)
       attempt.isSent = true;
     const calls = attempts.map((attempt) => attempt.call);
-    return exchange.batch(calls, (position, got) => deliver(attempts[position], got));
+    return exchange.batch(calls, flight.after, (position, got) => deliver(attempts[position], got));
   }
-  /** Gives each command a ticket, in a session that it opens if necessary. */
+  /** Gives each command without a key a ticket, in a session that it opens if necessary. */
   async number(flight, exchange) {
     const { token, node } = exchange;
     const name = `${node.url} ${token}`;
     const owner = this.owners.get(name) ?? { token, node };
+    this.owners.delete(name);
     this.owners.set(name, owner);
     for (const oldest of this.owners.keys()) {
       if (this.owners.size <= MAX_SESSIONS)
         break;
       this.owners.delete(oldest);
     }
-    while (!owner.session?.hasRoom(flight.attempts.length)) {
+    while (!owner.session || !(flight.after || owner.session.hasRoom(flight.attempts.length))) {
       const problem = await (owner.opening ?? (owner.opening = open(owner, exchange)));
       if (problem)
         return problem;
     }
-    for (const attempt of flight.attempts) {
-      if (!attempt.isAnswered)
+    for (const attempt of flight.unanswered) {
+      if (needsTicket(attempt))
         attempt.call.ticket = owner.session.number();
     }
     return void 0;
   }
 };
+var needsTicket = ({ call }) => call.kind === "command" && call.key === void 0 && !call.ticket;
 async function open(owner, exchange) {
   const old = owner.session;
   owner.session = void 0;
@@ -1022,33 +1707,14 @@ async function open(owner, exchange) {
   owner.session = opened;
   return void 0;
 }
-function hasSlot(lane) {
-  if (lane.isWaiting)
-    return true;
-  if (lane.flights.size >= MAX_FLIGHTS)
-    return false;
-  const slow = now() - SLOW_SECONDS;
-  return lane.isSingle || [...lane.flights].filter((f) => f.began > slow).length < EAGER_FLIGHTS;
-}
-function take(lane) {
-  let most = lane.isSingle ? 1 : MAX_BATCH_CALLS;
-  let count = 0;
-  let length = 0;
-  for (const { call } of lane.queue) {
-    length += call.name.length + call.args.length + (call.key?.length ?? 0) + CALL_LENGTH;
-    most = Math.min(most, call.maxBatch);
-    if (count >= most || count > 0 && length > MAX_BATCH_LENGTH)
-      break;
-    count++;
-  }
-  return lane.queue.splice(0, count).filter((attempt) => !attempt.isAnswered);
-}
 function answer(attempt, got) {
   attempt.isAnswered = true;
   attempt.resolve(got);
 }
-function abandon(attempt) {
-  answer(attempt, cancelled(attempt.isSent ? "unknown" : "unsent"));
+function abandon(attempt, limit) {
+  if (attempt.isAnswered)
+    return;
+  answer(attempt, limit.problem(outcomeOfLeaving(attempt.isSent)));
   if (attempt.flight?.attempts.every((other) => other.isAnswered))
     attempt.flight.limit.abort();
 }
@@ -1213,7 +1879,7 @@ function disconnect(group) {
   group.timers.clear();
   group.connection?.limit.abort();
 }
-async function events(reply, take2) {
+async function events(reply, take) {
   const fields = /* @__PURE__ */ new Map();
   await reply.lines((lines) => {
     for (const line of lines) {
@@ -1224,7 +1890,7 @@ async function events(reply, take2) {
         continue;
       const data = fields.get("data");
       if (data)
-        take2(fields, data);
+        take(fields, data);
       fields.clear();
     }
   });
@@ -1325,7 +1991,7 @@ var Reader = class {
   /** Waits for the next attempt, or throws the problem that ends the stream. */
   async recover(problem) {
     this.s.problem = void 0;
-    if (problem.lacksRoute)
+    if (problem.lacksRoute || problem.hasMoved)
       return;
     this.wasServed || (this.wasServed = this.s.isServed);
     let mayPass = problem.isTransient || problem.status >= 500;
@@ -1407,7 +2073,7 @@ function checked(token) {
 // src/client.ts
 var READ_LEVELS = ["linearizable", "lease", "bounded", "stale"];
 var CLIENT_OPTIONS = ["token", "machine", "attempt", "timeout", "silence", "fetch"];
-var QUERY_OPTIONS = ["read", "maxStale", "atLeast", "signal"];
+var QUERY_OPTIONS = ["read", "maxStale", "atLeast", "timeout", "signal"];
 var PAGE_OPTIONS = ["cursor", "after", ...QUERY_OPTIONS];
 var FOLLOW_OPTIONS = ["read", "signal", "onStatus"];
 var WATCH_OPTIONS = ["after", "signal", "onStatus"];
@@ -1423,8 +2089,8 @@ var Client = class {
     if (!(this.attempt > 0 && this.attempt <= 60)) {
       throw new TypeError(`attempt must be above 0 and at most 60 seconds, got ${this.attempt}`);
     }
-    this.timeout = options.timeout ?? 30;
-    this.silence = options.silence ?? 15;
+    this.timeout = checkedSeconds("timeout", options.timeout ?? 20);
+    this.silence = checkedSeconds("silence", options.silence ?? 15);
     const nodes = new Nodes(this.urls, options.fetch);
     const tokens = new Tokens(this);
     this.dispatcher = new Dispatcher(this, nodes);
@@ -1444,7 +2110,7 @@ var Client = class {
     if (options)
       checkOptions("query", options, QUERY_OPTIONS);
     const reading = options ? readingOf(options) : void 0;
-    return await this.calls.query(name, args, options?.signal, reading);
+    return await this.calls.query(name, args, options, reading);
   }
   /** Yields the results of a query, and passes the field `cursor` of each as the next `after`. */
   async *pages(name, args = {}, options = {}) {
@@ -1498,7 +2164,7 @@ function readingOf({ read, maxStale, atLeast }) {
   if (read !== void 0)
     reading.read = read;
   if (maxStale !== void 0)
-    reading.max_stale = duration(maxStale);
+    reading.max_stale = duration(checkedSeconds("maxStale", maxStale));
   if (atLeast)
     reading.at_least = atLeast;
   return reading;

@@ -1,8 +1,5 @@
 import type { Reply } from "./nodes.js";
-/** The status of an attempt that the client has ended. */
-export declare const CANCELLED = -1;
-/** What has become of a command that has no result. */
-export declare type Outcome = "unsent" | "refused" | "declined" | "unknown" | "applied";
+import { type Outcome } from "./outcomes.js";
 export interface Result {
     value: unknown;
     index?: number;
@@ -28,6 +25,14 @@ export declare class Problem {
     wait: number | undefined;
     /** The request can be repeated at once, as version 0.5 takes it. */
     lacksRoute: boolean;
+    /** A proxy has not found the route. */
+    isHidden: boolean;
+    /** A proxy has forbidden the request, perhaps for what one of its calls contains. */
+    isBlocked: boolean;
+    /** The request was ended because another node has answered first. */
+    hasMoved: boolean;
+    /** No attempt at this URL can succeed, until someone changes a setting or a certificate. */
+    wrongUrl: string | undefined;
     /** The number of calls in the request that has failed. */
     calls: number;
     jitter: number;
@@ -38,17 +43,13 @@ export declare class Problem {
     get isTransient(): boolean;
     /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
     get isOversize(): boolean;
+    /** Whether the command has arrived before the one that it must follow. */
+    get isEarly(): boolean;
     /** Returns the seconds until the next attempt. Those who have failed together return so. */
     pause(failures: number): number;
 }
 export declare function lost(url: string, error: unknown): Problem;
-export declare const cancelled: (outcome: Outcome) => Problem;
 /** Reads the error in a line of a batch or of a stream. */
 export declare function problemIn(line: ErrorLine): Problem;
-/**
- * Reads a response that is not the expected one.
- *
- * Proxies answer in JSON too, also after they have passed the request on. So the outcome is unknown
- * unless the response has the body and the headers that a node gives to an error.
- */
+/** Reads a response that is not the expected one. It may be that of a proxy. */
 export declare function problemOf(reply: Reply): Promise<Problem>;

@@ -1,4 +1,5 @@
 import { type Answer } from "./answers.js";
+import type { Limit } from "./limit.js";
 import type { Nodes } from "./nodes.js";
 import type { Settings } from "./options.js";
 import { type Call } from "./wire.js";
@@ -7,21 +8,40 @@ export declare class Dispatcher {
     private readonly settings;
     private readonly nodes;
     index: number;
+    private readonly entrance;
     private readonly lanes;
+    private readonly places;
+    private flights;
+    /** The lanes that wait for one of MAX_FLIGHTS, the first to come first. */
+    private readonly starved;
+    /** The one that was used last is the last. */
     private readonly owners;
-    private isClosed;
     constructor(settings: Settings, nodes: Nodes);
-    attempt(call: Call, token: string, signal: AbortSignal | undefined): Promise<Answer>;
-    /** Ends all attempts, and lets the cluster drop the last results. Open sessions would expire. */
+    /** The number of different URLs. */
+    get urls(): number;
+    /** Gives a command its place in the order. Later ones wait until end is called for it. */
+    begin(call: Call): void;
+    /** Lets later commands go before one whose token function keeps failing. */
+    letPass(call: Call): void;
+    end(call: Call): void;
+    attempt(call: Call, token: string, limit: Limit): Promise<Answer>;
+    /** Lets the cluster drop the last results, after all calls have ended. Else they would expire. */
     close(): Promise<void>;
+    /** Adds an attempt to its lane. The user matters for a command that has no place yet. */
+    private enter;
     private laneOf;
     /** Pumps after the callers that are about to call have done so. */
     private schedule;
-    /** Begins flights for the queue, now or when the others have become slow. */
+    /** Pumps after the callers that have just got their answers have called again. */
+    private scheduleLate;
+    /** Begins the flights of a lane, now or when there is room for them. */
     private pump;
     private fly;
+    /** Gives attempts the problem of their request. */
+    private fail;
     /** Resolves to the problem of the attempts that it has not answered. */
     private send;
-    /** Gives each command a ticket, in a session that it opens if necessary. */
+    private readonly sessionFor;
+    /** Gives each command without a key a ticket, in a session that it opens if necessary. */
     private number;
 }

@@ -1,5 +1,6 @@
 import { Problem } from "./answers.js";
 import type { ClientOptions } from "./options.js";
+import { Search } from "./search.js";
 declare type Fields = Record<string, string>;
 export interface Request {
     method: string;
@@ -22,17 +23,38 @@ export interface Reply {
 export declare class Node {
     readonly url: string;
     private readonly fetcher;
+    /** It has answered since the client has turned to it, so it is not on a host that is down. */
+    isHeard: boolean;
+    /** Begins a search for a request. Undefined if there is no other node. */
+    newSearch: ((request: Request) => Search) | undefined;
+    private search;
     private oldUntil;
+    private unorderedUntil;
+    /** It has served a route that version 0.5 lacks. */
+    private wasNew;
+    private timesHidden;
     constructor(url: string, fetcher: ClientOptions["fetch"]);
     /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */
     get isOld(): boolean;
     markOld(): void;
+    /** Whether it knows no ordered sessions, as version 0.6 does. */
+    get lacksOrder(): boolean;
+    markUnordered(): void;
+    /**
+     * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
+     * the newer routes again and again, from the start: single calls have no order.
+     */
+    send<T>(request: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
+    /** Ends the request if this node has not been heard, and another answers. */
+    private sendOrMove;
     /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
-    send<T>({ method, path, body, headers, seconds }: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
+    transfer<T>({ method, path, body, headers, seconds }: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
 }
 /** Stays with one node until that fails. */
 export declare class Nodes {
     current: Node;
+    /** The number of different URLs. */
+    readonly urls: number;
     private readonly all;
     constructor(urls: readonly string[], fetcher: ClientOptions["fetch"]);
     /** Goes on to the next node, unless another failure has already done so. */

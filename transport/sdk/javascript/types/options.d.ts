@@ -10,7 +10,7 @@ export interface ClientOptions {
     machine?: string;
     /** The time that a node has to answer: 5 by default, at most 60. */
     attempt?: number;
-    /** No attempt of a call begins later: 30 by default. */
+    /** A call ends after this time, plus its `wait`: 20 by default. 0 makes one attempt. */
     timeout?: number;
     /** A stream that is quiet for this long moves to the next node: 15 by default. */
     silence?: number;
@@ -22,6 +22,8 @@ export interface CallOptions {
     key?: string | number;
     /** The seconds for which the script may wait, at most 3600. */
     wait?: number;
+    /** Replaces the client's `timeout`. */
+    timeout?: number;
     /** Rejects the call with `Unknown` if it may have been applied, else with the signal's reason. */
     signal?: AbortSignal;
 }
@@ -31,6 +33,8 @@ export interface QueryOptions {
     maxStale?: number;
     /** A log index that the result must reflect, such as `client.index`. */
     atLeast?: number;
+    /** Replaces the client's `timeout`. */
+    timeout?: number;
     signal?: AbortSignal;
 }
 export interface PageOptions extends QueryOptions {

@@ -5,6 +5,8 @@
 export declare const isBrowser: boolean;
 /** Returns seconds on a clock that nobody sets. */
 export declare const now: () => number;
+/** Calls a function after the promise callbacks that are due, where a runtime can without delay. */
+export declare const afterCallbacks: (run: () => void) => void;
 /** Returns 128 random bits as text. */
 export declare function randomId(): string;
 /** Reports whether an error of fetch proves that no request has left. Browsers do not tell. */
@@ -16,3 +18,8 @@ export declare function sleep(seconds: number, signals: (AbortSignal | undefined
  * a signal, because Node warns of a leak from the eleventh on.
  */
 export declare function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void;
+/**
+ * Reports whether an error says that TLS cannot be set up: one side does not accept the other's
+ * certificate, or the port is not for TLS. Browsers do not tell.
+ */
+export declare function isHandshakeFault(error: unknown): boolean;

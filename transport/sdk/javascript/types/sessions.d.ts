@@ -14,6 +14,7 @@ export declare class Session {
     readonly name: string;
     private readonly idle;
     private readonly window;
+    readonly isOrdered: boolean;
     done: number;
     /** It keeps the result of a command that ended as Unknown. */
     isRetired: boolean;
@@ -21,7 +22,9 @@ export declare class Session {
     private readonly settled;
     private seen;
     private seenDate;
-    constructor(name: string, idle?: number, window?: number);
+    private readonly opened;
+    /** If it is ordered, the cluster can apply the commands of a batch in their order. */
+    constructor(name: string, idle?: number, window?: number, isOrdered?: boolean);
     /** Records that the cluster has just had the session. */
     touch(): void;
     /** Reports whether new commands fit in, and will not find the session expired. */

@@ -11,7 +11,11 @@ export declare class Call {
     ticket: Ticket | undefined;
     /** Undefined if it does not wait. */
     waitUntil: number | undefined;
+    /** outcomes.ts keeps these two. */
     mayBeApplied: boolean;
+    wasPutOff: boolean;
+    /** How often it has arrived before the command that it must follow. */
+    timesEarly: number;
     /** The most calls that may be in its request. */
     maxBatch: number;
     /** Why it cannot be sent. A withdrawal then uses up its ticket, or gets its first result. */
@@ -31,11 +35,12 @@ export declare class Exchange {
     private readonly attempt;
     private readonly signal;
     constructor(node: Node, token: string, attempt: number, signal: AbortSignal);
+    /** Asks for an ordered session, unless the node is of version 0.6, which refuses that. */
     openSession(replaces: Session | undefined): Promise<Session | Problem>;
     /** Resolves to whether the node has answered. */
     closeSession(session: Session): Promise<boolean>;
-    /** Delivers answers as they arrive. The calls have the same session, or none. */
-    batch(calls: readonly Call[], deliver: (position: number, answer: Answer) => void): Promise<Problem | undefined>;
+    /** Delivers answers as they arrive. The tickets of the calls are of one session. */
+    batch(calls: readonly Call[], follows: number, deliver: (position: number, answer: Answer) => void): Promise<Problem | undefined>;
     /** Sends a query, or a command with a key, as every version takes it. */
     single(call: Call): Promise<Answer>;
     private request;

@@ -1,0 +1,80 @@
+import type { Answer } from "./answers.js";
+import type { Session } from "./sessions.js";
+import type { Call } from "./wire.js";
+/** After this time, no call waits for a flight merely to form a batch. */
+export declare const SLOW_SECONDS = 0.05;
+/** One sending of a call. */
+export interface Attempt {
+    readonly call: Call;
+    readonly token: string;
+    readonly resolve: (answer: Answer) => void;
+    isAnswered: boolean;
+    /** A request for the call itself has begun. */
+    isSent: boolean;
+    flight: Flight | undefined;
+}
+/** A request with its attempts, which have the same token. */
+export declare class Flight {
+    attempts: Attempt[];
+    readonly token: string;
+    readonly after: number;
+    readonly began: number;
+    readonly limit: AbortController;
+    /** after is the number of the command that its first must follow, in their session; 0: none. */
+    constructor(attempts: Attempt[], token: string, after?: number);
+    get unanswered(): Attempt[];
+}
+/** Collects the attempts for one request. */
+export declare class Batch {
+    private most;
+    readonly attempts: Attempt[];
+    private length;
+    constructor(most?: number);
+    /** Adds an attempt if there is room for it. */
+    add(attempt: Attempt): boolean;
+    flight(after?: number): Flight | undefined;
+}
+/** Returns the session in which so many new commands with a token would get their tickets. */
+export declare type SessionFor = (token: string, commands: number) => Session | undefined;
+/** Attempts that can share requests. A lane exists while it has attempts or flights. */
+export declare abstract class Lane {
+    readonly name: string;
+    readonly flights: Set<Flight>;
+    /** Its node has no batches. */
+    readonly isSingle: boolean;
+    /** Its requests last until something happens, so no other waits for them. */
+    readonly isWaiting: boolean;
+    isDue: boolean;
+    isDueLate: boolean;
+    timer: ReturnType<typeof setTimeout> | undefined;
+    constructor(name: string);
+    abstract get isEmpty(): boolean;
+    abstract add(attempt: Attempt): void;
+    /** Returns the next flight, if one may begin. */
+    abstract take(sessionFor: SessionFor): Flight | undefined;
+    /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
+    hasSlot(): boolean;
+    protected youngFlights(): number;
+}
+/** Sends calls that have no order. */
+export declare class Queue extends Lane {
+    protected queue: Attempt[];
+    get isEmpty(): boolean;
+    add(attempt: Attempt): void;
+    take(): Flight | undefined;
+}
+/** Sends each call in a request of its own, to a node of version 0.5. */
+export declare class Singles extends Queue {
+    readonly isWaiting: boolean;
+    readonly isSingle = true;
+    constructor(name: string, isWaiting: boolean);
+    hasSlot(): boolean;
+}
+/** Keeps the waiting commands of a user on a few requests. */
+export declare class Waits extends Queue {
+    readonly isWaiting = true;
+    hasSlot(): boolean;
+    take(): Flight | undefined;
+    /** Ends small flights, and queues their attempts again. A wait changes nothing. */
+    private merge;
+}
