@@ -36,6 +36,7 @@ export declare class Feed implements Starting {
     private failures;
     private wasServed;
     private hasRenewed;
+    private readonly wrongUrls;
     private stops;
     /** The first entry that a watch without a position may have to report as lost. */
     private first;

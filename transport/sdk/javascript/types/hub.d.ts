@@ -76,6 +76,8 @@ export declare class Hub {
     private readonly nodes;
     private readonly groups;
     constructor(settings: Settings, nodes: Nodes);
+    /** The number of different URLs. */
+    get urls(): number;
     attach(s: Subscription, token: string): void;
     detach(s: Subscription, problem?: Problem): void;
     /**
