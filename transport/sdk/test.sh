@@ -40,7 +40,8 @@ cp python/tests/*.py javascript/test/* "$work"
 	tsc --noEmit --strict --target es2020 --module node16 testing.mts testing.cts
 	tsc --noEmit --strict --target es2020 --moduleResolution node testing.ts
 	for platform in browser node; do
-		esbuild types.ts --bundle --platform=$platform --log-level=warning --outfile=bundle.js
+		esbuild types.ts --bundle --platform=$platform --log-level=warning --outfile=bundle.js \
+			--external:react
 	done
 )
 

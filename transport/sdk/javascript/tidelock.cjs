@@ -28,132 +28,6 @@ __export(src_exports, {
 });
 module.exports = __toCommonJS(src_exports);
 
-// src/platform.ts
-var host = globalThis;
-var isBrowser = !host.process?.versions?.node && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
-var now = () => performance.now() / 1e3;
-function randomId() {
-  const words = new Uint32Array(4);
-  if (typeof crypto !== "undefined")
-    return crypto.getRandomValues(words).join("-");
-  return `${words.map(() => Math.random() * 2 ** 32).join("-")}-${Date.now()}`;
-}
-function isUnsent(error) {
-  const cause = error?.cause;
-  const codes = /^(ECONNREFUSED|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
-  const isConnecting = cause?.syscall === "connect" || cause?.syscall === "getaddrinfo";
-  return isConnecting || codes.test(String(cause?.code));
-}
-function sleep(seconds, signals) {
-  return new Promise((resolve) => {
-    const end = () => {
-      clearTimeout(timer);
-      for (const stop of stops)
-        stop();
-      resolve();
-    };
-    const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : 1e3 * seconds);
-    const stops = signals.map((signal) => onAbort(signal, end));
-  });
-}
-var listeners = /* @__PURE__ */ new WeakMap();
-function onAbort(signal, listener) {
-  if (!signal)
-    return () => void 0;
-  const all = listeners.get(signal) ?? /* @__PURE__ */ new Set();
-  if (!listeners.has(signal)) {
-    listeners.set(signal, all);
-    signal.addEventListener("abort", () => all.forEach((each) => each()));
-  }
-  all.add(listener);
-  return () => all.delete(listener);
-}
-
-// src/answers.ts
-var MAX_BACKOFF_SECONDS = 2;
-var TRANSIENT_STATUSES = [0, 408, 421, 429, 502, 503, 504];
-var ERROR_MEMBERS = ["error", "message", "outcome", "leader", "line"];
-var CANCELLED = -1;
-var Problem = class {
-  /** status is 0 if it is not that of a node. */
-  constructor(error, message, outcome, status = 0) {
-    this.error = error;
-    this.message = message;
-    this.outcome = outcome;
-    this.status = status;
-    this.retryAfter = 0;
-    /** The request can be repeated at once, as version 0.5 takes it. */
-    this.lacksRoute = false;
-    /** The number of calls in the request that has failed. */
-    this.calls = 1;
-    this.jitter = 0.5 + 0.5 * Math.random();
-  }
-  with(changes) {
-    return Object.assign(new Problem(this.error, this.message, this.outcome), this, changes);
-  }
-  /** Whether the same request may succeed later, or at another node. */
-  get isTransient() {
-    if (this.status === 500)
-      return this.error === "error";
-    return TRANSIENT_STATUSES.includes(this.status);
-  }
-  /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
-  get isOversize() {
-    return this.status === 413 && this.outcome === "unknown";
-  }
-  /** Returns the seconds until the next attempt. Those who have failed together return so. */
-  pause(failures) {
-    const backoff = Math.min(MAX_BACKOFF_SECONDS, 0.05 * 2 ** failures);
-    return Math.max(this.retryAfter, backoff * this.jitter);
-  }
-};
-function lost(url, error) {
-  const cause = error?.cause ?? error;
-  const outcome = isUnsent(error) ? "unsent" : "unknown";
-  return new Problem("no_answer", `${url}: ${String(cause)}`, outcome);
-}
-var cancelled = (outcome) => new Problem("cancelled", "the call was cancelled, or the client is closed", outcome, CANCELLED);
-function problemIn(line) {
-  const outcome = ["refused", "declined", "applied"].find((o) => o === line.outcome);
-  const problem = new Problem(line.error, line.message ?? "", outcome ?? "unknown", line.status);
-  problem.retryAfter = (line.retry_after_ms ?? 0) / 1e3;
-  if (line.waits)
-    problem.wait = (line.wait_ms || Infinity) / 1e3;
-  return problem;
-}
-async function problemOf(reply) {
-  const { url, status, headers } = reply;
-  const body = status >= 400 ? errorIn(await reply.text(), status) : void 0;
-  const retryAfter = Number(/^\d{1,9}$/.exec(headers.get("Retry-After") ?? "") ?? 0);
-  if (status === 413 && body?.error !== "too_large") {
-    const message = `${url}: the request is too large for a proxy; raise its limit, which is client_max_body_size in nginx`;
-    return new Problem("too_large", message, "unknown", status);
-  }
-  if (!body) {
-    const problem2 = new Problem("no_answer", `${url}: a proxy has answered ${status}`, "unknown");
-    return problem2.with({ retryAfter, lacksRoute: [403, 404, 405].includes(status) });
-  }
-  const isProven = headers.has("X-Request-Id") && !headers.has("Raft-Index") && headers.get("Cache-Control")?.includes("no-store") && (status !== 401 || headers.get("WWW-Authenticate")?.includes("tidelock"));
-  let outcome = status === 422 ? "refused" : "declined";
-  if (!isProven || status === 500 || body.outcome === "unknown")
-    outcome = "unknown";
-  if (isProven && status === 500 && body.error !== "error")
-    outcome = "applied";
-  const lacksRoute = ["404 no_route", "501 no_sessions"].includes(`${status} ${body.error}`);
-  const problem = new Problem(body.error, body.message ?? "", outcome, status);
-  return problem.with({ retryAfter, lacksRoute });
-}
-function errorIn(text, status) {
-  try {
-    const body = JSON.parse(text);
-    const isCode = status === 422 || /^[a-z_-]+$/.test(body.error);
-    const hasOthers = Object.keys(body).some((name) => !ERROR_MEMBERS.includes(name));
-    return typeof body.error === "string" && isCode && !hasOthers ? body : void 0;
-  } catch {
-    return void 0;
-  }
-}
-
 // src/values.ts
 var MAX_DEPTH = 32;
 function encodeArgs(args) {
@@ -357,26 +231,64 @@ for (const [name, type] of Object.entries({ TidelockError, Refused, Unknown })) 
   });
 }
 
-// src/options.ts
-function checkOptions(of, options, valid) {
-  if (typeof options !== "object")
-    throw new TypeError(`the options of ${of} must be an object`);
-  for (const name in options) {
-    if (!valid.includes(name) && options[name] !== void 0) {
-      throw new TypeError(`${of} has no option ${name}; its options are ${valid.join(", ")}`);
-    }
+// src/platform.ts
+var host = globalThis;
+var isBrowser = !host.process?.versions?.node && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
+var now = () => performance.now() / 1e3;
+var afterCallbacks = globalThis.setImmediate?.bind(globalThis) ?? ((run) => void Promise.resolve().then(run));
+function randomId() {
+  const words = new Uint32Array(4);
+  if (typeof crypto !== "undefined")
+    return crypto.getRandomValues(words).join("-");
+  return `${words.map(() => Math.random() * 2 ** 32).join("-")}-${Date.now()}`;
+}
+function isUnsent(error) {
+  const cause = error?.cause;
+  const codes = /^(ECONNREFUSED|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
+  const isConnecting = cause?.syscall === "connect" || cause?.syscall === "getaddrinfo";
+  return isConnecting || codes.test(String(cause?.code));
+}
+function sleep(seconds, signals) {
+  return new Promise((resolve) => {
+    const end = () => {
+      clearTimeout(timer);
+      for (const stop of stops)
+        stop();
+      resolve();
+    };
+    const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : 1e3 * seconds);
+    const stops = signals.map((signal) => onAbort(signal, end));
+  });
+}
+var listeners = /* @__PURE__ */ new WeakMap();
+function onAbort(signal, listener) {
+  if (!signal)
+    return () => void 0;
+  const all = listeners.get(signal) ?? /* @__PURE__ */ new Set();
+  if (!listeners.has(signal)) {
+    listeners.set(signal, all);
+    signal.addEventListener("abort", () => all.forEach((each) => each()));
   }
+  all.add(listener);
+  return () => all.delete(listener);
+}
+function isHandshakeFault(error) {
+  const fault = error?.cause ?? error;
+  const codes = /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^INVALID_(CA|PURPOSE)$|ALERT_UNKNOWN_CA$/;
+  return codes.test(String(fault?.code)) || /wrong version number/.test(String(fault?.message));
 }
 
 // src/sessions.ts
 var OWN_KEY = "tidelock:";
 var SESSION_KEY = `${OWN_KEY}session:`;
+var UNORDERED_SECONDS = 60;
 var Session = class {
-  // the other clock may stop while the host sleeps
-  constructor(name, idle = 0, window = 0) {
+  /** If it is ordered, the cluster can apply the commands of a batch in their order. */
+  constructor(name, idle = 0, window = 0, isOrdered = false) {
     this.name = name;
     this.idle = idle;
     this.window = window;
+    this.isOrdered = isOrdered;
     this.done = 0;
     /** It keeps the result of a command that ended as Unknown. */
     this.isRetired = false;
@@ -384,6 +296,8 @@ var Session = class {
     this.settled = /* @__PURE__ */ new Set();
     this.seen = now();
     this.seenDate = Date.now();
+    // the other clock may stop while the host sleeps
+    this.opened = now();
   }
   /** Records that the cluster has just had the session. */
   touch() {
@@ -392,6 +306,8 @@ var Session = class {
   }
   /** Reports whether new commands fit in, and will not find the session expired. */
   hasRoom(commands) {
+    if (!this.isOrdered && now() - this.opened > UNORDERED_SECONDS)
+      return false;
     const age = Math.max(now() - this.seen, (Date.now() - this.seenDate) / 1e3);
     return this.last + commands <= this.done + this.window && age < this.idle && !this.isRetired;
   }
@@ -420,13 +336,682 @@ function ticketIn(key) {
   return name ? { session: new Session(name), seq: Number(seq) } : void 0;
 }
 
+// src/outcomes.ts
+var MAX_UNKNOWN_KEYS = 4096;
+var OF_BATCHES = [
+  "400 tls_required",
+  "401 unauthenticated",
+  "403 host",
+  "403 origin",
+  "404 no_machine",
+  "404 no_route"
+];
+var CANCELLED = -1;
+var outcomeOfLoss = (error) => isUnsent(error) || isHandshakeFault(error) ? "unsent" : "unknown";
+var ofOwnFetch = (problem) => problem.with({ outcome: "unknown" });
+var outcomeOfLeaving = (isSent) => isSent ? "unknown" : "unsent";
+var outcomeOfLine = (line) => ["refused", "declined", "applied"].find((o) => o === line.outcome) ?? "unknown";
+function outcomeOfResponse({ status, headers }, body) {
+  const isOfNode = body && headers.has("X-Request-Id") && !headers.has("Raft-Index") && headers.get("Cache-Control")?.includes("no-store") && (status !== 401 || headers.get("WWW-Authenticate")?.includes("tidelock"));
+  if (!isOfNode)
+    return "unknown";
+  if (status === 500)
+    return body.error === "error" ? "unknown" : "applied";
+  if (body.outcome === "unknown")
+    return "unknown";
+  return status === 422 ? "refused" : "declined";
+}
+var lacksRoute = (status, body) => ["404 no_route", "501 no_sessions"].includes(`${status} ${body.error}`);
+var mayHideRoute = (status) => status === 404 || status === 405;
+function ofBatch(problem) {
+  const isOfNode = problem.isTransient || OF_BATCHES.includes(`${problem.status} ${problem.error}`);
+  return isOfNode ? problem : problem.with({ outcome: "unknown" });
+}
+var ofOpening = (problem) => problem.with({ outcome: "unsent" });
+var Outcomes = class {
+  constructor() {
+    /** The keys of the last commands that ended as Unknown, the oldest first. */
+    this.unknownKeys = /* @__PURE__ */ new Set();
+  }
+  /** A repetition of an Unknown may have been applied before its first attempt. */
+  noteKey(call, key) {
+    call.mayBeApplied = key.startsWith(OWN_KEY) || this.unknownKeys.has(key);
+  }
+  /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */
+  errorOf(call, problem, signal) {
+    const key = call.ticket ? keyOf(call.ticket, digestOf(call.name, call.args)) : call.key;
+    if (!call.mayBeApplied)
+      return signal?.aborted ? signal.reason : new Refused(problem, key);
+    if (call.key !== void 0)
+      this.unknownKeys.add(call.key);
+    for (const oldest of this.unknownKeys) {
+      if (this.unknownKeys.size <= MAX_UNKNOWN_KEYS)
+        break;
+      this.unknownKeys.delete(oldest);
+    }
+    return new Unknown(problem, key);
+  }
+};
+function isRefusal(call, problem) {
+  const mayDiffer = problem.error === "key_reused" || problem.status === 413;
+  return problem.outcome === "refused" && !(mayDiffer && call.mayBeApplied);
+}
+function noteRefusal(call, problem) {
+  call.mayBeApplied && (call.mayBeApplied = problem.wait !== void 0 && call.key !== void 0);
+  call.wasPutOff = false;
+  const reason = problem.error === "withdrawn" && call.obstacle || problem;
+  call.settle();
+  return reason;
+}
+function noteAttempt(call, problem) {
+  if (call.kind !== "command")
+    return problem;
+  const { outcome } = problem;
+  call.wasPutOff || (call.wasPutOff = outcome === "declined" && problem.isTransient && problem.error !== "keys_full");
+  if (outcome === "unsent") {
+    if (!call.mayBeApplied && !call.ticket?.session.isOrdered)
+      call.settle();
+    return problem;
+  }
+  if (call.ticket || outcome === "unknown" || outcome === "applied")
+    call.mayBeApplied = true;
+  const isOpen = outcome === "unknown" && ![410, 413, CANCELLED].includes(problem.status);
+  return isOpen ? problem.with({ status: 0 }) : problem;
+}
+function noteLastAttempt(call, problem) {
+  if (call.wasPutOff && (problem.isTransient || problem.outcome === "unsent")) {
+    call.mayBeApplied = true;
+  }
+  if (!call.mayBeApplied)
+    call.settle();
+  else if (call.ticket)
+    call.ticket.session.isRetired = true;
+}
+
+// src/answers.ts
+var MAX_BACKOFF_SECONDS = 2;
+var TRANSIENT_STATUSES = [0, 408, 421, 429, 502, 503, 504];
+var ERROR_MEMBERS = ["error", "message", "outcome", "leader", "line"];
+var OF_SETTINGS = ["400 tls_required", "403 host", "403 origin"];
+var Problem = class {
+  /** status is 0 if it is not that of a node. */
+  constructor(error, message, outcome, status = 0) {
+    this.error = error;
+    this.message = message;
+    this.outcome = outcome;
+    this.status = status;
+    this.retryAfter = 0;
+    /** The request can be repeated at once, as version 0.5 takes it. */
+    this.lacksRoute = false;
+    /** A proxy has not found the route. */
+    this.isHidden = false;
+    /** A proxy has forbidden the request, perhaps for what one of its calls contains. */
+    this.isBlocked = false;
+    /** The request was ended because another node has answered first. */
+    this.hasMoved = false;
+    /** The number of calls in the request that has failed. */
+    this.calls = 1;
+    this.jitter = 0.5 + 0.5 * Math.random();
+  }
+  with(changes) {
+    return Object.assign(new Problem(this.error, this.message, this.outcome), this, changes);
+  }
+  /** Whether the same request may succeed later, or at another node. */
+  get isTransient() {
+    if (this.status === 500)
+      return this.error === "error";
+    return TRANSIENT_STATUSES.includes(this.status);
+  }
+  /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
+  get isOversize() {
+    return this.status === 413 && this.outcome === "unknown";
+  }
+  /** Whether the command has arrived before the one that it must follow. */
+  get isEarly() {
+    return this.error === "session_window" && this.outcome === "declined";
+  }
+  /** Returns the seconds until the next attempt. Those who have failed together return so. */
+  pause(failures) {
+    const backoff = Math.min(MAX_BACKOFF_SECONDS, 0.05 * 2 ** failures);
+    return Math.max(this.retryAfter, backoff * this.jitter);
+  }
+};
+function lost(url, error) {
+  const cause = error?.cause ?? error;
+  const problem = new Problem("no_answer", `${url}: ${String(cause)}`, outcomeOfLoss(error));
+  if (isHandshakeFault(error))
+    problem.wrongUrl = url;
+  return problem;
+}
+function problemIn(line) {
+  const problem = new Problem(line.error, line.message ?? "", outcomeOfLine(line), line.status);
+  problem.retryAfter = (line.retry_after_ms ?? 0) / 1e3;
+  if (line.waits)
+    problem.wait = (line.wait_ms || Infinity) / 1e3;
+  return problem;
+}
+async function problemOf(reply) {
+  const { url, status, headers } = reply;
+  const body = status >= 400 ? errorIn(await reply.text(), status) : void 0;
+  const retryAfter = Number(/^\d{1,9}$/.exec(headers.get("Retry-After") ?? "") ?? 0);
+  if (status === 413 && body?.error !== "too_large") {
+    const message = `${url}: the request is too large for a proxy; raise its limit, which is client_max_body_size in nginx`;
+    return new Problem("too_large", message, outcomeOfResponse(reply), status);
+  }
+  const outcome = outcomeOfResponse(reply, body);
+  if (!body) {
+    const message = `${url}: a proxy has answered ${status}`;
+    return new Problem("no_answer", message, outcome).with({ retryAfter, isHidden: mayHideRoute(status), isBlocked: status === 403 });
+  }
+  const problem = new Problem(body.error, body.message ?? "", outcome, status);
+  const wrongUrl = OF_SETTINGS.includes(`${status} ${body.error}`) ? url : void 0;
+  return problem.with({ retryAfter, wrongUrl, lacksRoute: lacksRoute(status, body) });
+}
+function errorIn(text, status) {
+  try {
+    const body = JSON.parse(text);
+    const isCode = status === 422 || /^[a-z_-]+$/.test(body.error);
+    const hasOthers = Object.keys(body).some((name) => !ERROR_MEMBERS.includes(name));
+    return typeof body.error === "string" && isCode && !hasOthers ? body : void 0;
+  } catch {
+    return void 0;
+  }
+}
+
+// src/limit.ts
+var MAX_TIMER_MS = 2 ** 31 - 1;
+var Limit = class {
+  /** An attempt that is under way at the deadline has the seconds of grace. */
+  constructor(seconds, grace, signal, closed) {
+    this.seconds = seconds;
+    this.grace = grace;
+    this.signal = signal;
+    this.deadline = now() + seconds;
+    const ms = Math.min(Math.ceil(1e3 * (seconds + grace)), MAX_TIMER_MS);
+    this.timer = setTimeout(() => this.reach("time"), ms);
+    const cancel = () => this.reach("signal");
+    this.stops = [onAbort(signal, cancel), onAbort(closed, cancel)];
+    if (signal?.aborted || closed.aborted)
+      cancel();
+  }
+  get isReached() {
+    return this.cause !== void 0;
+  }
+  get isTimedOut() {
+    return this.cause === "time";
+  }
+  /** Returns the problem of an attempt that the limit has ended. */
+  problem(outcome) {
+    const [error, message] = this.isTimedOut ? ["no_answer", `the call has timed out after ${this.seconds + this.grace} s`] : ["cancelled", "the call was cancelled, or the client is closed"];
+    return new Problem(error, message, outcome, CANCELLED);
+  }
+  /** Resolves as a promise that never rejects does, or to undefined at the limit. */
+  race(promise) {
+    return new Promise((resolve) => {
+      this.interrupt = () => resolve(void 0);
+      if (this.isReached)
+        resolve(void 0);
+      void promise.then(resolve);
+    });
+  }
+  async sleep(seconds) {
+    let timer;
+    await this.race(new Promise((resolve) => timer = setTimeout(resolve, 1e3 * seconds)));
+    clearTimeout(timer);
+  }
+  /** Frees the timer and the listeners of a call that has ended. */
+  release() {
+    clearTimeout(this.timer);
+    for (const stop of this.stops)
+      stop();
+  }
+  reach(cause) {
+    this.cause ?? (this.cause = cause);
+    this.interrupt?.();
+  }
+};
+
+// src/options.ts
+function checkOptions(of, options, valid) {
+  if (typeof options !== "object")
+    throw new TypeError(`the options of ${of} must be an object`);
+  for (const name in options) {
+    if (!valid.includes(name) && options[name] !== void 0) {
+      throw new TypeError(`${of} has no option ${name}; its options are ${valid.join(", ")}`);
+    }
+  }
+}
+var looksLikeMs = (n) => n >= 500 && n % 250 === 0;
+var warned = /* @__PURE__ */ new Set();
+function checkedSeconds(name, seconds) {
+  if (typeof seconds !== "number" || !(seconds >= 0)) {
+    throw new TypeError(`${name} must be a number of seconds from 0 on, got ${String(seconds)}`);
+  }
+  if (looksLikeMs(seconds) && !warned.has(name)) {
+    warned.add(name);
+    console.warn(`tidelock: ${name} is in seconds, and ${seconds} looks like milliseconds; for ${seconds} ms, pass ${seconds / 1e3}`);
+  }
+  return seconds;
+}
+
+// src/tabs.ts
+var REST_SECONDS = 1;
+var TURN_SECONDS = 2;
+var MAX_KEPT = 3;
+var RENEW_SECONDS = 5;
+var EXPIRY_SECONDS = 25;
+var MAX_CLAIMS = 4096;
+var VISIBLE = 2 ** 45;
+var CHANNEL = "tidelock.claims.1";
+var PAGE_EVENTS = ["visibilitychange", "focus", "freeze", "resume", "pagehide", "pageshow"];
+var Board = class {
+  constructor() {
+    this.own = /* @__PURE__ */ new Map();
+    this.isAsleep = false;
+    this.usedAt = Date.now();
+    this.others = /* @__PURE__ */ new Map();
+    this.observer = "PerformanceObserver" in globalThis && new PerformanceObserver((list) => learnProtocols(list.getEntries()));
+    this.channel = "BroadcastChannel" in globalThis && new BroadcastChannel(CHANNEL);
+    if (this.channel)
+      this.channel.onmessage = ({ data }) => this.hear(data);
+    if (this.observer)
+      this.observer.observe({ type: "resource", buffered: true });
+    for (const name of PAGE_EVENTS)
+      addEventListener(name, this, true);
+  }
+  close() {
+    if (this.channel)
+      this.channel.close();
+    if (this.observer)
+      this.observer.disconnect();
+    for (const name of PAGE_EVENTS)
+      removeEventListener(name, this, true);
+  }
+  handleEvent({ type, target }) {
+    if (type === "focus" && target !== self)
+      return;
+    if (type !== "visibilitychange")
+      this.isAsleep = type === "freeze" || type === "pagehide";
+    if (!this.isAsleep)
+      this.usedAt = Date.now();
+    for (const claim of this.own.keys())
+      this.tell(claim);
+    this.reconsider();
+  }
+  tell({ id, host: host3 }) {
+    const notice = { id, host: this.isAsleep ? "" : host3, rank: this.rank };
+    if (this.channel)
+      this.channel.postMessage(notice);
+  }
+  /** Returns the number of claims to the same host that come before one of this tab. */
+  placeOf(claim) {
+    const { rank } = this;
+    let place = 0;
+    for (const own of this.own.keys()) {
+      if (own === claim)
+        break;
+      if (own.host === claim.host)
+        place++;
+    }
+    for (const other of this.others.values()) {
+      const isBefore = other.rank > rank || other.rank === rank && other.id < claim.id;
+      if (now() > other.heard + EXPIRY_SECONDS)
+        this.others.delete(other.id);
+      else if (other.host === claim.host && isBefore)
+        place++;
+    }
+    return place;
+  }
+  reconsider() {
+    for (const onChange of this.own.values())
+      onChange();
+  }
+  get rank() {
+    return this.usedAt + (typeof document !== "undefined" && document.hidden ? 0 : VISIBLE);
+  }
+  hear({ id, host: host3, rank }) {
+    const isNew = !this.others.delete(id);
+    if (!host3 || this.others.size >= MAX_CLAIMS)
+      return;
+    this.others.set(id, { id, host: host3, rank, heard: now() });
+    if (isNew)
+      for (const claim of this.own.keys())
+        this.tell(claim);
+    this.reconsider();
+  }
+};
+var board;
+var multiplexed = /* @__PURE__ */ new Map();
+function learnProtocols(entries) {
+  for (const { name, nextHopProtocol } of entries) {
+    const host3 = name.split("/", 3).join("/");
+    if (!nextHopProtocol || !multiplexed.has(host3))
+      continue;
+    multiplexed.set(host3, /^h[23]/.test(nextHopProtocol));
+  }
+}
+var Claim = class {
+  /** onChange is called when mayStay may have become false. */
+  constructor(onChange) {
+    this.id = randomId();
+    this.host = "";
+    this.url = "";
+    this.renewed = 0;
+    this.board = board ?? (board = new Board());
+    this.board.own.set(this, onChange);
+  }
+  /** Whether the page is about to be frozen, and could not close a connection later. */
+  get isAsleep() {
+    return this.board.isAsleep;
+  }
+  get mayStay() {
+    return multiplexed.get(this.host) || !this.isAsleep && this.board.placeOf(this) < MAX_KEPT;
+  }
+  /** Records that the claim is for the host of a URL. */
+  renew(url) {
+    const hasMoved = url !== this.url;
+    if (!hasMoved && now() < this.renewed + RENEW_SECONDS)
+      return;
+    this.url = url;
+    this.host = new URL(url, location.href).origin;
+    if (!multiplexed.has(this.host))
+      multiplexed.set(this.host, false);
+    this.renewed = now();
+    this.board.tell(this);
+    if (hasMoved)
+      this.board.reconsider();
+  }
+  release() {
+    this.host = "";
+    this.board.tell(this);
+    this.board.own.delete(this);
+    if (this.board.own.size > 0)
+      return;
+    this.board.close();
+    board = void 0;
+  }
+};
+var WaitClaim = class {
+  constructor(url) {
+    this.url = url;
+    this.commands = 0;
+  }
+  enter() {
+    if (isBrowser && this.commands++ === 0)
+      this.claim = new Claim(() => void 0);
+  }
+  leave() {
+    if (!this.claim || --this.commands > 0)
+      return;
+    this.claim.release();
+    this.claim = void 0;
+  }
+  /** Returns for how many seconds the next request may wait. With 0 it only asks. */
+  seconds() {
+    if (!this.claim)
+      return Infinity;
+    this.claim.renew(this.url());
+    return this.claim.mayStay ? TURN_SECONDS : 0;
+  }
+};
+
+// src/node-http.ts
+var IDLE_SECONDS = 4;
+var MAX_IDLE_SOCKETS = 64;
+var MAX_TARGETS = 1024;
+var HEADERS = { "Content-Type": "text/plain;charset=UTF-8", "User-Agent": "tidelock" };
+var host2 = globalThis;
+var FETCH_DISPATCHER = Symbol.for("undici.globalDispatcher.1");
+var checked = { fetch: void 0, dispatcher: void 0, isOfNode: false };
+function isFetchOfNode() {
+  const { fetch: fetch2, [FETCH_DISPATCHER]: dispatcher } = host2;
+  if (fetch2 !== checked.fetch || dispatcher !== checked.dispatcher) {
+    const isOfNode = /internal\/deps\/undici|lazyUndici\(\)/.test(String(fetch2));
+    checked = { fetch: fetch2, dispatcher, isOfNode: isOfNode && (!dispatcher || isPlain(dispatcher)) };
+  }
+  return checked.isOfNode;
+}
+function isPlain(dispatcher) {
+  const key = Object.getOwnPropertySymbols(dispatcher).find((s) => s.description === "options");
+  const options = key && dispatcher[key];
+  return dispatcher.constructor.name === "Agent" && !options?.connect;
+}
+var Pool = class {
+  constructor(module2) {
+    this.module = module2;
+    this.lastUsed = 0;
+    const timeout = 1e3 * IDLE_SECONDS;
+    this.agent = new module2.Agent({ keepAlive: true, maxFreeSockets: MAX_IDLE_SOCKETS, timeout });
+  }
+  request(to, outgoing, respond) {
+    const { agent } = this;
+    if (now() - this.lastUsed > IDLE_SECONDS) {
+      for (const socket of Object.values(agent.freeSockets).flat())
+        socket.destroy();
+    }
+    this.lastUsed = now();
+    return this.module.request({
+      agent,
+      host: to.hostname.replace(/^\[|\]$/g, ""),
+      port: to.port,
+      method: outgoing.method,
+      path: to.pathname + outgoing.path,
+      headers: { ...HEADERS, ...outgoing.headers }
+    }, respond);
+  }
+};
+var pools = /* @__PURE__ */ new Map();
+var targets = /* @__PURE__ */ new Map();
+function poolOf(protocol) {
+  const known = pools.get(protocol);
+  if (known)
+    return known;
+  const name = `node:${protocol.slice(0, -1)}`;
+  const keep = (module3) => {
+    const pool = new Pool(module3);
+    pools.set(protocol, pool);
+    return pool;
+  };
+  const module2 = host2.process?.getBuiltinModule?.(name);
+  if (module2)
+    return keep(module2);
+  const loading = import(
+    /* webpackIgnore: true */
+    /* @vite-ignore */
+    name
+  ).then((loaded) => keep(loaded.default), () => void 0);
+  pools.set(protocol, loading);
+  return loading;
+}
+function targetOf(url) {
+  const target = targets.get(url) ?? new URL(url);
+  if (targets.size >= MAX_TARGETS)
+    targets.clear();
+  targets.set(url, target);
+  return target;
+}
+function startOnNode(url, outgoing, byFetch) {
+  let transfer;
+  let isAborted = false;
+  const begin = async () => {
+    const to = targetOf(url);
+    const found = poolOf(to.protocol);
+    const pool = found instanceof Pool ? found : await found;
+    if (isAborted)
+      throw aborted();
+    transfer = pool ? send(pool, to, outgoing) : byFetch();
+    return transfer.response;
+  };
+  const abort = () => {
+    isAborted = true;
+    transfer?.abort();
+  };
+  return { response: begin(), abort };
+}
+function send(pool, to, outgoing) {
+  let reject;
+  let respond;
+  let failure;
+  let isComplete = () => false;
+  let isOver = false;
+  const response = new Promise((...settle) => [respond, reject] = settle);
+  const fail = (error) => {
+    isOver = true;
+    reject(failure ?? (failure = error));
+    request.destroy();
+  };
+  const onError = (cause) => {
+    if (!isComplete())
+      fail(Object.assign(new TypeError("the request has failed"), { cause }));
+  };
+  const request = pool.request(to, outgoing, (message) => {
+    isComplete = () => message.complete;
+    message.on("error", onError);
+    const read = (take) => new Promise((resolve, stop) => {
+      reject = stop;
+      if (failure)
+        return stop(failure);
+      message.setEncoding("utf8");
+      message.on("end", () => (isOver = true, resolve()));
+      message.on("data", (text) => {
+        try {
+          if (!isOver)
+            take(text);
+        } catch (error) {
+          fail(error);
+        }
+      });
+    });
+    const get = (name) => message.headers[name.toLowerCase()] ?? null;
+    respond({ status: message.statusCode, headers: { get, has: (n) => get(n) !== null }, read });
+  });
+  request.on("error", onError);
+  request.end(outgoing.body);
+  return { response, abort: () => void (isOver || fail(aborted())) };
+}
+var aborted = () => new Error("the request has timed out, or was cancelled");
+
+// src/http.ts
+function start(url, request, fetcher) {
+  const byFetch = () => startByFetch(url, request, fetcher);
+  return fetcher || !isFetchOfNode() ? byFetch() : startOnNode(url, request, byFetch);
+}
+function replyOf(url, { status, headers, read }, hear) {
+  if (status === 0 || status >= 300 && status < 400) {
+    throw new Error("the answer is a redirect, which the client does not follow");
+  }
+  const lines = async (take) => {
+    let rest = "";
+    await read((text2) => {
+      hear();
+      const parts = text2.split("\n");
+      parts[0] = rest + parts[0];
+      rest = parts.pop() ?? "";
+      if (parts.length > 0)
+        take(parts);
+    });
+    return rest;
+  };
+  const text = async () => {
+    let all = "";
+    const rest = await lines((some) => all += `${some.join("\n")}
+`);
+    return all + rest;
+  };
+  return { url, status, headers, lines, text };
+}
+function startByFetch(url, request, fetcher) {
+  const { method, path, body, headers } = request;
+  const limit = new AbortController();
+  let reader;
+  let isRead = false;
+  const send2 = async () => {
+    const init = { method, body, headers, redirect: "manual", signal: limit.signal };
+    const response = await (fetcher ?? fetch)(url + path, init);
+    const read = async (take) => {
+      reader = response.body?.getReader();
+      for (const decoder = new TextDecoder(); !isRead; ) {
+        const chunk = await reader?.read();
+        if (limit.signal.aborted)
+          throw new Error("the request has timed out, or was cancelled");
+        if (chunk?.value)
+          take(decoder.decode(chunk.value, { stream: true }));
+        else
+          isRead = true;
+      }
+    };
+    return { status: response.status, headers: response.headers, read };
+  };
+  const abort = () => {
+    if (isRead)
+      return;
+    limit.abort();
+    void reader?.cancel().catch(() => void 0);
+  };
+  return { response: send2(), abort };
+}
+
+// src/search.ts
+var SILENT_SECONDS = 0.2;
+var HEAD_START_SECONDS = 0.05;
+var Search = class {
+  /** found is called with the first node that answers. */
+  constructor(node, others, model, found) {
+    this.node = node;
+    this.model = model;
+    this.found = found;
+    /** Each ends a request, because another node has answered. */
+    this.requests = /* @__PURE__ */ new Set();
+    this.limit = new AbortController();
+    this.timers = [
+      setTimeout(() => void this.ask(node), 1e3 * (SILENT_SECONDS - HEAD_START_SECONDS)),
+      setTimeout(() => others.forEach((other) => void this.ask(other)), 1e3 * SILENT_SECONDS)
+    ];
+  }
+  get hasEnded() {
+    return this.limit.signal.aborted;
+  }
+  add(leave) {
+    this.requests.add(leave);
+  }
+  remove(leave) {
+    this.requests.delete(leave);
+    if (this.requests.size === 0)
+      this.end();
+  }
+  end() {
+    for (const timer of this.timers)
+      clearTimeout(timer);
+    this.limit.abort();
+  }
+  /** Sends an empty batch. A node of any version refuses that by itself, and changes nothing. */
+  async ask(node) {
+    const request = { ...this.model, method: "POST", path: "/batch", body: "" };
+    const problem = await node.transfer(request, this.limit.signal, problemOf);
+    const isOfNode = problem.outcome === "declined";
+    if (this.hasEnded || !isOfNode || problem.isTransient || problem.wrongUrl !== void 0)
+      return;
+    this.end();
+    this.found(node);
+    if (node !== this.node)
+      for (const leave of this.requests)
+        leave();
+  }
+};
+
 // src/nodes.ts
 var OLD_SECONDS = 60;
 var Node = class {
   constructor(url, fetcher) {
     this.url = url;
     this.fetcher = fetcher;
+    /** It has answered since the client has turned to it, so it is not on a host that is down. */
+    this.isHeard = false;
     this.oldUntil = 0;
+    this.unorderedUntil = 0;
+    /** It has served a route that version 0.5 lacks. */
+    this.wasNew = false;
+    this.timesHidden = 0;
   }
   /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */
   get isOld() {
@@ -435,75 +1020,100 @@ var Node = class {
   markOld() {
     this.oldUntil = now() + OLD_SECONDS;
   }
+  /** Whether it knows no ordered sessions, as version 0.6 does. */
+  get lacksOrder() {
+    return now() < this.unorderedUntil;
+  }
+  markUnordered() {
+    this.unorderedUntil = now() + OLD_SECONDS;
+  }
+  /**
+   * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
+   * the newer routes again and again, from the start: single calls have no order.
+   */
+  send(request, signal, read) {
+    if (this.wasNew)
+      return this.sendOrMove(request, signal, read);
+    const isNew = /^\/(sessions|batch|streams)/.test(request.path);
+    return this.sendOrMove(request, signal, async (reply) => {
+      this.wasNew || (this.wasNew = isNew && reply.status === 200);
+      const got = await read(reply);
+      if (!(got instanceof Problem && got.isHidden) || this.wasNew)
+        return got;
+      if (isNew)
+        return got.with({ lacksRoute: ++this.timesHidden > 1 });
+      this.oldUntil = this.timesHidden = 0;
+      return got;
+    });
+  }
+  /** Ends the request if this node has not been heard, and another answers. */
+  sendOrMove(request, signal, read) {
+    if (this.isHeard || !this.newSearch || signal.aborted) {
+      return this.transfer(request, signal, read);
+    }
+    if (!this.search || this.search.hasEnded)
+      this.search = this.newSearch(request);
+    const [search, limit] = [this.search, new AbortController()];
+    const leave = () => limit.abort();
+    const stop = onAbort(signal, leave);
+    search.add(leave);
+    const hear = (reply) => {
+      this.isHeard = true;
+      search.end();
+      return read(reply);
+    };
+    return this.transfer(request, limit.signal, hear).then((got) => {
+      stop();
+      search.remove(leave);
+      const hasMoved = limit.signal.aborted && !signal.aborted;
+      return got instanceof Problem ? got.with({ hasMoved }) : got;
+    });
+  }
   /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
-  async send({ method, path, body, headers, seconds }, signal, read) {
-    const limit = new AbortController();
-    const abort = () => limit.abort();
+  async transfer({ method, path, body, headers, seconds }, signal, read) {
+    if (signal.aborted)
+      return lost(this.url, "the request was cancelled");
+    const { response, abort } = start(this.url, { method, path, body, headers }, this.fetcher);
     let timer = setTimeout(abort, 1e3 * seconds);
-    let isRead = false;
-    const hear = (isLast) => {
-      isRead = isLast;
+    const hear = () => {
       clearTimeout(timer);
       timer = setTimeout(abort, 1e3 * seconds);
     };
     signal.addEventListener("abort", abort);
-    if (signal.aborted)
-      abort();
     try {
-      const redirect = "error";
-      const init = { method, body, headers, redirect, signal: limit.signal };
-      const response = await (this.fetcher ?? fetch)(this.url + path, init);
-      return await read(replyOf(this.url, response, limit.signal, hear));
+      return await read(replyOf(this.url, await response, hear));
     } catch (error) {
       const problem = lost(this.url, error);
-      return this.fetcher ? problem.with({ outcome: "unknown" }) : problem;
+      return this.fetcher ? ofOwnFetch(problem) : problem;
     } finally {
-      if (!isRead)
-        abort();
+      abort();
       clearTimeout(timer);
       signal.removeEventListener("abort", abort);
     }
   }
 };
-function replyOf(url, response, signal, hear) {
-  const lines = async (take2) => {
-    const reader = response.body?.getReader();
-    const decoder = new TextDecoder();
-    signal.addEventListener("abort", () => void reader?.cancel().catch(() => void 0));
-    for (let rest = ""; ; ) {
-      const chunk = await reader?.read();
-      if (signal.aborted)
-        throw new Error("the request has timed out, or was cancelled");
-      hear(!chunk?.value);
-      if (!chunk?.value)
-        return rest;
-      const parts = decoder.decode(chunk.value, { stream: true }).split("\n");
-      parts[0] = rest + parts[0];
-      rest = parts.pop() ?? "";
-      if (parts.length > 0)
-        take2(parts);
-    }
-  };
-  const text = async () => {
-    let all = "";
-    const rest = await lines((some) => all += `${some.join("\n")}
-`);
-    return all + rest;
-  };
-  return { url, status: response.status, headers: response.headers, lines, text };
-}
 var Nodes = class {
   constructor(urls, fetcher) {
     this.all = urls.map((url) => new Node(url, fetcher));
     if (!this.all[0])
       throw new TypeError("a client needs at least one URL");
     this.current = this.all[0];
+    this.urls = new Set(urls).size;
+    for (const node of this.urls > 1 ? this.all : []) {
+      const others = this.all.filter((other) => other.url !== node.url);
+      node.newSearch = (request) => new Search(node, others, request, (found) => {
+        found.isHeard = true;
+        if (this.current === node)
+          this.current = found;
+      });
+    }
   }
   /** Goes on to the next node, unless another failure has already done so. */
   leave(node) {
     if (node !== this.current)
       return;
     this.current = this.all[(this.all.indexOf(node) + 1) % this.all.length] ?? node;
+    this.current.isHeard = false;
   }
 };
 function baseUrl(given, machine) {
@@ -551,21 +1161,17 @@ function headersFor(token, attempt, reading = {}) {
 }
 
 // src/wire.ts
-var OF_BATCHES = [
-  "400 tls_required",
-  "401 unauthenticated",
-  "403 host",
-  "403 origin",
-  "404 no_machine",
-  "404 no_route"
-];
 var Call = class {
   constructor(kind, name, args, reading) {
     this.kind = kind;
     this.name = name;
     this.args = args;
     this.reading = reading;
+    /** outcomes.ts keeps these two. */
     this.mayBeApplied = false;
+    this.wasPutOff = false;
+    /** How often it has arrived before the command that it must follow. */
+    this.timesEarly = 0;
     /** The most calls that may be in its request. */
     this.maxBatch = Infinity;
     this.head = `{"${kind}":${quote(checkedName(name))},"args":`;
@@ -601,16 +1207,23 @@ var Exchange = class {
     this.attempt = attempt;
     this.signal = signal;
   }
-  openSession(replaces) {
-    const body = replaces && JSON.stringify({ replaces: replaces.name });
-    return this.node.send(this.request("/sessions", body), this.signal, async (reply) => {
+  /** Asks for an ordered session, unless the node is of version 0.6, which refuses that. */
+  async openSession(replaces) {
+    const ordered = this.node.lacksOrder ? void 0 : true;
+    const body = JSON.stringify({ replaces: replaces?.name, ordered });
+    const request = this.request("/sessions", body);
+    const got = await this.node.send(request, this.signal, async (reply) => {
       if (reply.status !== 200)
         return problemOf(reply);
       const opened = JSON.parse(await reply.text());
       if (typeof opened.session !== "string")
         return problemOf(reply);
-      return new Session(opened.session, opened.idle_ms / 1e3, opened.window);
+      return new Session(opened.session, opened.idle_ms / 1e3, opened.window, opened.ordered);
     });
+    if (got instanceof Session || !ordered || got.error !== "malformed")
+      return got;
+    this.node.markUnordered();
+    return this.openSession(replaces);
   }
   /** Resolves to whether the node has answered. */
   async closeSession(session) {
@@ -618,20 +1231,20 @@ var Exchange = class {
     const answer2 = await this.node.send(request, this.signal, (reply) => reply.text());
     return typeof answer2 === "string";
   }
-  /** Delivers answers as they arrive. The calls have the same session, or none. */
-  batch(calls, deliver) {
-    const session = calls[0]?.ticket?.session;
+  /** Delivers answers as they arrive. The tickets of the calls are of one session. */
+  batch(calls, follows, deliver) {
+    const session = calls.find((call) => call.ticket)?.ticket?.session;
     const lines = calls.map((call) => call.line());
-    if (session)
-      lines.unshift(JSON.stringify({ session: session.name, done: session.done }));
+    if (session) {
+      const after = session.isOrdered ? follows : void 0;
+      lines.unshift(JSON.stringify({ session: session.name, done: session.done, after }));
+    }
     const wait = calls[0]?.kind === "await" ? Math.max(...calls.map((call) => call.wait)) : 0;
     const request = this.request("/batch", lines.join("\n"), wait);
     return this.node.send(request, this.signal, async (reply) => {
       const isBatch = reply.headers.get("Content-Type")?.startsWith("application/x-ndjson");
       if (reply.status !== 200 || !isBatch) {
-        const problem = (await problemOf(reply)).with({ calls: calls.length });
-        const isOfBatch = OF_BATCHES.includes(`${problem.status} ${problem.error}`);
-        return problem.isTransient || isOfBatch ? problem : problem.with({ outcome: "unknown" });
+        return ofBatch(await problemOf(reply)).with({ calls: calls.length });
       }
       await reply.lines((lines2) => {
         for (const text of lines2.filter(Boolean)) {
@@ -669,126 +1282,197 @@ var Exchange = class {
 // src/calls.ts
 var MAX_ARGS_BYTES = 15 << 20;
 var MAX_WAIT_SECONDS = 3600;
-var MAX_UNKNOWN_KEYS = 4096;
 var HASTY_SECONDS = 0.25;
-var CALL_OPTIONS = ["key", "wait", "signal"];
+var MAX_BLOCKS = 2;
+var CALL_OPTIONS = ["timeout", "key", "wait", "signal"];
 var Calls = class {
-  constructor(settings, dispatcher, tokens, closed) {
+  constructor(settings, dispatcher, tokens, closed, starts, claim) {
     this.settings = settings;
     this.dispatcher = dispatcher;
     this.tokens = tokens;
     this.closed = closed;
-    /** The keys of the last commands that ended as Unknown, the oldest first. */
-    this.unknownKeys = /* @__PURE__ */ new Set();
+    this.starts = starts;
+    this.claim = claim;
+    this.outcomes = new Outcomes();
   }
-  async query(name, args, signal, reading) {
+  async query(name, args, options, reading) {
     const call = new Call("query", name, checkedArgs(args), reading);
-    const answer2 = await this.repeat(call, signal);
-    if (answer2 instanceof Problem)
-      throw this.errorOf(call, answer2, signal);
-    return answer2.value;
+    const limit = this.limitOf(options, 0);
+    try {
+      const answer2 = await this.repeat(call, limit);
+      if (answer2 instanceof Problem)
+        throw this.outcomes.errorOf(call, answer2, limit.signal);
+      return answer2.value;
+    } finally {
+      limit.release();
+    }
   }
+  /** The command has its place in the order when this returns its promise. */
   async command(name, args, options) {
-    if (options !== void 0) {
-      if (typeof options !== "object")
-        throw new TypeError("pass a key as { key }");
-      checkOptions("call", options, CALL_OPTIONS);
-    }
-    const wait = options?.wait ?? 0;
-    const signal = options?.signal;
+    const wait = waitOf(options);
     const key = options?.key ?? void 0;
-    if (!(wait >= 0 && wait <= MAX_WAIT_SECONDS)) {
-      throw new TypeError(`wait must be 0 to ${MAX_WAIT_SECONDS} seconds, got ${wait}`);
-    }
     const call = new Call("command", name, checkedArgs(args));
     if (key !== void 0)
-      setKey(call, String(key));
-    call.mayBeApplied || (call.mayBeApplied = call.key !== void 0 && this.unknownKeys.has(call.key));
+      this.setKey(call, String(key));
+    const limit = this.limitOf(options, wait);
     const began = wait && now();
     if (wait)
       call.waitUntil = began + wait;
-    for (let pause = 0; ; ) {
-      const sent = wait && now();
-      const answer2 = await this.repeat(call, signal);
-      if (!(answer2 instanceof Problem))
-        return answer2.value;
-      if (answer2.wait === void 0)
-        throw this.errorOf(call, answer2, signal);
-      if (key !== void 0 && call.key === void 0)
-        setKey(call, `${OWN_KEY}after:${key}`);
-      const end = began + Math.min(wait, answer2.wait);
-      await sleep(Math.max(0, Math.min(pause, end - now())), [signal, this.closed]);
-      call.waitUntil = await this.awaitEvent(call, end, signal);
-      pause = now() - sent < pause + HASTY_SECONDS ? Math.min(1, 2 * pause + 0.01) : 0;
+    const seconds = (options?.timeout ?? this.settings.timeout) || this.settings.attempt;
+    const held = this.starts.hold(seconds / 2, limit.signal);
+    try {
+      for (let pause = 0; ; ) {
+        const sent = wait && now();
+        const answer2 = await this.repeat(call, limit, held);
+        if (!(answer2 instanceof Problem))
+          return answer2.value;
+        if (answer2.wait === void 0)
+          throw this.outcomes.errorOf(call, answer2, limit.signal);
+        const hadTicket = key !== void 0 && call.key === void 0;
+        if (hadTicket)
+          this.setKey(call, `${OWN_KEY}after:${key}`);
+        const end = began + Math.min(wait, answer2.wait);
+        await limit.sleep(Math.max(0, Math.min(pause, end - now())));
+        call.waitUntil = await this.awaitEvent(call, end, limit);
+        pause = now() - sent < pause + HASTY_SECONDS ? Math.min(1, 2 * pause + 0.01) : 0;
+      }
+    } finally {
+      limit.release();
     }
+  }
+  limitOf(options, wait) {
+    const timeout = checkedSeconds("timeout", options?.timeout ?? this.settings.timeout);
+    const grace = timeout === 0 ? this.settings.attempt + 1 : 0;
+    return new Limit(timeout + wait, grace, options?.signal, this.closed);
   }
   /** Waits until a command is worth sending again. Resolves to the end, unless that has come. */
-  async awaitEvent(command, end, signal) {
+  async awaitEvent(command, end, limit) {
     const call = new Call("await", command.name, command.args);
-    while (now() < end) {
-      call.waitUntil = Math.min(end, now() + this.settings.silence);
-      const answer2 = await this.repeat(call, signal);
-      if (answer2 instanceof Problem)
-        throw this.errorOf(command, answer2, signal);
-      if (answer2.value)
-        return end;
-    }
-    return void 0;
-  }
-  /** Makes attempts until one is final, or the time is up. Sets call.mayBeApplied. */
-  async repeat(call, signal) {
-    const deadline = now() + this.settings.timeout + call.wait;
-    let mayRenew = typeof this.settings.token === "function";
-    let wasPutOff = false;
-    for (let failures = 0; ; ) {
-      let token = this.tokens.current(signal);
-      if (token instanceof Promise)
-        token = await token;
-      const got = token instanceof Problem ? token : await this.dispatcher.attempt(call, token, signal);
-      if (!(got instanceof Problem) || isRefusal(call, got)) {
-        const waits = got instanceof Problem && got.wait !== void 0;
-        call.mayBeApplied && (call.mayBeApplied = waits && call.key !== void 0);
-        const isWithdrawn = got instanceof Problem && got.error === "withdrawn";
-        const answer2 = isWithdrawn && call.obstacle || got;
-        call.settle();
-        return answer2;
+    this.claim.enter();
+    try {
+      while (now() < end) {
+        const seconds = Math.min(this.claim.seconds(), this.settings.silence);
+        call.waitUntil = Math.min(end, now() + seconds);
+        const answer2 = await this.repeat(call, limit);
+        if (answer2 instanceof Problem)
+          throw this.outcomes.errorOf(command, answer2, limit.signal);
+        if (answer2.value)
+          return end;
+        if (seconds === 0)
+          await limit.sleep(Math.max(0, Math.min(REST_SECONDS, end - now())));
       }
-      const problem = note(call, got);
-      if (problem.isOversize && shrink(call, problem))
-        continue;
-      if (problem.lacksRoute || problem.status === 401 && mayRenew) {
-        mayRenew && (mayRenew = problem.lacksRoute);
-        continue;
-      }
-      wasPutOff || (wasPutOff = isPutOff(problem));
-      const pause = problem.pause(failures++);
-      if (problem.isTransient && now() + pause <= deadline && !signal?.aborted) {
-        await sleep(pause, [signal, this.closed]);
-        continue;
-      }
-      if (wasPutOff && (problem.isTransient || problem.outcome === "unsent")) {
-        call.mayBeApplied = call.kind === "command";
-      }
-      if (call.ticket)
-        call.ticket.session.isRetired = true;
-      return problem;
+      return void 0;
+    } finally {
+      this.claim.leave();
     }
   }
-  /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */
-  errorOf(call, problem, signal) {
-    const key = call.ticket ? keyOf(call.ticket, digestOf(call.name, call.args)) : call.key;
-    if (!call.mayBeApplied)
-      return signal?.aborted ? signal.reason : new Refused(problem, key);
-    if (call.key !== void 0)
-      this.unknownKeys.add(call.key);
-    for (const oldest of this.unknownKeys) {
-      if (this.unknownKeys.size <= MAX_UNKNOWN_KEYS)
-        break;
-      this.unknownKeys.delete(oldest);
+  /** Makes attempts until one is final, or the time is up. Later commands wait for that. */
+  async repeat(call, limit, held) {
+    let retries;
+    this.dispatcher.begin(call);
+    try {
+      for (; ; ) {
+        let token = limit.isReached ? limit.problem("unsent") : this.tokens.current(void 0);
+        if (held)
+          await limit.race(held);
+        if (token instanceof Promise)
+          token = await limit.race(token) ?? withoutToken(limit);
+        const got = token instanceof Problem ? token : await this.dispatcher.attempt(call, token, limit);
+        if (!(got instanceof Problem)) {
+          call.settle();
+          return got;
+        }
+        if (isRefusal(call, got))
+          return noteRefusal(call, got);
+        const problem = noteAttempt(call, got);
+        retries ?? (retries = new Retries(typeof this.settings.token === "function", this.dispatcher.urls));
+        if (got === token && retries.failures > 0)
+          this.dispatcher.letPass(call);
+        const pause = limit.isReached ? void 0 : retries.pauseAfter(call, problem);
+        if (pause === void 0 || pause > 0 && now() + pause > limit.deadline) {
+          noteLastAttempt(call, problem);
+          return limit.isTimedOut ? retries.last ?? problem : problem;
+        }
+        if (pause > 0)
+          await limit.sleep(pause);
+      }
+    } finally {
+      this.dispatcher.end(call);
     }
-    return new Unknown(problem, key);
+  }
+  setKey(call, key) {
+    if (!/^[!-~]{1,255}$/.test(key)) {
+      throw new TypeError(`a key is 1 to 255 ASCII characters without spaces, got "${key}"`);
+    }
+    call.ticket = ticketIn(key);
+    const own = call.ticket && keyOf(call.ticket, digestOf(call.name, call.args));
+    if (key.startsWith(SESSION_KEY) && key !== own) {
+      const message = "the key is that of another command or other arguments, which may have been applied; repeat that call as it was";
+      throw new Refused({ error: "key_reused", message }, key);
+    }
+    call.key = call.ticket ? void 0 : key;
+    this.outcomes.noteKey(call, key);
   }
 };
+var Retries = class {
+  constructor(mayRenew, urls) {
+    this.mayRenew = mayRenew;
+    this.urls = urls;
+    this.failures = 0;
+    /** The URLs at which no further attempt can succeed. */
+    this.wrong = /* @__PURE__ */ new Set();
+    this.blocks = 0;
+  }
+  /** Returns the seconds until the next attempt, or undefined if that would be in vain. */
+  pauseAfter(call, problem) {
+    if (problem.isEarly) {
+      call.timesEarly++;
+      return 0;
+    }
+    if (problem.lacksRoute || problem.hasMoved)
+      return 0;
+    if (problem.isOversize && shrink(call, problem))
+      return 0;
+    const isBlocked = problem.isBlocked && problem.outcome !== "unsent";
+    if (isBlocked && ++this.blocks > MAX_BLOCKS * this.urls) {
+      if (shrink(call, problem))
+        return 0;
+      if (!call.ticket)
+        return void 0;
+    }
+    if (problem.status === 401 && this.mayRenew) {
+      this.mayRenew = false;
+      return 0;
+    }
+    if (problem.wrongUrl === void 0) {
+      if (!problem.isTransient)
+        return void 0;
+    } else if (!this.wrong.has(problem.wrongUrl)) {
+      this.last ?? (this.last = problem);
+      return this.wrong.add(problem.wrongUrl).size < this.urls ? 0 : void 0;
+    }
+    this.last = problem;
+    return problem.pause(this.failures++);
+  }
+};
+function withoutToken(limit) {
+  const problem = limit.problem("unsent");
+  if (!limit.isTimedOut)
+    return problem;
+  return problem.with({ error: "no_token", message: `${problem.message}, without a token` });
+}
+function waitOf(options) {
+  if (options === void 0)
+    return 0;
+  if (typeof options !== "object")
+    throw new TypeError("pass a key as { key }");
+  checkOptions("call", options, CALL_OPTIONS);
+  const wait = options?.wait ?? 0;
+  if (!(wait >= 0 && wait <= MAX_WAIT_SECONDS)) {
+    throw new TypeError(`wait must be 0 to ${MAX_WAIT_SECONDS} seconds, got ${wait}`);
+  }
+  return checkedSeconds("wait", Number(wait));
+}
 function checkedArgs(args) {
   const text = encodeArgs(args);
   const bytes = text.length > MAX_ARGS_BYTES / 3 ? new TextEncoder().encode(text).length : 0;
@@ -796,19 +1480,6 @@ function checkedArgs(args) {
     return text;
   const message = `the arguments have ${bytes} bytes of JSON, at most ${MAX_ARGS_BYTES}`;
   throw new Refused({ error: "too_large", message });
-}
-function setKey(call, key) {
-  if (!/^[!-~]{1,255}$/.test(key)) {
-    throw new TypeError(`a key is 1 to 255 ASCII characters without spaces, got "${key}"`);
-  }
-  call.ticket = ticketIn(key);
-  const own = call.ticket && keyOf(call.ticket, digestOf(call.name, call.args));
-  if (key.startsWith(SESSION_KEY) && key !== own) {
-    const message = "the key is that of another command or other arguments, which may have been applied; repeat that call as it was";
-    throw new Refused({ error: "key_reused", message }, key);
-  }
-  call.key = call.ticket ? void 0 : key;
-  call.mayBeApplied = key.startsWith(OWN_KEY);
 }
 function shrink(call, problem) {
   if (problem.calls > 1)
@@ -819,32 +1490,311 @@ function shrink(call, problem) {
     return false;
   return true;
 }
-function note(call, problem) {
-  if (call.kind !== "command")
-    return problem;
-  if (problem.outcome === "unsent") {
-    if (!call.mayBeApplied)
-      call.settle();
-    return problem;
-  }
-  if (call.ticket || problem.outcome === "unknown" || problem.outcome === "applied") {
-    call.mayBeApplied = true;
-  }
-  const isOpen = problem.outcome === "unknown" && ![410, 413, CANCELLED].includes(problem.status);
-  return isOpen ? problem.with({ status: 0 }) : problem;
-}
-function isRefusal(call, problem) {
-  const mayDiffer = problem.error === "key_reused" || problem.status === 413;
-  return problem.outcome === "refused" && !(mayDiffer && call.mayBeApplied);
-}
-var isPutOff = (problem) => problem.outcome === "declined" && problem.isTransient && problem.error !== "keys_full";
 
-// src/dispatch.ts
+// src/lanes.ts
 var MAX_BATCH_CALLS = 1024;
 var MAX_BATCH_LENGTH = 320 << 10;
 var CALL_LENGTH = 100;
 var EAGER_FLIGHTS = 2;
+var MAX_BATCH_FLIGHTS = 16;
+var FEW_WAITS = 64;
+var MERGE_FACTOR = 8;
 var SLOW_SECONDS = 0.05;
+var Flight = class {
+  /** after is the number of the command that its first must follow, in their session; 0: none. */
+  constructor(attempts, token, after = 0) {
+    this.attempts = attempts;
+    this.token = token;
+    this.after = after;
+    this.began = now();
+    this.limit = new AbortController();
+    for (const attempt of attempts)
+      attempt.flight = this;
+  }
+  get unanswered() {
+    return this.attempts.filter((attempt) => !attempt.isAnswered);
+  }
+};
+var Batch = class {
+  constructor(most = MAX_BATCH_CALLS) {
+    this.most = most;
+    this.attempts = [];
+    this.length = 0;
+  }
+  /** Adds an attempt if there is room for it. */
+  add(attempt) {
+    const { call } = attempt;
+    const length = call.name.length + call.args.length + (call.key?.length ?? 0) + CALL_LENGTH;
+    const most = Math.min(this.most, call.maxBatch, MAX_BATCH_CALLS / 2 ** call.timesEarly);
+    const count = this.attempts.length;
+    if (count > 0 && (count >= most || this.length + length > MAX_BATCH_LENGTH))
+      return false;
+    this.attempts.push(attempt);
+    this.length += length;
+    this.most = most;
+    return true;
+  }
+  flight(after = 0) {
+    const first = this.attempts[0];
+    return first && new Flight(this.attempts, first.token, after);
+  }
+};
+var Lane = class {
+  constructor(name) {
+    this.name = name;
+    this.flights = /* @__PURE__ */ new Set();
+    /** Its node has no batches. */
+    this.isSingle = false;
+    /** Its requests last until something happens, so no other waits for them. */
+    this.isWaiting = false;
+    this.isDue = false;
+    this.isDueLate = false;
+  }
+  /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
+  hasSlot() {
+    if (this.flights.size < EAGER_FLIGHTS)
+      return true;
+    return this.flights.size < MAX_BATCH_FLIGHTS && this.youngFlights() < EAGER_FLIGHTS;
+  }
+  youngFlights() {
+    const slow = now() - SLOW_SECONDS;
+    return [...this.flights].filter((flight) => flight.began > slow).length;
+  }
+};
+var Queue = class extends Lane {
+  constructor() {
+    super(...arguments);
+    this.queue = [];
+  }
+  get isEmpty() {
+    return this.queue.length === 0;
+  }
+  add(attempt) {
+    this.queue.push(attempt);
+  }
+  take() {
+    const batch = new Batch(this.isSingle ? 1 : MAX_BATCH_CALLS);
+    let taken = 0;
+    for (const attempt of this.queue) {
+      if (!attempt.isAnswered && !batch.add(attempt))
+        break;
+      taken++;
+    }
+    this.queue.splice(0, taken);
+    return batch.flight();
+  }
+};
+var Singles = class extends Queue {
+  constructor(name, isWaiting) {
+    super(name);
+    this.isWaiting = isWaiting;
+    this.isSingle = true;
+  }
+  hasSlot() {
+    return true;
+  }
+};
+var Waits = class extends Queue {
+  constructor() {
+    super(...arguments);
+    this.isWaiting = true;
+  }
+  hasSlot() {
+    return this.flights.size < EAGER_FLIGHTS || this.youngFlights() === 0;
+  }
+  take() {
+    if (this.flights.size >= EAGER_FLIGHTS)
+      this.merge();
+    return super.take();
+  }
+  /** Ends small flights, and queues their attempts again. A wait changes nothing. */
+  merge() {
+    const all = [...this.flights].map((flight) => ({ flight, rest: flight.unanswered }));
+    for (const { flight, rest } of all.sort((a, b) => a.rest.length - b.rest.length)) {
+      if (rest.length > Math.max(FEW_WAITS, MERGE_FACTOR * this.queue.length))
+        return;
+      const batch = new Batch();
+      if (![...this.queue, ...rest].every((attempt) => batch.add(attempt)))
+        return;
+      this.queue = batch.attempts;
+      for (const attempt of rest)
+        attempt.flight = void 0;
+      flight.attempts = [];
+      flight.limit.abort();
+      this.flights.delete(flight);
+    }
+  }
+};
+
+// src/users.ts
+function userOf(token) {
+  if (token.startsWith("tl."))
+    return token.slice(0, token.lastIndexOf(".") + 1);
+  const [, claims, ...rest] = token.split(".");
+  if (!claims || rest.length !== 1)
+    return token;
+  try {
+    const text = atob(claims.replace(/-/g, "+").replace(/_/g, "/"));
+    const { iss, sub } = JSON.parse(text);
+    return typeof sub === "string" ? `jwt ${JSON.stringify([iss, sub])}` : token;
+  } catch {
+    return token;
+  }
+}
+
+// src/order.ts
+var HOLD_SECONDS = 1;
+var TICK_SECONDS = 0.1;
+var GAP_SECONDS = 1e-3;
+var Sequence = class extends Lane {
+  constructor() {
+    super(...arguments);
+    /** Each has its last attempt. */
+    this.calls = /* @__PURE__ */ new Map();
+  }
+  get isEmpty() {
+    return this.calls.size === 0;
+  }
+  /** A further attempt of a command keeps its place. */
+  add(attempt) {
+    this.calls.set(attempt.call, attempt);
+  }
+  remove(call) {
+    this.calls.delete(call);
+  }
+  hasSlot() {
+    for (const { began, attempts } of this.flights) {
+      if (!attempts[0]?.isAnswered && now() - began < GAP_SECONDS)
+        return false;
+    }
+    return super.hasSlot();
+  }
+  take(sessionFor) {
+    const batch = new Batch();
+    let before;
+    let session;
+    for (const attempt of this.calls.values()) {
+      const { call, token } = attempt;
+      const first = batch.attempts[0];
+      if (attempt.isAnswered)
+        break;
+      if (attempt.flight) {
+        if (first || !mayFollow(call.ticket?.session, before ?? call))
+          break;
+        before = call;
+        continue;
+      }
+      const own = call.ticket?.session ?? (call.key === void 0 ? "new" : void 0);
+      if (first && token !== first.token || own && session && own !== session)
+        break;
+      if (before) {
+        const next = own === "new" ? sessionFor(token, batch.attempts.length + 1) : own;
+        if (call.timesEarly > 0 || !mayFollow(next, before))
+          break;
+      }
+      if (!batch.add(attempt))
+        break;
+      session ?? (session = own);
+    }
+    return batch.flight(before?.ticket?.seq);
+  }
+};
+var mayFollow = (session, before) => session !== void 0 && session.isOrdered && session === before.ticket?.session;
+var Entrance = class {
+  constructor(enter) {
+    this.enter = enter;
+    this.count = 0;
+    this.starts = /* @__PURE__ */ new Map();
+    this.arrivals = 0;
+    // in starts
+    this.late = /* @__PURE__ */ new Map();
+    /** The number of each user's newest command that has passed a late one. */
+    this.newest = /* @__PURE__ */ new Map();
+  }
+  begin(call) {
+    this.starts.set(call, { number: ++this.count });
+  }
+  /** Takes the attempt of a command that is in no Sequence. Returns why it cannot be sent. */
+  arrive(attempt) {
+    const start2 = this.starts.get(attempt.call);
+    if (start2) {
+      start2.arrival = { attempt, time: this.starts.size > 1 ? now() : 0 };
+      this.arrivals++;
+      this.drain();
+      return void 0;
+    }
+    const number = this.late.get(attempt.call) ?? ++this.count;
+    if ((this.newest.get(senderOf(attempt.token)) ?? 0) > number) {
+      const message = "the token has come too late: a later command of the user was sent";
+      return new Problem("no_token", message, "unsent", 400);
+    }
+    this.end(attempt.call);
+    this.pass(attempt, number);
+    return void 0;
+  }
+  /** Makes a command late if it has had no token yet. */
+  letPass(call) {
+    const start2 = this.starts.get(call);
+    if (!start2 || start2.arrival)
+      return;
+    this.starts.delete(call);
+    this.late.set(call, start2.number);
+    this.drain();
+  }
+  end(call) {
+    if (this.starts.get(call)?.arrival)
+      this.arrivals--;
+    if (this.starts.delete(call))
+      this.drain();
+    if (!this.late.delete(call))
+      return;
+    let oldest = Infinity;
+    for (const number of this.late.values())
+      oldest = Math.min(oldest, number);
+    for (const [user, number] of this.newest)
+      if (number < oldest)
+        this.newest.delete(user);
+  }
+  drain() {
+    for (const [call, { number, arrival }] of this.starts) {
+      if (!arrival)
+        break;
+      this.starts.delete(call);
+      this.arrivals--;
+      if (!arrival.attempt.isAnswered)
+        this.pass(arrival.attempt, number);
+    }
+    if (this.arrivals > 0) {
+      this.timer ?? (this.timer = setTimeout(() => this.tick(), 1e3 * TICK_SECONDS));
+    } else if (this.timer !== void 0) {
+      clearTimeout(this.timer);
+      this.timer = void 0;
+    }
+  }
+  pass(attempt, number) {
+    const user = senderOf(attempt.token);
+    if (this.late.size > 0)
+      this.newest.set(user, number);
+    this.enter(attempt, user);
+  }
+  /** Makes the commands late that have held up another for too long. */
+  tick() {
+    this.timer = void 0;
+    const due = now() - HOLD_SECONDS;
+    const holding = [];
+    for (const [call, { arrival }] of [...this.starts]) {
+      if (!arrival)
+        holding.push(call);
+      else if (arrival.time <= due)
+        for (const earlier of holding.splice(0))
+          this.letPass(earlier);
+    }
+    this.drain();
+  }
+};
+var senderOf = (token) => isBrowser ? "" : userOf(token);
+
+// src/dispatch.ts
 var MAX_FLIGHTS = 64;
 var MAX_SESSIONS = 256;
 var CLOSE_SECONDS = 1;
@@ -853,31 +1803,57 @@ var Dispatcher = class {
     this.settings = settings;
     this.nodes = nodes;
     this.index = 0;
+    this.entrance = new Entrance((attempt, user) => this.enter(attempt, user));
     this.lanes = /* @__PURE__ */ new Map();
+    this.places = /* @__PURE__ */ new Map();
+    this.flights = 0;
+    /** The lanes that wait for one of MAX_FLIGHTS, the first to come first. */
+    this.starved = /* @__PURE__ */ new Set();
+    /** The one that was used last is the last. */
     this.owners = /* @__PURE__ */ new Map();
-    this.isClosed = false;
+    this.sessionFor = (token, commands) => {
+      const session = this.owners.get(`${this.nodes.current.url} ${token}`)?.session;
+      return session?.hasRoom(commands) ? session : void 0;
+    };
   }
-  attempt(call, token, signal) {
-    if (this.isClosed || signal?.aborted)
-      return Promise.resolve(cancelled("unsent"));
+  /** The number of different URLs. */
+  get urls() {
+    return this.nodes.urls;
+  }
+  /** Gives a command its place in the order. Later ones wait until end is called for it. */
+  begin(call) {
+    if (call.kind === "command")
+      this.entrance.begin(call);
+  }
+  /** Lets later commands go before one whose token function keeps failing. */
+  letPass(call) {
+    this.entrance.letPass(call);
+  }
+  end(call) {
+    if (call.kind !== "command")
+      return;
+    const sequence = this.places.get(call);
+    if (!sequence)
+      return this.entrance.end(call);
+    this.places.delete(call);
+    sequence.remove(call);
+    this.scheduleLate(sequence);
+  }
+  attempt(call, token, limit) {
+    if (limit.isReached)
+      return Promise.resolve(limit.problem("unsent"));
     return new Promise((resolve) => {
-      const stop = signal && onAbort(signal, () => abandon(attempt));
-      const end = stop ? (answer2) => (stop(), resolve(answer2)) : resolve;
-      const attempt = { call, resolve: end, isAnswered: false, isSent: false };
-      const lane = this.laneOf(call, token);
-      lane.queue.push(attempt);
-      this.schedule(lane);
+      const attempt = { call, token, resolve, isAnswered: false, isSent: false, flight: void 0 };
+      limit.interrupt = () => abandon(attempt, limit);
+      if (call.kind !== "command" || this.places.has(call))
+        return this.enter(attempt, "");
+      const problem = this.entrance.arrive(attempt);
+      if (problem)
+        answer(attempt, problem);
     });
   }
-  /** Ends all attempts, and lets the cluster drop the last results. Open sessions would expire. */
+  /** Lets the cluster drop the last results, after all calls have ended. Else they would expire. */
   async close() {
-    this.isClosed = true;
-    for (const lane of this.lanes.values()) {
-      clearTimeout(lane.timer);
-      lane.queue.splice(0).forEach(abandon);
-      for (const flight of lane.flights)
-        flight.attempts.forEach(abandon);
-    }
     const owners = [...this.owners.values()];
     this.owners.clear();
     const { signal } = new AbortController();
@@ -888,19 +1864,28 @@ var Dispatcher = class {
         return;
     }
   }
-  laneOf(call, token) {
-    const isSingle = !call.ticket && this.nodes.current.isOld;
-    const needsSession = call.kind === "command" && call.key === void 0 && !call.ticket;
-    const isWaiting = call.kind === "await" || isSingle && call.waitUntil !== void 0;
-    const kind = +isSingle + 2 * +needsSession + 4 * +isWaiting;
-    const name = `${kind} ${call.ticket?.session.name ?? ""} ${token}`;
-    let lane = this.lanes.get(name);
-    if (!lane) {
-      const flights = /* @__PURE__ */ new Set();
-      lane = { name, token, isSingle, needsSession, isWaiting, flights, queue: [], isDue: false };
-      this.lanes.set(name, lane);
+  /** Adds an attempt to its lane. The user matters for a command that has no place yet. */
+  enter(attempt, user) {
+    const { call, token } = attempt;
+    let lane;
+    if (!call.ticket && this.nodes.current.isOld) {
+      this.end(call);
+      const waits = call.waitUntil !== void 0;
+      lane = this.laneOf(`single ${waits}`, (name) => new Singles(name, waits));
+    } else if (call.kind === "command") {
+      const sequence = this.places.get(call) ?? this.laneOf(`command ${user}`, (name) => new Sequence(name));
+      this.places.set(call, lane = sequence);
+    } else {
+      const kind = call.kind === "await" ? Waits : Queue;
+      lane = this.laneOf(`${call.kind} ${token}`, (name) => new kind(name));
     }
-    return lane;
+    lane.add(attempt);
+    this.schedule(lane);
+  }
+  laneOf(name, make) {
+    if (!this.lanes.has(name))
+      this.lanes.set(name, make(name));
+    return this.lanes.get(name);
   }
   /** Pumps after the callers that are about to call have done so. */
   schedule(lane) {
@@ -912,48 +1897,81 @@ var Dispatcher = class {
       this.pump(lane);
     });
   }
-  /** Begins flights for the queue, now or when the others have become slow. */
-  pump(lane) {
-    while (lane.queue.length > 0 && hasSlot(lane)) {
-      const flight = { attempts: take(lane), began: now(), limit: new AbortController() };
-      for (const attempt of flight.attempts)
-        attempt.flight = flight;
-      if (flight.attempts.length > 0)
-        void this.fly(lane, flight);
-    }
-    if (lane.queue.length > 0) {
-      lane.timer ?? (lane.timer = setTimeout(() => {
-        lane.timer = void 0;
-        this.pump(lane);
-      }, 1e3 * SLOW_SECONDS));
+  /** Pumps after the callers that have just got their answers have called again. */
+  scheduleLate(lane) {
+    if (lane.isEmpty)
+      return this.pump(lane);
+    if (lane.isDueLate)
       return;
+    lane.isDueLate = true;
+    afterCallbacks(() => {
+      lane.isDueLate = false;
+      this.pump(lane);
+    });
+  }
+  /** Begins the flights of a lane, now or when there is room for them. */
+  pump(lane) {
+    while (!lane.isEmpty) {
+      if (!lane.hasSlot()) {
+        lane.timer ?? (lane.timer = setTimeout(() => {
+          lane.timer = void 0;
+          this.pump(lane);
+        }, 1e3 * SLOW_SECONDS));
+        return;
+      }
+      if (!lane.isWaiting && this.flights >= MAX_FLIGHTS)
+        return void this.starved.add(lane);
+      const flight = lane.take(this.sessionFor);
+      if (!flight)
+        break;
+      void this.fly(lane, flight);
     }
     clearTimeout(lane.timer);
     lane.timer = void 0;
-    if (lane.flights.size === 0 && this.lanes.get(lane.name) === lane)
+    if (!lane.isEmpty || lane.flights.size > 0)
+      return;
+    this.starved.delete(lane);
+    if (this.lanes.get(lane.name) === lane)
       this.lanes.delete(lane.name);
   }
   async fly(lane, flight) {
     const node = this.nodes.current;
-    const exchange = new Exchange(node, lane.token, this.settings.attempt, flight.limit.signal);
+    const exchange = new Exchange(node, flight.token, this.settings.attempt, flight.limit.signal);
     lane.flights.add(flight);
-    let problem = await this.send(lane, flight, exchange).catch((error) => lost(node.url, error));
-    const unanswered = flight.attempts.filter((attempt) => !attempt.isAnswered);
-    if (unanswered[0]) {
-      problem ?? (problem = lost(node.url, "the answer is cut off"));
-      if (problem.lacksRoute)
-        node.markOld();
-      if (problem.lacksRoute && unanswered[0].call.ticket) {
-        problem = problem.with({ status: 0, lacksRoute: false });
-      }
-      const isFaulty = problem.isTransient || problem.outcome === "unknown";
-      if (isFaulty && !problem.lacksRoute && !problem.isOversize)
-        this.nodes.leave(node);
-      for (const attempt of unanswered)
-        answer(attempt, problem);
+    if (!lane.isWaiting)
+      this.flights++;
+    const problem = await this.send(lane, flight, exchange).catch((error) => lost(node.url, error));
+    const { unanswered } = flight;
+    if (unanswered.length > 0) {
+      this.fail(unanswered, node, problem ?? lost(node.url, "the answer is cut off"));
+    } else if (flight.limit.signal.aborted && !lane.isWaiting) {
+      if (now() - flight.began > SILENT_SECONDS)
+        node.isHeard = false;
     }
     lane.flights.delete(flight);
-    this.schedule(lane);
+    if (!lane.isWaiting)
+      this.flights--;
+    for (const other of this.starved) {
+      if (this.flights >= MAX_FLIGHTS)
+        break;
+      this.starved.delete(other);
+      this.pump(other);
+    }
+    this.scheduleLate(lane);
+  }
+  /** Gives attempts the problem of their request. */
+  fail(attempts, node, problem) {
+    const isFaulty = problem.isTransient || problem.outcome === "unknown" || problem.wrongUrl !== void 0;
+    if (problem.lacksRoute)
+      node.markOld();
+    const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
+    if (isStranded)
+      problem = problem.with({ status: 0, lacksRoute: false });
+    if (isStranded || isFaulty && !problem.lacksRoute && !problem.isOversize) {
+      this.nodes.leave(node);
+    }
+    for (const attempt of attempts)
+      answer(attempt, problem);
   }
   /** Resolves to the problem of the attempts that it has not answered. */
   async send(lane, flight, exchange) {
@@ -969,7 +1987,7 @@ var Dispatcher = class {
     };
     const first = flight.attempts[0];
     if (lane.isSingle && first) {
-      if (lane.needsSession)
+      if (needsTicket(first))
         first.call.key = `${OWN_KEY}key:${randomId()}`;
       first.isSent = true;
       const got = await exchange.single(first.call);
@@ -978,40 +1996,45 @@ var Dispatcher = class {
       deliver(first, got);
       return void 0;
     }
-    const refusal = lane.needsSession && await this.number(flight, exchange);
-    if (refusal)
-      return refusal.with({ outcome: "unsent" });
-    const attempts = flight.attempts.filter((attempt) => !attempt.isAnswered);
+    if (flight.attempts.some(needsTicket)) {
+      const problem = await this.number(flight, exchange);
+      if (problem)
+        return ofOpening(problem);
+      this.schedule(lane);
+    }
+    const attempts = flight.unanswered;
     if (attempts.length === 0)
       return void 0;
     for (const attempt of attempts)
       attempt.isSent = true;
     const calls = attempts.map((attempt) => attempt.call);
-    return exchange.batch(calls, (position, got) => deliver(attempts[position], got));
+    return exchange.batch(calls, flight.after, (position, got) => deliver(attempts[position], got));
   }
-  /** Gives each command a ticket, in a session that it opens if necessary. */
+  /** Gives each command without a key a ticket, in a session that it opens if necessary. */
   async number(flight, exchange) {
     const { token, node } = exchange;
     const name = `${node.url} ${token}`;
     const owner = this.owners.get(name) ?? { token, node };
+    this.owners.delete(name);
     this.owners.set(name, owner);
     for (const oldest of this.owners.keys()) {
       if (this.owners.size <= MAX_SESSIONS)
         break;
       this.owners.delete(oldest);
     }
-    while (!owner.session?.hasRoom(flight.attempts.length)) {
+    while (!owner.session || !(flight.after || owner.session.hasRoom(flight.attempts.length))) {
       const problem = await (owner.opening ?? (owner.opening = open(owner, exchange)));
       if (problem)
         return problem;
     }
-    for (const attempt of flight.attempts) {
-      if (!attempt.isAnswered)
+    for (const attempt of flight.unanswered) {
+      if (needsTicket(attempt))
         attempt.call.ticket = owner.session.number();
     }
     return void 0;
   }
 };
+var needsTicket = ({ call }) => call.kind === "command" && call.key === void 0 && !call.ticket;
 async function open(owner, exchange) {
   const old = owner.session;
   owner.session = void 0;
@@ -1022,33 +2045,14 @@ async function open(owner, exchange) {
   owner.session = opened;
   return void 0;
 }
-function hasSlot(lane) {
-  if (lane.isWaiting)
-    return true;
-  if (lane.flights.size >= MAX_FLIGHTS)
-    return false;
-  const slow = now() - SLOW_SECONDS;
-  return lane.isSingle || [...lane.flights].filter((f) => f.began > slow).length < EAGER_FLIGHTS;
-}
-function take(lane) {
-  let most = lane.isSingle ? 1 : MAX_BATCH_CALLS;
-  let count = 0;
-  let length = 0;
-  for (const { call } of lane.queue) {
-    length += call.name.length + call.args.length + (call.key?.length ?? 0) + CALL_LENGTH;
-    most = Math.min(most, call.maxBatch);
-    if (count >= most || count > 0 && length > MAX_BATCH_LENGTH)
-      break;
-    count++;
-  }
-  return lane.queue.splice(0, count).filter((attempt) => !attempt.isAnswered);
-}
 function answer(attempt, got) {
   attempt.isAnswered = true;
   attempt.resolve(got);
 }
-function abandon(attempt) {
-  answer(attempt, cancelled(attempt.isSent ? "unknown" : "unsent"));
+function abandon(attempt, limit) {
+  if (attempt.isAnswered)
+    return;
+  answer(attempt, limit.problem(outcomeOfLeaving(attempt.isSent)));
   if (attempt.flight?.attempts.every((other) => other.isAnswered))
     attempt.flight.limit.abort();
 }
@@ -1066,12 +2070,48 @@ var Subscription = class {
     this.args = args;
     this.reading = reading;
     this.after = after;
-    this.unread = [];
-    this.unreadLength = 0;
     /** It has had a message since it was attached. */
     this.isServed = false;
     this.wake = () => void 0;
+    this.unread = [];
+    this.unreadLength = 0;
+    /** The messages before unread, the last one first. */
+    this.taken = [];
     this.length = this.line().length;
+  }
+  get hasUnread() {
+    return this.taken.length + this.unread.length > 0;
+  }
+  get isFull() {
+    return this.unreadLength > MAX_UNREAD_LENGTH;
+  }
+  /** Records a message, whose text has a length. */
+  put(message, length) {
+    if (this.lostFrom !== void 0) {
+      const to = parseInt(message.id) - 1;
+      this.unread.push({ ...message, event: "lost", from: Math.min(this.lostFrom, to), to });
+      this.lostFrom = void 0;
+    }
+    this.after = message.id;
+    this.isServed = true;
+    if (![void 0, "lost", "refused"].includes(message.event))
+      return;
+    if (this.kind === "follow")
+      this.unread.length = 0;
+    else
+      this.unreadLength += length;
+    this.unread.push(message);
+  }
+  take() {
+    if (this.taken.length === 0) {
+      this.taken = this.unread.splice(0).reverse();
+      this.unreadLength = 0;
+    }
+    return this.taken.pop();
+  }
+  drop() {
+    this.unread = [];
+    this.taken = [];
   }
   line() {
     const rest = JSON.stringify({ ...this.reading, from: this.after }).slice(1, -1);
@@ -1085,10 +2125,15 @@ var Hub = class {
     this.nodes = nodes;
     this.groups = /* @__PURE__ */ new Set();
   }
+  /** The number of different URLs. */
+  get urls() {
+    return this.nodes.urls;
+  }
   attach(s, token) {
     const isSingle = this.nodes.current.isOld;
-    const hasRoom = (g) => !isSingle && !g.isSingle && (isBrowser || g.token === token) && g.members.size < MAX_STREAMS && g.length + s.length <= MAX_REQUEST_LENGTH;
-    const group = [...this.groups].find(hasRoom) ?? { token, isSingle, members: /* @__PURE__ */ new Set(), length: 0, isDue: false, timers: /* @__PURE__ */ new Map() };
+    const owner = isBrowser ? userOf(token) : token;
+    const hasRoom = (g) => !isSingle && !g.isSingle && g.owner === owner && g.members.size < MAX_STREAMS && g.length + s.length <= MAX_REQUEST_LENGTH;
+    const group = [...this.groups].find(hasRoom) ?? { token, owner, isSingle, members: /* @__PURE__ */ new Set(), length: 0, isDue: false, timers: /* @__PURE__ */ new Map() };
     this.groups.add(group);
     group.token = token;
     group.members.add(s);
@@ -1112,6 +2157,7 @@ var Hub = class {
       members[members.indexOf(s)] = void 0;
     if (group.members.size === 0) {
       this.groups.delete(group);
+      group.claim?.release();
       disconnect(group);
     } else {
       this.reconnect(group);
@@ -1126,7 +2172,9 @@ var Hub = class {
     const c = group.connection;
     if (c && c.unheard.size === c.members.length)
       return;
-    const seconds = group.isDue && !c?.unheard.size ? GATHER_SECONDS : LINGER_SECONDS;
+    this.plan(group, group.isDue && !c?.unheard.size ? GATHER_SECONDS : LINGER_SECONDS);
+  }
+  plan(group, seconds) {
     if (group.timers.has(seconds))
       return;
     group.timers.set(seconds, setTimeout(() => void this.connect(group), 1e3 * seconds));
@@ -1135,10 +2183,13 @@ var Hub = class {
     const node = this.nodes.current;
     const members = [...group.members];
     const unheard = new Set(members.keys());
-    const c = { node, members, limit: new AbortController(), unheard };
+    const limit = new AbortController();
+    const c = { node, members, limit, unheard, behind: new Set(unheard), began: now() };
     disconnect(group);
     group.connection = c;
     group.isDue = false;
+    if (isBrowser)
+      (group.claim ?? (group.claim = new Claim(() => this.giveWay(group)))).renew(node.url);
     const request = this.request(group, members);
     let problem = await node.send(request, c.limit.signal, async (reply) => {
       const isStream = reply.headers.get("Content-Type")?.startsWith("text/event-stream");
@@ -1146,8 +2197,12 @@ var Hub = class {
         return problemOf(reply);
       await events(reply, (fields, data) => {
         const message = group.isSingle ? single(fields, data, request) : decode(data);
+        if (c.limit.signal.aborted)
+          return;
+        this.deliver(group, c, message, data.length);
         if (!c.limit.signal.aborted)
-          this.deliver(group, c, message, data.length);
+          group.claim?.renew(node.url);
+        this.giveWay(group);
       });
       return lost(node.url, "the stream has ended");
     });
@@ -1159,7 +2214,7 @@ var Hub = class {
       problem = problem.with({ status: 0 });
     if (problem.lacksRoute)
       node.markOld();
-    else if (problem.isTransient)
+    else if (problem.isTransient || problem.wrongUrl !== void 0)
       this.nodes.leave(node);
     for (const s of group.members)
       this.detach(s, problem);
@@ -1183,6 +2238,9 @@ var Hub = class {
     if (c.unheard.delete(message.stream) && hasChanged)
       this.reconnect(group);
     const s = c.members[message.stream];
+    if (s?.kind === "follow" || !s || ["alive", "end"].includes(message.event ?? "")) {
+      c.behind.delete(message.stream);
+    }
     if (!s)
       return;
     if (message.event === "end") {
@@ -1193,18 +2251,22 @@ var Hub = class {
       this.detach(s, problem);
       return;
     }
-    s.after = message.id;
-    s.isServed = true;
-    if ([void 0, "lost", "refused"].includes(message.event)) {
-      if (s.kind === "follow")
-        s.unread.length = 0;
-      else
-        s.unreadLength += length;
-      s.unread.push(message);
-    }
-    if (s.unreadLength > MAX_UNREAD_LENGTH)
+    s.put(message, length);
+    if (s.isFull)
       this.detach(s);
     s.wake();
+  }
+  /** Ends a request that has caught up, if other tabs need the connection, and plans the next. */
+  giveWay(group) {
+    const { claim, connection: c } = group;
+    if (!claim || !c || c.limit.signal.aborted || claim.mayStay)
+      return;
+    const isDone = c.behind.size === 0 || c.unheard.size === 0 && now() > c.began + TURN_SECONDS;
+    if (!isDone && !claim.isAsleep)
+      return;
+    disconnect(group);
+    group.connection = void 0;
+    this.plan(group, group.isDue ? GATHER_SECONDS : REST_SECONDS);
   }
 };
 function disconnect(group) {
@@ -1213,7 +2275,7 @@ function disconnect(group) {
   group.timers.clear();
   group.connection?.limit.abort();
 }
-async function events(reply, take2) {
+async function events(reply, take) {
   const fields = /* @__PURE__ */ new Map();
   await reply.lines((lines) => {
     for (const line of lines) {
@@ -1224,7 +2286,7 @@ async function events(reply, take2) {
         continue;
       const data = fields.get("data");
       if (data)
-        take2(fields, data);
+        take(fields, data);
       fields.clear();
     }
   });
@@ -1240,19 +2302,305 @@ function single(fields, text, request) {
   return { ...isOfWatch ? { value: data } : data, stream: 0, id, event };
 }
 
+// src/starts.ts
+var MAX_STARTING = 1024;
+var Starts = class {
+  constructor() {
+    this.count = 0;
+    /** Both are in the order of their numbers. */
+    this.watches = /* @__PURE__ */ new Map();
+    this.holds = /* @__PURE__ */ new Set();
+  }
+  isAwaited(watch) {
+    return this.holds.size > 0 && this.watches.has(watch);
+  }
+  add(watch) {
+    this.watches.set(watch, ++this.count);
+    if (this.watches.size > MAX_STARTING)
+      this.giveUp(this.oldest);
+  }
+  /** Records that a watch has a position, or has ended. */
+  remove(watch) {
+    if (!this.watches.delete(watch))
+      return;
+    const { oldest } = this;
+    for (const hold of this.holds) {
+      if (hold.last >= oldest)
+        break;
+      hold.release();
+    }
+  }
+  /**
+   * Resolves when the present watches have begun, after some seconds, or when a signal is aborted.
+   * Commands are released in their order. It returns undefined if there is nothing to wait for.
+   */
+  hold(seconds, signal) {
+    if (this.watches.size === 0 || signal?.aborted)
+      return void 0;
+    return new Promise((resolve) => {
+      const release = () => {
+        clearTimeout(timer);
+        stop();
+        this.holds.delete(hold);
+        if (this.holds.size === 0)
+          this.wakeAll();
+        resolve();
+      };
+      const hold = { last: this.count, release };
+      const timer = setTimeout(() => this.giveUp(hold.last), 1e3 * seconds);
+      const stop = onAbort(signal, release);
+      this.holds.add(hold);
+      if (this.holds.size === 1)
+        this.wakeAll();
+    });
+  }
+  get oldest() {
+    const [number = Infinity] = this.watches.values();
+    return number;
+  }
+  giveUp(last) {
+    for (const [watch, number] of this.watches) {
+      if (number > last)
+        break;
+      this.remove(watch);
+      watch.giveUp();
+    }
+  }
+  wakeAll() {
+    for (const watch of this.watches.keys())
+      watch.wake();
+  }
+};
+
+// src/feed.ts
+var UNREAD_SECONDS = 1;
+var isDetour = (problem) => problem.lacksRoute || problem.hasMoved;
+var Changes = class {
+  constructor() {
+    this.waiters = /* @__PURE__ */ new Set();
+  }
+  get isAwaited() {
+    return this.waiters.size > 0;
+  }
+  /** Resolves at the next change, or after some seconds. */
+  next(seconds = Infinity) {
+    return new Promise((resolve) => {
+      const end = () => {
+        clearTimeout(timer);
+        this.waiters.delete(end);
+        resolve();
+      };
+      const ms = Math.min(1e3 * seconds, 2 ** 31 - 1);
+      const timer = seconds === Infinity ? void 0 : setTimeout(end, ms);
+      this.waiters.add(end);
+    });
+  }
+  announce() {
+    for (const end of this.waiters)
+      end();
+  }
+};
+var Feed = class {
+  constructor(source, s, signal) {
+    this.source = source;
+    this.s = s;
+    this.signal = signal;
+    this.ended = new AbortController();
+    this.forReaders = new Changes();
+    this.forRun = new Changes();
+    this.isRead = false;
+    this.unreadUntil = 0;
+    this.failures = 0;
+    this.wasServed = false;
+    this.hasRenewed = false;
+    this.wrongUrls = /* @__PURE__ */ new Set();
+    s.wake = () => this.hear();
+    if (s.kind !== "follow" && s.after === void 0) {
+      this.first = source.settings.index + 1;
+      this.unreadUntil = now() + UNREAD_SECONDS;
+      source.starts.add(this);
+    }
+    this.run().catch((error) => this.end({ error }));
+  }
+  get isOnline() {
+    return this.s.group !== void 0 && this.s.isServed;
+  }
+  get isEnded() {
+    return this.ended.signal.aborted;
+  }
+  /** Records that the stream has a reader, and checks it. */
+  beginReading() {
+    this.isRead = true;
+    this.check();
+  }
+  /** Waits for news, at most some seconds. */
+  wait(seconds) {
+    const news = this.forReaders.next(seconds);
+    this.wake();
+    return news;
+  }
+  /** Ends the waits of all readers. */
+  announce() {
+    this.forReaders.announce();
+  }
+  /** Ends the stream, and drops what is unread. Only the first call counts. */
+  end(failure) {
+    if (this.isEnded)
+      return;
+    this.failure = failure;
+    this.ended.abort();
+    this.s.drop();
+    this.source.hub.detach(this.s);
+    this.source.starts.remove(this);
+    this.unlisten();
+    this.announce();
+    this.wake();
+  }
+  wake() {
+    this.forRun.announce();
+  }
+  giveUp() {
+    this.s.lostFrom = this.first;
+    this.wake();
+  }
+  /** Ends the stream if its signal, its client or its user says so. */
+  check() {
+    if (this.signal?.aborted)
+      this.end({ error: this.signal.reason });
+    else if (this.source.closed.aborted)
+      this.end();
+    else
+      this.admit(this.source.tokens.user);
+  }
+  get isWanted() {
+    return this.forReaders.isAwaited || this.source.starts.isAwaited(this);
+  }
+  /** Is called when the hub has delivered something, or has detached the subscription. */
+  hear() {
+    if (this.s.isServed) {
+      this.failures = 0;
+      this.wasServed = true;
+      this.outage = void 0;
+      this.wrongUrls.clear();
+    }
+    if (this.s.isServed && this.first !== void 0) {
+      this.first = void 0;
+      this.unreadUntil = now() + UNREAD_SECONDS;
+      this.source.starts.remove(this);
+    }
+    this.announce();
+    this.wake();
+  }
+  /**
+   * Runs until the stream ends. All its steps have the asynchronous context of the stream's maker,
+   * whoever reads, so a token function that takes the user from there always gives the same one.
+   */
+  async run() {
+    const { s } = this;
+    let token = await this.token();
+    for (; this.check(), !this.isEnded; token = void 0) {
+      const { isWanted } = this;
+      const isNew = this.first !== void 0 && now() < this.unreadUntil;
+      if (!isWanted && !isNew) {
+        if (!this.isRead)
+          s.problem = void 0;
+        this.unlisten();
+        await this.forRun.next();
+        continue;
+      }
+      this.listen();
+      if (s.problem) {
+        await this.recover(s.problem);
+        continue;
+      }
+      token ?? (token = await this.token());
+      if (token instanceof Problem)
+        s.problem = token;
+      else if (!this.isEnded)
+        await this.connect(token);
+      if (s.problem && !isDetour(s.problem))
+        this.unreadUntil = 0;
+      if (!isWanted && this.user === void 0)
+        s.problem = void 0;
+    }
+  }
+  /** A stream that is made before any login belongs to the user at its first read. */
+  async token() {
+    const { isRead } = this;
+    const token = await this.source.tokens.current(this.ended.signal);
+    if (token instanceof Problem)
+      return token;
+    if (token || isRead)
+      this.user ?? (this.user = userOf(token));
+    this.admit(userOf(token));
+    return token;
+  }
+  admit(user) {
+    if (user === void 0 || this.user === void 0 || user === this.user)
+      return;
+    const message = "the user of the stream has logged out, or the token is another user's";
+    this.end({ error: new Refused({ error: "user_changed", message }) });
+  }
+  /** Resolves when the subscription is detached again. */
+  async connect(token) {
+    const { s, source } = this;
+    source.hub.attach(s, token);
+    while (s.group) {
+      if (this.isRead && this.user === void 0) {
+        if (await this.token() !== token)
+          source.hub.detach(s);
+        continue;
+      }
+      const seconds = this.isRead || this.isWanted ? Infinity : this.unreadUntil - now();
+      if (seconds > 0)
+        await this.forRun.next(seconds);
+      else
+        source.hub.detach(s);
+    }
+  }
+  /** Waits for the next attempt, or ends the stream. */
+  async recover(problem) {
+    this.s.problem = void 0;
+    if (isDetour(problem))
+      return;
+    let mayPass = problem.isTransient || problem.status >= 500;
+    if (problem.wrongUrl !== void 0) {
+      const hasOthers = this.wrongUrls.add(problem.wrongUrl).size < this.source.hub.urls;
+      mayPass = hasOthers || mayPass && this.wasServed;
+    }
+    if (problem.status === 401 && typeof this.source.tokens.source === "function") {
+      mayPass = this.wasServed || !this.hasRenewed;
+      this.hasRenewed = true;
+    }
+    if (!mayPass)
+      return this.end({ error: new Refused(problem) });
+    this.outage = new Refused(problem);
+    this.announce();
+    await sleep(problem.pause(++this.failures), [this.ended.signal]);
+  }
+  listen() {
+    const { closed, tokens } = this.source;
+    const check = () => this.check();
+    this.stops ?? (this.stops = [onAbort(this.signal, check), onAbort(closed, check), tokens.listen(check)]);
+  }
+  unlisten() {
+    for (const stop of this.stops ?? [])
+      stop();
+    this.stops = void 0;
+  }
+};
+
 // src/streams.ts
 function streamOf(source, s, options) {
   const reader = new Reader(source, s, options);
-  const items = reader.items();
-  const close = () => reader.close();
   const stream = {
     get online() {
-      return reader.isOnline;
+      return reader.feed.isOnline;
     },
-    close,
-    next: () => items.next(),
-    return: (value) => (close(), items.return(value)),
-    throw: (error) => (close(), items.throw(error)),
+    close: () => reader.close(),
+    next: (limits) => reader.next(limits),
+    return: async (value) => (reader.leave(), { done: true, value: await value }),
+    throw: (error) => (reader.leave(), Promise.reject(error)),
     [Symbol.asyncIterator]: () => stream
   };
   return stream;
@@ -1262,89 +2610,84 @@ var Reader = class {
     this.source = source;
     this.s = s;
     this.options = options;
-    this.ended = new AbortController();
-    this.failures = 0;
-    this.wasServed = false;
-    this.hasRenewed = false;
-  }
-  get isOnline() {
-    return this.s.group !== void 0 && this.s.isServed;
+    /** The calls of next that have not returned, the first one first. */
+    this.turns = /* @__PURE__ */ new Set();
+    this.feed = new Feed(source, s, options.signal);
   }
   close() {
-    this.ended.abort();
-    this.source.hub.detach(this.s);
+    const { signal } = this.options;
+    this.feed.end(signal?.aborted ? { error: signal.reason } : void 0);
   }
-  async *items() {
-    const signals = [this.options.signal, this.source.closed];
-    const stops = signals.map((signal) => onAbort(signal, () => this.close()));
-    if (signals.some((signal) => signal?.aborted))
-      this.close();
+  /** Is close for a loop that has ended, and so wants no error. */
+  leave() {
+    this.close();
+    if (this.turns.size === 0)
+      this.feed.failure = void 0;
+  }
+  async next(options) {
+    const timeout = timeoutOf(options);
+    const turn = { deadline: now() + timeout };
+    this.turns.add(turn);
     try {
-      while (!this.ended.signal.aborted) {
-        for (const message of await this.next()) {
-          if (this.ended.signal.aborted)
-            break;
-          if (message.event === "refused")
-            throw new Refused(message);
-          yield itemOf(this.s.kind, message);
+      for (let hasWaited = false; ; hasWaited = true) {
+        const refreshing = this.s.hasUnread && this.source.tokens.refresh();
+        if (refreshing)
+          await refreshing;
+        const [first] = this.turns;
+        const result = turn === first && this.take();
+        if (result)
+          return result;
+        if (hasWaited && now() >= turn.deadline) {
+          const error = new Error(`the stream has had no item for ${timeout} s`);
+          throw Object.assign(error, { name: "TimeoutError" });
         }
+        await this.feed.wait(turn.deadline - now());
       }
-      if (this.options.signal?.aborted)
-        throw this.options.signal.reason;
     } finally {
-      for (const stop of stops)
-        stop();
-      this.close();
+      this.turns.delete(turn);
+      if (this.turns.size > 0)
+        this.feed.announce();
     }
   }
-  /** Takes the unread messages, or else takes one step towards getting some. */
-  async next() {
-    const { s } = this;
-    if (this.isOnline || s.unread.length > 0) {
-      this.failures = 0;
-      this.wasServed = true;
-      this.report(true);
+  /** Returns the next result, if there is one, or throws what has ended the stream. */
+  take() {
+    const { feed, s } = this;
+    feed.beginReading();
+    try {
+      if (!feed.isEnded)
+        this.report();
+      const message = s.take();
+      if (message?.event === "refused")
+        throw new Refused(message);
+      if (message)
+        return { done: false, value: itemOf(s.kind, message) };
+    } catch (error) {
+      feed.end({ error });
     }
-    if (s.unread.length > 0) {
-      s.unreadLength = 0;
-      return s.unread.splice(0);
-    }
-    if (s.group) {
-      await new Promise((resolve) => s.wake = resolve);
-    } else if (s.problem) {
-      await this.recover(s.problem);
-    } else {
-      const token = await this.source.tokens.current(this.ended.signal);
-      if (token instanceof Problem)
-        s.problem = token;
-      else if (!this.ended.signal.aborted)
-        this.source.hub.attach(s, token);
-    }
-    return [];
+    const { failure } = feed;
+    feed.failure = void 0;
+    if (failure)
+      throw failure.error;
+    return feed.isEnded ? { done: true, value: void 0 } : void 0;
   }
-  /** Waits for the next attempt, or throws the problem that ends the stream. */
-  async recover(problem) {
-    this.s.problem = void 0;
-    if (problem.lacksRoute)
-      return;
-    this.wasServed || (this.wasServed = this.s.isServed);
-    let mayPass = problem.isTransient || problem.status >= 500;
-    if (problem.status === 401 && typeof this.source.settings.token === "function") {
-      mayPass = this.wasServed || !this.hasRenewed;
-      this.hasRenewed = true;
-    }
-    if (!mayPass)
-      throw new Refused(problem);
-    this.report(false, new Refused(problem));
-    await sleep(problem.pause(++this.failures), [this.ended.signal]);
-  }
-  report(isOnline, error) {
-    if (isOnline === this.reported)
+  report() {
+    const isOnline = this.feed.isOnline || this.s.hasUnread;
+    const error = isOnline ? void 0 : this.feed.outage;
+    if (isOnline === this.reported || !(isOnline || error))
       return;
     this.reported = isOnline;
     this.options.onStatus?.(isOnline, error);
   }
 };
+function timeoutOf(options) {
+  if (options === void 0)
+    return Infinity;
+  checkOptions("next", options, ["timeout"]);
+  const timeout = options?.timeout ?? Infinity;
+  if (typeof timeout === "number" && timeout >= 0)
+    return timeout;
+  throw new TypeError(`timeout must be a number of seconds from 0 on, got ${timeout}`);
+}
 function itemOf(kind, { id, event, value, from, to }) {
   if (event === "lost")
     return { kind: "lost", id, first: from, last: to };
@@ -1356,48 +2699,130 @@ function itemOf(kind, { id, event, value, from, to }) {
 }
 
 // src/tokens.ts
+var POLL_SECONDS = 0.5;
+var UNCACHED_POLL_SECONDS = 5;
 var Tokens = class {
-  constructor(settings) {
+  constructor(settings, source) {
     this.settings = settings;
+    /** The client has one user at a time. On a server, a token function may give each caller's. */
+    this.isOfPage = isBrowser;
+    /** The token function has last answered without waiting for anything. */
+    this.isCached = true;
+    this.listeners = /* @__PURE__ */ new Set();
+    this.source = source;
+  }
+  get source() {
+    return this.given;
+  }
+  set source(source) {
+    const isNew = source !== this.given;
+    this.given = source;
+    if (isNew)
+      this.pending = void 0;
+    if (typeof source !== "function")
+      this.note(checked2(source));
+    else if (!this.isOfPage)
+      this.user = this.last = void 0;
+    else if (isNew && this.listeners.size > 0)
+      void this.current(void 0);
   }
   /**
    * Runs where the caller does, so on a server a token function may read the user from its context.
    * The calls of a page share one that is under way.
    */
   current(signal) {
-    const { token, timeout, attempt } = this.settings;
-    if (typeof token !== "function")
-      return checked(token);
-    const asked = this.pending ?? ask(token, Math.max(timeout, attempt));
-    if (isBrowser && !this.pending) {
-      this.pending = asked;
-      void asked.then(() => this.pending = void 0);
-    }
-    if (!signal)
+    const { given } = this;
+    if (typeof given !== "function")
+      return checked2(given);
+    const asked = this.isOfPage ? this.pending ?? this.askForPage(given) : this.ask(given);
+    if (!signal || !(asked instanceof Promise))
       return asked;
     return new Promise((resolve) => {
       const stop = onAbort(signal, () => resolve(""));
       void asked.then(resolve).then(stop);
     });
   }
+  /** Brings the user of a page up to date, unless that takes time. */
+  refresh() {
+    const asked = this.isOfPage && this.isCached && this.current(void 0);
+    if (!(asked instanceof Promise))
+      return void 0;
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve);
+      void asked.then(resolve).then(() => clearTimeout(timer));
+    });
+  }
+  /** Calls a function soon after the user may have changed, until the result is called. */
+  listen(listener) {
+    this.listeners.add(listener);
+    this.planPoll();
+    return () => {
+      this.listeners.delete(listener);
+      this.planPoll();
+    };
+  }
+  planPoll() {
+    if (!this.isOfPage || this.listeners.size === 0) {
+      clearTimeout(this.poll);
+      this.poll = void 0;
+      return;
+    }
+    this.poll ?? (this.poll = setTimeout(() => {
+      this.poll = void 0;
+      void this.current(void 0);
+      this.planPoll();
+    }, 1e3 * (this.isCached ? POLL_SECONDS : UNCACHED_POLL_SECONDS)));
+  }
+  ask(source) {
+    return ask(source, Math.max(this.settings.timeout, this.settings.attempt));
+  }
+  askForPage(source) {
+    const asked = this.ask(source);
+    if (!(asked instanceof Promise)) {
+      this.isCached = true;
+      return this.note(asked);
+    }
+    let isCached = true;
+    const timer = setTimeout(() => this.isCached = isCached = false);
+    const pending = asked.then((token) => {
+      clearTimeout(timer);
+      if (this.pending !== pending)
+        return token;
+      this.pending = void 0;
+      this.isCached = isCached;
+      return this.note(token);
+    });
+    return this.pending = pending;
+  }
+  /** Records the token of the whole client. A function that fails says nothing about the user. */
+  note(token) {
+    if (token instanceof Problem || token === this.last)
+      return token;
+    const before = this.user;
+    this.last = token;
+    this.user = userOf(token);
+    const isNews = this.user !== before || typeof this.given !== "function";
+    if (isNews)
+      void Promise.resolve().then(() => [...this.listeners].forEach((each) => each()));
+    return token;
+  }
 };
-async function ask(source, seconds) {
-  let timer;
+function ask(source, seconds) {
+  const failed = (error) => new Problem("no_token", String(error), "unsent");
   try {
     const token = source();
-    if (typeof token === "string")
-      return checked(token);
+    if (typeof token !== "object" || token === null)
+      return checked2(token);
+    let timer;
     const late = new Promise((_, reject) => {
       timer = setTimeout(reject, 1e3 * seconds, `no token after ${seconds} s`);
     });
-    return checked(await Promise.race([token, late]));
+    return Promise.race([token, late]).then(checked2, failed).finally(() => clearTimeout(timer));
   } catch (error) {
-    return new Problem("no_token", String(error), "unsent");
-  } finally {
-    clearTimeout(timer);
+    return failed(error);
   }
 }
-function checked(token) {
+function checked2(token) {
   const text = typeof token === "string" ? token.trim() : token ?? "";
   if (typeof text === "string" && /^[!-~]*$/.test(text))
     return text;
@@ -1407,7 +2832,7 @@ function checked(token) {
 // src/client.ts
 var READ_LEVELS = ["linearizable", "lease", "bounded", "stale"];
 var CLIENT_OPTIONS = ["token", "machine", "attempt", "timeout", "silence", "fetch"];
-var QUERY_OPTIONS = ["read", "maxStale", "atLeast", "signal"];
+var QUERY_OPTIONS = ["read", "maxStale", "atLeast", "timeout", "signal"];
 var PAGE_OPTIONS = ["cursor", "after", ...QUERY_OPTIONS];
 var FOLLOW_OPTIONS = ["read", "signal", "onStatus"];
 var WATCH_OPTIONS = ["after", "signal", "onStatus"];
@@ -1418,18 +2843,32 @@ var Client = class {
     checkOptions("Client", options, CLIENT_OPTIONS);
     const list = Array.isArray(urls) ? urls : [urls];
     this.urls = list.map((url) => baseUrl(url, options.machine));
-    this.token = options.token;
     this.attempt = options.attempt ?? 5;
     if (!(this.attempt > 0 && this.attempt <= 60)) {
       throw new TypeError(`attempt must be above 0 and at most 60 seconds, got ${this.attempt}`);
     }
-    this.timeout = options.timeout ?? 30;
-    this.silence = options.silence ?? 15;
+    this.timeout = checkedSeconds("timeout", options.timeout ?? 20);
+    this.silence = checkedSeconds("silence", options.silence ?? 15);
     const nodes = new Nodes(this.urls, options.fetch);
-    const tokens = new Tokens(this);
+    const tokens = this.tokens = new Tokens(this, options.token);
+    const starts = new Starts();
     this.dispatcher = new Dispatcher(this, nodes);
-    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal);
-    this.source = { settings: this, hub: new Hub(this, nodes), tokens, closed: this.closed.signal };
+    const claim = new WaitClaim(() => nodes.current.url);
+    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal, starts, claim);
+    const hub = new Hub(this, nodes);
+    this.source = { settings: this, hub, tokens, starts, closed: this.closed.signal };
+    for (const [name, part] of Object.entries(this)) {
+      if (name !== "urls" && typeof part === "object") {
+        Object.defineProperty(this, name, { enumerable: false });
+      }
+    }
+  }
+  /** A new one ends the streams, unless it is of the same user. */
+  get token() {
+    return this.tokens.source;
+  }
+  set token(token) {
+    this.tokens.source = token;
   }
   /** The highest log index of a result of `call` or `query`, for `atLeast`. */
   get index() {
@@ -1444,7 +2883,7 @@ var Client = class {
     if (options)
       checkOptions("query", options, QUERY_OPTIONS);
     const reading = options ? readingOf(options) : void 0;
-    return await this.calls.query(name, args, options?.signal, reading);
+    return await this.calls.query(name, args, options, reading);
   }
   /** Yields the results of a query, and passes the field `cursor` of each as the next `after`. */
   async *pages(name, args = {}, options = {}) {
@@ -1474,7 +2913,7 @@ var Client = class {
     const s = new Subscription("follow", checkedName(name), encodeArgs(args), reading, void 0);
     return streamOf(this.source, s, options);
   }
-  /** Yields the events of a topic, or of all. */
+  /** Yields the events of a topic, or of all, with those of each later command of this client. */
   watch(topic = "", options = {}) {
     return streamOf(this.source, watchOf("watch", topic, options), options);
   }
@@ -1487,6 +2926,11 @@ var Client = class {
     this.closed.abort();
     return this.dispatcher.close();
   }
+  /** @internal Node prints hidden properties too, if it is asked to. */
+  [Symbol.for("nodejs.util.inspect.custom")]() {
+    return Object.assign(new class Client {
+    }(), this);
+  }
 };
 function readingOf({ read, maxStale, atLeast }) {
   if (read === void 0 && maxStale === void 0 && !atLeast)
@@ -1498,7 +2942,7 @@ function readingOf({ read, maxStale, atLeast }) {
   if (read !== void 0)
     reading.read = read;
   if (maxStale !== void 0)
-    reading.max_stale = duration(maxStale);
+    reading.max_stale = duration(checkedSeconds("maxStale", maxStale));
   if (atLeast)
     reading.at_least = atLeast;
   return reading;

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -216,10 +217,12 @@ func TestSDKRenewsTokens(t *testing.T) {
 			follower.expect("online", "1")
 
 			root := fileWith(t, "root", tokens["root"])
-			a.says(t, "user remove "+client+" --token-file "+root, exit.OK, "OK")
+			renewed := a.says(t, "token create "+client+" --token-file "+root, exit.OK, "tl.")
+			id := fmt.Sprintf("%.6x", sha256.Sum256([]byte(tokens[client])))
+			a.says(t, "token revoke "+id+" --token-file "+root, exit.OK, "OK")
 			d.want(add.using("token", tokens["next"]), "2")
 			follower.expect("offline")
-			if err := os.Rename(fileWith(t, "next", tokens["next"]), file); err != nil {
+			if err := os.Rename(fileWith(t, "next", renewed), file); err != nil {
 				t.Fatal(err)
 			}
 			follower.expect("online", "2")
@@ -328,13 +331,23 @@ func TestSDKInItsLanguage(t *testing.T) {
 		tokens := a.enableAccess(t, "ann", "bo")
 		variables := []string{"TIDELOCK_URL=" + a.urls[0],
 			"TIDELOCK_TOKENS=ann=" + tokens["ann"] + " bo=" + tokens["bo"]}
-		for _, words := range [][]string{{python(), "test_client.py"}, {"node", "client.test.mjs"}} {
+		for _, words := range [][]string{
+			{python(), "test_client.py"}, {"node", "client.test.mjs"}, {"node", "streams.test.mjs"},
+		} {
 			line := append(append(variables, "timeout", "3m"), words...)
 			if output, err := inSDK(t, line...).CombinedOutput(); err != nil {
 				t.Errorf("%s: %v\n%s", words[1], err, output)
 			}
 		}
 	})
+}
+
+// TestSDKSendsRequestsOnNode runs the tests of the JavaScript package that need no node.
+func TestSDKSendsRequestsOnNode(t *testing.T) {
+	output, err := inSDK(t, "timeout", "3m", "node", "http.test.mjs").CombinedOutput()
+	if err != nil {
+		t.Errorf("%v\n%s", err, output)
+	}
 }
 
 // TestSDKRunsTheProgramsOfTheReleasedFiles, with only their addresses and import path changed.

@@ -1,17 +1,21 @@
 import { Calls } from "./calls.js";
 import { Dispatcher } from "./dispatch.js";
+import type { Source } from "./feed.js";
 import { Hub, Subscription } from "./hub.js";
 import { Nodes, type Reading, baseUrl, checkedName, duration } from "./nodes.js";
 import type { Args, CallOptions, ClientOptions, FollowOptions, PageOptions } from "./options.js";
 import { type QueryOptions, type Token, type WatchOptions, checkOptions } from "./options.js";
-import type { Change, Event, Lost, Source, Stream } from "./streams.js";
+import { checkedSeconds } from "./options.js";
+import { Starts } from "./starts.js";
+import type { Change, Event, Lost, Stream } from "./streams.js";
 import { streamOf } from "./streams.js";
+import { WaitClaim } from "./tabs.js";
 import { Tokens } from "./tokens.js";
 import { encodeArgs } from "./values.js";
 
 const READ_LEVELS = ["linearizable", "lease", "bounded", "stale"];
 const CLIENT_OPTIONS = ["token", "machine", "attempt", "timeout", "silence", "fetch"];
-const QUERY_OPTIONS = ["read", "maxStale", "atLeast", "signal"];
+const QUERY_OPTIONS = ["read", "maxStale", "atLeast", "timeout", "signal"];
 const PAGE_OPTIONS = ["cursor", "after", ...QUERY_OPTIONS];
 const FOLLOW_OPTIONS = ["read", "signal", "onStatus"];
 const WATCH_OPTIONS = ["after", "signal", "onStatus"];
@@ -20,10 +24,11 @@ const WATCH_OPTIONS = ["after", "signal", "onStatus"];
 export class Client {
   /** The URLs below which the machine is served. */
   readonly urls: readonly string[];
-  token: Token | undefined;
   attempt: number;
   timeout: number;
   silence: number;
+  /** @internal */
+  readonly tokens: Tokens;
   private readonly closed = new AbortController();
   private readonly dispatcher: Dispatcher;
   private readonly calls: Calls;
@@ -34,18 +39,35 @@ export class Client {
     checkOptions("Client", options, CLIENT_OPTIONS);
     const list: unknown[] = Array.isArray(urls) ? urls : [urls];
     this.urls = list.map((url) => baseUrl(url, options.machine));
-    this.token = options.token;
     this.attempt = options.attempt ?? 5;
     if (!(this.attempt > 0 && this.attempt <= 60)) {
       throw new TypeError(`attempt must be above 0 and at most 60 seconds, got ${this.attempt}`);
     }
-    this.timeout = options.timeout ?? 30;
-    this.silence = options.silence ?? 15;
+    this.timeout = checkedSeconds("timeout", options.timeout ?? 20);
+    this.silence = checkedSeconds("silence", options.silence ?? 15);
     const nodes = new Nodes(this.urls, options.fetch);
-    const tokens = new Tokens(this);
+    const tokens = (this.tokens = new Tokens(this, options.token));
+    const starts = new Starts();
     this.dispatcher = new Dispatcher(this, nodes);
-    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal);
-    this.source = { settings: this, hub: new Hub(this, nodes), tokens, closed: this.closed.signal };
+    const claim = new WaitClaim(() => nodes.current.url);
+    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal, starts, claim);
+    const hub = new Hub(this, nodes);
+    this.source = { settings: this, hub, tokens, starts, closed: this.closed.signal };
+    // The parts hold tokens, so loggers, which walk over the properties, must not find them.
+    for (const [name, part] of Object.entries(this)) {
+      if (name !== "urls" && typeof part === "object") {
+        Object.defineProperty(this, name, { enumerable: false });
+      }
+    }
+  }
+
+  /** A new one ends the streams, unless it is of the same user. */
+  get token(): Token | undefined {
+    return this.tokens.source;
+  }
+
+  set token(token: Token | undefined) {
+    this.tokens.source = token;
   }
 
   /** The highest log index of a result of `call` or `query`, for `atLeast`. */
@@ -62,7 +84,7 @@ export class Client {
   async query<T = any>(name: string, args: Args = [], options?: QueryOptions): Promise<T> {
     if (options) checkOptions("query", options, QUERY_OPTIONS);
     const reading = options ? readingOf(options) : undefined;
-    return (await this.calls.query(name, args, options?.signal, reading)) as T;
+    return (await this.calls.query(name, args, options, reading)) as T;
   }
 
   /** Yields the results of a query, and passes the field `cursor` of each as the next `after`. */
@@ -97,7 +119,7 @@ export class Client {
     return streamOf(this.source, s, options);
   }
 
-  /** Yields the events of a topic, or of all. */
+  /** Yields the events of a topic, or of all, with those of each later command of this client. */
   watch<T = any>(topic = "", options: WatchOptions = {}): Stream<Event<T> | Lost> {
     return streamOf(this.source, watchOf("watch", topic, options), options);
   }
@@ -112,6 +134,11 @@ export class Client {
     this.closed.abort();
     return this.dispatcher.close();
   }
+
+  /** @internal Node prints hidden properties too, if it is asked to. */
+  [Symbol.for("nodejs.util.inspect.custom")](): object {
+    return Object.assign(new (class Client {})(), this);
+  }
 }
 
 function readingOf({ read, maxStale, atLeast }: QueryOptions): Reading | undefined {
@@ -121,7 +148,7 @@ function readingOf({ read, maxStale, atLeast }: QueryOptions): Reading | undefin
   }
   const reading: Reading = {};
   if (read !== undefined) reading.read = read;
-  if (maxStale !== undefined) reading.max_stale = duration(maxStale);
+  if (maxStale !== undefined) reading.max_stale = duration(checkedSeconds("maxStale", maxStale));
   if (atLeast) reading.at_least = atLeast;
   return reading;
 }
