@@ -222,7 +222,7 @@ function checkedArgs(args: Args): string {
   throw new Refused({ error: "too_large", message });
 }
 
-/** Makes the next request of a call smaller than one that a proxy has refused, if that is possible. */
+/** Makes the next request of a call smaller than one that a proxy has refused, if possible. */
 function shrink(call: Call, problem: Problem): boolean {
   if (problem.calls > 1) call.maxBatch = problem.calls >> 1;
   else if (call.ticket && !call.obstacle) call.obstacle = problem;

@@ -10,7 +10,8 @@ import { Client, Refused, TidelockError, Unknown } from "tidelock";
 
 const url = process.env.TIDELOCK_URL;
 const tokens = Object.fromEntries(process.env.TIDELOCK_TOKENS.split(" ").map((p) => p.split("=")));
-const connect = (options) => new Client(url, { token: tokens.ann, attempt: 60, ...options });
+const connect = (options) =>
+  new Client(url, { token: tokens.ann, attempt: 60, timeout: 120, ...options });
 const client = connect();
 const nested = (depth) => (depth ? [nested(depth - 1)] : 1);
 const next = async (stream) => (await stream.next()).value;
