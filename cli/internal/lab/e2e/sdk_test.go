@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -216,10 +217,12 @@ func TestSDKRenewsTokens(t *testing.T) {
 			follower.expect("online", "1")
 
 			root := fileWith(t, "root", tokens["root"])
-			a.says(t, "user remove "+client+" --token-file "+root, exit.OK, "OK")
+			renewed := a.says(t, "token create "+client+" --token-file "+root, exit.OK, "tl.")
+			id := fmt.Sprintf("%.6x", sha256.Sum256([]byte(tokens[client])))
+			a.says(t, "token revoke "+id+" --token-file "+root, exit.OK, "OK")
 			d.want(add.using("token", tokens["next"]), "2")
 			follower.expect("offline")
-			if err := os.Rename(fileWith(t, "next", tokens["next"]), file); err != nil {
+			if err := os.Rename(fileWith(t, "next", renewed), file); err != nil {
 				t.Fatal(err)
 			}
 			follower.expect("online", "2")

@@ -1,4 +1,4 @@
-"""What only Python has. The node at TIDELOCK_URL runs testdata/app.lua, and has TIDELOCK_TOKENS."""
+"""What only Python has. It holds for the nodes of every version."""
 
 import asyncio
 import collections
@@ -11,30 +11,19 @@ import http.server
 import json
 import math
 import multiprocessing
-import os
 import pickle
 import threading
 import time
 import unittest
 import uuid
-from typing import Any, Callable, Dict, List
+from typing import Any, Dict, List
 
 import tidelock
-
-URL = os.environ["TIDELOCK_URL"]
-TOKENS = dict(pair.split("=") for pair in os.environ["TIDELOCK_TOKENS"].split())
-PATIENCE = 60
+from support import PATIENCE, TOKENS, URL, eventually
 
 
 def connect() -> tidelock.Client:
     return tidelock.Client(URL, token=TOKENS["ann"], attempt=PATIENCE)
-
-
-def eventually(holds: Callable[[], bool]) -> None:
-    end = time.monotonic() + PATIENCE
-    while not holds():
-        assert time.monotonic() < end, "the condition does not come true"
-        time.sleep(0.01)
 
 
 def nested(depth: int) -> object:
@@ -71,8 +60,8 @@ class Values(Case):
         cycle: List[object] = []
         cycle.append(cycle)
         nowhere = tidelock.Client("http://127.0.0.1:1", timeout=0)
-        for value in [2**53, {1, 2}, datetime.date.min, object(), "\ud800", {"\ud800": 1}, cycle,
-                      {1.5: 1}, {True: 1}, {None: 1}, {"a": 1, b"a": 2}, nested(33)]:
+        for value in [2**53, {1, 2}, datetime.datetime.min, object(), "\ud800", {"\ud800": 1},
+                      cycle, {1.5: 1}, {True: 1}, {None: 1}, {"a": 1, b"a": 2}, nested(33)]:
             with self.subTest(ascii(value)), self.assertRaises((TypeError, ValueError)):
                 nowhere.call("echo", [value])
         self.assertRaises(TypeError, nowhere.call, "echo", "text")

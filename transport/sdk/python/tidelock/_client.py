@@ -9,10 +9,11 @@ from typing import (Any, AsyncIterator, Dict, Generic, Iterable, Iterator, List,
 
 from ._engine import Engine
 from ._hub import Subscription
-from ._nodes import Settings, Token, base_url, checked_name
+from ._nodes import Settings, base_url, checked_name
 from ._runtime import Asyncio, Blocking, Runtime, run_blocking
 from ._streams import AsyncStream, Change, Event, Lost, Reader, StatusCallback, Stream
-from ._values import Args, encode_args
+from ._tokens import Token
+from ._values import Args, Encode, encode_args
 from ._wire import duration
 
 T = TypeVar("T")
@@ -31,6 +32,7 @@ class _Option(Generic[T]):
 
     def __set__(self, client: "_Base", value: T) -> None:
         setattr(client._settings, self._name, value)
+        client._engine().hub.wake_all()  # their readers compare the token
 
 
 class _Base:
@@ -42,13 +44,17 @@ class _Base:
     silence: _Option[float] = _Option()
 
     def __init__(self, urls: Union[str, Iterable[str]], *, token: Token = None,
-                 machine: Optional[str] = None, attempt: float = 5, timeout: float = 30,
-                 silence: float = 15, tls: Optional[ssl.SSLContext] = None) -> None:
+                 machine: Optional[str] = None, attempt: float = 5, timeout: float = 20,
+                 silence: float = 15, tls: Optional[ssl.SSLContext] = None,
+                 encode: Optional[Encode] = None) -> None:
         """Connects to nothing yet.
 
         token is a string, or a function that returns one. The times are in seconds: a node has
-        attempt to answer, no attempt begins after timeout, and a stream may be quiet for silence.
+        attempt to answer, a call ends after timeout, and a stream may be quiet for silence.
+        encode converts a value of a type that the package does not know.
         """
+        settings = Settings([], token, attempt, timeout, silence, tls, encode)
+        del token  # or the traceback of a mistake below would have it
         is_one = isinstance(urls, str) or not hasattr(urls, "__iter__")
         bases = [base_url(url, machine) for url in ([cast(str, urls)] if is_one else urls)]
         if not bases:
@@ -58,7 +64,16 @@ class _Base:
         if tls is not None and not isinstance(tls, ssl.SSLContext):
             raise TypeError("tls must be an ssl.SSLContext, such as ssl.create_default_context("
                             f'cafile="ca.pem"), got {type(tls).__name__}')
-        self.__setstate__(Settings(bases, token, attempt, timeout, silence, tls))
+        if encode is not None and not callable(encode):
+            raise TypeError(f"encode must be a function, got {type(encode).__name__}")
+        if timeout != timeout:
+            raise ValueError("timeout must be a number of seconds, got nan")
+        settings.urls = bases
+        self.__setstate__(settings)
+
+    def __repr__(self) -> str:
+        urls = getattr(getattr(self, "_settings", None), "urls", [])  # none if __init__ has failed
+        return f"<tidelock.{type(self).__name__} of {', '.join(urls)}>"
 
     def __getstate__(self) -> Settings:
         """A copy, also one in another process, has connections and sessions of its own."""
@@ -89,7 +104,8 @@ class _Base:
 
     def _follow(self, name: str, args: Args, read: Optional[ReadLevel],
                 on_status: Optional[StatusCallback]) -> Reader:
-        s = Subscription("follow", checked_name(name), encode_args(args), _options(read), None)
+        text = encode_args(args, self._settings.encode)
+        s = Subscription("follow", checked_name(name), text, _options(read), None)
         return Reader(self._engine(), s, on_status, self)
 
     def _watch(self, kind: str, name: Optional[str], after: Optional[str],
@@ -110,26 +126,28 @@ class Client(_Base):
     _runtime = Blocking
 
     def call(self, name: str, args: Args = (), *, key: object = None,
-             wait: Optional[float] = None) -> Any:
+             wait: Optional[float] = None, timeout: Optional[float] = None) -> Any:
         """Runs a command at most once, and returns its result, or raises Refused or Unknown.
 
         key is an idempotency key, or that of an Unknown. The script may wait for wait seconds.
+        The call ends within timeout plus wait; timeout is by default that of the client.
         """
-        return run_blocking(self._engine().calls.command(name, args, key, wait))
+        return run_blocking(self._engine().calls.command(name, args, key, wait, timeout))
 
     def query(self, name: str, args: Args = (), *, read: Optional[ReadLevel] = None,
-              max_stale: Optional[float] = None, at_least: Optional[int] = None) -> Any:
+              max_stale: Optional[float] = None, at_least: Optional[int] = None,
+              timeout: Optional[float] = None) -> Any:
         """Returns the result of a query, or raises Refused."""
         options = _options(read, max_stale, at_least)
-        return run_blocking(self._engine().calls.query(name, args, options))
+        return run_blocking(self._engine().calls.query(name, args, options, timeout))
 
     def pages(self, name: str, args: Optional[Mapping[str, object]] = None, *,
               cursor: str = "cursor", after: str = "after",
-              read: Optional[ReadLevel] = None) -> Iterator[Any]:
+              read: Optional[ReadLevel] = None, timeout: Optional[float] = None) -> Iterator[Any]:
         """Yields the results of a query, passing the field cursor of each as the next after."""
         following: Optional[Mapping[str, object]] = args or {}
         while following is not None:
-            page = self.query(name, following, read=read)
+            page = self.query(name, following, read=read, timeout=timeout)
             following = _next_page(following, page, cursor, after)
             yield page
 
@@ -140,7 +158,10 @@ class Client(_Base):
 
     def watch(self, topic: Optional[str] = None, *, after: Optional[str] = None,
               on_status: Optional[StatusCallback] = None) -> Stream[Union[Event, Lost]]:
-        """Yields the events of a topic, or of all, from now on or after the one with an id."""
+        """Yields the events of a topic, or of all, after the one with an id.
+
+        Without one, it begins at its first read, or before the next command of this client.
+        """
         return Stream(self._watch("watch", topic, after, on_status))
 
     def watch_keys(self, prefix: str = "", *, after: Optional[str] = None,
@@ -160,27 +181,29 @@ class Client(_Base):
 
 
 class AsyncClient(_Base):
-    """A Client for asyncio. Its token function may be async. Background threads do its I/O."""
+    """A Client for asyncio. Its token function may be async. A background thread does its I/O."""
 
     _runtime = Asyncio
 
     async def call(self, name: str, args: Args = (), *, key: object = None,
-                   wait: Optional[float] = None) -> Any:
+                   wait: Optional[float] = None, timeout: Optional[float] = None) -> Any:
         """See Client.call. A command whose task is cancelled may still be applied."""
-        return await self._engine().calls.command(name, args, key, wait)
+        return await self._engine().calls.command(name, args, key, wait, timeout)
 
     async def query(self, name: str, args: Args = (), *, read: Optional[ReadLevel] = None,
-                    max_stale: Optional[float] = None, at_least: Optional[int] = None) -> Any:
+                    max_stale: Optional[float] = None, at_least: Optional[int] = None,
+                    timeout: Optional[float] = None) -> Any:
         """See Client.query."""
-        return await self._engine().calls.query(name, args, _options(read, max_stale, at_least))
+        options = _options(read, max_stale, at_least)
+        return await self._engine().calls.query(name, args, options, timeout)
 
     async def pages(self, name: str, args: Optional[Mapping[str, object]] = None, *,
-                    cursor: str = "cursor", after: str = "after",
-                    read: Optional[ReadLevel] = None) -> AsyncIterator[Any]:
+                    cursor: str = "cursor", after: str = "after", read: Optional[ReadLevel] = None,
+                    timeout: Optional[float] = None) -> AsyncIterator[Any]:
         """See Client.pages."""
         following: Optional[Mapping[str, object]] = args or {}
         while following is not None:
-            page = await self.query(name, following, read=read)
+            page = await self.query(name, following, read=read, timeout=timeout)
             following = _next_page(following, page, cursor, after)
             yield page
 

@@ -1,124 +1,74 @@
-"""Carries out single attempts, and sends those that are made at the same time together."""
+"""Carries out single attempts, and ends each by the deadline of its call."""
 
-import collections
 import contextlib
 import dataclasses
+import math
 import os
 import threading
 import time
-from typing import Callable, Deque, Dict, Hashable, List, Optional, Tuple, Union
+from typing import Dict, List, Optional, Sequence, Tuple, Union
 
-from ._answers import Outcome, Problem, Result, cancelled, lost
-from ._http import Interrupt, NoAnswer
+from . import _outcomes as outcomes
+from ._http import NoAnswer
+from ._jobs import Flag, Interrupt, Loop, Task, Wait, run_here
+from ._lanes import Attempt, Flight, Lanes
 from ._nodes import Node, Nodes, Settings
+from ._outcomes import Answer, Problem, Result
 from ._sessions import OWN_KEY, Session
-from ._threads import Timer, Workers
-from ._wire import Answer, Call, Exchange, batch_body
+from ._tokens import Secret
+from ._wire import Call, Exchange, batch_body
 
-MAX_BATCH_CALLS = 1024
-MAX_BATCH_BYTES = 512 << 10  # half of what nginx takes by default
-CALL_BYTES = 400  # of a line, beside its name and arguments
-EAGER_FLIGHTS = 2  # further calls wait for one of these, and so form a batch
-CROWD = 3  # after a batch of so many calls, one flight is enough
-SLOW_SECONDS = 0.01  # after which no call waits for a flight
-MAX_FLIGHTS = 64  # of a lane
 MAX_SESSIONS = 256  # one for each token and node
-CLOSE_SECONDS = 1  # for closing a session
+CLOSE_SECONDS = 1  # for closing all sessions
+MIN_ATTEMPT_SECONDS = 1  # down to which an attempt is shortened to leave time for another node
+# One timer serves all deadlines, as one for each call would cost more than the call.
+MIN_SWEEP_SECONDS = 0.01
+MAX_SWEEP_SECONDS = 5
 
-
-class Attempt:
-    """One sending of a call. wake is called, on any thread, once it has its answer."""
-
-    def __init__(self, call: Call, token: str, wake: Callable[[], None]) -> None:
-        self.call, self.token, self.wake = call, token, wake
-        self.answer: Optional[Answer] = None
-        self.flight: Optional[_Flight] = None
-
-
-class _Lane:
-    """The attempts that can share a request."""
-
-    def __init__(self, name: Hashable, is_single: bool, needs_session: bool) -> None:
-        self.name, self.is_single = name, is_single  # single: for a node without batches
-        self.needs_session = needs_session  # its commands have neither a key nor a ticket
-        self.queue: Deque[Attempt] = collections.deque()
-        self.flights: List[_Flight] = []
-        self.has_timer = False
-
-    def has_slot(self, eager: int) -> bool:
-        if len(self.flights) >= MAX_FLIGHTS or self.flights and not self.flights[-1].attempts:
-            return False  # the last flight is about to take the queue
-        slow = time.monotonic() - SLOW_SECONDS
-        return self.is_single or sum(f.began > slow for f in self.flights) < eager
-
-    def take(self) -> List[Attempt]:
-        taken: List[Attempt] = []
-        size = 0
-        most: float = 1 if self.is_single else MAX_BATCH_CALLS
-        while self.queue:
-            call = self.queue[0].call
-            size += len(call.name) + len(call.args) + CALL_BYTES
-            most = min(most, call.max_batch)
-            if len(taken) >= most or taken and size > MAX_BATCH_BYTES:
-                break
-            taken.append(self.queue.popleft())
-        return [attempt for attempt in taken if attempt.answer is None]
-
-
-class _Flight:
-    """A request with its attempts."""
-
-    def __init__(self, lane: _Lane) -> None:
-        self.lane, self.began, self.interrupt = lane, time.monotonic(), Interrupt()
-        self.attempts: List[Attempt] = []
+_Owner = Tuple[Secret, Node]
 
 
 class _Opening:
     """The opening of a session, which other flights wait for."""
 
     def __init__(self) -> None:
-        self.ended = threading.Event()
+        self.ended = Flag()
         self.problem: Optional[Problem] = None
 
 
 class Dispatcher:
     """Sends attempts to the current node. One lock guards lanes, sessions and answers."""
 
-    def __init__(self, settings: Settings, nodes: Nodes, timer: Timer) -> None:
-        self._settings, self._nodes, self._timer = settings, nodes, timer
-        self._workers = Workers()
+    def __init__(self, settings: Settings, nodes: Nodes, loop: Loop) -> None:
+        self._settings, self._nodes, self._loop = settings, nodes, loop
         self._lock = threading.Lock()
-        self._lanes: Dict[Hashable, _Lane] = {}
+        self._lanes = Lanes(nodes, loop, self._launch, self._locked)
         # A session takes new commands only at the node that has opened it: another may be too old.
-        self._sessions: Dict[Tuple[str, Node], Session] = {}
-        self._openings: Dict[Tuple[str, Node], _Opening] = {}
+        self._sessions: Dict[_Owner, Session] = {}
+        self._openings: Dict[_Owner, _Opening] = {}
+        self._sweep_at = math.inf
         self._is_closed = False
-        self._is_crowded = False  # the callers of the last batch are about to call again
         self.index = 0
 
     def submit(self, attempt: Attempt, may_block: bool) -> None:
         """Begins an attempt. If it is alone and may block, it runs on the caller's thread."""
         with self._lock:
             if self._is_closed:
-                attempt.answer = cancelled(Outcome.UNSENT)
+                attempt.answer = outcomes.cancelled(False)
                 return
-            lane = self._lane_of(attempt)
-            is_alone = lane.is_single or not (lane.flights or self._is_crowded)
-            if lane.queue or not (may_block and is_alone):
-                lane.queue.append(attempt)
-                self._pump(lane)
+            flight = self._lanes.add(attempt, may_block)
+            if flight is None:
+                if attempt.call.deadline < self._sweep_at or self._sweep_at == math.inf:
+                    self._plan_sweep(attempt.call.deadline)
                 return
-            flight = attempt.flight = _Flight(lane)
-            flight.attempts.append(attempt)
-            lane.flights.append(flight)
-        self._fly(flight)
+        run_here(self._fly(flight), flight.interrupt)
+        if attempt.answer is None:  # it has joined another flight
+            self._locked(lambda: self._plan_sweep(attempt.call.deadline))
 
     def abandon(self, attempt: Attempt) -> None:
-        """Ends an attempt whose caller has left, and its request if nobody else waits for that."""
+        """Ends an attempt whose caller has left."""
         with self._lock:
-            attempt.answer = attempt.answer or cancelled(Outcome.UNKNOWN)
-            if attempt.flight and all(other.answer for other in attempt.flight.attempts):
-                attempt.flight.interrupt.set()
+            self._end([attempt], None)
 
     def settle(self, call: Call) -> None:
         """Records that nobody will ask for the result of a call again."""
@@ -127,117 +77,118 @@ class Dispatcher:
                 call.ticket.session.settle(call.ticket.seq)
                 call.ticket = call.obstacle = None
 
-    def close(self) -> List[Tuple[str, Node, Session]]:
-        """Ends all attempts, and returns the sessions that can be closed."""
+    def close(self) -> None:
+        """Ends all attempts, and lets the cluster drop the last results of sessions at once."""
         with self._lock:
             self._is_closed = True
-            lanes = list(self._lanes.values())
-            queued = [attempt for lane in lanes for attempt in lane.queue]
-            flights = [flight for lane in lanes for flight in lane.flights]
             sessions, self._sessions = self._sessions, {}
-            for lane in lanes:
-                lane.queue.clear()
-            unneeded = [(*owner, s) for owner, s in sessions.items() if s.is_unneeded()]
-        self._answer([(attempt, cancelled(Outcome.UNSENT)) for attempt in queued])
-        for flight in flights:
-            flight.interrupt.set()
-        return unneeded
+            unneeded = {owner: s for owner, s in sessions.items() if s.is_unneeded()}
+            self._end(list(self._lanes.open_attempts()), None)
+            for flight in self._lanes.flights():
+                flight.interrupt.set()
+        deadline, interrupt = time.monotonic() + CLOSE_SECONDS, Interrupt()
+        with contextlib.suppress(NoAnswer):  # a session that stays open expires
+            for (token, node), session in unneeded.items():
+                exchange = Exchange(self._nodes, node, token, CLOSE_SECONDS, deadline, interrupt)
+                run_here(exchange.close_session(session), interrupt)
 
-    def _lane_of(self, attempt: Attempt) -> _Lane:
-        call = attempt.call
-        is_single = not call.ticket and self._nodes.current.is_old()
-        needs_session = call.kind == "command" and call.key is None and call.ticket is None
-        group: Hashable = call.ticket.session if call.ticket else needs_session
-        if call.kind == "await" or is_single and call.wait_until is not None:
-            group = call  # it holds its connection for long
-        name = (attempt.token, group, is_single)
-        lane = self._lanes.get(name)
-        if lane is None:
-            lane = self._lanes[name] = _Lane(name, is_single, needs_session)
-        return lane
-
-    def _pump(self, lane: _Lane) -> None:
-        """Begins a flight for the queue, now or when the others have become slow."""
-        if not lane.queue:
-            if not lane.flights and self._lanes.get(lane.name) is lane:
-                del self._lanes[lane.name]
-            return
-        self._timer.start()
-        if lane.has_slot(1 if self._is_crowded else EAGER_FLIGHTS):
-            flight = _Flight(lane)
-            self._workers.run(lambda: self._board(flight))
-            lane.flights.append(flight)
-        elif not lane.has_timer:
-            lane.has_timer = True
-            self._timer.after(SLOW_SECONDS, lambda: self._pump_again(lane))
-
-    def _pump_again(self, lane: _Lane) -> None:
+    def _locked(self, task: Task) -> None:
         with self._lock:
-            lane.has_timer = False
-            self._pump(lane)
+            task()
 
-    def _board(self, flight: _Flight) -> None:
-        """Takes the queue only now, as it has grown while this thread woke up."""
+    def _end(self, attempts: List[Attempt], url: Optional[str]) -> None:
+        """Ends attempts as late at a URL, or as cancelled, and requests that nobody waits for."""
+        for a in attempts:
+            problem = outcomes.late(url, a.is_sent) if url else outcomes.cancelled(a.is_sent)
+            a.answer = a.answer or problem
+            a.wake()
+        for flight in {attempt.flight for attempt in attempts}:
+            if flight and all(a.answer or a.flight is not flight for a in flight.attempts):
+                flight.interrupt.set()
+
+    def _plan_sweep(self, deadline: float) -> None:
+        now = time.monotonic()
+        at = min(max(deadline, now + MIN_SWEEP_SECONDS), now + MAX_SWEEP_SECONDS)
+        if at < self._sweep_at:
+            self._sweep_at = at
+            self._loop.after(at - now, lambda: self._sweep(at))
+
+    def _sweep(self, at: float) -> None:
+        """Ends the attempts whose deadline has come."""
         with self._lock:
-            flight.attempts = flight.lane.take()
-            for attempt in flight.attempts:
-                attempt.flight = flight
-            self._pump(flight.lane)
-        self._fly(flight)
+            if at != self._sweep_at:
+                return
+            self._sweep_at, now = math.inf, time.monotonic()
+            attempts = list(self._lanes.open_attempts())
+            late = [a for a in attempts if a.call.deadline <= now]
+            url = self._nodes.current.url
+            for node in {a.flight.node for a in late if a.flight}:
+                self._nodes.leave(node)  # or calls with a short timeout would stay at a dead one
+            self._end(late, url)
+            if len(late) < len(attempts):
+                self._plan_sweep(min(a.call.deadline for a in attempts if a.answer is None))
 
-    def _fly(self, flight: _Flight) -> None:
-        node = self._nodes.current
+    def _launch(self, flight: Flight) -> None:
+        self._loop.run(lambda: self._fly(flight), flight.interrupt)
+
+    async def _fly(self, flight: Flight) -> None:
         problem: Optional[Problem] = None
         try:
+            if not flight.has_boarded:
+                with self._lock:
+                    self._lanes.board(flight)
             if flight.attempts:
-                token = flight.attempts[0].token
-                exchange = Exchange(node, token, self._settings.attempt, flight.interrupt)
-                problem = self._send(flight, exchange)
+                problem = await self._send(flight, self._exchange_for(flight))
         except NoAnswer as error:
-            problem = lost(error)
+            problem = outcomes.lost(error)
         finally:
-            unanswered = [attempt for attempt in flight.attempts if attempt.answer is None]
-            if unanswered:
-                problem = problem or lost(NoAnswer(f"{node.url}: the answer is cut off", True))
-                self._fail(unanswered, node, problem)
             with self._lock:
-                self._is_crowded = len(flight.attempts) >= CROWD
-                flight.lane.flights.remove(flight)
-                self._pump(flight.lane)
+                unanswered = flight.open_attempts()
+                if unanswered:
+                    self._fail(unanswered, flight, problem)
+                self._lanes.land(flight)
 
-    def _send(self, flight: _Flight, exchange: Exchange) -> Optional[Problem]:
+    def _exchange_for(self, flight: Flight) -> Exchange:
+        """A node gets no more time than its callers have, and if possible only half of that."""
+        deadline = max([attempt.call.deadline for attempt in flight.attempts])
+        left = max(0.001, deadline - time.monotonic())
+        if len(self._nodes.all) > 1 and left > MIN_ATTEMPT_SECONDS:
+            left = max(left / 2, MIN_ATTEMPT_SECONDS)
+        return Exchange(self._nodes, flight.node, flight.attempts[0].token,
+                        min(self._settings.attempt, left), deadline, flight.interrupt)
+
+    async def _send(self, flight: Flight, exchange: Exchange) -> Optional[Problem]:
         """Returns the problem of the attempts that it has not answered."""
-        first = flight.attempts[0]
-        if flight.lane.is_single:
-            if flight.lane.needs_session:
-                first.call.key = f"{OWN_KEY}key:{os.urandom(16).hex()}"
-            answer = exchange.single(first.call)
-            if isinstance(answer, Problem):
-                return dataclasses.replace(answer, lacks_route=False)
-            self._answer([(first, answer)])
-            return None
-        if flight.lane.needs_session:
-            problem = self._number(flight, exchange)
-            if problem:
-                return dataclasses.replace(problem, outcome=Outcome.UNSENT)
-        with self._lock:  # a caller that leaves takes its ticket along
-            attempts = [attempt for attempt in flight.attempts if attempt.answer is None]
-            calls = [attempt.call for attempt in attempts]
-            if not calls:
-                return None
-            body = batch_body(calls)
+        lane, sent = flight.lane, list(flight.attempts)
+
+        def board() -> Sequence[Call]:
+            with self._lock:
+                return _mark_sent(flight, sent)
+
+        def board_batch() -> Tuple[Sequence[Call], bytes]:
+            with self._lock:  # a caller that leaves takes its ticket along
+                calls = _mark_sent(flight, sent)
+                return calls, batch_body(calls, flight.is_held)
 
         def deliver(answers: List[Tuple[int, Answer]]) -> None:
             if any(isinstance(a, Problem) and a.is_transient() for _, a in answers):
-                self._nodes.leave(exchange.node)
-            self._answer([(attempts[position], answer) for position, answer in answers])
+                self._nodes.leave(flight.node)
+            self._answer([(sent[position], answer) for position, answer in answers])
 
-        return exchange.batch(calls, body, deliver)
+        if lane.locates:
+            return await exchange.locate(board, deliver, lane.is_single)
+        if lane.is_single:
+            return await exchange.single(board, deliver)
+        if lane.needs_session:
+            problem = await self._number(flight, exchange)
+            if problem:
+                return outcomes.of_opening(problem)
+        return await exchange.batch(board_batch, deliver, flight.is_held)
 
-    def _number(self, flight: _Flight, exchange: Exchange) -> Optional[Problem]:
+    async def _number(self, flight: Flight, exchange: Exchange) -> Optional[Problem]:
         """Gives each command a ticket, in a session that it opens if necessary."""
-        owner = flight.attempts[0].token, exchange.node
-        while True:
+        owner = flight.attempts[0].token, flight.node
+        while not flight.interrupt.is_set and time.monotonic() < exchange.deadline:
             with self._lock:
                 session = self._sessions.get(owner)
                 if session and session.has_room(len(flight.attempts)):
@@ -250,18 +201,24 @@ class Dispatcher:
                     opening = self._openings[owner] = own
                     self._sessions.pop(owner, None)
             if opening is own:
-                self._open(owner, exchange, session, own)
-            opening.ended.wait()
+                await self._open(owner, exchange, session, own)
+            else:
+                with contextlib.suppress(InterruptedError):
+                    await Wait(opening.ended, exchange.deadline)
             if opening.problem:
                 return opening.problem
+        return outcomes.lost(NoAnswer(f"{flight.node.url}: no session was opened", False))
 
-    def _open(self, owner: Tuple[str, Node], exchange: Exchange, old: Optional[Session],
-              opening: _Opening) -> None:
+    async def _open(self, owner: _Owner, exchange: Exchange, old: Optional[Session],
+                    opening: _Opening) -> None:
         opened: Union[Session, Problem, None] = None
         try:
-            opened = exchange.open_session(old if old and old.is_unneeded() else None)
+            opened = await exchange.open_session(old if old and old.is_unneeded() else None)
         except NoAnswer as error:
-            opened = lost(error)
+            # If only the callers of this flight have left, another flight opens the session.
+            is_interrupted = isinstance(error.__cause__, InterruptedError)
+            if not is_interrupted or owner[1] is not self._nodes.current:
+                opened = dataclasses.replace(outcomes.lost(error), is_rerouted=is_interrupted)
         finally:
             with self._lock:
                 del self._openings[owner]
@@ -273,18 +230,26 @@ class Dispatcher:
                     opening.problem = opened
             opening.ended.set()
 
-    def _fail(self, attempts: List[Attempt], node: Node, problem: Problem) -> None:
-        if self._is_closed:
-            problem = cancelled(problem.outcome)
-        if problem.lacks_route:
-            node.mark_old()
-        is_stranded = problem.lacks_route and attempts[0].call.ticket is not None
-        if is_stranded:  # it must stay in its session, so it needs a newer node
-            problem = dataclasses.replace(problem, status=0, lacks_route=False)
-        is_faulty = problem.is_transient() or problem.outcome is Outcome.UNKNOWN
-        if is_faulty and not problem.lacks_route and not problem.is_oversize():
+    def _fail(self, attempts: List[Attempt], flight: Flight, problem: Optional[Problem]) -> None:
+        node, now = flight.node, time.monotonic()
+        if all(attempt.call.deadline <= now for attempt in attempts):
             self._nodes.leave(node)
-        self._answer([(attempt, problem) for attempt in attempts])
+            self._end(attempts, node.url)
+            return
+        is_sent = any(attempt.is_sent for attempt in attempts)
+        problem = problem or outcomes.lost(NoAnswer(f"{node.url}: the answer is cut off", is_sent))
+        if flight.interrupt.is_set:  # while callers still wait, only Nodes does that
+            problem = dataclasses.replace(problem, is_rerouted=True)
+        if problem.lacks_route and flight.lane.is_single:
+            problem = dataclasses.replace(problem, lacks_route=False)
+        elif problem.lacks_route and attempts[0].call.ticket:
+            node.mark_old()
+            problem = outcomes.of_stranded(problem)
+        self._nodes.note(node, problem)
+        for attempt in attempts:
+            is_skipped = is_sent and not attempt.is_sent  # its deadline had come
+            attempt.answer = outcomes.late(node.url, False) if is_skipped else problem
+            attempt.wake()
 
     def _answer(self, answers: List[Tuple[Attempt, Answer]]) -> None:
         with self._lock:
@@ -300,8 +265,12 @@ class Dispatcher:
             attempt.wake()
 
 
-def close_sessions(sessions: List[Tuple[str, Node, Session]]) -> None:
-    """Lets the cluster drop the last results at once. A session that stays open expires."""
-    with contextlib.suppress(NoAnswer):
-        for token, node, session in sessions:
-            Exchange(node, token, CLOSE_SECONDS, Interrupt()).close_session(session)
+def _mark_sent(flight: Flight, sent: List[Attempt]) -> List[Call]:
+    """Leaves in sent the attempts whose callers still wait: no call is sent after it has ended."""
+    now = time.monotonic()
+    sent[:] = [a for a in sent if a.answer is None and a.flight is flight and a.call.deadline > now]
+    for attempt in sent:
+        attempt.is_sent = True
+        if flight.lane.is_single and flight.lane.needs_session:
+            attempt.call.key = f"{OWN_KEY}key:{os.urandom(16).hex()}"
+    return [attempt.call for attempt in sent]

@@ -1,29 +1,40 @@
 """HTTP connections to one node, which are kept between requests."""
 
 import base64
-import contextlib
 import http.client
-import select
+import re
 import socket
 import ssl
 import threading
 import time
 import urllib.parse
 import urllib.request
-from typing import Callable, Dict, Iterator, List, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple, TypeVar, cast
+
+from ._jobs import Interrupt, is_ready
+from ._sockets import READ_BYTES, Host, Patience, receive, send, shake_hands
+
+T = TypeVar("T")
 
 MAX_IDLE = 16  # connections to one node
 IDLE_SECONDS = 50  # less than the minute after which many proxies drop a connection
 
-_FOREIGN_BODY = (ValueError, LookupError, TypeError)  # what reading the page of a proxy raises
+# The last three are what reading the page of a proxy raises.
+_FAILURES = (OSError, http.client.HTTPException, ValueError, LookupError, TypeError)
+# The reasons of OpenSSL for a certificate that either side rejects, and for a port without TLS.
+_BAD_CERTIFICATE = re.compile("CERTIFICATE|UNKNOWN_CA")
+_BAD_PROTOCOL = re.compile("VERSION|PROTOCOL|RECORD_LAYER|HANDSHAKE_FAILURE")
 
 
 class NoAnswer(Exception):
-    """A request has no answer. Unless is_sent, none of it has left the client."""
+    """A request has no answer. Unless is_sent, none of it has left the client.
 
-    def __init__(self, message: str, is_sent: bool) -> None:
+    is_mistake says that the cause is in a configuration, so that no repetition at this URL helps.
+    """
+
+    def __init__(self, message: str, is_sent: bool, is_mistake: bool = False) -> None:
         super().__init__(message)
-        self.is_sent = is_sent
+        self.is_sent, self.is_mistake = is_sent, is_mistake
 
 
 class Request(NamedTuple):
@@ -31,121 +42,218 @@ class Request(NamedTuple):
     path: str
     body: Optional[bytes]
     headers: Dict[str, str]
-    seconds: float  # for which the node may be quiet
 
 
-class Interrupt:
-    """Lets another thread end a request, by shutting its connection down."""
+class _Short(Exception):
+    """More has to arrive."""
+
+
+class _Received:
+    """What has arrived, as the socket and file that http.client parses. It never blocks.
+
+    http.client changes its state only once it has a whole head, or the whole size of a chunk. So a
+    step that ends with _Short can be repeated from mark.
+    """
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()
-        self._socket: Optional[socket.socket] = None
-        self.is_set = False
+        self.data, self.has_ended = b"", False
+        self.at = self.mark = 0
 
-    def set(self) -> None:
-        with self._lock:
-            self.is_set = True
-            if self._socket is not None:
-                with contextlib.suppress(OSError):  # SSLSocket's own method is not for threads
-                    socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
+    def add(self, data: bytes) -> None:
+        self.data, self.has_ended = self.data[self.mark:] + data, not data
+        self.at = self.mark = 0
 
-    def attach(self, sock: Optional[socket.socket]) -> bool:
-        """Names the socket of the request, and reports whether that may go on."""
-        with self._lock:
-            self._socket = sock
-            return not self.is_set
+    def makefile(self, mode: str) -> "_Received":
+        return self
+
+    def readline(self, limit: int) -> bytes:
+        at = self.at
+        end = self.data.find(b"\n", at, at + limit) + 1
+        if not end:
+            return self.read(limit)
+        self.at = end
+        return self.data[at:end]
+
+    def read(self, size: int) -> bytes:
+        if len(self.data) - self.at < size and not self.has_ended:
+            raise _Short
+        return self.read1(size)
+
+    def read1(self, size: int) -> bytes:
+        part = self.data[self.at:self.at + size]
+        if size and not part and not self.has_ended:
+            self.mark = self.at  # the size of the chunk has been taken
+            raise _Short
+        self.at += len(part)
+        return part
+
+    def close(self) -> None:
+        pass
+
+    flush = close
 
 
 class Connections:
     """The connections to an address. Like urllib, it obeys http_proxy, https_proxy and no_proxy."""
 
     def __init__(self, url: str, tls: Callable[[], ssl.SSLContext]) -> None:
-        self._url, self._tls = urllib.parse.urlsplit(url), tls
-        self._prefix = self._url.path
+        self.url, self.tls = urllib.parse.urlsplit(url), tls
+        self.proxy = _proxy_of(self.url)
+        self.host = Host(*_address(self.proxy or self.url))
+        self.prefix = urllib.parse.quote(self.url.path, safe="/%:@!$&'()*+,;=")
+        self.headers = {"Host": self.url.netloc, "Accept-Encoding": "identity"}
+        if self.proxy and self.url.scheme == "http":
+            self.prefix = f"http://{self.url.netloc}{self.prefix}"
+            self.headers.update(_login(self.proxy))
+        self.heard_at = 0.0  # when the last response began
+        self.active: Set[Interrupt] = set()  # those of the requests under way
         self._lock = threading.Lock()
-        self._idle: List[Tuple[http.client.HTTPConnection, float]] = []
+        self._idle: List[Tuple[socket.socket, float]] = []
         self._is_closed = False
-        self._proxy = _proxy_of(self._url)
-        self._headers: Dict[str, str] = {}
-        if self._proxy and self._url.scheme == "http":
-            self._prefix, self._headers = url, _login(self._proxy)
-
-    @contextlib.contextmanager
-    def open(self, request: Request, interrupt: Interrupt) -> Iterator[http.client.HTTPResponse]:
-        """Sends a request. Its errors, and those of reading the response, are NoAnswer."""
-        connection, response, is_sent, is_kept = self._take(), None, False, False
-        try:
-            if connection.sock is None:
-                connection.timeout = request.seconds
-                connection.connect()
-            elif connection.sock.gettimeout() != request.seconds:
-                connection.sock.settimeout(request.seconds)
-            if not interrupt.attach(connection.sock):
-                raise InterruptedError("cancelled")
-            is_sent = True
-            self._send(connection, request)
-            response = connection.getresponse()
-            yield response
-            is_kept = response.isclosed() and connection.sock is not None
-        except (OSError, http.client.HTTPException, *_FOREIGN_BODY) as error:
-            raise NoAnswer(f"{self._url.geturl()}: {error!r}", is_sent) from error
-        finally:
-            if not (interrupt.attach(None) and is_kept and self._keep(connection)):
-                connection.close()
-                if response is not None:
-                    response.close()
 
     def close(self) -> None:
         with self._lock:
             idle, self._idle, self._is_closed = self._idle, [], True
-        for connection, _ in idle:
-            connection.close()
+        for sock, _ in idle:
+            sock.close()
 
-    def _send(self, connection: http.client.HTTPConnection, request: Request) -> None:
-        """Writes head and body at once. http.client would wake the node for each."""
-        parts: List[bytes] = []
-        setattr(connection, "send", parts.append)
-        connection.putrequest(request.method, self._prefix + request.path)
-        for name, value in (*request.headers.items(), *self._headers.items()):
-            connection.putheader(name, value)
-        if request.body is not None:
-            connection.putheader("Content-Length", str(len(request.body)))
-        connection.endheaders(request.body)
-        with contextlib.suppress(BrokenPipeError, ConnectionResetError):  # it may have answered 413
-            connection.sock.sendall(b"".join(parts))
-
-    def _keep(self, connection: http.client.HTTPConnection) -> bool:
+    def keep(self, sock: socket.socket) -> bool:
         with self._lock:
             if self._is_closed or len(self._idle) >= MAX_IDLE:
                 return False
-            self._idle.append((connection, time.monotonic()))
+            self._idle.append((sock, time.monotonic()))
             return True
 
-    def _take(self) -> http.client.HTTPConnection:
+    def take(self) -> Optional[socket.socket]:
+        """Returns an idle connection. One that is readable has been closed by the server."""
         while True:
             with self._lock:
                 if not self._idle:
-                    break
-                connection, since = self._idle.pop()
-            if time.monotonic() - since < IDLE_SECONDS and not _has_ended(connection.sock):
-                return connection
-            connection.close()
-        host, port = _address(self._proxy or self._url)
-        if self._url.scheme == "http":
-            return http.client.HTTPConnection(host, port)
-        connection = http.client.HTTPSConnection(host, port, context=self._tls())
-        if self._proxy:
-            connection.set_tunnel(*_address(self._url), headers=_login(self._proxy))
-        return connection
+                    return None
+                sock, since = self._idle.pop()
+            if time.monotonic() - since < IDLE_SECONDS and not is_ready(sock, False, 0):
+                return sock
+            sock.close()
 
 
-def _has_ended(sock: socket.socket) -> bool:
-    """Reports whether an idle connection is readable, which means that the server has closed it."""
-    if not hasattr(select, "poll"):  # Windows
-        return bool(select.select([sock], [], [], 0)[0])
-    poll = select.poll()
-    poll.register(sock, select.POLLIN)
-    return bool(poll.poll(0))
+class Link:
+    """A connection for one request of a job. Within its with block, all failures are NoAnswer."""
+
+    response: http.client.HTTPResponse
+
+    def __init__(self, connections: Connections, patience: Patience, interrupt: Interrupt) -> None:
+        self._connections, self.patience, self._interrupt = connections, patience, interrupt
+        self._sock: Optional[socket.socket] = None
+        self._received = _Received()
+        self._is_sent = self._lacks_login = False
+        self._is_free = False  # the connection could take another request
+
+    def __enter__(self) -> "Link":
+        self._connections.active.add(self._interrupt)
+        return self
+
+    def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
+        connections, sock, received = self._connections, self._sock, self._received
+        connections.active.discard(self._interrupt)
+        is_clean = self._is_free and received.at == len(received.data) and not received.has_ended
+        if sock and not (is_clean and error is None and connections.keep(sock)):
+            sock.close()
+        if isinstance(error, _FAILURES):
+            raise NoAnswer(f"{connections.url.geturl()}: {error!r}", self._is_sent,
+                           self._is_mistake(error)) from error
+
+    async def connect(self) -> None:
+        self._sock = self._connections.take()
+        if self._sock is None:
+            await self._dial()
+        self._is_free = True
+
+    async def send(self, request: Request) -> http.client.HTTPResponse:
+        """Writes a request after connect, and returns the response for its status and headers."""
+        connections = self._connections
+        data = _written(request, connections.prefix, connections.headers)
+        self._is_sent, self._is_free = True, False
+        await self._exchange(request.method, data)
+        self.patience.alarm, connections.heard_at = None, time.monotonic()
+        return self.response
+
+    async def read(self) -> bytes:
+        """Returns the next part of the body, or none at its end."""
+        response = self.response
+        part = b"" if response.length == 0 else await self._parse(response.read1, READ_BYTES)
+        self._is_free = not part and not response.will_close
+        return part
+
+    async def read_all(self, limit: int) -> bytes:
+        """Returns the body, or raises ValueError if that has more bytes than limit."""
+        body = bytearray()
+        while part := await self.read():
+            body += part
+            if len(body) > limit:
+                raise ValueError(f"the response has more than {limit} bytes")
+        return bytes(body)
+
+    async def _dial(self) -> None:
+        connections = self._connections
+        self._sock = await connections.host.connect(self.patience)
+        if connections.url.scheme == "http":
+            return
+        if connections.proxy:
+            await self._tunnel(connections.proxy)
+        self._sock = secure = connections.tls().wrap_socket(
+            self._sock, server_hostname=connections.url.hostname, do_handshake_on_connect=False)
+        await shake_hands(secure, self.patience)
+
+    async def _exchange(self, method: str, data: memoryview) -> None:
+        assert self._sock
+        try:
+            await send(self._sock, data, self.patience)
+        except (BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
+            pass  # the server may have answered, as with 413
+        self._received = _Received()
+        self._received.add(await receive(self._sock, self.patience))
+        self.response = http.client.HTTPResponse(cast(Any, self._received), method=method)
+        await self._parse(self.response.begin)
+
+    async def _parse(self, step: Callable[..., T], *args: object) -> T:
+        """Repeats a step of http.client until enough has arrived for it."""
+        assert self._sock
+        received = self._received
+        while True:
+            received.mark = received.at
+            try:
+                return step(*args)
+            except _Short:
+                pass
+            received.add(await receive(self._sock, self.patience))
+
+    async def _tunnel(self, proxy: urllib.parse.SplitResult) -> None:
+        host, port = _address(self._connections.url)
+        target = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+        request = Request("CONNECT", target, None, _login(proxy))
+        await self._exchange("CONNECT", _written(request, "", {"Host": target}))
+        if self.response.status != 200:
+            self._lacks_login = self.response.status == 407
+            raise OSError(f"the proxy has answered {self.response.status} to CONNECT")
+
+    def _is_mistake(self, error: BaseException) -> bool:
+        reason = str(getattr(error, "reason", "")) if isinstance(error, ssl.SSLError) else ""
+        if _BAD_CERTIFICATE.search(reason):  # with TLS 1.3, a server says so only after the request
+            return True
+        is_unusable = self._lacks_login or isinstance(error, ValueError)  # such as a host's name
+        return not self._is_sent and (is_unusable or _BAD_PROTOCOL.search(reason) is not None)
+
+
+def _written(request: Request, prefix: str, common: Dict[str, str]) -> memoryview:
+    """Returns head and body, to be written at once. A traceback does not print a view's token."""
+    headers = {**common, **request.headers}
+    if not headers["Host"].isascii():
+        headers["Host"] = headers["Host"].encode("idna").decode()
+    if request.body is not None:
+        headers["Content-Length"] = str(len(request.body))
+    lines = "".join([f"{name}: {value}\r\n" for name, value in headers.items()])
+    head = f"{request.method} {prefix}{request.path} HTTP/1.1\r\n{lines}\r\n"
+    return memoryview(head.encode() + (request.body or b""))
 
 
 def _address(url: urllib.parse.SplitResult) -> Tuple[str, int]:

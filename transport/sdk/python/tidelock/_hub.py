@@ -4,15 +4,18 @@ import collections
 import dataclasses
 import random
 import threading
-import urllib.parse
-from typing import Any, Callable, Deque, Dict, Iterator, List, Optional, Set, Tuple, Union
+from typing import Any, Callable, Deque, Dict, Iterable, List, Optional, Set, Tuple, Union
 
-from ._answers import Outcome, Problem, cancelled, lost, problem_in, problem_of
-from ._http import Interrupt, NoAnswer, Request
+from . import _outcomes as outcomes
+from ._http import NoAnswer, Request
+from ._jobs import Interrupt, Loop
 from ._nodes import Node, Nodes, Settings, segment
-from ._threads import Timer
-from ._values import decode, dump
-from ._wire import headers_for, lines_of, option_headers
+from ._outcomes import Problem
+from ._sockets import Patience
+from ._tokens import Secret
+from ._values import dump
+from ._wire import (Events, headers_for, is_stream, message_of, option_headers, problem_of,
+                    watch_path)
 
 Message = Dict[str, Any]  # the data of an event of POST /v1/streams
 
@@ -30,6 +33,8 @@ class Subscription:
                  after: Optional[str]) -> None:
         self.kind, self.name = kind, name  # kind: follow, watch or watch_keys
         self.args, self.options, self.after = args, options, after
+        self.token: Optional[Secret] = None  # the last one of its user; None: not known yet
+        self.lost_from = 0  # a command has gone ahead of its position, from this index on
         self.unread: Deque[Tuple[Message, int]] = collections.deque()  # with their sizes
         self.unread_bytes = 0
         self.group: Optional[_Group] = None
@@ -48,7 +53,7 @@ class Subscription:
 class _Group:
     """The streams of one token that share a connection."""
 
-    def __init__(self, token: str, is_single: bool) -> None:
+    def __init__(self, token: Secret, is_single: bool) -> None:
         self.token, self.is_single = token, is_single  # single: for a node of version 0.5
         self.members: Dict[Subscription, None] = {}  # a set in order
         self.size = 0
@@ -56,9 +61,9 @@ class _Group:
         self.is_due = False  # a member is not on the connection yet
         self.delays: Set[float] = set()  # of the timers that will replace the connection
 
-    def has_room(self, token: str, size: int) -> bool:
+    def has_room(self, size: int) -> bool:
         fits = len(self.members) < MAX_STREAMS and self.size + size <= MAX_REQUEST_BYTES
-        return fits and token == self.token and not self.is_single
+        return fits and not self.is_single
 
 
 class _Connection:
@@ -74,23 +79,25 @@ class _Connection:
 class Hub:
     """Connects streams. After a failure it detaches them, and their readers attach them again."""
 
-    def __init__(self, settings: Settings, nodes: Nodes, timer: Timer) -> None:
-        self._settings, self._nodes, self._timer = settings, nodes, timer
+    def __init__(self, settings: Settings, nodes: Nodes, loop: Loop) -> None:
+        self._settings, self._nodes, self._loop = settings, nodes, loop
         self._lock = threading.Lock()
-        self._groups: List[_Group] = []
+        self._groups: Dict[Secret, List[_Group]] = {}  # by token, which a request has only one of
+        # The watches that have no position yet, the oldest first. A finalizer may remove one.
+        self.unplaced: Dict[Subscription, None] = {}
         self.is_closed = False
 
-    def attach(self, s: Subscription, token: str) -> None:
-        self._timer.start()
+    def attach(self, s: Subscription, token: Secret) -> None:
+        self._loop.start()
         with self._lock:
             if self.is_closed:
-                s.problem = cancelled(Outcome.UNSENT)
+                s.problem = outcomes.cancelled(False)
                 return
-            is_single = self._nodes.current.is_old()
-            group = next((g for g in self._groups if g.has_room(token, s.size)), None)
-            if group is None or is_single:
+            is_single, groups = self._nodes.current.is_old(), self._groups.setdefault(token, [])
+            group = None if is_single else next((g for g in groups if g.has_room(s.size)), None)
+            if group is None:
                 group = _Group(token, is_single)
-                self._groups.append(group)
+                groups.append(group)
             group.members[s], s.group, s.is_served = None, group, False
             group.size += s.size
             group.is_due = True
@@ -100,10 +107,9 @@ class Hub:
         with self._lock:
             self._detach(s, None)
 
-    def take(self, s: Subscription, wake: Callable[[], None]) -> Union[Message, Problem, None]:
-        """Returns what is next for the reader. Otherwise, wake is called after the next change."""
+    def take(self, s: Subscription) -> Union[Message, Problem, None]:
+        """Returns what is next for the reader. s.wake is called after each change."""
         with self._lock:
-            s.wake = wake
             if s.unread:
                 message, size = s.unread.popleft()
                 s.unread_bytes -= size
@@ -111,11 +117,37 @@ class Hub:
             problem, s.problem = s.problem, None
             return problem
 
+    def place(self, watches: Iterable[Subscription], position: str) -> None:
+        """Lets the watches that still have no position begin at one."""
+        with self._lock:
+            for s in watches:
+                if s.after is None:
+                    s.after = position
+                    self._detach(s, None)  # its request may reach a node after the next command
+                self.unplaced.pop(s, None)
+
+    def overtake(self, watches: Iterable[Subscription], index: int) -> None:
+        """Records that the watches without a position may miss events from an index on."""
+        with self._lock:
+            for s in watches:
+                if s.after is None:
+                    s.lost_from = s.lost_from or index
+                self.unplaced.pop(s, None)
+
+    def wake_all(self) -> None:
+        with self._lock:
+            for s in self._attached():
+                s.wake()
+
     def close(self) -> None:
         with self._lock:
             self.is_closed = True
-            for s in [s for group in self._groups for s in group.members]:
-                self._detach(s, cancelled(Outcome.UNSENT))
+            self.unplaced.clear()
+            for s in self._attached():
+                self._detach(s, outcomes.cancelled(False))
+
+    def _attached(self) -> List[Subscription]:
+        return [s for groups in self._groups.values() for group in groups for s in group.members]
 
     def _detach(self, s: Subscription, problem: Optional[Problem]) -> None:
         group = s.group
@@ -129,7 +161,10 @@ class Hub:
         if connection:  # s gets nothing more from it, even if it joins the group again
             connection.members = [None if m is s else m for m in connection.members]
         if not group.members:
-            self._groups.remove(group)
+            self._groups[group.token].remove(group)
+            if not self._groups[group.token]:
+                del self._groups[group.token]
+            group.connection = None
             if connection:
                 connection.interrupt.set()
         elif connection:
@@ -158,46 +193,46 @@ class Hub:
                 new = group.connection = _Connection(group, self._nodes.current)
                 group.is_due = False
                 group.delays.clear()
-                request = self._request(group)
-            threading.Thread(target=self._read, args=(new, request), name="tidelock streams",
-                             daemon=True).start()
+                request = self._request(group, new.node)
+            self._loop.run(lambda: self._read(new, request), new.interrupt)
 
-        self._timer.after(seconds, replace)
+        self._loop.after(seconds, replace)
 
-    def _request(self, group: _Group) -> Request:
-        headers, silence = headers_for(group.token, self._settings.attempt), self._settings.silence
+    def _request(self, group: _Group, node: Node) -> Request:
+        headers = headers_for(group.token, self._settings.attempt)
         if not group.is_single:
             body = b"\n".join(s.line() for s in group.members)
-            return Request("POST", "/streams", body, headers, silence)
+            return Request("POST", node.path + "/streams", body, headers)
         s = next(iter(group.members))
         headers.update(option_headers(s.options))
         if s.after:
             headers["Last-Event-ID"] = s.after
         if s.kind == "follow":
-            return Request("POST", f"/queries/{segment(s.name)}?follow", s.args, headers, silence)
-        path = f"/{s.kind.replace('_', '-')}/{urllib.parse.quote(s.name, safe='')}"
-        return Request("GET", path, None, headers, silence)
+            return Request("POST", f"{node.path}/queries/{segment(s.name)}?follow", s.args, headers)
+        return Request("GET", node.path + watch_path(s.kind, s.name), None, headers)
 
-    def _read(self, c: _Connection, request: Request) -> None:
-        problem = lost(NoAnswer(f"{c.node.url}: the stream has ended", True))
+    async def _read(self, c: _Connection, request: Request) -> None:
+        problem = outcomes.lost(NoAnswer(f"{c.node.url}: the stream has ended", True))
         try:
-            with c.node.connections.open(request, c.interrupt) as response:
-                content_type = response.headers.get_content_type()
-                if response.status != 200 or content_type != "text/event-stream":
-                    problem = problem_of(response, c.node.url)
-                else:
-                    for fields in _events(response.read1):
-                        data = decode(fields[b"data"])
-                        message = _single(fields, data, request) if c.group.is_single else data
+            with self._nodes.link(c.node, Patience(self._settings.silence), c.interrupt) as link:
+                await link.connect()
+                await link.send(request)
+                if not is_stream(link):
+                    problem = await problem_of(link, c.node)
+                    return
+                events = Events()
+                while part := await link.read():
+                    for fields in events.add(part):
+                        message = message_of(fields, request, c.group.is_single)
                         self._deliver(c, message, len(fields[b"data"]))
         except NoAnswer as error:
-            problem = lost(error)
+            problem = outcomes.lost(error)
         finally:
             self._fail(c, problem)
 
     def _deliver(self, c: _Connection, message: Message, size: int) -> None:
         with self._lock:
-            if c.interrupt.is_set:
+            if c.group.connection is not c:
                 return
             if message["stream"] in c.unheard:
                 c.unheard.remove(message["stream"])
@@ -207,11 +242,13 @@ class Hub:
             if s is None:
                 return
             if event == "end":
-                problem = problem_in(message)
+                problem = outcomes.of_line(message)
                 if problem.is_transient():
                     self._nodes.leave(c.node)
                 self._detach(s, dataclasses.replace(problem, jitter=c.jitter))
                 return
+            if s.after is None and s.kind != "follow":
+                self._begin(s, message["id"])
             s.after, s.is_served = message["id"], True
             if event in (None, "lost", "refused"):
                 if s.kind == "follow":
@@ -223,41 +260,20 @@ class Hub:
                 self._detach(s, None)
             s.wake()
 
+    def _begin(self, s: Subscription, position: str) -> None:
+        self.unplaced.pop(s, None)
+        last = int(position.partition(".")[0]) - 1
+        if 0 < s.lost_from <= last:
+            s.unread.append(({"event": "lost", "id": position, "from": s.lost_from, "to": last}, 0))
+
     def _fail(self, c: _Connection, problem: Problem) -> None:
         with self._lock:
-            if c.interrupt.is_set:
+            if c.group.connection is not c:
                 return
+            problem = outcomes.of_streams(problem)
             problem.lacks_route &= not c.group.is_single
-            if problem.outcome is Outcome.UNKNOWN:  # what a proxy says does not end a stream
-                problem.status = 0
-            if problem.lacks_route:
-                c.node.mark_old()
-            elif problem.is_transient():
-                self._nodes.leave(c.node)
+            problem.is_rerouted = c.interrupt.is_set
+            self._nodes.note(c.node, problem)
             c.group.connection = None
             for s in list(c.group.members):
                 self._detach(s, problem)
-
-
-def _events(read: Callable[[int], bytes]) -> Iterator[Dict[bytes, bytes]]:
-    """Yields the fields of each server-sent event that has data."""
-    fields: Dict[bytes, bytes] = {}
-    for lines in lines_of(read):
-        for line in lines:
-            if line:
-                name, _, value = line.partition(b": ")
-                fields[name] = value
-                continue
-            if b"data" in fields:
-                yield fields
-            fields = {}
-
-
-def _single(fields: Dict[bytes, bytes], data: Message, request: Request) -> Message:
-    """Converts an event of a request for one stream."""
-    message = {name.decode(): fields[name].decode() for name in (b"id", b"event") if name in fields}
-    if "id" not in message:
-        status = 401 if data["error"] == "unauthenticated" else 403
-        return {**data, "stream": 0, "event": "end", "status": status}
-    is_of_watch = "event" not in message and request.method == "GET"
-    return {**({"value": data} if is_of_watch else data), **message, "stream": 0}

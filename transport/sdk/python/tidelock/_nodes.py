@@ -2,35 +2,49 @@
 
 import contextlib
 import dataclasses
+import functools
 import re
 import ssl
+import threading
 import time
 import urllib.parse
-from typing import Awaitable, Callable, Iterable, Optional, Union
+from typing import Callable, Dict, Iterable, Optional
 
-from ._http import Connections
-
-Token = Union[str, Callable[[], Union[Optional[str], Awaitable[Optional[str]]]], None]
+from ._http import Connections, Link, NoAnswer, Request
+from ._jobs import Flag, Interrupt, Loop, Wait
+from ._outcomes import Problem
+from ._sockets import Patience
+from ._tokens import Token
+from ._values import Encode
 
 OLD_SECONDS = 60  # after which a node without batches is asked for them again
+# A node that is quiet for this long is asked whether it lives. After half as long again, so are the
+# others. A node that has answered before gets more time, as leaving it ends all its requests.
+NEW_NODE_SECONDS = 0.15
+KNOWN_NODE_SECONDS = 1
+MAX_PROBE_BYTES = 64 << 10
 
 
 @dataclasses.dataclass
 class Settings:
     urls: Iterable[str]  # each ends with the path of the machine
-    token: Token
+    token: Token = dataclasses.field(repr=False)
     attempt: float
     timeout: float
     silence: float
     tls: Optional[ssl.SSLContext]
+    encode: Optional[Encode] = None
 
 
 class Node:
     """A node, a gateway, or a proxy in front of some."""
 
     def __init__(self, url: str, tls: Callable[[], ssl.SSLContext]) -> None:
-        self.url, self.connections = url, Connections(url, tls)
-        self._old_until = 0.0
+        root = re.sub("/v1(/machines/[^/]+)?$", "", url)
+        self.url, self.path = url, url[len(root):]  # path: of the machine, below the root
+        self.connections = Connections(root, tls)
+        self.left_at = self.mistaken_at = self._old_until = 0.0
+        self.probes: Dict[Node, Interrupt] = {}  # those that run because this node is quiet
 
     def is_old(self) -> bool:
         """Reports whether it lacks sessions, batches and shared streams, as version 0.5 does."""
@@ -41,9 +55,9 @@ class Node:
 
 
 class Nodes:
-    """Stays with one node until that fails."""
+    """Stays with one node until that fails, or is silent while another answers."""
 
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: Settings, loop: Loop) -> None:
         tls = settings.tls
 
         def context() -> ssl.SSLContext:
@@ -51,13 +65,76 @@ class Nodes:
             tls = tls or ssl.create_default_context()  # once, as it reads all root certificates
             return tls
 
+        self._settings, self._loop = settings, loop
+        self._lock = threading.Lock()  # for changing current and probes
         self.all = [Node(url, context) for url in settings.urls]
         self.current = self.all[0]
 
-    def leave(self, node: Node) -> None:
-        """Goes on to the next node, unless another failure has already done so."""
-        if node is self.current:
-            self.current = self.all[(self.all.index(node) + 1) % len(self.all)]
+    def link(self, node: Node, patience: Patience, interrupt: Interrupt) -> Link:
+        """Returns a link for a request whose response should begin soon."""
+        if len(self.all) > 1:
+            is_known = node.connections.heard_at > node.left_at
+            seconds, now = KNOWN_NODE_SECONDS if is_known else NEW_NODE_SECONDS, time.monotonic()
+            patience.alarm = now + seconds, functools.partial(self._doubt, node, now, seconds / 2)
+        return Link(node.connections, patience, interrupt)
+
+    def note(self, node: Node, problem: Problem) -> None:
+        """Learns from a request that has failed."""
+        if problem.lacks_route:
+            node.mark_old()
+        if problem.is_mistake:
+            node.mistaken_at = time.monotonic()
+        if problem.blames_node():
+            self.leave(node)
+
+    def are_all_mistaken(self, since: float) -> bool:
+        return all(node.mistaken_at >= since for node in self.all)
+
+    def leave(self, node: Node, successor: Optional[Node] = None) -> bool:
+        """Goes on to another node, by default the next, unless another failure has done so."""
+        with self._lock:
+            if node is not self.current:
+                return False
+            node.left_at = time.monotonic()
+            self.current = successor or self.all[(self.all.index(node) + 1) % len(self.all)]
+            return True
+
+    def _doubt(self, quiet: Node, since: float, lead: float) -> None:
+        with self._lock:
+            if quiet is not self.current or quiet.probes or quiet.connections.heard_at > since:
+                return
+            try:
+                self._loop.start()
+            except RuntimeError:  # in atexit, no thread can start
+                return
+            probes = quiet.probes = {node: Interrupt() for node in self.all}
+            for node, interrupt in probes.copy().items():
+                delay = 0 if node is quiet else lead
+                self._loop.run(functools.partial(self._probe, node, quiet, since, delay), interrupt)
+
+    async def _probe(self, node: Node, quiet: Node, since: float, delay: float) -> None:
+        """Moves the client to a node if that answers before the quiet one does."""
+        try:
+            with contextlib.suppress(NoAnswer, InterruptedError):
+                await Wait(Flag(), time.monotonic() + delay)
+                if quiet.connections.heard_at > since or not await self._lives(node, quiet):
+                    return
+                for interrupt in quiet.probes.values():
+                    interrupt.set()
+                if quiet.connections.heard_at <= since and self.leave(quiet, node):
+                    for interrupt in quiet.connections.active.copy():
+                        interrupt.set()
+        finally:
+            with self._lock:
+                del quiet.probes[node]
+
+    async def _lives(self, node: Node, quiet: Node) -> bool:
+        patience = Patience(self._settings.attempt, time.monotonic() + self._settings.attempt)
+        with Link(node.connections, patience, quiet.probes[node]) as link:
+            await link.connect()
+            response = await link.send(Request("GET", "/livez", None, {}))
+            await link.read_all(MAX_PROBE_BYTES)
+            return response.status < 500
 
 
 def base_url(url: str, machine: Optional[str]) -> str:

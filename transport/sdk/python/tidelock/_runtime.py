@@ -10,6 +10,8 @@ import contextlib
 import threading
 from typing import Any, Awaitable, Coroutine, Deque, Optional, Protocol, TypeVar, cast
 
+from ._jobs import MAX_SLEEP_SECONDS, seconds_until
+
 T = TypeVar("T")
 
 
@@ -29,8 +31,8 @@ class Runtime(Protocol):
     def signal(self) -> Signal:
         """Returns a signal that is not set."""
 
-    async def resolve(self, token: Awaitable[T]) -> T:
-        """Returns the result of an async token function."""
+    async def resolve(self, token: Awaitable[T], deadline: float) -> T:
+        """Returns the result of an async token function, or raises TimeoutError."""
 
 
 class Blocking:
@@ -39,8 +41,8 @@ class Blocking:
     def signal(self) -> Signal:
         return _ThreadSignal()
 
-    async def resolve(self, token: Awaitable[T]) -> T:
-        raise TypeError("an async token function needs AsyncClient")
+    async def resolve(self, token: Awaitable[T], deadline: float) -> T:
+        raise AssertionError("a thread cannot await")
 
 
 def run_blocking(rules: Coroutine[Any, Any, T]) -> T:
@@ -61,7 +63,7 @@ class _ThreadSignal:
             self._lock.release()
 
     async def wait(self, seconds: Optional[float] = None) -> None:
-        self._lock.acquire(timeout=-1 if seconds is None else seconds)
+        self._lock.acquire(timeout=-1 if seconds is None else min(seconds, MAX_SLEEP_SECONDS))
 
 
 class Asyncio:
@@ -76,8 +78,24 @@ class Asyncio:
             waker = self._waker = _Waker(loop)
         return _LoopSignal(waker)
 
-    async def resolve(self, token: Awaitable[T]) -> T:
-        return await token
+    async def resolve(self, token: Awaitable[T], deadline: float) -> T:
+        """Unlike the wait_for of older versions of Python, it stays in the caller's task."""
+        task, is_late = asyncio.current_task(), False
+        assert task
+
+        def expire() -> None:
+            nonlocal is_late
+            is_late = bool(task and task.cancel())
+
+        timer = asyncio.get_running_loop().call_later(seconds_until(deadline), expire)
+        try:
+            return await token
+        except asyncio.CancelledError:
+            if not is_late or getattr(task, "uncancel", int)() > 0:  # others have cancelled it
+                raise
+            raise TimeoutError("the token function has not returned in time") from None
+        finally:
+            timer.cancel()
 
 
 class _Waker:

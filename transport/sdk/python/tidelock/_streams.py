@@ -1,14 +1,18 @@
 """Streams as their readers see them, and the rules by which they go on."""
 
+import asyncio
 import dataclasses
+import math
 import os
-from typing import Any, Callable, Generic, Optional, Tuple, TypeVar, Union
+import time
+from typing import Any, Awaitable, Callable, Generic, Optional, Tuple, TypeVar, Union
 
-from ._answers import Problem, problem_in
-from ._calls import current_token
+from . import _tokens as tokens
+from ._calls import checked_timeout
 from ._engine import Engine
 from ._errors import Error, Refused
 from ._hub import Message, Subscription
+from ._outcomes import Problem, of_line
 from ._runtime import run_blocking
 
 T = TypeVar("T")
@@ -51,20 +55,28 @@ class Lost:
 
 
 class Reader:
-    """Takes the items of a stream, and connects it again after each failure."""
+    """Takes the items of a stream, and connects it again after each failure.
+
+    A stream belongs to the user for whom it is made. Before each connection, item and sign of life,
+    the reader asks for the token again, and ends the stream if that is of another user.
+    """
 
     def __init__(self, engine: Engine, subscription: Subscription,
                  on_status: Optional[StatusCallback], client: object) -> None:
         self._engine, self._subscription, self._on_status = engine, subscription, on_status
         self._client = client  # which would close the engine when it is collected
         self._is_closed = self._was_served = self._has_renewed = False
-        self._failures = 0
+        self._failures, self._retry_at, self._made_at = 0, 0.0, time.monotonic()
         self._reported: Optional[bool] = None
+        self._asking = _find_user(engine, subscription)
+        if subscription.kind != "follow" and subscription.after is None:
+            engine.hub.unplaced[subscription] = None
 
     def __del__(self) -> None:
         engine, subscription = self._engine, self._subscription
+        engine.hub.unplaced.pop(subscription, None)
         if engine.pid == os.getpid() and subscription.group:  # this thread may hold a lock
-            engine.timer.after(0, lambda: engine.hub.detach(subscription))
+            engine.loop.after(0, lambda: engine.hub.detach(subscription))
 
     def is_online(self) -> bool:
         return self._subscription.group is not None and self._subscription.is_served
@@ -72,68 +84,144 @@ class Reader:
     def close(self) -> None:
         self._is_closed = True
         if self._engine.pid == os.getpid():
+            self._engine.hub.unplaced.pop(self._subscription, None)
             self._engine.hub.detach(self._subscription)
             self._subscription.wake()
 
-    async def next(self) -> Optional[Tuple[Any]]:
-        """Returns the next item, or None once the stream is closed."""
+    async def next(self, timeout: Optional[float]) -> Optional[Tuple[Any]]:
+        """Returns the next item, or None once the stream is closed. It may raise TimeoutError."""
+        deadline = math.inf if timeout is None else time.monotonic() + checked_timeout(timeout)
         hub, s = self._engine.hub, self._subscription
         if self._engine.pid != os.getpid():
             raise RuntimeError("a stream cannot be read after fork; begin it in the child")
+        has_waited = False
         while True:
             signal = self._engine.runtime.signal()
-            taken = hub.take(s, signal.set)
+            s.wake = signal.set
             if self._is_closed or hub.is_closed:
                 self.close()
                 return None
-            if self.is_online() or isinstance(taken, dict):
-                self._failures, self._was_served = 0, True
-                self._report(True, None)
-            if isinstance(taken, dict):
-                if taken.get("event") == "refused":
-                    raise self._end(problem_in(taken))
-                return (_item(s.kind, taken),)
-            if taken is not None:
-                await self._recover(taken)
-            elif s.group is None and not s.unread and not s.problem:
-                await self._attach()
+            is_asking = self._asking is not None and not self._asking.done()
+            is_paused = time.monotonic() < self._retry_at
+            if not is_asking and not is_paused and (has_waited or s.unread or s.group is None):
+                item = await self._advance(deadline)
+                if item:
+                    return item
+            elif self.is_online():
+                self._note_online()
+            has_waited = True
+            now = time.monotonic()
+            if now >= deadline:
+                raise TimeoutError(f"the stream has had no item for {timeout} seconds")
+            if is_asking or s.group is not None and not s.unread:
+                await signal.wait(None if timeout is None else deadline - now)
+            elif now < self._retry_at:
+                await signal.wait(min(self._retry_at, deadline) - now)
+
+    async def _advance(self, deadline: float) -> Optional[Tuple[Any]]:
+        """Checks the user. Then it takes an item, deals with a failure, or connects."""
+        engine, s = self._engine, self._subscription
+        token = tokens.ask(engine.settings)
+        if not isinstance(token, (tokens.Secret, Problem)):
+            token = await tokens.resolve(token, engine.runtime, min(deadline, _patience(engine)))
+            if isinstance(token, Problem) and time.monotonic() >= deadline:
+                return None
+        if isinstance(token, tokens.Secret):
+            if s.token is not None and not tokens.is_same_user(s.token, token):
+                self.close()
+                raise Refused("user_changed", "the token is no longer that of the stream's user")
+            s.token = token
+        if self._is_closed:
+            return None
+        taken = engine.hub.take(s)
+        if self.is_online() or isinstance(taken, dict):
+            self._note_online()
+        if isinstance(taken, dict):
+            if taken.get("event") == "refused":
+                raise self._end(of_line(taken))
+            return (_item(s.kind, taken),)
+        if taken is not None:
+            self._recover(taken)
+        elif s.group is None and not s.unread and not s.problem:
+            if isinstance(token, Problem):
+                self._recover(token)
             else:
-                await signal.wait()
+                engine.hub.attach(s, token)
+        return None
 
-    async def _attach(self) -> None:
-        token = await current_token(self._engine.settings, self._engine.runtime)
-        if isinstance(token, Problem):
-            await self._recover(token)
-        else:
-            self._engine.hub.attach(self._subscription, token)
-
-    async def _recover(self, problem: Problem) -> None:
-        """Waits for the next attempt, or raises the problem that ends the stream."""
-        if problem.lacks_route:
+    def _recover(self, problem: Problem) -> None:
+        """Plans the next attempt, or raises the problem that ends the stream."""
+        if problem.lacks_route or problem.is_rerouted or self._engine.hub.is_closed:
             return
         self._was_served |= self._subscription.is_served
         may_pass = problem.is_transient() or problem.status >= 500
+        if problem.is_mistake:  # once a stream has worked, that is a kind of outage
+            may_pass = self._was_served or not self._engine.nodes.are_all_mistaken(self._made_at)
         if problem.status == 401 and callable(self._engine.settings.token):
             may_pass = self._was_served or not self._has_renewed  # the next token may be late
             self._has_renewed = True
         if not may_pass:
             raise self._end(problem)
-        self._report(False, Refused(problem.code, problem.message))
-        signal = self._engine.runtime.signal()
-        self._subscription.wake = signal.set
         self._failures += 1
-        if not self._is_closed:
-            await signal.wait(problem.pause(self._failures))
+        self._retry_at = time.monotonic() + problem.pause(self._failures)
+        self._report(False, Refused(problem.code, problem.message))
 
     def _end(self, problem: Problem) -> Error:
         self.close()
         return Refused(problem.code, problem.message)
+
+    def _note_online(self) -> None:
+        self._failures, self._was_served = 0, True
+        self._report(True, None)
 
     def _report(self, is_online: bool, error: Optional[Error]) -> None:
         if is_online != self._reported:
             self._reported = is_online
             if self._on_status:
                 self._on_status(is_online, error)
+
+
+def _patience(engine: Engine) -> float:
+    """Returns the time by which an async token function must have returned."""
+    return time.monotonic() + max(engine.settings.timeout, engine.settings.attempt)
+
+
+def _find_user(engine: Engine, s: Subscription) -> Optional["asyncio.Task[None]"]:
+    """Gives a new stream the token of its maker. An async token function needs a task for that.
+
+    If there is no token yet, or no event loop for that task, the user is that of the first read.
+    """
+    asked = tokens.ask(engine.settings)
+    if isinstance(asked, (tokens.Secret, Problem)):
+        _bind(s, asked)
+        return None
+    pending: Awaitable[Optional[str]] = asked
+    if engine.runtime.may_block or not _has_event_loop():
+        tokens.drop(pending)
+        return None
+
+    async def finish() -> None:
+        _bind(s, await tokens.resolve(pending, engine.runtime, _patience(engine)))
+
+    def end(_: object) -> None:
+        tokens.drop(pending)  # the task may have been cancelled before it began
+        s.wake()
+
+    task = asyncio.create_task(finish())
+    task.add_done_callback(end)
+    return task
+
+
+def _bind(s: Subscription, token: Union[tokens.Secret, Problem]) -> None:
+    if isinstance(token, tokens.Secret) and token:
+        s.token = token
+
+
+def _has_event_loop() -> bool:
+    try:
+        return asyncio.get_running_loop().is_running()
+    except RuntimeError:
+        return False
 
 
 def _item(kind: str, message: Message) -> Union[Any, Event, Change, Lost]:
@@ -169,7 +257,11 @@ class Stream(_Closable, Generic[T]):
         return self
 
     def __next__(self) -> T:
-        item: Optional[Tuple[T]] = run_blocking(self._reader.next())
+        return self.next()
+
+    def next(self, timeout: Optional[float] = None) -> T:
+        """Returns the next item. After timeout seconds it raises TimeoutError, and stays usable."""
+        item: Optional[Tuple[T]] = run_blocking(self._reader.next(timeout))
         if item is None:
             raise StopIteration
         return item[0]
@@ -188,7 +280,11 @@ class AsyncStream(_Closable, Generic[T]):
         return self
 
     async def __anext__(self) -> T:
-        item: Optional[Tuple[T]] = await self._reader.next()
+        return await self.next()
+
+    async def next(self, timeout: Optional[float] = None) -> T:
+        """See Stream.next."""
+        item: Optional[Tuple[T]] = await self._reader.next(timeout)
         if item is None:
             raise StopAsyncIteration
         return item[0]

@@ -1,27 +1,59 @@
 """Converts Python's values to the JSON of the API, with its tags, and back."""
 
 import base64
+import dataclasses
+import datetime
+import decimal
+import enum
 import json
 import math
-from typing import Any, Dict, Mapping, Sequence, Union
+import uuid
+from typing import Any, Callable, ClassVar, Dict, List, Mapping, Optional, Protocol, Sequence, Union
 
-Args = Union[Mapping[str, object], Sequence[object], None]
+
+class _Dataclass(Protocol):
+    __dataclass_fields__: ClassVar[Dict[str, Any]]
+
+
+Args = Union[Mapping[str, object], Sequence[object], _Dataclass, None]
+Encode = Callable[[Any], object]
 
 MAX_DEPTH = 32
 MAX_INTEGER = 2**53 - 1
+MAX_CONVERSIONS = 8  # of one value, as when encode returns an enum whose value is a date
+MAX_EXPONENT = 1000  # of a Decimal, whose text has all its zeros
+
+_EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
+_MILLISECOND = datetime.timedelta(milliseconds=1)
+_PLAIN = (type(None), str, int, float, bytes, bytearray, memoryview, list, tuple, dict, Mapping)
 
 _dump = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=(",", ":")).encode
 
 
-def encode_args(args: Args) -> bytes:
+class _Unfit(Exception):
+    """A value cannot be sent. Each table around it adds its key to path, the innermost first."""
+
+    def __init__(self, kind: Callable[[str], Exception], message: str) -> None:
+        self.kind, self.message = kind, message
+        self.path: List[object] = []
+
+    def error(self) -> Exception:
+        field = "".join(f".{key}" if isinstance(key, str) and key.isidentifier() else f"[{key!r}]"
+                        for key in reversed(self.path))
+        return self.kind(f"args{field}: {self.message}")
+
+
+def encode_args(args: Args, encode: Optional[Encode]) -> bytes:
     """Returns the JSON of a call's arguments, or raises TypeError or ValueError."""
     if args is None:
         return b"[]"
-    if isinstance(args, (list, tuple)):
-        return dump([_tagged(v, 0) for v in args])
-    if not isinstance(args, Mapping) or not all(isinstance(name, str) for name in args):
-        raise TypeError("args must be a list, or a dict with the names of parameters")
-    return dump({_escaped(name): _tagged(v, 0) for name, v in args.items()})
+    try:
+        table = args if isinstance(args, _PLAIN) else _converted(args, encode)
+        if not isinstance(table, (list, tuple)) and not _has_names(table):
+            raise TypeError("args must be a list, or a dict with the names of parameters")
+        return dump(_tagged(table, -1, encode))
+    except _Unfit as unfit:
+        raise unfit.error() from unfit.__cause__
 
 
 def dump(plain: object) -> bytes:
@@ -37,38 +69,117 @@ def decode(text: bytes) -> Any:
         raise ValueError(f"not the JSON of a value: {error}") from error
 
 
-def _tagged(v: object, depth: int) -> object:
-    if v is None or isinstance(v, str):
+def _has_names(table: object) -> bool:
+    return isinstance(table, (dict, Mapping)) and all(isinstance(name, str) for name in table)
+
+
+def _tagged(v: object, depth: int, encode: Optional[Encode]) -> object:
+    if isinstance(v, str):
+        return v if v.isascii() else _checked(v)
+    if v is None:
         return v
     if isinstance(v, int):
         if abs(v) > MAX_INTEGER:
-            raise ValueError(f"integers are exact only below 2^53; send {v} as a str")
+            raise _Unfit(ValueError, f"integers are exact only below 2^53; send {v} as a str")
         return v
     if isinstance(v, float):
         return v if math.isfinite(v) else {"@number": repr(float(v))}
     if isinstance(v, (bytes, bytearray, memoryview)):
         return {"@bytes": base64.b64encode(bytes(v)).decode()}
+    if not isinstance(v, (list, tuple, dict, Mapping)):
+        return _tagged(_converted(v, encode), depth, encode)
     if depth >= MAX_DEPTH:
-        raise ValueError(f"a value contains itself, or is nested more than {MAX_DEPTH} deep")
+        raise _Unfit(ValueError, f"the value contains itself, or is nested over {MAX_DEPTH} deep")
     if isinstance(v, (list, tuple)):
-        return [_tagged(item, depth + 1) for item in v]
-    if not isinstance(v, Mapping):
-        raise TypeError(f"a script has no value like {type(v).__name__}; convert it first")
-    if all(isinstance(key, str) for key in v):
-        return {_escaped(key): _tagged(item, depth + 1) for key, item in v.items()}
-    if len({key.encode() if isinstance(key, str) else key for key in v}) < len(v):
-        raise ValueError("a dict has the same key as str and as bytes")
-    return {"@map": [[_key(key), _tagged(item, depth + 1)] for key, item in v.items()]}
+        return _items(v, depth + 1, encode)
+    return _members(v, depth + 1, encode)
 
 
-def _key(key: object) -> object:
-    if isinstance(key, bool) or not isinstance(key, (str, int, bytes)):
-        raise TypeError(f"the key of a dict must be a str, an int or bytes, got {key!r}")
-    return _tagged(key, 0)
+def _items(v: Sequence[object], depth: int, encode: Optional[Encode]) -> object:
+    items: List[object] = []
+    try:
+        for item in v:
+            items.append(_tagged(item, depth, encode))
+    except _Unfit as unfit:
+        unfit.path.append(len(items))
+        raise
+    return items
 
 
-def _escaped(key: str) -> str:
-    return "@" + key if key.startswith("@") else key
+def _members(v: Mapping[object, object], depth: int, encode: Optional[Encode]) -> object:
+    members: Dict[Any, object] = {}
+    is_usual = True  # no key needs a tag or an escape
+    for key, item in v.items():
+        try:
+            if isinstance(key, str) and key.isascii() and key[:1] != "@":
+                members[key] = _tagged(item, depth, encode)
+            else:
+                members[_key(key, encode)], is_usual = _tagged(item, depth, encode), False
+        except _Unfit as unfit:
+            unfit.path.append(key)
+            raise
+    if is_usual:
+        return members
+    if len({key.encode() if isinstance(key, str) else key for key in members}) < len(v):
+        raise _Unfit(ValueError, "two keys are the same to a script, as a str and its bytes are")
+    if all(isinstance(key, str) for key in members):
+        return {"@" + key if key.startswith("@") else key: item for key, item in members.items()}
+    return {"@map": [[_tagged(key, 0, None), item] for key, item in members.items()]}
+
+
+def _key(key: object, encode: Optional[Encode]) -> object:
+    plain = _converted(key, encode)
+    if isinstance(plain, bool) or not isinstance(plain, (str, int, bytes)):
+        raise _Unfit(TypeError, "the key of a dict must be a str, an int or bytes")
+    _tagged(plain, 0, None)
+    return plain
+
+
+def _checked(text: str) -> str:
+    try:
+        text.encode()
+    except UnicodeEncodeError as error:
+        raise _Unfit(ValueError, "the str has an unpaired surrogate") from error
+    return text
+
+
+def _converted(v: object, encode: Optional[Encode]) -> object:
+    """Returns v as a type that a script has. What that contains is converted later."""
+    for _ in range(MAX_CONVERSIONS):
+        if isinstance(v, _PLAIN):
+            return v
+        v = _convert(v, encode)
+    raise _Unfit(TypeError, f"encode has left a {type(v).__name__}, which a script does not have")
+
+
+def _convert(v: object, encode: Optional[Encode]) -> object:
+    if isinstance(v, enum.Enum):
+        return v.value
+    if isinstance(v, datetime.datetime):
+        if v.utcoffset() is None:
+            raise _Unfit(ValueError, "a datetime needs a time zone, as in now(timezone.utc)")
+        return (v - _EPOCH) // _MILLISECOND
+    if isinstance(v, datetime.timedelta):
+        return v // _MILLISECOND
+    if isinstance(v, (datetime.date, datetime.time)):
+        return v.isoformat()
+    if isinstance(v, uuid.UUID):
+        return str(v)
+    if isinstance(v, decimal.Decimal):
+        if not v.is_finite() or abs(v.adjusted()) > MAX_EXPONENT:
+            raise _Unfit(ValueError, "a Decimal must be finite, with an exponent of at most "
+                         f"{MAX_EXPONENT}, got {v}")
+        return format(v, "f")
+    if dataclasses.is_dataclass(v) and not isinstance(v, type):
+        return {field.name: getattr(v, field.name) for field in dataclasses.fields(v)}
+    if encode is None:
+        raise _Unfit(TypeError, f"a script has no value like {type(v).__name__}; convert it first, "
+                     "or give the client the option encode")
+    try:
+        return encode(v)
+    except Exception as error:
+        raise _Unfit(ValueError if isinstance(error, ValueError) else TypeError,
+                     f"encode has failed for a {type(v).__name__}: {error!r}") from error
 
 
 def _untagged(table: Dict[str, Any]) -> object:

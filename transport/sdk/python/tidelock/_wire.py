@@ -3,34 +3,42 @@
 import math
 import os
 import time
-from typing import Any, Callable, Dict, Iterator, List, Optional, Sequence, Tuple, Union
+import urllib.parse
+from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple, Union
 
-from ._answers import Outcome, Problem, Result, problem_in, problem_of
-from ._http import Interrupt, Request
-from ._nodes import Node, checked_name, segment
-from ._sessions import Session, Ticket
+from . import _outcomes as outcomes
+from ._http import Link, Request
+from ._jobs import Interrupt
+from ._nodes import Node, Nodes, checked_name, segment
+from ._outcomes import Answer, Fate, Problem, Result
+from ._sessions import Session
+from ._sockets import Patience
+from ._tokens import Secret
 from ._values import decode, dump
 
-Answer = Union[Result, Problem]
+Board = Callable[[], Sequence["Call"]]  # returns the calls to send, once there is a connection
+Deliver = Callable[[List[Tuple[int, Answer]]], None]  # takes answers with their calls' positions
 
 MAX_LINE_BYTES = 256 << 20  # the JSON of the largest result
-
-# The lasting errors that a node gives to a whole batch. It reports all others in lines.
-_OF_BATCHES = {(400, "tls_required"), (401, "unauthenticated"), (403, "host"), (403, "origin"),
-               (404, "no_machine"), (404, "no_route")}
+MAX_ERROR_BYTES = 1 << 20
 
 
-class Call:
-    """A command, a query, or the wait for a command to be worth sending again."""
+class Call(Fate):
+    """A request of a caller. Its kind is command, query, or one of these, which change nothing:
+
+    await waits for a command to be worth sending again. locate asks for the position at which a
+    watch would begin now; its name is the kind of that watch, and its options are the watch's line.
+    """
 
     def __init__(self, kind: str, name: str, args: bytes, options: Dict[str, Any]) -> None:
-        self.kind, self.name, self.args = kind, name, args  # kind: command, query or await
+        super().__init__(kind == "command")
+        self.kind, self.name, self.args = kind, name, args
         self.options = options  # further members of its line
         self._head = b'{"%s":%s,"args":' % (kind.encode(), dump(checked_name(name)))
-        self.key: Optional[str] = None
-        self.ticket: Optional[Ticket] = None
+        self.deadline = math.inf  # monotonic
+        self.may_repeat = True
+        self.owner: Optional[Secret] = None  # a token of its user, who may not be the caller
         self.wait_until: Optional[float] = None  # None: it does not wait
-        self.may_be_applied = False
         self.max_batch = math.inf  # the most calls that may be in its request
         # Why it cannot be sent. A withdrawal then uses up its ticket, or gets its first result.
         self.obstacle: Optional[Problem] = None
@@ -39,12 +47,12 @@ class Call:
         """Returns the seconds that are left of its wait."""
         return 0 if self.wait_until is None else max(0.001, self.wait_until - time.monotonic())
 
-    def line(self) -> bytes:
+    def line(self, may_hold: bool) -> bytes:
         if self.ticket and self.obstacle:
             return b'{"command":"@withdraw","seq":%d}' % self.ticket.seq
-        members = dict(self.options)
+        members = self.options.copy()
         if self.kind == "await":
-            members["wait"] = duration(self.wait())
+            members["wait"] = duration(self.wait() if may_hold else 0.001)
         elif self.wait_until is not None:
             members["may_wait"] = True
         if self.key is not None:
@@ -54,77 +62,130 @@ class Call:
 
 
 class Exchange:
-    """Sends requests to a node for one user. Its methods raise NoAnswer."""
+    """Sends requests to a node for one user. Its methods are for jobs, and raise NoAnswer.
 
-    def __init__(self, node: Node, token: str, attempt: float, interrupt: Interrupt) -> None:
-        self.node, self._attempt, self._interrupt = node, attempt, interrupt
+    Those that take calls deliver answers as they arrive, and return the problem of the others.
+    """
+
+    def __init__(self, nodes: Nodes, node: Node, token: Secret, attempt: float, deadline: float,
+                 interrupt: Interrupt) -> None:
+        self.node, self.deadline = node, deadline
+        self._nodes, self._attempt, self._interrupt = nodes, attempt, interrupt
         self._headers = headers_for(token, attempt)
 
-    def open_session(self, replaces: Optional[Session]) -> Union[Session, Problem]:
+    async def open_session(self, replaces: Optional[Session]) -> Union[Session, Problem]:
         body = dump({"replaces": replaces.name}) if replaces else b""
-        request = Request("POST", "/sessions", body, self._headers, self._attempt + 1)
-        with self.node.connections.open(request, self._interrupt) as response:
-            if response.status != 200:
-                return problem_of(response, self.node.url)
-            opened = decode(response.read(MAX_LINE_BYTES))
+        with self._link() as link:
+            await link.connect()
+            if (await link.send(self._request("POST", "/sessions", body))).status != 200:
+                return await problem_of(link, self.node)
+            opened = decode(await link.read_all(MAX_ERROR_BYTES))
             return Session(opened["session"], opened["idle_ms"] / 1000, opened["window"])
 
-    def close_session(self, session: Session) -> None:
-        path = "/sessions/" + segment(session.name)
-        request = Request("DELETE", path, None, self._headers, self._attempt)
-        with self.node.connections.open(request, self._interrupt):
-            pass
+    async def close_session(self, session: Session) -> None:
+        with Link(self.node.connections, Patience(self._attempt, self.deadline),
+                  self._interrupt) as link:
+            await link.connect()
+            await link.send(self._request("DELETE", "/sessions/" + segment(session.name), None))
+            await link.read_all(MAX_ERROR_BYTES)
 
-    def batch(self, calls: Sequence[Call], body: bytes,
-              deliver: Callable[[List[Tuple[int, Answer]]], None]) -> Optional[Problem]:
-        """Delivers answers as they arrive, each with the position of its call."""
-        wait = max(call.wait() for call in calls) if calls[0].kind == "await" else 0
-        request = Request("POST", "/batch", body, self._headers, self._attempt + 1 + wait)
-        with self.node.connections.open(request, self._interrupt) as response:
+    async def batch(self, board: Callable[[], Tuple[Sequence[Call], bytes]], deliver: Deliver,
+                    may_hold: bool) -> Optional[Problem]:
+        """board also returns the body."""
+        with self._link() as link:
+            await link.connect()
+            calls, body = board()
+            if not calls:
+                return None
+            if may_hold:
+                _hold(link, max(call.wait() for call in calls))
+            response = await link.send(self._request("POST", "/batch", body))
             content_type = response.headers.get("Content-Type", "")
             if response.status != 200 or not content_type.startswith("application/x-ndjson"):
-                problem = problem_of(response, self.node.url)
-                problem.calls = len(calls)
-                if not (problem.is_transient() or (problem.status, problem.code) in _OF_BATCHES):
-                    problem.outcome = Outcome.UNKNOWN
-                return problem
-            for lines in lines_of(response.read1):
-                answers = decode(b"[%s]" % b",".join(filter(None, lines)))
+                return outcomes.of_batch(await problem_of(link, self.node), len(calls))
+            lines = Lines()
+            while part := await link.read():
+                answers = decode(b"[%s]" % b",".join(filter(None, lines.add(part))))
                 deliver([(line["call"], _answer_in(line)) for line in answers])
-            response.read()  # lets http.client reuse the connection
         return None
 
-    def single(self, call: Call) -> Answer:
+    async def single(self, board: Board, deliver: Deliver) -> Optional[Problem]:
         """Sends a query, or a command with a key, as every version takes it."""
-        if call.kind == "await":
-            return Result(True, 0)  # the command itself waits at such a node
+        with self._link() as link:
+            await link.connect()
+            for call in board():
+                if call.kind == "await":
+                    deliver([(0, Result(True, 0))])  # the command itself waits at such a node
+                    continue
+                if call.wait_until is not None:
+                    _hold(link, call.wait())
+                if (await link.send(self._single_request(call))).status != 200:
+                    return await problem_of(link, self.node)
+                answer = decode(await link.read_all(MAX_LINE_BYTES))
+                deliver([(0, Result(answer["value"], int(answer["index"])))])
+        return None
+
+    async def locate(self, board: Board, deliver: Deliver, is_single: bool) -> Optional[Problem]:
+        """Begins watches, and ends them when each has had its first id."""
+        with self._link() as link:
+            await link.connect()
+            calls = board()
+            if not calls:
+                return None
+            if is_single:
+                kind = calls[0].name
+                request = self._request("GET", watch_path(kind, calls[0].options[kind]), None)
+            else:
+                body = b"\n".join(dump(call.options) for call in calls)
+                request = self._request("POST", "/streams", body)
+            await link.send(request)
+            if not is_stream(link):
+                return await problem_of(link, self.node)
+            events, unheard = Events(), set(range(len(calls)))
+            while unheard and (part := await link.read()):
+                for fields in events.add(part):
+                    message = message_of(fields, request, is_single)
+                    unheard.discard(message["stream"])
+                    deliver([(message["stream"], Result(message["id"], 0) if "id" in message
+                              else outcomes.of_line(message))])
+        return None
+
+    def _link(self) -> Link:
+        patience = Patience(self._attempt + 1, self.deadline)
+        return self._nodes.link(self.node, patience, self._interrupt)
+
+    def _request(self, method: str, path: str, body: Optional[bytes]) -> Request:
+        return Request(method, self.node.path + path, body, self._headers)
+
+    def _single_request(self, call: Call) -> Request:
         headers = {**self._headers, **option_headers(call.options)}
         if call.key is not None:
             headers["Idempotency-Key"] = call.key
         if call.wait_until is not None:
             headers["Raft-Wait"] = duration(call.wait())
         path = ("/queries/" if call.kind == "query" else "/commands/") + segment(call.name)
-        request = Request("POST", path, call.args, headers, self._attempt + 1 + call.wait())
-        with self.node.connections.open(request, self._interrupt) as response:
-            if response.status != 200:
-                return problem_of(response, self.node.url)
-            answer = decode(response.read(MAX_LINE_BYTES))
-            return Result(answer["value"], int(answer["index"]))
+        return Request("POST", self.node.path + path, call.args, headers)
 
 
-def batch_body(calls: Sequence[Call]) -> bytes:
+def _hold(link: Link, seconds: float) -> None:
+    """Lets a node be quiet for as long as it is asked to wait."""
+    link.patience.quiet += seconds
+    link.patience.alarm = None
+
+
+def batch_body(calls: Sequence[Call], may_hold: bool) -> bytes:
     """Returns the request for calls that have the same session, or none."""
-    lines = [call.line() for call in calls]
-    if calls[0].ticket:
+    lines = [call.line(may_hold) for call in calls]
+    if calls and calls[0].ticket:
         session = calls[0].ticket.session
         lines.insert(0, dump({"session": session.name, "done": session.done}))
     return b"\n".join(lines)
 
 
-def headers_for(token: str, attempt: float) -> Dict[str, str]:
+def headers_for(token: Secret, attempt: float) -> Dict[str, str]:
     headers = {"Raft-Timeout": duration(attempt), "X-Request-Id": os.urandom(8).hex()}
     if token:
-        headers["Authorization"] = f"Bearer {token}"
+        headers["Authorization"] = Secret("Bearer " + token)
     return headers
 
 
@@ -136,21 +197,78 @@ def duration(seconds: float) -> str:
     return f"{math.ceil(seconds * 1000)}ms"
 
 
-def lines_of(read: Callable[[int], bytes]) -> Iterator[List[bytes]]:
-    """Yields the complete lines that have arrived together."""
-    rest = bytearray()
-    while True:
-        data = read(1 << 16)
-        if not data:
-            return
-        complete, newline, tail = data.rpartition(b"\n")
-        if newline:
-            yield (bytes(rest) + complete).split(b"\n")
-            rest.clear()
-        rest += tail
-        if len(rest) > MAX_LINE_BYTES:
-            raise ValueError(f"a line has more than {MAX_LINE_BYTES} bytes")
+def watch_path(kind: str, name: str) -> str:
+    return f"/{kind.replace('_', '-')}/{urllib.parse.quote(name, safe='')}"
+
+
+async def problem_of(link: Link, node: Node) -> Problem:
+    """Reads a response that is not the expected one."""
+    try:
+        body = decode(await link.read_all(MAX_ERROR_BYTES))
+    except ValueError:
+        body = None
+    return outcomes.of_response(link.response, body, node.url)
 
 
 def _answer_in(line: Dict[str, Any]) -> Answer:
-    return problem_in(line) if "error" in line else Result(line["value"], int(line.get("index", 0)))
+    if "error" in line:
+        return outcomes.of_line(line)
+    return Result(line["value"], int(line.get("index", 0)))
+
+
+class Lines:
+    """Splits a body that arrives in parts."""
+
+    def __init__(self) -> None:
+        self._rest = bytearray()
+
+    def add(self, part: bytes) -> List[bytes]:
+        """Returns the lines that a part completes."""
+        complete, newline, tail = part.rpartition(b"\n")
+        lines = []
+        if newline:
+            lines = (bytes(self._rest) + complete).split(b"\n")
+            self._rest.clear()
+        self._rest += tail
+        if len(self._rest) > MAX_LINE_BYTES:
+            raise ValueError(f"a line has more than {MAX_LINE_BYTES} bytes")
+        return lines
+
+
+class Events:
+    """Splits a body into server-sent events."""
+
+    def __init__(self) -> None:
+        self._lines = Lines()
+        self._fields: Dict[bytes, bytes] = {}
+
+    def add(self, part: bytes) -> List[Dict[bytes, bytes]]:
+        """Returns the fields of each event that a part completes, if it has data."""
+        events = []
+        for line in self._lines.add(part):
+            if line:
+                name, _, value = line.partition(b": ")
+                self._fields[name] = value
+                continue
+            if b"data" in self._fields:
+                events.append(self._fields)
+            self._fields = {}
+        return events
+
+
+def is_stream(link: Link) -> bool:
+    response = link.response
+    return response.status == 200 and response.headers.get_content_type() == "text/event-stream"
+
+
+def message_of(fields: Dict[bytes, bytes], request: Request, is_single: bool) -> Dict[str, Any]:
+    """Returns an event as POST /v1/streams has it, also that of a request for a single stream."""
+    data: Dict[str, Any] = decode(fields[b"data"])
+    if not is_single:
+        return data
+    message = {name.decode(): fields[name].decode() for name in (b"id", b"event") if name in fields}
+    if "id" not in message:
+        status = 401 if data["error"] == "unauthenticated" else 403
+        return {**data, "stream": 0, "event": "end", "status": status}
+    is_of_watch = "event" not in message and request.method == "GET"
+    return {**({"value": data} if is_of_watch else data), **message, "stream": 0}

@@ -1,0 +1,155 @@
+"""Threads, sockets and memory do not grow with calls, users or streams. It reads Linux's /proc."""
+
+import asyncio
+import contextlib
+import contextvars
+import gc
+import os
+import resource
+import threading
+import tracemalloc
+from typing import Any, Awaitable, Callable, List, NamedTuple, Set
+
+import tidelock
+from support import PATIENCE, Case, eventually, open_url
+from tidelock import _http, _lanes
+
+MANY = 1000
+MAX_SOCKETS = _lanes.MAX_FLIGHTS + _lanes.MAX_HELD + _http.MAX_IDLE + 2  # the last wake the thread
+
+user: "contextvars.ContextVar[str]" = contextvars.ContextVar("user")
+
+Work = Callable[[tidelock.AsyncClient, str], Awaitable[object]]
+
+
+class Use(NamedTuple):
+    threads: int  # the most at a time
+    sockets: int
+    kept_kib: int  # afterwards, by the client that is still open
+
+
+def sockets() -> Set[str]:
+    files = set()
+    for fd in os.listdir("/proc/self/fd"):
+        with contextlib.suppress(OSError):
+            files.add(os.readlink(f"/proc/self/fd/{fd}"))
+    return {file for file in files if file.startswith("socket:")}
+
+
+async def measure(work: Work, name: str, count: int, users: int) -> Use:
+    """Runs work in count tasks at once, which are of so many users."""
+    async def run(i: int) -> None:
+        user.set(f"tl.user{i % users}.1")
+        await work(client, f"{name}-{i}")
+
+    threads, before = set(threading.enumerate()), sockets()
+    tracemalloc.start()
+    async with tidelock.AsyncClient(open_url(), token=user.get, attempt=PATIENCE, silence=PATIENCE,
+                                    timeout=PATIENCE * 2) as client:
+        tasks: Any = asyncio.gather(*map(run, range(count)))
+        most_threads = most_sockets = 0
+        while not tasks.done():
+            await asyncio.wait([tasks], timeout=0.1)
+            most_threads = max(most_threads, len(set(threading.enumerate()) - threads))
+            most_sockets = max(most_sockets, len(sockets() - before))
+        await tasks
+        del tasks
+        eventually(lambda: len(sockets() - before) <= _http.MAX_IDLE + 2)
+        await asyncio.sleep(0)
+        gc.collect()
+        kept = tracemalloc.get_traced_memory()[0]
+        tracemalloc.stop()
+    return Use(most_threads, most_sockets, kept >> 10)
+
+
+class Meeting:
+    """Lets tasks go on once all have come."""
+
+    def __init__(self) -> None:
+        self._waiting: List["asyncio.Future[None]"] = []
+
+    async def join(self, count: int) -> bool:
+        """Reports whether this task was the last."""
+        own = asyncio.get_running_loop().create_future()
+        self._waiting.append(own)
+        is_last = len(self._waiting) == count
+        while is_last and self._waiting:
+            self._waiting.pop().set_result(None)
+        await own
+        return is_last
+
+
+class Growth(Case):
+    def setUp(self) -> None:
+        super().setUp()
+        soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, 2 * MANY), hard))
+
+    def check(self, work: Work, most_sockets: int, of_users: int = MAX_SOCKETS) -> None:
+        for self.count, users in (10, 1), (MANY, 1), (10, 10), (MANY, MANY):
+            name = f"{self.name}-{self.count}-{users}"
+            use = asyncio.run(measure(work, name, self.count, users))
+            print(f"{self.id().split('.')[-1]}: {self.count} tasks of {users} users: {use}")
+            self.assertLessEqual(use.threads, 1)
+            self.assertLessEqual(use.sockets, most_sockets if users == 1 else of_users)
+            self.assertLess(use.kept_kib, 2048)
+
+    def test_calls(self) -> None:
+        async def work(client: tidelock.AsyncClient, name: str) -> None:
+            self.assertEqual(await client.call("add", [name]), await client.query("count", [name]))
+
+        self.check(work, MAX_SOCKETS)
+
+    def test_waiting_commands(self) -> None:
+        async def work(client: tidelock.AsyncClient, name: str) -> None:
+            await asyncio.sleep(int(name.rpartition("-")[2]) / MANY)  # they come one by one
+            job = asyncio.ensure_future(client.call("take", [name], wait=PATIENCE * 2))
+            if await meeting.join(self.count):
+                waiting = client._engine().calls._waiting
+                while len(waiting) < self.count:
+                    await asyncio.sleep(0.01)
+            await second.join(self.count)
+            await client.call("offer", [name, name])
+            self.assertEqual(await job, name)
+
+        meeting, second = Meeting(), Meeting()
+        self.check(work, MAX_SOCKETS)
+
+    def test_streams(self) -> None:
+        """A request has one token, so each user with an open stream has a socket."""
+        async def work(client: tidelock.AsyncClient, name: str) -> None:
+            async with client.follow("count", [name]) as counts:
+                self.assertEqual(await counts.next(PATIENCE), 0)
+                await meeting.join(self.count)
+
+        meeting = Meeting()
+        self.check(work, 20, MANY + 2)
+
+    def test_watches_that_are_never_read(self) -> None:
+        async def work(client: tidelock.AsyncClient, name: str) -> None:
+            with contextlib.closing(client.watch(name)):
+                client.watch(name)
+                await client.call("add", [name])
+                await meeting.join(self.count)
+
+        meeting = Meeting()
+        self.check(work, MAX_SOCKETS)
+
+    def test_a_command_takes_little_memory(self) -> None:
+        client = self.connect()
+        tracemalloc.start()
+        self.addCleanup(tracemalloc.stop)
+        client.call("add", [self.name])
+        self.assertLess(tracemalloc.get_traced_memory()[1], 1 << 20)
+
+    def test_closed_and_forgotten_clients_leave_nothing(self) -> None:
+        gc.collect()
+        threads, before = set(threading.enumerate()), sockets()
+        for i in range(20):
+            client = tidelock.Client(open_url(), timeout=PATIENCE)
+            counts = client.follow("count", [self.name])
+            self.assertEqual((next(counts), client.call("add", [self.name])), (i, i + 1))
+            if i % 2:
+                client.close()
+        del client, counts
+        eventually(lambda: set(threading.enumerate()) <= threads and sockets() <= before)

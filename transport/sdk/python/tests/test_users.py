@@ -1,0 +1,143 @@
+"""A stream stays with its user, and a token is never printed."""
+
+import asyncio
+import base64
+import concurrent.futures
+import contextvars
+import functools
+import json
+import signal
+import socket
+import threading
+import traceback
+from typing import Any, Callable, List
+
+import tidelock
+from support import PATIENCE, TOKENS, URL, Case
+
+SECRET = "tl.ann.s3cret"
+
+
+def jwt(**claims: object) -> str:
+    return "e30.%s.c2ln" % base64.urlsafe_b64encode(json.dumps(claims).encode()).decode().strip("=")
+
+
+class Streams(Case):
+    def assert_changed(self, read: Callable[[float], object]) -> None:
+        with self.assertRaises(tidelock.Refused) as raised:
+            read(PATIENCE)
+        self.assertEqual(raised.exception.code, "user_changed")
+
+    def test_end_when_the_user_changes_or_logs_out(self) -> None:
+        ann = jwt(iss="a", sub="ann")
+        pairs = [("tl.ann.1", "tl.bo.1"), ("tl.a.b.1", "tl.a.c.1"), ("tl.ann.1", None), ("x", "y"),
+                 (ann, jwt(iss="a", sub="bo")), (ann, jwt(iss="b", sub="ann"))]
+        for before, after in pairs:
+            token: List[Any] = [before]
+            client = self.connect(token=lambda: token[0])
+            counts, unread = client.follow("count", [self.name]), client.watch(self.name)
+            next(counts)
+            token[0] = after
+            client.call("add", [self.name])
+            self.assert_changed(counts.next)
+            self.assert_changed(unread.next)
+            self.assertEqual((counts.online, list(counts)), (False, []))
+
+    def test_without_a_token_belong_to_their_first_reader(self) -> None:
+        client = self.connect()
+        read, unread = client.follow("count", [self.name]), client.follow("count", [self.name])
+        next(read)
+        client.token = "tl.ann.1"
+        self.assertEqual(next(unread), 0)
+        self.assert_changed(read.next)
+
+    def test_go_on_with_a_renewed_token(self) -> None:
+        for before, after in ("tl.a.b.1", "tl.a.b.2"), (jwt(sub="a", exp=1), jwt(sub="a", exp=2)):
+            proxy = self.proxy()
+            client = self.connect(proxy.url, token=before)
+            counts = client.follow("count", [self.name])
+            next(counts)
+            client.token = after
+            proxy.cut()
+            self.assertEqual(self.connect().call("add", [self.name]), counts.next(PATIENCE))
+            self.assertGreater(proxy.seen(after.encode()), 0)
+
+    def test_end_at_once_when_the_token_is_set(self) -> None:
+        client = self.connect(URL, token=TOKENS["ann"], silence=PATIENCE)
+        users = client.follow("user")
+        self.assertEqual(next(users), "ann")
+        with concurrent.futures.ThreadPoolExecutor() as pool, self.takes(0, 8):
+            waiting = pool.submit(users.next, PATIENCE)
+            client.token = None
+            self.assert_changed(waiting.result)
+
+    def test_of_a_shared_client_stay_with_their_threads(self) -> None:
+        def first_user() -> object:
+            return next(client.follow("user"))
+
+        local, proxy = threading.local(), self.proxy(node=URL)
+        client = self.connect(proxy.url, token=lambda: TOKENS[local.user])
+        with concurrent.futures.ThreadPoolExecutor(1, initializer=setattr,
+                                                   initargs=(local, "user", "bo")) as bo:
+            local.user = "ann"
+            counts, passed = client.follow("count", [self.name]), client.follow("user")
+            self.assertEqual(next(counts), 0)
+            self.assertEqual(bo.submit(first_user).result(), "bo")
+            self.assert_changed(bo.submit(passed.next).result)
+            proxy.cut()
+            bo.submit(client.call, "add", [self.name]).result()
+            self.assertEqual(counts.next(PATIENCE), 1)
+
+    def test_of_a_shared_client_stay_with_their_tasks(self) -> None:
+        user: "contextvars.ContextVar[str]" = contextvars.ContextVar("user")
+
+        async def token() -> str:
+            await asyncio.sleep(0)
+            return TOKENS[user.get()]
+
+        async def main() -> None:
+            async with tidelock.AsyncClient(URL, token=token) as client:
+                user.set("ann")
+                passed = client.follow("user")
+                user.set("bo")
+                self.assertEqual(await client.follow("user").next(PATIENCE), "bo")
+                with self.assertRaisesRegex(tidelock.Refused, "user_changed"):
+                    await passed.next(PATIENCE)
+
+        asyncio.run(main())
+
+
+class Printing(Case):
+    def assert_hidden(self, fail: Callable[[], object]) -> None:
+        try:
+            fail()
+        except BaseException as error:
+            printed = traceback.TracebackException.from_exception(error, capture_locals=True)
+            self.assertNotIn(SECRET, "".join(printed.format()))
+        else:
+            self.fail("nothing was raised")
+
+    def test_a_client_shows_no_token(self) -> None:
+        tokens: List[Any] = [SECRET, functools.partial(str, SECRET)]
+        for token in tokens:
+            for client in tidelock.Client(URL, token=token), tidelock.AsyncClient(URL, token=token):
+                text = f"{client} {client!r} {vars(client)} {client.__getstate__()}"
+                self.assertNotIn(SECRET, text)
+                self.assertIn(URL, repr(client))
+                self.assertIs(client.token, token)
+
+    def test_a_traceback_shows_no_token(self) -> None:
+        client = self.connect(URL, token=SECRET)
+        self.assert_hidden(lambda: client.call("add"))
+        self.assert_hidden(lambda: next(client.follow("user")))
+        self.assert_hidden(lambda: tidelock.Client("nowhere", token=SECRET))
+
+    def test_nor_does_that_of_an_interruption(self) -> None:
+        def interrupt(data: bytes, sock: socket.socket) -> bool:
+            signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)
+            return True
+
+        self.addCleanup(signal.signal, signal.SIGINT,
+                        signal.signal(signal.SIGINT, signal.default_int_handler))
+        client = self.connect(self.proxy(interrupt).url, token=SECRET, attempt=PATIENCE)
+        self.assert_hidden(lambda: client.query("user"))

@@ -1,0 +1,214 @@
+"""Decides which attempts share a request, and when it begins. That bounds a client's sockets."""
+
+import collections
+import time
+from typing import Callable, Deque, Dict, Hashable, Iterator, List, Optional
+
+from ._jobs import Interrupt, Loop, Task
+from ._nodes import Node, Nodes
+from ._outcomes import Answer
+from ._tokens import Secret
+from ._wire import Call
+
+MAX_BATCH_CALLS = 1024
+MAX_BATCH_BYTES = 512 << 10  # half of what nginx takes by default
+CALL_BYTES = 400  # of a line, beside its name and arguments
+EAGER_FLIGHTS = 2  # further calls wait for one of these, and so form a batch
+CROWD = 3  # after a batch of so many calls, one flight is enough
+SLOW_SECONDS = 0.01  # after which no call waits for a flight
+MAX_FLIGHTS = 32  # that a node answers promptly; further lanes take turns
+MAX_LANE_FLIGHTS = 16  # so that the slow calls of one lane leave room for others
+MAX_HELD = 32  # flights that a node holds for waiting commands; the users of further ones poll
+MAX_LANE_HELD = 4  # further waiting commands of a user join one of these, which is sent anew
+MERGE_SECONDS = 0.1  # between two such changes of a lane
+
+
+class Attempt:
+    """One sending of a call. wake is called, on any thread, once it has its answer."""
+
+    def __init__(self, call: Call, token: Secret, wake: Task) -> None:
+        self.call, self.token, self.wake = call, token, wake
+        self.answer: Optional[Answer] = None
+        self.flight: Optional[Flight] = None
+        self.is_sent = False
+
+
+class Lane:
+    """The attempts that can share a request."""
+
+    def __init__(self, name: Hashable, call: Call, is_single: bool) -> None:
+        self.name, self.is_single = name, is_single  # single: for a node without batches
+        self.needs_session = call.is_command and call.key is None and call.ticket is None
+        self.locates = call.kind == "locate"
+        self.waits = call.kind == "await" or is_single and call.wait_until is not None
+        self.queue: Deque[Attempt] = collections.deque()
+        self.flights: List[Flight] = []
+        self.has_timer = False
+
+    def take(self) -> List[Attempt]:
+        taken: List[Attempt] = []
+        size = 0
+        most: float = 1 if self.is_single else MAX_BATCH_CALLS
+        while self.queue:
+            call = self.queue[0].call
+            size += len(call.name) + len(call.args) + CALL_BYTES
+            most = min(most, call.max_batch)
+            if len(taken) >= most or taken and size > MAX_BATCH_BYTES:
+                break
+            taken.append(self.queue.popleft())
+        return [attempt for attempt in taken if attempt.answer is None]
+
+
+class Flight:
+    """A request with its attempts."""
+
+    def __init__(self, lane: Lane, node: Node, is_held: bool) -> None:
+        self.lane, self.node, self.is_held = lane, node, is_held
+        self.began, self.interrupt = time.monotonic(), Interrupt()
+        self.attempts: List[Attempt] = []
+        self.has_boarded = self.is_full = False
+
+    def open_attempts(self) -> List[Attempt]:
+        return [a for a in self.attempts if a.answer is None and a.flight is self]
+
+
+class Lanes:
+    """The lanes that have attempts. The lock of the Dispatcher guards it."""
+
+    def __init__(self, nodes: Nodes, loop: Loop, launch: Callable[[Flight], None],
+                 locked: Callable[[Task], None]) -> None:
+        """launch begins a job that calls board and land. locked runs a task under the lock."""
+        self._nodes, self._loop, self._launch, self._locked = nodes, loop, launch, locked
+        self._lanes: Dict[Hashable, Lane] = {}
+        self._blocked: Dict[Lane, None] = {}  # they wait for one of MAX_FLIGHTS, in this order
+        self._prompt = self._held = 0  # flights
+        self._is_crowded = False  # the callers of the last batch are about to call again
+
+    def add(self, attempt: Attempt, may_block: bool) -> Optional[Flight]:
+        """Queues an attempt. If it is alone and may block, it gets a flight for the caller."""
+        lane = self._lane_of(attempt)
+        is_alone = lane.is_single or not (lane.flights or self._is_crowded and not lane.waits)
+        if may_block and is_alone and not lane.queue:
+            is_held = self._may_hold(lane)
+            if is_held or self._prompt < MAX_FLIGHTS and len(lane.flights) < MAX_LANE_FLIGHTS:
+                flight = attempt.flight = self._add_flight(lane, is_held)
+                flight.attempts, flight.has_boarded = [attempt], True
+                return flight
+        self._loop.start()
+        lane.queue.append(attempt)
+        if len(lane.queue) == 1 or lane.is_single:  # else a flight or a timer is on its way
+            self._pump(lane)
+        return None
+
+    def board(self, flight: Flight) -> None:
+        """Takes the queue only now, as it has grown while the job began."""
+        flight.attempts, flight.node = flight.lane.take(), self._nodes.current
+        flight.has_boarded, flight.is_full = True, bool(flight.lane.queue)
+        for attempt in flight.attempts:
+            attempt.flight = flight
+        self._pump(flight.lane)
+
+    def land(self, flight: Flight) -> None:
+        lane = flight.lane
+        if flight not in lane.flights:
+            return  # it was merged
+        self._remove(flight)
+        if not lane.waits:
+            self._is_crowded = len(flight.attempts) >= CROWD
+        flight.attempts = []  # a cycle
+        while self._blocked and self._prompt < MAX_FLIGHTS:
+            first = next(iter(self._blocked))
+            del self._blocked[first]
+            self._pump(first)
+        self._pump(lane)
+
+    def flights(self) -> List[Flight]:
+        return [flight for lane in self._lanes.values() for flight in lane.flights]
+
+    def open_attempts(self) -> Iterator[Attempt]:
+        for lane in self._lanes.values():
+            yield from (attempt for attempt in lane.queue if attempt.answer is None)
+            for flight in lane.flights:
+                yield from flight.open_attempts()
+
+    def _lane_of(self, attempt: Attempt) -> Lane:
+        call = attempt.call
+        is_single = not call.ticket and self._nodes.current.is_old()
+        group: Hashable = call.is_command and call.key is None  # it needs a session
+        if call.ticket:
+            group = call.ticket.session
+        elif is_single and call.wait_until is not None:
+            group = call  # such a node needs a connection for each waiting command
+        elif call.kind in ("await", "locate"):
+            group = call.kind
+        name = (attempt.token, group, is_single)
+        lane = self._lanes.get(name)
+        if lane is None:
+            lane = self._lanes[name] = Lane(name, call, is_single)
+        return lane
+
+    def _may_hold(self, lane: Lane) -> bool:
+        return lane.waits and (lane.is_single or self._held < MAX_HELD)
+
+    def _add_flight(self, lane: Lane, is_held: bool) -> Flight:
+        flight = Flight(lane, self._nodes.current, is_held)
+        lane.flights.append(flight)
+        self._held, self._prompt = self._held + is_held, self._prompt + (not is_held)
+        return flight
+
+    def _remove(self, flight: Flight) -> None:
+        flight.lane.flights.remove(flight)
+        self._held, self._prompt = self._held - flight.is_held, self._prompt - (not flight.is_held)
+
+    def _pump(self, lane: Lane) -> None:
+        """Begins a flight for the queue, or makes sure that _pump runs again when one may."""
+        if not lane.queue:
+            if not lane.flights and self._lanes.get(lane.name) is lane:
+                del self._lanes[lane.name]
+            return
+        if lane.flights and not lane.flights[-1].has_boarded:
+            return  # it is about to take the queue
+        delay = self._make_room(lane) if lane.waits else self._delay(lane)
+        if delay:
+            if not lane.has_timer:
+                lane.has_timer = True
+                self._loop.after(delay, lambda: self._locked(lambda: self._pump_again(lane)))
+        elif self._may_hold(lane):
+            self._launch(self._add_flight(lane, True))
+        elif self._prompt >= MAX_FLIGHTS:
+            self._blocked[lane] = None
+        elif len(lane.flights) < MAX_LANE_FLIGHTS:
+            self._launch(self._add_flight(lane, False))
+
+    def _pump_again(self, lane: Lane) -> None:
+        lane.has_timer = False
+        self._pump(lane)
+
+    def _delay(self, lane: Lane) -> float:
+        """Returns the seconds for which a queue waits, so that it forms a batch."""
+        slow = time.monotonic() - SLOW_SECONDS
+        eager = 1 if self._is_crowded else EAGER_FLIGHTS
+        is_due = lane.is_single or sum(f.began > slow for f in lane.flights) < eager
+        return 0 if is_due else SLOW_SECONDS
+
+    def _make_room(self, lane: Lane) -> float:
+        """Moves the smallest held flights back into the queue, or returns the seconds until then.
+
+        A larger one is merged only with at least half as many, so a command is rarely sent again.
+        """
+        held = [flight for flight in lane.flights if flight.is_held and not flight.is_full]
+        if not held or len(held) < MAX_LANE_HELD and self._may_hold(lane):
+            return 0
+        delay = held[-1].began + MERGE_SECONDS - time.monotonic()
+        if delay > 0:
+            return delay
+        for n, flight in enumerate(sorted(held, key=lambda f: len(f.open_attempts()))):
+            attempts = flight.open_attempts()
+            if n > 0 and len(attempts) > 2 * len(lane.queue):
+                break
+            for attempt in attempts:
+                attempt.flight = None
+            lane.queue.extend(attempts)
+            self._remove(flight)
+            flight.interrupt.set()
+        return 0

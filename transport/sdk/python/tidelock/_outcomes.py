@@ -1,0 +1,250 @@
+"""The rules of outcome: when a call raises Refused, and when Unknown. No other file decides that.
+
+Refused means that nothing was applied, and Unknown that the command may have been applied. A proxy
+may send a request twice, or replace its answer, so:
+
+1. Only `refused` proves that a command was not applied. A refusal of one copy is `declined`.
+2. An error of the whole request counts as `declined`, and a missing line as `unknown`.
+3. A response that a node has not provably written leaves the outcome unknown.
+4. A refusal of a retry says nothing about the earlier attempt.
+5. After `declined` and `unknown`, it is safe to send the command again with the same key or seq.
+
+The functions give the outcome of one attempt, and Fate that of a call with all its attempts.
+"""
+
+import dataclasses
+import enum
+import http.client
+import math
+import random
+import re
+import threading
+from typing import Any, Dict, Optional, Union
+
+from ._errors import Error, Refused, Unknown
+from ._http import NoAnswer
+from ._sessions import OWN_KEY, Ticket
+
+MAX_BACKOFF_SECONDS = 2
+MAX_UNKNOWN_KEYS = 4096
+CANCELLED = -1  # the status of an attempt that the client has ended
+
+_TRANSIENT_STATUSES = (0, 408, 421, 429, 502, 503, 504)
+_ERROR_MEMBERS = {"error", "message", "outcome", "leader", "line"}
+# The errors that come from the configuration of one node, and those that end any whole batch. A
+# node reports all other lasting errors of a batch in its lines.
+_MISTAKES = {(400, "tls_required"), (403, "host")}
+_OF_BATCHES = _MISTAKES | {(401, "unauthenticated"), (403, "origin"), (404, "no_machine"),
+                           (404, "no_route")}
+
+
+class Outcome(enum.Enum):
+    """What has become of a command that has no result."""
+
+    UNSENT = "unsent"  # this attempt has not left the client
+    REFUSED = "refused"  # no copy of the command was applied, and none will be
+    DECLINED = "declined"  # this copy was not applied
+    UNKNOWN = "unknown"  # it may have been applied
+    APPLIED = "applied"  # it was applied, but its result is lost
+
+
+@dataclasses.dataclass
+class Result:
+    value: Any
+    index: int
+
+
+@dataclasses.dataclass
+class Problem:
+    code: str
+    message: str
+    outcome: Outcome
+    status: int = 0  # 0: not that of a node
+    retry_after: float = 0
+    wait: Optional[float] = None  # the command has called wait, with this limit
+    proxy_status: int = 0
+    lacks_route: bool = False  # the request can be repeated at once, as version 0.5 takes it
+    is_mistake: bool = False  # no repetition at the same URL helps, but one at another may
+    is_rerouted: bool = False  # the client has ended the request, as another node answers sooner
+    is_late: bool = False  # the deadline of the call has ended the attempt
+    calls: int = 1  # in the request that has failed
+    jitter: float = dataclasses.field(default_factory=lambda: random.uniform(0.5, 1))
+
+    def is_transient(self) -> bool:
+        """Reports whether the same request may succeed later, or at another node."""
+        return self.status in _TRANSIENT_STATUSES or (self.status, self.code) == (500, "error")
+
+    def is_oversize(self) -> bool:
+        """Reports whether a whole request was too large, as for a proxy. That proves nothing."""
+        return self.status == 413 and self.outcome is Outcome.UNKNOWN
+
+    def blames_node(self) -> bool:
+        """Reports whether the next request should go to another node."""
+        is_faulty = self.is_transient() or self.is_mistake or self.outcome is Outcome.UNKNOWN
+        return is_faulty and not self.lacks_route and not self.is_oversize()
+
+    def is_outage(self) -> bool:
+        """Reports whether other requests would fail too, whatever their user and route."""
+        return self.is_transient() and self.code != "busy" and not 0 < self.proxy_status < 500
+
+    def pause(self, failures: int) -> float:
+        """Returns the seconds until the next attempt. Those who have failed together return so."""
+        backoff = min(MAX_BACKOFF_SECONDS, 0.05 * (1 << min(failures, 6)))
+        return max(self.retry_after, backoff * self.jitter)
+
+
+Answer = Union[Result, Problem]
+
+
+def _unanswered(is_sent: bool) -> Outcome:
+    return Outcome.UNKNOWN if is_sent else Outcome.UNSENT
+
+
+def lost(error: NoAnswer) -> Problem:
+    return Problem("no_answer", str(error), _unanswered(error.is_sent), is_mistake=error.is_mistake)
+
+
+def late(url: str, is_sent: bool) -> Problem:
+    return Problem("no_answer", f"{url}: no answer within the timeout", _unanswered(is_sent),
+                   is_late=True)
+
+
+def cancelled(is_sent: bool) -> Problem:
+    return Problem("cancelled", "the client is closed", _unanswered(is_sent), CANCELLED)
+
+
+def no_token(message: str, is_lasting: bool) -> Problem:
+    return Problem("no_token", message, Outcome.UNSENT, 400 if is_lasting else 0)
+
+
+def of_line(line: Dict[str, Any]) -> Problem:
+    """Reads the error in a line of a batch or of a stream."""
+    outcome = {o.value: o for o in Outcome}.get(line.get("outcome", ""), Outcome.UNKNOWN)
+    wait = (line.get("wait_ms") or math.inf) / 1000 if line.get("waits") else None
+    return Problem(str(line["error"]), line.get("message", ""), outcome, line.get("status", 0),
+                   line.get("retry_after_ms", 0) / 1000, wait)
+
+
+def of_response(response: http.client.HTTPResponse, body: Any, url: str) -> Problem:
+    """Reads a response that is not the expected one. body is its JSON, or None.
+
+    Proxies answer in JSON too, also after they have passed the request on. So the outcome is
+    unknown unless the response has the body and the headers that a node gives to an error (rule 3).
+    """
+    status, header = response.status, response.headers.get
+    after = header("Retry-After", "")
+    retry_after = int(after) if re.fullmatch("[0-9]{1,9}", after) else 0
+    if status == 413 and not (_is_error(body, status) and body["error"] == "too_large"):
+        return Problem("too_large", f"{url}: the request is too large for a proxy; raise its "
+                       "limit, which is client_max_body_size in nginx", Outcome.UNKNOWN, status)
+    if status < 400 or not _is_error(body, status):
+        # A proxy that was set up for version 0.5 may know only its routes.
+        return Problem("no_answer", f"{url}: a proxy has answered {status}", Outcome.UNKNOWN, 0,
+                       retry_after, proxy_status=status, lacks_route=status in (404, 405),
+                       is_mistake=status == 407)
+    code = body["error"]
+    is_proven = bool(header("X-Request-Id") and "no-store" in header("Cache-Control", "")
+                     and not header("Raft-Index")
+                     and (status != 401 or "tidelock" in header("WWW-Authenticate", "")))
+    outcome = Outcome.REFUSED if status == 422 else Outcome.DECLINED
+    if not is_proven or status == 500 or body.get("outcome") == "unknown":
+        outcome = Outcome.UNKNOWN
+    if is_proven and status == 500 and code != "error":
+        outcome = Outcome.APPLIED
+    return Problem(code, str(body.get("message", "")), outcome, status, retry_after,
+                   proxy_status=0 if is_proven else status, is_mistake=(status, code) in _MISTAKES,
+                   lacks_route=(status, code) in ((404, "no_route"), (501, "no_sessions")))
+
+
+def _is_error(body: Any, status: int) -> bool:
+    if not isinstance(body, dict) or not isinstance(body.get("error"), str):
+        return False
+    is_code = status == 422 or re.fullmatch("[a-z_-]+", body["error"]) is not None
+    return is_code and body.keys() <= _ERROR_MEMBERS
+
+
+def of_batch(problem: Problem, calls: int) -> Problem:
+    """Is the problem of each call in a batch that has failed as a whole (rules 2 and 3)."""
+    is_of_node = problem.is_transient() or (problem.status, problem.code) in _OF_BATCHES
+    outcome = problem.outcome if is_of_node else Outcome.UNKNOWN
+    return dataclasses.replace(problem, outcome=outcome, calls=calls)
+
+
+def of_opening(problem: Problem) -> Problem:
+    """Is the problem of the commands for which no session could be opened."""
+    return dataclasses.replace(problem, outcome=Outcome.UNSENT)
+
+
+def of_stranded(problem: Problem) -> Problem:
+    """Is that of a command with a seq at a node without sessions: it needs a newer one (rule 5)."""
+    return dataclasses.replace(problem, status=0, lacks_route=False)
+
+
+def of_streams(problem: Problem) -> Problem:
+    """Is that of a request for streams. What a proxy says does not end a stream."""
+    is_unproven = problem.outcome is Outcome.UNKNOWN
+    return dataclasses.replace(problem, status=0) if is_unproven else problem
+
+
+class Fate:
+    """What the attempts of a call have shown so far."""
+
+    def __init__(self, is_command: bool) -> None:
+        self.is_command = is_command  # nothing else changes the state, or raises Unknown
+        self.key: Optional[str] = None
+        self.ticket: Optional[Ticket] = None
+        self.may_be_applied = False
+        self._was_put_off = False  # a node was busy, and another may have had a copy from a proxy
+
+    def is_decided_by(self, answer: Answer) -> bool:
+        """Reports whether an answer holds for all attempts, and records that (rule 1)."""
+        if isinstance(answer, Problem):
+            # An earlier attempt may have met another script, or a node that takes larger calls.
+            may_differ = answer.code == "key_reused" or answer.status == 413
+            if answer.outcome is not Outcome.REFUSED or may_differ and self.may_be_applied:
+                return False
+        # A command that waits does not use up its key, so another copy may still be applied.
+        self.may_be_applied &= (isinstance(answer, Problem) and answer.wait is not None
+                                and self.key is not None)
+        self._was_put_off = False
+        return True
+
+    def note(self, problem: Problem) -> Problem:
+        """Records an attempt that has decided nothing, and returns the problem to act on."""
+        if not self.is_command or problem.outcome is Outcome.UNSENT:
+            return problem
+        if self.ticket or problem.outcome in (Outcome.UNKNOWN, Outcome.APPLIED):
+            self.may_be_applied = True  # a later `declined` does not take that back (rule 4)
+        if problem.outcome is Outcome.DECLINED and problem.is_transient():
+            self._was_put_off |= problem.code != "keys_full"
+        if problem.outcome is Outcome.UNKNOWN and problem.status not in (410, 413, CANCELLED):
+            return dataclasses.replace(problem, status=0)  # only a repetition can tell
+        return problem
+
+    def give_up(self, last: Problem) -> None:
+        """Records that no further attempt follows."""
+        if self._was_put_off and (last.is_transient() or last.outcome is Outcome.UNSENT):
+            self.may_be_applied = True
+
+    def error(self, problem: Problem, key: Optional[str]) -> Error:
+        return (Unknown if self.may_be_applied else Refused)(problem.code, problem.message, key)
+
+
+class UnknownKeys:
+    """The keys of the last commands that ended as Unknown or were cancelled (rule 4)."""
+
+    def __init__(self) -> None:
+        self._keys: Dict[str, None] = {}  # the oldest first
+        self._lock = threading.Lock()  # for changing them
+
+    def __contains__(self, key: str) -> bool:
+        """Only an Unknown hands out one of the package's own keys, also in another process."""
+        return key.startswith(OWN_KEY) or key in self._keys
+
+    def note(self, key: Optional[str], error: BaseException) -> None:
+        """Records how a command without a result has ended."""
+        if key is not None and not isinstance(error, Refused):
+            with self._lock:
+                self._keys[key] = None
+                if len(self._keys) > MAX_UNKNOWN_KEYS:
+                    del self._keys[next(iter(self._keys))]
