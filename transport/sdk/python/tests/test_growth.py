@@ -4,8 +4,11 @@ import asyncio
 import contextlib
 import contextvars
 import gc
+import multiprocessing
 import os
 import resource
+import signal
+import socket
 import threading
 import tracemalloc
 from typing import Any, Awaitable, Callable, List, NamedTuple, Set
@@ -141,6 +144,20 @@ class Growth(Case):
         self.addCleanup(tracemalloc.stop)
         client.call("add", [self.name])
         self.assertLess(tracemalloc.get_traced_memory()[1], 1 << 20)
+
+    def test_a_fork_keeps_no_closed_stream_open(self) -> None:
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            counts = self.connect(f"http://127.0.0.1:{listener.getsockname()[1]}").follow("count")
+            self.assertRaises(TimeoutError, counts.next, 0)
+            with listener.accept()[0] as served:
+                served.settimeout(PATIENCE / 6)  # below the stream's silence
+                self.assertIn(b"/streams", served.recv(1 << 16))
+                child = multiprocessing.get_context("fork").Process(target=signal.pause)
+                child.start()
+                self.addCleanup(child.join)
+                self.addCleanup(child.kill)
+                counts.close()
+                self.assertEqual(served.recv(1), b"")
 
     def test_closed_and_forgotten_clients_leave_nothing(self) -> None:
         gc.collect()

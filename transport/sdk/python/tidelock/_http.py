@@ -11,7 +11,7 @@ import urllib.parse
 import urllib.request
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple, TypeVar, cast
 
-from ._jobs import Interrupt, is_ready
+from ._jobs import Interrupt, is_ready, shut_down
 from ._sockets import READ_BYTES, Host, Patience, receive, send, shake_hands
 
 T = TypeVar("T")
@@ -157,6 +157,8 @@ class Link:
         connections.active.discard(self._interrupt)
         is_clean = self._is_free and received.at == len(received.data) and not received.has_ended
         if sock and not (is_clean and error is None and connections.keep(sock)):
+            if not isinstance(error, GeneratorExit):  # as when a child collects its parent's job
+                shut_down(sock)
             sock.close()
         if isinstance(error, _FAILURES):
             raise NoAnswer(f"{connections.url.geturl()}: {error!r}", self._is_sent,

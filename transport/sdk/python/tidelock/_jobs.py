@@ -106,7 +106,7 @@ def run_here(steps: Steps, interrupt: Interrupt) -> None:
 def _block(wait: Wait, interrupt: Interrupt) -> bool:
     target, seconds = wait.target, seconds_until(wait.until)
     if not isinstance(target, Flag):
-        may_go_on = interrupt.attach(functools.partial(_shut_down, target))
+        may_go_on = interrupt.attach(functools.partial(shut_down, target))
         return may_go_on and is_ready(target, wait.is_write, seconds)
     woken = threading.Event()
     target.add(woken.set)
@@ -116,7 +116,8 @@ def _block(wait: Wait, interrupt: Interrupt) -> bool:
         target.remove(woken.set)
 
 
-def _shut_down(sock: socket.socket) -> None:
+def shut_down(sock: socket.socket) -> None:
+    """Ends a connection, also if a thread waits for it, or the child of a fork has it open."""
     with contextlib.suppress(OSError):  # SSLSocket's own method is not for threads
         socket.socket.shutdown(sock, socket.SHUT_RDWR)
 
