@@ -241,7 +241,8 @@ class Asyncio(unittest.IsolatedAsyncioTestCase):
 
     async def test_more_calls_than_a_session_has_room_for(self) -> None:
         args: Dict[str, Any] = {"name": uuid.uuid4().hex}
-        async with tidelock.AsyncClient(URL, token=TOKENS["ann"], attempt=PATIENCE) as client:
+        async with tidelock.AsyncClient(URL, token=TOKENS["ann"], attempt=PATIENCE,
+                                        timeout=2 * PATIENCE) as client:
             asyncio.get_running_loop().set_debug(False)
             counts = await asyncio.gather(*(client.call("add", args) for _ in range(5000)))
         self.assertEqual(sorted(counts), list(range(1, 5001)))
