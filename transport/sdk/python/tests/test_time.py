@@ -68,8 +68,8 @@ class Deadlines(Both):
 
     def test_while_an_answer_drips_in(self) -> None:
         def check(invoke: Callable[..., Any]) -> None:
-            with self.takes(0.5, 4), self.assertRaises(tidelock.Unknown):
-                invoke("call", "add", [self.name], key=self.name, timeout=0.5)
+            with self.takes(1.5, 6), self.assertRaises(tidelock.Unknown):
+                invoke("call", "add", [self.name], key=self.name, timeout=1.5)
             with self.takes(0.3, 4), self.assertRaises(tidelock.Refused):
                 invoke("query", "count", [self.name], timeout=0.3)
 

@@ -64,12 +64,13 @@ class Streams(Case):
 
     def test_end_at_once_when_the_token_is_set(self) -> None:
         client = self.connect(URL, token=TOKENS["ann"], silence=PATIENCE)
-        users = client.follow("user")
-        self.assertEqual(next(users), "ann")
+        users, idle = client.follow("user"), client.follow("user")
+        self.assertEqual((next(users), next(idle)), ("ann", "ann"))
         with concurrent.futures.ThreadPoolExecutor() as pool, self.takes(0, 8):
             waiting = pool.submit(users.next, PATIENCE)
             client.token = None
             self.assert_changed(waiting.result)
+            self.assert_changed(idle.next)
 
     def test_of_a_shared_client_stay_with_their_threads(self) -> None:
         def first_user() -> object:

@@ -57,8 +57,8 @@ class Lost:
 class Reader:
     """Takes the items of a stream, and connects it again after each failure.
 
-    A stream belongs to the user for whom it is made. Before each connection, item and sign of life,
-    the reader asks for the token again, and ends the stream if that is of another user.
+    A stream belongs to the user for whom it is made. At each read, and whenever it wakes up, the
+    reader asks for the token again, and ends the stream if that is of another user.
     """
 
     def __init__(self, engine: Engine, subscription: Subscription,
@@ -94,7 +94,6 @@ class Reader:
         hub, s = self._engine.hub, self._subscription
         if self._engine.pid != os.getpid():
             raise RuntimeError("a stream cannot be read after fork; begin it in the child")
-        has_waited = False
         while True:
             signal = self._engine.runtime.signal()
             s.wake = signal.set
@@ -102,14 +101,10 @@ class Reader:
                 self.close()
                 return None
             is_asking = self._asking is not None and not self._asking.done()
-            is_paused = time.monotonic() < self._retry_at
-            if not is_asking and not is_paused and (has_waited or s.unread or s.group is None):
+            if not is_asking and time.monotonic() >= self._retry_at:
                 item = await self._advance(deadline)
                 if item:
                     return item
-            elif self.is_online():
-                self._note_online()
-            has_waited = True
             now = time.monotonic()
             if now >= deadline:
                 raise TimeoutError(f"the stream has had no item for {timeout} seconds")
