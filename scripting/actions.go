@@ -38,8 +38,10 @@ func (m *Machine) ActionOf(data []byte, isQuery bool) (a core.Action, note strin
 	switch row := reservedCalls[name]; {
 	case !isQuery && name == names.Withdraw:
 		return access.Operation(access.Session), ""
-	case isQuery && name == names.Eval: // the only query in the audit trail
+	case isQuery && name == names.Eval: // only the long queries are in the audit trail
 		return row.query.action(args, true), noteEval(args)
+	case isQuery && name == names.Filter:
+		return row.query.action(args, true), noteFilter(args)
 	case isQuery && row.query != nil:
 		return row.query.action(args, true), ""
 	case !isQuery && row.command != nil:

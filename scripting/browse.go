@@ -1,6 +1,8 @@
 package scripting
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -43,8 +45,16 @@ func (v *view) listCollections(a *arguments) core.Result {
 }
 
 // listRows answers rowsQuery.
-func (v *view) listRows(a *arguments) core.Result {
-	name, prefix, cursor := a.text(state.MaxName), a.text(value.MaxKey), a.text(maxCursor)
+func (v *view) listRows(a *arguments) core.Result { return v.readRows(a, nil) }
+
+// readRows reads the arguments of rowsQuery, and answers with the rows that pass f, unless that is
+// nil.
+func (v *view) readRows(a *arguments, f *filter) core.Result {
+	longest := maxCursor
+	if f != nil {
+		longest = maxEntryCursor
+	}
+	name, prefix, cursor := a.text(state.MaxName), a.text(value.MaxKey), a.text(longest)
 	limit, separator := int(a.whole()), ""
 	if a.left > 0 {
 		separator = a.text(value.MaxKey)
@@ -60,22 +70,54 @@ func (v *view) listRows(a *arguments) core.Result {
 	if l.number < 0 {
 		return script.Failed(BadArguments, fmt.Sprintf("there is no collection %q", name))
 	}
-	var ok bool
-	switch l.from, ok = parseRowCursor(cursor, l.collection().Of > 0); {
-	case limit < 1 || limit > maxListed:
+	if limit < 1 || limit > maxListed {
 		return script.Failed(BadArguments, fmt.Sprintf("limit is %d, want 1 to %d", limit, maxListed))
-	case !ok:
-		return script.Failed(BadArguments, "the cursor is not one that a page has returned")
 	}
-	if search == nil {
-		p := l.byKey(stringPrefix(prefix))
-		return core.Result{Value: p.encode(limit)}
-	}
-	p, err := l.search(prefix, search)
+	p, err := l.read(prefix, cursor, search, f)
 	if err != nil {
 		return script.Failed(BadArguments, err.Error())
 	}
 	return core.Result{Value: p.encode(limit)}
+}
+
+var errCursor = errors.New("the cursor is not one that a page has returned")
+
+// read reads a page. q and f may be nil.
+func (l *listing) read(prefix, cursor string, q *rowSearch, f *filter) (p rowPage, err error) {
+	var ok bool
+	switch l.from, ok = parseRowCursor(cursor, l.collection().Of > 0); {
+	case f != nil:
+		p, err = l.filtered(typed(prefix), cursor, cmp.Or(q, &rowSearch{by: keyOrder}), f)
+	case !ok:
+		return p, errCursor
+	case q == nil:
+		return l.byKey(stringPrefix(prefix)), nil
+	default:
+		p, err = l.search(prefix, q)
+	}
+	if err != nil {
+		return p, err
+	}
+	p.expires, p.changed = l.stamps(p.pairs, script.ExpiryTimes), l.stamps(p.pairs, script.LastChanges)
+	p.about, err = value.FromAny(nil, l.about(q))
+	return p, err
+}
+
+// stamps returns the encoded value of a companion, or false, for each row. It returns nil if the
+// collection lacks that companion.
+func (l *listing) stamps(rows []state.Pair, what string) [][]byte {
+	at, ok := l.s.Companion(l.number, what)
+	if !ok {
+		return nil
+	}
+	all := make([][]byte, len(rows))
+	for i, row := range rows {
+		all[i] = value.AppendBool(nil, false)
+		if stamp, ok := l.v.Get(at, script.Raw(row.Key)); ok {
+			all[i] = script.Raw(stamp)
+		}
+	}
+	return all
 }
 
 // listing reads one page of a collection.
@@ -151,6 +193,8 @@ type rowPage struct {
 	// Only for a search.
 	about    []byte   // the encoded field of that name
 	expires  [][]byte // an encoded time or false for each pair; nil: the rows cannot expire
+	changed  [][]byte // likewise the index of the last change; nil: the map does not store it
+	filter   []byte   // the encoded field of that name
 	isRanged bool     // the page has count in place of next
 	count    int      // the rows of all pages
 }
@@ -160,12 +204,19 @@ func (p *rowPage) appendSearched(dst []byte, n int) (_ []byte, fields int) {
 	if p.about != nil {
 		dst, fields = append(value.AppendString(dst, "about"), p.about...), fields+1
 	}
+	appendStamps := func(name string, stamps [][]byte) {
+		if stamps != nil {
+			dst, fields = value.AppendArray(value.AppendString(dst, name), n), fields+1
+			dst = slices.Concat(append([][]byte{dst}, stamps[:n]...)...)
+		}
+	}
+	appendStamps("changed", p.changed)
 	if p.isRanged {
 		dst, fields = value.AppendNumber(value.AppendString(dst, "count"), float64(p.count)), fields+1
 	}
-	if p.expires != nil {
-		dst, fields = value.AppendArray(value.AppendString(dst, "expires"), n), fields+1
-		dst = slices.Concat(append([][]byte{dst}, p.expires[:n]...)...)
+	appendStamps("expires", p.expires)
+	if p.filter != nil {
+		dst, fields = append(value.AppendString(dst, "filter"), p.filter...), fields+1
 	}
 	return dst, fields
 }

@@ -51,38 +51,33 @@ func (q *rowSearch) isPlain() bool {
 
 // search reads a page of a search, in time that grows with the logarithm of the number of rows.
 func (l *listing) search(prefix string, q *rowSearch) (p rowPage, err error) {
-	switch c := l.collection(); {
-	case c.Of == 0 && q.owner != "":
-		return p, fmt.Errorf("the rows of '%s' have no owner", c.Name)
-	case c.Of > 0 && q.owner == "" && !q.isPlain():
-		return p, fmt.Errorf("the rows of '%s' are ordered within each row of '%s'; name that owner",
-			c.Name, l.s.Collections[c.Of-1].Name)
+	switch c, err := l.collection(), l.checkOwner(q); {
+	case err != nil:
+		return p, err
 	case c.Of > 0 && q.owner == "":
-		p = l.byKey(l.ownerPrefix(typed(prefix)))
+		return l.byKey(l.ownerPrefix(typed(prefix))), nil
 	case c.Of == 0 && l.separator != "" && q.isPlain():
-		p = l.folders(typed(prefix))
+		return l.folders(typed(prefix)), nil
 	case l.from != rowCursor{}:
 		return p, errors.New("this search takes skip, not a cursor")
-	default:
-		p, err = l.ranged(typed(prefix), q)
 	}
-	if times, ok := l.s.Companion(l.number, script.ExpiryTimes); ok {
-		p.expires = make([][]byte, len(p.pairs))
-		for i, pair := range p.pairs {
-			p.expires[i] = value.AppendBool(nil, false)
-			if at, ok := l.v.Get(times, script.Raw(pair.Key)); ok {
-				p.expires[i] = script.Raw(at)
-			}
-		}
-	}
-	if err == nil {
-		p.about, err = value.FromAny(nil, l.about())
-	}
-	return p, err
+	return l.ranged(typed(prefix), q)
 }
 
-// about describes the collection.
-func (l *listing) about() map[string]any {
+// checkOwner returns an error if a search has an owner too many, or lacks one.
+func (l *listing) checkOwner(q *rowSearch) error {
+	switch c := l.collection(); {
+	case c.Of == 0 && q.owner != "":
+		return fmt.Errorf("the rows of '%s' have no owner", c.Name)
+	case c.Of > 0 && q.owner == "" && !q.isPlain():
+		return fmt.Errorf("the rows of '%s' are ordered within each row of '%s'; name that owner",
+			c.Name, l.s.Collections[c.Of-1].Name)
+	}
+	return nil
+}
+
+// about describes the collection, and the owner that q names if that is not nil.
+func (l *listing) about(q *rowSearch) map[string]any {
 	c, orders, inner := l.collection(), []any{}, []any{}
 	for _, o := range searchable(c) {
 		fields := make([]any, len(o.Fields))
@@ -96,9 +91,16 @@ func (l *listing) about() map[string]any {
 			inner = append(inner, other.Name)
 		}
 	}
-	about := map[string]any{"orders": orders, "inner": inner, "single": c.Single}
+	about := map[string]any{"orders": orders, "inner": inner, "single": c.Single, "filters": true}
+	if t := l.s.RowType(l.number); t != nil {
+		about["declared"] = declaredFields(t.Declared)
+	}
 	if c.Of > 0 {
 		about["of"] = l.s.Collections[c.Of-1].Name
+	}
+	if q != nil && q.owner != "" {
+		key, _ := l.ownerKey(q.owner) // the search has found it
+		about["owner"] = script.ItemKey(key)
 	}
 	if c.Converts {
 		_, about["converting"] = l.s.NextToConvert(l.v, l.number)
@@ -148,29 +150,9 @@ func (l *listing) ranged(prefix typed, q *rowSearch) (p rowPage, err error) {
 	if err != nil {
 		return p, err
 	}
-	all := at.ranksOf("")
-	bounds, err := at.between(q.from, q.to)
-	if err != nil {
-		return p, err
-	}
-	found := []ranks{all}
-	switch {
-	case prefix != "" && !at.isKey:
-		return p, errors.New("a key can be searched for only in the order by key, or with all fields " +
-			"of the index fixed")
-	case prefix != "":
-		integer, start := at.searched(prefix)
-		found = []ranks{at.ranksOf(start)}
-		if integer != "" {
-			found = slices.Insert(found, 0, at.ranksOf(integer))
-		}
-	}
-	if q.isReverse {
-		slices.Reverse(found)
-	}
+	found, err := at.selected(prefix, q)
 	for _, r := range found {
-		r = ranks{max(r.lo, bounds.lo), min(r.hi, bounds.hi)}
-		size, skip := max(0, r.hi-r.lo), max(0, q.skip-p.count)
+		size, skip := r.size(), max(0, q.skip-p.count)
 		first := r.lo + skip
 		if q.isReverse {
 			first = r.hi - 1 - skip
@@ -180,7 +162,36 @@ func (l *listing) ranged(prefix typed, q *rowSearch) (p rowPage, err error) {
 		}
 		p.count += size
 	}
-	return p, nil
+	return p, err
+}
+
+func (r ranks) size() int { return max(0, r.hi-r.lo) }
+
+// selected returns the ranks that a prefix and the bounds of a search select, in its direction.
+func (p part) selected(prefix typed, q *rowSearch) ([]ranks, error) {
+	bounds, err := p.between(q.from, q.to)
+	if err != nil {
+		return nil, err
+	}
+	found := []ranks{p.ranksOf("")}
+	switch {
+	case prefix != "" && !p.isKey:
+		return nil, errors.New("a key can be searched for only in the order by key, or with all fields " +
+			"of the index fixed")
+	case prefix != "":
+		integer, start := p.searched(prefix)
+		found = []ranks{p.ranksOf(start)}
+		if integer != "" {
+			found = slices.Insert(found, 0, p.ranksOf(integer))
+		}
+	}
+	if q.isReverse {
+		slices.Reverse(found)
+	}
+	for i, r := range found {
+		found[i] = ranks{max(r.lo, bounds.lo), min(r.hi, bounds.hi)}
+	}
+	return found, nil
 }
 
 // partOf returns the part of the keys of an order that follows the owner and the fixed fields.
@@ -198,7 +209,7 @@ func (l *listing) partOf(q *rowSearch) (at part, err error) {
 		}
 		index = orders[i]
 	}
-	at = part{v: l.v, order: state.Order{Number: l.number, By: index.By}}
+	at = part{v: l.v, order: state.Order{Number: l.number, By: index.By}, index: index}
 	if c.Of > 0 {
 		if at.before, err = l.rowOf(q.owner); err != nil {
 			return at, err
@@ -222,10 +233,16 @@ func (l *listing) partOf(q *rowSearch) (at part, err error) {
 	return at, nil
 }
 
+// ownerKey returns the stored key of an owner.
+func (l *listing) ownerKey(owner typed) (string, error) {
+	owners := part{v: l.v, order: state.Order{Number: l.collection().Of - 1}, isKey: true}
+	return owners.exactly(owner)
+}
+
 // rowOf returns the beginning of the stored keys of the rows within an owner.
 func (l *listing) rowOf(owner typed) (string, error) {
 	number := l.collection().Of - 1
-	key, err := part{v: l.v, order: state.Order{Number: number}, isKey: true}.exactly(owner)
+	key, err := l.ownerKey(owner)
 	if err != nil {
 		return "", err
 	}

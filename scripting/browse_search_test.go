@@ -31,8 +31,9 @@ func TestSearchFindsRowsInAnyOrder(t *testing.T) {
 	l.do(encode(t, "fill"))
 	values := regexp.MustCompile(`\{"paid"[^}]*\}`)
 	for search, want := range map[string]string{
-		"c=orders&limit=1": `^{"about":{"inner":\["lines"\],"orders":\[{"fields":\["total"\],` +
-			`"name":"total"},.*"single":false},"count":6,"expires":\[false\],"rows":\[\[1,_\]\]}`,
+		"c=orders&limit=1": `^{"about":{"filters":true,"inner":\["lines"\],"orders":` +
+			`\[{"fields":\["total"\],"name":"total"},` +
+			`.*"single":false},"count":6,"expires":\[false\],"rows":\[\[1,_\]\]}`,
 		"c=orders&prefix=2":                     `"expires":\[4102444800000\],"rows":\[\[2,_\]\]`,
 		"c=orders&from=3&to=5&reverse=1&skip=1": `"count":3,.*\[\[4,_\],\[3,_\]\]`,
 		"c=orders&skip=6":                       `"count":6,.*"rows":\[\]`,
@@ -66,7 +67,7 @@ func TestSearchFindsRowsInAnyOrder(t *testing.T) {
 		`c=mixed&from="7"&to="7"`:              `"rows":\[\["7",1\]\]`,
 
 		"c=lines&prefix=2":          `"of":"orders".*"owners":\[2\],"rows":\[\["c",9\]\]`,
-		"c=lines&owner=1&by=value":  `"count":3,"rows":\[\["b",1\],\[7,2\],\["a",3\]\]`,
+		"c=lines&owner=1&by=value":  `"owner":1,.*"count":3,"rows":\[\["b",1\],\[7,2\],\["a",3\]\]`,
 		"c=lines&owner=1&prefix=7":  `"rows":\[\[7,2\]\]`,
 		"c=lines&owner=2&reverse=1": `"rows":\[\["c",9\]\]`,
 		"c=lines&owner=3":           `"count":0`,

@@ -3,6 +3,7 @@ package scripting
 import (
 	"fmt"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
@@ -31,7 +32,8 @@ func (t typed) readings() []value.Token {
 type part struct {
 	v      *state.View
 	order  state.Order
-	before string // the owner and the ranks of the earlier fields
+	index  script.Index // that has the order, for a result of partOf
+	before string       // the owner and the ranks of the earlier fields
 	isKey  bool
 }
 

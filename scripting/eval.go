@@ -28,10 +28,14 @@ const (
 
 // IsLongQuery reports whether a query may run for many seconds, so that a node lets no other wait
 // behind it. It may be called from any goroutine.
-func (m *Machine) IsLongQuery(query []byte) bool { return isEval(query) }
+func (m *Machine) IsLongQuery(query []byte) bool { return isLong(query) }
 
-func isEval(query []byte) bool {
-	return mayBeReserved(query) && string(calls.Name(query)) == names.Eval
+func isLong(query []byte) bool {
+	if !mayBeReserved(query) {
+		return false
+	}
+	name := calls.Name(query)
+	return string(name) == names.Eval || string(name) == names.Filter
 }
 
 // eval answers names.Eval.

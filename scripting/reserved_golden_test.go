@@ -76,6 +76,7 @@ func samplesFor(t *testing.T, running scripting.Source) (all []sample) {
 	add("@eval", "print(1) return rows:len()")
 	add("@events", "news", 0, 10)
 	add("@events without topic and limit", nil, 0, 0)
+	add("@filter", `[["value","contains","x"]]`, 0, "rows", "", "", 10)
 	add("@fire with an argument", 1)
 	add("@install", next.Name, next.Text, 6)
 	add("@logs", "")

@@ -116,6 +116,7 @@ var reservedCalls = map[string]reservedRow{
 	filesQuery:       {"script", nil, &query{(*view).listFiles, operation("source")}},
 	collectionsQuery: {"collections", nil, &query{(*view).listCollections, operation("state")}},
 	rowsQuery:        {"collections", nil, &query{(*view).listRows, operation("state")}},
+	names.Filter:     {noSubject, nil, &query{(*view).filterRows, operation("state")}},
 	names.Eval:       {noSubject, nil, &query{(*view).eval, operation("state")}},
 	names.Stats:      {noSubject, nil, &query{(*view).leaveToNode, operation("status")}},
 	names.Logs:       {noSubject, nil, &query{(*view).leaveToNode, ofAdmin}},

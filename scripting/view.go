@@ -130,7 +130,7 @@ func (v *view) discard() {
 
 // answer is interpret with bounds on the memory that the queries of all views hold together.
 func (v *view) answer(request []byte) core.Result {
-	if len(request) > core.SmallBytes && !isEval(request) { // which has one string, and takes long
+	if len(request) > core.SmallBytes && !isLong(request) { // which has only a few strings
 		v.installed.Large.Lock()
 		defer v.installed.Large.Unlock()
 	}

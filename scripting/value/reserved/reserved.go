@@ -109,7 +109,22 @@ const (
 	// that type, else a string; empty is none. So the prefix 7 finds the integer 7 too. The answer
 	// has about, with the orders of the collection, and expires, a time or false for each row. Unless
 	// it has folders or several owners, it has count in place of next, and skip replaces the cursor.
+	// For a map with the option changes, changed has the index of an entry or false for each row. For
+	// rows with a declared type, about has declared, a list of {path, type, time} in its order. If
+	// the search names an owner, about has its key as owner.
 	Rows = "@rows"
+
+	// Filter is @filter(where, scan, ...), followed by the arguments of Rows. It answers as a search
+	// does, with the rows that meet all conditions in where, and always with next in place of count.
+	// It has the rights, the workers and the audit records of Eval. Nodes that know it have filters
+	// in about.
+	//
+	// where is a JSON list of [field, operator, text]. A condition may have a fourth element,
+	// [first, last]: numbers are then compared with that range in place of the text. scan bounds the
+	// rows that are read; zero: only time does. The answer has filter, {read, left, index, stopped}:
+	// the rows that it has read, those after them if that is known, the index that it has chosen if
+	// any, and whether a limit has ended it before the page was full.
+	Filter = "@filter"
 
 	// Files has no arguments. It answers {files, hash, index, language, name, version} of the script;
 	// each file is {name, text}, the main one first.

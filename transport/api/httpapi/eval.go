@@ -13,18 +13,28 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// eval runs read-only Lua on the state. No page of another origin may, not even of one that
-// Config.Origins allows.
-func (x *exchange) eval() error {
-	if new(http.CrossOriginProtection).Check(x.request) != nil {
+// admitLong gives a long query its time. No page of another origin may send one, not even of an
+// origin that Config.Origins allows.
+func (x *exchange) admitLong(what string) error {
+	unsafe := *x.request
+	unsafe.Method = http.MethodPost // Check admits every GET
+	if new(http.CrossOriginProtection).Check(&unsafe) != nil {
 		return problem(http.StatusForbidden, "origin",
-			"eval is not allowed from a page of another origin")
+			what+" is not allowed from a page of another origin")
+	}
+	x.options.Timeout = cmp.Or(x.options.Timeout, api.MaxTimeout)
+	return nil
+}
+
+// eval runs read-only Lua on the state.
+func (x *exchange) eval() error {
+	if err := x.admitLong("eval"); err != nil {
+		return err
 	}
 	query, err := x.evalQuery()
 	if err != nil {
 		return err
 	}
-	x.options.Timeout = cmp.Or(x.options.Timeout, api.MaxTimeout)
 	reply, err := x.do(core.RequestQuery, query)
 	lines, result, err := reserved.EvalIn(reply.Result.Value, err)
 	if err != nil {

@@ -60,6 +60,8 @@ func TestPagesOfOtherOriginsNeedLeave(t *testing.T) {
 			"Access-Control-Request-Method: POST"}, 405, ""},
 		{"POST", "/v1/eval", []string{"Origin: https://app.example"}, 403, "https://app.example"},
 		{"POST", "/v1/eval", []string{"Origin: " + url, "Sec-Fetch-Site: same-origin"}, 400, ""},
+		{"GET", "/v1/state/kv?where=[]", []string{"Origin: https://app.example"}, 403,
+			"https://app.example"},
 		{"GET", "/none", []string{"Origin: https://app.example"}, 404, "https://app.example"},
 		{"GET", "/get?key=a", []string{"Host: evil.example:8101"}, 403, ""},
 		{"GET", "/get?key=a", []string{"Host: DB.example:8101"}, 200, ""},

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -68,7 +69,8 @@ var equalParameters = []string{"equal1", "equal2", "equal3", "equal4"}
 // rows answers with a page of the rows of a collection.
 func (x *exchange) rows() error {
 	search := slices.Concat(searchParameters, equalParameters)
-	if err := x.only(append(search, "prefix", "limit", "cursor", "separator")...); err != nil {
+	others := []string{"prefix", "limit", "cursor", "separator", "where", "scan"}
+	if err := x.only(append(others, search...)...); err != nil {
 		return err
 	}
 	limit, err := strconv.ParseUint(cmp.Or(x.params.Get("limit"), "100"), 10, 32)
@@ -88,11 +90,38 @@ func (x *exchange) rows() error {
 			return err
 		}
 	}
+	if x.params.Has("where") || x.params.Has("scan") {
+		return x.filter(call[1:])
+	}
+	return x.answerCall(call)
+}
+
+// answerCall answers with the result of a reserved query.
+func (x *exchange) answerCall(call []any) error {
 	data, err := value.FromAny(nil, call)
 	if err != nil {
 		return api.Malformed("%v", err)
 	}
 	return x.answer(core.RequestQuery, data)
+}
+
+// filter answers with the rows that meet the conditions in where, given the arguments of
+// reserved.Rows. It follows the rules of eval.
+func (x *exchange) filter(arguments []any) error {
+	if err := x.admitLong("a filter"); err != nil {
+		return err
+	}
+	scan, err := strconv.ParseUint(cmp.Or(x.params.Get("scan"), "0"), 10, 31)
+	if err != nil {
+		return api.Malformed("scan must be an integer from 0 on, got %q", x.params.Get("scan"))
+	}
+	call := []any{reserved.Filter, x.params.Get("where"), float64(scan)}
+	err = x.answerCall(append(call, arguments...))
+	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == "unknown_query" {
+		return &core.Failure{Code: f.Code, Message: "a filter needs a machine that runs a script, on " +
+			"nodes of release 0.7 or later: " + f.Message}
+	}
+	return err
 }
 
 // appendSearch appends the arguments of a search.

@@ -48,7 +48,12 @@ func TestStateAndParametersAreListed(t *testing.T) {
 		"/v1/state/orders?from=b":              `"count":1,"rows":[["b",`,
 		"/v1/state/orders?by=item":             `has no order`,
 		"/v1/state/orders?skip=-1":             `skip must be an integer`,
+		"/v1/state/orders?scan=1":              `want a JSON list`,
+		"/v1/state/orders?where=[]&scan=x":     `scan must be an integer`,
+		"/v1/state/orders?where=[]&scan=1":     `"filter":{"left":1,"read":1,"stopped":true},"next":`,
 		"/openapi.json":                        `"x-parameters":["id","item","count"]`,
+
+		"/v1/state/orders?where=[[%22item%22,%22=%22,%22jam%22]]": `"rows":[["b",{"item":"jam"}]]`,
 	} {
 		if _, got := ask(t, "GET", url+route, ""); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", route, got, want)
