@@ -36,15 +36,23 @@ type search struct {
 	player  *player // of the earliest part of the log so far
 	to      core.Index
 	found   []finding
+	row     *exactRow // nil: any key that is printed as the argument
 
 	hasCollection bool // some script has declared Options.Collection
 }
 
-// blame replays the log from its newest snapshot. While it has found no write, or a key that was
-// written before, it continues with the part between that snapshot and the one before it.
 func blame(o Options, h source.Log) error {
 	d := &search{options: o}
-	for {
+	if err := d.run(h); err != nil {
+		return err
+	}
+	return d.report()
+}
+
+// run replays the log from its newest snapshot. While it has found no write, or a key that was
+// written before, it continues with the part between that snapshot and the one before it.
+func (d *search) run(h source.Log) error {
+	for o := d.options; ; {
 		if err := d.replay(o, h); err != nil {
 			return err
 		}
@@ -52,13 +60,13 @@ func blame(o Options, h source.Log) error {
 		d.to = max(d.to, p.to)
 		isEarlier := func(f finding) bool { return f.Entry == nil }
 		if len(d.found) > 0 && !slices.ContainsFunc(d.found, isEarlier) {
-			return d.report()
+			return nil
 		}
 		isBefore := func(r core.LogRange) bool {
 			return r.Snapshot.Index < p.from.Index && p.from.Index <= r.Last
 		}
 		if !slices.ContainsFunc(p.ranges, isBefore) {
-			return d.report()
+			return nil
 		}
 		o.To, o.skipsBase = p.from.Index, true
 	}
@@ -91,6 +99,9 @@ func (d *search) replay(o Options, h source.Log) error {
 	machine.Observe(func(e *core.Entry, writes []scripting.Write) {
 		parts.beginCommit()
 		for _, w := range writes {
+			if d.row != nil && !d.row.observe(e.Index, w) {
+				continue
+			}
 			if d.matches(w.Collection, w.Key) {
 				note(finding{
 					Collection: w.Collection, Key: w.Key, Deleted: w.Value == nil,
@@ -113,6 +124,9 @@ func (d *search) replay(o Options, h source.Log) error {
 		return &core.Failure{Code: "not_found", Message: fmt.Sprintf(
 			"no script is installed up to entry %d; only a Lua machine reports which keys it writes", p.to)}
 	}
+	if d.row != nil && d.hasCollection && !o.skipsBase {
+		return d.row.findOwners(machine)
+	}
 	return nil
 }
 
@@ -121,6 +135,9 @@ func (d *search) replay(o Options, h source.Log) error {
 func (d *search) matches(collection string, key any) bool {
 	if name := d.options.Collection; name != "" && name != collection {
 		return false
+	}
+	if d.row != nil {
+		return key == d.row.key
 	}
 	wanted := d.options.Args[0]
 	return fmt.Sprint(key) == wanted || key == "" && collection == wanted

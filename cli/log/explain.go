@@ -40,25 +40,33 @@ func newExplain(env connect.Env) *cli.Command {
 			"random numbers. Prints what each call has read, written, printed and scheduled, and what\n" +
 			"a failure has undone. It changes nothing.\n" +
 			"SOURCE is the data directory of a stopped node, or the URL of scheduled backups. Without\n" +
-			"it, the command reads the running cluster.\n\n" +
+			"it, the command reads the running cluster. --collection and --key stand in place of INDEX\n" +
+			"for the entry that last wrote a row.\n\n" +
 			"  raft-client log explain 1090\n" +
+			"  raft-client log explain --collection orders --key 42\n" +
 			"  raft-client log explain 1090 --script shop.lua\n" +
 			"  tidelock log explain data/node1 1090 --output json",
 		Flags: flags(source.FromFlag(),
 			&cli.StringFlag{Name: "script", DefaultText: "the one that ran",
 				Usage: "run the calls in the script of this `FILE`, and show what differs"},
 			&cli.IntFlag{Name: "limit", Value: rerun.DefaultLimit,
-				Usage: "print at most this `NUMBER` of lines, and count the rest"}),
+				Usage: "print at most this `NUMBER` of lines, and count the rest"},
+			&cli.StringFlag{Name: "collection", Usage: "`NAME` of the collection that has the row"},
+			&cli.StringFlag{Name: "key", DefaultText: "that of a state.value",
+				Usage: "`KEY` of the row; 7 is an integer, '\"7\"' and seven are strings"},
+			&cli.StringFlag{Name: "owner", Usage: "`KEY` of the row that owns it, in a map within rows"}),
 		Action: func(c *cli.Context) (err error) {
 			o := explainOptions{script: c.String("script"), limit: c.Int("limit")}
-			if o.Options, o.source, err = source.OfCommand(env, c, 0); err != nil {
-				return err
-			}
-			if o.index, err = parseIndex(c.Args().Get(c.NArg() - 1)); err != nil {
-				return err
-			}
 			if o.limit < 1 || o.limit > maxLimit {
 				return exit.Usagef("--limit must be from 1 to %d, got %d", maxLimit, o.limit)
+			}
+			if c.IsSet("collection") || c.IsSet("key") || c.IsSet("owner") {
+				err = o.findEntry(env, c)
+			} else if o.Options, o.source, err = source.OfCommand(env, c, 0); err == nil {
+				o.index, err = parseIndex(c.Args().Get(c.NArg() - 1))
+			}
+			if err != nil {
+				return err
 			}
 			return report(o.Options, explain(c.Context, o))
 		},
