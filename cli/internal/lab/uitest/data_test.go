@@ -34,7 +34,7 @@ func TestData(t *testing.T) {
 	b := newBrowser(t)
 	b.do(chromedp.Navigate("http://" + local(c.ports[1]) + "/ui#/keys"))
 	for _, step := range []func(*cluster, *browser){
-		pages, indexes, rowInFull, evaluations, textStaysText, withoutTheRight,
+		pages, indexes, filters, rowInFull, evaluations, textStaysText, withoutTheRight,
 	} {
 		step(c, b)
 	}
@@ -73,15 +73,30 @@ func indexes(_ *cluster, b *browser) {
 		"^orders,,,status,,failed,,500,600,on$")
 }
 
-func rowInFull(_ *cluster, b *browser) {
+func filters(_ *cluster, b *browser) {
+	b.filter("reason", "contains", "STOCK") // within the range of the index
+	b.see("#key-rows, #key-state", `^\d+ failed 597 .* out of stock 50 matches in \d+ rows, \d+ not`)
+	b.press(".condition button", "\r")
+	b.see("#key-state", "^Rows 1 to 50 of 200 at")
 	b.press("#browse [name=prefix]", "42\r") // leaves the index
+	b.see("#key-state", "^1 row")
+	b.visit("collection=orders")
+	b.see("#key-state", "^Rows 1 to 50 of 1,000,000 at")
+	b.filter("total", "is", "6409")
+	b.t.Log(b.see("#key-rows, #key-state", "^4711 .* 904711 .* (10 matches in 1,000,000 rows) at"))
+	b.press(".condition button", "\r")
+	b.see("#key-state", "^Rows 1 to 50 of 1,000,000 at")
+}
+
+func rowInFull(_ *cluster, b *browser) {
+	b.press("#browse [name=prefix]", "42\r")
 	b.see("#key-state", "^1 row")
 	b.press("#key-rows button", "\r")
 	const want = "^Key 42 Within lines customer Ann Berg status paid total 32598$"
 	b.see("#row-fields", want)
 	b.do(chromedp.Reload())
 	b.see("#row-fields", want)
-	b.see("#row :is(input, textarea, button)", "^Close$")
+	b.see("#row :is(input, textarea, button)", "^Close Copy$")
 	b.look("row")
 	b.press("#row a", "\r")
 	b.see("#key-head, #key-rows, #row", "^Key count milk 1 tea 2$")
@@ -171,8 +186,17 @@ func withoutTheRight(c *cluster, b *browser) {
 	b.see("#key-state", "^forbidden: user guest may not browse")
 	b.eval("orders:get(42)", "forbidden: user guest may not browse")
 	b.see("#key-rows, #row, #browse option", "^$")
+	b.await(`(await fetch("/v1/state/orders?where=[]")).status`, "^401$")
 	b.look("forbidden")
 	b.press("#account", "\r")
 	b.press("#sign-in [name=user]", "root\t"+password+"\r")
 	b.see("#row-fields", "^Key 42 ")
+	b.press("#row-close", "\r")
+	b.filter("total", "is", "6409")
+	b.see("#key-state", "^10 matches")
+	const record = `script eval filter of "orders" where [["total","=","6409"]]`
+	got := c.run("client", "log", "audit", "--user", "root", "--password", password)
+	if !strings.Contains(got, record) {
+		b.t.Errorf("got the audit trail %s, want %s", got, record)
+	}
 }

@@ -32,6 +32,9 @@ func TestPageShowsTheChosenMachine(t *testing.T) {
 	b.view("keys")
 	b.do(chromedp.Reload()) // the address names the machine
 	b.see("#key-rows", "^a <b>1$")
+	b.press("#key-rows button", "\r")
+	b.explain(c, "#row", " --key a --on-machine notes$", `command note("a", "<b>1")`)
+	b.press("#row-close", "\r")
 	b.view("events")
 	cause(c, b, "call --on-machine notes note b 2", "notes")
 

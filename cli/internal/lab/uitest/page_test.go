@@ -141,7 +141,7 @@ func scriptPushed(c *cluster, b *browser) {
 	b.press("#browse select", "g")
 	b.see("#key-rows", `^"7" 1 you 2$`)
 	b.press("#key-rows button", "\r")
-	b.see("#row h2, #row button", "^Row Close$")
+	b.see("#row h2, #row button", "^Row Close Copy$")
 	b.press("#row-close", "\r")
 	b.view("events")
 	b.press("#watch select", "E")

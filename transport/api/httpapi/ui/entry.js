@@ -4,6 +4,7 @@
 import { ask, own } from "./api.js";
 import { byId, h, onSubmit, update } from "./dom.js";
 import { failure, integer, notice } from "./format.js";
+import { originOf } from "./origin.js";
 
 const UNITS = { ms: 1, s: 1e3, m: 60e3, h: 3600e3, d: 86400e3 };
 
@@ -22,8 +23,9 @@ export function create(prefix, onChanged) {
   fields.key.focus();
 }
 
-// edit reads a key again, and offers it for writing.
-export async function edit(key, onChanged) {
+// edit reads the key of a row of the table again, and offers it for writing.
+export async function edit(listed, onChanged) {
+  const { key, changed } = listed;
   try {
     const path = own("/v1/queries/entry");
     const { value: found } = await ask(path, { body: JSON.stringify([key]) });
@@ -31,7 +33,9 @@ export async function edit(key, onChanged) {
     if (!found) throw new Error("the key no longer exists");
     const { value, revision, ttl_ms: ms } = found;
     const expiry = ms !== undefined && { ttl: `${Math.ceil(ms / 1e3)}s`, expires: performance.now() + ms };
-    open(`Key at revision ${integer(revision)}`, { key, revision, onChanged, ...expiry }, value);
+    // The revision of a key from version 1 of the machine is not the index of its write.
+    const shown = { key, revision, changed: changed === revision && changed, onChanged, ...expiry };
+    open(`Key at revision ${integer(revision)}`, shown, value);
   } catch (error) {
     update(byId("key-state"), failure(error));
   }
@@ -42,6 +46,7 @@ function open(title, shown, value) {
   form.reset();
   update(byId("entry-title"), title);
   update(byId("entry-error"));
+  byId("entry-origin").replaceChildren(...("key" in row ? originOf("kv", row) : []));
   fields.key.value = typeof row.key === "string" ? row.key : JSON.stringify(row.key) ?? "";
   fields.key.readOnly = "key" in row;
   const isText = typeof value === "string" && !value.includes("\r"); // a textarea would drop it

@@ -5,10 +5,15 @@ import { ask, own } from "./api.js";
 import { byId, h, update } from "./dom.js";
 import * as entry from "./entry.js";
 import * as evaluation from "./eval.js";
+import * as filter from "./filter.js";
 import { count, failure, integer, json, notice, plain } from "./format.js";
-import { FIRST_PAGE, WHOLE_ORDER, here, linkTo, linkToCollection, note, queryOf } from "./place.js";
+import { originOf } from "./origin.js";
+import {
+  EQUALS, FIRST_PAGE, WHOLE_ORDER, here, linkTo, linkToCollection, note, queryOf,
+} from "./place.js";
 import * as search from "./search.js";
-import { cell, showRow, tableOf } from "./table.js";
+import { cell, fieldsOf, showRow, tableOf } from "./table.js";
+import { spanOf } from "./times.js";
 
 /**
  * @typedef {import("./place.js").Place} Place
@@ -19,6 +24,8 @@ import { cell, showRow, tableOf } from "./table.js";
  * @property {[unknown, unknown][]} rows
  * @property {unknown[]} [owners]
  * @property {(number | false)[]} [expires]
+ * @property {(number | false)[]} [changed]
+ * @property {import("./filter.js").Progress} [filter]
  * @property {unknown[]} [folders]
  * @property {number} [count] of all pages; without it, pages have cursors
  * @property {string} [next]
@@ -83,6 +90,7 @@ async function showPage() {
   reading?.abort();
   const { signal } = (reading = new AbortController());
   update(byId("key-state"), "Reading…");
+  byId("keys").classList.add("reading");
   try {
     const [all, { paths }] =
       await Promise.all([read("/v1/state", {}, signal), ask(own("/openapi.json"), { signal })]);
@@ -97,33 +105,46 @@ async function showPage() {
     await showCollection({ collection, separator, isEditable, signal });
   } catch (error) {
     if (!signal.aborted) showNothing(failure(error));
+  } finally {
+    if (!signal.aborted) byId("keys").classList.remove("reading");
   }
 }
 
 /** @param {Shown} shown */
 async function showCollection(shown) {
   const { collection, row, row_owner: owner, eval: source, ...asked } = here();
+  const conditions = filter.conditionsOf(asked.where);
+  filter.show(conditions);
   const { value: page, index } = await readPage(shown, {
-    ...asked, separator: shown.separator, limit: String(PAGE_ROWS),
+    ...asked, ...await datesAsNumbers(shown, asked), where: filter.forNode(conditions),
+    scan: conditions.length > 0 ? asked.scan : undefined,
+    separator: shown.separator, limit: String(PAGE_ROWS),
   }).catch(async (error) => {
     if (error.code !== "bad_arguments") throw error;
     const { value } = await readPage(shown, { limit: "1" }); // the form can correct the search
     search.showOrders(value.about, shown.separator);
+    filter.offer(value.about, rowsOf(value));
     throw error;
   });
   search.showOrders(page.about, shown.separator);
+  const rows = rowsOf(page);
+  filter.offer(page.about, rows);
   byId("new-key").hidden = !shown.isEditable;
   const separator = page.folders ? shown.separator : "";
   const order = page.about.orders.find(({ name }) => name === asked.by);
-  const { head, lines, note: omitted } = tableOf(rowsOf(page), {
+  const { head, lines, note: omitted } = tableOf(rows, {
+    hasEntries: !shown.isEditable, // the dialog of a key has its revision
+    declared: page.about.declared,
     first: order?.fields,
     heading: (field) => heading(field, page),
     name: ({ key }) => (page.about.single ? h("span", {}, shown.collection) : inFolder(key, separator)),
     onOpen: (chosen) => open(chosen, page, shown),
   });
   showPath(separator);
-  update(byId("key-notice"), page.about.converting && notice("warn",
-    "A new version of the script is converting these rows. Some are shown in their old form."));
+  update(byId("key-notice"), filter.doubts(conditions, page.about),
+    page.filter?.stopped && filter.stopNotice(page.filter, linkTo({ ...FIRST_PAGE, cursor: page.next })),
+    page.about.converting && notice("warn", "A new version of the script is converting these rows. " +
+      "Some are shown and filtered in their old form."));
   byId("key-head").replaceChildren(head);
   byId("key-rows").replaceChildren(
     ...(page.folders ?? []).map((f) => folderLine(f, separator, head.children.length)), ...lines);
@@ -132,12 +153,34 @@ async function showCollection(shown) {
   if (row !== undefined) await openAddressed(row, owner ?? asked.owner, shown);
 }
 
+/**
+ * datesAsNumbers returns milliseconds for the dates among the bounds and the fixed fields, where the
+ * first row of the order has a number. For text, a date stays text.
+ * @param {Shown} shown
+ * @param {Place} asked
+ * @returns {Promise<Place>}
+ */
+async function datesAsNumbers(shown, asked) {
+  const dates = ["from", "to", ...EQUALS].filter((name) => spanOf(asked[name] ?? ""));
+  if (dates.length === 0) return {};
+  const { by = "key", owner } = asked;
+  const { value: page } = await readPage(shown, { by, owner, limit: "1" });
+  const fields = page.about.orders.find(({ name }) => name === by)?.fields ?? [];
+  const [key, value] = page.rows[0] ?? [];
+  const samples = [...fields.map((name) => [fieldsOf(value)?.get(name) ?? value].flat()[0]), key];
+  const bounded = EQUALS.filter((name) => asked[name]).length;
+  return Object.fromEntries(dates
+    .filter((name) => typeof samples[EQUALS.includes(name) ? EQUALS.indexOf(name) : bounded] === "number")
+    .map((name) => [name, String(spanOf(asked[name] ?? "")?.[name === "to" ? 1 : 0])]));
+}
+
 /** @type {(page: Page) => Row[]} */
-const rowsOf = ({ rows, owners, expires }) =>
-  rows.map(([key, value], i) => ({ key, value, owner: owners?.[i], expires: expires?.[i] }));
+const rowsOf = ({ rows, owners, expires, changed: entries }) => rows.map(([key, value], i) =>
+  ({ key, value, owner: owners?.[i], expires: expires?.[i], changed: entries?.[i] }));
 
 /** @param {Page} page */
-function summary({ rows, folders = [], count: all }) {
+function summary({ rows, folders = [], count: all, filter: progress }) {
+  if (progress) return filter.summary(rows.length, progress, here().cursor !== undefined);
   const skip = Number(here().skip ?? 0);
   if (all !== undefined && all > rows.length && rows.length > 0) {
     return `Rows ${integer(skip + 1)} to ${integer(skip + rows.length)} of ${integer(all)}`;
@@ -169,13 +212,19 @@ function heading(field, { about, owners }) {
  * @param {Page} page
  * @param {Shown} shown
  */
-function open(row, { about }, { isEditable, signal }) {
+function open(row, { about }, { collection, isEditable, signal }) {
   opened = signal;
   const key = JSON.stringify(row.key);
   note({ row: key, row_owner: JSON.stringify(row.owner) });
   const links = about.inner.map((name) => h("a", { href: linkToCollection(name, key) }, name));
-  if (isEditable) entry.edit(row.key, changed);
-  else showRow(about.single ? { value: row.value } : row, links);
+  if (isEditable) entry.edit(row, changed);
+  else {
+    const shown = about.single ? { value: row.value } : row;
+    const owner = row.owner ?? about.owner;
+    const isNamed = !about.of || owner !== undefined; // a node of 0.6 has no about.owner
+    const origin = isNamed ? originOf(collection, { ...shown, owner }) : [];
+    showRow(shown, { links, declared: about.declared, origin });
+  }
 }
 
 // changed shows the rows after a command of the machine kv.

@@ -3,6 +3,7 @@
 // be shared. Its parameters are those of GET /v1/state/COLLECTION, and:
 //
 //   collection       empty: the first one
+//   where            as in filter.js; dates in it and in the bounds are as they were typed
 //   row, row_owner   the row that is shown in full, in JSON
 //   eval             the text of the box for Lua; opening the address does not run it
 

@@ -1,7 +1,8 @@
 // @ts-check
-// The form that chooses a collection, one of its orders, and a range of that.
+// The form that chooses a collection, one of its orders, a range of that, and filters.
 
 import { byId, h, onSubmit, update } from "./dom.js";
+import * as filter from "./filter.js";
 import { integer } from "./format.js";
 import { EQUALS, FIRST_PAGE, WHOLE_ORDER, here, linkTo, linkToCollection } from "./place.js";
 
@@ -14,7 +15,10 @@ import { EQUALS, FIRST_PAGE, WHOLE_ORDER, here, linkTo, linkToCollection } from 
  * @property {string[]} inner the maps within its rows
  * @property {boolean} single it is a state.value
  * @property {string} [of] the map that owns its rows
+ * @property {unknown} [owner] the key of the owner that the search has named
  * @property {boolean} [converting]
+ * @property {boolean} [filters] the node takes the parameter where
+ * @property {import("./table.js").Declared[]} [declared]
  */
 
 const form = /** @type {HTMLFormElement} */ (byId("browse"));
@@ -45,9 +49,13 @@ export function start(go) {
   onSubmit(form, () => {
     const asked = typed();
     const leavesOrder = asked.prefix && fields.some((_, i) => !asked[EQUALS[i] ?? ""]);
+    const where = filter.typed();
+    unfold(false);
     change(leavesOrder
-      ? { ...WHOLE_ORDER, by: undefined, prefix: asked.prefix, owner: asked.owner } : asked);
+      ? { ...WHOLE_ORDER, by: undefined, prefix: asked.prefix, owner: asked.owner, where }
+      : { ...asked, where });
   });
+  byId("refine").onclick = () => unfold(byId("refine").ariaExpanded !== "true");
   control("collection").onchange = () => go(linkToCollection(control("collection").value));
   control("by").onchange = () => change({ ...WHOLE_ORDER, by: control("by").value });
   control("separator").onchange = () => change({ separator: control("separator").value });
@@ -55,6 +63,16 @@ export function start(go) {
     change({ reverse: control("reverse").checked ? "true" : undefined });
   control("stale").onchange = () => go();
   range.oninput = showBounded;
+}
+
+/**
+ * unfold shows or hides the forms on a narrow screen, where the rows come first.
+ * @param {boolean} isShown
+ */
+function unfold(isShown) {
+  const button = byId("refine");
+  if (!isShown && button.offsetParent) button.focus(); // the focused control is hidden
+  button.ariaExpanded = String(isShown);
 }
 
 /**
@@ -88,7 +106,7 @@ export function showOrders(about, separator) {
   reveal("owner", Boolean(about.of));
   reveal("by", isOrdered && about.orders.length > 0);
   reveal("reverse", isOrdered);
-  reveal("separator", isOrdered && !about.of && fields.length === 0);
+  reveal("separator", isOrdered && !about.of && fields.length === 0 && !place.where);
   range.hidden = !isOrdered;
   for (const name of EQUALS.slice(0, fields.length)) control(name).value = place[name] ?? "";
   showBounded();
