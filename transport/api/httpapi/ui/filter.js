@@ -73,7 +73,6 @@ export function show(conditions) {
   if (JSON.stringify(conditions) !== (typed() ?? "[]")) { // else the focus stays where it is
     list.replaceChildren(...conditions.map(lineOf));
   }
-  update(byId("refine"), conditions.length > 0 ? `Filters (${conditions.length})` : "Search");
   limitLines();
 }
 
@@ -85,7 +84,7 @@ function limitLines() {
 function lineOf([field, operator, text]) {
   const plain = { autocapitalize: "off", autocomplete: "off", spellcheck: "false" };
   const value = /** @type {HTMLInputElement} */ (h("input",
-    { ...plain, "aria-label": "Value", placeholder: "value, or 2030-01-31", value: text }));
+    { ...plain, "aria-label": "Value", placeholder: "value or date", value: text }));
   const select = /** @type {HTMLSelectElement} */ (h("select", { "aria-label": "Operator" },
     [...OPERATORS].map(([name, words]) =>
       h("option", { value: name, selected: name === operator }, words))));

@@ -10,8 +10,9 @@ import { integer } from "./format.js";
  * finds the entry first.
  * @param {string} collection
  * @param {import("./table.js").Row} row
+ * @param {boolean} [hasInner] other rows are within the row
  */
-export function originOf(collection, { key, owner, changed }) {
+export function originOf(collection, { key, owner, changed }, hasInner) {
   const words = ["tidelock client log explain",
     changed || flag("collection", shellWord(collection)),
     !changed && owner !== undefined && flag("owner", keyWord(owner)),
@@ -21,8 +22,8 @@ export function originOf(collection, { key, owner, changed }) {
   const copy = h("button", { type: "button", onclick: () => copyText(command, copy) }, "Copy");
   return [
     h("p", { class: "muted" }, changed
-      ? ["The last call that wrote this row is in ", h("b", {}, `entry ${integer(changed)}`),
-        ". To see what it did:"]
+      ? [`The last call that changed this row${hasInner ? ", or one within it," : ""} is in `,
+        h("b", {}, `entry ${integer(changed)}`), ". To see what it did:"]
       : "To find the entry that last wrote this row, and see what it did:"),
     h("div", { class: "command" }, command, copy),
   ];

@@ -110,6 +110,9 @@ export function showOrders(about, separator) {
   range.hidden = !isOrdered;
   for (const name of EQUALS.slice(0, fields.length)) control(name).value = place[name] ?? "";
   showBounded();
+  const narrowing = ["prefix", "owner", "from", "to", ...EQUALS].filter((name) => place[name]).length +
+    filter.conditionsOf(place.where).length;
+  update(byId("refine"), narrowing > 0 ? `Filters (${narrowing})` : "Search");
 }
 
 // showPlace fills the form from the address.

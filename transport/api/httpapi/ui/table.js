@@ -181,7 +181,7 @@ const timed = (ms) => [canBeTime(ms) && [date(ms), " "], cell(ms)];
  * @param {Declared[]} declared
  */
 function inFull(value, path, declared) {
-  if (value === undefined) return h("span", { class: "muted" }, "missing");
+  if (value === undefined) return h("span", { class: "absent" }, "missing");
   const type = declaredAt(path, declared);
   if (typeof value === "number" && type?.time) return timed(value);
   if (!type && mayBeTime(value)) return withDate(Number(value));
