@@ -215,7 +215,8 @@ func (l *listing) filterOwners(prefix, cursor string, f *filter) error {
 		if p.next == nil {
 			return nil
 		}
-		if from = *p.next; f.mustStop() { // owners without rows take time too
+		from = *p.next
+		if f.mustStop() { // owners without rows take time too
 			f.page.next, f.isStopped = p.next, true
 			return nil
 		}

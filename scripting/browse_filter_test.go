@@ -88,16 +88,17 @@ func TestFilterSaysHowFarItHasRead(t *testing.T) {
 	l := searchedOrders(t)
 	const none = `&where=[["zip","=","0"]]`
 	for search, want := range map[string]string{
-		"c=orders" + none:                      `"filter":{"left":0,"read":6,"stopped":false},"rows":\[\]`,
-		"c=orders&scan=6" + none:               `"stopped":false},"rows"`,
-		"c=orders&scan=4" + none:               `"filter":{"left":2,"read":4,"stopped":true},"next":`,
-		"c=orders&limit=1":                     `"filter":{"left":5,"read":1,"stopped":false},"next":`,
-		"c=lines&scan=1" + none:                `"filter":{"read":1,"stopped":true},"next":`,
-		"c=orders&skip=1":                      "takes a cursor, not skip",
-		"c=orders&cursor=*":                    "the cursor is not one",
-		"c=lines&cursor=AmI":                   "the cursor is not one",
-		"c=lines&reverse=1":                    "name that owner",
-		"c=orders&where=return+true":           "where: want a JSON list",
+		"c=orders" + none:            `"filter":{"left":0,"read":6,"stopped":false},"rows":\[\]`,
+		"c=orders&scan=6" + none:     `"stopped":false},"rows"`,
+		"c=orders&scan=4" + none:     `"filter":{"left":2,"read":4,"stopped":true},"next":`,
+		"c=orders&limit=1":           `"filter":{"left":5,"read":1,"stopped":false},"next":`,
+		"c=lines&scan=1" + none:      `"filter":{"read":1,"stopped":true},"next":`,
+		"c=orders&skip=1":            "takes a cursor, not skip",
+		"c=orders&cursor=*":          "the cursor is not one",
+		"c=lines&cursor=AmI":         "the cursor is not one",
+		"c=lines&reverse=1":          "name that owner",
+		"c=orders&where=return+true": "where: want a JSON list",
+
 		`c=orders&where=[["paid","=","true"]]`: `{"index":"paid","left":0,"read":1,`,
 
 		`c=orders&where=[["status","=","open"]]`:                  `"filter":{"left":0,"read":6,`,
@@ -196,7 +197,8 @@ return { name = "s", version = 1, commands = { put = function(k) orders:set(k, 1
 	l.do(encode(t, "put", 1))
 	got := shown1(t, l.Query(filterOf(t, "c=orders")))
 	var paths []string
-	for _, m := range regexp.MustCompile(`"path":\[(.*?)\],"time":(true)?`).FindAllStringSubmatch(got, -1) {
+	declared := regexp.MustCompile(`"path":\[(.*?)\],"time":(true)?`)
+	for _, m := range declared.FindAllStringSubmatch(got, -1) {
 		paths = append(paths, strings.NewReplacer(`"`, "", ",", ".", "true", "!").Replace(m[1]+m[2]))
 	}
 	const want = " id placed! history history.at! history.next history.next.at! history.next.next " +

@@ -100,7 +100,8 @@ func (r *exactRow) lastWrite(o Options, h source.Log) (core.Index, error) {
 	case index > 0:
 		return index, nil
 	case !d.hasCollection:
-		return 0, &core.Failure{Code: "not_found", Message: "the script has no collection " + r.collection}
+		return 0, &core.Failure{Code: "not_found",
+			Message: "the script has no collection " + r.collection}
 	}
 	return 0, &core.Failure{Code: "not_found", Message: fmt.Sprintf("no entry from %d to %d has "+
 		"written this row of %s, and the log has no earlier ones", d.player.from.Index+1, d.to,

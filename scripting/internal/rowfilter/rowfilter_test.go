@@ -11,7 +11,8 @@ import (
 )
 
 const order = `{"total":500,"zip":"10115","price":"12.50","name":"Flo WEIß","note":null,"paid":true,
-"to":{"city":"Oslo","a.b":1},"x.y":2,"@@type":"t","tags":["new",7],"empty":"","nan":{"@number":"nan"},
+"to":{"city":"Oslo","a.b":1},"x.y":2,"@@type":"t","tags":["new",7],"empty":"",
+"nan":{"@number":"nan"},
 "lines":[{"sku":"tea"},{"sku":"jam"}],"by":{"@map":[[42,"x"]]},"raw":{"@bytes":"Qf9C"}}`
 
 func TestConditions(t *testing.T) {
@@ -69,10 +70,12 @@ func TestRangeStandsForTheTextAmongNumbers(t *testing.T) {
 func TestParseSaysWhatIsWrong(t *testing.T) {
 	for text, want := range map[string]string{
 		``: "want a JSON list", `null`: "want a JSON list", `["a"]`: "want a JSON list",
-		`[[]]`: "the field is empty", `[["a","=",5]]`: "all as strings", `[["a","~","5"]]`: "there is =, ",
-		`[["a","="]]`: "needs a value", `[["a","set","5"]]`: "takes no value",
-		`[["a","set"],["@a","set"]]`: "condition 2: \"@a\" is none of", `[["a","=","5",[1]]]`: "two numbers",
-		`[["a","=","5",[1,2],3]]`: "want a field",
+		`[[]]`: "the field is empty", `[["a","=",5]]`: "all as strings",
+		`[["a","~","5"]]`: "there is =, ",
+		`[["a","="]]`:     "needs a value", `[["a","set","5"]]`: "takes no value",
+		`[["a","set"],["@a","set"]]`: "condition 2: \"@a\" is none of",
+		`[["a","=","5",[1]]]`:        "two numbers",
+		`[["a","=","5",[1,2],3]]`:    "want a field",
 
 		"[" + strings.Repeat("[],", MaxConditions) + "[]]": "at most 16",
 	} {

@@ -150,7 +150,7 @@ func textStaysText(_ *cluster, b *browser) {
 	text := regexp.QuoteMeta(markup)
 	b.press("#browse [name=collection]", "n")
 	b.see("#key-head", "^Key Value "+text+" @type __proto__ Expires$")
-	b.see("#key-rows", `^7 7 \S+2(099|100).* "7" "7" 7&x=# long .*… `+text+" "+text+` \[".*"\] x `+
+	b.see("#key-rows", `^7 7 2(099|100)-.* "7" "7" 7&x=# long .*… `+text+" "+text+` \[".*"\] x `+
 		`{"@bytes":"/w=="} true$`)
 	b.eval("print(notes:keys()[4]) return notes:range()", "Close "+text+" Key Value "+text)
 	b.see("#keys .number", "^$") // a number among other values is aligned as they are
