@@ -20,7 +20,7 @@ func (x *exchange) admitLong(what string) error {
 	unsafe.Method = http.MethodPost // Check admits every GET
 	if new(http.CrossOriginProtection).Check(&unsafe) != nil {
 		return problem(http.StatusForbidden, "origin",
-			what+" is not allowed from a page of another origin")
+			"%s is not allowed from a page of another origin", what)
 	}
 	x.options.Timeout = cmp.Or(x.options.Timeout, api.MaxTimeout)
 	return nil

@@ -195,7 +195,8 @@ func withoutTheRight(c *cluster, b *browser) {
 	b.filter("total", "is", "6409")
 	b.see("#key-state", "^10 matches")
 	const record = `script eval filter of "orders" where [["total","=","6409"]]`
-	got := c.run("client", "log", "audit", "--user", "root", "--password", password)
+	c.write("password", password)
+	got := c.run("client", "log", "audit", "--user", "root", "--password-file", "password")
 	if !strings.Contains(got, record) {
 		b.t.Errorf("got the audit trail %s, want %s", got, record)
 	}
