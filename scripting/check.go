@@ -48,7 +48,7 @@ func CheckIn(src Source, language uint32) []Finding {
 	if program != nil {
 		s, err := program.Load()
 		if s != nil || len(found) == 0 { // otherwise the error follows from those found already
-			add(bundle.Problems(err), false)
+			add(lint.NameVersions(bundle.Problems(err), language, NewestLanguage), false)
 		}
 		if s != nil {
 			if err := checkLocalZones(src.Name, s); err != nil {
