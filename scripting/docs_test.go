@@ -72,7 +72,7 @@ func TestScriptsOfTheManualHaveNoWrongName(t *testing.T) {
 	pages, _ := filepath.Glob("../docs/*/*.md")
 	names := []string{
 		"caught-error", "ignored-argument", "string-field", "undefined-name", "unknown-option",
-		"unwritten-field",
+		"unwritten-field", "missing-field", "true-null", "undeclared-field", "undeclared-value",
 	}
 	checked := 0
 	for _, page := range append(pages, "../README.md") {

@@ -14,12 +14,12 @@ var WarningNames = []string{
 	"empty-index", "entry-as-key",
 	"hidden-rows", "ignored-annotation", "ignored-argument", "kept-delivery", "key-type",
 	"late-declaration", "logged-cookie", "lost-change", "lost-cursor", "misplaced-option",
-	"moved-webhook", "new-argument", "nil-bound", "nil-prefix", "not-a-table", "not-in-query",
-	"not-utf8", "old-zones", "open-route", "partial-index", "public-random", "repeated-key",
-	"repeated-migrate", "retried-draw", "same-name", "series-ends", "shared-ids", "shared-webhook",
-	"string-field", "unapplied-default", "unchecked-types", "undefined-name", "unknown-ignore",
-	"unknown-option", "unused-collection", "unused-nulls", "unwritten-field", "wait-returns",
-	"zone-at-load",
+	"missing-field", "moved-webhook", "new-argument", "nil-bound", "nil-prefix", "not-a-table",
+	"not-in-query", "not-utf8", "old-zones", "open-route", "partial-index", "public-random",
+	"repeated-key", "repeated-migrate", "retried-draw", "same-name", "series-ends", "shared-ids",
+	"shared-webhook", "string-field", "true-null", "unapplied-default", "unchecked-types",
+	"undeclared-field", "undeclared-value", "undefined-name", "unknown-ignore", "unknown-option",
+	"unused-collection", "unused-nulls", "unwritten-field", "wait-returns", "zone-at-load",
 }
 
 var (

@@ -66,6 +66,14 @@ func SignatureIn(g *Signature, r lua.Rules) *Signature { return signatureOf(g.Na
 // OptionValues returns the names that an option may have as its value, or nil if it takes others.
 func OptionValues(option string) []string { return optionValues[option] }
 
+// NullDepth returns the option depth of a function of json.with_nulls, and 0 for other values.
+func (n *Inspection) NullDepth(f lua.Value) int {
+	if depth, ok := n.s.nulls[f]; ok {
+		return max(depth, 1)
+	}
+	return 0
+}
+
 // Collection returns the number of a state.map or a state.value.
 func (n *Inspection) Collection(v lua.Value) (number int, ok bool) {
 	number = slices.Index(n.s.declared, v.Object())

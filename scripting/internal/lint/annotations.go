@@ -68,7 +68,7 @@ func wrapsAnnotated(t *tree, value ast.Expr) bool {
 	})
 }
 
-func (t *tree) lineAbove(node ast.Expr) []byte {
+func (t *tree) lineAbove(node ast.PositionHolder) []byte {
 	if i := node.Line() - 2; i >= 0 && i < len(t.lines) {
 		return t.lines[i]
 	}

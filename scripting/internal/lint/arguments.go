@@ -231,7 +231,7 @@ func (w *flow) optionsIn(tables facts, t *tree, use any) (all []option) {
 				all = append(all, option{claim{t, use, name}, factsOf(f.value.Table().Field(name))})
 			}
 		}
-		if f.kind != tableKind || f.shape.isStored || f.shape.parent != nil {
+		if f.kind != tableKind || f.shape.isStored || f.shape.shared != nil || f.shape.parent != nil {
 			continue
 		}
 		for _, x := range f.shape.writes {

@@ -101,10 +101,8 @@ func (w *flow) invoke(like call, functions facts) (calls []*call) {
 // stores them.
 func (w *flow) escape(c *call) {
 	for i := range c.args {
-		for _, f := range w.argument(c, i) {
-			if f.kind == tableKind && (i > 0 || c.expr.Receiver == nil) {
-				f.shape.hasComputed = true
-			}
+		if values := w.argument(c, i); i > 0 || c.expr.Receiver == nil {
+			w.markComputed(values)
 		}
 	}
 	if strings.HasPrefix(c.expr.Method, "set") && !c.in.isLoading {
@@ -137,12 +135,24 @@ func (w *flow) invokeBuiltIn(c *call) {
 		w.callLater(c, 2, args)
 	case "map:set":
 		putInto(w.rowsOf(c), w.argument(c, 2))
+		w.storeRows(c, w.argument(c, 2))
 	case "value:set":
 		putInto(w.rowsOf(c), w.argument(c, 1))
+		w.storeRows(c, w.argument(c, 1))
+	case "state.value":
+		w.storeInitial(c)
 	case "map:set_all":
 		putInto(w.rowsOf(c), anything)
+		w.storeRows(c, w.partsOf(w.argument(c, 1), anyKey))
 	case "table.insert":
-		putInto(w.index(w.argument(c, 0), nil), w.valueOf(c.in, c.arg(len(c.args)-1)))
+		w.store(site{c.in, c.expr}, w.argument(c, 0), nil, source{expr: c.arg(len(c.args) - 1)})
+	case "table.sort":
+		items := w.index(w.argument(c, 0), nil)
+		for _, f := range w.argument(c, 1) {
+			if less, ok := w.closureOf(f); ok && !c.in.isLoading {
+				w.enter(less, arguments{list: []facts{items, items}})
+			}
+		}
 	case "setmetatable", "rawset":
 		w.escape(c)
 	}
@@ -152,7 +162,9 @@ func (w *flow) invokeBuiltIn(c *call) {
 func (w *flow) callLater(c *call, i int, args arguments) {
 	for _, name := range w.commandsOf(c, i) {
 		if name.isLiteral() && !c.in.isLoading {
-			w.enterEntry(script.Command, name.value.Text(), args)
+			if f := w.enterEntry(script.Command, name.value.Text(), args); f != nil {
+				c.in.later = append(c.in.later, f)
+			}
 		}
 	}
 }
@@ -180,7 +192,7 @@ func putInto(places, values facts) {
 func (w *flow) rowsOf(c *call) (rows facts) {
 	for _, f := range w.argument(c, 0) {
 		if number, ok := w.vm.Collection(f.value); ok {
-			rows = rows.or(tableOf(w.rows[number]))
+			rows = rows.or(tableOf(w.copyOfRow(number, c.expr)))
 		} else {
 			rows = rows.or(anything)
 		}
@@ -201,6 +213,9 @@ func (w *flow) returned(c *call, i int) (values facts) {
 			from := sourceOf(s.Exprs, i, nil)
 			values = values.or(w.resultOf(c.callee, from.expr, from.result))
 		}
+	}
+	if i == 0 && c.in != nil {
+		return w.annotate(values, w.signatureOf(c.callee).result, site{node: c.expr})
 	}
 	return values
 }
@@ -237,9 +252,9 @@ func (w *flow) returnedByBuiltIn(c *call, i int) (values facts) {
 	case name == "map:get", name == "value:get":
 		return w.rowsOf(c)
 	case name == "map:range", name == "map:page", name == "map:scan":
-		list := new(shape)
-		list.field(element).field(element).put(w.rowsOf(c))
-		return tableOf(list)
+		return w.listOfRows(c)
+	case name == "table.remove":
+		return w.partsOf(w.argument(c, 0), anyKey)
 	case name == "map:of", name == "assert":
 		return w.argument(c, 0)
 	case slices.Contains(textFunctions, name):

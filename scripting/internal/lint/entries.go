@@ -3,6 +3,8 @@ package lint
 import (
 	"strings"
 
+	"github.com/yuin/gopher-lua/ast"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
@@ -37,6 +39,7 @@ func (w *flow) enterAll(hasSamples bool) {
 		w.enterEntry(script.Command, s.Command, arguments{})
 	}
 	w.enterConverters()
+	w.enterMigrations()
 	w.visitAll()
 	for _, c := range w.loadedFunctions() {
 		if w.byOwner[c] == nil {
@@ -58,9 +61,33 @@ func (w *flow) enterConverters() {
 		}
 		f := w.vm.Result().Table().Field("convert").Table().Field(m.Name)
 		if c, ok := w.closureOf(fact{value: f}); ok {
-			rows := w.returned(&call{callee: w.enter(c, arguments{isOpen: true})}, 0)
-			w.rows[number].put(rows.without(unknownKind))
+			w.enterConverter(number, c)
 		}
+	}
+}
+
+func (w *flow) enterConverter(number int, c closure) {
+	args, d := arguments{isOpen: true}, w.rowType(number, "", "")
+	if d != nil {
+		args.list = []facts{tableOf(&shape{isOpen: true, declared: d, isRow: true})}
+	}
+	f := w.enter(c, args)
+	f.isCalledByNode, w.upgrades = true, append(w.upgrades, f)
+	w.rows[number].put(w.returned(&call{callee: f}, 0).without(unknownKind))
+	for _, node := range f.nodes {
+		if s, ok := node.(*ast.ReturnStmt); ok && len(s.Exprs) > 0 {
+			w.demands = append(w.demands, demand{site{f, s}, w.valueOf(f, s.Exprs[0]), d, true})
+		}
+	}
+}
+
+// enterMigrations gives migrate and rollback their frames.
+func (w *flow) enterMigrations() {
+	if c, ok := w.closureOf(fact{value: w.vm.Function(script.Migrate, "")}); ok {
+		w.upgrades = append(w.upgrades, w.enter(c, arguments{isOpen: true}))
+	}
+	if c, ok := w.closureOf(fact{value: w.vm.Function(script.Rollback, "")}); ok {
+		w.rollbacks = append(w.rollbacks, w.enter(c, arguments{isOpen: true}))
 	}
 }
 
@@ -71,7 +98,7 @@ func (w *flow) enterEntry(kind script.Kind, name string, args arguments) *frame 
 		return nil
 	}
 	f := w.enter(c, args)
-	f.isEntry = true
+	f.isEntry, f.isCalledByNode = true, true
 	return f
 }
 

@@ -36,6 +36,10 @@ type fact struct {
 
 	// mayBeFiltered says that the script has tested the text, so it may not get here.
 	mayBeFiltered bool
+
+	// standsForTest says that this unknownKind is no value of its own: a test of the script, or a
+	// limit of the flow, hides which of the others get here.
+	standsForTest bool
 }
 
 // facts has all values that an expression may have, except nil, booleans and numbers.
@@ -45,6 +49,7 @@ type facts []fact
 var (
 	anything = facts{{}}
 	anyText  = facts{{kind: textKind}}
+	tested   = facts{{standsForTest: true}}
 )
 
 // factsOf describes a value of the loaded script.

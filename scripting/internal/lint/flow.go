@@ -38,6 +38,15 @@ type flow struct {
 	rows   []*shape // by collection
 	answer *shape
 
+	// For the rules about declared types.
+	annotated map[annotation]*shape
+	copies    map[rowCopy]*shape
+	demands   []demand
+	allWrites []write
+	escaped   []*shape // those with hasComputed
+	upgrades  []*frame // of convert and migrate
+	rollbacks []*frame
+
 	// replaced has the names of the fields that may be assigned in a table with a sample, and true
 	// for those known when the pass began. sampled has those that were read from a sample.
 	replaced, sampled map[string]bool
@@ -64,6 +73,9 @@ type frame struct {
 	isLoading bool // it may run only while the script loads
 	isEntry   bool // a client gets its result
 
+	isCalledByNode bool
+	later          []*frame // of the timers and callbacks that it sets
+
 	values    map[result]facts
 	variables map[*variable]facts
 	resolved  map[*ast.FuncCallExpr][]*call
@@ -88,12 +100,15 @@ type result struct {
 type arguments struct {
 	list   []facts
 	isOpen bool // any may follow
+	isCut  bool // they stand for those of all calls beyond the limits
 }
 
 func (a arguments) at(i int) facts {
 	switch {
 	case i < len(a.list):
 		return a.list[i]
+	case a.isCut:
+		return tested
 	case a.isOpen:
 		return anything
 	}
@@ -111,6 +126,7 @@ func (c *checker) follow() *flow {
 			checker: c, vm: vm, byOwner: map[closure][]*frame{}, own: map[*ast.FunctionExpr][]any{},
 			replaced: replaced, sampled: map[string]bool{}, assigned: map[string]bool{},
 			loaded: map[string]bool{}, verdicts: verdicts{},
+			annotated: map[annotation]*shape{}, copies: map[rowCopy]*shape{},
 		}
 		w.enterAll(pass < maxPasses)
 		isSettled := true
@@ -142,10 +158,11 @@ func (w *flow) enter(c closure, args arguments) *frame {
 		c = closure{tree: c.tree, expr: c.expr}
 	}
 	if w.nodes > maxNodes || len(w.byOwner[c]) >= maxFrames {
-		args = arguments{isOpen: true}
+		args = arguments{isOpen: true, isCut: true}
 	}
 	for _, f := range w.byOwner[c] {
-		if f.args.isOpen == args.isOpen && slices.EqualFunc(f.args.list, args.list, slices.Equal) {
+		if f.args.isOpen == args.isOpen && f.args.isCut == args.isCut &&
+			slices.EqualFunc(f.args.list, args.list, slices.Equal) {
 			return f
 		}
 	}
@@ -187,7 +204,7 @@ func (w *flow) visit(f *frame) {
 	for _, node := range f.nodes { // first, because a call may depend on its options
 		if table, ok := node.(*ast.TableExpr); ok {
 			for _, field := range table.Fields {
-				w.store(f, w.valueOf(f, table), field.Key, source{expr: field.Value})
+				w.store(site{f, table}, w.valueOf(f, table), field.Key, source{expr: field.Value})
 			}
 		}
 	}
@@ -217,7 +234,7 @@ func (w *flow) assign(f *frame, target ast.Expr, from source) {
 		return
 	}
 	tables := w.valueOf(f, get.Object)
-	w.store(f, tables, get.Key, from)
+	w.store(site{f, f.parent(get)}, tables, get.Key, from)
 	mayHaveSample := slices.ContainsFunc(tables, func(t fact) bool {
 		return t.kind != tableKind || t.shape.sample != nil || t.shape.parent != nil
 	})
@@ -233,23 +250,40 @@ func (w *flow) assign(f *frame, target ast.Expr, from source) {
 }
 
 // store records that a field of some tables gets a value. key is nil for the next one of a list.
-func (w *flow) store(f *frame, tables facts, key ast.Expr, from source) {
-	values, keys := w.resultOf(f, from.expr, from.result), w.valueOf(f, key)
-	for _, t := range tables {
+func (w *flow) store(at site, tables facts, key ast.Expr, from source) {
+	values, keys := w.resultOf(at.in, from.expr, from.result), w.valueOf(at.in, key)
+	x := write{site: at, name: element, key: key, value: from.expr, tables: tables, values: values}
+	if len(keys) == 0 {
+		w.record(x)
+	}
+	for _, k := range keys {
+		if x.name = element; k.isLiteral() {
+			x.name = k.value.Text()
+		} else {
+			w.markComputed(tables)
+		}
+		w.record(x)
+	}
+}
+
+func (w *flow) record(x write) {
+	w.allWrites = append(w.allWrites, x)
+	for _, t := range x.tables {
 		if t.kind != tableKind {
 			continue
 		}
-		if len(keys) == 0 {
-			t.shape.field(element).put(values)
+		if x.name != element {
+			t.shape.writes = append(t.shape.writes, x)
 		}
-		for _, k := range keys {
-			if !k.isLiteral() {
-				t.shape.hasComputed = true
-				t.shape.field(element).put(values)
-				continue
-			}
-			t.shape.writes = append(t.shape.writes, write{k.value.Text(), key, from.expr, f})
-			t.shape.field(k.value.Text()).put(values)
+		t.shape.field(x.name).put(x.values)
+	}
+}
+
+// markComputed records that some tables may get fields of any name.
+func (w *flow) markComputed(tables facts) {
+	for _, t := range tables {
+		if t.kind == tableKind && !t.shape.hasComputed {
+			t.shape.hasComputed, w.escaped = true, append(w.escaped, t.shape)
 		}
 	}
 }

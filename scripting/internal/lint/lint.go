@@ -31,6 +31,9 @@ type checker struct {
 	Subject
 	trees    []*tree // the main file first
 	warnings []*bundle.ScriptError
+
+	types      *declarations
+	signatures map[*ast.FunctionExpr]signature
 }
 
 // Warnings returns the warnings about a script whose main file has a name, in no order. Comments
@@ -43,6 +46,7 @@ func Warnings(s Subject, file string) []*bundle.ScriptError {
 			c.checkSyntax(t, node)
 		}
 		c.checkRows(t, isReadOnly)
+		c.checkRowTypes(t)
 	}
 	c.checkTypes()
 	c.checkAnnotations()
@@ -55,14 +59,17 @@ func Warnings(s Subject, file string) []*bundle.ScriptError {
 		w.checkCalls()
 		w.checkRowValues()
 		w.checkCaught(nil)
+		w.checkDeclared()
 		w.report()
 	}
 	return c.warnings
 }
 
 func newChecker(s Subject, file string) *checker {
-	c := &checker{Subject: s}
 	files, _ := bundle.Unbundle(s.Text)
+	c := &checker{
+		Subject: s, types: newDeclarations(files), signatures: map[*ast.FunctionExpr]signature{},
+	}
 	for i, f := range files {
 		if i > 0 {
 			file = f.Module + ".lua"

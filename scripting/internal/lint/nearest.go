@@ -12,13 +12,21 @@ const (
 
 // advice returns the end of a message about a wrong name: the nearest right one, or all.
 func advice(name string, names []string) string {
-	if near, edits := nearest(name, names); near != "" && 3*edits <= max(len(name), len(near), 3) {
+	if near := suggestion(name, names); near != "" {
 		return didYouMean(near)
 	}
 	if len(names) == 0 || len(names) > maxListed {
 		return ""
 	}
 	return "; there is " + strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", ")
+}
+
+// suggestion returns the one of some names that is near enough to be advised, or an empty string.
+func suggestion(name string, names []string) string {
+	if near, edits := nearest(name, names); 3*edits <= max(len(name), len(near), 3) {
+		return near
+	}
+	return ""
 }
 
 func didYouMean(name string) string { return "; did you mean '" + name + "'?" }

@@ -1,25 +1,39 @@
 package lint
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/yuin/gopher-lua/ast"
 )
 
-// element names the fields of a table whose keys are not literal strings.
-const element = "[]"
+// The keys of shape.fields that are no names. A literal number in brackets is another.
+const (
+	element = "[]"  // the fields of a table whose keys are not literal strings
+	anyKey  = "[*]" // the values that pairs returns
+)
+
+func isNamed(key string) bool { return !strings.HasPrefix(key, "[") }
 
 // shape records what the script puts into one place: a constructor, the rows of a collection, or a
 // field of these. It says nothing about the order of events.
 type shape struct {
 	parent *shape // of a field
-	name   string // likewise
+	key    string // of a field, in parent.fields
+	name   string // the key, or element for a number
+
+	// shared, if it is not nil, is the place whose contents this one has. Only origins tell the two
+	// apart.
+	shared *shape
 
 	fields  map[string]*shape
 	writes  []write  // to its named fields
 	sources []*shape // the tables that are put here
 	texts   []string // the literal strings that are put here
+
+	functions facts // those that are put here so far; there may be more
 
 	isStored    bool // it is that of a collection
 	isOpen      bool // any value may be here
@@ -30,15 +44,23 @@ type shape struct {
 	sample map[string]any
 	what   string // for messages
 
+	// For origins.
+	values     facts     // all that is put here
+	made       site      // of a constructor
+	declared   *declared // the type of a shape without a parent
+	isRow      bool      // declared is that of rows
+	keepsNulls bool      // it is the result of json.keep_nulls for values
+
 	contents *contents
 }
 
 // write is a field of a constructor, or an assignment to a field.
 type write struct {
-	name  string
-	key   any // the node that names it
-	value ast.Expr
-	in    *frame
+	site           // of the constructor or the statement
+	name           string
+	key            any // the node that names it
+	value          ast.Expr
+	tables, values facts
 }
 
 // field returns the shape of a field.
@@ -47,14 +69,39 @@ func (s *shape) field(name string) *shape {
 		if s.fields == nil {
 			s.fields = map[string]*shape{}
 		}
-		s.fields[name] = &shape{parent: s, name: name}
+		s.fields[name] = &shape{parent: s, key: name, name: name, isOpen: name == anyKey}
+		if s.shared != nil {
+			s.fields[name].shared = s.shared.field(name)
+		}
 	}
 	return s.fields[name]
 }
 
+// child is field for any key. All numbers share the contents of element.
+func (s *shape) child(key string) *shape {
+	if isNamed(key) || key == element || key == anyKey {
+		return s.field(key)
+	}
+	if all := s.field(element); s.fields[key] == nil {
+		s.fields[key] = all.share(&shape{parent: s, key: key, name: element})
+	}
+	return s.fields[key]
+}
+
+// share gives a new shape the contents of a place, and returns it.
+func (s *shape) share(other *shape) *shape {
+	other.shared = cmp.Or(s.shared, s)
+	other.shared.sources = append(other.shared.sources, other)
+	return other
+}
+
 // put records that a place gets a value.
 func (s *shape) put(values facts) {
+	s.values = append(s.values, values...)
 	for _, f := range values {
+		if f.kind == functionKind {
+			s.functions = s.functions.or(facts{f})
+		}
 		switch {
 		case f.isLiteral():
 			s.texts = append(s.texts, f.value.Text())
@@ -78,6 +125,9 @@ type contents struct {
 
 // resolve returns the contents of a place, once all writes are recorded.
 func (s *shape) resolve() *contents {
+	if s.shared != nil {
+		return s.shared.resolve()
+	}
 	if s.contents != nil {
 		return s.contents
 	}
@@ -87,7 +137,7 @@ func (s *shape) resolve() *contents {
 	for open := []*shape{s}; len(open) > 0; open = open[1:] {
 		if at := open[0]; at != nil && !seen[at] {
 			seen[at] = true
-			open = append(open, c.add(at)...)
+			open = append(append(open, at.shared), c.add(at)...)
 		}
 	}
 	s.contents = c
@@ -105,7 +155,7 @@ func (c *contents) add(s *shape) []*shape {
 	for _, text := range s.texts {
 		c.texts[text] = true
 	}
-	if s.parent == nil {
+	if s.parent == nil || s.shared != nil {
 		return s.sources
 	}
 	outer, more := s.parent.resolve(), slices.Clone(s.sources)

@@ -6,13 +6,16 @@ import (
 
 	"github.com/yuin/gopher-lua/ast"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
 
 // tree is the syntax tree of a file, with its local variables resolved.
 type tree struct {
 	file      string
+	text      []byte
 	lines     [][]byte
+	comments  comments.File
 	nodes     []any // statements and expressions, each before its parts
 	spans     map[any]span
 	variables []*variable
@@ -37,6 +40,7 @@ type span struct {
 // variable is a local variable.
 type variable struct {
 	name       string
+	line       int      // of its local statement
 	value      ast.Expr // the expression whose result it begins with; nil: none
 	result     int      // which result of value, from 0
 	isLoop     bool     // value is the iterator of a loop
@@ -69,7 +73,7 @@ func newTree(file string, text []byte) *tree {
 		file: file, lines: bytes.Split(text, []byte("\n")), spans: map[any]span{},
 		named: map[*ast.IdentExpr]*variable{}, params: map[*ast.FunctionExpr][]*variable{},
 		functions: map[int][]*ast.FunctionExpr{}, selves: map[*ast.FunctionExpr]*variable{},
-		texts: map[string]bool{}, gotoName: syntax.Goto,
+		texts: map[string]bool{}, gotoName: syntax.Goto, text: text, comments: comments.Split(text),
 	}
 	t.block(nil, syntax.Chunk)
 	byParameters := map[*ast.ParList]*ast.FunctionExpr{}
@@ -177,7 +181,7 @@ func (t *tree) addLocals(s *ast.LocalAssignStmt) {
 	}
 	var before *variable
 	for i, name := range s.Names {
-		v := &variable{name: name}
+		v := &variable{name: name, line: s.Line()}
 		if len(s.Exprs) > 0 {
 			v.sources = []source{sourceOf(s.Exprs, i, before)}
 			v.value, v.result = v.sources[0].expr, v.sources[0].result

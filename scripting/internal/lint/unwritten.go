@@ -43,13 +43,13 @@ func (c *fieldChecker) checkWritten(a access, s *shape) {
 // ones, with what the script stores.
 func (w *flow) checkRowValues() {
 	for number, c := range w.Collections {
-		fields := []string{c.Order}
-		for _, x := range c.Indexes {
-			fields = append(fields, x.Fields...)
+		if w.rowType(number, "", "").isRecord() { // see checkIndexedFields
+			continue
 		}
-		for _, name := range fields {
+		for _, name := range sortingFields(c) {
 			if near := w.writtenInstead(w.rows[number].resolve(), name); near != "" {
-				w.warnOfOrder(c, name, near)
+				w.warnAt(c, unwrittenField, "'%s' is sorted by the field '%s', which the script never "+
+					"sets; it sets '%s'", c.Name, name, near)
 			}
 		}
 	}
@@ -64,12 +64,23 @@ func (w *flow) checkRowValues() {
 	}
 }
 
-func (w *flow) warnOfOrder(c script.Collection, name, near string) {
+// sortingFields returns the fields of the order and the indexes of a map.
+func sortingFields(c script.Collection) (names []string) {
+	if c.Order != "" && c.Order != "value" {
+		names = append(names, c.Order)
+	}
+	for _, x := range c.Indexes {
+		names = append(names, x.Fields...)
+	}
+	return names
+}
+
+// warnAt warns in the line that declares a collection.
+func (w *flow) warnAt(c script.Collection, warning, format string, args ...any) {
 	file, rest, _ := strings.Cut(c.Place, ":")
 	line, _ := strconv.Atoi(strings.Trim(rest, ": "))
-	w.warnings = append(w.warnings, bundle.Warn(unwrittenField, w.treeOf(file).file, line,
-		fmt.Sprintf("'%s' is sorted by the field '%s', which the script never sets; it sets '%s'",
-			c.Name, name, near)))
+	w.warnings = append(w.warnings,
+		bundle.Warn(warning, w.treeOf(file).file, line, fmt.Sprintf(format, args...)))
 }
 
 // typeNames has the results of the function type in Lua 5.1.

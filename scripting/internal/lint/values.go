@@ -56,11 +56,14 @@ func (w *flow) evaluate(f *frame, e ast.Expr, i int) (values facts) {
 	case *ast.IdentExpr:
 		return w.nameOf(f, e)
 	case *ast.AttrGetExpr:
+		if number, ok := e.Key.(*ast.NumberExpr); ok {
+			return w.partsOf(w.valueOf(f, e.Object), "["+number.Value+"]")
+		}
 		return w.index(w.valueOf(f, e.Object), w.valueOf(f, e.Key))
 	case *ast.Comma3Expr:
 		return f.args.at(f.parameters() + i)
 	case *ast.TableExpr:
-		return tableOf(new(shape))
+		return tableOf(&shape{made: site{f, e}})
 	case *ast.FunctionExpr:
 		return facts{{kind: functionKind, node: e, in: f}}
 	case *ast.StringConcatOpExpr:
@@ -73,6 +76,9 @@ func (w *flow) evaluate(f *frame, e ast.Expr, i int) (values facts) {
 		}
 		return w.valueOf(f, e.Lhs).or(w.valueOf(f, e.Rhs))
 	case *ast.FuncCallExpr:
+		if f.callOf(e, "json.keep_nulls") != nil && i == 0 {
+			return tableOf(&shape{isOpen: true, keepsNulls: true, values: w.valueOf(f, argument(e, 0))})
+		}
 		for _, c := range w.callsOf(f, e) {
 			values = values.or(w.returned(c, i))
 		}
@@ -120,12 +126,12 @@ func loadedOrAnything(v lua.Value) facts {
 // given returns all values that a variable of a frame gets.
 func (w *flow) given(f *frame, v *variable) (values facts) {
 	number := slices.Index(f.params[f.expr], v)
-	isParameter := number >= 0 || v == f.selves[f.expr]
+	isParameter, d := number >= 0 || v == f.selves[f.expr], w.typeOfParameter(f, number)
 	if f.selves[f.expr] != nil {
 		number++
 	}
 	if isParameter {
-		values = f.args.at(number)
+		values = w.annotate(f.args.at(number), d, site{f, v})
 	} else if v.isLoop {
 		values = w.iterated(f, v)
 	}
@@ -136,12 +142,17 @@ func (w *flow) given(f *frame, v *variable) (values facts) {
 			values = values.or(w.resultOf(f, s.expr, s.result))
 		}
 	}
+	if d := w.typeOfLocal(f.tree, v); d != nil {
+		w.demands = append(w.demands,
+			demand{site: site{f, f.parent(v.value)}, values: w.valueOf(f, v.value), want: d})
+		values = w.annotate(values, d, site{f, v})
+	}
 	if len(v.sources) > 1 || v.isAssigned && isParameter {
 		values = values.filtered()
 	}
 	if (isParameter || len(values) > 1) && slices.ContainsFunc(v.uses, f.isExamined) {
 		if values = values.filtered(); slices.ContainsFunc(values, isSelectable) {
-			values = values.or(anything)
+			values = values.or(tested)
 		}
 	}
 	return values
@@ -174,6 +185,8 @@ func (w *flow) iterated(f *frame, v *variable) (values facts) {
 		switch c.name() {
 		case "ipairs":
 			values = values.or(w.index(w.argument(c, 0), nil))
+		case "pairs":
+			values = values.or(w.partsOf(w.argument(c, 0), anyKey))
 		case "map:pairs":
 			values = values.or(w.rowsOf(c))
 		default:
@@ -196,16 +209,30 @@ func (w *flow) index(objects, keys facts) (values facts) {
 	return values
 }
 
+// partsOf returns what some values have under a key that is no name.
+func (w *flow) partsOf(objects facts, key string) (values facts) {
+	for _, o := range objects {
+		if o.kind == tableKind && o.shape.sample == nil {
+			values = values.or(tableOf(o.shape.child(key)))
+		} else {
+			values = values.or(w.fieldOf(o, fact{}))
+		}
+	}
+	return values
+}
+
 func (w *flow) fieldOf(o, key fact) facts {
 	name := element
 	if key.isLiteral() {
 		name = key.value.Text()
 	}
 	switch t := w.fieldsOf(o); {
+	case o.standsForTest:
+		return tested
 	case o.kind == tableKind && o.shape.sample != nil:
 		return w.sampledField(o.shape, name)
 	case o.kind == tableKind:
-		return tableOf(o.shape.field(name))
+		return tableOf(o.shape.field(name)).or(o.shape.field(name).functions)
 	case t != nil && name != element:
 		v, _ := lookUp(t, name)
 		return loadedOrAnything(v)
