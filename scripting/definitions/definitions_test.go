@@ -107,7 +107,8 @@ func section(text string) string {
 			functions += entry(name[1], block)
 		}
 		for _, alias := range tagged(block, "---@alias") {
-			types += "\n`" + strings.Replace(alias, " ", "` is `", 1) + "`.\n"
+			types += "\n`" + strings.Replace(alias, " ", "` is `", 1) +
+				strings.Join(append([]string{"`."}, tagged(block, "---")...), " ") + "\n"
 		}
 		for i, field := range tagged(block, "---@field") {
 			if i == 0 {

@@ -32,7 +32,7 @@
 
 -- # State
 --
--- A script declares its [collections](docs/reference/lua.md#state) while it loads. Below, `v` is a value, and
+-- A script declares its [collections](docs/reference/lua.md#state) while it loads. Below, `v` is a value of a type `V`, and
 -- `random` is a source of [random values](docs/reference/lua.md#random-values).
 --
 -- ```lua
@@ -46,12 +46,22 @@
 
 ---@alias tidelock.Key string|integer
 
+--- It is the type of a collection's rows, unless a `---@type` names another.
+---@alias tidelock.V any
+
+--- It counts milliseconds since 1970, as `ctx.time()` does.
+---@alias tidelock.Time integer
+
+--- It holds both results of `page`, for keys of the type `K`.
+---@alias tidelock.Page<K,V> { rows: [K,V][], cursor?: string }
+
 ---@class tidelock.MapOptions
 ---@field order? string a second order: "value", or a field name
 ---@field expires? boolean enables `expire`, `expires` and `expiring`
 ---@field keep_expiry? boolean if false, `set` and `set_all` clear the expiry time
 ---@field changes? boolean enables `changed`
 ---@field scan? boolean enables `scan`
+---@field checked? boolean refuses rows that lack the type in the map's `---@type`
 ---@field of? tidelock.Map the owner, each of whose rows has a map; enables `of`
 ---@field indexes? table<string,tidelock.Index> up to 8, by name
 
@@ -64,13 +74,13 @@ state = {}
 --- Declares a replicated map. Load time only.
 ---@param name string
 ---@param options? tidelock.MapOptions
----@return tidelock.Map
+---@return tidelock.Map<any>
 function state.map(name, options) end
 
 --- Declares a replicated value that starts as `initial`. Load time only.
 ---@param name string
 ---@param initial? any
----@return tidelock.Value
+---@return tidelock.Value<any>
 function state.value(name, initial) end
 
 --- Declares up to 16 scopes, numbered 0 to n-1, such as the databases of Redis. Returns a function
@@ -115,20 +125,21 @@ function random:bytes(n) end
 ---@return integer
 function random:integer(least, most) end
 
----@class tidelock.Value
+---@class tidelock.Value<tidelock.V>
 local v = {}
 
 --- Returns a copy of the value.
----@return any
+---@return tidelock.V
 function v:get() end
 
 --- Replaces the value.
----@param value any
+---@param value tidelock.V
 function v:set(value) end
 
 -- # Maps
 --
--- `m` is a map from `state.map`. [Data](docs/scripts/data.md) shows how to use its options.
+-- `m` is a map from `state.map`. `V` is the type of its rows, such as `Order` after
+-- `---@type tidelock.Map<Order>`. [Data](docs/scripts/data.md) shows how to use its options.
 --
 -- ```lua
 -- local scores = state.map("scores", { order = "value" })
@@ -152,17 +163,17 @@ function v:set(value) end
 ---@field limit? integer the maximum number of rows
 ---@field reverse? boolean descending order
 
----@class tidelock.Map
+---@class tidelock.Map<tidelock.V>
 local m = {}
 
 --- Returns a copy of the value, or nil.
 ---@param key tidelock.Key
----@return any
+---@return tidelock.V
 function m:get(key) end
 
 --- Stores a copy of the value; nil deletes the row.
 ---@param key tidelock.Key
----@param value any
+---@param value tidelock.V|nil
 function m:set(key, value) end
 
 --- Calls `set` for each key of a table without a metatable, in the order of `pairs`.
@@ -193,13 +204,13 @@ function m:len(rows) end
 --- Returns the lowest key and its value, or those of the first selected row, or nil.
 ---@param rows? tidelock.Rows
 ---@return tidelock.Key?
----@return any
+---@return tidelock.V
 function m:first(rows) end
 
 --- Returns the highest key and its value, or those of the last selected row, or nil.
 ---@param rows? tidelock.Rows
 ---@return tidelock.Key?
----@return any
+---@return tidelock.V
 function m:last(rows) end
 
 --- Returns `{key, value}` for the rows from `lo` up to but excluding `hi`, or for those that `Rows`
@@ -207,12 +218,12 @@ function m:last(rows) end
 ---@param lo? tidelock.Key|tidelock.Rows
 ---@param hi? tidelock.Key
 ---@param limit? integer
----@return any[][]
+---@return [tidelock.Key,tidelock.V][]
 function m:range(lo, hi, limit) end
 
 --- Like `range`, but also returns a cursor for `after` if more rows remain.
 ---@param rows tidelock.Rows
----@return any[][]
+---@return [tidelock.Key,tidelock.V][]
 ---@return string?
 function m:page(rows) end
 
@@ -227,7 +238,7 @@ function m:keys(lo, hi, limit) end
 ---@param lo? tidelock.Key|tidelock.Rows
 ---@param hi? tidelock.Key
 ---@param limit? integer
----@return fun():any,any
+---@return fun():any,tidelock.V
 function m:pairs(lo, hi, limit) end
 
 --- Counts the selected rows.
@@ -252,7 +263,7 @@ function m:remove_value(v, options) end
 ---@param i integer
 ---@param rows? tidelock.Rows
 ---@return tidelock.Key?
----@return any
+---@return tidelock.V
 function m:at(i, rows) end
 
 --- Returns the rank of a key among the selected rows, or nil.
@@ -280,7 +291,7 @@ function m:expiring(lo, hi) end
 
 --- Returns the map within the owner's row, which must exist.
 ---@param key tidelock.Key
----@return tidelock.Map
+---@return tidelock.Map<tidelock.V>
 function m:of(key) end
 
 --- Moves a row with the maps that it owns, and reports whether it existed.
@@ -297,7 +308,7 @@ function m:changed(key) end
 --- Returns some rows and the next cursor. Start with 0, and stop when it returns 0.
 ---@param cursor integer
 ---@param limit? integer
----@return any[][]
+---@return [tidelock.Key,tidelock.V][]
 ---@return integer
 function m:scan(cursor, limit) end
 
@@ -323,8 +334,8 @@ function m:scan(cursor, limit) end
 ---@overload fun(name: "decimal", version: 2): tidelock.Decimal
 ---@overload fun(name: "encoding", version: 1): tidelock.Encoding
 ---@overload fun(name: "encoding", version: 2): tidelock.Encoding
----@overload fun(name: "time", version: 1): tidelock.Time
----@overload fun(name: "time", version: 2): tidelock.Time
+---@overload fun(name: "time", version: 1): tidelock.TimeLibrary
+---@overload fun(name: "time", version: 2): tidelock.TimeLibrary
 ---@overload fun(name: "utf8", version: 1): tidelock.UTF8
 function library(name, version) end
 
@@ -929,7 +940,7 @@ function encoding.html(s) end
 ---@field seconds? integer elapsed time
 ---@field milliseconds? integer elapsed time
 
----@class tidelock.Time
+---@class tidelock.TimeLibrary
 local time = {}
 
 --- Returns the local date and time. A zone is a name such as "Europe/Berlin", by default "UTC".
