@@ -1,8 +1,43 @@
 -- Subscriptions that are billed each month, for each member, through Stripe.
 -- tidelock: check types
 
+---@class Subscription
+---@field plan "basic"|"pro"
+---@field members string[]
+---@field card string
+---@field start tidelock.Time
+---@field months integer how many were billed
+---@field id? string that of its first invoice
+---@field timer? string renews it
+
+---@class Invoice
+---@field customer string
+---@field subscription string
+---@field issued tidelock.Time
+---@field euros string
+---@field attempt integer
+---@field declines integer
+---@field status "charging"|"paid"|"declined"|"needs_authentication"|"needs_card"|"rejected"|"unpaid"
+---@field card string
+---@field intent? { id: string, client_secret: string } waits for the customer
+---@field payment? string
+---@field reason? string why the last attempt failed
+
+-- What the script reads of Stripe's PaymentIntent, and of its errors.
+---@class Payment
+---@field id string
+---@field status string
+---@field client_secret string
+---@field metadata { invoice?: string, attempt?: string }
+---@field last_payment_error? Problem
+
+---@alias Problem { code?: string, message?: string, advice_code?: string, payment_intent?: Payment }
+---@alias Reply Payment|{ error: Problem }
+
 local time, decimal, random = library("time", 2), library("decimal", 1), state.random()
+---@type tidelock.Map<Subscription>
 local subscriptions = state.map("subscriptions", { indexes = { member = { "members", each = "members" } } })
+---@type tidelock.Map<Invoice>
 local invoices = state.map("invoices", { indexes = { status = { "status" } } })
 local revenue, stripe = state.value("revenue", "0"), service("stripe")
 local PRICES, WITH_TAX, ATTEMPTS, OFFICE = { basic = "4.90", pro = "12.50" }, "1.19", 3, "Europe/Berlin"
@@ -58,7 +93,8 @@ local function declined(id, attempt, problem, payment)
 end
 
 function internal.charged(answer, id, attempt)
-  local body, invoice = json.decode(answer.body), current(id, attempt, "charging")
+  local body = json.decode(answer.body) ---@type Reply
+  local invoice = current(id, attempt, "charging")
   local problem = body.error or {}
   if answer.status == 402 then
     declined(id, attempt, problem, problem.payment_intent)
@@ -71,7 +107,7 @@ function internal.charged(answer, id, attempt)
 end
 
 routes["POST /hooks/stripe"] = { webhook = "stripe", run = function(request)
-  local event = json.decode(request.body)
+  local event = json.decode(request.body) ---@type { type: string, data: { object: Payment } }
   local payment, paid = event.data.object, event.type == "payment_intent.succeeded"
   if not paid and event.type ~= "payment_intent.payment_failed" or not payment.metadata.invoice then return end
   local id, attempt = payment.metadata.invoice, tonumber(payment.metadata.attempt)
@@ -93,7 +129,7 @@ end
 
 function internal.cancelled(answer, id, attempt, card)
   local invoice = current(id, attempt, "needs_authentication")
-  local body = json.decode(answer.body)
+  local body = json.decode(answer.body) ---@type Reply
   local payment = body.error and body.error.payment_intent or body
   if not invoice or payment.status ~= "canceled" then return end -- the customer has paid, and a webhook follows
   invoice.intent = nil

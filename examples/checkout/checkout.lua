@@ -5,7 +5,13 @@
 
 local flow = require("flow")
 
-local orders = state.map("orders") -- by id: { seat, cents, status }
+---@class Order
+---@field seat string
+---@field cents integer
+---@field status "open"|"completed"|"refunding"|"compensated"
+
+---@type tidelock.Map<Order>
+local orders = state.map("orders") -- by id
 local seats = state.map("seats")   -- from a seat that is taken to its order
 local payments, tickets = service("payments"), service("tickets")
 

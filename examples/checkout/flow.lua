@@ -2,12 +2,18 @@
 -- beginning. A finished step returns what the journal has. The first new step ends the run, which
 -- undoes its writes, and is then carried out. So only w.once and the last run change the state.
 
+---@class Step
+---@field label string
+---@field result any
+
+---@type tidelock.Map<Step[]>
 local journals = state.map("journals") -- by workflow and id: the steps so far
 local flow = {}
 
 local PAUSED = "the workflow waits for a step"
 
 -- steps returns the argument w of a run. w.next is the step at which the run has paused.
+---@param journal Step[]
 local function steps(journal, name, id)
   local w, n = {}, 0
 

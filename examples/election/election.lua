@@ -2,7 +2,13 @@
 -- has waited longest takes over. Changes are emitted on the topic "leader".
 -- tidelock: check types
 
-local services = state.map("services") -- from name to {epoch, queue}; the first in the queue leads
+---@class Service
+---@field epoch integer
+---@field queue { instance: string, ends: tidelock.Time }[] the first one leads
+---@field timer? string ends the lease of the leader
+
+---@type tidelock.Map<Service>
+local services = state.map("services") -- by name
 
 local function place_of(service, instance)
   for i, candidate in ipairs(service.queue) do

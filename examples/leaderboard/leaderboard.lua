@@ -1,7 +1,12 @@
 -- leaderboard: the best score of each player. The map has a second order, by the field score, so the
 -- top, a rank and the neighbours of a player are as fast with a million players as with ten.
 
-local players = state.map("players", { order = "score" }) -- from name to {score, at}
+---@class Player
+---@field score number
+---@field at tidelock.Time
+
+---@type tidelock.Map<Player>
+local players = state.map("players", { order = "score" }) -- by name
 
 local best = { by = "score", reverse = true }
 

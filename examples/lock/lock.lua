@@ -2,7 +2,12 @@
 -- replicas have the same time, and it never goes back. The fence of a lock grows with each owner.
 -- Pass it to the protected resource, so that the resource can refuse a late owner.
 
-local locks = state.map("locks", { expires = true }) -- from name to {owner, fence}
+---@class Lock
+---@field owner string
+---@field fence integer
+
+---@type tidelock.Map<Lock>
+local locks = state.map("locks", { expires = true }) -- by name
 local fences = state.value("fences", 0)
 
 return {

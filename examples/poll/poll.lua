@@ -1,7 +1,14 @@
 -- poll: questions with options. Each voter has one vote in a poll, and may change it.
 -- tidelock: check types
 
-local polls = state.map("polls") -- from id to {id, question, options, counts}
+---@class Poll
+---@field id integer
+---@field question string
+---@field options string[]
+---@field counts integer[] the votes for each option
+
+---@type tidelock.Map<Poll>
+local polls = state.map("polls") -- by id
 local votes = state.map("votes", { of = polls }) -- from voter to the number of an option
 
 local function check_text(text)

@@ -1,7 +1,13 @@
 -- queue: jobs in order. A worker takes the oldest job and confirms it when it is done. A job that
 -- is not confirmed in time goes to the next worker.
 
-local jobs = state.map("jobs") -- from number to {payload, worker, since}
+---@class Job
+---@field payload any
+---@field worker? string who has taken it
+---@field since? tidelock.Time
+
+---@type tidelock.Map<Job>
+local jobs = state.map("jobs") -- by number
 local last = state.value("last", 0)
 
 local timeout_ms = 30000
@@ -18,6 +24,7 @@ return {
       return last:get()
     end,
 
+    ---@return { number: integer, payload: any }?
     take = function(worker)
       if type(worker) ~= "string" then fail("bad_arguments", "a worker is a string") end
       local soonest -- milliseconds until a job goes to the next worker

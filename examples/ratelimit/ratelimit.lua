@@ -1,9 +1,14 @@
 -- ratelimit: a token bucket for each key, shared by all servers of a service.
 -- tidelock: check types
 
+---@class Bucket
+---@field full_at tidelock.Time
+---@field taken_at tidelock.Time
+
 -- A bucket is stored as the time at which it is full again. Its row expires then, so idle keys
 -- take no memory.
-local buckets = state.map("buckets", { expires = true }) -- from key to {full_at, taken_at}
+---@type tidelock.Map<Bucket>
+local buckets = state.map("buckets", { expires = true }) -- by key
 
 local burst, refill_ms = 10, 60000 -- ten tokens at once, and one more each minute
 

@@ -1,6 +1,12 @@
 -- reminder: texts that are emitted when they are due. Each reminder is a timer of the machine. It
 -- runs a command through the log, whichever node is the leader. Clients watch the topic "due".
 
+---@class Reminder
+---@field at tidelock.Time
+---@field text any
+---@field timer string
+
+---@type tidelock.Map<Reminder>
 local pending = state.map("pending")
 
 return {

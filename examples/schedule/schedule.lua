@@ -1,7 +1,14 @@
 -- schedule: jobs that run at the times of a cron expression. Clients watch the topic "ran".
 -- tidelock: check types
 
+---@class Job
+---@field schedule string
+---@field zone? string
+---@field at tidelock.Time its next run
+---@field timer string
+
 local time = library("time", 2)
+---@type tidelock.Map<Job>, tidelock.Value<integer>
 local jobs, runs = state.map("jobs"), state.value("runs", 0)
 
 local function plan(name, job)

@@ -58,7 +58,7 @@ element("login").onsubmit = (event) => {
   element("login").hidden = true;
   element("lists").hidden = false;
   show("products", shop.followProducts({ onStatus }), (all) => all.map(productRow)).catch(report);
-  show("orders", shop.followMine({}), (page) => page.orders.map(orderRow)).catch(report);
+  show("orders", shop.followMine({}), (page) => page.rows.map(([, order]) => orderRow(order))).catch(report);
 };
 
 function button(text: string, of: string | number, command: () => Promise<unknown>): HTMLElement {

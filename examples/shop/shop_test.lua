@@ -65,9 +65,9 @@ return {
     ["customers see only their own orders"] = function(t)
       t.fails("forbidden", "mine")
       local id = place(t)
-      t.equal(t.query("mine").orders[1].id, id)
+      t.equal(t.query("mine").rows[1][2].id, id)
       t.as_user("app:bo")
-      t.equal(t.query("mine").orders, {})
+      t.equal(t.query("mine").rows, {})
       t.fails("not_found", "pay", id)
     end,
 

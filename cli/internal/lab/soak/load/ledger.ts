@@ -42,7 +42,9 @@ export class Ledger {
   placed(sent: Pick<Order, "customer" | "lines" | "details">, got: Order, began: number): Entry {
     if (this.entries.has(got.id)) throw new Fault(`lost: order ${got.id}, whose id is used again`);
     const cents = sent.lines.reduce((sum, line) => sum + line.count * priceOf(line.product), 0);
-    const order: Order = { ...sent, id: got.id, status: "open", cents, revision: 0, declined: 0 };
+    const order: Order = {
+      ...sent, id: got.id, placed: got.placed, status: "open", cents, revision: 0, declined: 0,
+    };
     const entry = { order, charges: 0, payments: 0, keptUntil: began + this.hold };
     this.entries.set(got.id, entry);
     this.placedCount++;

@@ -10,7 +10,7 @@ function history() {
   const ledger = new Ledger(60_000);
   const sent = { customer: "ann", lines: [{ product: "product-0", count: 2 }], details: { a: [] } };
   const order: Order = {
-    ...sent, id: 1, status: "open", cents: 100, revision: 0, declined: 0, timer: "t",
+    ...sent, id: 1, placed: 1, status: "open", cents: 100, revision: 0, declined: 0, timer: "t",
   };
   const entry = ledger.placed(sent, order, Date.now());
   const audit = (...orders: Order[]) => ledger.audit(

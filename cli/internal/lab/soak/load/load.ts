@@ -71,7 +71,9 @@ async function follow<T>(results: AsyncIterable<T>, read: () => Promise<T>): Pro
 
 async function* allOrders(): AsyncIterable<Order> {
   for (const { shop } of customers) {
-    for await (const page of shop.client.pages<{ orders: Order[] }>("mine")) yield* page.orders;
+    for await (const page of shop.client.pages<{ rows: [number, Order][] }>("mine")) {
+      for (const [, order] of page.rows) yield order;
+    }
   }
 }
 
