@@ -58,16 +58,21 @@ func misspellings(t *testing.T, text []byte) (all []misspelling) {
 	}
 }
 
-// TestCheckFindsMisspelledNames counts by the role of a name. A name that the author chooses has no
-// right spelling where it is chosen, and data may come from clients. Of all other names, which the
-// interpreter or a declaration defines, check must find 95 % in each role.
-func TestCheckFindsMisspelledNames(t *testing.T) {
+// example is a script in the directory examples.
+type example struct {
+	name   string
+	fields map[string]bool // the names in its lines with ---@field
+}
+
+var fieldName = regexp.MustCompile(`---@field (\w+)|(\w+)\??: `)
+
+// eachMisspelling visits the misspellings of all files of the examples, which have no findings.
+func eachMisspelling(t *testing.T, visit func(e example, m misspelling, isFound func() bool)) {
 	paths, _ := filepath.Glob("../../../examples/*/*.lua")
-	tried, found := map[string]int{}, map[string]int{}
 	for _, path := range paths {
-		name := filepath.Base(path)
-		if !strings.HasPrefix(name, filepath.Base(filepath.Dir(path))) ||
-			strings.HasSuffix(name, "_test.lua") {
+		e := example{filepath.Base(path), map[string]bool{}}
+		if !strings.HasPrefix(e.name, filepath.Base(filepath.Dir(path))) ||
+			strings.HasSuffix(e.name, "_test.lua") {
 			continue
 		}
 		src, err := scripting.ReadSource(path)
@@ -77,26 +82,44 @@ func TestCheckFindsMisspelledNames(t *testing.T) {
 		if findings := scripting.Check(src); findings != nil {
 			t.Fatalf("%s, unchanged: %v", path, findings)
 		}
+		for line := range strings.Lines(string(src.Text)) {
+			for _, found := range fieldName.FindAllStringSubmatch(line, -1) {
+				name := found[1] + found[2]
+				e.fields[name] = e.fields[name] || strings.HasPrefix(line, "---@field ")
+			}
+		}
 		files, _ := bundle.Unbundle(src.Text)
 		for i, file := range files {
 			for _, m := range misspellings(t, file.Text) {
-				role, changed := lint.RoleOf(m.text, m.name), slices.Clone(files)
-				changed[i].Text = m.text
-				if role == "" {
-					continue
-				}
-				if name == "checkout.lua" && !strings.Contains(role, ":") {
-					role = "workflow: " + role // check follows no closure that a step keeps in a table
-				}
-				tried[role]++
-				if scripting.Check(scripting.Source{Name: name, Text: bundle.Bundle(changed)}) != nil {
-					found[role]++
-				} else if !strings.HasPrefix(role, "chosen") {
-					t.Logf("missed %s: %s for %s in %s:%d", role, m.name, m.right, name, m.line)
-				}
+				visit(e, m, func() bool {
+					changed := slices.Clone(files)
+					changed[i].Text = m.text
+					return scripting.Check(scripting.Source{Name: e.name, Text: bundle.Bundle(changed)}) != nil
+				})
 			}
 		}
 	}
+}
+
+// TestCheckFindsMisspelledNames counts by the role of a name. A name that the author chooses has no
+// right spelling where it is chosen, and data may come from clients. Of all other names, which the
+// interpreter or a declaration defines, check must find 95 % in each role.
+func TestCheckFindsMisspelledNames(t *testing.T) {
+	tried, found := map[string]int{}, map[string]int{}
+	eachMisspelling(t, func(e example, m misspelling, isFound func() bool) {
+		role := lint.RoleOf(m.text, m.name)
+		if role == "" {
+			return
+		}
+		if e.name == "checkout.lua" && !strings.Contains(role, ":") {
+			role = "workflow: " + role // check follows no closure that a step keeps in a table
+		}
+		if tried[role]++; isFound() {
+			found[role]++
+		} else if !strings.HasPrefix(role, "chosen") {
+			t.Logf("missed %s: %s for %s in %s:%d", role, m.name, m.right, e.name, m.line)
+		}
+	})
 	table := ""
 	for _, role := range slices.Sorted(maps.Keys(tried)) {
 		table += fmt.Sprintf("\n%4d of %4d  %s", found[role], tried[role], role)
