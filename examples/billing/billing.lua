@@ -142,6 +142,7 @@ function internal.overdue(id, attempt)
 end
 
 -- The id of an invoice cannot be guessed, so its link needs no login.
+---@return { body: { issued: string, euros: string, status: string, client_secret?: string, payment_method?: string } }
 routes["GET /invoices/{id}"] = function(request)
   local i = invoices:get(request.params.id) or fail("not_found", "there is no such invoice")
   return { body = { issued = time.format(i.issued, OFFICE), euros = i.euros, status = i.status,

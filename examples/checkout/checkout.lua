@@ -10,6 +10,8 @@ local flow = require("flow")
 ---@field cents integer
 ---@field status "open"|"completed"|"refunding"|"compensated"
 
+---@alias Answer { status: integer, timeout?: boolean }
+
 ---@type tidelock.Map<Order>
 local orders = state.map("orders") -- by id
 local seats = state.map("seats")   -- from a seat that is taken to its order
@@ -26,9 +28,11 @@ local checkout = flow.define(internal, "checkout", function(w, id)
     orders:set(id, order)
   end
 
+  ---@type Answer
   local charge = w.request("charge", payments,
     { method = "PUT", path = { "charges", id }, json = { cents = order.cents }, within = WITHIN })
   if charge.status < 300 then
+    ---@type Answer
     local ticket = w.request("issue", tickets,
       { method = "PUT", path = { "tickets", id }, json = { seat = order.seat }, within = WITHIN })
     if ticket.status < 300 then return mark("completed") end
