@@ -2,6 +2,7 @@ package lint
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/yuin/gopher-lua/ast"
@@ -88,7 +89,8 @@ func (w *flow) typeOfLocal(t *tree, v *variable) *declared {
 		return nil
 	}
 	found := typeComment.FindStringSubmatch(line)
-	if above := strings.TrimSpace(string(t.lineAbove(s))); found == nil && strings.HasPrefix(above, "--") {
+	above := strings.TrimSpace(string(t.lineAbove(s)))
+	if found == nil && strings.HasPrefix(above, "--") {
 		found = typeComment.FindStringSubmatch(above)
 	}
 	if found == nil {
@@ -108,7 +110,11 @@ func (w *flow) annotate(values facts, d *declared, at site) facts {
 		s = &shape{isOpen: true, declared: d}
 		w.annotated[annotation{at, d}] = s
 	}
-	return tableOf(s).or(values.without(unknownKind))
+	values = slices.Clone(values.without(unknownKind))
+	for i, f := range values {
+		values[i].isAnnotated = f.kind == tableKind && f.shape.parent != nil
+	}
+	return tableOf(s).or(values)
 }
 
 // rowType returns the declared type of the rows of a collection, between two texts, or nil.

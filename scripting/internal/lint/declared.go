@@ -14,8 +14,6 @@ import (
 const maxTypeName = 80 // characters of a type in a message
 
 var (
-	anyType = valuetype.OrAny("")
-
 	childClass = regexp.MustCompile(`(?m)^\s*---\s*@class\s+(?:\([\w, ]*\)\s*)?([\w.]+)\s*:`)
 
 	// An editor adds the fields of a table to the class that is declared directly above it.
@@ -145,7 +143,7 @@ func (ds *declarations) part(d *declared, key string) *declared {
 				types = append(types, t)
 			}
 		}
-		if slices.Contains(types, anyType) {
+		if slices.ContainsFunc(types, isAny) {
 			part = ds.parse("any")
 		} else if types != nil {
 			part = ds.union(types)
@@ -154,6 +152,8 @@ func (ds *declarations) part(d *declared, key string) *declared {
 	}
 	return part
 }
+
+func isAny(t *valuetype.Type) bool { return t.Shape().Basic == "any" }
 
 func partOf(table valuetype.Shape, key string) *valuetype.Type {
 	for _, f := range slices.Backward(slices.Concat(table.Fields, table.Mixed)) {
@@ -172,7 +172,7 @@ func partOf(table valuetype.Shape, key string) *valuetype.Type {
 	case position >= 1 && position <= len(table.Tuple):
 		return table.Tuple[position-1]
 	}
-	return anyType
+	return valuetype.OrAny("")
 }
 
 // missing returns the required fields for which has is false, of the record that has the fewest.

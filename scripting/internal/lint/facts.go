@@ -40,6 +40,9 @@ type fact struct {
 	// standsForTest says that this unknownKind is no value of its own: a test of the script, or a
 	// limit of the flow, hides which of the others get here.
 	standsForTest bool
+
+	// isAnnotated says that a type stands for what is not known of this field, or of its table.
+	isAnnotated bool
 }
 
 // facts has all values that an expression may have, except nil, booleans and numbers.
@@ -64,6 +67,11 @@ func factsOf(v lua.Value) facts {
 }
 
 func tableOf(s *shape) facts { return facts{{kind: tableKind, shape: s}} }
+
+// part returns a field of the table.
+func (f fact) part(s *shape) facts {
+	return facts{{kind: tableKind, shape: s, isAnnotated: f.isAnnotated}}
+}
 
 // or returns the union.
 func (a facts) or(b facts) facts {

@@ -257,7 +257,8 @@ func (w *flow) store(at site, tables facts, key ast.Expr, from source) {
 		w.record(x)
 	}
 	for _, k := range keys {
-		if x.name = element; k.isLiteral() {
+		x.name = element
+		if k.isLiteral() {
 			x.name = k.value.Text()
 		} else {
 			w.markComputed(tables)

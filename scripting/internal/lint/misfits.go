@@ -68,7 +68,8 @@ func (c *typeChecker) fitDefault(f *frame, either *ast.LogicalOpExpr) {
 
 // fit judges the values of a fitting.
 func (c *typeChecker) fit(f fitting) {
-	if f.depth++; f.depth > maxDepth {
+	f.depth++
+	if f.depth > maxDepth {
 		return
 	}
 	o := c.originsOf(f.values)
@@ -137,7 +138,8 @@ func (c *typeChecker) fitParts(f fitting, table origin) {
 
 // fitWrite judges the name and the values of a field of a table.
 func (c *typeChecker) fitWrite(f fitting, table origin, x write) {
-	if c.work++; c.work > maxWork {
+	c.work++
+	if c.work > maxWork {
 		return
 	}
 	name, isRemoved := claim{x.in.tree, x.key, x.name}, c.isRemoved[member{table.shape, x.name}]
@@ -154,7 +156,8 @@ func (c *typeChecker) fitWrite(f fitting, table origin, x write) {
 		c.judgeField(name, table.is, table.isRow, table.isRow && is[*ast.StringExpr](x.key))
 	}
 	f.values, f.want = x.values, c.types.part(f.want, x.name)
-	if f.place = x.name; !isNamed(x.name) {
+	f.place = x.name
+	if !isNamed(x.name) {
 		f.place = "this element"
 	}
 	if f.want != nil {

@@ -50,8 +50,9 @@ func (c *checker) untypedByLine(t *tree) map[int]string {
 			continue
 		}
 		name := textOf(argument(call, 0))
-		number := slices.IndexFunc(c.Collections, func(o script.Collection) bool { return o.Name == name })
-		if number < 0 {
+		hasName := func(o script.Collection) bool { return o.Name == name }
+		number := slices.IndexFunc(c.Collections, hasName)
+		if number < 0 || c.Collections[number].IsChecked && c.RowType(number) == nil { // an error
 			continue
 		}
 		for _, line := range t.linesOfDeclaration(call) {

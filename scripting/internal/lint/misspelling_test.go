@@ -112,9 +112,10 @@ func TestCheckFindsMisspelledNames(t *testing.T) {
 			return
 		}
 		if e.name == "checkout.lua" && !strings.Contains(role, ":") {
-			role = "workflow: " + role // check follows no closure that a step keeps in a table
+			role = "workflow: " + role // an answer gets there only through the journal
 		}
-		if tried[role]++; isFound() {
+		tried[role]++
+		if isFound() {
 			found[role]++
 		} else if !strings.HasPrefix(role, "chosen") {
 			t.Logf("missed %s: %s for %s in %s:%d", role, m.name, m.right, e.name, m.line)

@@ -64,7 +64,8 @@ func (c *typeChecker) stackOf(f *frame) map[*frame][]any {
 	for open := []*frame{f}; len(open) > 0; open = open[1:] {
 		callers := c.callers[open[0]]
 		for _, caller := range callers[:min(len(callers), maxFrames-n)] {
-			if n++; stack[caller.in] == nil && caller.in != f {
+			n++
+			if stack[caller.in] == nil && caller.in != f {
 				open = append(open, caller.in)
 			}
 			stack[caller.in] = append(stack[caller.in], caller.node)

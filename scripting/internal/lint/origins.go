@@ -9,6 +9,9 @@ type origin struct {
 	isRow bool      // it is a row, or a part of one
 }
 
+// isAny reports whether the type says nothing of a table.
+func (o origin) isAny() bool { return o.is != nil && (o.is.name == "any" || o.is.name == "table") }
+
 // origins is what may be in a place. Unlike contents, it keeps the copies of rows apart, and knows
 // their types.
 type origins struct {
@@ -41,6 +44,10 @@ func (c *typeChecker) originsOf(values facts) (all origins) {
 			all.texts = all.texts.or(facts{f})
 		case f.kind != tableKind || c.work > maxWork:
 			all.isUnknown = true
+		case f.isAnnotated:
+			o := c.originsAt(f.shape)
+			o.isUnknown, o.list = false, slices.DeleteFunc(slices.Clone(o.list), origin.isAny)
+			all.add(o)
 		default:
 			all.add(c.originsAt(f.shape))
 		}

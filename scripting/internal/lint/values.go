@@ -213,7 +213,7 @@ func (w *flow) index(objects, keys facts) (values facts) {
 func (w *flow) partsOf(objects facts, key string) (values facts) {
 	for _, o := range objects {
 		if o.kind == tableKind && o.shape.sample == nil {
-			values = values.or(tableOf(o.shape.child(key)))
+			values = values.or(o.part(o.shape.child(key)))
 		} else {
 			values = values.or(w.fieldOf(o, fact{}))
 		}
@@ -232,7 +232,7 @@ func (w *flow) fieldOf(o, key fact) facts {
 	case o.kind == tableKind && o.shape.sample != nil:
 		return w.sampledField(o.shape, name)
 	case o.kind == tableKind:
-		return tableOf(o.shape.field(name)).or(o.shape.field(name).functions)
+		return o.part(o.shape.field(name)).or(o.shape.field(name).functions)
 	case t != nil && name != element:
 		v, _ := lookUp(t, name)
 		return loadedOrAnything(v)

@@ -52,6 +52,8 @@ function queries.reads(id, other)
   table.sort(list, function(a, b) return a.price < b.item end) -- want undeclared-field
   print(({ inner = order }).inner.price) -- want undeclared-field
   print(shapes:get(1).radius, shapes:get(1).side, shapes:get(1).width) -- want undeclared-field
+  local extra = order.extra.line ---@type Line
+  print(extra.count, extra.price) -- want undeclared-field
   print(order.extra.anything, order.item:upper(), order.favorites, plain:get(1).price)
   print(title(order), title(other), size(shapes:get(1)), size(total:get()))
 end
