@@ -209,7 +209,7 @@ func TestOnlyEvalIsALongQuery(t *testing.T) {
 }
 
 func TestNewLanguageWarnsOfEarlierExports(t *testing.T) {
-	for running, want := range map[uint32]bool{NewestLanguage - 1: true, NewestLanguage: false} {
+	for running, want := range map[uint32]bool{8: true, 9: true, 10: false, NewestLanguage: false} {
 		l, next := installedIn(t, ledger(1, "", ""), running), ledger(2, "", "")
 		l.call("fill", 1, 1)
 		got := l.ask(names.Losses, next.Name, string(next.Text), NewestLanguage)

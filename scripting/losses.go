@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"cmp"
 	"bytes"
 	"fmt"
 	"iter"
@@ -79,8 +80,11 @@ var lastExporting = map[uint32]string{8: "0.3", 9: "0.4", 10: "0.5"}
 // endedExports describes the clients whose export fails once the script runs in a version of the
 // language.
 func (v *view) endedExports(language uint32) []string {
-	release := lastExporting[language]
-	if release == "" || language <= v.installed.Language {
+	release := ""
+	for version := v.installed.Language + 1; version <= language; version++ {
+		release = cmp.Or(lastExporting[version], release)
+	}
+	if release == "" {
 		return nil
 	}
 	return []string{fmt.Sprintf("raft-client export of release %s and earlier cannot read a machine "+
