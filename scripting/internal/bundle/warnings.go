@@ -10,16 +10,16 @@ import (
 // WarningNames has the name of each warning about a script. A name never changes its meaning, since
 // comments and programs refer to it. Its message says what is wrong, and what to change.
 var WarningNames = []string{
-	"caught-error", "day-or-weekday", "decimal-compared", "dropped-nulls",
-	"empty-index", "entry-as-key",
-	"hidden-rows", "ignored-annotation", "ignored-argument", "kept-delivery", "key-type",
-	"late-declaration", "logged-cookie", "lost-change", "lost-cursor", "misplaced-option",
-	"missing-field", "moved-webhook", "new-argument", "nil-bound", "nil-prefix", "not-a-table",
-	"not-in-query", "not-utf8", "old-zones", "open-route", "partial-index", "public-random",
-	"repeated-key", "repeated-migrate", "retried-draw", "same-name", "series-ends", "shared-ids",
-	"shared-webhook", "string-field", "true-null", "unapplied-default", "unchecked-types",
-	"undeclared-field", "undeclared-value", "undefined-name", "unknown-ignore", "unknown-option",
-	"unused-collection", "unused-nulls", "unwritten-field", "wait-returns", "zone-at-load",
+	"caught-error", "day-or-weekday", "decimal-compared", "dropped-nulls", "empty-index",
+	"entry-as-key", "hidden-rows", "ignored-annotation", "ignored-argument", "kept-delivery",
+	"key-type", "late-declaration", "logged-cookie", "lost-change", "lost-cursor",
+	"misplaced-option", "missing-field", "moved-webhook", "new-argument", "nil-bound",
+	"nil-prefix", "not-a-table", "not-in-query", "not-utf8", "old-zones", "open-route",
+	"partial-index", "public-random", "repeated-key", "repeated-migrate", "retried-draw",
+	"same-name", "series-ends", "shared-ids", "shared-webhook", "string-field", "true-null",
+	"unapplied-default", "unchecked-types", "undeclared-field", "undeclared-value",
+	"undefined-name", "unknown-ignore", "unknown-option", "unused-collection", "unused-nulls",
+	"unwritten-field", "wait-returns", "zone-at-load",
 }
 
 var (

@@ -32,7 +32,7 @@ var applications = []Mutant{
 	}, {
 		Name: "a conversion may change a converted row",
 		File: "scripting/internal/language/convert.go",
-		Old:  "if !s.isAlike(s.callConverter(f, number, key, next), next) {", New: "if false {",
+		Old:  "if !s.isAlike(again, next) &&", New: "if false &&",
 		Violates: "a row is converted once",
 	}, {
 		Name: "a retry by an operator changes the key", File: "scripting/internal/script/outbox.go",
