@@ -71,5 +71,7 @@ export function isHandshakeFault(error: unknown): boolean {
   type Fault = { code?: unknown; message?: unknown; cause?: Fault } | undefined;
   const fault = (error as Fault)?.cause ?? (error as Fault);
   const codes = /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^INVALID_(CA|PURPOSE)$|ALERT_UNKNOWN_CA$/;
-  return codes.test(String(fault?.code)) || /wrong version number/.test(String(fault?.message));
+  // The message alone may also come after the request. With this code, its writing has failed.
+  const isPlain = fault?.code === "EPROTO" && /wrong version number/.test(String(fault.message));
+  return isPlain || codes.test(String(fault?.code));
 }

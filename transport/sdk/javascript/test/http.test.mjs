@@ -72,6 +72,16 @@ test("a fetch that the program has changed is used", async (t) => {
   }
 });
 
+test("text in place of TLS does not prove that a command is unsent", async (t) => {
+  const { url } = await serve(t, tellAgent);
+  const call = (to) => new Client(to, { timeout: 0, attempt: 30 }).call("a", [], { key: "k" });
+  await assert.rejects(call(url.replace("http:", "https:")), { name: "Refused", message: /wrong version/ });
+  // Node's error if a proxy writes its answer into a connection that has carried the request.
+  const cause = Object.assign(new Error("wrong version number"), { code: "ERR_SSL_WRONG_VERSION_NUMBER" });
+  t.mock.method(globalThis, "fetch", () => Promise.reject(new TypeError("fetch failed", { cause })));
+  await assert.rejects(call(url), { name: "Unknown", message: /wrong version/ });
+});
+
 test("fetch gets only what Cloudflare Workers take", async (t) => {
   const { url } = await serve(t, tellAgent);
   let got;
