@@ -2,9 +2,7 @@
 
 import { Problem } from "./answers.js";
 import { CANCELLED, type Outcome } from "./outcomes.js";
-import { now, onAbort } from "./platform.js";
-
-const MAX_TIMER_MS = 2 ** 31 - 1; // a longer timer would fire at once
+import { delayOf, now, onAbort } from "./platform.js";
 
 /** Ends a call at its deadline, by its signal, or when the client is closed. */
 export class Limit {
@@ -24,8 +22,7 @@ export class Limit {
     closed: AbortSignal,
   ) {
     this.deadline = now() + seconds;
-    const ms = Math.min(Math.ceil(1000 * (seconds + grace)), MAX_TIMER_MS);
-    this.timer = setTimeout(() => this.reach("time"), ms);
+    this.timer = setTimeout(() => this.reach("time"), delayOf(seconds + grace));
     const cancel = (): void => this.reach("signal");
     this.stops = [onAbort(signal, cancel), onAbort(closed, cancel)];
     if (signal?.aborted || closed.aborted) cancel();
@@ -58,7 +55,7 @@ export class Limit {
 
   async sleep(seconds: number): Promise<void> {
     let timer: ReturnType<typeof setTimeout> | undefined;
-    await this.race(new Promise((resolve) => (timer = setTimeout(resolve, 1000 * seconds))));
+    await this.race(new Promise((resolve) => (timer = setTimeout(resolve, delayOf(seconds)))));
     clearTimeout(timer);
   }
 

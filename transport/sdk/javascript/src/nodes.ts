@@ -4,7 +4,7 @@ import { Problem, lost } from "./answers.js";
 import { type Reply, replyOf, start } from "./http.js";
 import type { ClientOptions } from "./options.js";
 import { ofOwnFetch } from "./outcomes.js";
-import { now, onAbort, randomId } from "./platform.js";
+import { delayOf, now, onAbort, randomId } from "./platform.js";
 import { Search } from "./search.js";
 
 const OLD_SECONDS = 60; // after which a node without batches or order is asked for them again
@@ -111,10 +111,10 @@ export class Node {
   ): Promise<T | Problem> {
     if (signal.aborted) return lost(this.url, "the request was cancelled");
     const { response, abort } = start(this.url, { method, path, body, headers }, this.fetcher);
-    let timer = setTimeout(abort, 1000 * seconds);
+    let timer = setTimeout(abort, delayOf(seconds));
     const hear = (): void => {
       clearTimeout(timer);
-      timer = setTimeout(abort, 1000 * seconds);
+      timer = setTimeout(abort, delayOf(seconds));
     };
     signal.addEventListener("abort", abort);
     try {

@@ -12,6 +12,12 @@ export const isBrowser = !host.process?.versions?.node && "location" in globalTh
 /** Returns seconds on a clock that nobody sets. */
 export const now = (): number => performance.now() / 1000;
 
+const MAX_TIMER_MS = 2 ** 31 - 1; // a longer timer would fire at once
+
+/** Returns the delay for setTimeout of some seconds, which may be Infinity. */
+export const delayOf = (seconds: number): number =>
+  Math.min(Math.ceil(1000 * seconds), MAX_TIMER_MS);
+
 /** Calls a function after the promise callbacks that are due, where a runtime can without delay. */
 export const afterCallbacks: (run: () => void) => void =
   (globalThis as { setImmediate?: (run: () => void) => void }).setImmediate?.bind(globalThis) ??
@@ -41,7 +47,7 @@ export function sleep(seconds: number, signals: (AbortSignal | undefined)[]): Pr
       for (const stop of stops) stop();
       resolve();
     };
-    const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : 1000 * seconds);
+    const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : delayOf(seconds));
     const stops = signals.map((signal) => onAbort(signal, end));
   });
 }

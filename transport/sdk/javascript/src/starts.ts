@@ -1,6 +1,6 @@
 // Keeps commands back until the watches that were made before them have a position.
 
-import { onAbort } from "./platform.js";
+import { delayOf, onAbort } from "./platform.js";
 
 const MAX_STARTING = 1024; // watches without a position; then the oldest is given up
 
@@ -58,7 +58,7 @@ export class Starts {
         resolve();
       };
       const hold = { last: this.count, release };
-      const timer = setTimeout(() => this.giveUp(hold.last), 1000 * seconds);
+      const timer = setTimeout(() => this.giveUp(hold.last), delayOf(seconds));
       const stop = onAbort(signal, release);
       this.holds.add(hold);
       if (this.holds.size === 1) this.wakeAll();

@@ -1,6 +1,6 @@
 import { Problem } from "./answers.js";
 import type { Settings, Token } from "./options.js";
-import { isBrowser, onAbort } from "./platform.js";
+import { delayOf, isBrowser, onAbort } from "./platform.js";
 import { userOf } from "./users.js";
 
 // How often a page with streams asks its token function, which cannot announce a logout.
@@ -130,7 +130,7 @@ function ask(source: () => unknown, seconds: number): Asked {
     if (typeof token !== "object" || token === null) return checked(token);
     let timer: ReturnType<typeof setTimeout> | undefined;
     const late = new Promise((_, reject) => {
-      timer = setTimeout(reject, 1000 * seconds, `no token after ${seconds} s`);
+      timer = setTimeout(reject, delayOf(seconds), `no token after ${seconds} s`);
     });
     return Promise.race([token, late]).then(checked, failed).finally(() => clearTimeout(timer));
   } catch (error) {

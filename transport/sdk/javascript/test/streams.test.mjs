@@ -126,6 +126,18 @@ test("a watch that cannot begin stops no command, and reports what it has lost",
   assert.equal((await next(events)).value, 2);
 });
 
+test("times without end do not end at once", async (t) => {
+  const later = () => new Promise((resolve) => setTimeout(resolve, 20));
+  const slow = (to, init) => later().then(() => fetch(to, init));
+  const token = () => later().then(() => tokens.ann);
+  for (const options of [{ timeout: Infinity }, { timeout: Infinity, token }, { silence: Infinity }]) {
+    const [client, name] = [connect(t, { fetch: slow, ...options }), randomUUID()];
+    const [events, signal] = [client.watch(name), AbortSignal.timeout(20000)];
+    assert.equal(await client.call("add", [name], { signal }), 1);
+    assert.equal((await next(events)).value, 1);
+  }
+});
+
 test("a watch that is refused or closed stops no command", async (t) => {
   const user = new AsyncLocalStorage();
   const [client, name] = [connect(t, { token: () => user.getStore() || tokens.ann }), randomUUID()];
