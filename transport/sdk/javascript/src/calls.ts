@@ -63,10 +63,11 @@ export class Calls {
     const began = wait && now();
     if (wait) call.waitUntil = began + wait;
     const seconds = (options?.timeout ?? this.settings.timeout) || this.settings.attempt;
-    const held = this.starts.hold(seconds / 2, limit.signal);
     try {
       for (let pause = 0; ; ) {
         const sent = wait && now();
+        // In each round, or the command would pass those that are held, which are then refused.
+        const held = this.starts.hold(seconds / 2, limit.signal);
         const answer = await this.repeat(call, limit, held);
         if (!(answer instanceof Problem)) return answer.value;
         if (answer.wait === undefined) throw this.outcomes.errorOf(call, answer, limit.signal);

@@ -258,6 +258,20 @@ test("a command that waits, or is refused or unknown, holds up no later one", as
   assert.equal(await direct.call("add", [name, 100], { key: (await lost).key }), 102);
 });
 
+test("a command that has waited does not pass one that waits for a watch", async (t) => {
+  const [name, [released, release]] = [randomUUID(), latch()];
+  const p = await proxy(t, (_, path) => (path.endsWith("/streams") ? released : undefined));
+  const client = connect(t, p.url);
+  const taken = client.call("take", [name], { wait: 60 });
+  while (!p.seen.some((line) => line.includes('"await"'))) await once(p, "request");
+  const events = client.watch(`${name} count`);
+  const added = client.call("add", [`${name} count`]);
+  await direct.call("offer", [name, 7]);
+  await Promise.race([taken, setTimeout(2000)]); // longer than a command waits for a token
+  release();
+  assert.deepEqual([await added, await taken, (await events.next()).value.value], [1, 7, 1]);
+});
+
 test("waiting commands share a few requests", async (t) => {
   const p = await proxy(t);
   const [client, names, jobs] = [connect(t, p.url), range(100).map(() => randomUUID()), []];
