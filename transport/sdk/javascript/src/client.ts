@@ -148,7 +148,9 @@ function readingOf({ read, maxStale, atLeast }: QueryOptions): Reading | undefin
   }
   const reading: Reading = {};
   if (read !== undefined) reading.read = read;
-  if (maxStale !== undefined) reading.max_stale = duration(checkedSeconds("maxStale", maxStale));
+  if (maxStale !== undefined) {
+    reading.max_stale = duration(checkedSeconds("maxStale", Number(maxStale))); // may be text
+  }
   if (atLeast) reading.at_least = atLeast;
   return reading;
 }

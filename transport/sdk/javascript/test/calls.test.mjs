@@ -102,6 +102,11 @@ test("times are checked, and milliseconds get one warning", async (t) => {
   }
 });
 
+test("maxStale may be text, as in version 0.6", async () => {
+  assert.equal(await direct.query("user", [], { read: "bounded", maxStale: "60" }), "ann");
+  await assert.rejects(direct.query("user", [], { read: "bounded", maxStale: "long" }), TypeError);
+});
+
 test("a new client does not wait for silent hosts", async (t) => {
   const answers = [never, [403, '{"error":"forbidden"}'], never];
   const urls = [...await Promise.all(answers.map(async (a) => (await proxy(t, () => a)).url)), url];
