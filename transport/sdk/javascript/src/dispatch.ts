@@ -264,14 +264,17 @@ async function open(owner: Owner, exchange: Exchange): Promise<Problem | undefin
   return undefined;
 }
 
+/** Ends an attempt, and its request if that goes on only for callers who have left. */
 function answer(attempt: Attempt, got: Answer): void {
   attempt.isAnswered = true;
   attempt.resolve(got);
+  const { flight } = attempt;
+  if (flight?.isAbandoned && flight.attempts.every((each) => each.isAnswered)) flight.limit.abort();
 }
 
-/** Ends an attempt whose caller has left, and its request if nobody else waits for that. */
+/** Ends an attempt whose caller has left. */
 function abandon(attempt: Attempt, limit: Limit): void {
   if (attempt.isAnswered) return;
+  if (attempt.flight) attempt.flight.isAbandoned = true;
   answer(attempt, limit.problem(outcomeOfLeaving(attempt.isSent)));
-  if (attempt.flight?.attempts.every((other) => other.isAnswered)) attempt.flight.limit.abort();
 }

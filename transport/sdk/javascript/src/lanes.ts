@@ -34,6 +34,8 @@ export interface Attempt {
 export class Flight {
   readonly began = now();
   readonly limit = new AbortController();
+  /** The caller of an attempt has left, so the response may go on after all have their answers. */
+  isAbandoned = false;
 
   /** after is the number of the command that its first must follow, in their session; 0: none. */
   constructor(public attempts: Attempt[], readonly token: string, readonly after = 0) {

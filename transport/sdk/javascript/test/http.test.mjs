@@ -138,6 +138,21 @@ for (const [way, fetch] of Object.entries(ways)) {
     }
   });
 
+  test(`${way} closes a connection on which only a cancelled call is left`, { timeout: 20000 }, async (t) => {
+    const limit = new AbortController();
+    let closed;
+    const { url } = await serve(t, ({ socket }, response) => {
+      closed = new Promise((resolve) => socket.on("close", resolve));
+      limit.abort();
+      response.writeHead(200, TYPE).write('{"call":0,"value":1}\n');
+    });
+    const client = connect(url);
+    const [kept, cancelled] = [client.query("a"), client.query("b", [], { signal: limit.signal })];
+    await assert.rejects(cancelled, { name: "AbortError" });
+    assert.equal(await kept, 1);
+    await closed;
+  });
+
   test(`${way} closes the connection of a cancelled call`, async (t) => {
     const limit = new AbortController();
     let closed;
