@@ -235,6 +235,8 @@ for (const [name, type] of Object.entries({ TidelockError, Refused, Unknown })) 
 var host = globalThis;
 var isBrowser = !host.process?.versions?.node && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
 var now = () => performance.now() / 1e3;
+var MAX_TIMER_MS = 2 ** 31 - 1;
+var delayOf = (seconds) => Math.min(Math.ceil(1e3 * seconds), MAX_TIMER_MS);
 var afterCallbacks = globalThis.setImmediate?.bind(globalThis) ?? ((run) => void Promise.resolve().then(run));
 function randomId() {
   const words = new Uint32Array(4);
@@ -256,7 +258,7 @@ function sleep(seconds, signals) {
         stop();
       resolve();
     };
-    const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : 1e3 * seconds);
+    const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : delayOf(seconds));
     const stops = signals.map((signal) => onAbort(signal, end));
   });
 }
@@ -275,7 +277,8 @@ function onAbort(signal, listener) {
 function isHandshakeFault(error) {
   const fault = error?.cause ?? error;
   const codes = /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^INVALID_(CA|PURPOSE)$|ALERT_UNKNOWN_CA$/;
-  return codes.test(String(fault?.code)) || /wrong version number/.test(String(fault?.message));
+  const isPlain2 = fault?.code === "EPROTO" && /wrong version number/.test(String(fault.message));
+  return isPlain2 || codes.test(String(fault?.code));
 }
 
 // src/sessions.ts
@@ -519,7 +522,6 @@ function errorIn(text, status) {
 }
 
 // src/limit.ts
-var MAX_TIMER_MS = 2 ** 31 - 1;
 var Limit = class {
   /** An attempt that is under way at the deadline has the seconds of grace. */
   constructor(seconds, grace, signal, closed) {
@@ -527,8 +529,7 @@ var Limit = class {
     this.grace = grace;
     this.signal = signal;
     this.deadline = now() + seconds;
-    const ms = Math.min(Math.ceil(1e3 * (seconds + grace)), MAX_TIMER_MS);
-    this.timer = setTimeout(() => this.reach("time"), ms);
+    this.timer = setTimeout(() => this.reach("time"), delayOf(seconds + grace));
     const cancel = () => this.reach("signal");
     this.stops = [onAbort(signal, cancel), onAbort(closed, cancel)];
     if (signal?.aborted || closed.aborted)
@@ -556,7 +557,7 @@ var Limit = class {
   }
   async sleep(seconds) {
     let timer;
-    await this.race(new Promise((resolve) => timer = setTimeout(resolve, 1e3 * seconds)));
+    await this.race(new Promise((resolve) => timer = setTimeout(resolve, delayOf(seconds))));
     clearTimeout(timer);
   }
   /** Frees the timer and the listeners of a call that has ended. */
@@ -1074,10 +1075,10 @@ var Node = class {
     if (signal.aborted)
       return lost(this.url, "the request was cancelled");
     const { response, abort } = start(this.url, { method, path, body, headers }, this.fetcher);
-    let timer = setTimeout(abort, 1e3 * seconds);
+    let timer = setTimeout(abort, delayOf(seconds));
     const hear = () => {
       clearTimeout(timer);
-      timer = setTimeout(abort, 1e3 * seconds);
+      timer = setTimeout(abort, delayOf(seconds));
     };
     signal.addEventListener("abort", abort);
     try {
@@ -1319,10 +1320,10 @@ var Calls = class {
     if (wait)
       call.waitUntil = began + wait;
     const seconds = (options?.timeout ?? this.settings.timeout) || this.settings.attempt;
-    const held = this.starts.hold(seconds / 2, limit.signal);
     try {
       for (let pause = 0; ; ) {
         const sent = wait && now();
+        const held = this.starts.hold(seconds / 2, limit.signal);
         const answer2 = await this.repeat(call, limit, held);
         if (!(answer2 instanceof Problem))
           return answer2.value;
@@ -1508,6 +1509,8 @@ var Flight = class {
     this.after = after;
     this.began = now();
     this.limit = new AbortController();
+    /** The caller of an attempt has left, so the response may go on after all have their answers. */
+    this.isAbandoned = false;
     for (const attempt of attempts)
       attempt.flight = this;
   }
@@ -2048,13 +2051,16 @@ async function open(owner, exchange) {
 function answer(attempt, got) {
   attempt.isAnswered = true;
   attempt.resolve(got);
+  const { flight } = attempt;
+  if (flight?.isAbandoned && flight.attempts.every((each) => each.isAnswered))
+    flight.limit.abort();
 }
 function abandon(attempt, limit) {
   if (attempt.isAnswered)
     return;
+  if (attempt.flight)
+    attempt.flight.isAbandoned = true;
   answer(attempt, limit.problem(outcomeOfLeaving(attempt.isSent)));
-  if (attempt.flight?.attempts.every((other) => other.isAnswered))
-    attempt.flight.limit.abort();
 }
 
 // src/hub.ts
@@ -2347,7 +2353,7 @@ var Starts = class {
         resolve();
       };
       const hold = { last: this.count, release };
-      const timer = setTimeout(() => this.giveUp(hold.last), 1e3 * seconds);
+      const timer = setTimeout(() => this.giveUp(hold.last), delayOf(seconds));
       const stop = onAbort(signal, release);
       this.holds.add(hold);
       if (this.holds.size === 1)
@@ -2815,7 +2821,7 @@ function ask(source, seconds) {
       return checked2(token);
     let timer;
     const late = new Promise((_, reject) => {
-      timer = setTimeout(reject, 1e3 * seconds, `no token after ${seconds} s`);
+      timer = setTimeout(reject, delayOf(seconds), `no token after ${seconds} s`);
     });
     return Promise.race([token, late]).then(checked2, failed).finally(() => clearTimeout(timer));
   } catch (error) {
@@ -2941,8 +2947,9 @@ function readingOf({ read, maxStale, atLeast }) {
   const reading = {};
   if (read !== void 0)
     reading.read = read;
-  if (maxStale !== void 0)
-    reading.max_stale = duration(checkedSeconds("maxStale", maxStale));
+  if (maxStale !== void 0) {
+    reading.max_stale = duration(checkedSeconds("maxStale", Number(maxStale)));
+  }
   if (atLeast)
     reading.at_least = atLeast;
   return reading;

@@ -20,6 +20,8 @@ export declare class Flight {
     readonly after: number;
     readonly began: number;
     readonly limit: AbortController;
+    /** The caller of an attempt has left, so the response may go on after all have their answers. */
+    isAbandoned: boolean;
     /** after is the number of the command that its first must follow, in their session; 0: none. */
     constructor(attempts: Attempt[], token: string, after?: number);
     get unanswered(): Attempt[];

@@ -5,6 +5,8 @@
 export declare const isBrowser: boolean;
 /** Returns seconds on a clock that nobody sets. */
 export declare const now: () => number;
+/** Returns the delay for setTimeout of some seconds, which may be Infinity. */
+export declare const delayOf: (seconds: number) => number;
 /** Calls a function after the promise callbacks that are due, where a runtime can without delay. */
 export declare const afterCallbacks: (run: () => void) => void;
 /** Returns 128 random bits as text. */
