@@ -12,6 +12,12 @@ export const isBrowser = !host.process?.versions?.node && "location" in globalTh
 /** Returns seconds on a clock that nobody sets. */
 export const now = (): number => performance.now() / 1000;
 
+const MAX_TIMER_MS = 2 ** 31 - 1; // a longer timer would fire at once
+
+/** Returns the delay for setTimeout of some seconds, which may be Infinity. */
+export const delayOf = (seconds: number): number =>
+  Math.min(Math.ceil(1000 * seconds), MAX_TIMER_MS);
+
 /** Calls a function after the promise callbacks that are due, where a runtime can without delay. */
 export const afterCallbacks: (run: () => void) => void =
   (globalThis as { setImmediate?: (run: () => void) => void }).setImmediate?.bind(globalThis) ??
@@ -41,7 +47,7 @@ export function sleep(seconds: number, signals: (AbortSignal | undefined)[]): Pr
       for (const stop of stops) stop();
       resolve();
     };
-    const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : 1000 * seconds);
+    const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : delayOf(seconds));
     const stops = signals.map((signal) => onAbort(signal, end));
   });
 }
@@ -71,5 +77,7 @@ export function isHandshakeFault(error: unknown): boolean {
   type Fault = { code?: unknown; message?: unknown; cause?: Fault } | undefined;
   const fault = (error as Fault)?.cause ?? (error as Fault);
   const codes = /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^INVALID_(CA|PURPOSE)$|ALERT_UNKNOWN_CA$/;
-  return codes.test(String(fault?.code)) || /wrong version number/.test(String(fault?.message));
+  // The message alone may also come after the request. With this code, its writing has failed.
+  const isPlain = fault?.code === "EPROTO" && /wrong version number/.test(String(fault.message));
+  return isPlain || codes.test(String(fault?.code));
 }
