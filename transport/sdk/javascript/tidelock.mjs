@@ -556,9 +556,11 @@ function checkOptions(of, options, valid) {
 }
 var looksLikeMs = (n) => n >= 500 && n % 250 === 0;
 var warned = /* @__PURE__ */ new Set();
-function checkedSeconds(name, seconds) {
+function checkedSeconds(name, given) {
+  const seconds = typeof given === "string" && given.trim() !== "" ? Number(given) : given;
   if (typeof seconds !== "number" || !(seconds >= 0)) {
-    throw new TypeError(`${name} must be a number of seconds from 0 on, got ${String(seconds)}`);
+    const got = typeof given === "string" ? JSON.stringify(given) : String(given);
+    throw new TypeError(`${name} must be a number of seconds from 0 on, got ${got}`);
   }
   if (looksLikeMs(seconds) && !warned.has(name)) {
     warned.add(name);
@@ -1291,7 +1293,7 @@ var Calls = class {
     const began = wait && now();
     if (wait)
       call.waitUntil = began + wait;
-    const seconds = (options?.timeout ?? this.settings.timeout) || this.settings.attempt;
+    const seconds = Number(options?.timeout ?? this.settings.timeout) || this.settings.attempt;
     try {
       for (let pause = 0; ; ) {
         const sent = wait && now();
@@ -1359,15 +1361,17 @@ var Calls = class {
           return noteRefusal(call, got);
         const problem = noteAttempt(call, got);
         retries ?? (retries = new Retries(typeof this.settings.token === "function", this.dispatcher.urls));
-        if (got === token && retries.failures > 0)
-          this.dispatcher.letPass(call);
         const pause = limit.isReached ? void 0 : retries.pauseAfter(call, problem);
         if (pause === void 0 || pause > 0 && now() + pause > limit.deadline) {
           noteLastAttempt(call, problem);
           return limit.isTimedOut ? retries.last ?? problem : problem;
         }
-        if (pause > 0)
-          await limit.sleep(pause);
+        if (pause === 0)
+          continue;
+        const paused = limit.sleep(pause);
+        if (got === token)
+          this.dispatcher.lacksToken(call, limit.interrupt);
+        await paused;
       }
     } finally {
       this.dispatcher.end(call);
@@ -1682,6 +1686,8 @@ var Entrance = class {
     this.starts = /* @__PURE__ */ new Map();
     this.arrivals = 0;
     // in starts
+    /** Those of starts that pause after their token function has failed, and what wakes each. */
+    this.paused = /* @__PURE__ */ new Map();
     this.late = /* @__PURE__ */ new Map();
     /** The number of each user's newest command that has passed a late one. */
     this.newest = /* @__PURE__ */ new Map();
@@ -1707,6 +1713,19 @@ var Entrance = class {
     this.pass(attempt, number);
     return void 0;
   }
+  /**
+   * A command keeps its place while the token function fails for all. Once a later command has a
+   * token, it asks once more without a pause, and becomes late if that fails too.
+   */
+  lacksToken(call, wake) {
+    const start2 = this.starts.get(call);
+    if (start2?.wasWoken && this.arrivals > 0) {
+      this.letPass(call);
+    } else if (start2) {
+      this.paused.set(call, wake);
+      this.drain();
+    }
+  }
   /** Makes a command late if it has had no token yet. */
   letPass(call) {
     const start2 = this.starts.get(call);
@@ -1717,6 +1736,7 @@ var Entrance = class {
     this.drain();
   }
   end(call) {
+    this.paused.delete(call);
     if (this.starts.get(call)?.arrival)
       this.arrivals--;
     if (this.starts.delete(call))
@@ -1740,11 +1760,21 @@ var Entrance = class {
         this.pass(arrival.attempt, number);
     }
     if (this.arrivals > 0) {
+      this.wakePaused();
       this.timer ?? (this.timer = setTimeout(() => this.tick(), 1e3 * TICK_SECONDS));
     } else if (this.timer !== void 0) {
       clearTimeout(this.timer);
       this.timer = void 0;
     }
+  }
+  wakePaused() {
+    for (const [call, wake] of this.paused) {
+      const start2 = this.starts.get(call);
+      if (start2)
+        start2.wasWoken = true;
+      wake?.();
+    }
+    this.paused.clear();
   }
   pass(attempt, number) {
     const user = senderOf(attempt.token);
@@ -1800,9 +1830,9 @@ var Dispatcher = class {
     if (call.kind === "command")
       this.entrance.begin(call);
   }
-  /** Lets later commands go before one whose token function keeps failing. */
-  letPass(call) {
-    this.entrance.letPass(call);
+  /** Records that a call pauses after its token function has failed. wake ends that pause. */
+  lacksToken(call, wake) {
+    this.entrance.lacksToken(call, wake);
   }
   end(call) {
     if (call.kind !== "command")

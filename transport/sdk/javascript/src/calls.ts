@@ -62,7 +62,7 @@ export class Calls {
     const limit = this.limitOf(options, wait);
     const began = wait && now();
     if (wait) call.waitUntil = began + wait;
-    const seconds = (options?.timeout ?? this.settings.timeout) || this.settings.attempt;
+    const seconds = Number(options?.timeout ?? this.settings.timeout) || this.settings.attempt;
     try {
       for (let pause = 0; ; ) {
         const sent = wait && now();
@@ -128,13 +128,15 @@ export class Calls {
         if (isRefusal(call, got)) return noteRefusal(call, got);
         const problem = noteAttempt(call, got);
         retries ??= new Retries(typeof this.settings.token === "function", this.dispatcher.urls);
-        if (got === token && retries.failures > 0) this.dispatcher.letPass(call);
         const pause = limit.isReached ? undefined : retries.pauseAfter(call, problem);
         if (pause === undefined || (pause > 0 && now() + pause > limit.deadline)) {
           noteLastAttempt(call, problem);
           return limit.isTimedOut ? retries.last ?? problem : problem;
         }
-        if (pause > 0) await limit.sleep(pause);
+        if (pause === 0) continue;
+        const paused = limit.sleep(pause);
+        if (got === token) this.dispatcher.lacksToken(call, limit.interrupt);
+        await paused;
       }
     } finally {
       this.dispatcher.end(call);

@@ -49,9 +49,9 @@ export class Dispatcher {
     if (call.kind === "command") this.entrance.begin(call);
   }
 
-  /** Lets later commands go before one whose token function keeps failing. */
-  letPass(call: Call): void {
-    this.entrance.letPass(call);
+  /** Records that a call pauses after its token function has failed. wake ends that pause. */
+  lacksToken(call: Call, wake: (() => void) | undefined): void {
+    this.entrance.lacksToken(call, wake);
   }
 
   end(call: Call): void {

@@ -91,10 +91,15 @@ const looksLikeMs = (n: number): boolean => n >= 500 && n % 250 === 0;
 
 const warned = new Set<string>();
 
-/** @internal Returns a time, or throws a TypeError. It warns once of each option's unit. */
-export function checkedSeconds(name: string, seconds: number): number {
+/**
+ * @internal Returns a time, which may be given as text from the environment, or throws a TypeError.
+ * It warns once of each option's unit.
+ */
+export function checkedSeconds(name: string, given: number | string): number {
+  const seconds = typeof given === "string" && given.trim() !== "" ? Number(given) : given;
   if (typeof seconds !== "number" || !(seconds >= 0)) {
-    throw new TypeError(`${name} must be a number of seconds from 0 on, got ${String(seconds)}`);
+    const got = typeof given === "string" ? JSON.stringify(given) : String(given);
+    throw new TypeError(`${name} must be a number of seconds from 0 on, got ${got}`);
   }
   if (looksLikeMs(seconds) && !warned.has(name)) {
     warned.add(name);

@@ -80,6 +80,8 @@ interface Start {
   readonly number: number;
   /** Its first attempt, and when that came. */
   arrival?: { readonly attempt: Attempt; readonly time: number };
+  /** It was woken to ask for a token, because a later command has one. */
+  wasWoken?: boolean;
 }
 
 /**
@@ -93,6 +95,8 @@ export class Entrance {
   private count = 0;
   private readonly starts = new Map<Call, Start>();
   private arrivals = 0; // in starts
+  /** Those of starts that pause after their token function has failed, and what wakes each. */
+  private readonly paused = new Map<Call, (() => void) | undefined>();
   private readonly late = new Map<Call, number>();
   /** The number of each user's newest command that has passed a late one. */
   private readonly newest = new Map<string, number>();
@@ -123,8 +127,22 @@ export class Entrance {
     return undefined;
   }
 
+  /**
+   * A command keeps its place while the token function fails for all. Once a later command has a
+   * token, it asks once more without a pause, and becomes late if that fails too.
+   */
+  lacksToken(call: Call, wake: (() => void) | undefined): void {
+    const start = this.starts.get(call);
+    if (start?.wasWoken && this.arrivals > 0) {
+      this.letPass(call);
+    } else if (start) {
+      this.paused.set(call, wake);
+      this.drain();
+    }
+  }
+
   /** Makes a command late if it has had no token yet. */
-  letPass(call: Call): void {
+  private letPass(call: Call): void {
     const start = this.starts.get(call);
     if (!start || start.arrival) return;
     this.starts.delete(call);
@@ -133,6 +151,7 @@ export class Entrance {
   }
 
   end(call: Call): void {
+    this.paused.delete(call);
     if (this.starts.get(call)?.arrival) this.arrivals--;
     if (this.starts.delete(call)) this.drain();
     if (!this.late.delete(call)) return;
@@ -149,11 +168,21 @@ export class Entrance {
       if (!arrival.attempt.isAnswered) this.pass(arrival.attempt, number);
     }
     if (this.arrivals > 0) {
+      this.wakePaused();
       this.timer ??= setTimeout(() => this.tick(), 1000 * TICK_SECONDS);
     } else if (this.timer !== undefined) {
       clearTimeout(this.timer);
       this.timer = undefined;
     }
+  }
+
+  private wakePaused(): void {
+    for (const [call, wake] of this.paused) {
+      const start = this.starts.get(call);
+      if (start) start.wasWoken = true;
+      wake?.();
+    }
+    this.paused.clear();
   }
 
   private pass(attempt: Attempt, number: number): void {

@@ -96,7 +96,7 @@ test("times are checked, and milliseconds get one warning", async (t) => {
   await connect(t, url, { timeout: 5000 }).call("echo", [1], { wait: 2000 });
   assert.deepEqual(warn.mock.calls.map((call) => /\w+ is in seconds/.exec(call.arguments[0])[0]),
     ["timeout is in seconds", "wait is in seconds"]);
-  for (const timeout of [-1, NaN, "5"]) {
+  for (const timeout of [-1, NaN, "", "5s"]) {
     assert.throws(() => new Client(url, { timeout }), TypeError);
     await assert.rejects(direct.call("echo", [1], { timeout }), TypeError);
   }
@@ -242,6 +242,14 @@ test("a missing token holds up nobody for long, and passes no command of its use
   assert.deepEqual([(await anns).name, (await anns).code, await bos], ["Refused", "no_token", 2]);
   await client.close();
   assert.equal((await failing).name, "Refused");
+});
+
+test("commands keep their order through an outage of the token function", async (t) => {
+  const name = randomUUID();
+  let failures = 0;
+  const token = async () => (++failures <= 20 ? Promise.reject(new Error("offline")) : tokens.ann);
+  const client = connect(t, url, { token, timeout: "30" });
+  assert.deepEqual(await Promise.all(range(6).map(() => client.call("add", [name]))), range(6));
 });
 
 test("a command that waits, or is refused or unknown, holds up no later one", async (t) => {

@@ -21,8 +21,8 @@ export declare class Dispatcher {
     get urls(): number;
     /** Gives a command its place in the order. Later ones wait until end is called for it. */
     begin(call: Call): void;
-    /** Lets later commands go before one whose token function keeps failing. */
-    letPass(call: Call): void;
+    /** Records that a call pauses after its token function has failed. wake ends that pause. */
+    lacksToken(call: Call, wake: (() => void) | undefined): void;
     end(call: Call): void;
     attempt(call: Call, token: string, limit: Limit): Promise<Answer>;
     /** Lets the cluster drop the last results, after all calls have ended. Else they would expire. */

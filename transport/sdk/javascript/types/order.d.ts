@@ -24,6 +24,8 @@ export declare class Entrance {
     private count;
     private readonly starts;
     private arrivals;
+    /** Those of starts that pause after their token function has failed, and what wakes each. */
+    private readonly paused;
     private readonly late;
     /** The number of each user's newest command that has passed a late one. */
     private readonly newest;
@@ -32,10 +34,16 @@ export declare class Entrance {
     begin(call: Call): void;
     /** Takes the attempt of a command that is in no Sequence. Returns why it cannot be sent. */
     arrive(attempt: Attempt): Problem | undefined;
+    /**
+     * A command keeps its place while the token function fails for all. Once a later command has a
+     * token, it asks once more without a pause, and becomes late if that fails too.
+     */
+    lacksToken(call: Call, wake: (() => void) | undefined): void;
     /** Makes a command late if it has had no token yet. */
-    letPass(call: Call): void;
+    private letPass;
     end(call: Call): void;
     private drain;
+    private wakePaused;
     private pass;
     /** Makes the commands late that have held up another for too long. */
     private tick;
