@@ -33,6 +33,7 @@ func TestRecordsGoBackThroughTheCommandThatStoredThem(t *testing.T) {
 		{"score", lines(`"9"`, `{"score":9}`, `"b"`, `{"score":"100"}`), "field value.score"},
 		{"person", lines("1", "[]", "2", `{"age":2}`, "3", `{"age":34,"name":"Ann"}`), ""},
 		{"with_id", lines("1", `{"id":1,"owner":"ann"}`, "2", `{"id":2,"note":2}`), ""},
+		{"by_mail", lines(`"a"`, `{"mail":"a"}`, `"b"`, `{"mail":"b","name":"Bo"}`), "field value.mail"},
 		{"numbered --ignore key", lines("1", `{"done":false,"title":"a"}`), ""},
 		{"reading", lines(`"a"`, `{"unit":"m","value":1}`, `"b"`, `{"value":2}`), ""},
 		{"typed", lines("1", `{"zip":"007"}`), ""},
@@ -75,6 +76,7 @@ func TestRecordsThatAreAmbiguousOrDoNotFitAreRefused(t *testing.T) {
 		{"counted --rename count=n", lines("1", `{"count":9}`, "2", "9"), "line 2: value has no named"},
 		{"person --rename age=age", lines("1", `{"age":1,"key":2}`), `field \"value.key\"`},
 		{"with_id --rename note=note", lines("1", `{"id":2,"note":"x"}`), `field \"key\"`},
+		{"by_mail", lines("1", `{"mail":1,"name":"Ann"}`, "2", `{"mail":3}`), `field \"key\"`},
 		{"load --rename value.a=b", lines("1", `{"a":1}`), `field \"value.a\", renamed`},
 	} {
 		c.input = test[1]

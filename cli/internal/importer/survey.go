@@ -31,6 +31,7 @@ type sighting struct {
 // would get its whole value.
 type evidence struct {
 	whole, byFields trial
+	claimed         int // see command.claimed
 
 	record      sighting // a value has a field
 	misfit      sighting // the type of the target does not allow the value
@@ -73,6 +74,7 @@ func (b *binder) survey(ctx context.Context, rows *rowfile.Reader) error {
 	}
 	for _, c := range commands {
 		var err error
+		c.claimed = all[c].claimed
 		if c.passing, err = all[c].decide(b); err != nil {
 			return err
 		}
@@ -172,6 +174,7 @@ func (e *evidence) addValue(b *binder, at, line int) {
 	if target >= 0 && !c.types[target].Accepts(jsonvalue.Plain(encoded)) {
 		e.misfit = cmp.Or(e.misfit, here)
 	}
+	e.claimed = max(e.claimed, c.claimedBy(b.fields, record))
 	hasTarget := false
 	for _, f := range record {
 		one := sighting{line, f.column[len(innerPrefix):], here.target}

@@ -8,6 +8,7 @@ return {
     score = function(name, score) rows:set(name, { score = score }) end,
     person = function(id, name, age) rows:set(id, { name = name, age = age }) end,
     with_id = function(id, note, owner) rows:set(id, { id = id, note = note, owner = owner }) end,
+    by_mail = function(name, mail) rows:set(mail, { name = name, mail = mail }) end,
     numbered = function(title, done) rows:set(rows:len() + 1, { title = title, done = done }) end,
     reading = function(key, value, unit) rows:set(key, { value = value, unit = unit }) end,
     counted = function(name, n) rows:set(name, { count = n }) end,
