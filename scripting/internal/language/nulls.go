@@ -71,6 +71,11 @@ func (s *interpreter) withNulls(t *lua.Table) (*lua.Table, error) {
 		s.noteDropped(t)
 		return t, nil
 	}
+	for k := range t.All {
+		if k.IsString() && len(k.Text()) > value.MaxKey { // encodeMap refuses it, without hashing it
+			return t, nil
+		}
+	}
 	whole := lua.Map(0)
 	whole.SetTag(t.Tag())
 	for k, v := range t.All {
