@@ -191,16 +191,31 @@ func eachNode(v reflect.Value, visit func(node any)) {
 }
 
 // NamesIn returns the classes and aliases that types use, also through each other.
-func NamesIn(types ...*valuetype.Type) (named []*valuetype.Type) {
-	seen := map[*valuetype.Type]bool{nil: true}
+func NamesIn(types ...*valuetype.Type) []*valuetype.Type { return new(Walk).Names(types...) }
+
+// Walk finds the classes and aliases that types use. It visits each part of a type only once, so
+// many types that share large classes take no more time than one. The zero value is ready.
+type Walk struct {
+	IsShallow bool // it does not look into the classes and aliases that it finds
+
+	seen map[*valuetype.Type]bool
+}
+
+// Names returns the classes and aliases in types that no earlier call has returned.
+func (w *Walk) Names(types ...*valuetype.Type) (named []*valuetype.Type) {
+	if w.seen == nil {
+		w.seen = map[*valuetype.Type]bool{nil: true}
+	}
 	for open := slices.Clone(types); len(open) > 0; open = open[1:] {
-		if seen[open[0]] {
+		if w.seen[open[0]] {
 			continue
 		}
-		seen[open[0]] = true
+		w.seen[open[0]] = true
 		s := open[0].Shape()
 		if s.Name != "" {
-			named = append(named, open[0])
+			if named = append(named, open[0]); w.IsShallow {
+				continue
+			}
 		}
 		open = append(append(append(open, s.Alternatives...), s.Tuple...), s.Key, s.Element, s.Definition)
 		for _, f := range append(s.Fields, s.Mixed...) {

@@ -2,6 +2,7 @@ package installed
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
@@ -15,6 +16,7 @@ import (
 type enforcedTypes struct {
 	names    map[string]bool          // nil: the script has no checked map
 	byText   map[string]*rowtype.Type // nil for a type that is not enforced
+	resolved map[declaration][]core.Annotation
 	compiler rowtype.Compiler
 }
 
@@ -22,7 +24,9 @@ func (r *describer) enforcedTypes() *enforcedTypes {
 	if r.enforced != nil {
 		return r.enforced
 	}
-	r.enforced = &enforcedTypes{byText: map[string]*rowtype.Type{}}
+	r.enforced = &enforcedTypes{
+		byText: map[string]*rowtype.Type{}, resolved: map[declaration][]core.Annotation{},
+	}
 	var rows []*valuetype.Type
 	for number, c := range r.script.Collections {
 		if t := r.script.RowType(number); t != nil && c.IsChecked {
@@ -47,7 +51,8 @@ func (r *describer) class(text string) *rowtype.Type {
 	}
 	declared := r.names().OrAny(text)
 	isForeign := func(named *valuetype.Type) bool { return !e.names[named.String()] }
-	if !slices.ContainsFunc(comments.NamesIn(declared), isForeign) {
+	walk := comments.Walk{IsShallow: true} // names has all that its classes use
+	if !slices.ContainsFunc(walk.Names(declared), isForeign) {
 		t, _ = e.compiler.Compile(declared) // Explain warns of a type that is not enforced
 	}
 	e.byText[text] = t
@@ -62,13 +67,23 @@ func (r *describer) classesOf(f *core.Function) (classes []*rowtype.Type) {
 	if r.enforcedTypes().names == nil || f.Annotations == nil {
 		return nil
 	}
-	resolved := *f
-	r.file(f.File).AnnotateWith(r.names(), &resolved)
+	resolved := r.resolve(*f)
 	f.Annotations, classes = slices.Clone(f.Annotations), make([]*rowtype.Type, len(f.Annotations))
 	for i, a := range f.Annotations {
-		if a.Type == "" && r.isChecked(resolved.Annotations[i].Type) {
-			f.Annotations[i], classes[i] = resolved.Annotations[i], r.class(resolved.Annotations[i].Type)
+		if a.Type == "" && r.isChecked(resolved[i].Type) {
+			f.Annotations[i], classes[i] = resolved[i], r.class(resolved[i].Type)
 		}
 	}
 	return classes
+}
+
+// resolve returns the annotations of a function with those that name classes. Like the method
+// function, it reads each declaration once.
+func (r *describer) resolve(f core.Function) []core.Annotation {
+	key := declaration{file: f.File, parameters: strings.Join(f.Parameters, ","), line: f.Line}
+	if _, ok := r.enforced.resolved[key]; !ok {
+		r.file(f.File).AnnotateWith(r.names(), &f)
+		r.enforced.resolved[key] = f.Annotations
+	}
+	return r.enforced.resolved[key]
 }

@@ -48,6 +48,9 @@ type rowBinder struct {
 	declared    *comments.Declarations
 	annotations []rowAnnotation
 	compiler    rowtype.Compiler
+
+	// The mistakes in a class are reported for the first collection of each kind that uses it.
+	checked, unchecked comments.Walk
 }
 
 type rowAnnotation struct {
@@ -122,7 +125,11 @@ func (b *rowBinder) typeOf(
 	if err != nil {
 		return nil, problem(a.file, a.Line, err.Error())
 	}
-	for _, named := range comments.NamesIn(a.Type) {
+	walk := &b.unchecked
+	if c.IsChecked {
+		walk = &b.checked
+	}
+	for _, named := range walk.Names(a.Type) {
 		for _, p := range b.declared.Ignored[named.String()] {
 			problems = problem(b.fileOf(p.Module), p.Line, p.Message)
 		}
