@@ -256,7 +256,8 @@ func showChange(c journal.Change, e *core.Entry) string {
 		parts = append(parts, "created as "+show(after))
 	case c.Before.Value != c.After.Value:
 		for _, d := range diff("", before, after, exactly) {
-			parts = append(parts, strings.TrimLeft(d.path+" "+show(d.was)+" -> "+show(d.now), ". "))
+			shown := d.difference("")
+			parts = append(parts, strings.TrimLeft(d.path+" "+shown.Was+" -> "+shown.Now, ". "))
 		}
 	}
 	if c.Before.Expires != c.After.Expires {
