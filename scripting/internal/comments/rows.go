@@ -213,7 +213,8 @@ func (w *Walk) Names(types ...*valuetype.Type) (named []*valuetype.Type) {
 		w.seen[open[0]] = true
 		s := open[0].Shape()
 		if s.Name != "" {
-			if named = append(named, open[0]); w.IsShallow {
+			named = append(named, open[0])
+			if w.IsShallow {
 				continue
 			}
 		}

@@ -1,3 +1,5 @@
+//go:build !race
+
 package installed
 
 import (
@@ -31,7 +33,8 @@ func TestSharedClassIsReadOnce(t *testing.T) {
 		strings.Replace(maps, "TYPE", "Wrong", 1),
 		parameters.String(),
 	} {
-		small := strings.NewReplacer("<C0>", "<any>", "<Wrong>", "<any>", " v C", " v any C").Replace(body)
+		small := strings.NewReplacer("<C0>", "<any>", "<Wrong>", "<any>", " v C", " v any C").
+			Replace(body)
 		if got, base := allocations(body), allocations(small); got > 2*base {
 			t.Errorf("%.60q: got %.0f allocations, and %.0f without the classes", body, got, base)
 		}
