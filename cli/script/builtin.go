@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -44,7 +45,28 @@ func newerVersion(running answer) (version int, ok bool) {
 	return 0, false
 }
 
-// notLoaded returns the error for a script that does not load in the language of the cluster.
+// usesNewerNames returns an error if a script would load in a version of the language, but then
+// fail for a function that only the newest has.
+func usesNewerNames(src scripting.Source, language uint32) error {
+	undefined := func(language uint32) []scripting.Finding {
+		return slices.DeleteFunc(scripting.CheckIn(src, language), func(f scripting.Finding) bool {
+			return f.Name() != "undefined-name"
+		})
+	}
+	if language == scripting.NewestLanguage {
+		return nil
+	}
+	always := undefined(scripting.NewestLanguage)
+	for _, f := range undefined(language) {
+		isSame := func(g scripting.Finding) bool { return g.File == f.File && g.Line == f.Line }
+		if !slices.ContainsFunc(always, isSame) {
+			return f.ScriptError
+		}
+	}
+	return nil
+}
+
+// notLoaded returns the error for a script that cannot run in the language of the cluster.
 func (s session) notLoaded(
 	ctx context.Context, src scripting.Source, language uint32, why error,
 ) error {

@@ -108,6 +108,9 @@ func pushSource(ctx context.Context, o PushOptions, src scripting.Source, succee
 		}
 		language = min(language, cmp.Or(o.Language, language))
 		functions, err := functionsOf(src, language)
+		if err == nil {
+			err = usesNewerNames(src, language)
+		}
 		if err != nil {
 			return s.notLoaded(ctx, src, language, err)
 		}
