@@ -3,6 +3,7 @@ package definitions
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -18,7 +19,13 @@ type Script struct {
 	Functions []Function
 	Named     []*valuetype.Type // the classes and aliases that the functions use, sorted by name
 	Warnings  []string          // file:line: message, for each of their annotations that is ignored
+
+	// KeepsNulls says that the script uses json.keep_nulls or json.with_nulls, so that an optional
+	// field may also be null.
+	KeepsNulls bool
 }
+
+var usesNulls = regexp.MustCompile(`[.'"](keep|with)_nulls\b`)
 
 // Function is a command or a query. What has no annotation has the type any.
 type Function struct {
@@ -33,8 +40,8 @@ func Typed(name string, text []byte, d core.Description) (Script, error) {
 	if err != nil {
 		return Script{}, err
 	}
-	r := reader{Script: Script{Name: d.Name, Doc: d.Doc}, main: name,
-		declared: comments.Declare(sources), files: map[string]comments.File{}}
+	r := reader{Script: Script{Name: d.Name, Doc: d.Doc, KeepsNulls: usesNulls.Match(text)},
+		main: name, declared: comments.Declare(sources), files: map[string]comments.File{}}
 	for _, source := range sources {
 		r.files[r.fileName(source.Module)] = comments.Split(source.Text)
 	}
@@ -58,8 +65,12 @@ type reader struct {
 func (r *reader) add(described core.Function) {
 	f := Function{Function: described}
 	f.Result = core.Annotation{}
-	for _, p := range r.files[f.File].AnnotateWith(r.declared.Names, &f.Function) {
-		r.warn(f.File, p)
+	file := f.File
+	if r.files[file] == nil { // a machine names its main file after the script
+		file = r.main
+	}
+	for _, p := range r.files[file].AnnotateWith(r.declared.Names, &f.Function) {
+		r.warn(file, p)
 	}
 	for i := range f.Parameters {
 		f.Types = append(f.Types, r.typeOf(f.Annotation(i)))

@@ -26,6 +26,8 @@ type python struct {
 	imports   map[string]bool   // the names from typing
 	aliases   map[string]string // see useUnreserved
 	converter converter
+
+	keepsNulls bool // see definitions.Script
 }
 
 // signature is what the methods of one function share.
@@ -57,7 +59,8 @@ var pythonOptions = map[string][]option{
 
 func pythonOf(s definitions.Script) string {
 	py := &python{
-		module: newScope(pythonReserved + " " + pythonHelpers), imports: map[string]bool{},
+		keepsNulls: s.KeepsNulls,
+		module:     newScope(pythonReserved + " " + pythonHelpers), imports: map[string]bool{},
 		aliases: map[string]string{},
 	}
 	class := py.module.take(className(s))

@@ -67,7 +67,10 @@ func (py *python) typedDict(name, doc string, bases []string, fields []valuetype
 	at.isEvaluated = !py.areAttributes(fields)
 	for _, f := range fields {
 		at.hint = hint + pascalCase(f.Name)
-		text := py.typeOf(f.Type.WithoutNil(), at)
+		if !py.keepsNulls {
+			f.Type = f.Type.WithoutNil()
+		}
+		text := py.typeOf(f.Type, at)
 		body += comment(tab, f.Doc) + tab
 		if at.isEvaluated {
 			body += quoted(f.Name) + ": " + text + ",\n"

@@ -18,13 +18,14 @@ const (
 // typeScript writes a module of TypeScript.
 type typeScript struct {
 	strings.Builder
-	names map[string]string // of classes and aliases
+	names      map[string]string // of classes and aliases
+	keepsNulls bool              // see definitions.Script
 }
 
 func typeScriptOf(s definitions.Script) string {
 	module := newScope(typeScriptTypes)
 	class := module.take(className(s))
-	ts := &typeScript{names: module.takeTypes(s.Named)}
+	ts := &typeScript{names: module.takeTypes(s.Named), keepsNulls: s.KeepsNulls}
 	fmt.Fprintf(ts, "// %s\n\nimport type * as tidelock from \"tidelock\";\n", header)
 	for _, t := range s.Named {
 		ts.declare(t.Shape())
@@ -194,7 +195,7 @@ func (ts *typeScript) members(fields []valuetype.Field, d direction) (list []str
 		if t.IsOptional() {
 			name += "?"
 		}
-		if d == result {
+		if d == result && !ts.keepsNulls {
 			t = t.WithoutNil()
 		}
 		list = append(list, jsDoc("", f.Doc)+name+": "+ts.typeOf(t, d))
