@@ -61,8 +61,11 @@ func (c *change) judgeMisfits(ctx context.Context, migrates bool) error {
 			c.note("before migrate, " + m.String())
 		case !m.isChecked:
 			c.note(m.String())
-		case !slices.Contains(mended, m.collection):
+		case !migrates:
 			refusals = append(refusals, m.String())
+		case !slices.Contains(mended, m.collection):
+			refusals = append(refusals, "before migrate, "+m.String()+"; the map is too large to be read "+
+				"again after migrate")
 		}
 	}
 	if refusals == nil {

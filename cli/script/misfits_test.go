@@ -20,7 +20,7 @@ func TestPushJudgesTheMisfitsOfAllPages(t *testing.T) {
 		"migrated":  {false, true, "", " @push", "warning: before migrate, " + found, exit.OK},
 		"checked":   {true, false, "", "", found + "; correct them with convert", exit.Refused},
 		"mended":    {true, true, "stock orders", " @push(plan) @push", "", exit.OK},
-		"too large": {true, true, "stock", " @push(plan)", found, exit.Refused},
+		"too large": {true, true, "stock", " @push(plan)", found + "; the map is too large", exit.Refused},
 	} {
 		page := func(count int, first ...any) map[string]any {
 			return map[string]any{"replaces": hash1, "migrates": c.migrates, "misfits": []any{map[string]any{
