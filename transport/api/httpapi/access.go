@@ -33,21 +33,31 @@ func (r route) guarded(x *exchange) error {
 		header = x.headerOfCookie()
 	}
 	from := api.Credentials(header, x.request.TLS)
-	if from != nil {
-		from.Address = x.request.RemoteAddr
-		x.request = x.request.WithContext(core.WithCredentials(x.request.Context(), from))
-		link, _ := x.request.Context().Value(connKey{}).(net.Conn)
-		socket.Claim(link, from)
-		if err := x.hold.ChargeTo(from); err != nil {
-			return err
-		}
+	if err := x.actFor(from); err != nil {
+		return err
 	}
 	x.path = r.path()
-	err := r.onMachine(x)
+	handle := r.onMachine
+	if r.pattern == streamsPattern { // only its body says whose credentials count
+		handle = r.handle
+	}
+	err := handle(x)
 	if err != nil && from == nil && errors.Is(err, access.Anonymous()) {
 		return x.explainAnonymous(err)
 	}
 	return err
+}
+
+// actFor makes the exchange that of the client with these credentials, unless they are nil.
+func (x *exchange) actFor(from *core.Credentials) error {
+	if from == nil {
+		return nil
+	}
+	from.Address = x.request.RemoteAddr
+	x.request = x.request.WithContext(core.WithCredentials(x.request.Context(), from))
+	link, _ := x.request.Context().Value(connKey{}).(net.Conn)
+	socket.Claim(link, from)
+	return x.hold.ChargeTo(from)
 }
 
 // isStream reports whether a request is for a stream. Such a request changes nothing.

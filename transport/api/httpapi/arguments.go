@@ -141,6 +141,15 @@ func (x *exchange) parameters() (a arguments, err error) {
 	return a, err
 }
 
+// clone returns arguments that share no memory with a.
+func (a *arguments) clone() arguments {
+	c := arguments{a.count, bytes.Clone(a.list), slices.Clone(a.named)}
+	for i := range c.named {
+		c.named[i].Value = bytes.Clone(c.named[i].Value)
+	}
+	return c
+}
+
 // inOrder encodes the call of a function with arguments that have no names.
 func (a *arguments) inOrder(function string) []byte {
 	const headBytes = 10 // of the array and of the string

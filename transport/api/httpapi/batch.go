@@ -41,6 +41,9 @@ type batch struct {
 // batch carries out the calls on the lines of the body, and answers each on a line.
 func (x *exchange) batch() error {
 	lines, err := x.readLines(batchLines)
+	if err == nil {
+		err = x.fitLines(lines)
+	}
 	if err != nil {
 		return err
 	}

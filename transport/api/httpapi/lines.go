@@ -53,9 +53,9 @@ var lineMembers = map[lineKind][]string{
 	commandLine: {"args", "seq", "key", "may_wait"},
 	queryLine:   {"args", "read", "max_stale", "at_least"},
 	awaitLine:   {"args", "wait"},
-	followLine:  {"args", "from", "read", "max_stale", "at_least"},
-	watchLine:   {"from"},
-	keysLine:    {"from"},
+	followLine:  {"args", "from", "read", "max_stale", "at_least", "token"},
+	watchLine:   {"from", "token"},
+	keysLine:    {"from", "token"},
 }
 
 // line is a line of a body.
@@ -71,10 +71,12 @@ type line struct {
 	isOrdered bool
 	mayWait   bool
 	from      string
-	err       error // why the line cannot be read
+	client    *core.Credentials // of its token; nil: it has none
+	size      int               // of its canonical form
+	err       error             // why the line cannot be read
 }
 
-// readLines reads a body whose lines are of some kinds.
+// readLines reads a body whose lines are of some kinds. It needs no machine; see fitLines.
 func (x *exchange) readLines(kinds []lineKind) ([]line, error) {
 	if err := x.refuseSingleOptions(); err != nil {
 		return nil, err
@@ -105,17 +107,28 @@ func (x *exchange) readLines(kinds []lineKind) ([]line, error) {
 		if errors.Is(err, core.ErrBusy) {
 			return nil, err
 		}
-		lines, free = append(lines, line{options: x.options, err: err}), data[len(data):]
+		lines = append(lines, line{options: x.options, size: len(data), err: err})
+		free = data[len(data):]
 		if l := &lines[len(lines)-1]; err == nil {
 			if l.err = l.read(data, kinds); l.err != nil {
 				l.kind = ""
-			} else if err := x.fit(&l.args, l.options.Level); err != nil {
-				return nil, err
 			}
 		}
 	}
 	x.hold.Set(x.hold.Bytes() - cap(text)) // it is garbage
 	return lines, nil
+}
+
+// fitLines gives the arguments of lines the form that the machine gets.
+func (x *exchange) fitLines(lines []line) error {
+	for i := range lines {
+		if l := &lines[i]; l.err == nil {
+			if err := x.fit(&l.args, l.options.Level); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 var errManyLines = fmt.Errorf("%w: a request has at most %d calls or streams",
@@ -159,7 +172,8 @@ func (l *line) read(data []byte, kinds []lineKind) error {
 		if err := r.Skip(); err != nil {
 			return api.Malformed("%v", err)
 		}
-		if data[start] == msgpack.CodeNil {
+		// A token that is null must not leave the line with the credentials of the request.
+		if data[start] == msgpack.CodeNil && string(key.Bytes) != "token" {
 			continue
 		}
 		at := slices.IndexFunc(kinds, func(k lineKind) bool { return string(k) == string(key.Bytes) })
@@ -255,6 +269,9 @@ func (l *line) setText(name, text string) error {
 	switch name {
 	case "from":
 		l.from = text
+		return nil
+	case "token":
+		l.client = api.Credentials([]string{"Bearer " + text}, nil)
 		return nil
 	case "key":
 		return l.options.SetKey([]string{text})

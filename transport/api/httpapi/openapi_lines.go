@@ -65,6 +65,9 @@ func memberSchema(name string) object {
 		return object{"type": []string{"array", "object"}}
 	case "seq", "done", "after", "at_least":
 		return object{"type": "integer", "format": "int64"}
+	case "token":
+		return object{"type": "string", "format": "password",
+			"description": "Replaces the credentials of the request for this line."}
 	case "may_wait":
 		return object{"type": "boolean"}
 	}

@@ -22,7 +22,7 @@ func table() []route {
 		{"POST /v1/batch", (*exchange).batch},
 		{"POST /v1/sessions", (*exchange).openSession},
 		{"DELETE /v1/sessions/{session}", (*exchange).closeSession},
-		{"POST /v1/streams", (*exchange).streams},
+		{streamsPattern, (*exchange).streams},
 		{"GET /v1/watch", (*exchange).watch},
 		{"GET /v1/watch/{topic...}", (*exchange).watch},
 		{"GET /v1/watch-keys/{prefix...}", (*exchange).watchKeys},

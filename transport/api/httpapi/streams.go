@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -13,37 +14,65 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// substreamBytes is the memory for one of the streams of a request, mostly its stack.
-const substreamBytes = 8 << 10
+const (
+	streamsPattern = "POST /v1/streams"
+	// substreamBytes is the memory for one of the streams of a request, mostly its stack.
+	substreamBytes = 8 << 10
+)
 
 // streams serves the followed queries and watches on the lines of the body in one answer, until all
 // have ended. Each is a stream of api.Streams on a goroutine of its own, as if it had its own
 // request. The set is fixed, so no later request has to find this node: a client changes it by a
 // new request that continues each stream.
+//
+// The rule of the route applies to the request or, if any line has a token, to each line.
 func (x *exchange) streams() error {
+	headBytes := x.hold.Bytes()
 	lines, err := x.readLines(streamLines)
-	if err != nil {
+	switch {
+	case err != nil && !errors.Is(err, api.ErrMalformed):
 		return err
-	}
-	if len(lines) > maxLines {
+	case len(lines) > maxLines:
 		return errManyLines
+	case slices.ContainsFunc(lines, func(l line) bool { return l.client != nil }):
+		x.merge(lines, (*substream).startAlone, headBytes)
+		return nil
 	}
-	if err := x.hold.Take(len(lines)*substreamBytes, len(lines)*substreamBytes); err != nil {
+	return x.asStreams(func() error {
+		if err == nil {
+			err = x.fitLines(lines)
+		}
+		if err == nil {
+			err = x.hold.Take(len(lines)*substreamBytes, len(lines)*substreamBytes)
+		}
+		if err == nil {
+			x.merge(lines, (*substream).start, x.hold.Bytes())
+		}
 		return err
-	}
+	})
+}
+
+// asStreams calls handle by the rule of the route, on the machine that the URL names.
+func (x *exchange) asStreams(handle func() error) error {
+	return route{streamsPattern, func(*exchange) error { return handle() }}.onMachine(x)
+}
+
+// merge starts the stream of each line, and waits for their ends. Once all have started, the
+// request itself holds keptBytes.
+func (x *exchange) merge(lines []line, start func(*substream, line), keptBytes int) {
 	ctx, cancel := context.WithCancel(x.request.Context())
 	defer cancel()
 	out := &merger{stream: stream{exchange: x}, fail: cancel}
 	if out.write(nil) != nil {
-		return nil // the client has left
+		return // the client has left
 	}
-	var running sync.WaitGroup
-	for i := range lines {
-		s := &substream{x.branch(ctx, lines[i].options), out, i}
-		running.Go(func() { s.serve(&lines[i]) }) // ends with ctx, and when the server drains
+	for i, l := range lines {
+		start(&substream{x.branch(ctx, l.options), out, i}, l)
 	}
-	running.Wait()
-	return nil
+	out.mu.Lock() // a write reads the hold
+	x.hold.Set(keptBytes)
+	out.mu.Unlock()
+	out.running.Wait()
 }
 
 // merger writes the events of many streams. A stream waits until its event is written, so a
@@ -54,6 +83,7 @@ type merger struct {
 	queued  []byte       // small events that the last of the waiting streams will write
 	waiting atomic.Int32 // streams that wait for mu
 	fail    context.CancelFunc
+	running sync.WaitGroup // the streams; they end after fail, and when the server drains
 }
 
 // write writes an event, or only the headers. If that fails, all streams end.
@@ -80,11 +110,37 @@ type substream struct {
 	number int
 }
 
-// serve runs the stream of a line, and then writes why it has ended.
-func (s *substream) serve(l *line) {
-	defer s.hold.Release()
-	ctx := s.request.Context()
-	err := s.machine.Guarded(ctx, "GET /v1/watch", func() error {
+// start starts the stream of a line whose request has passed the rule, and holds its memory.
+func (s *substream) start(l line) { s.out.running.Go(func() { s.end(s.serve(&l)) }) }
+
+// startAlone starts the stream of a line that passes the rule by itself, and whose memory counts in
+// the share of its own user.
+func (s *substream) startAlone(l line) {
+	err := l.err
+	if err == nil {
+		err = s.actFor(l.client)
+	}
+	if err == nil {
+		err = s.hold.Take(substreamBytes+lineBytes+(1+callCopies)*l.size, l.size)
+	}
+	if err != nil {
+		s.end(err)
+		return
+	}
+	l.args = l.args.clone() // or the line would keep the whole body in memory
+	s.out.running.Go(func() {
+		s.end(s.asStreams(func() error {
+			if err := s.fit(&l.args, l.options.Level); err != nil {
+				return err
+			}
+			return s.serve(&l)
+		}))
+	})
+}
+
+// serve runs the stream of a line.
+func (s *substream) serve(l *line) error {
+	return s.machine.Guarded(s.request.Context(), "GET /v1/watch", func() error {
 		switch l.kind {
 		case followLine:
 			return s.follow(l)
@@ -93,7 +149,12 @@ func (s *substream) serve(l *line) {
 		}
 		return l.err
 	})
-	if ctx.Err() != nil {
+}
+
+// end writes why the stream has ended, and releases its memory.
+func (s *substream) end(err error) {
+	defer s.hold.Release()
+	if s.request.Context().Err() != nil {
 		return
 	}
 	if errors.Is(err, context.Canceled) {
