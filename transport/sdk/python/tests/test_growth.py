@@ -119,14 +119,13 @@ class Growth(Case):
         self.check(work, MAX_SOCKETS)
 
     def test_streams(self) -> None:
-        """A request has one token, so each user with an open stream has a socket."""
         async def work(client: tidelock.AsyncClient, name: str) -> None:
             async with client.follow("count", [name]) as counts:
                 self.assertEqual(await counts.next(PATIENCE), 0)
                 await meeting.join(self.count)
 
         meeting = Meeting()
-        self.check(work, 20, MANY + 2)
+        self.check(work, 20, 20)
 
     def test_watches_that_are_never_read(self) -> None:
         async def work(client: tidelock.AsyncClient, name: str) -> None:

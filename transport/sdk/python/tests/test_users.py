@@ -13,7 +13,8 @@ import traceback
 from typing import Any, Callable, List
 
 import tidelock
-from support import PATIENCE, TOKENS, URL, Case
+from support import PATIENCE, TOKENS, URL, Case, eventually
+from tidelock import _hub
 
 SECRET = "tl.ann.s3cret"
 
@@ -88,6 +89,24 @@ class Streams(Case):
             proxy.cut()
             bo.submit(client.call, "add", [self.name]).result()
             self.assertEqual(counts.next(PATIENCE), 1)
+
+    def test_of_a_shared_client_do_not_get_the_refusal_of_another_token(self) -> None:
+        def hold(data: bytes, sock: socket.socket) -> bool:
+            return b"tl.bad" in data and not may_pass.wait(PATIENCE)
+
+        token, may_pass, streams = [""], threading.Event(), []
+        errors: List[object] = []
+        proxy = self.proxy(hold, URL)
+        client = self.connect(proxy.url, token=lambda: token[0], silence=PATIENCE)
+        for token[0] in (f"tl.bad{i}.1" for i in range(_hub.UNMIXED_GROUPS)):
+            streams.append(client.follow("user"))
+            self.assertRaises(TimeoutError, streams[-1].next, 0)
+            eventually(lambda: proxy.seen(token[0].encode()) > 0)
+        token[0] = TOKENS["ann"]
+        users = client.follow("user", on_status=lambda _, error: errors.append(error))
+        self.assertRaises(TimeoutError, users.next, 0)
+        may_pass.set()
+        self.assertEqual((users.next(PATIENCE), errors), ("ann", [None]))
 
     def test_of_a_shared_client_stay_with_their_tasks(self) -> None:
         user: "contextvars.ContextVar[str]" = contextvars.ContextVar("user")

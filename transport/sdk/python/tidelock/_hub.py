@@ -4,6 +4,7 @@ import collections
 import dataclasses
 import random
 import threading
+import time
 from typing import Any, Callable, Deque, Dict, Iterable, List, Optional, Set, Tuple, Union
 
 from . import _outcomes as outcomes
@@ -24,6 +25,8 @@ MAX_REQUEST_BYTES = 512 << 10
 MAX_UNREAD_BYTES = 4 << 20  # of a watch; then it pauses until its reader has caught up
 GATHER_SECONDS = 0.005  # for new streams to join the same request
 LINGER_SECONDS = 1  # before a request is replaced to drop streams, or despite a slow one
+UNMIXED_GROUPS = 8  # with so many connections, further tokens share them
+MIXED_SECONDS = 0.1  # the least life of a request of several tokens: the next costs each user quota
 
 
 class Subscription:
@@ -34,6 +37,8 @@ class Subscription:
         self.kind, self.name = kind, name  # kind: follow, watch or watch_keys
         self.args, self.options, self.after = args, options, after
         self.token: Optional[Secret] = None  # the last one of its user; None: not known yet
+        # A token that a node has refused. It is tried alone, or each attempt would restart others.
+        self.refused: Optional[Secret] = None
         self.lost_from = 0  # a command has gone ahead of its position, from this index on
         self.unread: Deque[Tuple[Message, int]] = collections.deque()  # with their sizes
         self.unread_bytes = 0
@@ -43,27 +48,38 @@ class Subscription:
         self.wake: Callable[[], None] = lambda: None
         self.size = len(self.line())
 
-    def line(self) -> bytes:
+    def line(self, token: Optional[Secret] = None) -> bytes:
         members = {self.kind: self.name, **self.options}
+        if token:
+            members["token"] = token
         if self.after:
             members["from"] = self.after
         return dump(members)[:-1] + (b',"args":%s}' % self.args if self.args else b"}")
 
 
 class _Group:
-    """The streams of one token that share a connection."""
+    """The streams that share a connection. It is mixed if they have several tokens."""
 
-    def __init__(self, token: Secret, is_single: bool) -> None:
-        self.token, self.is_single = token, is_single  # single: for a node of version 0.5
-        self.members: Dict[Subscription, None] = {}  # a set in order
+    def __init__(self, is_single: bool) -> None:
+        self.is_single = is_single  # for a node of version 0.5
+        self.members: Dict[Subscription, Secret] = {}  # with their tokens
         self.size = 0
         self.connection: Optional[_Connection] = None
         self.is_due = False  # a member is not on the connection yet
         self.delays: Set[float] = set()  # of the timers that will replace the connection
 
-    def has_room(self, size: int) -> bool:
-        fits = len(self.members) < MAX_STREAMS and self.size + size <= MAX_REQUEST_BYTES
-        return fits and not self.is_single
+    def is_mixed(self) -> bool:
+        return len(set(self.members.values())) > 1
+
+    def has_room(self, size: int, token: Secret, may_mix: bool) -> bool:
+        if self.is_single or len(self.members) >= MAX_STREAMS:
+            return False
+        tokens = [token, *self.members.values()]
+        if len(set(tokens)) > 1:
+            if not may_mix or not all(tokens):  # a line cannot say that it has no token
+                return False
+            size += sum(map(len, tokens)) + len(tokens) * len(',"token":""')
+        return self.size + size <= MAX_REQUEST_BYTES
 
 
 class _Connection:
@@ -72,6 +88,9 @@ class _Connection:
     def __init__(self, group: _Group, node: Node) -> None:
         self.group, self.node, self.interrupt = group, node, Interrupt()
         self.members: List[Optional[Subscription]] = list(group.members)
+        # The token of the request. None: each line has its own.
+        self.token = None if group.is_mixed() else next(iter(group.members.values()))
+        self.began = time.monotonic()
         self.jitter = random.uniform(0.5, 1)  # streams that end together return together
         self.unheard = set(range(len(self.members)))  # those that have had no message yet
 
@@ -82,7 +101,7 @@ class Hub:
     def __init__(self, settings: Settings, nodes: Nodes, loop: Loop) -> None:
         self._settings, self._nodes, self._loop = settings, nodes, loop
         self._lock = threading.Lock()
-        self._groups: Dict[Secret, List[_Group]] = {}  # by token, which a request has only one of
+        self._groups: Dict[_Group, None] = {}  # a set, in the order in which they take new tokens
         # The watches that have no position yet, the oldest first. A finalizer may remove one.
         self.unplaced: Dict[Subscription, None] = {}
         self.is_closed = False
@@ -93,12 +112,10 @@ class Hub:
             if self.is_closed:
                 s.problem = outcomes.cancelled(False)
                 return
-            is_single, groups = self._nodes.current.is_old(), self._groups.setdefault(token, [])
-            group = None if is_single else next((g for g in groups if g.has_room(s.size)), None)
-            if group is None:
-                group = _Group(token, is_single)
-                groups.append(group)
-            group.members[s], s.group, s.is_served = None, group, False
+            node = self._nodes.current
+            group = self._find(s, token, node) or _Group(node.is_old())
+            self._groups[group] = None
+            group.members[s], s.group, s.is_served = token, group, False
             group.size += s.size
             group.is_due = True
             self._reconnect(group)
@@ -147,13 +164,29 @@ class Hub:
                 self._detach(s, outcomes.cancelled(False))
 
     def _attached(self) -> List[Subscription]:
-        return [s for groups in self._groups.values() for group in groups for s in group.members]
+        return [s for group in self._groups for s in group.members]
+
+    def _find(self, s: Subscription, token: Secret, node: Node) -> Optional[_Group]:
+        """Returns a group with room. It prefers one of the token, as quotas count connections."""
+        if node.is_old():
+            return None
+        may_mix = node.may_mix() and token != s.refused
+        for group in self._groups:
+            if token in group.members.values() and group.has_room(s.size, token, may_mix):
+                return group
+        for group in self._groups if may_mix and len(self._groups) >= UNMIXED_GROUPS else ():
+            if group.has_room(s.size, token, may_mix):
+                self._groups[group] = self._groups.pop(group)  # the groups take turns
+                return group
+        return None
 
     def _detach(self, s: Subscription, problem: Optional[Problem]) -> None:
         group = s.group
         if group is None:
             return
-        del group.members[s]
+        token = group.members.pop(s)
+        if problem and problem.status == 401:
+            s.refused = token
         group.size -= s.size
         s.problem, s.group = problem, None
         s.wake()
@@ -161,9 +194,7 @@ class Hub:
         if connection:  # s gets nothing more from it, even if it joins the group again
             connection.members = [None if m is s else m for m in connection.members]
         if not group.members:
-            self._groups[group.token].remove(group)
-            if not self._groups[group.token]:
-                del self._groups[group.token]
+            del self._groups[group]
             group.connection = None
             if connection:
                 connection.interrupt.set()
@@ -180,6 +211,8 @@ class Hub:
         if old and len(old.unheard) == len(old.members):
             return
         seconds = GATHER_SECONDS if group.is_due and not (old and old.unheard) else LINGER_SECONDS
+        if old and old.token is None and time.monotonic() < old.began + MIXED_SECONDS:
+            seconds = max(seconds, MIXED_SECONDS)
         if seconds in group.delays:
             return
         group.delays.add(seconds)
@@ -193,15 +226,17 @@ class Hub:
                 new = group.connection = _Connection(group, self._nodes.current)
                 group.is_due = False
                 group.delays.clear()
-                request = self._request(group, new.node)
+                request = self._request(new)
             self._loop.run(lambda: self._read(new, request), new.interrupt)
 
         self._loop.after(seconds, replace)
 
-    def _request(self, group: _Group, node: Node) -> Request:
-        headers = headers_for(group.token, self._settings.attempt)
+    def _request(self, c: _Connection) -> Request:
+        group, node = c.group, c.node
+        headers = headers_for(c.token or Secret(), self._settings.attempt)
         if not group.is_single:
-            body = b"\n".join(s.line() for s in group.members)
+            body = b"\n".join(s.line(token if c.token is None else None)
+                              for s, token in group.members.items())
             return Request("POST", node.path + "/streams", body, headers)
         s = next(iter(group.members))
         headers.update(option_headers(s.options))
@@ -218,12 +253,17 @@ class Hub:
                 await link.connect()
                 await link.send(request)
                 if not is_stream(link):
+                    status = link.response.status  # 0.6 wants a token in the header, as may a proxy
+                    if c.token is None and status < 500 and status not in (408, 429):
+                        return self._unmix(c)
                     problem = await problem_of(link, c.node)
                     return
                 events = Events()
                 while part := await link.read():
                     for fields in events.add(part):
                         message = message_of(fields, request, c.group.is_single)
+                        if c.token is None and _refuses_token(message):
+                            return self._unmix(c)
                         self._deliver(c, message, len(fields[b"data"]))
         except NoAnswer as error:
             problem = outcomes.lost(error)
@@ -275,5 +315,20 @@ class Hub:
             problem.is_rerouted = c.interrupt.is_set
             self._nodes.note(c.node, problem)
             c.group.connection = None
-            for s in list(c.group.members):
-                self._detach(s, problem)
+            for s, token in list(c.group.members.items()):
+                # The failure says nothing about another token that has joined since.
+                self._detach(s, problem if token == c.token or s in c.members else None)
+
+    def _unmix(self, c: _Connection) -> None:
+        """Lets the streams of a mixed request connect again at once, each with its own token."""
+        with self._lock:
+            c.node.mark_unmixed()
+            if c.group.connection is c:
+                c.group.connection = None
+                for s in list(c.group.members):
+                    self._detach(s, None)
+
+
+def _refuses_token(message: Message) -> bool:
+    """Reports whether a message is the answer of version 0.6 to a line with a token."""
+    return message.get("event") == "end" and 'cannot have "token"' in message.get("message", "")

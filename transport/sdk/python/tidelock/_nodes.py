@@ -43,7 +43,7 @@ class Node:
         root = re.sub("/v1(/machines/[^/]+)?$", "", url)
         self.url, self.path = url, url[len(root):]  # path: of the machine, below the root
         self.connections = Connections(root, tls)
-        self.left_at = self.mistaken_at = self._old_until = 0.0
+        self.left_at = self.mistaken_at = self._old_until = self._unmixed_until = 0.0
         self.probes: Dict[Node, Interrupt] = {}  # those that run because this node is quiet
 
     def is_old(self) -> bool:
@@ -52,6 +52,13 @@ class Node:
 
     def mark_old(self) -> None:
         self._old_until = time.monotonic() + OLD_SECONDS
+
+    def may_mix(self) -> bool:
+        """Reports whether the streams of a request may have their own tokens, as after 0.6."""
+        return time.monotonic() >= self._unmixed_until
+
+    def mark_unmixed(self) -> None:
+        self._unmixed_until = time.monotonic() + OLD_SECONDS
 
 
 class Nodes:
