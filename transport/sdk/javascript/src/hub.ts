@@ -15,6 +15,8 @@ const MAX_REQUEST_LENGTH = 320 << 10;
 const MAX_UNREAD_LENGTH = 4 << 20; // of a watch; then it pauses until its reader has caught up
 const GATHER_SECONDS = 0.005; // for new streams to join the same request
 const LINGER_SECONDS = 1; // before a request is replaced to drop streams, or despite a slow one
+const UNMIXED_GROUPS = 8; // with so many connections, further tokens share them
+const MIXED_SECONDS = 0.1; // the least life of a request of several tokens; see reconnect
 
 /** The data of an event of POST /v1/streams. */
 export interface Message extends Partial<ErrorLine> {
@@ -33,6 +35,8 @@ export class Subscription {
   isServed = false;
   /** Why it was detached. */
   problem: Problem | undefined;
+  /** An owner that a node has refused. It is tried alone, or each attempt would restart others. */
+  refused: string | undefined;
   /** The first entry whose events a watch without a position may have missed. */
   lostFrom: number | undefined;
   wake = (): void => undefined;
@@ -88,21 +92,21 @@ export class Subscription {
     this.taken = [];
   }
 
-  line(): string {
-    const rest = JSON.stringify({ ...this.reading, from: this.after }).slice(1, -1);
+  line(token?: string): string {
+    const rest = JSON.stringify({ ...this.reading, from: this.after, token }).slice(1, -1);
     const args = this.args ? `,"args":${this.args}` : "";
     return `{"${this.kind}":${quote(this.name)}${args}${rest && `,${rest}`}}`;
   }
 }
 
-/** The streams that share a connection. */
+/** The streams that share a connection. It is mixed if they have several owners. */
 interface Group {
+  /** The newest token, with which the streams of a page go on. */
   token: string;
-  /** The user of the token on a page. A server may get forged tokens, so there it is the token. */
-  readonly owner: string;
   /** Its node is of version 0.5. */
   readonly isSingle: boolean;
-  readonly members: Set<Subscription>;
+  /** Each with its owner: the user on a page, and the token on a server, where it may be forged. */
+  readonly members: Map<Subscription, string>;
   length: number;
   connection?: Connection;
   /** On a page, its place among the streams of all tabs. */
@@ -117,6 +121,8 @@ interface Group {
 interface Connection {
   readonly node: Node;
   readonly members: (Subscription | undefined)[];
+  /** The owner of all members. Undefined: each line has its own token. */
+  readonly owner: string | undefined;
   readonly limit: AbortController;
   /** Streams that end together return together. */
   jitter?: number;
@@ -141,14 +147,11 @@ export class Hub {
   attach(s: Subscription, token: string): void {
     const isSingle = this.nodes.current.isOld;
     const owner = isBrowser ? userOf(token) : token;
-    const hasRoom = (g: Group): boolean =>
-      !isSingle && !g.isSingle && g.owner === owner &&
-      g.members.size < MAX_STREAMS && g.length + s.length <= MAX_REQUEST_LENGTH;
-    const group: Group = [...this.groups].find(hasRoom) ??
-      { token, owner, isSingle, members: new Set(), length: 0, isDue: false, timers: new Map() };
+    const group: Group = this.find(s, owner) ??
+      { token, isSingle, members: new Map(), length: 0, isDue: false, timers: new Map() };
     this.groups.add(group);
-    group.token = token; // the streams of a user go on with the newest
-    group.members.add(s);
+    group.token = token;
+    group.members.set(s, owner);
     group.length += s.length;
     s.group = group;
     s.isServed = false;
@@ -159,6 +162,7 @@ export class Hub {
   detach(s: Subscription, problem?: Problem): void {
     const { group } = s;
     if (!group) return;
+    if (problem?.status === 401) s.refused = group.members.get(s);
     group.members.delete(s);
     group.length -= s.length;
     s.group = undefined;
@@ -176,15 +180,31 @@ export class Hub {
     }
   }
 
+  /** Returns a group with room. It prefers one of the owner, as quotas count connections. */
+  private find(s: Subscription, owner: string): Group | undefined {
+    if (this.nodes.current.isOld) return undefined;
+    const mayMix = !isBrowser && this.nodes.current.mayMix && owner !== s.refused;
+    const groups = [...this.groups];
+    const fits = (g: Group): boolean => hasRoom(g, s.length, owner, mayMix);
+    const own = groups.find((g) => [...g.members.values()].includes(owner) && fits(g));
+    if (own || !mayMix || groups.length < UNMIXED_GROUPS) return own;
+    const other = groups.find(fits);
+    if (other) this.groups.delete(other); // attach adds it at the end, so the groups take turns
+    return other;
+  }
+
   /**
    * Plans a new request for a group that has changed. The old one must answer or fail first, and
    * its slow streams get some time. Otherwise frequent changes would keep the client at a quiet
-   * node, or a slow query from ever answering.
+   * node, or a slow query from ever answering. A mixed request also gets some time, because the
+   * next one counts in the quota of each of its users.
    */
   private reconnect(group: Group): void {
     const c = group.connection;
     if (c && c.unheard.size === c.members.length) return;
-    this.plan(group, group.isDue && !c?.unheard.size ? GATHER_SECONDS : LINGER_SECONDS);
+    const mustRest = c && c.owner === undefined && now() < c.began + MIXED_SECONDS;
+    const soon = mustRest ? MIXED_SECONDS : GATHER_SECONDS;
+    this.plan(group, group.isDue && !c?.unheard.size ? soon : LINGER_SECONDS);
   }
 
   private plan(group: Group, seconds: number): void {
@@ -194,20 +214,29 @@ export class Hub {
 
   private async connect(group: Group): Promise<void> {
     const node = this.nodes.current;
-    const members = [...group.members];
+    const members = [...group.members.keys()];
+    const owners = new Set(group.members.values());
+    const [owner] = owners.size === 1 ? owners : [];
     const unheard = new Set(members.keys());
     const limit = new AbortController();
-    const c: Connection = { node, members, limit, unheard, behind: new Set(unheard), began: now() };
+    const behind = new Set(unheard);
+    const c: Connection = { node, members, owner, limit, unheard, behind, began: now() };
     disconnect(group);
     group.connection = c;
     group.isDue = false;
     if (isBrowser) (group.claim ??= new Claim(() => this.giveWay(group))).renew(node.url);
-    const request = this.request(group, members);
+    const request = this.request(group, owner);
     let problem = await node.send(request, c.limit.signal, async (reply) => {
       const isStream = reply.headers.get("Content-Type")?.startsWith("text/event-stream");
-      if (reply.status !== 200 || !isStream) return problemOf(reply);
+      if (reply.status !== 200 || !isStream) {
+        // Version 0.6 wants a token in the header, as may a proxy.
+        const isRefused = reply.status < 500 && ![408, 429].includes(reply.status);
+        if (owner === undefined && isRefused) this.unmix(group, c);
+        return problemOf(reply);
+      }
       await events(reply, (fields, data) => {
         const message = group.isSingle ? single(fields, data, request) : (decode(data) as Message);
+        if (owner === undefined && refusesToken(message)) this.unmix(group, c);
         if (c.limit.signal.aborted) return;
         this.deliver(group, c, message, data.length);
         if (!c.limit.signal.aborted) group.claim?.renew(node.url);
@@ -221,14 +250,27 @@ export class Hub {
     if (problem.outcome === "unknown") problem = problem.with({ status: 0 });
     if (problem.lacksRoute) node.markOld();
     else if (problem.isTransient || problem.wrongUrl !== undefined) this.nodes.leave(node);
-    for (const s of group.members) this.detach(s, problem);
+    // The failure says nothing about another token that has joined since.
+    for (const [s, its] of group.members) {
+      this.detach(s, its === owner || c.members.includes(s) ? problem : undefined);
+    }
   }
 
-  private request(group: Group, members: Subscription[]): Request {
-    const s = group.isSingle ? members[0] : undefined;
-    const headers = headersFor(group.token, this.settings.attempt, s?.reading);
+  /** Lets the streams of a mixed request connect again at once, each with its own token. */
+  private unmix(group: Group, c: Connection): void {
+    c.node.markUnmixed();
+    if (!c.limit.signal.aborted) for (const s of group.members.keys()) this.detach(s);
+  }
+
+  private request(group: Group, owner: string | undefined): Request {
+    const [s] = group.isSingle ? group.members.keys() : [];
+    const token = isBrowser ? group.token : owner ?? "";
+    const headers = headersFor(token, this.settings.attempt, s?.reading);
     const request = { method: "POST", headers, seconds: this.settings.silence };
-    if (!s) return { ...request, path: "/streams", body: members.map((m) => m.line()).join("\n") };
+    if (!s) {
+      const lines = [...group.members].map(([m, its]) => m.line(its === owner ? undefined : its));
+      return { ...request, path: "/streams", body: lines.join("\n") };
+    }
     if (s.after) headers["Last-Event-ID"] = s.after;
     if (s.kind === "follow") {
       return { ...request, path: `/queries/${segment(s.name)}?follow`, body: s.args };
@@ -268,6 +310,19 @@ export class Hub {
     this.plan(group, group.isDue ? GATHER_SECONDS : REST_SECONDS);
   }
 }
+
+function hasRoom(group: Group, length: number, owner: string, mayMix: boolean): boolean {
+  if (group.isSingle || group.members.size >= MAX_STREAMS) return false;
+  const owners = [owner, ...group.members.values()];
+  const isMixed = owners.some((other) => other !== owner);
+  if (isMixed && (!mayMix || owners.includes(""))) return false; // no line can say "no token"
+  const tokens = isMixed ? owners.reduce((sum, t) => sum + t.length + ',"token":""'.length, 0) : 0;
+  return group.length + length + tokens <= MAX_REQUEST_LENGTH;
+}
+
+/** Reports whether a message is the answer of version 0.6 to a line with a token. */
+const refusesToken = ({ event, message = "" }: Message): boolean =>
+  event === "end" && message.includes('cannot have "token"');
 
 function disconnect(group: Group): void {
   for (const timer of group.timers.values()) clearTimeout(timer);

@@ -31,6 +31,7 @@ export class Node {
   private search: Search | undefined;
   private oldUntil = 0;
   private unorderedUntil = 0;
+  private unmixedUntil = 0;
   /** It has served a route that version 0.5 lacks. */
   private wasNew = false;
   private timesHidden = 0;
@@ -53,6 +54,15 @@ export class Node {
 
   markUnordered(): void {
     this.unorderedUntil = now() + OLD_SECONDS;
+  }
+
+  /** Whether the streams of a request may have their own tokens, as after version 0.6. */
+  get mayMix(): boolean {
+    return now() >= this.unmixedUntil;
+  }
+
+  markUnmixed(): void {
+    this.unmixedUntil = now() + OLD_SECONDS;
   }
 
   /**

@@ -222,6 +222,29 @@ test("on a server, a stream keeps the user who has made it, whoever reads", asyn
   }
 });
 
+test("on a server, a stream does not get the refusal of another token", async (t) => {
+  const [user, errors, bad] = [new AsyncLocalStorage(), [], 8]; // so many have a connection each
+  let [held, pass, allHeld] = [0];
+  const mayPass = new Promise((resolve) => (pass = resolve));
+  const areHeld = new Promise((resolve) => (allHeld = resolve));
+  async function holding(to, request) {
+    if (++held === bad) allHeld();
+    await mayPass;
+    return fetch(to, request);
+  }
+  const client = connect(t, { token: () => user.getStore(), fetch: holding });
+  const follow = (token, options) => user.run(token, () => client.follow("user", [], options));
+  const refusals = Array.from({ length: bad }, (_, i) =>
+    assert.rejects(next(follow(`tl.bad${i}.1`)), { code: "unauthenticated" }));
+  await areHeld;
+  const stream = follow(tokens.ann, { onStatus: (_, error) => errors.push(error) });
+  const first = next(stream);
+  await new Promise(setImmediate); // it joins one of those requests
+  pass();
+  assert.deepEqual([await first, errors], ["ann", [undefined]]);
+  await Promise.all(refusals);
+});
+
 test("printing shows no token", async (t) => {
   const secret = tokens.ann.slice(-16);
   for (const token of [tokens.ann, () => tokens.ann]) {
