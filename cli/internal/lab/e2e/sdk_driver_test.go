@@ -84,6 +84,12 @@ func inSDK(t *testing.T, words ...string) *exec.Cmd {
 // newDriver starts the driver of a client, with variables of the form NAME=VALUE.
 func newDriver(t *testing.T, client string, variables ...string) *driver {
 	t.Helper()
+	return startDriver(t, append(variables, drivers[client]...))
+}
+
+// startDriver starts any command whose lines a test reads.
+func startDriver(t *testing.T, words []string) *driver {
+	t.Helper()
 	pipe := func() (r, w *os.File) {
 		r, w, err := os.Pipe()
 		if err != nil {
@@ -94,7 +100,7 @@ func newDriver(t *testing.T, client string, variables ...string) *driver {
 	}
 	stdin, in := pipe()
 	out, stdout := pipe()
-	command := inSDK(t, append(variables, drivers[client]...)...)
+	command := inSDK(t, words...)
 	command.Stdin, command.Stdout, command.Stderr = stdin, stdout, stdout
 	launch(t, command)
 	stdout.Close()
