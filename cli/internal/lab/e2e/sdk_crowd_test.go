@@ -135,7 +135,8 @@ func TestSDKGivesEachTokenAConnectionIfItMust(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				body, _ := io.ReadAll(r.Body)
-				if r.Body = io.NopCloser(bytes.NewReader(body)); bytes.Contains(body, []byte(`"token"`)) {
+				r.Body = io.NopCloser(bytes.NewReader(body))
+				if bytes.Contains(body, []byte(`"token"`)) {
 					refuse(w)
 				} else {
 					passTo(c.urls[0]).ServeHTTP(w, r)

@@ -29,16 +29,20 @@ async function expect(user, count) {
   assert.deepEqual([value, user.outages], [`${user.name} ${count}`, []]);
 }
 
-const before = files();
-const users = readFileSync(file, "utf8").split("\n").map(userOf);
-const [others, revoked] = [users.slice(0, -1), users[users.length - 1]];
-await Promise.all(users.map((user) => expect(user, 0)));
-console.log(String(files() - before));
-const reading = revoked.stream.next();
-console.log(await new Promise((resolve) => (revoked.onOutage = resolve)));
-await once(process.stdin, "data");
-process.stdin.destroy();
-await Promise.all(others.map((user) => expect(user, 1)));
-client.close();
-assert.ok((await reading).done, "the revoked user has got an item");
-console.log(`${others.length} served`);
+async function main() {
+  const before = files();
+  const users = readFileSync(file, "utf8").split("\n").map(userOf);
+  const [others, revoked] = [users.slice(0, -1), users[users.length - 1]];
+  await Promise.all(users.map((user) => expect(user, 0)));
+  console.log(String(files() - before));
+  const reading = revoked.stream.next();
+  console.log(await new Promise((resolve) => (revoked.onOutage = resolve)));
+  await once(process.stdin, "data");
+  process.stdin.destroy();
+  await Promise.all(others.map((user) => expect(user, 1)));
+  client.close();
+  assert.ok((await reading).done, "the revoked user has got an item");
+  console.log(`${others.length} served`);
+}
+
+main();
