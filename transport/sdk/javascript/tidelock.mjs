@@ -981,6 +981,7 @@ var Node = class {
     this.isHeard = false;
     this.oldUntil = 0;
     this.unorderedUntil = 0;
+    this.unmixedUntil = 0;
     /** It has served a route that version 0.5 lacks. */
     this.wasNew = false;
     this.timesHidden = 0;
@@ -998,6 +999,13 @@ var Node = class {
   }
   markUnordered() {
     this.unorderedUntil = now() + OLD_SECONDS;
+  }
+  /** Whether the streams of a request may have their own tokens, as after version 0.6. */
+  get mayMix() {
+    return now() >= this.unmixedUntil;
+  }
+  markUnmixed() {
+    this.unmixedUntil = now() + OLD_SECONDS;
   }
   /**
    * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
@@ -2035,6 +2043,8 @@ var MAX_REQUEST_LENGTH = 320 << 10;
 var MAX_UNREAD_LENGTH = 4 << 20;
 var GATHER_SECONDS = 5e-3;
 var LINGER_SECONDS = 1;
+var UNMIXED_GROUPS = 8;
+var MIXED_SECONDS = 0.1;
 var Subscription = class {
   constructor(kind, name, args, reading, after) {
     this.kind = kind;
@@ -2085,8 +2095,8 @@ var Subscription = class {
     this.unread = [];
     this.taken = [];
   }
-  line() {
-    const rest = JSON.stringify({ ...this.reading, from: this.after }).slice(1, -1);
+  line(token) {
+    const rest = JSON.stringify({ ...this.reading, from: this.after, token }).slice(1, -1);
     const args = this.args ? `,"args":${this.args}` : "";
     return `{"${this.kind}":${quote(this.name)}${args}${rest && `,${rest}`}}`;
   }
@@ -2104,11 +2114,10 @@ var Hub = class {
   attach(s, token) {
     const isSingle = this.nodes.current.isOld;
     const owner = isBrowser ? userOf(token) : token;
-    const hasRoom = (g) => !isSingle && !g.isSingle && g.owner === owner && g.members.size < MAX_STREAMS && g.length + s.length <= MAX_REQUEST_LENGTH;
-    const group = [...this.groups].find(hasRoom) ?? { token, owner, isSingle, members: /* @__PURE__ */ new Set(), length: 0, isDue: false, timers: /* @__PURE__ */ new Map() };
+    const group = this.find(s, owner) ?? { token, isSingle, members: /* @__PURE__ */ new Map(), length: 0, isDue: false, timers: /* @__PURE__ */ new Map() };
     this.groups.add(group);
     group.token = token;
-    group.members.add(s);
+    group.members.set(s, owner);
     group.length += s.length;
     s.group = group;
     s.isServed = false;
@@ -2119,6 +2128,8 @@ var Hub = class {
     const { group } = s;
     if (!group)
       return;
+    if (problem?.status === 401)
+      s.refused = group.members.get(s);
     group.members.delete(s);
     group.length -= s.length;
     s.group = void 0;
@@ -2135,16 +2146,34 @@ var Hub = class {
       this.reconnect(group);
     }
   }
+  /** Returns a group with room. It prefers one of the owner, as quotas count connections. */
+  find(s, owner) {
+    if (this.nodes.current.isOld)
+      return void 0;
+    const mayMix = !isBrowser && this.nodes.current.mayMix && owner !== s.refused;
+    const groups = [...this.groups];
+    const fits = (g) => hasRoom(g, s.length, owner, mayMix);
+    const own = groups.find((g) => [...g.members.values()].includes(owner) && fits(g));
+    if (own || !mayMix || groups.length < UNMIXED_GROUPS)
+      return own;
+    const other = groups.find(fits);
+    if (other)
+      this.groups.delete(other);
+    return other;
+  }
   /**
    * Plans a new request for a group that has changed. The old one must answer or fail first, and
    * its slow streams get some time. Otherwise frequent changes would keep the client at a quiet
-   * node, or a slow query from ever answering.
+   * node, or a slow query from ever answering. A mixed request also gets some time, because the
+   * next one counts in the quota of each of its users.
    */
   reconnect(group) {
     const c = group.connection;
     if (c && c.unheard.size === c.members.length)
       return;
-    this.plan(group, group.isDue && !c?.unheard.size ? GATHER_SECONDS : LINGER_SECONDS);
+    const mustRest = c && c.owner === void 0 && now() < c.began + MIXED_SECONDS;
+    const soon = mustRest ? MIXED_SECONDS : GATHER_SECONDS;
+    this.plan(group, group.isDue && !c?.unheard.size ? soon : LINGER_SECONDS);
   }
   plan(group, seconds) {
     if (group.timers.has(seconds))
@@ -2153,22 +2182,31 @@ var Hub = class {
   }
   async connect(group) {
     const node = this.nodes.current;
-    const members = [...group.members];
+    const members = [...group.members.keys()];
+    const owners = new Set(group.members.values());
+    const [owner] = owners.size === 1 ? owners : [];
     const unheard = new Set(members.keys());
     const limit = new AbortController();
-    const c = { node, members, limit, unheard, behind: new Set(unheard), began: now() };
+    const behind = new Set(unheard);
+    const c = { node, members, owner, limit, unheard, behind, began: now() };
     disconnect(group);
     group.connection = c;
     group.isDue = false;
     if (isBrowser)
       (group.claim ?? (group.claim = new Claim(() => this.giveWay(group)))).renew(node.url);
-    const request = this.request(group, members);
+    const request = this.request(group, owner);
     let problem = await node.send(request, c.limit.signal, async (reply) => {
       const isStream = reply.headers.get("Content-Type")?.startsWith("text/event-stream");
-      if (reply.status !== 200 || !isStream)
+      if (reply.status !== 200 || !isStream) {
+        const isRefused = reply.status < 500 && ![408, 429].includes(reply.status);
+        if (owner === void 0 && isRefused)
+          this.unmix(group, c);
         return problemOf(reply);
+      }
       await events(reply, (fields, data) => {
         const message = group.isSingle ? single(fields, data, request) : decode(data);
+        if (owner === void 0 && refusesToken(message))
+          this.unmix(group, c);
         if (c.limit.signal.aborted)
           return;
         this.deliver(group, c, message, data.length);
@@ -2188,15 +2226,26 @@ var Hub = class {
       node.markOld();
     else if (problem.isTransient || problem.wrongUrl !== void 0)
       this.nodes.leave(node);
-    for (const s of group.members)
-      this.detach(s, problem);
+    for (const [s, its] of group.members) {
+      this.detach(s, its === owner || c.members.includes(s) ? problem : void 0);
+    }
   }
-  request(group, members) {
-    const s = group.isSingle ? members[0] : void 0;
-    const headers = headersFor(group.token, this.settings.attempt, s?.reading);
+  /** Lets the streams of a mixed request connect again at once, each with its own token. */
+  unmix(group, c) {
+    c.node.markUnmixed();
+    if (!c.limit.signal.aborted)
+      for (const s of group.members.keys())
+        this.detach(s);
+  }
+  request(group, owner) {
+    const [s] = group.isSingle ? group.members.keys() : [];
+    const token = isBrowser ? group.token : owner ?? "";
+    const headers = headersFor(token, this.settings.attempt, s?.reading);
     const request = { method: "POST", headers, seconds: this.settings.silence };
-    if (!s)
-      return { ...request, path: "/streams", body: members.map((m) => m.line()).join("\n") };
+    if (!s) {
+      const lines = [...group.members].map(([m, its]) => m.line(its === owner ? void 0 : its));
+      return { ...request, path: "/streams", body: lines.join("\n") };
+    }
     if (s.after)
       headers["Last-Event-ID"] = s.after;
     if (s.kind === "follow") {
@@ -2241,6 +2290,17 @@ var Hub = class {
     this.plan(group, group.isDue ? GATHER_SECONDS : REST_SECONDS);
   }
 };
+function hasRoom(group, length, owner, mayMix) {
+  if (group.isSingle || group.members.size >= MAX_STREAMS)
+    return false;
+  const owners = [owner, ...group.members.values()];
+  const isMixed = owners.some((other) => other !== owner);
+  if (isMixed && (!mayMix || owners.includes("")))
+    return false;
+  const tokens = isMixed ? owners.reduce((sum, t) => sum + t.length + ',"token":""'.length, 0) : 0;
+  return group.length + length + tokens <= MAX_REQUEST_LENGTH;
+}
+var refusesToken = ({ event, message = "" }) => event === "end" && message.includes('cannot have "token"');
 function disconnect(group) {
   for (const timer of group.timers.values())
     clearTimeout(timer);

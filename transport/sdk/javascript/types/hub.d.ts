@@ -23,6 +23,8 @@ export declare class Subscription {
     isServed: boolean;
     /** Why it was detached. */
     problem: Problem | undefined;
+    /** An owner that a node has refused. It is tried alone, or each attempt would restart others. */
+    refused: string | undefined;
     /** The first entry whose events a watch without a position may have missed. */
     lostFrom: number | undefined;
     wake: () => void;
@@ -38,16 +40,16 @@ export declare class Subscription {
     put(message: Message, length: number): void;
     take(): Message | undefined;
     drop(): void;
-    line(): string;
+    line(token?: string): string;
 }
-/** The streams that share a connection. */
+/** The streams that share a connection. It is mixed if they have several owners. */
 interface Group {
+    /** The newest token, with which the streams of a page go on. */
     token: string;
-    /** The user of the token on a page. A server may get forged tokens, so there it is the token. */
-    readonly owner: string;
     /** Its node is of version 0.5. */
     readonly isSingle: boolean;
-    readonly members: Set<Subscription>;
+    /** Each with its owner: the user on a page, and the token on a server, where it may be forged. */
+    readonly members: Map<Subscription, string>;
     length: number;
     connection?: Connection;
     /** On a page, its place among the streams of all tabs. */
@@ -61,6 +63,8 @@ interface Group {
 interface Connection {
     readonly node: Node;
     readonly members: (Subscription | undefined)[];
+    /** The owner of all members. Undefined: each line has its own token. */
+    readonly owner: string | undefined;
     readonly limit: AbortController;
     /** Streams that end together return together. */
     jitter?: number;
@@ -80,14 +84,19 @@ export declare class Hub {
     get urls(): number;
     attach(s: Subscription, token: string): void;
     detach(s: Subscription, problem?: Problem): void;
+    /** Returns a group with room. It prefers one of the owner, as quotas count connections. */
+    private find;
     /**
      * Plans a new request for a group that has changed. The old one must answer or fail first, and
      * its slow streams get some time. Otherwise frequent changes would keep the client at a quiet
-     * node, or a slow query from ever answering.
+     * node, or a slow query from ever answering. A mixed request also gets some time, because the
+     * next one counts in the quota of each of its users.
      */
     private reconnect;
     private plan;
     private connect;
+    /** Lets the streams of a mixed request connect again at once, each with its own token. */
+    private unmix;
     private request;
     private deliver;
     /** Ends a request that has caught up, if other tabs need the connection, and plans the next. */

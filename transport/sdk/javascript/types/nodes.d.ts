@@ -23,6 +23,7 @@ export declare class Node {
     private search;
     private oldUntil;
     private unorderedUntil;
+    private unmixedUntil;
     /** It has served a route that version 0.5 lacks. */
     private wasNew;
     private timesHidden;
@@ -33,6 +34,9 @@ export declare class Node {
     /** Whether it knows no ordered sessions, as version 0.6 does. */
     get lacksOrder(): boolean;
     markUnordered(): void;
+    /** Whether the streams of a request may have their own tokens, as after version 0.6. */
+    get mayMix(): boolean;
+    markUnmixed(): void;
     /**
      * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
      * the newer routes again and again, from the start: single calls have no order.
