@@ -43,7 +43,9 @@ func TestSDKInPython(t *testing.T) {
 		}
 	}
 	tests := []string{"test_time", "test_order", "test_users", "test_values", "test_growth"}
-	t.Run("usual", func(t *testing.T) { run(t, programs, python(), tests...) })
+	t.Run("usual", func(t *testing.T) {
+		run(t, programs, python(), append(tests, "test_gevent")...)
+	})
 	t.Run("oldest", func(t *testing.T) {
 		run(t, programs, oldestPython(t), append(tests, "test_client")...)
 	})

@@ -7,6 +7,8 @@ none, so it takes any token. The one at TIDELOCK_TLS_URL has a certificate of TI
 import contextlib
 import os
 import socket
+import subprocess
+import sys
 import threading
 import time
 import unittest
@@ -33,6 +35,12 @@ def eventually(holds: Callable[[], bool]) -> None:
     while not holds():
         assert time.monotonic() < end, "the condition does not come true"
         time.sleep(0.01)
+
+
+def run_program(text: str, name: str) -> str:
+    """Returns what a program prints. It gets the open node, by a host's name, and a name."""
+    words = sys.executable, "-c", text, open_url().replace("127.0.0.1", "localhost"), name
+    return subprocess.check_output(words, stderr=subprocess.STDOUT, text=True, timeout=PATIENCE)
 
 
 def response(status: int, body: bytes = b"") -> bytes:

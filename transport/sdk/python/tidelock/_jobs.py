@@ -8,6 +8,7 @@ import contextlib
 import functools
 import heapq
 import itertools
+import os
 import select
 import selectors
 import socket
@@ -174,11 +175,14 @@ class Loop:
         self.after(0, lambda: None)
 
     def _work(self) -> None:
+        pid = os.getpid()
         while not self._is_stopped:
             self._run_due()
             self._is_asleep = True
             until = 0 if self._new else self._timers[0][0] if self._timers else float("inf")
             ready = self._selector.select(0 if self._is_stopped else seconds_until(until))
+            if os.getpid() != pid:  # gevent has forked this thread; the sockets are the parent's
+                threading.Event().wait()  # for ever, as threading fails when such a thread ends
             self._is_asleep = False
             for key, _ in ready:
                 _guarded(key.data)

@@ -1,0 +1,28 @@
+"""Under gevent, the thread of a client is a greenlet, so the child of a fork has it too."""
+
+from support import Case, run_program
+
+FORK = """
+from gevent import monkey
+monkey.patch_all()
+import gevent, os, sys, tidelock
+
+client = tidelock.Client(sys.argv[1], timeout=60)
+counts = client.follow("count", [sys.argv[2]])
+assert next(counts) == 0
+hold, release = os.pipe()
+child = os.fork()
+if child == 0:
+    os.close(release)
+    gevent.select.select([hold], [], [])
+    os._exit(0)
+for total in range(10, 201, 10):
+    gevent.joinall([gevent.spawn(client.call, "add", [sys.argv[2]]) for _ in range(10)])
+    assert total in counts
+print(client.query("count", [sys.argv[2]]))
+"""
+
+
+class Gevent(Case):
+    def test_child_of_a_fork_takes_nothing_from_its_parent(self) -> None:
+        self.assertEqual(run_program(FORK, self.name), "200\n")
