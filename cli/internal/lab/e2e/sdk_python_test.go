@@ -42,7 +42,9 @@ func TestSDKInPython(t *testing.T) {
 			t.Errorf("%s has failed: %v", python, err)
 		}
 	}
-	tests := []string{"test_time", "test_order", "test_users", "test_values", "test_growth"}
+	tests := []string{
+		"test_time", "test_order", "test_users", "test_values", "test_growth", "test_process",
+	}
 	t.Run("usual", func(t *testing.T) {
 		run(t, programs, python(), append(tests, "test_gevent")...)
 	})

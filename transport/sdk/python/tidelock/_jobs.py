@@ -81,6 +81,12 @@ def seconds_until(until: float) -> float:
     return max(0, min(until - time.monotonic(), MAX_SLEEP_SECONDS))
 
 
+def check_threads() -> None:
+    """Raises RuntimeError once the interpreter ends, when waiting for another thread would hang."""
+    if sys.is_finalizing():
+        raise RuntimeError("no other thread can run, as the interpreter is shutting down")
+
+
 def is_ready(sock: socket.socket, is_write: bool, seconds: float) -> bool:
     if not hasattr(select, "poll"):  # Windows
         return any(select.select([] if is_write else [sock], [sock] if is_write else [], [sock],
@@ -145,6 +151,7 @@ class Loop:
         self._jobs: Set[_Job] = set()
 
     def start(self) -> None:
+        check_threads()
         with self._lock:
             if self.is_started or self._is_stopped:
                 return

@@ -1,6 +1,7 @@
 """Decides which attempts share a request, and when it begins. That bounds a client's sockets."""
 
 import collections
+import sys
 import time
 from typing import Callable, Deque, Dict, Hashable, Iterator, List, Optional
 
@@ -88,7 +89,7 @@ class Lanes:
         """Queues an attempt. If it is alone and may block, it gets a flight for the caller."""
         lane = self._lane_of(attempt)
         is_alone = lane.is_single or not (lane.flights or self._is_crowded and not lane.waits)
-        if may_block and is_alone and not lane.queue:
+        if may_block and (is_alone and not lane.queue or sys.is_finalizing()):
             is_held = self._may_hold(lane)
             if is_held or self._prompt < MAX_FLIGHTS and len(lane.flights) < MAX_LANE_FLIGHTS:
                 flight = attempt.flight = self._add_flight(lane, is_held)

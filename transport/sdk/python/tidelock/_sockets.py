@@ -10,7 +10,7 @@ import threading
 import time
 from typing import Any, List, Optional, Tuple, Union
 
-from ._jobs import Flag, Task, Wait
+from ._jobs import Flag, Task, Wait, check_threads
 
 READ_BYTES = 64 << 10  # more than a record of TLS, so no data stays behind where poll misses it
 ADDRESS_SECONDS = 0.25  # for each of several addresses of a host; it doubles with each round
@@ -53,10 +53,11 @@ class _Lookup:
             ipaddress.ip_address(host)
         except ValueError:
             try:
+                check_threads()
                 threading.Thread(target=self._resolve, args=(host, port), name="tidelock resolver",
                                  daemon=True).start()
                 return
-            except RuntimeError:  # in atexit, no thread can start
+            except RuntimeError:  # at exit, no thread can start
                 pass
         self._resolve(host, port)
 
