@@ -69,6 +69,7 @@ class Dispatcher:
         """Ends an attempt whose caller has left."""
         with self._lock:
             self._end([attempt], None)
+            self._lanes.repair(attempt)
 
     def settle(self, call: Call) -> None:
         """Records that nobody will ask for the result of a call again."""

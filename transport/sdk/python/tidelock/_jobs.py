@@ -142,7 +142,8 @@ class Loop:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()  # for starting
-        self.is_started = self._is_stopped = self._is_asleep = False
+        self._claim = threading.Lock()  # of the thread, as an interrupted start leaves a second
+        self.is_started = self._is_prepared = self._is_stopped = self._is_asleep = False
         self._new: Deque[Tuple[float, Task]] = collections.deque()
         # Only the thread uses the rest.
         self._timers: List[List[Any]] = []  # a heap of time, order and task; None: cancelled
@@ -155,10 +156,8 @@ class Loop:
         with self._lock:
             if self.is_started or self._is_stopped:
                 return
-            self._selector = selectors.DefaultSelector()
-            self._bell, self._ear = socket.socketpair()
-            self._bell.setblocking(False)
-            self._selector.register(self._ear, selectors.EVENT_READ, lambda: self._ear.recv(4096))
+            if not self._is_prepared:
+                self._prepare()
             threading.Thread(target=self._work, name="tidelock", daemon=True).start()
             self.is_started = True
 
@@ -181,7 +180,16 @@ class Loop:
         self._is_stopped = True
         self.after(0, lambda: None)
 
+    def _prepare(self) -> None:
+        self._selector = selectors.DefaultSelector()
+        self._bell, self._ear = socket.socketpair()
+        self._bell.setblocking(False)
+        self._selector.register(self._ear, selectors.EVENT_READ, lambda: self._ear.recv(4096))
+        self._is_prepared = True
+
     def _work(self) -> None:
+        if not self._claim.acquire(blocking=False):
+            return
         pid = os.getpid()
         while not self._is_stopped:
             self._run_due()

@@ -30,6 +30,7 @@ class Attempt:
     def __init__(self, call: Call, token: Secret, wake: Task) -> None:
         self.call, self.token, self.wake = call, token, wake
         self.answer: Optional[Answer] = None
+        self.lane: Optional[Lane] = None
         self.flight: Optional[Flight] = None
         self.is_sent = False
 
@@ -68,6 +69,7 @@ class Flight:
         self.began, self.interrupt = time.monotonic(), Interrupt()
         self.attempts: List[Attempt] = []
         self.has_boarded = self.is_full = False
+        self.is_launched = False  # on the background thread; else it is the caller's to run
 
     def open_attempts(self) -> List[Attempt]:
         return [a for a in self.attempts if a.answer is None and a.flight is self]
@@ -87,7 +89,7 @@ class Lanes:
 
     def add(self, attempt: Attempt, may_block: bool) -> Optional[Flight]:
         """Queues an attempt. If it is alone and may block, it gets a flight for the caller."""
-        lane = self._lane_of(attempt)
+        lane = attempt.lane = self._lane_of(attempt)
         is_alone = lane.is_single or not (lane.flights or self._is_crowded and not lane.waits)
         if may_block and (is_alone and not lane.queue or sys.is_finalizing()):
             is_held = self._may_hold(lane)
@@ -101,10 +103,23 @@ class Lanes:
             self._pump(lane)
         return None
 
+    def repair(self, attempt: Attempt) -> None:
+        """Does what the caller's thread has left undone, as after a KeyboardInterrupt."""
+        lane, flight = attempt.lane, attempt.flight
+        if flight and not flight.is_launched:
+            self.land(flight)
+        if lane:
+            for idle in [f for f in lane.flights if not (f.is_launched or f.has_boarded)]:
+                self._remove(idle)
+            self._pump(lane)
+
     def board(self, flight: Flight) -> None:
         """Takes the queue only now, as it has grown while the job began."""
+        if flight not in flight.lane.flights:
+            return  # repair has replaced it
         flight.attempts, flight.node = flight.lane.take(), self._nodes.current
-        flight.has_boarded, flight.is_full = True, bool(flight.lane.queue)
+        flight.has_boarded = flight.is_launched = True
+        flight.is_full = bool(flight.lane.queue)
         for attempt in flight.attempts:
             attempt.flight = flight
         self._pump(flight.lane)
@@ -175,11 +190,16 @@ class Lanes:
                 lane.has_timer = True
                 self._loop.after(delay, lambda: self._locked(lambda: self._pump_again(lane)))
         elif self._may_hold(lane):
-            self._launch(self._add_flight(lane, True))
+            self._begin(lane, True)
         elif self._prompt >= MAX_FLIGHTS:
             self._blocked[lane] = None
         elif len(lane.flights) < MAX_LANE_FLIGHTS:
-            self._launch(self._add_flight(lane, False))
+            self._begin(lane, False)
+
+    def _begin(self, lane: Lane, is_held: bool) -> None:
+        flight = self._add_flight(lane, is_held)
+        self._launch(flight)
+        flight.is_launched = True
 
     def _pump_again(self, lane: Lane) -> None:
         lane.has_timer = False
