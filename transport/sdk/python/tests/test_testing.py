@@ -4,6 +4,7 @@ import json
 import os
 import select
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -94,6 +95,14 @@ class MachineTest(unittest.TestCase):
             self.assertEqual(machine.as_user("bo").query("reader"), "bo")
             self.assertIsNone(machine.client.query("reader"))
             self.assertRaises(ValueError, machine.token, "")
+
+    def test_clients_ignore_the_proxy_of_the_environment(self) -> None:
+        with socket.socket() as proxy:  # it refuses connections
+            proxy.bind(("127.0.0.1", 0))
+            variables = {"http_proxy": f"http://127.0.0.1:{proxy.getsockname()[1]}", "no_proxy": ""}
+            with mock.patch.dict(os.environ, variables), Machine(NOTES) as machine:
+                self.assertEqual(machine.client.call("add", ["tea"]), 1)
+                self.assertEqual(machine.as_user("bo").query("reader"), "bo")
 
     def test_errors_say_why(self) -> None:
         with self.assertRaisesRegex(StartError, r"broken\.lua:\d"):

@@ -96,9 +96,9 @@ class _Received:
 class Connections:
     """The connections to an address. Like urllib, it obeys http_proxy, https_proxy and no_proxy."""
 
-    def __init__(self, url: str, tls: Callable[[], ssl.SSLContext]) -> None:
+    def __init__(self, url: str, tls: Callable[[], ssl.SSLContext], is_direct: bool) -> None:
         self.url, self.tls = urllib.parse.urlsplit(url), tls
-        self.proxy = _proxy_of(self.url)
+        self.proxy = None if is_direct else _proxy_of(self.url)
         self.host = Host(*_address(self.proxy or self.url))
         self.prefix = urllib.parse.quote(self.url.path, safe="/%:@!$&'()*+,;=")
         self.headers = {"Host": self.url.netloc, "Accept-Encoding": "identity"}

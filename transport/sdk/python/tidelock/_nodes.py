@@ -34,16 +34,17 @@ class Settings:
     silence: float
     tls: Optional[ssl.SSLContext]
     encode: Optional[Encode] = None
+    is_direct: bool = False  # it ignores the proxies of the environment
 
 
 class Node:
     """A node, a gateway, or a proxy in front of some."""
 
-    def __init__(self, url: str, tls: Callable[[], ssl.SSLContext]) -> None:
+    def __init__(self, url: str, tls: Callable[[], ssl.SSLContext], is_direct: bool) -> None:
         root = re.sub("/v1(/machines/[^/]+)?$", "", url)
         self.url, self.path = url, url[len(root):]  # path: of the machine, below the root
-        self.connections = Connections(root, tls)
         self.left_at = self.mistaken_at = self._old_until = self._unmixed_until = 0.0
+        self.connections = Connections(root, tls, is_direct)
         self.probes: Dict[Node, Interrupt] = {}  # those that run because this node is quiet
 
     def is_old(self) -> bool:
@@ -74,7 +75,7 @@ class Nodes:
 
         self._settings, self._loop = settings, loop
         self._lock = threading.Lock()  # for changing current and probes
-        self.all = [Node(url, context) for url in settings.urls]
+        self.all = [Node(url, context, settings.is_direct) for url in settings.urls]
         self.current = self.all[0]
 
     def link(self, node: Node, patience: Patience, interrupt: Interrupt) -> Link:

@@ -84,6 +84,8 @@ class Machine:
 
     def _connect(self, token: Optional[str]) -> Client:
         client = Client(self.url, token=token)
+        client._settings.is_direct = True  # for a proxy, 127.0.0.1 is another host
+        client._start()
         self._clients.append(client)
         return client
 
