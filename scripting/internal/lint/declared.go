@@ -48,6 +48,13 @@ type declarations struct {
 	inherited map[string]bool // the fields of all classes that have a parent
 	parsed    map[string]*declared
 	single    map[*valuetype.Type]*declared // so that a recursive type has a finite number of parts
+	work      int                           // see maxWork
+}
+
+// affords counts the work for some names, and reports whether that is within maxWork.
+func (ds *declarations) affords(names int) bool {
+	ds.work = min(ds.work+nameWork*names, maxWork+1)
+	return ds.work <= maxWork
 }
 
 func newDeclarations(files []bundle.File) *declarations {
@@ -143,10 +150,13 @@ func (ds *declarations) part(d *declared, key string) *declared {
 				types = append(types, t)
 			}
 		}
-		if slices.ContainsFunc(types, isAny) {
+		if slices.ContainsFunc(types, isAny) || ds.work > maxWork {
 			part = ds.parse("any")
 		} else if types != nil {
 			part = ds.union(types)
+		}
+		if part != nil && len(types) > 1 { // recursive classes have no end of such unions
+			ds.affords(len(types) + len(part.tables) + len(part.fields) + len(part.literals))
 		}
 		d.parts[key] = part
 	}

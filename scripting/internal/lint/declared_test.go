@@ -83,3 +83,26 @@ func TestOptionOfLaterLanguageNamesItsVersion(t *testing.T) {
 		}
 	}
 }
+
+// Without a limit, each of these takes minutes, and the first also gigabytes.
+func TestWorkOnDeclaredTypesIsBounded(t *testing.T) {
+	const rows = "\n---@type tidelock.Map<C0>\nlocal rows = state.map('rows')"
+	var unions, wide, writes string
+	for i := range 40 {
+		unions += fmt.Sprintf("---@class C%d\n---@field a C%d|C%d\n---@field b C%d\n\n",
+			i, (i+1)%40, (7*i+3)%40, (3*i+1)%40)
+	}
+	for i := range 900 {
+		wide += fmt.Sprintf("---@field field_%d string\n", i)
+		writes += fmt.Sprintf("row.other_%d = 1\n", i)
+	}
+	for classes, command := range map[string]string{
+		unions:                  "row.a, row.b = row, row rows:set(a, row)",
+		"---@class C0\n" + wide: writes + strings.Repeat("rows:set(a, row)\n", 900),
+	} {
+		got := fmt.Sprint(check(classes+rows, "local row = {}\n"+command+" return ctx.usr()"))
+		if !strings.Contains(got, "[undefined-name]") {
+			t.Errorf("got %.200s, want the warnings of the other rules", got)
+		}
+	}
+}

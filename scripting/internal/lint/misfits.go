@@ -84,7 +84,7 @@ func (c *typeChecker) fit(f fitting) {
 		}
 	}
 	for _, table := range o.list {
-		if f.seen[fitted{table.shape, f.want}] || c.work > maxWork {
+		if f.seen[fitted{table.shape, f.want}] || c.types.work > maxWork {
 			continue
 		}
 		f.seen[fitted{table.shape, f.want}] = true
@@ -120,12 +120,12 @@ func (c *typeChecker) surelyArrives(table origin, among origins) bool {
 // fitParts judges what is written into the inner tables of a value that has a type.
 func (c *typeChecker) fitParts(f fitting, table origin) {
 	for _, key := range sortedKeys(table.fields) {
-		c.work++
+		c.types.work++
 		inner := origin{table.fields[key], c.types.part(table.is, key), table.isRow}
 		part := f
 		part.want, part.depth = c.types.part(f.want, key), f.depth+1
 		if inner.is == nil || part.want == nil || f.seen[fitted{inner.shape, part.want}] ||
-			part.depth > maxDepth || c.work > maxWork {
+			part.depth > maxDepth || c.types.work > maxWork {
 			continue
 		}
 		f.seen[fitted{inner.shape, part.want}] = true
@@ -138,8 +138,8 @@ func (c *typeChecker) fitParts(f fitting, table origin) {
 
 // fitWrite judges the name and the values of a field of a table.
 func (c *typeChecker) fitWrite(f fitting, table origin, x write) {
-	c.work++
-	if c.work > maxWork {
+	c.types.work++
+	if c.types.work > maxWork {
 		return
 	}
 	name, isRemoved := claim{x.in.tree, x.key, x.name}, c.isRemoved[member{table.shape, x.name}]
@@ -171,11 +171,11 @@ func (c *typeChecker) fitConstructor(f fitting, table origin) {
 		c.expected[table.shape] = append(c.expected[table.shape], f.want)
 	}
 	isSet := map[string]bool{}
-	c.work += len(c.writes[table.shape])
+	c.types.work += len(c.writes[table.shape])
 	for _, x := range c.writes[table.shape] {
 		isSet[x.name] = true
-		if !slices.Contains(f.want.fields, x.name) { // it has its own warning
-			isSet[suggestion(x.name, f.want.fields)] = true
+		if !slices.Contains(f.want.fields, x.name) && c.types.affords(len(f.want.fields)) {
+			isSet[suggestion(x.name, f.want.fields)] = true // the name has its own warning
 		}
 	}
 	missing := f.want.missing(func(name string) bool { return isSet[name] || c.blind[name] })

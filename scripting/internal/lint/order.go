@@ -79,6 +79,7 @@ func (c *typeChecker) stackOf(f *frame) map[*frame][]any {
 func (c *typeChecker) precedes(first, second site) bool {
 	later := c.stackOf(second.in)
 	leadsOn := func(f *frame, from any) bool {
+		c.types.work += len(later[f])
 		return f == second.in && f.leadsTo(from, second.node) ||
 			slices.ContainsFunc(later[f], func(to any) bool { return f.leadsTo(from, to) })
 	}

@@ -36,13 +36,13 @@ func (o *origins) add(other origins) {
 // originsOf returns the origins of some values, once all writes are recorded.
 func (c *typeChecker) originsOf(values facts) (all origins) {
 	for _, f := range values {
-		c.work++
+		c.types.work++
 		switch {
 		case f.standsForTest:
 			all.isExamined = true
 		case f.isLiteral():
 			all.texts = all.texts.or(facts{f})
-		case f.kind != tableKind || c.work > maxWork:
+		case f.kind != tableKind || c.types.work > maxWork:
 			all.isUnknown = true
 		case f.isAnnotated:
 			o := c.originsAt(f.shape)
@@ -103,7 +103,7 @@ func (c *typeChecker) addFields(o *origins, s *shape) {
 		} else if !isNamed(s.key) {
 			keys = []string{element, s.key}
 		}
-		c.work += len(keys)
+		c.types.work += len(keys)
 		for _, key := range keys {
 			if field := table.fields[key]; field != nil {
 				o.add(c.originsOf(field.values))

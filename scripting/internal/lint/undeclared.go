@@ -16,8 +16,12 @@ const (
 	missingField    = "missing-field"
 )
 
-// maxWork bounds the values that a typeChecker looks at. Beyond it, the rules are silent.
-const maxWork = 2_000_000
+const (
+	// maxWork bounds the values that a typeChecker looks at. Beyond it, the rules are silent.
+	maxWork = 2_000_000
+	// nameWork is the work of keeping a name in a new union, or of measuring its distance to another.
+	nameWork = 8
+)
 
 // typeChecker judges fields and strings by their declared types.
 type typeChecker struct {
@@ -37,7 +41,6 @@ type typeChecker struct {
 	stacks     map[*frame]map[*frame][]any
 	seesOld    map[*frame]bool // it runs only for convert, migrate or rollback
 	isRollback map[*frame]bool
-	work       int
 }
 
 // member is a field of an origin.
@@ -74,7 +77,7 @@ func (w *flow) checkDeclared() {
 	for claim, warning := range c.verdicts {
 		old := w.verdicts[claim]
 		isUnwritten := old != nil && bundle.NameOf(old.Message) == unwrittenField
-		if c.work <= maxWork && (warning != nil || isUnwritten && c.isDeclared[claim]) {
+		if c.types.work <= maxWork && (warning != nil || isUnwritten && c.isDeclared[claim]) {
 			w.verdicts[claim] = warning
 		}
 	}
@@ -147,7 +150,7 @@ func (c *typeChecker) judgeField(name claim, d *declared, isRow, isSure bool) {
 		c.isDeclared[name] = true
 	case d.hasAnyField, !isRow && c.types.inherited[name.name]:
 		c.accept(name)
-	case d.isRecord() && (isSure || isSlip(name.name, d.fields)):
+	case d.isRecord() && c.types.affords(len(d.fields)) && (isSure || isSlip(name.name, d.fields)):
 		c.choose(name, d.fields, undeclaredField, "%s has no field '%s'", d.name, name.name)
 	}
 }
@@ -160,7 +163,7 @@ func (c *typeChecker) judgeText(text claim, value, place string, d *declared, is
 	case slices.Contains(d.literals, value):
 		c.accept(text)
 		c.isDeclared[text] = true
-	case d.isChoice() && (isSure || isSlip(value, d.literals)):
+	case d.isChoice() && c.types.affords(len(d.literals)) && (isSure || isSlip(value, d.literals)):
 		c.reject(text, undeclaredValue, "the type of %s has no value '%s'%s", place, value,
 			advice(value, d.literals))
 	}
