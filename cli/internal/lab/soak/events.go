@@ -29,6 +29,7 @@ var events = []struct {
 // version2 turns shop.lua into a version with a currency, the command that undo.md needs, and a
 // query that runs the invariant.
 var version2 = []string{
+	"---@field parcel? string", "---@field parcel? string\n---@field currency? string",
 	"revision = 0,", `revision = 0, currency = "EUR",`,
 	"version = 1,", `version = 2, convert = { orders = function(order)
 		order.currency = order.currency or "EUR"
