@@ -44,6 +44,16 @@ class Streams(Case):
             self.assert_changed(unread.next)
             self.assertEqual((counts.online, list(counts)), (False, []))
 
+    def test_yield_nothing_while_the_token_function_raises(self) -> None:
+        user: "contextvars.ContextVar[str]" = contextvars.ContextVar("user")
+        client, ann = self.connect(token=user.get), contextvars.copy_context()
+        ann.run(user.set, "tl.ann.1")
+        counts = ann.run(client.follow, "count", [self.name])
+        ann.run(counts.next, PATIENCE)
+        ann.run(client.call, "add", [self.name])
+        self.assertRaises(TimeoutError, counts.next, 0.3)
+        self.assertEqual(ann.run(counts.next, PATIENCE), 1)
+
     def test_without_a_token_belong_to_their_first_reader(self) -> None:
         client = self.connect()
         read, unread = client.follow("count", [self.name]), client.follow("count", [self.name])

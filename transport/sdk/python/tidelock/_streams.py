@@ -128,6 +128,9 @@ class Reader:
             s.token = token
         if self._is_closed:
             return None
+        if isinstance(token, Problem):  # the reader may be anyone, so it gets no item
+            self._recover(token)
+            return None
         taken = engine.hub.take(s)
         if self.is_online() or isinstance(taken, dict):
             self._note_online()
@@ -138,10 +141,7 @@ class Reader:
         if taken is not None:
             self._recover(taken)
         elif s.group is None and not s.unread and not s.problem:
-            if isinstance(token, Problem):
-                self._recover(token)
-            else:
-                engine.hub.attach(s, token)
+            engine.hub.attach(s, token)
         return None
 
     def _recover(self, problem: Problem) -> None:
