@@ -23,9 +23,10 @@ func TestPushJudgesTheMisfitsOfAllPages(t *testing.T) {
 		"too large": {true, true, "stock", " @push(plan)", found + "; the map is too large", exit.Refused},
 	} {
 		page := func(count int, first ...any) map[string]any {
-			return map[string]any{"replaces": hash1, "migrates": c.migrates, "misfits": []any{map[string]any{
+			found := map[string]any{
 				"collection": "orders", "checked": c.isChecked, "count": count, "first": first,
-			}}}
+			}
+			return map[string]any{"replaces": hash1, "migrates": c.migrates, "misfits": []any{found}}
 		}
 		pages := []map[string]any{page(2, "a", "b"), page(10, "c", "d", "e")}
 		pages[0]["next"] = "orders:00"
