@@ -90,7 +90,7 @@ func (c *typeChecker) fit(f fitting) {
 		f.seen[fitted{table.shape, f.want}] = true
 		one := f
 		if table.is == nil {
-			one.isSure = f.isSure && c.surelyArrives(table, o)
+			one.isSure = f.isSure && c.surelyArrives(table, o) && !c.isAssignedAfter(table, f.site)
 			c.fitConstructor(one, table)
 		}
 		for _, x := range c.writes[table.shape] {
@@ -115,6 +115,13 @@ func (c *typeChecker) surelyArrives(table origin, among origins) bool {
 	isRead := slices.ContainsFunc(among.list, func(o origin) bool { return o.isRow })
 	isReplaced := isRead && is[*ast.LocalAssignStmt](table.made.in.parent(table.made.node))
 	return !others && !isReplaced && !among.isUnknown && !among.isExamined
+}
+
+// isAssignedAfter reports whether a variable gets a constructor only after it was used at a site.
+func (c *typeChecker) isAssignedAfter(table origin, use site) bool {
+	made := table.made
+	return use.in != nil && is[*ast.AssignStmt](made.in.parent(made.node)) &&
+		c.precedes(use, site{made.in, made.node})
 }
 
 // fitParts judges what is written into the inner tables of a value that has a type.
