@@ -1,8 +1,8 @@
 package scripting
 
 import (
-	"cmp"
 	"bytes"
+	"cmp"
 	"fmt"
 	"iter"
 	"maps"
