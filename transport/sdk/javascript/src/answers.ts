@@ -40,6 +40,8 @@ export class Problem {
   isHidden = false;
   /** A proxy has forbidden the request, perhaps for what one of its calls contains. */
   isBlocked = false;
+  /** A node or a proxy has answered 401. */
+  rejectsToken = false;
   /** The request was ended because another node has answered first. */
   hasMoved = false;
   /** No attempt at this URL can succeed, until someone changes a setting or a certificate. */
@@ -94,6 +96,7 @@ export function lost(url: string, error: unknown): Problem {
 export function problemIn(line: ErrorLine): Problem {
   const problem = new Problem(line.error, line.message ?? "", outcomeOfLine(line), line.status);
   problem.retryAfter = (line.retry_after_ms ?? 0) / 1000;
+  problem.rejectsToken = line.status === 401;
   if (line.waits) problem.wait = (line.wait_ms || Infinity) / 1000;
   return problem;
 }
@@ -108,15 +111,16 @@ export async function problemOf(reply: Reply): Promise<Problem> {
       "client_max_body_size in nginx";
     return new Problem("too_large", message, outcomeOfResponse(reply), status);
   }
-  const outcome = outcomeOfResponse(reply, body);
+  const [outcome, rejectsToken] = [outcomeOfResponse(reply, body), status === 401];
   if (!body) {
     const message = `${url}: a proxy has answered ${status}`;
-    return new Problem("no_answer", message, outcome)
-      .with({ retryAfter, isHidden: mayHideRoute(status), isBlocked: status === 403 });
+    return new Problem("no_answer", message, outcome).with({
+      retryAfter, rejectsToken, isHidden: mayHideRoute(status), isBlocked: status === 403,
+    });
   }
   const problem = new Problem(body.error, body.message ?? "", outcome, status);
   const wrongUrl = OF_SETTINGS.includes(`${status} ${body.error}`) ? url : undefined;
-  return problem.with({ retryAfter, wrongUrl, lacksRoute: lacksRoute(status, body) });
+  return problem.with({ retryAfter, rejectsToken, wrongUrl, lacksRoute: lacksRoute(status, body) });
 }
 
 function errorIn(text: string, status: number): ErrorLine | undefined {

@@ -9,6 +9,7 @@ import type { Reading } from "./nodes.js";
 import type { Args, CallOptions, QueryOptions, Settings } from "./options.js";
 import { checkOptions, checkedSeconds } from "./options.js";
 import { Outcomes, isRefusal, noteAttempt, noteLastAttempt, noteRefusal } from "./outcomes.js";
+import { mayApplyTwice } from "./outcomes.js";
 import { now } from "./platform.js";
 import { OWN_KEY, SESSION_KEY, keyOf, ticketIn } from "./sessions.js";
 import type { Starts } from "./starts.js";
@@ -67,7 +68,7 @@ export class Calls {
     try {
       for (let pause = 0; ; ) {
         const sent = wait && now();
-        const answer = await this.repeat(call, limit, held);
+        const answer = await this.repeat(call, limit, call, held);
         if (!(answer instanceof Problem)) return answer.value;
         if (answer.wait === undefined) throw this.outcomes.errorOf(call, answer, limit.signal);
         // The ticket is used up. The caller may pass it again, so the same key must follow it.
@@ -98,7 +99,7 @@ export class Calls {
       while (now() < end) {
         const seconds = Math.min(this.claim.seconds(), this.settings.silence);
         call.waitUntil = Math.min(end, now() + seconds);
-        const answer = await this.repeat(call, limit);
+        const answer = await this.repeat(call, limit, command);
         if (answer instanceof Problem) throw this.outcomes.errorOf(command, answer, limit.signal);
         if (answer.value) return end;
         if (seconds === 0) await limit.sleep(Math.max(0, Math.min(REST_SECONDS, end - now())));
@@ -109,8 +110,16 @@ export class Calls {
     }
   }
 
-  /** Makes attempts until one is final, or the time is up. Later commands wait for that. */
-  private async repeat(call: Call, limit: Limit, held?: Promise<void>): Promise<Answer> {
+  /**
+   * Makes attempts until one is final, or the time is up. Later commands wait for that. A wait is a
+   * part of its command, which is the whole, and has the user of that.
+   */
+  private async repeat(
+    call: Call,
+    limit: Limit,
+    whole = call,
+    held?: Promise<void>,
+  ): Promise<Answer> {
     let retries: Retries | undefined;
     this.dispatcher.begin(call);
     try {
@@ -118,12 +127,16 @@ export class Calls {
         let token = limit.isReached ? limit.problem("unsent") : this.tokens.current(undefined);
         if (held) await limit.race(held); // for the watches that must have its events
         if (token instanceof Promise) token = (await limit.race(token)) ?? withoutToken(limit);
+        if (typeof token === "string" && !whole.caller.admit(token, mayApplyTwice(whole))) {
+          token = userChanged();
+        }
         const got =
           token instanceof Problem ? token : await this.dispatcher.attempt(call, token, limit);
         if (!(got instanceof Problem)) {
           call.settle();
           return got;
         }
+        if (got.rejectsToken && typeof token === "string") whole.caller.reject(token);
         if (isRefusal(call, got)) return noteRefusal(call, got);
         const problem = noteAttempt(call, got);
         retries ??= new Retries(typeof this.settings.token === "function", this.dispatcher.urls);
@@ -201,6 +214,11 @@ function withoutToken(limit: Limit): Problem {
   const problem = limit.problem("unsent");
   if (!limit.isTimedOut) return problem;
   return problem.with({ error: "no_token", message: `${problem.message}, without a token` });
+}
+
+function userChanged(): Problem {
+  const message = "the user of the call has logged out, or the token is another user's";
+  return new Problem("user_changed", message, "unsent", 400);
 }
 
 function waitOf(options: CallOptions | undefined): number {

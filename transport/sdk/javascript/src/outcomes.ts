@@ -110,6 +110,10 @@ export function isRefusal(call: Call, problem: Problem): boolean {
   return problem.outcome === "refused" && !(mayDiffer && call.mayBeApplied);
 }
 
+/** Reports whether another user could apply a command again. A ticket serves only its own user. */
+export const mayApplyTwice = (call: Call): boolean =>
+  !call.ticket && (call.mayBeApplied || call.wasPutOff);
+
 /** Records a refusal, and returns the reason for the caller. */
 export function noteRefusal(call: Call, problem: Problem): Problem {
   // Waiting leaves a key free, so a copy that is still on its way may be applied.

@@ -6,10 +6,12 @@ import { type Node, type Reading, checkedName, duration, headersFor, segment } f
 import { ofBatch } from "./outcomes.js";
 import { now } from "./platform.js";
 import { Session, type Ticket } from "./sessions.js";
+import { Caller } from "./users.js";
 import { decode, quote } from "./values.js";
 
 /** A command, a query, or the wait for a command to be worth sending again. */
 export class Call {
+  readonly caller = new Caller();
   key: string | undefined;
   ticket: Ticket | undefined;
   /** Undefined if it does not wait. */

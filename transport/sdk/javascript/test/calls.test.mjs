@@ -225,6 +225,41 @@ test("the renewed token of an end user keeps the order", async (t) => {
   assert.deepEqual([await first, await second], [11, 13]);
 });
 
+/** Returns a client whose token changes when a proxy answers, once, a request with a name. */
+async function changing(t, name, [before, after], status) {
+  const all = [before];
+  const p = await proxy(t, (body) => all.length === 1 && body.includes(name) && all.push(after) && [status, ""]);
+  return Object.assign(connect(t, p.url, { token: () => all.at(-1) }), { seen: p.seen });
+}
+
+test("a call is not sent as another user", async (t) => {
+  for (const pair of [[tokens.ann, tokens.bo], [tokens.ann, null], ["x", "y"]]) {
+    for (const key of [undefined, randomUUID()]) {
+      const name = randomUUID();
+      const client = await changing(t, name, pair, 502);
+      await assert.rejects(client.call("add", [name], { key }), { name: "Unknown", code: "user_changed" });
+      assert.equal(client.seen.filter((line) => line.includes(name)).length, 1);
+    }
+    const client = await changing(t, "count", pair, 502);
+    await assert.rejects(client.query("count", ["a"]), { name: "Refused", code: "user_changed" });
+  }
+  const all = [tokens.ann];
+  const waiting = connect(t, url, { token: () => all.pop() || tokens.bo }).call("take", ["none"], { wait: 60 });
+  await assert.rejects(waiting, { name: "Refused", code: "user_changed" });
+});
+
+test("a call goes on after 401, unless the user differs or it could be applied twice", async (t) => {
+  const name = randomUUID();
+  const add = (...all) => connect(t, url, { token: () => all.shift() }).call("add", [name], { key: randomUUID() });
+  assert.deepEqual([await add("expired", tokens.ann), await add(null, tokens.ann)], [1, 2]);
+  assert.equal(await add("tl.ann.expired", tokens.ann), 3);
+  await assert.rejects(add("tl.ann.expired", tokens.bo), { name: "Refused", code: "user_changed" });
+  const client = () => changing(t, name, ["x", "y"], 401);
+  assert.equal(await (await client()).query("count", [name]), 3);
+  await assert.rejects((await client()).call("add", [name], { key: name }), { name: "Unknown", code: "user_changed" });
+  assert.equal(await (await client()).call("add", [name]), 4);
+});
+
 test("a missing token holds up nobody for long, and passes no command of its user", async (t) => {
   const [name, source, [released, release]] = [randomUUID(), new AsyncLocalStorage(), latch()];
   const client = connect(t, url, { token: () => source.getStore()() });

@@ -1,4 +1,4 @@
-"""A stream stays with its user, and a token is never printed."""
+"""Calls and streams stay with their user, and a token is never printed."""
 
 import asyncio
 import base64
@@ -13,13 +13,68 @@ import traceback
 from typing import Any, Callable, List
 
 import tidelock
-from support import PATIENCE, TOKENS, URL, Case
+from support import PATIENCE, TOKENS, URL, Case, response
 
 SECRET = "tl.ann.s3cret"
 
 
 def jwt(**claims: object) -> str:
     return "e30.%s.c2ln" % base64.urlsafe_b64encode(json.dumps(claims).encode()).decode().strip("=")
+
+
+class Calls(Case):
+    def changing(self, before: Any, after: Any, status: int) -> tidelock.Client:
+        """Its token changes when a proxy answers, once, a request with the name."""
+        def meddle(data: bytes, sock: socket.socket) -> bool:
+            is_due = len(tokens) == 1 and self.name.encode() in data
+            if is_due:
+                tokens.append(after)
+                sock.sendall(response(status))
+            return is_due
+
+        tokens = [before]
+        self.between = self.proxy(meddle)
+        return self.connect(self.between.url, token=lambda: tokens[-1])
+
+    def test_are_not_sent_as_another_user(self) -> None:
+        pairs = [("tl.ann.1", "tl.bo.1"), ("tl.ann.1", None), ("x", "y"), (None, "tl.bo.1"),
+                 (jwt(sub="ann"), jwt(sub="bo"))]
+        for before, after in pairs:
+            for key in None, self.name:
+                with self.assertRaisesRegex(tidelock.Unknown, "user_changed"):
+                    self.changing(before, after, 502).call("add", [self.name], key=key)
+                self.assertEqual(self.between.seen(self.name.encode()), 1)
+            with self.assertRaisesRegex(tidelock.Refused, "user_changed"):
+                self.changing(before, after, 502).query("count", [self.name])
+
+    def test_keep_their_user_while_they_wait(self) -> None:
+        for is_watching in False, True:
+            tokens = iter([TOKENS["ann"]])
+            client = self.connect(URL, token=TOKENS["ann"])
+            events = client.watch(self.name) if is_watching else None
+            client.token = lambda: next(tokens, TOKENS["bo"])
+            with self.assertRaisesRegex(tidelock.Refused, "user_changed"):
+                client.call("add" if events else "take", [self.name], wait=PATIENCE)
+
+    def test_go_on_with_a_renewed_token(self) -> None:
+        self.assertEqual(self.changing("tl.a.1", "tl.a.2", 502).call("add", [self.name]), 1)
+
+    def test_go_on_after_401_unless_the_user_is_known_to_differ(self) -> None:
+        def add(*tokens: Any) -> object:
+            client, given = self.connect(URL, token=TOKENS["ann"]), iter(tokens)
+            client.query("user")  # it learns the version of the node, which may take two attempts
+            client.token = lambda: next(given)
+            return client.call("add", [self.name], key=f"{self.name}{tokens[0]}")
+
+        self.assertEqual([add("expired", TOKENS["ann"]), add(None, TOKENS["ann"])], [1, 2])
+        with self.assertRaisesRegex(tidelock.Refused, "user_changed"):
+            add("tl.ann.expired", TOKENS["bo"])
+
+    def test_go_on_after_401_unless_they_could_be_applied_twice(self) -> None:
+        self.assertEqual(self.changing("x", "y", 401).query("count", [self.name]), 0)
+        with self.assertRaisesRegex(tidelock.Unknown, "user_changed"):
+            self.changing("x", "y", 401).call("add", [self.name], key=self.name)
+        self.assertEqual(self.changing("x", "y", 401).call("add", [self.name]), 1)
 
 
 class Streams(Case):

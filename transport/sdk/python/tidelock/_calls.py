@@ -11,7 +11,7 @@ from ._errors import Error, Refused
 from ._hub import Hub
 from ._lanes import Attempt
 from ._nodes import Nodes, Settings
-from ._outcomes import Answer, Problem, Result, UnknownKeys
+from ._outcomes import Answer, Problem, Result, UnknownKeys, user_changed
 from ._runtime import Runtime
 from ._sessions import OWN_KEY, SESSION_KEY, ticket_in
 from ._values import Args, encode_args
@@ -123,6 +123,8 @@ class Calls:
             if isinstance(answer, Result):
                 self._hub.place(watches, answer.value)
                 return
+            if answer.code == "user_changed":
+                raise _error(command, answer)
             if answer.is_outage():
                 await self._await_cluster(command)
         self._hub.overtake(watches, self._dispatcher.index + 1)
@@ -203,13 +205,15 @@ class Calls:
             raise
 
     async def _attempt(self, call: Call) -> Answer:
-        attempt = None
+        attempt, whole = None, call.command or call
         try:
             token = tokens.ask(self._settings)
             if not isinstance(token, (tokens.Secret, Problem)):
                 token = await tokens.resolve(token, self._runtime, call.deadline)
             if isinstance(token, Problem):
                 return token
+            if not whole.caller.admit(token, whole.may_apply_twice()):
+                return user_changed()
             if call.owner is not None and not tokens.is_same_user(call.owner, token):
                 token = call.owner
             signal = self._runtime.signal()
@@ -222,8 +226,11 @@ class Calls:
                 self._dispatcher.abandon(attempt)
             self._dispatcher.settle(call)
             raise
-        assert attempt.answer is not None
-        return attempt.answer
+        answer = attempt.answer
+        assert answer is not None
+        if isinstance(answer, Problem) and 401 in (answer.status, answer.proxy_status):
+            whole.caller.rejected = attempt.token
+        return answer
 
 
 def checked_timeout(seconds: float) -> float:
@@ -236,6 +243,7 @@ def checked_timeout(seconds: float) -> float:
 
 def _part_of(command: Call, call: Call) -> Call:
     call.deadline, call.may_repeat = command.deadline, command.may_repeat
+    call.command = command
     return call
 
 

@@ -117,6 +117,11 @@ def no_token(message: str, is_lasting: bool) -> Problem:
     return Problem("no_token", message, Outcome.UNSENT, 400 if is_lasting else 0)
 
 
+def user_changed() -> Problem:
+    return Problem("user_changed", "the token is no longer that of the call's user",
+                   Outcome.UNSENT, 400)
+
+
 def of_line(line: Dict[str, Any]) -> Problem:
     """Reads the error in a line of a batch or of a stream."""
     outcome = {o.value: o for o in Outcome}.get(line.get("outcome", ""), Outcome.UNKNOWN)
@@ -220,6 +225,10 @@ class Fate:
         if problem.outcome is Outcome.UNKNOWN and problem.status not in (410, 413, CANCELLED):
             return dataclasses.replace(problem, status=0)  # only a repetition can tell
         return problem
+
+    def may_apply_twice(self) -> bool:
+        """Reports whether another user could apply it again. A ticket serves only its own user."""
+        return not self.ticket and (self.may_be_applied or self._was_put_off)
 
     def give_up(self, last: Problem) -> None:
         """Records that no further attempt follows."""

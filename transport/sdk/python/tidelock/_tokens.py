@@ -67,6 +67,28 @@ def _checked(token: object) -> Union[Secret, Problem]:
     return no_token("the token has spaces or is not ASCII text", True)
 
 
+class Caller:
+    """Keeps a call with the user of its first token. The cluster keeps the keys of users apart."""
+
+    def __init__(self) -> None:
+        self._token: Optional[Secret] = None
+        self.rejected: Optional[Secret] = None  # the last token that was answered with 401
+
+    def admit(self, token: Secret, may_apply_twice: bool) -> bool:
+        """Reports whether the call may be sent with a token.
+
+        One that replaces a rejected token counts as its renewal if either names no user, and if
+        another user could not apply the call again.
+        """
+        last = self._token
+        if last is not None and not is_same_user(last, token):
+            are_named = _user_of(token) != token and _user_of(last) != last
+            if last != self.rejected or not token or are_named or may_apply_twice:
+                return False
+        self._token = token
+        return True
+
+
 def is_same_user(a: Secret, b: Secret) -> bool:
     """Reports whether two tokens claim one user. Only a node can tell whether they are valid."""
     return a == b or _user_of(a) == _user_of(b)

@@ -13,7 +13,7 @@ from ._nodes import Node, Nodes, checked_name, segment
 from ._outcomes import Answer, Fate, Problem, Result
 from ._sessions import Session
 from ._sockets import Patience
-from ._tokens import Secret
+from ._tokens import Caller, Secret
 from ._values import decode, dump
 
 Board = Callable[[], Sequence["Call"]]  # returns the calls to send, once there is a connection
@@ -37,6 +37,8 @@ class Call(Fate):
         self._head = b'{"%s":%s,"args":' % (kind.encode(), dump(checked_name(name)))
         self.deadline = math.inf  # monotonic
         self.may_repeat = True
+        self.caller = Caller()
+        self.command: Optional[Call] = None  # the one that an await or a locate is a part of
         self.owner: Optional[Secret] = None  # a token of its user, who may not be the caller
         self.wait_until: Optional[float] = None  # None: it does not wait
         self.max_batch = math.inf  # the most calls that may be in its request
