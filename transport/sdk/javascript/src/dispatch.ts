@@ -8,8 +8,7 @@ import type { Node, Nodes } from "./nodes.js";
 import type { Settings } from "./options.js";
 import { Entrance, Sequence } from "./order.js";
 import { ofOpening, outcomeOfLeaving } from "./outcomes.js";
-import { afterCallbacks, now, randomId } from "./platform.js";
-import { SILENT_SECONDS } from "./search.js";
+import { afterCallbacks, randomId } from "./platform.js";
 import { OWN_KEY, type Session } from "./sessions.js";
 import { type Call, Exchange } from "./wire.js";
 
@@ -68,7 +67,7 @@ export class Dispatcher {
     return new Promise((resolve) => {
       const attempt: Attempt =
         { call, token, resolve, isAnswered: false, isSent: false, flight: undefined };
-      limit.interrupt = () => abandon(attempt, limit);
+      limit.interrupt = () => abandon(attempt, limit, this.nodes.current.url);
       if (call.kind !== "command" || this.places.has(call)) return this.enter(attempt, "");
       const problem = this.entrance.arrive(attempt);
       if (problem) answer(attempt, problem);
@@ -163,9 +162,6 @@ export class Dispatcher {
     const { unanswered } = flight;
     if (unanswered.length > 0) {
       this.fail(unanswered, node, problem ?? lost(node.url, "the answer is cut off"));
-    } else if (flight.limit.signal.aborted && !lane.isWaiting) {
-      // Otherwise callers with less patience than an attempt would stay with a silent node.
-      if (now() - flight.began > SILENT_SECONDS) node.isHeard = false;
     }
     lane.flights.delete(flight);
     if (!lane.isWaiting) this.flights--;
@@ -270,8 +266,8 @@ function answer(attempt: Attempt, got: Answer): void {
 }
 
 /** Ends an attempt whose caller has left, and its request if nobody else waits for that. */
-function abandon(attempt: Attempt, limit: Limit): void {
+function abandon(attempt: Attempt, limit: Limit, url: string): void {
   if (attempt.isAnswered) return;
-  answer(attempt, limit.problem(outcomeOfLeaving(attempt.isSent)));
+  answer(attempt, limit.problem(outcomeOfLeaving(attempt.isSent), url));
   if (attempt.flight?.attempts.every((other) => other.isAnswered)) attempt.flight.limit.abort();
 }

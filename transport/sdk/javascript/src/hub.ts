@@ -228,7 +228,10 @@ export class Hub {
     const s = group.isSingle ? members[0] : undefined;
     const headers = headersFor(group.token, this.settings.attempt, s?.reading);
     const request = { method: "POST", headers, seconds: this.settings.silence };
-    if (!s) return { ...request, path: "/streams", body: members.map((m) => m.line()).join("\n") };
+    if (!s) {
+      const body = members.map((m) => m.line()).join("\n");
+      return { ...request, path: "/streams", body, firstSeconds: this.settings.attempt + 1 };
+    }
     if (s.after) headers["Last-Event-ID"] = s.after;
     if (s.kind === "follow") {
       return { ...request, path: `/queries/${segment(s.name)}?follow`, body: s.args };

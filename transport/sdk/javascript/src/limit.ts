@@ -39,10 +39,11 @@ export class Limit {
     return this.cause === "time";
   }
 
-  /** Returns the problem of an attempt that the limit has ended. */
-  problem(outcome: Outcome): Problem {
+  /** Returns the problem of an attempt that the limit has ended, perhaps at a URL. */
+  problem(outcome: Outcome, url?: string): Problem {
+    const at = url ? `${url}: ` : "";
     const [error, message] = this.isTimedOut
-      ? ["no_answer", `the call has timed out after ${this.seconds + this.grace} s`]
+      ? ["no_answer", `${at}the call has timed out after ${this.seconds + this.grace} s`]
       : ["cancelled", "the call was cancelled, or the client is closed"];
     return new Problem(error, message, outcome, CANCELLED);
   }

@@ -5,7 +5,7 @@ import { type Reply, replyOf, start } from "./http.js";
 import type { ClientOptions } from "./options.js";
 import { ofOwnFetch } from "./outcomes.js";
 import { now, onAbort, randomId } from "./platform.js";
-import { Search } from "./search.js";
+import { SILENT_SECONDS, Search } from "./search.js";
 
 const OLD_SECONDS = 60; // after which a node without batches or order is asked for them again
 
@@ -18,6 +18,8 @@ export interface Request {
   headers: Fields;
   /** For how long the node may be quiet. */
   seconds: number;
+  /** The time for the response to begin, if that is less. */
+  firstSeconds?: number;
 }
 
 export type { Reply };
@@ -76,19 +78,23 @@ export class Node {
     });
   }
 
-  /** Ends the request if this node has not been heard, and another answers. */
+  /** Ends the request if this node is quiet, and another answers. */
   private sendOrMove<T>(
     request: Request,
     signal: AbortSignal,
     read: (reply: Reply) => Promise<T>,
   ): Promise<T | Problem> {
-    if (this.isHeard || !this.newSearch || signal.aborted) {
-      return this.transfer(request, signal, read);
-    }
+    if (!this.newSearch || signal.aborted) return this.transfer(request, signal, read);
     if (!this.search || this.search.hasEnded) this.search = this.newSearch(request);
-    const [search, limit] = [this.search, new AbortController()];
+    const [search, limit, began] = [this.search, new AbortController(), now()];
     const leave = (): void => limit.abort();
-    const stop = onAbort(signal, leave);
+    const stop = onAbort(signal, () => {
+      // Otherwise callers with less patience than a search would stay with a silent node. This
+      // must be done at once, as the next call may begin before the request has ended.
+      if (!search.hasEnded && now() - began > SILENT_SECONDS) this.isHeard = false;
+      search.remove(leave);
+      leave();
+    });
     search.add(leave);
     const hear = (reply: Reply): Promise<T> => {
       this.isHeard = true;
@@ -105,20 +111,22 @@ export class Node {
 
   /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
   async transfer<T>(
-    { method, path, body, headers, seconds }: Request,
+    { method, path, body, headers, seconds, firstSeconds = seconds }: Request,
     signal: AbortSignal,
     read: (reply: Reply) => Promise<T>,
   ): Promise<T | Problem> {
     if (signal.aborted) return lost(this.url, "the request was cancelled");
     const { response, abort } = start(this.url, { method, path, body, headers }, this.fetcher);
-    let timer = setTimeout(abort, 1000 * seconds);
+    let timer = setTimeout(abort, 1000 * Math.min(firstSeconds, seconds));
     const hear = (): void => {
       clearTimeout(timer);
       timer = setTimeout(abort, 1000 * seconds);
     };
     signal.addEventListener("abort", abort);
     try {
-      return await read(replyOf(this.url, await response, hear));
+      const incoming = await response;
+      if (firstSeconds < seconds) hear();
+      return await read(replyOf(this.url, incoming, hear));
     } catch (error) {
       const problem = lost(this.url, error);
       return this.fetcher ? ofOwnFetch(problem) : problem;

@@ -5,16 +5,19 @@ import type { Node, Request } from "./nodes.js";
 
 /** After this time without a response, the other nodes are asked. */
 export const SILENT_SECONDS = 0.2;
+const HEARD_SECONDS = 1.5; // for a node that has been heard, as leaving it ends its requests
 
 // The node itself is asked first, so that one which is only busy with the request is kept.
-const HEAD_START_SECONDS = 0.05;
+const HEAD_START = 0.25; // of that time
 
-/** Watches the requests to a node that has not been heard. It sends nothing if that is quick. */
+/** Watches the requests to a node until one has a response. It sends nothing if that is quick. */
 export class Search {
+  hasEnded = false;
   /** Each ends a request, because another node has answered. */
   private readonly requests = new Set<() => void>();
-  private readonly limit = new AbortController();
-  private readonly timers: ReturnType<typeof setTimeout>[];
+  /** Ends the questions, once there are some. */
+  private limit: AbortController | undefined;
+  private timer: ReturnType<typeof setTimeout>;
 
   /** found is called with the first node that answers. */
   constructor(
@@ -23,14 +26,12 @@ export class Search {
     private readonly model: Request,
     private readonly found: (node: Node) => void,
   ) {
-    this.timers = [
-      setTimeout(() => void this.ask(node), 1000 * (SILENT_SECONDS - HEAD_START_SECONDS)),
-      setTimeout(() => others.forEach((other) => void this.ask(other)), 1000 * SILENT_SECONDS),
-    ];
-  }
-
-  get hasEnded(): boolean {
-    return this.limit.signal.aborted;
+    const ms = 1000 * (node.isHeard ? HEARD_SECONDS : SILENT_SECONDS);
+    const askOthers = (): void => others.forEach((other) => void this.ask(other));
+    this.timer = setTimeout(() => {
+      this.timer = setTimeout(askOthers, HEAD_START * ms);
+      void this.ask(node);
+    }, (1 - HEAD_START) * ms);
   }
 
   add(leave: () => void): void {
@@ -43,13 +44,15 @@ export class Search {
   }
 
   end(): void {
-    for (const timer of this.timers) clearTimeout(timer);
-    this.limit.abort();
+    this.hasEnded = true;
+    clearTimeout(this.timer);
+    this.limit?.abort();
   }
 
   /** Sends an empty batch. A node of any version refuses that by itself, and changes nothing. */
   private async ask(node: Node): Promise<void> {
     const request = { ...this.model, method: "POST", path: "/batch", body: "" };
+    this.limit ??= new AbortController();
     const problem = await node.transfer(request, this.limit.signal, problemOf);
     const isOfNode = problem.outcome === "declined";
     if (this.hasEnded || !isOfNode || problem.isTransient || problem.wrongUrl !== undefined) return;

@@ -117,11 +117,33 @@ test("a new client does not wait for silent hosts", async (t) => {
 
 test("a client leaves a host that has fallen silent, although its calls end first", async (t) => {
   let isDown = false;
-  const client = connect(t, [(await proxy(t, () => (isDown ? never : undefined))).url, url]);
+  const p = await proxy(t, () => (isDown ? never : undefined));
+  const client = connect(t, [p.url, url]);
   await client.query("user");
   isDown = true;
-  await client.query("user", [], { timeout: 0.5 }).catch(() => undefined);
+  const { message } = await failure(client.query("user", [], { timeout: 0.5 }));
+  assert.ok(message.includes(`${p.url}/v1: the call has timed out`), message);
   assert.equal(await client.query("user"), "ann");
+});
+
+test("calls and new streams leave a host that has fallen silent", async (t) => {
+  let isDown = false;
+  const [name, p] = [randomUUID(), await proxy(t, () => (isDown ? never : undefined))];
+  const clients = range(3).map(() => connect(t, [p.url, url], { silence: 60 }));
+  await Promise.all(clients.map((client) => client.call("echo", [1])));
+  isDown = true;
+  const [events, users] = [clients[0].watch(name), clients[1].follow("user")];
+  const [event, user, ...results] = await Promise.all([
+    events.next({ timeout: 30 }), users.next({ timeout: 30 }),
+    clients[0].call("add", [name]), clients[2].call("echo", [2]),
+  ]);
+  assert.deepEqual([event.value.value, user.value, results], [1, "ann", [1, 2]]);
+});
+
+test("a stream that connects waits for attempt, not for silence", async (t) => {
+  const p = await proxy(t, () => (p.seen.length === 1 ? never : undefined));
+  const users = connect(t, p.url, { attempt: 1, silence: 60 }).follow("user");
+  assert.equal((await users.next({ timeout: 30 })).value, "ann");
 });
 
 test("a client asks no other node while its own answers", async (t) => {
