@@ -39,6 +39,13 @@ type signature struct {
 	doc        []string // paragraphs
 }
 
+// pythonTimeout passes the option timeout only if it is given: the package of 0.6 lacks it.
+const pythonTimeout = `
+
+def _timeout(seconds: Optional[float]) -> Dict[str, Any]:
+    return {} if seconds is None else {"timeout": seconds}
+`
+
 // option is a keyword parameter of a method, and that of the client which gets it.
 type option struct{ name, target, annotation string }
 
@@ -83,6 +90,11 @@ func pythonOf(s definitions.Script) string {
 		}
 	}
 	helpers := py.converter.code(py)
+	if len(s.Functions) > 0 {
+		helpers += pythonTimeout
+		py.use("Any")
+		py.use("Dict")
+	}
 	imports := ""
 	if len(py.imports) > 0 {
 		names := slices.Sorted(maps.Keys(py.imports))
@@ -144,6 +156,11 @@ func (py *python) method(g signature, name, verb string, isAsync bool) string {
 		py.use(word.FindString(o.annotation))
 		parameters = append(parameters, name+": "+o.annotation+" = None")
 		args = append(args, o.target+"="+name)
+	}
+	if verb != "follow" {
+		name := locals.take("timeout")
+		parameters = append(parameters, name+": "+py.generic("Optional", "float")+" = None")
+		args = append(args, "**_timeout("+name+")")
 	}
 	head, await := "def ", ""
 	if isAsync && (verb == "call" || verb == "query") {

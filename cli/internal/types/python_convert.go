@@ -21,7 +21,7 @@ var pythonConvert string
 var pythonStreams string
 
 // pythonHelpers are the names in that code which a generated one could hide.
-const pythonHelpers = "_TYPES _Converting _ConvertingStream _AsyncConvertingStream"
+const pythonHelpers = "_TYPES _Converting _ConvertingStream _AsyncConvertingStream _timeout"
 
 // pythonInstances has the classes of the values of each basic type.
 var pythonInstances = map[string]string{

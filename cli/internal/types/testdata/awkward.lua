@@ -57,6 +57,10 @@ function commands.put(key, self, from, wait, idempotency_key, result)
   return { key, self, from or "", wait, idempotency_key or "", result or "" }
 end
 
+---@param timeout string
+---@return string
+function commands.expire(timeout) return timeout end
+
 ---@param userId integer
 ---@param user_id string
 ---@return string

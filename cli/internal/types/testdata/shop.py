@@ -29,6 +29,10 @@ class Order(_Order, total=False):
 Status = Literal["open", "paid"]
 
 
+def _timeout(seconds: Optional[float]) -> Dict[str, Any]:
+    return {} if seconds is None else {"timeout": seconds}
+
+
 class ShopClient:
     """A shop with typed orders."""
 
@@ -43,6 +47,7 @@ class ShopClient:
         *,
         idempotency_key: Any = None,
         wait: Optional[float] = None,
+        timeout: Optional[float] = None,
     ) -> Order:
         """Places an order.
 
@@ -53,6 +58,7 @@ class ShopClient:
             {"customer": customer, "lines": lines, "note": note},
             key=idempotency_key,
             wait=wait,
+            **_timeout(timeout),
         )
         return result
 
@@ -63,6 +69,7 @@ class ShopClient:
         read: Optional[tidelock.ReadLevel] = None,
         max_stale: Optional[float] = None,
         at_least: Optional[int] = None,
+        timeout: Optional[float] = None,
     ) -> Optional[Order]:
         result: Optional[Order] = self.client.query(
             "order",
@@ -70,6 +77,7 @@ class ShopClient:
             read=read,
             max_stale=max_stale,
             at_least=at_least,
+            **_timeout(timeout),
         )
         return result
 
@@ -97,6 +105,7 @@ class AsyncShopClient:
         *,
         idempotency_key: Any = None,
         wait: Optional[float] = None,
+        timeout: Optional[float] = None,
     ) -> Order:
         """Places an order.
 
@@ -107,6 +116,7 @@ class AsyncShopClient:
             {"customer": customer, "lines": lines, "note": note},
             key=idempotency_key,
             wait=wait,
+            **_timeout(timeout),
         )
         return result
 
@@ -117,6 +127,7 @@ class AsyncShopClient:
         read: Optional[tidelock.ReadLevel] = None,
         max_stale: Optional[float] = None,
         at_least: Optional[int] = None,
+        timeout: Optional[float] = None,
     ) -> Optional[Order]:
         result: Optional[Order] = await self.client.query(
             "order",
@@ -124,6 +135,7 @@ class AsyncShopClient:
             read=read,
             max_stale=max_stale,
             at_least=at_least,
+            **_timeout(timeout),
         )
         return result
 

@@ -3,6 +3,7 @@
 import asyncio
 import sys
 from typing import List
+from unittest import mock
 
 import tidelock
 from of_testdata_awkward import (
@@ -61,6 +62,14 @@ assert [[key for key, _ in page["rows"]] for page in pages] == [[1, 2], [3]]
 assert pages[1]["rows"] == [(3, {"at": 5, "tags": {1: "a"}})]
 assert list(a.pages_visits(2, pages[0]["cursor"], read="stale")) == pages[1:]
 assert list(a.pages_nothing()) == [a.nothing()] == [{"rows": []}]
+
+assert a.expire(timeout="t", timeout_=60) == "t"
+assert list(a.pages_visits(2, timeout=60)) == pages
+with mock.patch.object(a.client, "call") as call:
+    a.expire("t", timeout_=0)
+    assert call.call_args[1]["timeout"] == 0
+    a.expire("t")
+    assert "timeout" not in call.call_args[1]  # which the package of 0.6 would refuse
 
 assert a.query_put_("r", read_="stale")["read"] == "r"
 with a.follow_put_("f") as results:
