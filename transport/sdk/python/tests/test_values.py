@@ -69,6 +69,9 @@ class Values(Case):
         self.assertIsInstance(raised.exception.__cause__, AttributeError)
         self.assertRaisesRegex(TypeError, "encode has left a set",
                                self.connect(encode=lambda v: v).call, "echo", [{1}])
+        self.assertRaisesRegex(TypeError, r"args\.value\.tags: encode has returned None for a set",
+                               self.connect(encode=lambda v: None).call, "echo",
+                               {"value": {"tags": {1}}})
         self.assertRaisesRegex(TypeError, "encode must be", self.connect, encode=1)
 
     def test_that_cannot_be_sent_are_named(self) -> None:

@@ -176,10 +176,13 @@ def _convert(v: object, encode: Optional[Encode]) -> object:
         raise _Unfit(TypeError, f"a script has no value like {type(v).__name__}; convert it first, "
                      "or give the client the option encode")
     try:
-        return encode(v)
+        encoded = encode(v)
     except Exception as error:
         raise _Unfit(ValueError if isinstance(error, ValueError) else TypeError,
                      f"encode has failed for a {type(v).__name__}: {error!r}") from error
+    if encoded is None:  # as from a function that has no branch for the type
+        raise _Unfit(TypeError, f"encode has returned None for a {type(v).__name__}")
+    return encoded
 
 
 def _untagged(table: Dict[str, Any]) -> object:
