@@ -3,7 +3,7 @@
 import type { Reply } from "./nodes.js";
 import { type Outcome, lacksRoute, mayHideRoute } from "./outcomes.js";
 import { outcomeOfLine, outcomeOfLoss, outcomeOfResponse } from "./outcomes.js";
-import { isHandshakeFault } from "./platform.js";
+import { isHandshakeFault, isOfOtherAuthority } from "./platform.js";
 
 const MAX_BACKOFF_SECONDS = 2;
 const TRANSIENT_STATUSES = [0, 408, 421, 429, 502, 503, 504];
@@ -87,7 +87,11 @@ export class Problem {
 
 export function lost(url: string, error: unknown): Problem {
   const cause = (error as { cause?: unknown } | undefined)?.cause ?? error;
-  const problem = new Problem("no_answer", `${url}: ${String(cause)}`, outcomeOfLoss(error));
+  const remedy = isOfOtherAuthority(cause)
+    ? "; set NODE_EXTRA_CA_CERTS to the ca.pem of the node's authority"
+    : "";
+  const message = `${url}: ${String(cause)}${remedy}`;
+  const problem = new Problem("no_answer", message, outcomeOfLoss(error));
   if (isHandshakeFault(error)) problem.wrongUrl = url;
   return problem;
 }

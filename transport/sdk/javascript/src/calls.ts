@@ -144,7 +144,8 @@ export class Calls {
         const pause = limit.isReached ? undefined : retries.pauseAfter(call, problem);
         if (pause === undefined || (pause > 0 && now() + pause > limit.deadline)) {
           noteLastAttempt(call, problem);
-          return limit.isTimedOut ? retries.last ?? problem : problem;
+          const reason = limit.isTimedOut ? retries.last ?? problem : problem;
+          return this.dispatcher.explain(reason, limit.began);
         }
         if (pause > 0) await limit.sleep(pause);
       }

@@ -43,6 +43,10 @@ export class Dispatcher {
     return this.nodes.urls;
   }
 
+  explain(problem: Problem, since: number): Problem {
+    return this.nodes.explain(problem, since);
+  }
+
   /** Gives a command its place in the order. Later ones wait until end is called for it. */
   begin(call: Call): void {
     if (call.kind === "command") this.entrance.begin(call);

@@ -8,6 +8,7 @@ const MAX_TIMER_MS = 2 ** 31 - 1; // a longer timer would fire at once
 
 /** Ends a call at its deadline, by its signal, or when the client is closed. */
 export class Limit {
+  readonly began = now();
   /** No pause for a further attempt may last beyond this time. */
   readonly deadline: number;
   /** Ends the step that the call is in. */
@@ -23,7 +24,7 @@ export class Limit {
     readonly signal: AbortSignal | undefined,
     closed: AbortSignal,
   ) {
-    this.deadline = now() + seconds;
+    this.deadline = this.began + seconds;
     const ms = Math.min(Math.ceil(1000 * (seconds + grace)), MAX_TIMER_MS);
     this.timer = setTimeout(() => this.reach("time"), ms);
     const cancel = (): void => this.reach("signal");

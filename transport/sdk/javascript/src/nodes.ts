@@ -30,6 +30,8 @@ export class Node {
   isHeard = false;
   /** Begins a search for a request. Undefined if there is no other node. */
   newSearch: ((request: Request) => Search) | undefined;
+  /** The last failure to set up TLS with it. */
+  mistake: { readonly message: string; readonly time: number } | undefined;
   private search: Search | undefined;
   private oldUntil = 0;
   private unorderedUntil = 0;
@@ -129,6 +131,7 @@ export class Node {
       return await read(replyOf(this.url, incoming, hear));
     } catch (error) {
       const problem = lost(this.url, error);
+      if (problem.wrongUrl !== undefined) this.mistake = { message: problem.message, time: now() };
       return this.fetcher ? ofOwnFetch(problem) : problem;
     } finally {
       abort(); // or the rest of the body would hold the connection
@@ -158,6 +161,13 @@ export class Nodes {
           if (this.current === node) this.current = found;
         });
     }
+  }
+
+  /** Adds to a missing answer a recent mistake at another node, which may be the real cause. */
+  explain(problem: Problem, since: number): Problem {
+    if (problem.error !== "no_answer" || problem.wrongUrl !== undefined) return problem;
+    const mistake = this.all.find((node) => node.mistake && node.mistake.time >= since)?.mistake;
+    return mistake ? problem.with({ message: `${problem.message}; ${mistake.message}` }) : problem;
   }
 
   /** Goes on to the next node, unless another failure has already done so. */

@@ -89,12 +89,16 @@ export function checkOptions(of: string, options: unknown, valid: readonly strin
 // such as 600 and 3600.
 const looksLikeMs = (n: number): boolean => n >= 500 && n % 250 === 0;
 
+/** @internal Returns a value for a message, in which "5" must not look like 5. */
+export const shown = (value: unknown): string =>
+  typeof value === "string" ? `the text ${JSON.stringify(value)}` : String(value);
+
 const warned = new Set<string>();
 
 /** @internal Returns a time, or throws a TypeError. It warns once of each option's unit. */
 export function checkedSeconds(name: string, seconds: number): number {
   if (typeof seconds !== "number" || !(seconds >= 0)) {
-    throw new TypeError(`${name} must be a number of seconds from 0 on, got ${String(seconds)}`);
+    throw new TypeError(`${name} must be a number of seconds from 0 on, got ${shown(seconds)}`);
   }
   if (looksLikeMs(seconds) && !warned.has(name)) {
     warned.add(name);

@@ -63,6 +63,12 @@ export function onAbort(signal: AbortSignal | undefined, listener: () => void): 
   return () => all.delete(listener);
 }
 
+/** Reports whether an error says that a certificate is not of an authority that Node trusts. */
+export function isOfOtherAuthority(cause: unknown): boolean {
+  const codes = /^UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|SELF_SIGNED_CERT|^CERT_SIGNATURE_FAILURE$/;
+  return codes.test(String((cause as { code?: unknown } | undefined)?.code));
+}
+
 /**
  * Reports whether an error says that TLS cannot be set up: one side does not accept the other's
  * certificate, or the port is not for TLS. Browsers do not tell.

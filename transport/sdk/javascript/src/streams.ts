@@ -4,7 +4,7 @@ import type { ErrorLine } from "./answers.js";
 import { Refused } from "./errors.js";
 import { Feed, type Source } from "./feed.js";
 import type { Message, Subscription } from "./hub.js";
-import { type StreamOptions, checkOptions } from "./options.js";
+import { type StreamOptions, checkOptions, shown } from "./options.js";
 import { now } from "./platform.js";
 
 export interface NextOptions {
@@ -151,7 +151,7 @@ function timeoutOf(options: NextOptions | undefined): number {
   checkOptions("next", options, ["timeout"]);
   const timeout = options?.timeout ?? Infinity;
   if (typeof timeout === "number" && timeout >= 0) return timeout;
-  throw new TypeError(`timeout must be a number of seconds from 0 on, got ${timeout}`);
+  throw new TypeError(`timeout must be a number of seconds from 0 on, got ${shown(timeout)}`);
 }
 
 function itemOf(kind: Subscription["kind"], { id, event, value, from, to }: Message): unknown {

@@ -100,6 +100,20 @@ test("times are checked, and milliseconds get one warning", async (t) => {
     assert.throws(() => new Client(url, { timeout }), TypeError);
     await assert.rejects(direct.call("echo", [1], { timeout }), TypeError);
   }
+  assert.throws(() => new Client(url, { timeout: "5" }), /got the text "5"/);
+  await assert.rejects(connect(t, url).follow("user").next({ timeout: "5" }), /got the text "5"/);
+});
+
+test("a wrong authority names its remedy, also beside a silent host", async (t) => {
+  const cause = { code: "UNABLE_TO_VERIFY_LEAF_SIGNATURE" };
+  const fetch = (to, { signal }) => new Promise((_, reject) => {
+    if (to.includes("wrong")) reject(Object.assign(new TypeError(), { cause }));
+    signal.addEventListener("abort", () => reject(signal.reason));
+  });
+  for (const hosts of [["wrong"], ["silent", "wrong"], ["wrong", "silent"]]) {
+    const client = connect(t, hosts.map((host) => `https://${host}`), { fetch, timeout: 2 });
+    await assert.rejects(client.query("user"), /wrong.*NODE_EXTRA_CA_CERTS/);
+  }
 });
 
 test("a new client does not wait for silent hosts", async (t) => {

@@ -193,6 +193,19 @@ class Mistakes(Both):
             with self.assertRaisesRegex(tidelock.Refused, want):
                 self.connect(url, url).follow("count", [self.name]).next(10)
 
+    def test_name_the_remedy_for_an_authority_also_beside_a_silent_host(self) -> None:
+        silent = self.silent().url
+        for urls in [self.secure], [silent, self.secure], [self.secure, silent]:
+            with self.assertRaisesRegex(tidelock.Refused, "CERTIFICATE_VERIFY_FAILED.*tls="):
+                self.connect(*urls, timeout=3).query("count", [self.name])
+
+    def test_include_a_time_as_text(self) -> None:
+        text: Any = "5"
+        client, want = self.connect(), "timeout must be a number of seconds, got the text '5'"
+        self.assertRaisesRegex(TypeError, want, self.connect, timeout=text)
+        self.assertRaisesRegex(TypeError, want, setattr, client, "timeout", text)
+        self.assertRaisesRegex(TypeError, want, client.query, "user", timeout=text)
+
     def test_of_some_urls_fail_nothing(self) -> None:
         urls = *self.wrong.values(), open_url()
         self.assertEqual(self.connect(*urls).call("add", [self.name]), 1)

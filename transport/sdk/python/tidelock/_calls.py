@@ -195,7 +195,8 @@ class Calls:
         call.give_up(problem)
         if call.ticket:
             call.ticket.session.is_retired = True
-        return earlier if earlier and problem.is_late else problem  # it says more
+        reason = earlier if earlier and problem.is_late else problem  # it says more
+        return self._nodes.explain(reason, began)
 
     async def _pause(self, call: Call, seconds: float) -> None:
         try:
@@ -233,7 +234,14 @@ class Calls:
         return answer
 
 
+def refuse_text(name: str, seconds: object) -> None:
+    """Raises TypeError for a time such as "5", as it comes from the environment."""
+    if isinstance(seconds, str):
+        raise TypeError(f"{name} must be a number of seconds, got the text {seconds!r}")
+
+
 def checked_timeout(seconds: float) -> float:
+    refuse_text("timeout", seconds)
     if isinstance(seconds, bool) or not isinstance(seconds, (int, float)):
         raise TypeError(f"timeout must be a number of seconds, got {type(seconds).__name__}")
     if not seconds >= 0:

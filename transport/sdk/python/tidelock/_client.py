@@ -7,6 +7,7 @@ import weakref
 from typing import (Any, AsyncIterator, Dict, Generic, Iterable, Iterator, List, Literal,
                     Mapping, Optional, Type, TypeVar, Union, cast, get_args)
 
+from ._calls import refuse_text
 from ._engine import Engine
 from ._hub import Subscription
 from ._nodes import Settings, base_url, checked_name
@@ -20,6 +21,8 @@ T = TypeVar("T")
 
 ReadLevel = Literal["linearizable", "lease", "bounded", "stale"]
 
+_TIMES = "attempt", "timeout", "silence"
+
 
 class _Option(Generic[T]):
     """An option that may be read and changed as an attribute of the client."""
@@ -31,6 +34,8 @@ class _Option(Generic[T]):
         return cast(T, self if client is None else getattr(client._settings, self._name))
 
     def __set__(self, client: "_Base", value: T) -> None:
+        if self._name in _TIMES:
+            refuse_text(self._name, value)
         setattr(client._settings, self._name, value)
         client._engine().hub.wake_all()  # their readers compare the token
 
@@ -59,6 +64,8 @@ class _Base:
         bases = [base_url(url, machine) for url in ([cast(str, urls)] if is_one else urls)]
         if not bases:
             raise ValueError("a client needs at least one URL")
+        for name in _TIMES:
+            refuse_text(name, getattr(settings, name))
         if not 0 < attempt <= 60:
             raise ValueError(f"attempt must be above 0 and at most 60 seconds, got {attempt}")
         if tls is not None and not isinstance(tls, ssl.SSLContext):

@@ -24,6 +24,9 @@ _FAILURES = (OSError, http.client.HTTPException, ValueError, LookupError, TypeEr
 # The reasons of OpenSSL for a certificate that either side rejects, and for a port without TLS.
 _BAD_CERTIFICATE = re.compile("CERTIFICATE|UNKNOWN_CA")
 _BAD_PROTOCOL = re.compile("VERSION|PROTOCOL|RECORD_LAYER|HANDSHAKE_FAILURE")
+# The codes of OpenSSL for a certificate that no trusted authority has signed.
+_OF_OTHER_AUTHORITY = (2, 7, 18, 19, 20, 21)
+_REMEDY = "; pass the node's authority, as in tls=ssl.create_default_context(cafile=\"ca.pem\")"
 
 
 class NoAnswer(Exception):
@@ -161,7 +164,8 @@ class Link:
                 shut_down(sock)
             sock.close()
         if isinstance(error, _FAILURES):
-            raise NoAnswer(f"{connections.url.geturl()}: {error!r}", self._is_sent,
+            remedy = _REMEDY if getattr(error, "verify_code", 0) in _OF_OTHER_AUTHORITY else ""
+            raise NoAnswer(f"{connections.url.geturl()}: {error!r}{remedy}", self._is_sent,
                            self._is_mistake(error)) from error
 
     async def connect(self) -> None:

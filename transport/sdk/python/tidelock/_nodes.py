@@ -12,7 +12,7 @@ from typing import Callable, Dict, Iterable, Optional
 
 from ._http import Connections, Link, NoAnswer, Request
 from ._jobs import Flag, Interrupt, Loop, Wait
-from ._outcomes import Problem
+from ._outcomes import Problem, lost
 from ._sockets import Patience
 from ._tokens import Token
 from ._values import Encode
@@ -44,6 +44,7 @@ class Node:
         self.url, self.path = url, url[len(root):]  # path: of the machine, below the root
         self.connections = Connections(root, tls)
         self.left_at = self.mistaken_at = self._old_until = 0.0
+        self.mistake = ""  # the message of the last one
         self.probes: Dict[Node, Interrupt] = {}  # those that run because this node is quiet
 
     def is_old(self) -> bool:
@@ -83,12 +84,19 @@ class Nodes:
         if problem.lacks_route:
             node.mark_old()
         if problem.is_mistake:
-            node.mistaken_at = time.monotonic()
+            node.mistake, node.mistaken_at = problem.message, time.monotonic()
         if problem.blames_node():
             self.leave(node)
 
     def are_all_mistaken(self, since: float) -> bool:
         return all(node.mistaken_at >= since for node in self.all)
+
+    def explain(self, problem: Problem, since: float) -> Problem:
+        """Adds to a missing answer a recent mistake at another node, which may be the cause."""
+        mistakes = [node.mistake for node in self.all if node.mistaken_at >= since]
+        if problem.code != "no_answer" or problem.is_mistake or not mistakes:
+            return problem
+        return dataclasses.replace(problem, message=f"{problem.message}; {mistakes[0]}")
 
     def leave(self, node: Node, successor: Optional[Node] = None) -> bool:
         """Goes on to another node, by default the next, unless another failure has done so."""
@@ -115,7 +123,7 @@ class Nodes:
     async def _probe(self, node: Node, quiet: Node, since: float, delay: float) -> None:
         """Moves the client to a node if that answers before the quiet one does."""
         try:
-            with contextlib.suppress(NoAnswer, InterruptedError):
+            with contextlib.suppress(InterruptedError):
                 await Wait(Flag(), time.monotonic() + delay)
                 if quiet.connections.heard_at > since or not await self._lives(node, quiet):
                     return
@@ -124,6 +132,9 @@ class Nodes:
                 if quiet.connections.heard_at <= since and self.leave(quiet, node):
                     for interrupt in quiet.connections.active.copy():
                         interrupt.set()
+        except NoAnswer as error:
+            if error.is_mistake:
+                self.note(node, lost(error))
         finally:
             with self._lock:
                 del quiet.probes[node]
