@@ -42,7 +42,7 @@ function queries.left(item)
   return stock:get(item) or 0
 end
 
--- Tests and the simulator check this after each command.
+-- The tests in Lua and the simulator check this after commands; a running node does not.
 local function invariant()
   local missing = (totals:get("received") or 0) - (totals:get("sold") or 0)
   for item, count in stock:pairs() do
