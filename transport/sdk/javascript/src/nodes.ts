@@ -124,7 +124,8 @@ export class Node {
       clearTimeout(timer);
       timer = setTimeout(abort, 1000 * seconds);
     };
-    signal.addEventListener("abort", abort);
+    if (signal.aborted) abort(); // the caller's own fetch has run meanwhile
+    else signal.addEventListener("abort", abort);
     try {
       const incoming = await response;
       if (firstSeconds < seconds) hear();
