@@ -244,6 +244,10 @@ function onAbort(signal, listener) {
   all.add(listener);
   return () => all.delete(listener);
 }
+function isOfOtherAuthority(cause) {
+  const codes = /^UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|SELF_SIGNED_CERT|^CERT_SIGNATURE_FAILURE$/;
+  return codes.test(String(cause?.code));
+}
 function isHandshakeFault(error) {
   const fault = error?.cause ?? error;
   const codes = /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^INVALID_(CA|PURPOSE)$|ALERT_UNKNOWN_CA$/;
@@ -368,6 +372,7 @@ function isRefusal(call, problem) {
   const mayDiffer = problem.error === "key_reused" || problem.status === 413;
   return problem.outcome === "refused" && !(mayDiffer && call.mayBeApplied);
 }
+var mayApplyTwice = (call) => !call.ticket && (call.mayBeApplied || call.wasPutOff);
 function noteRefusal(call, problem) {
   call.mayBeApplied && (call.mayBeApplied = problem.wait !== void 0 && call.key !== void 0);
   call.wasPutOff = false;
@@ -419,6 +424,8 @@ var Problem = class {
     this.isHidden = false;
     /** A proxy has forbidden the request, perhaps for what one of its calls contains. */
     this.isBlocked = false;
+    /** A node or a proxy has answered 401. */
+    this.rejectsToken = false;
     /** The request was ended because another node has answered first. */
     this.hasMoved = false;
     /** The number of calls in the request that has failed. */
@@ -450,7 +457,9 @@ var Problem = class {
 };
 function lost(url, error) {
   const cause = error?.cause ?? error;
-  const problem = new Problem("no_answer", `${url}: ${String(cause)}`, outcomeOfLoss(error));
+  const remedy = isOfOtherAuthority(cause) ? "; set NODE_EXTRA_CA_CERTS to the ca.pem of the node's authority" : "";
+  const message = `${url}: ${String(cause)}${remedy}`;
+  const problem = new Problem("no_answer", message, outcomeOfLoss(error));
   if (isHandshakeFault(error))
     problem.wrongUrl = url;
   return problem;
@@ -458,6 +467,7 @@ function lost(url, error) {
 function problemIn(line) {
   const problem = new Problem(line.error, line.message ?? "", outcomeOfLine(line), line.status);
   problem.retryAfter = (line.retry_after_ms ?? 0) / 1e3;
+  problem.rejectsToken = line.status === 401;
   if (line.waits)
     problem.wait = (line.wait_ms || Infinity) / 1e3;
   return problem;
@@ -470,14 +480,19 @@ async function problemOf(reply) {
     const message = `${url}: the request is too large for a proxy; raise its limit, which is client_max_body_size in nginx`;
     return new Problem("too_large", message, outcomeOfResponse(reply), status);
   }
-  const outcome = outcomeOfResponse(reply, body);
+  const [outcome, rejectsToken] = [outcomeOfResponse(reply, body), status === 401];
   if (!body) {
     const message = `${url}: a proxy has answered ${status}`;
-    return new Problem("no_answer", message, outcome).with({ retryAfter, isHidden: mayHideRoute(status), isBlocked: status === 403 });
+    return new Problem("no_answer", message, outcome).with({
+      retryAfter,
+      rejectsToken,
+      isHidden: mayHideRoute(status),
+      isBlocked: status === 403
+    });
   }
   const problem = new Problem(body.error, body.message ?? "", outcome, status);
   const wrongUrl = OF_SETTINGS.includes(`${status} ${body.error}`) ? url : void 0;
-  return problem.with({ retryAfter, wrongUrl, lacksRoute: lacksRoute(status, body) });
+  return problem.with({ retryAfter, rejectsToken, wrongUrl, lacksRoute: lacksRoute(status, body) });
 }
 function errorIn(text, status) {
   try {
@@ -498,7 +513,8 @@ var Limit = class {
     this.seconds = seconds;
     this.grace = grace;
     this.signal = signal;
-    this.deadline = now() + seconds;
+    this.began = now();
+    this.deadline = this.began + seconds;
     const ms = Math.min(Math.ceil(1e3 * (seconds + grace)), MAX_TIMER_MS);
     this.timer = setTimeout(() => this.reach("time"), ms);
     const cancel = () => this.reach("signal");
@@ -512,9 +528,10 @@ var Limit = class {
   get isTimedOut() {
     return this.cause === "time";
   }
-  /** Returns the problem of an attempt that the limit has ended. */
-  problem(outcome) {
-    const [error, message] = this.isTimedOut ? ["no_answer", `the call has timed out after ${this.seconds + this.grace} s`] : ["cancelled", "the call was cancelled, or the client is closed"];
+  /** Returns the problem of an attempt that the limit has ended, perhaps at a URL. */
+  problem(outcome, url) {
+    const at = url ? `${url}: ` : "";
+    const [error, message] = this.isTimedOut ? ["no_answer", `${at}the call has timed out after ${this.seconds + this.grace} s`] : ["cancelled", "the call was cancelled, or the client is closed"];
     return new Problem(error, message, outcome, CANCELLED);
   }
   /** Resolves as a promise that never rejects does, or to undefined at the limit. */
@@ -554,10 +571,11 @@ function checkOptions(of, options, valid) {
   }
 }
 var looksLikeMs = (n) => n >= 500 && n % 250 === 0;
+var shown = (value) => typeof value === "string" ? `the text ${JSON.stringify(value)}` : String(value);
 var warned = /* @__PURE__ */ new Set();
 function checkedSeconds(name, seconds) {
   if (typeof seconds !== "number" || !(seconds >= 0)) {
-    throw new TypeError(`${name} must be a number of seconds from 0 on, got ${String(seconds)}`);
+    throw new TypeError(`${name} must be a number of seconds from 0 on, got ${shown(seconds)}`);
   }
   if (looksLikeMs(seconds) && !warned.has(name)) {
     warned.add(name);
@@ -925,23 +943,23 @@ function startByFetch(url, request, fetcher) {
 
 // src/search.ts
 var SILENT_SECONDS = 0.2;
-var HEAD_START_SECONDS = 0.05;
+var HEARD_SECONDS = 1.5;
+var HEAD_START = 0.25;
 var Search = class {
   /** found is called with the first node that answers. */
   constructor(node, others, model, found) {
     this.node = node;
     this.model = model;
     this.found = found;
+    this.hasEnded = false;
     /** Each ends a request, because another node has answered. */
     this.requests = /* @__PURE__ */ new Set();
-    this.limit = new AbortController();
-    this.timers = [
-      setTimeout(() => void this.ask(node), 1e3 * (SILENT_SECONDS - HEAD_START_SECONDS)),
-      setTimeout(() => others.forEach((other) => void this.ask(other)), 1e3 * SILENT_SECONDS)
-    ];
-  }
-  get hasEnded() {
-    return this.limit.signal.aborted;
+    const ms = 1e3 * (node.isHeard ? HEARD_SECONDS : SILENT_SECONDS);
+    const askOthers = () => others.forEach((other) => void this.ask(other));
+    this.timer = setTimeout(() => {
+      this.timer = setTimeout(askOthers, HEAD_START * ms);
+      void this.ask(node);
+    }, (1 - HEAD_START) * ms);
   }
   add(leave) {
     this.requests.add(leave);
@@ -952,13 +970,14 @@ var Search = class {
       this.end();
   }
   end() {
-    for (const timer of this.timers)
-      clearTimeout(timer);
-    this.limit.abort();
+    this.hasEnded = true;
+    clearTimeout(this.timer);
+    this.limit?.abort();
   }
   /** Sends an empty batch. A node of any version refuses that by itself, and changes nothing. */
   async ask(node) {
     const request = { ...this.model, method: "POST", path: "/batch", body: "" };
+    this.limit ?? (this.limit = new AbortController());
     const problem = await node.transfer(request, this.limit.signal, problemOf);
     const isOfNode = problem.outcome === "declined";
     if (this.hasEnded || !isOfNode || problem.isTransient || problem.wrongUrl !== void 0)
@@ -1018,16 +1037,20 @@ var Node = class {
       return got;
     });
   }
-  /** Ends the request if this node has not been heard, and another answers. */
+  /** Ends the request if this node is quiet, and another answers. */
   sendOrMove(request, signal, read) {
-    if (this.isHeard || !this.newSearch || signal.aborted) {
+    if (!this.newSearch || signal.aborted)
       return this.transfer(request, signal, read);
-    }
     if (!this.search || this.search.hasEnded)
       this.search = this.newSearch(request);
-    const [search, limit] = [this.search, new AbortController()];
+    const [search, limit, began] = [this.search, new AbortController(), now()];
     const leave = () => limit.abort();
-    const stop = onAbort(signal, leave);
+    const stop = onAbort(signal, () => {
+      if (!search.hasEnded && now() - began > SILENT_SECONDS)
+        this.isHeard = false;
+      search.remove(leave);
+      leave();
+    });
     search.add(leave);
     const hear = (reply) => {
       this.isHeard = true;
@@ -1042,20 +1065,28 @@ var Node = class {
     });
   }
   /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
-  async transfer({ method, path, body, headers, seconds }, signal, read) {
+  async transfer({ method, path, body, headers, seconds, firstSeconds = seconds }, signal, read) {
     if (signal.aborted)
       return lost(this.url, "the request was cancelled");
     const { response, abort } = start(this.url, { method, path, body, headers }, this.fetcher);
-    let timer = setTimeout(abort, 1e3 * seconds);
+    let timer = setTimeout(abort, 1e3 * Math.min(firstSeconds, seconds));
     const hear = () => {
       clearTimeout(timer);
       timer = setTimeout(abort, 1e3 * seconds);
     };
-    signal.addEventListener("abort", abort);
+    if (signal.aborted)
+      abort();
+    else
+      signal.addEventListener("abort", abort);
     try {
-      return await read(replyOf(this.url, await response, hear));
+      const incoming = await response;
+      if (firstSeconds < seconds)
+        hear();
+      return await read(replyOf(this.url, incoming, hear));
     } catch (error) {
       const problem = lost(this.url, error);
+      if (problem.wrongUrl !== void 0)
+        this.mistake = { message: problem.message, time: now() };
       return this.fetcher ? ofOwnFetch(problem) : problem;
     } finally {
       abort();
@@ -1079,6 +1110,13 @@ var Nodes = class {
           this.current = found;
       });
     }
+  }
+  /** Adds to a missing answer a recent mistake at another node, which may be the real cause. */
+  explain(problem, since) {
+    if (problem.error !== "no_answer" || problem.wrongUrl !== void 0)
+      return problem;
+    const mistake = this.all.find((node) => node.mistake && node.mistake.time >= since)?.mistake;
+    return mistake ? problem.with({ message: `${problem.message}; ${mistake.message}` }) : problem;
   }
   /** Goes on to the next node, unless another failure has already done so. */
   leave(node) {
@@ -1132,6 +1170,42 @@ function headersFor(token, attempt, reading = {}) {
   return headers;
 }
 
+// src/users.ts
+function userOf(token) {
+  if (/^tl\..*\./.test(token))
+    return token.slice(0, token.lastIndexOf(".") + 1);
+  const [, claims, ...rest] = token.split(".");
+  if (!claims || rest.length !== 1)
+    return token;
+  try {
+    const text = atob(claims.replace(/-/g, "+").replace(/_/g, "/"));
+    const { iss, sub } = JSON.parse(text);
+    return typeof sub === "string" ? `jwt ${JSON.stringify([iss, sub])}` : token;
+  } catch {
+    return token;
+  }
+}
+var Caller = class {
+  /** Records that a token was answered with 401. */
+  reject(token) {
+    this.rejected = token;
+  }
+  /**
+   * Reports whether the call may be sent with a token. One that replaces a rejected token counts as
+   * its renewal if either names no user, and if another user could not apply the call again.
+   */
+  admit(token, mayApplyTwice2) {
+    const last = this.token ?? token;
+    if (token !== last && userOf(token) !== userOf(last)) {
+      const areNamed = userOf(token) !== token && userOf(last) !== last;
+      if (last !== this.rejected || !token || areNamed || mayApplyTwice2)
+        return false;
+    }
+    this.token = token;
+    return true;
+  }
+};
+
 // src/wire.ts
 var Call = class {
   constructor(kind, name, args, reading) {
@@ -1139,6 +1213,7 @@ var Call = class {
     this.name = name;
     this.args = args;
     this.reading = reading;
+    this.caller = new Caller();
     /** outcomes.ts keeps these two. */
     this.mayBeApplied = false;
     this.wasPutOff = false;
@@ -1295,7 +1370,7 @@ var Calls = class {
     try {
       for (let pause = 0; ; ) {
         const sent = wait && now();
-        const answer2 = await this.repeat(call, limit, held);
+        const answer2 = await this.repeat(call, limit, call, held);
         if (!(answer2 instanceof Problem))
           return answer2.value;
         if (answer2.wait === void 0)
@@ -1325,7 +1400,7 @@ var Calls = class {
       while (now() < end) {
         const seconds = Math.min(this.claim.seconds(), this.settings.silence);
         call.waitUntil = Math.min(end, now() + seconds);
-        const answer2 = await this.repeat(call, limit);
+        const answer2 = await this.repeat(call, limit, command);
         if (answer2 instanceof Problem)
           throw this.outcomes.errorOf(command, answer2, limit.signal);
         if (answer2.value)
@@ -1338,8 +1413,11 @@ var Calls = class {
       this.claim.leave();
     }
   }
-  /** Makes attempts until one is final, or the time is up. Later commands wait for that. */
-  async repeat(call, limit, held) {
+  /**
+   * Makes attempts until one is final, or the time is up. Later commands wait for that. A wait is a
+   * part of its command, which is the whole, and has the user of that.
+   */
+  async repeat(call, limit, whole = call, held) {
     let retries;
     this.dispatcher.begin(call);
     try {
@@ -1349,11 +1427,16 @@ var Calls = class {
           await limit.race(held);
         if (token instanceof Promise)
           token = await limit.race(token) ?? withoutToken(limit);
+        if (typeof token === "string" && !whole.caller.admit(token, mayApplyTwice(whole))) {
+          token = userChanged();
+        }
         const got = token instanceof Problem ? token : await this.dispatcher.attempt(call, token, limit);
         if (!(got instanceof Problem)) {
           call.settle();
           return got;
         }
+        if (got.rejectsToken && typeof token === "string")
+          whole.caller.reject(token);
         if (isRefusal(call, got))
           return noteRefusal(call, got);
         const problem = noteAttempt(call, got);
@@ -1363,7 +1446,8 @@ var Calls = class {
         const pause = limit.isReached ? void 0 : retries.pauseAfter(call, problem);
         if (pause === void 0 || pause > 0 && now() + pause > limit.deadline) {
           noteLastAttempt(call, problem);
-          return limit.isTimedOut ? retries.last ?? problem : problem;
+          const reason = limit.isTimedOut ? retries.last ?? problem : problem;
+          return this.dispatcher.explain(reason, limit.began);
         }
         if (pause > 0)
           await limit.sleep(pause);
@@ -1432,6 +1516,10 @@ function withoutToken(limit) {
   if (!limit.isTimedOut)
     return problem;
   return problem.with({ error: "no_token", message: `${problem.message}, without a token` });
+}
+function userChanged() {
+  const message = "the user of the call has logged out, or the token is another user's";
+  return new Problem("user_changed", message, "unsent", 400);
 }
 function waitOf(options) {
   if (options === void 0)
@@ -1597,22 +1685,6 @@ var Waits = class extends Queue {
     }
   }
 };
-
-// src/users.ts
-function userOf(token) {
-  if (token.startsWith("tl."))
-    return token.slice(0, token.lastIndexOf(".") + 1);
-  const [, claims, ...rest] = token.split(".");
-  if (!claims || rest.length !== 1)
-    return token;
-  try {
-    const text = atob(claims.replace(/-/g, "+").replace(/_/g, "/"));
-    const { iss, sub } = JSON.parse(text);
-    return typeof sub === "string" ? `jwt ${JSON.stringify([iss, sub])}` : token;
-  } catch {
-    return token;
-  }
-}
 
 // src/order.ts
 var HOLD_SECONDS = 1;
@@ -1792,6 +1864,9 @@ var Dispatcher = class {
   get urls() {
     return this.nodes.urls;
   }
+  explain(problem, since) {
+    return this.nodes.explain(problem, since);
+  }
   /** Gives a command its place in the order. Later ones wait until end is called for it. */
   begin(call) {
     if (call.kind === "command")
@@ -1816,7 +1891,7 @@ var Dispatcher = class {
       return Promise.resolve(limit.problem("unsent"));
     return new Promise((resolve) => {
       const attempt = { call, token, resolve, isAnswered: false, isSent: false, flight: void 0 };
-      limit.interrupt = () => abandon(attempt, limit);
+      limit.interrupt = () => abandon(attempt, limit, this.nodes.current.url);
       if (call.kind !== "command" || this.places.has(call))
         return this.enter(attempt, "");
       const problem = this.entrance.arrive(attempt);
@@ -1916,9 +1991,6 @@ var Dispatcher = class {
     const { unanswered } = flight;
     if (unanswered.length > 0) {
       this.fail(unanswered, node, problem ?? lost(node.url, "the answer is cut off"));
-    } else if (flight.limit.signal.aborted && !lane.isWaiting) {
-      if (now() - flight.began > SILENT_SECONDS)
-        node.isHeard = false;
     }
     lane.flights.delete(flight);
     if (!lane.isWaiting)
@@ -2021,10 +2093,10 @@ function answer(attempt, got) {
   attempt.isAnswered = true;
   attempt.resolve(got);
 }
-function abandon(attempt, limit) {
+function abandon(attempt, limit, url) {
   if (attempt.isAnswered)
     return;
-  answer(attempt, limit.problem(outcomeOfLeaving(attempt.isSent)));
+  answer(attempt, limit.problem(outcomeOfLeaving(attempt.isSent), url));
   if (attempt.flight?.attempts.every((other) => other.isAnswered))
     attempt.flight.limit.abort();
 }
@@ -2195,8 +2267,10 @@ var Hub = class {
     const s = group.isSingle ? members[0] : void 0;
     const headers = headersFor(group.token, this.settings.attempt, s?.reading);
     const request = { method: "POST", headers, seconds: this.settings.silence };
-    if (!s)
-      return { ...request, path: "/streams", body: members.map((m) => m.line()).join("\n") };
+    if (!s) {
+      const body = members.map((m) => m.line()).join("\n");
+      return { ...request, path: "/streams", body, firstSeconds: this.settings.attempt + 1 };
+    }
     if (s.after)
       headers["Last-Event-ID"] = s.after;
     if (s.kind === "follow") {
@@ -2658,7 +2732,7 @@ function timeoutOf(options) {
   const timeout = options?.timeout ?? Infinity;
   if (typeof timeout === "number" && timeout >= 0)
     return timeout;
-  throw new TypeError(`timeout must be a number of seconds from 0 on, got ${timeout}`);
+  throw new TypeError(`timeout must be a number of seconds from 0 on, got ${shown(timeout)}`);
 }
 function itemOf(kind, { id, event, value, from, to }) {
   if (event === "lost")

@@ -29,6 +29,8 @@ export declare class Problem {
     isHidden: boolean;
     /** A proxy has forbidden the request, perhaps for what one of its calls contains. */
     isBlocked: boolean;
+    /** A node or a proxy has answered 401. */
+    rejectsToken: boolean;
     /** The request was ended because another node has answered first. */
     hasMoved: boolean;
     /** No attempt at this URL can succeed, until someone changes a setting or a certificate. */

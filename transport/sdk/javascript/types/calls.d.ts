@@ -19,7 +19,10 @@ export declare class Calls {
     private limitOf;
     /** Waits until a command is worth sending again. Resolves to the end, unless that has come. */
     private awaitEvent;
-    /** Makes attempts until one is final, or the time is up. Later commands wait for that. */
+    /**
+     * Makes attempts until one is final, or the time is up. Later commands wait for that. A wait is a
+     * part of its command, which is the whole, and has the user of that.
+     */
     private repeat;
     private setKey;
 }

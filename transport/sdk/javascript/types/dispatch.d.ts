@@ -1,4 +1,4 @@
-import { type Answer } from "./answers.js";
+import { type Answer, Problem } from "./answers.js";
 import type { Limit } from "./limit.js";
 import type { Nodes } from "./nodes.js";
 import type { Settings } from "./options.js";
@@ -19,6 +19,7 @@ export declare class Dispatcher {
     constructor(settings: Settings, nodes: Nodes);
     /** The number of different URLs. */
     get urls(): number;
+    explain(problem: Problem, since: number): Problem;
     /** Gives a command its place in the order. Later ones wait until end is called for it. */
     begin(call: Call): void;
     /** Lets later commands go before one whose token function keeps failing. */

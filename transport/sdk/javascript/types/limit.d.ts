@@ -5,6 +5,7 @@ export declare class Limit {
     private readonly seconds;
     private readonly grace;
     readonly signal: AbortSignal | undefined;
+    readonly began: number;
     /** No pause for a further attempt may last beyond this time. */
     readonly deadline: number;
     /** Ends the step that the call is in. */
@@ -16,8 +17,8 @@ export declare class Limit {
     constructor(seconds: number, grace: number, signal: AbortSignal | undefined, closed: AbortSignal);
     get isReached(): boolean;
     get isTimedOut(): boolean;
-    /** Returns the problem of an attempt that the limit has ended. */
-    problem(outcome: Outcome): Problem;
+    /** Returns the problem of an attempt that the limit has ended, perhaps at a URL. */
+    problem(outcome: Outcome, url?: string): Problem;
     /** Resolves as a promise that never rejects does, or to undefined at the limit. */
     race<T>(promise: Promise<T>): Promise<T | undefined>;
     sleep(seconds: number): Promise<void>;

@@ -10,6 +10,8 @@ export interface Request {
     headers: Fields;
     /** For how long the node may be quiet. */
     seconds: number;
+    /** The time for the response to begin, if that is less. */
+    firstSeconds?: number;
 }
 export type { Reply };
 /** A node, a gateway, or a proxy in front of some. */
@@ -20,6 +22,11 @@ export declare class Node {
     isHeard: boolean;
     /** Begins a search for a request. Undefined if there is no other node. */
     newSearch: ((request: Request) => Search) | undefined;
+    /** The last failure to set up TLS with it. */
+    mistake: {
+        readonly message: string;
+        readonly time: number;
+    } | undefined;
     private search;
     private oldUntil;
     private unorderedUntil;
@@ -38,10 +45,10 @@ export declare class Node {
      * the newer routes again and again, from the start: single calls have no order.
      */
     send<T>(request: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
-    /** Ends the request if this node has not been heard, and another answers. */
+    /** Ends the request if this node is quiet, and another answers. */
     private sendOrMove;
     /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
-    transfer<T>({ method, path, body, headers, seconds }: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
+    transfer<T>({ method, path, body, headers, seconds, firstSeconds }: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
 }
 /** Stays with one node until that fails. */
 export declare class Nodes {
@@ -50,6 +57,8 @@ export declare class Nodes {
     readonly urls: number;
     private readonly all;
     constructor(urls: readonly string[], fetcher: ClientOptions["fetch"]);
+    /** Adds to a missing answer a recent mistake at another node, which may be the real cause. */
+    explain(problem: Problem, since: number): Problem;
     /** Goes on to the next node, unless another failure has already done so. */
     leave(node: Node): void;
 }

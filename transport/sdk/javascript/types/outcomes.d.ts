@@ -37,6 +37,8 @@ export declare class Outcomes {
 }
 /** Reports whether a problem proves that no attempt was applied. */
 export declare function isRefusal(call: Call, problem: Problem): boolean;
+/** Reports whether another user could apply a command again. A ticket serves only its own user. */
+export declare const mayApplyTwice: (call: Call) => boolean;
 /** Records a refusal, and returns the reason for the caller. */
 export declare function noteRefusal(call: Call, problem: Problem): Problem;
 /** Records what an attempt without a final answer may have done. */

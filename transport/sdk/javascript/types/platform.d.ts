@@ -18,6 +18,8 @@ export declare function sleep(seconds: number, signals: (AbortSignal | undefined
  * a signal, because Node warns of a leak from the eleventh on.
  */
 export declare function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void;
+/** Reports whether an error says that a certificate is not of an authority that Node trusts. */
+export declare function isOfOtherAuthority(cause: unknown): boolean;
 /**
  * Reports whether an error says that TLS cannot be set up: one side does not accept the other's
  * certificate, or the port is not for TLS. Browsers do not tell.

@@ -1,12 +1,14 @@
 import type { Answer, Problem } from "./answers.js";
 import { type Node, type Reading } from "./nodes.js";
 import { Session, type Ticket } from "./sessions.js";
+import { Caller } from "./users.js";
 /** A command, a query, or the wait for a command to be worth sending again. */
 export declare class Call {
     readonly kind: "command" | "query" | "await";
     readonly name: string;
     readonly args: string;
     readonly reading?: Reading | undefined;
+    readonly caller: Caller;
     key: string | undefined;
     ticket: Ticket | undefined;
     /** Undefined if it does not wait. */
