@@ -3,7 +3,7 @@
 import type { Reply } from "./nodes.js";
 import { type Outcome, lacksRoute, mayHideRoute } from "./outcomes.js";
 import { outcomeOfLine, outcomeOfLoss, outcomeOfResponse } from "./outcomes.js";
-import { isHandshakeFault } from "./platform.js";
+import { isHandshakeFault, isOfOtherAuthority } from "./platform.js";
 
 const MAX_BACKOFF_SECONDS = 2;
 const TRANSIENT_STATUSES = [0, 408, 421, 429, 502, 503, 504];
@@ -40,6 +40,8 @@ export class Problem {
   isHidden = false;
   /** A proxy has forbidden the request, perhaps for what one of its calls contains. */
   isBlocked = false;
+  /** A node or a proxy has answered 401. */
+  rejectsToken = false;
   /** The request was ended because another node has answered first. */
   hasMoved = false;
   /** No attempt at this URL can succeed, until someone changes a setting or a certificate. */
@@ -85,7 +87,11 @@ export class Problem {
 
 export function lost(url: string, error: unknown): Problem {
   const cause = (error as { cause?: unknown } | undefined)?.cause ?? error;
-  const problem = new Problem("no_answer", `${url}: ${String(cause)}`, outcomeOfLoss(error));
+  const remedy = isOfOtherAuthority(cause)
+    ? "; set NODE_EXTRA_CA_CERTS to the ca.pem of the node's authority"
+    : "";
+  const message = `${url}: ${String(cause)}${remedy}`;
+  const problem = new Problem("no_answer", message, outcomeOfLoss(error));
   if (isHandshakeFault(error)) problem.wrongUrl = url;
   return problem;
 }
@@ -94,6 +100,7 @@ export function lost(url: string, error: unknown): Problem {
 export function problemIn(line: ErrorLine): Problem {
   const problem = new Problem(line.error, line.message ?? "", outcomeOfLine(line), line.status);
   problem.retryAfter = (line.retry_after_ms ?? 0) / 1000;
+  problem.rejectsToken = line.status === 401;
   if (line.waits) problem.wait = (line.wait_ms || Infinity) / 1000;
   return problem;
 }
@@ -108,15 +115,16 @@ export async function problemOf(reply: Reply): Promise<Problem> {
       "client_max_body_size in nginx";
     return new Problem("too_large", message, outcomeOfResponse(reply), status);
   }
-  const outcome = outcomeOfResponse(reply, body);
+  const [outcome, rejectsToken] = [outcomeOfResponse(reply, body), status === 401];
   if (!body) {
     const message = `${url}: a proxy has answered ${status}`;
-    return new Problem("no_answer", message, outcome)
-      .with({ retryAfter, isHidden: mayHideRoute(status), isBlocked: status === 403 });
+    return new Problem("no_answer", message, outcome).with({
+      retryAfter, rejectsToken, isHidden: mayHideRoute(status), isBlocked: status === 403,
+    });
   }
   const problem = new Problem(body.error, body.message ?? "", outcome, status);
   const wrongUrl = OF_SETTINGS.includes(`${status} ${body.error}`) ? url : undefined;
-  return problem.with({ retryAfter, wrongUrl, lacksRoute: lacksRoute(status, body) });
+  return problem.with({ retryAfter, rejectsToken, wrongUrl, lacksRoute: lacksRoute(status, body) });
 }
 
 function errorIn(text: string, status: number): ErrorLine | undefined {

@@ -269,7 +269,8 @@ export class Hub {
     const request = { method: "POST", headers, seconds: this.settings.silence };
     if (!s) {
       const lines = [...group.members].map(([m, its]) => m.line(its === owner ? undefined : its));
-      return { ...request, path: "/streams", body: lines.join("\n") };
+      const body = lines.join("\n");
+      return { ...request, path: "/streams", body, firstSeconds: this.settings.attempt + 1 };
     }
     if (s.after) headers["Last-Event-ID"] = s.after;
     if (s.kind === "follow") {

@@ -6,6 +6,7 @@ import { delayOf, now, onAbort } from "./platform.js";
 
 /** Ends a call at its deadline, by its signal, or when the client is closed. */
 export class Limit {
+  readonly began = now();
   /** No pause for a further attempt may last beyond this time. */
   readonly deadline: number;
   /** Ends the step that the call is in. */
@@ -21,7 +22,7 @@ export class Limit {
     readonly signal: AbortSignal | undefined,
     closed: AbortSignal,
   ) {
-    this.deadline = now() + seconds;
+    this.deadline = this.began + seconds;
     this.timer = setTimeout(() => this.reach("time"), delayOf(seconds + grace));
     const cancel = (): void => this.reach("signal");
     this.stops = [onAbort(signal, cancel), onAbort(closed, cancel)];
@@ -36,10 +37,11 @@ export class Limit {
     return this.cause === "time";
   }
 
-  /** Returns the problem of an attempt that the limit has ended. */
-  problem(outcome: Outcome): Problem {
+  /** Returns the problem of an attempt that the limit has ended, perhaps at a URL. */
+  problem(outcome: Outcome, url?: string): Problem {
+    const at = url ? `${url}: ` : "";
     const [error, message] = this.isTimedOut
-      ? ["no_answer", `the call has timed out after ${this.seconds + this.grace} s`]
+      ? ["no_answer", `${at}the call has timed out after ${this.seconds + this.grace} s`]
       : ["cancelled", "the call was cancelled, or the client is closed"];
     return new Problem(error, message, outcome, CANCELLED);
   }

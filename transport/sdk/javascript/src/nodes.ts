@@ -5,7 +5,7 @@ import { type Reply, replyOf, start } from "./http.js";
 import type { ClientOptions } from "./options.js";
 import { ofOwnFetch } from "./outcomes.js";
 import { delayOf, now, onAbort, randomId } from "./platform.js";
-import { Search } from "./search.js";
+import { SILENT_SECONDS, Search } from "./search.js";
 
 const OLD_SECONDS = 60; // after which a node without batches or order is asked for them again
 
@@ -18,6 +18,8 @@ export interface Request {
   headers: Fields;
   /** For how long the node may be quiet. */
   seconds: number;
+  /** The time for the response to begin, if that is less. */
+  firstSeconds?: number;
 }
 
 export type { Reply };
@@ -28,6 +30,8 @@ export class Node {
   isHeard = false;
   /** Begins a search for a request. Undefined if there is no other node. */
   newSearch: ((request: Request) => Search) | undefined;
+  /** The last failure to set up TLS with it. */
+  mistake: { readonly message: string; readonly time: number } | undefined;
   private search: Search | undefined;
   private oldUntil = 0;
   private unorderedUntil = 0;
@@ -86,19 +90,23 @@ export class Node {
     });
   }
 
-  /** Ends the request if this node has not been heard, and another answers. */
+  /** Ends the request if this node is quiet, and another answers. */
   private sendOrMove<T>(
     request: Request,
     signal: AbortSignal,
     read: (reply: Reply) => Promise<T>,
   ): Promise<T | Problem> {
-    if (this.isHeard || !this.newSearch || signal.aborted) {
-      return this.transfer(request, signal, read);
-    }
+    if (!this.newSearch || signal.aborted) return this.transfer(request, signal, read);
     if (!this.search || this.search.hasEnded) this.search = this.newSearch(request);
-    const [search, limit] = [this.search, new AbortController()];
+    const [search, limit, began] = [this.search, new AbortController(), now()];
     const leave = (): void => limit.abort();
-    const stop = onAbort(signal, leave);
+    const stop = onAbort(signal, () => {
+      // Otherwise callers with less patience than a search would stay with a silent node. This
+      // must be done at once, as the next call may begin before the request has ended.
+      if (!search.hasEnded && now() - began > SILENT_SECONDS) this.isHeard = false;
+      search.remove(leave);
+      leave();
+    });
     search.add(leave);
     const hear = (reply: Reply): Promise<T> => {
       this.isHeard = true;
@@ -115,22 +123,26 @@ export class Node {
 
   /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
   async transfer<T>(
-    { method, path, body, headers, seconds }: Request,
+    { method, path, body, headers, seconds, firstSeconds = seconds }: Request,
     signal: AbortSignal,
     read: (reply: Reply) => Promise<T>,
   ): Promise<T | Problem> {
     if (signal.aborted) return lost(this.url, "the request was cancelled");
     const { response, abort } = start(this.url, { method, path, body, headers }, this.fetcher);
-    let timer = setTimeout(abort, delayOf(seconds));
+    let timer = setTimeout(abort, delayOf(Math.min(firstSeconds, seconds)));
     const hear = (): void => {
       clearTimeout(timer);
       timer = setTimeout(abort, delayOf(seconds));
     };
-    signal.addEventListener("abort", abort);
+    if (signal.aborted) abort(); // the caller's own fetch has run meanwhile
+    else signal.addEventListener("abort", abort);
     try {
-      return await read(replyOf(this.url, await response, hear));
+      const incoming = await response;
+      if (firstSeconds < seconds) hear();
+      return await read(replyOf(this.url, incoming, hear));
     } catch (error) {
       const problem = lost(this.url, error);
+      if (problem.wrongUrl !== undefined) this.mistake = { message: problem.message, time: now() };
       return this.fetcher ? ofOwnFetch(problem) : problem;
     } finally {
       abort(); // or the rest of the body would hold the connection
@@ -160,6 +172,13 @@ export class Nodes {
           if (this.current === node) this.current = found;
         });
     }
+  }
+
+  /** Adds to a missing answer a recent mistake at another node, which may be the real cause. */
+  explain(problem: Problem, since: number): Problem {
+    if (problem.error !== "no_answer" || problem.wrongUrl !== undefined) return problem;
+    const mistake = this.all.find((node) => node.mistake && node.mistake.time >= since)?.mistake;
+    return mistake ? problem.with({ message: `${problem.message}; ${mistake.message}` }) : problem;
   }
 
   /** Goes on to the next node, unless another failure has already done so. */

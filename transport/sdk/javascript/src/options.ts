@@ -89,6 +89,10 @@ export function checkOptions(of: string, options: unknown, valid: readonly strin
 // such as 600 and 3600.
 const looksLikeMs = (n: number): boolean => n >= 500 && n % 250 === 0;
 
+/** @internal Returns a value for a message, in which "5" must not look like 5. */
+export const shown = (value: unknown): string =>
+  typeof value === "string" ? `the text ${JSON.stringify(value)}` : String(value);
+
 const warned = new Set<string>();
 
 /**
@@ -98,8 +102,7 @@ const warned = new Set<string>();
 export function checkedSeconds(name: string, given: number | string): number {
   const seconds = typeof given === "string" && given.trim() !== "" ? Number(given) : given;
   if (typeof seconds !== "number" || !(seconds >= 0)) {
-    const got = typeof given === "string" ? JSON.stringify(given) : String(given);
-    throw new TypeError(`${name} must be a number of seconds from 0 on, got ${got}`);
+    throw new TypeError(`${name} must be a number of seconds from 0 on, got ${shown(given)}`);
   }
   if (looksLikeMs(seconds) && !warned.has(name)) {
     warned.add(name);

@@ -100,6 +100,20 @@ test("times are checked, and milliseconds get one warning", async (t) => {
     assert.throws(() => new Client(url, { timeout }), TypeError);
     await assert.rejects(direct.call("echo", [1], { timeout }), TypeError);
   }
+  assert.throws(() => new Client(url, { timeout: "5s" }), /got the text "5s"/);
+  await assert.rejects(connect(t, url).follow("user").next({ timeout: "5" }), /got the text "5"/);
+});
+
+test("a wrong authority names its remedy, also beside a silent host", async (t) => {
+  const cause = { code: "UNABLE_TO_VERIFY_LEAF_SIGNATURE" };
+  const fetch = (to, { signal }) => new Promise((_, reject) => {
+    if (to.includes("wrong")) reject(Object.assign(new TypeError(), { cause }));
+    signal.addEventListener("abort", () => reject(signal.reason));
+  });
+  for (const hosts of [["wrong"], ["silent", "wrong"], ["wrong", "silent"]]) {
+    const client = connect(t, hosts.map((host) => `https://${host}`), { fetch, timeout: 2 });
+    await assert.rejects(client.query("user"), /wrong.*NODE_EXTRA_CA_CERTS/);
+  }
 });
 
 test("maxStale may be text, as in version 0.6", async () => {
@@ -122,11 +136,33 @@ test("a new client does not wait for silent hosts", async (t) => {
 
 test("a client leaves a host that has fallen silent, although its calls end first", async (t) => {
   let isDown = false;
-  const client = connect(t, [(await proxy(t, () => (isDown ? never : undefined))).url, url]);
+  const p = await proxy(t, () => (isDown ? never : undefined));
+  const client = connect(t, [p.url, url]);
   await client.query("user");
   isDown = true;
-  await client.query("user", [], { timeout: 0.5 }).catch(() => undefined);
+  const { message } = await failure(client.query("user", [], { timeout: 0.5 }));
+  assert.ok(message.includes(`${p.url}/v1: the call has timed out`), message);
   assert.equal(await client.query("user"), "ann");
+});
+
+test("calls and new streams leave a host that has fallen silent", async (t) => {
+  let isDown = false;
+  const [name, p] = [randomUUID(), await proxy(t, () => (isDown ? never : undefined))];
+  const clients = range(3).map(() => connect(t, [p.url, url], { silence: 60 }));
+  await Promise.all(clients.map((client) => client.call("echo", [1])));
+  isDown = true;
+  const [events, users] = [clients[0].watch(name), clients[1].follow("user")];
+  const [event, user, ...results] = await Promise.all([
+    events.next({ timeout: 30 }), users.next({ timeout: 30 }),
+    clients[0].call("add", [name]), clients[2].call("echo", [2]),
+  ]);
+  assert.deepEqual([event.value.value, user.value, results], [1, "ann", [1, 2]]);
+});
+
+test("a stream that connects waits for attempt, not for silence", async (t) => {
+  const p = await proxy(t, () => (p.seen.length === 1 ? never : undefined));
+  const users = connect(t, p.url, { attempt: 1, silence: 60 }).follow("user");
+  assert.equal((await users.next({ timeout: 30 })).value, "ann");
 });
 
 test("a client asks no other node while its own answers", async (t) => {
@@ -228,6 +264,41 @@ test("the renewed token of an end user keeps the order", async (t) => {
   assert.equal(await client.call("add", [name, 10]), 10);
   release();
   assert.deepEqual([await first, await second], [11, 13]);
+});
+
+/** Returns a client whose token changes when a proxy answers, once, a request with a name. */
+async function changing(t, name, [before, after], status) {
+  const all = [before];
+  const p = await proxy(t, (body) => all.length === 1 && body.includes(name) && all.push(after) && [status, ""]);
+  return Object.assign(connect(t, p.url, { token: () => all.at(-1) }), { seen: p.seen });
+}
+
+test("a call is not sent as another user", async (t) => {
+  for (const pair of [[tokens.ann, tokens.bo], [tokens.ann, null], ["x", "y"]]) {
+    for (const key of [undefined, randomUUID()]) {
+      const name = randomUUID();
+      const client = await changing(t, name, pair, 502);
+      await assert.rejects(client.call("add", [name], { key }), { name: "Unknown", code: "user_changed" });
+      assert.equal(client.seen.filter((line) => line.includes(name)).length, 1);
+    }
+    const client = await changing(t, "count", pair, 502);
+    await assert.rejects(client.query("count", ["a"]), { name: "Refused", code: "user_changed" });
+  }
+  const all = [tokens.ann];
+  const waiting = connect(t, url, { token: () => all.pop() || tokens.bo }).call("take", ["none"], { wait: 60 });
+  await assert.rejects(waiting, { name: "Refused", code: "user_changed" });
+});
+
+test("a call goes on after 401, unless the user differs or it could be applied twice", async (t) => {
+  const name = randomUUID();
+  const add = (...all) => connect(t, url, { token: () => all.shift() }).call("add", [name], { key: randomUUID() });
+  assert.deepEqual([await add("expired", tokens.ann), await add(null, tokens.ann)], [1, 2]);
+  assert.equal(await add("tl.ann.expired", tokens.ann), 3);
+  await assert.rejects(add("tl.ann.expired", tokens.bo), { name: "Refused", code: "user_changed" });
+  const client = () => changing(t, name, ["x", "y"], 401);
+  assert.equal(await (await client()).query("count", [name]), 3);
+  await assert.rejects((await client()).call("add", [name], { key: name }), { name: "Unknown", code: "user_changed" });
+  assert.equal(await (await client()).call("add", [name]), 4);
 });
 
 test("a missing token holds up nobody for long, and passes no command of its user", async (t) => {
