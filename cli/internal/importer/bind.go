@@ -311,7 +311,7 @@ func (b *binder) check(c *command, line int) error {
 		if argument == nil && isRequired {
 			return fmt.Errorf("the row has no %s", name)
 		}
-		if !b.checksTypes && c.Annotation(i).Type == "" {
+		if !b.checksTypes && (c.Annotation(i).Type == "" || isNumberForText(argument, c.types[i])) {
 			continue
 		}
 		r := value.NewReader(jsonvalue.Plain(argument))
@@ -342,4 +342,12 @@ func (b *binder) checkExpiry(c *command) error {
 		b.expired++
 	}
 	return nil
+}
+
+// isNumberForText reports whether an argument is a number, and its type admits any string. Scripts
+// such as kv declare their keys so, and also store integers as keys.
+func isNumberForText(argument []byte, t *valuetype.Type) bool {
+	r := value.NewReader(argument)
+	token, err := r.Next()
+	return err == nil && token.Kind == value.Number && t.Accepts(value.AppendString(nil, ""))
 }

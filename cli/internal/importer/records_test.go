@@ -105,6 +105,8 @@ func TestWrongTypeThatIsNotCheckedGetsAWarning(t *testing.T) {
 		c.input = input
 		c.imports(want, "typed")
 	}
+	c.input = `{"id":2,"zip":7}`
+	c.imports("", "typed")
 	c.input = `{"id":"2","zip":"b"}`
 	c.imports("", "typed --type id=number")
 	c.exports("rows", lines("2", `{"zip":"b"}`))
