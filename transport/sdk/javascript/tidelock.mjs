@@ -509,19 +509,38 @@ function errorIn(text, status) {
 }
 
 // src/limit.ts
+var Limits = class {
+  constructor(closed) {
+    this.closed = closed;
+    onAbort(closed, () => {
+      const all = [];
+      for (let limit = this.first; limit; limit = limit.next)
+        all.push(limit);
+      for (const limit of all.reverse())
+        limit.cancel();
+    });
+  }
+};
 var Limit = class {
   /** An attempt that is under way at the deadline has the seconds of grace. */
-  constructor(seconds, grace, signal, closed) {
+  constructor(seconds, grace, signal, all) {
     this.seconds = seconds;
     this.grace = grace;
     this.signal = signal;
+    this.all = all;
     this.began = now();
     this.deadline = this.began + seconds;
     this.timer = setTimeout(() => this.reach("time"), delayOf(seconds + grace));
-    const cancel = () => this.reach("signal");
-    this.stops = [onAbort(signal, cancel), onAbort(closed, cancel)];
-    if (signal?.aborted || closed.aborted)
-      cancel();
+    this.stop = signal && onAbort(signal, () => this.cancel());
+    this.next = all.first;
+    if (this.next)
+      this.next.previous = this;
+    all.first = this;
+    if (signal?.aborted || all.closed.aborted)
+      this.cancel();
+  }
+  cancel() {
+    this.reach("signal");
   }
   get isReached() {
     return this.cause !== void 0;
@@ -552,8 +571,14 @@ var Limit = class {
   /** Frees the timer and the listeners of a call that has ended. */
   release() {
     clearTimeout(this.timer);
-    for (const stop of this.stops)
-      stop();
+    this.stop?.();
+    if (this.previous)
+      this.previous.next = this.next;
+    else
+      this.all.first = this.next;
+    if (this.next)
+      this.next.previous = this.previous;
+    this.next = this.previous = void 0;
   }
   reach(cause) {
     this.cause ?? (this.cause = cause);
@@ -1347,10 +1372,10 @@ var Calls = class {
     this.settings = settings;
     this.dispatcher = dispatcher;
     this.tokens = tokens;
-    this.closed = closed;
     this.starts = starts;
     this.claim = claim;
     this.outcomes = new Outcomes();
+    this.limits = new Limits(closed);
   }
   async query(name, args, options, reading) {
     const call = new Call("query", name, checkedArgs(args), reading);
@@ -1400,7 +1425,7 @@ var Calls = class {
   limitOf(options, wait) {
     const timeout = checkedSeconds("timeout", options?.timeout ?? this.settings.timeout);
     const grace = timeout === 0 ? this.settings.attempt + 1 : 0;
-    return new Limit(timeout + wait, grace, options?.signal, this.closed);
+    return new Limit(timeout + wait, grace, options?.signal, this.limits);
   }
   /** Waits until a command is worth sending again. Resolves to the end, unless that has come. */
   async awaitEvent(command, end, limit) {
@@ -1764,7 +1789,6 @@ var Entrance = class {
     this.count = 0;
     this.starts = /* @__PURE__ */ new Map();
     this.arrivals = 0;
-    // in starts
     /** Those of starts that pause after their token function has failed, and what wakes each. */
     this.paused = /* @__PURE__ */ new Map();
     this.late = /* @__PURE__ */ new Map();
@@ -1772,10 +1796,19 @@ var Entrance = class {
     this.newest = /* @__PURE__ */ new Map();
   }
   begin(call) {
-    this.starts.set(call, { number: ++this.count });
+    this.list();
+    this.unlisted = call;
+  }
+  list() {
+    if (this.unlisted)
+      this.starts.set(this.unlisted, { number: ++this.count });
+    this.unlisted = void 0;
   }
   /** Takes the attempt of a command that is in no Sequence. Returns why it cannot be sent. */
   arrive(attempt) {
+    if (this.unlisted === attempt.call && this.starts.size === 0)
+      this.unlisted = void 0;
+    this.list();
     const start2 = this.starts.get(attempt.call);
     if (start2) {
       start2.arrival = { attempt, time: this.starts.size > 1 ? now() : 0 };
@@ -1797,6 +1830,7 @@ var Entrance = class {
    * token, it asks once more without a pause, and becomes late if that fails too.
    */
   lacksToken(call, wake) {
+    this.list();
     const start2 = this.starts.get(call);
     if (start2?.wasWoken && this.arrivals > 0) {
       this.letPass(call);
@@ -1815,6 +1849,7 @@ var Entrance = class {
     this.drain();
   }
   end(call) {
+    this.list();
     this.paused.delete(call);
     if (this.starts.get(call)?.arrival)
       this.arrivals--;
@@ -1889,7 +1924,6 @@ var Dispatcher = class {
     this.index = 0;
     this.entrance = new Entrance((attempt, user) => this.enter(attempt, user));
     this.lanes = /* @__PURE__ */ new Map();
-    this.places = /* @__PURE__ */ new Map();
     this.flights = 0;
     /** The lanes that wait for one of MAX_FLIGHTS, the first to come first. */
     this.starved = /* @__PURE__ */ new Set();
@@ -1919,10 +1953,10 @@ var Dispatcher = class {
   end(call) {
     if (call.kind !== "command")
       return;
-    const sequence = this.places.get(call);
+    const { sequence } = call;
     if (!sequence)
       return this.entrance.end(call);
-    this.places.delete(call);
+    call.sequence = void 0;
     sequence.remove(call);
     this.scheduleLate(sequence);
   }
@@ -1932,7 +1966,7 @@ var Dispatcher = class {
     return new Promise((resolve) => {
       const attempt = { call, token, resolve, isAnswered: false, isSent: false, flight: void 0 };
       limit.interrupt = () => abandon(attempt, limit, this.nodes.current.url);
-      if (call.kind !== "command" || this.places.has(call))
+      if (call.kind !== "command" || call.sequence)
         return this.enter(attempt, "");
       const problem = this.entrance.arrive(attempt);
       if (problem)
@@ -1960,8 +1994,7 @@ var Dispatcher = class {
       const waits = call.waitUntil !== void 0;
       lane = this.laneOf(`single ${waits}`, (name) => new Singles(name, waits));
     } else if (call.kind === "command") {
-      const sequence = this.places.get(call) ?? this.laneOf(`command ${user}`, (name) => new Sequence(name));
-      this.places.set(call, lane = sequence);
+      lane = call.sequence ?? (call.sequence = this.laneOf(`command ${user}`, (name) => new Sequence(name)));
     } else {
       const kind = call.kind === "await" ? Waits : Queue;
       lane = this.laneOf(`${call.kind} ${token}`, (name) => new kind(name));

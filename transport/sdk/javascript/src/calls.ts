@@ -4,7 +4,7 @@ import { type Answer, Problem } from "./answers.js";
 import { digestOf } from "./digest.js";
 import type { Dispatcher } from "./dispatch.js";
 import { Refused } from "./errors.js";
-import { Limit } from "./limit.js";
+import { Limit, Limits } from "./limit.js";
 import type { Reading } from "./nodes.js";
 import type { Args, CallOptions, QueryOptions, Settings } from "./options.js";
 import { checkOptions, checkedSeconds } from "./options.js";
@@ -27,15 +27,18 @@ const CALL_OPTIONS = ["timeout", "key", "wait", "signal"];
 
 export class Calls {
   private readonly outcomes = new Outcomes();
+  private readonly limits: Limits;
 
   constructor(
     private readonly settings: Settings,
     private readonly dispatcher: Dispatcher,
     private readonly tokens: Tokens,
-    private readonly closed: AbortSignal,
+    closed: AbortSignal,
     private readonly starts: Starts,
     private readonly claim: WaitClaim,
-  ) {}
+  ) {
+    this.limits = new Limits(closed);
+  }
 
   async query(
     name: string,
@@ -89,7 +92,7 @@ export class Calls {
   private limitOf(options: CallOptions | QueryOptions | undefined, wait: number): Limit {
     const timeout = checkedSeconds("timeout", options?.timeout ?? this.settings.timeout);
     const grace = timeout === 0 ? this.settings.attempt + 1 : 0; // for the only attempt
-    return new Limit(timeout + wait, grace, options?.signal, this.closed);
+    return new Limit(timeout + wait, grace, options?.signal, this.limits);
   }
 
   /** Waits until a command is worth sending again. Resolves to the end, unless that has come. */

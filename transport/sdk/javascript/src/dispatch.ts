@@ -29,7 +29,6 @@ export class Dispatcher {
   index = 0;
   private readonly entrance = new Entrance((attempt, user) => this.enter(attempt, user));
   private readonly lanes = new Map<string, Lane>();
-  private readonly places = new Map<Call, Sequence>();
   private flights = 0;
   /** The lanes that wait for one of MAX_FLIGHTS, the first to come first. */
   private readonly starved = new Set<Lane>();
@@ -59,9 +58,9 @@ export class Dispatcher {
 
   end(call: Call): void {
     if (call.kind !== "command") return;
-    const sequence = this.places.get(call);
+    const { sequence } = call;
     if (!sequence) return this.entrance.end(call);
-    this.places.delete(call);
+    call.sequence = undefined;
     sequence.remove(call);
     this.scheduleLate(sequence);
   }
@@ -72,7 +71,7 @@ export class Dispatcher {
       const attempt: Attempt =
         { call, token, resolve, isAnswered: false, isSent: false, flight: undefined };
       limit.interrupt = () => abandon(attempt, limit, this.nodes.current.url);
-      if (call.kind !== "command" || this.places.has(call)) return this.enter(attempt, "");
+      if (call.kind !== "command" || call.sequence) return this.enter(attempt, "");
       const problem = this.entrance.arrive(attempt);
       if (problem) answer(attempt, problem);
     });
@@ -98,9 +97,7 @@ export class Dispatcher {
       const waits = call.waitUntil !== undefined;
       lane = this.laneOf(`single ${waits}`, (name) => new Singles(name, waits));
     } else if (call.kind === "command") {
-      const sequence =
-        this.places.get(call) ?? this.laneOf(`command ${user}`, (name) => new Sequence(name));
-      this.places.set(call, (lane = sequence));
+      lane = call.sequence ??= this.laneOf(`command ${user}`, (name) => new Sequence(name));
     } else {
       const kind = call.kind === "await" ? Waits : Queue;
       lane = this.laneOf(`${call.kind} ${token}`, (name) => new kind(name));

@@ -4,6 +4,22 @@ import { Problem } from "./answers.js";
 import { CANCELLED, type Outcome } from "./outcomes.js";
 import { delayOf, now, onAbort } from "./platform.js";
 
+/**
+ * The limits of a client's calls, which end when it is closed. They form a list, because a lasting
+ * Set keeps removed members alive for a while, which makes garbage collection several times slower.
+ */
+export class Limits {
+  first: Limit | undefined;
+
+  constructor(readonly closed: AbortSignal) {
+    onAbort(closed, () => {
+      const all: Limit[] = [];
+      for (let limit = this.first; limit; limit = limit.next) all.push(limit);
+      for (const limit of all.reverse()) limit.cancel();
+    });
+  }
+}
+
 /** Ends a call at its deadline, by its signal, or when the client is closed. */
 export class Limit {
   readonly began = now();
@@ -11,22 +27,31 @@ export class Limit {
   readonly deadline: number;
   /** Ends the step that the call is in. */
   interrupt: (() => void) | undefined;
+  /** Its neighbours in Limits. */
+  next: Limit | undefined;
+  private previous: Limit | undefined;
   private cause: "time" | "signal" | undefined;
   private readonly timer: ReturnType<typeof setTimeout>;
-  private readonly stops: (() => void)[];
+  private readonly stop: (() => void) | undefined;
 
   /** An attempt that is under way at the deadline has the seconds of grace. */
   constructor(
     private readonly seconds: number,
     private readonly grace: number,
     readonly signal: AbortSignal | undefined,
-    closed: AbortSignal,
+    private readonly all: Limits,
   ) {
     this.deadline = this.began + seconds;
     this.timer = setTimeout(() => this.reach("time"), delayOf(seconds + grace));
-    const cancel = (): void => this.reach("signal");
-    this.stops = [onAbort(signal, cancel), onAbort(closed, cancel)];
-    if (signal?.aborted || closed.aborted) cancel();
+    this.stop = signal && onAbort(signal, () => this.cancel());
+    this.next = all.first;
+    if (this.next) this.next.previous = this;
+    all.first = this;
+    if (signal?.aborted || all.closed.aborted) this.cancel();
+  }
+
+  cancel(): void {
+    this.reach("signal");
   }
 
   get isReached(): boolean {
@@ -64,7 +89,11 @@ export class Limit {
   /** Frees the timer and the listeners of a call that has ended. */
   release(): void {
     clearTimeout(this.timer);
-    for (const stop of this.stops) stop();
+    this.stop?.();
+    if (this.previous) this.previous.next = this.next;
+    else this.all.first = this.next;
+    if (this.next) this.next.previous = this.previous;
+    this.next = this.previous = undefined;
   }
 
   private reach(cause: "time" | "signal"): void {

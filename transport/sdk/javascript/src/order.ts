@@ -95,6 +95,8 @@ export class Entrance {
   private count = 0;
   private readonly starts = new Map<Call, Start>();
   private arrivals = 0; // in starts
+  /** The newest command, until starts has to list it. Most have their token at once. */
+  private unlisted: Call | undefined;
   /** Those of starts that pause after their token function has failed, and what wakes each. */
   private readonly paused = new Map<Call, (() => void) | undefined>();
   private readonly late = new Map<Call, number>();
@@ -105,11 +107,19 @@ export class Entrance {
   constructor(private readonly enter: (attempt: Attempt, user: string) => void) {}
 
   begin(call: Call): void {
-    this.starts.set(call, { number: ++this.count });
+    this.list();
+    this.unlisted = call;
+  }
+
+  private list(): void {
+    if (this.unlisted) this.starts.set(this.unlisted, { number: ++this.count });
+    this.unlisted = undefined;
   }
 
   /** Takes the attempt of a command that is in no Sequence. Returns why it cannot be sent. */
   arrive(attempt: Attempt): Problem | undefined {
+    if (this.unlisted === attempt.call && this.starts.size === 0) this.unlisted = undefined;
+    this.list();
     const start = this.starts.get(attempt.call);
     if (start) {
       start.arrival = { attempt, time: this.starts.size > 1 ? now() : 0 };
@@ -132,6 +142,7 @@ export class Entrance {
    * token, it asks once more without a pause, and becomes late if that fails too.
    */
   lacksToken(call: Call, wake: (() => void) | undefined): void {
+    this.list();
     const start = this.starts.get(call);
     if (start?.wasWoken && this.arrivals > 0) {
       this.letPass(call);
@@ -151,6 +162,7 @@ export class Entrance {
   }
 
   end(call: Call): void {
+    this.list();
     this.paused.delete(call);
     if (this.starts.get(call)?.arrival) this.arrivals--;
     if (this.starts.delete(call)) this.drain();

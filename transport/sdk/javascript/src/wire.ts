@@ -3,6 +3,7 @@
 import type { Answer, ErrorLine, Problem, Result } from "./answers.js";
 import { problemIn, problemOf } from "./answers.js";
 import { type Node, type Reading, checkedName, duration, headersFor, segment } from "./nodes.js";
+import type { Sequence } from "./order.js";
 import { ofBatch } from "./outcomes.js";
 import { now } from "./platform.js";
 import { Session, type Ticket } from "./sessions.js";
@@ -14,6 +15,8 @@ export class Call {
   readonly caller = new Caller();
   key: string | undefined;
   ticket: Ticket | undefined;
+  /** That in which a command has its place. */
+  sequence: Sequence | undefined;
   /** Undefined if it does not wait. */
   waitUntil: number | undefined;
   /** outcomes.ts keeps these two. */

@@ -374,7 +374,8 @@ test("many users share a limited number of requests, and leave little behind", a
   const use = (n) => Promise.all([client.call("echo", [n]), client.query("describe", [n])]);
   await Promise.all(range(400).map((n) => user.run(`user${n}`, use, n)));
   assert.ok(p.most <= 2 * 64, `${p.most} requests at once`); // the proxy sees an end late
-  const { lanes, places, starved, owners, entrance } = client.dispatcher;
+  const { lanes, starved, owners, entrance } = client.dispatcher;
   while (lanes.size > 0) await setTimeout(1);
-  assert.deepEqual([places, starved, owners, entrance.starts].map(({ size }) => size), [0, 0, 256, 0]);
+  assert.deepEqual([starved, owners, entrance.starts].map(({ size }) => size), [0, 256, 0]);
+  assert.deepEqual([client.calls.limits.first, entrance.unlisted], [undefined, undefined]);
 });

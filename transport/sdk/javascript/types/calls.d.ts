@@ -8,10 +8,10 @@ export declare class Calls {
     private readonly settings;
     private readonly dispatcher;
     private readonly tokens;
-    private readonly closed;
     private readonly starts;
     private readonly claim;
     private readonly outcomes;
+    private readonly limits;
     constructor(settings: Settings, dispatcher: Dispatcher, tokens: Tokens, closed: AbortSignal, starts: Starts, claim: WaitClaim);
     query(name: string, args: Args, options?: QueryOptions, reading?: Reading): Promise<unknown>;
     /** The command has its place in the order when this returns its promise. */

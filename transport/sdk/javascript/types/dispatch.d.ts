@@ -10,7 +10,6 @@ export declare class Dispatcher {
     index: number;
     private readonly entrance;
     private readonly lanes;
-    private readonly places;
     private flights;
     /** The lanes that wait for one of MAX_FLIGHTS, the first to come first. */
     private readonly starved;

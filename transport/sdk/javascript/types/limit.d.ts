@@ -1,20 +1,34 @@
 import { Problem } from "./answers.js";
 import { type Outcome } from "./outcomes.js";
+/**
+ * The limits of a client's calls, which end when it is closed. They form a list, because a lasting
+ * Set keeps removed members alive for a while, which makes garbage collection several times slower.
+ */
+export declare class Limits {
+    readonly closed: AbortSignal;
+    first: Limit | undefined;
+    constructor(closed: AbortSignal);
+}
 /** Ends a call at its deadline, by its signal, or when the client is closed. */
 export declare class Limit {
     private readonly seconds;
     private readonly grace;
     readonly signal: AbortSignal | undefined;
+    private readonly all;
     readonly began: number;
     /** No pause for a further attempt may last beyond this time. */
     readonly deadline: number;
     /** Ends the step that the call is in. */
     interrupt: (() => void) | undefined;
+    /** Its neighbours in Limits. */
+    next: Limit | undefined;
+    private previous;
     private cause;
     private readonly timer;
-    private readonly stops;
+    private readonly stop;
     /** An attempt that is under way at the deadline has the seconds of grace. */
-    constructor(seconds: number, grace: number, signal: AbortSignal | undefined, closed: AbortSignal);
+    constructor(seconds: number, grace: number, signal: AbortSignal | undefined, all: Limits);
+    cancel(): void;
     get isReached(): boolean;
     get isTimedOut(): boolean;
     /** Returns the problem of an attempt that the limit has ended, perhaps at a URL. */

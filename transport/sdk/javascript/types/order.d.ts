@@ -24,6 +24,8 @@ export declare class Entrance {
     private count;
     private readonly starts;
     private arrivals;
+    /** The newest command, until starts has to list it. Most have their token at once. */
+    private unlisted;
     /** Those of starts that pause after their token function has failed, and what wakes each. */
     private readonly paused;
     private readonly late;
@@ -32,6 +34,7 @@ export declare class Entrance {
     private timer;
     constructor(enter: (attempt: Attempt, user: string) => void);
     begin(call: Call): void;
+    private list;
     /** Takes the attempt of a command that is in no Sequence. Returns why it cannot be sent. */
     arrive(attempt: Attempt): Problem | undefined;
     /**

@@ -1,5 +1,6 @@
 import type { Answer, Problem } from "./answers.js";
 import { type Node, type Reading } from "./nodes.js";
+import type { Sequence } from "./order.js";
 import { Session, type Ticket } from "./sessions.js";
 import { Caller } from "./users.js";
 /** A command, a query, or the wait for a command to be worth sending again. */
@@ -11,6 +12,8 @@ export declare class Call {
     readonly caller: Caller;
     key: string | undefined;
     ticket: Ticket | undefined;
+    /** That in which a command has its place. */
+    sequence: Sequence | undefined;
     /** Undefined if it does not wait. */
     waitUntil: number | undefined;
     /** outcomes.ts keeps these two. */
