@@ -35,6 +35,15 @@ var language = []Mutant{
 		Old: "g.Term != s.term ||", New: "g.Term == 1 && s.term == 0 || g.Term == 0 &&",
 		Parts: "random", Rule: "secrets",
 	}, {
+		Name: "remembered nulls are written into every map", File: "scripting/internal/language/nulls.go",
+		Old: "if nulls.Origin != s.target {", New: "if false {",
+		Test: "TestRewrittenRowKeepsItsNulls", Package: "scripting",
+	}, {
+		Name: "remembered nulls reach the result after a write",
+		File: "scripting/internal/language/collections.go",
+		Old:  "\ts.target = 0\n", New: "",
+		Test: "TestRememberedNullsAreNoKeys", Package: "scripting",
+	}, {
 		Name: "through is exclusive", File: "scripting/internal/language/places.go",
 		Old:      `hi = min(hi, s.rankOfCursor(f, c, "through", through))`,
 		New:      `hi = min(hi, s.rankOfCursor(f, c, "through", through)-1)`,

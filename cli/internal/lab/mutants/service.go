@@ -48,6 +48,10 @@ var service = []Mutant{
 		Old: "\tif found {\n\t\treturn append(dst, escapeRecorded(s.replies[i].result)), nil\n\t}\n",
 		New: "",
 	}, {
+		Name: "a command passes the one that it must follow", File: "core/session/machine.go",
+		Old: "case h.After > done &&", New: "case false &&",
+		Test: "TestOrderHoldsForAnyArrivalOfCopies", Package: "core/session",
+	}, {
 		Name: "a key executes a repeated command again", File: "core/session/keys.go",
 		Old: "\tif k != nil {\n\t\treturn append(dst, escapeRecorded(k.result)), nil\n\t}\n",
 		New: "",
