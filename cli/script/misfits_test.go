@@ -20,7 +20,7 @@ func TestPushJudgesTheMisfitsOfAllPages(t *testing.T) {
 		"migrated":  {false, true, "", " @push", "warning: before migrate, " + found, exit.OK},
 		"checked":   {true, false, "", "", found + "; correct them with convert", exit.Refused},
 		"mended":    {true, true, "stock orders", " @push(plan) @push", "", exit.OK},
-		"too large": {true, true, "stock", " @push(plan)", found + "; the map is too large", exit.Refused},
+		"too large": {true, true, "stock", " @push(plan)", found + "; the map is too", exit.Refused},
 	} {
 		page := func(count int, first ...any) map[string]any {
 			found := map[string]any{

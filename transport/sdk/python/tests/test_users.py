@@ -10,7 +10,7 @@ import signal
 import socket
 import threading
 import traceback
-from typing import Any, Callable, List
+from typing import Any, Callable, List, Optional
 
 import tidelock
 from support import PATIENCE, TOKENS, URL, Case, eventually, response
@@ -61,7 +61,7 @@ class Calls(Case):
         self.assertEqual(self.changing("tl.a.1", "tl.a.2", 502).call("add", [self.name]), 1)
 
     def test_go_on_after_401_unless_the_user_is_known_to_differ(self) -> None:
-        def add(*tokens: Any) -> object:
+        def add(*tokens: Optional[str]) -> object:
             client, given = self.connect(URL, token=TOKENS["ann"]), iter(tokens)
             client.query("user")  # it learns the version of the node, which may take two attempts
             client.token = lambda: next(given)
