@@ -126,7 +126,7 @@ func scriptPushed(c *cluster, b *browser) {
 	}
 	c.run("client", "script", "push", "--timeout", "1m", script)
 	b.t.Log("script pushed:", b.see("#machine-name, #commands :is(h3, label)",
-		"^kv version 4 greet who count$"))
+		"^kv version 5 greet who count$"))
 	b.call("greet", "you\t2", `"hello hello you"`)
 	b.await(`document.querySelector("#commands input").placeholder`, "^string$")
 	b.call("greet", "7\t1", `"hello 7"`)
@@ -134,7 +134,7 @@ func scriptPushed(c *cluster, b *browser) {
 	b.look("pushed")
 	b.view("script")
 	b.see("#timer-state, #timer-rows", `^2 timers .* in \d+ h greet \["you",0\] .*\["7",0\]$`)
-	b.see("#files", `^kv version 4, .* kv.lua -- The next version`)
+	b.see("#files", `^kv version 5, .* kv.lua -- The next version`)
 	b.look("script")
 	b.view("keys")
 	b.see("#browse", `greeted \(2\)`)

@@ -5,7 +5,7 @@ local greeted = state.map("greeted")
 
 return {
   name = "kv",
-  version = 4,
+  version = 5,
 
   commands = {
     --- Greets somebody.
