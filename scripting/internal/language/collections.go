@@ -153,7 +153,8 @@ func (s *interpreter) appendKey(f *lua.Frame, dst []byte, k lua.Value) []byte {
 // encoded encodes a value for storing. The result is valid until the next call; nil deletes.
 func (s *interpreter) encoded(f *lua.Frame, v lua.Value) []byte { return s.encodedInto(f, 0, v) }
 
-// encodedInto is encoded that writes the nulls of one origin back, unless that is zero.
+// encodedInto is like encoded, and also writes the remembered nulls of an origin; zero stands for
+// none. It does not call encodeAt, whose charge may end the call before target is cleared.
 func (s *interpreter) encodedInto(f *lua.Frame, origin int, v lua.Value) []byte {
 	if v == s.null && s.Rules.NullDeletes {
 		return nil

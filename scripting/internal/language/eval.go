@@ -106,8 +106,8 @@ func (s *interpreter) refuseUndefined(f *lua.Frame, globals *lua.Table) {
 	f.Call(s.vm.Global("setmetatable"), lua.FromTable(globals), lua.FromTable(meta))
 }
 
-// warnOfNull tells the user of an Evaluator, that a null was left out, unless the code has asked
-// for nulls.
+// warnOfNull tells the user of an Evaluator that a null was left out, unless the code has called
+// json.keep_nulls.
 func (s *interpreter) warnOfNull() {
 	if s.hasLostNull && !s.hasKeptNulls && s.Printer != nil && s.Printer.Accepts(true) {
 		s.Printer.Print(script.Output{Text: "warning: fields that are null were left out; to see " +
