@@ -74,6 +74,10 @@ const (
 	LevelOrder = FeatureLevel7 // a command of a session may name one that must precede it
 
 	LevelLanguage11 = FeatureLevel7 // scripts may run in version 11 of the language
+
+	LevelTenants = FeatureLevel7 // a machine may be made like another; grants may name a claim
+
+	LevelParallelMoves = FeatureLevel7 // a node may take part in several moves of small machines
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

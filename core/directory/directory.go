@@ -104,6 +104,10 @@ type Group struct {
 
 	// LostKeys counts the unexpired idempotency keys of its backup that a restore could not keep.
 	LostKeys int `json:"lost_keys,omitempty"`
+
+	// Like is the machine whose script the group was created with, if any. It needs
+	// core.LevelTenants.
+	Like string `json:"like,omitempty"`
 }
 
 // Removal tells a node to delete its replica. Unless the group is Dropped, that applies only to a
