@@ -26,7 +26,7 @@ import (
 var formats = map[string]int{
 	"wal": wal.FormatVersion, "keyed": keyed.FormatVersion, "snapshot": snapfile.FormatVersion,
 	"backup": backup.FormatVersion, "language": scripting.NewestLanguage, "peers": link.Version,
-	"clients": wire.VersionMachine, "cluster_backup": backupset.FormatVersion,
+	"clients": wire.VersionChannels, "cluster_backup": backupset.FormatVersion,
 }
 
 // Options are the options of the command.

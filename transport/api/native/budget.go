@@ -59,6 +59,9 @@ func (b *budget) wake() {
 // counted returns what the connection counts in the budget if it has n more bytes.
 func (c *conn) counted(n int) int {
 	n += c.pendingRoom + cap(c.out) + cap(c.spare) + c.writing + c.arriving + c.asked
+	if c.trunk != nil {
+		return n // channels are too many to have ownBytes each
+	}
 	return max(0, n-ownBytes+stepBytes-1) / stepBytes * stepBytes
 }
 
@@ -169,7 +172,7 @@ func (c *conn) admitBatch() {
 		r := &c.batch[i]
 		to := c.callerFor(r)
 		if err := c.take(core.RequestQuery, to.bytes, len(r.Data)); err != nil {
-			c.answers = append(c.answers, c.encode(r.Token, core.Reply{Err: err}))
+			c.refuse(r.Token, err)
 			continue
 		}
 		c.asked += to.bytes
@@ -246,21 +249,33 @@ func (s *Server) dropSlowest() {
 	}
 }
 
-// usage frees the unused buffers of the connection. It returns the size of the others and the time
-// of the client's last progress; zero: the server does not wait for the client.
+// usage frees the unused buffers of the connection and its channels. It returns the size of the
+// others and the time of the client's last progress; zero: the server does not wait for the client.
 func (c *conn) usage() (held int, since time.Time) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.spare = nil
-	if len(c.out) == 0 {
-		c.out = nil
-	}
-	c.updateBudget()
+	c.freeBuffers()
 	switch {
 	case c.writing > 0:
 		since = c.wroteAt
 	case c.isPartial && c.arriving > ownBytes:
 		since = c.grewAt
 	}
-	return c.held.Bytes(), since
+	held, t := c.held.Bytes(), c.asTrunk
+	c.mu.Unlock()
+	if t != nil && !since.IsZero() { // otherwise the size is not needed
+		for _, channel := range t.listChannels() {
+			n, _ := channel.usage()
+			held += n
+		}
+	}
+	return held, since
+}
+
+// freeBuffers frees the buffers for replies that are not in use. The caller holds mu.
+func (c *conn) freeBuffers() {
+	c.spare = nil
+	if len(c.out) == 0 {
+		c.out = nil
+	}
+	c.updateBudget()
 }

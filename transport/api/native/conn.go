@@ -50,19 +50,24 @@ const (
 	closed                   // the connection is closed
 )
 
-// conn is a connection to a client. The tokens of its requests are the client's request ids.
+// conn is a connection to a client. The tokens of its requests are the client's request ids. A
+// channel of a trunk is a conn too, without a link, frames or goroutines.
 //
 // Invariants, under mu:
 //  1. inFlight is the number of requests that were read and whose replies were not written. The
-//     replies to encoded of them are in full and out. encoded ≤ inFlight ≤ MaxInFlight.
+//     replies to encoded of them are in full and out. encoded ≤ inFlight ≤ MaxInFlight; in a
+//     channel, refusals may exceed that.
 //  2. full and out hold whole frames, at most MaxPendingBytes. full is written first. If out is
 //     empty, full is empty.
 //  3. cause is set if phase is closed.
 type conn struct {
 	server *Server
 	link   net.Conn
+	trunk  *trunk // the connection that this channel belongs to; nil: it is no channel
+	id     uint64 // of a channel
 
 	// Constant after the handshake.
+	asTrunk *trunk // nil: the connection has no channels; set under mu
 	service core.Service
 	guard   core.Guard          // nil: any client may read the status
 	machine core.MachineService // nil: the default machine
@@ -76,7 +81,7 @@ type conn struct {
 	guarded []statusRequest
 	callers [2][len(sizeClasses)]caller // for commands and for queries
 	from    identity
-	status  *encodedStatus // shared by the status requests of a batch; nil: none yet
+	status  func() *encodedStatus // shared by the status requests of a batch; nil: none yet
 
 	// Used by the writer only, after the handshake.
 	sendsOrigin bool           // the client speaks version 2, which has Origins
@@ -95,6 +100,10 @@ type conn struct {
 	finalReply wire.Reply
 	cause      error
 	cancelled  map[uint64]bool // ids that OpCancel named; at most MaxInFlight
+
+	greeting []byte // the first frame of a channel, until it is written
+	hasTurn  bool   // the channel is in trunk.ready, or must not be added to it
+	looks    int    // calls of endIfUnused since the channel was last in use
 
 	pending     int       // bytes in full
 	pendingRoom int       // capacity of the buffers in full
@@ -128,14 +137,18 @@ func (c *conn) serve() {
 	err := c.handshake()
 	if err == nil {
 		c.readCertificate()
-		if c.machine != nil {
-			ended := make(chan struct{})
-			defer close(ended)
+		ended := make(chan struct{})
+		defer close(ended)
+		read, write := c.read, c.write
+		if t := c.asTrunk; t != nil {
+			read, write = t.read, t.write
+			c.server.running.Go(func() { t.watchChannels(ended) })
+		} else if c.machine != nil {
 			c.server.running.Go(func() { c.endWithMachine(ended) })
 		}
 		var writer sync.WaitGroup
-		writer.Go(c.write) // ends after the final reply, or when the connection ends
-		if err = c.read(); errors.Is(err, wire.ErrMalformed) {
+		writer.Go(write) // ends after the final reply, or when the connection ends
+		if err = read(); errors.Is(err, wire.ErrMalformed) {
 			c.closeWithError(err)
 			writer.Wait()
 			_, _ = io.Copy(io.Discard, c.link) // see closeWrite
@@ -170,7 +183,7 @@ func (c *conn) handshake() error {
 		}
 	}
 	switch {
-	case hello.Version == wire.VersionOrigin, hello.Version == wire.VersionMachine:
+	case hello.Version >= wire.VersionOrigin && hello.Version <= wire.VersionChannels:
 		welcome.Version = hello.Version
 	case hello.Version != wire.Version:
 		welcome.Refusal = wire.RefusedVersion
@@ -191,6 +204,8 @@ func (c *conn) handshake() error {
 		if answer, refusal = c.bind(welcome); answer == nil {
 			return refusal
 		}
+	case welcome.Version == wire.VersionChannels:
+		c.becomeTrunk()
 	}
 	if refusal == nil {
 		c.enter(open) // before the client reads the answer, so that drain sends it a final reply
@@ -236,9 +251,19 @@ func (c *conn) enterLocked(p phase) bool {
 		return false
 	}
 	c.phase = p
-	c.work.Signal()
+	c.wakeWriter()
 	c.room.Signal()
 	return true
+}
+
+// wakeWriter makes the writer look at the connection. The caller holds mu.
+func (c *conn) wakeWriter() {
+	if c.trunk == nil {
+		c.work.Signal()
+	} else if !c.hasTurn {
+		c.hasTurn = true
+		c.trunk.schedule(c)
+	}
 }
 
 // drain closes the connection after the replies to all requests in flight, or at once during the
@@ -275,7 +300,9 @@ func (c *conn) closeLocked(cause error) {
 		c.cause, c.full, c.out, c.spare = cause, nil, nil, nil
 		c.pending, c.pendingRoom = 0, 0
 		c.updateBudget()
-		_ = c.link.SetDeadline(time.Unix(1, 0)) // not Close, which may block over TLS
+		if c.trunk == nil {
+			_ = c.link.SetDeadline(time.Unix(1, 0)) // not Close, which may block over TLS
+		}
 	}
 }
 
@@ -342,7 +369,7 @@ func (c *conn) readBatch(limit int) error {
 	for n := 0; n < limit && (n == 0 || c.frames.Buffered()); n++ {
 		payload, err := c.frames.Next()
 		if skipped, ok := err.(*wire.SkippedError); ok {
-			c.answers = append(c.answers, c.encode(skipped.ID, core.Reply{Err: skipped.Err}))
+			c.refuse(skipped.ID, skipped.Err)
 			continue
 		}
 		if err == nil {
@@ -358,22 +385,32 @@ func (c *conn) readBatch(limit int) error {
 		if err != nil {
 			return err
 		}
-		if request.Op == wire.OpStatus {
-			c.addStatus(request.ID)
-			continue
-		}
-		if answer, ok := c.answer(&request); ok {
-			c.answers = append(c.answers, answer)
-			continue
-		}
-		c.batch = append(c.batch, core.Request{
-			Group: request.Group, Kind: request.Op.Kind(), Level: request.Level,
-			Local: request.Local, Data: request.Data, Token: request.ID,
-			AtLeast: request.AtLeast, MaxStale: request.MaxStale, Credentials: c.from.credentials,
-			Trace: request.Trace,
-		})
+		c.add(&request)
 	}
 	return nil
+}
+
+// add appends a request for the service to batch, or its reply to answers.
+func (c *conn) add(request *wire.Request) {
+	if request.Op == wire.OpStatus {
+		c.addStatus(request.ID)
+		return
+	}
+	if answer, ok := c.answer(request); ok {
+		c.answers = append(c.answers, answer)
+		return
+	}
+	c.batch = append(c.batch, core.Request{
+		Group: request.Group, Kind: request.Op.Kind(), Level: request.Level,
+		Local: request.Local, Data: request.Data, Token: request.ID,
+		AtLeast: request.AtLeast, MaxStale: request.MaxStale, Credentials: c.from.credentials,
+		Trace: request.Trace,
+	})
+}
+
+// refuse appends the refusal of a request to answers.
+func (c *conn) refuse(id uint64, err error) {
+	c.answers = append(c.answers, c.encode(id, core.Reply{Err: err}))
 }
 
 // answer returns the reply to a request that the service does not handle.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -87,7 +88,7 @@ func (c *conn) admitGuarded() {
 		}
 		err := c.take(core.RequestQuery, guardedBytes, 0)
 		if err != nil {
-			c.answers = append(c.answers, c.encode(r.id, core.Reply{Err: err}))
+			c.refuse(r.id, err)
 		} else {
 			c.asked += guardedBytes
 		}
@@ -95,25 +96,30 @@ func (c *conn) admitGuarded() {
 	})
 }
 
-// guardedStatus answers a status request while access control is on. It does not block the reader,
-// whose connection may be that of a gateway.
+// guardedStatus answers a status request while access control is on, or in a channel. It does not
+// block the reader, whose connection may be that of a gateway or of other machines.
 func (c *conn) guardedStatus(r statusRequest) {
+	status := r.status()
+	if !c.isGuarded(status) {
+		(&caller{c, core.RequestQuery, guardedBytes}).Replied(r.id, status.reply)
+		return
+	}
 	ctx := core.WithCredentials(context.Background(), r.from)
 	ctx, cancel := context.WithTimeout(ctx, c.server.config.StallTimeout)
 	defer cancel()
-	reply := r.status.reply
+	reply := status.reply
 	if err := c.guard.Authorize(ctx, access.Operation("status")); core.IsDenied(err) {
 		reply.Result.Failure, _ = errors.AsType[*core.Failure](err)
-		reply.Result.Value, reply.Err = json.Marshal(publicPart(&r.status.NodeStatus))
+		reply.Result.Value, reply.Err = json.Marshal(publicPart(&status.NodeStatus))
 	} else if errors.Is(err, core.ErrNotLeader) { // the node cannot know whether to refuse
-		public, _ := json.Marshal(publicPart(&r.status.NodeStatus)) // the whole was encoded before
+		public, _ := json.Marshal(publicPart(&status.NodeStatus)) // the whole was encoded before
 		c.reply(&wire.Reply{ID: r.id, Outcome: wire.OutcomeBusy, Message: err.Error(), Value: public},
 			core.RequestQuery, guardedBytes)
 		return
 	} else if err != nil {
 		reply = core.Reply{Err: err}
-	} else if r.status.Node == 0 && len(r.status.Groups) > 0 { // a gateway that is in service
-		reply = c.relayStatus(ctx, r.status.Clients)
+	} else if status.Node == 0 && len(status.Groups) > 0 { // a gateway that is in service
+		reply = c.relayStatus(ctx, status.Clients)
 	}
 	(&caller{c, core.RequestQuery, guardedBytes}).Replied(r.id, reply)
 }
@@ -167,22 +173,29 @@ type encodedStatus struct {
 	reply core.Reply
 }
 
-// statusRequest is a request for the status that the guard has to allow.
+// statusRequest is a request for the status that guardedStatus answers.
 type statusRequest struct {
 	id     uint64
 	from   *core.Credentials
-	status *encodedStatus
+	status func() *encodedStatus
 }
 
-// addStatus adds a status request to the batch. A batch's status is computed once.
+// addStatus adds a status request to the batch. A batch's status is computed once. That may wait
+// for another node, if this one has no replica of the machine.
 func (c *conn) addStatus(id uint64) {
 	if c.status == nil {
-		c.status = &encodedStatus{NodeStatus: c.server.status(c.service)}
-		c.status.reply.Result.Value, c.status.reply.Err = json.Marshal(&c.status.NodeStatus)
+		c.status = sync.OnceValue(func() *encodedStatus {
+			s := &encodedStatus{NodeStatus: c.server.status(c.service)}
+			s.reply.Result.Value, s.reply.Err = json.Marshal(&s.NodeStatus)
+			return s
+		})
 	}
-	if c.status.Access && c.guard != nil {
+	if c.trunk != nil || c.isGuarded(c.status()) {
 		c.guarded = append(c.guarded, statusRequest{id, c.from.credentials, c.status})
 		return
 	}
-	c.answers = append(c.answers, c.encode(id, c.status.reply))
+	c.answers = append(c.answers, c.encode(id, c.status().reply))
 }
+
+// isGuarded reports whether the guard has to allow a client to read a status.
+func (c *conn) isGuarded(s *encodedStatus) bool { return s.Access && c.guard != nil }

@@ -28,22 +28,31 @@ func (c *conn) bind(welcome wire.Welcome) ([]byte, error) {
 		return nil, fmt.Errorf("handshake: %w", err)
 	}
 	machine, err := c.server.find(asked)
-	origin := c.server.origin()
-	origin.Machine, origin.Host, origin.History = asked.Machine, origin.History, core.History{}
+	origin := c.server.originOfMachine(asked.Machine, machine, err)
 	if err != nil {
-		origin.Refusal, origin.Message = wire.Unsure, err.Error()
-		if errors.Is(err, core.ErrNoMachine) {
-			origin.Refusal = wire.NoMachine
-		}
-		origin.Message = origin.Message[:min(len(origin.Message), maxRefusalBytes)]
 		return origin.Append(nil), fmt.Errorf("refused: %w", err)
 	}
-	origin.History = machine.History()
 	c.machine, c.service, c.guard = machine, machine, machine
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.held.ChargeToMachine(asked.Machine)
 	return origin.Append(nil), nil
+}
+
+// originOfMachine returns the answer to a binding, given the results of find.
+func (s *Server) originOfMachine(name string, machine core.MachineService, err error) wire.Origin {
+	origin := s.origin()
+	origin.Machine, origin.Host, origin.History = name, origin.History, core.History{}
+	if err == nil {
+		origin.History = machine.History()
+		return origin
+	}
+	origin.Refusal, origin.Message = wire.Unsure, err.Error()
+	if errors.Is(err, core.ErrNoMachine) {
+		origin.Refusal = wire.NoMachine
+	}
+	origin.Message = origin.Message[:min(len(origin.Message), maxRefusalBytes)]
+	return origin
 }
 
 // find returns the machine of a binding. Errors: those of core.Host.OnMachine.

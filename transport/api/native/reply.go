@@ -64,7 +64,7 @@ func (c *conn) reply(r *wire.Reply, kind core.RequestKind, asked int) {
 		c.closeLocked(errBacklog) // interrupts a write under way
 		return
 	}
-	c.work.Signal()
+	c.wakeWriter()
 }
 
 // makeRoom makes room in out for a reply. One that would make out larger than partBytes begins a
@@ -131,6 +131,11 @@ func (c *conn) takeBuffer() (p replyBuffer, last bool) {
 	for c.phase < closed && len(c.out) == 0 && !(c.phase == draining && c.inFlight == 0) {
 		c.work.Wait()
 	}
+	return c.nextBuffer()
+}
+
+// nextBuffer is takeBuffer without waiting. The caller holds mu.
+func (c *conn) nextBuffer() (p replyBuffer, last bool) {
 	originFrame := c.originFrame()
 	switch {
 	case c.phase == closed:
@@ -143,9 +148,8 @@ func (c *conn) takeBuffer() (p replyBuffer, last bool) {
 		c.full = c.full[1:]
 		c.pending, c.pendingRoom = c.pending-len(p.buf), c.pendingRoom-cap(p.buf)
 	default:
-		if c.phase == draining && c.inFlight == c.encoded {
-			c.out, last = c.finalReply.AppendFrame(c.out), true
-			c.enterLocked(finished)
+		if last = c.phase == draining && c.inFlight == c.encoded; last {
+			c.finishLocked()
 		}
 		p = replyBuffer{c.out, c.packed}
 		c.out, c.packed, c.spare = c.spare, 0, nil
@@ -156,9 +160,19 @@ func (c *conn) takeBuffer() (p replyBuffer, last bool) {
 	return p, last
 }
 
+// finishLocked queues the final reply.
+func (c *conn) finishLocked() {
+	c.out = c.finalReply.AppendFrame(c.out)
+	c.enterLocked(finished)
+}
+
 // originFrame returns a frame with the Origin if the history has changed since the last one, else
 // nil. It is written before the replies that were given in the new history.
 func (c *conn) originFrame() []byte {
+	if greeting := c.greeting; greeting != nil {
+		c.greeting = nil
+		return greeting
+	}
 	if !c.sendsOrigin || c.server.config.History().ID == c.sentHistory {
 		return nil
 	}

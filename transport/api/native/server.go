@@ -4,7 +4,8 @@
 //
 // Every connection has two goroutines. The reader submits all requests that have arrived together
 // as one batch, whose data shares one block of memory. The service encodes replies into a buffer,
-// and the writer writes all buffered replies at once.
+// and the writer writes all buffered replies at once. A connection may have a channel for each of
+// many machines, which need no goroutines of their own: see trunk.go.
 //
 // Read next: transport/api/wire for the format, transport/client for the other end.
 package native
@@ -14,6 +15,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -40,6 +42,7 @@ type Server struct {
 	name     string // the cluster's name
 	budget   budget
 	pacer    pace.Pacer
+	channels atomic.Int64 // of all trunks
 
 	life    context.Context // ends with Close
 	cancel  context.CancelFunc

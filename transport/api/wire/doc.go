@@ -38,6 +38,11 @@
 // a refusal, the server closes the connection. It also closes it when the machine is dropped or
 // replaced. A client whose version 3 is refused must not connect with an earlier one.
 //
+// # Many machines
+//
+// In version 4, one connection has a channel for each machine: see VersionChannels. A client whose
+// version 4 is refused opens a connection for each machine instead.
+//
 // # Frames
 //
 // After the handshake, both sides send frames. Each holds one message:

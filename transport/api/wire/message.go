@@ -56,6 +56,11 @@ const (
 	OpCancel   Op = 14 // the client has abandoned the query with this id; there is no reply
 
 	OpDirectory Op = 15 // list, create, drop or move machines: directory.Request in JSON
+
+	OpBind   Op = 16 // open a channel; for this and the next three, see VersionChannels
+	OpSelect Op = 17 // the requests that follow belong to a channel
+	OpUnbind Op = 18 // close a channel
+	OpPing   Op = 19 // ask for any frame
 )
 
 // Request is a message of a client.

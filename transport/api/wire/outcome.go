@@ -28,6 +28,8 @@ const (
 	OutcomeQuarantined   Outcome = 10
 	// OutcomeOrigin belongs to no request: value is the Origin of the replies that follow.
 	OutcomeOrigin Outcome = 11
+	// OutcomeChannel belongs to no request: index is the channel of the replies that follow.
+	OutcomeChannel Outcome = 12
 )
 
 // outcomes lists the names of outcomes and the errors of core that they represent.
@@ -48,6 +50,7 @@ var outcomes = [...]struct {
 	{OutcomeReplyTooLarge, "reply too large", nil},
 	{OutcomeQuarantined, "quarantined", core.ErrQuarantined},
 	{OutcomeOrigin, "origin", nil},
+	{OutcomeChannel, "channel", nil},
 }
 
 // Valid reports whether o is an outcome that this version knows.
