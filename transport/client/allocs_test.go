@@ -34,6 +34,10 @@ func TestRequestsHardlyAllocate(t *testing.T) {
 		if got := testing.AllocsPerRun(500, func() { _, _ = c.Do(ctx, r) }); got > most {
 			t.Errorf("Do: got %v allocations there and back, want at most %v", got, most)
 		}
+		view, _ := c.On(core.DefaultMachine)
+		if got := testing.AllocsPerRun(500, func() { _, _ = view.Do(ctx, r) }); got > most {
+			t.Errorf("Do of a view: got %v allocations there and back, want at most %v", got, most)
+		}
 		settled := make(chan struct{}, 1)
 		done := func(client.Reply, error) { settled <- struct{}{} }
 		ask := func() { c.Go(ctx, r, done); <-settled }

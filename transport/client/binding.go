@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -34,24 +35,34 @@ func tooOld(address, machine string) error {
 
 // bind ends a handshake of wire.VersionMachine.
 func bind(link net.Conn, w wire.Welcome, machine string, deadline time.Time) (wire.Origin, error) {
-	asked := wire.Binding{Machine: machine, Wait: time.Until(deadline) * 3 / 4}
-	if _, err := link.Write(asked.Append(nil)); err != nil {
+	if _, err := link.Write(bindingOf(machine, deadline).Append(nil)); err != nil {
 		return wire.Origin{}, err
 	}
 	o, err := wire.ReadOrigin(link)
-	switch {
-	case err != nil:
+	if err != nil {
 		return o, err
+	}
+	return o, checkBinding(w, o, machine)
+}
+
+// bindingOf returns a binding that leaves time for its answer before a deadline.
+func bindingOf(machine string, deadline time.Time) wire.Binding {
+	return wire.Binding{Machine: machine, Wait: time.Until(deadline) * 3 / 4}
+}
+
+// checkBinding returns an error unless an origin is that of a machine; empty: the default one.
+func checkBinding(w wire.Welcome, o wire.Origin, machine string) error {
+	switch {
 	case o.Refusal == wire.NoMachine:
-		return o, &noMachineError{originOf(w, o), "the cluster has no machine " + machine}
+		return &noMachineError{originOf(w, o), "the cluster has no machine " + machine}
 	case o.Refusal != "":
-		return o, fmt.Errorf("the node cannot determine whether machine %s exists: %s",
-			machine, o.Message)
-	case o.Machine != machine || o.ID == 0:
-		return o, fmt.Errorf("%w: machine %.80q of history %v, want %s", ErrRefused, o.Machine, o.ID,
+		return fmt.Errorf("the node cannot determine whether machine %s exists: %s",
+			cmp.Or(machine, core.DefaultMachine), o.Message)
+	case o.Machine != machine || o.ID == 0 && machine != "":
+		return fmt.Errorf("%w: machine %.80q of history %v, want %s", ErrRefused, o.Machine, o.ID,
 			machine)
 	}
-	return o, nil
+	return nil
 }
 
 // isFinal reports whether an error of a handshake holds for the whole cluster of the client. A

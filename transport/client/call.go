@@ -40,6 +40,7 @@ func (a *call) begin() bool {
 	}
 	a.endpoint = endpoint
 	a.first.request, a.first.call, a.first.user = a.task.wire(), a, a.task.sharer()
+	a.first.view = a.task.view
 	return conn.start(&a.first, c.until(&a.task)) == nil
 }
 

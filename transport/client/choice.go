@@ -35,6 +35,7 @@ type clusterChoice struct {
 	isChosen bool
 	epoch    uint32 // the number of earlier histories; copied to direct and sequenceWindow
 	restored bool   // no request has failed with ErrRestored yet
+	lastLoss uint32 // the latest epoch that has set restored
 	count    *count // the running poll of all endpoints, or nil
 	changed  chan struct{}
 }
@@ -111,18 +112,29 @@ func (b *endpoints) restoredError() error {
 func (b *endpoints) checkEpoch(t *task) error {
 	isOld := t.window != nil && t.window.epoch != b.epoch
 	switch {
-	case isOld && t.unknown != nil, t.isForFirstHistory && b.epoch > 0:
+	case isOld && t.unknown != nil, t.isForFirstHistory && b.epoch > t.view.firstEpoch():
 		return b.restoredError()
 	case b.machine != "" && t.unknown != nil && t.epoch != b.epoch:
 		return b.restoredError() // the new machine does not know the key of the command
-	case b.restored:
-		b.restored = false
+	case b.isNews(t.view):
 		return b.restoredError()
 	case isOld:
 		return errRenewed
 	}
 	t.epoch = b.epoch
 	return nil
+}
+
+// isNews reports whether a view, or the client if v is nil, has yet to return ErrRestored for the
+// present history. It reports that once.
+func (b *endpoints) isNews(v *view) (isNews bool) {
+	switch {
+	case v == nil:
+		isNews, b.restored = b.restored, false
+	case !v.knows(b.epoch):
+		isNews = v.known.Swap(b.epoch+1) <= b.lastLoss
+	}
+	return isNews
 }
 
 // isLocalRead reports whether a task only reads from one endpoint. That needs no first choice of a
@@ -158,7 +170,7 @@ func (c *Client) choose(ctx context.Context, t *task) error {
 		n = &count{done: make(chan struct{})}
 		b.count = n
 		limit := min(answerTime, time.Until(t.deadline)/2)
-		c.running.Go(func() { c.askAll(n, limit) }) // ends with the last dial, or with life
+		c.running.Go(func() { c.owner.askAll(n, limit) }) // ends with the last dial, or Close
 	}
 	c.mu.Unlock()
 	if err := wait(ctx, time.Until(t.deadline), n.done); err != nil {
@@ -259,6 +271,9 @@ func (b *endpoints) decide(n *count, timeIsUp bool) bool {
 		b.restored = b.own.History.ID != 0
 		b.own = best
 		b.epoch++
+		if b.restored {
+			b.lastLoss = b.epoch
+		}
 		for _, e := range b.byAddress {
 			if e.conn != nil {
 				e.conn.accepted = false

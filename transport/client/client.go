@@ -20,6 +20,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -34,6 +35,16 @@ import (
 
 // Client talks to a cluster. Its methods may be called from several goroutines.
 type Client struct {
+	*state
+	view *view // nil: the client is no result of On, and owns its state
+
+	life   context.Context // ends with Close of this value
+	cancel context.CancelFunc
+}
+
+// state is what the views of one machine share.
+type state struct {
+	owner     *Client // the client that is no view
 	config    Config
 	exchanges sync.Pool
 	calls     sync.Pool
@@ -46,9 +57,12 @@ type Client struct {
 	nobody      core.Credentials // always empty
 	isAccessOff atomic.Bool      // as last reported by a node
 
-	life    context.Context // ends with Close
-	cancel  context.CancelFunc
-	running sync.WaitGroup // all goroutines: dials, connections and retried calls
+	views      *views
+	trunks     *trunks
+	usesTrunks bool // it connects by trunks, which belong to another client
+
+	lasting context.Context // the life of owner
+	running sync.WaitGroup  // all goroutines: dials, connections and retried calls
 
 	mu        sync.Mutex
 	endpoints endpoints
@@ -66,7 +80,9 @@ func New(c Config) (*Client, error) {
 	if c.Seed == 0 {
 		c.Seed = rand.Uint64()
 	}
-	client := &Client{config: c, owners: new(owners), random: rand.New(rand.NewPCG(c.Seed, 0))}
+	client := &Client{
+		state: &state{config: c, owners: new(owners), random: rand.New(rand.NewPCG(c.Seed, 0))},
+	}
 	if from := c.Credentials.Key(); from != (core.Credentials{}) {
 		if client.credentials, err = wire.EncodeCredentials(from); err != nil {
 			return nil, fmt.Errorf("client: %w", err)
@@ -76,6 +92,8 @@ func New(c Config) (*Client, error) {
 	client.sessions.groups = make(map[sessionKey]*groupSessions)
 	client.shares.held = map[string]int64{}
 	client.life, client.cancel = context.WithCancel(context.Background())
+	client.owner, client.lasting, client.trunks = client, client.life, newTrunks(client.life, c)
+	client.views = &views{parent: client, byName: map[string]*viewed{}}
 	client.endpoints.machine = c.Machine
 	client.endpoints.init(c.Endpoints, client.random)
 	return client, nil
@@ -138,10 +156,14 @@ func (c *Client) Status(ctx context.Context, endpoint string) (core.NodeStatus, 
 	var status core.NodeStatus
 	var err error
 	for _, address := range addresses {
-		if c.life.Err() != nil {
+		if c.isClosed() {
 			return core.NodeStatus{}, core.ErrClosed
 		}
-		if status, err = c.statusOf(ctx, address); err == nil || core.IsDenied(err) {
+		status, err = c.statusOf(ctx, address)
+		if c.usesTrunks && errors.Is(err, errServerClosed) { // perhaps only the channel has ended
+			status, err = c.statusOf(ctx, address)
+		}
+		if err == nil || core.IsDenied(err) {
 			return status, err
 		}
 		if missing, ok := err.(*noMachineError); ok && missing.origin != (Origin{}) {
@@ -161,8 +183,11 @@ func (c *Client) Endpoints() []string {
 }
 
 // Close closes all connections. Commands in flight fail with *UnknownOutcome, other requests with
-// core.ErrClosed. A second Close returns core.ErrClosed.
+// core.ErrClosed. A second Close returns core.ErrClosed. For a view, see On.
 func (c *Client) Close() error {
+	if c.view != nil {
+		return c.closeView()
+	}
 	c.mu.Lock()
 	if c.isClosing {
 		c.mu.Unlock()
@@ -174,9 +199,18 @@ func (c *Client) Close() error {
 	for _, conn := range c.conns() { // there will be no others, now that isClosing is set
 		conn.fail(core.ErrClosed)
 	}
+	if c.views.parent == c {
+		c.views.close()
+	}
+	if !c.usesTrunks {
+		c.trunks.wait()
+	}
 	c.running.Wait()
 	return nil
 }
+
+// isClosed reports whether the client was closed, or the client that this view belongs to.
+func (c *Client) isClosed() bool { return c.view.hasClosed() || c.lasting.Err() != nil }
 
 // spawn runs f on a goroutine, unless the client is closing. f has to end soon after Close.
 func (c *Client) spawn(f func()) bool {

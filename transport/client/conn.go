@@ -1,11 +1,8 @@
 package client
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"net"
 	"runtime"
@@ -16,10 +13,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
-	"github.com/tidelock-raft/tidelock/transport/internal/keepalive"
-	"github.com/tidelock-raft/tidelock/transport/internal/socket"
-	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
-	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 const (
@@ -59,7 +52,8 @@ var (
 //  6. The timer fires at wake, and no exchange has an earlier deadline. wake is zero if there is no
 //     exchange.
 type conn struct {
-	link       net.Conn
+	channel
+	link       net.Conn // nil in a channel
 	address    string
 	welcome    wire.Welcome
 	longTokens bool               // see wire.Origin
@@ -86,38 +80,6 @@ type conn struct {
 	dead         atomic.Bool // err is set; read without mu
 }
 
-// dial connects and does the handshake. The caller has to run write and read.
-func dial(
-	ctx context.Context, config *Config, address string, version uint32,
-) (*conn, error) {
-	ctx = secure.WithEndpoints(ctx, config.given)
-	link, err := config.Dial(ctx, address)
-	if err == nil {
-		_ = keepalive.Watch(link) // a system without these options keeps its own timeouts
-	}
-	link = socket.WrapClient(link)
-	if err == nil && config.TLS != nil {
-		link, err = secure.Handshake(ctx, link, address, config.TLS)
-	}
-	if err != nil {
-		return nil, err
-	}
-	hello := wire.Hello{Version: version, Cluster: config.Cluster}
-	stop := context.AfterFunc(ctx, func() { _ = link.SetDeadline(time.Now()) }) // for Close
-	welcome, origin, err := handshake(ctx, link, hello, config.Machine)
-	if !stop() && err == nil {
-		err = ctx.Err()
-	}
-	if err != nil {
-		_ = link.Close()
-		return nil, fmt.Errorf("%s: %w", address, err)
-	}
-	c := newConn(link, address, welcome)
-	c.origin = originOf(welcome, origin)
-	c.longTokens = origin.LongTokens
-	return c, nil
-}
-
 func newConn(link net.Conn, address string, welcome wire.Welcome) *conn {
 	c := &conn{link: link, address: address, welcome: welcome}
 	c.work.L = &c.mu
@@ -125,53 +87,6 @@ func newConn(link net.Conn, address string, welcome wire.Welcome) *conn {
 	c.timer = time.AfterFunc(time.Hour, c.expire) // expire returns at once
 	c.timer.Stop()
 	return c
-}
-
-func handshake(
-	ctx context.Context, link net.Conn, hello wire.Hello, machine string,
-) (welcome wire.Welcome, origin wire.Origin, err error) {
-	deadline, _ := ctx.Deadline()
-	if err := cmp.Or(link.SetDeadline(deadline), ctx.Err()); err != nil {
-		return welcome, origin, err
-	}
-	if _, err := link.Write(hello.Append(nil)); err != nil {
-		return welcome, origin, err
-	}
-	var buf [wire.WelcomeBytes]byte
-	if _, err := io.ReadFull(link, buf[:]); err != nil {
-		return welcome, origin, err
-	}
-	welcome, err = wire.DecodeWelcome(buf[:])
-	switch {
-	case err != nil:
-		return welcome, origin, err
-	case welcome.Refusal == wire.RefusedVersion:
-		return welcome, origin, errVersion
-	case welcome.Refusal == wire.RefusedFull:
-		return welcome, origin, fmt.Errorf("%w: %w", ErrRefused, trouble.ErrFull)
-	case welcome.Refusal == wire.RefusedPlain:
-		return welcome, origin, fmt.Errorf("%w: %w", ErrRefused, trouble.ErrNeedsTLS)
-	case welcome.Refusal != 0:
-		return welcome, origin, fmt.Errorf("%w: %v", ErrRefused, welcome.Refusal)
-	case hello.Cluster != 0 && welcome.Cluster != hello.Cluster:
-		return welcome, origin, fmt.Errorf("%w: cluster %d, want %d", ErrRefused, welcome.Cluster,
-			hello.Cluster)
-	case machine != "" && welcome.Version != wire.VersionMachine:
-		return welcome, origin, errVersion
-	case welcome.Version != wire.Version && welcome.Version != hello.Version || welcome.Window == 0:
-		return welcome, origin, fmt.Errorf("%w: version %d, window %d",
-			ErrRefused, welcome.Version, welcome.Window)
-	}
-	switch welcome.Version {
-	case wire.VersionOrigin:
-		origin, err = wire.ReadOrigin(link)
-	case wire.VersionMachine:
-		origin, err = bind(link, welcome, machine, deadline)
-	}
-	if err != nil {
-		return welcome, origin, err
-	}
-	return welcome, origin, link.SetDeadline(time.Time{})
 }
 
 // start enqueues an exchange. After an error the exchange was not sent, and is never settled.
@@ -190,12 +105,15 @@ func (c *conn) start(x *exchange, deadline time.Time) error {
 	if c.err != nil {
 		return c.err
 	}
+	if x.view.hasClosed() { // or cancelView would miss the exchange
+		return core.ErrClosed
+	}
 	x.conn, x.deadline = c, deadline
 	switch {
 	case x.user != "" && c.defers(x):
 	case c.head == len(c.waiting) && c.room():
 		c.enqueue(x)
-		c.work.Signal()
+		c.wakeWriter()
 	default:
 		c.waiting = append(c.waiting, x)
 	}
@@ -208,6 +126,19 @@ func (c *conn) start(x *exchange, deadline time.Time) error {
 
 // alive reports whether exchanges can be started.
 func (c *conn) alive() bool { return !c.dead.Load() }
+
+// isSilent reports whether the connection is a channel to a node that has stopped answering.
+func (c *conn) isSilent() bool { return c.trunk != nil && c.trunk.isSilent.Load() }
+
+// wakeWriter makes the writer look at the connection. The caller holds mu.
+func (c *conn) wakeWriter() {
+	if c.trunk == nil {
+		c.work.Signal()
+	} else if !c.hasTurn {
+		c.hasTurn = true
+		c.trunk.schedule(c)
+	}
+}
 
 // room reports whether one more exchange may be in flight, and its frame in out.
 func (c *conn) room() bool {
@@ -236,7 +167,7 @@ func (c *conn) fill() {
 		c.waiting, c.head = slices.Delete(c.waiting, 0, c.head), 0
 	}
 	if len(c.out) > 0 {
-		c.work.Signal()
+		c.wakeWriter()
 	}
 }
 
@@ -254,7 +185,7 @@ func (c *conn) drop(x *exchange, err error) {
 	}
 	if x.request.Op == wire.OpQuery {
 		c.abandoned = append(c.abandoned, x.request.ID)
-		c.work.Signal()
+		c.wakeWriter()
 	}
 }
 
@@ -303,38 +234,57 @@ func (c *conn) cancel(x *exchange, err error) {
 // One timer for all exchanges is cheap, because most are answered long before.
 func (c *conn) expire() {
 	c.mu.Lock()
-	now, late := time.Now(), []*exchange(nil)
+	now := time.Now()
 	c.wake = time.Time{}
-	overdue := func(x *exchange) bool {
-		if x.deadline.After(now) {
-			if c.wake.IsZero() || x.deadline.Before(c.wake) {
-				c.wake = x.deadline
-			}
-			return false
+	late := c.settleIf(errExpired, func(x *exchange) bool {
+		if x.deadline.After(now) && (c.wake.IsZero() || x.deadline.Before(c.wake)) {
+			c.wake = x.deadline
 		}
-		x.settled, x.err = true, errExpired
-		late = append(late, x)
-		return true
-	}
-	left := slices.DeleteFunc(c.waiting[c.head:], overdue)
-	c.waiting = c.waiting[:c.head+len(left)]
-	for _, x := range late {
-		c.lanes.leave(x.lane)
-	}
-	c.lanes.removeDeferred(overdue)
-	for _, x := range c.flight.slots {
-		if x != nil && overdue(x) {
-			c.drop(x, errExpired)
-		}
-	}
+		return !x.deadline.After(now)
+	})
 	if !c.wake.IsZero() {
 		c.timer.Reset(max(c.wake.Sub(now), grain))
 	}
-	c.fill()
 	c.mu.Unlock()
 	for _, x := range late {
 		x.finish(nil)
 	}
+}
+
+// cancelView settles the exchanges of a view that was closed.
+func (c *conn) cancelView(v *view) {
+	c.mu.Lock()
+	ended := c.settleIf(core.ErrClosed, func(x *exchange) bool { return x.view == v })
+	c.mu.Unlock()
+	for _, x := range ended {
+		x.finish(nil)
+	}
+}
+
+// settleIf settles with err the exchanges for which isOver returns true. The caller holds mu, and
+// has to finish them afterwards.
+func (c *conn) settleIf(err error, isOver func(*exchange) bool) (ended []*exchange) {
+	end := func(x *exchange) bool {
+		if !isOver(x) {
+			return false
+		}
+		x.settled, x.err = true, err
+		ended = append(ended, x)
+		return true
+	}
+	left := slices.DeleteFunc(c.waiting[c.head:], end)
+	c.waiting = c.waiting[:c.head+len(left)]
+	for _, x := range ended {
+		c.lanes.leave(x.lane)
+	}
+	c.lanes.removeDeferred(end)
+	for _, x := range c.flight.slots {
+		if x != nil && end(x) {
+			c.drop(x, err)
+		}
+	}
+	c.fill()
+	return ended
 }
 
 // write sends frames until the connection fails.
@@ -366,7 +316,12 @@ func (c *conn) collect(spare []byte) []byte {
 		}
 		c.yield() // exchanges can be cancelled meanwhile
 	}
-	buf := c.out
+	return c.markTaken(c.out, spare)
+}
+
+// markTaken records that the writer has the frames of out, in buf. It appends the cancellations to
+// buf, and spare becomes the next out.
+func (c *conn) markTaken(buf, spare []byte) []byte {
 	for _, id := range c.abandoned {
 		buf = (&wire.Request{ID: id, Op: wire.OpCancel}).AppendFrame(buf)
 	}
@@ -400,23 +355,28 @@ func (c *conn) read() {
 	var settled [maxBurst]*exchange
 	for {
 		n, err := gather(frames, replies[:])
-		own(replies[:n])
-		c.settle(replies[:n], settled[:])
-		for i, x := range settled[:n] {
-			if x != nil {
-				x.finish(&replies[i])
-			}
-			settled[i] = nil
-			if replies[i].ID != 0 {
-				replies[i].Value = nil
-			}
-		}
+		c.deliver(replies[:n], settled[:])
 		if err == nil && replies[n-1].ID == 0 {
 			err = c.handleNotice(&replies[n-1])
 		}
 		if err != nil {
 			c.fail(err)
 			return
+		}
+	}
+}
+
+// deliver finishes the exchanges of replies. settled has room for one each.
+func (c *conn) deliver(replies []wire.Reply, settled []*exchange) {
+	own(replies)
+	c.settle(replies, settled)
+	for i, x := range settled[:len(replies)] {
+		if x != nil {
+			x.finish(&replies[i])
+		}
+		settled[i] = nil
+		if replies[i].ID != 0 {
+			replies[i].Value = nil
 		}
 	}
 }
@@ -474,7 +434,13 @@ func (c *conn) handleNotice(r *wire.Reply) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.serverClosed = r.Outcome == wire.OutcomeClosed; c.serverClosed {
+	c.serverClosed = r.Outcome == wire.OutcomeClosed
+	return endOf(r)
+}
+
+// endOf returns the error for a final reply.
+func endOf(r *wire.Reply) error {
+	if r.Outcome == wire.OutcomeClosed {
 		return errServerClosed
 	}
 	return fmt.Errorf("server closed the connection: %s", r.Message)
@@ -530,9 +496,14 @@ func (c *conn) fail(err error) {
 	for _, x := range lost {
 		x.settled, x.err = true, c.err
 	}
-	c.work.Signal()
+	c.wakeWriter()
 	c.mu.Unlock()
-	_ = c.link.Close()
+	if c.trunk == nil {
+		_ = c.link.Close()
+	} else {
+		c.trunk.unbind(c)
+		c.bound <- err
+	}
 	for _, x := range lost {
 		x.finish(nil)
 	}

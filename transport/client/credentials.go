@@ -15,8 +15,9 @@ import (
 // anonymous is the encoding of credentials that are empty.
 var anonymous = []byte{0, 0, 0, 0}
 
-// identify sets the credentials that a task sends.
+// identify sets the view that a task belongs to, and the credentials that it sends.
 func (c *Client) identify(t *task) (err error) {
+	t.view = c.view
 	switch from := t.request.Credentials; {
 	case from == nil:
 		t.credentials = c.credentials

@@ -80,7 +80,8 @@ func (d *direct) serves(t *task) bool {
 	return d.alive() && r.Group == d.group && r.Target == "" && r.Level != core.Stale &&
 		t.first == "" && !t.lacksKeys && (t.window == nil || t.window.epoch == d.epoch) &&
 		(t.unknown == nil || t.epoch == d.epoch) &&
-		(!t.isForFirstHistory || d.epoch == 0)
+		(!t.isForFirstHistory || d.epoch == t.view.firstEpoch()) &&
+		t.view.knows(d.epoch) && !t.view.hasClosed() && !d.conn.isSilent()
 }
 
 func (b *endpoints) init(addresses []string, random *rand.Rand) {
@@ -192,7 +193,7 @@ func (c *Client) pick(t *task) (*endpoint, *conn, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.isClosing {
+	if c.isClosing || t.view.hasClosed() {
 		return nil, nil, core.ErrClosed
 	}
 	e := c.endpoints.leaders[t.request.Group]
@@ -208,6 +209,9 @@ func (c *Client) pick(t *task) (*endpoint, *conn, error) {
 		e = c.endpoints.byAddress[t.first]
 	case e == nil || t.request.Level == core.Stale:
 		e = c.endpoints.rotation[c.endpoints.home]
+	}
+	if c.usesTrunks && t.request.Target == "" {
+		e = c.passDown(t, e)
 	}
 	t.at = e
 	if !c.endpoints.isChosen && t.op != wire.OpStatus && !t.isLocalRead() {
@@ -320,14 +324,18 @@ func (c *Client) connect(ctx context.Context, deadline time.Time, e *endpoint) (
 func (c *Client) startDial(e *endpoint) *dialing {
 	d := &dialing{done: make(chan struct{})}
 	e.dialing = d
-	c.running.Go(func() { c.dial(e, d) }) // ends within DialTimeout, or with life
+	c.running.Go(func() { c.owner.dial(e, d) }) // ends within DialTimeout, or with Close
 	return d
 }
 
 func (c *Client) dial(e *endpoint, d *dialing) {
 	ctx, cancel := context.WithTimeout(c.life, c.config.DialTimeout)
 	defer cancel()
-	conn, err := c.handshake(ctx, e)
+	connect := c.handshake
+	if c.usesTrunks {
+		connect = c.openChannel
+	}
+	conn, err := connect(ctx, e)
 	c.mu.Lock()
 	e.failure = err
 	switch {
@@ -339,11 +347,13 @@ func (c *Client) dial(e *endpoint, d *dialing) {
 	default:
 		d.conn, e.conn, e.downUntil = conn, conn, time.Time{}
 		e.node = conn.welcome.Node
-		conn.onOrigin = func(o Origin) error { return c.originChanged(e, conn, o) }
 		conn.accepted = c.endpoints.isChosen && c.endpoints.checkOrigin(e, conn) == nil
 		c.endpoints.adopt(e)
-		c.running.Go(conn.write) // these end when the connection fails
-		c.running.Go(conn.read)
+		if conn.trunk == nil {
+			conn.onOrigin = func(o Origin) error { return c.originChanged(e, conn, o) }
+			c.running.Go(conn.write) // these end when the connection fails
+			c.running.Go(conn.read)
+		}
 	}
 	e.dialing = nil
 	if c.endpoints.changed != nil {
@@ -353,7 +363,7 @@ func (c *Client) dial(e *endpoint, d *dialing) {
 	c.mu.Unlock()
 	close(d.done)
 	if conn != nil && d.conn == nil {
-		_ = conn.link.Close()
+		conn.fail(core.ErrClosed)
 	}
 }
 

@@ -21,6 +21,7 @@ type exchange struct {
 	err      error // why there is no reply
 
 	user string // see task.sharer
+	view *view  // see task.view
 	lane *lane  // nil: it does not count in one
 
 	call  *call         // finish calls it, if it is not nil

@@ -296,11 +296,9 @@ func (c *Client) cluster() (*Client, func()) {
 	if c.config.Machine == "" {
 		return c, func() {}
 	}
-	config := c.config
-	config.Machine, config.Endpoints, config.Seed = "", c.Endpoints(), 0
-	other, err := New(config)
+	other, err := c.On(core.DefaultMachine)
 	if err != nil {
-		panic(err) // New has accepted the rest of the configuration before
+		return c, func() {} // c is closed, and refuses all requests
 	}
 	stop := context.AfterFunc(c.life, func() { _ = other.Close() })
 	return other, func() {

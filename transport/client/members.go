@@ -56,7 +56,7 @@ func (c *Client) searchMembers(t *task) {
 	for _, o := range t.endpointErrors {
 		if e, ok := errors.AsType[*NotLeader](o.err); ok && e.Leader == 0 {
 			c.searched = time.Now()
-			c.running.Go(func() { _, _ = c.Status(c.life, e.Endpoint) }) // ends with life
+			c.running.Go(func() { _, _ = c.owner.Status(c.lasting, e.Endpoint) }) // ends with lasting
 		}
 	}
 }

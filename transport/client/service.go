@@ -78,7 +78,7 @@ func (c *Client) Origin(ctx context.Context) (o Origin, isFirst bool) {
 	_ = c.choose(ctx, &task{deadline: time.Now().Add(2 * answerTime)}) // the choice stays as it was
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.endpoints.own, c.endpoints.epoch == 0
+	return c.endpoints.own, c.endpoints.epoch == c.view.firstEpoch()
 }
 
 // Status implements core.Service.

@@ -218,7 +218,7 @@ func (c *Client) openSession(ctx context.Context, t *task) (uint64, error) {
 			Credentials: t.request.Credentials,
 		},
 		op: wire.OpSession, deadline: t.deadline, opens: true, credentials: t.credentials,
-		user: t.user, owner: t.owner, isOwnerUnknown: t.isOwnerUnknown,
+		user: t.user, owner: t.owner, isOwnerUnknown: t.isOwnerUnknown, view: t.view,
 	}
 	reply, err := c.retry(ctx, &opening)
 	if err != nil {

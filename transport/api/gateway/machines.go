@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxMachines bounds the machines that have a gateway, each with a connection to every node.
+	// maxMachines bounds the machines that have a gateway, each with a channel to every node.
 	maxMachines = 1024
 	// maxOpening bounds the names that are looked for at a time. Any client can send one.
 	maxOpening = 16
@@ -178,7 +178,7 @@ func (g *Gateway) openMachine(ctx context.Context, name string) (*Gateway, error
 	}
 	config := g.machines.config
 	config.Machine, config.Cluster, config.Endpoints = name, v.origin.Cluster, g.client.Endpoints()
-	c, err := g.client.Sibling(config)
+	c, err := g.client.Share(config)
 	if err != nil {
 		return nil, err
 	}

@@ -65,6 +65,13 @@ func TestServiceOfAMachineEndsWhenItIsIdleOrReplaced(t *testing.T) {
 		if !endsWithin(second, 3*time.Second) || shop().History() == second.History() {
 			t.Error("the gateway stays with a machine that was replaced")
 		}
+		h.Create("desk", scripting.Default())
+		_, err = g.OnMachine(t.Context(), "desk")
+		conns := 0
+		c.dialed.Range(func(_, _ any) bool { conns++; return true })
+		if err != nil || conns != 2 {
+			t.Errorf("got %v and %d connections, want one for default and one for the others", err, conns)
+		}
 	})
 }
 
