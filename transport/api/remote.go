@@ -15,6 +15,8 @@ import (
 const (
 	// statusPause is the time between two requests of a Remote for the members.
 	statusPause = time.Second
+	// maxStatuses bounds those requests in a statusPause, of Remotes that share connections.
+	maxStatuses = 32
 	// stallPause is the time before a stream that has stalled is continued.
 	stallPause = 100 * time.Millisecond
 )
@@ -132,12 +134,17 @@ func (n *remoteNodes) list() (nodes []core.NodeID) {
 }
 
 // followMembers reads a status every statusPause until ctx ends. From it, the client learns the
-// addresses of new members.
+// addresses of new members. If the client says that it shares its connections with many Remotes,
+// they read at most maxStatuses in that time together.
 func (n *remoteNodes) followMembers() {
 	for n.ctx.Err() == nil {
 		n.Status()
+		pause := statusPause
+		if c, ok := n.client.(interface{ Remotes() int }); ok {
+			pause = max(pause, pause*time.Duration(c.Remotes())/maxStatuses)
+		}
 		select {
-		case <-time.After(statusPause):
+		case <-time.After(pause):
 		case <-n.ctx.Done():
 		}
 	}
