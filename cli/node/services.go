@@ -18,6 +18,7 @@ var serviceKeys = []string{
 	"service.*.url", "service.*.method", "service.*.encoding", "service.*.headers_file",
 	"service.*.secret_file", "service.*.ca_file", "service.*.timeout", "service.*.allow",
 	"service.*.headers", "service.*.machines", "service.*.parallel", "service.*.final",
+	"service.*.keeps_keys",
 }
 
 // services returns the outside services of the file.
@@ -49,6 +50,10 @@ func setService(c *server.Service, key, text string) (err error) {
 	case "timeout":
 		if c.Timeout, err = time.ParseDuration(text); err != nil || c.Timeout <= 0 {
 			return errors.New("timeout must be a time such as 30s")
+		}
+	case "keeps_keys":
+		if c.KeepsKeys, err = time.ParseDuration(text); err != nil || c.KeepsKeys <= 0 {
+			return errors.New("keeps_keys must be a time such as 1h or 48h")
 		}
 	case "parallel":
 		if c.Parallel, err = strconv.Atoi(text); err != nil || c.Parallel <= 0 {

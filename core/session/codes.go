@@ -17,7 +17,7 @@ const replyTooLarge = "carried out, but the reply has "
 // or conclude whether it was carried out. A machine shares core.CodeForbidden with access control.
 var reserved = map[string]bool{
 	CodeExpired: true, CodeDone: true, CodeWindow: true, CodeHeader: true, CodeReply: true,
-	CodeKeyReused: true, CodeKeysFull: true, CodeNoKeys: true,
+	CodeKeyReused: true, CodeKeysFull: true, CodeNoKeys: true, CodeKeyForgotten: true,
 	access.CodeOutdated: true, access.CodeNotUpgraded: true, core.CodeUnauthenticated: true,
 }
 

@@ -15,7 +15,8 @@
 // Header.After.
 //
 // A command can have a key instead, which the client chooses. It needs no session: for an hour,
-// commands with the same key get the result of the first.
+// commands with the same key get the result of the first. A key with a KeyAge is refused once it
+// may have been forgotten.
 //
 // Machine wraps a core.StateMachine. It passes entries of kind core.EntryCommand through. Entries
 // of kind core.EntrySession have a Header before the command.

@@ -33,7 +33,8 @@ type Header struct {
 	Session  uint64          // the ID, up to MaxNumber; zero for OpOpen
 	Sequence uint64          // number of the command in its session, 1 … MaxNumber; else zero
 	Done     uint64          // the client has the results of all commands up to this one
-	Key      core.CommandKey // for OpKeyed, which has no other field
+	Key      core.CommandKey // for OpKeyed, which has no other field but Age
+	Age      KeyAge          // of Key
 
 	// Ordered gives the header the field After. Below core.LevelOrder, such an entry gets CodeHeader
 	// and changes nothing, so OpOpen with Ordered tells a client whether it can use After.
@@ -55,11 +56,11 @@ var ErrHeader = errors.New("session: invalid header")
 //	   done      uvarint
 //	   after     uvarint, only if Ordered
 //
-// OpKeyed has the encoding of its Key instead, and is the only one for which there can be an error.
-// This makes Header an encoding.BinaryAppender.
+// OpKeyed has the encodings of its Age and its Key instead, and is the only one for which there can
+// be an error. This makes Header an encoding.BinaryAppender.
 func (h Header) AppendBinary(dst []byte) ([]byte, error) {
 	if h.Op == OpKeyed {
-		return h.Key.AppendBinary(dst)
+		return h.Key.AppendBinary(h.Age.Append(dst))
 	}
 	op := byte(h.Op)
 	if h.Ordered {
@@ -88,11 +89,12 @@ func Decode(src []byte) (Header, []byte, error) {
 // decode is Decode into a zero Header, which saves Apply a copy for each command.
 func (h *Header) decode(src []byte) ([]byte, error) {
 	if len(src) == 0 || Op(src[0]&^orderedBit) < OpOpen || Op(src[0]&^orderedBit) > OpClose {
-		k, command, ok := core.DecodeCommandKey(src)
+		age, rest := cutKeyAge(src)
+		k, command, ok := core.DecodeCommandKey(rest)
 		if !ok {
 			return nil, fmt.Errorf("%w: no operation", ErrHeader)
 		}
-		h.Op, h.Key = OpKeyed, k
+		h.Op, h.Key, h.Age = OpKeyed, k, age
 		return command, nil
 	}
 	h.Op, h.Ordered, src = Op(src[0]&^orderedBit), src[0]&orderedBit != 0, src[1:]

@@ -184,7 +184,7 @@ func (k *Keeper) MayDelete(m *Machine, kind core.RequestKind, data []byte) bool 
 	if kind == core.RequestStamped {
 		_, data, _ = m.Access().Policy.DecodeStamp(data)
 	}
-	_, command, _ := core.DecodeCommandKey(data)
+	_, command, _ := DecodeKey(data)
 	_, isBoundable, isDeferred := inner.RoomFor(command)
 	return isBoundable && !isDeferred
 }
@@ -223,7 +223,7 @@ func (m *Machine) keyIn(
 	if kind != core.RequestKeyed && stamp.Content != access.OfSession {
 		return name, "", false
 	}
-	if name, _, ok = core.DecodeCommandKey(data); ok && stamp.User != "" {
+	if name, _, ok = DecodeKey(data); ok && stamp.User != "" {
 		name.User = sender{stamp.User, stamp.Born}.owner()
 	}
 	return name, stamp.User, ok

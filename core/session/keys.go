@@ -119,6 +119,9 @@ func (m *Machine) applyKeyed(
 	if k != nil {
 		return append(dst, escapeRecorded(k.result)), nil
 	}
+	if f := h.Age.Refusal(e.Time); f != nil {
+		return append(dst, core.Result{Failure: f}), nil
+	}
 	charged, held := user, usage{len(t.queue), t.bytes}
 	if !m.hasShares {
 		charged = ""

@@ -56,6 +56,7 @@ type Machine struct {
 	hasStanding bool // likewise for core.LevelStandingBounds
 	limitsEvals bool // likewise for core.LevelEvalRecords
 	hasOrder    bool // likewise for core.LevelOrder
+	hasKeyAges  bool // likewise for LevelKeyAge
 	standing    standing
 	bound       *Bound // of the current entry and the staged commands; nil: they have none
 	isAlone     bool   // the current entry is in a batch of its own
@@ -215,6 +216,9 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, from sender) ([]core
 	command, err := h.decode(e.Data)
 	if err == nil && h.Ordered && !m.hasOrder {
 		err = fmt.Errorf("%w: order needs feature level %d", ErrHeader, core.LevelOrder)
+	}
+	if err == nil && h.Age != (KeyAge{}) && !m.hasKeyAges {
+		err = fmt.Errorf("%w: the age of a key needs feature level %d", ErrHeader, LevelKeyAge)
 	}
 	if err != nil {
 		return append(dst, failure(CodeHeader, err.Error())), nil

@@ -41,6 +41,7 @@ func (m *Machine) SetLevel(level core.FeatureLevel) {
 	m.hasShares, m.hasBounds = level >= core.LevelShares, level >= core.LevelBounds
 	m.hasStanding = level >= core.LevelStandingBounds
 	m.limitsEvals, m.hasOrder = level >= core.LevelEvalRecords, level >= core.LevelOrder
+	m.hasKeyAges = level >= LevelKeyAge
 	if inner := m.contract.Leveled; inner != nil {
 		inner.SetLevel(level)
 	}

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // KeyName is the name of the header, and in lower case of the metadata, with the key of a command.
@@ -49,12 +52,15 @@ func (o *Options) Do(
 	if kind != core.RequestCommand {
 		return core.Reply{}, Malformed("%s applies only to commands of the machine", KeyName)
 	}
-	keyed, err := core.CommandKey{Key: o.Key}.AppendBinary(nil)
+	keyed, err := core.CommandKey{Key: o.Key}.AppendBinary(o.KeyAge.Append(nil))
 	if err != nil {
 		return core.Reply{}, err
 	}
 	r.Kind, r.Data = core.RequestKeyed, append(keyed, data...)
 	reply, err := Do(ctx, s, r)
+	if o.KeyAge != (session.KeyAge{}) && lacksKeyAges(reply, err) {
+		return o.doWithoutKeyAge(ctx, s, data)
+	}
 	if errors.Is(err, &core.Failure{Code: "key_reused"}) { // perhaps by this command, with a wait
 		r.Data = slices.Concat(keyed, otherForm(data))
 		again, failed := Do(ctx, s, r)
@@ -71,4 +77,24 @@ func (o *Options) Do(
 			"not support idempotency keys"}
 	}
 	return reply, err
+}
+
+// lacksKeyAges reports whether a request was rejected as a group below session.LevelKeyAge rejects
+// the age of a key.
+func lacksKeyAges(reply core.Reply, err error) bool {
+	return errors.Is(err, &core.Failure{Code: session.CodeHeader}) ||
+		errors.Is(err, client.ErrInvalid) ||
+		errors.Is(err, &core.Failure{Code: "invalid"}) && reply.Index == 0
+}
+
+// doWithoutKeyAge checks the age of the key here, for a group that cannot. So it also refuses an
+// old key that the group still has. MaxTimeout is within the margin of session.ReliableFor.
+func (o Options) doWithoutKeyAge(
+	ctx context.Context, s core.Service, command []byte,
+) (core.Reply, error) {
+	if f := o.KeyAge.Refusal(time.Now().UnixNano()); f != nil {
+		return core.Reply{}, f
+	}
+	o.KeyAge = session.KeyAge{}
+	return o.Do(ctx, s, core.RequestCommand, command)
 }

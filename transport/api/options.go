@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
 )
 
 // Options are what a client says about a request beside its arguments. They have the names of the
@@ -21,6 +22,7 @@ type Options struct {
 	Wait     time.Duration  // limit for a command that calls wait; zero: no waiting
 	Target   core.NodeID    // the only node that may answer
 	Key      string         // a command's idempotency key; see SetKey
+	KeyAge   session.KeyAge // what the client says about the first use of Key
 	Trace    *core.Trace    // the client's span; see SetTrace
 }
 

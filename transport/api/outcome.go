@@ -85,6 +85,7 @@ var Refusals = map[string]Outcome{
 	"machine-full":    {"machine-full", 507, resourceExhausted, No},
 	"disk-full":       {"disk-full", 507, resourceExhausted, No},
 	"memory-full":     {"memory-full", 507, resourceExhausted, No},
+	"key_forgotten":   {"key_forgotten", 409, failedPrecondition, No},
 	"no_keys":         {"no_keys", 501, unimplemented, No},
 }
 

@@ -104,7 +104,8 @@ func partsOf(r *http.Request, path string) scripting.OutsideRequest {
 	for name := range r.Header {
 		headers[strings.ToLower(name)] = r.Header.Get(name)
 	}
-	for own := range strings.FieldsSeq("accept-encoding content-length idempotency-key user-agent") {
+	for own := range strings.FieldsSeq("accept-encoding content-length idempotency-key user-agent " +
+		"raft-key-age raft-key-since") {
 		delete(headers, own)
 	}
 	return scripting.OutsideRequest{

@@ -134,6 +134,12 @@ func (s *sender) send(ctx context.Context, calls []call, isFirst bool) error {
 	if err != nil {
 		return err
 	}
+	// However long --timeout is, the client must not repeat the batch once its key may be forgotten.
+	if left := keyTime - time.Since(s.at.Pending.Sent); left < s.Timeout {
+		limited, cancel := context.WithTimeout(ctx, left)
+		defer cancel()
+		ctx = limited
+	}
 	reply, err := s.client.Do(ctx, client.Request{
 		Kind: core.RequestKeyed, Data: b.Append(data), Target: s.Target, Local: s.Target != "",
 	})

@@ -159,6 +159,10 @@ func printCall(
 	if c.Held != "" {
 		l.State = "held"
 	}
+	if c.Held != "" && c.Status == 0 && !c.IsForbidden() { // the stored reason is replicated state
+		l.Reason += ": the service may have executed it and forgotten its key; look it up there, " +
+			"then answer or retry it"
+	}
 	if c.IsTimeout {
 		last = "timeout"
 	} else if c.Status != 0 {

@@ -22,7 +22,7 @@ func New(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "calls", Usage: "list and resolve the calls of the script to outside services",
 		Description: "A call is pending until its answer is applied. It is held if it has no final\n" +
-			"answer after 23 hours, or if its command fails.\n\n" +
+			"answer before the service forgets its key, or if its command fails.\n\n" +
 			"  raft-client calls list\n" +
 			"  raft-client calls retry payments:812-1\n" +
 			"  raft-client calls resume",

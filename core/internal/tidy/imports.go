@@ -166,7 +166,7 @@ var arrows = []arrow{
 	{"transport/api/diagnose", []string{"core!", "core/access", "core/directory", "core/garbage",
 		"core/msgpack", "transport", "scripting/value", "scripting/zoneinfo!"}, true},
 	{"transport/api", []string{"core!", "core/access", "core/directory", "core/garbage",
-		"core/msgpack", "transport", "scripting/value"}, true},
+		"core/msgpack", "core/session", "transport", "scripting/value"}, true},
 	{"transport/http", []string{"core!", "core/session", "transport", "scripting/value"}, true},
 	{"transport", []string{"core!", "core/msgpack"}, true},
 	{"persist/archive/s3", []string{"core!", "persist", "transport/api/port"}, true},

@@ -15,13 +15,14 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 const (
 	// Parallel is the number of concurrent calls of a machine to a service without Config.Parallel.
 	Parallel = 16
-	// MaxAge is how long a call is sent. Providers forget idempotency keys after a day.
+	// MaxAge is how long a call is sent to a service that keeps keys for defaultKeepsKeys.
 	MaxAge = 23 * time.Hour
 
 	maxDue     = 32          // the limit of scripting.CallsQuery.IDs
@@ -59,7 +60,8 @@ type Host interface {
 // Request is one attempt of a call.
 type Request struct {
 	Service string
-	Key     string                   // the same for all attempts, and unique to the call
+	Key     string // the same for all attempts, and unique to the call
+	KeyAge  session.KeyAge
 	Body    string                   // JSON, unless Parts is set
 	Parts   scripting.OutsideRequest // zero for service:call
 
@@ -77,6 +79,10 @@ type Response struct {
 	Headers scripting.HeaderLines // those that the script gets; none for service:call
 	Pause   time.Duration         // what Retry-After asks of all calls to the service
 	Delay   time.Duration         // what it asks of this call alone
+
+	IsUnsent  bool          // there was no connection, so the service cannot have the request
+	KeepsKeys time.Duration // how long the service says that it keeps keys; zero: it does not say
+	RefusedAt int64         // when it refused the key as too old, in its Unix ms; zero: it did not
 }
 
 // String describes the response for an operator, without its body.
@@ -112,6 +118,9 @@ type Caller struct {
 
 	ledSince int64 // the time of the log when term was set, in Unix milliseconds
 	attempts attempts
+
+	newest    core.Term // the highest that term has been
+	isNewTerm bool      // the queues have seen all attempts of term
 }
 
 // queue holds the state of the calls to one service. All calls up to after are in progress, in
@@ -132,6 +141,9 @@ type queue struct {
 
 	failing time.Duration // since when all attempts have failed; valid if trouble is set
 	trouble string
+
+	askedAt int64 // the time of the log at the last query, in Unix milliseconds
+	ahead   int64 // how far the clock of the service was ahead at its last refusal, in milliseconds
 }
 
 // retry is a call that waits for its next attempt.
@@ -139,6 +151,7 @@ type retry struct {
 	id       string
 	at       time.Duration // the earliest time
 	attempts int
+	first    firstUse
 }
 
 // retries is a heap, the earliest first.
@@ -197,6 +210,7 @@ func (c *Caller) wake() {
 	term, history := c.host.Leads()
 	if term != c.term {
 		c.term, c.queues = term, map[string]*queue{}
+		c.newest, c.isNewTerm = max(c.newest, term), term > c.newest
 		_, c.ledSince = c.host.Now()
 		c.attempts.clear()
 	}
@@ -299,6 +313,7 @@ func (c *Caller) read(q *queue, now time.Duration) {
 // ask submits the one query of a queue that may be in progress.
 func (c *Caller) ask(q *queue, query scripting.CallsQuery, done func(core.Reply)) {
 	q.isReading = true
+	_, q.askedAt = c.host.Now()
 	c.host.Submit(core.RequestQuery, scripting.EncodeCallsQuery(query), func(r core.Reply) {
 		q.isReading = false
 		done(r)
@@ -325,15 +340,15 @@ func (c *Caller) page(q *queue, r core.Reply) (calls []scripting.OutsideCall, mo
 func (c *Caller) started(q *queue, due []retry, r core.Reply) (sent int) {
 	calls, more, isLost := c.page(q, r)
 	for i := range calls {
-		attempts := 0
+		again := retry{id: calls[i].ID}
 		if at := slices.IndexFunc(due, func(r retry) bool { return r.id == calls[i].ID }); at >= 0 {
 			c.ended(due[:at])
-			attempts, due = due[at].attempts, due[at+1:]
+			again, due = due[at], due[at+1:]
 		} else {
 			c.ended(due)
 			q.after, due = calls[i].ID, nil
 		}
-		if c.start(q, &calls[i], attempts) {
+		if c.start(q, &calls[i], again) {
 			sent++
 		}
 	}
@@ -356,8 +371,7 @@ func (c *Caller) ended(calls []retry) {
 
 // start sends a call, or holds it if it is too old or not allowed. It leaves a call that has
 // reached its deadline to the machine, which ends it.
-func (c *Caller) start(q *queue, call *scripting.OutsideCall, attempts int) (isSent bool) {
-	again := retry{id: call.ID, attempts: attempts}
+func (c *Caller) start(q *queue, call *scripting.OutsideCall, again retry) (isSent bool) {
 	now, log := c.host.Now()
 	request := Request{Service: q.service, Key: call.Key(), Body: call.Body, Parts: call.Request}
 	if call.Deadline != 0 {
@@ -370,11 +384,14 @@ func (c *Caller) start(q *queue, call *scripting.OutsideCall, attempts int) (isS
 		request.Until = now + left
 	}
 	q.busy++
-	if log-call.Queued >= MaxAge.Milliseconds() {
-		c.attempts.end(call.ID)
-		c.propose(q, again, scripting.EncodeHoldCall(call.ID))
+	if !again.first.isPast {
+		again.first = c.firstUseOf(q, call)
+	}
+	if q.policy.isTooOld(call, again.first, log) {
+		c.hold(q, again)
 		return false
 	}
+	request.KeyAge = again.first.age(log)
 	if _, err := q.policy.admit(call.Request); err != nil {
 		c.propose(q, again, scripting.EncodeForbidCall(call.ID, err.Error()))
 		return false
@@ -384,30 +401,45 @@ func (c *Caller) start(q *queue, call *scripting.OutsideCall, attempts int) (isS
 	} else {
 		c.attempts.begin(q.service, call.ID, now, false)
 	}
-	c.host.Send(request, func(r Response) {
-		if r.Pause > 0 {
-			q.policy.gate.pause(r.Pause)
-		}
-		q.turn.give(1)
-		if q.policy.IsFinal(r.Status) {
-			q.answered(call.ID)
-			c.attempts.end(call.ID)
-			c.propose(q, again, scripting.EncodeAnswerWith(call.ID, r.Status, r.Body, r.Headers))
-			return
-		}
-		now, _ := c.host.Now()
-		if q.trouble == "" {
-			q.failing = now
-		}
-		if attempts == 0 {
-			q.outage.fail(r.Status)
-		}
-		again.at = now + r.Delay
-		q.trouble = r.String()
-		c.attempts.fail(call.ID, q.trouble)
-		c.end(q, &again)
-	})
+	c.host.Send(request, func(r Response) { c.responded(q, again, r) })
 	return true
+}
+
+// responded ends an attempt with its response.
+func (c *Caller) responded(q *queue, again retry, r Response) {
+	if r.Pause > 0 {
+		q.policy.gate.pause(r.Pause)
+	}
+	q.turn.give(1)
+	now, log := c.host.Now()
+	again.first = q.learn(r, again.first, log)
+	switch {
+	case r.isKeyRefused() && again.first.isPast:
+		q.answered(again.id)
+		c.hold(q, again)
+		return
+	case !r.isKeyRefused() && q.policy.IsFinal(r.Status):
+		q.answered(again.id)
+		c.attempts.end(again.id)
+		c.propose(q, again, scripting.EncodeAnswerWith(again.id, r.Status, r.Body, r.Headers))
+		return
+	}
+	if q.trouble == "" {
+		q.failing = now
+	}
+	if again.attempts == 0 {
+		q.outage.fail(r.Status)
+	}
+	again.at = now + r.Delay
+	q.trouble = r.String()
+	c.attempts.fail(again.id, q.trouble)
+	c.end(q, &again)
+}
+
+// hold holds a call whose outcome is unknown.
+func (c *Caller) hold(q *queue, again retry) {
+	c.attempts.end(again.id)
+	c.propose(q, again, scripting.EncodeHoldCall(again.id))
 }
 
 // propose proposes the command that ends or holds a call. If that may have failed, the call is read

@@ -89,7 +89,7 @@ func (w *world) run(d time.Duration) {
 func (w *world) apply(data []byte) core.Result {
 	w.index++
 	results, err := w.machine.Apply(nil, []core.Entry{{Kind: core.EntryCommand, Data: data,
-		Position: core.Position{Term: 1, Index: w.index}, Time: int64(w.now)}})
+		Position: core.Position{Term: max(w.term, 1), Index: w.index}, Time: int64(w.now)}})
 	if err != nil {
 		w.t.Fatal(err)
 	}

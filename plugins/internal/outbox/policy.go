@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -25,6 +26,10 @@ type Policy struct {
 	final     []int
 	fixed     url.Values // the query of the service's URL
 	gate      gate
+
+	timeout   time.Duration // of an attempt
+	keepsKeys time.Duration // Config.KeepsKeys
+	stated    atomic.Int64  // the last Response.KeepsKeys; zero: none
 }
 
 // rule is an element of Config.Allow.
@@ -37,13 +42,14 @@ type rule struct {
 // ownHeaders are those that only the node sets, because they address, frame or identify a request.
 var ownHeaders = []string{
 	"connection", "content-length", "expect", "host", "idempotency-key", "keep-alive",
-	"proxy-authorization", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade",
-	"webhook-id", "webhook-signature", "webhook-timestamp",
+	"proxy-authorization", "proxy-connection", "raft-key-age", "raft-key-since", "te", "trailer",
+	"transfer-encoding", "upgrade", "webhook-id", "webhook-signature", "webhook-timestamp",
 }
 
 // NewPolicy checks those fields of a configuration that limit requests. now is a monotonic clock.
 func NewPolicy(c Config, now func() time.Duration) (*Policy, error) {
 	p := &Policy{machines: c.Machines, final: c.Final, gate: gate{limit: c.Parallel, now: now}}
+	p.timeout, p.keepsKeys = c.Timeout, c.KeepsKeys
 	if u, err := url.Parse(c.URL); err == nil {
 		p.fixed = u.Query()
 	}
@@ -78,6 +84,9 @@ func NewPolicy(c Config, now func() time.Duration) (*Policy, error) {
 		if status < 300 || status > 599 {
 			return nil, fmt.Errorf("final has the status %d, want 300 to 599", status)
 		}
+	}
+	if err := checkKeepsKeys(c.KeepsKeys); err != nil {
+		return nil, err
 	}
 	return p, nil
 }

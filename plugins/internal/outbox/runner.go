@@ -301,7 +301,7 @@ func (r *Runner) Send(request Request, done func(Response)) {
 
 // logFailure logs an attempt without a final answer, but only one in logEvery for a service.
 func (r *Runner) logFailure(request Request, response Response) {
-	if r.services[request.Service].IsFinal(response.Status) ||
+	if r.services[request.Service].IsFinal(response.Status) || response.isKeyRefused() ||
 		r.ctx.Err() != nil || time.Since(r.logged[request.Service]) < logEvery {
 		return
 	}

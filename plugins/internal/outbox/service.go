@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"os"
 	"slices"
@@ -43,6 +44,7 @@ type Config struct {
 	SecretFile  string        // one or two lines of whsec_BASE64, for Standard Webhooks; default none
 	CAFile      string        // root certificates for the server's; default the system's
 	Timeout     time.Duration // per attempt, including the response body; default 30s
+	KeepsKeys   time.Duration // how long the service remembers an idempotency key; default 24h
 
 	Allow    []string        // the requests, each as "GET charges/*", or *; default none
 	Headers  []string        // those of requests and their answers, or *; default none
@@ -137,7 +139,7 @@ func (s *Service) Send(ctx context.Context, r Request) Response {
 	if !r.Parts.IsZero() {
 		path, err := s.admit(r.Parts)
 		if err != nil {
-			return Response{Err: err}
+			return Response{Err: err, IsUnsent: true}
 		}
 		method, target = r.Parts.Method, s.target(path, r.Parts.Query)
 	} else if s.config.Encoding == "form" {
@@ -145,10 +147,16 @@ func (s *Service) Send(ctx context.Context, r Request) Response {
 	}
 	header, clean, err := s.header(r, body, time.Now().Unix())
 	if err != nil {
-		return Response{Err: err}
+		return Response{Err: err, IsUnsent: true}
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.config.Timeout)
 	defer cancel()
+	// The error cannot tell whether the request was sent: net/http repeats one whose connection
+	// breaks, and reports only that the next was refused.
+	var hasConnected atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn: func(httptrace.GotConnInfo) { hasConnected.Store(true) },
+	})
 	request, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))
 	var response *http.Response
 	if err == nil {
@@ -159,10 +167,11 @@ func (s *Service) Send(ctx context.Context, r Request) Response {
 	if err == nil {
 		defer response.Body.Close()
 		answer = waitsOf(response.StatusCode, response.Header, time.Now())
+		answer.readKeyHeaders(response.StatusCode, response.Header)
 		body, err = io.ReadAll(io.LimitReader(response.Body, scripting.MaxAnswer+1))
 	}
 	if err != nil {
-		answer.Err = errors.New(neterr.Reason(err))
+		answer.Err, answer.IsUnsent = errors.New(neterr.Reason(err)), !hasConnected.Load()
 		return answer
 	}
 	if response.StatusCode/100 != 2 && len(body) <= scripting.MaxAnswer { // a longer one is dropped
@@ -208,6 +217,7 @@ func (s *Service) header(r Request, body []byte, now int64) (http.Header, *redac
 	}
 	h.Set("User-Agent", cmp.Or(h.Get("User-Agent"), "tidelock"))
 	h.Set("Idempotency-Key", r.Key)
+	stateKeyAge(h, r.KeyAge)
 	if s.config.SecretFile == "" {
 		return h, clean, nil
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // DeliveriesName is the collection of the webhook deliveries that were applied. A script with a
@@ -18,7 +19,7 @@ import (
 const DeliveriesName = "@deliveries"
 
 const (
-	deliveryMS = 7 * 24 * 60 * 60 * 1000 // how long an id is kept
+	deliveryMS = reserved.DeliverySeconds * 1000 // how long an id is kept
 
 	// expiredPerDelivery is the number of expired ids that a new one deletes. As it is above 1, the
 	// collection shrinks while any has expired.

@@ -26,6 +26,9 @@ const RoutesChanged = "routes-changed"
 // MaxDeliveryID is the length in bytes of the id of a delivery.
 const MaxDeliveryID = 256
 
+// DeliverySeconds is how long a machine keeps the id of a delivery.
+const DeliverySeconds = 7 * 24 * 60 * 60
+
 const contentType = "content-type"
 
 // ErrRoutesChanged is returned by DecodeResponse if the script has other routes than the table that

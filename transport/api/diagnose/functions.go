@@ -79,7 +79,7 @@ func failingCalls(v *View) (list []Finding) {
 			f.saw("%d of %s have failed", s.Failing, count(s.Pending, "pending call"))
 		}
 		f.advise(look("raft-client calls list %s", s.Name).saying("see the call"),
-			do(actFixService, "have the service give it a final answer; it is repeated for 23 hours"))
+			do(actFixService, "have the service give it a final answer; it is held when its key gets old"))
 		f.adviseIf(when(ifChosen, nil, "the script can do without its answer"),
 			do(actDecideCalls, "delete the call with raft-client calls drop; the service may have carried "+
 				"it out"))

@@ -59,7 +59,7 @@ func services(v *View) (list []Finding) {
 		if s.Held > s.Forbidden {
 			f := finding(Warning, causeCallsHeld, leader, "the service %s has %s", s.Name,
 				count(s.Held-s.Forbidden, "held call"))
-			f.advise(look("raft-client calls list"),
+			f.advise(look("raft-client calls list").saying("see which the service may have executed"),
 				do(actDecideCalls, "for each, run raft-client calls retry, calls answer or calls drop"))
 			list = append(list, f)
 		}

@@ -114,7 +114,7 @@ func (x *exchange) readHeaders() error {
 	if err := x.checkMachineHeader(); err != nil {
 		return err
 	}
-	if err := x.options.SetKey(header.Values(api.KeyName)); err != nil {
+	if err := x.readKey(); err != nil {
 		return err
 	}
 	x.options.SetTrace(header[api.TraceName])

@@ -25,12 +25,13 @@ var headers = []struct {
 	{"Authorization", pageSends}, {"Accept", pageSends}, {"Content-Type", pageSends | pageReads},
 	{"Last-Event-ID", pageSends}, {"If-None-Match", pageSends}, {"Raft-Machine", pageSends},
 	{api.KeyName, pageSends}, {"X-Request-Id", pageSends | pageReads},
+	{"Raft-Key-Age", pageSends}, {"Raft-Key-Since", pageSends},
 	{api.TraceName, pageSends},
 	{"Tracestate", pageSends}, {"Baggage", pageSends}, // tracing libraries send them with it
 
 	{"Raft-Index", pageReads}, {"Retry-After", pageReads}, {"WWW-Authenticate", pageReads},
 	{"Allow", pageReads}, {"ETag", pageReads}, {"Content-Length", pageReads},
-	{"Cache-Control", pageReads},
+	{"Cache-Control", pageReads}, {"Raft-Keeps-Keys", pageReads}, {"Raft-Refused-At", pageReads},
 
 	{"Origin", ofBrowser}, {"Sec-Fetch-Site", ofBrowser}, {"Connection", ofBrowser},
 	{"Vary", ofBrowser}, {"X-Content-Type-Options", ofBrowser}, {"X-Accel-Buffering", ofBrowser},

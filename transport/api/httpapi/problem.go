@@ -35,6 +35,7 @@ func (x *exchange) fail(err error) {
 	if status == http.StatusUnauthorized { // with Basic, browsers would keep the password
 		x.w.Header().Set("WWW-Authenticate", `Bearer realm="tidelock"`)
 	}
+	x.stateRefusalTime(err)
 	x.server.node.Log.Debug("request failed", "method", x.request.Method, "path", x.request.URL.Path,
 		"id", x.w.Header().Get("X-Request-Id"), "status", status, "err", err)
 	if x.isForEventSource() && x.mayPass(status, err) {

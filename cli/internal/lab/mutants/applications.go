@@ -48,7 +48,7 @@ var applications = []Mutant{
 		Violates: "no call in another history",
 	}, {
 		Name: "a call is not sent again after an error", File: "plugins/internal/outbox/caller.go",
-		Old: "q.trouble)\n\t\tc.end(q, &again)", New: "q.trouble)\n\t\tc.end(q, nil)",
+		Old: "q.trouble)\n\tc.end(q, &again)", New: "q.trouble)\n\tc.end(q, nil)",
 		Violates: "every call is answered",
 	}, {
 		Name: "deadlines: an attempt outlasts the deadline", File: "plugins/internal/outbox/caller.go",
@@ -90,6 +90,18 @@ var applications = []Mutant{
 		Name: "requests: each machine has all of parallel", File: "plugins/internal/outbox/caller.go",
 		Old: "&turn{gate: &p.gate,", New: "&turn{gate: &gate{limit: p.gate.limit},",
 		Test: "TestMachinesShareParallelAndPauses", Package: "plugins/internal/outbox",
+	}, {
+		Name: "keys: a receiver executes a key that it may have forgotten", File: "core/session/keys.go",
+		Old: "h.Age.Refusal(e.Time); f != nil", New: "h.Age.Refusal(e.Time); false",
+		Test: "TestNoCallIsExecutedTwiceUnderFaults", Package: "plugins/internal/outbox",
+	}, {
+		Name: "keys: the time in a queue does not count", File: "core/session/age.go",
+		Old: "if a.Since != 0 {", New: "if false {",
+		Test: "TestNoCallIsExecutedTwiceUnderFaults", Package: "plugins/internal/outbox",
+	}, {
+		Name: "keys: a new leader takes a call for unsent", File: "plugins/internal/outbox/keys.go",
+		Old: "if isOfTerm && c.isNewTerm ||", New: "if isOfTerm || c.isNewTerm ||",
+		Test: "TestNoCallIsExecutedTwiceUnderFaults", Package: "plugins/internal/outbox",
 	}, {
 		Name: "requests: machines is ignored", File: "plugins/internal/outbox/runner.go",
 		Old: " && s.Serves(r.name)", New: "",

@@ -160,7 +160,7 @@ func (g *Guard) Unstamped(kind core.RequestKind, data []byte) (core.RequestKind,
 	if s.Content != access.OfSession {
 		return 0, nil
 	}
-	if _, _, ok := core.DecodeCommandKey(content); ok {
+	if _, _, ok := session.DecodeKey(content); ok {
 		return core.RequestKeyed, content
 	}
 	return core.RequestSession, content

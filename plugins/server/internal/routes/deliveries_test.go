@@ -28,6 +28,19 @@ func TestDroppedDeliveryReachesItsWebhook(t *testing.T) {
 	}
 }
 
+func TestOnlyAWebhookStatesHowLongItKeepsKeys(t *testing.T) {
+	s := newStub(t, Config{})
+	_, mac := s.addWebhook("pay")
+	h := s.want(204, "POST /hook", nil, "X-Mac", mac, "Idempotency-Key", "k")
+	if got := h.Get("Raft-Keeps-Keys"); got != "604800" {
+		t.Errorf("got %q, want the seconds of 7 days", got)
+	}
+	h = s.want(404, "POST /no/such/route", nil, "Idempotency-Key", "k")
+	if got := h.Get("Raft-Keeps-Keys"); got != "" {
+		t.Errorf("got %q without a webhook, want none", got)
+	}
+}
+
 func TestOtherBodyWithAnEqualIDIsReported(t *testing.T) {
 	var log strings.Builder
 	s := newStub(t, Config{})

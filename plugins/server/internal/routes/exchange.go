@@ -340,6 +340,9 @@ func (x *exchange) write(r *reserved.RouteResponse) {
 	for _, pair := range r.Headers {
 		h.Add(pair[0], pair[1])
 	}
+	if x.hook != nil && x.request.Header[api.KeyName] != nil { // other routes keep no keys
+		h.Set("Raft-Keeps-Keys", strconv.Itoa(reserved.DeliverySeconds))
+	}
 	x.server.origins.share(h, x.request, x.route)
 	markOwnPage(h, x.request)
 	if r.Status != http.StatusNoContent && r.Status != http.StatusNotModified {
