@@ -73,6 +73,8 @@ const (
 
 	LevelOrder = FeatureLevel7 // a command of a session may name one that must precede it
 
+	LevelKeyAge = FeatureLevel7 // a command may state the age of its key
+
 	LevelLanguage11 = FeatureLevel7 // scripts may run in version 11 of the language
 
 	LevelTenants = FeatureLevel7 // a machine may be made like another; grants may name a claim

@@ -14,10 +14,6 @@ import (
 // entry did not apply the command, but an earlier one may have.
 const CodeKeyForgotten = "key_forgotten"
 
-// LevelKeyAge is the feature level from which a key may have a KeyAge. Below it, such an entry gets
-// CodeHeader and changes nothing.
-const LevelKeyAge = core.FeatureLevel7
-
 // MaxKeyAge bounds the fields of a KeyAge.
 const MaxKeyAge = 1<<53 - 1
 
@@ -27,7 +23,8 @@ const keyAgeMark = "\x04TLKEYAGE"
 // timeInMessage precedes the time at the end of the message of CodeKeyForgotten.
 const timeInMessage = "; the time here is "
 
-// KeyAge is what a client says about the first use of a key. The zero value says nothing.
+// KeyAge is what a client says about the first use of a key. The zero value says nothing. Below
+// core.LevelKeyAge, an entry with another value gets CodeHeader and changes nothing.
 //
 // The greater of the two ages counts. MS holds whatever the two clocks say. Since also covers the
 // time that a request has spent in queues, such as the socket of a process that was stopped.
@@ -92,7 +89,7 @@ func cutKeyAge(src []byte) (KeyAge, []byte) {
 		}
 		*field, rest = int64(v), rest[n:]
 	}
-	if a == (KeyAge{}) { // Append does not write it, and it would pass below LevelKeyAge
+	if a == (KeyAge{}) { // Append does not write it, and it would pass below core.LevelKeyAge
 		return a, src
 	}
 	return a, rest

@@ -18,7 +18,7 @@ func (w *writer) aged(minutes int64, key string, a KeyAge) core.Entry {
 func TestKeyThatMayBeForgottenIsRefused(t *testing.T) {
 	const minute = 60_000
 	w, m := &writer{}, Wrap(&tape{})
-	m.SetLevel(LevelKeyAge)
+	m.SetLevel(core.LevelKeyAge)
 	got := apply(t, m,
 		w.aged(100, "k", KeyAge{Since: 100 * minute}),
 		w.aged(159, "k", KeyAge{MS: 59 * minute, Since: 100 * minute}), // old, but known
@@ -36,7 +36,7 @@ func TestKeyThatMayBeForgottenIsRefused(t *testing.T) {
 
 func TestAgeOfAKeyChangesNothingBelowItsLevel(t *testing.T) {
 	w, m := &writer{}, Wrap(&tape{})
-	m.SetLevel(LevelKeyAge - 1)
+	m.SetLevel(core.LevelKeyAge - 1)
 	before := m.Digest()
 	got := apply(t, m, w.aged(1, "k", KeyAge{MS: 1}))
 	if got[0] != CodeHeader || m.Digest() != before {

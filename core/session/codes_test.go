@@ -21,7 +21,8 @@ func (*failing) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, e
 func TestCodeOfAMachineIsNotTakenForARejection(t *testing.T) {
 	for _, code := range []string{
 		CodeExpired, CodeDone, CodeWindow, CodeHeader, CodeReply, CodeKeyReused, CodeKeysFull,
-		CodeNoKeys, CodeKeyForgotten, access.CodeOutdated, access.CodeNotUpgraded, core.CodeUnauthenticated,
+		CodeNoKeys, CodeKeyForgotten, access.CodeOutdated, access.CodeNotUpgraded,
+		core.CodeUnauthenticated,
 	} {
 		w, m := &writer{}, Wrap(&failing{})
 		apply(t, m, w.open())

@@ -56,7 +56,7 @@ type Machine struct {
 	hasStanding bool // likewise for core.LevelStandingBounds
 	limitsEvals bool // likewise for core.LevelEvalRecords
 	hasOrder    bool // likewise for core.LevelOrder
-	hasKeyAges  bool // likewise for LevelKeyAge
+	hasKeyAges  bool // likewise for core.LevelKeyAge
 	standing    standing
 	bound       *Bound // of the current entry and the staged commands; nil: they have none
 	isAlone     bool   // the current entry is in a batch of its own
@@ -218,7 +218,7 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, from sender) ([]core
 		err = fmt.Errorf("%w: order needs feature level %d", ErrHeader, core.LevelOrder)
 	}
 	if err == nil && h.Age != (KeyAge{}) && !m.hasKeyAges {
-		err = fmt.Errorf("%w: the age of a key needs feature level %d", ErrHeader, LevelKeyAge)
+		err = fmt.Errorf("%w: the age of a key needs feature level %d", ErrHeader, core.LevelKeyAge)
 	}
 	if err != nil {
 		return append(dst, failure(CodeHeader, err.Error())), nil

@@ -79,7 +79,7 @@ func (o *Options) Do(
 	return reply, err
 }
 
-// lacksKeyAges reports whether a request was rejected as a group below session.LevelKeyAge rejects
+// lacksKeyAges reports whether a request was rejected as a group below core.LevelKeyAge rejects
 // the age of a key.
 func lacksKeyAges(reply core.Reply, err error) bool {
 	return errors.Is(err, &core.Failure{Code: session.CodeHeader}) ||

@@ -36,7 +36,7 @@ type receiver struct {
 func newReceiver(w *world) *receiver {
 	r := &receiver{w: w, executed: map[string]int{}}
 	r.keys = session.Wrap(r)
-	r.keys.SetLevel(session.LevelKeyAge)
+	r.keys.SetLevel(core.LevelKeyAge)
 	w.run(24 * time.Hour)
 	return r
 }
@@ -285,7 +285,8 @@ func TestHeadersAboutKeys(t *testing.T) {
 func TestRequestIsUnsentOnlyWithoutAnyConnection(t *testing.T) {
 	var requests, dials atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		if _, _ = io.ReadAll(r.Body); requests.Add(1) > 1 {
+		_, _ = io.ReadAll(r.Body)
+		if requests.Add(1) > 1 {
 			panic(http.ErrAbortHandler)
 		}
 	}))

@@ -16,7 +16,7 @@ func (r *Replica) Admit(level core.FeatureLevel, kind core.RequestKind, data []b
 		return &core.Failure{Code: session.CodeNoKeys, Message: "a command with a key is not possible " +
 			"while the cluster may have nodes of earlier versions; run raft-client cluster upgrade"}
 	}
-	if level < session.LevelKeyAge && kind == core.RequestKeyed {
+	if level < core.LevelKeyAge && kind == core.RequestKeyed {
 		if h, _, _ := session.Decode(data); h.Age != (session.KeyAge{}) { // the API then leaves it out
 			return &core.Failure{Code: session.CodeHeader,
 				Message: "the age of a key needs raft-client cluster upgrade"}
