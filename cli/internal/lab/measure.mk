@@ -60,6 +60,9 @@ matrix: ## writes a second and p99 on every transport and store: TIME=of each ON
 shards: ## processor time of a write to one of many groups, beside dragonboat: FLAGS=
 	$(COMPARE) shards -dir '$(DIR)' $(FLAGS)
 
+fleet: ## the jobs of an operator with 100 and with 1,000 machines on five nodes: FLAGS=
+	go run ./cli/internal/lab/fleet $(OURS) -docs '$(PAGE)' $(FLAGS)
+
 crowd: ## peak memory of a node and a gateway whose clients send much and read nothing: APIS= FLAGS=
 	$(CROWD) $(if $(APIS),-apis $(APIS)) $(FLAGS)
 	$(CROWD) -gateway $(if $(APIS),-apis $(APIS)) $(FLAGS)
