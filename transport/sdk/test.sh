@@ -47,6 +47,7 @@ cp python/tests/*.py javascript/test/* "$work"
 
 echo "the callers of make measure"
 cp -r ../../cli/internal/lab/clients/callers python/.flake8 "$work"
+cp ../../cli/internal/lab/fleet/follow.py "$work/callers"
 (
 	cd "$work"
 	flake8 callers
