@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -25,6 +26,24 @@ func TestDeadlineDoesNotTurnRefusalsIntoAnUnknownOutcome(t *testing.T) {
 				errors.Is(err, core.ErrUnknownOutcome) {
 				t.Errorf("timeout %v: got %v, want ErrBusy", timeout, err)
 			}
+		}
+	})
+}
+
+func TestKeyedCommandIsNotRepeatedOnceItsKeyMayBeForgotten(t *testing.T) {
+	inBubble(t, 1, func(t *testing.T, nodes cluster, n network) {
+		began := time.Now()
+		nodes[0].set(func(core.Request) *core.Reply {
+			if age := time.Since(began); age >= session.KeyTime {
+				t.Errorf("got an attempt after %v", age)
+			}
+			return nil // the answer is lost
+		})
+		c := open(t, client.Config{Endpoints: nodes.addrs(), Dial: n.dial, Timeout: 5 * time.Hour})
+		_, err := c.Do(t.Context(), client.Request{Kind: core.RequestKeyed, Data: keyed(t)})
+		if took := time.Since(began); !errors.Is(err, core.ErrUnknownOutcome) ||
+			took < session.ReliableFor(session.KeyTime) {
+			t.Errorf("got %v after %v, want an unknown outcome", err, took)
 		}
 	})
 }
