@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/calls"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/past"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
@@ -56,10 +57,13 @@ func NewQuery(env connect.Env) *cli.Command {
 	return program.WithArgumentHelp(&cli.Command{
 		Name: "query", Usage: "run a query of the machine", ArgsUsage: "NAME [ARGS…]",
 		Description: "Runs a query of the machine and prints the result. " + literal + past.Help +
+			fleet.Help +
 			"  raft-client query range a m 10\n" +
 			"  raft-client query get x --at 10m\n" +
+			"  raft-client query len --on-machine 'tenant-*'\n" +
 			"  raft-client query len --output json",
-		Flags: append(connect.QueryFlags(), past.Flags()...), Action: action(env, connect.Query),
+		Flags:  append(append(connect.QueryFlags(), past.Flags()...), fleet.ParallelFlag()),
+		Action: action(env.TakingPatterns(), connect.Query),
 	})
 }
 
@@ -72,11 +76,22 @@ func action(env connect.Env, call func(string, ...any) connect.Call) cli.ActionF
 		if err != nil {
 			return err
 		}
-		return at.Query(c.Context, func(o connect.Options) error {
-			if program.WantsHelp(c) {
-				return describe.Run(c.Context, o, c.Args().First())
+		parallel, err := fleet.Parallel(c, common, at.Parallel(fleet.ParallelReads))
+		if err != nil {
+			return err
+		}
+		name, words, wantsHelp := c.Args().First(), c.Args().Tail(), program.WantsHelp(c)
+		one := func(o connect.Options) error {
+			if wantsHelp {
+				return describe.Run(c.Context, o, name)
 			}
-			return run(c.Context, Options{o, call, c.Args().First(), c.Args().Tail()})
+			return run(c.Context, Options{o, call, name, words})
+		}
+		if common.Pattern == "" {
+			return at.Query(c.Context, one)
+		}
+		return fleet.Read(c.Context, common, parallel, func(o connect.Options) error {
+			return at.On(o).Query(c.Context, one)
 		})
 	})
 }

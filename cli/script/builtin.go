@@ -18,7 +18,8 @@ import (
 
 func forceFlag() cli.Flag {
 	return &cli.BoolFlag{
-		Name: "force", Usage: "let the built-in kv or redis replace another script of that name",
+		Name: "force", Usage: "let the built-in kv or redis replace another script of that name; with " +
+			"a pattern, also replace scripts of other names on machines without rows",
 	}
 }
 
@@ -66,6 +67,20 @@ func usesNewerNames(src scripting.Source, language uint32) error {
 	return nil
 }
 
+// load returns the functions of a script, or why it cannot run in a version of the language.
+func (s session) load(
+	ctx context.Context, src scripting.Source, language uint32,
+) ([]string, error) {
+	functions, err := functionsOf(src, language)
+	if err == nil {
+		err = usesNewerNames(src, language)
+	}
+	if err != nil {
+		return nil, s.notLoaded(ctx, src, language, err)
+	}
+	return functions, nil
+}
+
 // notLoaded returns the error for a script that cannot run in the language of the cluster.
 func (s session) notLoaded(
 	ctx context.Context, src scripting.Source, language uint32, why error,
@@ -104,10 +119,7 @@ func (s session) checkSuccession(
 		return false, err
 	}
 	fmt.Fprintln(o.Err, "nothing to do: the newest version is already running")
-	return true, printInstalled(o, answer{
-		"name": running["name"], "version": running["version"], "hash": running["hash"],
-		"index": running["index"],
-	})
+	return true, printInstalled(o, summaryOf(running))
 }
 
 // withRemedy adds what to do to the refusal of another name, and to that of a version if the

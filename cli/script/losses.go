@@ -25,6 +25,9 @@ func (c *change) warnOfSource() {
 
 // warnOfLosses prints what the change would lose or hold up. It is called just before the entry.
 func (c *change) warnOfLosses(ctx context.Context) error {
+	if c.isPlanned {
+		return nil
+	}
 	data, err := scripting.EncodeCall(reserved.Losses, c.src.Name, string(c.src.Text), c.language)
 	losses, err := c.query(ctx, data, err)
 	if _, isRefused := errors.AsType[*core.Failure](err); isRefused {

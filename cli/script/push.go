@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -41,11 +42,12 @@ func checkCommand(env connect.Env) *cli.Command {
 			"function migrate runs. Prints the steps and the memory that migrate used, and the number of\n" +
 			"items in each collection before and after. Until raft-client cluster upgrade has run, one\n" +
 			"node tests the script on a copy of the state instead.\n\n" +
-			"  raft-client script check shop.lua",
-		Flags: append(connect.MachineFlags(), forceFlag()),
+			"  raft-client script check shop.lua\n" +
+			"  raft-client script check shop.lua --on-machine 'tenant-*'",
+		Flags: append(connect.MachineFlags(), forceFlag(), fleet.ParallelFlag(), skipChecksFlag()),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			o := PushOptions{Options: common, File: c.Args().First(), Plan: true}
-			return push(c.Context, o, c.Bool("force"))
+			return push(c, o)
 		}),
 	}
 }
@@ -61,13 +63,16 @@ func pushCommand(env connect.Env) *cli.Command {
 			"With --replay it pushes nothing. It runs the recent calls again in this process, in the\n" +
 			"new script and each on the real state, and exits with 1 if any would end differently.\n" +
 			"SOURCE may then be the data directory of a stopped node, or the URL of scheduled backups.\n\n" +
+			"With a pattern, it plans on all machines that match, pushes to a few, checks them, and\n" +
+			"goes on until a machine fails. It skips machines that run FILE, so it can be repeated.\n\n" +
 			"  raft-client script push kv\n" +
 			"  raft-client script push shop.lua\n" +
+			"  raft-client script push shop.lua --on-machine 'tenant-*'\n" +
 			"  raft-client script push shop.lua --replay 1h\n" +
 			"  raft-client script push shop.lua --plan   # the same as check",
-		Flags: append(connect.MachineFlags(), planFlag(), forceFlag(), &cli.BoolFlag{
+		Flags: slices.Concat(connect.MachineFlags(), []cli.Flag{planFlag(), forceFlag(), &cli.BoolFlag{
 			Name: "wait", Usage: "wait until all rows are converted, and show the progress",
-		}, replayFlag(), source.FromFlag()),
+		}, replayFlag(), source.FromFlag()}, rolloutFlags()),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("replay") {
 				return replayAction(env, c)
@@ -78,19 +83,26 @@ func pushCommand(env connect.Env) *cli.Command {
 			return connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 				o := PushOptions{Options: common, File: c.Args().First(), Plan: c.Bool("plan")}
 				o.Wait, o.waitLimit = c.Bool("wait"), o.WaitLimit(c)
-				return push(c.Context, o, c.Bool("force"))
+				return push(c, o)
 			})(c)
 		},
 	}
 }
 
 // push installs the new version through the log or, with Plan, tries it.
-func push(ctx context.Context, o PushOptions, force bool) error {
+func push(c *cli.Context, o PushOptions) error {
+	r, err := parseRollout(c, o.Options)
+	if err != nil {
+		return err
+	}
 	src, err := scripting.ReadSource(o.File)
 	if err != nil {
 		return exit.Mark(err, exit.ErrUsage)
 	}
-	return pushSource(ctx, o, src, isBuiltIn(o.File, src) && !force)
+	if o.Pattern != "" {
+		return pushAll(c.Context, o, r, src, c.Bool("force"))
+	}
+	return pushSource(c.Context, o, src, isBuiltIn(o.File, src) && !c.Bool("force"))
 }
 
 // Push does what script push does, for a script that is already read. It reports its errors.
@@ -107,12 +119,9 @@ func pushSource(ctx context.Context, o PushOptions, src scripting.Source, succee
 			return err
 		}
 		language = min(language, cmp.Or(o.Language, language))
-		functions, err := functionsOf(src, language)
-		if err == nil {
-			err = usesNewerNames(src, language)
-		}
+		functions, err := s.load(ctx, src, language)
 		if err != nil {
-			return s.notLoaded(ctx, src, language, err)
+			return err
 		}
 		if succeeds {
 			if isDone, err := s.checkSuccession(ctx, o.Options, src, language); isDone || err != nil {
@@ -163,7 +172,7 @@ func functionsOf(src scripting.Source, language uint32) ([]string, error) {
 func (c *change) plan(ctx context.Context) (answer, error) {
 	try := func() (answer, error) { return c.tryPush(ctx, c.src, c.language) }
 	if c.language >= stepsLanguage {
-		return c.run(ctx, true, try)
+		return c.run(ctx, !c.keepsBuilds, try)
 	}
 	if err := c.warnOfLosses(ctx); err != nil {
 		return nil, err

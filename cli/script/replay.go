@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
@@ -45,7 +46,14 @@ func replayAction(env connect.Env, c *cli.Context) (err error) {
 		return err
 	}
 	o.suffix = connect.HintSuffix(c, o.Options)
-	for _, flag := range []string{"plan", "wait", "force"} {
+	if o.Pattern != "" && c.NArg() > 1 {
+		return exit.Usagef("a pattern is for a running cluster, so it cannot be used with SOURCE")
+	}
+	parallel, err := fleet.Parallel(c, o.Options, 1) // a replay holds two states in memory
+	if err != nil {
+		return err
+	}
+	for _, flag := range []string{"plan", "wait", "force", "observe", "skip-checks"} {
 		if program.Said(c, flag) {
 			return exit.Usagef("--replay pushes nothing, so it cannot be used with --%s", flag)
 		}
@@ -56,6 +64,12 @@ func replayAction(env connect.Env, c *cli.Context) (err error) {
 	src, err := scripting.ReadSource(o.file)
 	if err != nil {
 		return exit.Mark(err, exit.ErrUsage)
+	}
+	if err := checkLoads(src); err != nil { // spare the replay
+		return o.Report(err, 0)
+	}
+	if o.Pattern != "" {
+		return replayAll(c.Context, o, src, parallel)
 	}
 	r, err := compare(c.Context, o, src)
 	if exit.Of(err) == exit.Usage {
@@ -78,14 +92,18 @@ type replayed struct {
 	options replayOptions
 }
 
-// compare runs the calls of a period in the real script and in src.
-func compare(ctx context.Context, o replayOptions, src scripting.Source) (*replayed, error) {
+// checkLoads returns an error if a script loads in neither the newest nor the oldest language.
+func checkLoads(src scripting.Source) error {
 	if _, err := functionsOf(src, scripting.NewestLanguage); err != nil {
-		if _, old := functionsOf(src, scripting.OldestLanguage); old != nil { // spare the replay
-			return nil, exit.WithCode(&core.Failure{Code: scripting.Refused, Message: err.Error()},
-				exit.Refused)
+		if _, old := functionsOf(src, scripting.OldestLanguage); old != nil {
+			return exit.WithCode(&core.Failure{Code: scripting.Refused, Message: err.Error()}, exit.Refused)
 		}
 	}
+	return nil
+}
+
+// compare runs the calls of a period in the real script and in src.
+func compare(ctx context.Context, o replayOptions, src scripting.Source) (*replayed, error) {
 	options := moment.Options{Meter: progress.New(o.Err), Warnings: o.Err, Copies: 2}
 	defer options.Meter.Clear()
 	request := source.Request{Source: o.source, Moment: moment.Moment{IsLatest: true}}
@@ -166,6 +184,17 @@ func (r *replayed) start(
 // Text implements connect.Result.
 func (r *replayed) Text(w io.Writer) error {
 	var b strings.Builder
+	fmt.Fprintf(&b, "%s. Nothing was pushed.\n", r.counts())
+	r.writeGroups(&b)
+	for _, note := range r.notes() {
+		quote.Fprintf(&b, "%s\n", note)
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// counts says how many calls ran, and how many differ.
+func (r *replayed) counts() string {
 	calls, verb := "calls", "differ"
 	if r.Calls == 1 {
 		calls = "call"
@@ -173,20 +202,19 @@ func (r *replayed) Text(w io.Writer) error {
 	if r.Differ == 1 {
 		verb = "differs"
 	}
-	fmt.Fprintf(&b, "%d %s ran again; %d %s. Nothing was pushed.\n", r.Calls, calls, r.Differ, verb)
+	return fmt.Sprintf("%d %s ran again; %d %s", r.Calls, calls, r.Differ, verb)
+}
+
+// writeGroups describes the calls that differ.
+func (r *replayed) writeGroups(b *strings.Builder) {
 	o, width := r.options, len(fmt.Sprint(r.Differ))
 	for _, g := range r.Groups {
 		indent := strings.Repeat(" ", width+4)
-		quote.Fprintf(&b, "  %s  %s  %s\n", fmt.Sprintf("%*d", width, g.Calls), g.Function, g.Summary())
-		quote.Fprintf(&b, "%s%s\n", indent, g.Example[0])
-		quote.Fprintf(o.Advice(&b), "%sraft-client log explain%s %d --script %s%s\n", indent,
+		quote.Fprintf(b, "  %s  %s  %s\n", fmt.Sprintf("%*d", width, g.Calls), g.Function, g.Summary())
+		quote.Fprintf(b, "%s%s\n", indent, g.Example[0])
+		quote.Fprintf(o.Advice(b), "%sraft-client log explain%s %d --script %s%s\n", indent,
 			o.source.Suffix(), g.Index, quote.Path(o.file), o.suffix)
 	}
-	for _, note := range r.notes() {
-		quote.Fprintf(&b, "%s\n", note)
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
 }
 
 // notes returns what the comparison has not covered.

@@ -6,6 +6,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -17,52 +19,71 @@ func rollbackCommand(env connect.Env) *cli.Command {
 			"change. If the running script has a function rollback, it is called first, so that it\n" +
 			"can convert the data for the previous version. Indexes that only the previous version\n" +
 			"has are built beforehand, and any row conversion stops.\n\n" +
-			"  raft-client script rollback",
-		Flags: append(connect.MachineFlags(), &cli.BoolFlag{
+			"With a pattern, --to or --to-language is required. Machines that are not above that\n" +
+			"version stay as they are, and a failure does not stop the others.\n\n" +
+			"  raft-client script rollback\n" +
+			"  raft-client script rollback --to 3 --on-machine 'tenant-*'",
+		Flags: append(append(connect.MachineFlags(), targetFlags()...), &cli.BoolFlag{
 			Name: "skip-function", EnvVars: []string{"RAFT_SKIP_FUNCTION"},
 			Usage: "do not call the function rollback, for example because it fails",
-		}),
-		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
-			return rollback(c.Context, common, c.Bool("skip-function"))
-		}),
+		}, fleet.ParallelFlag()),
+		Action: connect.Action(env, 0, 0, rollback),
 	}
 }
 
-func rollback(ctx context.Context, o connect.Options, skips bool) error {
+func rollback(c *cli.Context, o connect.Options) error {
+	r, err := parseRollout(c, o)
+	if err != nil {
+		return err
+	}
+	switch target, err := parseTarget(c); {
+	case err != nil:
+		return err
+	case target != nil && o.Pattern != "":
+		return target.onAll(c.Context, o, r)
+	case target != nil:
+		return target.onOne(c.Context, o)
+	case o.Pattern != "":
+		return exit.Usagef("with a pattern, rollback needs --to VERSION, so that no machine goes back " +
+			"too far; raft-client machine list shows the versions")
+	}
 	return withSession(o, func(s session) error {
-		data, err := scripting.EncodeScript()
-		running, err := s.query(ctx, data, err)
+		running, err := s.running(c.Context)
 		if err != nil {
 			return err
 		}
-		from, err := running.hash("hash")
+		back := change{session: s, options: o}
+		installed, err := back.rollback(c.Context, running, c.Bool("skip-function"))
 		if err != nil {
 			return err
 		}
-		encode, language := scripting.EncodeRollback, uint32(running.number("language"))
-		if skips {
-			encode = scripting.EncodeRollbackSkipping
-		}
-		last := func() (answer, error) {
-			data, err := encode(from)
-			return s.command(ctx, data, err)
-		}
-		var installed answer
-		c := change{session: s, language: language, options: o}
-		switch {
-		case language >= stepsLanguage:
-			installed, err = c.run(ctx, false, last)
-		case skips:
-			err = &core.Failure{Code: scripting.Refused, Message: "--skip-function needs a script in " +
-				"version 7 of the language; push a version with the old source instead"}
-		default:
-			if err = c.warnOfLosses(ctx); err == nil {
-				installed, err = last()
-			}
-		}
-		if err != nil {
-			return err
-		}
-		return printInstalled(o, c.withNotes(installed))
+		return printInstalled(o, back.withNotes(installed))
 	})
+}
+
+// rollback replaces the running script by the previous one. skips leaves out its function rollback.
+func (c *change) rollback(ctx context.Context, running answer, skips bool) (answer, error) {
+	from, err := running.hash("hash")
+	if err != nil {
+		return nil, err
+	}
+	encode := scripting.EncodeRollback
+	if skips {
+		encode = scripting.EncodeRollbackSkipping
+	}
+	last := func() (answer, error) {
+		data, err := encode(from)
+		return c.command(ctx, data, err)
+	}
+	switch c.language = uint32(running.number("language")); {
+	case c.language >= stepsLanguage:
+		return c.run(ctx, false, last)
+	case skips:
+		return nil, &core.Failure{Code: scripting.Refused, Message: "--skip-function needs a script in " +
+			"version 7 of the language; push a version with the old source instead"}
+	}
+	if err := c.warnOfLosses(ctx); err != nil {
+		return nil, err
+	}
+	return last()
 }

@@ -22,6 +22,7 @@ import (
 // New returns the group.
 func New(env connect.Env) *cli.Command {
 	advising := env.Advising()
+	many := advising.TakingPatterns()
 	return &cli.Command{
 		Name: "script", Usage: "show and change the script that the cluster runs",
 		Description: "A new script is an entry of the log: all nodes switch to it at the same\n" +
@@ -31,8 +32,8 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client script push shop.lua\n" +
 			"  raft-client script rollback\n" +
 			"  raft-client script upgrade",
-		Subcommands: []*cli.Command{showCommand(env), checkCommand(advising), pushCommand(advising),
-			rollbackCommand(advising), cancelCommand(advising), upgradeCommand(advising),
+		Subcommands: []*cli.Command{showCommand(env), checkCommand(many), pushCommand(many),
+			rollbackCommand(many), cancelCommand(advising), upgradeCommand(many),
 			suspectsCommand(env), statsCommand(env), logsCommand(env), eval.New(env)},
 	}
 }
@@ -46,14 +47,19 @@ func planFlag() cli.Flag {
 // session is a connect.Session with the calls of this package.
 type session struct{ *connect.Session }
 
-// withSession opens a session, calls do, and reports its error.
-func withSession(o connect.Options, do func(s session) error) error {
+// inSession opens a session, and calls do.
+func inSession(o connect.Options, do func(s session) error) error {
 	opened, err := o.Open()
 	if err != nil {
-		return o.Report(err, 0)
+		return err
 	}
 	defer opened.Close()
-	err = do(session{opened})
+	return do(session{opened})
+}
+
+// withSession is inSession, and reports the error.
+func withSession(o connect.Options, do func(s session) error) error {
+	err := inSession(o, do)
 	if err == nil {
 		return nil
 	}
@@ -82,6 +88,20 @@ func isRefusal(err error) bool {
 type refusal struct{ error }
 
 func (r *refusal) Unwrap() error { return r.error }
+
+// running returns the script that runs, as scripting.EncodeScript describes it.
+func (s session) running(ctx context.Context) (answer, error) {
+	data, err := scripting.EncodeScript()
+	return s.query(ctx, data, err)
+}
+
+// summaryOf returns those fields of the running script that the answer to a push has.
+func summaryOf(running answer) answer {
+	return answer{
+		"name": running["name"], "version": running["version"], "hash": running["hash"],
+		"index": running["index"],
+	}
+}
 
 // query runs a built-in query, which returns a table. If err is not nil, it returns err.
 func (s session) query(ctx context.Context, data []byte, err error) (answer, error) {

@@ -31,6 +31,11 @@ type change struct {
 	language uint32
 	options  connect.Options // progress is written to Err
 
+	// For a rollout:
+	isPlanned     bool                          // a plan has checked the services, and has warned
+	keepsBuilds   bool                          // a plan continues the builds, and leaves them
+	checkServices func(services []string) error // replaces the function of that name
+
 	from       [sha256.Size]byte // the hash of the running script
 	converts   int64             // the number of rows to convert
 	misfits    []*misfits
@@ -105,7 +110,7 @@ func (c *change) tryRows(ctx context.Context) (page answer, err error) {
 		if cursor == "" {
 			c.from = from // the last entry fails if it has changed
 			services, _ := page["services"].(string)
-			if err := checkServices(ctx, c.options, strings.Fields(services)); err != nil {
+			if err := c.needServices(ctx, strings.Fields(services)); err != nil {
 				return nil, err
 			}
 		}

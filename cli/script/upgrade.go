@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/urfave/cli/v2"
 
@@ -29,10 +30,19 @@ func upgradeCommand(env connect.Env) *cli.Command {
 			"push switches to the newest version, too. After an upgrade of the nodes from an\n" +
 			"earlier release, run raft-client cluster upgrade first.\n\n" +
 			"  raft-client script upgrade --plan\n" +
+			"  raft-client script upgrade --on-machine 'tenant-*'   # in steps, like script push\n" +
 			"  raft-client script upgrade",
-		Flags: append(connect.MachineFlags(), planFlag()),
+		Flags: append(append(connect.MachineFlags(), planFlag()), rolloutFlags()...),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
-			return upgrade(c.Context, UpgradeOptions{common, c.Bool("plan")})
+			o := UpgradeOptions{common, c.Bool("plan")}
+			r, err := parseRollout(c, common)
+			switch {
+			case err != nil:
+				return err
+			case o.Pattern != "":
+				return upgradeAll(c.Context, o, r)
+			}
+			return upgrade(c.Context, o)
 		}),
 	}
 }
@@ -55,8 +65,7 @@ func upgrade(ctx context.Context, o UpgradeOptions) error {
 		if err != nil {
 			return err
 		}
-		text, _ := running["source"].(string)
-		src := scripting.Source{Name: fmt.Sprint(running["name"]) + ".lua", Text: []byte(text)}
+		src := sourceOf(running)
 		switch fmt.Sprint(running["language"]) {
 		case fmt.Sprint(scripting.NewestLanguage):
 			fmt.Fprintln(o.Err, "nothing to do: the script already runs in the newest version")
@@ -67,9 +76,8 @@ func upgrade(ctx context.Context, o UpgradeOptions) error {
 		if language == scripting.OldestLanguage {
 			return &refusal{s.upgradeFirst(ctx)}
 		}
-		if language < scripting.NewestLanguage && !o.JSON { // the JSON names the language
-			fmt.Fprintf(o.Err, "warning: version %d of the language needs raft-client cluster upgrade\n",
-				scripting.NewestLanguage)
+		if !o.JSON { // the JSON names the language
+			warnOfOlderLanguage(o.Err, language)
 		}
 		c := change{session: s, src: src, language: language, options: o.Options}
 		c.warnOfSource()
@@ -91,6 +99,20 @@ func upgrade(ctx context.Context, o UpgradeOptions) error {
 		}
 		return printUpgraded(o.Options, c.withNotes(installed), language)
 	})
+}
+
+// sourceOf returns the source of the running script.
+func sourceOf(running answer) scripting.Source {
+	text, _ := running["source"].(string)
+	return scripting.Source{Name: fmt.Sprint(running["name"]) + ".lua", Text: []byte(text)}
+}
+
+// warnOfOlderLanguage warns if the language of the cluster is not the newest.
+func warnOfOlderLanguage(w io.Writer, language uint32) {
+	if language < scripting.NewestLanguage {
+		fmt.Fprintf(w, "warning: version %d of the language needs raft-client cluster upgrade\n",
+			scripting.NewestLanguage)
+	}
 }
 
 // upgradeFirst returns the error for a cluster that cannot use the newest version of the language.

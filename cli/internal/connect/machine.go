@@ -51,6 +51,10 @@ func ParseMachine(c *cli.Context) (string, error) {
 	if name == core.DefaultMachine || name == "" && !program.Said(c, args.OnMachine) {
 		return "", nil
 	}
+	if IsPattern(name) {
+		return "", exit.Usagef("--%s: %.80q is a pattern, and this command acts on one machine; "+
+			"patterns are for %s", args.OnMachine, name, patternCommands)
+	}
 	if err := directory.CheckName(name); err != nil {
 		return "", exit.Usagef("--%s: %w", args.OnMachine, err)
 	}
@@ -74,7 +78,7 @@ func (o *Options) useMachine(c *cli.Context) (err error) {
 	if o.isChosen = isGiven(c, args.OnMachine); !o.isChosen {
 		o.warnOfPluginVariable(c)
 	}
-	if o.OnMachine, err = ParseMachine(c); o.OnMachine == "" {
+	if err = o.parseMachine(c); o.OnMachine == "" {
 		return err
 	}
 	*o = o.OfMachine(o.OnMachine)

@@ -33,6 +33,8 @@ type Env struct {
 	Connect func(client.Config) (Client, error)
 	// DialPeer connects to the port of a node for its peers; nil: by TCP.
 	DialPeer func(ctx context.Context, address string) (net.Conn, error)
+
+	takesPatterns bool
 }
 
 // Advising returns e with program.Streams.Advising.
@@ -51,6 +53,7 @@ type Options struct {
 	Cluster   core.ClusterID // the cluster to ask; zero: the one that most endpoints name
 	Target    string         // the address of the only node to ask; empty: any
 	OnMachine string         // empty: the default one; Connect uses it
+	Pattern   string         // of the machines to act on; see Env.TakingPatterns
 	Timeout   time.Duration
 	JSON      bool
 	Level     core.ReadLevel // for queries
@@ -217,7 +220,7 @@ func ParseLocal(env Env, c *cli.Context, least, most int) (o Options, err error)
 		o.JSON, err = program.WantsJSON(c)
 	}
 	if err == nil && hasMachineFlag(c) {
-		o.OnMachine, err = ParseMachine(c)
+		err = o.parseMachine(c)
 	}
 	return o, err
 }

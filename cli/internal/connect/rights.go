@@ -16,6 +16,7 @@ const (
 	machineRights = "cluster:machines and cluster:status"
 	moveRights    = "cluster:change and cluster:status"
 	pushRights    = "cluster:script and cluster:status"
+	upgradeRights = "cluster:script, cluster:source and cluster:status"
 	callRights    = "cluster:script"
 	timerRights   = "cluster:script, and cluster:state for --command"
 )
@@ -31,7 +32,7 @@ var rightsOf = map[string]string{
 
 	"script push": pushRights, "script check": pushRights,
 	"script rollback": "cluster:script and cluster:source",
-	"script upgrade":  "cluster:script, cluster:source and cluster:status",
+	"script upgrade":  upgradeRights,
 
 	"calls list": callRights, "calls retry": callRights, "calls answer": callRights,
 	"calls drop": callRights, "calls resume": callRights,
@@ -54,8 +55,16 @@ func commandOf(c *cli.Context) string {
 func (o Options) withRights(err error) error {
 	f, ok := errors.AsType[*core.Failure](err)
 	needs, isListed := rightsOf[o.command]
-	if !ok || f.Code != core.CodeForbidden || !isListed {
+	switch {
+	case !ok || f.Code != core.CodeForbidden:
 		return err
+	case o.Pattern != "" && o.OnMachine == "":
+		return &core.Failure{Code: f.Code, Message: "a pattern needs cluster:status on machine " +
+			"default, to list the machines; " + f.Message}
+	case !isListed:
+		return err
+	case o.Pattern != "" && needs == pushRights: // it first reads which script runs
+		needs = upgradeRights
 	}
 	scope := "on machine " + cmp.Or(o.OnMachine, core.DefaultMachine)
 	if needs == machineRights || needs == moveRights {

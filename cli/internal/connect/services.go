@@ -44,7 +44,7 @@ func (o Options) warnOfServices(
 		for _, m := range moves {
 			g := census.Directory.Group(m.Group)
 			for _, name := range called[m.Group] {
-				if m.To == r.ID && g != nil && r.Group != nil && !serves(r.Node.Status, name, g.Name) {
+				if m.To == r.ID && g != nil && r.Group != nil && !Serves(r.Node.Status, name, g.Name) {
 					quote.Fprintf(o.Err, "warning: machine %s calls the service %s, and the configuration of "+
 						"node %d has no [service.%[2]s]: these calls wait while it leads\n", g.Name, name, r.ID)
 				}
@@ -54,9 +54,9 @@ func (o Options) warnOfServices(
 	return nil
 }
 
-// serves reports whether the configuration of a node has a service for a machine. The status is
+// Serves reports whether the configuration of a node has a service for a machine. The status is
 // that of any of its machines.
-func serves(status *core.NodeStatus, service, machine string) bool {
+func Serves(status *core.NodeStatus, service, machine string) bool {
 	for _, s := range status.Services {
 		if s.Name == service && s.Machines != "" {
 			return access.Machines(s.Machines.Names()).Has(machine)

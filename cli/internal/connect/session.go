@@ -238,10 +238,13 @@ func (s *Session) Ask(
 	return value, reply, nil
 }
 
+// BodyOf returns the body that Report prints for an error.
+func (o Options) BodyOf(err error) exit.Body { return exit.BodyOf(o.withRights(err)) }
+
 // Report prints an error as a line of JSON and returns it marked by exit.Reported. line is the
 // number of the line in a batch, or zero.
 func (o Options) Report(err error, line int) error {
-	body := exit.BodyOf(o.withRights(err))
+	body := o.BodyOf(err)
 	body.Line = line
 	var text strings.Builder
 	if printErr := PrintJSON(&text, body); printErr != nil {

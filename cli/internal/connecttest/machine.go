@@ -11,7 +11,13 @@ import (
 // Running returns a cluster whose commands and queries a script answers. The log has the time zero.
 func Running(t *testing.T, src scripting.Source) *Cluster {
 	t.Helper()
-	m, err := scripting.New(src, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
+	return runningIn(t, src, scripting.NewestLanguage)
+}
+
+// runningIn is Running for a version of the language.
+func runningIn(t *testing.T, src scripting.Source, language uint32) *Cluster {
+	t.Helper()
+	m, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
 	if err != nil {
 		t.Fatal(err)
 	}

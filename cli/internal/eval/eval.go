@@ -17,6 +17,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/past"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
@@ -30,6 +31,10 @@ import (
 // Patience is how long a client waits for an evaluation by default. It exceeds the node's limit.
 const Patience = api.MaxTimeout
 
+// parallelEvals is the usual number of machines of a pattern that evaluate at the same time. A node
+// runs only a few evaluations at once.
+const parallelEvals = 4
+
 // New returns the command.
 func New(env connect.Env) *cli.Command {
 	return &cli.Command{
@@ -37,16 +42,22 @@ func New(env connect.Env) *cli.Command {
 		Description: "Runs a Lua expression, or statements with a return, on a frozen view of the\n" +
 			"machine, and prints the result. Its collections are global variables. Commands\n" +
 			"continue meanwhile. Without an argument, the Lua is read from standard input. The\n" +
-			"command waits for up to a minute, unless --timeout is set.\n\n" + past.Help +
+			"command waits for up to a minute, unless --timeout is set.\n\n" + past.Help + fleet.Help +
 			"  raft-client script eval 'orders:get(42)'\n" +
 			"  raft-client script eval 'orders:range{reverse = true, limit = 5}'\n" +
 			"  raft-client script eval 'orders:get(42)' --at 10m\n" +
+			"  raft-client script eval 'orders:len()' --on-machine 'tenant-*'\n" +
 			"  raft-client script eval count.lua",
 		Flags: slices.Concat(connect.QueryFlags(), []cli.Flag{
 			&cli.StringFlag{Name: "file", Usage: "read the Lua from `FILE`, whatever its name"},
+			fleet.ParallelFlag(),
 		}, past.Flags()),
-		Action: connect.Action(env, 0, 1, func(c *cli.Context, o connect.Options) error {
+		Action: connect.Action(env.TakingPatterns(), 0, 1, func(c *cli.Context, o connect.Options) error {
 			at, err := past.Parse(c, env, o)
+			if err != nil {
+				return err
+			}
+			parallel, err := fleet.Parallel(c, o, at.Parallel(parallelEvals))
 			if err != nil {
 				return err
 			}
@@ -61,11 +72,17 @@ func New(env connect.Env) *cli.Command {
 			if _, err := encode(source); err != nil { // before a long replay
 				return o.Report(err, 0)
 			}
-			return at.Query(c.Context, func(o connect.Options) error {
+			one := func(o connect.Options) error {
 				if err := Run(c.Context, o, source, patience); err != nil {
 					return o.Report(err, 0)
 				}
 				return nil
+			}
+			if o.Pattern == "" {
+				return at.Query(c.Context, one)
+			}
+			return fleet.Read(c.Context, o, parallel, func(o connect.Options) error {
+				return at.On(o).Query(c.Context, one)
 			})
 		}),
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/past"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
@@ -46,14 +47,17 @@ func New(env connect.Env) *cli.Command {
 			"acknowledged write. Each row is followed by its nested rows. FILE appears only when it\n" +
 			"is complete; without FILE, the rows go to standard output. The command needs the right\n" +
 			"to take a backup.\n\n" + past.Help +
+			"With a pattern, FILE is a directory, which gets a file for each machine that matches.\n\n" +
 			"  raft-client export kv kv.csv\n" +
 			"  raft-client export orders | jq .value.total\n" +
+			"  raft-client export orders today --on-machine 'tenant-*'\n" +
 			"  raft-client export orders earlier.jsonl --before 1207\n" +
 			"  raft-client export kv monday.jsonl --snapshot monday.snap",
 		Flags: slices.Concat(connect.MachineFlags(), []cli.Flag{
 			rowfile.FormatFlag("jsonl"),
 			&cli.StringFlag{Name: "snapshot", Usage: "read this backup `FILE` instead of the cluster"},
 			&cli.BoolFlag{Name: "force", Usage: "replace an existing file", DisableDefaultText: true},
+			fleet.ParallelFlag(),
 		}, past.Flags()),
 		Action: func(c *cli.Context) error {
 			file := cmp.Or(c.Args().Get(1), "-")
@@ -68,7 +72,7 @@ func New(env connect.Env) *cli.Command {
 }
 
 func export(env connect.Env, c *cli.Context, file string) error {
-	common, err := connect.Parse(env, c, 1, 2)
+	common, err := connect.Parse(env.TakingPatterns(), c, 1, 2)
 	if err != nil {
 		return err
 	}
@@ -85,6 +89,13 @@ func export(env connect.Env, c *cli.Context, file string) error {
 	if o.format == "" && isOfSpreadsheet(o.file) {
 		return exit.Usagef("export cannot write the format that the name %s suggests; name the "+
 			"file .csv or .jsonl, or set --format", o.file)
+	}
+	parallel, err := fleet.Parallel(c, common, o.past.Parallel(parallelExports))
+	if err != nil {
+		return err
+	}
+	if o.Pattern != "" {
+		return o.all(c.Context, parallel, c.Bool("force"))
 	}
 	if o.file == "-" {
 		return o.print(c.Context)

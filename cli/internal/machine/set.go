@@ -28,11 +28,17 @@ func newSet(env connect.Env) *cli.Command {
 		Flags: append(connect.DirectoryFlags(0), maxSizeFlag("unchanged"), &cli.IntFlag{
 			Name: "replicas", DefaultText: "unchanged", Usage: "odd `NUMBER` of replicas",
 		}),
-		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
-			name := c.Args().First()
+		Action: connect.Action(env, 0, 1, func(c *cli.Context, o connect.Options) error {
+			name, err := nameToSet(c)
+			if err != nil {
+				return err
+			}
 			s, err := parseSettings(c, name)
 			if err != nil {
 				return err
+			}
+			if connect.IsPattern(name) {
+				return setAll(c, o, name, s)
 			}
 			return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
 				g, err := to.SetMachine(ctx, name, s)
@@ -77,7 +83,7 @@ func parseSettings(c *cli.Context, name string) (s client.MachineSettings, err e
 	case name == core.DefaultMachine && c.IsSet("replicas"):
 		return s, exit.Usagef("every node holds the machine %s; raft-client cluster add and remove "+
 			"change the nodes", name)
-	case name != core.DefaultMachine && err != nil:
+	case name != core.DefaultMachine && err != nil && !connect.IsPattern(name):
 		return s, exit.Usagef("set: %w", err)
 	}
 	if c.IsSet("max-size") {

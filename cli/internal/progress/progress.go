@@ -28,10 +28,14 @@ type Unit string
 
 // The units. Bytes are shown with a prefix, such as MiB.
 const (
-	Bytes   Unit = "bytes"
-	Rows    Unit = "rows"
-	Entries Unit = "entries"
+	Bytes    Unit = "bytes"
+	Rows     Unit = "rows"
+	Entries  Unit = "entries"
+	Machines Unit = "machines"
 )
+
+// Hidden is a writer on which New shows no progress, for work that is part of a larger one.
+type Hidden struct{ io.Writer }
 
 // Meter reports the progress of one step after the other. It prints only within Add and Set, and
 // its time begins with the first of these. It is not for concurrent use. A nil Meter does nothing.
@@ -50,8 +54,8 @@ type Meter struct {
 
 // New returns a meter that prints to w. Call Clear before anything else is printed.
 func New(w io.Writer) *Meter {
-	switch {
-	case w == nil:
+	switch _, isHidden := w.(Hidden); {
+	case w == nil || isHidden:
 		return nil
 	case program.IsTerminal(w) && os.Getenv("TERM") != "dumb":
 		return &Meter{terminal: w}

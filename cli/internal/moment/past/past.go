@@ -66,6 +66,21 @@ func Parse(c *cli.Context, env connect.Env, o connect.Options) (Request, error) 
 	return Request{r, o}, nil
 }
 
+// On returns the request for one machine of a pattern. o is bound to that machine.
+func (r Request) On(o connect.Options) Request {
+	r.options, r.Source = o, source.OfCluster(o)
+	return r
+}
+
+// Parallel returns how many machines of a pattern to read at the same time by default: usual in the
+// present, and one in the past, because a replay holds a whole state in memory.
+func (r Request) Parallel(usual int) int {
+	if r.IsZero() {
+		return usual
+	}
+	return 1
+}
+
 // Query calls run with options whose clients answer queries from the state that is asked for. It
 // reports the errors of the replay, and returns those of run as they are.
 func (r Request) Query(ctx context.Context, run func(connect.Options) error) error {

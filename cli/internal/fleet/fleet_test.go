@@ -1,0 +1,95 @@
+package fleet
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+func TestNamesAreInNaturalOrder(t *testing.T) {
+	want := strings.Fields("a a-1 a1 a01b a1b a2 a10 a10-2 a10-11 a99999999999999999999998 " +
+		"a99999999999999999999999 a_ ab t-02 t-2 t-10 t-template")
+	for i, a := range want {
+		for j, b := range want {
+			if got := compareNames(a, b); (got < 0) != (i < j) || (got == 0) != (i == j) {
+				t.Errorf("compareNames(%s, %s) = %d", a, b, got)
+			}
+		}
+	}
+}
+
+// get is a command that runs the query get on a pattern.
+func get(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "get", Flags: connect.QueryFlags(),
+		Action: connect.Action(env.TakingPatterns(), 0, 0, func(c *cli.Context, o connect.Options) error {
+			return Read(c.Context, o, 2, func(o connect.Options) error {
+				return o.Run(c.Context, connect.Query("get"))
+			})
+		}),
+	}
+}
+
+func newFleet(t *testing.T) *connecttest.Fleet {
+	f := new(connecttest.Fleet)
+	for name, body := range map[string]string{
+		"t-10": `return "a\nb"`, "t-2": `fail("no", "not here")`, "t-1": "", "other": "return 1",
+	} {
+		f.Add(t, name, "", `return { name = "app", version = 1, commands = { c = function() end },
+			queries = { get = function() `+body+` end } }`, directory.Ready)
+	}
+	return f
+}
+
+func TestReadGoesOnAfterAFailure(t *testing.T) {
+	f := newFleet(t)
+	for output, want := range map[string]string{
+		"table": "t-1   (nil)\nt-2   failed     no: not here\nt-10  a\nt-10  b\n",
+		"json": `{"machine":"t-1","state":"ok","result":null}` + "\n" +
+			`{"machine":"t-2","state":"failed","error":"no","message":"not here"}` + "\n" +
+			`{"machine":"t-10","state":"ok","result":"a\nb"}` + "\n",
+	} {
+		got := f.Run(t.Context(), get, "get", "--on-machine=t-*", "--output", output)
+		if got != (connecttest.Outcome{Code: exit.Failed, Out: want, Err: "3 machines: 2 ok, 1 failed\n"}) {
+			t.Errorf("%s: got %+v", output, got)
+		}
+	}
+	calls := []string{f.Calls(""), f.Calls("t-1"), f.Calls("other")}
+	if !slices.Equal(calls, []string{"directory", "get", ""}) {
+		t.Errorf("got the requests %q", calls)
+	}
+}
+
+func TestPatternErrors(t *testing.T) {
+	f := newFleet(t)
+	for words, want := range map[string]string{
+		"--on-machine=x*":               `"no_machine"`,
+		"--on-machine=def*":             `"no_machine"`,
+		"--on-machine=*-1":              "must be the beginning of a machine's name",
+		"--on-machine=t** ":             "must be the beginning of a machine's name",
+		"--on-machine=t* --target=1":    "--target is for one machine",
+		"--on-machine=t* --at-least=12": "--at-least is for one machine",
+	} {
+		got := f.Run(t.Context(), get, append([]string{"get"}, strings.Fields(words)...)...)
+		if got.Code == exit.OK || !strings.Contains(got.Out+got.Err, want) {
+			t.Errorf("%s: got %+v, want %s", words, got, want)
+		}
+	}
+	f.Around = func(string, string, func() error) error { return &core.Failure{Code: core.CodeForbidden} }
+	got := f.Run(t.Context(), get, "get", "--on-machine=*")
+	if !strings.Contains(got.Out, "needs cluster:status on machine default") {
+		t.Errorf("without the right to list: got %+v", got)
+	}
+	t.Setenv("RAFT_ON_MACHINE", "t-*")
+	if got := f.Run(t.Context(), get, "get"); got.Code != exit.Usage {
+		t.Errorf("with a pattern in the environment: got %+v", got)
+	}
+}

@@ -1,0 +1,122 @@
+package script
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// rollingBack is the operation of a rollback with a target: it goes back until neither the version
+// of the script nor that of its language is above the target. So it can be repeated, and leaves a
+// machine alone that a push has not reached. A target that was derived from the running versions
+// would move with each repetition.
+type rollingBack struct {
+	version, language int64
+	skips             bool   // the function rollback
+	flags             string // that name the target
+}
+
+func targetFlags() []cli.Flag {
+	return []cli.Flag{&cli.Int64Flag{
+		Name: "to", DefaultText: "the previous one",
+		Usage: "go back until the script has this `VERSION` or a lower one; can be repeated safely",
+	}, &cli.Int64Flag{
+		Name: "to-language", DefaultText: "any",
+		Usage: "like --to, for the `VERSION` of the language; undoes script upgrade",
+	}}
+}
+
+// parseTarget reads targetFlags. It returns nil if there is no target.
+func parseTarget(c *cli.Context) (*rollingBack, error) {
+	b := &rollingBack{version: math.MaxInt64, language: math.MaxInt64, skips: c.Bool("skip-function")}
+	for i, limit := range []*int64{&b.version, &b.language} {
+		flag := targetFlags()[i].Names()[0]
+		if !c.IsSet(flag) {
+			continue
+		}
+		if *limit = c.Int64(flag); *limit < 1 {
+			return nil, exit.Usagef("--%s must be positive, got %d", flag, *limit)
+		}
+		b.flags += fmt.Sprintf(" --%s %d", flag, *limit)
+	}
+	if b.flags == "" {
+		return nil, nil
+	}
+	return b, nil
+}
+
+// onAll rolls back the machines that match the pattern.
+func (b *rollingBack) onAll(ctx context.Context, o connect.Options, r *rollout) error {
+	r.isRollback, r.skipsChecks, r.command = true, true, "raft-client script rollback"+b.flags
+	return r.run(ctx, o, func(session) (operation, error) { return b, nil })
+}
+
+// onOne rolls back the machine of o.
+func (b *rollingBack) onOne(ctx context.Context, o connect.Options) error {
+	return withSession(o, func(s session) error {
+		running, err := s.running(ctx)
+		if err != nil {
+			return err
+		}
+		if b.isDone(running) {
+			fmt.Fprintf(o.Err, "nothing to do: version %d is running\n", running.number("version"))
+			return printInstalled(o, summaryOf(running))
+		}
+		c := &change{session: s, options: o}
+		installed, err := b.apply(ctx, c)
+		if err != nil {
+			return err
+		}
+		return printInstalled(o, c.withNotes(installed))
+	})
+}
+
+func (b *rollingBack) isDone(running answer) bool {
+	return running.number("version") <= b.version && running.number("language") <= b.language
+}
+
+func (b *rollingBack) plan(
+	_ context.Context, _ *change, _ *fleet.Machine, running answer,
+) (answer, error) {
+	return nil, b.checkHistory(running)
+}
+
+// checkHistory returns an error unless a machine has kept a script that meets the target.
+func (b *rollingBack) checkHistory(running answer) error {
+	if slices.ContainsFunc(running.list("history"), b.isDone) {
+		return nil
+	}
+	return &core.Failure{Code: scripting.NoHistory, Message: fmt.Sprintf("the machine has kept no "+
+		"script for%s; push the earlier source with a version above %d", b.flags,
+		running.number("version"))}
+}
+
+// apply goes back one script at a time. Each step names the script that it replaces.
+func (b *rollingBack) apply(ctx context.Context, c *change) (installed answer, err error) {
+	for range scripting.MaxPast + 1 {
+		running, err := c.running(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if b.isDone(running) { // by somebody else
+			return summaryOf(running), nil
+		}
+		if err := b.checkHistory(running); err != nil {
+			return nil, err
+		}
+		installed, err = c.rollback(ctx, running, b.skips)
+		if err != nil || b.isDone(running.list("history")[0]) {
+			return installed, err
+		}
+	}
+	return nil, &core.Failure{Code: scripting.Outdated, Message: "scripts were pushed meanwhile"}
+}
