@@ -203,7 +203,8 @@ func (r *rollout) planOne(ctx context.Context, m *fleet.Machine, o connect.Optio
 		if err != nil {
 			return err
 		}
-		if record(m, fleet.Pending, running); r.isDone(running) {
+		record(m, fleet.Pending, running)
+		if r.isDone(running) {
 			m.State = fleet.Unchanged
 			if r.isPlan || len(running.list("conversions")) == 0 {
 				return nil
@@ -325,8 +326,8 @@ func (r *rollout) warnOfTemplates(ctx context.Context) {
 		case err != nil:
 			has = quote.Sprintf("could not be read (%s)", exit.BodyOf(err).Message)
 		}
-		fmt.Fprintf(o.Err, "warning: new machines are created like %s, which the pattern does not match, "+
-			"and which %s; run: %s --on-machine %[1]s%[4]s\n", name, has, r.command, r.flags)
+		fmt.Fprintf(o.Err, "warning: the template %s does not match the pattern, and %s; to change it "+
+			"for new machines, run: %s --on-machine %[1]s%[4]s\n", name, has, r.command, r.flags)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/cli/call"
@@ -125,6 +124,22 @@ func TestInterruptedPushIsRepeated(t *testing.T) {
 	}
 }
 
+func TestRepeatedPushContinuesTheBuildOfAKilledOne(t *testing.T) {
+	f := newTenants(t, 1)
+	f.push(t.Context(), app(2, `migrate = function() for i = 1, 5000 do rows:set(i, {n = i}) end end`))
+	indexed := strings.Replace(app(3, ""), `"rows"`, `"rows", { indexes = { n = { "n" } } }`, 1)
+	f.Around = func(_, call string, do func() error) error {
+		if call == "@progress" || call == "@cancel" { // the client is gone, and the build stays
+			return client.ErrUnavailable
+		}
+		return do()
+	}
+	for range 2 { // a plan that refused to touch the build would fail with outdated
+		f.want(f.push(t.Context(), indexed), exit.Unavailable, "failed:2:unavailable")
+		wantText(t, f.Calls("t-1"), "@prepare", 1)
+	}
+}
+
 func TestCostOfAPushForOneMachineIsConstant(t *testing.T) {
 	f := newTenants(t, 40)
 	if got := f.push(t.Context(), app(2, ""), "--parallel=16"); got.Code != exit.OK {
@@ -142,9 +157,9 @@ func TestCostOfAPushForOneMachineIsConstant(t *testing.T) {
 
 func TestPushStopsIfAFirstMachineHasANewProblem(t *testing.T) {
 	for name, add := range map[string]func(*core.NodeStatus){
-		"crashing":   func(s *core.NodeStatus) { s.Crashing = []core.CrashingFunction{{Name: "put"}} },
-		"timers":     func(s *core.NodeStatus) { s.Timers.Held = 1 },
-		"conversion": func(s *core.NodeStatus) { s.StoppedConversions = []string{"rows"} },
+		"crashing":    func(s *core.NodeStatus) { s.Crashing = []core.CrashingFunction{{Name: "put"}} },
+		"timers have": func(s *core.NodeStatus) { s.Timers.Held = 1 },
+		"conversion":  func(s *core.NodeStatus) { s.StoppedConversions = []string{"rows"} },
 	} {
 		f := newTenants(t, 4)
 		f.Adjust = func(machine string, s *core.NodeStatus) { // t-1 has had it before
@@ -154,7 +169,7 @@ func TestPushStopsIfAFirstMachineHasANewProblem(t *testing.T) {
 		}
 		got := f.push(t.Context(), app(2, ""))
 		f.want(got, exit.Unhealthy, "changed:2 unhealthy:2:unhealthy pending:1 pending:1")
-		wantText(t, got.Out, name, map[string]int{"crashing": 1, "timers": 2, "conversion": 1}[name])
+		wantText(t, got.Out, name, 1)
 	}
 }
 
@@ -234,7 +249,7 @@ func TestPlanChangesNothingAndWarnsOnce(t *testing.T) {
 	wantText(t, got.Err, "undefined_name", 1)
 	wantText(t, got.Err, "never ran rollback", 1)
 	wantText(t, f.Calls("t-1")+" ", "@push ", 0)
-	f.want(f.push(t.Context(), "return {"), exit.Refused, "pending pending pending refused")
+	f.want(f.push(t.Context(), "return {"), exit.Refused, "refused")
 }
 
 func TestRollbackByPatternIsRepeatable(t *testing.T) {
@@ -245,8 +260,7 @@ func TestRollbackByPatternIsRepeatable(t *testing.T) {
 		"changed:3 changed:3 changed:3 failed:2:unavailable")
 
 	ctx, interrupt := context.WithCancel(t.Context())
-	once := sync.OnceFunc(interrupt)
-	f.at("t-1", "@rollback", func(do func() error) error { once(); return do() })
+	f.at("t-1", "@rollback", func(do func() error) error { interrupt(); return do() })
 	f.want(f.rollback(ctx, "--to=2"), exit.Unavailable,
 		"changed:2 pending:3 pending:3 unchanged:2 cancelled")
 	f.want(f.rollback(t.Context(), "--to=2"), exit.OK, "unchanged:2 changed:2 changed:2 unchanged:2")

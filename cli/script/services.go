@@ -49,8 +49,8 @@ func warnOfSilentNode(o connect.Options, id core.NodeID) {
 
 // lacksService returns the refusal for a service that a node does not have.
 func lacksService(status *core.NodeStatus, id core.NodeID, name string) error {
-	return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the script calls the "+
-		"service %s, and the configuration of node %d has no [service.%[1]s]%[3]s", name, id,
+	return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the script calls "+
+		"the service %s, and the configuration of node %d has no [service.%[1]s]%[3]s", name, id,
 		forThisMachine(status, name))}}
 }
 

@@ -78,7 +78,8 @@ func (o *Options) useMachine(c *cli.Context) (err error) {
 	if o.isChosen = isGiven(c, args.OnMachine); !o.isChosen {
 		o.warnOfPluginVariable(c)
 	}
-	if err = o.parseMachine(c); o.OnMachine == "" {
+	err = o.parseMachine(c)
+	if o.OnMachine == "" {
 		return err
 	}
 	*o = o.OfMachine(o.OnMachine)

@@ -44,6 +44,7 @@ type Fleet struct {
 	clients   *clients
 	templates map[string]bool // the machines that others were created like
 	meter     *progress.Meter
+	hasRun    bool  // Run was called
 	width     int   // of the longest name
 	printed   int   // the number of Machines whose lines are written
 	outErr    error // the first error of these writes
@@ -70,7 +71,11 @@ func With(ctx context.Context, o connect.Options, awaits bool, do func(*Fleet) e
 		return o.Report(&core.Failure{Code: "no_machine", Message: fmt.Sprintf("no machine matches %s; "+
 			"raft-client machine list shows the machines", quote.Shell(o.Pattern))}, 0)
 	}
-	return f.finish(ctx, do(f))
+	err := do(f)
+	if err != nil && !f.hasRun {
+		return o.Report(err, 0)
+	}
+	return f.finish(ctx, err)
 }
 
 // Matches reports whether the pattern matches the name of a machine.

@@ -58,7 +58,7 @@ func TestReadGoesOnAfterAFailure(t *testing.T) {
 			`{"machine":"t-10","state":"ok","result":"a\nb"}` + "\n",
 	} {
 		got := f.Run(t.Context(), get, "get", "--on-machine=t-*", "--output", output)
-		if got != (connecttest.Outcome{Code: exit.Failed, Out: want, Err: "3 machines: 2 ok, 1 failed\n"}) {
+		if got.Code != exit.Failed || got.Out != want || got.Err != "3 machines: 2 ok, 1 failed\n" {
 			t.Errorf("%s: got %+v", output, got)
 		}
 	}
@@ -83,7 +83,9 @@ func TestPatternErrors(t *testing.T) {
 			t.Errorf("%s: got %+v, want %s", words, got, want)
 		}
 	}
-	f.Around = func(string, string, func() error) error { return &core.Failure{Code: core.CodeForbidden} }
+	f.Around = func(string, string, func() error) error {
+		return &core.Failure{Code: core.CodeForbidden}
+	}
 	got := f.Run(t.Context(), get, "get", "--on-machine=*")
 	if !strings.Contains(got.Out, "needs cluster:status on machine default") {
 		t.Errorf("without the right to list: got %+v", got)

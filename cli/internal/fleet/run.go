@@ -78,6 +78,7 @@ type Step struct {
 // Run does the work for the machines in their order, and reports whether all have succeeded. When
 // ctx ends it begins no more, and waits for those in progress.
 func (f *Fleet) Run(ctx context.Context, s Step, machines []*Machine, work Work) (ok bool) {
+	f.hasRun = true
 	defer f.printWarnings(machines)
 	defer f.meter.Clear()
 	redraw := time.NewTicker(redrawEvery)

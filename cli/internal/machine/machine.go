@@ -36,7 +36,8 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client call restock apple 5 --on-machine shop\n" +
 			"  raft-client machine list",
 		Subcommands: []*cli.Command{
-			newCreate(env), newList(env), newDescribe(env), takingPatterns(newSet(env)), newDrop(env), newRestore(env),
+			newCreate(env), newList(env), newDescribe(env),
+			takingPatterns(newSet(env)), newDrop(env), newRestore(env),
 		},
 	}
 }

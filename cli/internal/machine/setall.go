@@ -22,7 +22,7 @@ import (
 const (
 	parallelMoves = 4                      // the usual number of machines that set moves at a time
 	pendingPause  = 500 * time.Millisecond // before a move is requested again that has to wait
-	maxIdlePauses = 10                     // in a row, in which no move advances that it could be waiting for
+	maxIdlePauses = 10                     // in a row while no other move advances
 )
 
 // takingPatterns adds the flags and the help for patterns to the command set.
