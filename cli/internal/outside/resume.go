@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -27,43 +29,103 @@ func resumeCommand(env connect.Env) *cli.Command {
 			"may repeat what the original has done. The command refuses while the original runs in\n" +
 			"this cluster, or another copy sends calls here. It cannot see other clusters. Calls from\n" +
 			"the backup keep their keys; calls that were made since have new ones. See calls list.\n\n" +
-			"  raft-client calls resume",
+			"  raft-client calls resume\n" +
+			"  raft-client calls resume --on-machine 'tenant-*'",
 		Flags: append(connect.MachineFlags(), &cli.BoolFlag{
 			Name: "force", DisableDefaultText: true,
 			Usage: "resume although the original or another copy runs, so both may send a call",
 		}),
-		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
+		Action: connect.Action(env.TakingPatterns(), 0, 0, func(c *cli.Context, o connect.Options) error {
+			r := &resumer{isForced: c.Bool("force")}
+			r.members = sync.OnceValues(func() ([]member, error) { return members(c.Context, o) })
+			if o.Pattern != "" {
+				return r.resumeAll(c.Context, o)
+			}
 			return o.With(func(s *connect.Session) error {
-				status, err := s.Status(c.Context)
-				if err == nil && status.History == nil {
-					err = errors.New("the node does not know the history of its cluster yet; try again")
-				}
-				if err == nil && !c.Bool("force") {
-					err = checkAlone(c.Context, o, status)
-				}
-				if err != nil {
-					return err
-				}
-				return command(c.Context, o, s, scripting.EncodeResumeCalls(status.History.ID), "")
+				_, err := r.resume(c.Context, o, s)
+				return err
 			})
 		}),
 	}
 }
 
-// checkAlone returns an error if the machine of a status is paused, and one of its relatives may
-// send the same calls. A user who may not see the other machines gets a warning.
-func checkAlone(ctx context.Context, o connect.Options, status core.NodeStatus) error {
-	i := slices.IndexFunc(status.Services, func(s core.ServiceStatus) bool { return s.IsPaused })
-	g, _ := connect.GroupIn(status)
-	if i < 0 || o.OnMachine == "" && g.FeatureLevel < core.LevelDirectory { // there are no others
+// resumer resumes the machines of one command.
+type resumer struct {
+	isForced bool
+	members  func() ([]member, error)
+
+	// related is held while a machine with relatives is checked and resumed. Otherwise two copies
+	// could each find the other paused.
+	related sync.Mutex
+}
+
+// resumeAll resumes the machines that match a pattern. A failure does not stop the others.
+func (r *resumer) resumeAll(ctx context.Context, o connect.Options) error {
+	return fleet.With(ctx, o, true, func(f *fleet.Fleet) error {
+		step := fleet.Step{What: "resuming", Parallel: fleet.DefaultParallel, IsOnly: true}
+		f.Run(ctx, step, f.Machines, r.resumeOne)
 		return nil
+	})
+}
+
+// resumeOne is the fleet.Work of resumeAll. A machine that has never had a service is unchanged.
+func (r *resumer) resumeOne(ctx context.Context, m *fleet.Machine, o connect.Options) error {
+	s, err := o.Open()
+	if err != nil {
+		return err
 	}
-	own := member{cmp.Or(o.OnMachine, core.DefaultMachine), *status.History}
-	others, err := membersBeside(ctx, o, own.name)
-	found := relativesOf(own.history, status.Services[i].PausedFrom, others)
-	for i := 0; err == nil && i < len(found); i++ {
-		err = found[i].check(ctx, o, own.name)
+	defer s.Close()
+	wasPaused, err := r.resume(ctx, o, s)
+	if err != nil && !errors.Is(err, &core.Failure{Code: scripting.NoCall}) {
+		return err
 	}
+	if m.State = fleet.Unchanged; wasPaused {
+		m.State = fleet.Changed
+	}
+	return nil
+}
+
+// resume resumes the machine of a session, and prints the result.
+func (r *resumer) resume(
+	ctx context.Context, o connect.Options, s *connect.Session,
+) (wasPaused bool, _ error) {
+	status, err := s.Status(ctx)
+	if err != nil {
+		return false, err
+	}
+	if status.History == nil {
+		return false, errors.New("the node does not know the history of its cluster yet; try again")
+	}
+	paused := slices.IndexFunc(status.Services, func(s core.ServiceStatus) bool { return s.IsPaused })
+	g, _ := connect.GroupIn(status)
+	mayHaveOthers := o.OnMachine != "" || g.FeatureLevel >= core.LevelDirectory
+	if paused >= 0 && mayHaveOthers && !r.isForced {
+		own := member{cmp.Or(o.OnMachine, core.DefaultMachine), *status.History}
+		found, err := r.relatives(own, status.Services[paused].PausedFrom)
+		if len(found) > 0 {
+			r.related.Lock()
+			defer r.related.Unlock()
+		}
+		for i := 0; err == nil && i < len(found); i++ {
+			err = found[i].check(ctx, o, own.name)
+		}
+		if err = refusal(o, err); err != nil {
+			return true, err
+		}
+	}
+	return paused >= 0, command(ctx, o, s, scripting.EncodeResumeCalls(status.History.ID), "")
+}
+
+// relatives returns the relatives of a machine in the cluster; see relativesOf.
+func (r *resumer) relatives(own member, sentIn core.HistoryID) ([]relative, error) {
+	all, err := r.members()
+	others := slices.DeleteFunc(slices.Clone(all), func(m member) bool { return m.name == own.name })
+	return relativesOf(own.history, sentIn, others), err
+}
+
+// refusal returns the error of a resume whose check of the relatives has ended with err. A user who
+// may not see the other machines gets a warning.
+func refusal(o connect.Options, err error) error {
 	if core.IsDenied(err) {
 		quote.Fprintf(o.Err, "warning: whether the original runs in this cluster is unknown: %v\n", err)
 		return nil
@@ -75,8 +137,8 @@ func checkAlone(ctx context.Context, o connect.Options, status core.NodeStatus) 
 		"was resumed; try again, or add --force")
 }
 
-// membersBeside returns the other machines of the cluster.
-func membersBeside(ctx context.Context, o connect.Options, name string) (all []member, _ error) {
+// members returns the machines of the cluster. It leaves out the default one if that is to resume.
+func members(ctx context.Context, o connect.Options) (all []member, _ error) {
 	var d *directory.Directory
 	err := o.WithDirectory(func(c *client.Client) (err error) {
 		d, err = c.Machines(ctx)
@@ -88,11 +150,11 @@ func membersBeside(ctx context.Context, o connect.Options, name string) (all []m
 	for _, g := range d.Groups {
 		if g.State != directory.Ready { // it only links others
 			all = append(all, member{history: g.History})
-		} else if g.Name != name {
+		} else {
 			all = append(all, member{g.Name, g.History})
 		}
 	}
-	if name == core.DefaultMachine {
+	if o.OnMachine == "" && o.Pattern == "" {
 		return all, nil
 	}
 	status, err := statusOf(ctx, o, core.DefaultMachine)
