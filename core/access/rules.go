@@ -19,10 +19,13 @@ const (
 	Operate Role = "operate" // Read, members, leadership, backups and diagnosis
 	Admin   Role = "admin"   // Write, Operate, scripts and users
 	Gateway Role = "gateway" // forwards the names in the certificates of its clients
+
+	// Provision creates and drops machines with the script of Grant.Like.
+	Provision Role = "provision"
 )
 
 // Roles lists all roles.
-var Roles = []Role{Read, Write, Operate, Admin, Gateway}
+var Roles = []Role{Read, Write, Operate, Admin, Gateway, Provision}
 
 // The kinds of a core.Action, and what its name is.
 const (
@@ -116,15 +119,20 @@ type Grant struct {
 	On string `json:"on,omitempty"`
 	// Machine limits the role to the machines of this name, which is a prefix if it ends with *.
 	// Empty: core.DefaultMachine for Read and Write, and the whole cluster for other roles. It needs
-	// core.LevelDirectory.
+	// core.LevelDirectory. A name with a claim in braces, such as tenant-{tenant}, is for end users.
 	Machine string `json:"machine,omitempty"`
+	// Like is the template of the role Provision; else empty.
+	Like string `json:"like,omitempty"`
 }
 
-// String returns ROLE, followed by (KIND:NAME) and @MACHINE if it has those limits.
+// String returns ROLE, followed by (KIND:NAME) or (like:TEMPLATE), and @MACHINE, if it has those limits.
 func (g Grant) String() string {
 	text := string(g.Role)
 	if g.On != "" {
 		text += "(" + g.On + ")"
+	}
+	if g.Like != "" {
+		text += "(like:" + g.Like + ")"
 	}
 	if g.Machine != "" {
 		text += "@" + g.Machine
@@ -165,11 +173,17 @@ func matches(pattern, name string) bool {
 // maxMachine bounds the name in Grant.Machine, like those of core/directory.
 const maxMachine = 63
 
+// machineLetters are the characters in the name of a machine.
+const machineLetters = "abcdefghijklmnopqrstuvwxyz0123456789-_"
+
+func isMachine(name string) bool {
+	return name != "" && len(name) <= maxMachine && strings.Trim(name, machineLetters) == "" &&
+		name[0] >= 'a'
+}
+
 // checkMachine returns an error unless some machine can match Machine.
 func (g Grant) checkMachine() error {
-	const allowed = "abcdefghijklmnopqrstuvwxyz0123456789-_"
-	name := strings.TrimSuffix(g.Machine, "*")
-	if name != "" && (len(name) > maxMachine || strings.Trim(name, allowed) != "" || name[0] < 'a') {
+	if name := strings.TrimSuffix(g.Machine, "*"); name != "" && !isMachine(name) {
 		return fmt.Errorf("the machine of a grant, %.80q, must have 1 to %d lower-case letters, "+
 			"digits, - or _, and begin with a letter; a * may follow", g.Machine, maxMachine)
 	}
@@ -181,7 +195,10 @@ func (g Grant) check() error {
 	kind, pattern, _ := strings.Cut(g.On, ":")
 	switch {
 	case !slices.Contains(Roles, g.Role):
-		return fmt.Errorf("unknown role %.64q; roles: read, write, operate, admin, gateway", g.Role)
+		return fmt.Errorf("unknown role %.64q; roles: read, write, operate, admin, gateway, provision",
+			g.Role)
+	case g.checkTemplate() != nil:
+		return g.checkTemplate()
 	case g.On == "":
 	case len(g.On) > MaxPattern:
 		return fmt.Errorf("a pattern has %d bytes, at most %d", len(g.On), MaxPattern)
@@ -193,12 +210,20 @@ func (g Grant) check() error {
 	case kind == Keys && !strings.HasSuffix(pattern, "*"):
 		return fmt.Errorf("pattern %q must end with *, because keys are watched by prefix", g.On)
 	}
+	if strings.ContainsAny(g.Machine, "{}") {
+		return g.checkClaim()
+	}
 	return g.checkMachine()
 }
 
 // checkUseful returns an error if the grant allows nothing.
 func (g Grant) checkUseful() error {
-	kind, _, _ := strings.Cut(g.On, ":")
+	kind, name, _ := strings.Cut(g.On, ":")
+	if _, claim, _ := g.Claim(); claim != "" && g.On != "" &&
+		(kind == Cluster || !IsForEndUsers(core.Action{Kind: kind, Name: name})) {
+		return fmt.Errorf("a claim in the name of a machine is for end users, to whom %q allows nothing",
+			g.On)
+	}
 	if g.Role == Gateway && g.Machine != "" {
 		return fmt.Errorf("the role %s is for the whole cluster, not for a machine", g.Role)
 	}
@@ -216,21 +241,36 @@ func (g Grant) checkUseful() error {
 	return fmt.Errorf("the role %s allows nothing that matches %q", g.Role, g.On)
 }
 
-// May reports whether a grant of the user allows an action.
-func (u *User) May(a core.Action) bool {
+// May reports whether a grant of the user allows an action. Grants with a claim do not count.
+func (u *User) May(a core.Action) bool { return u.MayWith(a, nil) }
+
+// MayWith is May for an end user of this user, whose token has some claims. The caller also checks
+// IsForEndUsers.
+func (u *User) MayWith(a core.Action, claims Claims) bool {
+	machine := machineOf(a)
+	switch {
+	case a.Kind == template:
+		return u.mayProvision(a) || u.May(Operation("machines"))
+	case IsOperation(a, Describe) && machine == core.DefaultMachine:
+		return true
+	}
+	return slices.ContainsFunc(u.Grants, func(g Grant) bool {
+		g, applies := g.resolve(machine, claims)
+		return applies && g.implies(a)
+	})
+}
+
+// implies is allows, and also knows the operations that need no separate grant.
+func (g Grant) implies(a core.Action) bool {
 	switch {
 	case IsOperation(a, Describe):
-		machine := machineOf(a)
-		return machine == core.DefaultMachine ||
-			slices.ContainsFunc(u.Grants, func(g Grant) bool { return g.covers(machine) })
+		return g.Role != Provision && g.covers(machineOf(a))
 	case IsOperation(a, Session):
-		return slices.ContainsFunc(u.Grants, func(g Grant) bool {
-			command := strings.TrimPrefix(g.On, Command+":")
-			return g.allows(core.Action{Kind: Command, Name: command, Machine: a.Machine}) ||
-				g.allows(core.Action{Kind: Cluster, Name: "script", Machine: a.Machine})
-		})
+		command := strings.TrimPrefix(g.On, Command+":")
+		return g.allows(core.Action{Kind: Command, Name: command, Machine: a.Machine}) ||
+			g.allows(core.Action{Kind: Cluster, Name: "script", Machine: a.Machine})
 	}
-	return slices.ContainsFunc(u.Grants, func(g Grant) bool { return g.allows(a) })
+	return g.allows(a)
 }
 
 // Forbidden returns the refusal of an action.
@@ -241,6 +281,11 @@ func Forbidden(user string, a core.Action) *core.Failure {
 		words = "do anything"
 	case a == Operation(Session):
 		words = "call commands"
+	case a.Kind == template:
+		words, machine = fmt.Sprintf("create or drop the machine %.64s", machine), ""
+		if a.Name != "" {
+			words += fmt.Sprintf(" with the template %.64s", a.Name)
+		}
 	case words == "":
 		words = fmt.Sprintf("use %.64s:%.64s", a.Kind, a.Name)
 	case a == core.Action{Kind: Topic}:

@@ -15,7 +15,8 @@ const (
 	MaxRecords = 10_000 // the oldest is dropped for a new one
 	MaxNote    = 1024   // bytes of Record.Action; the rest is cut off
 
-	maxEvals = MaxRecords / 10 // see MakeRoom
+	maxEvals         = MaxRecords / 10 // see MakeRoom
+	maxProvisionings = MaxRecords / 5  // likewise
 )
 
 // EvalNote begins the Record.Action of an evaluation, which any reader may cause.
@@ -62,22 +63,33 @@ func (s *State) With(p *Policy, r Record) *State {
 
 // MakeRoom returns the state to which r is to be added, from core.LevelEvalRecords on. If r is an
 // evaluation and the trail has 1,000 of them, it lacks the oldest one of the user who has the most.
-// So a reader pushes out neither the other records nor the few evaluations of other users.
+// So a reader pushes out neither the other records nor the few evaluations of other users. The same
+// holds for 2,000 records of machines that are created like a template, or dropped.
 func (s *State) MakeRoom(r Record) *State {
-	if !r.isEval() {
-		return s
+	switch {
+	case r.isEval():
+		return s.withRoomFor(Record.isEval, maxEvals)
+	case r.isProvisioning():
+		return s.withRoomFor(Record.isProvisioning, maxProvisionings)
 	}
+	return s
+}
+
+// withRoomFor is MakeRoom for one kind of record, of which the trail keeps a limited number.
+func (s *State) withRoomFor(isOfKind func(Record) bool, limit int) *State {
 	counts, all, most := map[string]int{}, 0, 0
-	for i := range s.Trail {
-		if old := &s.Trail[i]; old.isEval() {
+	for _, old := range s.Trail {
+		if isOfKind(old) {
 			counts[old.User]++
 			all, most = all+1, max(most, counts[old.User])
 		}
 	}
-	if all < maxEvals {
+	if all < limit {
 		return s
 	}
-	i := slices.IndexFunc(s.Trail, func(r Record) bool { return r.isEval() && counts[r.User] == most })
+	i := slices.IndexFunc(s.Trail, func(r Record) bool {
+		return isOfKind(r) && counts[r.User] == most
+	})
 	trail := append(make([]Record, 0, len(s.Trail)), s.Trail[:i]...)
 	return &State{s.Policy, append(trail, s.Trail[i+1:]...), s.digest ^ strictjson.Digest(s.Trail[i])}
 }

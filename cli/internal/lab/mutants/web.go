@@ -13,6 +13,16 @@ var web = []Mutant{
 		New:   "if !yield(event, size) {",
 		Parts: "web", Rule: "private",
 	}, {
+		Name: "any value of a claim opens every tenant's machine", File: "core/access/tenants.go",
+		Old:  "slices.Contains(claims[claim], value)",
+		New:  "len(claims[claim]) > 0",
+		Test: "TestClaimOpensOnlyItsMachine", Package: "core/access",
+	}, {
+		Name: "a claim opens the machine default", File: "core/access/tenants.go",
+		Old:  "hasSuffix && machine != core.DefaultMachine &&",
+		New:  "hasSuffix &&",
+		Test: "TestClaimOpensOnlyItsMachine", Package: "core/access",
+	}, {
 		Name: "the status has the error of a service", File: "plugins/internal/outbox/service.go",
 		Old:   "errors.New(neterr.Reason(err))",
 		New:   "errors.New(neterr.Reason(err) + err.Error())",
