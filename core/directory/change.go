@@ -59,7 +59,8 @@ type Change struct {
 
 	History core.History `json:"history,omitzero"`
 
-	// New has ID, Name, History, Replicas, Leader, Seed, Replaces, LostKeys, Wanted and WantedLater.
+	// New has ID, Name, History, Replicas, Leader, Seed, Replaces, LostKeys, Wanted, WantedLater,
+	// Like and Key.
 	New   *Group `json:"new,omitempty"`
 	Moves []Move `json:"moves,omitempty"`
 	// Skip only removes the group's first move from the plan, because that move has become

@@ -108,6 +108,8 @@ type Group struct {
 	// Like is the machine whose script the group was created with, if any. It needs
 	// core.LevelTenants.
 	Like string `json:"like,omitempty"`
+	// Key is a digest of the user and the Request.Key of the Provision that created the machine.
+	Key string `json:"key,omitempty"`
 }
 
 // Removal tells a node to delete its replica. Unless the group is Dropped, that applies only to a
@@ -176,6 +178,20 @@ func (d *Directory) Find(name string, s State) *Group {
 		}
 	}
 	return nil
+}
+
+// Live returns the group of a machine that is ready or else being created, or nil.
+func (d *Directory) Live(name string) *Group {
+	return cmp.Or(d.Find(name, Ready), d.Find(name, Creating))
+}
+
+// Only returns a directory with the Index of d, and its groups and failures of one name.
+func (d *Directory) Only(name string) *Directory {
+	return &Directory{
+		Index:    d.Index,
+		Groups:   without(d.Groups, func(g *Group) bool { return g.Name != name }),
+		Failures: without(d.Failures, func(f Failure) bool { return f.Name != name }),
+	}
 }
 
 // IsMoving reports whether a move is planned or in progress.

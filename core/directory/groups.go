@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -17,6 +18,7 @@ func (d *Directory) create(c *Change, e *core.Entry) *core.Failure {
 		return refusal(CodeInvalid, "a new group needs an id, a history and a seed")
 	}
 	var first core.GroupID
+	origin := cmp.Or(d.Group(c.Group), d.Group(n.Replaces), n) // the machine keeps its template
 	if c.Group != 0 {
 		earlier, f := d.edited(c.Group, Creating)
 		if f != nil {
@@ -29,7 +31,7 @@ func (d *Directory) create(c *Change, e *core.Entry) *core.Failure {
 		ID: n.ID, Name: n.Name, State: Creating, History: n.History, Epoch: 1, Changed: e.Time,
 		Replicas: n.Replicas, Leader: n.Leader, Holders: union(n.Replicas, n.Seed.Node),
 		Seed: n.Seed, Replaces: n.Replaces, First: first, LostKeys: n.LostKeys,
-		Wanted: n.Wanted, WantedLater: n.WantedLater,
+		Wanted: n.Wanted, WantedLater: n.WantedLater, Like: origin.Like, Key: origin.Key,
 	}
 	if f := d.checkNew(&g); f != nil {
 		return f
@@ -52,11 +54,7 @@ func (d *Directory) checkNew(n *Group) *core.Failure {
 	if err := CheckName(n.Name); err != nil {
 		return refusal(CodeInvalid, "%v", err)
 	}
-	creating := 0
 	for _, g := range d.Groups {
-		if g.State == Creating {
-			creating++
-		}
 		switch {
 		case g.ID == n.ID:
 			return refusal(CodeExists, "group %d exists already", g.ID)
@@ -76,10 +74,21 @@ func (d *Directory) checkNew(n *Group) *core.Failure {
 		return refusal(CodeOutdated, "machine %s was dropped or replaced meanwhile", n.Name)
 	case len(d.Groups) >= MaxGroups:
 		return refusal(CodeInvalid, "a cluster has at most %d machines", MaxGroups)
-	case creating >= maxCreating:
+	case d.IsCreatingMost():
 		return refusal(CodePending, "at most %d machines are created at a time", maxCreating)
 	}
 	return nil
+}
+
+// IsCreatingMost reports whether so many machines are being created that another has to wait.
+func (d *Directory) IsCreatingMost() bool {
+	creating := 0
+	for _, g := range d.Groups {
+		if g.State == Creating {
+			creating++
+		}
+	}
+	return creating >= maxCreating
 }
 
 // fullNode returns a node without room for a replica of a new group, or zero. A placement avoids

@@ -9,11 +9,12 @@ import (
 // Verb is what a Request asks for.
 type Verb string
 
-// The verbs, the fields of Request that they use, and their replies. None waits for replicas: a
-// client that needs the outcome asks for List until it appears.
+// The verbs, the fields of Request that they use, and their replies. Only Provision and Deprovision
+// wait for replicas: after the others, a client asks for List until the outcome appears.
 const (
 	// List returns the Directory, without the scripts. It reflects all changes that were acknowledged
-	// before, unless Stale is set.
+	// before, unless Stale is set. With Name it returns Directory.Only; versions before 0.7 ignore
+	// that.
 	List Verb = "list"
 	// Survey returns a Census. It needs no leader. With Stale, it covers only the node that is asked.
 	Survey Verb = "survey"
@@ -29,9 +30,16 @@ const (
 	Create Verb = "create"
 	// Drop (Name) returns the Group that was dropped.
 	Drop Verb = "drop"
+	// Provision (Name, Like, Key; Replicas, MaxSize) creates a machine with the running script of
+	// another, unless it exists. It returns an Outcome once the machine is ready, may be repeated, and
+	// needs core.LevelTenants.
+	Provision Verb = "provision"
+	// Deprovision (Name; Group) drops a machine if it exists. It returns an Outcome once no node can
+	// serve the machine. It may be repeated if it has a Group, and needs core.LevelTenants.
+	Deprovision Verb = "deprovision"
 	// Upload (Stream, Offset, Data) stores a piece of a backup on the node that is asked.
 	Upload Verb = "upload"
-	// Restore (Name, Replicas, Wanted, Stream) is Create with a backup uploaded to this node.
+	// Restore (Name, Replicas, Wanted, Like, Stream) is Create with a backup uploaded to this node.
 	Restore Verb = "restore"
 	// Recover (Name, Replicas; Plan, or Confirm and Destroyed) replaces a machine that has lost its
 	// majority by one with the state and the log of its most recent surviving replica, and returns a
@@ -63,6 +71,10 @@ type Request struct {
 	Script []byte `json:"script,omitempty"`
 	File   string `json:"file,omitempty"` // the name of the script in messages
 
+	Like  string       `json:"like,omitempty"`  // the template; it needs core.LevelTenants
+	Key   string       `json:"key,omitempty"`   // the same in all attempts of one caller
+	Group core.GroupID `json:"group,omitempty"` // Group.Creation of the machine; zero: any
+
 	Stream uint64 `json:"stream,omitempty"` // random ID chosen by the client
 	Offset int64  `json:"offset,omitempty"`
 	Data   []byte `json:"data,omitempty"`
@@ -79,8 +91,11 @@ func DecodeRequest(src []byte) (r Request, err error) {
 	if err := r.checkWanted(); err != nil {
 		return Request{}, err
 	}
+	if err := r.checkTemplate(); err != nil {
+		return Request{}, err
+	}
 	if r.MaxSize != nil {
-		if r.Verb != Create && r.Verb != Set {
+		if r.Verb != Create && r.Verb != Set && r.Verb != Provision {
 			return Request{}, fmt.Errorf("the verb %.64q takes no max_size", r.Verb)
 		}
 		if err := CheckMaxSize(*r.MaxSize); err != nil {
@@ -90,7 +105,7 @@ func DecodeRequest(src []byte) (r Request, err error) {
 	switch r.Verb {
 	case Set:
 		return r, r.checkSet()
-	case Create, Drop, Restore, Recover:
+	case Create, Drop, Restore, Recover, Provision, Deprovision:
 		return r, CheckName(r.Name)
 	case List, Survey, Lagging, Upload, Rebalance, Drain, Cancel:
 		return r, nil
