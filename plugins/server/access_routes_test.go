@@ -35,7 +35,7 @@ const (
 	operators = "operate admin"
 	writers   = "write admin"
 	readers   = "read write operate admin"
-	users     = "none gateway " + readers
+	users     = "none gateway provision " + readers
 	everybody = "anonymous " + users
 )
 
@@ -70,6 +70,13 @@ var routeRoles = []struct {
 	{"GET /v1/script/logs", admins, ""},
 	{"GET /v1/timers", readers, ""},
 	{"GET /v1/machines", readers, ""},
+	{"GET /v1/machines/{machine_name}", readers + " provision", "/v1/machines/tenant-1"},
+	{"GET /v1/machines/{machine_name}", readers, "/v1/machines/shop"},
+	{"PUT /v1/machines/{machine_name}", "provision admin",
+		`/v1/machines/tenant-1 {"like":"tenant-template"}`},
+	{"PUT /v1/machines/{machine_name}", admins, `/v1/machines/tenant-1 {"like":"shop"}`},
+	{"DELETE /v1/machines/{machine_name}", "provision admin", "/v1/machines/tenant-1"},
+	{"DELETE /v1/machines/{machine_name}", admins, "/v1/machines/tenant-template"},
 	{"GET /v1/users", admins, ""},
 	{"GET /v1/metrics/recent", readers, ""},
 	{"GET /v1/cluster/status", readers, ""},

@@ -45,7 +45,11 @@ func startGuardedWith(t *testing.T, c Config) *guardedNode {
 	n.add("none")
 	n.add("front", access.Grant{Role: access.Admin}, access.Grant{Role: access.Gateway})
 	for _, role := range access.Roles {
-		n.add(string(role), access.Grant{Role: role})
+		g := access.Grant{Role: role}
+		if role == access.Provision {
+			g.Machine, g.Like = "tenant-*", "tenant-template"
+		}
+		n.add(string(role), g)
 	}
 	n.change(access.Change{Op: access.Enable})
 	return n

@@ -32,8 +32,8 @@ type Cluster struct {
 }
 
 // Do carries out an operation: status, members, machines, nodes, why, health, change, transfer,
-// resync, upgrade or set-machine. The answer is JSON, as raft-client prints it. Only the last five
-// have arguments.
+// resync, upgrade, set-machine, machine, create-machine or drop-machine. The answer is JSON. Only
+// change and those after it have arguments.
 func (c Cluster) Do(ctx context.Context, operation string, arguments []byte) ([]byte, error) {
 	switch operation {
 	case "status":
@@ -58,9 +58,16 @@ func (c Cluster) Do(ctx context.Context, operation string, arguments []byte) ([]
 		return c.upgrade(ctx, arguments)
 	case "set-machine":
 		return c.setMachine(arguments)
+	case "machine":
+		return c.findMachine(arguments)
+	case "create-machine":
+		return c.createMachine(arguments)
+	case "drop-machine":
+		return c.dropMachine(arguments)
 	}
 	return nil, Malformed("unknown operation %q; operations: status, members, nodes, why, health, "+
-		"change, transfer, resync, machines, upgrade, set-machine", operation)
+		"change, transfer, resync, machines, upgrade, set-machine, machine, create-machine, "+
+		"drop-machine", operation)
 }
 
 // MachineNodes is the operation nodes for a machine other than the default one.

@@ -46,6 +46,12 @@ func (o *Options) Do(
 	if o.Key == "" || kind.IsHarmless() {
 		return Do(ctx, s, r)
 	}
+	if kind == core.RequestDirectory {
+		var ok bool
+		if r.Data, ok = withKey(data, o.Key); ok {
+			return Do(ctx, s, r)
+		}
+	}
 	if kind != core.RequestCommand {
 		return core.Reply{}, Malformed("%s applies only to commands of the machine", KeyName)
 	}

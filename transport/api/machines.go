@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,7 @@ func OnMachine(
 	}
 	view, err := resolve(ctx, s, name)
 	if err != nil {
-		return nil, unlessStranger(ctx, g, err)
+		return nil, unlessStranger(ctx, g, name, err)
 	}
 	return view, nil
 }
@@ -61,9 +62,15 @@ func resolve(ctx context.Context, s core.Service, name string) (core.MachineServ
 	return view, err
 }
 
-// unlessStranger returns err if g knows the client, whatever its rights are, and else why not.
-func unlessStranger(ctx context.Context, g core.Guard, err error) error {
-	refusal := Authorize(ctx, g, access.Operation(access.Describe))
+// unlessStranger returns err if g knows the client, whatever its rights are, and else why not. An end
+// user must also have a grant for the machine, because the names are those of other tenants.
+func unlessStranger(ctx context.Context, g core.Guard, name string, err error) error {
+	describe := access.Operation(access.Describe)
+	if from := core.CredentialsOf(ctx); from != nil && access.IsJWT(from.Token) {
+		describe.Machine = name
+		return cmp.Or(Authorize(ctx, g, describe), err)
+	}
+	refusal := Authorize(ctx, g, describe)
 	if refusal == nil || errors.Is(refusal, &core.Failure{Code: core.CodeForbidden}) {
 		return err
 	}
@@ -181,7 +188,7 @@ func (ms *Machines) Use(ctx context.Context, name string) (*Machine, error) {
 	}
 	m, err := ms.use(name, view)
 	if err != nil {
-		return nil, unlessStranger(ctx, ms.first.Guard, err)
+		return nil, unlessStranger(ctx, ms.first.Guard, name, err)
 	}
 	return m, nil
 }

@@ -76,6 +76,10 @@ var Rules = map[string]Rule{
 	"GET /ui":                        {},
 	"GET /ui/{file...}":              {},
 
+	"GET /v1/machines/{machine_name}":    deferred(access.Cluster, ""),
+	"PUT /v1/machines/{machine_name}":    deferred(access.Cluster, ""),
+	"DELETE /v1/machines/{machine_name}": deferred(access.Cluster, ""),
+
 	"/tidelock.v1.Machine/Call":     deferred(access.Command, ""),
 	"/tidelock.v1.Machine/Query":    deferred(access.Query, ""),
 	"/tidelock.v1.Machine/Follow":   deferred(access.Query, ""),

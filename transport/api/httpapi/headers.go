@@ -79,7 +79,7 @@ func (g *guard) share(w http.ResponseWriter, r *http.Request) bool {
 
 // answerPreflight answers the request OPTIONS of an allowed origin.
 func answerPreflight(w http.ResponseWriter) {
-	w.Header().Set("Access-Control-Allow-Methods", "GET, POST, DELETE")
+	w.Header().Set("Access-Control-Allow-Methods", "GET, POST, PUT, DELETE")
 	w.Header().Set("Access-Control-Allow-Headers", headersFor(pageSends))
 	w.Header().Set("Access-Control-Max-Age", "600")
 	w.WriteHeader(http.StatusNoContent)

@@ -57,6 +57,7 @@ func (x *exchange) openAPI() error {
 		maps.Copy(operation, accessOf(r.pattern))
 		maps.Copy(operation, manyCallsOperation(r.pattern))
 		maps.Copy(operation, evalOperation(r.pattern))
+		maps.Copy(operation, provisionOperation(r.pattern))
 		item[strings.ToLower(method)] = operation
 	}
 	nameCollidingRoutes(paths)

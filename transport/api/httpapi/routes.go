@@ -36,6 +36,9 @@ func table() []route {
 		{"GET /v1/script/logs", statistics(reserved.Logs, "cursor")},
 		{"GET /v1/timers", inspect(reserved.Timers, 100)},
 		{"GET /v1/machines", (*exchange).listMachines},
+		{"GET " + machinePath, (*exchange).findMachine},
+		{"PUT " + machinePath, (*exchange).createMachine},
+		{"DELETE " + machinePath, (*exchange).dropMachine},
 		{"GET /v1/users", (*exchange).users},
 
 		{"GET /v1/cluster/status", cluster("status")},
@@ -102,7 +105,8 @@ func (s *Server) routes() http.Handler {
 // notFound returns the error of a request without a route: its path is unknown, or its method.
 func (x *exchange) notFound(mux *http.ServeMux) error {
 	var allowed []string
-	for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodDelete} {
+	methods := []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete}
+	for _, method := range methods {
 		other := x.request.Clone(x.request.Context())
 		other.Method = method
 		if _, pattern := mux.Handler(other); pattern != "/" {

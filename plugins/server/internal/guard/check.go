@@ -134,11 +134,11 @@ func (b *batch) authorize(c *call, in *intent) error {
 func (b *batch) permit(in *intent, from *core.Credentials) error {
 	for _, part := range in.parts { // first, so that a refusal names the call
 		if !b.who.may(part) {
-			return access.Forbidden(b.who.name, part)
+			return b.who.refusal(part)
 		}
 	}
-	if !b.who.may(in.action) && !in.setsOwnPassword(from) {
-		return access.Forbidden(b.who.name, in.action)
+	if !b.who.may(in.action) && !b.who.may(in.instead) && !in.setsOwnPassword(from) {
+		return b.who.refusal(in.action)
 	}
 	return nil
 }
@@ -207,7 +207,8 @@ type intent struct {
 	access access.Request // of a core.RequestAccess
 	isLost bool           // the directory lacks its group, so that the actions have no machine
 
-	isListing bool // it only reads the directory
+	instead   core.Action // allows the request too; zero: none
+	isListing bool        // it only reads the directory
 }
 
 // setsOwnPassword reports whether a user who has sent the old password sets a new one.

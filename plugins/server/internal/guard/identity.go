@@ -3,6 +3,7 @@ package guard
 import (
 	"crypto/subtle"
 	"fmt"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -15,10 +16,36 @@ type identity struct {
 	account *access.User // whose roles and quota apply
 	name    string
 	claims  string // empty unless it is an end user
+
+	naming access.Claims // all claims of an end user that can name a machine
 }
 
 func (who *identity) may(a core.Action) bool {
-	return (who.claims == "" || access.IsForEndUsers(a)) && who.account.May(a)
+	return (who.claims == "" || access.IsForEndUsers(a)) && who.account.MayWith(a, who.naming)
+}
+
+// refusal returns the refusal of an action. An end user who may do nothing on a machine gets one
+// refusal for all requests, which is also that for a machine that does not exist.
+func (who *identity) refusal(a core.Action) *core.Failure {
+	anything := core.Action{Kind: access.Cluster, Name: access.Describe, Machine: a.Machine}
+	if who.claims == "" || who.may(anything) {
+		return access.Forbidden(who.name, a)
+	}
+	f := access.Forbidden(who.name, anything)
+	for _, g := range who.account.Grants {
+		prefix, claim, suffix := g.Claim()
+		if claim == "" || !strings.HasPrefix(a.Machine, prefix) {
+			continue
+		}
+		if values := who.naming[claim]; len(values) > 0 {
+			f.Message += fmt.Sprintf("; the claim %s of the token is for %s", claim, prefix+values[0]+suffix)
+		} else {
+			f.Message += fmt.Sprintf("; the token lacks the claim %s, or that is not an integer or a "+
+				"string of lower-case letters, digits, - and _", claim)
+		}
+		break
+	}
+	return f
 }
 
 // identify returns the user or the end user that the credentials of a call identify. After

@@ -129,6 +129,9 @@ func refusalOfLevel(c *access.Change) *core.Failure {
 	if c.Level < core.LevelDirectory && c.NamesMachine() {
 		return machinesNeedUpgrade("a grant for a machine is")
 	}
+	if c.Level < core.LevelTenants && c.NeedsTenants() {
+		return machinesNeedUpgrade("the role provision, or a grant with a claim, is")
+	}
 	return nil
 }
 

@@ -68,7 +68,7 @@ func (g *Guard) locate(r *core.Request, in *intent) {
 	}
 }
 
-// verbs holds the operation of each verb of a directory.Request.
+// verbs holds the operation of each verb of a directory.Request that needs one fixed right.
 var verbs = map[directory.Verb]string{
 	directory.List: "status", directory.Survey: "status", directory.Lagging: "status",
 	directory.Rebalance: "change", directory.Drain: "change", directory.Cancel: "change",
@@ -82,6 +82,9 @@ func intentOfDirectory(data []byte) (intent, error) {
 	switch {
 	case err != nil:
 		return intent{action: access.Operation(access.Describe)}, err
+	case r.Verb == directory.Provision || r.Verb == directory.Deprovision:
+		// The entry that changes the directory has the note, so a repeat leaves no record.
+		return intent{action: access.Provisioning(r.Name, r.Like)}, nil
 	case !ok:
 		return intent{action: access.Operation(access.Describe)},
 			fmt.Errorf("the verb %s has no rule", r.Verb)
@@ -89,6 +92,9 @@ func intentOfDirectory(data []byte) (intent, error) {
 	in := intent{action: access.Operation(name), note: noteOfDirectory(&r)}
 	in.isListing = r.Verb == directory.List || r.Verb == directory.Survey ||
 		r.Verb == directory.Lagging
+	if r.Verb == directory.List && r.Name != "" {
+		in.instead = access.Provisioning(r.Name, "")
+	}
 	return in, nil
 }
 
@@ -100,6 +106,9 @@ func noteOfDirectory(r *directory.Request) string {
 		note := fmt.Sprintf("machine %s %s", r.Verb, r.Name)
 		if r.MaxSize != nil {
 			note += fmt.Sprint(" --max-size ", *r.MaxSize)
+		}
+		if r.Like != "" {
+			note += " (with the template " + r.Like + ")"
 		}
 		if r.Verb == directory.Set && r.Replicas != 0 {
 			note += fmt.Sprint(" --replicas ", r.Replicas)

@@ -438,3 +438,18 @@ func TestSizeLimitNeedsItsLevel(t *testing.T) {
 
 // noMachine is the contract of a machine without optional interfaces.
 var noMachine = new(session.Contract)
+
+func TestGrantsForTenantsNeedTheirLevel(t *testing.T) {
+	inWorld(t, func(w *world) {
+		for _, g := range []access.Grant{
+			{Role: access.Write, Machine: "tenant-{tenant}"},
+			{Role: access.Provision, Machine: "tenant-*", Like: "shop"},
+		} {
+			c := access.Change{Op: access.GrantRole, User: "root", Grants: []access.Grant{g}}
+			w.level = core.LevelTenants - 1
+			w.want(nil, changeOf(c), "not_upgraded: the role provision, or a grant with a claim")
+			w.level = core.LevelTenants
+			w.want(nil, changeOf(c), "ok")
+		}
+	})
+}

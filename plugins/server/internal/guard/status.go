@@ -23,7 +23,10 @@ func withRights(issuers []core.IssuerStatus, p *access.Policy) []core.IssuerStat
 			if g.Machine == "" && (g.Role == access.Admin || g.Role == access.Operate) {
 				machines = "*"
 			}
-			if g.On == "" && g.Role != access.Gateway {
+			if prefix, claim, _ := g.Claim(); claim != "" {
+				machines = prefix + "*"
+			}
+			if g.On == "" && g.Role != access.Gateway && g.Role != access.Provision {
 				s.Watches = append(s.Watches, machines)
 			}
 			if (g.Role == access.Write || g.Role == access.Admin) &&

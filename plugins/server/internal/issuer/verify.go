@@ -57,6 +57,8 @@ type Identity struct {
 	Issuer string // the issuer's name, which is the name of a stored user
 	Name   string // ISSUER:SUBJECT
 	Claims string // those of Config.Claims that the token has, a JSON object
+
+	Naming access.Claims // all claims that can name a machine in a grant; shared, and not modified
 }
 
 // verified is a token with a valid signature.
@@ -135,7 +137,7 @@ func (s *Set) verify(token string) (*verified, error) {
 		return nil, s.doubt(i, token, header.KeyID, v.keys)
 	}
 	v.Issuer, v.Name = i.name, i.name+":"+claims.Subject
-	v.Claims, err = i.keep(payload)
+	v.Claims, v.Naming, err = i.keep(payload)
 	return v, err
 }
 
@@ -191,13 +193,13 @@ func (k *keySet) verify(signed *jose.JSONWebSignature) bool {
 	})
 }
 
-// keep returns the claims of a payload that the script gets.
-func (i *issuer) keep(payload []byte) (string, error) {
+// keep returns the claims of a payload that the script gets, and those that grants may use.
+func (i *issuer) keep(payload []byte) (string, access.Claims, error) {
 	var all map[string]any
 	decoder := json.NewDecoder(bytes.NewReader(payload))
 	decoder.UseNumber()
 	if decoder.Decode(&all) != nil {
-		return "", refuse("the claims of the token are malformed")
+		return "", nil, refuse("the claims of the token are malformed")
 	}
 	kept := map[string]any{}
 	for _, name := range i.Claims {
@@ -209,13 +211,14 @@ func (i *issuer) keep(payload []byte) (string, error) {
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)
 	if err := encoder.Encode(kept); err != nil {
-		return "", fmt.Errorf("encode the claims: %w", err)
+		return "", nil, fmt.Errorf("encode the claims: %w", err)
 	}
 	claims := strings.TrimSuffix(text.String(), "\n")
 	if len(claims) > access.MaxClaims {
-		return "", refuse("the claims to keep have %d bytes, at most %d", len(claims), access.MaxClaims)
+		return "", nil, refuse("the claims to keep have %d bytes, at most %d", len(claims),
+			access.MaxClaims)
 	}
-	return claims, nil
+	return claims, access.ClaimsOf(all), nil
 }
 
 func refuse(format string, args ...any) error {

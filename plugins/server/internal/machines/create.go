@@ -53,9 +53,19 @@ func newCreator(c Config, ed *editor, in *inventory, sc *scriptChecker) *creator
 // createMachine implements directory.Create.
 func (cr *creator) createMachine(ctx context.Context, a *asked) (any, error) {
 	src := scripting.Source{Name: cmp.Or(a.File, a.Name+".lua"), Text: a.Script}
-	install, services, err := cr.installOf(ctx, a.Name, src)
+	install, services, err := cr.installOf(ctx, a.Name, src, 0)
+	if err != nil {
+		return nil, err
+	}
+	return cr.begin(ctx, a, install, services)
+}
+
+// begin places a machine and commits its creation, given the results of installOf.
+func (cr *creator) begin(
+	ctx context.Context, a *asked, install []byte, services []string,
+) (_ *directory.Group, err error) {
 	maxSize := *cmp.Or(a.MaxSize, new(int64))
-	if err == nil && maxSize != 0 {
+	if maxSize != 0 {
 		err = cr.editor.needLevel(core.LevelMaxSize, "a size limit")
 	}
 	_, a.need.Libraries = reserved.CutLibraries(install)
@@ -90,20 +100,21 @@ func (cr *creator) createMachine(ctx context.Context, a *asked) (any, error) {
 	return cmp.Or(cr.cluster.Directory().Group(g.ID), g).WithoutScript(), nil
 }
 
-// installOf checks a script, and returns the command that installs it in the newest language
-// that the cluster has, and the services that it calls.
+// installOf checks a script, and returns the command that installs it, and the services that it
+// calls. A language of zero stands for the newest that the cluster has.
 func (cr *creator) installOf(
-	ctx context.Context, machine string, src scripting.Source,
+	ctx context.Context, machine string, src scripting.Source, language uint32,
 ) ([]byte, []string, error) {
 	if len(src.Text) == 0 {
 		return nil, nil, answer.Refusal(directory.CodeInvalid, "a machine needs a script")
 	}
-	language, hint := cmp.Or(cr.language, scripting.NewestLanguage), ""
+	language = cmp.Or(language, cr.language, scripting.NewestLanguage)
 	g := cr.cluster.Group(core.DefaultGroup)
 	if g.Upgrading {
 		return nil, nil, core.ErrBusy
 	}
 	// The directory needs the level of version 7.
+	hint := ""
 	if known := max(scripting.LanguageOf(g), 7); known < language {
 		language, hint = known, fmt.Sprintf("; the cluster has version %d of the language until "+
 			"raft-client cluster upgrade has run", known)
@@ -147,10 +158,21 @@ func (cr *creator) replicasOf(a *asked) int {
 	return cmp.Or(a.Replicas, placement.DefaultReplicas(len(memberIDs(cr.cluster))))
 }
 
-// commitGroup commits the creation of a group.
+// commitGroup commits the creation of a group. While the directory has as many creations as it
+// allows, the answer is core.ErrBusy, which clients repeat.
 func (cr *creator) commitGroup(ctx context.Context, a *asked, g *directory.Group) error {
+	crowded := answer.Busy("many machines are being created; try again")
+	hasRoom := func() bool { return !cr.cluster.Directory().IsCreatingMost() }
+	if awaitTrue(ctx, cluster.CatchUpLimit, hasRoom); !hasRoom() {
+		return crowded
+	}
+	g.Like, g.Key = a.Like, a.Key
 	err := cr.editor.change(ctx, a, directory.Change{Op: directory.OpCreate, New: g})
 	f, ok := errors.AsType[*core.Failure](err)
+	if ok && f.Code == directory.CodePending &&
+		!slices.ContainsFunc(cr.cluster.Directory().Only(g.Name).Groups, (*directory.Group).MayAdmit) {
+		return crowded // by the creations of other nodes
+	}
 	if ok && f.Code == directory.CodeOutdated && cr.cluster.CatchUp(ctx) == nil &&
 		slices.ContainsFunc(g.Replicas, func(id core.NodeID) bool {
 			n, _ := cr.cluster.Directory().Node(id)
@@ -209,8 +231,7 @@ func (cr *creator) setWanted(g *directory.Group, a *asked, d *directory.Director
 
 // dropMachine implements directory.Drop.
 func (cr *creator) dropMachine(ctx context.Context, a *asked) (any, error) {
-	d := cr.cluster.Directory()
-	g := cmp.Or(d.Find(a.Name, directory.Ready), d.Find(a.Name, directory.Creating))
+	g := cr.cluster.Directory().Live(a.Name)
 	if g == nil {
 		return nil, answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
 	}

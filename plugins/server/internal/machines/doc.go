@@ -5,9 +5,9 @@
 // to match the directory. Packages placement and reconcile in plugins/internal make the decisions
 // for both, without I/O.
 //
-// Operations has one part for each job: creator, mover, recoverer and scriptChecker. They commit
-// changes through the editor, and learn what the nodes have from the inventory. No part refers to
-// Operations.
+// Operations has one part for each job: creator, provisioner, mover, recoverer and scriptChecker.
+// They commit changes through the editor, and learn what the nodes have from the inventory. No part
+// refers to Operations.
 //
 // Read next: New, then Follow.
 package machines

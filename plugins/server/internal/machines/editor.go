@@ -44,6 +44,9 @@ func (ed *editor) change(ctx context.Context, a *asked, c directory.Change) erro
 			c.Op == directory.OpResize
 	}
 	stamp := access.Stamp{Content: access.OfDirectory, User: a.user, Checked: a.checked}
+	if a.user != "" && c.Op != directory.OpEnable {
+		stamp.Note = a.note
+	}
 	reply, err := new(api.Sender).Do(ctx, ed.node, core.Request{
 		Group: core.DefaultGroup, Kind: core.RequestStamped,
 		Data: append(stamp.Append(nil), directory.Encode(c)...),

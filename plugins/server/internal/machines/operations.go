@@ -81,6 +81,7 @@ func New(c Config, n *node.Node) *Operations {
 		id: c.Node, cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay,
 		tasks: newTasks(), inventory: in, scripts: sc, mover: mv, recoverer: rc,
 	}
+	pr := newProvisioner(o.tasks.ctx, c, ed, cr)
 	o.verbs = map[directory.Verb]verb{
 		directory.List:      o.listMachines,
 		directory.Survey:    o.survey,
@@ -94,6 +95,9 @@ func New(c Config, n *node.Node) *Operations {
 		directory.Drain:     mv.drain,
 		directory.Cancel:    mv.cancelMoves,
 		directory.Recover:   rc.recoverMachine,
+
+		directory.Provision:   pr.admitted(pr.provision),
+		directory.Deprovision: pr.admitted(pr.deprovision),
 	}
 	return o
 }
@@ -106,6 +110,7 @@ type asked struct {
 	directory.Request
 	user    string     // empty while access control is off
 	checked core.Index // index of the policy that allowed it
+	note    string     // for the audit trail, with its change; empty: the guard has recorded it
 
 	// For a new machine.
 	facts placement.Facts
@@ -145,7 +150,10 @@ func (o *Operations) carryOut(ctx context.Context, r *core.Request) (any, error)
 	return handle(ctx, &asked{Request: q, user: r.User, checked: r.Checked})
 }
 
-func (o *Operations) listMachines(context.Context, *asked) (any, error) {
+func (o *Operations) listMachines(_ context.Context, a *asked) (any, error) {
+	if a.Name != "" {
+		return o.cluster.Directory().Only(a.Name).WithoutScripts(), nil
+	}
 	return o.cluster.Directory().WithoutScripts(), nil
 }
 

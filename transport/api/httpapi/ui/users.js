@@ -25,8 +25,9 @@ function row({ name, grants = [], password, tokens = [], quota = {} }) {
   const list = (lines) => lines.filter(Boolean).map((line) => h("div", {}, line));
   const cells = [
     h("b", {}, name),
-    grants.map(({ role, on, machine }) => [
-      badge("accent", [role, on, machine && `@${machine}`].filter(Boolean).join(" ")), " ",
+    grants.map(({ role, on, machine, like }) => [
+      badge("accent", [role, on, like && `like ${like}`, machine && `@${machine}`]
+        .filter(Boolean).join(" ")), " ",
     ]),
     list([password && "password", ...tokens.map((t) => `token ${t.id} ${expiry(t.expires_ms)}`)]),
     list([
