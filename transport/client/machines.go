@@ -40,6 +40,7 @@ type NewMachine struct {
 	Script   []byte // the Lua source
 	File     string // the name of the script in messages
 	MaxSize  int64  // the size limit in bytes; default none
+	Like     string // the template, for ProvisionMachine
 }
 
 // Machines returns the directory, with all changes that were acknowledged before.
@@ -50,8 +51,14 @@ type NewMachine struct {
 func (c *Client) Machines(ctx context.Context) (*directory.Directory, error) {
 	c, release := c.cluster()
 	defer release()
+	return c.named(ctx, "")
+}
+
+// named is Machines for the groups and failures of one name, at a cost that does not grow with the
+// number of machines. A node of an earlier version returns all.
+func (c *Client) named(ctx context.Context, name string) (*directory.Directory, error) {
 	d := new(directory.Directory)
-	if _, err := c.ask(ctx, "", directory.Request{Verb: directory.List}, d); err != nil {
+	if _, err := c.ask(ctx, "", directory.Request{Verb: directory.List, Name: name}, d); err != nil {
 		return nil, err
 	}
 	return d, nil
@@ -75,9 +82,12 @@ func (c *Client) Survey(ctx context.Context) (*directory.Census, error) {
 // CreateMachine creates a machine and waits until it admits clients. Errors: those of Machines,
 // ErrUnfinished, and a *core.Failure with CodeCreationFailed.
 func (c *Client) CreateMachine(ctx context.Context, m NewMachine) (*directory.Group, error) {
+	if m.Like != "" {
+		return nil, failure(directory.CodeInvalid, "a machine with a template needs ProvisionMachine")
+	}
 	c, release := c.cluster()
 	defer release()
-	before, err := c.Machines(ctx)
+	before, err := c.named(ctx, m.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -107,6 +117,16 @@ func (c *Client) RestoreMachine(
 func RestoreMachineShort(
 	ctx context.Context, c *Client, name string, replicas, wanted int, isLater bool, backup io.Reader,
 ) (*directory.Group, error) {
+	return RestoreMachineLike(ctx, c, name, "", replicas, wanted, isLater, backup)
+}
+
+// RestoreMachineLike is RestoreMachineShort for a machine that was created like a template, so that
+// the role access.Provision may drop it again. A cluster below core.LevelTenants does not record
+// the template.
+func RestoreMachineLike(
+	ctx context.Context, c *Client, name, like string, replicas, wanted int, isLater bool,
+	backup io.Reader,
+) (*directory.Group, error) {
 	if err := directory.CheckName(name); err != nil {
 		return nil, &core.Failure{Code: directory.CodeInvalid, Message: err.Error()}
 	}
@@ -114,17 +134,23 @@ func RestoreMachineShort(
 	defer release()
 	if wanted <= replicas {
 		wanted = 0
-	} else if level, err := c.level(ctx); err != nil {
-		return nil, err
-	} else if level < core.LevelWanted {
-		wanted = 0
+	}
+	if wanted != 0 || like != "" {
+		switch level, err := c.level(ctx); {
+		case err != nil:
+			return nil, err
+		case level < core.LevelWanted:
+			wanted, like = 0, ""
+		case level < core.LevelTenants:
+			like = ""
+		}
 	}
 	before := new(directory.Directory)
-	reply, err := c.ask(ctx, "", directory.Request{Verb: directory.List}, before)
+	reply, err := c.ask(ctx, "", directory.Request{Verb: directory.List, Name: name}, before)
 	if err != nil {
 		return nil, err
 	}
-	if live(before, name) != nil { // spares the upload
+	if before.Live(name) != nil { // spares the upload
 		return nil, failure(directory.CodeExists, "machine %s already exists", name)
 	}
 	c.mu.Lock()
@@ -135,7 +161,7 @@ func RestoreMachineShort(
 	}
 	return c.create(ctx, reply.Endpoint, before, directory.Request{
 		Verb: directory.Restore, Name: name, Replicas: replicas, Stream: stream,
-		Wanted: wanted, WantedLater: isLater && wanted != 0,
+		Wanted: wanted, WantedLater: isLater && wanted != 0, Like: like,
 	})
 }
 
@@ -148,7 +174,7 @@ func (c *Client) RecoverMachine(
 ) (r directory.Recovery, err error) {
 	c, release := c.cluster()
 	defer release()
-	before, err := c.Machines(ctx)
+	before, err := c.named(ctx, asked.Name)
 	if err != nil {
 		return r, err
 	}
@@ -171,7 +197,7 @@ func (c *Client) DropMachine(ctx context.Context, name string) error {
 		return err
 	}
 	left := "the deletion of its replicas is not confirmed"
-	err = c.poll(ctx, func(d *directory.Directory) (bool, error) {
+	err = c.pollFor(ctx, name, func(d *directory.Directory) (bool, error) {
 		g := d.Group(id)
 		if g == nil || !g.MayServe() {
 			return true, nil
@@ -188,11 +214,15 @@ func (c *Client) DropMachine(ctx context.Context, name string) error {
 
 // drop drops a machine in the directory, and returns its group.
 func (c *Client) drop(ctx context.Context, name string) (core.GroupID, error) {
-	d, err := c.Machines(ctx)
+	d, err := c.named(ctx, name)
 	if err != nil {
 		return 0, err
 	}
-	before := live(d, name)
+	before := d.Live(name)
+	if before != nil && before.Like != "" { // the role access.Provision may drop it
+		_, err := c.deprovision(ctx, before)
+		return before.ID, err
+	}
 	for _, g := range d.Groups {
 		if before == nil && g.Name == name && g.MayServe() {
 			return g.ID, nil
@@ -202,8 +232,8 @@ func (c *Client) drop(ctx context.Context, name string) (core.GroupID, error) {
 	_, err = c.ask(ctx, "", directory.Request{Verb: directory.Drop, Name: name}, &dropped)
 	if errors.Is(err, core.ErrUnknownOutcome) && before != nil {
 		// It is not repeated: a late first request could then drop the next machine of this name.
-		d, failed := c.Machines(ctx)
-		if failed == nil && live(d, name) == nil {
+		d, failed := c.named(ctx, name)
+		if failed == nil && d.Live(name) == nil {
 			return before.ID, nil
 		}
 		err = interrupted(err, contextErrorIn(failed))
@@ -220,7 +250,7 @@ func (c *Client) create(
 	_, err := c.ask(ctx, target, r, g)
 	if unknown, ok := errors.AsType[*UnknownOutcome](err); ok {
 		switch _, err = c.ask(ctx, target, r, g); {
-		case err == nil, live(before, r.Name) != nil && isFailure(err):
+		case err == nil, before.Live(r.Name) != nil && isFailure(err):
 		default:
 			both := fmt.Errorf("%w; a second attempt, which may have conflicted with the first: %v",
 				unknown.Err, err)
@@ -239,7 +269,7 @@ func (c *Client) awaitReady(
 	ctx context.Context, before *directory.Directory, begun *directory.Group,
 ) (*directory.Group, error) {
 	g := begun
-	err := c.poll(ctx, func(d *directory.Directory) (bool, error) {
+	err := c.pollFor(ctx, g.Name, func(d *directory.Directory) (bool, error) {
 		if now := d.Group(g.ID); now != nil && now.State != directory.Dropped {
 			g = now
 			return g.State == directory.Ready, nil
@@ -345,8 +375,15 @@ func (c *Client) ask(
 // poll reads the directory until check reports true or an error. It outlasts a cluster that is
 // unavailable. If it cannot continue, the error is a stoppedError.
 func (c *Client) poll(ctx context.Context, check func(*directory.Directory) (bool, error)) error {
+	return c.pollFor(ctx, "", check)
+}
+
+// pollFor is poll for the machine of a name, or for all if that is empty.
+func (c *Client) pollFor(
+	ctx context.Context, name string, check func(*directory.Directory) (bool, error),
+) error {
 	for pause := firstPoll; ; pause = min(2*pause, lastPoll) {
-		d, err := c.Machines(ctx)
+		d, err := c.named(ctx, name)
 		if err == nil {
 			if done, err := check(d); done || err != nil {
 				return err
@@ -404,14 +441,6 @@ type unfinishedError struct {
 
 func (e *unfinishedError) Error() string   { return e.text }
 func (e *unfinishedError) Unwrap() []error { return e.causes }
-
-// live returns the group of a machine that is ready or being created, or nil.
-func live(d *directory.Directory, name string) *directory.Group {
-	if g := d.Find(name, directory.Ready); g != nil {
-		return g
-	}
-	return d.Find(name, directory.Creating)
-}
 
 func failure(code, format string, args ...any) error {
 	return &core.Failure{Code: code, Message: fmt.Sprintf(format, args...)}

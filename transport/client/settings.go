@@ -58,7 +58,8 @@ func (c *Client) SetMachine(
 // level returns the committed feature level of the cluster as a node knows it that has caught up,
 // or zero.
 func (c *Client) level(ctx context.Context) (core.FeatureLevel, error) {
-	reply, err := c.ask(ctx, "", directory.Request{Verb: directory.List}, nil)
+	none := directory.Request{Verb: directory.List, Name: core.DefaultMachine} // it has no group
+	reply, err := c.ask(ctx, "", none, nil)
 	if err != nil {
 		return 0, err
 	}
