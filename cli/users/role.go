@@ -2,6 +2,7 @@ package users
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 
@@ -10,18 +11,20 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
-const roleNames = "read, write, operate, admin or gateway"
+const roleNames = "read, write, operate, admin, gateway or provision"
 
 func newRole(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "role", Usage: "grant and revoke roles",
 		Description: "Manages what users may do. The roles are read (queries, events, status),\n" +
 			"write (read and commands), operate (read, members, backups), admin (all of these,\n" +
-			"scripts and users) and gateway (forwarding the names in client certificates).\n\n" +
+			"scripts and users), gateway (forwarding the names in client certificates) and provision\n" +
+			"(creating and dropping machines with the script of a template).\n\n" +
 			"  raft-client role grant ann write",
 		Subcommands: []*cli.Command{
 			command(env, cli.Command{
@@ -29,14 +32,16 @@ func newRole(env connect.Env) *cli.Command {
 				Description: "Grants a role to a user: " + roleNames + ".\n\n" +
 					"  raft-client role grant ann write --on 'command:order_*'\n" +
 					"  raft-client role grant shop write --on-machine orders\n" +
+					"  raft-client role grant signup provision --on-machine 'tenant-*' --like template\n" +
+					"  raft-client role grant app read --on 'query:*' --on-machine 'tenant-{tenant}'\n" +
 					"  raft-client role grant cron operate --on cluster:backup --on cluster:status",
-				Flags: []cli.Flag{onFlag(), machineFlag()},
+				Flags: []cli.Flag{onFlag(), machineFlag(), likeFlag()},
 			}, changeRole(access.GrantRole)),
 			command(env, cli.Command{
 				Name: "revoke", Usage: "revoke a role from a user", ArgsUsage: "USER ROLE",
 				Description: "Undoes role grant with the same arguments.\n\n" +
 					"  raft-client role revoke ann write --on 'command:order_*'",
-				Flags: []cli.Flag{onFlag(), machineFlag()},
+				Flags: []cli.Flag{onFlag(), machineFlag(), likeFlag()},
 			}, changeRole(access.RevokeRole)),
 		},
 	}
@@ -56,9 +61,16 @@ func onFlag() cli.Flag {
 func machineFlag() cli.Flag {
 	return &cli.StringSliceFlag{
 		Name: args.OnMachine,
-		Usage: "limit the role to the machine `NAME`, which may end with *; may be repeated; without " +
-			"it, read and write are for the machine default, and other roles for the whole cluster",
+		Usage: "limit the role to the machine `NAME`, which may end with *, or contain {CLAIM} for end " +
+			"users; may be repeated; without it, read and write are for the machine default, and other " +
+			"roles for the whole cluster",
 		Action: refuseEmpty("--on-machine must be a name"),
+	}
+}
+
+func likeFlag() cli.Flag {
+	return &cli.StringFlag{
+		Name: "like", Usage: "for the role provision, the machine `TEMPLATE` whose script it may use",
 	}
 }
 
@@ -92,6 +104,26 @@ func changeRole(op access.Op) action {
 	}
 }
 
+// warnOfClaims warns of a grant with a claim for a user who is not an issuer, and so has no end
+// users. The configuration may be about to change, so the grant is made.
+func warnOfClaims(ctx context.Context, o connect.Options, c access.Change) {
+	hasClaim := func(g access.Grant) bool { _, claim, _ := g.Claim(); return claim != "" }
+	if c.Op == access.RevokeRole || !slices.ContainsFunc(c.Grants, hasClaim) {
+		return
+	}
+	s, err := o.OfCluster().Open()
+	if err != nil {
+		return // the change has been made, and the check is only advice
+	}
+	defer s.Close()
+	status, err := s.Status(ctx)
+	isIssuer := func(i core.IssuerStatus) bool { return i.Name == c.User }
+	if err == nil && !slices.ContainsFunc(status.Issuers, isIssuer) {
+		quote.Fprintf(o.Err, "warning: a grant with a claim applies only to end users, and the "+
+			"configuration of node %d has no [issuer.%s]\n", status.Node, c.User)
+	}
+}
+
 // grants returns each role with each value of --on and of --on-machine.
 func grants(c *cli.Context, roles []string) (all []access.Grant) {
 	limits := func(flag string) []string {
@@ -103,7 +135,7 @@ func grants(c *cli.Context, roles []string) (all []access.Grant) {
 	for _, role := range roles {
 		for _, on := range limits("on") {
 			for _, machine := range limits(args.OnMachine) {
-				g := access.Grant{Role: access.Role(role), On: on, Machine: machine}
+				g := access.Grant{Role: access.Role(role), On: on, Machine: machine, Like: c.String("like")}
 				all = append(all, g.Canonical())
 			}
 		}

@@ -33,7 +33,7 @@ func newUser(env connect.Env) *cli.Command {
 					"from standard input.\n\n" +
 					"  raft-client user add root --role admin\n" +
 					"  raft-client user add shop --role write --no-password",
-				Flags: append(passwordFlags(), onFlag(), machineFlag(), &cli.StringSliceFlag{
+				Flags: append(passwordFlags(), onFlag(), machineFlag(), likeFlag(), &cli.StringSliceFlag{
 					Name: "role", Usage: "`ROLE` of the user: " + roleNames + "; may be repeated",
 				}),
 			}, withPassword(access.AddUser)),
@@ -87,6 +87,9 @@ func withPassword(op access.Op) action {
 			if len(c.StringSlice(flag)) > 0 && len(roles) == 0 {
 				return exit.Usagef("--%s needs --role", flag)
 			}
+		}
+		if c.IsSet("like") && len(roles) == 0 {
+			return exit.Usagef("--like needs --role provision")
 		}
 		next := access.Change{Op: op, User: c.Args().First(), Grants: grants(c, roles)}
 		err := next.Check()

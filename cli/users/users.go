@@ -56,6 +56,9 @@ func change(ctx context.Context, o connect.Options, c access.Change) error {
 		f.Code == access.CodeNotFound {
 		err = &core.Failure{Code: f.Code, Message: f.Message + keptGrants(ctx, o, c.User)}
 	}
+	if err == nil {
+		warnOfClaims(ctx, o, c)
+	}
 	return o.Print(changed{exit.Node(reply.Leader), reply.Index}, err)
 }
 

@@ -59,6 +59,8 @@ type Machine struct {
 	// Wanted and WantedLater are those of directory.Group.
 	Wanted      int  `json:"wanted_replicas,omitempty"`
 	WantedLater bool `json:"wanted_later,omitempty"`
+
+	Like string `json:"like,omitempty"` // that of directory.Group
 }
 
 // Lack is a machine that could not be saved.

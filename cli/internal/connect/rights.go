@@ -41,8 +41,11 @@ var rightsOf = map[string]string{
 	"timers list": "cluster:state", "timers retry": timerRights, "timers drop": timerRights,
 }
 
-// commandOf returns the last two words of the command that is running.
+// commandOf returns the key of the running command in rightsOf: its last two words.
 func commandOf(c *cli.Context) string {
+	if c.Command != nil && c.Command.Name == "create" && c.IsSet("like") {
+		return "" // it needs one right, which a refusal names
+	}
 	if all := c.Lineage(); len(all) > 1 && all[1].Command != nil {
 		return all[1].Command.Name + " " + c.Command.Name
 	}

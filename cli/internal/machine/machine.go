@@ -47,18 +47,27 @@ func newCreate(env connect.Env) *cli.Command {
 		Description: "Places the replicas of a new machine, installs its script, and waits until it\n" +
 			"accepts clients. A name consists of lower-case letters, digits, - and _, and begins\n" +
 			"with a letter.\n\n" +
+			"With --like, it gets the running script of another machine, and by default its size\n" +
+			"limit and number of replicas, but none of its data. That command can be repeated.\n\n" +
+			"  raft-client machine create tenant-7 --like tenant-template\n" +
 			"  raft-client machine create shop --script shop.lua\n" +
 			"  raft-client machine create locks --script kv --replicas 5 --max-size 1GiB",
 		Flags: append(connect.DirectoryFlags(defaultWait), replicasFlag(), &cli.StringFlag{
-			Name: "script", DefaultText: "required", Usage: "Lua `FILE` of the machine, or kv or redis",
+			Name: "script", Usage: "Lua `FILE` of the machine, or kv or redis",
+		}, &cli.StringFlag{
+			Name: "like", Usage: "in place of --script, copy the script of the machine `TEMPLATE`",
 		}, maxSizeFlag("none")),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
 			m, err := parseNew(c)
 			if err == nil && c.IsSet("max-size") {
 				m.MaxSize, err = parseMaxSize(c)
 			}
+			if err == nil && c.IsSet("like") {
+				return createLike(c, o, m)
+			}
+			var hasServices bool
 			if err == nil {
-				err = readScript(&m, c.String("script"), o.Err)
+				hasServices, err = readScript(&m, c.String("script"), o.Err)
 			}
 			if err != nil {
 				return err
@@ -68,10 +77,44 @@ func newCreate(env connect.Env) *cli.Command {
 				if err != nil {
 					return nil, err
 				}
+				if !hasServices { // spares the survey of all replicas
+					return created{g.Name, g.Replicas}, nil
+				}
 				return createdOf(ctx, o, to, g), nil
 			})
 		}),
 	}
+}
+
+// createLike creates a machine with the script of the template m.Like, unless it exists.
+func createLike(c *cli.Context, o connect.Options, m client.NewMachine) error {
+	switch {
+	case c.IsSet("script"):
+		return exit.Usagef("create takes --script or --like, not both")
+	case c.IsSet("max-size") && m.MaxSize == 0:
+		return exit.Usagef("with --like, --max-size must be positive; machine set removes a limit")
+	}
+	return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
+		g, isCreated, err := to.ProvisionMachine(ctx, m)
+		if err != nil {
+			return nil, err
+		}
+		return provisioned{g.Name, g.Replicas, isCreated}, nil
+	})
+}
+
+// provisioned is the result of create --like in JSON.
+type provisioned struct {
+	Machine  string        `json:"machine"`
+	Replicas []core.NodeID `json:"replicas"`
+	Created  bool          `json:"created"` // false: it existed
+}
+
+// Text implements connect.Result.
+func (r provisioned) Text(w io.Writer) error {
+	_, err := quote.Fprintf(w, "OK machine=%s replicas=%s created=%t\n", r.Machine, joined(r.Replicas),
+		r.Created)
+	return err
 }
 
 func replicasFlag() cli.Flag {
@@ -80,11 +123,19 @@ func replicasFlag() cli.Flag {
 	}
 }
 
-// parseNew reads the name and the number of replicas of a new machine.
+// parseNew reads the name, the template and the number of replicas of a new machine.
 func parseNew(c *cli.Context) (client.NewMachine, error) {
 	m := client.NewMachine{Name: c.Args().First(), Replicas: c.Int("replicas")}
 	if err := directory.CheckName(m.Name); err != nil {
 		return m, exit.Usagef("%s: %w", c.Command.Name, err)
+	}
+	if m.Like = c.String("like"); c.IsSet("like") && m.Like != core.DefaultMachine {
+		if err := directory.CheckName(m.Like); err != nil {
+			return m, exit.Usagef("--like: %w", err)
+		}
+	}
+	if m.Like == m.Name {
+		return m, exit.Usagef("--like must name another machine than %s", m.Name)
 	}
 	return m, checkReplicas(c)
 }
@@ -97,21 +148,24 @@ func checkReplicas(c *cli.Context) error {
 }
 
 // readScript reads the script of a new machine, and checks that it loads.
-func readScript(m *client.NewMachine, path string, warnings io.Writer) error {
+func readScript(
+	m *client.NewMachine, path string, warnings io.Writer,
+) (hasServices bool, _ error) {
 	if path == "" {
-		return exit.Usagef("create needs --script: a Lua file, kv or redis")
+		return false, exit.Usagef("create needs --script: a Lua file, kv or redis; or --like")
 	}
 	src, err := source.Read(io.Discard, path)
 	if err != nil {
-		return err
+		return false, err
 	}
 	loaded, err := scripting.New(src, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
 	if err != nil {
-		return exit.Mark(err, exit.ErrRefused)
+		return false, exit.Mark(err, exit.ErrRefused)
 	}
 	source.Warn(warnings, src, scripting.NewestLanguage)
 	m.Script, m.File = src.Text, src.Name
-	return loaded.Close()
+	outbox, _ := loaded.Outbox()
+	return len(outbox.Services) > 0, loaded.Close()
 }
 
 // created is the result of create and restore in JSON.

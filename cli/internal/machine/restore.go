@@ -62,6 +62,9 @@ func newRestore(env connect.Env) *cli.Command {
 		}, &cli.IntFlag{
 			Name: "wanted-replicas", DefaultText: "--replicas",
 			Usage: "odd `NUMBER` of replicas that cluster why is to ask for",
+		}, &cli.StringFlag{
+			Name:  "like",
+			Usage: "record `TEMPLATE` as the machine's template, so that the role provision may drop it",
 		}),
 		Action: func(c *cli.Context) error {
 			run, least, most := restoreOne, 2, 2
@@ -95,6 +98,9 @@ func restoreAll(c *cli.Context, o connect.Options, at source.Request) error {
 	}
 	if c.IsSet("wanted-replicas") {
 		return exit.Usagef("restore --all takes --wanted-replicas from the backup")
+	}
+	if c.IsSet("like") {
+		return exit.Usagef("restore --all takes --like from the backup")
 	}
 	if err := checkReplicas(c); err != nil {
 		return err
@@ -148,7 +154,7 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 			wanted, isLater = n, true
 		}
 		meter.Step("uploading", files.Size(file), progress.Bytes)
-		g, err := client.RestoreMachineShort(ctx, to, m.Name, m.Replicas, wanted, isLater,
+		g, err := client.RestoreMachineLike(ctx, to, m.Name, m.Like, m.Replicas, wanted, isLater,
 			io.TeeReader(whole, meter))
 		meter.Clear()
 		if err != nil {
@@ -229,13 +235,13 @@ func openBackup(
 }
 
 // openMember opens the machine with the name of m in a backup of a cluster. It gives m the number
-// of replicas in the backup, unless it has one.
+// of replicas and the template in the backup, unless it has its own.
 func openMember(
 	ctx context.Context, set *backupset.Set, m *client.NewMachine, file *os.File,
 ) (io.ReadCloser, error) {
 	for _, saved := range backupsIn(set) {
 		if saved.Name == m.Name {
-			m.Replicas = cmp.Or(m.Replicas, saved.Replicas)
+			m.Replicas, m.Like = cmp.Or(m.Replicas, saved.Replicas), cmp.Or(m.Like, saved.Like)
 			member, err := saved.open(ctx)
 			return struct {
 				io.Reader

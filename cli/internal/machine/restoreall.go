@@ -176,8 +176,8 @@ func (r *restorer) restore(ctx context.Context, m machineBackup) (*directory.Gro
 	meter := progress.New(r.Err)
 	meter.Step("uploading "+m.Name, m.Bytes, progress.Bytes)
 	replicas := min(m.Replicas, cmp.Or(r.maxReplicas, m.Replicas))
-	g, err := client.RestoreMachineShort(ctx, r.to, m.Name, replicas, max(m.Replicas, m.Wanted),
-		m.WantedLater, io.TeeReader(whole, meter))
+	g, err := client.RestoreMachineLike(ctx, r.to, m.Name, m.Like, replicas,
+		max(m.Replicas, m.Wanted), m.WantedLater, io.TeeReader(whole, meter))
 	meter.Clear()
 	if err != nil {
 		return nil, err
