@@ -30,7 +30,13 @@ func (e *Engine) OpenReplica(id core.GroupID, r Replica, st core.State, log raft
 	if err := e.open(id, c, st, log); err != nil {
 		return err
 	}
-	e.byID[id].root = root
+	g := e.byID[id]
+	g.root = root
+	// The first replica of a new group has no other member, so it has no leader to wait for.
+	if m := g.members().Members; e.wait.isOver && st.Last == st.Snapshot.Position &&
+		g.members().Epoch <= 1 && len(m) == 1 && m[0].ID == g.node {
+		g.raft.Campaign()
+	}
 	return nil
 }
 

@@ -173,3 +173,28 @@ func TestEpochFencesChanges(t *testing.T) {
 		t.Error("a removed node cannot return at a later epoch")
 	}
 }
+
+// TestNewGroupWaitsForNoElectionTimeout: neither for its election, nor to add members, nor to
+// promote them.
+func TestNewGroupWaitsForNoElectionTimeout(t *testing.T) {
+	p := newReplicas(t, placedConfig, core.DefaultGroup)
+	first := p.desks[0]
+	began := first.engine.ticks
+	first.openReplica(2, 1, 1)
+	p.desks[1].openReplica(2, 2, 1, 2)
+	p.until("leader", func() bool { return p.leaderOf(2) == first })
+	data, _ := json.Marshal(core.Change{
+		Epoch: 1, Steps: []core.ChangeStep{{Op: core.ChangeAdd, Node: 2}},
+	})
+	p.until("change", func() bool {
+		return p.do(first, to(2, core.Request{Kind: core.RequestChange, Data: data})).Err == nil
+	})
+	p.until("promotion", func() bool {
+		m := first.engine.byID[2].members()
+		return !m.Joint() && len(m.With(core.Voter)) == 2
+	})
+	took, timeout := first.engine.ticks-began, first.engine.config.Raft.ElectionTicks
+	if took >= timeout {
+		t.Errorf("the group has taken %d ticks, and an election timeout has %d", took, timeout)
+	}
+}

@@ -73,6 +73,10 @@ func (r *Raft) isSoleVoter() bool {
 	return true
 }
 
+// isForming reports whether the group is one of the directory in its first placement. It gets its
+// members before it has clients, who wait for that.
+func (r *Raft) isForming() bool { return r.membership().Epoch == 1 }
+
 // Addr returns the address of a node, or its last address if it was removed, as far back as the log
 // reaches.
 func (r *Raft) Addr(id core.NodeID) (core.Addr, bool) {
@@ -120,12 +124,14 @@ func (r *Raft) advanceMembership() {
 // nil if none has. A learner has caught up if, within one election timeout, it received everything
 // that was committed at the beginning of that timeout (thesis §4.2.1). It may have
 // stopped since, so it must also have answered after that timeout, and have the newest membership.
+// A group that is forming does not wait for the timeout if the learner has the whole log.
 func (r *Raft) promoteLearners(m core.Membership) []core.Member {
 	var next []core.Member
 	newest := r.memberships[len(r.memberships)-1].index
 	for i, member := range m.Members {
 		p := &r.peers[i]
-		if member.Role&core.Joining == 0 || !p.current || m.Placed && p.disk == 0 ||
+		hasCaughtUp := p.current || r.isForming() && p.active && p.match == r.log.last.Index
+		if member.Role&core.Joining == 0 || !hasCaughtUp || m.Placed && p.disk == 0 ||
 			!r.supportsLevel(p) {
 			continue
 		}

@@ -87,7 +87,7 @@ type Status struct {
 	ReadyToRead bool        // it leads and has committed an entry of its term
 	Removed     bool        // it was removed from the group
 	Transfer    core.NodeID // the target of a leadership transfer; zero: none
-	Counted     bool        // it leads and has checked its quorum, so that Peer.Active is valid
+	Counted     bool        // it leads and Peer.Active is valid, as after a check of its quorum
 	Settled     bool        // see Raft.Settled
 	Uncommitted int         // bytes of uncommitted proposals
 	Membership  core.Membership
@@ -102,7 +102,8 @@ func (r *Raft) Status() Status {
 		Commit: r.commit, Applied: r.applied,
 		First: r.log.start.Index + 1, Last: r.log.last.Index, Durable: r.log.durable,
 		Snapshot: r.snapshot.Index,
-		Removed:  r.removed, Transfer: r.transfer.to, Counted: r.quorumChecked && r.role == Leader,
+		Removed:  r.removed, Transfer: r.transfer.to,
+		Counted:     r.role == Leader && (r.quorumChecked || r.isForming() && len(r.peers) == 1),
 		ReadyToRead: r.role == Leader && r.commit >= r.termStart,
 		Uncommitted: r.uncommitted.bytes,
 		Membership:  r.membership(), Settled: r.Settled(),

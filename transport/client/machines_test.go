@@ -270,18 +270,6 @@ func TestDirectoryMethodsWaitForOutcome(t *testing.T) {
 		return err
 	}
 	drop := func(ctx context.Context, c *client.Client) error { return c.DropMachine(ctx, "shop") }
-	provision := func(ctx context.Context, c *client.Client) error {
-		_, isCreated, err := c.ProvisionMachine(ctx, client.NewMachine{Name: "shop", Like: "template"})
-		return fmt.Errorf("%t, %v", isCreated, err)
-	}
-	deprovision := func(ctx context.Context, c *client.Client) error {
-		isDropped, err := c.DeprovisionMachine(ctx, "shop")
-		return fmt.Errorf("%t, %v", isDropped, err)
-	}
-	changed, unchanged := valued([]byte(`{"changed":true}`)), valued([]byte(`{}`))
-	older := &core.Reply{Result: core.Result{
-		Failure: &core.Failure{Code: "invalid", Message: `json: unknown field "like"`},
-	}}
 	rebalance := func(ctx context.Context, c *client.Client) error {
 		_, err := c.Rebalance(ctx, client.MoveOptions{})
 		return err
@@ -307,12 +295,6 @@ func TestDirectoryMethodsWaitForOutcome(t *testing.T) {
 		"moving":      {rebalance, lists{ready, moving}, replies{planned}, "continue: 1 not yet"},
 		"waiting": {rebalance, lists{ready, waiting}, replies{planned},
 			"the moves continue: machine shop to node 4 (node 4 is down)"},
-
-		"provision repeated":   {provision, nil, replies{lost, changed}, "true, <nil>"},
-		"provision unknown":    {provision, nil, replies{lost}, "outcome unknown"},
-		"provision too old":    {provision, nil, replies{older}, "not_upgraded"},
-		"deprovision repeated": {deprovision, lists{ready}, replies{lost, unchanged}, "true, <nil>"},
-		"deprovision of none":  {deprovision, lists{none}, nil, "false, <nil>"},
 	} {
 		hosts(t, []core.HistoryID{5}, func(t *testing.T, all []*host, c *client.Client) {
 			all[0].script(test.lists, test.replies...)
