@@ -125,7 +125,7 @@ type Grant struct {
 	Like string `json:"like,omitempty"`
 }
 
-// String returns ROLE, followed by (KIND:NAME) or (like:TEMPLATE), and @MACHINE, if it has those limits.
+// String returns ROLE, followed by (KIND:NAME), (like:TEMPLATE) and @MACHINE if it has them.
 func (g Grant) String() string {
 	text := string(g.Role)
 	if g.On != "" {

@@ -29,7 +29,8 @@ func TestClaimOpensOnlyItsMachine(t *testing.T) {
 	} {
 		var payload map[string]any
 		decoder := json.NewDecoder(strings.NewReader(`{"tenant":` + c.value + `}`))
-		if decoder.UseNumber(); decoder.Decode(&payload) != nil {
+		decoder.UseNumber()
+		if decoder.Decode(&payload) != nil {
 			t.Fatal(c.value)
 		}
 		u := User{Grants: []Grant{{Role: Write, Machine: c.pattern}}}
@@ -72,7 +73,8 @@ func TestProvisionAllowsOnlyItsNamesAndTemplates(t *testing.T) {
 		others = append(others, Operation(name))
 	}
 	for _, a := range others {
-		if a.Machine = "t-1"; u.May(a) {
+		a.Machine = "t-1"
+		if u.May(a) {
 			t.Errorf("the role allows %v", a)
 		}
 	}

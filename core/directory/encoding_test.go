@@ -21,7 +21,7 @@ const golden = `{"index":9,"floor":8,"access":true,` +
 	`"cancelled":true,"stalled":true,"holders":[1,2,3],"removed":[{"node":4,"epoch":2}],` +
 	`"seed":{"node":1,"disk":"0000000000000065","history":"0000000000000009","install":"AQI=",` +
 	`"max_size":2048,"services":["bank"]},` +
-	`"replaces":20,"first":30,"lost_keys":40}`
+	`"replaces":20,"first":30,"lost_keys":40,"like":"template","key":"6b"}`
 
 func encodeLines(d *Directory) []byte { return bytes.Join(slices.Collect(d.Parts()), []byte("\n")) }
 

@@ -308,7 +308,8 @@ func TestEndUsersReachOnlyTheMachineOfTheirClaim(t *testing.T) {
 		} {
 			other := seven.onName(request[0], "tenant-8"+request[1], request[2])
 			missing := seven.onName(request[0], "tenant-9"+request[1], request[2])
-			if wantText(t, other, "403 "); strings.ReplaceAll(missing, "tenant-9", "tenant-8") != other {
+			wantText(t, other, "403 ")
+			if strings.ReplaceAll(missing, "tenant-9", "tenant-8") != other {
 				t.Errorf("%v: got %s for a missing machine, and else %s", request, missing, other)
 			}
 		}

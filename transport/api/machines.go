@@ -62,8 +62,8 @@ func resolve(ctx context.Context, s core.Service, name string) (core.MachineServ
 	return view, err
 }
 
-// unlessStranger returns err if g knows the client, whatever its rights are, and else why not. An end
-// user must also have a grant for the machine, because the names are those of other tenants.
+// unlessStranger returns err if g knows the client, whatever its rights are, and else why not. An
+// end user must also have a grant for the machine, because the names are those of other tenants.
 func unlessStranger(ctx context.Context, g core.Guard, name string, err error) error {
 	describe := access.Operation(access.Describe)
 	if from := core.CredentialsOf(ctx); from != nil && access.IsJWT(from.Token) {

@@ -89,7 +89,8 @@ func (c Cluster) dropMachine(arguments []byte) ([]byte, error) {
 	r := directory.Request{Verb: directory.Deprovision, Name: asked.Name}
 	if asked.ID != nil {
 		id, err := strconv.ParseUint(*asked.ID, 10, 64)
-		if r.Group = core.GroupID(id); err != nil || id == 0 {
+		r.Group = core.GroupID(id)
+		if err != nil || id == 0 {
 			return nil, Malformed("id must be the id of a machine, got %.80q", *asked.ID)
 		}
 	}

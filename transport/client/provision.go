@@ -41,8 +41,8 @@ func (c *Client) ProvisionMachine(
 }
 
 // DeprovisionMachine is DropMachine for an application: a machine that does not exist is no error,
-// and the role access.Provision suffices. It reports whether it has dropped a machine. It drops only
-// the machine that has the name when the call begins, however late its requests arrive.
+// and the role access.Provision suffices. It reports whether it has dropped a machine. It drops
+// only the machine that has the name when the call begins, however late its requests arrive.
 func (c *Client) DeprovisionMachine(ctx context.Context, name string) (isDropped bool, _ error) {
 	if err := directory.CheckName(name); err != nil {
 		return false, failure(directory.CodeInvalid, "%v", err)
@@ -84,7 +84,8 @@ func (c *Client) provision(
 		if _, err = c.ask(ctx, "", r, &outcome); !errors.Is(err, core.ErrUnknownOutcome) {
 			break
 		}
-		if unknown = err; wait(ctx, lastPoll, c.life.Done()) != errExpired {
+		unknown = err
+		if wait(ctx, lastPoll, c.life.Done()) != errExpired {
 			break
 		}
 	}

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
+
+// codeNoTemplate is the code of the refusal of a creation whose template does not exist.
+const codeNoTemplate = "not_found"
 
 // CreateMachine creates a machine with the script, the size limit and the number of replicas of the
 // machine like, and without its data. It returns once the machine takes commands, and reports
@@ -18,7 +20,7 @@ import (
 // is ErrNoMachine. With access control, the user needs the role provision or admin.
 func (c *Client) CreateMachine(ctx context.Context, name, like string) (created bool, err error) {
 	_, created, err = c.client.ProvisionMachine(ctx, client.NewMachine{Name: name, Like: like})
-	if errors.Is(err, &Failure{Code: directory.CodeNotFound}) {
+	if errors.Is(err, &Failure{Code: codeNoTemplate}) {
 		err = fmt.Errorf("%w: the template %s", ErrNoMachine, like)
 	}
 	return created, err

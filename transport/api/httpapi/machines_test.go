@@ -180,7 +180,8 @@ func TestOpenAPIOfAMachineHasItsPaths(t *testing.T) {
 				h.t.Errorf("the document has %s", path)
 			}
 		}
-		if text := h.expect("GET /openapi.json", 200, `"/set"`); strings.Contains(text, "machines/") {
+		text := strings.ReplaceAll(h.expect("GET /openapi.json", 200, `"/set"`), "machines/{", "")
+		if strings.Contains(text, "machines/") {
 			h.t.Errorf("the default machine has %s", text)
 		}
 	})

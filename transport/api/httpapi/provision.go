@@ -93,17 +93,19 @@ func (x *exchange) operateOnName(operation string, arguments object) ([]byte, er
 
 // provisionOperation returns what OpenAPI says about these routes, or nil for another.
 func provisionOperation(pattern string) object {
-	text, flag, number := object{"type": "string"}, object{"type": "boolean"}, object{"type": "integer"}
+	text, flag := object{"type": "string"}, object{"type": "boolean"}
 	name := object{"name": nameParameter, "in": "path", "required": true, "schema": text}
 	switch pattern {
 	case "GET " + machinePath:
 		found := object{"name": text, "id": text, "state": text, "like": text}
 		return object{
-			"summary": "Finds a machine.", "responses": responses(objectSchema(found, "name", "id", "state")),
+			"summary":   "Finds a machine.",
+			"responses": responses(objectSchema(found, "name", "id", "state")),
 		}
 	case "PUT " + machinePath:
 		asked := object{
-			"like": text, "replicas": number, "max_size": object{"type": "integer", "format": "int64"},
+			"like": text, "replicas": object{"type": "integer"},
+			"max_size": object{"type": "integer", "format": "int64"},
 		}
 		answers := responses(objectSchema(object{"name": text, "created": flag}, "name", "created"))
 		answers["201"] = answers["200"]

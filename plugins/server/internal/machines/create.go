@@ -163,7 +163,8 @@ func (cr *creator) replicasOf(a *asked) int {
 func (cr *creator) commitGroup(ctx context.Context, a *asked, g *directory.Group) error {
 	crowded := answer.Busy("many machines are being created; try again")
 	hasRoom := func() bool { return !cr.cluster.Directory().IsCreatingMost() }
-	if awaitTrue(ctx, cluster.CatchUpLimit, hasRoom); !hasRoom() {
+	awaitTrue(ctx, cluster.CatchUpLimit, hasRoom)
+	if !hasRoom() {
 		return crowded
 	}
 	g.Like, g.Key = a.Like, a.Key

@@ -25,8 +25,8 @@ const (
 	maxProvisions = maxTasks * 3 / 4
 	// provisionPause is the time before a creation is tried again that had to wait for another change.
 	provisionPause = 50 * time.Millisecond
-	// resumeTime is how long after a creation a repeat of its request still compares the scripts. Later
-	// the machine has data, and its script is the business of the operator.
+	// resumeTime is how long after a creation a repeat of its request still compares the scripts.
+	// Later the machine has data, and only the operator changes its script.
 	resumeTime = 10 * time.Minute
 	// keyBytes is the length of the digest in directory.Group.Key.
 	keyBytes = 12
@@ -215,7 +215,8 @@ func (p *provisioner) deprovision(ctx context.Context, a *asked) (any, error) {
 			break
 		}
 		err := p.drop(ctx, a, g)
-		if outcome.Changed = err == nil; hasCode(err, directory.CodeOutdated, directory.CodeNotFound) {
+		outcome.Changed = err == nil
+		if hasCode(err, directory.CodeOutdated, directory.CodeNotFound) {
 			err = p.cluster.CatchUp(ctx) // another request was first
 		}
 		if err != nil {
@@ -227,7 +228,8 @@ func (p *provisioner) deprovision(ctx context.Context, a *asked) (any, error) {
 			return g.Name == a.Name && g.State == directory.Dropped && isMeant(g) && g.MayAdmit()
 		})
 	}
-	if awaitTrue(ctx, taskTime, isGone); !isGone() {
+	awaitTrue(ctx, taskTime, isGone)
+	if !isGone() {
 		return nil, fmt.Errorf("%w: machine %s is dropped, but most of its replicas are not deleted yet",
 			core.ErrUnknownOutcome, a.Name)
 	}
@@ -248,7 +250,8 @@ func (p *provisioner) drop(ctx context.Context, a *asked, g *directory.Group) er
 		return answer.Refusal(core.CodeForbidden, "user %s may not drop the machine %s, which is the "+
 			"template of another", a.user, g.Name)
 	}
-	if a.note = "machine drop " + g.Name; g.Like != "" {
+	a.note = "machine drop " + g.Name
+	if g.Like != "" {
 		a.note += " (created with --like " + g.Like + ")"
 	}
 	err := p.editor.change(ctx, a, directory.Change{Op: directory.OpDrop, Group: g.ID})

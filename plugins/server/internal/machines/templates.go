@@ -93,7 +93,8 @@ func (ts *templates) read(ctx context.Context, name string) (t template, err err
 		s = ts.statusOf(ctx, id)
 		return s.AppliedIndex >= t.seen
 	})
-	if t.maxSize = s.MaxSize; s.AppliedIndex < t.seen {
+	t.maxSize = s.MaxSize
+	if s.AppliedIndex < t.seen {
 		return t, answer.Busy("no replica of machine " + name + " has reported its size limit")
 	}
 	return t, nil
