@@ -65,12 +65,16 @@ func pushTenant(t *testing.T, machine *Node, from, to int) {
 	}))
 }
 
-// hostGateway starts a gateway that serves all machines, and returns its address.
+// hostGateway starts a gateway that serves all machines, and tenant-7 to clients of Redis. It
+// returns its address.
 func (n *guardedNode) hostGateway() string {
 	g := must(gateway.New(client.Config{Endpoints: []string{n.Addr()}, TLS: n.clientTLS("")}))
 	s := must(clients.Serve(clients.Config{
 		Listen: "127.0.0.1:0", TLS: must(n.tls.Load(nil)),
-		APIs: []clients.API{{Name: "http"}, {Name: "grpc"}},
+		APIs: []clients.API{
+			{Name: "http"}, {Name: "grpc"},
+			{Name: "redis", Options: map[string]string{"machine": "tenant-7"}},
+		},
 	}, g))
 	n.t.Cleanup(func() { _ = closeAll(nil, s, g) })
 	return s.Addr()
@@ -319,6 +323,10 @@ func TestEndUsersReachOnlyTheMachineOfTheirClaim(t *testing.T) {
 		wantText(t, seven.onName("POST", "tenant-8/batch", `{"command":"visit"}`), `"status":403`)
 		wantText(t, as("*").onName("GET", "tenant-7/queries/count", ""), "403 ", "lacks the claim org")
 		wantText(t, as(9).onName("GET", "tenant-9/queries/count", ""), "404 ", "no_machine")
+		if address != n.Addr() {
+			seven.want("redis call", redisLines("visit"), "allowed")
+			eight.want("redis call", redisLines("visit"), "unauthenticated") // its AUTH is refused
+		}
 		wantText(t, seven.onName("DELETE", "tenant-7", ""), "403 ")
 		for name, want := range map[string]string{
 			"tenant-7": "allowed", "tenant-8": "forbidden", "tenant-9": "forbidden", "": "forbidden",

@@ -180,7 +180,7 @@ func TestOpenAPIOfAMachineHasItsPaths(t *testing.T) {
 				h.t.Errorf("the document has %s", path)
 			}
 		}
-		text := strings.ReplaceAll(h.expect("GET /openapi.json", 200, `"/set"`), "machines/{", "")
+		text = strings.ReplaceAll(h.expect("GET /openapi.json", 200, `"/set"`), "machines/{", "")
 		if strings.Contains(text, "machines/") {
 			h.t.Errorf("the default machine has %s", text)
 		}
