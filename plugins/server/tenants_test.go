@@ -197,8 +197,8 @@ func TestApplicationKeepsToItsTemplate(t *testing.T) {
 	if err := must(n.Machine(t.Context(), "tenant-4")).Backup(t.Context(), &backup); err != nil {
 		t.Fatal(err)
 	}
-	must(client.RestoreMachineLike(t.Context(), admin.native, "tenant-5", tenantTemplate, 1, 0, false,
-		&backup))
+	restored := client.RestoredMachine{Name: "tenant-5", Like: tenantTemplate, Replicas: 1}
+	must(must(admin.native.BeginRestore(t.Context(), restored, &backup))(t.Context()))
 	if err := v.native.DropMachine(t.Context(), "tenant-5"); err != nil {
 		t.Error(err)
 	}

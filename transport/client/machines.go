@@ -100,7 +100,11 @@ func (c *Client) CreateMachine(ctx context.Context, m NewMachine) (*directory.Gr
 		}
 		r.MaxSize = &m.MaxSize
 	}
-	return c.create(ctx, "", before, r)
+	g, err := c.begin(ctx, "", before, r)
+	if err != nil {
+		return nil, err
+	}
+	return c.awaitReady(ctx, before, g)
 }
 
 // RestoreMachine is CreateMachine with the script and the state of a backup, as Backup writes it.
@@ -117,52 +121,76 @@ func (c *Client) RestoreMachine(
 func RestoreMachineShort(
 	ctx context.Context, c *Client, name string, replicas, wanted int, isLater bool, backup io.Reader,
 ) (*directory.Group, error) {
-	return RestoreMachineLike(ctx, c, name, "", replicas, wanted, isLater, backup)
-}
-
-// RestoreMachineLike is RestoreMachineShort for a machine that was created like a template, so that
-// the role access.Provision may drop it again. A cluster below core.LevelTenants does not record
-// the template.
-func RestoreMachineLike(
-	ctx context.Context, c *Client, name, like string, replicas, wanted int, isLater bool,
-	backup io.Reader,
-) (*directory.Group, error) {
-	if err := directory.CheckName(name); err != nil {
-		return nil, &core.Failure{Code: directory.CodeInvalid, Message: err.Error()}
-	}
-	c, release := c.cluster()
-	defer release()
-	if wanted <= replicas {
-		wanted = 0
-	}
-	if wanted != 0 || like != "" {
-		switch level, err := c.level(ctx); {
-		case err != nil:
-			return nil, err
-		case level < core.LevelWanted:
-			wanted, like = 0, ""
-		case level < core.LevelTenants:
-			like = ""
-		}
-	}
-	before := new(directory.Directory)
-	reply, err := c.ask(ctx, "", directory.Request{Verb: directory.List, Name: name}, before)
+	m := RestoredMachine{Name: name, Replicas: replicas, Wanted: wanted, WantedLater: isLater}
+	await, err := c.BeginRestore(ctx, m, backup)
 	if err != nil {
 		return nil, err
 	}
-	if before.Live(name) != nil { // spares the upload
-		return nil, failure(directory.CodeExists, "machine %s already exists", name)
+	return await(ctx)
+}
+
+// RestoredMachine describes a machine for BeginRestore. Its fields are those of NewMachine and
+// directory.Group. A cluster whose feature level lacks Wanted or Like does not record them.
+type RestoredMachine struct {
+	Name, Like       string
+	Replicas, Wanted int
+	WantedLater      bool
+}
+
+// BeginRestore is the first part of RestoreMachine: it returns once the cluster has the backup and
+// has placed the machine. await waits until the machine admits clients. The cluster does not depend
+// on that call, so the next restore may begin meanwhile.
+func (c *Client) BeginRestore(
+	ctx context.Context, m RestoredMachine, backup io.Reader,
+) (await func(context.Context) (*directory.Group, error), _ error) {
+	if err := directory.CheckName(m.Name); err != nil {
+		return nil, &core.Failure{Code: directory.CodeInvalid, Message: err.Error()}
 	}
-	c.mu.Lock()
-	stream := c.random.Uint64()>>11 | 1 // not zero, and exact in any decoder of JSON
-	c.mu.Unlock()
-	if err := c.upload(ctx, reply.Endpoint, stream, backup); err != nil {
+	to, release := c.cluster()
+	defer release()
+	r, err := to.restoreRequest(ctx, m)
+	if err != nil {
 		return nil, err
 	}
-	return c.create(ctx, reply.Endpoint, before, directory.Request{
-		Verb: directory.Restore, Name: name, Replicas: replicas, Stream: stream,
-		Wanted: wanted, WantedLater: isLater && wanted != 0, Like: like,
-	})
+	before := new(directory.Directory)
+	reply, err := to.ask(ctx, "", directory.Request{Verb: directory.List, Name: m.Name}, before)
+	if err != nil {
+		return nil, err
+	}
+	if before.Live(m.Name) != nil { // spares the upload
+		return nil, failure(directory.CodeExists, "machine %s already exists", m.Name)
+	}
+	if err := to.upload(ctx, reply.Endpoint, r.Stream, backup); err != nil {
+		return nil, err
+	}
+	g, err := to.begin(ctx, reply.Endpoint, before, r)
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context) (*directory.Group, error) {
+		to, release := c.cluster()
+		defer release()
+		return to.awaitReady(ctx, before, g)
+	}, nil
+}
+
+// restoreRequest returns the request for a restore, with the fields that the cluster knows.
+func (c *Client) restoreRequest(ctx context.Context, m RestoredMachine) (directory.Request, error) {
+	r := directory.Request{Verb: directory.Restore, Name: m.Name, Replicas: m.Replicas}
+	c.mu.Lock()
+	r.Stream = c.random.Uint64()>>11 | 1 // not zero, and exact in any decoder of JSON
+	c.mu.Unlock()
+	if m.Wanted <= m.Replicas && m.Like == "" {
+		return r, nil
+	}
+	level, err := c.level(ctx)
+	if m.Wanted > m.Replicas && level >= core.LevelWanted {
+		r.Wanted, r.WantedLater = m.Wanted, m.WantedLater
+	}
+	if level >= core.LevelTenants {
+		r.Like = m.Like
+	}
+	return r, err
 }
 
 // RecoverMachine replaces a machine that has lost its majority by one with the state of its most
@@ -241,9 +269,9 @@ func (c *Client) drop(ctx context.Context, name string) (core.GroupID, error) {
 	return dropped.ID, err
 }
 
-// create sends a request that begins a machine, and waits for that. After an unknown outcome it
-// asks again: at most one request succeeds, because both have the same name.
-func (c *Client) create(
+// begin sends a request that begins a machine. After an unknown outcome it asks again: at most one
+// request succeeds, because both have the same name.
+func (c *Client) begin(
 	ctx context.Context, target string, before *directory.Directory, r directory.Request,
 ) (*directory.Group, error) {
 	g := new(directory.Group)
@@ -257,10 +285,7 @@ func (c *Client) create(
 			err = &UnknownOutcome{unknown.Endpoint, ctxerr.Mark(both, contextErrorIn(err))}
 		}
 	}
-	if err != nil {
-		return nil, err
-	}
-	return c.awaitReady(ctx, before, g)
+	return g, err
 }
 
 // awaitReady waits for a group that is being created, or for one that replaces it because its

@@ -179,12 +179,23 @@ type created struct {
 func createdOf(
 	ctx context.Context, o connect.Options, c *client.Client, g *directory.Group,
 ) created {
+	return createdAll(ctx, o, c, []*directory.Group{g})[0]
+}
+
+// createdAll is createdOf for several machines, with one survey of the replicas.
+func createdAll(
+	ctx context.Context, o connect.Options, c *client.Client, groups []*directory.Group,
+) []created {
 	var placed []directory.Move
-	for _, id := range g.Replicas {
-		placed = append(placed, directory.Move{Group: g.ID, To: id})
+	all := []created{}
+	for _, g := range groups {
+		for _, id := range g.Replicas {
+			placed = append(placed, directory.Move{Group: g.ID, To: id})
+		}
+		all = append(all, created{g.Name, g.Replicas})
 	}
 	o.WarnOfServices(ctx, c, placed)
-	return created{g.Name, g.Replicas}
+	return all
 }
 
 // Text implements connect.Result.

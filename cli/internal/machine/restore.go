@@ -154,8 +154,13 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 			wanted, isLater = n, true
 		}
 		meter.Step("uploading", files.Size(file), progress.Bytes)
-		g, err := client.RestoreMachineLike(ctx, to, m.Name, m.Like, m.Replicas, wanted, isLater,
-			io.TeeReader(whole, meter))
+		await, err := to.BeginRestore(ctx, client.RestoredMachine{
+			Name: m.Name, Like: m.Like, Replicas: m.Replicas, Wanted: wanted, WantedLater: isLater,
+		}, io.TeeReader(whole, meter))
+		var g *directory.Group
+		if err == nil {
+			g, err = await(ctx)
+		}
 		meter.Clear()
 		if err != nil {
 			return nil, err

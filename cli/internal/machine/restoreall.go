@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
@@ -16,19 +17,44 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // creationPoll is the time between two reads of the directory while a machine is being created.
 const creationPoll = 100 * time.Millisecond
 
-// restorer restores all machines of a backup, one after the other. It keeps no record: the history
-// of a machine says which backup it began with.
+// While the replicas of up to maxForming machines form, the next backup is uploaded. A backup of
+// more than smallBackupBytes is finished first, so that the next is placed by what the nodes hold.
+const (
+	maxForming       = 16
+	smallBackupBytes = 1 << 20
+)
+
+// restorer restores all machines of a backup, in its order. It keeps no record: the history of a
+// machine says which backup it began with.
 type restorer struct {
 	connect.Options
 	to          *client.Client
 	maxReplicas int  // zero: no limit
 	isOriginal  bool // the cluster is the one that was saved, in the same history
+
+	existing map[string]*directory.Group // the machines of the cluster at the start
+	total    int                         // the number of machines in the backup
+	forming  []forming                   // oldest first
+	restored []*directory.Group
+	present  []string // the machines that an earlier run has restored
+	failed   []string
+	cause    error // of the first of those
+}
+
+// forming is a machine that is placed, and may not admit clients yet.
+type forming struct {
+	name    string
+	number  int // in the backup, from 1
+	meta    backup.Meta
+	isLarge bool
+	await   func(context.Context) (*directory.Group, error)
 }
 
 // restoredAll is the result of restore --all in JSON.
@@ -56,37 +82,92 @@ func (r *restorer) run(
 	if err := r.compare(ctx, b.history); err != nil {
 		return nil, err
 	}
-	result := restoredAll{Restored: []created{}, Present: []string{}}
-	var cause error
-	var failed []string
+	r.total, r.present = len(b.machines), []string{}
 	for i, m := range b.machines {
-		err := r.ensure(ctx, m, &result)
-		if err == nil {
-			continue
+		if err := r.add(ctx, m, i+1); err != nil {
+			return nil, err
 		}
-		if ctx.Err() != nil || errors.Is(err, client.ErrUnavailable) || core.IsDenied(err) ||
-			backupurl.StoreFailure(err) != nil {
-			return nil, connect.Summarize(err, fmt.Sprintf(
-				"stopped at machine %s, %d of %d; repeat the command to continue", m.Name, i+1,
-				len(b.machines)))
-		}
-		quote.Fprintf(r.Err, "machine %s was not restored: %v\n", m.Name, err)
-		cause, failed = cmp.Or(cause, err), append(failed, m.Name)
 	}
-	if len(result.Restored) > 0 {
+	if err := r.finish(ctx, 0); err != nil {
+		return nil, err
+	}
+	result := restoredAll{createdAll(ctx, r.Options, r.to, r.restored), r.present}
+	if len(r.restored) > 0 {
 		fmt.Fprintln(r.Err, datadir.CallsNote)
 	}
-	if cause != nil {
-		return nil, connect.Summarize(cause, fmt.Sprintf("%d of %d machines were not restored (%s)",
-			len(failed), len(b.machines), datadir.Some(failed)))
+	if r.cause != nil {
+		return nil, connect.Summarize(r.cause, fmt.Sprintf("%d of %d machines were not restored (%s)",
+			len(r.failed), r.total, datadir.Some(r.failed)))
 	}
 	return result, nil
 }
 
-// compare finds out how the cluster is related to the one that was saved.
+// add begins the restore of a machine, and waits until there is room for the next. An error ends
+// the command.
+func (r *restorer) add(ctx context.Context, m machineBackup, number int) error {
+	f, err := r.ensure(ctx, m)
+	switch {
+	case f != nil:
+		f.number = number
+		if r.forming = append(r.forming, *f); f.isLarge {
+			return r.finish(ctx, 0)
+		}
+		return r.finish(ctx, maxForming-1)
+	case err == nil:
+		return nil
+	case ctx.Err() == nil && !errors.Is(err, client.ErrUnavailable):
+		if earlier := r.finish(ctx, 0); earlier != nil { // so that the messages are in order
+			return earlier
+		}
+	}
+	return r.fail(ctx, m.Name, number, err)
+}
+
+// finish waits for the oldest machines that are forming, until only so many are left.
+func (r *restorer) finish(ctx context.Context, left int) error {
+	for len(r.forming) > left {
+		f := r.forming[0]
+		r.forming = r.forming[1:]
+		g, err := f.await(ctx)
+		if err != nil {
+			if err := r.fail(ctx, f.name, f.number, err); err != nil {
+				return err
+			}
+			continue
+		}
+		r.restored = append(r.restored, g)
+		quote.Fprintf(r.Err, "machine %s is restored as of %s, on nodes %s\n", f.name,
+			clock(f.meta.Taken), joined(g.Replicas))
+		warnOfKeys(r.Err, g.LostKeys)
+		warnOfTime(r.Err, f.name, f.meta)
+	}
+	return nil
+}
+
+// fail records the failure of a machine. It returns an error if the others would fail too.
+func (r *restorer) fail(ctx context.Context, name string, number int, err error) error {
+	if ctx.Err() != nil || errors.Is(err, client.ErrUnavailable) || core.IsDenied(err) ||
+		backupurl.StoreFailure(err) != nil {
+		return connect.Summarize(err, fmt.Sprintf(
+			"stopped at machine %s, %d of %d; repeat the command to continue", name, number, r.total))
+	}
+	quote.Fprintf(r.Err, "machine %s was not restored: %v\n", name, err)
+	r.cause, r.failed = cmp.Or(r.cause, err), append(r.failed, name)
+	return nil
+}
+
+// compare lists the machines of the cluster, and finds out how it is related to the one that was
+// saved.
 func (r *restorer) compare(ctx context.Context, saved core.HistoryID) error {
-	if _, err := r.to.Machines(ctx); err != nil { // it waits for a leader, who begins the history
+	d, err := r.to.Machines(ctx) // it waits for a leader, who begins the history
+	if err != nil {
 		return err
+	}
+	r.existing = map[string]*directory.Group{}
+	for _, g := range d.Groups {
+		if g.State == directory.Ready || g.State == directory.Creating && r.existing[g.Name] == nil {
+			r.existing[g.Name] = g
+		}
 	}
 	s, err := r.OfCluster().Open()
 	if err != nil {
@@ -105,24 +186,31 @@ func (r *restorer) compare(ctx context.Context, saved core.HistoryID) error {
 	return nil
 }
 
-// ensure restores a machine unless an earlier run has done so, and adds it to the result.
-func (r *restorer) ensure(ctx context.Context, m machineBackup, result *restoredAll) error {
-	g, err := r.find(ctx, m.Name)
+// ensure begins the restore of a machine. It returns nil if an earlier run has restored it.
+func (r *restorer) ensure(ctx context.Context, m machineBackup) (f *forming, err error) {
+	g := r.existing[m.Name]
+	if g != nil && g.State != directory.Ready {
+		g, err = r.find(ctx, m.Name)
+	}
 	if err == nil && g == nil {
-		if g, err = r.restore(ctx, m); err == nil {
-			result.Restored = append(result.Restored, createdOf(ctx, r.Options, r.to, g))
-			return nil
+		if f, err = r.begin(ctx, m); err == nil {
+			return f, nil
 		}
-		if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == directory.CodeExists {
+		if errors.Is(err, &core.Failure{Code: directory.CodeExists}) {
 			if other, failure := r.find(ctx, m.Name); other != nil || failure != nil {
 				g, err = other, failure // the request of an interrupted run may have come first
 			}
 		}
 	}
-	switch {
-	case err != nil:
-		return err
-	case m.History == 0 || g.History.After != m.History || m.Index != 0 && g.History.From != m.Index:
+	if err != nil {
+		return nil, err
+	}
+	return nil, r.accept(ctx, m, g)
+}
+
+// accept counts a machine of the cluster as restored, if it comes from the backup.
+func (r *restorer) accept(ctx context.Context, m machineBackup, g *directory.Group) error {
+	if m.History == 0 || g.History.After != m.History || m.Index != 0 && g.History.From != m.Index {
 		return &core.Failure{Code: directory.CodeExists, Message: fmt.Sprintf(
 			"a machine %s exists that does not come from this backup, and was left as it is", m.Name)}
 	}
@@ -137,7 +225,7 @@ func (r *restorer) ensure(ctx context.Context, m machineBackup, result *restored
 		}
 	}
 	quote.Fprintf(r.Err, "machine %s was restored before\n", m.Name)
-	result.Present = append(result.Present, m.Name)
+	r.present = append(r.present, m.Name)
 	return nil
 }
 
@@ -159,7 +247,8 @@ func (r *restorer) find(ctx context.Context, name string) (*directory.Group, err
 	}
 }
 
-func (r *restorer) restore(ctx context.Context, m machineBackup) (*directory.Group, error) {
+// begin uploads the backup of a machine.
+func (r *restorer) begin(ctx context.Context, m machineBackup) (*forming, error) {
 	if r.isOriginal {
 		return nil, fmt.Errorf("it was dropped after the backup; to bring it back, replace --all by %s",
 			m.Name)
@@ -174,17 +263,16 @@ func (r *restorer) restore(ctx context.Context, m machineBackup) (*directory.Gro
 		return nil, err
 	}
 	meter := progress.New(r.Err)
+	defer meter.Clear()
 	meter.Step("uploading "+m.Name, m.Bytes, progress.Bytes)
-	replicas := min(m.Replicas, cmp.Or(r.maxReplicas, m.Replicas))
-	g, err := client.RestoreMachineLike(ctx, r.to, m.Name, m.Like, replicas,
-		max(m.Replicas, m.Wanted), m.WantedLater, io.TeeReader(whole, meter))
-	meter.Clear()
+	counted := &io.LimitedReader{R: whole, N: math.MaxInt64} // scheduled backups have no m.Bytes
+	await, err := r.to.BeginRestore(ctx, client.RestoredMachine{
+		Name: m.Name, Like: m.Like, Replicas: min(m.Replicas, cmp.Or(r.maxReplicas, m.Replicas)),
+		Wanted: max(m.Replicas, m.Wanted), WantedLater: m.WantedLater,
+	}, io.TeeReader(counted, meter))
 	if err != nil {
 		return nil, err
 	}
-	quote.Fprintf(r.Err, "machine %s is restored as of %s, on nodes %s\n", m.Name, clock(meta.Taken),
-		joined(g.Replicas))
-	warnOfKeys(r.Err, g.LostKeys)
-	warnOfTime(r.Err, m.Name, meta)
-	return g, nil
+	isLarge := math.MaxInt64-counted.N > smallBackupBytes
+	return &forming{name: m.Name, meta: meta, isLarge: isLarge, await: await}, nil
 }
