@@ -45,7 +45,14 @@ func (s *site) restore(ctx context.Context) (string, error) {
 	for i, count := range got {
 		s.ledger.accounts[i].count.Store(count)
 	}
-	return figure, s.writeToAll(ctx, signUps)
+	if err := s.writeToAll(ctx, signUps); err != nil {
+		return "", err
+	}
+	isDropped, err := app.DropMachine(ctx, nameOf(0)) // its template is restored with it
+	if err == nil && !isDropped {
+		err = fmt.Errorf("%s was not there to drop", nameOf(0))
+	}
+	return figure, err
 }
 
 // restoreNodes starts a second cluster from the default machine of a backup.
