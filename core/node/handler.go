@@ -42,7 +42,8 @@ type Handler struct {
 	started   core.Instant // when announce was called
 	greetAt   core.Instant // when to greet next; zero: never
 	roleCheck core.Instant // when to check for groups without a leader next
-	queries   queryLoad    // of all groups
+	roleLines roleLines
+	queries   queryLoad // of all groups
 	large     largeResults
 	keeper    *session.Keeper
 	relieveAt core.Instant // when to ask the keeper next

@@ -26,6 +26,16 @@ const (
 // elections that never end would fill the disk.
 const maxRoleLines = 10
 
+// maxSharedRoleLines bounds those lines of all groups but core.DefaultGroup together, for each of
+// the levels Info and Warn. The failure of a node changes the leaders of hundreds of groups.
+const maxSharedRoleLines = 30
+
+// roleLines counts the lines that maxSharedRoleLines bounds, including suppressed ones.
+type roleLines struct {
+	period      core.Instant // when the first of them was logged
+	info, warns int
+}
+
 // leadership is what has been logged and reported about the leader of a group.
 //
 // Invariants:
@@ -124,8 +134,45 @@ func (h *Handler) logLeadership(s *leadership, what string, attributes ...any) {
 	case s.warned:
 		level = slog.LevelWarn
 	}
-	h.config.Log.Log(context.Background(), level, what,
-		append([]any{"group", s.group, "term", s.last.Term}, attributes...)...)
+	if h.admitRoleLine(s.group, level) {
+		h.config.Log.Log(context.Background(), level, what,
+			append([]any{"group", s.group, "term", s.last.Term}, attributes...)...)
+	}
+}
+
+// admitRoleLine counts a line about the leader of a group, and reports whether to log it.
+func (h *Handler) admitRoleLine(g core.GroupID, level slog.Level) bool {
+	if g == core.DefaultGroup {
+		return true
+	}
+	l := &h.roleLines
+	if l.info+l.warns == 0 {
+		l.period = h.now
+	}
+	n := &l.info
+	if level >= slog.LevelWarn {
+		n = &l.warns
+	}
+	*n++
+	return *n <= maxSharedRoleLines
+}
+
+// endRolePeriod logs how many lines admitRoleLine has suppressed, once their period is over.
+func (h *Handler) endRolePeriod() {
+	l := &h.roleLines
+	if h.now-l.period < rolePeriod {
+		return
+	}
+	info, warns := max(l.info-maxSharedRoleLines, 0), max(l.warns-maxSharedRoleLines, 0)
+	*l = roleLines{}
+	level := slog.LevelInfo
+	if warns > 0 {
+		level = slog.LevelWarn
+	}
+	if info+warns > 0 {
+		h.config.Log.Log(context.Background(), level, "further messages about the leaders of machines "+
+			"were suppressed in the last minute", "messages", info+warns, "warnings", warns)
+	}
 }
 
 // lossReason returns why this node no longer leads.
@@ -155,6 +202,7 @@ func (h *Handler) warnLeaderless() {
 		return
 	}
 	h.roleCheck = h.now + 1e9
+	h.endRolePeriod()
 	for _, m := range h.machines {
 		s := &m.leadership
 		if m.drained != nil || s.since == 0 || s.warned || h.now-s.since < leaderlessTime {
@@ -162,6 +210,8 @@ func (h *Handler) warnLeaderless() {
 		}
 		switch status := h.engine.StatusOf(s.group); {
 		case status.Role == "removed":
+		case !h.admitRoleLine(s.group, slog.LevelWarn):
+			s.warned = true
 		case h.config.IsUnplaced != nil && h.config.IsUnplaced(s.group):
 			s.warned = true
 			h.config.Log.Warn("this replica serves no client: its machine is placed on other nodes",

@@ -90,3 +90,22 @@ func TestLeadingIsReportedBetweenFirstEntryAndLoss(t *testing.T) {
 		t.Errorf("got %v after node %d has failed", leading, next.id)
 	}
 }
+
+// TestLogOfLeadershipIsBoundedForManyGroups changes the leaders of 600 groups at once.
+func TestLogOfLeadershipIsBoundedForManyGroups(t *testing.T) {
+	w := newWorld(t, 5, 1)
+	w.awaitLeader()
+	log := w.watch()
+	h := w.hosts[0].handler
+	for g := range core.GroupID(600) {
+		h.logLeadership(&leadership{group: 10 + g}, "became follower")
+	}
+	h.logLeadership(&leadership{group: 10, warned: true}, "lost leadership")
+	h.logLeadership(&leadership{group: core.DefaultGroup}, "became leader")
+	w.sleep(2 * minute)
+	if log.count("INFO became follower") != maxSharedRoleLines ||
+		log.count("WARN lost leadership") != 1 || log.count("INFO became leader") != 1 ||
+		log.count("INFO further messages", fmt.Sprint("messages=", 600-maxSharedRoleLines)) != 1 {
+		t.Errorf("got:\n%s", strings.Join(log.lines, "\n"))
+	}
+}
