@@ -17,8 +17,8 @@ type machines struct {
 	holding   func() directory.Holding
 	meters    sync.Map // core.GroupID to *scripting.Meter
 
-	mu       sync.Mutex // for replacing requests
-	requests atomic.Pointer[map[core.GroupID]*requestCounts]
+	mu       sync.RWMutex
+	requests map[core.GroupID]*requestCounts
 }
 
 type requestCounts [len(kindNames)]atomic.Uint64
@@ -58,7 +58,10 @@ func (ms *machines) nameOf(id core.GroupID) string {
 
 // count counts a request. A group that the directory lacks gets no counter: clients can name any.
 func (ms *machines) count(g core.GroupID, k kind) {
-	if counts := ms.counts()[g]; counts != nil {
+	ms.mu.RLock()
+	counts := ms.requests[g]
+	ms.mu.RUnlock()
+	if counts != nil {
 		counts[k].Add(1)
 		return
 	}
@@ -67,18 +70,23 @@ func (ms *machines) count(g core.GroupID, k kind) {
 	}
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
-	d, next := ms.directory(), map[core.GroupID]*requestCounts{g: {}}
-	maps.Copy(next, ms.counts())
-	next[g][k].Add(1)
-	maps.DeleteFunc(next, func(g core.GroupID, _ *requestCounts) bool { return d.Group(g) == nil })
-	ms.requests.Store(&next)
+	// Waiting until half of the counters are of deleted groups keeps the cost for each constant.
+	if d := ms.directory(); len(ms.requests) >= 2*len(d.Groups) {
+		maps.DeleteFunc(ms.requests, func(g core.GroupID, _ *requestCounts) bool {
+			return d.Group(g) == nil
+		})
+	}
+	if ms.requests[g] == nil {
+		ms.requests[g] = &requestCounts{}
+	}
+	ms.requests[g][k].Add(1)
 }
 
+// counts returns the counters in a map of the caller.
 func (ms *machines) counts() map[core.GroupID]*requestCounts {
-	if all := ms.requests.Load(); all != nil {
-		return *all
-	}
-	return nil
+	ms.mu.RLock()
+	defer ms.mu.RUnlock()
+	return maps.Clone(ms.requests)
 }
 
 // collect adds the metrics of the machines that are Ready, no two of which have the same name.

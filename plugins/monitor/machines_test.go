@@ -73,3 +73,25 @@ func TestSeriesOfMachineEndWithItsDrop(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeMetricsLeaveOutOtherMachines(t *testing.T) {
+	m := newMonitor(t, Config{Node: 1})
+	withMachines(t, m, 1000)
+	text, err := m.NodeMetrics()
+	if got := string(text); err != nil || strings.Contains(got, `machine="m`) ||
+		!strings.Contains(got, "tidelock_requests_total") {
+		t.Errorf("got %v:\n%s", err, text)
+	}
+}
+
+func TestCountersOfDeletedMachinesAreFreedWithoutScrapes(t *testing.T) {
+	m := newMonitor(t, Config{Node: 1})
+	d := withMachines(t, m, 10)
+	for id := core.GroupID(20); id < 4000; id++ {
+		d.Groups = append(d.Groups[1:], &directory.Group{ID: id})
+		m.machines.count(id, 0)
+	}
+	if counts := m.machines.counts(); len(counts) > 20 || counts[3990][0].Load() != 1 {
+		t.Errorf("got %d counters for 10 machines", len(counts))
+	}
+}

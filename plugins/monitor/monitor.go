@@ -63,6 +63,7 @@ func New(c Config) (*Monitor, error) {
 	m := &Monitor{
 		config: c, registry: prometheus.NewRegistry(), clock: node.NewClock(), timeline: &timeline{},
 		recent: recent{indexes: map[string]int{}}, sampled: prometheus.NewRegistry(),
+		machines: machines{requests: map[core.GroupID]*requestCounts{}},
 	}
 	m.register(collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -112,7 +113,7 @@ func (m *Monitor) Attach(n *node.Node, machine core.StateMachine, status func() 
 // to take the samples of Recent.
 func (m *Monitor) CountConnections(count func() (open, limit int)) {
 	if m.config.KeepsRecent {
-		defer m.recent.start(func() ([]byte, error) { return textOf(m.sampled) })
+		defer m.recent.start(m.NodeMetrics)
 	}
 	m.onScrape(func(s scrape) {
 		open, limit := count()
@@ -123,6 +124,10 @@ func (m *Monitor) CountConnections(count func() (open, limit int)) {
 
 // Metrics implements plugins.Monitor.
 func (m *Monitor) Metrics() ([]byte, error) { return textOf(m.registry) }
+
+// NodeMetrics is Metrics without those of named machines, of functions and of the program, so its
+// cost does not depend on the number of machines.
+func (m *Monitor) NodeMetrics() ([]byte, error) { return textOf(m.sampled) }
 
 func textOf(r *prometheus.Registry) ([]byte, error) {
 	families, err := r.Gather()
