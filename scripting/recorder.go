@@ -29,6 +29,9 @@ func (r Recorder) Replay(last core.Index) { r.r.Replay(last) }
 // Tick sets the time of the queries that follow. It is called several times a second.
 func (r Recorder) Tick(now time.Time) { r.r.Tick(now) }
 
+// ScriptAge returns how long the machine has run its script in this process, or zero.
+func (r Recorder) ScriptAge() time.Duration { return r.r.ScriptAge() }
+
 // Functions returns the counts of this replica, by name and kind.
 func (r Recorder) Functions() []FunctionStatistics { return r.r.Functions() }
 

@@ -149,6 +149,10 @@ type Replica struct {
 
 	HasPublicCommands bool `json:"has_public_commands,omitempty"`
 
+	// ScriptAgeMS is how long the replica has run its script since the node started. Versions before
+	// 0.7 report none.
+	ScriptAgeMS int64 `json:"script_age_ms,omitempty"`
+
 	// Replaced is the damage of an earlier replica, if that was deleted in the last 10 minutes.
 	Replaced string `json:"replaced,omitempty"`
 }

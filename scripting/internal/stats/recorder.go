@@ -32,6 +32,8 @@ type Recorder struct {
 	installed core.Index
 	rows      map[key]*row
 	lines     lines
+
+	installedAt time.Time // when this process began to run the script of installed
 }
 
 // row has the statistics of a function.
@@ -78,11 +80,21 @@ func (r *Recorder) Install(s Script, index core.Index) {
 	if index <= r.installed { // the state was set back, and the entries are applied again
 		return
 	}
-	r.installed = index
+	r.installed, r.installedAt = index, time.Now()
 	maps.DeleteFunc(r.rows, func(k key, w *row) bool {
 		w.health = health{}
 		return k.name != Other && !s.Declares(k.kind, k.name)
 	})
+}
+
+// ScriptAge returns the time since Install has named the running script, or zero.
+func (r *Recorder) ScriptAge() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.installed == 0 {
+		return 0
+	}
+	return time.Since(r.installedAt)
 }
 
 // Restore says that the state is now that of a snapshot. If the replica has not applied all entries

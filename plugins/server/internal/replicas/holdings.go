@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 const notOpenYet = "it is not open yet"
@@ -71,7 +73,16 @@ func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Rep
 		Timers: status.Timers, ScriptWebhooks: status.ScriptWebhooks, HasRoutes: status.HasRoutes,
 		HasPublicCommands: status.HasPublicCommands,
 		TimeZones:         status.TimeZones,
+		ScriptAgeMS:       r.scriptAge().Milliseconds(),
 	}
+}
+
+// scriptAge returns how long an open replica has run its script, or zero.
+func (r *Replica) scriptAge() time.Duration {
+	if m, ok := r.made.(*scripting.Machine); ok {
+		return m.Recorder().ScriptAge()
+	}
+	return 0
 }
 
 // lastTerm returns directory.Replica.LastTerm.
