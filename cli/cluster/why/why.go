@@ -134,7 +134,7 @@ func printReport(w io.Writer, r diagnose.Report) error {
 	for _, what := range r.Unchecked {
 		quote.Fprintf(&b, "not checked: %s\n", what)
 	}
-	for _, f := range r.Findings {
+	for _, f := range diagnose.Fold(r.Findings) {
 		quote.Fprintf(&b, "\n%s %s: %s\n", f.Severity, f.Cause, f.Text)
 		for _, line := range f.Evidence {
 			quote.Fprintf(&b, "  seen  %s\n", line)

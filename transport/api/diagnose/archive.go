@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
@@ -66,9 +65,7 @@ func notRestored(v *View) []Finding {
 	var missing []string
 	for _, r := range v.answered() {
 		names := slices.DeleteFunc(slices.Clone(r.Node.Status.Unrestored), func(name string) bool {
-			return slices.ContainsFunc(v.machines, func(m *machine) bool {
-				return m.group.Name == name && m.group.State == directory.Ready
-			})
+			return v.machine(name) != nil
 		})
 		if len(names) > 0 {
 			about, missing = append(about, r), append(missing, names...)

@@ -312,13 +312,12 @@ func (a adviser) adviseOnRemoved(r *Replica) {
 	}
 	var needed, unlisted []string
 	for _, own := range held.Replicas {
-		at := slices.IndexFunc(v.machines, func(m *machine) bool { return m.group.ID == own.Group })
-		switch {
-		case at < 0:
+		switch m := v.byGroup[own.Group]; {
+		case m == nil:
 			unlisted = append(unlisted, nameOf(own))
-		case v.machines[at].worksWithout(r.ID):
+		case m.worksWithout(r.ID):
 		default:
-			needed = append(needed, v.machines[at].group.Name)
+			needed = append(needed, m.group.Name)
 		}
 	}
 	switch {

@@ -178,11 +178,20 @@ func machinesWithoutQuorum(v *View) []Finding {
 	return f.end("no quorum: too few replicas of %s answer here", nil)
 }
 
-// machine returns the machine with a name.
+// machine returns the machine with a name, or nil.
 func (v *View) machine(name string) *machine {
-	return v.machines[slices.IndexFunc(v.machines, func(m *machine) bool {
-		return m.group.Name == name
-	})]
+	if from := v.machinesFrom(name); len(from) > 0 && from[0].group.Name == name {
+		return from[0]
+	}
+	return nil
+}
+
+// machinesFrom returns the machines whose names are not below one.
+func (v *View) machinesFrom(name string) []*machine {
+	at, _ := slices.BinarySearchFunc(v.machines, name, func(m *machine, name string) int {
+		return strings.Compare(m.group.Name, name)
+	})
+	return v.machines[at:]
 }
 
 var causeMachineNoLeader = declareCause(cause{

@@ -21,7 +21,10 @@ type hosting struct {
 	outside []directory.Holding // of node 4, which is no member
 }
 
-func newHosting() *hosting {
+func newHosting() *hosting { return hostingOf(7) }
+
+// hostingOf is newHosting for any number of machines.
+func hostingOf(machines int) *hosting {
 	h := &hosting{nodes: healthyNodes()}
 	h.Directory = &directory.Directory{Index: 1}
 	for _, n := range h.nodes {
@@ -32,7 +35,7 @@ func newHosting() *hosting {
 		h.Directory.Nodes = append(h.Directory.Nodes, directory.Node{ID: n.ID})
 		h.Nodes = append(h.Nodes, directory.Holding{Node: n.ID})
 	}
-	for i := range 7 {
+	for i := range machines {
 		g := &directory.Group{
 			ID: core.GroupID(10 + i), Name: fmt.Sprint("m", i), State: directory.Ready,
 			Replicas: []core.NodeID{1, 2, 3},

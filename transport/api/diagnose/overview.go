@@ -11,13 +11,12 @@ import (
 // each replica, and the findings about the machine and its nodes. Errors: core.ErrNoMachine, and
 // core.ErrBusy if the survey has failed.
 func (v *View) OverviewOf(name string) (Overview, error) {
-	at := slices.IndexFunc(v.machines, func(m *machine) bool { return m.group.Name == name })
+	m := v.machine(name)
 	if v.surveyErr != nil {
 		return Overview{}, fmt.Errorf("%w: survey the machines: %v", core.ErrBusy, v.surveyErr)
-	} else if at < 0 {
+	} else if m == nil {
 		return Overview{}, fmt.Errorf("%w: %.64s", core.ErrNoMachine, name)
 	}
-	m := v.machines[at]
 	findings := v.findingsOf(m)
 	s := Overview{
 		Healthy: Healthy(findings), Headline: "machine " + name + ": " + m.ownSummary(),

@@ -40,9 +40,8 @@ func (v *View) obstacle(g *directory.Group, id core.NodeID) string {
 				return fmt.Sprintf("the disk of node %d is %s", id, d.State)
 			}
 		}
-		i := slices.IndexFunc(h.Replicas, func(r directory.Replica) bool { return r.Group == g.ID })
-		if i >= 0 && h.Replicas[i].Error != "" {
-			return fmt.Sprintf("node %d: %s", id, h.Replicas[i].Error)
+		if r := v.surveyed[replicaID{g.ID, id}]; r != nil && r.Error != "" {
+			return fmt.Sprintf("node %d: %s", id, r.Error)
 		}
 		return ""
 	}
@@ -286,10 +285,8 @@ func (a adviser) canDrain(id core.NodeID) bool {
 // movedFrom returns the machine of a group if its leader confirms that a node is not a member, and
 // otherwise nil.
 func (v *View) movedFrom(g core.GroupID, id core.NodeID) *machine {
-	for _, m := range v.machines {
-		if m.group.ID == g && m.Leader != nil && !m.isMember(id) {
-			return m
-		}
+	if m := v.byGroup[g]; m != nil && m.Leader != nil && !m.isMember(id) {
+		return m
 	}
 	return nil
 }

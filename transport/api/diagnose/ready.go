@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -67,15 +66,37 @@ func unready(r *Replica) string {
 	return r.Group.Unready
 }
 
-// explainsUnready reports whether one of some findings says why a node does not serve a machine.
-// The name of the default machine is empty.
-func explainsUnready(findings []Finding, id core.NodeID, machine string) bool {
-	return slices.ContainsFunc(findings, func(f Finding) bool {
-		isOfMachine := machine == "" || f.cause().scope == ofNodes ||
-			slices.Contains(f.Machines, machine)
-		return isOfMachine && slices.Contains(f.Nodes, id) &&
-			(f.Severity == Error || f.cause().explainsUnready)
-	})
+// explained has the replicas for which a finding says why they do not serve.
+type explained map[explainedKey]bool
+
+type explainedKey struct {
+	node    core.NodeID
+	machine string // empty: the default machine; "*": all
+}
+
+func explainedBy(findings []Finding) explained {
+	e := explained{}
+	for _, f := range findings {
+		if f.Severity != Error && !f.cause().explainsUnready {
+			continue
+		}
+		for _, id := range f.Nodes {
+			e[explainedKey{id, ""}] = true
+			if f.cause().scope == ofNodes {
+				e[explainedKey{id, "*"}] = true
+			}
+			for _, name := range f.Machines {
+				e[explainedKey{id, name}] = true
+			}
+		}
+	}
+	return e
+}
+
+// has reports whether a finding says why a node does not serve a machine. The name of the default
+// machine is empty.
+func (e explained) has(id core.NodeID, machine string) bool {
+	return e[explainedKey{id, machine}] || e[explainedKey{id, "*"}]
 }
 
 var causeNotReady = declareCause(cause{
@@ -91,8 +112,9 @@ func (v *View) notReady(others []Finding) (list []Finding) {
 	if !v.isLed() {
 		return nil // the other findings say why there is none
 	}
+	known := explainedBy(others)
 	for _, r := range v.answered() {
-		if unready(r) == "" || explainsUnready(others, r.ID, "") {
+		if unready(r) == "" || known.has(r.ID, "") {
 			continue
 		}
 		f := r.finding(Warning, causeNotReady, "requests at node %d would fail now", r.ID)
@@ -114,13 +136,14 @@ var causeReplicaNotReady = declareCause(cause{
 // requests on while its own replica catches up.
 func (v *View) replicasNotReady(others []Finding) []Finding {
 	f := newMerged(Warning, causeReplicaNotReady)
+	known := explainedBy(others)
 	var first *Replica
 	for _, m := range v.machines {
 		if m.Leader == nil || m.group.IsMoving() {
 			continue
 		}
 		for _, r := range m.answered() {
-			if r.isVoter() && r.Group.Unready != "" && !explainsUnready(others, r.ID, m.group.Name) {
+			if r.isVoter() && r.Group.Unready != "" && !known.has(r.ID, m.group.Name) {
 				f.add(m.group.Name, []core.NodeID{r.ID}, "node %d: %s", r.ID, r.Group.Unready)
 				first = cmp.Or(first, r)
 			}

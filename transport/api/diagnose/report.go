@@ -149,10 +149,8 @@ func (v *View) row(r *Replica) Row {
 func causes(findings []Finding, id core.NodeID) []string {
 	list := []string{}
 	for _, f := range findings {
-		for _, about := range f.Nodes {
-			if about == id && (len(list) == 0 || list[len(list)-1] != f.Cause) {
-				list = append(list, f.Cause)
-			}
+		if slices.Contains(f.Nodes, id) && !slices.Contains(list, f.Cause) {
+			list = append(list, f.Cause)
 		}
 	}
 	return list

@@ -79,7 +79,7 @@ func (v *View) surveyAt(r *Replica, ask AskFunc) {
 		if v.Leader != nil && slices.ContainsFunc(census.Nodes, func(h directory.Holding) bool {
 			return h.Error == "" && !v.isMember(h.Node)
 		}) {
-			v.census, v.machines, v.surveyErr = nil, nil, errOutsider
+			v.census, v.machines, v.byGroup, v.surveyErr = nil, nil, nil, errOutsider
 			return
 		}
 		v.CompleteCensus(census, ask)
@@ -131,10 +131,17 @@ type machine struct {
 	isUnknown bool
 }
 
+// replicaID identifies a replica in a census.
+type replicaID struct {
+	group core.GroupID
+	node  core.NodeID
+}
+
 // setCensus makes a machine of each group that is Ready, in the order of their names.
 func (v *View) setCensus(c *directory.Census) {
 	v.census, v.surveyErr, v.machines = c, nil, nil
 	byGroup := map[core.GroupID]*machine{}
+	v.byGroup, v.surveyed = byGroup, map[replicaID]*directory.Replica{}
 	for _, g := range c.Directory.Groups {
 		if g.State == directory.Ready {
 			byGroup[g.ID] = &machine{
@@ -148,6 +155,7 @@ func (v *View) setCensus(c *directory.Census) {
 	for _, h := range c.Nodes {
 		for i := range h.Replicas {
 			r := &h.Replicas[i]
+			v.surveyed[replicaID{r.Group, h.Node}] = r
 			switch m := byGroup[r.Group]; {
 			case m == nil || !isHolder(m.group, h.Node):
 			case r.Error != "":

@@ -33,8 +33,11 @@ type View struct {
 
 	census    *directory.Census // nil: no survey, or it failed
 	surveyErr error
-	machines  []*machine
-	cluster   *View // in the view of a machine: that of its nodes, which knows their links
+	machines  []*machine // ascending by name
+	cluster   *View      // in the view of a machine: that of its nodes, which knows their links
+
+	byGroup  map[core.GroupID]*machine        // of machines
+	surveyed map[replicaID]*directory.Replica // of census
 
 	outside map[core.NodeID]directory.Holding // of the nodes that answer, and are no members
 	held    map[*Node]directory.Holding       // of those, and of all in Foreign

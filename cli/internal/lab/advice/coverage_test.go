@@ -26,6 +26,7 @@ var notAdvised = map[string]string{
 	"all nodes share these settings": "wrong_cluster other_machine wrong_transport tls_mismatch " +
 		"tls_optional issuers_differ zone_missing shared_zone script_mismatch",
 	"the network in memory has only addresses on loopback":      "unresolved_name open_peer_port",
+	"it needs a fleet; a test of package whole cures it":        "script_versions_differ",
 	"TestForkedSeeds cures it":                                  "other_entries quarantined",
 	"it needs faulty memory, or a fork while a replica is down": "diverged",
 	"it needs another program, as in changed-library":           "replay_differs digest_changed",

@@ -8,7 +8,7 @@ var advice = []Mutant{
 	{
 		Name: "advice: the only copy on a removed node may be deleted",
 		File: "transport/api/diagnose/losses.go", Parts: "data-losses", Rule: "kept",
-		Old: "case v.machines[at].worksWithout(r.ID):", New: "case at >= 0:",
+		Old: "case m.worksWithout(r.ID):", New: "case m != nil:",
 	}, {
 		Name: "advice: a removed node that is asked alone offers to delete its data",
 		File: "transport/api/diagnose/losses.go", Parts: "data-losses", Rule: "kept",

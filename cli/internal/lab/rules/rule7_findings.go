@@ -45,6 +45,8 @@ const (
 	stampError = time.Duration(core.MaxClockError) + time.Second
 	// clockError is the least error of a clock that cluster why has to report.
 	clockError = 4 * time.Second
+	// mixedTime is the least time for which versions must differ before that is a finding.
+	mixedTime = 15 * time.Minute
 )
 
 // scene is a report with the truth about it.
@@ -81,6 +83,9 @@ var causes = map[string]func(s scene, nodes []core.NodeID) bool{
 	},
 	"script_mismatch": func(s scene, _ []core.NodeID) bool {
 		return len(s.Pushes) > 0 && !s.Pushes[0].After(s.End)
+	},
+	"script_versions_differ": func(s scene, _ []core.NodeID) bool {
+		return s.End.Sub(s.Start) >= mixedTime // parts push to machines of their own
 	},
 	"machine_no_quorum": hasFault, "machine_no_leader": hasFault, "survey_failed": hasFault,
 	"replica_not_ready": func(s scene, nodes []core.NodeID) bool {
