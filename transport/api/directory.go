@@ -5,15 +5,19 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
 // machineList is the answer of Cluster.Machines. Its JSON form is stable.
 type machineList struct {
-	Machines []listedMachine `json:"machines"` // the default one, then by name
+	Machines []listedMachine `json:"machines"` // by default the default one, then by name
+
+	Total   int                    `json:"total"`   // machines of the cluster
+	Matched int                    `json:"matched"` // those that pass the filters, before the limit
+	Scripts []diagnose.ScriptCount `json:"scripts"` // of the matched ones
 }
 
 // listedMachine is a machine with its placement.
@@ -30,6 +34,10 @@ type listedMachine struct {
 	Size         int64             `json:"size,omitempty"`
 	MaxSize      int64             `json:"max_size,omitempty"`
 	EventBytes   int64             `json:"event_bytes,omitempty"`
+	Script       string            `json:"script,omitempty"` // core.GroupStatus.Machine
+	diagnose.ScriptID
+
+	Like string `json:"like,omitempty"`
 
 	applied core.Index // of Size
 	term    core.Term  // the term of Leader
@@ -38,6 +46,13 @@ type listedMachine struct {
 // Machines lists the machines of the cluster in JSON. The list has all changes that were
 // acknowledged before, unless isStale.
 func (c Cluster) Machines(ctx context.Context, isStale bool) ([]byte, error) {
+	return c.SelectMachines(ctx, isStale, diagnose.Selection{})
+}
+
+// SelectMachines is Machines for some machines, in some order.
+func (c Cluster) SelectMachines(
+	ctx context.Context, isStale bool, selection diagnose.Selection,
+) ([]byte, error) {
 	return c.status(ctx, func(s core.NodeStatus) ([]byte, error) {
 		g, _ := s.Group(core.DefaultGroup)
 		first := listedMachine{
@@ -47,21 +62,37 @@ func (c Cluster) Machines(ctx context.Context, isStale bool) ([]byte, error) {
 		for _, m := range g.Members {
 			first.Replicas = append(first.Replicas, m.ID)
 		}
-		list := machineList{[]listedMachine{first}}
+		all := []listedMachine{first}
 		// Below that level there is no directory, and nodes may not know the request.
-		if g.FeatureLevel < core.LevelDirectory {
-			return marshal(list)
+		if g.FeatureLevel >= core.LevelDirectory {
+			others, err := c.otherMachines(isStale)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, others...)
 		}
-		others, err := c.otherMachines(isStale)
-		if err != nil {
-			return nil, err
-		}
-		list.Machines = append(list.Machines, others...)
-		return marshal(list)
+		shown, matched := diagnose.Select(selection, all, listedMachine.listed)
+		return marshal(machineList{shown, len(all), len(matched), diagnose.CountScripts(matched)})
 	})
 }
 
-// otherMachines returns the machines of the directory, by name.
+// listed returns what a diagnose.Selection reads.
+func (m listedMachine) listed() diagnose.Listed {
+	l := diagnose.Listed{
+		Name: m.Name, State: string(m.State), IsDegraded: len(m.Silent) > 0, Replicas: m.Replicas,
+		Leader: m.Leader, Script: m.ScriptID, Size: m.Size,
+	}
+	switch {
+	case m.State != directory.Ready:
+	case m.Leader == 0:
+		l.State = "leaderless"
+	case m.Moving:
+		l.State = "moving"
+	}
+	return l
+}
+
+// otherMachines returns the machines of the directory.
 func (c Cluster) otherMachines(isStale bool) (list []listedMachine, err error) {
 	var d directory.Directory
 	var census directory.Census
@@ -80,7 +111,7 @@ func (c Cluster) otherMachines(isStale bool) (list []listedMachine, err error) {
 		at[g.ID] = len(list)
 		list = append(list, listedMachine{
 			Name: g.Name, State: g.State, Replicas: g.Replicas, Moving: g.IsMoving(),
-			Silent: slices.Clone(g.Replicas),
+			Silent: slices.Clone(g.Replicas), Like: g.Like,
 		})
 	}
 	for _, h := range census.Nodes {
@@ -90,7 +121,6 @@ func (c Cluster) otherMachines(isStale bool) (list []listedMachine, err error) {
 			}
 		}
 	}
-	slices.SortFunc(list, func(a, b listedMachine) int { return strings.Compare(a.Name, b.Name) })
 	return list, nil
 }
 
@@ -103,11 +133,11 @@ func (m *listedMachine) add(node core.NodeID, g core.GroupStatus) {
 	m.measure(g)
 }
 
-// measure takes the level and the size from a replica, unless another is further.
+// measure takes the level, the size and the script from a replica, unless another is further.
 func (m *listedMachine) measure(g core.GroupStatus) {
 	if g.AppliedIndex > m.applied {
 		m.applied, m.FeatureLevel, m.Size, m.MaxSize = g.AppliedIndex, g.FeatureLevel, g.Size, g.MaxSize
-		m.EventBytes = g.EventBytes
+		m.EventBytes, m.Script, m.ScriptID = g.EventBytes, g.Machine, diagnose.ParseScriptID(g.Machine)
 	}
 }
 

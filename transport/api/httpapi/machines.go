@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
 // machinesPath begins the paths that name a machine.
@@ -81,13 +82,17 @@ func (r route) onMachine(x *exchange) (err error) {
 	return x.machine.Guarded(ctx, r.pattern, func() error { return r.handle(x) })
 }
 
-// listMachines answers with the machines of the cluster, their replicas and leaders.
+// listMachines answers with the machines that the parameters select.
 func (x *exchange) listMachines() error {
-	if err := x.only(); err != nil {
+	if err := x.only(diagnose.SelectionParameters...); err != nil {
 		return err
 	}
+	selection, err := diagnose.ParseSelection(x.params.Get)
+	if err != nil {
+		return api.Malformed("%v", err)
+	}
 	isStale := x.options.Level == core.Stale
-	list, err := x.cluster().Machines(x.request.Context(), isStale)
+	list, err := x.cluster().SelectMachines(x.request.Context(), isStale, selection)
 	if err != nil {
 		return err
 	}

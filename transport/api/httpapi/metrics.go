@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
@@ -20,6 +21,14 @@ const (
 	countWait = time.Second
 	// maxCountAge is the age up to which it can: two of the default intervals of Prometheus.
 	maxCountAge = 2 * time.Minute
+
+	// surveyRate bounds the bytes of surveys that scrapes cause in a second. A survey reads the status
+	// of every replica, about 2 MiB for 1,000 machines, so its counts are reused for a while.
+	surveyRate = 32 << 10
+	// minReuse is the least time for which they are, so that a small cluster reuses none.
+	minReuse = 5 * time.Second
+	// maxReuse is the longest. It is below maxCountAge.
+	maxReuse = time.Minute
 )
 
 const findingsHeader = `# HELP tidelock_findings Findings of cluster why, as this node sees them.
@@ -32,7 +41,13 @@ func (x *exchange) metrics() error {
 	if err := x.checkMonitor(); err != nil {
 		return err
 	}
-	body, err := x.server.node.Monitor.Metrics()
+	gather := x.server.node.Monitor.Metrics
+	if x.request.URL.Query().Get("machines") == "false" {
+		if m, ok := x.server.node.Monitor.(interface{ NodeMetrics() ([]byte, error) }); ok {
+			gather = m.NodeMetrics
+		}
+	}
+	body, err := gather()
 	if err != nil {
 		return err
 	}
@@ -52,10 +67,17 @@ func (x *exchange) appendFindings(dst []byte) []byte {
 	ctx, cancel := context.WithTimeout(x.request.Context(), limit*3/4)
 	defer cancel()
 	survey := x.branch(ctx, x.options) // it may outlast x
-	counts := x.server.findings.get(ctx, func(ctx context.Context) []diagnose.Count {
+	counts := x.server.findings.get(ctx, func(ctx context.Context) ([]diagnose.Count, int) {
 		defer survey.hold.Release()
 		survey.request = survey.request.WithContext(ctx)
-		return survey.cluster().CountFindings(ctx)
+		c, size := survey.cluster(), 0
+		c.Submit = func(kind core.RequestKind, data []byte) (core.Reply, error) {
+			reply, err := survey.do(kind, data)
+			size = max(size, len(reply.Result.Value))
+			return reply, err
+		}
+		counts := c.CountFindings(ctx)
+		return counts, size
 	})
 	dst = append(dst, findingsHeader...)
 	for _, c := range counts {
@@ -72,16 +94,19 @@ type findingCounts struct {
 	mu       sync.Mutex
 	last     []diagnose.Count
 	lastAt   time.Time
+	reuse    time.Duration // from lastAt on, in which no survey begins
 	done     chan struct{} // closed at the end of the running survey; nil: none runs
 	cancel   func()        // of that survey
 	isClosed bool
 }
 
-// get starts count with the values of ctx, unless a survey runs. It returns the result of the
-// survey or, if that takes too long, the last one. It returns nil if there is no recent one.
-func (f *findingCounts) get(
-	ctx context.Context, count func(context.Context) []diagnose.Count,
-) []diagnose.Count {
+// countFunc runs a survey. It returns the counts, and the size of the survey in bytes.
+type countFunc func(context.Context) (counts []diagnose.Count, size int)
+
+// get starts count with the values of ctx, unless a survey runs or the last one is reused. It
+// returns the result of the survey or, if that takes too long, the last one. It returns nil if
+// there is no recent one.
+func (f *findingCounts) get(ctx context.Context, count countFunc) []diagnose.Count {
 	if done := f.start(context.WithoutCancel(ctx), count); done != nil {
 		var enough <-chan time.Time
 		if f.recent(countWait) != nil {
@@ -106,23 +131,22 @@ func (f *findingCounts) recent(wait time.Duration) []diagnose.Count {
 	return f.last
 }
 
-// start returns done of the running survey, or nil after close.
-func (f *findingCounts) start(
-	ctx context.Context, count func(context.Context) []diagnose.Count,
-) <-chan struct{} {
+// start returns done of the running survey, or nil if none is to run.
+func (f *findingCounts) start(ctx context.Context, count countFunc) <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.done != nil || f.isClosed {
+	if f.done != nil || f.isClosed || time.Since(f.lastAt) < f.reuse {
 		return f.done
 	}
 	ctx, f.cancel = context.WithTimeout(ctx, countTime)
 	f.done = make(chan struct{})
 	go func() { // ends with ctx; close waits for it
-		counts := count(ctx)
+		counts, size := count(ctx)
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if !f.isClosed {
 			f.last, f.lastAt = counts, time.Now()
+			f.reuse = min(time.Duration(size/surveyRate)*time.Second, maxReuse).Truncate(minReuse)
 		}
 		f.cancel()
 		close(f.done)

@@ -30,12 +30,12 @@ func TestSlowSurveyDelaysOnlyAScrapeWithoutRecentCounts(t *testing.T) {
 			<-time.After(c.pause)
 			began := time.Now()
 			ctx, cancel := context.WithTimeout(t.Context(), c.limit)
-			counts := f.get(ctx, func(ctx context.Context) []diagnose.Count {
+			counts := f.get(ctx, func(ctx context.Context) ([]diagnose.Count, int) {
 				select {
 				case <-time.After(c.takes):
-					return []diagnose.Count{{Findings: i + 1}}
+					return []diagnose.Count{{Findings: i + 1}}, 0
 				case <-ctx.Done():
-					return nil
+					return nil, 0
 				}
 			})
 			cancel()
@@ -48,4 +48,26 @@ func TestSlowSurveyDelaysOnlyAScrapeWithoutRecentCounts(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestScrapesReuseTheCountsOfALargeSurvey(t *testing.T) {
+	for size, want := range map[int]int{20 << 10: 40, 1 << 20: 20, 2 << 20: 10, 100 << 20: 10} {
+		synctest.Test(t, func(t *testing.T) {
+			var f findingCounts
+			surveys := 0
+			for range 40 {
+				counts := f.get(t.Context(), func(context.Context) ([]diagnose.Count, int) {
+					surveys++
+					return []diagnose.Count{{}}, size
+				})
+				if counts == nil {
+					t.Fatal("a scrape got no counts")
+				}
+				<-time.After(15 * time.Second)
+			}
+			if surveys != want {
+				t.Errorf("%d bytes: got %d surveys for 40 scrapes, want %d", size, surveys, want)
+			}
+		})
+	}
 }
