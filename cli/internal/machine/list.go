@@ -20,23 +20,6 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-func newList(env connect.Env) *cli.Command {
-	return &cli.Command{
-		Name: "list", Usage: "list the machines",
-		Description: "Prints a row for each machine. STATE is creating, ready, moving, leaderless,\n" +
-			"dropping, or unknown if a running node that may lead it could not be asked. REPLICAS\n" +
-			"are the nodes on which it is placed. Nodes that are down, cut off or drained are\n" +
-			"listed below the table.\n\n" +
-			"  raft-client machine list\n" +
-			"  raft-client machine list --output json",
-		Flags: connect.AnyNodeFlags(),
-		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
-			all, _, err := read(c.Context, o)
-			return o.Print(all, err)
-		}),
-	}
-}
-
 func newDescribe(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "describe", Usage: "print the replicas of a machine", ArgsUsage: "NAME",
@@ -76,6 +59,9 @@ type machine struct {
 	MaxSize      int64             `json:"max_size,omitempty"`
 	EventBytes   int64             `json:"event_bytes,omitempty"`
 
+	diagnose.ScriptID        // the parts of Script
+	Like              string `json:"like,omitempty"`
+
 	applied core.Index // of Size
 	term    core.Term  // the term of Leader
 }
@@ -94,7 +80,7 @@ type replica struct {
 	CutOff  bool        `json:"cut_off,omitempty"` // in place of Down, if the node is known to run
 }
 
-// list is the result of list in JSON.
+// list has all machines, the default one first.
 type list []machine
 
 // read returns the default machine, and then the others by name.
@@ -204,7 +190,7 @@ func machinesOf(
 	for _, g := range d.Groups {
 		m := machine{
 			Name: g.Name, Group: g.ID, History: g.History.ID, Replicas: g.Replicas, MovingFrom: g.From,
-			Cancelled: g.Cancelled && g.IsMoving(), Nodes: []replica{},
+			Cancelled: g.Cancelled && g.IsMoving(), Nodes: []replica{}, Like: g.Like,
 		}
 		for _, row := range replicasOf(d, g) {
 			var status *core.GroupStatus
@@ -289,38 +275,15 @@ func (m *machine) add(row replica, s *core.GroupStatus) {
 			row.Note = "stalled for " + s.Stalled
 		}
 		if s.Role == "leader" && s.Term >= m.term {
-			m.Leader, m.term, m.Script = row.Node, s.Term, s.Machine
-		}
-		if s.AppliedIndex > 0 { // a new replica does not know the script
-			m.Script = cmp.Or(m.Script, s.Machine)
+			m.Leader, m.term, m.Script = row.Node, s.Term, cmp.Or(m.Script, s.Machine)
 		}
 		if s.AppliedIndex > m.applied {
 			m.applied, m.FeatureLevel, m.Size, m.MaxSize = s.AppliedIndex, s.FeatureLevel, s.Size, s.MaxSize
-			m.EventBytes = s.EventBytes
+			m.EventBytes, m.Script = s.EventBytes, s.Machine
 		}
+		m.ScriptID = diagnose.ParseScriptID(m.Script)
 	}
 	m.Nodes = append(m.Nodes, row)
-}
-
-// Text implements connect.Result.
-func (l list) Text(w io.Writer) error {
-	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "NAME\tSTATE\tLEADER\tREPLICAS\tSCRIPT\tSIZE")
-	for _, m := range l {
-		quote.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", m.Name, m.State, m.leader(), m.placement(),
-			cmp.Or(m.Script, "-"), m.size())
-	}
-	for _, m := range l {
-		if m.State != "creating" && m.State != "dropping" && m.FeatureLevel != 0 &&
-			m.FeatureLevel < l[0].FeatureLevel {
-			quote.Fprintf(table, "machine %s is still at feature level %d; it follows the cluster once "+
-				"it has a leader\n", m.Name, m.FeatureLevel)
-		}
-	}
-	if len(l) > 0 {
-		l[0].printNodes(table) // the default machine is on every node
-	}
-	return table.Flush()
 }
 
 // printNodes prints a line for each node of a machine that is down, cut off or drained.

@@ -17,7 +17,8 @@ func TestListShowsNodesThatTakeNoReplicas(t *testing.T) {
 	}, func(id core.NodeID) bool { return id != 2 })
 	var out strings.Builder
 	want := "-\nnode 2 is down\nnode 3 is drained,"
-	if err := all.Text(&out); err != nil || !strings.Contains(out.String(), want) {
+	err := all.selected(diagnose.Selection{}).Text(&out)
+	if err != nil || !strings.Contains(out.String(), want) {
 		t.Errorf("got %q, %v", out.String(), err)
 	}
 }
