@@ -24,7 +24,8 @@ func TestPageShowsTheChosenMachine(t *testing.T) {
 
 	c.write("notes.lua", notes)
 	c.run("client", "machine", "create", "notes", "--script", "notes.lua")
-	b.see("#machine-rows", `^default node 1 node 2 node 3 node \d ready notes .* node \d ready$`)
+	b.see("#machine-rows", `^default ready kv v\d+ \w{12} \d+ B node 1 node 2 node 3 node \d `+
+		`notes ready notes v1 .* node \d$`)
 	b.look("machines")
 	b.press("#machine-rows tr:last-child button", "\r")
 	b.see("#machine-name", "^notes version 1$")

@@ -42,7 +42,7 @@ let points = []; // of the last HOUR: {time, values}, with the values of each ch
 
 export async function refresh() {
   try {
-    const samples = parse(await (await request("/metrics?findings=false")).text());
+    const samples = parse(await (await request("/metrics?findings=false&machines=false")).text());
     const time = Date.now() / 1000;
     if (!(time - points.at(-1)?.time <= 3 * RECENT_STEP)) await loadRecent(); // after any pause
     scrapes = [...scrapes.filter((s) => time - s.time <= WINDOW), { time, samples }];

@@ -1,37 +1,88 @@
-// Lists the machines of a cluster that has several, and lets the user choose the one that the banner
+// Reads the machines of a cluster that has several, and lets the user choose the one that the banner
 // and the views show. The address of the page names it: /ui?machine=NAME.
 
 import { ask, session } from "./api.js";
 import { byId, h, update } from "./dom.js";
-import { badge, failure } from "./format.js";
+import * as fleet from "./fleet.js";
+import { failure } from "./format.js";
 
 const DEFAULT = "default";
+const MAX_OPTIONS = 20; // with more machines, the user types the name
+
+// The list and the health each read the status of every replica. Their pauses grow with the number of
+// machines, so an open page puts the same load on a cluster of any size. In milliseconds a machine:
+const HEALTH_PAUSE = 10;
+const LIST_PAUSE = 30;
 
 const chooser = byId("chooser");
+const finder = byId("finder");
+const typed = finder.elements.machine;
 let names = [DEFAULT];
+let readAt = -Infinity;
 let onChosen;
+
+export const healthPause = () => names.length * HEALTH_PAUSE;
 
 // start reads the machine from the address. It calls chosen whenever that is another one.
 export function start(chosen) {
   onChosen = chosen;
   session.machine = named();
   showChooser();
+  fleet.start((name) => choose(name, "#/machine"));
   chooser.onchange = () => choose(chooser.value);
+  typed.onfocus = () => isOld() && read();
+  typed.oninput = (event) => {
+    typed.setCustomValidity("");
+    const isSuggestion = !event.inputType || event.inputType === "insertReplacementText";
+    if (isSuggestion && names.includes(typed.value)) choose(typed.value);
+  };
+  finder.onsubmit = (event) => {
+    event.preventDefault();
+    find(typed.value.trim().toLowerCase());
+  };
+  byId("fleet-refresh").onclick = read;
   addEventListener("popstate", () => session.machine !== named() && follow());
 }
 
-// refresh reads the list. A user who may not see it can still name a machine in the address.
+const isOld = () => performance.now() - readAt >= names.length * LIST_PAUSE;
+
+// refresh reads the list if it is old. It reads a long one only while the table is shown.
 export async function refresh() {
+  if (isOld() && (names.length <= MAX_OPTIONS || !byId("overview").hidden)) await read();
+}
+
+// read reads the list. A user who may not see it can still name a machine in the address.
+async function read() {
+  readAt = performance.now();
   try {
     const { machines } = await ask("/v1/machines?@read=stale");
+    const before = names.join();
     names = machines.map((m) => m.name);
-    byId("machines").hidden = machines.length === 1;
     update(byId("machines-state"));
-    update(byId("machine-rows"), machines.map(row));
-    showChooser();
+    update(byId("fleet-time"), `Read at ${new Date().toLocaleTimeString()}`);
+    byId("fleet-age").hidden = names.length <= MAX_OPTIONS;
+    fleet.show(machines);
+    if (names.join() !== before) {
+      byId("machine-names").replaceChildren(...names.map((value) => h("option", { value })));
+      showChooser();
+    }
   } catch (error) {
     update(byId("machines-state"), failure(error));
   }
+}
+
+// find chooses the machine with a name, or the only one whose name contains the text.
+async function find(text) {
+  if (!text) return;
+  const search = () => (names.includes(text) ? [text] : names.filter((name) => name.includes(text)));
+  if (search().length === 0) await read(); // it may be new
+  const found = search();
+  if (found.length === 1) {
+    choose(found[0]);
+    return;
+  }
+  typed.setCustomValidity(`${found.length || "No"} machines have this in their names.`);
+  typed.reportValidity();
 }
 
 function named() {
@@ -48,6 +99,8 @@ function choose(name, hash = location.hash.split("?")[0]) {
 
 function follow() {
   session.machine = named();
+  typed.value = "";
+  typed.setCustomValidity("");
   showChooser();
   onChosen();
 }
@@ -55,24 +108,11 @@ function follow() {
 // showChooser keeps the chosen machine even if it is gone: no call may go to another by itself.
 function showChooser() {
   const chosen = session.machine ?? DEFAULT;
-  const all = names.includes(chosen) ? names : [...names, chosen];
+  finder.hidden = names.length <= MAX_OPTIONS;
+  typed.placeholder = chosen; // a value would hide all other suggestions
+  typed.ariaLabel = `Machine: ${chosen}. Type the name of another`;
+  const all = [...new Set([...(finder.hidden ? names : []), chosen])];
   update(chooser, all.map((name) => h("option", { value: name }, name)));
   chooser.value = chosen;
   chooser.hidden = all.length === 1;
-}
-
-function row({ name, state, replicas, leader, moving, silent = [] }) {
-  const onclick = () => choose(name, "#/machine");
-  return h("tr", {},
-    h("td", {}, h("button", { class: "link", onclick }, name)),
-    h("td", {}, replicas.map((id) => [badge(silent.includes(id) ? "bad" : "", `node ${id}`), " "])),
-    h("td", {}, leader ? `node ${leader}` : "–"),
-    h("td", {}, stateBadge(state, leader, moving, silent)));
-}
-
-function stateBadge(state, leader, moving, silent) {
-  if (state !== "ready") return badge("accent", state);
-  if (!leader) return badge("bad", "no leader");
-  if (moving) return badge("accent", "moving");
-  return silent.length > 0 ? badge("warn", "degraded") : badge("good", "ready");
 }

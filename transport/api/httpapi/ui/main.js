@@ -25,6 +25,7 @@ const THEME = "tidelock.theme";
 const views = new Map(Object.entries(
   { overview, members, machine, functions, script, keys, events, users }));
 let current;
+let healthAt = -Infinity; // when refreshCluster has last asked
 
 function navigate() {
   const [wanted, parameters] = location.hash.slice("#/".length).split(/\?(.*)/s);
@@ -35,12 +36,14 @@ function navigate() {
   }
   current?.leave?.();
   current = views.get(name);
+  if (current === members) healthAt = -Infinity;
   current.enter?.(new URLSearchParams(parameters));
 }
 
 // machineChosen removes what the views show of the machine before, above all its forms.
 function machineChosen() {
   byId("entry").close();
+  healthAt = -Infinity;
   for (const view of views.values()) view.forget?.();
   navigate();
 }
@@ -49,6 +52,8 @@ const askCluster = () => Promise.all([ask("/v1/cluster/nodes"), ask("/v1/cluster
 
 // refreshCluster shows the health of the chosen machine. The members are always the cluster's.
 async function refreshCluster() {
+  if (performance.now() - healthAt < machines.healthPause()) return;
+  healthAt = performance.now();
   const { machine: name } = session;
   try {
     const ofCluster = (!name || current === members) && askCluster().then(showMembers);
@@ -83,7 +88,10 @@ function setTheme(scheme) {
 setTheme(localStorage.getItem(THEME) ?? "light dark");
 byId("theme").onchange = (event) => setTheme(event.target.value);
 machines.start(machineChosen);
-account.start(navigate);
+account.start(() => {
+  healthAt = -Infinity;
+  navigate();
+});
 addEventListener("hashchange", navigate);
 navigate();
 poll(refreshCluster);

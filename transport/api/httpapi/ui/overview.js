@@ -6,6 +6,9 @@ import { byId, h, update } from "./dom.js";
 import { advice, badge, bytes, count, duration, facts, failure, integer } from "./format.js";
 import { chartsOf, readStats } from "./functions.js";
 
+const MAX_UNFOLDED = 3; // findings about machines, of one cause and severity
+const MAX_NAMED = 5; // machines of the others
+
 let shownAt; // the time of the last answer
 
 export function forget() {
@@ -29,7 +32,7 @@ export function show(cluster, status) {
     "May fail": cluster.leader && cluster.spare >= 0 ? `${cluster.spare} of ${cluster.voters}` : "–",
     Committed: integer(cluster.commit_index),
   }));
-  update(byId("findings"), [...cluster.findings.map(finding), ...notChecked(cluster)]);
+  update(byId("findings"), [...findingCards(cluster.findings), ...notChecked(cluster)]);
   update(byId("nodes"), cluster.nodes.map((node) => nodeCard(node, status.node)));
   update(byId("storage"), storage(status));
   update(byId("route-port"), routePort(status));
@@ -61,6 +64,26 @@ function showVerdict(tone, title, text) {
   document.title = `${title} · Tidelock`;
   byId("health").className = `card ${tone}`;
   update(byId("verdict"), h("strong", {}, title), h("p", {}, text));
+}
+
+// findingCards returns a card for each finding, but one for the rest if many machines have the same cause.
+function findingCards(all) {
+  const kinds = new Map();
+  for (const [i, f] of all.entries()) {
+    const key = f.machines ? `${f.severity} ${f.cause}` : i;
+    if (!kinds.has(key)) kinds.set(key, []);
+    kinds.get(key).push(f);
+  }
+  return [...kinds.values()].flatMap((same) => {
+    if (same.length <= MAX_UNFOLDED + 1) return same;
+    const rest = same.slice(MAX_UNFOLDED);
+    const names = [...new Set(rest.flatMap((f) => f.machines))];
+    return [...same.slice(0, MAX_UNFOLDED), {
+      ...rest[0], text: `${integer(rest.length)} more findings of this cause`,
+      evidence: [`on ${names.slice(0, MAX_NAMED).join(", ")}${names.length > MAX_NAMED ? ", …" : ""}`],
+      next: ["choose a machine to see its own"],
+    }];
+  }).map(finding);
 }
 
 function finding({ severity, cause, text, evidence, next }) {
