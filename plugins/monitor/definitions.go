@@ -208,7 +208,7 @@ func (m *Monitor) histogram(name string) *prometheus.HistogramVec {
 	d := defined(name)
 	opts := prometheus.HistogramOpts{Name: prefix + name, Help: d.help, Buckets: durationBuckets}
 	v := prometheus.NewHistogramVec(opts, strings.Fields(d.labels))
-	m.registry.MustRegister(v)
+	m.register(v)
 	return v
 }
 

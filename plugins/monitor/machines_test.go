@@ -79,7 +79,7 @@ func TestNodeMetricsLeaveOutOtherMachines(t *testing.T) {
 	withMachines(t, m, 1000)
 	text, err := m.NodeMetrics()
 	if got := string(text); err != nil || strings.Contains(got, `machine="m`) ||
-		!strings.Contains(got, "tidelock_requests_total") {
+		!strings.Contains(got, "tidelock_request_duration_seconds_bucket") {
 		t.Errorf("got %v:\n%s", err, text)
 	}
 }
