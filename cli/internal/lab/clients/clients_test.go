@@ -1,11 +1,110 @@
 package main
 
-import "testing"
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+)
 
-func TestRowHasMediansAndTheirRatio(t *testing.T) {
-	got := row("read", "Node", []float64{3300, 2700, 3000}, []float64{1000, 1400})
-	if want := "| read | Node | 3,000 ±10% | 1,200 ±17% | 2.50 |\n"; got != want {
+var sample = result{
+	contest: contest{crowd{label: "Node"}, []rival{
+		{label: "pg", driver: "pg"}, {label: "joined", driver: pgJoined},
+	}, true},
+	load:   read,
+	ours:   []float64{3300, 2700, 3000},
+	theirs: [][]float64{{1000, 1400}, {12_345}},
+}
+
+func TestRowsHaveMediansAndTheirRatio(t *testing.T) {
+	want := "| read | Node | 3,000 ±10% | 1,200 ±17% | 2.50 | pg |\n" +
+		"| read | Node | 3,000 ±10% | 12,345 ±0% | 0.24 | joined |\n"
+	if got := sample.rows(); got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestHeadlineHasRoundedFiguresOfItsContests(t *testing.T) {
+	lone, other := sample, sample
+	lone.label, lone.rivals, lone.ours = "lone", sample.rivals[:1], []float64{959.4}
+	other.isHeadline = false
+	want := "---|\n| read | Node | 3,000 | 1,200 | 12,300 |\n| read | lone | 959 | 1,200 | – |\n\n"
+	if got := headline([]result{sample, other, lone}); !strings.HasSuffix(got, want) {
+		t.Errorf("got %q, want it to end in %q", got, want)
+	}
+}
+
+func TestPagesHaveTheSection(t *testing.T) {
+	for _, name := range []string{"README.md", "docs/reference/performance.md"} {
+		page, err := os.ReadFile(filepath.Join("../../../..", name))
+		path := filepath.Join(t.TempDir(), "page")
+		if err == nil {
+			err = os.WriteFile(path, page, 0o600)
+		}
+		if err == nil {
+			err = section.Replace(path, "")
+		}
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// counter is a side whose rate is the number of laps that all sides have run.
+type counter struct{ laps *float64 }
+
+func (c counter) lap(context.Context, time.Duration) (float64, error) {
+	*c.laps++
+	return *c.laps, nil
+}
+
+func (counter) stop() {}
+
+func TestSidesAreWarmedAndBeginInTurn(t *testing.T) {
+	c := counter{new(float64)}
+	got, err := takeTurns(t.Context(), []side{c, c, c}, options{laps: 3})
+	want := [][]float64{{4, 9, 11}, {5, 7, 12}, {6, 8, 10}}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v and %v, want %v", got, err, want)
+	}
+}
+
+func TestDefaultLapsTakeUnderSixMinutes(t *testing.T) {
+	const limit, toStart = 6 * time.Minute, 45 * time.Second
+	o, err := parse(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sides := 0
+	for _, c := range contests {
+		sides += 2 + len(c.under(transfer).rivals) + len(c.under(read).rivals)
+	}
+	if got := toStart + time.Duration(sides)*(o.warmUp+time.Duration(o.laps)*o.lap); got > limit {
+		t.Errorf("%d sides take %v, want at most %v", sides, got, limit)
+	}
+}
+
+func TestPipelineHasItsCallsAndCommits(t *testing.T) {
+	for _, c := range []struct {
+		pipeline
+		load                    string
+		calls, commits, batches int
+	}{
+		{pipeline{32, 1, false}, transfer, 1, 0, 0},
+		{pipeline{16, 16, true}, transfer, 16, 16, 1},
+		{pipeline{1, 64, false}, transfer, 64, 0, 1},
+		{pipeline{2, 64, false}, read, 64, 0, 1},
+	} {
+		script := c.script(c.load)
+		call := map[string]string{transfer: "select transfer(", read: "select n from"}[c.load]
+		got := [...]int{strings.Count(script, call), strings.Count(script, "commit;"),
+			strings.Count(script, `\endpipeline`)}
+		if want := [...]int{c.calls, c.commits, c.batches}; got != want {
+			t.Errorf("%+v: got %v calls, commits and pipelines, want %v", c, got, want)
+		}
 	}
 }
 

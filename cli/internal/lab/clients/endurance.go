@@ -178,7 +178,7 @@ func (e *endurance) judge(ctx context.Context, calls int) (v testcluster.Verdict
 	err = nil
 	for _, w := range e.workers {
 		if len(w.Refused) > 0 {
-			err = errors.Join(err, fmt.Errorf("%s: refused, by code: %v", w.kind, w.Refused))
+			err = errors.Join(err, fmt.Errorf("%s: refused, by code: %v", w.name, w.Refused))
 		}
 	}
 	v.Judge("room", err, "no call was refused")

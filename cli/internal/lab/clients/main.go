@@ -26,9 +26,10 @@ type options struct {
 	dir     string
 	limit   time.Duration
 
-	docs, postgres string
-	laps           int
-	lap, warmUp    time.Duration
+	docs, readme string
+	postgres     string
+	laps         int
+	lap, warmUp  time.Duration
 
 	calls int
 }
@@ -69,14 +70,15 @@ func parse(args []string) (o options, err error) {
 	f := flag.NewFlagSet("clients", flag.ExitOnError)
 	f.StringVar(&o.program, "program", "./tidelock", "the program tidelock")
 	f.StringVar(&o.python, "python", cmp.Or(os.Getenv("PYTHON"), "/usr/bin/python3"),
-		"an interpreter with pip and, for table, psycopg")
+		"an interpreter with pip and, for table, psycopg2 and asyncpg")
 	f.StringVar(&o.dir, "dir", "/var/tmp", "a directory on a disk, for the data")
 	f.DurationVar(&o.limit, "limit", time.Hour, "fail after this time")
 	f.StringVar(&o.docs, "docs", "", "table: write the figures into this page")
+	f.StringVar(&o.readme, "readme", "", "table: write the main figures into this page")
 	f.StringVar(&o.postgres, "postgres", "/usr/lib/postgresql/15/bin", "table: PostgreSQL's programs")
 	f.IntVar(&o.laps, "laps", 3, "table: the laps of each side of a row")
 	f.DurationVar(&o.lap, "lap", 3*time.Second, "table: the measured time of a lap")
-	f.DurationVar(&o.warmUp, "warm-up", 2*time.Second, "table: the time of a lap before that")
+	f.DurationVar(&o.warmUp, "warm-up", 2*time.Second, "table: the time of a side before its laps")
 	f.IntVar(&o.calls, "calls", 3_000_000, "endurance: the calls of all clients together")
 	_ = f.Parse(args) // exits after an error
 	if f.NArg() > 0 || o.laps < 1 || o.lap <= 0 || o.calls < minCalls {

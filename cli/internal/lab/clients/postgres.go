@@ -17,10 +17,18 @@ const schema = `create table balances (id int primary key, n bigint) with (fillf
 insert into balances select i, 1000000 from generate_series(1, %d) i;
 create function transfer(a int, b int, amount int) returns text language plpgsql as $$ begin
   update balances set n = n - amount where id = a and n >= amount;
-  if not found then raise 'no_funds'; end if;
+  if not found then return 'no_funds'; end if;
   update balances set n = n + amount where id = b;
   return 'OK';
 end $$;`
+
+const (
+	// quorum makes a commit wait for either standby, as Raft waits for either follower.
+	quorum = "ANY 1 (*)"
+
+	countQuorum    = "select count(*) from pg_stat_replication where sync_state = 'quorum'"
+	maxConnections = 200 // all sides of a contest are connected at once
+)
 
 // postgres is a primary and two standbys, of which one must sync each commit.
 type postgres struct {
@@ -44,20 +52,49 @@ func (pg *postgres) start(ctx context.Context, o options) (err error) {
 	if err := pg.await(ctx, "select 1", "1"); err != nil {
 		return err
 	}
-	if _, err := pg.sql(ctx, fmt.Sprintf(schema, accounts), "vacuum analyze"); err != nil {
+	if _, err := pg.sql(ctx, 0, fmt.Sprintf(schema, accounts), "vacuum analyze"); err != nil {
 		return err
 	}
 	for range nodes - 1 {
-		if err := pg.add(ctx, append(pg.client("pg_basebackup"), "-c", "fast", "-R")...); err != nil {
+		if err := pg.add(ctx, append(pg.client("pg_basebackup", 0), "-c", "fast", "-R")...); err != nil {
 			return err
 		}
 	}
-	if _, err := pg.sql(ctx, "alter system set synchronous_standby_names = 'ANY 1 (*)'",
+	if _, err := pg.sql(ctx, 0, "alter system set synchronous_standby_names = '"+quorum+"'",
 		"select pg_reload_conf()"); err != nil {
 		return err
 	}
-	return pg.await(ctx, "select count(*) from pg_stat_replication where sync_state = 'quorum'", "2")
+	return pg.await(ctx, countQuorum, strconv.Itoa(nodes-1))
 }
+
+// checkDurability returns an error unless a commit waits for the disks of two servers.
+func (pg *postgres) checkDurability(ctx context.Context) error {
+	type check struct {
+		server      int
+		query, want string
+	}
+	checks := []check{
+		{0, "show synchronous_commit", "on"},
+		{0, "show synchronous_standby_names", quorum},
+		{0, countQuorum, strconv.Itoa(nodes - 1)},
+	}
+	for i := range nodes {
+		checks = append(checks, check{i, "show fsync", "on"})
+	}
+	for _, c := range checks {
+		got, err := pg.sql(ctx, c.server, c.query)
+		if err != nil {
+			return err
+		}
+		if got != c.want {
+			return fmt.Errorf("PostgreSQL server %d: %s: got %q, want %q", c.server+1, c.query, got, c.want)
+		}
+	}
+	return nil
+}
+
+// address returns that of the primary.
+func (pg *postgres) address() string { return fmt.Sprint("127.0.0.1:", pg.ports[0]) }
 
 func (pg *postgres) stop() {
 	for _, s := range pg.servers {
@@ -85,7 +122,7 @@ func (pg *postgres) add(ctx context.Context, words ...string) error {
 		return err
 	}
 	c := pg.command(context.WithoutCancel(ctx), "postgres", "-D", data, "-p", strconv.Itoa(port),
-		"-h", "127.0.0.1", "-k", "")
+		"-h", "127.0.0.1", "-k", "", "-N", strconv.Itoa(maxConnections))
 	s, err := serve(ctx, c, syscall.SIGQUIT, data+".log", port)
 	if err == nil {
 		pg.servers = append(pg.servers, s)
@@ -96,22 +133,23 @@ func (pg *postgres) add(ctx context.Context, words ...string) error {
 // await waits until a query has a result.
 func (pg *postgres) await(ctx context.Context, query, want string) error {
 	return testcluster.Await(ctx, query+" = "+want, func() bool {
-		got, _ := pg.sql(ctx, query) // the server may still be starting
+		got, _ := pg.sql(ctx, 0, query) // the server may still be starting
 		return got == want
 	})
 }
 
-func (pg *postgres) sql(ctx context.Context, statements ...string) (string, error) {
-	words := append(pg.client("psql"), "-XqAt", "-v", "ON_ERROR_STOP=1")
+// sql runs statements on a server, of which the primary is 0.
+func (pg *postgres) sql(ctx context.Context, server int, statements ...string) (string, error) {
+	words := append(pg.client("psql", server), "-XqAt", "-v", "ON_ERROR_STOP=1")
 	for _, s := range statements {
 		words = append(words, "-c", s)
 	}
 	return output(pg.command(ctx, words...))
 }
 
-// client returns a program with the flags that connect it to the primary.
-func (pg *postgres) client(name string) []string {
-	return []string{name, "-h", "127.0.0.1", "-p", strconv.Itoa(pg.ports[0]), "-U", "postgres"}
+// client returns a program with the flags that connect it to a server.
+func (pg *postgres) client(name string, server int) []string {
+	return []string{name, "-h", "127.0.0.1", "-p", strconv.Itoa(pg.ports[server]), "-U", "postgres"}
 }
 
 // command returns a command for one of PostgreSQL's programs, which refuse to run as root.

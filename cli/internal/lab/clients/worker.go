@@ -13,11 +13,8 @@ import (
 // worker is a process of endure.py or endure.ts. It reads a number of calls from a line, makes
 // them, and prints its tally as JSON. It exits if a result is wrong.
 type worker struct {
+	*child
 	tally
-	kind    string
-	command *exec.Cmd
-	in      io.Writer
-	out     *json.Decoder
 }
 
 // tally counts the errors of a worker since its start. It repeats each such call.
@@ -28,7 +25,26 @@ type tally struct {
 
 // startWorker starts a process that ends with ctx or stop.
 func startWorker(ctx context.Context, p project, c crowd, url string) (*worker, error) {
-	command := p.caller(ctx, "endure", c.kind, url, fmt.Sprint(c.callers))
+	process, err := startChild(c.kind, p.caller(ctx, "endure", c.kind, url, fmt.Sprint(c.callers)))
+	return &worker{child: process}, err
+}
+
+// call makes n calls, and returns the time that they took.
+func (w *worker) call(n int) (time.Duration, error) {
+	begin := time.Now()
+	err := w.ask(n, &w.tally)
+	return time.Since(begin), err
+}
+
+// child is a process of callers that answers each line of its input with JSON.
+type child struct {
+	name    string
+	command *exec.Cmd
+	in      io.Writer
+	out     *json.Decoder
+}
+
+func startChild(name string, command *exec.Cmd) (*child, error) {
 	command.Stderr = os.Stderr
 	in, err := command.StdinPipe()
 	if err != nil {
@@ -38,23 +54,22 @@ func startWorker(ctx context.Context, p project, c crowd, url string) (*worker, 
 	if err != nil {
 		return nil, err
 	}
-	return &worker{kind: c.kind, command: command, in: in, out: json.NewDecoder(out)}, command.Start()
+	return &child{name, command, in, json.NewDecoder(out)}, command.Start()
 }
 
-// call makes n calls, and returns the time that they took.
-func (w *worker) call(n int) (time.Duration, error) {
-	begin := time.Now()
-	_, err := fmt.Fprintln(w.in, n)
+// ask prints a request as a line, and decodes the answer.
+func (c *child) ask(request, answer any) error {
+	_, err := fmt.Fprintln(c.in, request)
 	if err == nil {
-		err = w.out.Decode(&w.tally)
+		err = c.out.Decode(answer)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("the %s client has ended: %w", w.kind, err)
+		return fmt.Errorf("the %s client has ended: %w", c.name, err)
 	}
-	return time.Since(begin), nil
+	return nil
 }
 
-func (w *worker) stop() {
-	_ = w.command.Process.Kill() // it may have ended
-	_ = w.command.Wait()         // reports the signal
+func (c *child) stop() {
+	_ = c.command.Process.Kill() // it may have ended
+	_ = c.command.Wait()         // reports the signal
 }

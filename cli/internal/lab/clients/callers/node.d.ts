@@ -6,8 +6,16 @@ declare module "node:readline" {
   export function createInterface(options: { input: unknown }): AsyncIterable<string>;
 }
 
+declare function setImmediate(callback: () => void): unknown;
+
 declare function require(name: "pg"): {
-  Pool: new (options: { connectionString: string; max: number }) => {
-    query(statement: { name: string; text: string; values: number[] }): Promise<unknown>;
+  Client: new (url: string) => {
+    connect(): Promise<void>;
+    query(statement: {
+      name: string;
+      text: string;
+      values: unknown[];
+      rowMode: "array";
+    }): Promise<{ rows: unknown[][] }>;
   };
 };

@@ -1,6 +1,7 @@
-"""Prints the calls a second of one lap.
+"""Reads the seconds of a lap from each line, and prints its calls a second.
 
-usage: rate.py threads|asyncio tidelock|postgres HOST:PORT transfer|read CALLERS ACCOUNTS WARM LAP
+usage: rate.py threads tidelock|psycopg2 HOST:PORT transfer|read CALLERS ACCOUNTS
+       rate.py asyncio tidelock|asyncpg HOST:PORT transfer|read CALLERS ACCOUNTS
 """
 
 import asyncio
@@ -13,13 +14,12 @@ from typing import Any, Awaitable, Callable, List
 
 import tidelock
 
-KIND, SYSTEM, ADDRESS, LOAD = sys.argv[1:5]
+KIND, DRIVER, ADDRESS, LOAD = sys.argv[1:5]
 CALLERS, ACCOUNTS = map(int, sys.argv[5:7])
-WARM_UP, LAP = map(float, sys.argv[7:9])
 
-DATABASE = f"postgresql://postgres@{ADDRESS}"
+DATABASE = f"postgresql://postgres@{ADDRESS}?sslmode=disable"
 IS_READ = LOAD == "read"
-SQL = "select n from balances where id = %s" if IS_READ else "select transfer(%s, %s, 1)"
+SQL = "select n from balances where id = $1" if IS_READ else "select transfer($1, $2, 1)"
 
 
 def account() -> int:
@@ -30,68 +30,74 @@ def sql_args() -> List[int]:
     return [account()] if IS_READ else [account(), account()]
 
 
+def check(result: object) -> None:
+    if not (isinstance(result, int) if IS_READ else result == "OK"):
+        raise ValueError(f"a {LOAD} through {DRIVER} returned {result!r}")
+
+
 def tidelock_caller(client: "tidelock.Client | tidelock.AsyncClient") -> Callable[[], Any]:
     if IS_READ:
         return lambda: client.query("balance", [account()])
     return lambda: client.call("transfer", [account(), account(), 1])
 
 
-def postgres_caller() -> Callable[[], object]:
-    connection = importlib.import_module("psycopg").connect(DATABASE, autocommit=True)
-    return lambda: connection.execute(SQL, sql_args()).fetchone()
+def psycopg2_caller() -> Callable[[], object]:
+    connection = importlib.import_module("psycopg2").connect(DATABASE)
+    connection.autocommit = True
+    cursor = connection.cursor()
+    cursor.execute(f"prepare load as {SQL}")  # psycopg2 prepares nothing by itself
+    execute = "execute load(%s)" if IS_READ else "execute load(%s, %s)"
 
-
-async def async_postgres_caller() -> Callable[[], Awaitable[object]]:
-    psycopg = importlib.import_module("psycopg")
-    connection = await psycopg.AsyncConnection.connect(DATABASE, autocommit=True)
-
-    async def call() -> object:
-        return await (await connection.execute(SQL, sql_args())).fetchone()
+    def call() -> object:
+        cursor.execute(execute, sql_args())
+        return cursor.fetchone()[0]
     return call
 
 
-def with_threads() -> float:
-    if SYSTEM == "tidelock":
+async def asyncpg_caller() -> Callable[[], Any]:
+    connection = await importlib.import_module("asyncpg").connect(DATABASE)
+    return lambda: connection.fetchval(SQL, *sql_args())  # prepares the statement once
+
+
+def with_threads() -> None:
+    if DRIVER == "tidelock":
         callers = [tidelock_caller(tidelock.Client(f"http://{ADDRESS}"))] * CALLERS
     else:
-        callers = [postgres_caller() for _ in range(CALLERS)]
+        callers = [psycopg2_caller() for _ in range(CALLERS)]
 
-    def lap(seconds: float) -> float:
-        def repeat(call: Callable[[], object]) -> int:
-            count = 0
-            while count == 0 or time.monotonic() < begin + seconds:
-                call()
-                count += 1
-            return count
+    def repeat(call: Callable[[], object]) -> int:
+        count = 0
+        while count == 0 or time.monotonic() < begin + seconds:
+            check(call())
+            count += 1
+        return count
 
-        begin = time.monotonic()
-        with ThreadPoolExecutor(CALLERS) as pool:
-            return sum(pool.map(repeat, callers)) / (time.monotonic() - begin)
-
-    lap(WARM_UP)
-    return lap(LAP)
+    with ThreadPoolExecutor(CALLERS) as pool:
+        for line in sys.stdin:
+            begin, seconds = time.monotonic(), float(line)
+            print(sum(pool.map(repeat, callers)) / (time.monotonic() - begin), flush=True)
 
 
-async def with_asyncio() -> float:
-    if SYSTEM == "tidelock":
+async def with_asyncio() -> None:
+    if DRIVER == "tidelock":
         callers = [tidelock_caller(tidelock.AsyncClient(f"http://{ADDRESS}"))] * CALLERS
     else:
-        callers = [await async_postgres_caller() for _ in range(CALLERS)]
+        callers = [await asyncpg_caller() for _ in range(CALLERS)]
 
-    async def lap(seconds: float) -> float:
-        async def repeat(call: Callable[[], Awaitable[object]]) -> int:
-            count = 0
-            while count == 0 or time.monotonic() < begin + seconds:
-                await call()
-                count += 1
-            return count
+    async def repeat(call: Callable[[], Awaitable[object]]) -> int:
+        count = 0
+        while count == 0 or time.monotonic() < begin + seconds:
+            check(await call())
+            count += 1
+        return count
 
-        begin = time.monotonic()
+    while line := await asyncio.get_running_loop().run_in_executor(None, sys.stdin.readline):
+        begin, seconds = time.monotonic(), float(line)
         counts: List[int] = await asyncio.gather(*map(repeat, callers))
-        return sum(counts) / (time.monotonic() - begin)
-
-    await lap(WARM_UP)
-    return await lap(LAP)
+        print(sum(counts) / (time.monotonic() - begin), flush=True)
 
 
-print(asyncio.run(with_asyncio()) if KIND == "asyncio" else with_threads())
+if KIND == "asyncio":
+    asyncio.run(with_asyncio())
+else:
+    with_threads()

@@ -1,0 +1,79 @@
+package main
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
+)
+
+// section is in the page of figures, and in the README.
+const section testcluster.Section = "clients"
+
+// tableHead describes what bench.checkDurability checks.
+const tableHead = `
+| side | servers | a write is answered when | a read is answered by |
+|---|---|---|---|
+| Tidelock | three voters of 1 GiB, with default flags | two of the three have synced it ` +
+	`| the leader, once a majority has confirmed that it leads |
+| PostgreSQL | a primary and two standbys, with ` + "`fsync` and `synchronous_commit` on, and " +
+	"`synchronous_standby_names = '" + quorum + "'`" + ` | the primary and one standby have ` +
+	`synced it | the primary alone |
+
+Calls a second ± half the range of the laps:
+
+| load | callers | Tidelock | PostgreSQL | ratio | PostgreSQL through |
+|---|---|---|---|---|---|
+`
+
+// result has the calls a second of each lap of a contest under one load.
+type result struct {
+	contest
+	load   string
+	ours   []float64
+	theirs [][]float64 // for each rival
+}
+
+// rows returns a row of the table for each rival.
+func (r result) rows() (text string) {
+	for i, rival := range r.rivals {
+		text += fmt.Sprintf("| %s | %s | %s | %s | %.2f | %s |\n", r.load, r.label, figure(r.ours),
+			figure(r.theirs[i]), median(r.ours)/median(r.theirs[i]), rival.label)
+	}
+	return text
+}
+
+// headline returns the table of the README.
+func headline(results []result) string {
+	text := "\n| load | callers | Tidelock | PostgreSQL | PostgreSQL, calls joined by hand |\n" +
+		"|---|---|---|---|---|\n"
+	for _, r := range results {
+		if !r.isHeadline {
+			continue
+		}
+		joined := "–"
+		if i := slices.IndexFunc(r.rivals, func(v rival) bool { return v.driver == pgJoined }); i >= 0 {
+			joined = rounded(r.theirs[i])
+		}
+		text += fmt.Sprintf("| %s | %s | %s | %s | %s |\n", r.load, r.label, rounded(r.ours),
+			rounded(r.theirs[0]), joined)
+	}
+	return text + "\n"
+}
+
+func figure(laps []float64) string {
+	return fmt.Sprintf("%s ±%.0f%%", testcluster.Number("%.0f", median(laps)),
+		50*(slices.Max(laps)-slices.Min(laps))/median(laps))
+}
+
+// rounded returns the median with three significant digits.
+func rounded(laps []float64) string {
+	unit := math.Pow(10, math.Floor(math.Log10(median(laps)))-2)
+	return testcluster.Number("%.0f", math.Round(median(laps)/unit)*unit)
+}
+
+func median(values []float64) float64 {
+	sorted := slices.Sorted(slices.Values(values))
+	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
+}
