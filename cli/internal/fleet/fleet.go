@@ -8,14 +8,12 @@
 package fleet
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -25,6 +23,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -94,7 +93,7 @@ func (f *Fleet) OtherTemplates() []string {
 			names[like] = true
 		}
 	}
-	return slices.SortedFunc(maps.Keys(names), compareNames)
+	return slices.SortedFunc(maps.Keys(names), diagnose.CompareNames)
 }
 
 // Refresh reads the directory, and returns the machines that it adds to Machines. These replace
@@ -129,7 +128,7 @@ func (f *Fleet) Refresh(ctx context.Context, awaits bool) (added []*Machine, err
 				creationWait),
 		}}
 	}
-	inOrder := func(a, b *Machine) int { return compareNames(a.Name, b.Name) }
+	inOrder := func(a, b *Machine) int { return diagnose.CompareNames(a.Name, b.Name) }
 	f.Machines = slices.SortedFunc(maps.Values(byName), inOrder)
 	for _, m := range f.Machines {
 		f.width = max(f.width, len(m.Name))
@@ -227,30 +226,3 @@ func Pause(ctx context.Context, d time.Duration) error {
 		return nil
 	}
 }
-
-// compareNames orders names with each run of digits as a number: tenant-2 is before tenant-10.
-func compareNames(a, b string) int {
-	for x, y := a, b; x != "" || y != ""; {
-		var p, q string
-		p, x = cutPart(x)
-		q, y = cutPart(y)
-		order := strings.Compare(p, q)
-		if isNumber(p) && isNumber(q) {
-			p, q = strings.TrimLeft(p, "0"), strings.TrimLeft(q, "0")
-			order = cmp.Or(cmp.Compare(len(p), len(q)), strings.Compare(p, q))
-		}
-		if order != 0 {
-			return order
-		}
-	}
-	return strings.Compare(a, b) // they differ at most in leading zeros
-}
-
-// cutPart splits a name after its leading digits or, without any, after its first byte.
-func cutPart(name string) (part, rest string) {
-	n := len(name) - len(strings.TrimLeft(name, "0123456789"))
-	n = min(max(n, 1), len(name))
-	return name[:n], name[n:]
-}
-
-func isNumber(part string) bool { return part != "" && '0' <= part[0] && part[0] <= '9' }

@@ -14,18 +14,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
-func TestNamesAreInNaturalOrder(t *testing.T) {
-	want := strings.Fields("a a-1 a1 a01b a1b a2 a10 a10-2 a10-11 a99999999999999999999998 " +
-		"a99999999999999999999999 a_ ab t-02 t-2 t-10 t-template")
-	for i, a := range want {
-		for j, b := range want {
-			if got := compareNames(a, b); (got < 0) != (i < j) || (got == 0) != (i == j) {
-				t.Errorf("compareNames(%s, %s) = %d", a, b, got)
-			}
-		}
-	}
-}
-
 // get is a command that runs the query get on a pattern.
 func get(env connect.Env) *cli.Command {
 	return &cli.Command{

@@ -50,9 +50,7 @@ func TestUnfinishedPushIsListedAndReported(t *testing.T) {
 		o.Pass(15 * time.Minute)
 		o.says("123", "cluster why", cause)
 
-		for _, name := range strings.Fields("t-8 t-10 t-11 t-12") {
-			push(name)
-		}
+		o.says("123", "script push DIR/next.lua --on-machine t-*", "changed")
 		isQuiet("after the remedy")
 	})
 }
