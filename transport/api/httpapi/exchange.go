@@ -37,6 +37,8 @@ type exchange struct {
 	path    string       // in the pattern of the route, without the name of a machine
 	form    commandForm  // only a call of a batch has one
 
+	lineMachine string // the machine that the line of a stream names; see named
+
 	hold      core.Hold // counted in Node.Budget
 	hasUnread bool      // the body was refused before it was fully read
 	isHurried bool      // the body's deadline is api.SlowTime

@@ -53,9 +53,9 @@ var lineMembers = map[lineKind][]string{
 	commandLine: {"args", "seq", "key", "may_wait"},
 	queryLine:   {"args", "read", "max_stale", "at_least"},
 	awaitLine:   {"args", "wait"},
-	followLine:  {"args", "from", "read", "max_stale", "at_least", "token"},
-	watchLine:   {"from", "token"},
-	keysLine:    {"from", "token"},
+	followLine:  {"args", "from", "read", "max_stale", "at_least", "token", "machine"},
+	watchLine:   {"from", "token", "machine"},
+	keysLine:    {"from", "token", "machine"},
 }
 
 // line is a line of a body.
@@ -71,6 +71,7 @@ type line struct {
 	isOrdered bool
 	mayWait   bool
 	from      string
+	machine   string            // empty: that of the URL
 	client    *core.Credentials // of its token; nil: it has none
 	size      int               // of its canonical form
 	err       error             // why the line cannot be read
@@ -172,8 +173,9 @@ func (l *line) read(data []byte, kinds []lineKind) error {
 		if err := r.Skip(); err != nil {
 			return api.Malformed("%v", err)
 		}
-		// A token that is null must not leave the line with the credentials of the request.
-		if data[start] == msgpack.CodeNil && string(key.Bytes) != "token" {
+		// A null must not leave the line with the credentials or the machine of the request.
+		if data[start] == msgpack.CodeNil && string(key.Bytes) != "token" &&
+			string(key.Bytes) != "machine" {
 			continue
 		}
 		at := slices.IndexFunc(kinds, func(k lineKind) bool { return string(k) == string(key.Bytes) })
@@ -269,6 +271,11 @@ func (l *line) setText(name, text string) error {
 	switch name {
 	case "from":
 		l.from = text
+		return nil
+	case "machine":
+		if l.machine = text; text == "" {
+			return api.Malformed("machine must not be empty")
+		}
 		return nil
 	case "token":
 		l.client = api.Credentials([]string{"Bearer " + text}, nil)

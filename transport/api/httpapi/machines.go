@@ -53,8 +53,8 @@ func cutMachine(path string) (name, rest string, ok bool) {
 	return name, tail[len(name):], true
 }
 
-// named returns the name of the machine in the URL, or an empty string.
-func (x *exchange) named() string { return x.request.PathValue("machine") }
+// named returns the name of the machine in a stream's line or in the URL, or an empty string.
+func (x *exchange) named() string { return cmp.Or(x.lineMachine, x.request.PathValue("machine")) }
 
 // checkMachineHeader refuses the header with which gRPC chooses a machine, unless the path agrees.
 func (x *exchange) checkMachineHeader() error {

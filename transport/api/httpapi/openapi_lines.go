@@ -68,6 +68,8 @@ func memberSchema(name string) object {
 	case "token":
 		return object{"type": "string", "format": "password",
 			"description": "Replaces the credentials of the request for this line."}
+	case "machine":
+		return object{"type": "string", "description": "The machine of this line, in /v1/streams."}
 	case "may_wait":
 		return object{"type": "boolean"}
 	}

@@ -25,7 +25,8 @@ const (
 // request. The set is fixed, so no later request has to find this node: a client changes it by a
 // new request that continues each stream.
 //
-// The rule of the route applies to the request or, if any line has a token, to each line.
+// The rule of the route applies to the request or, if any line has a token or a machine, to each
+// line.
 func (x *exchange) streams() error {
 	headBytes := x.hold.Bytes()
 	lines, err := x.readLines(streamLines)
@@ -34,7 +35,7 @@ func (x *exchange) streams() error {
 		return err
 	case len(lines) > maxLines:
 		return errManyLines
-	case slices.ContainsFunc(lines, func(l line) bool { return l.client != nil }):
+	case slices.ContainsFunc(lines, func(l line) bool { return l.client != nil || l.machine != "" }):
 		x.merge(lines, (*substream).startAlone, headBytes)
 		return nil
 	}
@@ -52,7 +53,7 @@ func (x *exchange) streams() error {
 	})
 }
 
-// asStreams calls handle by the rule of the route, on the machine that the URL names.
+// asStreams calls handle by the rule of the route, on the machine that the line or the URL names.
 func (x *exchange) asStreams(handle func() error) error {
 	return route{streamsPattern, func(*exchange) error { return handle() }}.onMachine(x)
 }
@@ -114,9 +115,12 @@ type substream struct {
 func (s *substream) start(l line) { s.out.running.Go(func() { s.end(s.serve(&l)) }) }
 
 // startAlone starts the stream of a line that passes the rule by itself, and whose memory counts in
-// the share of its own user.
+// the shares of its own user and machine.
 func (s *substream) startAlone(l line) {
 	err := l.err
+	if err == nil {
+		err = s.selectMachine(l.machine)
+	}
 	if err == nil {
 		err = s.actFor(l.client)
 	}
@@ -136,6 +140,17 @@ func (s *substream) startAlone(l line) {
 			return s.serve(&l)
 		}))
 	})
+}
+
+// selectMachine makes the stream one of the machine that its line names, if it names one. A path
+// with a name serves no other machine, because a proxy may admit clients by the path.
+func (s *substream) selectMachine(name string) error {
+	if ofPath := s.named(); name != "" && ofPath != "" && name != ofPath {
+		return api.Malformed("the line names the machine %.80q, but the path %.80q; use /v1/streams",
+			name, ofPath)
+	}
+	s.lineMachine = name
+	return nil
 }
 
 // serve runs the stream of a line.

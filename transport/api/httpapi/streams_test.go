@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api/httpapi"
 )
 
@@ -75,6 +76,59 @@ func TestLineWithATokenIgnoresTheCredentialsOfTheRequest(t *testing.T) {
 			if !slices.Equal(got, want) {
 				h.t.Errorf("%v: got %q, want %q", c, got, want)
 			}
+		}
+	})
+}
+
+func watchOn(machine string) string { return `{"watch":"","machine":` + machine + `}` }
+
+func TestLineSelectsItsMachine(t *testing.T) {
+	const stranger, malformed, none = "end 401 unauthenticated", "end 400 malformed",
+		"end 404 no_machine"
+	lines := []string{watchOn(`"shop"`), watchOn(`"cache"`), watchOn(`"default"`), watchOn(`"none"`),
+		watchOn(`"cache","token":"secret"`), `{"watch":""}`,
+		watchOn(`"../shop"`), watchOn(`""`), watchOn("null"), watchOn("1")}
+	withHost(t, "secret", func(h hosted) {
+		for _, c := range []struct {
+			path, header string
+			want         []string
+		}{
+			{"", "secret", []string{"alive", "alive", "alive", none, "alive", "alive"}},
+			{"", "", []string{stranger, stranger, stranger, stranger, "alive", stranger}},
+			{"/machines/shop", "secret",
+				[]string{"alive", malformed, malformed, malformed, malformed, "alive"}},
+		} {
+			b := batcher{h.t, h.client, "http://node/v1" + c.path}.as(c.header)
+			got := firstOfEach(b.start("/streams", lines...), len(lines))
+			if want := append(c.want, malformed, malformed, malformed, malformed); !slices.Equal(got, want) {
+				h.t.Errorf("%q as %q: got %q, want %q", c.path, c.header, got, want)
+			}
+		}
+	})
+}
+
+func TestDroppedMachineEndsOnlyItsLine(t *testing.T) {
+	withHost(t, "", func(h hosted) {
+		h.Create("other", scripting.Default())
+		h.expect(`POST cache/commands/put ["k",1]`, http.StatusOK, "")
+		h.expect(`POST other/commands/put ["k",2]`, http.StatusOK, "")
+		const line = `{"follow":"get","args":["k"],"machine":%q}`
+		next := batcher{h.t, h.client, "http://node/v1"}.start("/streams",
+			fmt.Sprintf(line, "cache"), fmt.Sprintf(line, "other"))
+		if got := firstOfEach(next, 2); !slices.Equal(got, []string{"1", "2"}) {
+			h.t.Fatalf("got %q", got)
+		}
+		h.Drop("cache")
+		if a := next(); a.Stream != 0 || a.String() != "end 404 no_machine" {
+			h.t.Fatalf("stream %d: got %v", a.Stream, a)
+		}
+		h.expect(`POST other/commands/put ["k",3]`, http.StatusOK, "")
+		a := next()
+		for a.Event == "alive" {
+			a = next()
+		}
+		if a.Stream != 1 || a.String() != "3" {
+			h.t.Errorf("stream %d: got %v", a.Stream, a)
 		}
 	})
 }
