@@ -1,5 +1,6 @@
 """The course of a call: its deadline, its wait, and when it is repeated."""
 
+import os
 import re
 import time
 from typing import Any, Dict, Optional, Set
@@ -10,10 +11,11 @@ from ._dispatch import Dispatcher
 from ._errors import Error, Refused
 from ._hub import Hub
 from ._lanes import Attempt
+from ._machines import Machine
 from ._nodes import Nodes, Settings
 from ._outcomes import Answer, Problem, Result, UnknownKeys, user_changed
 from ._runtime import Runtime
-from ._sessions import OWN_KEY, SESSION_KEY, ticket_in
+from ._sessions import DROP_KEY, OWN_KEY, SESSION_KEY, ticket_in
 from ._values import Args, encode_args
 from ._wire import Call
 
@@ -33,17 +35,17 @@ class Calls:
         self._unknown_keys = UnknownKeys()
         self._waiting: Set[Call] = set()
 
-    async def query(self, name: str, args: Args, options: Dict[str, Any],
+    async def query(self, machine: Machine, name: str, args: Args, options: Dict[str, Any],
                     timeout: Optional[float]) -> Any:
-        call = self._new_call("query", name, args, options, timeout)
+        call = self._new_call(machine, "query", name, args, options, timeout)
         answer = await self._repeat(call)
         if isinstance(answer, Problem):
             raise _error(call, answer)
         return answer.value
 
-    async def command(self, name: str, args: Args, key: object, wait: Optional[float],
-                      timeout: Optional[float]) -> Any:
-        call = self._new_call("command", name, args, {}, timeout)
+    async def command(self, machine: Machine, name: str, args: Args, key: object,
+                      wait: Optional[float], timeout: Optional[float]) -> Any:
+        call = self._new_call(machine, "command", name, args, {}, timeout)
         if key is not None:
             self._set_key(call, str(key))
         if wait is not None and not 0 <= wait <= MAX_WAIT_SECONDS:
@@ -51,18 +53,63 @@ class Calls:
         try:
             return await self._carry_out(call, key, wait or 0)
         except BaseException as error:
-            self._unknown_keys.note(call.key, error)
+            self._unknown_keys.note(machine.name, call.key, error)
             raise
 
-    def _new_call(self, kind: str, name: str, args: Args, options: Dict[str, Any],
-                  timeout: Optional[float]) -> Call:
+    async def create(self, machine: Machine, body: Dict[str, Any], key: object,
+                     timeout: Optional[float]) -> bool:
+        call = self._new_call(machine, "manage", "PUT", body, {}, timeout)
+        if key is None:
+            call.key = f"{OWN_KEY}key:{os.urandom(16).hex()}"
+        else:
+            self._set_key(call, str(key))
+        is_created = await self._change(call)
+        self._dispatcher.forget(machine, is_created)
+        return is_created
+
+    async def drop(self, machine: Machine, key: object, timeout: Optional[float]) -> bool:
+        """Drops the machine by its id, so that no repetition drops a later one of the name."""
+        find = self._new_call(machine, "manage", "GET", (), {}, timeout)
+        find.args = b""
+        if key is None:
+            found = await self._repeat(find)
+            if isinstance(found, Problem) and found.code != "no_machine":
+                raise _error(find, found)
+            machine_id = found.value if isinstance(found, Result) else None
+        elif isinstance(key, str) and re.fullmatch(DROP_KEY + "[!-~]{1,200}", key):
+            machine_id = key[len(DROP_KEY):]
+        else:
+            raise ValueError(f"key must be that of an Unknown of drop_machine, got {key!r}")
+        if machine_id is not None:
+            call = Call(machine, "manage", "DELETE", b"", {"id": machine_id})
+            call.deadline, call.may_repeat = find.deadline, find.may_repeat
+            call.caller, call.key = find.caller, f"{DROP_KEY}{machine_id}"
+            call.may_be_applied = key is not None
+            await self._change(call)
+        self._dispatcher.forget(machine, True)
+        return machine_id is not None
+
+    async def _change(self, call: Call) -> bool:
+        """Carries out a call that creates or drops a machine."""
+        try:
+            answer = await self._repeat(call)
+            if isinstance(answer, Problem):
+                raise _error(call, answer)
+            return answer.value is True
+        except BaseException as error:
+            self._unknown_keys.note(call.machine.name, call.key, error)
+            self._dispatcher.forget(call.machine, False)
+            raise
+
+    def _new_call(self, machine: Machine, kind: str, name: str, args: Args,
+                  options: Dict[str, Any], timeout: Optional[float]) -> Call:
         began, settings = time.monotonic(), self._settings
         seconds = settings.timeout if timeout is None else checked_timeout(timeout)
         text = encode_args(args, settings.encode)
         if len(text) > MAX_ARGS_BYTES:
             raise Refused("too_large", f"the arguments have {len(text)} bytes of JSON, "
                           f"at most {MAX_ARGS_BYTES}")
-        call = Call(kind, name, text, options)
+        call = Call(machine, kind, name, text, options)
         call.may_repeat = seconds > 0
         # A single attempt may take two requests, as when it opens a session.
         call.deadline = began + (seconds if call.may_repeat else 2 * (settings.attempt + 1))
@@ -76,14 +123,14 @@ class Calls:
             raise Refused("key_reused", "the key is that of another command or other arguments, "
                           "which may have been applied; repeat that call as it was", key)
         call.key = None if call.ticket else key
-        call.may_be_applied = key in self._unknown_keys
+        call.may_be_applied = self._unknown_keys.has(call.machine.name, key)
 
     async def _carry_out(self, call: Call, key: object, wait: float) -> Any:
         """Sends a command, and sends it again for as long as its script waits."""
         began = time.monotonic()
         if wait:
             call.wait_until, call.deadline = began + wait, call.deadline + wait
-        if self._hub.unplaced:
+        if call.machine.unplaced:
             await self._place_watches(call)
         pause = 0.0
         while True:
@@ -110,12 +157,13 @@ class Calls:
         a right or behind a proxy that blocks streams, the command goes ahead, and the watches begin
         with Lost.
         """
-        watches = list(self._hub.unplaced.copy())
+        machine = command.machine
+        watches = list(machine.unplaced.copy())
         for n in range(MAX_LOCATIONS):
-            if not any(s in self._hub.unplaced for s in watches):
+            if not any(s in machine.unplaced for s in watches):
                 return
             s = watches[-1 - n % len(watches)]  # the newest is most likely the caller's own
-            call = _part_of(command, Call("locate", s.kind, b"", {s.kind: s.name}))
+            call = _part_of(command, Call(machine, "locate", s.kind, b"", {s.kind: s.name}))
             now, call.owner = time.monotonic(), s.token
             share = (command.deadline - now) / (MAX_LOCATIONS + 1)
             call.deadline = now + min(share, 2 * (self._settings.attempt + 1))
@@ -127,11 +175,11 @@ class Calls:
                 raise _error(command, answer)
             if answer.is_outage():
                 await self._await_cluster(command)
-        self._hub.overtake(watches, self._dispatcher.index + 1)
+        self._hub.overtake(watches, machine.index + 1)
 
     async def _await_cluster(self, command: Call) -> None:
         """Returns when the cluster could take a command, or raises its error at the deadline."""
-        call = _part_of(command, Call("await", command.name, command.args, {}))
+        call = _part_of(command, Call(command.machine, "await", command.name, command.args, {}))
         call.wait_until = time.monotonic()
         answer = await self._repeat(call)
         if isinstance(answer, Problem) and answer.is_outage():
@@ -139,7 +187,7 @@ class Calls:
 
     async def _await(self, command: Call, end: float) -> Optional[float]:
         """Waits until a command is worth sending again. Returns the end, unless that has come."""
-        call = _part_of(command, Call("await", command.name, command.args, {}))
+        call = _part_of(command, Call(command.machine, "await", command.name, command.args, {}))
         self._waiting.add(call)
         try:
             while time.monotonic() < end:

@@ -1,15 +1,18 @@
 """The two clients."""
 
 import asyncio
+import dataclasses
 import os
 import ssl
 import weakref
 from typing import (Any, AsyncIterator, Dict, Generic, Iterable, Iterator, List, Literal,
-                    Mapping, Optional, Type, TypeVar, Union, cast, get_args)
+                    Mapping, Optional, Set, Tuple, Type, TypeVar, Union, cast, get_args)
 
 from ._calls import refuse_text
 from ._engine import Engine
+from ._errors import Refused
 from ._hub import Subscription
+from ._machines import Machine, checked_machine
 from ._nodes import Settings, base_url, checked_name
 from ._runtime import Asyncio, Blocking, Runtime, run_blocking
 from ._streams import AsyncStream, Change, Event, Lost, Reader, StatusCallback, Stream
@@ -18,6 +21,7 @@ from ._values import Args, Encode, encode_args
 from ._wire import duration
 
 T = TypeVar("T")
+C = TypeVar("C", bound="_Base")
 
 ReadLevel = Literal["linearizable", "lease", "bounded", "stale"]
 
@@ -34,14 +38,44 @@ class _Option(Generic[T]):
         return cast(T, self if client is None else getattr(client._settings, self._name))
 
     def __set__(self, client: "_Base", value: T) -> None:
+        if client._view:
+            raise AttributeError(f"a view shares {self._name} with its client; set it there")
         if self._name in _TIMES:
             refuse_text(self._name, value)
         setattr(client._settings, self._name, value)
         client._engine().hub.wake_all()  # their readers compare the token
 
 
+class _View:
+    """What the result of on has of its own."""
+
+    def __init__(self, client: "_Base", name: str) -> None:
+        self.client, self._engine = client, client._engine()
+        self._machine = self._engine.machines.get(name)
+        self._readers: Set["weakref.ref[Reader]"] = set()  # no WeakSet: threads share it
+        self.is_closed = False
+
+    def target(self) -> Tuple[Engine, Machine]:
+        engine = self.client._engine()
+        if engine is not self._engine:  # after a fork
+            self._machine, self._engine = engine.machines.get(self._machine.name), engine
+        return engine, self._machine
+
+    def add(self, reader: Reader) -> None:
+        self._readers.add(weakref.ref(reader, self._readers.discard))
+        if self.is_closed:
+            reader.close()
+
+    def close(self) -> None:
+        self.is_closed = True
+        for ref in self._readers.copy():
+            if reader := ref():
+                reader.close()
+
+
 class _Base:
     _runtime: Type[Runtime]
+    _view: Optional[_View] = None  # None: it is no view
 
     token: _Option[Token] = _Option()
     attempt: _Option[float] = _Option()
@@ -79,12 +113,12 @@ class _Base:
         self.__setstate__(settings)
 
     def __repr__(self) -> str:
-        urls = getattr(getattr(self, "_settings", None), "urls", [])  # none if __init__ has failed
+        urls = self.urls if hasattr(self, "_settings") else []  # none if __init__ has failed
         return f"<tidelock.{type(self).__name__} of {', '.join(urls)}>"
 
     def __getstate__(self) -> Settings:
         """A copy, also one in another process, has connections and sessions of its own."""
-        return Settings(**vars(self._settings))
+        return dataclasses.replace(self._settings, urls=self.urls)
 
     def __setstate__(self, settings: Settings) -> None:
         self._settings = settings
@@ -93,12 +127,26 @@ class _Base:
     @property
     def urls(self) -> List[str]:
         """The URLs below which the machine is served."""
+        if self._view:
+            engine, machine = self._view.target()
+            return [node.root + machine.path for node in engine.nodes.all]
         return list(self._settings.urls)
 
     @property
     def index(self) -> int:
         """The highest log index of a result of call or query, for at_least."""
-        return self._engine().dispatcher.index
+        return self._target()[1].index
+
+    def on(self: C, machine: str) -> C:
+        """Returns a view: a client of another machine that shares everything with this one.
+
+        It is cheap, sends nothing, and need not be closed. Its options are those of the client.
+        """
+        view = object.__new__(type(self))
+        vars(view).update(vars(self))  # with the attributes of a subclass
+        client: _Base = self
+        view._view = _View(self._view.client if self._view else client, machine)
+        return view
 
     def _start(self) -> Engine:
         engine = self._own = Engine(self._settings, self._runtime())
@@ -106,14 +154,53 @@ class _Base:
         return engine
 
     def _engine(self) -> Engine:
+        if self._view:
+            return self._view.client._engine()
         engine = self._own
         return engine if engine.pid == os.getpid() else self._start()
+
+    def _target(self) -> Tuple[Engine, Machine]:
+        if self._view:
+            return self._view.target()
+        engine = self._engine()
+        return engine, engine.machines.own
+
+    def _open_target(self) -> Tuple[Engine, Machine]:
+        """Is _target for a call."""
+        if not self._view:
+            engine = self._engine()
+            return engine, engine.machines.own
+        if self._view.is_closed:
+            raise Refused("cancelled", "the view is closed")
+        return self._view.target()
+
+    async def _create(self, name: str, like: str, max_size: Optional[int], replicas: Optional[int],
+                      key: object, timeout: Optional[float]) -> bool:
+        body: Dict[str, Any] = {"like": checked_machine(like)}
+        for option, number in ("max_size", max_size), ("replicas", replicas):
+            if number is not None:
+                if isinstance(number, bool) or not isinstance(number, int):
+                    raise TypeError(f"{option} must be an int, got {type(number).__name__}")
+                body[option] = number
+        engine = self._open_target()[0]
+        return await engine.calls.create(engine.machines.get(name), body, key, timeout)
+
+    async def _drop(self, name: str, key: object, timeout: Optional[float]) -> bool:
+        engine = self._open_target()[0]
+        return await engine.calls.drop(engine.machines.get(name), key, timeout)
+
+    def _read(self, engine: Engine, s: Subscription, on_status: Optional[StatusCallback]) -> Reader:
+        reader = Reader(engine, s, on_status, self)
+        if self._view:
+            self._view.add(reader)
+        return reader
 
     def _follow(self, name: str, args: Args, read: Optional[ReadLevel],
                 on_status: Optional[StatusCallback]) -> Reader:
         text = encode_args(args, self._settings.encode)
-        s = Subscription("follow", checked_name(name), text, _options(read), None)
-        return Reader(self._engine(), s, on_status, self)
+        engine, machine = self._target()
+        s = Subscription(machine, "follow", checked_name(name), text, _options(read), None)
+        return self._read(engine, s, on_status)
 
     def _watch(self, kind: str, name: Optional[str], after: Optional[str],
                on_status: Optional[StatusCallback]) -> Reader:
@@ -123,8 +210,9 @@ class _Base:
             raise ValueError(f"after must be the id of an event, got {after!r}")
         if after and after.isdigit():  # to a node, that is the position before the entry's events
             after = str(int(after) + 1)
-        s = Subscription(kind, name or "", None, {}, after)
-        return Reader(self._engine(), s, on_status, self)
+        engine, machine = self._target()
+        s = Subscription(machine, kind, name or "", None, {}, after)
+        return self._read(engine, s, on_status)
 
 
 class Client(_Base):
@@ -139,14 +227,16 @@ class Client(_Base):
         key is an idempotency key, or that of an Unknown. The script may wait for wait seconds.
         The call ends within timeout plus wait; timeout is by default that of the client.
         """
-        return run_blocking(self._engine().calls.command(name, args, key, wait, timeout))
+        engine, machine = self._open_target()
+        return run_blocking(engine.calls.command(machine, name, args, key, wait, timeout))
 
     def query(self, name: str, args: Args = (), *, read: Optional[ReadLevel] = None,
               max_stale: Optional[float] = None, at_least: Optional[int] = None,
               timeout: Optional[float] = None) -> Any:
         """Returns the result of a query, or raises Refused."""
         options = _options(read, max_stale, at_least)
-        return run_blocking(self._engine().calls.query(name, args, options, timeout))
+        engine, machine = self._open_target()
+        return run_blocking(engine.calls.query(machine, name, args, options, timeout))
 
     def pages(self, name: str, args: Optional[Mapping[str, object]] = None, *,
               cursor: str = "cursor", after: str = "after",
@@ -176,9 +266,27 @@ class Client(_Base):
         """Is watch for the changes of the keys with a prefix."""
         return Stream(self._watch("watch_keys", prefix, after, on_status))
 
+    def create_machine(self, name: str, *, like: str, max_size: Optional[int] = None,
+                       replicas: Optional[int] = None, key: object = None,
+                       timeout: Optional[float] = None) -> bool:
+        """Creates a machine with the script of the machine like, and waits until it takes writes.
+
+        It returns False if that machine existed, and raises Refused or Unknown. max_size is in
+        bytes. A repetition with the key of the call that has created the machine returns True.
+        """
+        return run_blocking(self._create(name, like, max_size, replicas, key, timeout))
+
+    def drop_machine(self, name: str, *, key: Optional[str] = None,
+                     timeout: Optional[float] = None) -> bool:
+        """Deletes a machine with its data, and reports whether there was one.
+
+        With the key of its Unknown, a repetition never drops a later machine of the name.
+        """
+        return run_blocking(self._drop(name, key, timeout))
+
     def close(self) -> None:
-        """Ends all calls and streams. Later calls are refused."""
-        self._engine().close()
+        """Ends all calls and streams, or only the streams of a view. Later calls are refused."""
+        (self._view or self._engine()).close()
 
     def __enter__(self) -> "Client":
         return self
@@ -195,14 +303,16 @@ class AsyncClient(_Base):
     async def call(self, name: str, args: Args = (), *, key: object = None,
                    wait: Optional[float] = None, timeout: Optional[float] = None) -> Any:
         """See Client.call. A command whose task is cancelled may still be applied."""
-        return await self._engine().calls.command(name, args, key, wait, timeout)
+        engine, machine = self._open_target()
+        return await engine.calls.command(machine, name, args, key, wait, timeout)
 
     async def query(self, name: str, args: Args = (), *, read: Optional[ReadLevel] = None,
                     max_stale: Optional[float] = None, at_least: Optional[int] = None,
                     timeout: Optional[float] = None) -> Any:
         """See Client.query."""
         options = _options(read, max_stale, at_least)
-        return await self._engine().calls.query(name, args, options, timeout)
+        engine, machine = self._open_target()
+        return await engine.calls.query(machine, name, args, options, timeout)
 
     async def pages(self, name: str, args: Optional[Mapping[str, object]] = None, *,
                     cursor: str = "cursor", after: str = "after", read: Optional[ReadLevel] = None,
@@ -229,9 +339,23 @@ class AsyncClient(_Base):
         """See Client.watch_keys."""
         return AsyncStream(self._watch("watch_keys", prefix, after, on_status))
 
+    async def create_machine(self, name: str, *, like: str, max_size: Optional[int] = None,
+                             replicas: Optional[int] = None, key: object = None,
+                             timeout: Optional[float] = None) -> bool:
+        """See Client.create_machine."""
+        return await self._create(name, like, max_size, replicas, key, timeout)
+
+    async def drop_machine(self, name: str, *, key: Optional[str] = None,
+                           timeout: Optional[float] = None) -> bool:
+        """See Client.drop_machine."""
+        return await self._drop(name, key, timeout)
+
     async def close(self) -> None:
         """See Client.close."""
-        await asyncio.get_running_loop().run_in_executor(None, self._engine().close)
+        if self._view:
+            self._view.close()
+        else:
+            await asyncio.get_running_loop().run_in_executor(None, self._engine().close)
 
     async def __aenter__(self) -> "AsyncClient":
         return self

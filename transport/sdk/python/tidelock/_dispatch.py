@@ -12,20 +12,21 @@ from . import _outcomes as outcomes
 from ._http import NoAnswer
 from ._jobs import Flag, Interrupt, Loop, Task, Wait, run_here
 from ._lanes import Attempt, Flight, Lanes
+from ._machines import Machine
 from ._nodes import Node, Nodes, Settings
 from ._outcomes import Answer, Problem, Result
 from ._sessions import OWN_KEY, Session
 from ._tokens import Secret
 from ._wire import Call, Exchange, batch_body
 
-MAX_SESSIONS = 256  # one for each token and node
+MAX_SESSIONS = 4096  # one for each token, node and machine
 CLOSE_SECONDS = 1  # for closing all sessions
 MIN_ATTEMPT_SECONDS = 1  # down to which an attempt is shortened to leave time for another node
 # One timer serves all deadlines, as one for each call would cost more than the call.
 MIN_SWEEP_SECONDS = 0.01
 MAX_SWEEP_SECONDS = 5
 
-_Owner = Tuple[Secret, Node]
+_Owner = Tuple[Secret, Node, str]  # with the path of the machine
 
 
 class _Opening:
@@ -37,7 +38,7 @@ class _Opening:
 
 
 class Dispatcher:
-    """Sends attempts to the current node. One lock guards lanes, sessions and answers."""
+    """Sends attempts to their machines' nodes. One lock guards lanes, sessions and answers."""
 
     def __init__(self, settings: Settings, nodes: Nodes, loop: Loop) -> None:
         self._settings, self._nodes, self._loop = settings, nodes, loop
@@ -48,7 +49,6 @@ class Dispatcher:
         self._openings: Dict[_Owner, _Opening] = {}
         self._sweep_at = math.inf
         self._is_closed = False
-        self.index = 0
 
     def submit(self, attempt: Attempt, may_block: bool) -> None:
         """Begins an attempt. If it is alone and may block, it runs on the caller's thread."""
@@ -68,7 +68,7 @@ class Dispatcher:
     def abandon(self, attempt: Attempt) -> None:
         """Ends an attempt whose caller has left."""
         with self._lock:
-            self._end([attempt], None)
+            self._end([attempt], False)
             self._lanes.repair(attempt)
 
     def settle(self, call: Call) -> None:
@@ -78,29 +78,41 @@ class Dispatcher:
                 call.ticket.session.settle(call.ticket.seq)
                 call.ticket = call.obstacle = None
 
+    def forget(self, machine: Machine, is_gone: bool) -> None:
+        """Leaves the sessions of a machine that may have been replaced, and its index if it is."""
+        with self._lock:
+            for owner in [owner for owner in self._sessions if owner[2] == machine.path]:
+                del self._sessions[owner]
+            if is_gone:
+                machine.index = 0
+
     def close(self) -> None:
         """Ends all attempts, and lets the cluster drop the last results of sessions at once."""
         with self._lock:
             self._is_closed = True
             sessions, self._sessions = self._sessions, {}
             unneeded = {owner: s for owner, s in sessions.items() if s.is_unneeded()}
-            self._end(list(self._lanes.open_attempts()), None)
+            self._end(list(self._lanes.open_attempts()), False)
             for flight in self._lanes.flights():
                 flight.interrupt.set()
         deadline, interrupt = time.monotonic() + CLOSE_SECONDS, Interrupt()
         with contextlib.suppress(NoAnswer):  # a session that stays open expires
-            for (token, node), session in unneeded.items():
-                exchange = Exchange(self._nodes, node, token, CLOSE_SECONDS, deadline, interrupt)
+            for (token, node, path), session in unneeded.items():
+                exchange = Exchange(self._nodes, node, path, token, CLOSE_SECONDS, deadline,
+                                    interrupt)
                 run_here(exchange.close_session(session), interrupt)
 
     def _locked(self, task: Task) -> None:
         with self._lock:
             task()
 
-    def _end(self, attempts: List[Attempt], url: Optional[str]) -> None:
-        """Ends attempts as late at a URL, or as cancelled, and requests that nobody waits for."""
+    def _end(self, attempts: List[Attempt], is_late: bool) -> None:
+        """Ends attempts as late or as cancelled, and requests that nobody waits for."""
         for a in attempts:
-            problem = outcomes.late(url, a.is_sent) if url else outcomes.cancelled(a.is_sent)
+            problem = outcomes.cancelled(a.is_sent)
+            if is_late:
+                node = a.flight.node if a.flight else self._nodes.of(a.call.machine)
+                problem = outcomes.late(node.root + a.call.machine.path, a.is_sent)
             a.answer = a.answer or problem
             a.wake()
         for flight in {attempt.flight for attempt in attempts}:
@@ -122,10 +134,10 @@ class Dispatcher:
             self._sweep_at, now = math.inf, time.monotonic()
             attempts = list(self._lanes.open_attempts())
             late = [a for a in attempts if a.call.deadline <= now]
-            url = self._nodes.current.url
-            for node in {a.flight.node for a in late if a.flight}:
-                self._nodes.leave(node)  # or calls with a short timeout would stay at a dead one
-            self._end(late, url)
+            # Otherwise calls with a short timeout would stay at a dead node.
+            for node, machine in {(a.flight.node, a.call.machine) for a in late if a.flight}:
+                self._nodes.leave(node, machine)
+            self._end(late, True)
             if len(late) < len(attempts):
                 self._plan_sweep(min(a.call.deadline for a in attempts if a.answer is None))
 
@@ -155,8 +167,9 @@ class Dispatcher:
         left = max(0.001, deadline - time.monotonic())
         if len(self._nodes.all) > 1 and left > MIN_ATTEMPT_SECONDS:
             left = max(left / 2, MIN_ATTEMPT_SECONDS)
-        return Exchange(self._nodes, flight.node, flight.attempts[0].token,
-                        min(self._settings.attempt, left), deadline, flight.interrupt)
+        return Exchange(self._nodes, flight.node, flight.lane.machine.path,
+                        flight.attempts[0].token, min(self._settings.attempt, left), deadline,
+                        flight.interrupt)
 
     async def _send(self, flight: Flight, exchange: Exchange) -> Optional[Problem]:
         """Returns the problem of the attempts that it has not answered."""
@@ -173,12 +186,14 @@ class Dispatcher:
 
         def deliver(answers: List[Tuple[int, Answer]]) -> None:
             if any(isinstance(a, Problem) and a.is_transient() for _, a in answers):
-                self._nodes.leave(flight.node)
+                self._nodes.leave(flight.node, lane.machine)
             self._answer([(sent[position], answer) for position, answer in answers])
 
         if lane.locates:
             return await exchange.locate(board, deliver, lane.is_single)
         if lane.is_single:
+            if lane.manages:
+                return await exchange.manage(board, deliver)
             return await exchange.single(board, deliver)
         if lane.needs_session:
             problem = await self._number(flight, exchange)
@@ -188,7 +203,8 @@ class Dispatcher:
 
     async def _number(self, flight: Flight, exchange: Exchange) -> Optional[Problem]:
         """Gives each command a ticket, in a session that it opens if necessary."""
-        owner = flight.attempts[0].token, flight.node
+        machine = flight.lane.machine
+        owner = flight.attempts[0].token, flight.node, machine.path
         while not flight.interrupt.is_set and time.monotonic() < exchange.deadline:
             with self._lock:
                 session = self._sessions.get(owner)
@@ -202,7 +218,7 @@ class Dispatcher:
                     opening = self._openings[owner] = own
                     self._sessions.pop(owner, None)
             if opening is own:
-                await self._open(owner, exchange, session, own)
+                await self._open(owner, machine, exchange, session, own)
             else:
                 with contextlib.suppress(InterruptedError):
                     await Wait(opening.ended, exchange.deadline)
@@ -210,15 +226,15 @@ class Dispatcher:
                 return opening.problem
         return outcomes.lost(NoAnswer(f"{flight.node.url}: no session was opened", False))
 
-    async def _open(self, owner: _Owner, exchange: Exchange, old: Optional[Session],
-                    opening: _Opening) -> None:
+    async def _open(self, owner: _Owner, machine: Machine, exchange: Exchange,
+                    old: Optional[Session], opening: _Opening) -> None:
         opened: Union[Session, Problem, None] = None
         try:
             opened = await exchange.open_session(old if old and old.is_unneeded() else None)
         except NoAnswer as error:
             # If only the callers of this flight have left, another flight opens the session.
             is_interrupted = isinstance(error.__cause__, InterruptedError)
-            if not is_interrupted or owner[1] is not self._nodes.current:
+            if not is_interrupted or owner[1] is not self._nodes.of(machine):
                 opened = dataclasses.replace(outcomes.lost(error), is_rerouted=is_interrupted)
         finally:
             with self._lock:
@@ -232,13 +248,14 @@ class Dispatcher:
             opening.ended.set()
 
     def _fail(self, attempts: List[Attempt], flight: Flight, problem: Optional[Problem]) -> None:
-        node, now = flight.node, time.monotonic()
+        node, machine, now = flight.node, flight.lane.machine, time.monotonic()
+        url = node.root + machine.path
         if all(attempt.call.deadline <= now for attempt in attempts):
-            self._nodes.leave(node)
-            self._end(attempts, node.url)
+            self._nodes.leave(node, machine)
+            self._end(attempts, True)
             return
         is_sent = any(attempt.is_sent for attempt in attempts)
-        problem = problem or outcomes.lost(NoAnswer(f"{node.url}: the answer is cut off", is_sent))
+        problem = problem or outcomes.lost(NoAnswer(f"{url}: the answer is cut off", is_sent))
         if flight.interrupt.is_set:  # while callers still wait, only Nodes does that
             problem = dataclasses.replace(problem, is_rerouted=True)
         if problem.lacks_route and flight.lane.is_single:
@@ -246,10 +263,10 @@ class Dispatcher:
         elif problem.lacks_route and attempts[0].call.ticket:
             node.mark_old()
             problem = outcomes.of_stranded(problem)
-        self._nodes.note(node, problem)
+        self._nodes.note(node, problem, machine)
         for attempt in attempts:
             is_skipped = is_sent and not attempt.is_sent  # its deadline had come
-            attempt.answer = outcomes.late(node.url, False) if is_skipped else problem
+            attempt.answer = outcomes.late(url, False) if is_skipped else problem
             attempt.wake()
 
     def _answer(self, answers: List[Tuple[Attempt, Answer]]) -> None:
@@ -258,7 +275,8 @@ class Dispatcher:
             for attempt, answer in answers:
                 attempt.answer = attempt.answer or answer
                 if isinstance(answer, Result):
-                    self.index = max(self.index, answer.index)
+                    machine = attempt.call.machine
+                    machine.index = max(machine.index, answer.index)
                     touched = attempt.call.ticket or touched
             if touched:
                 touched.session.touch()

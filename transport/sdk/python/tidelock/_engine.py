@@ -6,6 +6,7 @@ from ._calls import Calls
 from ._dispatch import Dispatcher
 from ._hub import Hub
 from ._jobs import Loop
+from ._machines import Machines
 from ._nodes import Nodes, Settings
 from ._runtime import Runtime
 
@@ -15,6 +16,7 @@ class Engine:
         self.settings, self.runtime, self.pid = settings, runtime, os.getpid()
         self.loop = Loop()
         self.nodes = Nodes(settings, self.loop)
+        self.machines = Machines(self.nodes.current.path)
         self.dispatcher = Dispatcher(settings, self.nodes, self.loop)
         self.hub = Hub(settings, self.nodes, self.loop)
         self.calls = Calls(settings, self.nodes, self.dispatcher, self.hub, runtime)

@@ -1,4 +1,9 @@
-"""Reads the streams of a client in the background, many on one connection."""
+"""Reads the streams of a client in the background, many on one connection.
+
+A request has a fixed set of streams, so one that joins makes the node run the others again. The
+streams of the client's own machine fill one group after another. Those of other machines are in
+named groups, whose lines name their machines. These are merged only when connections run out.
+"""
 
 import collections
 import dataclasses
@@ -10,6 +15,7 @@ from typing import Any, Callable, Deque, Dict, Iterable, List, Optional, Set, Tu
 from . import _outcomes as outcomes
 from ._http import NoAnswer, Request
 from ._jobs import Interrupt, Loop
+from ._machines import Machine
 from ._nodes import Node, Nodes, Settings, segment
 from ._outcomes import Problem
 from ._sockets import Patience
@@ -27,13 +33,19 @@ GATHER_SECONDS = 0.005  # for new streams to join the same request
 LINGER_SECONDS = 1  # before a request is replaced to drop streams, or despite a slow one
 UNMIXED_GROUPS = 8  # with so many connections, further tokens share them
 MIXED_SECONDS = 0.1  # the least life of a request of several tokens: the next costs each user quota
+MAX_NAMED_STREAMS = 256  # on one connection
+NAMED_GROUPS = 8  # with so many connections, a new stream makes some of them merge
+SMALL_GROUPS = 4  # the least room for groups beside those that the streams would fill
+NAMED_LINGER_SECONDS = 10  # before a named request is replaced to drop a few of its streams
 
 
 class Subscription:
     """A stream and what its reader has yet to take. The lock of the Hub guards it."""
 
-    def __init__(self, kind: str, name: str, args: Optional[bytes], options: Dict[str, Any],
-                 after: Optional[str]) -> None:
+    def __init__(self, machine: Machine, kind: str, name: str, args: Optional[bytes],
+                 options: Dict[str, Any], after: Optional[str]) -> None:
+        self.machine = machine
+        self.failed_at: Set[Node] = set()  # since it was last served, in a named group
         self.kind, self.name = kind, name  # kind: follow, watch or watch_keys
         self.args, self.options, self.after = args, options, after
         self.token: Optional[Secret] = None  # the last one of its user; None: not known yet
@@ -46,10 +58,12 @@ class Subscription:
         self.is_served = False  # it has had a message since it was attached
         self.problem: Optional[Problem] = None  # why it was detached
         self.wake: Callable[[], None] = lambda: None
-        self.size = len(self.line())
+        self.size = len(self.line(None, not machine.is_own))
 
-    def line(self, token: Optional[Secret] = None) -> bytes:
+    def line(self, token: Optional[Secret], is_named: bool) -> bytes:
         members = {self.kind: self.name, **self.options}
+        if is_named:
+            members["machine"] = self.machine.name
         if token:
             members["token"] = token
         if self.after:
@@ -60,7 +74,9 @@ class Subscription:
 class _Group:
     """The streams that share a connection. It is mixed if they have several tokens."""
 
-    def __init__(self, is_single: bool) -> None:
+    def __init__(self, machine: Optional[Machine], is_single: bool) -> None:
+        self.machine = machine  # None: it is named
+        self.credit = 0  # see Hub._merge
         self.is_single = is_single  # for a node of version 0.5
         self.members: Dict[Subscription, Secret] = {}  # with their tokens
         self.size = 0
@@ -71,10 +87,12 @@ class _Group:
     def is_mixed(self) -> bool:
         return len(set(self.members.values())) > 1
 
-    def has_room(self, size: int, token: Secret, may_mix: bool) -> bool:
-        if self.is_single or len(self.members) >= MAX_STREAMS:
+    def has_room(self, size: int, added: List[Secret], may_mix: bool) -> bool:
+        """Reports whether streams with these tokens, and this size in all, can join."""
+        most = MAX_STREAMS if self.machine else MAX_NAMED_STREAMS
+        if self.is_single or len(self.members) + len(added) > most:
             return False
-        tokens = [token, *self.members.values()]
+        tokens = [*added, *self.members.values()]
         if len(set(tokens)) > 1:
             if not may_mix or not all(tokens):  # a line cannot say that it has no token
                 return False
@@ -93,6 +111,7 @@ class _Connection:
         self.began = time.monotonic()
         self.jitter = random.uniform(0.5, 1)  # streams that end together return together
         self.unheard = set(range(len(self.members)))  # those that have had no message yet
+        self.ended = 0  # the number of those that the node has ended
 
 
 class Hub:
@@ -102,8 +121,6 @@ class Hub:
         self._settings, self._nodes, self._loop = settings, nodes, loop
         self._lock = threading.Lock()
         self._groups: Dict[_Group, None] = {}  # a set, in the order in which they take new tokens
-        # The watches that have no position yet, the oldest first. A finalizer may remove one.
-        self.unplaced: Dict[Subscription, None] = {}
         self.is_closed = False
 
     def attach(self, s: Subscription, token: Secret) -> None:
@@ -112,8 +129,11 @@ class Hub:
             if self.is_closed:
                 s.problem = outcomes.cancelled(False)
                 return
-            node = self._nodes.current
-            group = self._find(s, token, node) or _Group(node.is_old())
+            if not s.machine.is_own and self._naming_nodes():
+                group = self._find_named(s, token)
+            else:
+                node = self._nodes.of(s.machine)
+                group = self._find(s, token, node) or _Group(s.machine, node.is_old())
             self._groups[group] = None
             group.members[s], s.group, s.is_served = token, group, False
             group.size += s.size
@@ -141,7 +161,7 @@ class Hub:
                 if s.after is None:
                     s.after = position
                     self._detach(s, None)  # its request may reach a node after the next command
-                self.unplaced.pop(s, None)
+                s.machine.unplaced.pop(s, None)
 
     def overtake(self, watches: Iterable[Subscription], index: int) -> None:
         """Records that the watches without a position may miss events from an index on."""
@@ -149,7 +169,7 @@ class Hub:
             for s in watches:
                 if s.after is None:
                     s.lost_from = s.lost_from or index
-                self.unplaced.pop(s, None)
+                s.machine.unplaced.pop(s, None)
 
     def wake_all(self) -> None:
         with self._lock:
@@ -159,7 +179,6 @@ class Hub:
     def close(self) -> None:
         with self._lock:
             self.is_closed = True
-            self.unplaced.clear()
             for s in self._attached():
                 self._detach(s, outcomes.cancelled(False))
 
@@ -171,14 +190,83 @@ class Hub:
         if node.is_old():
             return None
         may_mix = node.may_mix() and token != s.refused
-        for group in self._groups:
-            if token in group.members.values() and group.has_room(s.size, token, may_mix):
+        groups = [group for group in self._groups if group.machine is s.machine]
+        for group in groups:
+            if token in group.members.values() and group.has_room(s.size, [token], may_mix):
                 return group
-        for group in self._groups if may_mix and len(self._groups) >= UNMIXED_GROUPS else ():
-            if group.has_room(s.size, token, may_mix):
+        for group in groups if may_mix and len(groups) >= UNMIXED_GROUPS else ():
+            if group.has_room(s.size, [token], may_mix):
                 self._groups[group] = self._groups.pop(group)  # the groups take turns
                 return group
         return None
+
+    def _naming_nodes(self) -> List[Node]:
+        return [node for node in self._nodes.usable() if node.may_name()]
+
+    def _find_named(self, s: Subscription, token: Secret) -> _Group:
+        """Returns a named group that is about to connect. A new one may take over others."""
+        groups = [group for group in self._groups if group.machine is None]
+        filled = sum(len(group.members) for group in groups) // MAX_NAMED_STREAMS
+        is_short = len(groups) >= max(NAMED_GROUPS, filled + SMALL_GROUPS)
+        may_mix = token != s.refused and all(node.may_mix() for node in self._naming_nodes())
+        for group in groups:
+            if group.connection is None and (is_short or token in group.members.values()):
+                if group.has_room(s.size, [token], may_mix):
+                    return group
+        new = _Group(None, False)
+        if is_short:
+            fitting = [group for group in groups if group.has_room(s.size, [token], may_mix)]
+            self._merge(fitting, new, s.size, token, may_mix)
+        return new
+
+    def _merge(self, groups: List[_Group], new: _Group, size: int, token: Secret,
+               may_mix: bool) -> None:
+        """Moves the streams of some groups, the oldest first, into a new one with a newcomer.
+
+        All groups gain the same credit, until one has as much as it has streams. That one moves,
+        with the newer ones. So a large group moves only after small ones have cost as much. This is
+        Greedy-Dual of Mathieu and others, "Competitive data-structure dynamization".
+        """
+        gain = min((len(group.members) - group.credit for group in groups), default=0)
+        is_due = False
+        for group in groups:
+            group.credit += max(gain, 0)
+            is_due |= group.credit >= len(group.members)
+            added = [token, *group.members.values()]
+            if is_due and new.has_room(size + group.size, added, may_mix):
+                for member in group.members:
+                    member.group = new
+                new.members.update(group.members)
+                new.size += group.size
+                group.members.clear()
+                self._disband(group)
+
+    def _disband(self, group: _Group) -> None:
+        del self._groups[group]
+        if group.connection:
+            group.connection.interrupt.set()
+        group.connection = None
+
+    def _node_for(self, group: _Group) -> Node:
+        """A named group avoids the nodes at which its streams have failed, and then busy ones."""
+        if group.machine:
+            return self._nodes.of(group.machine)
+
+        def rank(node: Node) -> Tuple[int, int]:
+            others = [g for g in self._groups if g is not group and g.connection
+                      and g.connection.node is node]
+            return (sum(node in s.failed_at for s in group.members),
+                    sum(len(other.members) for other in others))
+
+        nodes = self._naming_nodes() or self._nodes.usable()
+        return min(random.sample(nodes, len(nodes)), key=rank)
+
+    def _leave(self, node: Node, s: Subscription) -> None:
+        """Lets the next attempt of a stream go to another node."""
+        self._nodes.leave(node, s.machine)
+        s.failed_at.add(node)
+        if s.failed_at.issuperset(self._nodes.all):
+            s.failed_at = {node}
 
     def _detach(self, s: Subscription, problem: Optional[Problem]) -> None:
         group = s.group
@@ -194,10 +282,7 @@ class Hub:
         if connection:  # s gets nothing more from it, even if it joins the group again
             connection.members = [None if m is s else m for m in connection.members]
         if not group.members:
-            del self._groups[group]
-            group.connection = None
-            if connection:
-                connection.interrupt.set()
+            self._disband(group)
         elif connection:
             self._reconnect(group)
 
@@ -208,9 +293,14 @@ class Hub:
         frequent changes would keep the client at a quiet node, or a slow query from ever answering.
         """
         old = group.connection
-        if old and len(old.unheard) == len(old.members):
-            return
         seconds = GATHER_SECONDS if group.is_due and not (old and old.unheard) else LINGER_SECONDS
+        if old and not group.machine:  # no stream joins it, so it has only lost some
+            unwanted = len(old.members) - old.ended - len(group.members)
+            if unwanted <= 0:
+                return
+            seconds = LINGER_SECONDS if unwanted >= len(group.members) else NAMED_LINGER_SECONDS
+        elif old and len(old.unheard) == len(old.members):
+            return
         if old and old.token is None and time.monotonic() < old.began + MIXED_SECONDS:
             seconds = max(seconds, MIXED_SECONDS)
         if seconds in group.delays:
@@ -223,7 +313,7 @@ class Hub:
                     return
                 if old:
                     old.interrupt.set()
-                new = group.connection = _Connection(group, self._nodes.current)
+                new = group.connection = _Connection(group, self._node_for(group))
                 group.is_due = False
                 group.delays.clear()
                 request = self._request(new)
@@ -232,22 +322,23 @@ class Hub:
         self._loop.after(seconds, replace)
 
     def _request(self, c: _Connection) -> Request:
-        group, node = c.group, c.node
+        group, path = c.group, c.group.machine.path if c.group.machine else "/v1"
         headers = headers_for(c.token or Secret(), self._settings.attempt)
         if not group.is_single:
-            body = b"\n".join(s.line(token if c.token is None else None)
+            body = b"\n".join(s.line(token if c.token is None else None, not group.machine)
                               for s, token in group.members.items())
-            return Request("POST", node.path + "/streams", body, headers)
+            return Request("POST", path + "/streams", body, headers)
         s = next(iter(group.members))
         headers.update(option_headers(s.options))
         if s.after:
             headers["Last-Event-ID"] = s.after
         if s.kind == "follow":
-            return Request("POST", f"{node.path}/queries/{segment(s.name)}?follow", s.args, headers)
-        return Request("GET", node.path + watch_path(s.kind, s.name), None, headers)
+            return Request("POST", f"{path}/queries/{segment(s.name)}?follow", s.args, headers)
+        return Request("GET", path + watch_path(s.kind, s.name), None, headers)
 
     async def _read(self, c: _Connection, request: Request) -> None:
-        problem = outcomes.lost(NoAnswer(f"{c.node.url}: the stream has ended", True))
+        url = c.node.root + (c.group.machine.path if c.group.machine else "/v1")
+        problem = outcomes.lost(NoAnswer(f"{url}: the stream has ended", True))
         try:
             with self._nodes.link(c.node, Patience(self._settings.silence), c.interrupt) as link:
                 await link.connect()
@@ -255,15 +346,21 @@ class Hub:
                 if not is_stream(link):
                     status = link.response.status  # 0.6 wants a token in the header, as may a proxy
                     if c.token is None and status < 500 and status not in (408, 429):
-                        return self._unmix(c)
-                    problem = await problem_of(link, c.node)
+                        return self._split(c, c.node.mark_unmixed)
+                    problem = await problem_of(link, url)
+                    # 0.6 checks the rights for the machine default, and a proxy may hide the path.
+                    is_stranger = status == 401 and not problem.proxy_status
+                    if not c.group.machine and (status in (403, 404, 405) or is_stranger):
+                        self._split(c, c.node.mark_unnamed)
                     return
                 events = Events()
                 while part := await link.read():
                     for fields in events.add(part):
                         message = message_of(fields, request, c.group.is_single)
-                        if c.token is None and _refuses_token(message):
-                            return self._unmix(c)
+                        if not c.group.machine and _refuses(message, "machine"):
+                            return self._split(c, c.node.mark_unnamed)
+                        if c.token is None and _refuses(message, "token"):
+                            return self._split(c, c.node.mark_unmixed)
                         self._deliver(c, message, len(fields[b"data"]))
         except NoAnswer as error:
             problem = outcomes.lost(error)
@@ -279,17 +376,19 @@ class Hub:
                 if c.group.is_due or len(c.group.members) < len(c.members):
                     self._reconnect(c.group)
             s, event = c.members[message["stream"]], message.get("event")
+            c.ended += event == "end"
             if s is None:
                 return
             if event == "end":
                 problem = outcomes.of_line(message)
                 if problem.is_transient():
-                    self._nodes.leave(c.node)
+                    self._leave(c.node, s)
                 self._detach(s, dataclasses.replace(problem, jitter=c.jitter))
                 return
             if s.after is None and s.kind != "follow":
                 self._begin(s, message["id"])
             s.after, s.is_served = message["id"], True
+            s.failed_at.clear()
             if event in (None, "lost", "refused"):
                 if s.kind == "follow":
                     s.unread.clear()
@@ -301,7 +400,7 @@ class Hub:
             s.wake()
 
     def _begin(self, s: Subscription, position: str) -> None:
-        self.unplaced.pop(s, None)
+        s.machine.unplaced.pop(s, None)
         last = int(position.partition(".")[0]) - 1
         if 0 < s.lost_from <= last:
             s.unread.append(({"event": "lost", "id": position, "from": s.lost_from, "to": last}, 0))
@@ -313,22 +412,24 @@ class Hub:
             problem = outcomes.of_streams(problem)
             problem.lacks_route &= not c.group.is_single
             problem.is_rerouted = c.interrupt.is_set
-            self._nodes.note(c.node, problem)
+            self._nodes.note(c.node, problem, c.group.machine)
             c.group.connection = None
             for s, token in list(c.group.members.items()):
+                if not c.group.machine and problem.blames_node():
+                    self._leave(c.node, s)
                 # The failure says nothing about another token that has joined since.
                 self._detach(s, problem if token == c.token or s in c.members else None)
 
-    def _unmix(self, c: _Connection) -> None:
-        """Lets the streams of a mixed request connect again at once, each with its own token."""
+    def _split(self, c: _Connection, mark: Callable[[], None]) -> None:
+        """Marks a node as unable to serve a request, whose streams connect again at once."""
         with self._lock:
-            c.node.mark_unmixed()
+            mark()
             if c.group.connection is c:
                 c.group.connection = None
                 for s in list(c.group.members):
                     self._detach(s, None)
 
 
-def _refuses_token(message: Message) -> bool:
-    """Reports whether a message is the answer of version 0.6 to a line with a token."""
-    return message.get("event") == "end" and 'cannot have "token"' in message.get("message", "")
+def _refuses(message: Message, member: str) -> bool:
+    """Reports whether a message is the answer of version 0.6 to a line with a newer member."""
+    return message.get("event") == "end" and f'cannot have "{member}"' in message.get("message", "")

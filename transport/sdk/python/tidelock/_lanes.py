@@ -19,6 +19,8 @@ CROWD = 3  # after a batch of so many calls, one flight is enough
 SLOW_SECONDS = 0.01  # after which no call waits for a flight
 MAX_FLIGHTS = 32  # that a node answers promptly; further lanes take turns
 MAX_LANE_FLIGHTS = 16  # so that the slow calls of one lane leave room for others
+MAX_MACHINE_FLIGHTS = 16  # likewise, for a machine other than the client's own
+SPARE_FLIGHTS = 32  # beyond MAX_FLIGHTS, for machines that have no flight
 MAX_HELD = 32  # flights that a node holds for waiting commands; the users of further ones poll
 MAX_LANE_HELD = 4  # further waiting commands of a user join one of these, which is sent anew
 MERGE_SECONDS = 0.1  # between two such changes of a lane
@@ -40,6 +42,10 @@ class Lane:
 
     def __init__(self, name: Hashable, call: Call, is_single: bool) -> None:
         self.name, self.is_single = name, is_single  # single: for a node without batches
+        self.machine, self.manages = call.machine, call.kind == "manage"
+        # Its flights count for this name. One machine creates and drops all others.
+        self.account = "" if self.manages else call.machine.name
+        self.is_capped = self.manages or not call.machine.is_own  # by MAX_MACHINE_FLIGHTS
         self.needs_session = call.is_command and call.key is None and call.ticket is None
         self.locates = call.kind == "locate"
         self.waits = call.kind == "await" or is_single and call.wait_until is not None
@@ -84,7 +90,10 @@ class Lanes:
         self._nodes, self._loop, self._launch, self._locked = nodes, loop, launch, locked
         self._lanes: Dict[Hashable, Lane] = {}
         self._blocked: Dict[Lane, None] = {}  # they wait for one of MAX_FLIGHTS, in this order
+        self._starved: Dict[Lane, None] = {}  # likewise, for one of SPARE_FLIGHTS
+        self._behind: Dict[str, Dict[Lane, None]] = {}  # likewise, for a flight of their account
         self._prompt = self._held = 0  # flights
+        self._counts: Dict[str, int] = {}  # the prompt flights of each account that has some
         self._is_crowded = False  # the callers of the last batch are about to call again
 
     def add(self, attempt: Attempt, may_block: bool) -> Optional[Flight]:
@@ -93,7 +102,7 @@ class Lanes:
         is_alone = lane.is_single or not (lane.flights or self._is_crowded and not lane.waits)
         if may_block and (is_alone and not lane.queue or sys.is_finalizing()):
             is_held = self._may_hold(lane)
-            if is_held or self._prompt < MAX_FLIGHTS and len(lane.flights) < MAX_LANE_FLIGHTS:
+            if is_held or self._has_room(lane) and len(lane.flights) < MAX_LANE_FLIGHTS:
                 flight = attempt.flight = self._add_flight(lane, is_held)
                 flight.attempts, flight.has_boarded = [attempt], True
                 return flight
@@ -117,7 +126,7 @@ class Lanes:
         """Takes the queue only now, as it has grown while the job began."""
         if flight not in flight.lane.flights:
             return  # repair has replaced it
-        flight.attempts, flight.node = flight.lane.take(), self._nodes.current
+        flight.attempts, flight.node = flight.lane.take(), self._nodes.of(flight.lane.machine)
         flight.has_boarded = flight.is_launched = True
         flight.is_full = bool(flight.lane.queue)
         for attempt in flight.attempts:
@@ -132,10 +141,8 @@ class Lanes:
         if not lane.waits:
             self._is_crowded = len(flight.attempts) >= CROWD
         flight.attempts = []  # a cycle
-        while self._blocked and self._prompt < MAX_FLIGHTS:
-            first = next(iter(self._blocked))
-            del self._blocked[first]
-            self._pump(first)
+        if self._behind or self._starved:  # _behind has all of _blocked
+            self._unblock(lane.account)
         self._pump(lane)
 
     def flights(self) -> List[Flight]:
@@ -149,15 +156,17 @@ class Lanes:
 
     def _lane_of(self, attempt: Attempt) -> Lane:
         call = attempt.call
-        is_single = not call.ticket and self._nodes.current.is_old()
+        is_single = not call.ticket and self._nodes.of(call.machine).is_old()
         group: Hashable = call.is_command and call.key is None  # it needs a session
         if call.ticket:
             group = call.ticket.session
+        elif call.kind == "manage":
+            group, is_single = call, True
         elif is_single and call.wait_until is not None:
             group = call  # such a node needs a connection for each waiting command
         elif call.kind in ("await", "locate"):
             group = call.kind
-        name = (attempt.token, group, is_single)
+        name = (call.machine, attempt.token, group, is_single)
         lane = self._lanes.get(name)
         if lane is None:
             lane = self._lanes[name] = Lane(name, call, is_single)
@@ -166,14 +175,62 @@ class Lanes:
     def _may_hold(self, lane: Lane) -> bool:
         return lane.waits and (lane.is_single or self._held < MAX_HELD)
 
+    def _has_room(self, lane: Lane) -> bool:
+        """Reports whether a prompt flight may begin. Slow machines leave room for the others."""
+        count = self._counts.get(lane.account, 0)
+        if count == 0:
+            return self._prompt < MAX_FLIGHTS + SPARE_FLIGHTS
+        return self._prompt < MAX_FLIGHTS and not (lane.is_capped and count >= MAX_MACHINE_FLIGHTS)
+
+    def _block(self, lane: Lane) -> None:
+        """Queues a lane for each event that can give it room."""
+        if lane.account not in self._counts:
+            self._starved[lane] = None
+            return
+        self._behind.setdefault(lane.account, {})[lane] = None
+        if self._prompt >= MAX_FLIGHTS:
+            self._blocked[lane] = None
+
+    def _unblock(self, account: str) -> None:
+        """Pumps the lanes that the end of a flight of an account has made room for."""
+        while self._starved and self._prompt < MAX_FLIGHTS + SPARE_FLIGHTS:
+            self._resume(next(iter(self._starved)))
+        while self._blocked and self._prompt < MAX_FLIGHTS:
+            self._resume(next(iter(self._blocked)))
+        while account in self._behind:
+            first = next(iter(self._behind[account]))
+            if account in self._counts and not self._has_room(first):
+                return
+            self._resume(first)
+
+    def _resume(self, lane: Lane) -> None:
+        self._dequeue(lane)
+        self._pump(lane)
+
+    def _dequeue(self, lane: Lane) -> None:
+        self._starved.pop(lane, None)
+        self._blocked.pop(lane, None)
+        behind = self._behind.get(lane.account)
+        if behind is not None:
+            behind.pop(lane, None)
+            if not behind:
+                del self._behind[lane.account]
+
     def _add_flight(self, lane: Lane, is_held: bool) -> Flight:
-        flight = Flight(lane, self._nodes.current, is_held)
+        flight = Flight(lane, self._nodes.of(lane.machine), is_held)
         lane.flights.append(flight)
+        if not is_held:
+            self._counts[lane.account] = self._counts.get(lane.account, 0) + 1
         self._held, self._prompt = self._held + is_held, self._prompt + (not is_held)
         return flight
 
     def _remove(self, flight: Flight) -> None:
         flight.lane.flights.remove(flight)
+        if not flight.is_held:
+            account = flight.lane.account
+            self._counts[account] -= 1
+            if not self._counts[account]:
+                del self._counts[account]
         self._held, self._prompt = self._held - flight.is_held, self._prompt - (not flight.is_held)
 
     def _pump(self, lane: Lane) -> None:
@@ -181,6 +238,8 @@ class Lanes:
         if not lane.queue:
             if not lane.flights and self._lanes.get(lane.name) is lane:
                 del self._lanes[lane.name]
+                if self._behind or self._starved:
+                    self._dequeue(lane)
             return
         if lane.flights and not lane.flights[-1].has_boarded:
             return  # it is about to take the queue
@@ -191,8 +250,8 @@ class Lanes:
                 self._loop.after(delay, lambda: self._locked(lambda: self._pump_again(lane)))
         elif self._may_hold(lane):
             self._begin(lane, True)
-        elif self._prompt >= MAX_FLIGHTS:
-            self._blocked[lane] = None
+        elif not self._has_room(lane):
+            self._block(lane)
         elif len(lane.flights) < MAX_LANE_FLIGHTS:
             self._begin(lane, False)
 

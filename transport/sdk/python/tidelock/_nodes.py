@@ -8,10 +8,11 @@ import ssl
 import threading
 import time
 import urllib.parse
-from typing import Callable, Dict, Iterable, Optional
+from typing import Callable, Dict, Iterable, List, Optional
 
 from ._http import Connections, Link, NoAnswer, Request
 from ._jobs import Flag, Interrupt, Loop, Wait
+from ._machines import Machine
 from ._outcomes import Problem, lost
 from ._sockets import Patience
 from ._tokens import Token
@@ -23,6 +24,7 @@ OLD_SECONDS = 60  # after which a node without batches is asked for them again
 NEW_NODE_SECONDS = 0.15
 KNOWN_NODE_SECONDS = 1
 MAX_PROBE_BYTES = 64 << 10
+RECHECK_SECONDS = 1  # between two probes of a node that is down
 
 
 @dataclasses.dataclass
@@ -42,8 +44,12 @@ class Node:
 
     def __init__(self, url: str, tls: Callable[[], ssl.SSLContext], is_direct: bool) -> None:
         root = re.sub("/v1(/machines/[^/]+)?$", "", url)
-        self.url, self.path = url, url[len(root):]  # path: of the machine, below the root
+        self.url, self.path = url, url[len(root):]  # path: of the client's own machine
+        self.root = root
         self.left_at = self.mistaken_at = self._old_until = self._unmixed_until = 0.0
+        self._unnamed_until = 0.0
+        self.is_down = False  # it has failed to answer, and has not answered a probe since
+        self.recheck_at = 0.0
         self.connections = Connections(root, tls, is_direct)
         self.mistake = ""  # the message of the last one
         self.probes: Dict[Node, Interrupt] = {}  # those that run because this node is quiet
@@ -62,9 +68,21 @@ class Node:
     def mark_unmixed(self) -> None:
         self._unmixed_until = time.monotonic() + OLD_SECONDS
 
+    def may_name(self) -> bool:
+        """Reports whether the streams of a request may name their machines, as after 0.6."""
+        return time.monotonic() >= self._unnamed_until and not self.is_old()
+
+    def mark_unnamed(self) -> None:
+        self._unnamed_until = time.monotonic() + OLD_SECONDS
+
 
 class Nodes:
-    """Stays with one node until that fails, or is silent while another answers."""
+    """Chooses the node for each machine.
+
+    The client's own machine stays with the current node until that fails, or is silent while
+    another answers. Other machines are spread over the nodes that are not down. A node that gives
+    no answer is down for all machines; an error that it reports moves only that machine.
+    """
 
     def __init__(self, settings: Settings, loop: Loop) -> None:
         tls = settings.tls
@@ -78,6 +96,24 @@ class Nodes:
         self._lock = threading.Lock()  # for changing current and probes
         self.all = [Node(url, context, settings.is_direct) for url in settings.urls]
         self.current = self.all[0]
+        self._is_spread = False  # machines other than the client's own have been called
+
+    def of(self, machine: Machine) -> Node:
+        """Returns the node for the next request of a machine."""
+        if machine.is_own:
+            return self.current
+        usable, home = self.usable(), self.all[machine.place % len(self.all)]
+        return home if home in usable else usable[machine.place // len(self.all) % len(usable)]
+
+    def usable(self) -> List[Node]:
+        """Returns the nodes that are not down, or else all. It probes those that are down."""
+        self._is_spread = True
+        up = [node for node in self.all if not node.is_down]
+        if len(up) < len(self.all):
+            for node in self.all:
+                if node.is_down and time.monotonic() >= node.recheck_at:
+                    self._plan_recheck(node)
+        return up or self.all
 
     def link(self, node: Node, patience: Patience, interrupt: Interrupt) -> Link:
         """Returns a link for a request whose response should begin soon."""
@@ -87,14 +123,17 @@ class Nodes:
             patience.alarm = now + seconds, functools.partial(self._doubt, node, now, seconds / 2)
         return Link(node.connections, patience, interrupt)
 
-    def note(self, node: Node, problem: Problem) -> None:
-        """Learns from a request that has failed."""
+    def note(self, node: Node, problem: Problem, machine: Optional[Machine]) -> None:
+        """Learns from a request that has failed. That may have been of no single machine."""
         if problem.lacks_route:
             node.mark_old()
         if problem.is_mistake:
             node.mistake, node.mistaken_at = problem.message, time.monotonic()
         if problem.blames_node():
-            self.leave(node)
+            if problem.code == "no_answer" and problem.is_outage():
+                self._mark_down(node)
+            if machine:
+                self.leave(node, machine)
 
     def are_all_mistaken(self, since: float) -> bool:
         return all(node.mistaken_at >= since for node in self.all)
@@ -106,8 +145,24 @@ class Nodes:
             return problem
         return dataclasses.replace(problem, message=f"{problem.message}; {mistakes[0]}")
 
-    def leave(self, node: Node, successor: Optional[Node] = None) -> bool:
-        """Goes on to another node, by default the next, unless another failure has done so."""
+    def leave(self, node: Node, machine: Machine) -> None:
+        """Moves a machine to another node, unless another failure has done so."""
+        if machine.is_own:
+            self._advance(node)
+            return
+        for _ in self.all:
+            if self.of(machine) is node:
+                machine.place += 1
+
+    def _mark_down(self, node: Node, successor: Optional[Node] = None) -> bool:
+        """Reports whether that has moved any machine."""
+        if len(self.all) > 1 and not node.is_down:
+            node.is_down, node.left_at = True, time.monotonic()
+            node.recheck_at = node.left_at + RECHECK_SECONDS
+        return self._advance(node, successor) or self._is_spread
+
+    def _advance(self, node: Node, successor: Optional[Node] = None) -> bool:
+        """Replaces the current node, by default with the next, if that is still this one."""
         with self._lock:
             if node is not self.current:
                 return False
@@ -117,7 +172,8 @@ class Nodes:
 
     def _doubt(self, quiet: Node, since: float, lead: float) -> None:
         with self._lock:
-            if quiet is not self.current or quiet.probes or quiet.connections.heard_at > since:
+            is_used = quiet is self.current or self._is_spread
+            if not is_used or quiet.probes or quiet.connections.heard_at > since:
                 return
             try:
                 self._loop.start()
@@ -133,26 +189,43 @@ class Nodes:
         try:
             with contextlib.suppress(InterruptedError):
                 await Wait(Flag(), time.monotonic() + delay)
-                if quiet.connections.heard_at > since or not await self._lives(node, quiet):
+                if quiet.connections.heard_at > since:
+                    return
+                if not await self._lives(node, quiet.probes[node]):
                     return
                 for interrupt in quiet.probes.values():
                     interrupt.set()
-                if quiet.connections.heard_at <= since and self.leave(quiet, node):
+                if quiet.connections.heard_at <= since and self._mark_down(quiet, node):
                     for interrupt in quiet.connections.active.copy():
                         interrupt.set()
         except NoAnswer as error:
             if error.is_mistake:
-                self.note(node, lost(error))
+                self.note(node, lost(error), None)
         finally:
             with self._lock:
                 del quiet.probes[node]
 
-    async def _lives(self, node: Node, quiet: Node) -> bool:
+    def _plan_recheck(self, node: Node) -> None:
+        interrupt = Interrupt()
+
+        async def recheck() -> None:
+            with contextlib.suppress(NoAnswer):
+                await self._lives(node, interrupt)
+            node.recheck_at = time.monotonic() + RECHECK_SECONDS
+
+        node.recheck_at = time.monotonic() + self._settings.attempt + RECHECK_SECONDS
+        with contextlib.suppress(RuntimeError):  # in atexit, no thread can start
+            self._loop.run(recheck, interrupt)
+
+    async def _lives(self, node: Node, interrupt: Interrupt) -> bool:
+        # A client that only has streams would keep an idle connection to each node.
+        headers = {"Connection": "close"} if self._is_spread else {}
         patience = Patience(self._settings.attempt, time.monotonic() + self._settings.attempt)
-        with Link(node.connections, patience, quiet.probes[node]) as link:
+        with Link(node.connections, patience, interrupt) as link:
             await link.connect()
-            response = await link.send(Request("GET", "/livez", None, {}))
+            response = await link.send(Request("GET", "/livez", None, headers))
             await link.read_all(MAX_PROBE_BYTES)
+            node.is_down &= response.status >= 500
             return response.status < 500
 
 

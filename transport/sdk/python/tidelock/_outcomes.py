@@ -19,7 +19,7 @@ import math
 import random
 import re
 import threading
-from typing import Any, Dict, Optional, Union
+from typing import Any, Dict, Optional, Tuple, Union
 
 from ._errors import Error, Refused, Unknown
 from ._http import NoAnswer
@@ -243,17 +243,17 @@ class UnknownKeys:
     """The keys of the last commands that ended as Unknown or were cancelled (rule 4)."""
 
     def __init__(self) -> None:
-        self._keys: Dict[str, None] = {}  # the oldest first
+        self._keys: Dict[Tuple[str, str], None] = {}  # with their machines, the oldest first
         self._lock = threading.Lock()  # for changing them
 
-    def __contains__(self, key: str) -> bool:
+    def has(self, machine: str, key: str) -> bool:
         """Only an Unknown hands out one of the package's own keys, also in another process."""
-        return key.startswith(OWN_KEY) or key in self._keys
+        return key.startswith(OWN_KEY) or (machine, key) in self._keys
 
-    def note(self, key: Optional[str], error: BaseException) -> None:
+    def note(self, machine: str, key: Optional[str], error: BaseException) -> None:
         """Records how a command without a result has ended."""
         if key is not None and not isinstance(error, Refused):
             with self._lock:
-                self._keys[key] = None
+                self._keys[machine, key] = None
                 if len(self._keys) > MAX_UNKNOWN_KEYS:
                     del self._keys[next(iter(self._keys))]

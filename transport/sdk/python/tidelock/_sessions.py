@@ -8,6 +8,7 @@ from typing import NamedTuple, Optional, Set
 # command that may have been applied. Both packages use the same forms.
 OWN_KEY = "tidelock:"
 SESSION_KEY = OWN_KEY + "session:"
+DROP_KEY = OWN_KEY + "drop:"  # before the id of a machine
 _TICKET = re.compile(SESSION_KEY + r"([^:]+):([0-9]{1,15}):\w+")
 
 

@@ -68,13 +68,14 @@ class Reader:
         self._is_closed = self._was_served = self._has_renewed = False
         self._failures, self._retry_at, self._made_at = 0, 0.0, time.monotonic()
         self._reported: Optional[bool] = None
+        self._prepared: Optional[Tuple[Any]] = None  # the next item
         self._asking = _find_user(engine, subscription)
         if subscription.kind != "follow" and subscription.after is None:
-            engine.hub.unplaced[subscription] = None
+            subscription.machine.unplaced[subscription] = None
 
     def __del__(self) -> None:
         engine, subscription = self._engine, self._subscription
-        engine.hub.unplaced.pop(subscription, None)
+        subscription.machine.unplaced.pop(subscription, None)
         if engine.pid == os.getpid() and subscription.group:  # this thread may hold a lock
             engine.loop.after(0, lambda: engine.hub.detach(subscription))
 
@@ -84,7 +85,7 @@ class Reader:
     def close(self) -> None:
         self._is_closed = True
         if self._engine.pid == os.getpid():
-            self._engine.hub.unplaced.pop(self._subscription, None)
+            self._subscription.machine.unplaced.pop(self._subscription, None)
             self._engine.hub.detach(self._subscription)
             self._subscription.wake()
 
@@ -92,8 +93,10 @@ class Reader:
         """Returns the next item, or None once the stream is closed. It may raise TimeoutError."""
         deadline = math.inf if timeout is None else time.monotonic() + checked_timeout(timeout)
         hub, s = self._engine.hub, self._subscription
-        if self._engine.pid != os.getpid():
-            raise RuntimeError("a stream cannot be read after fork; begin it in the child")
+        self._refuse_fork()
+        if self._prepared and not self._is_closed:
+            prepared, self._prepared = self._prepared, None
+            return prepared
         while True:
             signal = self._engine.runtime.signal()
             s.wake = signal.set
@@ -112,6 +115,26 @@ class Reader:
                 await signal.wait(None if timeout is None else deadline - now)
             elif now < self._retry_at:
                 await signal.wait(min(self._retry_at, deadline) - now)
+
+    async def prepare(self, wake: Callable[[], None]) -> Optional[float]:
+        """Makes a step toward the next item. It returns None if next would now return at once.
+
+        Otherwise it returns the time for the next step, which is also due when wake is called.
+        """
+        s = self._subscription
+        self._refuse_fork()
+        s.wake = wake
+        if self._is_closed or self._engine.hub.is_closed:
+            return None
+        if not self._prepared and time.monotonic() >= self._retry_at:
+            self._prepared = await self._advance(math.inf)
+        if self._prepared:
+            return None
+        return math.inf if s.group is not None and not s.unread else self._retry_at
+
+    def _refuse_fork(self) -> None:
+        if self._engine.pid != os.getpid():
+            raise RuntimeError("a stream cannot be read after fork; begin it in the child")
 
     async def _advance(self, deadline: float) -> Optional[Tuple[Any]]:
         """Checks the user. Then it takes an item, deals with a failure, or connects."""

@@ -1,5 +1,6 @@
 """The requests for calls: sessions and batches, and the single calls of version 0.5."""
 
+import dataclasses
 import math
 import os
 import time
@@ -9,6 +10,7 @@ from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple, Union
 from . import _outcomes as outcomes
 from ._http import Link, Request
 from ._jobs import Interrupt
+from ._machines import Machine
 from ._nodes import Node, Nodes, checked_name, segment
 from ._outcomes import Answer, Fate, Problem, Result
 from ._sessions import Session
@@ -22,17 +24,23 @@ Deliver = Callable[[List[Tuple[int, Answer]]], None]  # takes answers with their
 MAX_LINE_BYTES = 256 << 20  # the JSON of the largest result
 MAX_ERROR_BYTES = 1 << 20
 
+_MANAGED = {"PUT": "created", "GET": "id", "DELETE": "dropped"}  # the member with the result
+
 
 class Call(Fate):
     """A request of a caller. Its kind is command, query, or one of these, which change nothing:
 
     await waits for a command to be worth sending again. locate asks for the position at which a
     watch would begin now; its name is the kind of that watch, and its options are the watch's line.
+
+    The kind manage is a request about the machine itself. Its name is the method of HTTP, its args
+    are the body, and its options the parameters of the URL.
     """
 
-    def __init__(self, kind: str, name: str, args: bytes, options: Dict[str, Any]) -> None:
-        super().__init__(kind == "command")
-        self.kind, self.name, self.args = kind, name, args
+    def __init__(self, machine: Machine, kind: str, name: str, args: bytes,
+                 options: Dict[str, Any]) -> None:
+        super().__init__(kind == "command" or kind == "manage" and name != "GET")
+        self.machine, self.kind, self.name, self.args = machine, kind, name, args
         self.options = options  # further members of its line
         self._head = b'{"%s":%s,"args":' % (kind.encode(), dump(checked_name(name)))
         self.deadline = math.inf  # monotonic
@@ -64,14 +72,17 @@ class Call(Fate):
 
 
 class Exchange:
-    """Sends requests to a node for one user. Its methods are for jobs, and raise NoAnswer.
+    """Sends requests to a node for one user and machine. Its methods are for jobs.
 
-    Those that take calls deliver answers as they arrive, and return the problem of the others.
+    They raise NoAnswer. Those that take calls deliver answers as they arrive, and return the
+    problem of the others.
     """
 
-    def __init__(self, nodes: Nodes, node: Node, token: Secret, attempt: float, deadline: float,
-                 interrupt: Interrupt) -> None:
-        self.node, self.deadline = node, deadline
+    def __init__(self, nodes: Nodes, node: Node, path: str, token: Secret, attempt: float,
+                 deadline: float, interrupt: Interrupt) -> None:
+        """path is that of the machine."""
+        self.node, self.deadline, self._path = node, deadline, path
+        self._url = node.root + path
         self._nodes, self._attempt, self._interrupt = nodes, attempt, interrupt
         self._headers = headers_for(token, attempt)
 
@@ -80,7 +91,7 @@ class Exchange:
         with self._link() as link:
             await link.connect()
             if (await link.send(self._request("POST", "/sessions", body))).status != 200:
-                return await problem_of(link, self.node)
+                return await problem_of(link, self._url)
             opened = decode(await link.read_all(MAX_ERROR_BYTES))
             return Session(opened["session"], opened["idle_ms"] / 1000, opened["window"])
 
@@ -104,7 +115,7 @@ class Exchange:
             response = await link.send(self._request("POST", "/batch", body))
             content_type = response.headers.get("Content-Type", "")
             if response.status != 200 or not content_type.startswith("application/x-ndjson"):
-                return outcomes.of_batch(await problem_of(link, self.node), len(calls))
+                return outcomes.of_batch(await problem_of(link, self._url), len(calls))
             lines = Lines()
             while part := await link.read():
                 answers = decode(b"[%s]" % b",".join(filter(None, lines.add(part))))
@@ -122,9 +133,25 @@ class Exchange:
                 if call.wait_until is not None:
                     _hold(link, call.wait())
                 if (await link.send(self._single_request(call))).status != 200:
-                    return await problem_of(link, self.node)
+                    return await problem_of(link, self._url)
                 answer = decode(await link.read_all(MAX_LINE_BYTES))
                 deliver([(0, Result(answer["value"], int(answer["index"])))])
+        return None
+
+    async def manage(self, board: Board, deliver: Deliver) -> Optional[Problem]:
+        """Creates, finds or drops a machine."""
+        with self._link() as link:
+            await link.connect()
+            for call in board():
+                path = f"/v1/machines/{call.machine.name}"
+                if call.options:
+                    path += "?" + urllib.parse.urlencode(call.options)
+                headers = {**self._headers, **({"Idempotency-Key": call.key} if call.key else {})}
+                response = await link.send(Request(call.name, path, call.args or None, headers))
+                if response.status not in (200, 201):
+                    return _of_managing(await problem_of(link, self._url), self.node)
+                answer = decode(await link.read_all(MAX_ERROR_BYTES))
+                deliver([(0, Result(answer[_MANAGED[call.name]], 0))])
         return None
 
     async def locate(self, board: Board, deliver: Deliver, is_single: bool) -> Optional[Problem]:
@@ -142,7 +169,7 @@ class Exchange:
                 request = self._request("POST", "/streams", body)
             await link.send(request)
             if not is_stream(link):
-                return await problem_of(link, self.node)
+                return await problem_of(link, self._url)
             events, unheard = Events(), set(range(len(calls)))
             while unheard and (part := await link.read()):
                 for fields in events.add(part):
@@ -157,7 +184,7 @@ class Exchange:
         return self._nodes.link(self.node, patience, self._interrupt)
 
     def _request(self, method: str, path: str, body: Optional[bytes]) -> Request:
-        return Request(method, self.node.path + path, body, self._headers)
+        return Request(method, self._path + path, body, self._headers)
 
     def _single_request(self, call: Call) -> Request:
         headers = {**self._headers, **option_headers(call.options)}
@@ -166,7 +193,15 @@ class Exchange:
         if call.wait_until is not None:
             headers["Raft-Wait"] = duration(call.wait())
         path = ("/queries/" if call.kind == "query" else "/commands/") + segment(call.name)
-        return Request("POST", self.node.path + path, call.args, headers)
+        return Request("POST", self._path + path, call.args, headers)
+
+
+def _of_managing(problem: Problem, node: Node) -> Problem:
+    """Lets a request go on to the other nodes if this one is too old for it."""
+    if (problem.status, problem.code) != (404, "no_route"):
+        return problem
+    message = f"{node.root}: creating and dropping machines needs a node of version 0.7 or later"
+    return dataclasses.replace(problem, message=message, is_mistake=True)
 
 
 def _hold(link: Link, seconds: float) -> None:
@@ -203,13 +238,13 @@ def watch_path(kind: str, name: str) -> str:
     return f"/{kind.replace('_', '-')}/{urllib.parse.quote(name, safe='')}"
 
 
-async def problem_of(link: Link, node: Node) -> Problem:
+async def problem_of(link: Link, url: str) -> Problem:
     """Reads a response that is not the expected one."""
     try:
         body = decode(await link.read_all(MAX_ERROR_BYTES))
     except ValueError:
         body = None
-    return outcomes.of_response(link.response, body, node.url)
+    return outcomes.of_response(link.response, body, url)
 
 
 def _answer_in(line: Dict[str, Any]) -> Answer:

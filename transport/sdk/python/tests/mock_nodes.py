@@ -1,0 +1,156 @@
+"""Nodes without a cluster. A call or a stream returns the name of the machine that it reached."""
+
+import collections
+import contextlib
+import http.server
+import json
+import socket
+import threading
+import urllib.parse
+from typing import Any, Counter, Dict, List, Optional, Set, Tuple
+
+from support import PATIENCE
+
+
+class Cluster:
+    """What the nodes share. Any name is a machine, except to the routes that create and drop."""
+
+    def __init__(self, nodes: int) -> None:
+        self.lock, self.released = threading.RLock(), threading.Event()
+        self.created: Dict[str, Tuple[str, str]] = {}  # the id and the key of each
+        self.changes: List[Tuple[str, str, str, Any]] = []  # method, path, key and body
+        self.lose: List[str] = []  # the methods of the next changes, whose answers get lost
+        self.stuck: Set[str] = set()  # their calls wait for released
+        self.leaderless: Set[str] = set()  # their streams end
+        self.runs: Counter[str] = collections.Counter()  # of the streams of each machine
+        self.open = self.most_open = self.waiting = self.sessions = 0
+        self.nodes = [Node(self) for _ in range(nodes)]
+        self.urls = [f"http://127.0.0.1:{node.server_port}" for node in self.nodes]
+
+    def close(self) -> None:
+        self.released.set()
+        for node in self.nodes:
+            node.shutdown()
+            node.server_close()
+
+
+class Node(http.server.ThreadingHTTPServer):
+    request_queue_size = 256
+
+    def __init__(self, cluster: Cluster) -> None:
+        super().__init__(("127.0.0.1", 0), _Handler)
+        self.cluster, self.is_dead, self.is_old = cluster, False, False  # old: of version 0.6
+        self.called: Set[str] = set()
+        self.streams = self.unanswered = 0
+        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
+
+
+class _Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version, disable_nagle_algorithm = "HTTP/1.1", True
+    server: Node
+
+    def log_message(self, *_: Any) -> None:
+        pass
+
+    def handle(self) -> None:
+        cluster = self.server.cluster
+        with cluster.lock:
+            cluster.open += 1
+            cluster.most_open = max(cluster.most_open, cluster.open)
+        with contextlib.suppress(OSError):
+            super().handle()
+        with cluster.lock:
+            cluster.open -= 1
+
+    def serve(self) -> None:
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        lines = [json.loads(line) for line in body.splitlines()]
+        parts = urllib.parse.urlsplit(self.path).path.split("/")[2:]
+        machine, route = (parts[1], parts[2:]) if parts[:1] == ["machines"] else ("default", parts)
+        if self.server.is_dead:
+            self.server.unanswered += self.path != "/livez"
+            self.close_connection = True
+        elif route == ["streams"]:
+            self.streams(machine, lines)
+        elif route == ["batch"]:
+            self.batch(machine, [line for line in lines if "session" not in line])
+        elif route == ["sessions"]:
+            with self.server.cluster.lock:
+                self.server.cluster.sessions += 1
+            self.answer(200, {"session": "1.1", "idle_ms": 600000, "window": 1024})
+        elif route or self.path == "/livez":
+            self.answer(200, {})
+        else:
+            self.manage(machine, lines[0] if lines else None)
+
+    do_GET = do_POST = do_PUT = do_DELETE = serve
+
+    def answer(self, status: int, *lines: object, kind: str = "application/json") -> None:
+        body = "".join(json.dumps(line) + "\n" for line in lines).encode()
+        self.send_response(status)
+        for header in (("Content-Type", kind), ("Content-Length", str(len(body))),
+                       ("X-Request-Id", "1"), ("Cache-Control", "no-store")):
+            self.send_header(*header)
+        if self.close_connection:
+            self.send_header("Connection", "close")
+        self.end_headers()
+        self.wfile.write(body)
+
+    def batch(self, machine: str, calls: List[Any]) -> None:
+        cluster = self.server.cluster
+        self.server.called.add(machine)
+        if machine in cluster.stuck:
+            with cluster.lock:
+                cluster.waiting += 1
+            cluster.released.wait(2 * PATIENCE)
+        self.answer(200, *({"call": i, "value": machine, "index": 7} for i in range(len(calls))),
+                    kind="application/x-ndjson")
+
+    def streams(self, of_path: str, lines: List[Any]) -> None:
+        node, events = self.server, []
+        for i, line in enumerate(lines):
+            machine = line.get("machine", of_path)
+            event: Dict[str, object] = {"id": "1.1", "value": machine}
+            if node.is_old and "machine" in line:
+                event = {"event": "end", "error": "malformed", "status": 400,
+                         "message": 'a line with follow cannot have "machine", but args'}
+            elif machine in node.cluster.leaderless:
+                event = {"event": "end", "error": "unavailable", "status": 503}
+            elif "from" in line:
+                event = {"id": "1.1", "event": "alive"}
+            with node.cluster.lock:
+                node.cluster.runs[machine] += 1
+                node.streams += 1
+            events.append(f"data: {json.dumps({'stream': i, **event})}\n\n")
+        self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n"
+                         + "".join(events).encode())
+        self.connection.recv(1, socket.MSG_PEEK)  # until the client leaves
+        self.close_connection = True
+
+    def manage(self, name: str, body: Any) -> None:
+        cluster, key = self.server.cluster, self.headers.get("Idempotency-Key", "")
+        if self.server.is_old:
+            return self.answer(404, {"error": "no_route"})
+        with cluster.lock:
+            cluster.changes.append((self.command, self.path, key, body))
+            status, answer = self.change(name, cluster.created.get(name), key, body)
+            if cluster.lose[:1] == [self.command]:
+                cluster.lose.pop(0)
+                self.close_connection = True
+            else:
+                self.answer(status, answer)
+
+    def change(self, name: str, old: Optional[Tuple[str, str]], key: str,
+               body: Any) -> Tuple[int, object]:
+        cluster = self.server.cluster
+        if self.command == "GET":
+            return (200, {"name": name, "id": old[0]}) if old else (404, {"error": "no_machine"})
+        if self.command == "DELETE":
+            is_meant = old is not None and self.path.endswith(f"?id={old[0]}")
+            if is_meant:
+                del cluster.created[name]
+            return 200, {"name": name, "dropped": is_meant}
+        if body["like"] != "template":
+            return (409, {"error": "exists"}) if old else (404, {"error": "no_machine"})
+        is_new = cluster.created.setdefault(name, (str(len(cluster.changes)), key))[1] == key
+        return 201 if is_new else 200, {"name": name, "created": is_new}

@@ -1,0 +1,61 @@
+"""What a client remembers of each machine that it calls."""
+
+import collections
+import re
+import threading
+import urllib.parse
+import weakref
+import zlib
+from typing import Any, Dict
+
+DEFAULT = "default"
+MAX_MACHINES = 4096  # that are remembered although no view, call or stream uses them
+
+_NAME = re.compile("[a-z][a-z0-9_-]{0,62}")
+
+
+class Machine:
+    """A machine. The client's own is the one that the client was made for."""
+
+    def __init__(self, name: str, path: str, is_own: bool) -> None:
+        self.name, self.path, self.is_own = name, path, is_own
+        self.index = 0  # the highest of a result
+        self.place = zlib.crc32(name.encode())  # selects its node; see Nodes.of
+        # The subscriptions of the watches that have no position yet, the oldest first. A finalizer
+        # may remove one.
+        self.unplaced: Dict[Any, None] = {}
+
+
+class Machines:
+    """Has one Machine for each name that is in use, or was used recently."""
+
+    def __init__(self, own_path: str) -> None:
+        name = urllib.parse.unquote(own_path.partition("/machines/")[2])
+        self.own = Machine(name or DEFAULT, own_path, True)
+        self._lock = threading.Lock()
+        self._all = weakref.WeakValueDictionary({self.own.name: self.own})
+        self._recent: "collections.OrderedDict[str, Machine]" = collections.OrderedDict()
+
+    def get(self, name: str) -> Machine:
+        """Returns the machine of a name, or raises the error of checked_machine."""
+        name = checked_machine(name)
+        with self._lock:
+            machine = self._all.get(name)
+            if machine is None:
+                path = "/v1" if name == DEFAULT else f"/v1/machines/{name}"
+                machine = self._all[name] = Machine(name, path, False)
+            self._recent[name] = machine
+            self._recent.move_to_end(name)
+            if len(self._recent) > MAX_MACHINES:
+                self._recent.popitem(last=False)
+            return machine
+
+
+def checked_machine(name: str) -> str:
+    """Returns a name that a machine can have, which is safe in a path."""
+    if not isinstance(name, str):
+        raise TypeError(f"the name of a machine must be a str, got {type(name).__name__}")
+    if not _NAME.fullmatch(name):
+        raise ValueError("the name of a machine must have 1 to 63 lower-case letters, digits, - or "
+                         f"_, and begin with a letter, got {name[:80]!r}")
+    return "".join(name)  # a subclass, such as an enum, may format itself as another text
