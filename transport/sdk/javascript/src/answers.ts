@@ -68,6 +68,12 @@ export class Problem {
     return TRANSIENT_STATUSES.includes(this.status);
   }
 
+  /** Whether the node has not answered, so that the requests of other machines would fail too. */
+  get isSilence(): boolean {
+    const isOfRequest = this.isHidden || this.isBlocked || this.rejectsToken;
+    return this.error === "no_answer" && this.status === 0 && !isOfRequest;
+  }
+
   /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
   get isOversize(): boolean {
     return this.status === 413 && this.outcome === "unknown";

@@ -5,13 +5,15 @@ import { digestOf } from "./digest.js";
 import type { Dispatcher } from "./dispatch.js";
 import { Refused } from "./errors.js";
 import { Limit, Limits } from "./limit.js";
+import type { Machine } from "./machines.js";
 import type { Reading } from "./nodes.js";
-import type { Args, CallOptions, QueryOptions, Settings } from "./options.js";
+import type { Args, CallOptions, CreateOptions, DropOptions, QueryOptions } from "./options.js";
+import type { Settings } from "./options.js";
 import { checkOptions, checkedSeconds } from "./options.js";
 import { Outcomes, isRefusal, noteAttempt, noteLastAttempt, noteRefusal } from "./outcomes.js";
 import { mayApplyTwice } from "./outcomes.js";
-import { now } from "./platform.js";
-import { OWN_KEY, SESSION_KEY, keyOf, ticketIn } from "./sessions.js";
+import { now, randomId } from "./platform.js";
+import { DROP_KEY, OWN_KEY, SESSION_KEY, keyOf, ticketIn } from "./sessions.js";
 import type { Starts } from "./starts.js";
 import { REST_SECONDS, type WaitClaim } from "./tabs.js";
 import type { Tokens } from "./tokens.js";
@@ -34,19 +36,20 @@ export class Calls {
     private readonly dispatcher: Dispatcher,
     private readonly tokens: Tokens,
     closed: AbortSignal,
-    private readonly starts: Starts,
+    private readonly starts: ReadonlyMap<string, Starts>,
     private readonly claim: WaitClaim,
   ) {
     this.limits = new Limits(closed);
   }
 
   async query(
+    machine: Machine,
     name: string,
     args: Args,
     options?: QueryOptions,
     reading?: Reading,
   ): Promise<unknown> {
-    const call = new Call("query", name, checkedArgs(args), reading);
+    const call = new Call(machine, "query", name, checkedArgs(args), reading);
     const limit = this.limitOf(options, 0);
     try {
       const answer = await this.repeat(call, limit);
@@ -58,10 +61,15 @@ export class Calls {
   }
 
   /** The command has its place in the order when this returns its promise. */
-  async command(name: string, args: Args, options?: CallOptions): Promise<unknown> {
+  async command(
+    machine: Machine,
+    name: string,
+    args: Args,
+    options?: CallOptions,
+  ): Promise<unknown> {
     const wait = waitOf(options);
     const key = options?.key ?? undefined;
-    const call = new Call("command", name, checkedArgs(args));
+    const call = new Call(machine, "command", name, checkedArgs(args));
     if (key !== undefined) this.setKey(call, String(key));
     const limit = this.limitOf(options, wait);
     const began = wait && now();
@@ -71,7 +79,7 @@ export class Calls {
       for (let pause = 0; ; ) {
         const sent = wait && now();
         // In each round, or the command would pass those that are held, which are then refused.
-        const held = this.starts.hold(seconds / 2, limit.signal);
+        const held = this.starts.get(machine.name)?.hold(seconds / 2, limit.signal);
         const answer = await this.repeat(call, limit, call, held);
         if (!(answer instanceof Problem)) return answer.value;
         if (answer.wait === undefined) throw this.outcomes.errorOf(call, answer, limit.signal);
@@ -89,6 +97,64 @@ export class Calls {
     }
   }
 
+  async create(machine: Machine, options: CreateOptions): Promise<boolean> {
+    const { like, maxSize, replicas, key } = options;
+    const body = JSON.stringify({ like, max_size: maxSize, replicas });
+    const call = new Call(machine, "manage", "PUT", body);
+    if (key === undefined || key === null) call.key = `${OWN_KEY}key:${randomId()}`;
+    else this.setKey(call, String(key));
+    const limit = this.limitOf(options, 0);
+    try {
+      const isCreated = await this.change(call, limit);
+      if (isCreated) machine.index = 0;
+      return isCreated;
+    } finally {
+      limit.release();
+    }
+  }
+
+  /** Drops the machine by its id, so that no repetition drops a later one of the name. */
+  async drop(machine: Machine, options: DropOptions): Promise<boolean> {
+    const key = options.key ?? undefined;
+    if (key !== undefined && !new RegExp(`^${DROP_KEY}[!-~]{1,200}$`).test(key)) {
+      throw new TypeError(`key must be that of an Unknown of dropMachine, got "${key}"`);
+    }
+    const limit = this.limitOf(options, 0);
+    try {
+      const find = new Call(machine, "manage", "GET", "");
+      const id = key?.slice(DROP_KEY.length) ?? (await this.idOf(find, limit));
+      if (id === undefined) {
+        this.dispatcher.forget(machine);
+      } else {
+        const call = new Call(machine, "manage", "DELETE", id);
+        call.key = DROP_KEY + id;
+        call.mayBeApplied = key !== undefined;
+        call.caller = find.caller;
+        await this.change(call, limit);
+      }
+      machine.index = 0;
+      return id !== undefined;
+    } finally {
+      limit.release();
+    }
+  }
+
+  /** Resolves to undefined if there is no such machine. */
+  private async idOf(find: Call, limit: Limit): Promise<string | undefined> {
+    const answer = await this.repeat(find, limit);
+    if (!(answer instanceof Problem)) return String(answer.value);
+    if (answer.error === "no_machine") return undefined;
+    throw this.outcomes.errorOf(find, answer, limit.signal);
+  }
+
+  /** Carries out a call that creates or drops a machine. */
+  private async change(call: Call, limit: Limit): Promise<boolean> {
+    const answer = await this.repeat(call, limit);
+    this.dispatcher.forget(call.machine);
+    if (answer instanceof Problem) throw this.outcomes.errorOf(call, answer, limit.signal);
+    return answer.value === true;
+  }
+
   private limitOf(options: CallOptions | QueryOptions | undefined, wait: number): Limit {
     const timeout = checkedSeconds("timeout", options?.timeout ?? this.settings.timeout);
     const grace = timeout === 0 ? this.settings.attempt + 1 : 0; // for the only attempt
@@ -97,11 +163,12 @@ export class Calls {
 
   /** Waits until a command is worth sending again. Resolves to the end, unless that has come. */
   private async awaitEvent(command: Call, end: number, limit: Limit): Promise<number | undefined> {
-    const call = new Call("await", command.name, command.args);
+    const call = new Call(command.machine, "await", command.name, command.args);
     this.claim.enter();
     try {
       while (now() < end) {
-        const seconds = Math.min(this.claim.seconds(), this.settings.silence);
+        const url = this.dispatcher.urlOf(call.machine);
+        const seconds = Math.min(this.claim.seconds(url), this.settings.silence);
         call.waitUntil = Math.min(end, now() + seconds);
         const answer = await this.repeat(call, limit, command);
         if (answer instanceof Problem) throw this.outcomes.errorOf(command, answer, limit.signal);

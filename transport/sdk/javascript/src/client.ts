@@ -1,11 +1,13 @@
 import { Calls } from "./calls.js";
 import { Dispatcher } from "./dispatch.js";
-import type { Source } from "./feed.js";
+import { Refused } from "./errors.js";
 import { Hub, Subscription } from "./hub.js";
-import { Nodes, type Reading, baseUrl, checkedName, duration } from "./nodes.js";
+import { type Machine, Machines, checkedMachine } from "./machines.js";
+import { Nodes, type Reading, baseUrl, checkedName, duration, segment } from "./nodes.js";
 import type { Args, CallOptions, ClientOptions, FollowOptions, PageOptions } from "./options.js";
 import { type QueryOptions, type Token, type WatchOptions, checkOptions } from "./options.js";
-import { checkedSeconds } from "./options.js";
+import { type CreateOptions, type DropOptions, type StreamOptions } from "./options.js";
+import { checkedSeconds, shown } from "./options.js";
 import { Starts } from "./starts.js";
 import type { Change, Event, Lost, Stream } from "./streams.js";
 import { streamOf } from "./streams.js";
@@ -19,6 +21,21 @@ const QUERY_OPTIONS = ["read", "maxStale", "atLeast", "timeout", "signal"];
 const PAGE_OPTIONS = ["cursor", "after", ...QUERY_OPTIONS];
 const FOLLOW_OPTIONS = ["read", "signal", "onStatus"];
 const WATCH_OPTIONS = ["after", "signal", "onStatus"];
+const DROP_OPTIONS = ["key", "timeout", "signal"];
+const CREATE_OPTIONS = ["like", "maxSize", "replicas", ...DROP_OPTIONS];
+
+// A view inherits from its client. Setting one of these there would do nothing, or affect all.
+const SHARED: PropertyDescriptorMap = {};
+for (const name of ["token", "attempt", "timeout", "silence"] as const) {
+  SHARED[name] = {
+    get(this: Client) {
+      return (Object.getPrototypeOf(this) as Client)[name];
+    },
+    set() {
+      throw new TypeError(`a view shares ${name} with its client; set it there`);
+    },
+  };
+}
 
 /** Calls a machine at any of its nodes or gateways. */
 export class Client {
@@ -32,27 +49,36 @@ export class Client {
   private readonly closed = new AbortController();
   private readonly dispatcher: Dispatcher;
   private readonly calls: Calls;
-  private readonly source: Source;
+  private readonly hub: Hub;
+  private readonly machines: Machines;
+  private readonly starts = new Map<string, Starts>();
+  /** The URLs of the nodes, with /v1. */
+  private readonly roots: readonly string[];
+  private readonly machine: Machine;
+  /** Is aborted when a view is closed. Only a view has it. */
+  declare private readonly viewClosed?: AbortController;
 
   /** Connects to nothing yet. */
   constructor(urls: string | URL | readonly (string | URL)[], options: ClientOptions = {}) {
     checkOptions("Client", options, CLIENT_OPTIONS);
     const list: unknown[] = Array.isArray(urls) ? urls : [urls];
-    this.urls = list.map((url) => baseUrl(url, options.machine));
+    const path = options.machine === undefined ? "" : `/machines/${segment(options.machine)}`;
+    this.roots = list.map(baseUrl);
+    this.urls = this.roots.map((root) => root + path);
+    this.machines = new Machines(options.machine, path);
+    this.machine = this.machines.own;
     this.attempt = options.attempt ?? 5;
     if (!(this.attempt > 0 && this.attempt <= 60)) {
       throw new TypeError(`attempt must be above 0 and at most 60 seconds, got ${this.attempt}`);
     }
     this.timeout = checkedSeconds("timeout", options.timeout ?? 20);
     this.silence = checkedSeconds("silence", options.silence ?? 15);
-    const nodes = new Nodes(this.urls, options.fetch);
+    const nodes = new Nodes(this.roots, options.fetch, this.closed.signal);
     const tokens = (this.tokens = new Tokens(this, options.token));
-    const starts = new Starts();
     this.dispatcher = new Dispatcher(this, nodes);
-    const claim = new WaitClaim(() => nodes.current.url);
-    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal, starts, claim);
-    const hub = new Hub(this, nodes);
-    this.source = { settings: this, hub, tokens, starts, closed: this.closed.signal };
+    const claim = new WaitClaim();
+    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal, this.starts, claim);
+    this.hub = new Hub(this, nodes);
     // The parts hold tokens, so loggers, which walk over the properties, must not find them.
     for (const [name, part] of Object.entries(this)) {
       if (name !== "urls" && typeof part === "object") {
@@ -72,19 +98,35 @@ export class Client {
 
   /** The highest log index of a result of `call` or `query`, for `atLeast`. */
   get index(): number {
-    return this.dispatcher.index;
+    return this.machine.index;
+  }
+
+  /**
+   * Returns a view: a client of another machine that shares everything with this one. It is cheap,
+   * sends nothing, and need not be closed. Its options are those of the client.
+   */
+  on(machine: string): this {
+    const value = this.machines.get(machine);
+    return Object.create(this.viewClosed ? Object.getPrototypeOf(this) : this, {
+      ...SHARED,
+      urls: { value: this.roots.map((root) => root + value.path), enumerable: true },
+      machine: { value },
+      viewClosed: { value: new AbortController() },
+    }) as this;
   }
 
   /** Runs a command at most once, and resolves to its result, or throws `Refused` or `Unknown`. */
   call<T = any>(name: string, args: Args = [], options?: CallOptions): Promise<T> {
-    return this.calls.command(name, args, options) as Promise<T>;
+    if (this.viewClosed?.signal.aborted) return Promise.reject(closedView());
+    return this.calls.command(this.machine, name, args, options) as Promise<T>;
   }
 
   /** Resolves to the result of a query, or throws `Refused`. */
   async query<T = any>(name: string, args: Args = [], options?: QueryOptions): Promise<T> {
     if (options) checkOptions("query", options, QUERY_OPTIONS);
     const reading = options ? readingOf(options) : undefined;
-    return (await this.calls.query(name, args, options, reading)) as T;
+    this.checkOpen();
+    return (await this.calls.query(this.machine, name, args, options, reading)) as T;
   }
 
   /** Yields the results of a query, and passes the field `cursor` of each as the next `after`. */
@@ -115,24 +157,60 @@ export class Client {
   follow<T = any>(name: string, args: Args = [], options: FollowOptions = {}): Stream<T> {
     checkOptions("follow", options, FOLLOW_OPTIONS);
     const reading = readingOf({ read: options.read });
-    const s = new Subscription("follow", checkedName(name), encodeArgs(args), reading, undefined);
-    return streamOf(this.source, s, options);
+    const [query, text] = [checkedName(name), encodeArgs(args)];
+    const s = new Subscription(this.machine, "follow", query, text, reading, undefined);
+    return this.stream(s, options);
   }
 
   /** Yields the events of a topic, or of all, with those of each later command of this client. */
   watch<T = any>(topic = "", options: WatchOptions = {}): Stream<Event<T> | Lost> {
-    return streamOf(this.source, watchOf("watch", topic, options), options);
+    return this.stream(watchOf(this.machine, "watch", topic, options), options);
   }
 
   /** Yields the changes of the keys with a prefix. */
   watchKeys<T = any>(prefix = "", options: WatchOptions = {}): Stream<Change<T> | Lost> {
-    return streamOf(this.source, watchOf("watch_keys", prefix, options), options);
+    return this.stream(watchOf(this.machine, "watch_keys", prefix, options), options);
   }
 
-  /** Ends all calls and streams. Later calls are refused. */
+  /**
+   * Creates a machine with the script of the machine `like`, and resolves when it takes writes: to
+   * false if that machine existed. It throws `Refused` or `Unknown`.
+   */
+  async createMachine(name: string, options: CreateOptions): Promise<boolean> {
+    if (!options?.like) throw new TypeError("createMachine needs the option like, a machine");
+    checkOptions("createMachine", options, CREATE_OPTIONS);
+    checkedMachine(options.like);
+    for (const option of ["maxSize", "replicas"] as const) {
+      const n = options[option];
+      if (n === undefined || Number.isSafeInteger(n)) continue;
+      throw new TypeError(`${option} must be an integer, got ${shown(n)}`);
+    }
+    this.checkOpen();
+    return this.calls.create(this.machines.get(name), options);
+  }
+
+  /** Deletes a machine with its data, and resolves to whether there was one. */
+  async dropMachine(name: string, options: DropOptions = {}): Promise<boolean> {
+    checkOptions("dropMachine", options, DROP_OPTIONS);
+    this.checkOpen();
+    return this.calls.drop(this.machines.get(name), options);
+  }
+
+  /** Ends all calls and streams, or only the streams of a view. Later calls are refused. */
   close(): Promise<void> {
-    this.closed.abort();
-    return this.dispatcher.close();
+    (this.viewClosed ?? this.closed).abort();
+    return this.viewClosed ? Promise.resolve() : this.dispatcher.close();
+  }
+
+  private checkOpen(): void {
+    if (this.viewClosed?.signal.aborted) throw closedView();
+  }
+
+  private stream<T>(s: Subscription, options: StreamOptions): Stream<T> {
+    const { name } = this.machine;
+    const starts = this.starts.get(name) ?? new Starts(this.starts, name);
+    const closed = [this.closed.signal, ...(this.viewClosed ? [this.viewClosed.signal] : [])];
+    return streamOf({ hub: this.hub, tokens: this.tokens, starts, closed }, s, options);
   }
 
   /** @internal Node prints hidden properties too, if it is asked to. */
@@ -140,6 +218,9 @@ export class Client {
     return Object.assign(new (class Client {})(), this);
   }
 }
+
+const closedView = (): Refused =>
+  new Refused({ error: "cancelled", message: "the view is closed" });
 
 function readingOf({ read, maxStale, atLeast }: QueryOptions): Reading | undefined {
   if (read === undefined && maxStale === undefined && !atLeast) return undefined;
@@ -155,7 +236,12 @@ function readingOf({ read, maxStale, atLeast }: QueryOptions): Reading | undefin
   return reading;
 }
 
-function watchOf(kind: "watch" | "watch_keys", name: string, options: WatchOptions): Subscription {
+function watchOf(
+  machine: Machine,
+  kind: "watch" | "watch_keys",
+  name: string,
+  options: WatchOptions,
+): Subscription {
   checkOptions(kind === "watch" ? kind : "watchKeys", options, WATCH_OPTIONS);
   const after = options.after ?? undefined;
   if (after !== undefined && (typeof after !== "string" || !/^[\w.]+$/.test(after))) {
@@ -163,5 +249,5 @@ function watchOf(kind: "watch" | "watch_keys", name: string, options: WatchOptio
   }
   // To a node, a bare index is the position before the events of that entry.
   const from = after && /^\d+$/.test(after) ? String(BigInt(after) + BigInt(1)) : after;
-  return new Subscription(kind, name, undefined, undefined, from);
+  return new Subscription(machine, kind, name, undefined, undefined, from);
 }

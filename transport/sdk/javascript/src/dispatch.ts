@@ -4,34 +4,34 @@ import { type Answer, Problem, lost } from "./answers.js";
 import { type Attempt, type Flight, type Lane, type SessionFor } from "./lanes.js";
 import { Queue, SLOW_SECONDS, Singles, Waits } from "./lanes.js";
 import type { Limit } from "./limit.js";
+import { type Machine, trim } from "./machines.js";
 import type { Node, Nodes } from "./nodes.js";
 import type { Settings } from "./options.js";
 import { Entrance, Sequence } from "./order.js";
 import { ofOpening, outcomeOfLeaving } from "./outcomes.js";
-import { afterCallbacks, randomId } from "./platform.js";
+import { afterCallbacks, now, randomId } from "./platform.js";
 import { OWN_KEY, type Session } from "./sessions.js";
+import { Slots } from "./slots.js";
 import { type Call, Exchange } from "./wire.js";
 
-const MAX_FLIGHTS = 64; // of all lanes, apart from those that wait
-const MAX_SESSIONS = 256; // one for each token and node
-const CLOSE_SECONDS = 1; // for closing a session
+const MAX_SESSIONS = 4096; // one for each token, node and machine
+const CLOSE_SECONDS = 1; // for closing a session, and after which no further one is closed
 
 /** A session takes new commands only at the node that has opened it: another may be too old. */
 interface Owner {
   readonly token: string;
   readonly node: Node;
+  readonly machine: Machine;
   session?: Session;
   opening?: Promise<Problem | undefined>;
 }
 
-/** Sends attempts to the current node. */
+/** Sends attempts to their machines' nodes. */
 export class Dispatcher {
-  index = 0;
-  private readonly entrance = new Entrance((attempt, user) => this.enter(attempt, user));
+  /** Those of the client's own machine, and of the others that have commands. */
+  private readonly entrances = new Map<string, Entrance>();
   private readonly lanes = new Map<string, Lane>();
-  private flights = 0;
-  /** The lanes that wait for one of MAX_FLIGHTS, the first to come first. */
-  private readonly starved = new Set<Lane>();
+  private readonly slots = new Slots((lane) => this.pump(lane));
   /** The one that was used last is the last. */
   private readonly owners = new Map<string, Owner>();
 
@@ -42,27 +42,41 @@ export class Dispatcher {
     return this.nodes.urls;
   }
 
+  /** Returns the URL of the node for the next request of a machine. */
+  urlOf(machine: Machine): string {
+    return this.nodes.of(machine).url;
+  }
+
   explain(problem: Problem, since: number): Problem {
     return this.nodes.explain(problem, since);
   }
 
   /** Gives a command its place in the order. Later ones wait until end is called for it. */
   begin(call: Call): void {
-    if (call.kind === "command") this.entrance.begin(call);
+    if (call.kind !== "command") return;
+    const entrance = this.entranceOf(call);
+    entrance.commands++;
+    entrance.begin(call);
   }
 
   /** Records that a call pauses after its token function has failed. wake ends that pause. */
   lacksToken(call: Call, wake: (() => void) | undefined): void {
-    this.entrance.lacksToken(call, wake);
+    if (call.kind === "command") this.entranceOf(call).lacksToken(call, wake);
   }
 
   end(call: Call): void {
     if (call.kind !== "command") return;
-    const { sequence } = call;
-    if (!sequence) return this.entrance.end(call);
-    call.sequence = undefined;
-    sequence.remove(call);
-    this.scheduleLate(sequence);
+    const { machine } = call;
+    this.leaveOrder(call);
+    if (--this.entranceOf(call).commands > 0 || machine.isOwn) return;
+    this.entrances.delete(machine.name);
+  }
+
+  /** Leaves the sessions of a machine that may have been replaced. */
+  forget({ name }: Machine): void {
+    for (const [key, owner] of this.owners) {
+      if (owner.machine.name === name) this.owners.delete(key);
+    }
   }
 
   attempt(call: Call, token: string, limit: Limit): Promise<Answer> {
@@ -70,9 +84,9 @@ export class Dispatcher {
     return new Promise((resolve) => {
       const attempt: Attempt =
         { call, token, resolve, isAnswered: false, isSent: false, flight: undefined };
-      limit.interrupt = () => abandon(attempt, limit, this.nodes.current.url);
+      limit.interrupt = () => abandon(attempt, limit, this.urlOf(call.machine) + call.machine.path);
       if (call.kind !== "command" || call.sequence) return this.enter(attempt, "");
-      const problem = this.entrance.arrive(attempt);
+      const problem = this.entranceOf(call).arrive(attempt);
       if (problem) answer(attempt, problem);
     });
   }
@@ -82,31 +96,56 @@ export class Dispatcher {
     const owners = [...this.owners.values()];
     this.owners.clear();
     const { signal } = new AbortController();
-    for (const { token, node, session } of owners) {
+    const end = now() + CLOSE_SECONDS;
+    for (const { token, node, machine, session } of owners) {
       if (!session?.isUnneeded) continue;
-      if (!(await new Exchange(node, token, CLOSE_SECONDS, signal).closeSession(session))) return;
+      const exchange = new Exchange(node, machine, token, CLOSE_SECONDS, signal);
+      if (!(await exchange.closeSession(session)) || now() > end) return;
     }
+  }
+
+  private entranceOf({ machine }: Call): Entrance {
+    let entrance = this.entrances.get(machine.name);
+    if (!entrance) {
+      entrance = new Entrance((attempt, user) => this.enter(attempt, user));
+      this.entrances.set(machine.name, entrance);
+    }
+    return entrance;
+  }
+
+  private leaveOrder(call: Call): void {
+    const { sequence } = call;
+    if (!sequence) return this.entranceOf(call).end(call);
+    call.sequence = undefined;
+    sequence.remove(call);
+    this.scheduleLate(sequence);
   }
 
   /** Adds an attempt to its lane. The user matters for a command that has no place yet. */
   private enter(attempt: Attempt, user: string): void {
     const { call, token } = attempt;
+    const { machine } = call;
     let lane: Lane;
-    if (!call.ticket && this.nodes.current.isOld) {
-      this.end(call); // version 0.5 has no order
+    if (call.kind === "manage") {
+      // One machine creates and drops all others, so these lanes share an account.
+      lane = this.laneOf(machine, "manage", (name) => new Singles(name, machine, false, ""));
+    } else if (!call.ticket && this.nodes.of(machine).isOld) {
+      if (call.kind === "command") this.leaveOrder(call); // version 0.5 has no order
       const waits = call.waitUntil !== undefined;
-      lane = this.laneOf(`single ${waits}`, (name) => new Singles(name, waits));
+      lane = this.laneOf(machine, `single ${waits}`, (name) => new Singles(name, machine, waits));
     } else if (call.kind === "command") {
-      lane = call.sequence ??= this.laneOf(`command ${user}`, (name) => new Sequence(name));
+      call.sequence ??= this.laneOf(machine, `command ${user}`, (n) => new Sequence(n, machine));
+      lane = call.sequence;
     } else {
       const kind = call.kind === "await" ? Waits : Queue;
-      lane = this.laneOf(`${call.kind} ${token}`, (name) => new kind(name));
+      lane = this.laneOf(machine, `${call.kind} ${token}`, (name) => new kind(name, machine));
     }
     lane.add(attempt);
     this.schedule(lane);
   }
 
-  private laneOf<L extends Lane>(name: string, make: (name: string) => L): L {
+  private laneOf<L extends Lane>(machine: Machine, kind: string, make: (name: string) => L): L {
+    const name = machine.isOwn ? kind : `${machine.path}/ ${kind}`;
     if (!this.lanes.has(name)) this.lanes.set(name, make(name));
     return this.lanes.get(name) as L;
   }
@@ -142,7 +181,7 @@ export class Dispatcher {
         }, 1000 * SLOW_SECONDS);
         return;
       }
-      if (!lane.isWaiting && this.flights >= MAX_FLIGHTS) return void this.starved.add(lane);
+      if (!lane.isWaiting && !this.slots.hasRoom(lane)) return this.slots.enqueue(lane);
       const flight = lane.take(this.sessionFor);
       if (!flight) break;
       void this.fly(lane, flight);
@@ -150,32 +189,30 @@ export class Dispatcher {
     clearTimeout(lane.timer);
     lane.timer = undefined;
     if (!lane.isEmpty || lane.flights.size > 0) return;
-    this.starved.delete(lane);
+    this.slots.dequeue(lane);
     if (this.lanes.get(lane.name) === lane) this.lanes.delete(lane.name);
   }
 
   private async fly(lane: Lane, flight: Flight): Promise<void> {
-    const node = this.nodes.current;
-    const exchange = new Exchange(node, flight.token, this.settings.attempt, flight.limit.signal);
+    const { machine } = lane;
+    const node = this.nodes.of(machine);
+    const url = node.url + machine.path;
+    const { signal } = flight.limit;
+    const exchange = new Exchange(node, machine, flight.token, this.settings.attempt, signal);
     lane.flights.add(flight);
-    if (!lane.isWaiting) this.flights++;
-    const problem = await this.send(lane, flight, exchange).catch((error) => lost(node.url, error));
+    if (!lane.isWaiting) this.slots.take(lane);
+    const problem = await this.send(lane, flight, exchange).catch((error) => lost(url, error));
     const { unanswered } = flight;
     if (unanswered.length > 0) {
-      this.fail(unanswered, node, problem ?? lost(node.url, "the answer is cut off"));
+      this.fail(unanswered, exchange, problem ?? lost(url, "the answer is cut off"));
     }
     lane.flights.delete(flight);
-    if (!lane.isWaiting) this.flights--;
-    for (const other of this.starved) {
-      if (this.flights >= MAX_FLIGHTS) break;
-      this.starved.delete(other);
-      this.pump(other);
-    }
+    if (!lane.isWaiting) this.slots.release(lane);
     this.scheduleLate(lane);
   }
 
   /** Gives attempts the problem of their request. */
-  private fail(attempts: Attempt[], node: Node, problem: Problem): void {
+  private fail(attempts: Attempt[], { node, machine }: Exchange, problem: Problem): void {
     const isFaulty =
       problem.isTransient || problem.outcome === "unknown" || problem.wrongUrl !== undefined;
     if (problem.lacksRoute) node.markOld();
@@ -183,7 +220,7 @@ export class Dispatcher {
     const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
     if (isStranded) problem = problem.with({ status: 0, lacksRoute: false });
     if (isStranded || (isFaulty && !problem.lacksRoute && !problem.isOversize)) {
-      this.nodes.leave(node);
+      this.nodes.leave(node, machine, problem);
     }
     for (const attempt of attempts) answer(attempt, problem);
   }
@@ -192,10 +229,11 @@ export class Dispatcher {
   private async send(lane: Lane, flight: Flight, exchange: Exchange): Promise<Problem | undefined> {
     const deliver = (attempt: Attempt | undefined, got: Answer): void => {
       if (!(got instanceof Problem)) {
-        this.index = Math.max(this.index, got.index ?? 0);
+        const { machine } = attempt?.call ?? lane;
+        machine.index = Math.max(machine.index, got.index ?? 0);
         attempt?.call.ticket?.session.touch();
       } else if (got.isTransient) {
-        this.nodes.leave(exchange.node);
+        this.nodes.leave(exchange.node, lane.machine, got);
       }
       if (attempt) answer(attempt, got);
     };
@@ -220,22 +258,19 @@ export class Dispatcher {
     return exchange.batch(calls, flight.after, (position, got) => deliver(attempts[position], got));
   }
 
-  private readonly sessionFor: SessionFor = (token, commands) => {
-    const session = this.owners.get(`${this.nodes.current.url} ${token}`)?.session;
+  private readonly sessionFor: SessionFor = (machine, token, commands) => {
+    const session = this.owners.get(ownerName(this.nodes.of(machine), machine, token))?.session;
     return session?.hasRoom(commands) ? session : undefined;
   };
 
   /** Gives each command without a key a ticket, in a session that it opens if necessary. */
   private async number(flight: Flight, exchange: Exchange): Promise<Problem | undefined> {
-    const { token, node } = exchange;
-    const name = `${node.url} ${token}`;
-    const owner = this.owners.get(name) ?? { token, node };
+    const { token, node, machine } = exchange;
+    const name = ownerName(node, machine, token);
+    const owner = this.owners.get(name) ?? { token, node, machine };
     this.owners.delete(name);
     this.owners.set(name, owner);
-    for (const oldest of this.owners.keys()) {
-      if (this.owners.size <= MAX_SESSIONS) break;
-      this.owners.delete(oldest); // its session is left to expire
-    }
+    trim(this.owners, MAX_SESSIONS); // their sessions are left to expire
     // A flight that follows another was taken for the present session, and must stay in that.
     while (!owner.session || !(flight.after || owner.session.hasRoom(flight.attempts.length))) {
       const problem = await (owner.opening ??= open(owner, exchange));
@@ -247,6 +282,9 @@ export class Dispatcher {
     return undefined;
   }
 }
+
+const ownerName = (node: Node, machine: Machine, token: string): string =>
+  `${node.url}${machine.path} ${token}`;
 
 const needsTicket = ({ call }: Attempt): boolean =>
   call.kind === "command" && call.key === undefined && !call.ticket;

@@ -3,7 +3,6 @@
 import { Problem } from "./answers.js";
 import { Refused } from "./errors.js";
 import type { Hub, Subscription } from "./hub.js";
-import type { Settings } from "./options.js";
 import { now, onAbort, sleep } from "./platform.js";
 import type { Starting, Starts } from "./starts.js";
 import type { Tokens } from "./tokens.js";
@@ -12,13 +11,13 @@ import { userOf } from "./users.js";
 // A new watch stays connected for this long without a reader. Then only its position is kept.
 const UNREAD_SECONDS = 1;
 
-/** What the streams of a client share. */
+/** What a stream has of its client. */
 export interface Source {
-  readonly settings: Settings & { readonly index: number };
   readonly hub: Hub;
   readonly tokens: Tokens;
   readonly starts: Starts;
-  readonly closed: AbortSignal;
+  /** The signal of the client, and that of the view if there is one. */
+  readonly closed: readonly AbortSignal[];
 }
 
 /** Reports whether the next attempt has another form or node, and can follow at once. */
@@ -81,7 +80,7 @@ export class Feed implements Starting {
   ) {
     s.wake = () => this.hear();
     if (s.kind !== "follow" && s.after === undefined) {
-      this.first = source.settings.index + 1;
+      this.first = s.machine.index + 1;
       this.unreadUntil = now() + UNREAD_SECONDS;
       source.starts.add(this);
     }
@@ -139,7 +138,7 @@ export class Feed implements Starting {
   /** Ends the stream if its signal, its client or its user says so. */
   private check(): void {
     if (this.signal?.aborted) this.end({ error: this.signal.reason });
-    else if (this.source.closed.aborted) this.end();
+    else if (this.source.closed.some((signal) => signal.aborted)) this.end();
     else this.admit(this.source.tokens.user);
   }
 
@@ -247,7 +246,8 @@ export class Feed implements Starting {
   private listen(): void {
     const { closed, tokens } = this.source;
     const check = (): void => this.check();
-    this.stops ??= [onAbort(this.signal, check), onAbort(closed, check), tokens.listen(check)];
+    const signals = [this.signal, ...closed];
+    this.stops ??= [...signals.map((s) => onAbort(s, check)), tokens.listen(check)];
   }
 
   private unlisten(): void {

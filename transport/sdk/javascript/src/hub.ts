@@ -1,6 +1,12 @@
 // Reads the streams of a client in the background, many on one connection.
+//
+// A request has a fixed set of streams, so one that joins makes the node run the others again. The
+// streams of the client's own machine fill one group after another. Those of other machines are in
+// named groups, whose lines name their machines. These are merged only when connections run out.
+// A page has few connections, so there all streams join one group.
 
 import { type ErrorLine, type Problem, lost, problemIn, problemOf } from "./answers.js";
+import type { Machine } from "./machines.js";
 import { type Node, type Nodes, type Reading, type Reply, type Request } from "./nodes.js";
 import { headersFor, segment } from "./nodes.js";
 import type { Settings } from "./options.js";
@@ -17,6 +23,10 @@ const GATHER_SECONDS = 0.005; // for new streams to join the same request
 const LINGER_SECONDS = 1; // before a request is replaced to drop streams, or despite a slow one
 const UNMIXED_GROUPS = 8; // with so many connections, further tokens share them
 const MIXED_SECONDS = 0.1; // the least life of a request of several tokens; see reconnect
+const MAX_NAMED_STREAMS = isBrowser ? MAX_STREAMS : 256;
+const NAMED_GROUPS = 8; // with so many connections, a new stream makes some of them merge
+const SMALL_GROUPS = 4; // the least room for groups beside those that the streams would fill
+const NAMED_LINGER_SECONDS = 10; // before a named request is replaced to drop a few of its streams
 
 /** The data of an event of POST /v1/streams. */
 export interface Message extends Partial<ErrorLine> {
@@ -39,6 +49,8 @@ export class Subscription {
   refused: string | undefined;
   /** The first entry whose events a watch without a position may have missed. */
   lostFrom: number | undefined;
+  /** The nodes at which it has failed since it was last served. */
+  readonly failedAt = new Set<Node>();
   wake = (): void => undefined;
   readonly length: number;
   private unread: Message[] = [];
@@ -47,13 +59,14 @@ export class Subscription {
   private taken: Message[] = [];
 
   constructor(
+    readonly machine: Machine,
     readonly kind: "follow" | "watch" | "watch_keys",
     readonly name: string,
     readonly args: string | undefined,
     readonly reading: Reading | undefined,
     public after: string | undefined,
   ) {
-    this.length = this.line().length;
+    this.length = this.line(undefined, !machine.isOwn).length;
   }
 
   get hasUnread(): boolean {
@@ -73,6 +86,7 @@ export class Subscription {
     }
     this.after = message.id;
     this.isServed = true;
+    if (this.failedAt.size > 0) this.failedAt.clear();
     if (![undefined, "lost", "refused"].includes(message.event)) return;
     if (this.kind === "follow") this.unread.length = 0;
     else this.unreadLength += length;
@@ -92,8 +106,9 @@ export class Subscription {
     this.taken = [];
   }
 
-  line(token?: string): string {
-    const rest = JSON.stringify({ ...this.reading, from: this.after, token }).slice(1, -1);
+  line(token: string | undefined, isNamed: boolean): string {
+    const machine = isNamed ? this.machine.name : undefined;
+    const rest = JSON.stringify({ ...this.reading, from: this.after, token, machine }).slice(1, -1);
     const args = this.args ? `,"args":${this.args}` : "";
     return `{"${this.kind}":${quote(this.name)}${args}${rest && `,${rest}`}}`;
   }
@@ -103,6 +118,10 @@ export class Subscription {
 interface Group {
   /** The newest token, with which the streams of a page go on. */
   token: string;
+  /** That of all members. Undefined: it is named. */
+  machine: Machine | undefined;
+  /** See Hub.merge. */
+  credit: number;
   /** Its node is of version 0.5. */
   readonly isSingle: boolean;
   /** Each with its owner: the user on a page, and the token on a server, where it may be forged. */
@@ -131,6 +150,8 @@ interface Connection {
   /** The positions of the members for which the node may have more at once. */
   readonly behind: Set<number>;
   readonly began: number;
+  /** The number of members that the node has ended. */
+  ended: number;
 }
 
 /** Connects streams. After a failure it detaches them, and their readers attach them again. */
@@ -145,10 +166,10 @@ export class Hub {
   }
 
   attach(s: Subscription, token: string): void {
-    const isSingle = this.nodes.current.isOld;
     const owner = isBrowser ? userOf(token) : token;
-    const group: Group = this.find(s, owner) ??
-      { token, isSingle, members: new Map(), length: 0, isDue: false, timers: new Map() };
+    const isNamed = !isBrowser && !s.machine.isOwn && this.namingNodes().length > 0;
+    const group = isNamed ? this.findNamed(s, owner) : this.find(s, owner);
+    if (group.machine?.name !== s.machine.name) group.machine = undefined;
     this.groups.add(group);
     group.token = token;
     group.members.set(s, owner);
@@ -172,25 +193,95 @@ export class Hub {
     // It gets nothing more from this connection, even if it joins the group again.
     if (members.includes(s)) members[members.indexOf(s)] = undefined;
     if (group.members.size === 0) {
-      this.groups.delete(group);
-      group.claim?.release();
-      disconnect(group);
+      this.disband(group);
     } else {
       this.reconnect(group);
     }
   }
 
   /** Returns a group with room. It prefers one of the owner, as quotas count connections. */
-  private find(s: Subscription, owner: string): Group | undefined {
-    if (this.nodes.current.isOld) return undefined;
-    const mayMix = !isBrowser && this.nodes.current.mayMix && owner !== s.refused;
-    const groups = [...this.groups];
-    const fits = (g: Group): boolean => hasRoom(g, s.length, owner, mayMix);
-    const own = groups.find((g) => [...g.members.values()].includes(owner) && fits(g));
-    if (own || !mayMix || groups.length < UNMIXED_GROUPS) return own;
-    const other = groups.find(fits);
+  private find(s: Subscription, owner: string): Group {
+    const node = this.nodes.of(s.machine);
+    if (node.isOld) return newGroup(s.machine, true);
+    const mayMix = !isBrowser && node.mayMix && owner !== s.refused;
+    const groups = [...this.groups].filter((g) =>
+      g.machine?.name === s.machine.name || (isBrowser && this.namingNodes().length > 0));
+    const fits = (g: Group): boolean => hasRoom(g, s.length, [owner], mayMix);
+    const own = groups.find((g) => hasOwner(g, owner) && fits(g));
+    if (own) return own;
+    const other = mayMix && groups.length >= UNMIXED_GROUPS ? groups.find(fits) : undefined;
     if (other) this.groups.delete(other); // attach adds it at the end, so the groups take turns
-    return other;
+    return other ?? newGroup(s.machine, false);
+  }
+
+  private namingNodes(): Node[] {
+    return this.nodes.usable().filter((node) => node.mayName);
+  }
+
+  /** Returns a named group that is about to connect. A new one may take over others. */
+  private findNamed(s: Subscription, owner: string): Group {
+    const groups = [...this.groups].filter((g) => !g.machine);
+    const filled = Math.floor(sizeOf(groups) / MAX_NAMED_STREAMS);
+    const isShort = groups.length >= Math.max(NAMED_GROUPS, filled + SMALL_GROUPS);
+    const mayMix = owner !== s.refused && this.namingNodes().every((node) => node.mayMix);
+    const fits = (g: Group): boolean => hasRoom(g, s.length, [owner], mayMix);
+    const due = groups.find((g) => !g.connection && (isShort || hasOwner(g, owner)) && fits(g));
+    if (due) return due;
+    return isShort ? this.merge(groups.filter(fits), s, owner, mayMix) : newGroup(undefined, false);
+  }
+
+  /**
+   * Moves the streams of some groups, the oldest first, into a new one that has room for another.
+   *
+   * All groups gain the same credit, until one has as much as it has streams. That one moves, with
+   * the newer ones. So a large group moves only after small ones have cost as much. This is
+   * Greedy-Dual of Mathieu and others, "Competitive data-structure dynamization".
+   */
+  private merge(groups: Group[], s: Subscription, owner: string, mayMix: boolean): Group {
+    const merged = newGroup(undefined, false);
+    const gain = Math.max(0, Math.min(...groups.map((g) => g.members.size - g.credit)));
+    let isDue = false;
+    for (const group of groups) {
+      group.credit += gain;
+      isDue ||= group.credit >= group.members.size;
+      const owners = [owner, ...group.members.values()];
+      if (!isDue || !hasRoom(merged, s.length + group.length, owners, mayMix)) continue;
+      for (const [member, its] of group.members) {
+        merged.members.set(member, its);
+        member.group = merged;
+      }
+      merged.length += group.length;
+      group.members.clear();
+      this.disband(group);
+    }
+    return merged;
+  }
+
+  private disband(group: Group): void {
+    this.groups.delete(group);
+    group.claim?.release();
+    disconnect(group);
+  }
+
+  /** A named group avoids the nodes at which its streams have failed, and then busy ones. */
+  private nodeFor(group: Group): Node {
+    if (group.machine) return this.nodes.of(group.machine);
+    const naming = this.namingNodes();
+    const ranked = (naming.length > 0 ? naming : this.nodes.usable()).map((node) => ({
+      node,
+      failures: [...group.members.keys()].filter((s) => s.failedAt.has(node)).length,
+      load: Math.random() +
+        sizeOf([...this.groups].filter((g) => g !== group && g.connection?.node === node)),
+    }));
+    return ranked.sort((a, b) => a.failures - b.failures || a.load - b.load)[0]?.node as Node;
+  }
+
+  /** Lets the next attempt of a stream go to another node. */
+  private leave(node: Node, s: Subscription, problem: Problem): void {
+    this.nodes.leave(node, s.machine, problem);
+    if (s.failedAt.add(node).size < this.nodes.all.length) return;
+    s.failedAt.clear();
+    s.failedAt.add(node);
   }
 
   /**
@@ -201,7 +292,13 @@ export class Hub {
    */
   private reconnect(group: Group): void {
     const c = group.connection;
-    if (c && c.unheard.size === c.members.length) return;
+    if (c && !group.machine && !group.isDue) {
+      const unwanted = c.members.length - c.ended - group.members.size;
+      const isMost = unwanted >= group.members.size;
+      if (unwanted > 0) this.plan(group, isMost ? LINGER_SECONDS : NAMED_LINGER_SECONDS);
+      return;
+    }
+    if (c && group.machine && c.unheard.size === c.members.length) return;
     const mustRest = c && c.owner === undefined && now() < c.began + MIXED_SECONDS;
     const soon = mustRest ? MIXED_SECONDS : GATHER_SECONDS;
     this.plan(group, group.isDue && !c?.unheard.size ? soon : LINGER_SECONDS);
@@ -213,14 +310,15 @@ export class Hub {
   }
 
   private async connect(group: Group): Promise<void> {
-    const node = this.nodes.current;
+    const node = this.nodeFor(group);
+    const isNamed = !group.machine;
     const members = [...group.members.keys()];
     const owners = new Set(group.members.values());
     const [owner] = owners.size === 1 ? owners : [];
     const unheard = new Set(members.keys());
     const limit = new AbortController();
     const behind = new Set(unheard);
-    const c: Connection = { node, members, owner, limit, unheard, behind, began: now() };
+    const c: Connection = { node, members, owner, limit, unheard, behind, began: now(), ended: 0 };
     disconnect(group);
     group.connection = c;
     group.isDue = false;
@@ -231,34 +329,47 @@ export class Hub {
       if (reply.status !== 200 || !isStream) {
         // Version 0.6 wants a token in the header, as may a proxy.
         const isRefused = reply.status < 500 && ![408, 429].includes(reply.status);
-        if (owner === undefined && isRefused) this.unmix(group, c);
-        return problemOf(reply);
+        if (owner === undefined && isRefused) this.split(group, c, () => node.markUnmixed());
+        const got = await problemOf(reply);
+        if (c.limit.signal.aborted) return got;
+        // It also checks the rights for the machine default, and a proxy may hide the path.
+        const isStranger = reply.status === 401 && got.outcome === "declined";
+        if (isNamed && ([403, 404, 405].includes(reply.status) || isStranger)) {
+          this.split(group, c, () => node.markUnnamed());
+        }
+        return got;
       }
       await events(reply, (fields, data) => {
         const message = group.isSingle ? single(fields, data, request) : (decode(data) as Message);
-        if (owner === undefined && refusesToken(message)) this.unmix(group, c);
+        if (isNamed && refuses(message, "machine")) {
+          this.split(group, c, () => node.markUnnamed());
+        } else if (owner === undefined && refuses(message, "token")) {
+          this.split(group, c, () => node.markUnmixed());
+        }
         if (c.limit.signal.aborted) return;
         this.deliver(group, c, message, data.length);
         if (!c.limit.signal.aborted) group.claim?.renew(node.url);
         this.giveWay(group);
       });
-      return lost(node.url, "the stream has ended");
+      return lost(reply.url, "the stream has ended");
     });
     if (c.limit.signal.aborted) return;
     if (group.isSingle) problem = problem.with({ lacksRoute: false });
     // What a proxy says does not end a stream.
     if (problem.outcome === "unknown") problem = problem.with({ status: 0 });
     if (problem.lacksRoute) node.markOld();
-    else if (problem.isTransient || problem.wrongUrl !== undefined) this.nodes.leave(node);
+    else if (problem.isTransient || problem.wrongUrl !== undefined) {
+      for (const s of group.members.keys()) this.leave(node, s, problem);
+    }
     // The failure says nothing about another token that has joined since.
     for (const [s, its] of group.members) {
       this.detach(s, its === owner || c.members.includes(s) ? problem : undefined);
     }
   }
 
-  /** Lets the streams of a mixed request connect again at once, each with its own token. */
-  private unmix(group: Group, c: Connection): void {
-    c.node.markUnmixed();
+  /** Marks a node as unable to serve a request, whose streams connect again at once. */
+  private split(group: Group, c: Connection, mark: () => void): void {
+    mark();
     if (!c.limit.signal.aborted) for (const s of group.members.keys()) this.detach(s);
   }
 
@@ -266,9 +377,11 @@ export class Hub {
     const [s] = group.isSingle ? group.members.keys() : [];
     const token = isBrowser ? group.token : owner ?? "";
     const headers = headersFor(token, this.settings.attempt, s?.reading);
-    const request = { method: "POST", headers, seconds: this.settings.silence };
+    const machine = group.machine?.path ?? "";
+    const request = { method: "POST", machine, headers, seconds: this.settings.silence };
     if (!s) {
-      const lines = [...group.members].map(([m, its]) => m.line(its === owner ? undefined : its));
+      const lines = [...group.members].map(([m, its]) =>
+        m.line(its === owner ? undefined : its, !group.machine));
       const body = lines.join("\n");
       return { ...request, path: "/streams", body, firstSeconds: this.settings.attempt + 1 };
     }
@@ -287,11 +400,12 @@ export class Hub {
     if (s?.kind === "follow" || !s || ["alive", "end"].includes(message.event ?? "")) {
       c.behind.delete(message.stream);
     }
+    if (message.event === "end") c.ended++;
     if (!s) return;
     if (message.event === "end") {
       const problem = problemIn(message as ErrorLine);
       problem.jitter = c.jitter ??= problem.jitter;
-      if (problem.isTransient) this.nodes.leave(c.node);
+      if (problem.isTransient) this.leave(c.node, s, problem);
       this.detach(s, problem);
       return;
     }
@@ -312,18 +426,30 @@ export class Hub {
   }
 }
 
-function hasRoom(group: Group, length: number, owner: string, mayMix: boolean): boolean {
-  if (group.isSingle || group.members.size >= MAX_STREAMS) return false;
-  const owners = [owner, ...group.members.values()];
-  const isMixed = owners.some((other) => other !== owner);
+function newGroup(machine: Machine | undefined, isSingle: boolean): Group {
+  const [members, timers] = [new Map(), new Map()];
+  return { machine, credit: 0, token: "", isSingle, members, length: 0, isDue: false, timers };
+}
+
+const sizeOf = (groups: Group[]): number => groups.reduce((sum, g) => sum + g.members.size, 0);
+
+const hasOwner = (group: Group, owner: string): boolean =>
+  [...group.members.values()].includes(owner);
+
+/** Reports whether streams with these owners, and this length in all, can join a group. */
+function hasRoom(group: Group, length: number, added: string[], mayMix: boolean): boolean {
+  const most = group.machine ? MAX_STREAMS : MAX_NAMED_STREAMS;
+  if (group.isSingle || group.members.size + added.length > most) return false;
+  const owners = [...added, ...group.members.values()];
+  const isMixed = owners.some((other) => other !== owners[0]);
   if (isMixed && (!mayMix || owners.includes(""))) return false; // no line can say "no token"
   const tokens = isMixed ? owners.reduce((sum, t) => sum + t.length + ',"token":""'.length, 0) : 0;
   return group.length + length + tokens <= MAX_REQUEST_LENGTH;
 }
 
-/** Reports whether a message is the answer of version 0.6 to a line with a token. */
-const refusesToken = ({ event, message = "" }: Message): boolean =>
-  event === "end" && message.includes('cannot have "token"');
+/** Reports whether a message is the answer of version 0.6 to a line with a newer member. */
+const refuses = ({ event, message = "" }: Message, member: string): boolean =>
+  event === "end" && message.includes(`cannot have "${member}"`);
 
 function disconnect(group: Group): void {
   for (const timer of group.timers.values()) clearTimeout(timer);

@@ -6,6 +6,8 @@ export type {
   Args,
   CallOptions,
   ClientOptions,
+  CreateOptions,
+  DropOptions,
   FollowOptions,
   PageOptions,
   QueryOptions,

@@ -1,6 +1,7 @@
 // Lanes decide which attempts share a request, and when that may begin.
 
 import type { Answer } from "./answers.js";
+import type { Machine } from "./machines.js";
 import { now } from "./platform.js";
 import type { Session } from "./sessions.js";
 import type { Call } from "./wire.js";
@@ -75,7 +76,7 @@ export class Batch {
 }
 
 /** Returns the session in which so many new commands with a token would get their tickets. */
-export type SessionFor = (token: string, commands: number) => Session | undefined;
+export type SessionFor = (machine: Machine, token: string, commands: number) => Session | undefined;
 
 /** Attempts that can share requests. A lane exists while it has attempts or flights. */
 export abstract class Lane {
@@ -88,7 +89,8 @@ export abstract class Lane {
   isDueLate = false;
   timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(readonly name: string) {}
+  /** Its flights count for the account, which is by default the name of its machine. */
+  constructor(readonly name: string, readonly machine: Machine, readonly account = machine.name) {}
 
   abstract get isEmpty(): boolean;
 
@@ -133,12 +135,17 @@ export class Queue extends Lane {
   }
 }
 
-/** Sends each call in a request of its own, to a node of version 0.5. */
+/** Sends each call in a request of its own: to a node of version 0.5, or about a machine. */
 export class Singles extends Queue {
   override readonly isSingle = true;
 
-  constructor(name: string, override readonly isWaiting: boolean) {
-    super(name);
+  constructor(
+    name: string,
+    machine: Machine,
+    override readonly isWaiting: boolean,
+    account?: string,
+  ) {
+    super(name, machine, account);
   }
 
   override hasSlot(): boolean {

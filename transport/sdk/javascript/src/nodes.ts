@@ -1,18 +1,23 @@
 // The nodes of a client, and requests to them.
 
-import { Problem, lost } from "./answers.js";
+import { Problem, lost, problemOf } from "./answers.js";
 import { type Reply, replyOf, start } from "./http.js";
+import type { Machine } from "./machines.js";
 import type { ClientOptions } from "./options.js";
 import { ofOwnFetch } from "./outcomes.js";
 import { delayOf, now, onAbort, randomId } from "./platform.js";
 import { SILENT_SECONDS, Search } from "./search.js";
 
 const OLD_SECONDS = 60; // after which a node without batches or order is asked for them again
+const RECHECK_SECONDS = 1; // between two probes of a node that is down
+const PROBE_SECONDS = 2; // for the answer to one
 
 type Fields = Record<string, string>;
 
 export interface Request {
   method: string;
+  /** The path of the machine below /v1, and the rest. */
+  machine: string;
   path: string;
   body?: string;
   headers: Fields;
@@ -32,6 +37,10 @@ export class Node {
   newSearch: ((request: Request) => Search) | undefined;
   /** The last failure to set up TLS with it. */
   mistake: { readonly message: string; readonly time: number } | undefined;
+  /** It has failed to answer, and has not answered a probe since. */
+  isDown = false;
+  private recheckAt = 0;
+  private unnamedUntil = 0;
   private search: Search | undefined;
   private oldUntil = 0;
   private unorderedUntil = 0;
@@ -40,6 +49,7 @@ export class Node {
   private wasNew = false;
   private timesHidden = 0;
 
+  /** url ends with /v1. */
   constructor(readonly url: string, private readonly fetcher: ClientOptions["fetch"]) {}
 
   /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */
@@ -67,6 +77,31 @@ export class Node {
 
   markUnmixed(): void {
     this.unmixedUntil = now() + OLD_SECONDS;
+  }
+
+  /** Whether the streams of a request may name their machines, as after version 0.6. */
+  get mayName(): boolean {
+    return now() >= this.unnamedUntil && !this.isOld;
+  }
+
+  markUnnamed(): void {
+    this.unnamedUntil = now() + OLD_SECONDS;
+  }
+
+  markDown(): void {
+    if (!this.isDown) this.recheckAt = now() + RECHECK_SECONDS;
+    this.isDown = true;
+  }
+
+  /** Probes a node that is down, if that is due. A node refuses the empty batch by itself. */
+  async recheck(signal: AbortSignal): Promise<void> {
+    if (now() < this.recheckAt) return;
+    this.recheckAt = Infinity;
+    const [headers, seconds] = [headersFor("", PROBE_SECONDS), PROBE_SECONDS];
+    const request = { method: "POST", machine: "", path: "/batch", body: "", headers, seconds };
+    const problem = await this.transfer(request, signal, problemOf);
+    this.recheckAt = now() + RECHECK_SECONDS;
+    if (!problem.isSilence) this.isDown = false;
   }
 
   /**
@@ -123,12 +158,14 @@ export class Node {
 
   /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
   async transfer<T>(
-    { method, path, body, headers, seconds, firstSeconds = seconds }: Request,
+    { method, machine, path, body, headers, seconds, firstSeconds = seconds }: Request,
     signal: AbortSignal,
     read: (reply: Reply) => Promise<T>,
   ): Promise<T | Problem> {
-    if (signal.aborted) return lost(this.url, "the request was cancelled");
-    const { response, abort } = start(this.url, { method, path, body, headers }, this.fetcher);
+    const url = this.url + machine;
+    if (signal.aborted) return lost(url, "the request was cancelled");
+    const outgoing = { method, path: machine + path, body, headers };
+    const { response, abort } = start(this.url, outgoing, this.fetcher);
     let timer = setTimeout(abort, delayOf(Math.min(firstSeconds, seconds)));
     const hear = (): void => {
       clearTimeout(timer);
@@ -139,9 +176,9 @@ export class Node {
     try {
       const incoming = await response;
       if (firstSeconds < seconds) hear();
-      return await read(replyOf(this.url, incoming, hear));
+      return await read(replyOf(url, incoming, hear));
     } catch (error) {
-      const problem = lost(this.url, error);
+      const problem = lost(url, error);
       if (problem.wrongUrl !== undefined) this.mistake = { message: problem.message, time: now() };
       return this.fetcher ? ofOwnFetch(problem) : problem;
     } finally {
@@ -152,14 +189,22 @@ export class Node {
   }
 }
 
-/** Stays with one node until that fails. */
+/**
+ * Chooses the node for each machine. The client's own machine stays with the current node until
+ * that fails. Other machines are spread over the nodes that are not down. A node that gives no
+ * answer is down for all machines; an error that it reports moves only that machine.
+ */
 export class Nodes {
-  current: Node;
+  private current: Node;
   /** The number of different URLs. */
   readonly urls: number;
-  private readonly all: Node[];
+  readonly all: readonly Node[];
 
-  constructor(urls: readonly string[], fetcher: ClientOptions["fetch"]) {
+  constructor(
+    urls: readonly string[],
+    fetcher: ClientOptions["fetch"],
+    private readonly closed: AbortSignal,
+  ) {
     this.all = urls.map((url) => new Node(url, fetcher));
     if (!this.all[0]) throw new TypeError("a client needs at least one URL");
     this.current = this.all[0];
@@ -169,9 +214,26 @@ export class Nodes {
       node.newSearch = (request) =>
         new Search(node, others, request, (found) => {
           found.isHeard = true;
+          found.isDown = false;
+          if (found !== node) node.markDown();
           if (this.current === node) this.current = found;
         });
     }
+  }
+
+  /** Returns the node for the next request of a machine. */
+  of({ isOwn, place }: Machine): Node {
+    if (isOwn) return this.current;
+    const [usable, home] = [this.usable(), this.all[place % this.all.length] as Node];
+    if (usable.includes(home)) return home;
+    return usable[Math.floor(place / this.all.length) % usable.length] as Node;
+  }
+
+  /** Returns the nodes that are not down, or else all. It probes those that are down. */
+  usable(): readonly Node[] {
+    const up = this.all.filter((node) => !node.isDown);
+    for (const node of this.all) if (node.isDown) void node.recheck(this.closed);
+    return up.length > 0 ? up : this.all;
   }
 
   /** Adds to a missing answer a recent mistake at another node, which may be the real cause. */
@@ -181,16 +243,24 @@ export class Nodes {
     return mistake ? problem.with({ message: `${problem.message}; ${mistake.message}` }) : problem;
   }
 
-  /** Goes on to the next node, unless another failure has already done so. */
-  leave(node: Node): void {
+  /** Moves a machine to another node, unless another failure has already done so. */
+  leave(node: Node, machine: Machine, problem: Problem): void {
+    const isDown = problem.isSilence && this.urls > 1;
+    if (isDown) node.markDown();
+    if (isDown || machine.isOwn) this.advance(node);
+    if (machine.isOwn) return;
+    for (let n = this.all.length; n > 0 && this.of(machine) === node; n--) machine.place++;
+  }
+
+  private advance(node: Node): void {
     if (node !== this.current) return;
     this.current = this.all[(this.all.indexOf(node) + 1) % this.all.length] ?? node;
     this.current.isHeard = false;
   }
 }
 
-/** Returns the URL below which a machine is served. On a page, url may be relative. */
-export function baseUrl(given: unknown, machine: string | undefined): string {
+/** Returns the URL of a node with /v1. On a page, url may be relative. */
+export function baseUrl(given: unknown): string {
   const url = given instanceof URL ? given.href : given;
   if (typeof url !== "string") {
     throw new TypeError(`a client needs a URL or an array of URLs, got ${typeof url}`);
@@ -198,8 +268,7 @@ export function baseUrl(given: unknown, machine: string | undefined): string {
   const isRelative = typeof location !== "undefined" && !/^[\w.-]+:/.test(url);
   const fault = faultOf(url, isRelative);
   if (fault) throw new TypeError(`${fault}, got "${url.replace(/^(\w+:\/\/)?[^]*@/, "$1***@")}"`);
-  const path = machine === undefined ? "/v1" : `/v1/machines/${segment(machine)}`;
-  return url.replace(/\/$/, "") + path;
+  return `${url.replace(/\/$/, "")}/v1`;
 }
 
 function faultOf(url: string, isRelative: boolean): string | undefined {

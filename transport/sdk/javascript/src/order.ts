@@ -1,4 +1,4 @@
-// The order of commands. Those of one user are applied in the order in which they were started:
+// The order of commands. Those of one user and machine are applied in the order of their starts:
 //
 //  1. Entrance passes them to the Sequence of their user in that order, whenever their tokens come.
 //  2. A Sequence begins each request with its oldest command that has not ended, or else names the
@@ -61,7 +61,8 @@ export class Sequence extends Lane {
       const own = call.ticket?.session ?? (call.key === undefined ? "new" : undefined);
       if ((first && token !== first.token) || (own && session && own !== session)) break;
       if (before) {
-        const next = own === "new" ? sessionFor(token, batch.attempts.length + 1) : own;
+        const count = batch.attempts.length + 1;
+        const next = own === "new" ? sessionFor(this.machine, token, count) : own;
         if (call.timesEarly > 0 || !mayFollow(next, before)) break;
       }
       if (!batch.add(attempt)) break;
@@ -92,6 +93,8 @@ interface Start {
  * and is refused if one of its own user has passed it by the time its token comes.
  */
 export class Entrance {
+  /** The commands that have begun and not ended. The Dispatcher counts them. */
+  commands = 0;
   private count = 0;
   private readonly starts = new Map<Call, Start>();
   private arrivals = 0; // in starts

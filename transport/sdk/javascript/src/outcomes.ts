@@ -12,6 +12,7 @@
 import type { ErrorLine, Problem } from "./answers.js";
 import { digestOf } from "./digest.js";
 import { Refused, Unknown } from "./errors.js";
+import { trim } from "./machines.js";
 import type { Reply } from "./nodes.js";
 import { isHandshakeFault, isUnsent } from "./platform.js";
 import { OWN_KEY, keyOf } from "./sessions.js";
@@ -82,23 +83,21 @@ export const ofOpening = (problem: Problem): Problem => problem.with({ outcome: 
 
 /** What the commands of a client may have done. */
 export class Outcomes {
-  /** The keys of the last commands that ended as Unknown, the oldest first. */
+  /** The machines and keys of the last commands that ended as Unknown, the oldest first. */
   private readonly unknownKeys = new Set<string>();
 
   /** A repetition of an Unknown may have been applied before its first attempt. */
   noteKey(call: Call, key: string): void {
-    call.mayBeApplied = key.startsWith(OWN_KEY) || this.unknownKeys.has(key);
+    call.mayBeApplied =
+      key.startsWith(OWN_KEY) || this.unknownKeys.has(`${call.machine.name} ${key}`);
   }
 
   /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */
   errorOf(call: Call, problem: Problem, signal: AbortSignal | undefined): unknown {
     const key = call.ticket ? keyOf(call.ticket, digestOf(call.name, call.args)) : call.key;
     if (!call.mayBeApplied) return signal?.aborted ? signal.reason : new Refused(problem, key);
-    if (call.key !== undefined) this.unknownKeys.add(call.key);
-    for (const oldest of this.unknownKeys) {
-      if (this.unknownKeys.size <= MAX_UNKNOWN_KEYS) break;
-      this.unknownKeys.delete(oldest);
-    }
+    if (call.key !== undefined) this.unknownKeys.add(`${call.machine.name} ${call.key}`);
+    trim(this.unknownKeys, MAX_UNKNOWN_KEYS);
     return new Unknown(problem, key);
   }
 }
@@ -126,7 +125,7 @@ export function noteRefusal(call: Call, problem: Problem): Problem {
 
 /** Records what an attempt without a final answer may have done. */
 export function noteAttempt(call: Call, problem: Problem): Problem {
-  if (call.kind !== "command") return problem;
+  if (!call.isChange) return problem;
   const { outcome } = problem;
   // One node has declined what another may have accepted from a proxy.
   call.wasPutOff ||= outcome === "declined" && problem.isTransient && problem.error !== "keys_full";

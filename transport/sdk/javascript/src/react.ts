@@ -31,7 +31,8 @@ const LOADING: Followed<never> =
 
 /**
  * Returns the newest result of a query. It begins again as `loading` when the user, the client, the
- * name or the content of the arguments changes. On a server it is `loading`, and sends nothing.
+ * machine, the name or the content of the arguments changes. On a server it is `loading`, and sends
+ * nothing.
  */
 export function useFollow<T = any>(
   client: Client,
@@ -42,7 +43,9 @@ export function useFollow<T = any>(
   checkOptions("useFollow", options, ["read", "skip"]);
   const { read, skip } = options;
   const json = skip ? undefined : encodeArgs(args);
-  const store = useMemo(() => new Store<T>(client, name, json, read), [client, name, json, read]);
+  // Each render may make a new view. Those of one client and machine have these two in common.
+  const inputs = [client.tokens, client.urls[0], name, json, read];
+  const store = useMemo(() => new Store<T>(client, name, json, read), inputs);
   return useSyncExternalStore(store.subscribe, store.snapshot, () => LOADING);
 }
 

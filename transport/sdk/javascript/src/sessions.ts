@@ -8,6 +8,7 @@ import { now } from "./platform.js";
  */
 export const OWN_KEY = "tidelock:";
 export const SESSION_KEY = `${OWN_KEY}session:`;
+export const DROP_KEY = `${OWN_KEY}drop:`; // before the id of a machine
 
 const UNORDERED_SECONDS = 60; // after which a cluster is asked again for an ordered session
 

@@ -18,17 +18,22 @@ interface Hold {
   release(): void;
 }
 
+/** The starting watches of a machine. */
 export class Starts {
   private count = 0;
   /** Both are in the order of their numbers. */
   private readonly watches = new Map<Starting, number>();
   private readonly holds = new Set<Hold>();
 
+  /** While it has watches, it is in all, under the name of its machine. */
+  constructor(private readonly all: Map<string, Starts>, private readonly name: string) {}
+
   isAwaited(watch: Starting): boolean {
     return this.holds.size > 0 && this.watches.has(watch);
   }
 
   add(watch: Starting): void {
+    this.all.set(this.name, this);
     this.watches.set(watch, ++this.count);
     if (this.watches.size > MAX_STARTING) this.giveUp(this.oldest);
   }
@@ -36,6 +41,7 @@ export class Starts {
   /** Records that a watch has a position, or has ended. */
   remove(watch: Starting): void {
     if (!this.watches.delete(watch)) return;
+    if (this.watches.size === 0) this.all.delete(this.name);
     const { oldest } = this;
     for (const hold of this.holds) {
       if (hold.last >= oldest) break;

@@ -159,8 +159,6 @@ export class WaitClaim {
   private claim: Claim | undefined;
   private commands = 0;
 
-  constructor(private readonly url: () => string) {}
-
   enter(): void {
     if (isBrowser && this.commands++ === 0) this.claim = new Claim(() => undefined);
   }
@@ -171,10 +169,10 @@ export class WaitClaim {
     this.claim = undefined;
   }
 
-  /** Returns for how many seconds the next request may wait. With 0 it only asks. */
-  seconds(): number {
+  /** Returns for how many seconds the next request to a URL may wait. With 0 it only asks. */
+  seconds(url: string): number {
     if (!this.claim) return Infinity;
-    this.claim.renew(this.url());
+    this.claim.renew(url);
     return this.claim.mayStay ? TURN_SECONDS : 0;
   }
 }

@@ -2,6 +2,7 @@
 
 import type { Answer, ErrorLine, Problem, Result } from "./answers.js";
 import { problemIn, problemOf } from "./answers.js";
+import type { Machine } from "./machines.js";
 import { type Node, type Reading, checkedName, duration, headersFor, segment } from "./nodes.js";
 import type { Sequence } from "./order.js";
 import { ofBatch } from "./outcomes.js";
@@ -10,9 +11,16 @@ import { Session, type Ticket } from "./sessions.js";
 import { Caller } from "./users.js";
 import { decode, quote } from "./values.js";
 
-/** A command, a query, or the wait for a command to be worth sending again. */
+// The member with the result, for each method of a request about a machine.
+const MANAGED: Record<string, string> = { PUT: "created", GET: "id", DELETE: "dropped" };
+
+/**
+ * A command, a query, or the wait for a command to be worth sending again. The kind manage is a
+ * request about the machine itself. Its name is the method of HTTP, and its args are the body of a
+ * PUT, or the id for a DELETE.
+ */
 export class Call {
-  readonly caller = new Caller();
+  caller = new Caller();
   key: string | undefined;
   ticket: Ticket | undefined;
   /** That in which a command has its place. */
@@ -31,12 +39,18 @@ export class Call {
   private readonly head: string;
 
   constructor(
-    readonly kind: "command" | "query" | "await",
+    readonly machine: Machine,
+    readonly kind: "command" | "query" | "await" | "manage",
     readonly name: string,
     readonly args: string,
     readonly reading?: Reading,
   ) {
     this.head = `{"${kind}":${quote(checkedName(name))},"args":`;
+  }
+
+  /** Whether it changes anything, and so may end as Unknown. */
+  get isChange(): boolean {
+    return this.kind === "command" || (this.kind === "manage" && this.name !== "GET");
   }
 
   /** The seconds that are left of its wait. */
@@ -61,10 +75,11 @@ export class Call {
   }
 }
 
-/** Sends requests to a node for one user, until a signal is aborted. */
+/** Sends requests to a node for one user and machine, until a signal is aborted. */
 export class Exchange {
   constructor(
     readonly node: Node,
+    readonly machine: Machine,
     readonly token: string,
     private readonly attempt: number,
     private readonly signal: AbortSignal,
@@ -126,6 +141,7 @@ export class Exchange {
 
   /** Sends a query, or a command with a key, as every version takes it. */
   async single(call: Call): Promise<Answer> {
+    if (call.kind === "manage") return this.manage(call);
     if (call.kind === "await") return { value: true }; // the command itself waits at such a node
     const path = `/${call.kind === "query" ? "queries" : "commands"}/${segment(call.name)}`;
     const request = this.request(path, call.args, call.wait, call.reading);
@@ -137,8 +153,30 @@ export class Exchange {
     });
   }
 
+  /** Creates, finds or drops a machine. */
+  private async manage({ name: method, args, key }: Call): Promise<Answer> {
+    const path = method === "DELETE" ? `?id=${encodeURIComponent(args)}` : "";
+    const machine = `/machines/${this.machine.name}`;
+    const request = { ...this.request(path, method === "PUT" ? args : undefined), method, machine };
+    if (key !== undefined) request.headers["Idempotency-Key"] = key;
+    return this.node.send<Answer>(request, this.signal, async (reply) => {
+      if (reply.status === 200 || reply.status === 201) {
+        const answer = JSON.parse(await reply.text()) as Record<string, unknown>;
+        const value = answer[MANAGED[method] ?? ""];
+        if (value === undefined) throw new Error("the answer is not that of a node");
+        return { value };
+      }
+      const problem = await problemOf(reply);
+      if (problem.status !== 404 || problem.error !== "no_route") return problem;
+      const message = `${this.node.url}: creating and dropping machines needs a node of version ` +
+        "0.7 or later";
+      return problem.with({ message, wrongUrl: reply.url });
+    });
+  }
+
   private request(path: string, body?: string, wait = 0, reading?: Reading) {
     const headers = headersFor(this.token, this.attempt, reading);
-    return { method: "POST", path, body, headers, seconds: this.attempt + 1 + wait };
+    const machine = this.machine.path;
+    return { method: "POST", machine, path, body, headers, seconds: this.attempt + 1 + wait };
   }
 }

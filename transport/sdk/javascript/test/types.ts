@@ -13,6 +13,14 @@ export function useLeft(shop: Client): string {
 
 export const soon = (shop: Client) => shop.follow<number>("left").next({ timeout: 1 });
 
+export async function signUp(shop: Client, name: string): Promise<Client> {
+  const isNew: boolean = await shop.createMachine(name, { like: "template", maxSize: 1 << 20 });
+  // @ts-expect-error: like is missing
+  await shop.createMachine(name, {});
+  if (!isNew) await shop.dropMachine(name, { timeout: 5 });
+  return shop.on(name);
+}
+
 export async function use(shop: Client): Promise<string> {
   try {
     const left: number = await shop.call<number>("buy", { item: "tea" }, { wait: 1 });

@@ -1,0 +1,242 @@
+// Views of many machines, and creating and dropping machines, on nodes that a fetch stands in for.
+
+import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { execFile } from "node:child_process";
+import test from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
+import { inspect, promisify } from "node:util";
+import { Client } from "tidelock";
+import { Cluster } from "./mock-nodes.mjs";
+
+const names = Array.from({ length: 1000 }, (_, i) => `tenant-${i}`);
+const next = async (stream) => (await stream.next({ timeout: 60 })).value;
+const like = "template";
+
+function connect(t, options) {
+  const cluster = new Cluster();
+  const client = new Client(cluster.urls, { fetch: cluster.fetch, silence: 600, ...options });
+  t.after(() => client.close());
+  return { cluster, client };
+}
+
+async function eventually(holds) {
+  for (const end = Date.now() + 60000; !(await holds()); await turn()) {
+    assert.ok(Date.now() < end, "the condition does not come true");
+  }
+}
+
+async function followAll(client, some) {
+  assert.deepEqual(await Promise.all(some.map((name) => next(client.on(name).follow("f")))), some);
+}
+
+/** Resolves to the output of a module, which may run something before it loads the package. */
+async function run(before, source) {
+  const program = `import { Cluster } from "./mock-nodes.mjs";
+    const cluster = new Cluster();
+    ${before};
+    const { Client } = await import("tidelock");
+    const client = new Client(cluster.urls, { fetch: cluster.fetch });
+    ${source};
+    process.exit();`;
+  const words = ["--expose-gc", "--no-warnings", "--input-type=module", "--eval", program];
+  return (await promisify(execFile)(process.execPath, words, { timeout: 60000 })).stdout.trim();
+}
+
+test("a bad name is refused at once", async (t) => {
+  const { client, cluster } = connect(t);
+  for (const name of ["", "..", "a/b", "a?b", "a%2fb", "A", "7", "a\n", "a".repeat(64), null, 7]) {
+    assert.throws(() => client.on(name), TypeError);
+    await assert.rejects(client.dropMachine(name), TypeError);
+    await assert.rejects(client.createMachine(name, { like }), TypeError);
+    await assert.rejects(client.createMachine("a", { like: name }), TypeError);
+  }
+  assert.equal(cluster.mostOpen, 0);
+});
+
+test("a view has its own machine and index, and the options of its client", async (t) => {
+  const { client } = connect(t, { machine: "shop" });
+  const view = client.on("a");
+  assert.deepEqual([await view.call("f"), await view.on("b").query("f")], ["a", "b"]);
+  assert.deepEqual([client.on("a").index, client.on("c").index, client.index], [7, 0, 0]);
+  assert.equal(await client.query("f"), "shop");
+  assert.equal(await view.on("default").query("f"), "default");
+  client.token = "hush";
+  assert.equal(view.token, "hush");
+  assert.throws(() => (view.token = "other"), TypeError);
+  assert.doesNotMatch(JSON.stringify(view) + inspect(view, { showHidden: true }), /hush/);
+});
+
+test("closing a view ends only its streams", async (t) => {
+  const { client } = connect(t);
+  const view = client.on("a");
+  const [ended, kept] = [view.follow("f"), client.on("a").follow("f")];
+  assert.deepEqual(await Promise.all([next(ended), next(kept)]), ["a", "a"]);
+  await view.close();
+  assert.deepEqual([(await ended.next()).done, kept.online], [true, true]);
+  await assert.rejects(view.call("f"), { name: "Refused", code: "cancelled" });
+  assert.equal(await client.on("a").call("f"), "a");
+  await client.close();
+  assert.equal((await kept.next()).done, true);
+});
+
+test("idle machines are forgotten", async () => {
+  const grown = await run("", `
+    const use = async (from, to) => {
+      for (let i = from; i < to; i++) {
+        const view = client.on("m" + i);
+        if (i < 4200 || i % 100 === 0) await view.call("f");
+      }
+      for (const node of cluster.nodes) node.called.clear();
+      await new Promise(setImmediate);
+      gc();
+      return process.memoryUsage().heapUsed;
+    };
+    const before = await use(0, 10000);
+    console.log(await use(10000, 110000) - before)`);
+  assert.ok(Number(grown) < 1 << 20, grown);
+});
+
+test("calls to all machines are spread over the nodes, in few requests at a time", async (t) => {
+  const { client, cluster } = connect(t, { attempt: 60, timeout: 60 });
+  assert.deepEqual(await Promise.all(names.map((name) => client.on(name).call("f"))), names);
+  assert.ok(cluster.mostOpen <= 96 + cluster.nodes.length, `${cluster.mostOpen}`);
+  assert.ok(cluster.nodes.every((node) => node.called.size > 100));
+});
+
+test("a dead node is found once, and used again", async (t) => {
+  const { client, cluster } = connect(t);
+  const node = cluster.nodes[1];
+  node.isDead = true;
+  for (const name of names.slice(0, 100)) assert.equal(await client.on(name).call("f"), name);
+  assert.equal(node.unanswered, 1);
+  node.isDead = false;
+  await eventually(async () => {
+    await Promise.all(names.slice(0, 9).map((name) => client.on(name).query("f")));
+    return node.called.size > 0;
+  });
+});
+
+test("stuck machines hold up no other", async (t) => {
+  const user = new AsyncLocalStorage();
+  const { client, cluster } = connect(t, { token: () => user.getStore(), attempt: 60 });
+  const call = (name, i) => user.run(`tl.u${i}.1`, () => client.on(name).call("f"));
+  const callAll = (some, length) =>
+    Promise.all(some.flatMap((name) => Array.from({ length }, (_, i) => call(name, i))));
+  cluster.stuck = new Set(["default", "a", "b"]);
+  const stuck = callAll([...cluster.stuck], 100);
+  await eventually(() => cluster.waiting >= 64);
+  await callAll(names.slice(0, 50), 3);
+  cluster.release();
+  assert.deepEqual(new Set(await stuck), cluster.stuck);
+});
+
+test("a watch that cannot begin holds up only the commands of its machine", async (t) => {
+  const { client, cluster } = connect(t, { timeout: 120 });
+  cluster.leaderless.add("a");
+  client.on("a").watch();
+  const held = client.on("a").call("f");
+  assert.equal(await client.on("b").call("f", [], { timeout: 30 }), "b");
+  assert.ok(!cluster.nodes.some((node) => node.called.has("a")));
+  cluster.leaderless.clear();
+  assert.equal(await held, "a");
+});
+
+test("the streams of all machines share a few connections, at several nodes", async (t) => {
+  const { client, cluster } = connect(t);
+  await followAll(client, names);
+  assert.deepEqual([cluster.open, cluster.runs.length], [4, names.length]);
+  assert.ok(cluster.nodes.every((node) => node.streams > 0));
+});
+
+test("a stream that joins runs few others again", async (t) => {
+  const { client, cluster } = connect(t);
+  for (const name of names) await followAll(client, [name]);
+  assert.ok(cluster.runs.length < 12 * names.length, `${cluster.runs.length}`);
+  assert.ok(cluster.mostOpen <= 8, `${cluster.mostOpen}`);
+});
+
+test("a failing stream runs no other again", async (t) => {
+  const { client, cluster } = connect(t);
+  cluster.leaderless.add("a");
+  const failing = next(client.on("a").follow("f"));
+  await followAll(client, ["b", "c"]);
+  await eventually(() => cluster.runs.filter((name) => name === "a").length >= 4);
+  cluster.leaderless.clear();
+  assert.equal(await failing, "a");
+  assert.deepEqual(cluster.runs.filter((name) => name !== "a"), ["b", "c"]);
+});
+
+test("older nodes get a request for each machine, unless there is a newer one", async (t) => {
+  for (const [old, requests] of [[3, 20], [2, 1]]) {
+    const { client, cluster } = connect(t);
+    for (const node of cluster.nodes.slice(0, old)) node.isOld = true;
+    await followAll(client, names.slice(0, 20));
+    assert.equal(cluster.open, requests);
+  }
+});
+
+test("a page has one connection for all machines, or for each at older nodes", async () => {
+  for (const [isOld, requests] of [[false, 1], [true, 3]]) {
+    const output = await run(`
+      for (const node of cluster.nodes) node.isOld = ${isOld};
+      new Response("");
+      Object.defineProperty(process, "versions", { value: {} });
+      const location = { href: "http://page/" };
+      Object.assign(globalThis, { location, document: {}, addEventListener() {} });
+      globalThis.removeEventListener = () => undefined`, `
+      const got = [];
+      for (const view of [client, client.on("a"), client.on("b")]) {
+        const stream = view.follow("f");
+        got.push((await stream.next()).value);
+        void stream.next();
+      }
+      while (cluster.open !== ${requests}) await new Promise(setImmediate);
+      console.log(...got, cluster.open)`);
+    assert.equal(output, `default a b ${requests}`);
+  }
+});
+
+test("creating and dropping say whether they have", async (t) => {
+  const { client, cluster } = connect(t);
+  assert.equal(await client.createMachine("a", { like, maxSize: 9, replicas: 1 }), true);
+  assert.deepEqual(cluster.bodies[0], { like, max_size: 9, replicas: 1 });
+  assert.equal(await client.createMachine("a", { like }), false);
+  for (const [name, code] of [["a", "exists"], ["b", "no_machine"]]) {
+    await assert.rejects(client.createMachine(name, { like: "other" }), { name: "Refused", code });
+  }
+  assert.deepEqual([await client.dropMachine("a"), await client.dropMachine("a")], [true, false]);
+  await assert.rejects(client.dropMachine("a", { key: "own" }), TypeError);
+});
+
+test("a lost answer is asked for again, by the client or with the key of Unknown", async (t) => {
+  const { client, cluster } = connect(t);
+  cluster.lose.push("PUT", "GET", "DELETE", "PUT", "DELETE");
+  assert.equal(await client.createMachine("a", { like }), true);
+  assert.equal(await client.dropMachine("a"), true);
+  const created = await client.createMachine("a", { like, timeout: 0 }).catch((error) => error);
+  assert.equal(await client.createMachine("a", { like, key: created.key }), true);
+  const dropped = await client.dropMachine("a", { timeout: 0 }).catch((error) => error);
+  assert.deepEqual([created.name, dropped.name], ["Unknown", "Unknown"]);
+  assert.equal(await client.createMachine("a", { like }), true);
+  assert.equal(await client.dropMachine("a", { key: dropped.key }), true);
+  assert.ok(cluster.created.has("a"));
+});
+
+test("a change passes over older nodes", async (t) => {
+  const { client, cluster } = connect(t);
+  for (const node of cluster.nodes.slice(1)) node.isOld = true;
+  for (const name of names.slice(0, 9)) assert.ok(await client.createMachine(name, { like }));
+  cluster.nodes[0].isOld = true;
+  await assert.rejects(client.dropMachine(names[0]), { name: "Refused", message: /version 0\.7/ });
+});
+
+test("a new machine gets a new session and index", async (t) => {
+  const { client, cluster } = connect(t);
+  const view = client.on("a");
+  for (const sessions of [1, 2]) {
+    await client.createMachine("a", { like });
+    assert.deepEqual([view.index, await view.call("f"), cluster.sessions], [0, "a", sessions]);
+    await client.dropMachine("a");
+  }
+});
