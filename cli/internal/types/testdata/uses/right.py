@@ -54,6 +54,11 @@ for sample in samples:
 with a.follow_numbered(samples[1]) as followed:
     assert isinstance(followed, tidelock.Stream) and next(followed) == samples[1] and followed.online
 assert list(followed) == []
+with a.follow_maybe({1: "x"}) as timed:
+    assert timed.next(60) == {1: "x"}
+viewed = AwkwardClient(a.client.on("default"))
+with tidelock.StreamSet({"k": viewed.follow_maybe({1: "x"})}) as both:
+    assert both.next(60) == ("k", {1: "x"})
 
 for number in 1, 2, 3:
     a.visit(number)
@@ -88,6 +93,8 @@ async def main() -> None:
         async with b.follow_maybe({1: "x"}) as stream:
             assert await stream.__anext__() == {1: "x"}
         assert [result async for result in stream] == []
+        async with b.follow_maybe({1: "x"}) as stream:
+            assert await stream.next(60) == {1: "x"}
         assert [page async for page in b.pages_visits(2)] == pages
 
 
