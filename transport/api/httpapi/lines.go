@@ -273,7 +273,8 @@ func (l *line) setText(name, text string) error {
 		l.from = text
 		return nil
 	case "machine":
-		if l.machine = text; text == "" {
+		l.machine = text
+		if text == "" {
 			return api.Malformed("machine must not be empty")
 		}
 		return nil
