@@ -116,7 +116,7 @@ export class Calls {
   /** Drops the machine by its id, so that no repetition drops a later one of the name. */
   async drop(machine: Machine, options: DropOptions): Promise<boolean> {
     const key = options.key ?? undefined;
-    if (key !== undefined && !new RegExp(`^${DROP_KEY}[!-~]{1,200}$`).test(key)) {
+    if (key !== undefined && !new RegExp(`^${DROP_KEY}[!-~]+$`).test(key)) {
       throw new TypeError(`key must be that of an Unknown of dropMachine, got "${key}"`);
     }
     const limit = this.limitOf(options, 0);

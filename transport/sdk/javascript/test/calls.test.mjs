@@ -374,8 +374,10 @@ test("many users share a limited number of requests, and leave little behind", a
   const use = (n) => Promise.all([client.call("echo", [n]), client.query("describe", [n])]);
   await Promise.all(range(400).map((n) => user.run(`user${n}`, use, n)));
   assert.ok(p.most <= 2 * 64, `${p.most} requests at once`); // the proxy sees an end late
-  const { lanes, starved, owners, entrance } = client.dispatcher;
+  const { lanes, slots, owners, entrances } = client.dispatcher;
+  const entrance = entrances.get("default");
   while (lanes.size > 0) await setTimeout(1);
-  assert.deepEqual([starved, owners, entrance.starts].map(({ size }) => size), [0, 256, 0]);
+  const kept = [slots.starved, slots.blocked, slots.behind, slots.counts, entrance.starts, owners];
+  assert.deepEqual(kept.map(({ size }) => size), [0, 0, 0, 0, 0, 400]);
   assert.deepEqual([client.calls.limits.first, entrance.unlisted], [undefined, undefined]);
 });

@@ -81,7 +81,7 @@ test("closing a view ends only its streams", async (t) => {
 });
 
 test("idle machines are forgotten", async () => {
-  const grown = await run("", `
+  const output = await run("", `
     const use = async (from, to) => {
       for (let i = from; i < to; i++) {
         const view = client.on("m" + i);
@@ -93,8 +93,11 @@ test("idle machines are forgotten", async () => {
       return process.memoryUsage().heapUsed;
     };
     const before = await use(0, 10000);
-    console.log(await use(10000, 110000) - before)`);
-  assert.ok(Number(grown) < 1 << 20, grown);
+    const { owners, entrances, lanes } = client.dispatcher;
+    console.log(await use(10000, 110000) - before, owners.size, entrances.size, lanes.size)`);
+  const [grown, ...sizes] = output.split(" ").map(Number);
+  assert.ok(grown < 1 << 20, output);
+  assert.deepEqual(sizes, [4096, 0, 0]);
 });
 
 test("calls to all machines are spread over the nodes, in few requests at a time", async (t) => {

@@ -76,7 +76,7 @@ class Calls:
             if isinstance(found, Problem) and found.code != "no_machine":
                 raise _error(find, found)
             machine_id = found.value if isinstance(found, Result) else None
-        elif isinstance(key, str) and re.fullmatch(DROP_KEY + "[!-~]{1,200}", key):
+        elif isinstance(key, str) and re.fullmatch(DROP_KEY + "[!-~]+", key):
             machine_id = key[len(DROP_KEY):]
         else:
             raise ValueError(f"key must be that of an Unknown of drop_machine, got {key!r}")

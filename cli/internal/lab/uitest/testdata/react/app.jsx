@@ -31,7 +31,8 @@ function Who({ way, user }) {
 }
 
 function Below({ limit, skip }) {
-  const state = useFollow(clients.plain, "below", ["n", limit], { skip });
+  const view = clients.plain.on("default"); // a new one in each render
+  const state = useFollow(view, "below", ["n", limit], { skip });
   return <p id="below">{describe(state)}</p>;
 }
 
