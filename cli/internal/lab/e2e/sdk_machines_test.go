@@ -29,6 +29,7 @@ func startTenants(t *testing.T, p *Programs, nodes, machines int) tenants {
 	a.says(t, "role grant ann write --on-machine tenant-*"+asRoot, exit.OK, "OK")
 	a.says(t, "role grant bo write --on-machine "+names[0]+asRoot, exit.OK, "OK")
 	return tenants{a, []string{"TIDELOCK_URL=" + a.urls[0],
+		fmt.Sprint("TIDELOCK_HAS_ORDER=", p == programs),
 		"TIDELOCK_MACHINES=" + strings.Join(names, " "),
 		fmt.Sprintf("TIDELOCK_TOKENS=ann=%s bo=%s root=%s", tokens["ann"], tokens["bo"], tokens["root"]),
 	}}
