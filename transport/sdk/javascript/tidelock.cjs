@@ -231,6 +231,56 @@ for (const [name, type] of Object.entries({ TidelockError, Refused, Unknown })) 
   });
 }
 
+// src/machines.ts
+var DEFAULT = "default";
+var MAX_MACHINES = 4096;
+var Machine = class {
+  /** path follows /v1. The client's own machine is the one that the client was made for. */
+  constructor(name, path, isOwn) {
+    this.name = name;
+    this.path = path;
+    this.isOwn = isOwn;
+    /** The highest log index of a result. */
+    this.index = 0;
+    let hash = 2166136261;
+    for (let i = 0; i < name.length; i++)
+      hash = Math.imul(hash ^ name.charCodeAt(i), 16777619);
+    this.place = (hash ^ hash >>> 15) >>> 0;
+  }
+};
+var Machines = class {
+  constructor(name, path) {
+    /** The one that was used last is the last. */
+    this.recent = /* @__PURE__ */ new Map();
+    this.own = new Machine(name ?? DEFAULT, path, true);
+  }
+  /** Returns the machine of a name, or throws a TypeError. */
+  get(name) {
+    if (checkedMachine(name) === this.own.name)
+      return this.own;
+    const machine = this.recent.get(name) ?? new Machine(name, name === DEFAULT ? "" : `/machines/${name}`, false);
+    this.recent.delete(name);
+    this.recent.set(name, machine);
+    trim(this.recent, MAX_MACHINES);
+    return machine;
+  }
+};
+function checkedMachine(name) {
+  if (typeof name === "string" && /^[a-z][a-z0-9_-]{0,62}$/.test(name))
+    return name;
+  const got = typeof name === "string" ? JSON.stringify(name.slice(0, 80)) : typeof name;
+  throw new TypeError(`the name of a machine must have 1 to 63 lower-case letters, digits, - or _, and begin with a letter, got ${got}`);
+}
+function trim(all, most) {
+  if (all.size <= most)
+    return;
+  for (const oldest of all.keys()) {
+    all.delete(oldest);
+    if (all.size <= most)
+      return;
+  }
+}
+
 // src/platform.ts
 var host = globalThis;
 var isBrowser = !host.process?.versions?.node && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
@@ -288,6 +338,7 @@ function isHandshakeFault(error) {
 // src/sessions.ts
 var OWN_KEY = "tidelock:";
 var SESSION_KEY = `${OWN_KEY}session:`;
+var DROP_KEY = `${OWN_KEY}drop:`;
 var UNORDERED_SECONDS = 60;
 var Session = class {
   /** If it is ordered, the cluster can apply the commands of a batch in their order. */
@@ -377,12 +428,12 @@ function ofBatch(problem) {
 var ofOpening = (problem) => problem.with({ outcome: "unsent" });
 var Outcomes = class {
   constructor() {
-    /** The keys of the last commands that ended as Unknown, the oldest first. */
+    /** The machines and keys of the last commands that ended as Unknown, the oldest first. */
     this.unknownKeys = /* @__PURE__ */ new Set();
   }
   /** A repetition of an Unknown may have been applied before its first attempt. */
   noteKey(call, key) {
-    call.mayBeApplied = key.startsWith(OWN_KEY) || this.unknownKeys.has(key);
+    call.mayBeApplied = key.startsWith(OWN_KEY) || this.unknownKeys.has(`${call.machine.name} ${key}`);
   }
   /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */
   errorOf(call, problem, signal) {
@@ -390,12 +441,8 @@ var Outcomes = class {
     if (!call.mayBeApplied)
       return signal?.aborted ? signal.reason : new Refused(problem, key);
     if (call.key !== void 0)
-      this.unknownKeys.add(call.key);
-    for (const oldest of this.unknownKeys) {
-      if (this.unknownKeys.size <= MAX_UNKNOWN_KEYS)
-        break;
-      this.unknownKeys.delete(oldest);
-    }
+      this.unknownKeys.add(`${call.machine.name} ${call.key}`);
+    trim(this.unknownKeys, MAX_UNKNOWN_KEYS);
     return new Unknown(problem, key);
   }
 };
@@ -412,7 +459,7 @@ function noteRefusal(call, problem) {
   return reason;
 }
 function noteAttempt(call, problem) {
-  if (call.kind !== "command")
+  if (!call.isChange)
     return problem;
   const { outcome } = problem;
   call.wasPutOff || (call.wasPutOff = outcome === "declined" && problem.isTransient && problem.error !== "keys_full");
@@ -471,6 +518,11 @@ var Problem = class {
     if (this.status === 500)
       return this.error === "error";
     return TRANSIENT_STATUSES.includes(this.status);
+  }
+  /** Whether the node has not answered, so that the requests of other machines would fail too. */
+  get isSilence() {
+    const isOfRequest = this.isHidden || this.isBlocked || this.rejectsToken;
+    return this.error === "no_answer" && this.status === 0 && !isOfRequest;
   }
   /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
   get isOversize() {
@@ -777,8 +829,7 @@ var Claim = class {
   }
 };
 var WaitClaim = class {
-  constructor(url) {
-    this.url = url;
+  constructor() {
     this.commands = 0;
   }
   enter() {
@@ -791,11 +842,11 @@ var WaitClaim = class {
     this.claim.release();
     this.claim = void 0;
   }
-  /** Returns for how many seconds the next request may wait. With 0 it only asks. */
-  seconds() {
+  /** Returns for how many seconds the next request to a URL may wait. With 0 it only asks. */
+  seconds(url) {
     if (!this.claim)
       return Infinity;
-    this.claim.renew(this.url());
+    this.claim.renew(url);
     return this.claim.mayStay ? TURN_SECONDS : 0;
   }
 };
@@ -1047,12 +1098,19 @@ var Search = class {
 
 // src/nodes.ts
 var OLD_SECONDS = 60;
+var RECHECK_SECONDS = 1;
+var PROBE_SECONDS = 2;
 var Node = class {
+  /** url ends with /v1. */
   constructor(url, fetcher) {
     this.url = url;
     this.fetcher = fetcher;
     /** It has answered since the client has turned to it, so it is not on a host that is down. */
     this.isHeard = false;
+    /** It has failed to answer, and has not answered a probe since. */
+    this.isDown = false;
+    this.recheckAt = 0;
+    this.unnamedUntil = 0;
     this.oldUntil = 0;
     this.unorderedUntil = 0;
     this.unmixedUntil = 0;
@@ -1080,6 +1138,30 @@ var Node = class {
   }
   markUnmixed() {
     this.unmixedUntil = now() + OLD_SECONDS;
+  }
+  /** Whether the streams of a request may name their machines, as after version 0.6. */
+  get mayName() {
+    return now() >= this.unnamedUntil && !this.isOld;
+  }
+  markUnnamed() {
+    this.unnamedUntil = now() + OLD_SECONDS;
+  }
+  markDown() {
+    if (!this.isDown)
+      this.recheckAt = now() + RECHECK_SECONDS;
+    this.isDown = true;
+  }
+  /** Probes a node that is down, if that is due. A node refuses the empty batch by itself. */
+  async recheck(signal) {
+    if (now() < this.recheckAt)
+      return;
+    this.recheckAt = Infinity;
+    const [headers, seconds] = [headersFor("", PROBE_SECONDS), PROBE_SECONDS];
+    const request = { method: "POST", machine: "", path: "/batch", body: "", headers, seconds };
+    const problem = await this.transfer(request, signal, problemOf);
+    this.recheckAt = now() + RECHECK_SECONDS;
+    if (!problem.isSilence)
+      this.isDown = false;
   }
   /**
    * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
@@ -1128,10 +1210,12 @@ var Node = class {
     });
   }
   /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
-  async transfer({ method, path, body, headers, seconds, firstSeconds = seconds }, signal, read) {
+  async transfer({ method, machine, path, body, headers, seconds, firstSeconds = seconds }, signal, read) {
+    const url = this.url + machine;
     if (signal.aborted)
-      return lost(this.url, "the request was cancelled");
-    const { response, abort } = start(this.url, { method, path, body, headers }, this.fetcher);
+      return lost(url, "the request was cancelled");
+    const outgoing = { method, path: machine + path, body, headers };
+    const { response, abort } = start(this.url, outgoing, this.fetcher);
     let timer = setTimeout(abort, delayOf(Math.min(firstSeconds, seconds)));
     const hear = () => {
       clearTimeout(timer);
@@ -1145,9 +1229,9 @@ var Node = class {
       const incoming = await response;
       if (firstSeconds < seconds)
         hear();
-      return await read(replyOf(this.url, incoming, hear));
+      return await read(replyOf(url, incoming, hear));
     } catch (error) {
-      const problem = lost(this.url, error);
+      const problem = lost(url, error);
       if (problem.wrongUrl !== void 0)
         this.mistake = { message: problem.message, time: now() };
       return this.fetcher ? ofOwnFetch(problem) : problem;
@@ -1159,7 +1243,8 @@ var Node = class {
   }
 };
 var Nodes = class {
-  constructor(urls, fetcher) {
+  constructor(urls, fetcher, closed) {
+    this.closed = closed;
     this.all = urls.map((url) => new Node(url, fetcher));
     if (!this.all[0])
       throw new TypeError("a client needs at least one URL");
@@ -1169,10 +1254,30 @@ var Nodes = class {
       const others = this.all.filter((other) => other.url !== node.url);
       node.newSearch = (request) => new Search(node, others, request, (found) => {
         found.isHeard = true;
+        found.isDown = false;
+        if (found !== node)
+          node.markDown();
         if (this.current === node)
           this.current = found;
       });
     }
+  }
+  /** Returns the node for the next request of a machine. */
+  of({ isOwn, place }) {
+    if (isOwn)
+      return this.current;
+    const [usable, home] = [this.usable(), this.all[place % this.all.length]];
+    if (usable.includes(home))
+      return home;
+    return usable[Math.floor(place / this.all.length) % usable.length];
+  }
+  /** Returns the nodes that are not down, or else all. It probes those that are down. */
+  usable() {
+    const up = this.all.filter((node) => !node.isDown);
+    for (const node of this.all)
+      if (node.isDown)
+        void node.recheck(this.closed);
+    return up.length > 0 ? up : this.all;
   }
   /** Adds to a missing answer a recent mistake at another node, which may be the real cause. */
   explain(problem, since) {
@@ -1181,15 +1286,26 @@ var Nodes = class {
     const mistake = this.all.find((node) => node.mistake && node.mistake.time >= since)?.mistake;
     return mistake ? problem.with({ message: `${problem.message}; ${mistake.message}` }) : problem;
   }
-  /** Goes on to the next node, unless another failure has already done so. */
-  leave(node) {
+  /** Moves a machine to another node, unless another failure has already done so. */
+  leave(node, machine, problem) {
+    const isDown = problem.isSilence && this.urls > 1;
+    if (isDown)
+      node.markDown();
+    if (isDown || machine.isOwn)
+      this.advance(node);
+    if (machine.isOwn)
+      return;
+    for (let n = this.all.length; n > 0 && this.of(machine) === node; n--)
+      machine.place++;
+  }
+  advance(node) {
     if (node !== this.current)
       return;
     this.current = this.all[(this.all.indexOf(node) + 1) % this.all.length] ?? node;
     this.current.isHeard = false;
   }
 };
-function baseUrl(given, machine) {
+function baseUrl(given) {
   const url = given instanceof URL ? given.href : given;
   if (typeof url !== "string") {
     throw new TypeError(`a client needs a URL or an array of URLs, got ${typeof url}`);
@@ -1198,8 +1314,7 @@ function baseUrl(given, machine) {
   const fault = faultOf(url, isRelative);
   if (fault)
     throw new TypeError(`${fault}, got "${url.replace(/^(\w+:\/\/)?[^]*@/, "$1***@")}"`);
-  const path = machine === void 0 ? "/v1" : `/v1/machines/${segment(machine)}`;
-  return url.replace(/\/$/, "") + path;
+  return `${url.replace(/\/$/, "")}/v1`;
 }
 function faultOf(url, isRelative) {
   if (/^(\w+:)?\/\/[^/]*@/.test(url))
@@ -1270,8 +1385,10 @@ var Caller = class {
 };
 
 // src/wire.ts
+var MANAGED = { PUT: "created", GET: "id", DELETE: "dropped" };
 var Call = class {
-  constructor(kind, name, args, reading) {
+  constructor(machine, kind, name, args, reading) {
+    this.machine = machine;
     this.kind = kind;
     this.name = name;
     this.args = args;
@@ -1285,6 +1402,10 @@ var Call = class {
     /** The most calls that may be in its request. */
     this.maxBatch = Infinity;
     this.head = `{"${kind}":${quote(checkedName(name))},"args":`;
+  }
+  /** Whether it changes anything, and so may end as Unknown. */
+  get isChange() {
+    return this.kind === "command" || this.kind === "manage" && this.name !== "GET";
   }
   /** The seconds that are left of its wait. */
   get wait() {
@@ -1311,8 +1432,9 @@ var Call = class {
   }
 };
 var Exchange = class {
-  constructor(node, token, attempt, signal) {
+  constructor(node, machine, token, attempt, signal) {
     this.node = node;
+    this.machine = machine;
     this.token = token;
     this.attempt = attempt;
     this.signal = signal;
@@ -1370,6 +1492,8 @@ var Exchange = class {
   }
   /** Sends a query, or a command with a key, as every version takes it. */
   async single(call) {
+    if (call.kind === "manage")
+      return this.manage(call);
     if (call.kind === "await")
       return { value: true };
     const path = `/${call.kind === "query" ? "queries" : "commands"}/${segment(call.name)}`;
@@ -1383,9 +1507,32 @@ var Exchange = class {
       return answer2 && "value" in answer2 && "index" in answer2 ? answer2 : problemOf(reply);
     });
   }
+  /** Creates, finds or drops a machine. */
+  async manage({ name: method, args, key }) {
+    const path = method === "DELETE" ? `?id=${encodeURIComponent(args)}` : "";
+    const machine = `/machines/${this.machine.name}`;
+    const request = { ...this.request(path, method === "PUT" ? args : void 0), method, machine };
+    if (key !== void 0)
+      request.headers["Idempotency-Key"] = key;
+    return this.node.send(request, this.signal, async (reply) => {
+      if (reply.status === 200 || reply.status === 201) {
+        const answer2 = JSON.parse(await reply.text());
+        const value = answer2[MANAGED[method] ?? ""];
+        if (value === void 0)
+          throw new Error("the answer is not that of a node");
+        return { value };
+      }
+      const problem = await problemOf(reply);
+      if (problem.status !== 404 || problem.error !== "no_route")
+        return problem;
+      const message = `${this.node.url}: creating and dropping machines needs a node of version 0.7 or later`;
+      return problem.with({ message, wrongUrl: reply.url });
+    });
+  }
   request(path, body, wait = 0, reading) {
     const headers = headersFor(this.token, this.attempt, reading);
-    return { method: "POST", path, body, headers, seconds: this.attempt + 1 + wait };
+    const machine = this.machine.path;
+    return { method: "POST", machine, path, body, headers, seconds: this.attempt + 1 + wait };
   }
 };
 
@@ -1405,8 +1552,8 @@ var Calls = class {
     this.outcomes = new Outcomes();
     this.limits = new Limits(closed);
   }
-  async query(name, args, options, reading) {
-    const call = new Call("query", name, checkedArgs(args), reading);
+  async query(machine, name, args, options, reading) {
+    const call = new Call(machine, "query", name, checkedArgs(args), reading);
     const limit = this.limitOf(options, 0);
     try {
       const answer2 = await this.repeat(call, limit);
@@ -1418,10 +1565,10 @@ var Calls = class {
     }
   }
   /** The command has its place in the order when this returns its promise. */
-  async command(name, args, options) {
+  async command(machine, name, args, options) {
     const wait = waitOf(options);
     const key = options?.key ?? void 0;
-    const call = new Call("command", name, checkedArgs(args));
+    const call = new Call(machine, "command", name, checkedArgs(args));
     if (key !== void 0)
       this.setKey(call, String(key));
     const limit = this.limitOf(options, wait);
@@ -1432,7 +1579,7 @@ var Calls = class {
     try {
       for (let pause = 0; ; ) {
         const sent = wait && now();
-        const held = this.starts.hold(seconds / 2, limit.signal);
+        const held = this.starts.get(machine.name)?.hold(seconds / 2, limit.signal);
         const answer2 = await this.repeat(call, limit, call, held);
         if (!(answer2 instanceof Problem))
           return answer2.value;
@@ -1450,6 +1597,66 @@ var Calls = class {
       limit.release();
     }
   }
+  async create(machine, options) {
+    const { like, maxSize, replicas, key } = options;
+    const body = JSON.stringify({ like, max_size: maxSize, replicas });
+    const call = new Call(machine, "manage", "PUT", body);
+    if (key === void 0 || key === null)
+      call.key = `${OWN_KEY}key:${randomId()}`;
+    else
+      this.setKey(call, String(key));
+    const limit = this.limitOf(options, 0);
+    try {
+      const isCreated = await this.change(call, limit);
+      if (isCreated)
+        machine.index = 0;
+      return isCreated;
+    } finally {
+      limit.release();
+    }
+  }
+  /** Drops the machine by its id, so that no repetition drops a later one of the name. */
+  async drop(machine, options) {
+    const key = options.key ?? void 0;
+    if (key !== void 0 && !new RegExp(`^${DROP_KEY}[!-~]+$`).test(key)) {
+      throw new TypeError(`key must be that of an Unknown of dropMachine, got "${key}"`);
+    }
+    const limit = this.limitOf(options, 0);
+    try {
+      const find = new Call(machine, "manage", "GET", "");
+      const id = key?.slice(DROP_KEY.length) ?? await this.idOf(find, limit);
+      if (id === void 0) {
+        this.dispatcher.forget(machine);
+      } else {
+        const call = new Call(machine, "manage", "DELETE", id);
+        call.key = DROP_KEY + id;
+        call.mayBeApplied = key !== void 0;
+        call.caller = find.caller;
+        await this.change(call, limit);
+      }
+      machine.index = 0;
+      return id !== void 0;
+    } finally {
+      limit.release();
+    }
+  }
+  /** Resolves to undefined if there is no such machine. */
+  async idOf(find, limit) {
+    const answer2 = await this.repeat(find, limit);
+    if (!(answer2 instanceof Problem))
+      return String(answer2.value);
+    if (answer2.error === "no_machine")
+      return void 0;
+    throw this.outcomes.errorOf(find, answer2, limit.signal);
+  }
+  /** Carries out a call that creates or drops a machine. */
+  async change(call, limit) {
+    const answer2 = await this.repeat(call, limit);
+    this.dispatcher.forget(call.machine);
+    if (answer2 instanceof Problem)
+      throw this.outcomes.errorOf(call, answer2, limit.signal);
+    return answer2.value === true;
+  }
   limitOf(options, wait) {
     const timeout = checkedSeconds("timeout", options?.timeout ?? this.settings.timeout);
     const grace = timeout === 0 ? this.settings.attempt + 1 : 0;
@@ -1457,11 +1664,12 @@ var Calls = class {
   }
   /** Waits until a command is worth sending again. Resolves to the end, unless that has come. */
   async awaitEvent(command, end, limit) {
-    const call = new Call("await", command.name, command.args);
+    const call = new Call(command.machine, "await", command.name, command.args);
     this.claim.enter();
     try {
       while (now() < end) {
-        const seconds = Math.min(this.claim.seconds(), this.settings.silence);
+        const url = this.dispatcher.urlOf(call.machine);
+        const seconds = Math.min(this.claim.seconds(url), this.settings.silence);
         call.waitUntil = Math.min(end, now() + seconds);
         const answer2 = await this.repeat(call, limit, command);
         if (answer2 instanceof Problem)
@@ -1667,8 +1875,11 @@ var Batch = class {
   }
 };
 var Lane = class {
-  constructor(name) {
+  /** Its flights count for the account, which is by default the name of its machine. */
+  constructor(name, machine, account = machine.name) {
     this.name = name;
+    this.machine = machine;
+    this.account = account;
     this.flights = /* @__PURE__ */ new Set();
     /** Its node has no batches. */
     this.isSingle = false;
@@ -1712,8 +1923,8 @@ var Queue = class extends Lane {
   }
 };
 var Singles = class extends Queue {
-  constructor(name, isWaiting) {
-    super(name);
+  constructor(name, machine, isWaiting, account) {
+    super(name, machine, account);
     this.isWaiting = isWaiting;
     this.isSingle = true;
   }
@@ -1799,7 +2010,8 @@ var Sequence = class extends Lane {
       if (first && token !== first.token || own && session && own !== session)
         break;
       if (before) {
-        const next = own === "new" ? sessionFor(token, batch.attempts.length + 1) : own;
+        const count = batch.attempts.length + 1;
+        const next = own === "new" ? sessionFor(this.machine, token, count) : own;
         if (call.timesEarly > 0 || !mayFollow(next, before))
           break;
       }
@@ -1814,6 +2026,8 @@ var mayFollow = (session, before) => session !== void 0 && session.isOrdered && 
 var Entrance = class {
   constructor(enter) {
     this.enter = enter;
+    /** The commands that have begun and not ended. The Dispatcher counts them. */
+    this.commands = 0;
     this.count = 0;
     this.starts = /* @__PURE__ */ new Map();
     this.arrivals = 0;
@@ -1941,24 +2155,85 @@ var Entrance = class {
 };
 var senderOf = (token) => isBrowser ? "" : userOf(token);
 
-// src/dispatch.ts
+// src/slots.ts
 var MAX_FLIGHTS = 64;
-var MAX_SESSIONS = 256;
+var MAX_MACHINE_FLIGHTS = 16;
+var SPARE_FLIGHTS = 32;
+var Slots = class {
+  /** pump is called for a queued lane that may have room now. */
+  constructor(pump) {
+    this.pump = pump;
+    this.flights = 0;
+    this.counts = /* @__PURE__ */ new Map();
+    /** The lanes whose account has no flight, which wait for one of SPARE_FLIGHTS. */
+    this.starved = /* @__PURE__ */ new Set();
+    /** The other lanes wait for a flight of their account to end, and perhaps for any other. */
+    this.behind = /* @__PURE__ */ new Map();
+    this.blocked = /* @__PURE__ */ new Set();
+  }
+  hasRoom({ account, machine }) {
+    const count = this.counts.get(account) ?? 0;
+    if (count === 0)
+      return this.flights < MAX_FLIGHTS + SPARE_FLIGHTS;
+    const isOwn = machine.isOwn && account === machine.name;
+    return this.flights < MAX_FLIGHTS && (isOwn || count < MAX_MACHINE_FLIGHTS);
+  }
+  /** Queues a lane that has no room. */
+  enqueue(lane) {
+    if (!this.counts.has(lane.account))
+      return void this.starved.add(lane);
+    this.behind.set(lane.account, (this.behind.get(lane.account) ?? /* @__PURE__ */ new Set()).add(lane));
+    if (this.flights >= MAX_FLIGHTS)
+      this.blocked.add(lane);
+  }
+  dequeue(lane) {
+    this.starved.delete(lane);
+    this.blocked.delete(lane);
+    const behind = this.behind.get(lane.account);
+    if (behind?.delete(lane) && behind.size === 0)
+      this.behind.delete(lane.account);
+  }
+  take({ account }) {
+    this.flights++;
+    this.counts.set(account, (this.counts.get(account) ?? 0) + 1);
+  }
+  release({ account }) {
+    this.flights--;
+    const count = (this.counts.get(account) ?? 0) - 1;
+    if (count > 0)
+      this.counts.set(account, count);
+    else
+      this.counts.delete(account);
+    this.resume(this.starved, () => this.flights < MAX_FLIGHTS + SPARE_FLIGHTS);
+    this.resume(this.blocked, () => this.flights < MAX_FLIGHTS);
+    const isDue = (lane) => !this.counts.has(account) || this.hasRoom(lane);
+    this.resume(this.behind.get(account), isDue);
+  }
+  resume(queue, isDue) {
+    for (const lane of queue ?? []) {
+      if (!isDue(lane))
+        return;
+      this.dequeue(lane);
+      this.pump(lane);
+    }
+  }
+};
+
+// src/dispatch.ts
+var MAX_SESSIONS = 4096;
 var CLOSE_SECONDS = 1;
 var Dispatcher = class {
   constructor(settings, nodes) {
     this.settings = settings;
     this.nodes = nodes;
-    this.index = 0;
-    this.entrance = new Entrance((attempt, user) => this.enter(attempt, user));
+    /** Those of the client's own machine, and of the others that have commands. */
+    this.entrances = /* @__PURE__ */ new Map();
     this.lanes = /* @__PURE__ */ new Map();
-    this.flights = 0;
-    /** The lanes that wait for one of MAX_FLIGHTS, the first to come first. */
-    this.starved = /* @__PURE__ */ new Set();
+    this.slots = new Slots((lane) => this.pump(lane));
     /** The one that was used last is the last. */
     this.owners = /* @__PURE__ */ new Map();
-    this.sessionFor = (token, commands) => {
-      const session = this.owners.get(`${this.nodes.current.url} ${token}`)?.session;
+    this.sessionFor = (machine, token, commands) => {
+      const session = this.owners.get(ownerName(this.nodes.of(machine), machine, token))?.session;
       return session?.hasRoom(commands) ? session : void 0;
     };
   }
@@ -1966,37 +2241,51 @@ var Dispatcher = class {
   get urls() {
     return this.nodes.urls;
   }
+  /** Returns the URL of the node for the next request of a machine. */
+  urlOf(machine) {
+    return this.nodes.of(machine).url;
+  }
   explain(problem, since) {
     return this.nodes.explain(problem, since);
   }
   /** Gives a command its place in the order. Later ones wait until end is called for it. */
   begin(call) {
-    if (call.kind === "command")
-      this.entrance.begin(call);
+    if (call.kind !== "command")
+      return;
+    const entrance = this.entranceOf(call);
+    entrance.commands++;
+    entrance.begin(call);
   }
   /** Records that a call pauses after its token function has failed. wake ends that pause. */
   lacksToken(call, wake) {
-    this.entrance.lacksToken(call, wake);
+    if (call.kind === "command")
+      this.entranceOf(call).lacksToken(call, wake);
   }
   end(call) {
     if (call.kind !== "command")
       return;
-    const { sequence } = call;
-    if (!sequence)
-      return this.entrance.end(call);
-    call.sequence = void 0;
-    sequence.remove(call);
-    this.scheduleLate(sequence);
+    const { machine } = call;
+    this.leaveOrder(call);
+    if (--this.entranceOf(call).commands > 0 || machine.isOwn)
+      return;
+    this.entrances.delete(machine.name);
+  }
+  /** Leaves the sessions of a machine that may have been replaced. */
+  forget({ name }) {
+    for (const [key, owner] of this.owners) {
+      if (owner.machine.name === name)
+        this.owners.delete(key);
+    }
   }
   attempt(call, token, limit) {
     if (limit.isReached)
       return Promise.resolve(limit.problem("unsent"));
     return new Promise((resolve) => {
       const attempt = { call, token, resolve, isAnswered: false, isSent: false, flight: void 0 };
-      limit.interrupt = () => abandon(attempt, limit, this.nodes.current.url);
+      limit.interrupt = () => abandon(attempt, limit, this.urlOf(call.machine) + call.machine.path);
       if (call.kind !== "command" || call.sequence)
         return this.enter(attempt, "");
-      const problem = this.entrance.arrive(attempt);
+      const problem = this.entranceOf(call).arrive(attempt);
       if (problem)
         answer(attempt, problem);
     });
@@ -2006,31 +2295,55 @@ var Dispatcher = class {
     const owners = [...this.owners.values()];
     this.owners.clear();
     const { signal } = new AbortController();
-    for (const { token, node, session } of owners) {
+    const end = now() + CLOSE_SECONDS;
+    for (const { token, node, machine, session } of owners) {
       if (!session?.isUnneeded)
         continue;
-      if (!await new Exchange(node, token, CLOSE_SECONDS, signal).closeSession(session))
+      const exchange = new Exchange(node, machine, token, CLOSE_SECONDS, signal);
+      if (!await exchange.closeSession(session) || now() > end)
         return;
     }
+  }
+  entranceOf({ machine }) {
+    let entrance = this.entrances.get(machine.name);
+    if (!entrance) {
+      entrance = new Entrance((attempt, user) => this.enter(attempt, user));
+      this.entrances.set(machine.name, entrance);
+    }
+    return entrance;
+  }
+  leaveOrder(call) {
+    const { sequence } = call;
+    if (!sequence)
+      return this.entranceOf(call).end(call);
+    call.sequence = void 0;
+    sequence.remove(call);
+    this.scheduleLate(sequence);
   }
   /** Adds an attempt to its lane. The user matters for a command that has no place yet. */
   enter(attempt, user) {
     const { call, token } = attempt;
+    const { machine } = call;
     let lane;
-    if (!call.ticket && this.nodes.current.isOld) {
-      this.end(call);
+    if (call.kind === "manage") {
+      lane = this.laneOf(machine, "manage", (name) => new Singles(name, machine, false, ""));
+    } else if (!call.ticket && this.nodes.of(machine).isOld) {
+      if (call.kind === "command")
+        this.leaveOrder(call);
       const waits = call.waitUntil !== void 0;
-      lane = this.laneOf(`single ${waits}`, (name) => new Singles(name, waits));
+      lane = this.laneOf(machine, `single ${waits}`, (name) => new Singles(name, machine, waits));
     } else if (call.kind === "command") {
-      lane = call.sequence ?? (call.sequence = this.laneOf(`command ${user}`, (name) => new Sequence(name)));
+      call.sequence ?? (call.sequence = this.laneOf(machine, `command ${user}`, (n) => new Sequence(n, machine)));
+      lane = call.sequence;
     } else {
       const kind = call.kind === "await" ? Waits : Queue;
-      lane = this.laneOf(`${call.kind} ${token}`, (name) => new kind(name));
+      lane = this.laneOf(machine, `${call.kind} ${token}`, (name) => new kind(name, machine));
     }
     lane.add(attempt);
     this.schedule(lane);
   }
-  laneOf(name, make) {
+  laneOf(machine, kind, make) {
+    const name = machine.isOwn ? kind : `${machine.path}/ ${kind}`;
     if (!this.lanes.has(name))
       this.lanes.set(name, make(name));
     return this.lanes.get(name);
@@ -2067,8 +2380,8 @@ var Dispatcher = class {
         }, 1e3 * SLOW_SECONDS));
         return;
       }
-      if (!lane.isWaiting && this.flights >= MAX_FLIGHTS)
-        return void this.starved.add(lane);
+      if (!lane.isWaiting && !this.slots.hasRoom(lane))
+        return this.slots.enqueue(lane);
       const flight = lane.take(this.sessionFor);
       if (!flight)
         break;
@@ -2078,34 +2391,31 @@ var Dispatcher = class {
     lane.timer = void 0;
     if (!lane.isEmpty || lane.flights.size > 0)
       return;
-    this.starved.delete(lane);
+    this.slots.dequeue(lane);
     if (this.lanes.get(lane.name) === lane)
       this.lanes.delete(lane.name);
   }
   async fly(lane, flight) {
-    const node = this.nodes.current;
-    const exchange = new Exchange(node, flight.token, this.settings.attempt, flight.limit.signal);
+    const { machine } = lane;
+    const node = this.nodes.of(machine);
+    const url = node.url + machine.path;
+    const { signal } = flight.limit;
+    const exchange = new Exchange(node, machine, flight.token, this.settings.attempt, signal);
     lane.flights.add(flight);
     if (!lane.isWaiting)
-      this.flights++;
-    const problem = await this.send(lane, flight, exchange).catch((error) => lost(node.url, error));
+      this.slots.take(lane);
+    const problem = await this.send(lane, flight, exchange).catch((error) => lost(url, error));
     const { unanswered } = flight;
     if (unanswered.length > 0) {
-      this.fail(unanswered, node, problem ?? lost(node.url, "the answer is cut off"));
+      this.fail(unanswered, exchange, problem ?? lost(url, "the answer is cut off"));
     }
     lane.flights.delete(flight);
     if (!lane.isWaiting)
-      this.flights--;
-    for (const other of this.starved) {
-      if (this.flights >= MAX_FLIGHTS)
-        break;
-      this.starved.delete(other);
-      this.pump(other);
-    }
+      this.slots.release(lane);
     this.scheduleLate(lane);
   }
   /** Gives attempts the problem of their request. */
-  fail(attempts, node, problem) {
+  fail(attempts, { node, machine }, problem) {
     const isFaulty = problem.isTransient || problem.outcome === "unknown" || problem.wrongUrl !== void 0;
     if (problem.lacksRoute)
       node.markOld();
@@ -2113,7 +2423,7 @@ var Dispatcher = class {
     if (isStranded)
       problem = problem.with({ status: 0, lacksRoute: false });
     if (isStranded || isFaulty && !problem.lacksRoute && !problem.isOversize) {
-      this.nodes.leave(node);
+      this.nodes.leave(node, machine, problem);
     }
     for (const attempt of attempts)
       answer(attempt, problem);
@@ -2122,10 +2432,11 @@ var Dispatcher = class {
   async send(lane, flight, exchange) {
     const deliver = (attempt, got) => {
       if (!(got instanceof Problem)) {
-        this.index = Math.max(this.index, got.index ?? 0);
+        const { machine } = attempt?.call ?? lane;
+        machine.index = Math.max(machine.index, got.index ?? 0);
         attempt?.call.ticket?.session.touch();
       } else if (got.isTransient) {
-        this.nodes.leave(exchange.node);
+        this.nodes.leave(exchange.node, lane.machine, got);
       }
       if (attempt)
         answer(attempt, got);
@@ -2157,16 +2468,12 @@ var Dispatcher = class {
   }
   /** Gives each command without a key a ticket, in a session that it opens if necessary. */
   async number(flight, exchange) {
-    const { token, node } = exchange;
-    const name = `${node.url} ${token}`;
-    const owner = this.owners.get(name) ?? { token, node };
+    const { token, node, machine } = exchange;
+    const name = ownerName(node, machine, token);
+    const owner = this.owners.get(name) ?? { token, node, machine };
     this.owners.delete(name);
     this.owners.set(name, owner);
-    for (const oldest of this.owners.keys()) {
-      if (this.owners.size <= MAX_SESSIONS)
-        break;
-      this.owners.delete(oldest);
-    }
+    trim(this.owners, MAX_SESSIONS);
     while (!owner.session || !(flight.after || owner.session.hasRoom(flight.attempts.length))) {
       const problem = await (owner.opening ?? (owner.opening = open(owner, exchange)));
       if (problem)
@@ -2179,6 +2486,7 @@ var Dispatcher = class {
     return void 0;
   }
 };
+var ownerName = (node, machine, token) => `${node.url}${machine.path} ${token}`;
 var needsTicket = ({ call }) => call.kind === "command" && call.key === void 0 && !call.ticket;
 async function open(owner, exchange) {
   const old = owner.session;
@@ -2213,8 +2521,13 @@ var GATHER_SECONDS = 5e-3;
 var LINGER_SECONDS = 1;
 var UNMIXED_GROUPS = 8;
 var MIXED_SECONDS = 0.1;
+var MAX_NAMED_STREAMS = isBrowser ? MAX_STREAMS : 256;
+var NAMED_GROUPS = 8;
+var SMALL_GROUPS = 4;
+var NAMED_LINGER_SECONDS = 10;
 var Subscription = class {
-  constructor(kind, name, args, reading, after) {
+  constructor(machine, kind, name, args, reading, after) {
+    this.machine = machine;
     this.kind = kind;
     this.name = name;
     this.args = args;
@@ -2222,12 +2535,14 @@ var Subscription = class {
     this.after = after;
     /** It has had a message since it was attached. */
     this.isServed = false;
+    /** The nodes at which it has failed since it was last served. */
+    this.failedAt = /* @__PURE__ */ new Set();
     this.wake = () => void 0;
     this.unread = [];
     this.unreadLength = 0;
     /** The messages before unread, the last one first. */
     this.taken = [];
-    this.length = this.line().length;
+    this.length = this.line(void 0, !machine.isOwn).length;
   }
   get hasUnread() {
     return this.taken.length + this.unread.length > 0;
@@ -2244,6 +2559,8 @@ var Subscription = class {
     }
     this.after = message.id;
     this.isServed = true;
+    if (this.failedAt.size > 0)
+      this.failedAt.clear();
     if (![void 0, "lost", "refused"].includes(message.event))
       return;
     if (this.kind === "follow")
@@ -2263,8 +2580,9 @@ var Subscription = class {
     this.unread = [];
     this.taken = [];
   }
-  line(token) {
-    const rest = JSON.stringify({ ...this.reading, from: this.after, token }).slice(1, -1);
+  line(token, isNamed) {
+    const machine = isNamed ? this.machine.name : void 0;
+    const rest = JSON.stringify({ ...this.reading, from: this.after, token, machine }).slice(1, -1);
     const args = this.args ? `,"args":${this.args}` : "";
     return `{"${this.kind}":${quote(this.name)}${args}${rest && `,${rest}`}}`;
   }
@@ -2280,9 +2598,11 @@ var Hub = class {
     return this.nodes.urls;
   }
   attach(s, token) {
-    const isSingle = this.nodes.current.isOld;
     const owner = isBrowser ? userOf(token) : token;
-    const group = this.find(s, owner) ?? { token, isSingle, members: /* @__PURE__ */ new Map(), length: 0, isDue: false, timers: /* @__PURE__ */ new Map() };
+    const isNamed = !isBrowser && !s.machine.isOwn && this.namingNodes().length > 0;
+    const group = isNamed ? this.findNamed(s, owner) : this.find(s, owner);
+    if (group.machine?.name !== s.machine.name)
+      group.machine = void 0;
     this.groups.add(group);
     group.token = token;
     group.members.set(s, owner);
@@ -2307,27 +2627,93 @@ var Hub = class {
     if (members.includes(s))
       members[members.indexOf(s)] = void 0;
     if (group.members.size === 0) {
-      this.groups.delete(group);
-      group.claim?.release();
-      disconnect(group);
+      this.disband(group);
     } else {
       this.reconnect(group);
     }
   }
   /** Returns a group with room. It prefers one of the owner, as quotas count connections. */
   find(s, owner) {
-    if (this.nodes.current.isOld)
-      return void 0;
-    const mayMix = !isBrowser && this.nodes.current.mayMix && owner !== s.refused;
-    const groups = [...this.groups];
-    const fits = (g) => hasRoom(g, s.length, owner, mayMix);
-    const own = groups.find((g) => [...g.members.values()].includes(owner) && fits(g));
-    if (own || !mayMix || groups.length < UNMIXED_GROUPS)
+    const node = this.nodes.of(s.machine);
+    if (node.isOld)
+      return newGroup(s.machine, true);
+    const mayMix = !isBrowser && node.mayMix && owner !== s.refused;
+    const groups = [...this.groups].filter((g) => g.machine?.name === s.machine.name || isBrowser && this.namingNodes().length > 0);
+    const fits = (g) => hasRoom(g, s.length, [owner], mayMix);
+    const own = groups.find((g) => hasOwner(g, owner) && fits(g));
+    if (own)
       return own;
-    const other = groups.find(fits);
+    const other = mayMix && groups.length >= UNMIXED_GROUPS ? groups.find(fits) : void 0;
     if (other)
       this.groups.delete(other);
-    return other;
+    return other ?? newGroup(s.machine, false);
+  }
+  namingNodes() {
+    return this.nodes.usable().filter((node) => node.mayName);
+  }
+  /** Returns a named group that is about to connect. A new one may take over others. */
+  findNamed(s, owner) {
+    const groups = [...this.groups].filter((g) => !g.machine);
+    const filled = Math.floor(sizeOf(groups) / MAX_NAMED_STREAMS);
+    const isShort = groups.length >= Math.max(NAMED_GROUPS, filled + SMALL_GROUPS);
+    const mayMix = owner !== s.refused && this.namingNodes().every((node) => node.mayMix);
+    const fits = (g) => hasRoom(g, s.length, [owner], mayMix);
+    const due = groups.find((g) => !g.connection && (isShort || hasOwner(g, owner)) && fits(g));
+    if (due)
+      return due;
+    return isShort ? this.merge(groups.filter(fits), s, owner, mayMix) : newGroup(void 0, false);
+  }
+  /**
+   * Moves the streams of some groups, the oldest first, into a new one that has room for another.
+   *
+   * All groups gain the same credit, until one has as much as it has streams. That one moves, with
+   * the newer ones. So a large group moves only after small ones have cost as much. This is
+   * Greedy-Dual of Mathieu and others, "Competitive data-structure dynamization".
+   */
+  merge(groups, s, owner, mayMix) {
+    const merged = newGroup(void 0, false);
+    const gain = Math.max(0, Math.min(...groups.map((g) => g.members.size - g.credit)));
+    let isDue = false;
+    for (const group of groups) {
+      group.credit += gain;
+      isDue || (isDue = group.credit >= group.members.size);
+      const owners = [owner, ...group.members.values()];
+      if (!isDue || !hasRoom(merged, s.length + group.length, owners, mayMix))
+        continue;
+      for (const [member, its] of group.members) {
+        merged.members.set(member, its);
+        member.group = merged;
+      }
+      merged.length += group.length;
+      group.members.clear();
+      this.disband(group);
+    }
+    return merged;
+  }
+  disband(group) {
+    this.groups.delete(group);
+    group.claim?.release();
+    disconnect(group);
+  }
+  /** A named group avoids the nodes at which its streams have failed, and then busy ones. */
+  nodeFor(group) {
+    if (group.machine)
+      return this.nodes.of(group.machine);
+    const naming = this.namingNodes();
+    const ranked = (naming.length > 0 ? naming : this.nodes.usable()).map((node) => ({
+      node,
+      failures: [...group.members.keys()].filter((s) => s.failedAt.has(node)).length,
+      load: Math.random() + sizeOf([...this.groups].filter((g) => g !== group && g.connection?.node === node))
+    }));
+    return ranked.sort((a, b) => a.failures - b.failures || a.load - b.load)[0]?.node;
+  }
+  /** Lets the next attempt of a stream go to another node. */
+  leave(node, s, problem) {
+    this.nodes.leave(node, s.machine, problem);
+    if (s.failedAt.add(node).size < this.nodes.all.length)
+      return;
+    s.failedAt.clear();
+    s.failedAt.add(node);
   }
   /**
    * Plans a new request for a group that has changed. The old one must answer or fail first, and
@@ -2337,7 +2723,14 @@ var Hub = class {
    */
   reconnect(group) {
     const c = group.connection;
-    if (c && c.unheard.size === c.members.length)
+    if (c && !group.machine && !group.isDue) {
+      const unwanted = c.members.length - c.ended - group.members.size;
+      const isMost = unwanted >= group.members.size;
+      if (unwanted > 0)
+        this.plan(group, isMost ? LINGER_SECONDS : NAMED_LINGER_SECONDS);
+      return;
+    }
+    if (c && group.machine && c.unheard.size === c.members.length)
       return;
     const mustRest = c && c.owner === void 0 && now() < c.began + MIXED_SECONDS;
     const soon = mustRest ? MIXED_SECONDS : GATHER_SECONDS;
@@ -2349,14 +2742,15 @@ var Hub = class {
     group.timers.set(seconds, setTimeout(() => void this.connect(group), 1e3 * seconds));
   }
   async connect(group) {
-    const node = this.nodes.current;
+    const node = this.nodeFor(group);
+    const isNamed = !group.machine;
     const members = [...group.members.keys()];
     const owners = new Set(group.members.values());
     const [owner] = owners.size === 1 ? owners : [];
     const unheard = new Set(members.keys());
     const limit = new AbortController();
     const behind = new Set(unheard);
-    const c = { node, members, owner, limit, unheard, behind, began: now() };
+    const c = { node, members, owner, limit, unheard, behind, began: now(), ended: 0 };
     disconnect(group);
     group.connection = c;
     group.isDue = false;
@@ -2368,13 +2762,23 @@ var Hub = class {
       if (reply.status !== 200 || !isStream) {
         const isRefused = reply.status < 500 && ![408, 429].includes(reply.status);
         if (owner === void 0 && isRefused)
-          this.unmix(group, c);
-        return problemOf(reply);
+          this.split(group, c, () => node.markUnmixed());
+        const got = await problemOf(reply);
+        if (c.limit.signal.aborted)
+          return got;
+        const isStranger = reply.status === 401 && got.outcome === "declined";
+        if (isNamed && ([403, 404, 405].includes(reply.status) || isStranger)) {
+          this.split(group, c, () => node.markUnnamed());
+        }
+        return got;
       }
       await events(reply, (fields, data) => {
         const message = group.isSingle ? single(fields, data, request) : decode(data);
-        if (owner === void 0 && refusesToken(message))
-          this.unmix(group, c);
+        if (isNamed && refuses(message, "machine")) {
+          this.split(group, c, () => node.markUnnamed());
+        } else if (owner === void 0 && refuses(message, "token")) {
+          this.split(group, c, () => node.markUnmixed());
+        }
         if (c.limit.signal.aborted)
           return;
         this.deliver(group, c, message, data.length);
@@ -2382,7 +2786,7 @@ var Hub = class {
           group.claim?.renew(node.url);
         this.giveWay(group);
       });
-      return lost(node.url, "the stream has ended");
+      return lost(reply.url, "the stream has ended");
     });
     if (c.limit.signal.aborted)
       return;
@@ -2392,15 +2796,17 @@ var Hub = class {
       problem = problem.with({ status: 0 });
     if (problem.lacksRoute)
       node.markOld();
-    else if (problem.isTransient || problem.wrongUrl !== void 0)
-      this.nodes.leave(node);
+    else if (problem.isTransient || problem.wrongUrl !== void 0) {
+      for (const s of group.members.keys())
+        this.leave(node, s, problem);
+    }
     for (const [s, its] of group.members) {
       this.detach(s, its === owner || c.members.includes(s) ? problem : void 0);
     }
   }
-  /** Lets the streams of a mixed request connect again at once, each with its own token. */
-  unmix(group, c) {
-    c.node.markUnmixed();
+  /** Marks a node as unable to serve a request, whose streams connect again at once. */
+  split(group, c, mark) {
+    mark();
     if (!c.limit.signal.aborted)
       for (const s of group.members.keys())
         this.detach(s);
@@ -2409,9 +2815,10 @@ var Hub = class {
     const [s] = group.isSingle ? group.members.keys() : [];
     const token = isBrowser ? group.token : owner ?? "";
     const headers = headersFor(token, this.settings.attempt, s?.reading);
-    const request = { method: "POST", headers, seconds: this.settings.silence };
+    const machine = group.machine?.path ?? "";
+    const request = { method: "POST", machine, headers, seconds: this.settings.silence };
     if (!s) {
-      const lines = [...group.members].map(([m, its]) => m.line(its === owner ? void 0 : its));
+      const lines = [...group.members].map(([m, its]) => m.line(its === owner ? void 0 : its, !group.machine));
       const body = lines.join("\n");
       return { ...request, path: "/streams", body, firstSeconds: this.settings.attempt + 1 };
     }
@@ -2431,13 +2838,15 @@ var Hub = class {
     if (s?.kind === "follow" || !s || ["alive", "end"].includes(message.event ?? "")) {
       c.behind.delete(message.stream);
     }
+    if (message.event === "end")
+      c.ended++;
     if (!s)
       return;
     if (message.event === "end") {
       const problem = problemIn(message);
       problem.jitter = c.jitter ?? (c.jitter = problem.jitter);
       if (problem.isTransient)
-        this.nodes.leave(c.node);
+        this.leave(c.node, s, problem);
       this.detach(s, problem);
       return;
     }
@@ -2459,17 +2868,24 @@ var Hub = class {
     this.plan(group, group.isDue ? GATHER_SECONDS : REST_SECONDS);
   }
 };
-function hasRoom(group, length, owner, mayMix) {
-  if (group.isSingle || group.members.size >= MAX_STREAMS)
+function newGroup(machine, isSingle) {
+  const [members, timers] = [/* @__PURE__ */ new Map(), /* @__PURE__ */ new Map()];
+  return { machine, credit: 0, token: "", isSingle, members, length: 0, isDue: false, timers };
+}
+var sizeOf = (groups) => groups.reduce((sum, g) => sum + g.members.size, 0);
+var hasOwner = (group, owner) => [...group.members.values()].includes(owner);
+function hasRoom(group, length, added, mayMix) {
+  const most = group.machine ? MAX_STREAMS : MAX_NAMED_STREAMS;
+  if (group.isSingle || group.members.size + added.length > most)
     return false;
-  const owners = [owner, ...group.members.values()];
-  const isMixed = owners.some((other) => other !== owner);
+  const owners = [...added, ...group.members.values()];
+  const isMixed = owners.some((other) => other !== owners[0]);
   if (isMixed && (!mayMix || owners.includes("")))
     return false;
   const tokens = isMixed ? owners.reduce((sum, t) => sum + t.length + ',"token":""'.length, 0) : 0;
   return group.length + length + tokens <= MAX_REQUEST_LENGTH;
 }
-var refusesToken = ({ event, message = "" }) => event === "end" && message.includes('cannot have "token"');
+var refuses = ({ event, message = "" }, member) => event === "end" && message.includes(`cannot have "${member}"`);
 function disconnect(group) {
   for (const timer of group.timers.values())
     clearTimeout(timer);
@@ -2506,7 +2922,10 @@ function single(fields, text, request) {
 // src/starts.ts
 var MAX_STARTING = 1024;
 var Starts = class {
-  constructor() {
+  /** While it has watches, it is in all, under the name of its machine. */
+  constructor(all, name) {
+    this.all = all;
+    this.name = name;
     this.count = 0;
     /** Both are in the order of their numbers. */
     this.watches = /* @__PURE__ */ new Map();
@@ -2516,6 +2935,7 @@ var Starts = class {
     return this.holds.size > 0 && this.watches.has(watch);
   }
   add(watch) {
+    this.all.set(this.name, this);
     this.watches.set(watch, ++this.count);
     if (this.watches.size > MAX_STARTING)
       this.giveUp(this.oldest);
@@ -2524,6 +2944,8 @@ var Starts = class {
   remove(watch) {
     if (!this.watches.delete(watch))
       return;
+    if (this.watches.size === 0)
+      this.all.delete(this.name);
     const { oldest } = this;
     for (const hold of this.holds) {
       if (hold.last >= oldest)
@@ -2617,7 +3039,7 @@ var Feed = class {
     this.wrongUrls = /* @__PURE__ */ new Set();
     s.wake = () => this.hear();
     if (s.kind !== "follow" && s.after === void 0) {
-      this.first = source.settings.index + 1;
+      this.first = s.machine.index + 1;
       this.unreadUntil = now() + UNREAD_SECONDS;
       source.starts.add(this);
     }
@@ -2668,7 +3090,7 @@ var Feed = class {
   check() {
     if (this.signal?.aborted)
       this.end({ error: this.signal.reason });
-    else if (this.source.closed.aborted)
+    else if (this.source.closed.some((signal) => signal.aborted))
       this.end();
     else
       this.admit(this.source.tokens.user);
@@ -2782,7 +3204,8 @@ var Feed = class {
   listen() {
     const { closed, tokens } = this.source;
     const check = () => this.check();
-    this.stops ?? (this.stops = [onAbort(this.signal, check), onAbort(closed, check), tokens.listen(check)]);
+    const signals = [this.signal, ...closed];
+    this.stops ?? (this.stops = [...signals.map((s) => onAbort(s, check)), tokens.listen(check)]);
   }
   unlisten() {
     for (const stop of this.stops ?? [])
@@ -3037,27 +3460,43 @@ var QUERY_OPTIONS = ["read", "maxStale", "atLeast", "timeout", "signal"];
 var PAGE_OPTIONS = ["cursor", "after", ...QUERY_OPTIONS];
 var FOLLOW_OPTIONS = ["read", "signal", "onStatus"];
 var WATCH_OPTIONS = ["after", "signal", "onStatus"];
+var DROP_OPTIONS = ["key", "timeout", "signal"];
+var CREATE_OPTIONS = ["like", "maxSize", "replicas", ...DROP_OPTIONS];
+var SHARED = {};
+for (const name of ["token", "attempt", "timeout", "silence"]) {
+  SHARED[name] = {
+    get() {
+      return Object.getPrototypeOf(this)[name];
+    },
+    set() {
+      throw new TypeError(`a view shares ${name} with its client; set it there`);
+    }
+  };
+}
 var Client = class {
   /** Connects to nothing yet. */
   constructor(urls, options = {}) {
     this.closed = new AbortController();
+    this.starts = /* @__PURE__ */ new Map();
     checkOptions("Client", options, CLIENT_OPTIONS);
     const list = Array.isArray(urls) ? urls : [urls];
-    this.urls = list.map((url) => baseUrl(url, options.machine));
+    const path = options.machine === void 0 ? "" : `/machines/${segment(options.machine)}`;
+    this.roots = list.map(baseUrl);
+    this.urls = this.roots.map((root) => root + path);
+    this.machines = new Machines(options.machine, path);
+    this.machine = this.machines.own;
     this.attempt = options.attempt ?? 5;
     if (!(this.attempt > 0 && this.attempt <= 60)) {
       throw new TypeError(`attempt must be above 0 and at most 60 seconds, got ${this.attempt}`);
     }
     this.timeout = checkedSeconds("timeout", options.timeout ?? 20);
     this.silence = checkedSeconds("silence", options.silence ?? 15);
-    const nodes = new Nodes(this.urls, options.fetch);
+    const nodes = new Nodes(this.roots, options.fetch, this.closed.signal);
     const tokens = this.tokens = new Tokens(this, options.token);
-    const starts = new Starts();
     this.dispatcher = new Dispatcher(this, nodes);
-    const claim = new WaitClaim(() => nodes.current.url);
-    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal, starts, claim);
-    const hub = new Hub(this, nodes);
-    this.source = { settings: this, hub, tokens, starts, closed: this.closed.signal };
+    const claim = new WaitClaim();
+    this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal, this.starts, claim);
+    this.hub = new Hub(this, nodes);
     for (const [name, part] of Object.entries(this)) {
       if (name !== "urls" && typeof part === "object") {
         Object.defineProperty(this, name, { enumerable: false });
@@ -3073,18 +3512,34 @@ var Client = class {
   }
   /** The highest log index of a result of `call` or `query`, for `atLeast`. */
   get index() {
-    return this.dispatcher.index;
+    return this.machine.index;
+  }
+  /**
+   * Returns a view: a client of another machine that shares everything with this one. It is cheap,
+   * sends nothing, and need not be closed. Its options are those of the client.
+   */
+  on(machine) {
+    const value = this.machines.get(machine);
+    return Object.create(this.viewClosed ? Object.getPrototypeOf(this) : this, {
+      ...SHARED,
+      urls: { value: this.roots.map((root) => root + value.path), enumerable: true },
+      machine: { value },
+      viewClosed: { value: new AbortController() }
+    });
   }
   /** Runs a command at most once, and resolves to its result, or throws `Refused` or `Unknown`. */
   call(name, args = [], options) {
-    return this.calls.command(name, args, options);
+    if (this.viewClosed?.signal.aborted)
+      return Promise.reject(closedView());
+    return this.calls.command(this.machine, name, args, options);
   }
   /** Resolves to the result of a query, or throws `Refused`. */
   async query(name, args = [], options) {
     if (options)
       checkOptions("query", options, QUERY_OPTIONS);
     const reading = options ? readingOf(options) : void 0;
-    return await this.calls.query(name, args, options, reading);
+    this.checkOpen();
+    return await this.calls.query(this.machine, name, args, options, reading);
   }
   /** Yields the results of a query, and passes the field `cursor` of each as the next `after`. */
   async *pages(name, args = {}, options = {}) {
@@ -3111,21 +3566,56 @@ var Client = class {
   follow(name, args = [], options = {}) {
     checkOptions("follow", options, FOLLOW_OPTIONS);
     const reading = readingOf({ read: options.read });
-    const s = new Subscription("follow", checkedName(name), encodeArgs(args), reading, void 0);
-    return streamOf(this.source, s, options);
+    const [query, text] = [checkedName(name), encodeArgs(args)];
+    const s = new Subscription(this.machine, "follow", query, text, reading, void 0);
+    return this.stream(s, options);
   }
   /** Yields the events of a topic, or of all, with those of each later command of this client. */
   watch(topic = "", options = {}) {
-    return streamOf(this.source, watchOf("watch", topic, options), options);
+    return this.stream(watchOf(this.machine, "watch", topic, options), options);
   }
   /** Yields the changes of the keys with a prefix. */
   watchKeys(prefix = "", options = {}) {
-    return streamOf(this.source, watchOf("watch_keys", prefix, options), options);
+    return this.stream(watchOf(this.machine, "watch_keys", prefix, options), options);
   }
-  /** Ends all calls and streams. Later calls are refused. */
+  /**
+   * Creates a machine with the script of the machine `like`, and resolves when it takes writes: to
+   * false if that machine existed. It throws `Refused` or `Unknown`.
+   */
+  async createMachine(name, options) {
+    if (!options?.like)
+      throw new TypeError("createMachine needs the option like, a machine");
+    checkOptions("createMachine", options, CREATE_OPTIONS);
+    checkedMachine(options.like);
+    for (const option of ["maxSize", "replicas"]) {
+      const n = options[option];
+      if (n === void 0 || Number.isSafeInteger(n))
+        continue;
+      throw new TypeError(`${option} must be an integer, got ${shown(n)}`);
+    }
+    this.checkOpen();
+    return this.calls.create(this.machines.get(name), options);
+  }
+  /** Deletes a machine with its data, and resolves to whether there was one. */
+  async dropMachine(name, options = {}) {
+    checkOptions("dropMachine", options, DROP_OPTIONS);
+    this.checkOpen();
+    return this.calls.drop(this.machines.get(name), options);
+  }
+  /** Ends all calls and streams, or only the streams of a view. Later calls are refused. */
   close() {
-    this.closed.abort();
-    return this.dispatcher.close();
+    (this.viewClosed ?? this.closed).abort();
+    return this.viewClosed ? Promise.resolve() : this.dispatcher.close();
+  }
+  checkOpen() {
+    if (this.viewClosed?.signal.aborted)
+      throw closedView();
+  }
+  stream(s, options) {
+    const { name } = this.machine;
+    const starts = this.starts.get(name) ?? new Starts(this.starts, name);
+    const closed = [this.closed.signal, ...this.viewClosed ? [this.viewClosed.signal] : []];
+    return streamOf({ hub: this.hub, tokens: this.tokens, starts, closed }, s, options);
   }
   /** @internal Node prints hidden properties too, if it is asked to. */
   [Symbol.for("nodejs.util.inspect.custom")]() {
@@ -3133,6 +3623,7 @@ var Client = class {
     }(), this);
   }
 };
+var closedView = () => new Refused({ error: "cancelled", message: "the view is closed" });
 function readingOf({ read, maxStale, atLeast }) {
   if (read === void 0 && maxStale === void 0 && !atLeast)
     return void 0;
@@ -3149,12 +3640,12 @@ function readingOf({ read, maxStale, atLeast }) {
     reading.at_least = atLeast;
   return reading;
 }
-function watchOf(kind, name, options) {
+function watchOf(machine, kind, name, options) {
   checkOptions(kind === "watch" ? kind : "watchKeys", options, WATCH_OPTIONS);
   const after = options.after ?? void 0;
   if (after !== void 0 && (typeof after !== "string" || !/^[\w.]+$/.test(after))) {
     throw new TypeError(`after must be the id of an event, got ${JSON.stringify(after)}`);
   }
   const from = after && /^\d+$/.test(after) ? String(BigInt(after) + BigInt(1)) : after;
-  return new Subscription(kind, name, void 0, void 0, from);
+  return new Subscription(machine, kind, name, void 0, void 0, from);
 }

@@ -180,7 +180,8 @@ function useFollow(client, name, args = [], options = {}) {
   checkOptions("useFollow", options, ["read", "skip"]);
   const { read, skip } = options;
   const json = skip ? void 0 : encodeArgs(args);
-  const store = (0, import_react.useMemo)(() => new Store(client, name, json, read), [client, name, json, read]);
+  const inputs = [client.tokens, client.urls[0], name, json, read];
+  const store = (0, import_react.useMemo)(() => new Store(client, name, json, read), inputs);
   return (0, import_react.useSyncExternalStore)(store.subscribe, store.snapshot, () => LOADING);
 }
 var Store = class {

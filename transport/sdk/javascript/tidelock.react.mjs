@@ -157,7 +157,8 @@ function useFollow(client, name, args = [], options = {}) {
   checkOptions("useFollow", options, ["read", "skip"]);
   const { read, skip } = options;
   const json = skip ? void 0 : encodeArgs(args);
-  const store = useMemo(() => new Store(client, name, json, read), [client, name, json, read]);
+  const inputs = [client.tokens, client.urls[0], name, json, read];
+  const store = useMemo(() => new Store(client, name, json, read), inputs);
   return useSyncExternalStore(store.subscribe, store.snapshot, () => LOADING);
 }
 var Store = class {

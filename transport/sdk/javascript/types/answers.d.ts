@@ -43,6 +43,8 @@ export declare class Problem {
     with(changes: Partial<Problem>): Problem;
     /** Whether the same request may succeed later, or at another node. */
     get isTransient(): boolean;
+    /** Whether the node has not answered, so that the requests of other machines would fail too. */
+    get isSilence(): boolean;
     /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
     get isOversize(): boolean;
     /** Whether the command has arrived before the one that it must follow. */

@@ -1,5 +1,6 @@
 import type { Args, CallOptions, ClientOptions, FollowOptions, PageOptions } from "./options.js";
 import { type QueryOptions, type Token, type WatchOptions } from "./options.js";
+import { type CreateOptions, type DropOptions } from "./options.js";
 import type { Change, Event, Lost, Stream } from "./streams.js";
 /** Calls a machine at any of its nodes or gateways. */
 export declare class Client {
@@ -11,7 +12,14 @@ export declare class Client {
     private readonly closed;
     private readonly dispatcher;
     private readonly calls;
-    private readonly source;
+    private readonly hub;
+    private readonly machines;
+    private readonly starts;
+    /** The URLs of the nodes, with /v1. */
+    private readonly roots;
+    private readonly machine;
+    /** Is aborted when a view is closed. Only a view has it. */
+    private readonly viewClosed?;
     /** Connects to nothing yet. */
     constructor(urls: string | URL | readonly (string | URL)[], options?: ClientOptions);
     /** A new one ends the streams, unless it is of the same user. */
@@ -19,6 +27,11 @@ export declare class Client {
     set token(token: Token | undefined);
     /** The highest log index of a result of `call` or `query`, for `atLeast`. */
     get index(): number;
+    /**
+     * Returns a view: a client of another machine that shares everything with this one. It is cheap,
+     * sends nothing, and need not be closed. Its options are those of the client.
+     */
+    on(machine: string): this;
     /** Runs a command at most once, and resolves to its result, or throws `Refused` or `Unknown`. */
     call<T = any>(name: string, args?: Args, options?: CallOptions): Promise<T>;
     /** Resolves to the result of a query, or throws `Refused`. */
@@ -31,6 +44,15 @@ export declare class Client {
     watch<T = any>(topic?: string, options?: WatchOptions): Stream<Event<T> | Lost>;
     /** Yields the changes of the keys with a prefix. */
     watchKeys<T = any>(prefix?: string, options?: WatchOptions): Stream<Change<T> | Lost>;
-    /** Ends all calls and streams. Later calls are refused. */
+    /**
+     * Creates a machine with the script of the machine `like`, and resolves when it takes writes: to
+     * false if that machine existed. It throws `Refused` or `Unknown`.
+     */
+    createMachine(name: string, options: CreateOptions): Promise<boolean>;
+    /** Deletes a machine with its data, and resolves to whether there was one. */
+    dropMachine(name: string, options?: DropOptions): Promise<boolean>;
+    /** Ends all calls and streams, or only the streams of a view. Later calls are refused. */
     close(): Promise<void>;
+    private checkOpen;
+    private stream;
 }

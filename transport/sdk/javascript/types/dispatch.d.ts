@@ -1,32 +1,37 @@
 import { type Answer, Problem } from "./answers.js";
 import type { Limit } from "./limit.js";
+import { type Machine } from "./machines.js";
 import type { Nodes } from "./nodes.js";
 import type { Settings } from "./options.js";
 import { type Call } from "./wire.js";
-/** Sends attempts to the current node. */
+/** Sends attempts to their machines' nodes. */
 export declare class Dispatcher {
     private readonly settings;
     private readonly nodes;
-    index: number;
-    private readonly entrance;
+    /** Those of the client's own machine, and of the others that have commands. */
+    private readonly entrances;
     private readonly lanes;
-    private flights;
-    /** The lanes that wait for one of MAX_FLIGHTS, the first to come first. */
-    private readonly starved;
+    private readonly slots;
     /** The one that was used last is the last. */
     private readonly owners;
     constructor(settings: Settings, nodes: Nodes);
     /** The number of different URLs. */
     get urls(): number;
+    /** Returns the URL of the node for the next request of a machine. */
+    urlOf(machine: Machine): string;
     explain(problem: Problem, since: number): Problem;
     /** Gives a command its place in the order. Later ones wait until end is called for it. */
     begin(call: Call): void;
     /** Records that a call pauses after its token function has failed. wake ends that pause. */
     lacksToken(call: Call, wake: (() => void) | undefined): void;
     end(call: Call): void;
+    /** Leaves the sessions of a machine that may have been replaced. */
+    forget({ name }: Machine): void;
     attempt(call: Call, token: string, limit: Limit): Promise<Answer>;
     /** Lets the cluster drop the last results, after all calls have ended. Else they would expire. */
     close(): Promise<void>;
+    private entranceOf;
+    private leaveOrder;
     /** Adds an attempt to its lane. The user matters for a command that has no place yet. */
     private enter;
     private laneOf;

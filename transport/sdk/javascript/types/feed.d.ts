@@ -1,17 +1,14 @@
 import { Refused } from "./errors.js";
 import type { Hub, Subscription } from "./hub.js";
-import type { Settings } from "./options.js";
 import type { Starting, Starts } from "./starts.js";
 import type { Tokens } from "./tokens.js";
-/** What the streams of a client share. */
+/** What a stream has of its client. */
 export interface Source {
-    readonly settings: Settings & {
-        readonly index: number;
-    };
     readonly hub: Hub;
     readonly tokens: Tokens;
     readonly starts: Starts;
-    readonly closed: AbortSignal;
+    /** The signal of the client, and that of the view if there is one. */
+    readonly closed: readonly AbortSignal[];
 }
 /**
  * Fills a subscription. It connects only while a reader or a command waits, and once for a new

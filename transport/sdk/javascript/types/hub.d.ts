@@ -1,4 +1,5 @@
 import { type ErrorLine, type Problem } from "./answers.js";
+import type { Machine } from "./machines.js";
 import { type Node, type Nodes, type Reading } from "./nodes.js";
 import type { Settings } from "./options.js";
 import { Claim } from "./tabs.js";
@@ -13,6 +14,7 @@ export interface Message extends Partial<ErrorLine> {
 }
 /** A stream and what its reader has yet to take. */
 export declare class Subscription {
+    readonly machine: Machine;
     readonly kind: "follow" | "watch" | "watch_keys";
     readonly name: string;
     readonly args: string | undefined;
@@ -27,25 +29,31 @@ export declare class Subscription {
     refused: string | undefined;
     /** The first entry whose events a watch without a position may have missed. */
     lostFrom: number | undefined;
+    /** The nodes at which it has failed since it was last served. */
+    readonly failedAt: Set<Node>;
     wake: () => void;
     readonly length: number;
     private unread;
     private unreadLength;
     /** The messages before unread, the last one first. */
     private taken;
-    constructor(kind: "follow" | "watch" | "watch_keys", name: string, args: string | undefined, reading: Reading | undefined, after: string | undefined);
+    constructor(machine: Machine, kind: "follow" | "watch" | "watch_keys", name: string, args: string | undefined, reading: Reading | undefined, after: string | undefined);
     get hasUnread(): boolean;
     get isFull(): boolean;
     /** Records a message, whose text has a length. */
     put(message: Message, length: number): void;
     take(): Message | undefined;
     drop(): void;
-    line(token?: string): string;
+    line(token: string | undefined, isNamed: boolean): string;
 }
 /** The streams that share a connection. It is mixed if they have several owners. */
 interface Group {
     /** The newest token, with which the streams of a page go on. */
     token: string;
+    /** That of all members. Undefined: it is named. */
+    machine: Machine | undefined;
+    /** See Hub.merge. */
+    credit: number;
     /** Its node is of version 0.5. */
     readonly isSingle: boolean;
     /** Each with its owner: the user on a page, and the token on a server, where it may be forged. */
@@ -73,6 +81,8 @@ interface Connection {
     /** The positions of the members for which the node may have more at once. */
     readonly behind: Set<number>;
     readonly began: number;
+    /** The number of members that the node has ended. */
+    ended: number;
 }
 /** Connects streams. After a failure it detaches them, and their readers attach them again. */
 export declare class Hub {
@@ -86,6 +96,22 @@ export declare class Hub {
     detach(s: Subscription, problem?: Problem): void;
     /** Returns a group with room. It prefers one of the owner, as quotas count connections. */
     private find;
+    private namingNodes;
+    /** Returns a named group that is about to connect. A new one may take over others. */
+    private findNamed;
+    /**
+     * Moves the streams of some groups, the oldest first, into a new one that has room for another.
+     *
+     * All groups gain the same credit, until one has as much as it has streams. That one moves, with
+     * the newer ones. So a large group moves only after small ones have cost as much. This is
+     * Greedy-Dual of Mathieu and others, "Competitive data-structure dynamization".
+     */
+    private merge;
+    private disband;
+    /** A named group avoids the nodes at which its streams have failed, and then busy ones. */
+    private nodeFor;
+    /** Lets the next attempt of a stream go to another node. */
+    private leave;
     /**
      * Plans a new request for a group that has changed. The old one must answer or fail first, and
      * its slow streams get some time. Otherwise frequent changes would keep the client at a quiet
@@ -95,8 +121,8 @@ export declare class Hub {
     private reconnect;
     private plan;
     private connect;
-    /** Lets the streams of a mixed request connect again at once, each with its own token. */
-    private unmix;
+    /** Marks a node as unable to serve a request, whose streams connect again at once. */
+    private split;
     private request;
     private deliver;
     /** Ends a request that has caught up, if other tabs need the connection, and plans the next. */

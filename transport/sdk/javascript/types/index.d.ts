@@ -1,4 +1,4 @@
 export { Client } from "./client.js";
 export { Refused, TidelockError, Unknown } from "./errors.js";
-export type { Args, CallOptions, ClientOptions, FollowOptions, PageOptions, QueryOptions, ReadLevel, StreamOptions, Token, WatchOptions, } from "./options.js";
+export type { Args, CallOptions, ClientOptions, CreateOptions, DropOptions, FollowOptions, PageOptions, QueryOptions, ReadLevel, StreamOptions, Token, WatchOptions, } from "./options.js";
 export type { Change, Event, Lost, NextOptions, Stream } from "./streams.js";

@@ -1,4 +1,5 @@
 import type { Answer } from "./answers.js";
+import type { Machine } from "./machines.js";
 import type { Session } from "./sessions.js";
 import type { Call } from "./wire.js";
 /** After this time, no call waits for a flight merely to form a batch. */
@@ -37,10 +38,12 @@ export declare class Batch {
     flight(after?: number): Flight | undefined;
 }
 /** Returns the session in which so many new commands with a token would get their tickets. */
-export declare type SessionFor = (token: string, commands: number) => Session | undefined;
+export declare type SessionFor = (machine: Machine, token: string, commands: number) => Session | undefined;
 /** Attempts that can share requests. A lane exists while it has attempts or flights. */
 export declare abstract class Lane {
     readonly name: string;
+    readonly machine: Machine;
+    readonly account: string;
     readonly flights: Set<Flight>;
     /** Its node has no batches. */
     readonly isSingle: boolean;
@@ -49,7 +52,8 @@ export declare abstract class Lane {
     isDue: boolean;
     isDueLate: boolean;
     timer: ReturnType<typeof setTimeout> | undefined;
-    constructor(name: string);
+    /** Its flights count for the account, which is by default the name of its machine. */
+    constructor(name: string, machine: Machine, account?: string);
     abstract get isEmpty(): boolean;
     abstract add(attempt: Attempt): void;
     /** Returns the next flight, if one may begin. */
@@ -65,11 +69,11 @@ export declare class Queue extends Lane {
     add(attempt: Attempt): void;
     take(): Flight | undefined;
 }
-/** Sends each call in a request of its own, to a node of version 0.5. */
+/** Sends each call in a request of its own: to a node of version 0.5, or about a machine. */
 export declare class Singles extends Queue {
     readonly isWaiting: boolean;
     readonly isSingle = true;
-    constructor(name: string, isWaiting: boolean);
+    constructor(name: string, machine: Machine, isWaiting: boolean, account?: string);
     hasSlot(): boolean;
 }
 /** Keeps the waiting commands of a user on a few requests. */

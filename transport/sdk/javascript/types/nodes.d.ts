@@ -1,10 +1,13 @@
 import { Problem } from "./answers.js";
 import { type Reply } from "./http.js";
+import type { Machine } from "./machines.js";
 import type { ClientOptions } from "./options.js";
 import { Search } from "./search.js";
 declare type Fields = Record<string, string>;
 export interface Request {
     method: string;
+    /** The path of the machine below /v1, and the rest. */
+    machine: string;
     path: string;
     body?: string;
     headers: Fields;
@@ -27,6 +30,10 @@ export declare class Node {
         readonly message: string;
         readonly time: number;
     } | undefined;
+    /** It has failed to answer, and has not answered a probe since. */
+    isDown: boolean;
+    private recheckAt;
+    private unnamedUntil;
     private search;
     private oldUntil;
     private unorderedUntil;
@@ -34,6 +41,7 @@ export declare class Node {
     /** It has served a route that version 0.5 lacks. */
     private wasNew;
     private timesHidden;
+    /** url ends with /v1. */
     constructor(url: string, fetcher: ClientOptions["fetch"]);
     /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */
     get isOld(): boolean;
@@ -44,6 +52,12 @@ export declare class Node {
     /** Whether the streams of a request may have their own tokens, as after version 0.6. */
     get mayMix(): boolean;
     markUnmixed(): void;
+    /** Whether the streams of a request may name their machines, as after version 0.6. */
+    get mayName(): boolean;
+    markUnnamed(): void;
+    markDown(): void;
+    /** Probes a node that is down, if that is due. A node refuses the empty batch by itself. */
+    recheck(signal: AbortSignal): Promise<void>;
     /**
      * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
      * the newer routes again and again, from the start: single calls have no order.
@@ -52,22 +66,32 @@ export declare class Node {
     /** Ends the request if this node is quiet, and another answers. */
     private sendOrMove;
     /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
-    transfer<T>({ method, path, body, headers, seconds, firstSeconds }: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
+    transfer<T>({ method, machine, path, body, headers, seconds, firstSeconds }: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
 }
-/** Stays with one node until that fails. */
+/**
+ * Chooses the node for each machine. The client's own machine stays with the current node until
+ * that fails. Other machines are spread over the nodes that are not down. A node that gives no
+ * answer is down for all machines; an error that it reports moves only that machine.
+ */
 export declare class Nodes {
-    current: Node;
+    private readonly closed;
+    private current;
     /** The number of different URLs. */
     readonly urls: number;
-    private readonly all;
-    constructor(urls: readonly string[], fetcher: ClientOptions["fetch"]);
+    readonly all: readonly Node[];
+    constructor(urls: readonly string[], fetcher: ClientOptions["fetch"], closed: AbortSignal);
+    /** Returns the node for the next request of a machine. */
+    of({ isOwn, place }: Machine): Node;
+    /** Returns the nodes that are not down, or else all. It probes those that are down. */
+    usable(): readonly Node[];
     /** Adds to a missing answer a recent mistake at another node, which may be the real cause. */
     explain(problem: Problem, since: number): Problem;
-    /** Goes on to the next node, unless another failure has already done so. */
-    leave(node: Node): void;
+    /** Moves a machine to another node, unless another failure has already done so. */
+    leave(node: Node, machine: Machine, problem: Problem): void;
+    private advance;
 }
-/** Returns the URL below which a machine is served. On a page, url may be relative. */
-export declare function baseUrl(given: unknown, machine: string | undefined): string;
+/** Returns the URL of a node with /v1. On a page, url may be relative. */
+export declare function baseUrl(given: unknown): string;
 /** Returns the name of a function or a machine as a part of a path. */
 export declare const segment: (name: string) => string;
 export declare function checkedName(name: string): string;

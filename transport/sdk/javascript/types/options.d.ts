@@ -27,6 +27,25 @@ export interface CallOptions {
     /** Rejects the call with `Unknown` if it may have been applied, else with the signal's reason. */
     signal?: AbortSignal;
 }
+export interface CreateOptions {
+    /** The machine whose script the new one gets. */
+    like: string;
+    /** Its size limit, in bytes. */
+    maxSize?: number;
+    replicas?: number;
+    /** A repetition with the key of the call that has created the machine resolves to true. */
+    key?: string | number;
+    /** Replaces the client's `timeout`. */
+    timeout?: number;
+    signal?: AbortSignal;
+}
+export interface DropOptions {
+    /** The key of an `Unknown`. With it, a repetition never drops a later machine of the name. */
+    key?: string;
+    /** Replaces the client's `timeout`. */
+    timeout?: number;
+    signal?: AbortSignal;
+}
 export interface QueryOptions {
     read?: ReadLevel;
     /** The seconds by which a `bounded` read may be behind. */

@@ -21,6 +21,8 @@ export declare class Sequence extends Lane {
  */
 export declare class Entrance {
     private readonly enter;
+    /** The commands that have begun and not ended. The Dispatcher counts them. */
+    commands: number;
     private count;
     private readonly starts;
     private arrivals;

@@ -28,7 +28,7 @@ export declare function ofBatch(problem: Problem): Problem;
 export declare const ofOpening: (problem: Problem) => Problem;
 /** What the commands of a client may have done. */
 export declare class Outcomes {
-    /** The keys of the last commands that ended as Unknown, the oldest first. */
+    /** The machines and keys of the last commands that ended as Unknown, the oldest first. */
     private readonly unknownKeys;
     /** A repetition of an Unknown may have been applied before its first attempt. */
     noteKey(call: Call, key: string): void;

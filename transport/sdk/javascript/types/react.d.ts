@@ -24,6 +24,7 @@ export declare type Followed<T> = {
 });
 /**
  * Returns the newest result of a query. It begins again as `loading` when the user, the client, the
- * name or the content of the arguments changes. On a server it is `loading`, and sends nothing.
+ * machine, the name or the content of the arguments changes. On a server it is `loading`, and sends
+ * nothing.
  */
 export declare function useFollow<T = any>(client: Client, name: string, args?: Args, options?: UseFollowOptions): Followed<T>;

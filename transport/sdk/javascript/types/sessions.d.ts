@@ -4,6 +4,7 @@
  */
 export declare const OWN_KEY = "tidelock:";
 export declare const SESSION_KEY: string;
+export declare const DROP_KEY: string;
 /** The place of a command in a session. */
 export interface Ticket {
     readonly session: Session;

@@ -5,11 +5,16 @@ export interface Starting {
     /** Tells it that a command goes ahead, whose events it may miss. */
     giveUp(): void;
 }
+/** The starting watches of a machine. */
 export declare class Starts {
+    private readonly all;
+    private readonly name;
     private count;
     /** Both are in the order of their numbers. */
     private readonly watches;
     private readonly holds;
+    /** While it has watches, it is in all, under the name of its machine. */
+    constructor(all: Map<string, Starts>, name: string);
     isAwaited(watch: Starting): boolean;
     add(watch: Starting): void;
     /** Records that a watch has a position, or has ended. */

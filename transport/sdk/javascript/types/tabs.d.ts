@@ -20,12 +20,10 @@ export declare class Claim {
 }
 /** The claim that the waiting commands of a client share on a page. */
 export declare class WaitClaim {
-    private readonly url;
     private claim;
     private commands;
-    constructor(url: () => string);
     enter(): void;
     leave(): void;
-    /** Returns for how many seconds the next request may wait. With 0 it only asks. */
-    seconds(): number;
+    /** Returns for how many seconds the next request to a URL may wait. With 0 it only asks. */
+    seconds(url: string): number;
 }

@@ -1,15 +1,21 @@
 import type { Answer, Problem } from "./answers.js";
+import type { Machine } from "./machines.js";
 import { type Node, type Reading } from "./nodes.js";
 import type { Sequence } from "./order.js";
 import { Session, type Ticket } from "./sessions.js";
 import { Caller } from "./users.js";
-/** A command, a query, or the wait for a command to be worth sending again. */
+/**
+ * A command, a query, or the wait for a command to be worth sending again. The kind manage is a
+ * request about the machine itself. Its name is the method of HTTP, and its args are the body of a
+ * PUT, or the id for a DELETE.
+ */
 export declare class Call {
-    readonly kind: "command" | "query" | "await";
+    readonly machine: Machine;
+    readonly kind: "command" | "query" | "await" | "manage";
     readonly name: string;
     readonly args: string;
     readonly reading?: Reading | undefined;
-    readonly caller: Caller;
+    caller: Caller;
     key: string | undefined;
     ticket: Ticket | undefined;
     /** That in which a command has its place. */
@@ -26,20 +32,23 @@ export declare class Call {
     /** Why it cannot be sent. A withdrawal then uses up its ticket, or gets its first result. */
     obstacle: Problem | undefined;
     private readonly head;
-    constructor(kind: "command" | "query" | "await", name: string, args: string, reading?: Reading | undefined);
+    constructor(machine: Machine, kind: "command" | "query" | "await" | "manage", name: string, args: string, reading?: Reading | undefined);
+    /** Whether it changes anything, and so may end as Unknown. */
+    get isChange(): boolean;
     /** The seconds that are left of its wait. */
     get wait(): number;
     line(): string;
     /** Records that nobody will ask for its result again. */
     settle(): void;
 }
-/** Sends requests to a node for one user, until a signal is aborted. */
+/** Sends requests to a node for one user and machine, until a signal is aborted. */
 export declare class Exchange {
     readonly node: Node;
+    readonly machine: Machine;
     readonly token: string;
     private readonly attempt;
     private readonly signal;
-    constructor(node: Node, token: string, attempt: number, signal: AbortSignal);
+    constructor(node: Node, machine: Machine, token: string, attempt: number, signal: AbortSignal);
     /** Asks for an ordered session, unless the node is of version 0.6, which refuses that. */
     openSession(replaces: Session | undefined): Promise<Session | Problem>;
     /** Resolves to whether the node has answered. */
@@ -48,5 +57,7 @@ export declare class Exchange {
     batch(calls: readonly Call[], follows: number, deliver: (position: number, answer: Answer) => void): Promise<Problem | undefined>;
     /** Sends a query, or a command with a key, as every version takes it. */
     single(call: Call): Promise<Answer>;
+    /** Creates, finds or drops a machine. */
+    private manage;
     private request;
 }
