@@ -26,6 +26,7 @@ const (
 	OpCancel Op = "cancel" // Node, if that gets replicas again
 	OpPlace  Op = "place"  // Group, Epoch (the current one), Replicas, Leader; Skip
 	OpResize Op = "resize" // as OpPlace, with more or fewer Replicas; needs core.LevelResize
+	OpMove   Op = "move"   // as OpResize, with any Replicas; needs core.LevelParallelMoves
 	OpAccept Op = "accept" // Group, Epoch: it needs no more replicas; needs core.LevelWanted
 
 	OpStall   Op = "stall"   // Group, Epoch, Stalled; needs core.LevelStalledMoves
@@ -66,6 +67,9 @@ type Change struct {
 	// impossible.
 	Skip bool `json:"skip,omitempty"`
 
+	// Small is Group.Small for the move that OpPlace, OpResize or OpMove begins.
+	Small bool `json:"small,omitempty"`
+
 	Stalled bool `json:"stalled,omitempty"`
 	// Strict selects the rules of core.LevelStalledMoves: no creation, repair or resize may choose a
 	// node that was drained meanwhile, and only moves that advance hold up a plan.
@@ -88,7 +92,7 @@ var edits = map[Op]func(d *Directory, c *Change, e *core.Entry) *core.Failure{
 	OpCreate: (*Directory).create, OpFail: (*Directory).fail, OpDrop: (*Directory).drop,
 	OpPlan: (*Directory).plan, OpCancel: (*Directory).cancel, OpPlace: (*Directory).place,
 	OpReport: (*Directory).report, OpAdopt: (*Directory).adopt, OpDeleted: (*Directory).deleted,
-	OpResize: (*Directory).resize, OpStall: (*Directory).stall,
+	OpResize: (*Directory).resize, OpMove: (*Directory).resize, OpStall: (*Directory).stall,
 	OpRelease: (*Directory).releaseLeftover, OpAccept: accept, OpContinue: continueGroup,
 }
 

@@ -19,6 +19,9 @@ const (
 	maxMoves        = 16_384 // of a plan
 	maxFailures     = 64     // that are remembered
 
+	// MaxSmallMoves is the number of Small moves in which a node takes part at a time.
+	MaxSmallMoves = 16
+
 	// MaxGroupID is the highest ID of a group: the largest integer that every JSON decoder
 	// preserves.
 	MaxGroupID core.GroupID = 1<<53 - 1
@@ -43,6 +46,7 @@ type Directory struct {
 
 	groupDigest uint64 // the XOR of the digests of the groups
 	digest      uint64
+	planText    planText
 }
 
 // Node is a member of core.DefaultGroup that has announced itself.
@@ -92,6 +96,10 @@ type Group struct {
 	// Stalled says that the move cannot end now: the group has no leader, or a node that it needs
 	// takes no part. It then holds up no other move.
 	Stalled bool `json:"stalled,omitempty"`
+
+	// Small says that the move copies so little that it runs beside others. It needs
+	// core.LevelParallelMoves, and means nothing without From.
+	Small bool `json:"small,omitempty"`
 
 	Holders []core.NodeID `json:"holders,omitempty"` // may hold a replica and have no Removal
 	Removed []Removal     `json:"removed,omitempty"`

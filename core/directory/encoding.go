@@ -1,8 +1,10 @@
 package directory
 
 import (
+	"bytes"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core/internal/strictjson"
 )
@@ -55,8 +57,45 @@ func (d *Directory) Digest() uint64 { return d.digest }
 
 // sealed computes the digest of a directory that is not shared yet.
 func (d *Directory) sealed() *Directory {
-	d.digest = strictjson.Digest(head{d, len(d.Groups)}) ^ d.groupDigest
+	d.digest = d.headDigest() ^ d.groupDigest
 	return d
+}
+
+// planText is the JSON of a plan. The digest covers it after each change, and encoding a long plan
+// takes much longer than the rest of a change.
+type planText struct {
+	moves []Move
+	json  []byte
+}
+
+// isOf reports whether t is the text of this very list, which is never modified.
+func (t planText) isOf(plan []Move) bool {
+	return len(plan) > 0 && len(t.moves) == len(plan) && &t.moves[0] == &plan[0]
+}
+
+// headDigest returns strictjson.Digest of the head, and updates planText.
+func (d *Directory) headDigest() uint64 {
+	if len(d.Plan) == 0 {
+		d.planText = planText{}
+		return strictjson.Digest(head{d, len(d.Groups)})
+	}
+	if !d.planText.isOf(d.Plan) {
+		d.planText = planText{d.Plan, Encode(d.Plan)}
+	}
+	short := *d
+	short.Plan = d.Plan[:1]
+	before, after, _ := bytes.Cut(Encode(head{&short, len(d.Groups)}), Encode(short.Plan))
+	return strictjson.DigestOfText(before, d.planText.json, after)
+}
+
+// unplan removes the first move of a group, which is at an index, from the plan and its text.
+func (d *Directory) unplan(at int) {
+	rest := slices.Concat(d.Plan[:at], d.Plan[at+1:])
+	if d.planText.isOf(d.Plan) && at < len(rest) { // a comma follows all moves but the last
+		before, after, _ := bytes.Cut(d.planText.json, append(Encode(d.Plan[at]), ','))
+		d.planText = planText{rest, slices.Concat(before, after)}
+	}
+	d.Plan = rest
 }
 
 // Encode returns the JSON of a value of this package.

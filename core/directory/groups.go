@@ -162,6 +162,7 @@ func (d *Directory) report(c *Change, e *core.Entry) *core.Failure {
 	d.release(&g, c.Replicas)
 	g.State, g.Settled, g.Replicas = Ready, g.Epoch, c.Replicas
 	g.Seed, g.Replaces, g.From, g.Cancelled, g.Stalled = nil, 0, nil, false, false
+	g.Small = false
 	if len(g.Replicas) >= g.Wanted {
 		g.Wanted, g.WantedLater = 0, false
 	}

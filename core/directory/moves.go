@@ -82,7 +82,7 @@ func (d *Directory) place(c *Change, e *core.Entry) *core.Failure {
 	isRepair := d.HasLost(g.Replicas)
 	switch {
 	case at >= 0 && (c.Skip || !isRepair):
-		d.Plan = slices.Delete(slices.Clone(d.Plan), at, at+1)
+		d.unplan(at)
 	case c.Skip || !isRepair:
 		return refusal(CodeOutdated, "the plan has no move of machine %s", g.Name)
 	}
@@ -95,7 +95,7 @@ func (d *Directory) place(c *Change, e *core.Entry) *core.Failure {
 	if f := d.checkDrains(c, &g, c.Replicas); f != nil && isRepair {
 		return f
 	}
-	if g.IsMoving() && !isRepair || d.IsBusy(g.ID, g.Replicas, c.Replicas) {
+	if g.IsMoving() && !isRepair || d.MustWait(c) {
 		return refusal(CodePending, "machine %s, or one of the nodes, is in another move", g.Name)
 	}
 	d.begin(g, c, e)
@@ -106,6 +106,7 @@ func (d *Directory) place(c *Change, e *core.Entry) *core.Failure {
 func (d *Directory) begin(g Group, c *Change, e *core.Entry) {
 	g.Epoch, g.Changed, g.From, g.Cancelled, g.Stalled = g.Epoch+1, e.Time, g.Replicas, false, false
 	g.Replicas, g.Leader, g.Holders = c.Replicas, c.Leader, union(g.Holders, c.Replicas...)
+	g.Small = c.Small
 	d.set(g)
 }
 
@@ -124,20 +125,38 @@ func (d *Directory) HasMajority(ids []core.NodeID) bool {
 }
 
 // IsBusy reports whether a node that would gain or lose a replica of a group does so in the move of
-// another group. A move that is Stalled or has no majority does not count.
+// another group. A move that is Small, is Stalled or has no majority does not count.
 func (d *Directory) IsBusy(id core.GroupID, from, to []core.NodeID) bool {
+	return d.mostMoves(id, from, to, false) > 0
+}
+
+// MustWait reports whether the move that a change begins has to wait for other moves. A node takes
+// part in MaxSmallMoves that are Small, and in one other. The group of the change must exist.
+func (d *Directory) MustWait(c *Change) bool {
+	from := d.Group(c.Group).Replicas
+	if c.Small {
+		return d.mostMoves(c.Group, from, c.Replicas, true) >= MaxSmallMoves
+	}
+	return d.IsBusy(c.Group, from, c.Replicas)
+}
+
+// mostMoves returns the highest number of moves of other groups, Small or not, among the nodes that
+// would gain or lose a replica of a group.
+func (d *Directory) mostMoves(id core.GroupID, from, to []core.NodeID, small bool) (most int) {
 	for _, n := range union(from, to...) {
 		if slices.Contains(from, n) == slices.Contains(to, n) || d.lacks(n) {
 			continue
 		}
+		moves := 0
 		for _, g := range d.Groups {
-			if g.From != nil && g.ID != id && d.HasMajority(g.From) && !g.Stalled &&
-				slices.Contains(g.From, n) != slices.Contains(g.Replicas, n) {
-				return true
+			if g.From != nil && g.ID != id && g.Small == small && !g.Stalled &&
+				slices.Contains(g.From, n) != slices.Contains(g.Replicas, n) && d.HasMajority(g.From) {
+				moves++
 			}
 		}
+		most = max(most, moves)
 	}
-	return false
+	return most
 }
 
 // lacks reports whether a node is not in the directory.

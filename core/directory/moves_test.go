@@ -1,8 +1,13 @@
 package directory
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/internal/strictjson"
 )
 
 // stalled has group 10 in a stalled move from node 3 to node 4, and group 20 ready on nodes 1 to 3.
@@ -70,4 +75,71 @@ func TestReleaseNeedsTheCurrentEpochAndANodeWithoutAPlace(t *testing.T) {
 	wantCode(t, d, Change{Op: OpRelease, Group: 10, Epoch: 1, Node: 3}, CodeOutdated)
 	wantCode(t, after(t, d, moveAndBack, placing(10, 1, 1, 2, 4), reportOf(10, 2, 1, 2, 4)), release,
 		CodeOutdated)
+}
+
+// moving returns the change that moves a group from the nodes 1 to 3.
+func moving(id core.GroupID, isSmall bool, to ...core.NodeID) Change {
+	return Change{Op: OpMove, Group: id, Epoch: 1, Replicas: to, Leader: to[0], Small: isSmall}
+}
+
+// crowd has the groups 100 to 119 ready on the nodes 1 to 3.
+func crowd(t *testing.T) *Directory {
+	d := fixture(t)
+	for id := core.GroupID(100); id < 120; id++ {
+		d = after(t, d, creation(id, fmt.Sprint("m", id)), reportOf(id, 1, 1, 2, 3))
+	}
+	return d
+}
+
+func TestNodeIsInOneLargeMoveAndSeveralSmallOnes(t *testing.T) {
+	d := after(t, crowd(t), moving(10, false, 1, 4, 5))
+	wantCode(t, d, moving(119, false, 1, 2, 4), CodePending)
+	for i := range core.GroupID(MaxSmallMoves) {
+		d = after(t, d, moving(100+i, true, 1, 2, 4))
+	}
+	wantCode(t, d, moving(119, true, 1, 2, 5), CodePending)
+	d = after(t, d, reportOf(10, 2, 1, 4, 5), moving(118, false, 1, 2, 4), reportOf(100, 2, 1, 2, 4),
+		moving(119, true, 1, 2, 5))
+	if g := d.Group(100); g.Small {
+		t.Errorf("got %s after its move", Encode(g))
+	}
+}
+
+func TestDigestOfAPlanIsThatOfItsJSON(t *testing.T) {
+	plan := Change{Op: OpPlan}
+	for _, id := range []core.GroupID{100, 101, 10, 100, 102, 103, 104} {
+		plan.Moves = append(plan.Moves, Move{id, 3, 4, 1})
+	}
+	skip := func(id core.GroupID) Change {
+		return Change{Op: OpPlace, Group: id, Epoch: 1, Skip: true}
+	}
+	d := crowd(t)
+	for _, c := range []Change{
+		plan, skip(10), {Op: OpDown, Node: 5, Down: true}, skip(104), skip(100),
+		{Op: OpDrop, Group: 102}, skip(100), skip(101), skip(103),
+	} {
+		d = after(t, d, c)
+		if want := strictjson.Digest(head{d, len(d.Groups)}) ^ d.groupDigest; d.Digest() != want {
+			t.Errorf("after %s: got %x, want %x", Encode(c), d.Digest(), want)
+		}
+	}
+}
+
+func TestSetChecksItsNodes(t *testing.T) {
+	for fields, want := range map[string]string{
+		`"set","name":"a","nodes":[6,4,5]`:          "<nil>",
+		`"set","name":"a","nodes":[4],"replicas":1`: "<nil>",
+		`"set","name":"a","nodes":[]`:               "odd number",
+		`"set","name":"a","nodes":[4,5]`:            "odd number",
+		`"set","name":"a","nodes":[4,4,5]`:          "different ids",
+		`"set","name":"a","nodes":[0,4,5]`:          "different ids",
+		`"set","name":"a","nodes":[4],"replicas":3`: "as many nodes",
+		`"set","name":"default","nodes":[1,2,3]`:    "every node holds",
+		`"create","name":"a","nodes":[1,2,3]`:       "takes no nodes",
+	} {
+		_, err := DecodeRequest([]byte(`{"verb":` + fields + `}`))
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %s", fields, err, want)
+		}
+	}
 }

@@ -22,8 +22,9 @@ const (
 	// node waits a moment for the list to become empty.
 	Lagging Verb = "lagging"
 
-	// Set (Name; MaxSize, Replicas or both) commits the size limit of a machine, and begins a move
-	// to that number of replicas. It returns the Group, or nothing for core.DefaultMachine.
+	// Set (Name; any of MaxSize, Replicas and Nodes) commits the size limit of a machine, and begins
+	// a move to that number of replicas, or to those nodes. It returns the Group, or nothing for
+	// core.DefaultMachine.
 	Set Verb = "set"
 	// Create (Name, Replicas, MaxSize, Script, File) creates a machine, and returns its Group.
 	Create Verb = "create"
@@ -43,6 +44,9 @@ const (
 	Drain     Verb = "drain"
 	// Cancel (Node, which then gets replicas again; or zero) ends the moves. The reply is empty.
 	Cancel Verb = "cancel"
+	// Relief changes nothing. It returns an object with a list of Move for each full or nearly full
+	// node that moves would free: those of one machine, or else those of Rebalance.
+	Relief Verb = "relief"
 )
 
 // Request is the data of a core.RequestDirectory, in JSON. Replies are in JSON too.
@@ -53,6 +57,10 @@ type Request struct {
 	Node     core.NodeID `json:"node,omitempty"`
 	Plan     bool        `json:"plan,omitempty"`  // only report what would happen
 	Stale    bool        `json:"stale,omitempty"` // answer from this node's copy
+
+	// Nodes are those that Set moves the machine to, in any order. They need
+	// core.LevelParallelMoves.
+	Nodes []core.NodeID `json:"nodes,omitzero"`
 
 	// Wanted and WantedLater are those of Group, for Restore. They need core.LevelWanted.
 	Wanted      int  `json:"wanted_replicas,omitempty"`
@@ -87,12 +95,17 @@ func DecodeRequest(src []byte) (r Request, err error) {
 			return Request{}, err
 		}
 	}
+	if r.Nodes != nil && r.Verb != Set {
+		return Request{}, fmt.Errorf("the verb %.64q takes no nodes", r.Verb)
+	}
 	switch r.Verb {
 	case Set:
 		return r, r.checkSet()
 	case Create, Drop, Restore, Recover:
 		return r, CheckName(r.Name)
 	case List, Survey, Lagging, Upload, Rebalance, Drain, Cancel:
+		return r, nil
+	case Relief:
 		return r, nil
 	}
 	return Request{}, fmt.Errorf("unknown verb %.64q", r.Verb)

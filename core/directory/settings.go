@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,29 +24,45 @@ func CheckMaxSize(bytes int64) error {
 // checkSet checks the name of a Set, and that it sets something.
 func (r *Request) checkSet() error {
 	switch {
-	case r.MaxSize == nil && r.Replicas == 0:
-		return errors.New("nothing to set: want max_size or replicas")
+	case r.MaxSize == nil && r.Replicas == 0 && r.Nodes == nil:
+		return errors.New("nothing to set: want max_size, replicas or nodes")
 	case r.Name != core.DefaultMachine:
-		return CheckName(r.Name)
-	case r.Replicas != 0:
+		return cmp.Or(CheckName(r.Name), r.checkNodes())
+	case r.Replicas != 0 || r.Nodes != nil:
 		return fmt.Errorf("every node holds the machine %s; raft-client cluster add and remove change "+
 			"the nodes", r.Name)
 	}
 	return nil
 }
 
-// resize begins a move that only adds replicas, or only removes some.
+// checkNodes checks Request.Nodes.
+func (r *Request) checkNodes() error {
+	switch n := len(r.Nodes); {
+	case r.Nodes == nil:
+	case n%2 == 0 || n > MaxReplicas:
+		return fmt.Errorf("a machine needs an odd number of nodes from 1 to %d, got %d", MaxReplicas, n)
+	case slices.Contains(r.Nodes, 0) || len(union(r.Nodes)) < n:
+		return fmt.Errorf("the nodes must be different ids above 0, got %v", r.Nodes)
+	case r.Replicas != 0 && r.Replicas != n:
+		return fmt.Errorf("%d replicas need as many nodes, got %v", r.Replicas, r.Nodes)
+	}
+	return nil
+}
+
+// resize begins a move that is not in the plan. With OpResize, it only adds replicas, or only
+// removes some.
 func (d *Directory) resize(c *Change, e *core.Entry) *core.Failure {
 	g, f := d.edited(c.Group, Ready)
 	switch {
 	case f != nil:
 		return f
-	case g.IsMoving() || d.HasLost(g.Replicas) || d.IsBusy(g.ID, g.Replicas, c.Replicas) ||
+	case g.IsMoving() || d.HasLost(g.Replicas) || d.MustWait(c) ||
 		slices.ContainsFunc(d.Plan, func(m Move) bool { return m.Group == g.ID }):
 		return refusal(CodePending, "machine %s, or one of the nodes, is in another move; wait for "+
 			"that, or cancel it", g.Name)
 	case c.Epoch != g.Epoch:
 		return refusal(CodeOutdated, "a placement after epoch %d, at epoch %d", c.Epoch, g.Epoch)
+	case c.Op == OpMove:
 	case len(c.Replicas) == len(g.Replicas) ||
 		len(union(g.Replicas, c.Replicas...)) != max(len(g.Replicas), len(c.Replicas)):
 		return refusal(CodeInvalid, "the replicas %v must only add to %v, or only remove from them",

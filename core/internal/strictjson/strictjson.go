@@ -37,7 +37,14 @@ func Decode(src []byte, v any, maxBytes int) error {
 }
 
 // Digest returns the first 8 bytes of the SHA-256 of Encode(v), big-endian.
-func Digest(v any) uint64 {
-	sum := sha256.Sum256(Encode(v))
-	return binary.BigEndian.Uint64(sum[:])
+func Digest(v any) uint64 { return DigestOfText(Encode(v)) }
+
+// DigestOfText is Digest for the value whose JSON consists of these pieces.
+func DigestOfText(pieces ...[]byte) uint64 {
+	h := sha256.New()
+	for _, p := range pieces {
+		h.Write(p)
+	}
+	var sum [sha256.Size]byte
+	return binary.BigEndian.Uint64(h.Sum(sum[:0]))
 }
