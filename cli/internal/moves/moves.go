@@ -41,9 +41,9 @@ func New(env connect.Env) []*cli.Command {
 	return []*cli.Command{{
 		Name: "rebalance", Usage: "spread the machines evenly over the nodes",
 		Description: "Moves replicas and leaders of machines until they are spread over the zones\n" +
-			"and balanced among the nodes, and waits for the moves. The machines stay available. If\n" +
-			"the command is interrupted, the moves continue; run it again to wait for them. With\n" +
-			"--cancel, --wait is 30s by default.\n\n" +
+			"and the nodes use equal shares of their memory, and waits for the moves. The machines\n" +
+			"stay available. If the command is interrupted, the moves continue; run it again to wait\n" +
+			"for them. With --cancel, --wait is 30s by default.\n\n" +
 			"  raft-client cluster rebalance --plan\n" +
 			"  raft-client cluster rebalance\n" +
 			"  raft-client cluster rebalance --cancel",

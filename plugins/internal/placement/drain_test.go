@@ -98,7 +98,7 @@ func TestFullNodeIsReplacedByAnEmptyOneOfItsSize(t *testing.T) {
 		"about equal":     {[]Offer{empty(930, 1)}, moved},
 		"smaller":         {[]Offer{empty(929, 1)}, refused},
 		"a large default": {[]Offer{holding(31)}, refused},
-		"two equal ones":  {[]Offer{empty(960, 1), empty(960, 1)}, "[4 5 4] <nil>"},
+		"two equal ones":  {[]Offer{empty(960, 1), empty(960, 1)}, "[4 5 5] <nil>"},
 	} {
 		if got := drainInAnyOrder(t, sizes, c.further...); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
@@ -147,11 +147,11 @@ func TestMoveIsCheckedLikeItsDrain(t *testing.T) {
 		ID: 4, State: directory.Ready, Epoch: 1, Replicas: []core.NodeID{4}, Leader: 4,
 	})
 	f.Needs[4] = Need{Memory: 2000}
-	if err := CheckMove(d, f, m); err != nil {
+	if err := NewStarts(d, f).Check(d, m); err != nil {
 		t.Errorf("beside a machine of the drain, and a tiny new one: %v", err)
 	}
 	f.Needs[4] = Need{Memory: 10 * mib}
-	if err := CheckMove(d, f, m); !strings.Contains(fmt.Sprint(err), "stop growing") {
+	if err := NewStarts(d, f).Check(d, m); !strings.Contains(fmt.Sprint(err), "stop growing") {
 		t.Errorf("beside a new machine: got %v, want the figures", err)
 	}
 }

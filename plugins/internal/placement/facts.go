@@ -31,6 +31,9 @@ type Offer struct {
 	// Held is what each of its replicas takes of these figures, also that of core.DefaultGroup. Nodes
 	// of earlier versions send none, and are filled as if they had no machines.
 	Held map[core.GroupID]Share `json:"held,omitempty"`
+	// StatesMemory is set if Held lacks negligible replicas. It is the Weighed memory of all replicas
+	// but that of core.DefaultGroup.
+	StatesMemory int64 `json:"states_memory,omitempty"`
 	// GrowthBytes is the part of RoomBytes without which its largest machine cannot grow.
 	GrowthBytes int64 `json:"growth_bytes,omitempty"`
 }

@@ -27,8 +27,7 @@ func Rebalance(d *directory.Directory, f Facts) []directory.Move {
 		for l.separate(g) {
 		}
 	}
-	for l.even() {
-	}
+	l.even()
 	for _, g := range l.groups {
 		if n := bestLeader(g.on, g.need); n.lack(g.need) < g.leader.lack(g.need) {
 			g.lead(n)
@@ -71,16 +70,6 @@ func Drain(d *directory.Directory, f Facts, id core.NodeID) ([]directory.Move, e
 			"the replacement of a removed node", id, unmovable)
 	}
 	return moves, nil
-}
-
-// CheckMove fails, with the figures, if the target of a planned move has no room for it any more.
-// The other planned moves do not count: each is checked when it begins.
-func CheckMove(d *directory.Directory, f Facts, m directory.Move) error {
-	l := newLayout(d, f)
-	if from := l.node(m.From); from != nil && from.Draining {
-		l.findSuccessors(d, from)
-	}
-	return l.node(m.To).checkRoom(f.Needs[m.Group])
 }
 
 // largestFirst is the order of a drain. What fits a node depends on what it got before, so the
@@ -135,7 +124,7 @@ func (l *layout) redirect(d *directory.Directory, g *group, drained *node) bool 
 	var from, to *node
 	if left >= 0 { // else the move only adds replicas
 		from = l.node(g.From[left])
-		to = l.best(append(slices.Clone(g.on), from), g.on[at], g.need)
+		to = l.best(append(slices.Clone(g.on), from), g.on[at], g.need, l.among(g.From)...)
 	}
 	if g.on[at] != drained && to == nil {
 		return false
@@ -185,7 +174,9 @@ func (l *layout) obstacles(g *group) string {
 // move replaces a replica, and the leader if that was it.
 func (g *group) move(from, to *node) {
 	g.on[slices.Index(g.on, from)] = to
-	from.replicas, to.replicas = from.replicas-1, to.replicas+1
+	from.count(g.need, -1)
+	from.leaving += g.need.Memory
+	to.count(g.need, 1)
 	to.add(g.need)
 	if g.leader == from {
 		g.lead(bestLeader(g.on, g.need))
@@ -198,10 +189,12 @@ func (g *group) lead(n *node) {
 }
 
 // suits reports whether a node can take a replica from another without a loss of libraries,
-// services or space.
+// services or space. A node may become short of memory to relieve one that is shorter.
 func (g *group) suits(to, from *node) bool {
 	_, lacks := to.missing(g.need)
-	return !lacks && to.fits(g.need) && !to.isShort(g.need) && to.lack(g.need) <= from.lack(g.need)
+	relieves := from.isShortOfMemory(0) && to.usedShare(g.need.Memory) < from.usedShare(0)
+	return !lacks && to.fits(g.need) && to.lack(g.need) <= from.lack(g.need) &&
+		!to.isShortOfSpace(g.need) && (relieves || !to.isShortOfMemory(g.need.Memory))
 }
 
 // separate moves one replica of a group to a zone with fewer of them, and reports whether it could.
@@ -212,26 +205,6 @@ func (l *layout) separate(g *group) bool {
 			neighbours(to, g.on, from) < neighbours(from, g.on, nil) {
 			g.move(from, to)
 			return true
-		}
-	}
-	return false
-}
-
-// even moves one replica to a node with at least two fewer, and reports whether it could.
-func (l *layout) even() bool {
-	nodes := fullestFirst(l.nodes)
-	for _, from := range nodes {
-		for _, to := range slices.Backward(nodes) {
-			if from.Down || !to.canTake(Need{}) || from.replicas-to.replicas < 2 {
-				continue
-			}
-			for _, g := range l.groups {
-				if slices.Contains(g.on, from) && !slices.Contains(g.on, to) && g.suits(to, from) &&
-					neighbours(to, g.on, from) <= neighbours(from, g.on, nil) {
-					g.move(from, to)
-					return true
-				}
-			}
 		}
 	}
 	return false
@@ -273,12 +246,6 @@ func pass(from *node, led map[*node][]*group) bool {
 		}
 	}
 	return false
-}
-
-func fullestFirst(nodes []*node) []*node {
-	nodes = slices.Clone(nodes)
-	slices.SortStableFunc(nodes, func(a, b *node) int { return b.replicas - a.replicas })
-	return nodes
 }
 
 // moves returns the difference between the directory and the layout.

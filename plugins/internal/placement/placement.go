@@ -1,7 +1,7 @@
 // Package placement decides on which nodes the replicas and the leaders of machines are to be. Its
 // functions are pure. Their aims are, in this order: nodes with the services that a machine calls,
 // nodes with space and memory to spare, the replicas of a machine in different zones, nodes
-// that have answered, even numbers of replicas, even numbers of leaders, and few moves.
+// that have answered, even loads (load.go), even numbers of leaders, and few moves.
 //
 // A node gets no replica while it is down, is drained, lacks the room or a library for it, or has
 // directory.MaxNodeReplicas. room.go says what room is. A node without a zone shares its zone with
@@ -29,6 +29,8 @@ type node struct {
 	Offer             // less the replicas that it is to get
 	hasAnswered       bool
 	replicas, leaders int
+	weight, size      int64 // of its load; see load.go
+	leaving           int64 // the memory of the replicas that this placement takes from it
 
 	tenants     tenants
 	expected    Share // what the replicas that it is to get have changed in Offer
@@ -65,6 +67,7 @@ func newLayout(d *directory.Directory, f Facts) *layout {
 			l.groups = append(l.groups, g)
 		}
 	}
+	l.completeLoads()
 	l.expectUnplaced(d, f)
 	return l
 }
@@ -72,23 +75,23 @@ func newLayout(d *directory.Directory, f Facts) *layout {
 // assign replaces the placement of a group by one from the directory.
 func (l *layout) assign(g *group, from *directory.Group) {
 	g.count(-1)
-	g.Group, g.on, g.leader = from, nil, l.node(from.Leader)
-	for _, id := range from.Replicas {
-		if n := l.node(id); n != nil {
-			g.on = append(g.on, n)
-		}
-	}
+	g.Group, g.on, g.leader = from, l.among(from.Replicas), l.node(from.Leader)
 	g.count(1)
 }
 
 // count adds the replicas and the leader of a group to the numbers of their nodes, so many times.
 func (g *group) count(times int) {
 	for _, n := range g.on {
-		n.replicas += times
+		n.count(g.need, times)
 	}
 	if g.leader != nil {
 		g.leader.leaders += times
 	}
+}
+
+// count adds a replica to the number and the load of a node, so many times.
+func (n *node) count(need Need, times int) {
+	n.replicas, n.weight = n.replicas+times, n.weight+int64(times)*need.weight()
 }
 
 // turnedBack returns a group as it is once its move has returned to where it began.
@@ -109,6 +112,27 @@ func (l *layout) node(id core.NodeID) *node {
 	return nil
 }
 
+// among returns those of some nodes that are members.
+func (l *layout) among(ids []core.NodeID) []*node {
+	nodes := make([]*node, 0, len(ids))
+	for _, id := range ids {
+		if n := l.node(id); n != nil {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// removals returns the nodes that cannot join a group until they have deleted their replica.
+func (l *layout) removals(g *directory.Group) (nodes []*node) {
+	for _, r := range g.Removed {
+		if n := l.node(r.Node); n != nil {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
 // canTake reports whether a node may get another replica.
 func (n *node) canTake(need Need) bool {
 	_, lacks := n.missing(need)
@@ -126,17 +150,18 @@ func neighbours(n *node, among []*node, except *node) (count int) {
 }
 
 // best returns the best node for one more replica in addition to others, from which except is
-// leaving; nil: none.
-func (l *layout) best(others []*node, except *node, need Need) (best *node) {
+// leaving; nil: none. It is not among barred.
+func (l *layout) best(others []*node, except *node, need Need, barred ...*node) (best *node) {
 	for _, n := range l.nodes {
-		if !n.canTake(need) || slices.Contains(others, n) {
+		if !n.canTake(need) || slices.Contains(others, n) || slices.Contains(barred, n) {
 			continue
 		}
 		if best == nil || cmp.Or(n.lack(need)-best.lack(need),
 			rank(n.crowds(need))-rank(best.crowds(need)),
 			rank(n.isShort(need))-rank(best.isShort(need)),
 			neighbours(n, others, except)-neighbours(best, others, except),
-			rank(best.hasAnswered)-rank(n.hasAnswered), n.replicas-best.replicas) < 0 {
+			rank(best.hasAnswered)-rank(n.hasAnswered),
+			cmp.Compare(n.load(need.weight()), best.load(need.weight()))) < 0 {
 			best = n
 		}
 	}
@@ -161,7 +186,7 @@ func New(
 	}
 	l := newLayout(d, f)
 	l.expect(d.Plan)
-	return l.fill(nil, replicas, 0, need)
+	return l.fill(new(directory.Group), nil, replicas, need)
 }
 
 func checkReplicas(n int) error {
@@ -172,38 +197,15 @@ func checkReplicas(n int) error {
 	return nil
 }
 
-// Repair returns the nodes and the leader for a group with replicas on nodes that were removed.
-func Repair(
-	d *directory.Directory, f Facts, g *directory.Group,
-) ([]core.NodeID, core.NodeID, error) {
-	l, need := newLayout(d, f), f.Needs[g.ID]
-	need.IsRebuilt = true
-	return l.fill(l.keep(g), len(g.Replicas), g.Leader, need)
-}
-
-// keep returns the nodes of a group that are members, and excludes those that cannot join it.
-func (l *layout) keep(g *directory.Group) (stay []*node) {
-	for _, id := range g.Replicas {
-		if n := l.node(id); n != nil {
-			stay = append(stay, n)
-		}
-	}
-	for _, r := range g.Removed {
-		if n := l.node(r.Node); n != nil {
-			n.Draining = true // until it has deleted its replica
-		}
-	}
-	return stay
-}
-
-// fill adds nodes until there are enough. It keeps the leader if that is among them.
+// fill adds nodes to on until a group has enough. It keeps the leader if that is among them.
 func (l *layout) fill(
-	on []*node, want int, leader core.NodeID, need Need,
+	g *directory.Group, on []*node, want int, need Need,
 ) ([]core.NodeID, core.NodeID, error) {
+	leader, barred := g.Leader, l.removals(g)
 	for len(on) < want {
-		n := l.best(on, nil, need)
+		n := l.best(on, nil, need, barred...)
 		if n == nil {
-			return nil, 0, l.shortage(on, want, need)
+			return nil, 0, l.shortage(on, barred, want, need)
 		}
 		on = append(on, n)
 	}
@@ -218,13 +220,13 @@ func (l *layout) fill(
 	return ids, leader, nil
 }
 
-// shortage returns why no node besides on can take a replica.
-func (l *layout) shortage(on []*node, want int, need Need) error {
+// shortage returns why no node besides on and barred can take a replica.
+func (l *layout) shortage(on, barred []*node, want int, need Need) error {
 	var full []*node
 	var clauses string
 	for _, n := range l.nodes {
 		switch library, lacks := n.missing(need); {
-		case !n.canTake(Need{}) || slices.Contains(on, n):
+		case !n.canTake(Need{}) || slices.Contains(on, n) || slices.Contains(barred, n):
 		case lacks:
 			clauses += fmt.Sprintf(", besides node %d, which is %s", n.ID, without(library))
 		default:

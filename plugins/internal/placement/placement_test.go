@@ -142,7 +142,7 @@ func TestDrainEmptiesANodeOrSaysWhyNot(t *testing.T) {
 func TestRepairReplacesARemovedNodeInItsZone(t *testing.T) {
 	d := cluster(t, "abcba", 1)
 	d.Nodes = d.Nodes[1:]
-	on, leader, err := Repair(d, Facts{}, d.Groups[0])
+	on, leader, err := NewStarts(d, Facts{}).Repair(d.Groups[0])
 	if want := []core.NodeID{2, 3, 5}; !slices.Equal(on, want) || !slices.Contains(on, leader) {
 		t.Errorf("got %v led by %d, %v; want %v", on, leader, err, want)
 	}

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -38,6 +39,12 @@ const (
 	// maxExplained is the number of nodes whose figures an error states.
 	maxExplained = 3
 )
+
+// IsNegligible reports whether a replica with so much memory need not be among the facts that
+// place another machine on a node with this limit, which may be zero.
+func IsNegligible(memory, limit int64) bool {
+	return memory <= cmp.Or(limit/negligibleShare, replicaCost)
+}
 
 // tenants describes the machines of a node whose growth a replica must not stop.
 type tenants struct {
@@ -167,11 +174,26 @@ func (n *node) crowds(need Need) bool {
 	return !guarded.fits(need)
 }
 
-// isShort reports whether a node would have no space for the next snapshot of a replica, which is
-// written beside the old one, or would warn of its memory.
+// isShort reports whether a node would be short of space or memory with a replica.
 func (n *node) isShort(need Need) bool {
-	return n.hasAnswered && n.RoomBytes <= 2*need.Bytes ||
-		n.MemoryLimit > 0 && n.MemoryUsed+need.Memory > capacity.Warning.Of(n.MemoryLimit)
+	return n.isShortOfSpace(need) || n.isShortOfMemory(need.Memory)
+}
+
+// isShortOfSpace reports whether a node would have no space for the next snapshot of a replica,
+// which is written beside the old one.
+func (n *node) isShortOfSpace(need Need) bool {
+	return n.hasAnswered && n.RoomBytes <= 2*need.Bytes
+}
+
+// isShortOfMemory reports whether a node would warn of its memory after this placement, with so
+// many more bytes.
+func (n *node) isShortOfMemory(more int64) bool {
+	return n.MemoryLimit > 0 && n.MemoryUsed-n.leaving+more > capacity.Warning.Of(n.MemoryLimit)
+}
+
+// usedShare returns the fraction of its memory that a node would then use.
+func (n *node) usedShare(more int64) float64 {
+	return float64(n.MemoryUsed-n.leaving+more) / float64(max(n.MemoryLimit, 1))
 }
 
 // reserve adds a replica that a node is to get to its figures, less what it holds of it already.
@@ -219,11 +241,15 @@ func (l *layout) expectUnplaced(d *directory.Directory, f Facts) {
 	}
 }
 
-// expect reserves the replicas of moves that have not begun.
+// expect reserves the replicas of moves that have not begun, and adds them to the loads.
 func (l *layout) expect(plan []directory.Move) {
 	for _, m := range plan {
 		if n := l.node(m.To); n != nil {
 			n.reserve(l.needs[m.Group], Share{})
+			n.weight += l.needs[m.Group].weight()
+		}
+		if n := l.node(m.From); n != nil {
+			n.weight -= l.needs[m.Group].weight()
 		}
 	}
 }

@@ -148,13 +148,13 @@ func TestMovesAvoidNodesWhoseMachinesWouldStop(t *testing.T) {
 		t.Errorf("a rebalance moves %d replicas", moved)
 	}
 	d.Nodes = d.Nodes[1:]
-	if on, _, err := Repair(d, f, d.Groups[0]); !slices.Contains(on, 4) {
+	if on, _, err := NewStarts(d, f).Repair(d.Groups[0]); !slices.Contains(on, 4) {
 		t.Errorf("repair: got %v, %v, want node 4", on, err)
 	}
 	d.Nodes, f.Offers[5] = append(d.Nodes, directory.Node{ID: 5}), holding(0, 0, 200)
 	d.Groups[1].Replicas = []core.NodeID{4, 5}
 	f.Needs[3] = Need{}
-	if on, _, err := Repair(d, f, d.Groups[0]); !slices.Contains(on, 5) {
+	if on, _, err := NewStarts(d, f).Repair(d.Groups[0]); !slices.Contains(on, 5) {
 		t.Errorf("repair: got %v, %v, want node 5, whose machine goes on growing", on, err)
 	}
 }

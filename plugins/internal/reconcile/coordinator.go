@@ -2,7 +2,6 @@ package reconcile
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -10,23 +9,22 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// maxStarts bounds the moves that one Step proposes, or finds behind another that advances.
-const maxStarts = 64
-
 // coordinate does what only the leader of core.DefaultGroup does.
 func (r *Reconciler) coordinate() {
 	s, _ := r.host.Status(core.DefaultGroup)
 	if s.Role != "leader" {
 		clear(r.silent)
 		clear(r.advanced)
+		r.proposed, r.starts = nil, nil
 		return
 	}
 	d := r.directory
 	for _, n := range d.Nodes {
 		r.watch(n, &s)
 	}
+	r.forgetProposals()
 	repairs := 0
-	for _, g := range d.Groups {
+	for _, g := range r.unsettled {
 		switch {
 		case g.State == directory.Creating:
 			r.watchCreation(g)
@@ -128,92 +126,4 @@ func NewGroup(
 		Replicas: on, Leader: leader,
 		Seed: &directory.Seed{Node: seed.ID, Disk: seed.Disk, History: cluster},
 	}, nil
-}
-
-// repair replaces the replicas of a group on nodes that were removed. It returns false if the group
-// has no majority for that.
-func (r *Reconciler) repair(g *directory.Group) bool {
-	d, up := r.directory, 0
-	for _, id := range g.Holders { // after two repairs in a row, From need not have the voters
-		if n, ok := d.Node(id); ok && !n.Down {
-			up++
-		}
-	}
-	if 2*up <= len(g.Replicas) {
-		return false
-	}
-	if !r.hasFacts() {
-		return true
-	}
-	if on, leader, err := placement.Repair(d, r.facts, g); err == nil {
-		r.place(g, on, leader)
-	} else if g.From != nil && !d.HasLost(g.From) { // the move was to that node, and goes back
-		r.place(g, g.From, g.From[0])
-	}
-	return true
-}
-
-// startMoves begins the planned moves whose group and nodes are free.
-func (r *Reconciler) startMoves() {
-	d, seen, starts := r.directory, map[core.GroupID]bool{}, 0
-	for _, m := range d.Plan {
-		g := d.Group(m.Group)
-		if seen[g.ID] || starts == maxStarts {
-			continue
-		}
-		seen[g.ID] = true
-		if g.IsMoving() {
-			continue
-		}
-		on := g.Replicas
-		if m.To != 0 {
-			on = slices.Sorted(slices.Values(append(except(on, []core.NodeID{m.From}), m.To)))
-		}
-		to, _ := d.Node(m.To)
-		_, mustDelete := g.Removal(m.To)
-		switch {
-		case len(on) != len(g.Replicas) || slices.Contains(g.Replicas, m.To) || d.HasLost(on) ||
-			d.HasLost(g.Replicas) || !slices.Contains(on, m.Leader):
-			r.skip(g)
-			starts++
-		case !to.Down && !mustDelete:
-			r.startMove(g, m, on)
-			starts++
-		}
-	}
-}
-
-// startMove begins a planned move to the nodes on, or drops it if its target has no room by now.
-func (r *Reconciler) startMove(g *directory.Group, m directory.Move, on []core.NodeID) {
-	if m.To != 0 {
-		if !r.isDue(task{kind: coordinating}) || !r.isDue(task{kind: coordinating, group: g.ID}) ||
-			r.directory.IsBusy(g.ID, g.Replicas, on) || !r.hasFacts() {
-			return
-		}
-		if err := placement.CheckMove(r.directory, r.facts, m); err != nil {
-			r.config.Log.Warn("dropping a planned move", "machine", g.Name, "to", m.To, "err", err)
-			r.skip(g)
-			return
-		}
-	}
-	r.place(g, on, m.Leader)
-}
-
-// skip drops the first planned move of a group.
-func (r *Reconciler) skip(g *directory.Group) {
-	r.change(task{kind: coordinating, group: g.ID},
-		directory.Change{Op: directory.OpPlace, Group: g.ID, Epoch: g.Epoch, Skip: true})
-}
-
-// place proposes a placement, unless one of its nodes is in another move or has one proposed.
-func (r *Reconciler) place(g *directory.Group, on []core.NodeID, leader core.NodeID) {
-	t := task{kind: coordinating, group: g.ID}
-	if arrivals := except(on, g.Replicas); len(arrivals) > 0 {
-		t = task{kind: coordinating} // one at a time: the directory would refuse most others
-	}
-	if r.isDue(t) && !r.directory.IsBusy(g.ID, g.Replicas, on) {
-		r.change(t, directory.Change{
-			Op: directory.OpPlace, Group: g.ID, Epoch: g.Epoch, Replicas: on, Leader: leader,
-		})
-	}
 }

@@ -20,7 +20,7 @@ func (r *Reconciler) lead(g *directory.Group) {
 	if g.State == directory.Dropped || !r.isDue(t) {
 		return
 	}
-	s, _ := r.host.Status(g.ID)
+	s, _ := r.statusOf(g.ID)
 	switch {
 	case s.Role != "leader" || s.Epoch == 0 || s.Changing:
 	case !r.hasFloor(g):

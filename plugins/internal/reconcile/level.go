@@ -25,7 +25,7 @@ func (r *Reconciler) followLevel() {
 
 // lags reports whether the replica of a group on this node is open, and below the cluster's level.
 func (r *Reconciler) lags(g *directory.Group) bool {
-	s, isOpen := r.host.Status(g.ID)
+	s, isOpen := r.statusOf(g.ID)
 	return isOpen && g.State == directory.Ready && (s.FeatureLevel < r.level || s.Upgrading)
 }
 

@@ -5,7 +5,8 @@
 //	leader.go       for each group that it leads: level, script, floor, members, leadership, report
 //	coordinator.go  while it leads core.DefaultGroup: nodes that are down, moves, failed creations
 //
-// The last also finds the moves that cannot end (stalls.go).
+// The last also begins the moves (starts.go), and finds those that cannot end (stalls.go). Between
+// two sweeps, a Step looks only at the groups that have changed or have something to do.
 //
 // A Reconciler is deterministic, and has no goroutine or clock: nodes and the simulator run the
 // same code. Each step may be repeated, and the directory or the group refuses one that is
@@ -91,6 +92,7 @@ type Reconciler struct {
 	directory *directory.Directory // the newest copy
 	active    []*directory.Group   // in it, those with something to do for this node
 	unfloored []*directory.Group   // in it, those whose replica on this node lacks the floor
+	unsettled []*directory.Group   // in it, those that are being created, move, or have lost a node
 	lagging   []core.GroupID       // those whose replica on this node is below level
 	sweepAt   core.Instant
 	level     core.FeatureLevel // of the cluster, committed; zero: not known yet
@@ -103,7 +105,13 @@ type Reconciler struct {
 	advanced  map[core.GroupID]core.Instant // when each move was last known to advance
 
 	facts    placement.Facts
-	factsEnd core.Instant // from when they are too old
+	factsEnd core.Instant       // from when they are too old
+	starts   *placement.Starts  // for those facts; nil: not made yet
+	proposed []proposal         // placements that the copy does not show yet
+	traffic  []*directory.Group // movingGroups in this Step; nil: not made yet
+
+	edits  []edit           // of the records, which the end of the Step saves
+	status core.GroupStatus // the last that this Step has read
 }
 
 // task identifies an operation; only one per task runs at a time.
@@ -140,7 +148,7 @@ func New(h Host, c Config) *Reconciler {
 
 // Step starts the operations that are due.
 func (r *Reconciler) Step(now core.Instant) {
-	r.now = now
+	r.now, r.status = now, core.GroupStatus{}
 	if !r.host.Directory().IsEnabled() || !r.catchUp() {
 		return
 	}
@@ -151,8 +159,7 @@ func (r *Reconciler) Step(now core.Instant) {
 	r.followLevel()
 	isSweep := now >= r.sweepAt || d.Floor != r.directory.Floor
 	if d != r.directory || isSweep {
-		r.directory = d
-		r.findActive()
+		r.follow(d, isSweep)
 	}
 	r.announce()
 	for _, g := range r.active {
@@ -164,6 +171,7 @@ func (r *Reconciler) Step(now core.Instant) {
 	if isSweep {
 		r.sweep()
 	}
+	r.saveEdits()
 	r.coordinate()
 }
 
@@ -180,10 +188,26 @@ func (r *Reconciler) catchUp() bool {
 	return r.isCurrent
 }
 
-// findActive selects the groups that every Step looks at.
-func (r *Reconciler) findActive() {
-	r.active, r.unfloored = nil, nil
-	for _, g := range r.directory.Groups {
+// follow takes a copy of the directory, and selects the groups that every Step looks at. Unless it
+// is to check all groups, it checks those that have changed or were selected.
+func (r *Reconciler) follow(d *directory.Directory, checksAll bool) {
+	before, groups := r.directory, d.Groups
+	hasSameNodes := slices.Equal(before.Nodes, d.Nodes)
+	if !hasSameNodes || len(d.Plan) > len(before.Plan) {
+		r.starts = nil
+	}
+	if hasSameNodes && !checksAll {
+		groups = changed(before.Groups, d.Groups)
+		for _, g := range slices.Concat(r.active, r.unfloored, r.unsettled) {
+			if d.Group(g.ID) == g {
+				groups = append(groups, g)
+			}
+		}
+		slices.SortFunc(groups, byID)
+		groups = slices.Compact(groups)
+	}
+	r.directory, r.active, r.unfloored, r.unsettled = d, nil, nil, nil
+	for _, g := range groups {
 		_, isRemoved := g.Removal(r.config.Node)
 		holds := slices.Contains(g.Holders, r.config.Node)
 		_, hasRecord := r.recordAt(g.ID)
@@ -192,7 +216,26 @@ func (r *Reconciler) findActive() {
 		} else if holds && !r.hasFloor(g) {
 			r.unfloored = append(r.unfloored, g)
 		}
+		if g.State != directory.Dropped && (g.Settled != g.Epoch || d.HasLost(g.Replicas)) {
+			r.unsettled = append(r.unsettled, g)
+			r.noteMove(before.Group(g.ID), g)
+		}
 	}
+}
+
+// changed returns the groups of a directory that an earlier one lacks. Both share the others.
+func changed(before, now []*directory.Group) (list []*directory.Group) {
+	for _, g := range now {
+		for len(before) > 0 && before[0] != g && before[0].ID <= g.ID {
+			before = before[1:]
+		}
+		if len(before) > 0 && before[0] == g {
+			before = before[1:]
+		} else {
+			list = append(list, g)
+		}
+	}
+	return list
 }
 
 // sweep looks at the groups of all replicas, and forgets what has expired.
@@ -236,6 +279,14 @@ func (r *Reconciler) announce() {
 		r.change(task{kind: announcing},
 			directory.Change{Op: directory.OpAnnounce, Node: c.Node, Zone: c.Zone, Disk: c.Disk})
 	}
+}
+
+// statusOf is Host.Status. The parts of a Step that look at a group in turn share one call.
+func (r *Reconciler) statusOf(g core.GroupID) (core.GroupStatus, bool) {
+	if r.status.Group != g {
+		r.status, _ = r.host.Status(g)
+	}
+	return r.status, r.status.Group == g
 }
 
 // isDue reports whether a task may begin.
@@ -301,7 +352,7 @@ func (r *Reconciler) hasFacts() bool {
 	if t := (task{kind: asking}); r.now >= r.factsEnd && r.isDue(t) {
 		r.tasks[t] = never
 		r.host.AskNodes(func(f placement.Facts) {
-			r.tasks[t], r.facts, r.factsEnd = r.now, f, r.now+factsTime
+			r.tasks[t], r.facts, r.factsEnd, r.starts = r.now, f, r.now+factsTime, nil
 		})
 	}
 	return r.now < r.factsEnd

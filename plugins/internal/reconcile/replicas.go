@@ -19,8 +19,10 @@ type Record struct {
 	Cluster core.HistoryID // the history of the cluster at that time; zero: unknown
 }
 
-func (r *Reconciler) recordAt(g core.GroupID) (int, bool) {
-	return slices.BinarySearchFunc(r.records, g, func(record Record, g core.GroupID) int {
+func (r *Reconciler) recordAt(g core.GroupID) (int, bool) { return findRecord(r.records, g) }
+
+func findRecord(records []Record, g core.GroupID) (int, bool) {
+	return slices.BinarySearchFunc(records, g, func(record Record, g core.GroupID) int {
 		return cmp.Compare(record.Group, g)
 	})
 }
@@ -54,7 +56,7 @@ func (r *Reconciler) tend(g *directory.Group) {
 	case !r.hasData(g.ID):
 		r.create(t, g, hasRecord)
 	default:
-		if _, isOpen := r.host.Status(g.ID); !isOpen {
+		if _, isOpen := r.statusOf(g.ID); !isOpen {
 			r.open(t, r.records[at], nil)
 		}
 	}
@@ -94,10 +96,10 @@ func (r *Reconciler) create(t task, g *directory.Group, hadRecord bool) {
 	var first *core.SnapshotMeta
 	switch s := g.Seed; {
 	case s == nil && r.host.IsStored(g.ID): // only its record was lost
-		if r.save(t, g.ID, &record) {
+		r.save(t, &record, func() {
 			r.config.Log.Info("opening a replica with a new disk id", "machine", g.Name, "group", g.ID)
 			r.open(t, record, r.joining(g))
-		}
+		})
 	case s == nil || s.Node != r.config.Node || s.History != r.host.History():
 		first = r.joining(g)
 	case hadRecord || s.Disk != r.config.Disk:
@@ -108,9 +110,11 @@ func (r *Reconciler) create(t task, g *directory.Group, hadRecord bool) {
 			r.fail(t, g, err.Error())
 		}
 	}
-	if first != nil && r.save(t, g.ID, &record) {
-		r.config.Log.Info("creating a replica", "machine", g.Name, "group", g.ID)
-		r.open(t, record, first)
+	if first != nil {
+		r.save(t, &record, func() {
+			r.config.Log.Info("creating a replica", "machine", g.Name, "group", g.ID)
+			r.open(t, record, first)
+		})
 	}
 }
 
@@ -158,27 +162,53 @@ func (r *Reconciler) open(t task, record Record, first *core.SnapshotMeta) {
 func (r *Reconciler) delete(t task, record Record) {
 	r.tasks[t] = never
 	r.host.Delete(record.Group, func(err error) {
-		if r.ended(t, "delete a replica", err) && r.save(t, record.Group, nil) {
-			r.config.Log.Info("replica deleted", "machine", record.Name, "group", record.Group)
+		if r.ended(t, "delete a replica", err) {
+			r.save(t, nil, func() {
+				r.config.Log.Info("replica deleted", "machine", record.Name, "group", record.Group)
+			})
 		}
 	})
 }
 
-// save replaces the record of a group, or removes it, and reports whether that is durable.
-func (r *Reconciler) save(t task, g core.GroupID, record *Record) bool {
+// edit is a change of the record of the group of a task.
+type edit struct {
+	task   task
+	record *Record // nil: it is removed
+	saved  func()  // called once the change is durable
+}
+
+// save replaces the record of a group, or removes it, at the end of this Step or the next. A node
+// writes all its records at once, so the replicas that come and go together share a write.
+func (r *Reconciler) save(t task, record *Record, saved func()) {
+	r.tasks[t], r.edits = never, append(r.edits, edit{t, record, saved})
+}
+
+// saveEdits makes the changes of save durable, all or none.
+func (r *Reconciler) saveEdits() {
+	edits := r.edits
+	if len(edits) == 0 {
+		return
+	}
 	next := slices.Clone(r.records)
-	at, found := r.recordAt(g)
-	if found {
-		next = slices.Delete(next, at, at+1)
+	for _, e := range edits {
+		at, found := findRecord(next, e.task.group)
+		if found {
+			next = slices.Delete(next, at, at+1)
+		}
+		if e.record != nil {
+			next = slices.Insert(next, at, *e.record)
+		}
 	}
-	if record != nil {
-		next = slices.Insert(next, at, *record)
+	err := r.host.Save(next)
+	r.edits = nil
+	if err == nil {
+		r.records = next
 	}
-	if !r.ended(t, "record the replicas", r.host.Save(next)) {
-		return false
+	for _, e := range edits {
+		if r.ended(e.task, "record the replicas", err) {
+			e.saved()
+		}
 	}
-	r.records = next
-	return true
 }
 
 // ended ends an operation on the disk, and reports whether it has succeeded.

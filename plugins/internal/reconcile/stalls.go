@@ -14,7 +14,7 @@ func (r *Reconciler) watchMoves() {
 			delete(r.advanced, id)
 		}
 	}
-	for _, g := range r.directory.Groups {
+	for _, g := range r.unsettled {
 		if g.IsMoving() {
 			r.watchMove(g)
 		}

@@ -31,7 +31,7 @@ var machines = []Mutant{
 		Test: "TestReplicaReturnsOnlyAfterItsDeletion",
 		Old:  "g.Removal(id); isRemoved {", New: "g.Removal(id); isRemoved && false {",
 		With: &Mutant{
-			File: "plugins/internal/reconcile/coordinator.go",
+			File: "plugins/internal/reconcile/starts.go",
 			Old:  "case !to.Down && !mustDelete:", New: "case !to.Down || mustDelete:",
 		},
 	}, {

@@ -3,6 +3,7 @@ package guard
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -71,6 +72,7 @@ func (g *Guard) locate(r *core.Request, in *intent) {
 // verbs holds the operation of each verb of a directory.Request.
 var verbs = map[directory.Verb]string{
 	directory.List: "status", directory.Survey: "status", directory.Lagging: "status",
+	directory.Relief:    "status",
 	directory.Rebalance: "change", directory.Drain: "change", directory.Cancel: "change",
 	directory.Create: "machines", directory.Drop: "machines", directory.Upload: "machines",
 	directory.Restore: "machines", directory.Recover: "machines", directory.Set: "machines",
@@ -88,7 +90,7 @@ func intentOfDirectory(data []byte) (intent, error) {
 	}
 	in := intent{action: access.Operation(name), note: noteOfDirectory(&r)}
 	in.isListing = r.Verb == directory.List || r.Verb == directory.Survey ||
-		r.Verb == directory.Lagging
+		r.Verb == directory.Lagging || r.Verb == directory.Relief
 	return in, nil
 }
 
@@ -103,6 +105,9 @@ func noteOfDirectory(r *directory.Request) string {
 		}
 		if r.Verb == directory.Set && r.Replicas != 0 {
 			note += fmt.Sprint(" --replicas ", r.Replicas)
+		}
+		if r.Nodes != nil {
+			note += " --nodes " + strings.Trim(string(directory.Encode(r.Nodes)), "[]")
 		}
 		return note
 	case directory.Cancel:

@@ -251,11 +251,12 @@ func TestVerbsOfTheDirectoryHaveRightsAndRecords(t *testing.T) {
 			t.Errorf("got %q, want %q and a refused rollback", got, want)
 		}
 		set := verb(directory.Request{
-			Verb: directory.Set, Name: "shop", MaxSize: new(int64), Replicas: 5,
+			Verb: directory.Set, Name: "shop", MaxSize: new(int64), Replicas: 3,
+			Nodes: []core.NodeID{4, 5, 6},
 		})
 		f.want(users[2], set, "forbidden")
 		f.want(root, set, "ok")
-		if got := f.trail(1)[0]; got != "root: machine set shop --max-size 0 --replicas 5" {
+		if got := f.trail(1)[0]; got != "root: machine set shop --max-size 0 --replicas 3 --nodes 4,5,6" {
 			t.Errorf("got the record %q", got)
 		}
 		f.isCutOff = true

@@ -13,7 +13,7 @@ import (
 const (
 	callReport  = 1 // core.GroupID → seeds.Report
 	callRecover = 2 // handedOver → directory.Recovery
-	callFacts   = 3 // nothing → nodeFacts
+	callFacts   = 3 // a scope, or nothing → nodeFacts
 	callStats   = 4 // see replicas.Set.AnswerReport
 )
 
@@ -34,7 +34,7 @@ func (o *Operations) AnswerCall(
 	case kind == callReport && json.Unmarshal(data, &g) == nil:
 		return directory.Encode(o.recoverer.report(g)), nil
 	case kind == callFacts:
-		return directory.Encode(o.inventory.ownFacts()), nil
+		return o.inventory.answer(data)
 	case kind != callRecover || json.Unmarshal(data, &h) != nil || h.Request.Plan ||
 		h.Request.Verb != directory.Recover:
 		return nil, answer.Refusal(directory.CodeInvalid, "node %d does not support calls of kind %d",

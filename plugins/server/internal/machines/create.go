@@ -40,6 +40,7 @@ type creator struct {
 	scripts   *scriptChecker
 
 	placing chan struct{} // capacity 1; full while a new machine is placed
+	placed  uncommitted
 }
 
 func newCreator(c Config, ed *editor, in *inventory, sc *scriptChecker) *creator {
@@ -69,16 +70,11 @@ func (cr *creator) createMachine(ctx context.Context, a *asked) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	select { // each placement must see the previous one, or all would choose the same nodes
-	case cr.placing <- struct{}{}:
-		defer func() { <-cr.placing }()
-	case <-ctx.Done():
-		return nil, core.ErrBusy
-	}
-	g, err := cr.newGroup(ctx, a, 0)
+	g, err := cr.placeEmpty(ctx, a)
 	if err != nil {
 		return nil, err
 	}
+	defer cr.placed.remove(g.ID)
 	g.Seed.Install, g.Seed.MaxSize = install, maxSize
 	if cr.cluster.Group(core.DefaultGroup).FeatureLevel >= core.LevelStalledMoves {
 		g.Seed.Services = services
@@ -166,9 +162,10 @@ func (cr *creator) commitGroup(ctx context.Context, a *asked, g *directory.Group
 func (cr *creator) newGroup(
 	ctx context.Context, a *asked, seed core.NodeID, avoid ...core.NodeID,
 ) (*directory.Group, error) {
+	placed := cr.placed.list() // first, or a group that is committed meanwhile would be in neither
 	known := cr.cluster.Directory()
 	d, history := new(*known), cr.records.History().ID
-	d.Nodes = slices.Clone(d.Nodes)
+	d.Nodes, d.Groups = slices.Clone(d.Nodes), withGroups(d.Groups, placed)
 	for i, n := range d.Nodes {
 		d.Nodes[i].Down = n.Down || slices.Contains(avoid, n.ID)
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// directoryPoll is the time between two checks of the directory while a request waits for it.
+// directoryPoll is the longest time between two checks of the directory while a request waits.
 const directoryPoll = 10 * time.Millisecond
 
 // editor commits changes of the machine directory.
@@ -41,7 +41,7 @@ func (ed *editor) change(ctx context.Context, a *asked, c directory.Change) erro
 		return guard.DirectoryNeedsUpgrade()
 	case level >= core.LevelStalledMoves:
 		c.Strict = c.Op == directory.OpCreate || c.Op == directory.OpPlan ||
-			c.Op == directory.OpResize
+			c.Op == directory.OpResize || c.Op == directory.OpMove
 	}
 	stamp := access.Stamp{Content: access.OfDirectory, User: a.user, Checked: a.checked}
 	reply, err := new(api.Sender).Do(ctx, ed.node, core.Request{
@@ -88,11 +88,13 @@ func (ed *editor) startHistory(ctx context.Context) error {
 
 // awaitTrue waits until a condition holds, for a limited time, or until ctx ends.
 func awaitTrue(ctx context.Context, limit time.Duration, holds func() bool) {
-	for end := time.Now().Add(limit); !holds() && time.Now().Before(end); {
+	end := time.Now().Add(limit)
+	for pause := directoryPoll / 10; !holds() && time.Now().Before(end); {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(directoryPoll):
+		case <-time.After(pause):
+			pause = min(2*pause, directoryPoll)
 		}
 	}
 }

@@ -33,7 +33,18 @@ const announceTime = 3 * time.Second
 
 // Facts asks the members that are not down what they have, and what their replicas need. The
 // directory must be enabled.
-func (o *Operations) Facts(ctx context.Context) placement.Facts { return o.inventory.facts(ctx) }
+func (o *Operations) Facts(ctx context.Context) placement.Facts {
+	return o.inventory.factsIn(ctx, scope{})
+}
+
+// scope says which replicas the facts of a node have. The zero value is all, and nodes before
+// version 0.7 know no other.
+type scope struct {
+	// Brief leaves out the negligible replicas that stay where they are, apart from the largest and
+	// that of Group. So the facts for placing one machine do not grow with the number of small ones.
+	Brief bool         `json:"brief,omitempty"`
+	Group core.GroupID `json:"group,omitempty"`
+}
 
 // inventory collects the facts for a placement: what the nodes have, and what their replicas need.
 type inventory struct {
@@ -69,8 +80,17 @@ type nodeFacts struct {
 	Needs map[core.GroupID]placement.Need `json:"needs,omitempty"` // of its replicas
 }
 
+// answer answers a callFacts.
+func (in *inventory) answer(data []byte) ([]byte, error) {
+	var s scope
+	if len(data) > 0 && json.Unmarshal(data, &s) != nil {
+		return nil, answer.Refusal(directory.CodeInvalid, "the scope of the facts is not valid")
+	}
+	return directory.Encode(in.ownFacts(s)), nil
+}
+
 // ownFacts returns those of this node.
-func (in *inventory) ownFacts() nodeFacts {
+func (in *inventory) ownFacts(s scope) nodeFacts {
 	f := nodeFacts{Needs: map[core.GroupID]placement.Need{}, Offer: placement.Offer{
 		RoomBytes: in.roomBytes(), Services: slices.Sorted(maps.Keys(in.services)),
 		Libraries: in.libraries, Machines: map[string]access.Machines{},
@@ -86,7 +106,11 @@ func (in *inventory) ownFacts() nodeFacts {
 		}
 	}
 	arrivals := in.seeds.Arrivals() // first, or a state that arrives meanwhile would be in neither
-	for _, r := range in.replicas.Others() {
+	listed := in.replicas.Others()
+	if s.Brief {
+		listed, f.Offer.StatesMemory = in.notable(listed, s.Group, f.Offer.MemoryLimit)
+	}
+	for _, r := range listed {
 		held := in.shareOf(r.ID())
 		f.Offer.Held[r.ID()] = held
 		f.Needs[r.ID()] = placement.Need{
@@ -104,6 +128,34 @@ func (in *inventory) ownFacts() nodeFacts {
 	return f
 }
 
+// notable returns the replicas of brief facts, and placement.Offer.StatesMemory.
+func (in *inventory) notable(
+	all []*replicas.Replica, asked core.GroupID, limit int64,
+) (listed []*replicas.Replica, states int64) {
+	d, isPlanned := in.cluster.Directory(), map[core.GroupID]bool{}
+	for _, m := range d.Plan {
+		isPlanned[m.Group] = m.To != 0 || isPlanned[m.Group]
+	}
+	var largest *replicas.Replica // of those that are left out
+	most := int64(-1)
+	for _, r := range all {
+		g, memory := d.Group(r.ID()), in.replicaMemory(r.ID())
+		isSettled := g != nil && g.State == directory.Ready && !g.IsMoving() && !isPlanned[g.ID]
+		if g != nil && g.State != directory.Dropped {
+			states += placement.Weighed(memory)
+		}
+		if !isSettled || r.ID() == asked || !placement.IsNegligible(memory, limit) {
+			listed = append(listed, r)
+		} else if memory > most {
+			largest, most = r, memory
+		}
+	}
+	if largest != nil {
+		listed = append(listed, largest)
+	}
+	return listed, states
+}
+
 // memoryNeed returns the memory that another node needs for a replica of this one. held is an
 // estimate, which may exceed all that this node uses, or predate the arrival of the state.
 func memoryNeed(r *replicas.Replica, held placement.Share, used int64) int64 {
@@ -118,23 +170,33 @@ func (in *inventory) shareOf(g core.GroupID) placement.Share {
 	return placement.Share{Bytes: in.replicaBytes(g), Memory: in.replicaMemory(g)}
 }
 
-// facts implements Operations.Facts.
+// facts returns the facts for placing a new machine.
 func (in *inventory) facts(ctx context.Context) placement.Facts {
+	return in.factsIn(ctx, scope{Brief: true})
+}
+
+// factsIn asks the members that are not down.
+func (in *inventory) factsIn(ctx context.Context, s scope) placement.Facts {
 	d := in.cluster.Directory()
-	return in.factsOf(ctx, slices.DeleteFunc(memberIDs(in.cluster), func(id core.NodeID) bool {
+	return in.ask(ctx, s, slices.DeleteFunc(memberIDs(in.cluster), func(id core.NodeID) bool {
 		n, _ := d.Node(id)
 		return n.Down
 	}))
 }
 
-// factsOf asks some nodes. A machine needs the space of its largest replica.
+// factsOf is facts for some nodes.
 func (in *inventory) factsOf(ctx context.Context, ids []core.NodeID) placement.Facts {
+	return in.ask(ctx, scope{Brief: true}, ids)
+}
+
+// ask asks some nodes. A machine needs the space of its largest replica.
+func (in *inventory) ask(ctx context.Context, s scope, ids []core.NodeID) placement.Facts {
 	ctx, cancel := context.WithTimeout(ctx, factsTime)
 	defer cancel()
 	answers := make([]*nodeFacts, len(ids))
 	var asking sync.WaitGroup
 	for i, id := range ids {
-		asking.Go(func() { answers[i] = in.askFacts(ctx, id) }) // ends with ctx
+		asking.Go(func() { answers[i] = in.askFacts(ctx, s, id) }) // ends with ctx
 	}
 	asking.Wait()
 	f := placement.Facts{
@@ -166,9 +228,9 @@ func (in *inventory) factsOf(ctx context.Context, ids []core.NodeID) placement.F
 
 // askFacts returns the facts of a node, or nil if it does not answer. A node of version 0.3 refuses
 // the call. It gets replicas as it did then: as if it had the space, and the services of this node.
-func (in *inventory) askFacts(ctx context.Context, id core.NodeID) *nodeFacts {
+func (in *inventory) askFacts(ctx context.Context, s scope, id core.NodeID) *nodeFacts {
 	f := new(nodeFacts)
-	data, err := in.relay.Call(ctx, id, callFacts, nil)
+	data, err := in.relay.Call(ctx, id, callFacts, directory.Encode(s))
 	if _, isRefused := errors.AsType[*core.Failure](err); isRefused {
 		f.Offer.RoomBytes, f.Offer.Services = math.MaxInt64, slices.Sorted(maps.Keys(in.services))
 	} else if err != nil || json.Unmarshal(data, f) != nil {
@@ -177,10 +239,15 @@ func (in *inventory) askFacts(ctx context.Context, id core.NodeID) *nodeFacts {
 	return f
 }
 
-// gather returns the facts for a placement. It waits, for announceTime at most, until the directory
-// has the members that have answered, or all members.
+// gather is gatherIn for placing a new machine.
 func (in *inventory) gather(ctx context.Context, ofAll bool) placement.Facts {
-	f, members := in.facts(ctx), memberIDs(in.cluster)
+	return in.gatherIn(ctx, scope{Brief: true}, ofAll)
+}
+
+// gatherIn returns the facts for a placement. It waits, for announceTime at most, until the
+// directory has the members that have answered, or all members.
+func (in *inventory) gatherIn(ctx context.Context, s scope, ofAll bool) placement.Facts {
+	f, members := in.factsIn(ctx, s), memberIDs(in.cluster)
 	isMissing := func(id core.NodeID) bool {
 		_, isKnown := in.cluster.Directory().Node(id)
 		_, hasAnswered := f.Offers[id]
@@ -192,7 +259,7 @@ func (in *inventory) gather(ctx context.Context, ofAll bool) placement.Facts {
 		_, hasAnswered := f.Offers[id]
 		return ofAll && isKnown && !n.Down && !hasAnswered
 	}) {
-		return in.facts(ctx) // it has started meanwhile
+		return in.factsIn(ctx, s) // it has started meanwhile
 	}
 	return f
 }

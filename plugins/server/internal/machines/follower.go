@@ -28,6 +28,10 @@ import (
 // maxBehindChecks is the number of replicas that one step asks whether they have caught up.
 const maxBehindChecks = 64
 
+// For briskTime after a change of the directory, the reconciler steps every briskPeriod. It learns
+// of elections and promotions only by looking, and a creation or a move waits for several.
+const briskPeriod, briskTime = 10 * time.Millisecond, 500 * time.Millisecond
+
 // FollowerConfig describes the node that follows the directory. All fields but Zone are required.
 type FollowerConfig struct {
 	Node core.NodeID
@@ -90,6 +94,8 @@ func (f *Follower) run(ctx context.Context, r *reconcile.Reconciler) {
 	defer ticker.Stop()
 	began := time.Now()
 	var seen *directory.Directory
+	var seenAt time.Time
+	var soon <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
@@ -97,16 +103,22 @@ func (f *Follower) run(ctx context.Context, r *reconcile.Reconciler) {
 		case <-ticker.C:
 			f.checkBehind()
 			f.storeCommit()
+		case <-soon:
+			soon = nil
+			f.checkBehind()
 		case <-f.posted:
 			for _, event := range f.take() {
 				event()
 			}
 		}
 		if d := f.config.Cluster.Directory(); d != seen {
-			seen = d
+			seen, seenAt = d, time.Now()
 			f.config.Changed()
 		}
 		r.Step(core.Instant(time.Since(began)))
+		if soon == nil && time.Since(seenAt) < briskTime {
+			soon = time.After(briskPeriod)
+		}
 	}
 }
 

@@ -25,12 +25,14 @@ type mover struct {
 	router    func() core.Service
 	editor    *editor
 	inventory *inventory
+
+	placing chan struct{} // capacity 1; full while the move of a machine is checked and committed
 }
 
 func newMover(c Config, ed *editor, in *inventory) *mover {
 	return &mover{
 		cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay, router: c.Router,
-		editor: ed, inventory: in,
+		editor: ed, inventory: in, placing: make(chan struct{}, 1),
 	}
 }
 
@@ -39,8 +41,17 @@ func (mv *mover) rebalance(ctx context.Context, a *asked) (any, error) {
 	if !mv.cluster.Directory().IsEnabled() {
 		return []directory.Move{}, nil
 	}
-	f := mv.inventory.gather(ctx, false)
+	f := mv.inventory.gatherIn(ctx, scope{}, false)
 	return mv.plan(ctx, a, placement.Rebalance(mv.cluster.Directory(), f), 0)
+}
+
+// relief implements directory.Relief.
+func (mv *mover) relief(ctx context.Context, _ *asked) (any, error) {
+	var f placement.Facts
+	if mv.cluster.Directory().IsEnabled() {
+		f = mv.inventory.factsIn(ctx, scope{})
+	}
+	return placement.Relief(mv.cluster.Directory(), f), nil
 }
 
 // drain implements directory.Drain. Below core.LevelDirectory there is no place to record it, and
@@ -65,7 +76,7 @@ func (mv *mover) drain(ctx context.Context, a *asked) (any, error) {
 		}
 		return mv.plan(ctx, a, nil, a.Node)
 	}
-	f := mv.inventory.gather(ctx, false)
+	f := mv.inventory.gatherIn(ctx, scope{}, false)
 	d := mv.cluster.Directory()
 	moves, err := placement.Drain(d, f, a.Node)
 	if err != nil {

@@ -92,6 +92,7 @@ func New(c Config, n *node.Node) *Operations {
 		directory.Set:       mv.setMachine,
 		directory.Rebalance: mv.rebalance,
 		directory.Drain:     mv.drain,
+		directory.Relief:    mv.relief,
 		directory.Cancel:    mv.cancelMoves,
 		directory.Recover:   rc.recoverMachine,
 	}

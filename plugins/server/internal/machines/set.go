@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -33,12 +34,15 @@ func (mv *mover) setMachine(ctx context.Context, a *asked) (any, error) {
 	default:
 		return nil, answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
 	}
-	resize, err := mv.planResize(ctx, g, a.Replicas)
+	move, err := mv.planMove(ctx, g, a)
+	if err == nil && move != nil {
+		_, err = move()
+	}
 	if err == nil && a.MaxSize != nil {
 		err = mv.setMaxSize(ctx, a, g.ID)
 	}
-	if err == nil && resize != nil {
-		err = mv.editor.change(ctx, a, *resize)
+	if err == nil && move != nil {
+		err = mv.begin(ctx, a, move)
 		if f, ok := errors.AsType[*core.Failure](err); ok && a.MaxSize != nil {
 			err = answer.Refusal(f.Code, "the size limit is set, but not the replicas: %s", f.Message)
 		}
@@ -49,32 +53,76 @@ func (mv *mover) setMachine(ctx context.Context, a *asked) (any, error) {
 	return cmp.Or(mv.cluster.Directory().Group(g.ID), g), nil
 }
 
-// planResize returns the change to a number of replicas, or nil if none is needed.
-func (mv *mover) planResize(
-	ctx context.Context, g *directory.Group, replicas int,
-) (*directory.Change, error) {
-	switch isReached := replicas == len(g.Replicas) && !g.Cancelled; {
+// placer returns the change that begins a move, given the directory that this node has by then.
+type placer func() (directory.Change, error)
+
+// begin commits a move. Small ones run side by side, so each has to see the room that the previous
+// one has taken.
+func (mv *mover) begin(ctx context.Context, a *asked, move placer) error {
+	select {
+	case mv.placing <- struct{}{}:
+		defer func() { <-mv.placing }()
+	case <-ctx.Done():
+		return core.ErrBusy
+	}
+	c, err := move()
+	if err != nil {
+		return err
+	}
+	return mv.editor.change(ctx, a, c)
+}
+
+// planMove returns the move to the nodes or the number of replicas of a request, or nil if none is
+// needed.
+func (mv *mover) planMove(ctx context.Context, g *directory.Group, a *asked) (placer, error) {
+	c := directory.Change{Op: directory.OpResize, Group: g.ID, Epoch: g.Epoch}
+	replicas := cmp.Or(len(a.Nodes), a.Replicas)
+	isNew := func(id core.NodeID) bool { return !slices.Contains(g.Replicas, id) }
+	isReached := replicas == len(g.Replicas) && !g.Cancelled && !slices.ContainsFunc(a.Nodes, isNew)
+	switch {
 	case isReached && g.Wanted > replicas:
-		return &directory.Change{Op: directory.OpAccept, Group: g.ID, Epoch: g.Epoch}, nil
+		c.Op = directory.OpAccept
+		return func() (directory.Change, error) { return c, nil }, nil
 	case isReached || replicas == 0:
 		return nil, nil
 	}
-	if err := mv.editor.needLevel(core.LevelResize, "a change of the number of replicas"); err != nil {
+	level, feature := core.LevelResize, "a change of the number of replicas"
+	if a.Nodes != nil {
+		c.Op, level, feature = directory.OpMove, core.LevelParallelMoves, "a move to given nodes"
+	}
+	if err := mv.editor.needLevel(level, feature); err != nil {
 		return nil, err
 	}
-	facts := mv.inventory.gather(ctx, false)
-	d := mv.cluster.Directory()
-	if g.IsMoving() || d.HasLost(g.Replicas) {
-		return nil, answer.Refusal(directory.CodePending,
-			"machine %s is in another move; wait for that, or cancel it", g.Name)
-	}
-	on, leader, err := placement.Resize(d, facts, g, replicas)
-	if err != nil {
-		return nil, mv.inventory.unplaceable(ctx, d, fmt.Errorf("machine %s: %w", g.Name, err))
-	}
-	return &directory.Change{
-		Op: directory.OpResize, Group: g.ID, Epoch: g.Epoch, Replicas: on, Leader: leader,
+	mv.awaitDeletions(ctx, g.ID, a.Nodes)
+	facts := mv.inventory.gatherIn(ctx, scope{Brief: true, Group: g.ID}, false)
+	c.Small = facts.IsSmall(g.ID) && mv.editor.needLevel(core.LevelParallelMoves, feature) == nil
+	return func() (_ directory.Change, err error) {
+		d := mv.cluster.Directory()
+		switch {
+		case g.IsMoving() || d.HasLost(g.Replicas):
+			return c, answer.Refusal(directory.CodePending,
+				"machine %s is in another move; wait for that, or cancel it", g.Name)
+		case a.Nodes != nil:
+			c.Replicas, c.Leader, err = placement.MoveTo(d, facts, g, a.Nodes)
+		default:
+			c.Replicas, c.Leader, err = placement.Resize(d, facts, g, replicas)
+		}
+		if err != nil {
+			err = mv.inventory.unplaceable(ctx, d, fmt.Errorf("machine %s: %w", g.Name, err))
+		}
+		return c, err
 	}, nil
+}
+
+// awaitDeletions waits a moment for nodes that have just left a group, and are to join it again, to
+// delete their replicas. Until then the directory refuses the move.
+func (mv *mover) awaitDeletions(ctx context.Context, id core.GroupID, nodes []core.NodeID) {
+	awaitTrue(ctx, announceTime, func() bool {
+		g := mv.cluster.Directory().Group(id)
+		return g == nil || !slices.ContainsFunc(g.Removed, func(r directory.Removal) bool {
+			return slices.Contains(nodes, r.Node)
+		})
+	})
 }
 
 // setMaxSize commits the size limit of a request in the log of its machine.

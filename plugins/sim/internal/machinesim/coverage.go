@@ -17,6 +17,8 @@ const (
 	droppedInMove counter = "machine dropped in a move"
 	rescued       counter = "machine without a majority"
 	moved         counter = "replica moved"
+	movedSeveral  counter = "several replicas moved at once"
+	sideBySide    counter = "small move beside another"
 	returned      counter = "replica created on a node that had one"
 	turnedBack    counter = "cancelled move turned back"
 	repaired      counter = "group repaired"
@@ -50,7 +52,7 @@ var counters = []counter{
 	created, replaced, givenUp, dropped, droppedInMove, rescued, moved, returned, turnedBack, repaired,
 	adopted, installed, added, removed, destroyed, diskLost, logLost, noMajority, recovered,
 	cutAtRecords, cutAtCreation, cutAtDeletion, cutAtWrite, written, read, relayed, revoked, disabled,
-	askedAfterDrop, askedAfterRevocation,
+	askedAfterDrop, askedAfterRevocation, movedSeveral, sideBySide,
 }
 
 // coverage counts how often each case was reached.

@@ -29,7 +29,8 @@ var operations = []action{
 	{2, func(p *process) { p.create(p.freeName(), p.w.drawSize(), []byte("restored"), 0) }},
 	{1, func(p *process) { p.replace(pick(p.w, p.directory().Groups, isReady)) }},
 	{2, func(p *process) { p.drop(pick(p.w, p.directory().Groups, isLive)) }},
-	{4, func(p *process) { p.plan(0, placement.Rebalance(p.directory(), placement.Facts{})) }},
+	{4, (*process).rebalance},
+	{6, func(p *process) { p.moveTo(pick(p.w, p.directory().Groups, isReady)) }},
 	{4, func(p *process) { p.drain(pick(p.w, p.directory().Nodes, isAnyNode).ID) }},
 	{12, func(p *process) { p.moveAndBack(pick(p.w, p.directory().Groups, isReady)) }},
 	{2, func(p *process) { p.cancel(pick(p.w, p.directory().Nodes, isDraining).ID) }},
@@ -61,7 +62,7 @@ func (p *process) freeName() string {
 // create creates a machine with a script, or from items that this node has.
 func (p *process) create(name string, replicas int, items []byte, replaces core.GroupID) {
 	w := p.w
-	g, err := reconcile.NewGroup(p.directory(), placement.Facts{},
+	g, err := reconcile.NewGroup(p.directory(), w.facts(p.directory()),
 		reconcile.Wanted{Name: name, Replicas: replicas}, p.history.ID, w.Rand.Uint64)
 	if err != nil || name == "" || p.history.ID == 0 {
 		return
@@ -101,8 +102,39 @@ func (p *process) drop(g *directory.Group) {
 	p.change(directory.Change{Op: directory.OpDrop, Group: g.ID})
 }
 
+func (p *process) rebalance() {
+	d := p.directory()
+	moves := placement.Rebalance(d, p.w.facts(d))
+	p.w.checkBalanced(d, moves)
+	p.plan(0, moves)
+}
+
+// moveTo moves a machine to as many random nodes as it has. The operator often cancels that.
+func (p *process) moveTo(g *directory.Group) {
+	d, w := p.directory(), p.w
+	if g == nil || len(g.Replicas) > len(d.Nodes) {
+		return
+	}
+	var ids []core.NodeID
+	for _, i := range w.Rand.Perm(len(d.Nodes))[:len(g.Replicas)] {
+		ids = append(ids, d.Nodes[i].ID)
+	}
+	f := w.facts(d)
+	on, leader, err := placement.MoveTo(d, f, g, ids)
+	if err != nil {
+		return
+	}
+	p.change(directory.Change{
+		Op: directory.OpMove, Group: g.ID, Epoch: g.Epoch, Replicas: on, Leader: leader,
+		Small: f.IsSmall(g.ID), Strict: true,
+	})
+	if w.Chance(w.regret) {
+		p.After(w.Span(0, second), func() { p.cancel(0) })
+	}
+}
+
 func (p *process) drain(id core.NodeID) {
-	moves, err := placement.Drain(p.directory(), placement.Facts{}, id)
+	moves, err := placement.Drain(p.directory(), p.w.facts(p.directory()), id)
 	if err == nil && len(moves) > 0 {
 		p.plan(id, moves)
 	}

@@ -126,8 +126,11 @@ func (a agent) AskLeader(g core.GroupID, done func(core.GroupStatus)) {
 	a.After(a.w.Delay(a.w.Chance(a.w.hesitation)), func() { done(s) })
 }
 
-// AskNodes knows nothing: disks have no size here, and scripts call no services.
-func (a agent) AskNodes(done func(placement.Facts)) { done(placement.Facts{}) }
+// AskNodes answers late, so that the facts may be outdated.
+func (a agent) AskNodes(done func(placement.Facts)) {
+	f := a.w.facts(a.directory())
+	a.After(a.w.Delay(a.w.Chance(a.w.hesitation)), func() { done(f) })
+}
 
 func (a agent) Save(records []reconcile.Record) error {
 	data, err := json.Marshal(records)

@@ -16,8 +16,11 @@ const (
 	ruleEpochs  rule = "epochs"  // The epoch of the committed membership never decreases.
 
 	// truth.go
-	ruleMoves    rule = "moves"    // A node takes part in one planned move at a time.
+	ruleMoves    rule = "moves"    // A node is in one large move at a time, and in few small ones.
 	ruleStrength rule = "strength" // A planned move never leaves a group with fewer voters.
+
+	// facts.go
+	ruleBalanced rule = "balanced" // A rebalance after another moves nothing, although figures vary.
 
 	// clients.go
 	ruleWrites  rule = "writes"  // An acknowledged write is kept, once, until an operator drops it.

@@ -21,6 +21,7 @@ func newScenario(t *testing.T, nodes int) scenario {
 	t.Helper()
 	s := scenario{newWorld(options{
 		seed: *scenarioSeed, nodes: nodes, voters: 3, zones: 1, snapshotEntries: 20, log: logWriter(),
+		isPlain: true,
 	}), t}
 	s.begin()
 	s.check()

@@ -48,6 +48,9 @@ func (w *world) countChange(old, g *directory.Group) {
 	w.countIf(droppedInMove, old.IsMoving() && g.State == directory.Dropped)
 	isSettled := old.IsMoving() && g.State == directory.Ready && !g.IsMoving()
 	w.countIf(moved, isSettled && old.From != nil && !slices.Equal(old.From, g.Replicas))
+	hasLeft := func(id core.NodeID) bool { return !slices.Contains(g.Replicas, id) }
+	kept := slices.DeleteFunc(slices.Clone(old.From), hasLeft)
+	w.countIf(movedSeveral, isSettled && len(old.From) > len(kept)+1)
 	w.countIf(turnedBack, isSettled && !slices.Equal(old.Replicas, g.Replicas))
 	w.countIf(repaired, g.Epoch > old.Epoch && w.truth.HasLost(old.Replicas) && !g.Cancelled)
 	w.countIf(adopted, g.Epoch > old.Epoch && g.IsMoving() && g.From == nil)
@@ -56,16 +59,24 @@ func (w *world) countChange(old, g *directory.Group) {
 // checkMoves checks ruleMoves for a move that has begun since an earlier directory. A move that
 // is stalled or has no majority does not count, because it makes no progress.
 func (w *world) checkMoves(before *directory.Directory, g *directory.Group) {
-	d := w.truth
+	d, beside := w.truth, map[core.NodeID]int{}
+	if g.Small && w.memoryOf(g.ID) > maxSmall {
+		w.Fail(ruleMoves, "group %d of %d bytes has a small move", g.ID, w.memoryOf(g.ID))
+	}
 	for _, other := range d.Groups {
 		old := before.Group(other.ID)
 		if other == g || old == nil || old.Epoch != other.Epoch || !before.HasMajority(other.From) ||
-			!d.HasMajority(other.From) || old.Stalled || other.Stalled {
+			!d.HasMajority(other.From) || old.Stalled || other.Stalled || other.Small != g.Small {
 			continue
 		}
 		for _, n := range d.Nodes {
-			if takesPart(g, n.ID) && takesPart(other, n.ID) {
-				w.Fail(ruleMoves, "node %d is in the moves of groups %d and %d", n.ID, other.ID, g.ID)
+			if !takesPart(g, n.ID) || !takesPart(other, n.ID) {
+				continue
+			}
+			w.count(sideBySide)
+			if beside[n.ID]++; !g.Small || beside[n.ID] >= directory.MaxSmallMoves {
+				w.Fail(ruleMoves, "node %d is in the move of group %d, and in %d like that of group %d",
+					n.ID, g.ID, beside[n.ID], other.ID)
 			}
 		}
 	}
