@@ -55,24 +55,27 @@ func (c Cluster) upgrade(ctx context.Context, arguments []byte) ([]byte, error) 
 	return marshal(out)
 }
 
-// setMachine commits the size limit of a machine, and begins the move to a number of replicas. It
-// does not wait for the move.
+// setMachine commits the size limit of a machine, and begins the move to a number of replicas or
+// to some nodes. It does not wait for the move.
 func (c Cluster) setMachine(arguments []byte) ([]byte, error) {
 	var asked struct {
 		Name     string `json:"name"`
 		MaxSize  *int64 `json:"max_size"`
 		Replicas *int   `json:"replicas"`
+
+		Nodes []core.NodeID `json:"nodes"`
 	}
 	decoder := json.NewDecoder(bytes.NewReader(orEmpty(arguments)))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&asked); err != nil {
-		return nil, Malformed("the arguments must be a JSON object with name, and max_size (bytes), "+
-			"replicas or both: %.200v", err)
+		return nil, Malformed("the arguments must be a JSON object with name, and any of max_size "+
+			"(bytes), replicas and nodes: %.200v", err)
 	}
 	if _, err := decoder.Token(); err != io.EOF {
 		return nil, Malformed("the arguments must be one JSON object")
 	}
 	r := directory.Request{Verb: directory.Set, Name: asked.Name, MaxSize: asked.MaxSize}
+	r.Nodes = asked.Nodes
 	if asked.Replicas != nil {
 		if r.Replicas = *asked.Replicas; r.Replicas == 0 {
 			return nil, Malformed("replicas must be odd and from 1 to %d, got 0", directory.MaxReplicas)

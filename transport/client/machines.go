@@ -354,7 +354,7 @@ func (c *Client) poll(ctx context.Context, check func(*directory.Directory) (boo
 		} else if !errors.Is(err, ErrUnavailable) {
 			return stoppedError{err}
 		}
-		switch end := wait(ctx, pause, c.life.Done()); end {
+		switch end := wait(ctx, pause*slowdown(d), c.life.Done()); end {
 		case errExpired:
 		case nil:
 			return stoppedError{core.ErrClosed}
@@ -362,6 +362,16 @@ func (c *Client) poll(ctx context.Context, check func(*directory.Directory) (boo
 			return stoppedError{end}
 		}
 	}
+}
+
+// slowdown returns the factor of the pause after a directory, which may be nil. Reading a long one
+// then takes no larger share of the processors than reading a short one.
+func slowdown(d *directory.Directory) time.Duration {
+	const groupsPerPause, most = 250, 8
+	if d == nil {
+		return 1
+	}
+	return time.Duration(min(1+len(d.Groups)/groupsPerPause, most))
 }
 
 // contextErrorIn returns the error of a context that err matches, or nil.
@@ -426,7 +436,7 @@ func (t *task) classify() {
 	_ = json.Unmarshal(t.request.Data, &r) // the node reports the error
 	switch {
 	case r.Verb == directory.List, r.Verb == directory.Upload:
-	case r.Verb == directory.Survey, r.Verb == directory.Lagging, r.Plan:
+	case r.Verb == directory.Survey, r.Verb == directory.Lagging, r.Verb == directory.Relief, r.Plan:
 		t.expired = 2 // the node waits for others: an attempt takes four times AttemptTimeout
 	default:
 		t.isChange = true

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -13,10 +14,13 @@ import (
 type MachineSettings struct {
 	MaxSize  *int64 // the size limit in bytes; zero removes it; nil: unchanged
 	Replicas int    // odd; zero: unchanged
+
+	// Nodes are those that the machine moves to, an odd number in any order; nil: unchanged.
+	Nodes *[]core.NodeID
 }
 
-// SetMachine commits the size limit of a machine, and waits until it has the number of replicas. It
-// returns its group, or nil for core.DefaultMachine. It can be repeated.
+// SetMachine commits the size limit of a machine, and waits until it has the number of replicas, or
+// is on the nodes. It returns its group, or nil for core.DefaultMachine. It can be repeated.
 //
 // Errors: those of Machines, ErrUnfinished, and a *core.Failure with CodeNotAsPlanned.
 func (c *Client) SetMachine(
@@ -24,15 +28,20 @@ func (c *Client) SetMachine(
 ) (g *directory.Group, err error) {
 	c, release := c.cluster()
 	defer release()
-	if err := c.needLevel(ctx, min(core.LevelMaxSize, core.LevelResize)); err != nil {
+	r := directory.Request{Verb: directory.Set, Name: name, MaxSize: s.MaxSize, Replicas: s.Replicas}
+	level := min(core.LevelMaxSize, core.LevelResize)
+	if s.Nodes != nil {
+		r.Nodes, level = append([]core.NodeID{}, *s.Nodes...), core.LevelParallelMoves
+		slices.Sort(r.Nodes)
+	}
+	if err := c.needLevel(ctx, level); err != nil {
 		return nil, err
 	}
-	r := directory.Request{Verb: directory.Set, Name: name, MaxSize: s.MaxSize, Replicas: s.Replicas}
 	if name == core.DefaultMachine {
 		_, err := c.ask(ctx, "", r, nil)
 		return nil, err
 	}
-	if _, err := c.ask(ctx, "", r, &g); err != nil || s.Replicas == 0 {
+	if _, err := c.ask(ctx, "", r, &g); err != nil || r.Replicas == 0 && r.Nodes == nil {
 		return g, err
 	}
 	err = c.poll(ctx, func(d *directory.Directory) (bool, error) {
@@ -41,7 +50,8 @@ func (c *Client) SetMachine(
 			return true, failure(CodeNotAsPlanned, "machine %s was dropped in the meantime", name)
 		case now.IsMoving():
 			return false, nil
-		case len(now.Replicas) != s.Replicas:
+		case r.Nodes == nil && len(now.Replicas) != r.Replicas,
+			r.Nodes != nil && !slices.Equal(now.Replicas, r.Nodes):
 			return true, failure(CodeNotAsPlanned, "the move was cancelled or no longer possible: "+
 				"machine %s is on the nodes %v", name, now.Replicas)
 		default:

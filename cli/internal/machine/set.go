@@ -18,15 +18,20 @@ import (
 
 func newSet(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "set", Usage: "change the size limit or the number of replicas", ArgsUsage: "NAME",
+		Name: "set", Usage: "change the size limit, the replicas or their nodes", ArgsUsage: "NAME",
 		Description: "With --max-size, commands fail that would grow the state beyond SIZE. Reads and\n" +
 			"deletions go on, also if the state is larger already. With --replicas, the command adds\n" +
-			"or removes replicas while the machine runs, and waits for that.\n\n" +
+			"or removes replicas while the machine runs, and waits for that. With --nodes, it moves\n" +
+			"the machine to those nodes likewise. A later rebalance may move it again.\n\n" +
 			"  raft-client machine set shop --max-size 512MiB\n" +
 			"  raft-client machine set shop --max-size none\n" +
-			"  raft-client machine set shop --replicas 5",
+			"  raft-client machine set shop --replicas 5\n" +
+			"  raft-client machine set shop --nodes 4,5,6",
 		Flags: append(connect.DirectoryFlags(0), maxSizeFlag("unchanged"), &cli.IntFlag{
 			Name: "replicas", DefaultText: "unchanged", Usage: "odd `NUMBER` of replicas",
+		}, &cli.StringFlag{
+			Name: "nodes", DefaultText: "unchanged",
+			Usage: "move the replicas to the nodes with these `IDS`, such as 4,5,6",
 		}),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
 			name := c.Args().First()
@@ -37,8 +42,11 @@ func newSet(env connect.Env) *cli.Command {
 			return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
 				g, err := to.SetMachine(ctx, name, s)
 				result := settings{Machine: name, MaxSize: s.MaxSize}
-				if err == nil && s.Replicas != 0 {
+				if err == nil && (s.Replicas != 0 || s.Nodes != nil) {
 					result.Replicas = createdOf(ctx, o, to, g).Replicas
+				}
+				if err == nil && s.Nodes != nil {
+					warnOfZones(ctx, o, to, g)
 				}
 				return result, err
 			})
@@ -72,9 +80,9 @@ func parseMaxSize(c *cli.Context) (int64, error) {
 func parseSettings(c *cli.Context, name string) (s client.MachineSettings, err error) {
 	s.Replicas = c.Int("replicas")
 	switch err := directory.CheckName(name); {
-	case !c.IsSet("max-size") && !c.IsSet("replicas"):
-		return s, exit.Usagef("set needs --max-size, --replicas or both")
-	case name == core.DefaultMachine && c.IsSet("replicas"):
+	case !c.IsSet("max-size") && !c.IsSet("replicas") && !c.IsSet("nodes"):
+		return s, exit.Usagef("set needs --max-size, --replicas or --nodes")
+	case name == core.DefaultMachine && (c.IsSet("replicas") || c.IsSet("nodes")):
 		return s, exit.Usagef("every node holds the machine %s; raft-client cluster add and remove "+
 			"change the nodes", name)
 	case name != core.DefaultMachine && err != nil:
@@ -83,6 +91,11 @@ func parseSettings(c *cli.Context, name string) (s client.MachineSettings, err e
 	if c.IsSet("max-size") {
 		s.MaxSize = new(int64)
 		if *s.MaxSize, err = parseMaxSize(c); err != nil {
+			return s, err
+		}
+	}
+	if c.IsSet("nodes") {
+		if s.Nodes, err = parseNodes(c); err != nil {
 			return s, err
 		}
 	}

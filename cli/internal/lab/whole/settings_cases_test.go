@@ -31,6 +31,8 @@ func TestHTTPSetsAMachineAtEveryAddress(t *testing.T) {
 			post(set, `{"name":"shop","max_size":0}`, "200 ")
 			post(shopPath+"/commands/add", long, "200 ")
 			post(set, `{"name":"shop","maxsize":1024}`, "400 ")
+			post(set, `{"name":"shop","nodes":[1,2]}`, "400 ")
+			post(set, `{"name":"shop","nodes":[1,2,9]}`, "node 9 is not a member")
 			post(set, `{"name":"none","replicas":1}`, "not_found")
 			post("/v1/cluster/upgrade", "", `"left":[]`)
 		}
