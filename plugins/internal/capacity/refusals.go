@@ -43,7 +43,7 @@ func diskRefusal(c *Command, r *replica, full *member, want demand) *core.Failur
 		"machine %s (%s) %s: the disk of node %d has %s free, and must keep %s of space for a "+
 			"snapshot and its reserve. The command was not executed. %s", machine, inUnits(r.next.size),
 		what, full.id, inUnits(d.Free), inUnits(d.needs(want.effect, want.size)+want.bytes),
-		advice(machine, r, full, remedy, r.next.size, d.used))}
+		advice(machine, r, remedy, r.next.size, d.used))}
 }
 
 // memoryRefusal explains that a member has no memory for the growth of a machine.
@@ -54,11 +54,11 @@ func memoryRefusal(c *Command, r *replica, full *member) *core.Failure {
 		"machine %s (%s) cannot grow: node %d uses %s of its %s of memory, and must keep the rest for "+
 			"snapshots, requests and garbage. The command was not executed. %s", machine,
 		inUnits(r.footprint()), full.id, inUnits(m.used), inUnits(m.limit),
-		advice(machine, r, full, remedy, r.footprint(), m.used))}
+		advice(machine, r, remedy, r.footprint(), m.used))}
 }
 
 // advice completes a remedy for a machine that takes size of the used bytes of a full member.
-func advice(machine string, r *replica, full *member, remedy string, size, used int64) string {
+func advice(machine string, r *replica, remedy string, size, used int64) string {
 	if r.kept() >= max(minNamedKept, size/4) {
 		remedy = fmt.Sprintf("Results kept for idempotency keys and sessions take %s; no deletion "+
 			"frees them, but they expire after an hour. %s", inUnits(r.kept()), remedy)
@@ -66,8 +66,8 @@ func advice(machine string, r *replica, full *member, remedy string, size, used 
 	if machine == core.DefaultMachine || size < used/4 {
 		return remedy + ", or drop or move another machine: raft-client cluster why"
 	}
-	return remedy + fmt.Sprintf("; or add a node and move the machine: raft-client cluster drain %d; "+
-		"or drop it: raft-client machine drop %s", full.id, quote.Shell(machine))
+	return remedy + fmt.Sprintf("; or move a machine: raft-client cluster why; "+
+		"or drop this one: raft-client machine drop %s", quote.Shell(machine))
 }
 
 // briefDiskRefusal is the refusal of a bound, which takes room in the log even if the call deletes.

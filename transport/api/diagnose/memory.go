@@ -12,16 +12,17 @@ var causeMemoryLow = declareCause(cause{
 })
 
 // memoryLow detects a node that uses more than half of its memory, or more than GOMEMLIMIT.
-func memoryLow(_ *View, r *Replica) *Finding {
+func memoryLow(v *View, r *Replica) *Finding {
 	m := r.Node.Status.Memory
 	var f Finding
 	switch {
 	case m == nil:
 		return nil
-	case m.LimitBytes > 0 && m.UsedBytes > m.LimitBytes/2:
+	case isMemoryLow(m):
 		f = r.finding(Warning, causeMemoryLow, "the memory of node %d is almost full: from about 60%% "+
 			"on, it has no room for growth", r.ID)
 		sawMemory(&f, m)
+		v.adviseRelief(&f, r.ID)
 		f.advise(look("raft-client machine list"), addMemory(r.ID))
 	case m.SoftLimitBytes > 0 && m.UsedBytes > m.SoftLimitBytes:
 		f = r.finding(Warning, causeMemoryLow, "node %d uses more memory than GOMEMLIMIT: the garbage "+
@@ -33,6 +34,11 @@ func memoryLow(_ *View, r *Replica) *Finding {
 	}
 	f.adviseIf(when(ifChosen, nil, "some keys are no longer needed"), do(actFixScript, "delete them"))
 	return &f
+}
+
+// isMemoryLow reports whether a node uses more than half of its memory. m may be nil.
+func isMemoryLow(m *core.MemoryStatus) bool {
+	return m != nil && m.LimitBytes > 0 && m.UsedBytes > m.LimitBytes/2
 }
 
 var causeNoMemory = declareCause(cause{
@@ -58,6 +64,7 @@ func (v *View) lacksMemory(g *core.GroupStatus) Finding {
 	if at := slices.IndexFunc(nodes.answered(), isFull); at >= 0 {
 		sawMemory(&f, nodes.answered()[at].Node.Status.Memory)
 	}
+	v.adviseRelief(&f, full.ID)
 	f.advise(addMemory(full.ID))
 	hasEvents, hasOnlyKept := adviseOnEvents(&f, g), adviseOnKept(&f, g)
 	if !hasOnlyKept && (!hasEvents || g.Size > g.EventBytes/8) {
@@ -65,8 +72,7 @@ func (v *View) lacksMemory(g *core.GroupStatus) Finding {
 			do(actFixScript, "delete them; writes resume at once"))
 	}
 	if g.Name != "" {
-		f.adviseIf(when(ifChosen, nil, "another node has room, or you have added one"),
-			run("raft-client cluster drain %d", full.ID))
+		v.adviseToMakeRoom(&f, full.ID)
 		f.adviseLoss(when(ifChosen, nil, "the machine is no longer needed"),
 			Loss{Machines: []string{g.Name}}, dropMachine(g.Name))
 	}

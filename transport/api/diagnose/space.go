@@ -90,6 +90,7 @@ func cannotGrow(v *View) []Finding {
 		canDelete = !fitsNoSnapshot(d)
 	}
 	f.explainDisk(full.ID, d)
+	v.adviseRelief(&f, full.ID)
 	f.advise(makeRoom(full.ID, d)...)
 	hasEvents, hasOnlyKept := adviseOnEvents(&f, g), adviseOnKept(&f, g)
 	if canDelete && !hasOnlyKept && (!hasEvents || g.Size > g.EventBytes/8) {
@@ -99,8 +100,7 @@ func cannotGrow(v *View) []Finding {
 		f.saw("with so little, deletions may be refused too, or lack the snapshot that frees their space")
 	}
 	if g.Name != "" {
-		f.adviseIf(when(ifChosen, nil, "another node has room, or you have added one"),
-			run("raft-client cluster drain %d", full.ID))
+		v.adviseToMakeRoom(&f, full.ID)
 		f.adviseLoss(when(ifChosen, nil, "the machine is no longer needed"),
 			Loss{Machines: []string{g.Name}}, dropMachine(g.Name))
 	}
@@ -125,6 +125,7 @@ func stalled(v *View, r *Replica) *Finding {
 	if own := cmp.Or(v.cluster, v).find(r.ID); own != nil && own.Group != nil {
 		node = own.Node.Status
 	}
+	v.adviseRelief(&f, r.ID)
 	if r.Group.Stalled == core.StalledMemory {
 		if node.Memory != nil {
 			sawMemory(&f, node.Memory)

@@ -50,6 +50,7 @@ func (v *View) Survey(ctx context.Context, ask AskFunc) {
 		case <-ctx.Done():
 		}
 	}
+	v.askRelief(at[0], ask)
 }
 
 // surveyOutside asks the nodes that are no members for their replicas, which no census has.

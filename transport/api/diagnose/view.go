@@ -39,6 +39,8 @@ type View struct {
 	outside map[core.NodeID]directory.Holding // of the nodes that answer, and are no members
 	held    map[*Node]directory.Holding       // of those, and of all in Foreign
 
+	relief map[core.NodeID][]directory.Move // the reply to directory.Relief; nil: none
+
 	waiting []*Node // they have no log, and are in Replicas only in the place of a member
 }
 

@@ -1,0 +1,71 @@
+package diagnose
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// askRelief asks a node for the moves that would free the full nodes, if there are any. The node
+// answers by the rules with which it would check those moves.
+func (v *View) askRelief(r *Replica, ask AskFunc) {
+	isFull := func(r *Replica) bool { return isMemoryLow(r.Node.Status.Memory) }
+	isStopped := func(m *machine) bool {
+		return slices.ContainsFunc(m.answered(), func(r *Replica) bool {
+			return r.Group.FullNode != 0 || r.Group.Stalled != ""
+		})
+	}
+	if len(v.machines) == 0 || r.Group.FeatureLevel < core.LevelParallelMoves ||
+		!slices.ContainsFunc(v.answered(), isFull) && !slices.ContainsFunc(v.machines, isStopped) {
+		return
+	}
+	var relief map[core.NodeID][]directory.Move
+	reply, err := ask(r.Node.Endpoint, directory.Encode(directory.Request{Verb: directory.Relief}))
+	if err == nil && json.Unmarshal(reply, &relief) == nil { // else the findings name no move
+		v.relief = relief
+	}
+}
+
+// adviseRelief adds the move that would free a node, if there is one.
+func (v *View) adviseRelief(f *Finding, id core.NodeID) {
+	v = cmp.Or(v.cluster, v)
+	moves := v.relief[id]
+	if len(moves) == 0 {
+		return
+	}
+	g := v.census.Directory.Group(moves[0].Group)
+	if g == nil || slices.ContainsFunc(moves, func(m directory.Move) bool { return m.Group != g.ID }) {
+		f.advise(rebalance()...)
+		return
+	}
+	nodes := slices.Clone(g.Replicas)
+	for _, m := range moves {
+		if at := slices.Index(nodes, m.From); at >= 0 {
+			nodes[at] = m.To
+		}
+	}
+	slices.Sort(nodes)
+	list := strings.ReplaceAll(strings.Trim(fmt.Sprint(nodes), "[]"), " ", ",")
+	step := run("raft-client machine set %s --nodes %s", g.Name, list)
+	if len(nodes) == 1 {
+		step.Command = append(step.Command, "--replicas", "1")
+	}
+	f.advise(step.saying("move machine %s to nodes with room", g.Name))
+}
+
+// adviseToMakeRoom adds the remedy for a full node that no move is known to free.
+func (v *View) adviseToMakeRoom(f *Finding, id core.NodeID) {
+	switch cluster := cmp.Or(v.cluster, v); {
+	case cluster.relief == nil:
+		f.adviseIf(when(ifChosen, nil, "another node has room, or you have added one"),
+			run("raft-client cluster drain %d", id))
+	case len(cluster.relief[id]) == 0:
+		f.adviseIf(when(ifChosen, nil, "you can add a node"), addNode(),
+			askAgain("for the move that frees node "+fmt.Sprint(id)))
+	}
+}
