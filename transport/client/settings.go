@@ -44,7 +44,7 @@ func (c *Client) SetMachine(
 	if _, err := c.ask(ctx, "", r, &g); err != nil || r.Replicas == 0 && r.Nodes == nil {
 		return g, err
 	}
-	err = c.poll(ctx, func(d *directory.Directory) (bool, error) {
+	err = c.pollFor(ctx, name, func(d *directory.Directory) (bool, error) {
 		switch now := d.Group(g.ID); {
 		case now == nil || now.State != directory.Ready:
 			return true, failure(CodeNotAsPlanned, "machine %s was dropped in the meantime", name)

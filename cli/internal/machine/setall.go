@@ -2,10 +2,9 @@ package machine
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -53,8 +52,7 @@ type setter struct {
 	fleet    *fleet.Fleet
 	cluster  *client.Client
 	settings client.MachineSettings
-	moves    bool        // the settings are about the placement
-	hasLevel atomic.Bool // the cluster has accepted the settings for a machine
+	moves    bool // the settings are about the placement
 }
 
 // setAll changes the settings of each machine that matches a pattern. A failure does not stop the
@@ -82,6 +80,10 @@ func setAll(c *cli.Context, o connect.Options, pattern string, s client.MachineS
 			step := fleet.Step{What: "setting", Parallel: parallel, IsOnly: true}
 			f.Run(ctx, step, f.Machines, t.setOne)
 			o.WarnOfServices(ctx, cluster, t.placed())
+			isChanged := func(m *fleet.Machine) bool { return m.State == fleet.Changed }
+			if i := slices.IndexFunc(f.Machines, isChanged); i >= 0 && s.Nodes != nil {
+				warnOfZones(ctx, o, cluster, f.Machines[i].Group) // all have the same nodes
+			}
 			return nil
 		})
 	})
@@ -91,13 +93,13 @@ func (t *setter) setOne(ctx context.Context, m *fleet.Machine, _ connect.Options
 	if m.Err != nil { // it is still being created
 		return nil
 	}
-	g, err := t.request(ctx, m.Name)
+	g, err := t.cluster.SetMachine(ctx, m.Name, t.settings)
 	for idle := 0; isPending(err) && idle < maxIdlePauses; idle++ {
 		if d, err := t.cluster.Machines(ctx); err == nil && d.IsAdvancing() {
 			idle = 0
 		}
 		if err = fleet.Pause(ctx, pendingPause); err == nil {
-			g, err = t.request(ctx, m.Name)
+			g, err = t.cluster.SetMachine(ctx, m.Name, t.settings)
 		}
 	}
 	if errors.Is(err, client.ErrUnfinished) { // the machine is no longer as it was
@@ -118,20 +120,6 @@ func (t *setter) setOne(ctx context.Context, m *fleet.Machine, _ connect.Options
 	m.State, m.Result = fleet.Changed, result
 	m.Text = strings.TrimSpace(strings.TrimPrefix(text.String(), "OK machine="+m.Name))
 	return err
-}
-
-// request sets one machine. SetMachine reads the whole directory, so a size limit is sent without
-// it once the cluster is known to have the feature level.
-func (t *setter) request(ctx context.Context, name string) (*directory.Group, error) {
-	if !t.moves && t.hasLevel.Load() {
-		r := directory.Request{Verb: directory.Set, Name: name, MaxSize: t.settings.MaxSize}
-		return nil, t.fleet.Ask(ctx, r, new(json.RawMessage))
-	}
-	g, err := t.cluster.SetMachine(ctx, name, t.settings)
-	if err == nil {
-		t.hasLevel.Store(true)
-	}
-	return g, err
 }
 
 // placed returns a move for each replica of the machines that were placed.

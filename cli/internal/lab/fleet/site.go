@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/client"
 	"github.com/tidelock-raft/tidelock/transport/tidelock"
 )
@@ -63,8 +64,7 @@ func (s *site) place(name string) error {
 	if err = errors.Join(err, os.Mkdir(dir, 0o700)); err != nil {
 		return err
 	}
-	var config client.Config
-	config.Credentials.Token = s.adminToken
+	config := client.Config{Credentials: &core.Credentials{Token: s.adminToken}}
 	if s.cluster, err = testcluster.New(places, config); err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (s *site) setUp(ctx context.Context) (err error) {
 	}
 	s.adminToken = adminToken
 	config := s.cluster.Config()
-	config.Credentials.Token = adminToken
+	config.Credentials = &core.Credentials{Token: adminToken}
 	if err := s.cluster.Connect(config); err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (s *site) setUp(ctx context.Context) (err error) {
 // dial connects the application.
 func (s *site) dial(ctx context.Context) (*tidelock.Client, error) {
 	config := s.cluster.Config()
-	config.Credentials.Token, config.Timeout = s.appToken, time.Minute
+	config.Credentials, config.Timeout = &core.Credentials{Token: s.appToken}, time.Minute
 	return tidelock.DialConfig(ctx, config)
 }
 
