@@ -22,18 +22,28 @@ func setProcs(flag int, c server.Config) {
 	}
 }
 
-// localNodes counts this node and its peers with a loopback address.
+// localNodes counts the nodes with a loopback address: this node and its peers, or the names of
+// discovery, which include this node.
 func localNodes(c server.Config) int {
-	n := 1
+	peers, names := 0, 0
 	for _, p := range c.Peers {
-		address := cmp.Or(p.Addr, c.Advertise, c.Listen, c.Bind, "localhost")
-		host := address[strings.LastIndex(address, "/")+1:] // without the transport
-		if alone, _, err := net.SplitHostPort(host); err == nil {
-			host = alone
-		}
-		if host == "localhost" || net.ParseIP(host).IsLoopback() {
-			n++
+		if isLoopback(cmp.Or(p.Addr, c.Advertise, c.Listen, c.Bind, "localhost")) {
+			peers++
 		}
 	}
-	return n
+	for _, name := range c.Discovery.Names {
+		if isLoopback(name) {
+			names++
+		}
+	}
+	return max(1+peers, names)
+}
+
+// isLoopback reports whether an address is of this host. The transport and the port are optional.
+func isLoopback(address string) bool {
+	host := address[strings.LastIndex(address, "/")+1:]
+	if alone, _, err := net.SplitHostPort(host); err == nil {
+		host = alone
+	}
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }

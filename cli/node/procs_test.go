@@ -28,3 +28,14 @@ func TestNodesThatShareProcessorsUseOneThread(t *testing.T) {
 		}
 	}
 }
+
+func TestLoopbackNamesOfDiscoveryCountAsLocalNodes(t *testing.T) {
+	for want, names := range map[int][]string{
+		1: {"db.example.org", "10.0.0.2"},
+		3: {"127.0.0.1", "127.0.0.2:9100", "[::1]:9100", "10.0.0.4"},
+	} {
+		if got := localNodes(server.Config{Discovery: server.Discovery{Names: names}}); got != want {
+			t.Errorf("%v: got %d nodes, want %d", names, got, want)
+		}
+	}
+}
