@@ -43,10 +43,11 @@ func ofRestart(id core.NodeID) explanation {
 	}
 }
 
-// ofCopy explains what is true while a restored machine exists.
-func ofCopy(name string) explanation {
+// ofReplacement explains what is true while a node stops, and starts on an empty volume.
+func ofReplacement(id core.NodeID) explanation {
 	return func(f finding) bool {
-		return f.Cause == "calls_paused" && slices.Equal(f.Machines, []string{name})
+		isEmpty := f.Cause == "waiting" || f.Cause == "not_counted"
+		return ofRestart(id)(f) || isEmpty && slices.Equal(f.Nodes, []core.NodeID{id})
 	}
 }
 

@@ -35,6 +35,11 @@ type row struct {
 	took    time.Duration
 	backups int64 // the most bytes
 	nodes   [nodes]usage
+
+	leader    core.NodeID // at the end
+	processor [processes]time.Duration
+	host      hostTime
+	syncs     []time.Duration // at least one
 }
 
 // usage has the samples of a node.
@@ -45,7 +50,11 @@ type usage struct {
 
 // measure returns a row for each part that has ended. The last one lasts until the events are over.
 func (s *soak) measure(ctx context.Context, eventsOver <-chan struct{}) (t table, err error) {
-	var pids [nodes]int
+	s.meter.take() // the start is in no part
+	host, err := readHostTime()
+	if err != nil {
+		return nil, err
+	}
 	began, pause := s.began, max(s.period/samples, minSamplePause)
 	for part := 1; part <= parts; part++ {
 		var r row
@@ -58,16 +67,21 @@ func (s *soak) measure(ctx context.Context, eventsOver <-chan struct{}) (t table
 			if !testcluster.Sleep(ctx, wait) {
 				return t, context.Cause(ctx)
 			}
-			for i := range r.nodes {
-				s.sample(ctx, s.places[i], &pids[i], &r.nodes[i])
+			if err := s.sample(ctx, &r); err != nil {
+				return t, err
 			}
-			r.backups = max(r.backups, bytesIn(filepath.Join(s.dir, "backups")))
 			isOver = time.Now().After(end) && (part < parts || isClosed(eventsOver))
 		}
 		if err := s.load.ask(ctx, "figures", &r); err != nil {
 			return t, err
 		}
+		now, err := readHostTime()
+		if err != nil {
+			return t, err
+		}
 		r.took, began = time.Since(began), time.Now()
+		r.processor, r.host, host = s.meter.take(), now.since(host), now
+		r.leader = s.cluster.View().Leader()
 		t = append(t, r)
 		s.logf("part %d: %s", part, r.summary())
 	}
@@ -83,22 +97,30 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// sample adds the present figures of a node to u, if it runs. If it should, `why` reports it.
-func (s *soak) sample(ctx context.Context, p testcluster.Place, pid *int, u *usage) {
-	if testcluster.Resident(*pid) == 0 {
-		*pid, _ = s.pid(ctx, p.ID) // zero: it does not run
+// sample adds the present figures to r.
+func (s *soak) sample(ctx context.Context, r *row) error {
+	for i, p := range s.places {
+		s.sampleNode(ctx, p, s.meter.pid(i), &r.nodes[i])
 	}
+	r.backups = max(r.backups, bytesIn(filepath.Join(s.dir, "backups")))
+	took, err := s.timeSync()
+	r.syncs = append(r.syncs, took)
+	return err
+}
+
+// sampleNode adds the present figures of a node to u, if it runs. If it should, `why` reports it.
+func (s *soak) sampleNode(ctx context.Context, p testcluster.Place, pid int, u *usage) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	status, err := s.cluster.Admin.Status(ctx, p.API)
-	files, filesErr := os.ReadDir(fmt.Sprintf("/proc/%d/fd", *pid))
+	files, filesErr := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
 	if err != nil || filesErr != nil || status.Memory == nil || len(status.Groups) == 0 {
 		return
 	}
 	if retained := status.Groups[0].Retained; retained != nil {
 		u.retained = *retained
 	}
-	u.resident = append(u.resident, testcluster.Resident(*pid))
+	u.resident = append(u.resident, testcluster.Resident(pid))
 	u.used = append(u.used, status.Memory.UsedBytes)
 	u.disk = append(u.disk, bytesIn(p.Dir)-u.retained.Bytes)
 	u.files = append(u.files, int64(len(files)))
@@ -115,7 +137,7 @@ func bytesIn(dir string) (sum int64) {
 }
 
 // median returns zero for no values.
-func median(values []int64) int64 {
+func median[T ~int64](values []T) T {
 	if len(values) == 0 {
 		return 0
 	}

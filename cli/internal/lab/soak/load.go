@@ -40,6 +40,7 @@ func (s *site) startLoad(ctx context.Context) error {
 	s.load = &load{
 		command: c, input: input, ended: make(chan struct{}), waiting: map[string]chan []byte{},
 	}
+	s.meter.follow(loadProcess, c.Process.Pid)
 	go s.load.read(output) // ends with the process
 	return s.load.ask(ctx, "ready", nil)
 }

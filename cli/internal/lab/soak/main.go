@@ -1,15 +1,17 @@
 // Command soak runs examples/shop for a long time, as a user would, and checks that nothing goes
 // wrong. `make soak` runs it.
 //
-// The nodes are three containers of 1 GiB. They have TLS, access control, and backups with the
-// archive of the log, and otherwise default flags. The customers and the worker use the installed
-// packages, and call through haproxy. Meanwhile come a rolling restart, a killed leader, a push
-// with a conversion, and a mistaken deletion that is undone.
+// The nodes are three containers of 1 GiB, which form by discovery. They have TLS, access control,
+// and backups with the archive of the log, and otherwise default flags. The customers and the
+// worker use the installed packages, and call through haproxy. Meanwhile come a replaced host, a
+// rolling restart, a killed leader, a replay and a push with a conversion, and a mistaken deletion
+// that is undone.
 //
-// It prints the figures of each fifth of the run. It fails if
+// It prints the figures of each fifth of the run, and keeps profiles of each. It fails if
 //   - a call fails, or the ledger finds one lost or doubled;
 //   - there are fewer than 1,000 calls a second;
 //   - `cluster why` reports what no event explains;
+//   - the replay finds other differences than the new version is meant to have;
 //   - a node ends by itself, or the replicas or the restored archive differ;
 //   - the figures do not level off, in a run of at least 75 minutes.
 //
@@ -20,6 +22,7 @@
 // the root of the module, after `make build`.
 //
 // Read next: site.go for the installation, load/ for the customers and the ledger, and events.go.
+// figures.go and costs.go measure, and profiles.go keeps the profiles.
 package main
 
 import (
@@ -29,6 +32,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"sync"
 	"syscall"
 	"time"
@@ -69,9 +73,11 @@ func run(ctx context.Context, parent string, duration time.Duration) error {
 		err = (&soak{site: s, duration: duration, began: time.Now()}).run(ctx)
 	}
 	if err = errors.Join(err, s.close()); err != nil {
-		return fmt.Errorf("%w\nthe logs and the data are in %s", err, dir)
+		return fmt.Errorf("%w\nthe profiles, the logs and the data are in %s", err, dir)
 	}
-	return os.RemoveAll(dir)
+	fmt.Println("the profiles and the logs are in", filepath.Join(dir, keptDir))
+	return s.sh(context.Background(), "find . -mindepth 1 -maxdepth 1 ! -name %s -exec rm -r {} +",
+		keptDir)
 }
 
 // soak is a run on an open site.
@@ -80,6 +86,7 @@ type soak struct {
 	duration time.Duration
 	began    time.Time
 	alarms   alarms
+	profiles int // the number of those that were taken
 }
 
 func (s *soak) logf(format string, args ...any) {
@@ -87,9 +94,11 @@ func (s *soak) logf(format string, args ...any) {
 }
 
 func (s *soak) run(ctx context.Context) error {
-	if err := s.load.ask(ctx, "start", nil); err != nil {
+	var started struct{ Worker int }
+	if err := s.load.ask(ctx, "start", &started); err != nil {
 		return err
 	}
+	s.meter.follow(workerProcess, started.Worker)
 	s.began = time.Now()
 	running, cancel := context.WithCancelCause(ctx)
 	var all sync.WaitGroup
@@ -104,7 +113,7 @@ func (s *soak) run(ctx context.Context) error {
 	table, err := s.measure(running, eventsOver)
 	cancel(nil)
 	all.Wait()
-	fmt.Printf("\n%v\n", table)
+	fmt.Printf("\n%v\n%s\n", table, table.costs())
 	if err != nil {
 		return err
 	}

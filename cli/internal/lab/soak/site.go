@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -29,26 +31,28 @@ const (
 	minHold  = time.Minute
 )
 
-// site is the installed shop with its nodes, its proxy and its load. All use free ports of the
-// host's loopback address.
+// site is the installed shop with its nodes, its proxy and its load. A loopback address stands for
+// the host of each node, which has the default ports there. The others use free ports of 127.0.0.1.
 type site struct {
 	dir    string        // of all files; its name is also that of the image
 	period time.Duration // a fifth of the run
 
-	env           []string // of the commands
-	places        []testcluster.Place
-	mocks, proxy  string // addresses
-	cluster       *testcluster.Cluster
-	haproxy       *testcluster.Process
-	load          *load
-	hasImage      bool
-	hasContainers int
+	env          []string            // of the commands
+	places       []testcluster.Place // Dir is the volume; init gives the ids, and their order
+	mocks, proxy string              // addresses
+	cluster      *testcluster.Cluster
+	haproxy      *testcluster.Process
+	load         *load
+	meter        meter
+	hasImage     bool
+	containers   []string // those that exist
 }
 
 // open starts everything but the calls. The site has to be closed even after an error.
 func (s *site) open(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
-		s.chooseAddresses, s.install, s.configure, s.startLoad, s.startNodes, s.startProxy,
+		s.chooseAddresses, s.install, s.configure, s.startLoad, s.startNodes, s.form, s.connect,
+		s.startProxy,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -69,9 +73,8 @@ func (s *site) close() (err error) {
 	if s.cluster != nil {
 		err = errors.Join(err, s.cluster.Close())
 	}
-	for _, p := range s.places[:s.hasContainers] {
-		err = errors.Join(err, s.sh(ctx, "docker logs %s >node%d.log 2>&1", s.container(p.ID), p.ID),
-			s.sh(ctx, "docker rm --force --volumes %s", s.container(p.ID)))
+	for _, name := range slices.Clone(s.containers) {
+		err = errors.Join(err, s.removeContainer(ctx, name))
 	}
 	if s.hasImage {
 		err = errors.Join(err, s.sh(ctx, "docker rmi %s", filepath.Base(s.dir)))
@@ -115,18 +118,38 @@ func (s *site) edit(from, to string, pairs ...string) error {
 
 func (s *site) chooseAddresses(context.Context) error {
 	root, rootErr := os.Getwd()
-	ports, portsErr := testcluster.FreePorts(2)
-	places, err := testcluster.Ports(s.dir, nodes)
-	if err := errors.Join(rootErr, portsErr, err); err != nil {
+	ports, err := testcluster.FreePorts(2)
+	if err := errors.Join(rootErr, err); err != nil {
 		return err
 	}
-	s.places = places
+	var endpoints []string
+	for i, p := range testcluster.Hosts(s.dir, nodes) {
+		s.places = append(s.places, testcluster.Place{
+			API: net.JoinHostPort(hostOf(p), strconv.Itoa(defaults.APIPort+1)),
+			Dir: filepath.Join(s.dir, fmt.Sprintf("host-%c", 'a'+i)),
+		})
+		endpoints = append(endpoints, s.places[i].API)
+	}
 	s.mocks, s.proxy = fmt.Sprint("127.0.0.1:", ports[0]), fmt.Sprint("127.0.0.1:", ports[1])
 	ca := filepath.Join(s.dir, "certs", "ca.pem")
 	s.env = append(os.Environ(), "ROOT="+root, "PATH="+root+":"+os.Getenv("PATH")+":/usr/sbin",
-		"RAFT_ENDPOINTS="+testcluster.Endpoints(places), "RAFT_TLS_CA="+ca, "TLS_CA="+ca,
+		"RAFT_ENDPOINTS="+strings.Join(endpoints, ","), "RAFT_TLS_CA="+ca, "TLS_CA="+ca,
 		"NODE_EXTRA_CA_CERTS="+ca, "SSL_CERT_FILE="+ca)
 	return nil
+}
+
+func hostOf(p testcluster.Place) string {
+	host, _, _ := net.SplitHostPort(p.API) // it has a port
+	return host
+}
+
+// hosts returns the addresses of the hosts, with commas between them.
+func (s *site) hosts() string {
+	var list []string
+	for _, p := range s.places {
+		list = append(list, hostOf(p))
+	}
+	return strings.Join(list, ",")
 }
 
 // install builds the image, the certificates, and a copy of the shop with the load.
@@ -137,12 +160,13 @@ func (s *site) install(ctx context.Context) error {
 	s.hasImage = true
 	return s.sh(ctx, `set -e
 		tidelock certs init
-		tidelock certs node 1 2 3 --hosts 127.0.0.1
-		mkdir backups
+		tidelock certs node --shared --hosts 127.0.0.1,%s
+		mkdir backups %s
 		cp "$ROOT"/examples/{shop/*.*,docker/haproxy.cfg} "$ROOT"/cli/internal/lab/soak/load/* .
 		"$ROOT"/transport/sdk/pack.sh packages 1.2.3
 		./build.sh packages
-		esbuild load.ts --bundle --platform=node --external:tidelock --outfile=build/load.js`)
+		esbuild load.ts --bundle --platform=node --external:tidelock --outfile=build/load.js`,
+		s.hosts(), keptDir)
 }
 
 func (s *site) hold() time.Duration { return min(max(s.period, minHold), shopHold) }
@@ -154,51 +178,31 @@ func (s *site) configure(context.Context) error {
 		old += fmt.Sprintf("    server node%d node%[1]d:810%[1]d\n", id)
 	}
 	for _, p := range s.places {
-		servers += fmt.Sprintf("    server node%d %s\n", p.ID, p.API)
+		servers += fmt.Sprintf("    server %s %s\n", filepath.Base(p.Dir), p.API)
+	}
+	settings := fmt.Sprintf("discover = %s\nbackup = %s?every=%v&keep=2&log=on\n", s.hosts(),
+		s.backupURL(), max(s.period, time.Minute))
+	for _, port := range []string{"transport", "api"} {
+		settings += "\n[" + port + ".tls]\n" +
+			"cert = certs/node.pem\nkey = certs/node.key\nca = certs/ca.pem\n"
 	}
 	return errors.Join(
 		s.edit("haproxy.cfg", "haproxy.cfg", old, servers, "bind :8000", "bind "+s.proxy,
 			"resolvers docker\n    nameserver dns 127.0.0.11:53\n", "",
 			" resolvers docker init-addr none", ""),
-		s.edit("config.ini", "config.ini", "127.0.0.1:8000", s.mocks,
-			"[nodes]\n1 = 127.0.0.1\n2 = 127.0.0.1\n3 = 127.0.0.1\n", ""),
+		s.edit("config.ini", "config.ini", "127.0.0.1:8000", s.mocks, "base_address = 127.0.0.1\n", "",
+			"[nodes]\n1 = 127.0.0.1\n2 = 127.0.0.1\n3 = 127.0.0.1\n", settings),
 		s.edit("shop.lua", "shop.lua", "15 * 60 * 1000", fmt.Sprint(s.hold().Milliseconds())))
 }
 
 func (s *site) backupURL() string { return "file://" + filepath.Join(s.dir, "backups") }
 
-func (s *site) container(id core.NodeID) string { return fmt.Sprint(filepath.Base(s.dir), "-", id) }
-
-// startNodes starts the containers, and turns access control on.
-func (s *site) startNodes(ctx context.Context) error {
-	for _, p := range s.places {
-		flags := append(p.Flags("--peers", s.places), "--config", "config.ini", "--backup",
-			fmt.Sprintf("'%s?every=%v&keep=2&log=on'", s.backupURL(), max(s.period, time.Minute)))
-		for _, port := range []string{"transport", "api"} {
-			flags = append(flags, fmt.Sprintf("--%s.tls.ca certs/ca.pem --%[1]s.tls.cert "+
-				"certs/node-%d.pem --%[1]s.tls.key certs/node-%[2]d.key", port, p.ID))
-		}
-		err := s.sh(ctx, `docker create --name %s --memory %s --memory-swap %[2]s --network host \
-			--env RAFT_BIND=127.0.0.1 --no-healthcheck --user "$(id -u):$(id -g)" \
-			--volume "$PWD:$PWD" --workdir "$PWD" %s node %s`,
-			s.container(p.ID), nodeMemory, filepath.Base(s.dir), strings.Join(flags, " "))
-		if err != nil {
-			return err
-		}
-		s.hasContainers++
-		if err := s.sh(ctx, "docker start %s", s.container(p.ID)); err != nil {
-			return err
-		}
-	}
-	if err := s.sh(ctx, "RAFT_TIMEOUT=1m ./access.sh ."); err != nil {
+// connect turns access control on, and sets s.cluster, whose members only stand for the containers.
+func (s *site) connect(ctx context.Context) error {
+	if err := s.sh(ctx, "./access.sh ."); err != nil {
 		return err
 	}
 	s.env = append(s.env, "RAFT_TOKEN_FILE=root.token")
-	return s.connect()
-}
-
-// connect sets s.cluster, whose members only stand for the containers.
-func (s *site) connect() error {
 	ca, caErr := os.ReadFile(filepath.Join(s.dir, "certs", "ca.pem"))
 	token, err := os.ReadFile(filepath.Join(s.dir, "root.token"))
 	if err := errors.Join(caErr, err); err != nil {
@@ -228,17 +232,9 @@ func (s *site) startProxy(ctx context.Context) error {
 		return err
 	}
 	s.haproxy = process
+	s.meter.follow(proxyProcess, process.PID())
 	return testcluster.Await(ctx, "haproxy", func() bool {
 		conn, err := net.Dial("tcp", s.proxy)
 		return err == nil && conn.Close() == nil
 	})
-}
-
-// pid returns the process of a node, or zero if it does not run.
-func (s *site) pid(ctx context.Context, id core.NodeID) (int, error) {
-	out, err := s.output(ctx, "docker inspect --format {{.State.Pid}} %s", s.container(id))
-	if err != nil {
-		return 0, err
-	}
-	return strconv.Atoi(out)
 }

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"encoding/json"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -75,6 +78,61 @@ func TestEventExcusesOnlyItsOwnFindings(t *testing.T) {
 	})
 }
 
+func TestReplacementExcusesOnlyTheEmptyNode(t *testing.T) {
+	for _, cause := range []string{"down", "waiting", "not_counted"} {
+		f := finding{Cause: cause, Nodes: []core.NodeID{1}}
+		if !ofReplacement(1)(f) || ofReplacement(2)(f) || ofRestart(1)(f) != (cause == "down") {
+			t.Errorf("the wrong events explain %s", cause)
+		}
+	}
+}
+
+func TestReplayMayDifferOnlyInTheCurrency(t *testing.T) {
+	for report, isRight := range map[string]bool{
+		`{"differ":1,"groups":[{"fields":["result.currency"]}]}`:                true,
+		`{"differ":1,"groups":[{"fields":["result.currency","orders.cents"]}]}`: false,
+		`{"differ":1,"groups":[{"fields":["result.currency"]}],"skipped":1}`:    false,
+		`{"error":"forbidden"}`: false,
+	} {
+		var r replay
+		if err := json.Unmarshal([]byte(report), &r); err != nil {
+			t.Fatal(err)
+		}
+		if err := r.check(); (err == nil) != isRight {
+			t.Errorf("%s: got %v", report, err)
+		}
+	}
+}
+
+func TestCostsAreForOneCall(t *testing.T) {
+	old, oldErr := parseHostTime("cpu  1 1 1 1 1 1 1 1 0 0\ncpu0 1")
+	now, err := parseHostTime("cpu  201 51 41 501 151 5 7 51 0 0\ncpu0 1")
+	if oldErr != nil || err != nil {
+		t.Fatal(oldErr, err)
+	}
+	const ms = time.Millisecond
+	text := table{{
+		Calls: 1000, leader: 2, host: now.since(old), syncs: []time.Duration{9 * ms, ms, 2 * ms},
+		processor: [...]time.Duration{100 * ms, 200 * ms, 300 * ms, 400 * ms, 500 * ms, 600 * ms},
+	}}.costs()
+	got := strings.Fields(text[strings.LastIndex(text, "sync max"):])[2:]
+	want := strings.Fields("1 2 100 200 300 400 500 600 900 50.0 15.0 5.0 2.00 9.00")
+	if !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestMemoryStatOfBothVersionsOfCgroups(t *testing.T) {
+	for groups, want := range map[string]string{
+		"0::/docker/a\n":                        "/sys/fs/cgroup/docker/a/memory.stat",
+		"5:pids:/b\n4:memory:/docker/a\n0::/\n": "/sys/fs/cgroup/memory/docker/a/memory.stat",
+	} {
+		if got := memoryStat(groups); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 // TestEditsFitTheExamples notices a change of the examples sooner than a run does.
 func TestEditsFitTheExamples(t *testing.T) {
 	s := &site{dir: t.TempDir()}
@@ -92,5 +150,14 @@ func TestEditsFitTheExamples(t *testing.T) {
 	source, err := scripting.ReadSource(s.dir + "/shop_v2.lua")
 	if findings := scripting.Check(source); err != nil || findings != nil {
 		t.Error(err, findings)
+	}
+	text, err := os.ReadFile(s.dir + "/shop_v2.lua")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"products", "orders"} {
+		if !regexp.MustCompile(`state\.map\("` + name + `", { checked = true`).Match(text) {
+			t.Errorf("version 2 does not check the rows of %s", name)
+		}
 	}
 }

@@ -4,9 +4,10 @@
 // usage: node --expose-gc load.js SETTINGS
 
 import { spawn } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
+import { Session } from "node:inspector";
 import { createInterface } from "node:readline";
-import { isDeepStrictEqual } from "node:util";
+import { isDeepStrictEqual, promisify } from "node:util";
 import { Client } from "tidelock";
 import { type Order, ShopClient } from "./build/shop.js";
 import { Crowd, type Customer, type Settings, until } from "./customers.js";
@@ -21,6 +22,9 @@ const settings: Settings = JSON.parse(process.argv[2] ?? "");
 const crowd = new Crowd(settings, fail);
 const { ledger, customers, latency } = crowd;
 const lists: { shown?: unknown; read: () => Promise<unknown> }[] = [];
+const inspector = new Session();
+const inspect = promisify(inspector.post.bind(inspector));
+let workerPid = 0;
 let faults = 0;
 let firstFault: unknown;
 let shipments = 0; // since the last figures
@@ -52,6 +56,7 @@ async function runWorker(): Promise<never> {
     env: { ...process.env, PYTHONPATH: "build", RAFT_TOKEN: tokenOf("worker") },
     stdio: ["ignore", "pipe", "pipe"],
   });
+  workerPid = worker.pid;
   process.on("exit", () => worker.kill());
   createInterface({ input: worker.stderr }).on("line", (line: string) => fail(`worker: ${line}`));
   for await (const line of createInterface({ input: worker.stdout })) {
@@ -88,6 +93,7 @@ const commands: Record<string, () => Promise<object>> = {
     return {};
   },
 
+  /** Returns the id of the worker's process. */
   async start() {
     const root = new ShopClient(new Client(settings.proxy, { token: tokenOf("root") }));
     for (const product of PRODUCTS) await root.stock({ ...product, count: STOCK });
@@ -98,7 +104,7 @@ const commands: Record<string, () => Promise<object>> = {
       follow(shop.followProducts(), () => shop.products()).catch(fail);
     }
     crowd.start();
-    return {};
+    return { worker: workerPid };
   },
 
   /** Returns those since the last time. The worker's calls count, but their latencies do not. */
@@ -111,6 +117,21 @@ const commands: Record<string, () => Promise<object>> = {
     globalThis.gc();
     const heap = process.memoryUsage().heapUsed;
     return { calls, median, p99, longest, orders: ledger.entries.size, heap };
+  },
+
+  async beginProfile() {
+    inspector.connect();
+    await inspect("Profiler.enable");
+    await inspect("Profiler.start");
+    return {};
+  },
+
+  /** Writes the CPU profile of this process to load.cpuprofile. */
+  async endProfile() {
+    const { profile } = await inspect("Profiler.stop");
+    inspector.disconnect();
+    writeFileSync("load.cpuprofile", JSON.stringify(profile));
+    return {};
   },
 
   async converted() {

@@ -2,6 +2,7 @@
 
 declare module "node:assert";
 declare module "node:child_process";
+declare module "node:inspector";
 declare module "node:perf_hooks";
 declare module "node:readline";
 declare module "node:test";
