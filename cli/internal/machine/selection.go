@@ -39,7 +39,7 @@ func newList(env connect.Env) *cli.Command {
 			"  raft-client machine list --state leaderless,degraded --output json",
 		Flags: append(connect.AnyNodeFlags(), selectionFlags()...),
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, o connect.Options) error {
-			selection, err := parseSelection(c)
+			selection, err := parseSelection(c, o.JSON)
 			if err != nil {
 				return err
 			}
@@ -66,7 +66,7 @@ func selectionFlags() []cli.Flag {
 		text("version", "only machines whose script has this `VERSION`, such as 3, '<3' or '!=3'"),
 		text("hash", "only machines whose script has a hash that begins with these `DIGITS`"),
 		&cli.StringFlag{
-			Name: "sort", Value: "name",
+			Name: "sort", DefaultText: "name; in JSON, the bytes of the name",
 			Usage: "`ORDER`: name, size (largest first), version (oldest first), state (worst first) " +
 				"or leader",
 		},
@@ -80,7 +80,7 @@ func selectionFlags() []cli.Flag {
 }
 
 // parseSelection reads the argument and the flags. The error is exit.ErrUsage.
-func parseSelection(c *cli.Context) (diagnose.Selection, error) {
+func parseSelection(c *cli.Context, isJSON bool) (diagnose.Selection, error) {
 	for _, name := range diagnose.SelectionParameters { // as after an unset variable of a shell
 		if c.IsSet(name) && c.String(name) == "" {
 			return diagnose.Selection{}, exit.Usagef("--%s must not be empty", name)
@@ -90,8 +90,11 @@ func parseSelection(c *cli.Context) (diagnose.Selection, error) {
 		return diagnose.Selection{}, exit.Usagef("the pattern must not be empty")
 	}
 	s, err := diagnose.ParseSelection(func(name string) string {
-		if name == "name" {
+		switch {
+		case name == "name":
 			return c.Args().First()
+		case name == "sort" && !isJSON:
+			return cmp.Or(c.String(name), "name")
 		}
 		return c.String(name)
 	})

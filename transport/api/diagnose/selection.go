@@ -24,10 +24,10 @@ type Listed struct {
 }
 
 // Selection filters and sorts the machines of machine list and of GET /v1/machines. The zero value
-// selects all by name.
+// selects all, with their names in the order of bytes, on which released programs may depend.
 type Selection struct {
 	filters    []filter
-	order      order // nil: by name
+	order      order // nil: by the bytes of the name
 	isReversed bool
 	limit      int // zero: none
 }
@@ -50,7 +50,7 @@ var listedStates = []string{
 // orders has the values of the parameter sort. Each begins with what a reader looks for: the
 // largest machines, the oldest versions, the worst states.
 var orders = map[string]order{
-	"name":    nil,
+	"name":    func(_, _ *Listed) int { return 0 }, // like all ties
 	"size":    func(a, b *Listed) int { return cmp.Compare(b.Size, a.Size) },
 	"version": func(a, b *Listed) int { return a.Script.compare(b.Script) },
 	"leader":  func(a, b *Listed) int { return cmp.Compare(a.Leader, b.Leader) },
@@ -160,7 +160,8 @@ func hashFilter(text string) (_ filter, ok bool) {
 }
 
 // Select returns the machines that a selection shows, which is never nil, and all that pass its
-// filters. Machines that are equal in its order are sorted by name, with the default one first.
+// filters. Machines that are equal in its order are sorted by CompareNames, with the default one
+// first.
 func Select[M any](s Selection, all []M, listed func(M) Listed) (shown []M, matched []Listed) {
 	type row struct {
 		*Listed
@@ -174,12 +175,10 @@ func Select[M any](s Selection, all []M, listed func(M) Listed) (shown []M, matc
 		}
 	}
 	slices.SortFunc(rows, func(a, b row) int {
-		if s.order != nil {
-			if c := s.order(a.Listed, b.Listed); c != 0 {
-				return c
-			}
+		if s.order == nil {
+			return cmp.Or(strings.Compare(a.sortName(), b.sortName()), a.at-b.at)
 		}
-		return cmp.Or(CompareNames(a.sortName(), b.sortName()), a.at-b.at)
+		return cmp.Or(s.order(a.Listed, b.Listed), CompareNames(a.sortName(), b.sortName()), a.at-b.at)
 	})
 	if s.isReversed {
 		slices.Reverse(rows)

@@ -49,12 +49,12 @@ func TestSelectionFiltersSortsAndLimits(t *testing.T) {
 		{"default", "ready", false, on(1, 2, 3), 1, ScriptID{"kv", 4, "cc33"}, 10},
 	}
 	for query, want := range map[string]string{
-		"": "default a t-9 t-10", "reverse=true": "t-10 t-9 a default",
-		"name=t-*": "t-9 t-10", "name=t-1": "", "name=default": "default",
+		"": "default a t-10 t-9", "reverse=true": "t-9 t-10 a default", "sort=name": "default a t-9 t-10",
+		"name=t-*": "t-10 t-9", "name=t-1": "", "name=default": "default",
 		"state=degraded,creating": "a t-10", "state=ready": "default t-10",
 		"node=1": "default t-10", "script=shop&node=3": "t-9",
 		"version=9": "t-9", "version=v9": "t-9", "version=<10": "default t-9",
-		"version=!=9": "default t-10", "version=>=9&limit=1": "t-9",
+		"version=!=9": "default t-10", "version=>=9&limit=1": "t-10",
 		"hash=AA": "t-10", "hash=sha256:bb22ff": "t-9",
 		"sort=size": "t-10 default t-9 a", "sort=version": "a default t-9 t-10",
 		"sort=state": "t-10 a t-9 default", "sort=leader&reverse=true&limit=2": "t-9 t-10",

@@ -55,7 +55,7 @@ export async function refresh() {
 async function read() {
   readAt = performance.now();
   try {
-    const { machines } = await ask("/v1/machines?@read=stale");
+    const { machines } = await ask("/v1/machines?sort=name&@read=stale");
     const before = names.join();
     names = machines.map((m) => m.name);
     update(byId("machines-state"));
