@@ -25,8 +25,6 @@ type pushing struct {
 	isBuiltIn bool
 	forces    bool
 	nodes     func() ([]diagnose.Node, error) // of the cluster, asked at most once
-
-	replaced highest // of the versions that the source replaces
 }
 
 // pushAll pushes a file to the machines that match the pattern or, with Plan, tries it.
@@ -82,7 +80,6 @@ func (p *pushing) plan(
 			"runs %v, not %v; as it has stored no row, --force replaces that script", running["name"],
 			report["name"])}}
 	}
-	p.replaced.add(running.number("version"))
 	addNotRun(c.options, report, slices.Clone(p.functions))
 	return report, nil
 }
@@ -96,8 +93,7 @@ func (p *pushing) apply(ctx context.Context, c *change) (answer, error) {
 	return installed, nil
 }
 
-// undoFlag returns the flag by which a rollback undoes the push.
-func (p *pushing) undoFlag() string { return fmt.Sprint("--to ", p.replaced.get()) }
+func (p *pushing) undo() (flag, field string) { return "--to", "version" }
 
 // checkServices is the function of that name with one status of each node for all machines.
 func (p *pushing) checkServices(o connect.Options, m *fleet.Machine, services []string) error {
@@ -118,22 +114,4 @@ func (p *pushing) checkServices(o connect.Options, m *fleet.Machine, services []
 		}
 	}
 	return nil
-}
-
-// highest is the highest of the numbers that several goroutines have added.
-type highest struct {
-	mu sync.Mutex
-	n  int64
-}
-
-func (h *highest) add(n int64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.n = max(h.n, n)
-}
-
-func (h *highest) get() int64 {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.n
 }

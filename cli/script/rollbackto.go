@@ -57,6 +57,7 @@ func parseTarget(c *cli.Context) (*rollingBack, error) {
 // onAll rolls back the machines that match the pattern.
 func (b *rollingBack) onAll(ctx context.Context, o connect.Options, r *rollout) error {
 	r.isRollback, r.skipsChecks, r.command = true, true, "raft-client script rollback"+b.flags
+	r.isOfOne = b.version != math.MaxInt64
 	return r.run(ctx, o, func(session) (operation, error) { return b, nil })
 }
 
@@ -90,14 +91,24 @@ func (b *rollingBack) plan(
 	return nil, b.checkHistory(running)
 }
 
-// checkHistory returns an error unless a machine has kept a script that meets the target.
+// checkHistory returns an error unless a machine has kept a script that meets the target. A
+// push also changes the language, but only the target for the version may undo a push.
 func (b *rollingBack) checkHistory(running answer) error {
-	if slices.ContainsFunc(running.list("history"), b.isDone) {
-		return nil
+	scripts := append([]answer{running}, running.list("history")...)
+	at := slices.IndexFunc(scripts, b.isDone)
+	if at < 0 {
+		return &core.Failure{Code: scripting.NoHistory, Message: fmt.Sprintf("the machine has kept no "+
+			"script for%s; push the earlier source with a version above %d", b.flags,
+			running.number("version"))}
 	}
-	return &core.Failure{Code: scripting.NoHistory, Message: fmt.Sprintf("the machine has kept no "+
-		"script for%s; push the earlier source with a version above %d", b.flags,
-		running.number("version"))}
+	for i, s := range scripts[:at] {
+		if s["hash"] != scripts[i+1]["hash"] && s.number("version") <= b.version {
+			return &core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("--to-language %d would "+
+				"also undo the push of version %d; to do that, use --to %d", b.language, s.number("version"),
+				scripts[at].number("version"))}
+		}
+	}
+	return nil
 }
 
 // apply goes back one script at a time. Each step names the script that it replaces.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -22,6 +23,7 @@ import (
 const (
 	firstMachines  = 3               // are changed and checked before the others
 	defaultObserve = 2 * time.Second // between their change and their check
+	maxRechecked   = 16              // unchanged machines; with more, an earlier run got past its check
 	maxRounds      = 10              // of changing the machines that were created meanwhile
 	maxPlans       = 3               // attempts at a plan whose answer is lost
 )
@@ -37,10 +39,16 @@ type operation interface {
 	apply(ctx context.Context, c *change) (answer, error)
 }
 
+// undoable is an operation that a rollback undoes.
+type undoable interface {
+	// undo returns the flag of that rollback, and the field of a script that gives its value.
+	undo() (flag, field string)
+}
+
 // rollout changes the scripts of the machines that match a pattern:
 //
 //  1. It plans on all machines that need the change, and ends if a plan fails.
-//  2. It changes the first few, waits, and checks them.
+//  2. It checks the first machines of an earlier run. Then it changes a few, waits, and checks them.
 //  3. It changes the templates, so that further machines are created with the new script.
 //  4. It changes the others.
 //  5. It lists the machines again, and repeats with the new ones until none needs the change.
@@ -56,12 +64,14 @@ type rollout struct {
 	isPlan      bool
 	skipsChecks bool // failed checks are warnings
 	isRollback  bool // there are no first machines, and a failure does not stop the others
+	isOfOne     bool // the machines to change must run scripts of one name
 	waits       bool // for conversions
 	waitLimit   time.Duration
 	command     string // the command line for one machine, without flags; empty: see warnOfTemplates
 	flags       string // by which advised commands reach the cluster
 
-	isChecked bool // the first machines have passed their check
+	isChecked bool    // the first machines have passed their check
+	replaced  highest // of the values that undo the change of each machine; see undoable
 }
 
 // rolloutFlags are the flags of the commands that change scripts step by step.
@@ -118,7 +128,7 @@ func (r *rollout) run(
 
 // changeAll changes the machines of the fleet, and then those that were created meanwhile.
 func (r *rollout) changeAll(ctx context.Context) (err error) {
-	machines := pending(r.fleet.Machines)
+	machines := inState(r.fleet.Machines, fleet.Pending)
 	for round := 0; len(machines) > 0; round++ {
 		if round == maxRounds {
 			return &core.Failure{Code: scripting.Outdated, Message: "machines are still being created " +
@@ -126,11 +136,14 @@ func (r *rollout) changeAll(ctx context.Context) (err error) {
 		}
 		step := fleet.Step{What: "planning", Parallel: r.parallel}
 		ok := r.fleet.Run(ctx, step, machines, r.planOne)
-		todo := pending(machines)
+		todo := inState(machines, fleet.Pending)
 		if !r.mayGoOn(ctx, ok) || r.isPlan || len(todo) == 0 && round > 0 {
 			return nil
 		}
-		if !r.change(ctx, todo) {
+		if err := r.checkNames(todo); err != nil {
+			return err
+		}
+		if round == 0 && len(todo) > 0 && !r.recheck(ctx) || !r.change(ctx, todo) {
 			return nil
 		}
 		if machines, err = r.fleet.Refresh(ctx, true); err != nil {
@@ -138,6 +151,37 @@ func (r *rollout) changeAll(ctx context.Context) (err error) {
 		}
 	}
 	return nil
+}
+
+// checkNames refuses a pattern that is too wide: the versions of different scripts are unrelated.
+func (r *rollout) checkNames(todo []*fleet.Machine) error {
+	nameOf := func(m *fleet.Machine) any {
+		running, _ := m.Result.(answer)
+		return running["name"]
+	}
+	for _, m := range todo {
+		if first := todo[0]; r.isOfOne && nameOf(m) != nameOf(first) {
+			return withExitCode(&refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf(
+				"--to is a version of one script, but %s runs %v and %s runs %v; narrow the pattern",
+				first.Name, nameOf(first), m.Name, nameOf(m))}})
+		}
+	}
+	return nil
+}
+
+// recheck checks the machines that have the change already, if they are few enough to be the first
+// ones of an earlier run. Otherwise each repetition after a failed check would change more machines.
+// Their earlier problems are not known, so every problem counts.
+func (r *rollout) recheck(ctx context.Context) bool {
+	earlier := inState(r.fleet.Machines, fleet.Unchanged)
+	if r.isRollback || len(earlier) == 0 || len(earlier) > maxRechecked {
+		return true
+	}
+	return r.fleet.Run(ctx, fleet.Step{What: "checking the first", Parallel: r.parallel}, earlier,
+		func(ctx context.Context, m *fleet.Machine, o connect.Options) error {
+			running, _ := m.Result.(answer)
+			return r.judge(ctx, m, o, check(ctx, o, running, health{}))
+		})
 }
 
 // mayGoOn reports whether the next step may follow one that has succeeded or not.
@@ -204,16 +248,13 @@ func (r *rollout) planOne(ctx context.Context, m *fleet.Machine, o connect.Optio
 			return err
 		}
 		record(m, fleet.Pending, running)
+		r.addReplaced(running)
 		if r.isDone(running) {
-			m.State = fleet.Unchanged
-			if r.isPlan || len(running.list("conversions")) == 0 {
-				return nil
-			}
-			return r.awaitConversions(ctx, m, &change{session: s, options: o})
+			return r.found(ctx, &change{session: s, options: o}, m, fleet.Unchanged, running)
 		}
 		report, err := r.planAgain(ctx, s, o, m, running)
 		if err != nil {
-			return r.unlessDone(ctx, s, m, err)
+			return r.unlessDone(ctx, &change{session: s, options: o}, m, err)
 		}
 		if err := invariantError(o, report); err != nil && !r.skipsChecks {
 			return &refusal{&core.Failure{Code: scripting.Refused, Message: err.Error() +
@@ -228,6 +269,17 @@ func (r *rollout) planOne(ctx context.Context, m *fleet.Machine, o connect.Optio
 		}
 		return nil
 	}))
+}
+
+// addReplaced adds the script that the change replaces on a machine, or has replaced in an earlier
+// run. Without the latter, the advised rollback could take that machine back too far.
+func (r *rollout) addReplaced(running answer) {
+	u, ok := r.operation.(undoable)
+	scripts := append([]answer{running}, running.list("history")...)
+	if at := slices.IndexFunc(scripts, func(s answer) bool { return !r.isDone(s) }); ok && at >= 0 {
+		_, field := u.undo()
+		r.replaced.add(scripts[at].number(field))
+	}
 }
 
 // planAgain repeats a plan whose answer is lost, because a client without a session does not.
@@ -250,7 +302,7 @@ func (r *rollout) applyOne(ctx context.Context, m *fleet.Machine, o connect.Opti
 		c := &change{session: s, options: o}
 		installed, err := r.apply(ctx, c)
 		if err != nil {
-			return r.unlessDone(ctx, s, m, err)
+			return r.unlessDone(ctx, c, m, err)
 		}
 		record(m, fleet.Changed, installed)
 		if err := r.judge(ctx, m, o, invariantError(o, installed)); err != nil || c.converts == 0 {
@@ -262,8 +314,8 @@ func (r *rollout) applyOne(ctx context.Context, m *fleet.Machine, o connect.Opti
 
 // unlessDone returns the error of a plan or a change, unless the machine turns out to have the
 // change. Its answer may have been lost, or somebody else may have made it.
-func (r *rollout) unlessDone(ctx context.Context, s session, m *fleet.Machine, err error) error {
-	running, readErr := s.running(ctx)
+func (r *rollout) unlessDone(ctx context.Context, c *change, m *fleet.Machine, err error) error {
+	running, readErr := c.running(ctx)
 	switch {
 	case readErr != nil:
 		return err
@@ -271,11 +323,20 @@ func (r *rollout) unlessDone(ctx context.Context, s session, m *fleet.Machine, e
 		record(m, m.State, running)
 		return err
 	case errors.Is(err, core.ErrUnknownOutcome):
-		record(m, fleet.Changed, running)
-	default:
-		record(m, fleet.Unchanged, running)
+		return r.found(ctx, c, m, fleet.Changed, running)
 	}
-	return nil
+	return r.found(ctx, c, m, fleet.Unchanged, running)
+}
+
+// found records that a machine was found to have the change, and awaits its conversions.
+func (r *rollout) found(
+	ctx context.Context, c *change, m *fleet.Machine, s fleet.State, running answer,
+) error {
+	record(m, s, running)
+	if r.isPlan || len(running.list("conversions")) == 0 {
+		return nil
+	}
+	return r.awaitConversions(ctx, m, c)
 }
 
 // awaitConversions waits for the conversions of a machine, or says that they go on.
@@ -334,14 +395,20 @@ func (r *rollout) warnOfTemplates(ctx context.Context) {
 // advise says how to go on after a rollout has stopped.
 func (r *rollout) advise(o connect.Options) {
 	changed := r.fleet.Count(fleet.Changed, fleet.Unhealthy, fleet.Unknown)
-	if changed == 0 && !r.isRollback {
+	switch {
+	case changed == 0:
 		fmt.Fprintln(o.Err, "no machine was changed")
 		return
+	case r.fleet.Count(fleet.Unhealthy) > 0 && r.fleet.Count(fleet.Pending) > 0 && !r.skipsChecks:
+		fmt.Fprintln(o.Err, "to continue, mend the unhealthy machines and repeat the command, or add "+
+			"--skip-checks")
+	default:
+		fmt.Fprintln(o.Err, "to continue, repeat the command")
 	}
-	fmt.Fprintln(o.Err, "to continue, repeat the command")
-	if u, ok := r.operation.(interface{ undoFlag() string }); ok {
-		fmt.Fprintf(o.Err, "to go back, run: raft-client script rollback %s --on-machine %s%s\n",
-			u.undoFlag(), quote.Shell(o.Pattern), r.flags)
+	if u, ok := r.operation.(undoable); ok && r.replaced.get() > 0 {
+		flag, _ := u.undo()
+		fmt.Fprintf(o.Err, "to go back, run: raft-client script rollback %s %d --on-machine %s%s\n", flag,
+			r.replaced.get(), quote.Shell(o.Pattern), r.flags)
 	}
 }
 
@@ -369,10 +436,10 @@ func invariantError(o connect.Options, report answer) error {
 	return nil
 }
 
-// pending returns the machines that are fleet.Pending.
-func pending(machines []*fleet.Machine) []*fleet.Machine {
+// inState returns the machines that are in a state.
+func inState(machines []*fleet.Machine, s fleet.State) []*fleet.Machine {
 	return slices.DeleteFunc(slices.Clone(machines), func(m *fleet.Machine) bool {
-		return m.State != fleet.Pending
+		return m.State != s
 	})
 }
 
@@ -382,4 +449,22 @@ func withExitCode(err error) error {
 		return exit.WithCode(err, exit.Refused)
 	}
 	return err
+}
+
+// highest is the highest of the numbers that several goroutines have added.
+type highest struct {
+	mu sync.Mutex
+	n  int64
+}
+
+func (h *highest) add(n int64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.n = max(h.n, n)
+}
+
+func (h *highest) get() int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.n
 }

@@ -119,7 +119,7 @@ func TestInterruptedPushIsRepeated(t *testing.T) {
 
 	f.want(f.push(t.Context(), app(2, "")), exit.OK,
 		"unchanged:2 unchanged:2 unchanged:2 unchanged:2 changed:2 changed:2")
-	if got := f.Calls("t-4"); got != "@script" {
+	if got := f.Calls("t-4"); got != "@script @script status" { // it is only checked
 		t.Errorf("a machine that runs the source got %s", got)
 	}
 }
@@ -171,6 +171,78 @@ func TestPushStopsIfAFirstMachineHasANewProblem(t *testing.T) {
 		f.want(got, exit.Unhealthy, "changed:2 unhealthy:2:unhealthy pending:1 pending:1")
 		wantText(t, got.Out, name, 1)
 	}
+}
+
+func TestRepetitionAfterAFailedCheckChangesNoFurtherMachine(t *testing.T) {
+	f := newTenants(t, 4)
+	isPushed := false
+	f.at("t-2", "@push", func(do func() error) error { isPushed = true; return do() })
+	f.Adjust = func(machine string, s *core.NodeStatus) {
+		if machine == "t-2" && isPushed {
+			s.Crashing = []core.CrashingFunction{{Name: "put"}}
+		}
+	}
+	f.want(f.push(t.Context(), app(2, "")), exit.Unhealthy,
+		"changed:2 unhealthy:2:unhealthy pending:1 pending:1")
+	got := f.push(t.Context(), app(2, ""))
+	f.want(got, exit.Unhealthy, "unchanged:2 unhealthy:2:unhealthy pending:1 pending:1")
+	wantText(t, got.Err, "--skip-checks", 1)
+	f.want(f.push(t.Context(), app(2, ""), "--skip-checks"), exit.OK,
+		"unchanged:2 unchanged:2 changed:2 changed:2")
+}
+
+func TestProblemOfOneAmongManyUnchangedMachinesStopsNoPush(t *testing.T) {
+	f := newTenants(t, maxRechecked+1)
+	f.push(t.Context(), app(2, ""))
+	f.Add(t, "t-99", "", app(1, ""), directory.Ready)
+	f.Adjust = func(_ string, s *core.NodeStatus) { s.Timers.Held = 1 }
+	f.want(f.push(t.Context(), app(2, "")), exit.OK,
+		strings.Repeat("unchanged:2 ", maxRechecked+1)+"changed:2")
+}
+
+func TestAdvisedRollbackCoversTheMachinesOfAnEarlierRun(t *testing.T) {
+	f := newTenants(t, 3)
+	f.Add(t, "t-1", "", app(2, ""), directory.Ready)
+	for _, failing := range []string{"t-2", "t-3"} {
+		f.at(failing, "@push", func(func() error) error { return client.ErrUnavailable })
+		wantText(t, f.push(t.Context(), app(3, "")).Err, "script rollback --to 2 ", 1)
+	}
+}
+
+func TestPushWithoutAnAnswerStillWaitsForConversions(t *testing.T) {
+	f := newTenants(t, 1)
+	f.push(t.Context(), app(2, `migrate = function() for i = 1, 5000 do rows:set(i, i) end end`))
+	f.Around = func(_, call string, do func() error) error {
+		switch call {
+		case "@progress":
+			return client.ErrUnavailable
+		case "@push":
+			_ = do()
+			return &client.UnknownOutcome{Err: context.DeadlineExceeded}
+		}
+		return do()
+	}
+	got := f.push(t.Context(), app(3, `convert = { rows = function(k, v) return 0 end }`), "--wait")
+	f.want(got, exit.Unhealthy, "unhealthy:3:unhealthy")
+}
+
+func TestRollbackToAVersionRefusesDifferentScripts(t *testing.T) {
+	f := newTenants(t, 1)
+	f.push(t.Context(), app(2, ""))
+	other := func(version int) string { return strings.Replace(app(version, ""), "app", "other", 1) }
+	f.Add(t, "t-x", "", other(1), directory.Ready)
+	f.Run(t.Context(), New, "script", "push", script(t, other(7)), "--on-machine=t-x")
+	f.want(f.rollback(t.Context(), "--to=1"), exit.Refused, "pending:2 pending:7 refused")
+}
+
+func TestRollbackToALanguageUndoesNoPush(t *testing.T) {
+	f := newTenants(t, 0)
+	f.AddIn(t, "t-1", app(1, ""), 9)
+	f.push(t.Context(), app(2, ""))
+	got := f.rollback(t.Context(), "--to-language=9")
+	f.want(got, exit.Failed, "failed:2:refused")
+	wantText(t, got.Out, "use --to 1", 1)
+	f.want(f.rollback(t.Context(), "--to-language=9", "--to=1"), exit.OK, "changed:1")
 }
 
 func TestPushWithoutAnAnswer(t *testing.T) {

@@ -2,7 +2,6 @@ package script
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"sync"
 
@@ -16,8 +15,6 @@ type upgrading struct {
 
 	mu       sync.Mutex
 	warnings map[any]string // of the source, by its hash
-
-	replaced highest // of the versions of the language
 }
 
 // upgradeAll upgrades the machines that match the pattern or, with Plan, tries that.
@@ -48,7 +45,6 @@ func (u *upgrading) plan(
 	if err := c.warnOfLosses(ctx); err != nil {
 		return nil, err
 	}
-	u.replaced.add(running.number("language"))
 	data, err := scripting.EncodeUpgradePlan(u.language)
 	return c.try(ctx, c.src, u.language, data, err)
 }
@@ -84,5 +80,4 @@ func (u *upgrading) apply(ctx context.Context, c *change) (answer, error) {
 	return installed, nil
 }
 
-// undoFlag returns the flag by which a rollback undoes the upgrade.
-func (u *upgrading) undoFlag() string { return fmt.Sprint("--to-language ", u.replaced.get()) }
+func (u *upgrading) undo() (flag, field string) { return "--to-language", "language" }
