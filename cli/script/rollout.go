@@ -23,7 +23,7 @@ import (
 const (
 	firstMachines  = 3               // are changed and checked before the others
 	defaultObserve = 2 * time.Second // between their change and their check
-	maxRechecked   = 16              // unchanged machines; with more, an earlier run got past its check
+	maxRechecked   = 16              // unchanged machines; more have got past an earlier check
 	maxRounds      = 10              // of changing the machines that were created meanwhile
 	maxPlans       = 3               // attempts at a plan whose answer is lost
 )
@@ -48,7 +48,7 @@ type undoable interface {
 // rollout changes the scripts of the machines that match a pattern:
 //
 //  1. It plans on all machines that need the change, and ends if a plan fails.
-//  2. It checks the first machines of an earlier run. Then it changes a few, waits, and checks them.
+//  2. It checks the first machines of an earlier run. It changes a few, waits, and checks them.
 //  3. It changes the templates, so that further machines are created with the new script.
 //  4. It changes the others.
 //  5. It lists the machines again, and repeats with the new ones until none needs the change.
@@ -170,7 +170,7 @@ func (r *rollout) checkNames(todo []*fleet.Machine) error {
 }
 
 // recheck checks the machines that have the change already, if they are few enough to be the first
-// ones of an earlier run. Otherwise each repetition after a failed check would change more machines.
+// ones of an earlier run. Otherwise each repetition after a failed check would change a few more.
 // Their earlier problems are not known, so every problem counts.
 func (r *rollout) recheck(ctx context.Context) bool {
 	earlier := inState(r.fleet.Machines, fleet.Unchanged)

@@ -109,7 +109,8 @@ func (r *restorer) add(ctx context.Context, m machineBackup, number int) error {
 	switch {
 	case f != nil:
 		f.number = number
-		if r.forming = append(r.forming, *f); f.isLarge {
+		r.forming = append(r.forming, *f)
+		if f.isLarge {
 			return r.finish(ctx, 0)
 		}
 		return r.finish(ctx, maxForming-1)

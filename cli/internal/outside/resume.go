@@ -79,7 +79,8 @@ func (r *resumer) resumeOne(ctx context.Context, m *fleet.Machine, o connect.Opt
 	if err != nil && !errors.Is(err, &core.Failure{Code: scripting.NoCall}) {
 		return err
 	}
-	if m.State = fleet.Unchanged; wasPaused {
+	m.State = fleet.Unchanged
+	if wasPaused {
 		m.State = fleet.Changed
 	}
 	return nil
