@@ -166,6 +166,7 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 			return nil, err
 		}
 		warnOfKeys(o.Err, g.LostKeys)
+		warnOfTemplate(o.Err, g, m.Like)
 		quote.Fprintf(o.Err, "%s\n", datadir.CallsNote)
 		warnOfTime(o.Err, m.Name, meta)
 		if !at.IsZero() {
@@ -191,6 +192,15 @@ func warnOfKeys(w io.Writer, lost int) {
 		quote.Fprintf(w, "warning: idempotency keys of the last hour that were not restored: %d. A "+
 			"command that is repeated with one of them is applied again. This cluster does not have "+
 			"their users, or access control is on in only one of the backup and the cluster\n", lost)
+	}
+}
+
+// warnOfTemplate reports a template that a cluster below core.LevelTenants has not recorded.
+func warnOfTemplate(w io.Writer, g *directory.Group, like string) {
+	if g.Like != like {
+		quote.Fprintf(w, "warning: the template %s of machine %s was not recorded, so the role "+
+			"provision cannot drop the machine; that needs raft-client cluster upgrade before the "+
+			"restore\n", like, g.Name)
 	}
 }
 
