@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/structpb"
@@ -21,6 +22,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api"
@@ -72,7 +75,7 @@ func (n *guardedNode) hostGateway() string {
 	s := must(clients.Serve(clients.Config{
 		Listen: "127.0.0.1:0", TLS: must(n.tls.Load(nil)),
 		APIs: []clients.API{
-			{Name: "http"}, {Name: "grpc"},
+			{Name: "http"}, {Name: "grpc"}, {Name: "native"},
 			{Name: "redis", Options: map[string]string{"machine": "tenant-7"}},
 		},
 	}, g))
@@ -282,6 +285,130 @@ func TestMachineCreatedDuringAPushGetsTheNewScript(t *testing.T) {
 	if !provision("behind") || !provision("ahead") || versionOf("behind") != "3" ||
 		versionOf("ahead") != "4" {
 		t.Errorf("got the versions %s and %s, want 3 and 4", versionOf("behind"), versionOf("ahead"))
+	}
+}
+
+// TestSignUpLeavesARestoreAlone repeats a sign-up before, during and after the tenant's restore.
+func TestSignUpLeavesARestoreAlone(t *testing.T) {
+	c := alone(t, Config{})
+	if err := must(Start(t.Context(), c)).Close(); err != nil {
+		t.Fatal(err)
+	}
+	if err := nodedir.WriteUnrestored(vfs.OS(), c.Dir, []string{"tenant-1"}); err != nil {
+		t.Fatal(err)
+	}
+	n := must(Start(t.Context(), c))
+	defer n.Close()
+	var backup bytes.Buffer
+	template := createOn(t, n, tenantTemplate, tenantScript("tenant", 1))
+	if err := template.Backup(t.Context(), &backup); err != nil {
+		t.Fatal(err)
+	}
+	pushTenant(t, template, 1, 2)
+	wantText(t, signUp(t, n, "tenant-1"), "not restored yet", "unrestored.txt of node 1")
+
+	to := must(client.New(client.Config{Endpoints: []string{n.Addr()}, Timeout: time.Minute}))
+	defer to.Close()
+	for _, name := range []string{"tenant-1", "tenant-2", "tenant-3"} { // the restore may be faster
+		restored := client.RestoredMachine{Name: name, Like: tenantTemplate, Replicas: 1}
+		must(to.BeginRestore(t.Context(), restored, bytes.NewReader(backup.Bytes())))
+		wantText(t, signUp(t, n, name), `"changed":false`)
+		got := valueOf(t, must(n.Machine(t.Context(), name)), core.RequestQuery, "version")
+		if got != "1" {
+			t.Errorf("%s has the version %s, want that of the backup", name, got)
+		}
+	}
+}
+
+// signUp makes one attempt to create a machine like tenantTemplate, and returns the answer.
+func signUp(t *testing.T, n *Node, name string) string {
+	r := directory.Request{Verb: directory.Provision, Name: name, Like: tenantTemplate}
+	reply, err := api.Do(t.Context(), n,
+		core.Request{Kind: core.RequestDirectory, Data: directory.Encode(r)})
+	return fmt.Sprintf("%s %v, busy: %t", reply.Result.Value, err, errors.Is(err, core.ErrBusy))
+}
+
+func TestSignUpNeedsTheServicesOfTheTemplate(t *testing.T) {
+	c := paying(t, func(http.ResponseWriter, *http.Request) {})
+	bank := c.Services["bank"]
+	bank.Machines = access.Machines{"tenant-*"}
+	c.Machine, c.Services["bank"] = Plugin{}, bank
+	n := must(Start(t.Context(), alone(t, c)))
+	defer n.Close()
+	createOn(t, n, tenantTemplate, payer(1, "bank"))
+	wantText(t, signUp(t, n, "tenant-1"), `"changed":true`)
+	wantText(t, signUp(t, n, "other"), "does not list this machine", "busy: false")
+}
+
+func TestSignUpNamesTheNodeThatIsDown(t *testing.T) {
+	nodes := threeWithRoutes(t)
+	createOn(t, nodes[0], tenantTemplate, tenantScript("tenant", 1))
+	if err := nodes[2].Close(); err != nil {
+		t.Fatal(err)
+	}
+	got := "" // an attempt waits for the node until the cluster has found it down
+	for end := time.Now().Add(patience); !strings.Contains(got, "is down") && time.Now().Before(end); {
+		got = signUp(t, nodes[0], "tenant-1")
+	}
+	wantText(t, got, "node 3 is down", "busy: true")
+}
+
+// TestClaimsHoldOnSharedConnections has two tenants on one request for streams, and on one native
+// connection, until their grant is revoked.
+func TestClaimsHoldOnSharedConnections(t *testing.T) {
+	n := startIssuing(t, "")
+	claim := []access.Grant{{Role: access.Write, Machine: "tenant-{org}"}}
+	n.change(access.Change{
+		Op: access.RevokeRole, User: "app", Grants: []access.Grant{{Role: access.Admin}},
+	})
+	createOn(t, n.Node, "tenant-7", tenantScript("tenant", 1))
+	createOn(t, n.Node, "tenant-8", tenantScript("tenant", 1))
+	seven, eight := n.token("org", 7), n.token("org", 8)
+	for _, address := range []string{n.Addr(), n.hostGateway()} {
+		n.change(access.Change{Op: access.GrantRole, User: "app", Grants: claim})
+		from := &core.Credentials{Token: seven}
+		c := must(tidelock.DialConfig(t.Context(), tidelock.Config{
+			Endpoints: []string{address}, TLS: n.clientTLS(""), Credentials: from,
+		}))
+		defer c.Close()
+		visit := func(machine string) string {
+			_, err := tidelock.Call[int](t.Context(), c.On(machine), "visit")
+			return fmt.Sprint(err)
+		}
+		wantText(t, visit("tenant-7"), "<nil>")
+		wantText(t, visit("tenant-8"), "forbidden")
+
+		v := newVisitor(t, address, n.clientTLS(""), from)
+		r := must(http.NewRequest("POST", "https://"+address+"/v1/streams", strings.NewReader(
+			`{"follow":"count","machine":"tenant-7"}
+			{"follow":"count","machine":"tenant-8","token":"`+eight+`"}
+			{"follow":"count","machine":"tenant-8"}
+			{"watch":"news","machine":"tenant-8"}
+			{"follow":"count","machine":"tenant-9"}
+			{"follow":"count","machine":"tenant-7","token":"`+eight+`"}
+			{"follow":"get","args":["a"]}`)))
+		r.Header.Set("Authorization", v.header)
+		response := must(v.http.Do(r))
+		defer response.Body.Close()
+		events, got := bufio.NewScanner(response.Body), make([][]int, 7)
+		await := func(want string) { // reads the statuses of the streams; 0 stands for a value
+			for fmt.Sprint(got) != want && events.Scan() {
+				var e struct {
+					Stream, Status int
+					Event          string
+				}
+				data := bytes.TrimPrefix(events.Bytes(), []byte("data: "))
+				if json.Unmarshal(data, &e) == nil && e.Event != "alive" {
+					got[e.Stream] = append(got[e.Stream], e.Status)
+				}
+			}
+			wantText(t, fmt.Sprint(got), want)
+		}
+		await("[[0] [0] [403] [403] [403] [403] [403]]")
+		n.change(access.Change{Op: access.RevokeRole, User: "app", Grants: claim})
+		wantText(t, visit("tenant-7"), "forbidden")
+		must(must(n.Machine(t.Context(), "tenant-7")).Call(t.Context(), "visit"))
+		await("[[0 403] [0 403] [403] [403] [403] [403] [403]]")
 	}
 }
 

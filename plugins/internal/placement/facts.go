@@ -36,6 +36,10 @@ type Offer struct {
 	StatesMemory int64 `json:"states_memory,omitempty"`
 	// GrowthBytes is the part of RoomBytes without which its largest machine cannot grow.
 	GrowthBytes int64 `json:"growth_bytes,omitempty"`
+
+	// IsUnrestored says that the backup from which the node was restored has the machine that is to be
+	// created. Placement does not depend on it.
+	IsUnrestored bool `json:"unrestored,omitempty"`
 }
 
 // Share is what a replica takes of a node.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
@@ -80,6 +81,14 @@ func (cr *creator) begin(
 	if err != nil {
 		return nil, err
 	}
+	// An empty machine would take the place of one that waits for its restore. With discovery, only
+	// one node knows of that.
+	for id, offer := range a.facts.Offers {
+		if offer.IsUnrestored && a.Verb == directory.Provision {
+			return nil, blocked(fmt.Sprintf("machine %s is not restored yet; run raft-client machine "+
+				"restore --all, or delete its line from %s of node %d", a.Name, nodedir.UnrestoredName, id))
+		}
+	}
 	g, err := cr.placeEmpty(ctx, a)
 	if err != nil {
 		return nil, err
@@ -145,7 +154,8 @@ func (cr *creator) enable(ctx context.Context, a *asked) (f placement.Facts, _ e
 	if err := cr.editor.startHistory(ctx); err != nil {
 		return f, err
 	}
-	return cr.inventory.gather(ctx, isNew || len(cr.cluster.Directory().Nodes) < cr.replicasOf(a)), nil
+	ofAll := isNew || len(cr.cluster.Directory().Nodes) < cr.replicasOf(a)
+	return cr.inventory.gatherIn(ctx, scope{Brief: true, Machine: a.Name}, ofAll), nil
 }
 
 // replicasOf returns the number of replicas of a new machine. For the default, members count, not
@@ -198,9 +208,12 @@ func (cr *creator) newGroup(
 	wanted := reconcile.Wanted{Name: a.Name, Replicas: cr.replicasOf(a), Need: a.need}
 	g, err := reconcile.NewGroup(d, a.facts, wanted, history, rand.Uint64)
 	n, isAnnounced := d.Node(cmp.Or(seed, cr.id))
+	down := slices.IndexFunc(d.Nodes, func(n directory.Node) bool { return n.Down })
 	switch {
 	case !isAnnounced && (err != nil || seed != 0): // a slow disk can outlast announceTime
 		return nil, answer.Busy("the node has not announced itself to the cluster yet; try again")
+	case err != nil && a.Verb == directory.Provision && down >= 0: // it may fit when that is back
+		return nil, blocked(fmt.Sprintf("node %d is down, and %v", d.Nodes[down].ID, err))
 	case err != nil && a.Verb != directory.Recover:
 		return nil, cr.inventory.unplaceable(ctx, known, err)
 	case err != nil: // a recovery has asked the nodes itself

@@ -44,6 +44,8 @@ type scope struct {
 	// that of Group. So the facts for placing one machine do not grow with the number of small ones.
 	Brief bool         `json:"brief,omitempty"`
 	Group core.GroupID `json:"group,omitempty"`
+
+	Machine string `json:"machine,omitempty"` // the one to be created; see Offer.IsUnrestored
 }
 
 // inventory collects the facts for a placement: what the nodes have, and what their replicas need.
@@ -63,6 +65,8 @@ type inventory struct {
 
 	memory        func() *core.MemoryStatus
 	replicaMemory func(core.GroupID) int64
+
+	isUnrestored func(machine string) bool
 }
 
 func newInventory(c Config) *inventory {
@@ -70,7 +74,7 @@ func newInventory(c Config) *inventory {
 		cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay, seeds: c.Seeds,
 		services: c.Services, webhooks: c.Webhooks, libraries: c.Libraries,
 		roomBytes: c.RoomBytes, growthBytes: c.GrowthBytes, replicaBytes: c.ReplicaBytes,
-		memory: c.Memory, replicaMemory: c.ReplicaMemory,
+		memory: c.Memory, replicaMemory: c.ReplicaMemory, isUnrestored: c.IsUnrestored,
 	}
 }
 
@@ -94,7 +98,7 @@ func (in *inventory) ownFacts(s scope) nodeFacts {
 	f := nodeFacts{Needs: map[core.GroupID]placement.Need{}, Offer: placement.Offer{
 		RoomBytes: in.roomBytes(), Services: slices.Sorted(maps.Keys(in.services)),
 		Libraries: in.libraries, Machines: map[string]access.Machines{},
-		Webhooks: in.webhooks, GrowthBytes: in.growthBytes(),
+		Webhooks: in.webhooks, GrowthBytes: in.growthBytes(), IsUnrestored: in.isUnrestored(s.Machine),
 		Held: map[core.GroupID]placement.Share{core.DefaultGroup: in.shareOf(core.DefaultGroup)},
 	}}
 	if m := in.memory(); m != nil {
@@ -237,11 +241,6 @@ func (in *inventory) askFacts(ctx context.Context, s scope, id core.NodeID) *nod
 		return nil
 	}
 	return f
-}
-
-// gather is gatherIn for placing a new machine.
-func (in *inventory) gather(ctx context.Context, ofAll bool) placement.Facts {
-	return in.gatherIn(ctx, scope{Brief: true}, ofAll)
 }
 
 // gatherIn returns the facts for a placement. It waits, for announceTime at most, until the

@@ -88,8 +88,9 @@ func (p *provisioner) provision(ctx context.Context, a *asked) (any, error) {
 		return nil, err
 	}
 	isOwn := g.Key == a.Key
-	isNew := g.State == directory.Creating || isOwn && g.Epoch == 1 && g.History.After == 0 &&
-		time.Since(time.Unix(0, g.Changed)) < resumeTime
+	isNew := g.Key != "" && g.History.After == 0 && // a restored machine keeps its script
+		(g.State == directory.Creating ||
+			isOwn && g.Epoch == 1 && time.Since(time.Unix(0, g.Changed)) < resumeTime)
 	if isOwn { // the machine gets its script even if the client no longer waits
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(p.life, taskTime)
@@ -142,10 +143,8 @@ func (p *provisioner) ensure(
 				return g, installed, nil
 			}
 		}
-		isDown := func(n directory.Node) bool { return n.Down }
-		if hasCode(err, directory.CodeInvalid) &&
-			slices.ContainsFunc(p.cluster.Directory().Nodes, isDown) { // it may fit when that is back
-			return nil, nil, answer.Busy(err.Error())
+		if _, ok := errors.AsType[blocked](err); ok {
+			return nil, nil, err
 		}
 		if hasCode(err, directory.CodeExists, directory.CodePending) { // another request was first
 			err = cmp.Or(p.cluster.CatchUp(ctx), answer.Busy(err.Error()))
@@ -156,6 +155,13 @@ func (p *provisioner) ensure(
 		}
 	}
 }
+
+// blocked is a core.ErrBusy that lasts too long to wait for. It is answered at once, because a
+// client whose time ends during an attempt does not learn the reason.
+type blocked string
+
+func (e blocked) Error() string      { return string(e) }
+func (blocked) Is(target error) bool { return target == core.ErrBusy }
 
 // create commits the creation of a machine with the script that its template has now.
 func (p *provisioner) create(ctx context.Context, a asked) (*directory.Group, *script, error) {
