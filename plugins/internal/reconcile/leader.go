@@ -77,8 +77,7 @@ func (r *Reconciler) install(t task, g *directory.Group) {
 // transfers leadership, removes the other members, and reports.
 func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
 	voting, target := voters(s), g.Replicas
-	canKeepAll := len(g.From) > len(g.Replicas) && len(except(g.From, voting)) == 0
-	if g.Cancelled && (len(except(g.Replicas, voting)) > 0 || canKeepAll) {
+	if g.Cancelled && r.turnsBack(g, s) {
 		target = g.From
 	}
 	var members []core.NodeID
@@ -97,9 +96,8 @@ func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
 		}
 	case len(extra) > 0:
 		// A recovery can leave an even number of replicas, which survives fewer failures than one more.
-		// So do the fewer replicas that an operator has asked for.
-		isWeak := func(id core.NodeID) bool { return id != r.config.Node && !canLead(s, id) }
-		force := (len(target)%2 == 0 || len(extra) > 1) && !slices.ContainsFunc(target, isWeak)
+		// So do the fewer replicas that an operator has asked for, and those after a move of several.
+		force := (len(target)%2 == 0 || len(extra) > 1) && r.isStrongEnough(g, s, target)
 		r.changeMembers(t, g, core.ChangeRemove, extra, force)
 	default:
 		r.change(t, directory.Change{
@@ -107,6 +105,32 @@ func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
 			Floor: r.host.Floor(g.ID).Index,
 		})
 	}
+}
+
+// turnsBack reports whether a cancelled move returns to where it began. Once all new replicas vote,
+// it does so only if none of the old ones was removed, and going on would weaken the group.
+func (r *Reconciler) turnsBack(g *directory.Group, s *core.GroupStatus) bool {
+	voting := voters(s)
+	weakens := len(g.From) > len(g.Replicas) || len(r.weak(s, except(g.Replicas, g.From))) > 0
+	return len(except(g.Replicas, voting)) > 0 ||
+		g.From != nil && len(except(g.From, voting)) == 0 && weakens
+}
+
+// isStrongEnough reports whether a group may be reduced to some voters: all of them work, or the
+// group would be no better off if the move had not begun.
+func (r *Reconciler) isStrongEnough(
+	g *directory.Group, s *core.GroupStatus, target []core.NodeID,
+) bool {
+	weak := r.weak(s, target)
+	return len(weak) == 0 ||
+		len(except(weak, g.From)) == 0 && len(target) >= len(g.From) && 2*len(weak) < len(target)
+}
+
+// weak returns those of some nodes that could not take over from this one, which leads.
+func (r *Reconciler) weak(s *core.GroupStatus, ids []core.NodeID) []core.NodeID {
+	return slices.DeleteFunc(slices.Clone(ids), func(id core.NodeID) bool {
+		return id == r.config.Node || canLead(s, id)
+	})
 }
 
 // changeMembers adds or removes members. Unless forced, the group refuses a removal after which

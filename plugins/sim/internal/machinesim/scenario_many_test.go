@@ -66,3 +66,39 @@ func TestMachineMovesToOtherNodesUnderClients(t *testing.T) {
 	s.end()
 	s.wantReplicas(id, 4, 5, 6)
 }
+
+// moveUntilAllVote moves a machine off its leader, node 1, and returns once the new nodes vote.
+func (s scenario) moveUntilAllVote(id core.GroupID, to ...core.NodeID) {
+	s.do(directory.Change{Op: directory.OpMove, Group: id, Epoch: 1, Replicas: to, Leader: 4})
+	s.await("new voters", func() bool {
+		voters := s.ledger(id).members.With(core.Voter)
+		return !slices.ContainsFunc(to, func(n core.NodeID) bool { return !slices.Contains(voters, n) })
+	})
+}
+
+func TestMoveEndsAlthoughANodeThatStaysIsDown(t *testing.T) {
+	s := newScenario(t, 5)
+	id := s.machine("a", 1, 2, 3)
+	s.host(3).stop()
+	s.moveUntilAllVote(id, 3, 4, 5)
+	s.await("end of the move", func() bool { return !s.truth.IsMoving() })
+	s.write(id, 4)
+	s.end()
+	s.wantReplicas(id, 3, 4, 5)
+}
+
+func TestMoveToANodeThatVotesAndFailsIsCancelled(t *testing.T) {
+	s := newScenario(t, 6)
+	id := s.machine("a", 1, 2, 3)
+	s.moveUntilAllVote(id, 4, 5, 6)
+	s.host(6).stop()
+	s.wait(10 * second)
+	if g := s.truth.Group(id); !g.Stalled {
+		t.Fatalf("got %s, want a stalled move", directory.Encode(g))
+	}
+	s.do(directory.Change{Op: directory.OpCancel})
+	s.await("end of the move", func() bool { return !s.truth.IsMoving() })
+	s.write(id, 1)
+	s.end()
+	s.wantReplicas(id, 1, 2, 3)
+}
