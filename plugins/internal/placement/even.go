@@ -124,13 +124,14 @@ func (n *node) isFullWithout(need Need) bool {
 }
 
 // free returns the moves of the smallest machine without which a node is not full, or nil. The
-// machine also leaves its other full nodes if it can, because it needs a majority with room.
+// machine also leaves its other full nodes if it can, because it needs a majority with room. It has
+// the replicas that it wants, because an operator's list of nodes also sets their number.
 func (l *layout) free(d *directory.Directory, id core.NodeID) []directory.Move {
 	full := l.node(id)
 	groups := slices.DeleteFunc(l.groupsByNode()[full], func(g *group) bool {
 		isOwn := func(m directory.Move) bool { return m.Group == g.ID }
 		return full.isFullWithout(g.need) || g.IsMoving() || !d.HasMajority(g.Replicas) ||
-			slices.ContainsFunc(d.Plan, isOwn)
+			len(g.Replicas) != g.WantedReplicas() || slices.ContainsFunc(d.Plan, isOwn)
 	})
 	slices.SortStableFunc(groups, func(a, b *group) int { return largestFirst(b, a) })
 	for _, g := range groups {

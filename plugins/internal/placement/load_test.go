@@ -188,6 +188,7 @@ func TestMoveToChecksEachNode(t *testing.T) {
 		"node 4 is drained":      func(c *fleet) { c.Nodes[3].Draining = true },
 		"node 6 does not answer": func(c *fleet) { c.limits = c.limits[:5] },
 		"stop growing":           func(c *fleet) { c.with(1, 70, 5) },
+		"no majority":            func(c *fleet) { c.Nodes[0].Down, c.Nodes[1].Down = true, true },
 	} {
 		c := halfFull()
 		change(c)
@@ -195,6 +196,32 @@ func TestMoveToChecksEachNode(t *testing.T) {
 		if got := fmt.Sprint(on, leader, err); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %s", got, want)
 		}
+	}
+}
+
+func TestReliefIsAcceptedWhileAnotherReplicaIsDown(t *testing.T) {
+	c := halfFull()
+	c.Nodes[2].Down = true
+	f := c.facts(nil)
+	delete(f.Offers, 3)
+	moves := Relief(c.Directory, f)[1]
+	if len(moves) != 2 {
+		t.Fatalf("got %v, want a machine to leave the nodes 1 and 2", moves)
+	}
+	g := c.Group(moves[0].Group)
+	if _, _, err := MoveTo(c.Directory, f, g, []core.NodeID{3, moves[0].To, moves[1].To}); err != nil {
+		t.Error(err)
+	}
+	if _, _, err := MoveTo(c.Directory, f, g, []core.NodeID{3}); err == nil {
+		t.Error("the only replica may be on a node that is down")
+	}
+}
+
+func TestReliefPrefersAMachineThatHasItsReplicas(t *testing.T) {
+	c := newFleet(1000, 1000).with(1, 400, 1).with(1, 150, 1)
+	c.Groups[1].Wanted = 3
+	if moves := Relief(c.Directory, c.facts(nil))[1]; len(moves) != 1 || moves[0].Group != 2 {
+		t.Errorf("got %v, want a move of the larger machine", moves)
 	}
 }
 

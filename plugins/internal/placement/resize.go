@@ -33,15 +33,26 @@ func Resize(
 }
 
 // MoveTo returns the nodes, ascending, and the leader for a group that an operator moves to some
-// nodes. It fails if one of the nodes is down, or is new to the group and cannot take it. Added
-// replicas that the group wants are rebuilt; see room.go.
+// nodes. It fails if a node is new to the group and cannot take it. A node that is down may keep
+// its replica, unless the group gets fewer. Added replicas that the group wants are rebuilt; see
+// room.go.
 func MoveTo(
 	d *directory.Directory, f Facts, g *directory.Group, ids []core.NodeID,
 ) ([]core.NodeID, core.NodeID, error) {
 	l, need := newLayout(d, f), f.Needs[g.ID]
 	need.IsRebuilt = len(g.Replicas) < len(ids) && len(ids) <= g.Wanted
 	l.expect(d.Plan)
-	for _, id := range ids {
+	if !d.HasMajority(g.Replicas) {
+		return nil, 0, fmt.Errorf("no majority of its nodes %v answers; start them, or see "+
+			"raft-client cluster why", g.Replicas)
+	}
+	checked := ids
+	if len(ids) >= len(g.Replicas) {
+		checked = slices.DeleteFunc(slices.Clone(ids), func(id core.NodeID) bool {
+			return slices.Contains(g.Replicas, id) && l.node(id) != nil
+		})
+	}
+	for _, id := range checked {
 		if err := l.checkTarget(g, id, need); err != nil {
 			return nil, 0, err
 		}

@@ -39,7 +39,9 @@ func (v *View) adviseRelief(f *Finding, id core.NodeID) {
 		return
 	}
 	g := v.census.Directory.Group(moves[0].Group)
-	if g == nil || slices.ContainsFunc(moves, func(m directory.Move) bool { return m.Group != g.ID }) {
+	isOfOther := func(m directory.Move) bool { return m.Group != g.ID }
+	if g == nil || slices.ContainsFunc(moves, isOfOther) ||
+		g.IsMoving() || len(g.Replicas) != g.WantedReplicas() { // --nodes would fail, or set the number
 		f.advise(rebalance()...)
 		return
 	}

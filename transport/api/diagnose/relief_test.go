@@ -22,6 +22,7 @@ func TestFindingsNameTheMoveThatFreesANode(t *testing.T) {
 			map[core.NodeID][]directory.Move{2: append(one, directory.Move{Group: 12, From: 2, To: 4})},
 			"cluster rebalance", "cluster rebalance",
 		},
+		"too few":   {map[core.NodeID][]directory.Move{2: one}, "cluster rebalance", "cluster rebalance"},
 		"no target": {map[core.NodeID][]directory.Move{}, "", add},
 		"no answer": {nil, "", "cluster drain 2"},
 	} {
@@ -31,6 +32,9 @@ func TestFindingsNameTheMoveThatFreesANode(t *testing.T) {
 		}
 		h.nodes[1].Status.Memory = &core.MemoryStatus{UsedBytes: 640 << 20, LimitBytes: 1 << 30}
 		h.replica(0, 1).FullNode, h.replica(0, 1).LacksMemory = 2, true
+		if name == "too few" {
+			h.Census.Directory.Group(11).Wanted = 5
+		}
 		v := NewView(h.nodes)
 		v.Survey(context.Background(), func(_ string, data []byte) ([]byte, error) {
 			switch r, _ := directory.DecodeRequest(data); {
