@@ -14,8 +14,14 @@ const maxKeySeconds = 1 << 36
 // keys are kept.
 func (x *exchange) readKey() (err error) {
 	header := x.request.Header
-	if err := x.options.SetKey(header.Values(api.KeyName)); err != nil || x.options.Key == "" {
+	if err := x.options.SetKey(header.Values(api.KeyName)); err != nil {
 		return err
+	}
+	if x.options.Key == "" {
+		if header["Raft-Key-Age"] != nil || header["Raft-Key-Since"] != nil {
+			return api.Malformed("Raft-Key-Age and Raft-Key-Since need the header %s", api.KeyName)
+		}
+		return nil
 	}
 	x.w.Header().Set("Raft-Keeps-Keys", strconv.Itoa(session.KeyTime/1e9))
 	age := &x.options.KeyAge

@@ -34,3 +34,14 @@ func TestOldKeyIsRefusedBelowTheLevelOfKeyAges(t *testing.T) {
 		}
 	}
 }
+
+// TestAgeWithoutItsKeyIsRefused has a batch, whose lines have keys that the age would not protect.
+func TestAgeWithoutItsKeyIsRefused(t *testing.T) {
+	url := machine(t, scripting.Default()) + "/v1/batch"
+	for _, header := range []string{"Raft-Key-Age: 7200", "Raft-Key-Since: 1"} {
+		response, got := ask(t, "POST", url, `{"command":"incr","args":["n"],"key":"a"}`, header)
+		if response.StatusCode != 400 || !strings.Contains(got, "need the header Idempotency-Key") {
+			t.Errorf("%s: got %d %s", header, response.StatusCode, got)
+		}
+	}
+}
