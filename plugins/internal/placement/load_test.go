@@ -147,6 +147,18 @@ func TestBriefFactsWeighTheReplicasThatTheyOmit(t *testing.T) {
 	}
 }
 
+// TestBriefFactsCountAReplicaOnce has machines that are negligible only on the larger node.
+func TestBriefFactsCountAReplicaOnce(t *testing.T) {
+	c := newFleet(2000, 2000, 4000).with(400, 3, 1, 3).with(400, 3, 2, 3)
+	f := c.facts(nil)
+	o := f.Offers[3]
+	o.Held, o.StatesMemory = map[core.GroupID]Share{2: o.Held[2]}, o.MemoryUsed
+	f.Offers[3] = o
+	if err := RoomOn(c.Directory, f, 3)(Need{Memory: 20 * mib}); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestSecondRebalanceMovesNothingDespiteNoise(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for round := range 200 {

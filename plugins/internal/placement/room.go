@@ -221,9 +221,10 @@ func (n *node) add(need Need) {
 // expectReplicas reserves what the nodes of a group do not show yet.
 func (g *group) expectReplicas() {
 	for _, n := range g.on {
-		switch held := n.Held[g.ID]; {
+		switch held, isListed := n.Held[g.ID]; {
 		case g.State == directory.Creating || g.From != nil && !slices.Contains(g.From, n.ID):
 			n.reserve(g.need, held)
+		case !isListed && n.StatesMemory > 0 && IsNegligible(g.need.Memory, n.MemoryLimit): // omitted
 		case n.Held != nil: // it may lag, or not have measured the state yet; logs differ in any case
 			n.reserve(Need{Memory: g.need.Memory}, held)
 		}
