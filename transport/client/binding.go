@@ -15,6 +15,9 @@ import (
 // errUnsettled ends a choice between the histories of a machine that was replaced a moment ago.
 var errUnsettled = errors.New("the nodes do not agree yet on which machine has this name")
 
+// errNoChannel is the answer of a node that has too many channels.
+var errNoChannel = errors.New("the node has no room for another channel")
+
 // noMachineError is the answer of a node that the cluster lacks the machine of the client.
 type noMachineError struct {
 	origin Origin // zero: the node's version has no machines
@@ -55,6 +58,8 @@ func checkBinding(w wire.Welcome, o wire.Origin, machine string) error {
 	switch {
 	case o.Refusal == wire.NoMachine:
 		return &noMachineError{originOf(w, o), "the cluster has no machine " + machine}
+	case o.Refusal == wire.NoChannel:
+		return errNoChannel
 	case o.Refusal != "":
 		return fmt.Errorf("the node cannot determine whether machine %s exists: %s",
 			cmp.Or(machine, core.DefaultMachine), o.Message)

@@ -350,6 +350,29 @@ func TestViewsUseOwnConnectionsToEarlierVersion(t *testing.T) {
 	})
 }
 
+func TestViewsUseOwnConnectionsWhenOthersHaveAllChannels(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, f *fleet) {
+		network, n := newNetwork(), f.nodes[0]
+		server, err := native.Serve(native.Config{ // allows 10 channels, and 5 for a connection
+			Open: network.listen, History: n.history, MaxConns: 5, MaxHeldBytes: 1,
+		}, n)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer server.Close()
+		config := client.Config{Endpoints: []string{server.Addr()}, Dial: network.dial}
+		for range 2 {
+			other := open(t, config)
+			for range 5 {
+				shared, _ := other.Share(config)
+				wantAnswer(t, shared, "default", nil)
+			}
+		}
+		view, _ := open(t, config).On("t0")
+		wantAnswer(t, view, "t0 1", nil)
+	})
+}
+
 func TestCloseOfViewEndsOnlyItsRequests(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, f *fleet) {
 		first, second, began := f.on("t0"), f.on("t0"), time.Now()

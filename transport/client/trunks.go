@@ -158,7 +158,7 @@ func (ts *trunks) wait() {
 }
 
 // openChannel connects to an endpoint by a channel, or by a connection of its own if the node has
-// no channels.
+// no channels, or no room for another.
 func (c *Client) openChannel(ctx context.Context, e *endpoint) (*conn, error) {
 	t, err := c.trunks.get(ctx, e.address)
 	switch want := c.config.Cluster; {
@@ -173,9 +173,13 @@ func (c *Client) openChannel(ctx context.Context, e *endpoint) (*conn, error) {
 	case want != 0 && t.welcome.Cluster != want:
 		return nil, fmt.Errorf("%s: %w: %v", e.address, ErrRefused, wire.RefusedCluster)
 	}
-	return t.open(ctx, c.config.Machine, func(conn *conn, o Origin) error {
+	opened, err := t.open(ctx, c.config.Machine, func(conn *conn, o Origin) error {
 		return c.originChanged(e, conn, o)
 	})
+	if errors.Is(err, errNoChannel) {
+		return c.handshake(ctx, e)
+	}
+	return opened, err
 }
 
 // passDown returns e, or another endpoint for a task if any view has found the node at e to be

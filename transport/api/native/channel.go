@@ -13,10 +13,10 @@ const channelIdleTime = time.Minute
 
 // newChannel returns a conn that is a channel of t. It gets no turn with the writer before
 // openChannel, so that it counts in the limits while its machine is looked for.
-func newChannel(t *trunk, id uint64) *conn {
+func newChannel(t *trunk, id uint64, machine string) *conn {
 	s := t.server
 	c := &conn{server: s, service: s.service, guard: s.config.Guard, trunk: t, id: id, hasTurn: true}
-	c.room.L = &c.mu
+	c.name, c.room.L = machine, &c.mu
 	c.finalReply = wire.Reply{Outcome: wire.OutcomeClosed}
 	c.held.Budget = s.budget.Budget
 	return c
@@ -24,11 +24,11 @@ func newChannel(t *trunk, id uint64) *conn {
 
 // openChannel answers the binding of a channel with the outcome of Server.find. Without a machine
 // and an error, the channel is for the default machine.
-func (c *conn) openChannel(asked wire.Binding, machine core.MachineService, err error) {
+func (c *conn) openChannel(machine core.MachineService, err error) {
 	isDefault := machine == nil && err == nil
 	origin := c.server.origin()
 	if !isDefault {
-		origin = c.server.originOfMachine(asked.Machine, machine, err)
+		origin = c.server.originOfMachine(c.name, machine, err)
 	}
 	greeting := (&wire.Reply{Outcome: wire.OutcomeOrigin, Value: origin.Encode()}).AppendFrame(nil)
 	c.mu.Lock()
@@ -42,7 +42,7 @@ func (c *conn) openChannel(asked wire.Binding, machine core.MachineService, err 
 		if !isDefault {
 			c.machine, c.service, c.guard = machine, machine, machine
 		}
-		c.held.ChargeToMachine(asked.Machine)
+		c.held.ChargeToMachine(c.name)
 		c.enterLocked(open)
 	}
 	c.hasTurn = false
@@ -56,10 +56,9 @@ func (c *conn) isBinding() bool {
 	return c.phase == handshaking
 }
 
-// beginBatch returns how many more requests a channel may submit, or false if it has ended. The
-// channel then counts in the shares of user. beginBatch waits only for a client that leaves its
-// replies unread, and never for the machine.
-func (c *conn) beginBatch(user *core.Credentials) (window int, ok bool) {
+// beginBatch returns how many more requests a channel may submit, or false if it has ended. It
+// waits only for a client that leaves its replies unread, and never for the machine.
+func (c *conn) beginBatch() (window int, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for c.phase < finished && c.encoded > c.server.config.MaxInFlight {
@@ -71,16 +70,22 @@ func (c *conn) beginBatch(user *core.Credentials) (window int, ok bool) {
 			c.endLocked()
 		}
 	}
-	c.chargeChannelTo(user)
+	c.chargeChannel()
 	return c.server.config.MaxInFlight - (c.inFlight - c.encoded), c.phase < finished
 }
 
-// chargeChannelTo counts a channel in the shares of the user of its trunk. The caller holds mu.
-func (c *conn) chargeChannelTo(user *core.Credentials) {
-	if c.first != user {
-		c.first = user
-		_ = c.held.ChargeTo(user) // only further bytes are refused
+// chargeChannel counts a channel in the shares of the user of its trunk. A gateway has a share for
+// each machine, so that one cannot keep the others out. The caller is the reader, and holds mu.
+func (c *conn) chargeChannel() {
+	user := c.trunk.first
+	if c.first == user {
+		return
 	}
+	c.first = user
+	if c.trunk.users == severalUsers {
+		user = &core.Credentials{Gateway: user.Gateway + " " + c.name}
+	}
+	_ = c.held.ChargeTo(user) // only further bytes are refused
 }
 
 // takeTurn removes a buffer of replies from the queue of a channel; it may be empty. isLast reports

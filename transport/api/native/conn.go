@@ -65,6 +65,7 @@ type conn struct {
 	link   net.Conn
 	trunk  *trunk // the connection that this channel belongs to; nil: it is no channel
 	id     uint64 // of a channel
+	name   string // of the machine of a channel
 
 	// Constant after the handshake.
 	asTrunk *trunk // nil: the connection has no channels; set under mu
@@ -99,7 +100,7 @@ type conn struct {
 	spare      []byte // reused as the next out
 	finalReply wire.Reply
 	cause      error
-	cancelled  map[uint64]bool // ids that OpCancel named; at most MaxInFlight
+	cancelled  map[requestKey]bool // what OpCancel named, also in channels; at most MaxInFlight
 
 	greeting []byte // the first frame of a channel, until it is written
 	hasTurn  bool   // the channel is in trunk.ready, or must not be added to it

@@ -50,6 +50,8 @@ func (s *Server) originOfMachine(name string, machine core.MachineService, err e
 	origin.Refusal, origin.Message = wire.Unsure, err.Error()
 	if errors.Is(err, core.ErrNoMachine) {
 		origin.Refusal = wire.NoMachine
+	} else if errors.Is(err, errChannels) {
+		origin.Refusal = wire.NoChannel
 	}
 	origin.Message = origin.Message[:min(len(origin.Message), maxRefusalBytes)]
 	return origin

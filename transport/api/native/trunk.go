@@ -16,15 +16,23 @@ const (
 	channelBytes = 4 << 10
 	// joinedBytes is the size up to which the replies of several channels are joined for one write.
 	joinedBytes = 32 << 10
+	// refusalBytes bounds the refusals of channels that wait for the writer. The reader then waits.
+	refusalBytes = 4 << 10
+	// maxLookups bounds the machines that are looked for at a time for one connection.
+	maxLookups = 1024
+	// lookupBytes is the memory for such a lookup, mostly its stack.
+	lookupBytes = 8 << 10
 )
 
 var (
 	errWindow   = fmt.Errorf("%w: too many requests of the machine are in flight", core.ErrBusy)
 	errChannels = fmt.Errorf("%w: clients use too many machines at once", core.ErrBusy)
+	errLookups  = fmt.Errorf("%w: the connection opens too many machines at once", core.ErrBusy)
 )
 
 // trunk is a connection of wire.VersionChannels. Its reader and its writer serve all its channels.
-// The embedded conn has the link, the buffer for requests and the credentials, and no requests.
+// The embedded conn has the link, the buffer for requests and the credentials, and no requests. Its
+// out has the refusals of channels.
 //
 // The mu of a channel is locked before that of its trunk.
 type trunk struct {
@@ -41,6 +49,8 @@ type trunk struct {
 
 	// Guarded by mu.
 	channels map[uint64]*conn
+	most     int     // the highest length of that map
+	lookups  int     // of machines, which may outlast their channels
 	ready    []*conn // channels with something to write, each once
 	isPinged bool
 }
@@ -136,7 +146,7 @@ func (t *trunk) addToSelected(r *wire.Request) error {
 // The channel borrows the slices for its batch, so that an idle one has none.
 func (t *trunk) feed() *conn {
 	if c := t.selected; c != nil && !t.isFed {
-		if t.window, t.isFed = c.beginBatch(t.first); !t.isFed {
+		if t.window, t.isFed = c.beginBatch(); !t.isFed {
 			t.selected = nil
 			return nil
 		}
@@ -164,36 +174,78 @@ func (t *trunk) bind(r *wire.Request) error {
 		return fmt.Errorf("%w request: channel %d follows %d", wire.ErrMalformed, r.ID, t.last)
 	}
 	t.last = r.ID
-	c := newChannel(t, r.ID)
-	switch isAdded, isTooMany := t.addChannel(c); {
-	case !isAdded: // the final reply of the connection answers the request
-	case isTooMany:
-		c.openChannel(asked, nil, errChannels)
-	case asked.Machine == core.DefaultMachine:
-		c.openChannel(asked, nil, nil)
+	c, isDefault := newChannel(t, r.ID, asked.Machine), asked.Machine == core.DefaultMachine
+	switch err := t.addChannel(c, !isDefault); {
+	case err != nil:
+		t.refuseChannel(c, err)
+	case isDefault:
+		c.openChannel(nil, nil)
 	default:
 		t.server.running.Go(func() { // ends within HandshakeTimeout
 			machine, err := t.server.find(asked)
-			c.openChannel(asked, machine, err)
+			t.endLookup()
+			c.openChannel(machine, err)
 		})
 	}
 	return nil
 }
 
-// addChannel adds a channel, unless the connection is ending. One beyond the limits stays until its
-// refusal is written, so addChannel waits while a client leaves many of those unread.
-func (t *trunk) addChannel(c *conn) (isAdded, isTooMany bool) {
+// addChannel adds a channel, and counts the lookup of its machine until endLookup if it needs one.
+func (t *trunk) addChannel(c *conn, needsLookup bool) (err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	limit := t.server.maxChannels()
-	for t.phase == open && len(t.ready) > maxBatch && t.server.channels.Load() >= int64(limit) {
-		t.room.Wait()
+	switch total, limit := t.server.channels.Add(1), t.server.maxChannels(); {
+	case t.phase != open:
+		err = core.ErrClosed
+	case total > int64(limit) || len(t.channels) >= limit/2:
+		err = errChannels
+	case needsLookup:
+		err = t.beginLookup()
 	}
-	if t.phase != open {
-		return false, false
+	if err != nil {
+		t.server.channels.Add(-1)
+		return err
 	}
 	t.channels[c.id] = c
-	return true, t.server.channels.Add(1) > int64(limit) || len(t.channels) > limit/2
+	t.most = max(t.most, len(t.channels))
+	return nil
+}
+
+// beginLookup counts a lookup, if there is room for it. The caller holds mu.
+func (t *trunk) beginLookup() error {
+	if t.lookups >= maxLookups {
+		return errLookups
+	}
+	if err := t.take(core.RequestQuery, lookupBytes, 0); err != nil {
+		return err
+	}
+	t.lookups++
+	t.asked += lookupBytes
+	return nil
+}
+
+func (t *trunk) endLookup() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.lookups--
+	t.asked -= lookupBytes
+	t.updateBudget()
+}
+
+// refuseChannel answers the binding of a channel that was not added. It waits while the client
+// leaves many such answers unread.
+func (t *trunk) refuseChannel(c *conn, err error) {
+	origin := t.server.originOfMachine(c.name, nil, err)
+	refusal := wire.Reply{Outcome: wire.OutcomeOrigin, Value: origin.Encode()}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for t.phase < finished && len(t.out) > refusalBytes {
+		t.room.Wait()
+	}
+	if t.phase < finished { // otherwise the end of the connection is the answer
+		t.out = refusal.AppendFrame(wire.AppendChannel(t.out, c.id))
+		t.work.Signal()
+	}
 }
 
 // removeChannel frees a channel that has ended.
@@ -203,6 +255,9 @@ func (t *trunk) removeChannel(c *conn) {
 	defer t.mu.Unlock()
 	delete(t.channels, c.id)
 	t.server.channels.Add(-1)
+	if len(t.channels) < t.most/4 { // a map keeps its memory
+		t.channels, t.most = maps.Collect(maps.All(t.channels)), len(t.channels)
+	}
 }
 
 // channel returns the channel with a number, or nil.
@@ -264,12 +319,18 @@ func (t *trunk) write() {
 // the channels that are ready, and the phase. spare is reused for the next ones.
 func (t *trunk) awaitWork(spare []*conn, seen phase) (ready []*conn, now phase) {
 	clear(spare)
+	if cap(spare) > maxBatch {
+		spare = nil
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.spare, t.joined = t.joined, nil // so that it counts in the budget, and freeBuffers frees it
+	t.updateBudget()
 	isDrained := func() bool { return t.phase == draining && len(t.channels) == 0 }
-	for len(t.ready) == 0 && !t.isPinged && t.phase == seen && !isDrained() {
+	for len(t.ready)+len(t.out) == 0 && !t.isPinged && t.phase == seen && !isDrained() {
 		t.work.Wait()
 	}
+	t.joined, t.spare, t.out = append(t.spare, t.out...), nil, nil
 	if t.isPinged || isDrained() {
 		t.joined, t.isPinged = wire.AppendChannel(t.joined, 0), false
 	}
@@ -317,9 +378,7 @@ func (t *trunk) flush(more []byte) error {
 	if err == nil {
 		err = t.send(more)
 	}
-	if t.joined = t.joined[:0]; cap(t.joined) > ownBytes/4 && t.IsShort() {
-		t.joined = nil
-	}
+	t.joined = t.joined[:0]
 	t.setWriting(0)
 	return err
 }

@@ -1,8 +1,10 @@
 package native_test
 
 import (
+	"context"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,16 +37,42 @@ func (p *peer) expect(channel core.Index, outcomes ...wire.Outcome) (r wire.Repl
 // bind opens a channel to the default machine, and returns the refusal.
 func (p *peer) bind(channel uint64) string {
 	p.t.Helper()
-	p.write(wire.AppendBind(nil, channel, ofDefault))
+	return p.bindTo(channel, core.DefaultMachine)
+}
+
+func (p *peer) bindTo(channel uint64, machine string) string {
+	p.t.Helper()
+	p.write(wire.AppendBind(nil, channel, wire.Binding{Wait: time.Second, Machine: machine}))
 	origin, err := wire.DecodeOrigin(p.expect(core.Index(channel), wire.OutcomeOrigin).Value)
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	if origin.Refusal != "" {
-		p.expect(core.Index(channel), wire.OutcomeClosed)
-	}
 	return origin.Refusal
 }
+
+// host has a machine of every name but slow, whose lookup lasts as long as it may.
+type host struct {
+	*service
+	lookups atomic.Int64
+}
+
+func (h *host) OnMachine(ctx context.Context, name string) (core.MachineService, error) {
+	if name != "slow" {
+		return hosted{service: h.service}, nil
+	}
+	h.lookups.Add(1)
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+// hosted is a machine of a host.
+type hosted struct {
+	*service
+	core.Guard
+}
+
+func (hosted) History() core.History    { return core.History{ID: 1} }
+func (hosted) Dropped() <-chan struct{} { return nil }
 
 func selecting(channel uint64) wire.Request { return wire.Request{ID: channel, Op: wire.OpSelect} }
 
@@ -167,6 +195,95 @@ func TestChannelsOfClientThatDoesNotReadAreFreed(t *testing.T) {
 		<-time.After(2 * time.Second)               // less than StallTimeout
 		if _, err := io.Copy(io.Discard, client); err != nil || budget.Used() != 0 {
 			t.Errorf("got %v, and %d bytes are held", err, budget.Used())
+		}
+	})
+}
+
+func TestLookupsOfMachinesAreLimited(t *testing.T) {
+	h, budget := &host{service: newService(true)}, core.NewBudget(16<<20)
+	inMemory(t, native.Config{Budget: budget}, h, func(t *testing.T, p *pipes, _ *native.Server) {
+		var binds []byte
+		for id := range uint64(1500) {
+			binds = wire.AppendBind(binds, id+1, wire.Binding{Wait: time.Second, Machine: "slow"})
+		}
+		// A connection has 1,024. All have as many as fit the budget, even after they are closed.
+		for _, most := range []int64{1024, 2048, 2600, 2600} {
+			client := handshake(t, p.dial(), helloChannels)
+			go func() { _, _ = io.Copy(io.Discard, client) }() // ends with the connection
+			client.write(binds)
+			synctest.Wait()
+			_ = client.Close()
+			synctest.Wait()
+			if n := h.lookups.Load(); n < 1024 || n > most {
+				t.Errorf("got %d lookups at once, want 1024 to %d", n, most)
+			}
+		}
+		<-time.After(2 * time.Second)
+		if refusal := handshake(t, p.dial(), helloChannels).bindTo(1, "shop"); refusal != "" ||
+			budget.Used() != 0 {
+			t.Errorf("got the refusal %q, and %d bytes are held", refusal, budget.Used())
+		}
+	})
+}
+
+func TestCancellationsAreLimitedForAllChannelsTogether(t *testing.T) {
+	s := newService(false)
+	inMemory(t, native.Config{MaxInFlight: 2}, s, func(t *testing.T, p *pipes, _ *native.Server) {
+		client := handshake(t, p.dial(), helloChannels)
+		for id := range uint64(3) {
+			client.bind(id + 1)
+			client.send(selecting(id+1), command(1, "waits"))
+		}
+		for i, want := range [][3]bool{{true, false, false}, {true, true, false}, {false, false, true}} {
+			client.send(selecting(uint64(i+1)), wire.Request{ID: 1, Op: wire.OpCancel})
+			synctest.Wait()
+			var got [3]bool
+			for j, held := range s.await(3) {
+				got[j] = held.Caller.(core.Leaver).HasLeft(held.Token)
+			}
+			if got != want {
+				t.Errorf("after %d cancellations: got %v, want %v", i+1, got, want)
+			}
+		}
+	})
+}
+
+func TestClosingServerRefusesChannelAtOnce(t *testing.T) {
+	s := newService(false)
+	inMemory(t, native.Config{}, s, func(t *testing.T, p *pipes, server *native.Server) {
+		client, start := handshake(t, p.dial(), helloChannels), time.Now()
+		client.bind(1)
+		client.send(selecting(1), command(1, "keeps the connection open"))
+		s.await(1)
+		closed := make(chan error)
+		go func() { closed <- server.Close() }() // ends after the grace period
+		defer func() { <-closed }()
+		synctest.Wait()
+		if refusal := client.bind(2); refusal != wire.Unsure || time.Since(start) > 0 {
+			t.Errorf("got the refusal %q after %v", refusal, time.Since(start))
+		}
+	})
+}
+
+func TestGatewayHasAShareForEachMachine(t *testing.T) {
+	h, config := &host{service: newService(false)}, native.Config{MaxHeldBytes: 4 << 20}
+	inMemory(t, config, h, func(t *testing.T, p *pipes, _ *native.Server) {
+		client := handshake(t, p.dial(), helloChannels)
+		client.bindTo(1, "a")
+		client.bindTo(2, "b")
+		go func() { _, _ = io.Copy(io.Discard, client) }() // ends with the connection
+		isSubmitted := func(channel, id uint64, user string) bool {
+			r, before := command(id, strings.Repeat("x", 50<<10)), h.count()
+			r.Credentials, _ = wire.EncodeCredentials(core.Credentials{Token: user})
+			client.send(selecting(channel), r)
+			synctest.Wait()
+			return h.count() > before
+		}
+		isSubmitted(2, 1, "bob")
+		for id := uint64(1); isSubmitted(1, id, "ann"); id++ {
+		}
+		if !isSubmitted(2, 2, "bob") {
+			t.Errorf("%d requests of one machine keep another out", h.count())
 		}
 	})
 }

@@ -17,6 +17,7 @@ const VersionMachine = 3
 const (
 	NoMachine = "no_machine" // the cluster has no machine of that name
 	Unsure    = "unsure"     // the server does not know; another may
+	NoChannel = "no_channel" // the server has too many channels; see VersionChannels
 )
 
 // Binding names the machine of a connection.

@@ -23,7 +23,8 @@ import (
 //	OutcomeChannel   0    channel   the replies that follow belong to the channel
 //
 // The first reply of a channel has id zero and OutcomeOrigin. The client waits for it before it
-// selects the channel. If that Origin has a refusal, the channel ends.
+// selects the channel. If that Origin has a refusal, the channel ends. After NoChannel, the client
+// opens a connection for the machine instead, so that no client can keep the others out.
 //
 // Any other reply with id zero ends the channel. After OutcomeClosed, requests without a reply were
 // not carried out; after another outcome, they may have been. The server may end an idle channel.
