@@ -39,6 +39,7 @@ func replayAll(ctx context.Context, all replayOptions, src scripting.Source, par
 	}
 	return fleet.With(ctx, all.Options, false, func(f *fleet.Fleet) error {
 		f.Run(ctx, fleet.Step{What: "replaying", Parallel: parallel, IsOnly: true}, f.Machines, work)
+		fmt.Fprintln(all.Err, "Nothing was pushed.")
 		return nil
 	})
 }
@@ -46,7 +47,7 @@ func replayAll(ctx context.Context, all replayOptions, src scripting.Source, par
 // record makes the comparison the outcome of a machine. The notes become its warnings, so that each
 // is printed once.
 func (r *replayed) record(m *fleet.Machine) error {
-	for _, note := range r.notes()[1:] {
+	for _, note := range append(r.gaps(), r.notes()[1:]...) {
 		quote.Fprintf(r.options.Err, "%s\n", note)
 	}
 	m.Result = r
@@ -58,4 +59,22 @@ func (r *replayed) record(m *fleet.Machine) error {
 	r.writeGroups(&groups)
 	m.Text = strings.TrimSuffix(groups.String(), "\n")
 	return &core.Failure{Code: "differs", Message: r.counts()}
+}
+
+// gaps says why the comparison has covered less than the period. Unlike the first of notes, it has
+// no entry and no time, so it is the same for many machines.
+func (r *replayed) gaps() (notes []string) {
+	if r.Calls == 0 {
+		notes = append(notes, "warning: nothing was compared, as the log has no calls to run again")
+	}
+	const less = "Less than the period was covered: "
+	switch {
+	case r.AwaitedConversion:
+		notes = append(notes, less+"only the time since the running script has converted its rows.")
+	case r.Push != 0:
+		notes = append(notes, less+"only the time since the running script was installed.")
+	case r.IsShort:
+		notes = append(notes, less+"the log reaches back no further.")
+	}
+	return notes
 }
