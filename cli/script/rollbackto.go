@@ -2,6 +2,7 @@ package script
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -23,6 +25,8 @@ type rollingBack struct {
 	version, language int64
 	skips             bool   // the function rollback
 	flags             string // that name the target
+
+	newest highest // of the versions that the plans have found
 }
 
 func targetFlags() []cli.Flag {
@@ -88,7 +92,36 @@ func (b *rollingBack) isDone(running answer) bool {
 func (b *rollingBack) plan(
 	_ context.Context, _ *change, _ *fleet.Machine, running answer,
 ) (answer, error) {
+	b.newest.add(running.number("version"))
 	return nil, b.checkHistory(running)
+}
+
+// lacksHistory reports whether a machine has failed because it has no script to go back to.
+func lacksHistory(m *fleet.Machine) bool {
+	f, ok := errors.AsType[*core.Failure](m.Err)
+	return ok && f.Code == scripting.NoHistory
+}
+
+// lacksOnlyHistory reports whether a repetition of a rollback would change nothing.
+func lacksOnlyHistory(f *fleet.Fleet) bool {
+	return slices.ContainsFunc(f.Machines, lacksHistory) &&
+		!slices.ContainsFunc(f.Machines, func(m *fleet.Machine) bool {
+			return m.State == fleet.Pending || m.Err != nil && !lacksHistory(m)
+		})
+}
+
+// adviseOnHistory says what to do about the machines that have no script to go back to. They
+// refuse a lower version, and a push never lowers the version of the language.
+func (b *rollingBack) adviseOnHistory(o connect.Options, r *rollout) {
+	switch {
+	case !slices.ContainsFunc(r.fleet.Machines, lacksHistory):
+	case b.version == math.MaxInt64:
+		fmt.Fprintln(o.Err, "the machines with no_history keep their version of the language")
+	default:
+		fmt.Fprintf(o.Err, "the machines with no_history cannot go back; to run the earlier source on "+
+			"all, set its version to %d, and run: raft-client script push FILE --on-machine %s%s\n",
+			b.newest.get()+1, quote.Shell(o.Pattern), r.flags)
+	}
 }
 
 // checkHistory returns an error unless a machine has kept a script that meets the target. A
@@ -97,9 +130,11 @@ func (b *rollingBack) checkHistory(running answer) error {
 	scripts := append([]answer{running}, running.list("history")...)
 	at := slices.IndexFunc(scripts, b.isDone)
 	if at < 0 {
-		return &core.Failure{Code: scripting.NoHistory, Message: fmt.Sprintf("the machine has kept no "+
-			"script for%s; push the earlier source with a version above %d", b.flags,
-			running.number("version"))}
+		message := "the machine has kept no script for" + b.flags
+		if version := running.number("version"); version > b.version {
+			message += fmt.Sprintf("; push the earlier source with a version above %d", version)
+		}
+		return &core.Failure{Code: scripting.NoHistory, Message: message}
 	}
 	for i, s := range scripts[:at] {
 		if s["hash"] != scripts[i+1]["hash"] && s.number("version") <= b.version {

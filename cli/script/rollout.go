@@ -395,10 +395,14 @@ func (r *rollout) warnOfTemplates(ctx context.Context) {
 // advise says how to go on after a rollout has stopped.
 func (r *rollout) advise(o connect.Options) {
 	changed := r.fleet.Count(fleet.Changed, fleet.Unhealthy, fleet.Unknown)
+	if b, ok := r.operation.(*rollingBack); ok {
+		defer b.adviseOnHistory(o, r)
+	}
 	switch {
 	case changed == 0:
 		fmt.Fprintln(o.Err, "no machine was changed")
 		return
+	case r.isRollback && lacksOnlyHistory(r.fleet):
 	case r.fleet.Count(fleet.Unhealthy) > 0 && r.fleet.Count(fleet.Pending) > 0 && !r.skipsChecks:
 		fmt.Fprintln(o.Err, "to continue, mend the unhealthy machines and repeat the command, or add "+
 			"--skip-checks")
