@@ -56,7 +56,7 @@ func ParseMachine(c *cli.Context) (string, error) {
 			"patterns are for %s", args.OnMachine, name, patternCommands)
 	}
 	if err := directory.CheckName(name); err != nil {
-		return "", exit.Usagef("--%s: %w", args.OnMachine, err)
+		return "", exit.Usagef("--%s: %w%s", args.OnMachine, err, QuotingHint(name))
 	}
 	return name, nil
 }

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
@@ -269,7 +271,10 @@ func Action(
 ) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		common, err := Parse(env, c, least, most)
-		if err != nil {
+		if err != nil && QuotingHint(c.String(args.OnMachine)) != "" {
+			_, wrong := ParseMachine(c) // further file names have become arguments
+			return cmp.Or(wrong, err)
+		} else if err != nil {
 			return err
 		}
 		common.command = commandOf(c)

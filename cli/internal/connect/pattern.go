@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"os"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -36,6 +37,15 @@ func CheckPattern(pattern string) error {
 			"such as 'tenant-*'", pattern)
 	}
 	return nil
+}
+
+// QuotingHint returns the end of the error for a word that was refused as a machine, if a shell may
+// have made it from a pattern. Otherwise it is empty.
+func QuotingHint(word string) string {
+	if _, err := os.Lstat(word); err != nil || (access.Machines{word}).Check() == nil {
+		return ""
+	}
+	return "; a file has that name, so if you typed a pattern, put it in quotes, such as 'tenant-*'"
 }
 
 // parseMachine sets OnMachine or Pattern from --on-machine.

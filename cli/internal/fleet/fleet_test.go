@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -81,5 +82,39 @@ func TestPatternErrors(t *testing.T) {
 	t.Setenv("RAFT_ON_MACHINE", "t-*")
 	if got := f.Run(t.Context(), get, "get"); got.Code != exit.Usage {
 		t.Errorf("with a pattern in the environment: got %+v", got)
+	}
+}
+
+func TestSummaryNamesTheCommonError(t *testing.T) {
+	f := newFleet(t)
+	for want, messageOf := range map[string]func(machine string) string{
+		"3 machines: 3 failed; 2 with typo: why\n": func(string) string { return "why" },
+		"3 machines: 3 failed; 2 with typo\n":      func(machine string) string { return machine },
+	} {
+		f.Around = func(machine, _ string, do func() error) error {
+			if machine == "" || machine == "t-2" {
+				return do()
+			}
+			return &core.Failure{Code: "typo", Message: messageOf(machine)}
+		}
+		if got := f.Run(t.Context(), get, "get", "--on-machine=t-*"); got.Err != want {
+			t.Errorf("got %q, want %q", got.Err, want)
+		}
+	}
+}
+
+func TestPatternThatTheShellHasExpandedGetsAHint(t *testing.T) {
+	f := newFleet(t)
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("t-1.snap", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for words, want := range map[string]bool{
+		"t-1.snap": true, "t-1.snap t-2.snap": true, "t-3.snap": false,
+	} {
+		got := f.Run(t.Context(), get, strings.Fields("get --on-machine "+words)...)
+		if got.Code != exit.Usage || strings.Contains(got.Err, "put it in quotes") != want {
+			t.Errorf("%s: got %+v", words, got)
+		}
 	}
 }

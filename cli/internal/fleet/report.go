@@ -37,7 +37,7 @@ func (f *Fleet) finish(ctx context.Context, err error) error {
 	if err != nil {
 		err = f.Options.Report(err, 0)
 	}
-	fmt.Fprintln(f.Options.Err, f.summary())
+	fmt.Fprintln(f.Options.Err, f.summary()+f.commonError())
 	if first != nil {
 		return exit.Reported(first)
 	}
@@ -57,6 +57,30 @@ func (f *Fleet) summary() string {
 		noun = "machine"
 	}
 	return fmt.Sprintf("%d %s: %s", len(f.Machines), noun, strings.Join(parts, ", "))
+}
+
+// commonError returns the end of the summary: the most frequent code of the failed machines, if
+// several have it, and its message if that is the same for all of them.
+func (f *Fleet) commonError() string {
+	messages, most := map[string][]string{}, ""
+	for _, m := range f.Machines {
+		if m.State != Failed {
+			continue
+		}
+		body := f.Options.OfMachine(m.Name).BodyOf(m.Err)
+		messages[body.Error] = append(messages[body.Error], body.Message)
+		if len(messages[body.Error]) > len(messages[most]) {
+			most = body.Error
+		}
+	}
+	n := len(messages[most])
+	if n < 2 {
+		return ""
+	}
+	if distinct := slices.Compact(messages[most]); len(distinct) == 1 {
+		return quote.Sprintf("; %d with %s: %s", n, most, distinct[0])
+	}
+	return quote.Sprintf("; %d with %s", n, most)
 }
 
 // Count returns the number of machines that are in one of the states.

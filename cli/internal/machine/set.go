@@ -92,7 +92,7 @@ func parseSettings(c *cli.Context, name string) (s client.MachineSettings, err e
 		return s, exit.Usagef("every node holds the machine %s; raft-client cluster add and remove "+
 			"change the nodes", name)
 	case name != core.DefaultMachine && err != nil && !connect.IsPattern(name):
-		return s, exit.Usagef("set: %w", err)
+		return s, exit.Usagef("set: %w%s", err, connect.QuotingHint(name))
 	}
 	if c.IsSet("max-size") {
 		s.MaxSize = new(int64)
