@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -53,6 +54,8 @@ type setter struct {
 	cluster  *client.Client
 	settings client.MachineSettings
 	moves    bool // the settings are about the placement
+
+	before map[core.GroupID]machine // the machines whose size and limit the survey has found
 }
 
 // setAll changes the settings of each machine that matches a pattern. A failure does not stop the
@@ -77,6 +80,9 @@ func setAll(c *cli.Context, o connect.Options, pattern string, s client.MachineS
 	return fleet.With(ctx, o, true, func(f *fleet.Fleet) error {
 		return o.WithDirectory(func(cluster *client.Client) error {
 			t.fleet, t.cluster = f, cluster
+			if s.MaxSize != nil {
+				t.survey(ctx, o)
+			}
 			step := fleet.Step{What: "setting", Parallel: parallel, IsOnly: true}
 			f.Run(ctx, step, f.Machines, t.setOne)
 			o.WarnOfServices(ctx, cluster, t.placed())
@@ -89,7 +95,36 @@ func setAll(c *cli.Context, o connect.Options, pattern string, s client.MachineS
 	})
 }
 
-func (t *setter) setOne(ctx context.Context, m *fleet.Machine, _ connect.Options) error {
+// survey fills t.before.
+func (t *setter) survey(ctx context.Context, o connect.Options) {
+	census, err := t.cluster.Survey(ctx)
+	if err != nil {
+		quote.Fprintf(o.Err, "warning: the present sizes and limits are not known, so each machine "+
+			"counts as changed: %v\n", err)
+		return
+	}
+	t.before = map[core.GroupID]machine{}
+	runs := func(core.NodeID) bool { return false } // it only decides the state
+	for _, m := range machinesOf(census.Directory, census.Nodes, runs) {
+		if m.applied > 0 {
+			t.before[m.Group] = m
+		}
+	}
+}
+
+// stateOf compares a group from before the request with the settings and the replicas after it.
+func (t *setter) stateOf(old *directory.Group, replicas []core.NodeID) fleet.State {
+	before, isKnown := t.before[old.ID]
+	if limit := t.settings.MaxSize; limit != nil && (!isKnown || before.MaxSize != *limit) ||
+		t.moves && (old.IsMoving() || !slices.Equal(old.Replicas, replicas)) {
+		return fleet.Changed
+	}
+	return fleet.Unchanged
+}
+
+// setOne sends the request even if the machine seems to have the settings, because the survey may
+// be out of date.
+func (t *setter) setOne(ctx context.Context, m *fleet.Machine, o connect.Options) error {
 	if m.Err != nil { // it is still being created
 		return nil
 	}
@@ -112,12 +147,17 @@ func (t *setter) setOne(ctx context.Context, m *fleet.Machine, _ connect.Options
 		return err
 	}
 	result := settings{Machine: m.Name, MaxSize: t.settings.MaxSize}
+	if limit := result.MaxSize; limit != nil && *limit != 0 && t.before[m.Group.ID].Size > *limit {
+		quote.Fprintf(o.Err, "warning: the state is larger than %s already, so commands that would grow "+
+			"it fail with machine-full\n", maxSizeText(*limit))
+	}
+	m.State = t.stateOf(m.Group, g.Replicas)
 	if t.moves {
 		m.Group, result.Replicas = g, g.Replicas
 	}
 	var text strings.Builder
 	err = result.Text(&text)
-	m.State, m.Result = fleet.Changed, result
+	m.Result = result
 	m.Text = strings.TrimSpace(strings.TrimPrefix(text.String(), "OK machine="+m.Name))
 	return err
 }
