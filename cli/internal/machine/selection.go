@@ -50,6 +50,7 @@ func newList(env connect.Env) *cli.Command {
 			}
 			l.hasSummary = c.Bool("summary") ||
 				!c.IsSet("summary") && len(l.matched) >= minSummarized && program.IsTerminal(o.Out)
+			l.hasSilent = slices.Contains(strings.Split(c.String("state"), ","), "degraded")
 			return o.Print(l, err)
 		}),
 	}
@@ -102,7 +103,7 @@ func parseSelection(c *cli.Context, isJSON bool) (diagnose.Selection, error) {
 		return s, nil
 	}
 	if rest, ok := strings.CutPrefix(err.Error(), "name "); ok {
-		return s, exit.Usagef("the pattern %s", rest)
+		return s, exit.Usagef("the pattern %s%s", rest, connect.QuotingHint(c.Args().First()))
 	}
 	return s, exit.Usagef("--%v", err)
 }
@@ -112,6 +113,7 @@ type listing struct {
 	all, shown list
 	matched    []diagnose.Listed // shown, before the limit
 	hasSummary bool
+	hasSilent  bool // the table has a column for the replicas that do not answer
 }
 
 func (l list) selected(s diagnose.Selection) listing {
@@ -123,10 +125,19 @@ func (m machine) listed() diagnose.Listed {
 	return diagnose.Listed{
 		Name: m.Name, State: m.State, Replicas: slices.Concat(m.Replicas, m.MovingFrom),
 		Leader: m.Leader, Script: m.ScriptID, Size: m.Size,
-		IsDegraded: slices.ContainsFunc(m.Nodes, func(r replica) bool {
-			return slices.Contains(m.Replicas, r.Node) && slices.Contains(silentRoles, r.Role)
-		}),
+		IsDegraded: m.silent() != "",
 	}
+}
+
+// silent names the replicas that make a machine degraded, such as "node 3 unreachable".
+func (m machine) silent() string {
+	var parts []string
+	for _, r := range m.Nodes {
+		if slices.Contains(m.Replicas, r.Node) && slices.Contains(silentRoles, r.Role) {
+			parts = append(parts, fmt.Sprintf("node %d %s", r.Node, r.Role))
+		}
+	}
+	return strings.Join(parts, ", ")
 }
 
 // silentRoles are the values of replica.Role without a status.
@@ -136,10 +147,18 @@ var silentRoles = []string{"unreachable", "missing", "failed"}
 func (l listing) Text(w io.Writer) error {
 	var b strings.Builder
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "NAME\tSTATE\tLEADER\tREPLICAS\tSCRIPT\tSIZE")
+	endRow := func(silent string) {
+		if l.hasSilent {
+			fmt.Fprint(table, "\t", silent)
+		}
+		fmt.Fprintln(table)
+	}
+	fmt.Fprint(table, "NAME\tSTATE\tLEADER\tREPLICAS\tSCRIPT\tSIZE")
+	endRow("DEGRADED")
 	for _, m := range l.shown {
-		quote.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", m.Name, m.State, m.leader(), m.placement(),
+		quote.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s", m.Name, m.State, m.leader(), m.placement(),
 			cmp.Or(m.Script, "-"), m.size())
+		endRow(cmp.Or(m.silent(), "-"))
 	}
 	_ = table.Flush() // a strings.Builder takes everything
 	if l.hasSummary {

@@ -34,7 +34,7 @@ func textOf(t *testing.T, parameters url.Values) string {
 		t.Fatal(err)
 	}
 	l := all.selected(s)
-	l.hasSummary = true
+	l.hasSummary, l.hasSilent = true, parameters.Has("state")
 	var out strings.Builder
 	if err := l.Text(&out); err != nil {
 		t.Fatal(err)
@@ -66,5 +66,8 @@ func TestDegradedSelectsMachinesWithASilentReplica(t *testing.T) {
 	got := textOf(t, url.Values{"state": {"degraded"}})
 	if !strings.Contains(got, "\nt-7 ") || !strings.Contains(got, "\n1 of 1001 machines, 7B: 1 on") {
 		t.Errorf("got\n%s", got)
+	}
+	if !strings.Contains(got, " DEGRADED\n") || !strings.Contains(got, "7B    node 1 unreachable\n") {
+		t.Errorf("got no reason in\n%s", got)
 	}
 }
