@@ -45,10 +45,30 @@ func (o options) all(ctx context.Context, parallel int, force bool) error {
 		return err
 	}
 	return fleet.With(ctx, o.Options, false, func(f *fleet.Fleet) error {
+		if err := checkNew(f.Machines, fileOf); err != nil && !force {
+			return err
+		}
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return exit.Mark(err, exit.ErrUsage)
 		}
 		f.Run(ctx, fleet.Step{What: "exporting", Parallel: parallel, IsOnly: true}, f.Machines, work)
 		return nil
 	})
+}
+
+// checkNew returns an error if the file of any machine exists. An export does not skip such a
+// machine, because the file may be of another day or another collection.
+func checkNew(machines []*fleet.Machine, fileOf func(*fleet.Machine) string) error {
+	var existing []string
+	for _, m := range machines {
+		if _, err := os.Stat(fileOf(m)); err == nil {
+			existing = append(existing, fileOf(m))
+		}
+	}
+	if len(existing) == 0 {
+		return nil
+	}
+	return exit.Usagef("the directory has %d of the %d files already, such as %s, so nothing was "+
+		"exported; add --force to export all machines again, or choose another directory",
+		len(existing), len(machines), existing[0])
 }
