@@ -3,6 +3,7 @@ package users
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 
@@ -13,7 +14,9 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 const roleNames = "read, write, operate, admin, gateway or provision"
@@ -100,15 +103,45 @@ func changeRole(op access.Op) action {
 					"call any\n", g.On, g.On[:strings.Index(g.On, ":")])
 			}
 		}
-		return change(c.Context, o, access.Change{Op: op, User: c.Args().First(), Grants: all})
+		return changeGrants(c.Context, o, access.Change{Op: op, User: c.Args().First(), Grants: all})
 	}
 }
 
+// changeGrants is change, and then warns of a template that does not exist.
+func changeGrants(ctx context.Context, o connect.Options, c access.Change) error {
+	err := change(ctx, o, c)
+	if err != nil || c.Op == access.RevokeRole || len(c.Grants) == 0 {
+		return err
+	}
+	if like := c.Grants[0].Like; like != "" && like != core.DefaultMachine && isMissing(ctx, o, like) {
+		quote.Fprintf(o.Err, "warning: there is no machine %s, so user %s can create no machine until "+
+			"it exists: raft-client machine create %[1]s --script FILE\n", like, c.User)
+	}
+	return nil
+}
+
+// isMissing reports whether the cluster is known to have no machine of a name.
+func isMissing(ctx context.Context, o connect.Options, name string) bool {
+	c, err := o.OfCluster().OpenClient()
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	list := directory.Encode(directory.Request{Verb: directory.List, Name: name})
+	reply, err := c.Do(ctx, client.Request{Kind: core.RequestDirectory, Data: list})
+	var d directory.Directory
+	return err == nil && json.Unmarshal(reply.Value, &d) == nil && d.Live(name) == nil
+}
+
 // warnOfClaims warns of a grant with a claim for a user who is not an issuer, and so has no end
-// users. The configuration may be about to change, so the grant is made.
+// users, and of a pattern in place of a claim for one who is. The grant is made in both cases.
 func warnOfClaims(ctx context.Context, o connect.Options, c access.Change) {
 	hasClaim := func(g access.Grant) bool { _, claim, _ := g.Claim(); return claim != "" }
-	if c.Op == access.RevokeRole || !slices.ContainsFunc(c.Grants, hasClaim) {
+	claims := slices.ContainsFunc(c.Grants, hasClaim)
+	wide := slices.IndexFunc(c.Grants, func(g access.Grant) bool {
+		return connect.IsPattern(g.Machine) && g.Role != access.Provision
+	})
+	if c.Op == access.RevokeRole || !claims && wide < 0 {
 		return
 	}
 	s, err := o.OfCluster().Open()
@@ -118,7 +151,13 @@ func warnOfClaims(ctx context.Context, o connect.Options, c access.Change) {
 	defer s.Close()
 	status, err := s.Status(ctx)
 	isIssuer := func(i core.IssuerStatus) bool { return i.Name == c.User }
-	if err == nil && !slices.ContainsFunc(status.Issuers, isIssuer) {
+	switch hasEndUsers := slices.ContainsFunc(status.Issuers, isIssuer); {
+	case hasEndUsers && wide >= 0:
+		pattern := c.Grants[wide].Machine
+		quote.Fprintf(o.Err, "warning: %s is an issuer, so each of its end users reaches all machines "+
+			"that match %s; to confine each to one, revoke this grant and use a claim, as in --on-machine "+
+			"'%s{tenant}'\n", c.User, pattern, strings.TrimSuffix(pattern, "*"))
+	case err == nil && !hasEndUsers && claims:
 		quote.Fprintf(o.Err, "warning: a grant with a claim applies only to end users, and the "+
 			"configuration of node %d has no [issuer.%s]\n", status.Node, c.User)
 	}

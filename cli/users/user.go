@@ -99,7 +99,7 @@ func withPassword(op access.Op) action {
 		if err != nil {
 			return exit.Mark(err, exit.ErrUsage)
 		}
-		return change(c.Context, o, next)
+		return changeGrants(c.Context, o, next)
 	}
 }
 
