@@ -138,7 +138,7 @@ func (b *batch) permit(in *intent, from *core.Credentials) error {
 		}
 	}
 	if !b.who.may(in.action) && !b.who.may(in.instead) && !in.setsOwnPassword(from) {
-		return b.who.refusal(in.action)
+		return b.who.refusalOf(in)
 	}
 	return nil
 }

@@ -36,7 +36,10 @@ func (b *batch) endUser(c *call) (identity, error) {
 		return identity{}, unauthenticated(
 			"there is no user " + who.Issuer + ", from which the end users of that issuer take their roles")
 	}
-	return identity{account: u, name: who.Name, claims: who.Claims, naming: who.Naming}, nil
+	return identity{
+		account: u, name: who.Name, claims: who.Claims, naming: who.Naming,
+		templates: g.templatesOf(b.policy),
+	}, nil
 }
 
 // OwnerOf implements core.TokenOwners.

@@ -74,6 +74,7 @@ type Guard struct {
 
 	fetching      fetching
 	knowsEndUsers atomic.Bool // the group was seen at core.LevelEndUsers
+	templates     atomic.Pointer[templates]
 
 	ctx     context.Context // ended by Close
 	cancel  context.CancelFunc

@@ -1,8 +1,10 @@
 package guard
 
 import (
+	"cmp"
 	"crypto/subtle"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -17,11 +19,35 @@ type identity struct {
 	name    string
 	claims  string // empty unless it is an end user
 
-	naming access.Claims // all claims of an end user that can name a machine
+	naming    access.Claims // all claims of an end user that can name a machine
+	templates *templates    // nil unless it is an end user
 }
 
 func (who *identity) may(a core.Action) bool {
-	return (who.claims == "" || access.IsForEndUsers(a)) && who.account.MayWith(a, who.naming)
+	naming := who.naming
+	if who.templates != nil && who.templates.has(a.Machine) {
+		naming = nil
+	}
+	return (who.claims == "" || access.IsForEndUsers(a)) && who.account.MayWith(a, naming)
+}
+
+// refusalOf returns the refusal of an intent. A client looks a machine up before it drops it, so
+// the refusal of that also names the right to drop.
+func (who *identity) refusalOf(in *intent) *core.Failure {
+	f, machine := who.refusal(in.action), cmp.Or(in.instead.Machine, in.action.Machine)
+	isLookup := in.instead == access.Provisioning(machine, "") && machine != core.DefaultMachine
+	isTemplate := slices.ContainsFunc(who.account.Grants, func(g access.Grant) bool {
+		return g.Role == access.Provision && g.Like == machine
+	})
+	switch {
+	case who.claims != "":
+	case isTemplate && (isLookup || in.action == access.Provisioning(machine, in.action.Name)):
+		f = access.Forbidden(who.name, access.Provisioning(machine, ""))
+		f.Message += ", which is a template of that user"
+	case isLookup:
+		f.Message += fmt.Sprintf(", nor create or drop the machine %.64s", machine)
+	}
+	return f
 }
 
 // refusal returns the refusal of an action. An end user who may do nothing on a machine gets one
@@ -32,6 +58,10 @@ func (who *identity) refusal(a core.Action) *core.Failure {
 		return access.Forbidden(who.name, a)
 	}
 	f := access.Forbidden(who.name, anything)
+	if who.account.MayWith(anything, who.naming) {
+		f.Message += "; it is a template, which a claim never opens"
+		return f
+	}
 	for _, g := range who.account.Grants {
 		prefix, claim, suffix := g.Claim()
 		if claim == "" || !strings.HasPrefix(a.Machine, prefix) {
