@@ -12,6 +12,9 @@ import (
 // pricedLanguage is the first version of the language whose steps bound the time of a command.
 const pricedLanguage = 7
 
+// minLargeState is the size in bytes from which a state can explain a slow change of the script.
+const minLargeState = 1 << 20
+
 // culprit has the long commands of one function and user.
 type culprit struct {
 	function, user string
@@ -66,16 +69,18 @@ func (o *culprit) finding() Finding {
 			f.saw("node %d ran entry %d for %v, until %v ago", id, c.Index, took, ago)
 		}
 	}
+	replacesScript := o.function == reserved.Push || o.function == reserved.Rollback
 	switch language := o.newest[0].Language; {
 	case o.function == reserved.Expiry:
 		f.advise(do(actFixScript, "many rows have expired at once: spread their times"))
-	case o.function == reserved.Install || o.function == reserved.Upgrade:
-		f.advise(do(actWait, "the entry compiles and sets up a script, which happens only once; no "+
-			"client has caused this"))
+	case replacesScript && slices.ContainsFunc(o.replicas, hasLargeState):
+		f.advise(do(actFixScript, "if the script migrates the state, do that in parts, by commands of "+
+			"the new version; building a new order of a large map is also slow"))
 		f.adviseIf(persists(), do(actFixHost, "check the load of the hosts").at(f.Nodes...))
-	case o.function == reserved.Push || o.function == reserved.Rollback:
-		f.advise(do(actFixScript, "migrate a large state in parts, by commands of the new version; "+
-			"building a new order of a large map is also slow"))
+	case replacesScript || o.function == reserved.Install || o.function == reserved.Upgrade:
+		f.advise(do(actWait, "the entry compiles and sets up a script, which happens only once; no "+
+			"call of the application has caused this"))
+		f.adviseIf(persists(), do(actFixHost, "check the load of the hosts").at(f.Nodes...))
 	case language < pricedLanguage:
 		f.advise(run("raft-client script upgrade").saying("in version %d of the language, steps do not "+
 			"bound time", language))
@@ -86,3 +91,5 @@ func (o *culprit) finding() Finding {
 	}
 	return f
 }
+
+func hasLargeState(r *Replica) bool { return r.Group != nil && r.Group.Size >= minLargeState }

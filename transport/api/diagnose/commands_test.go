@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 func TestLongCommandIsNamedWithItsUser(t *testing.T) {
@@ -35,6 +36,24 @@ func TestLongCommandIsNamedWithItsUser(t *testing.T) {
 		if strings.Contains(next, "script upgrade") != (c.language < 7) ||
 			!strings.Contains(next, "limits.steps") {
 			t.Errorf("language %d: got the advice %q", c.language, next)
+		}
+	}
+}
+
+func TestSlowPushBlamesAMigrationOnlyInALargeState(t *testing.T) {
+	for _, function := range []string{reserved.Push, reserved.Rollback} {
+		for size, want := range map[int64]bool{4 << 10: false, minLargeState: true} {
+			found := Fold(troubled(23, func(h *hosting, m int) {
+				r := h.replica(m, 1)
+				r.Size, r.LongCommands = size, []core.LongCommand{{Function: function, MS: 1200}}
+			})().Findings)
+			if len(found) != maxUnfolded+1 || !strings.HasPrefix(found[maxUnfolded].Text, "20 more") {
+				t.Fatalf("got %+v, want them folded", found)
+			}
+			next := fmt.Sprint(found[0].Next)
+			if strings.Contains(next, "migrate") != want || !strings.Contains(next, "load of the hosts") {
+				t.Errorf("%s, %d bytes: got the advice %s", function, size, next)
+			}
 		}
 	}
 }
