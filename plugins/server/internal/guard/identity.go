@@ -25,7 +25,7 @@ type identity struct {
 
 func (who *identity) may(a core.Action) bool {
 	naming := who.naming
-	if who.templates != nil && who.templates.has(a.Machine) {
+	if who.templates != nil && who.templates.names[a.Machine] {
 		naming = nil
 	}
 	return (who.claims == "" || access.IsForEndUsers(a)) && who.account.MayWith(a, naming)

@@ -23,7 +23,7 @@ func TestClaimOpensNoTemplate(t *testing.T) {
 		f.turnOn()
 		who := identity{
 			account: &access.User{Grants: []access.Grant{
-				{Role: access.Write, Machine: "t-{org}"}, {Role: access.Read, Machine: "t-used"},
+				{Role: access.Write, Machine: "t-{org}"},
 			}},
 			claims: "{}", naming: access.Claims{"org": {"7", "granted", "used"}},
 		}
@@ -51,11 +51,12 @@ func TestClaimOpensNoTemplate(t *testing.T) {
 		wantOpen("t-7 t-used")
 		d := &directory.Directory{Groups: []*directory.Group{{Name: "t-7", Like: "t-used"}}}
 		f.guard.config.Directory = func() *directory.Directory { return d }
-		wantOpen("t-7")
+		wantOpen("t-7 t-used") // the copy of a tenant's script does not lock that tenant out
 		if got := who.refusal(put("t-granted")).Message; !strings.Contains(got, "it is a template") {
 			t.Errorf("got the refusal %q", got)
 		}
-		if !who.may(core.Action{Kind: access.Query, Name: "get", Machine: "t-used"}) {
+		who.account = &access.User{Grants: []access.Grant{{Role: access.Read, Machine: "t-granted"}}}
+		if !who.may(core.Action{Kind: access.Query, Name: "get", Machine: "t-granted"}) {
 			t.Error("a grant that names the template does not apply")
 		}
 	})
