@@ -8,7 +8,7 @@ import { type Machine, trim } from "./machines.js";
 import type { Node, Nodes } from "./nodes.js";
 import type { Settings } from "./options.js";
 import { Entrance, Sequence } from "./order.js";
-import { ofOpening, outcomeOfLeaving } from "./outcomes.js";
+import { admit, ofOpening, outcomeOfLeaving } from "./outcomes.js";
 import { afterCallbacks, now, randomId } from "./platform.js";
 import { OWN_KEY, type Session } from "./sessions.js";
 import { Slots } from "./slots.js";
@@ -240,7 +240,7 @@ export class Dispatcher {
     const first = flight.attempts[0];
     if (lane.isSingle && first) {
       if (needsTicket(first)) first.call.key = `${OWN_KEY}key:${randomId()}`;
-      first.isSent = true;
+      if (!markSent(first)) return undefined;
       const got = await exchange.single(first.call);
       if (got instanceof Problem) return got.with({ lacksRoute: false });
       deliver(first, got);
@@ -251,9 +251,8 @@ export class Dispatcher {
       if (problem) return ofOpening(problem);
       this.schedule(lane); // later commands can follow these now
     }
-    const attempts = flight.unanswered;
+    const attempts = flight.unanswered.filter(markSent);
     if (attempts.length === 0) return undefined;
-    for (const attempt of attempts) attempt.isSent = true;
     const calls = attempts.map((attempt) => attempt.call);
     return exchange.batch(calls, flight.after, (position, got) => deliver(attempts[position], got));
   }
@@ -288,6 +287,15 @@ const ownerName = (node: Node, machine: Machine, token: string): string =>
 
 const needsTicket = ({ call }: Attempt): boolean =>
   call.kind === "command" && call.key === undefined && !call.ticket;
+
+/** Reports whether an attempt goes into its request. If not, it has its answer. */
+function markSent(attempt: Attempt): boolean {
+  if (admit(attempt.call)) return (attempt.isSent = true);
+  const message = "an attempt may have been applied, and the cluster may have forgotten its key; " +
+    "read the state before a repetition";
+  answer(attempt, new Problem("key_forgotten", message, "unsent", 410));
+  return false;
+}
 
 async function open(owner: Owner, exchange: Exchange): Promise<Problem | undefined> {
   const old = owner.session;

@@ -14,11 +14,12 @@ import { digestOf } from "./digest.js";
 import { Refused, Unknown } from "./errors.js";
 import { trim } from "./machines.js";
 import type { Reply } from "./nodes.js";
-import { isHandshakeFault, isUnsent } from "./platform.js";
-import { OWN_KEY, keyOf } from "./sessions.js";
+import { isHandshakeFault, isUnsent, now } from "./platform.js";
+import { DROP_KEY, OWN_KEY, keyOf } from "./sessions.js";
 import type { Call } from "./wire.js";
 
 const MAX_UNKNOWN_KEYS = 4096;
+const KEY_SECONDS = 3450; // the hour for which a cluster keeps a key, less a margin for delays
 
 // The lasting errors that a node gives to a whole batch. It reports all others in lines.
 const OF_BATCHES = [
@@ -112,6 +113,16 @@ export function isRefusal(call: Call, problem: Problem): boolean {
 /** Reports whether another user could apply a command again. A ticket serves only its own user. */
 export const mayApplyTwice = (call: Call): boolean =>
   !call.ticket && (call.mayBeApplied || call.wasPutOff);
+
+/**
+ * Reports whether an attempt may be sent now, and records that. The cluster would take a key that
+ * it has forgotten as a new one. A drop is bound to an id instead.
+ */
+export function admit(call: Call): boolean {
+  if (call.key === undefined || call.key.startsWith(DROP_KEY)) return true;
+  if (!call.sent || !mayApplyTwice(call)) call.sent = { time: now(), date: Date.now() };
+  return Math.max(now() - call.sent.time, (Date.now() - call.sent.date) / 1000) < KEY_SECONDS;
+}
 
 /** Records a refusal, and returns the reason for the caller. */
 export function noteRefusal(call: Call, problem: Problem): Problem {

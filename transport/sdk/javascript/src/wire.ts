@@ -27,9 +27,14 @@ export class Call {
   sequence: Sequence | undefined;
   /** Undefined if it does not wait. */
   waitUntil: number | undefined;
-  /** outcomes.ts keeps these two. */
+  /** outcomes.ts keeps these three. */
   mayBeApplied = false;
   wasPutOff = false;
+  /**
+   * When the first attempt that may have been applied was sent, or else the last one. It has both
+   * clocks, as that of now may stop while the host sleeps.
+   */
+  sent: { readonly time: number; readonly date: number } | undefined;
   /** How often it has arrived before the command that it must follow. */
   timesEarly = 0;
   /** The most calls that may be in its request. */

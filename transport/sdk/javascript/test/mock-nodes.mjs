@@ -15,6 +15,8 @@ export class Cluster {
     this.created = new Map(); // the id and the key of each
     this.bodies = []; // of the requests about machines
     this.lose = []; // the methods of the next such requests, whose answers get lost
+    // For each of the next batches: "lose" its answer, let its command "wait", or "answer".
+    this.plan = [];
     this.stuck = new Set(); // their calls wait for release
     this.leaderless = new Set(); // their streams end
     this.runs = []; // the machine of each stream that has begun
@@ -49,6 +51,12 @@ export class Cluster {
 
   async batch(node, value, calls) {
     node.called.add(value);
+    const step = this.plan.shift();
+    if (step === "lose") throw new Error("the answer to a batch is lost");
+    if (step === "wait") {
+      const line = { call: 0, error: "wait", status: 422, outcome: "refused", waits: true };
+      return answer(200, [line], "application/x-ndjson");
+    }
     if (this.stuck.has(value)) {
       this.waiting++;
       await this.released;

@@ -226,6 +226,58 @@ test("a lost answer is asked for again, by the client or with the key of Unknown
   assert.ok(cluster.created.has("a"));
 });
 
+/** Connects a client for which Date or performance jumps during its first attempt. */
+function jumping(t, clock, seconds) {
+  const [cluster, real] = [new Cluster(), clock.now];
+  const fetch = async (url, init) => {
+    const hasJumped = clock.now !== real || url.endsWith("/sessions");
+    if (!hasJumped) clock.now = () => real.call(clock) + 1000 * seconds;
+    return cluster.fetch(url, init);
+  };
+  const client = new Client(cluster.urls[0], { fetch, timeout: 20000 });
+  t.after(() => {
+    clock.now = real;
+    return client.close();
+  });
+  return { cluster, client };
+}
+
+for (const [name, clock] of Object.entries({ Date, performance })) {
+  test(`a command is not repeated when its key is old by ${name}`, async (t) => {
+    const { client, cluster } = jumping(t, clock, 3450);
+    cluster.plan = ["lose", "answer"];
+    const error = { name: "Unknown", code: "key_forgotten", key: "k" };
+    await assert.rejects(client.call("f", [], { key: "k" }), error);
+    assert.deepEqual(cluster.plan, ["answer"]);
+  });
+}
+
+test("a creation is not repeated when its key is old", async (t) => {
+  const { client, cluster } = jumping(t, Date, 3450);
+  cluster.lose.push("PUT");
+  const error = { name: "Unknown", code: "key_forgotten" };
+  await assert.rejects(client.createMachine("a", { like }), error);
+  assert.equal(cluster.bodies.length, 1);
+});
+
+for (const [what, seconds, plan, options] of [
+  ["with a younger key", 3300, ["lose", "answer"], { key: "k" }],
+  ["in a session", 9999, ["lose", "answer"], {}],
+  ["that has only waited", 3500, ["wait", "answer", "lose", "answer"], { key: "k", wait: 3600 }],
+]) {
+  test(`a command ${what} is repeated`, async (t) => {
+    const { client, cluster } = jumping(t, Date, seconds);
+    cluster.plan = plan;
+    assert.deepEqual([await client.call("f", [], options), cluster.plan], ["default", []]);
+  });
+}
+
+test("a drop is repeated at any age", async (t) => {
+  const { client, cluster } = jumping(t, Date, 9999);
+  cluster.lose.push("DELETE");
+  assert.equal(await client.dropMachine("a", { key: "tidelock:drop:1" }), true);
+});
+
 test("a change passes over older nodes", async (t) => {
   const { client, cluster } = connect(t);
   for (const node of cluster.nodes.slice(1)) node.isOld = true;

@@ -20,6 +20,8 @@ class Cluster:
         self.created: Dict[str, Tuple[str, str]] = {}  # the id and the key of each
         self.changes: List[Tuple[str, str, str, Any]] = []  # method, path, key and body
         self.lose: List[str] = []  # the methods of the next changes, whose answers get lost
+        # For each of the next batches: "lose" its answer, let its command "wait", or "answer".
+        self.plan: List[str] = []
         self.stuck: Set[str] = set()  # their calls wait for released
         self.leaderless: Set[str] = set()  # their streams end
         self.runs: Counter[str] = collections.Counter()  # of the streams of each machine
@@ -99,6 +101,13 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     def batch(self, machine: str, calls: List[Any]) -> None:
         cluster = self.server.cluster
         self.server.called.add(machine)
+        step = cluster.plan.pop(0) if cluster.plan else "answer"
+        if step == "lose":
+            self.close_connection = True
+            return
+        if step == "wait":
+            line = {"call": 0, "error": "wait", "status": 422, "outcome": "refused", "waits": True}
+            return self.answer(200, line, kind="application/x-ndjson")
         if machine in cluster.stuck:
             with cluster.lock:
                 cluster.waiting += 1

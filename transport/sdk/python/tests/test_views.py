@@ -6,8 +6,10 @@ import contextvars
 import gc
 import pickle
 import threading
+import time
 import tracemalloc
 from typing import Any, List
+from unittest import mock
 
 import tidelock
 from mock_nodes import Cluster
@@ -190,6 +192,42 @@ class Streams(Mocked):
         streams.discard(NAMES[0])
         threading.Thread(target=self.client.close).start()
         self.assertRaises(StopIteration, streams.next, PATIENCE)
+
+
+class OldKeys(Mocked):
+    def jumping(self, clock: str, seconds: float) -> tidelock.Client:
+        """Returns a client for which a clock jumps between its first two attempts."""
+        clocks = mock.Mock(time=time.time, monotonic=time.monotonic)
+        patch, tokens = mock.patch("tidelock._outcomes.time", clocks), mock.Mock(return_value="t")
+        setattr(clocks, clock, lambda: getattr(time, clock)() + seconds * (tokens.call_count > 1))
+        patch.start()
+        self.addCleanup(patch.stop)
+        return self.connect(self.cluster.urls[0], token=tokens, attempt=PATIENCE)
+
+    def test_a_command_is_not_repeated(self) -> None:
+        for clock in "time", "monotonic":
+            self.cluster.plan = ["lose", "answer"]
+            call = self.jumping(clock, 3450).call
+            error = self.ends(tidelock.Unknown, "key_forgotten", call, "f", key="k")
+            self.assertEqual((error.key, self.cluster.plan), ("k", ["answer"]))
+
+    def test_a_creation_is_not_repeated(self) -> None:
+        self.cluster.lose.append("PUT")
+        create = self.jumping("time", 3450).create_machine
+        self.ends(tidelock.Unknown, "key_forgotten", create, "a", like="template")
+        self.assertEqual(len(self.cluster.changes), 1)
+
+    def test_a_younger_key_a_session_and_a_drop_are_repeated(self) -> None:
+        for seconds, key in (3300, "k"), (9999, None):
+            self.cluster.plan = ["lose"]
+            self.assertEqual(self.jumping("time", seconds).call("f", key=key), "default")
+        self.cluster.lose.append("DELETE")
+        self.assertTrue(self.jumping("time", 9999).drop_machine("a", key="tidelock:drop:1"))
+
+    def test_the_age_counts_from_an_attempt_that_may_be_applied(self) -> None:
+        self.cluster.plan = ["wait", "answer", "lose", "answer"]
+        self.assertEqual(self.jumping("time", 3500).call("f", key="k", wait=3600), "default")
+        self.assertEqual(self.cluster.plan, [])
 
 
 class Changes(Mocked):

@@ -289,7 +289,12 @@ def _mark_sent(flight: Flight, sent: List[Attempt]) -> List[Call]:
     now = time.monotonic()
     sent[:] = [a for a in sent if a.answer is None and a.flight is flight and a.call.deadline > now]
     for attempt in sent:
-        attempt.is_sent = True
         if flight.lane.is_single and flight.lane.needs_session:
             attempt.call.key = f"{OWN_KEY}key:{os.urandom(16).hex()}"
+        if attempt.call.admit():
+            attempt.is_sent = True
+        else:
+            attempt.answer = outcomes.key_forgotten()
+            attempt.wake()
+    sent[:] = [attempt for attempt in sent if attempt.answer is None]
     return [attempt.call for attempt in sent]

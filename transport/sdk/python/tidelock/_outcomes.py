@@ -8,6 +8,7 @@ may send a request twice, or replace its answer, so:
 3. A response that a node has not provably written leaves the outcome unknown.
 4. A refusal of a retry says nothing about the earlier attempt.
 5. After `declined` and `unknown`, it is safe to send the command again with the same key or seq.
+6. With a key, that holds only for KEY_SECONDS. The cluster would take a forgotten key as a new one.
 
 The functions give the outcome of one attempt, and Fate that of a call with all its attempts.
 """
@@ -19,14 +20,16 @@ import math
 import random
 import re
 import threading
+import time
 from typing import Any, Dict, Optional, Tuple, Union
 
 from ._errors import Error, Refused, Unknown
 from ._http import NoAnswer
-from ._sessions import OWN_KEY, Ticket
+from ._sessions import DROP_KEY, OWN_KEY, Ticket
 
 MAX_BACKOFF_SECONDS = 2
 MAX_UNKNOWN_KEYS = 4096
+KEY_SECONDS = 3450  # the hour for which a cluster keeps a key, less a margin for delays
 CANCELLED = -1  # the status of an attempt that the client has ended
 
 _TRANSIENT_STATUSES = (0, 408, 421, 429, 502, 503, 504)
@@ -122,6 +125,11 @@ def user_changed() -> Problem:
                    Outcome.UNSENT, 400)
 
 
+def key_forgotten() -> Problem:
+    return Problem("key_forgotten", "an attempt may have been applied, and the cluster may have "
+                   "forgotten its key; read the state before a repetition", Outcome.UNSENT, 410)
+
+
 def of_line(line: Dict[str, Any]) -> Problem:
     """Reads the error in a line of a batch or of a stream."""
     outcome = {o.value: o for o in Outcome}.get(line.get("outcome", ""), Outcome.UNKNOWN)
@@ -200,6 +208,18 @@ class Fate:
         self.ticket: Optional[Ticket] = None
         self.may_be_applied = False
         self._was_put_off = False  # a node was busy, and another may have had a copy from a proxy
+        # When the first attempt that may have been applied was sent, or else the last one. It has
+        # both clocks, as the monotonic one may stop while the host sleeps.
+        self._sent: Optional[Tuple[float, float]] = None
+
+    def admit(self) -> bool:
+        """Reports whether an attempt may be sent now, and records that (rule 6)."""
+        if self.key is None or self.key.startswith(DROP_KEY):  # a drop is bound to an id
+            return True
+        now = time.monotonic(), time.time()
+        if self._sent is None or not self.may_apply_twice():
+            self._sent = now
+        return max(now[0] - self._sent[0], now[1] - self._sent[1]) < KEY_SECONDS
 
     def is_decided_by(self, answer: Answer) -> bool:
         """Reports whether an answer holds for all attempts, and records that (rule 1)."""
