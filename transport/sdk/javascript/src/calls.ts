@@ -106,7 +106,7 @@ export class Calls {
     const limit = this.limitOf(options, 0);
     try {
       const isCreated = await this.change(call, limit);
-      if (isCreated) machine.index = 0;
+      this.dispatcher.forget(machine, isCreated);
       return isCreated;
     } finally {
       limit.release();
@@ -123,16 +123,14 @@ export class Calls {
     try {
       const find = new Call(machine, "manage", "GET", "");
       const id = key?.slice(DROP_KEY.length) ?? (await this.idOf(find, limit));
-      if (id === undefined) {
-        this.dispatcher.forget(machine);
-      } else {
+      if (id !== undefined) {
         const call = new Call(machine, "manage", "DELETE", id);
         call.key = DROP_KEY + id;
         call.mayBeApplied = key !== undefined;
         call.caller = find.caller;
         await this.change(call, limit);
       }
-      machine.index = 0;
+      this.dispatcher.forget(machine, true);
       return id !== undefined;
     } finally {
       limit.release();
@@ -150,9 +148,9 @@ export class Calls {
   /** Carries out a call that creates or drops a machine. */
   private async change(call: Call, limit: Limit): Promise<boolean> {
     const answer = await this.repeat(call, limit);
-    this.dispatcher.forget(call.machine);
-    if (answer instanceof Problem) throw this.outcomes.errorOf(call, answer, limit.signal);
-    return answer.value === true;
+    if (!(answer instanceof Problem)) return answer.value === true;
+    this.dispatcher.forget(call.machine, false);
+    throw this.outcomes.errorOf(call, answer, limit.signal);
   }
 
   private limitOf(options: CallOptions | QueryOptions | undefined, wait: number): Limit {

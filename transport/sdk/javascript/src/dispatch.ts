@@ -72,11 +72,14 @@ export class Dispatcher {
     this.entrances.delete(machine.name);
   }
 
-  /** Leaves the sessions of a machine that may have been replaced. */
-  forget({ name }: Machine): void {
+  /** Leaves the sessions of a machine that may have been replaced, and its index if it is. */
+  forget(machine: Machine, isGone: boolean): void {
     for (const [key, owner] of this.owners) {
-      if (owner.machine.name === name) this.owners.delete(key);
+      if (owner.machine.name !== machine.name) continue;
+      owner.session?.doubt(); // the opening of the next one closes it
+      if (isGone) this.owners.delete(key);
     }
+    if (isGone) machine.index = 0;
   }
 
   attempt(call: Call, token: string, limit: Limit): Promise<Answer> {

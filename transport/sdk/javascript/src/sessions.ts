@@ -32,7 +32,7 @@ export class Session {
   /** If it is ordered, the cluster can apply the commands of a batch in their order. */
   constructor(
     readonly name: string,
-    private readonly idle = 0,
+    private idle = 0,
     private readonly window = 0,
     readonly isOrdered = false,
   ) {}
@@ -41,6 +41,11 @@ export class Session {
   touch(): void {
     this.seen = now();
     this.seenDate = Date.now();
+  }
+
+  /** Records that the cluster may have lost the session, so a new one has to replace it. */
+  doubt(): void {
+    this.idle = -Infinity;
   }
 
   /** Reports whether new commands fit in, and will not find the session expired. */

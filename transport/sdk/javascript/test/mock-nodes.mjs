@@ -20,7 +20,7 @@ export class Cluster {
     this.stuck = new Set(); // their calls wait for release
     this.leaderless = new Set(); // their streams end
     this.runs = []; // the machine of each stream that has begun
-    this.open = this.mostOpen = this.waiting = this.sessions = 0;
+    this.open = this.mostOpen = this.waiting = this.sessions = this.replaced = 0;
     this.released = new Promise((resolve) => (this.release = resolve));
     this.fetch = async (url, init) => {
       this.mostOpen = Math.max(this.mostOpen, ++this.open);
@@ -46,6 +46,7 @@ export class Cluster {
     if (route === "/batch") return this.batch(node, machine, lines.filter((l) => !l.session));
     if (route === "") return this.manage(node, machine, url, init, lines[0]);
     this.sessions += route === "/sessions";
+    this.replaced += lines.some((line) => line.replaces);
     return answer(200, [{ session: "1.1", idle_ms: 600000, window: 1024, ordered: true }]);
   }
 

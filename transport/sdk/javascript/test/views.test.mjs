@@ -286,6 +286,15 @@ test("a change passes over older nodes", async (t) => {
   await assert.rejects(client.dropMachine(names[0]), { name: "Refused", message: /version 0\.7/ });
 });
 
+test("a repeated creation leaves no session open", async (t) => {
+  const { client, cluster } = connect(t);
+  for (let i = 0; i < 3; i++) {
+    await client.createMachine("a", { like });
+    await client.on("a").call("f");
+  }
+  assert.deepEqual([cluster.sessions, cluster.replaced], [3, 2]);
+});
+
 test("a new machine gets a new session and index", async (t) => {
   const { client, cluster } = connect(t);
   const view = client.on("a");

@@ -25,7 +25,7 @@ class Cluster:
         self.stuck: Set[str] = set()  # their calls wait for released
         self.leaderless: Set[str] = set()  # their streams end
         self.runs: Counter[str] = collections.Counter()  # of the streams of each machine
-        self.open = self.most_open = self.waiting = self.sessions = 0
+        self.open = self.most_open = self.waiting = self.sessions = self.replaced = 0
         self.nodes = [Node(self) for _ in range(nodes)]
         self.urls = [f"http://127.0.0.1:{node.server_port}" for node in self.nodes]
 
@@ -79,6 +79,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         elif route == ["sessions"]:
             with self.server.cluster.lock:
                 self.server.cluster.sessions += 1
+                self.server.cluster.replaced += b"replaces" in body
             self.answer(200, {"session": "1.1", "idle_ms": 600000, "window": 1024})
         elif route or self.path == "/livez":
             self.answer(200, {})

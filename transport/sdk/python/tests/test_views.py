@@ -267,6 +267,13 @@ class Changes(Mocked):
         error = self.ends(tidelock.Refused, "no_route", self.client.drop_machine, NAMES[0])
         self.assertIn("version 0.7", error.message)
 
+    def test_a_repeated_creation_leaves_no_session_open(self) -> None:
+        client = self.connect(self.cluster.urls[0], attempt=PATIENCE)
+        for _ in range(3):
+            client.create_machine("a", like="template")
+            client.on("a").call("f")
+        self.assertEqual((self.cluster.sessions, self.cluster.replaced), (3, 2))
+
     def test_a_new_machine_gets_a_new_session_and_index(self) -> None:
         async def run() -> None:
             async with tidelock.AsyncClient(self.cluster.urls[0], timeout=PATIENCE) as client:

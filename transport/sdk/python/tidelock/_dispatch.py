@@ -82,7 +82,9 @@ class Dispatcher:
         """Leaves the sessions of a machine that may have been replaced, and its index if it is."""
         with self._lock:
             for owner in [owner for owner in self._sessions if owner[2] == machine.path]:
-                del self._sessions[owner]
+                self._sessions[owner].doubt()  # the opening of the next one closes it
+                if is_gone:
+                    del self._sessions[owner]
             if is_gone:
                 machine.index = 0
 

@@ -1,5 +1,6 @@
 """Sessions, which let the cluster apply a command once and then drop its result."""
 
+import math
 import re
 import time
 from typing import NamedTuple, Optional, Set
@@ -28,6 +29,10 @@ class Session:
     def touch(self) -> None:
         """Records that the cluster has just had the session."""
         self._seen = time.monotonic(), time.time()  # the first may stop while the host sleeps
+
+    def doubt(self) -> None:
+        """Records that the cluster may have lost the session, so a new one has to replace it."""
+        self._idle = -math.inf
 
     def has_room(self, commands: int) -> bool:
         """Reports whether new commands fit in, and will not find the session expired."""
