@@ -362,6 +362,10 @@ var Session = class {
     this.seen = now();
     this.seenDate = Date.now();
   }
+  /** Records that the cluster may have lost the session, so a new one has to replace it. */
+  doubt() {
+    this.idle = -Infinity;
+  }
   /** Reports whether new commands fit in, and will not find the session expired. */
   hasRoom(commands) {
     if (!this.isOrdered && now() - this.opened > UNORDERED_SECONDS)
@@ -396,6 +400,7 @@ function ticketIn(key) {
 
 // src/outcomes.ts
 var MAX_UNKNOWN_KEYS = 4096;
+var KEY_SECONDS = 3450;
 var OF_BATCHES = [
   "400 tls_required",
   "401 unauthenticated",
@@ -451,6 +456,13 @@ function isRefusal(call, problem) {
   return problem.outcome === "refused" && !(mayDiffer && call.mayBeApplied);
 }
 var mayApplyTwice = (call) => !call.ticket && (call.mayBeApplied || call.wasPutOff);
+function admit(call) {
+  if (call.key === void 0 || call.key.startsWith(DROP_KEY))
+    return true;
+  if (!call.sent || !mayApplyTwice(call))
+    call.sent = { time: now(), date: Date.now() };
+  return Math.max(now() - call.sent.time, (Date.now() - call.sent.date) / 1e3) < KEY_SECONDS;
+}
 function noteRefusal(call, problem) {
   call.mayBeApplied && (call.mayBeApplied = problem.wait !== void 0 && call.key !== void 0);
   call.wasPutOff = false;
@@ -1394,7 +1406,7 @@ var Call = class {
     this.args = args;
     this.reading = reading;
     this.caller = new Caller();
-    /** outcomes.ts keeps these two. */
+    /** outcomes.ts keeps these three. */
     this.mayBeApplied = false;
     this.wasPutOff = false;
     /** How often it has arrived before the command that it must follow. */
@@ -1608,8 +1620,7 @@ var Calls = class {
     const limit = this.limitOf(options, 0);
     try {
       const isCreated = await this.change(call, limit);
-      if (isCreated)
-        machine.index = 0;
+      this.dispatcher.forget(machine, isCreated);
       return isCreated;
     } finally {
       limit.release();
@@ -1625,16 +1636,14 @@ var Calls = class {
     try {
       const find = new Call(machine, "manage", "GET", "");
       const id = key?.slice(DROP_KEY.length) ?? await this.idOf(find, limit);
-      if (id === void 0) {
-        this.dispatcher.forget(machine);
-      } else {
+      if (id !== void 0) {
         const call = new Call(machine, "manage", "DELETE", id);
         call.key = DROP_KEY + id;
         call.mayBeApplied = key !== void 0;
         call.caller = find.caller;
         await this.change(call, limit);
       }
-      machine.index = 0;
+      this.dispatcher.forget(machine, true);
       return id !== void 0;
     } finally {
       limit.release();
@@ -1652,10 +1661,10 @@ var Calls = class {
   /** Carries out a call that creates or drops a machine. */
   async change(call, limit) {
     const answer2 = await this.repeat(call, limit);
-    this.dispatcher.forget(call.machine);
-    if (answer2 instanceof Problem)
-      throw this.outcomes.errorOf(call, answer2, limit.signal);
-    return answer2.value === true;
+    if (!(answer2 instanceof Problem))
+      return answer2.value === true;
+    this.dispatcher.forget(call.machine, false);
+    throw this.outcomes.errorOf(call, answer2, limit.signal);
   }
   limitOf(options, wait) {
     const timeout = checkedSeconds("timeout", options?.timeout ?? this.settings.timeout);
@@ -2270,12 +2279,17 @@ var Dispatcher = class {
       return;
     this.entrances.delete(machine.name);
   }
-  /** Leaves the sessions of a machine that may have been replaced. */
-  forget({ name }) {
+  /** Leaves the sessions of a machine that may have been replaced, and its index if it is. */
+  forget(machine, isGone) {
     for (const [key, owner] of this.owners) {
-      if (owner.machine.name === name)
+      if (owner.machine.name !== machine.name)
+        continue;
+      owner.session?.doubt();
+      if (isGone)
         this.owners.delete(key);
     }
+    if (isGone)
+      machine.index = 0;
   }
   attempt(call, token, limit) {
     if (limit.isReached)
@@ -2445,7 +2459,8 @@ var Dispatcher = class {
     if (lane.isSingle && first) {
       if (needsTicket(first))
         first.call.key = `${OWN_KEY}key:${randomId()}`;
-      first.isSent = true;
+      if (!markSent(first))
+        return void 0;
       const got = await exchange.single(first.call);
       if (got instanceof Problem)
         return got.with({ lacksRoute: false });
@@ -2458,11 +2473,9 @@ var Dispatcher = class {
         return ofOpening(problem);
       this.schedule(lane);
     }
-    const attempts = flight.unanswered;
+    const attempts = flight.unanswered.filter(markSent);
     if (attempts.length === 0)
       return void 0;
-    for (const attempt of attempts)
-      attempt.isSent = true;
     const calls = attempts.map((attempt) => attempt.call);
     return exchange.batch(calls, flight.after, (position, got) => deliver(attempts[position], got));
   }
@@ -2488,6 +2501,13 @@ var Dispatcher = class {
 };
 var ownerName = (node, machine, token) => `${node.url}${machine.path} ${token}`;
 var needsTicket = ({ call }) => call.kind === "command" && call.key === void 0 && !call.ticket;
+function markSent(attempt) {
+  if (admit(attempt.call))
+    return attempt.isSent = true;
+  const message = "an attempt may have been applied, and the cluster may have forgotten its key; read the state before a repetition";
+  answer(attempt, new Problem("key_forgotten", message, "unsent", 410));
+  return false;
+}
 async function open(owner, exchange) {
   const old = owner.session;
   owner.session = void 0;

@@ -25,8 +25,8 @@ export declare class Dispatcher {
     /** Records that a call pauses after its token function has failed. wake ends that pause. */
     lacksToken(call: Call, wake: (() => void) | undefined): void;
     end(call: Call): void;
-    /** Leaves the sessions of a machine that may have been replaced. */
-    forget({ name }: Machine): void;
+    /** Leaves the sessions of a machine that may have been replaced, and its index if it is. */
+    forget(machine: Machine, isGone: boolean): void;
     attempt(call: Call, token: string, limit: Limit): Promise<Answer>;
     /** Lets the cluster drop the last results, after all calls have ended. Else they would expire. */
     close(): Promise<void>;

@@ -39,6 +39,11 @@ export declare class Outcomes {
 export declare function isRefusal(call: Call, problem: Problem): boolean;
 /** Reports whether another user could apply a command again. A ticket serves only its own user. */
 export declare const mayApplyTwice: (call: Call) => boolean;
+/**
+ * Reports whether an attempt may be sent now, and records that. The cluster would take a key that
+ * it has forgotten as a new one. A drop is bound to an id instead.
+ */
+export declare function admit(call: Call): boolean;
 /** Records a refusal, and returns the reason for the caller. */
 export declare function noteRefusal(call: Call, problem: Problem): Problem;
 /** Records what an attempt without a final answer may have done. */

@@ -13,7 +13,7 @@ export interface Ticket {
 /** Numbers commands. All up to done are settled, and settled has those above done that are. */
 export declare class Session {
     readonly name: string;
-    private readonly idle;
+    private idle;
     private readonly window;
     readonly isOrdered: boolean;
     done: number;
@@ -28,6 +28,8 @@ export declare class Session {
     constructor(name: string, idle?: number, window?: number, isOrdered?: boolean);
     /** Records that the cluster has just had the session. */
     touch(): void;
+    /** Records that the cluster may have lost the session, so a new one has to replace it. */
+    doubt(): void;
     /** Reports whether new commands fit in, and will not find the session expired. */
     hasRoom(commands: number): boolean;
     /** Whether nobody will ask for one of its results. */

@@ -22,9 +22,17 @@ export declare class Call {
     sequence: Sequence | undefined;
     /** Undefined if it does not wait. */
     waitUntil: number | undefined;
-    /** outcomes.ts keeps these two. */
+    /** outcomes.ts keeps these three. */
     mayBeApplied: boolean;
     wasPutOff: boolean;
+    /**
+     * When the first attempt that may have been applied was sent, or else the last one. It has both
+     * clocks, as that of now may stop while the host sleeps.
+     */
+    sent: {
+        readonly time: number;
+        readonly date: number;
+    } | undefined;
     /** How often it has arrived before the command that it must follow. */
     timesEarly: number;
     /** The most calls that may be in its request. */
