@@ -15,10 +15,12 @@ export class Cluster {
     this.created = new Map(); // the id and the key of each
     this.bodies = []; // of the requests about machines
     this.lose = []; // the methods of the next such requests, whose answers get lost
+    // For each of the next batches: "lose" its answer, let its command "wait", or "answer".
+    this.plan = [];
     this.stuck = new Set(); // their calls wait for release
     this.leaderless = new Set(); // their streams end
     this.runs = []; // the machine of each stream that has begun
-    this.open = this.mostOpen = this.waiting = this.sessions = 0;
+    this.open = this.mostOpen = this.waiting = this.sessions = this.replaced = 0;
     this.released = new Promise((resolve) => (this.release = resolve));
     this.fetch = async (url, init) => {
       this.mostOpen = Math.max(this.mostOpen, ++this.open);
@@ -44,11 +46,18 @@ export class Cluster {
     if (route === "/batch") return this.batch(node, machine, lines.filter((l) => !l.session));
     if (route === "") return this.manage(node, machine, url, init, lines[0]);
     this.sessions += route === "/sessions";
+    this.replaced += lines.some((line) => line.replaces);
     return answer(200, [{ session: "1.1", idle_ms: 600000, window: 1024, ordered: true }]);
   }
 
   async batch(node, value, calls) {
     node.called.add(value);
+    const step = this.plan.shift();
+    if (step === "lose") throw new Error("the answer to a batch is lost");
+    if (step === "wait") {
+      const line = { call: 0, error: "wait", status: 422, outcome: "refused", waits: true };
+      return answer(200, [line], "application/x-ndjson");
+    }
     if (this.stuck.has(value)) {
       this.waiting++;
       await this.released;

@@ -6,8 +6,10 @@ import contextvars
 import gc
 import pickle
 import threading
+import time
 import tracemalloc
 from typing import Any, List
+from unittest import mock
 
 import tidelock
 from mock_nodes import Cluster
@@ -192,6 +194,42 @@ class Streams(Mocked):
         self.assertRaises(StopIteration, streams.next, PATIENCE)
 
 
+class OldKeys(Mocked):
+    def jumping(self, clock: str, seconds: float) -> tidelock.Client:
+        """Returns a client for which a clock jumps between its first two attempts."""
+        clocks = mock.Mock(time=time.time, monotonic=time.monotonic)
+        patch, tokens = mock.patch("tidelock._outcomes.time", clocks), mock.Mock(return_value="t")
+        setattr(clocks, clock, lambda: getattr(time, clock)() + seconds * (tokens.call_count > 1))
+        patch.start()
+        self.addCleanup(patch.stop)
+        return self.connect(self.cluster.urls[0], token=tokens, attempt=PATIENCE)
+
+    def test_a_command_is_not_repeated(self) -> None:
+        for clock in "time", "monotonic":
+            self.cluster.plan = ["lose", "answer"]
+            call = self.jumping(clock, 3450).call
+            error = self.ends(tidelock.Unknown, "key_forgotten", call, "f", key="k")
+            self.assertEqual((error.key, self.cluster.plan), ("k", ["answer"]))
+
+    def test_a_creation_is_not_repeated(self) -> None:
+        self.cluster.lose.append("PUT")
+        create = self.jumping("time", 3450).create_machine
+        self.ends(tidelock.Unknown, "key_forgotten", create, "a", like="template")
+        self.assertEqual(len(self.cluster.changes), 1)
+
+    def test_a_younger_key_a_session_and_a_drop_are_repeated(self) -> None:
+        for seconds, key in (3300, "k"), (9999, None):
+            self.cluster.plan = ["lose"]
+            self.assertEqual(self.jumping("time", seconds).call("f", key=key), "default")
+        self.cluster.lose.append("DELETE")
+        self.assertTrue(self.jumping("time", 9999).drop_machine("a", key="tidelock:drop:1"))
+
+    def test_the_age_counts_from_an_attempt_that_may_be_applied(self) -> None:
+        self.cluster.plan = ["wait", "answer", "lose", "answer"]
+        self.assertEqual(self.jumping("time", 3500).call("f", key="k", wait=3600), "default")
+        self.assertEqual(self.cluster.plan, [])
+
+
 class Changes(Mocked):
     def test_create_and_drop_say_whether_they_have(self) -> None:
         client = self.client
@@ -228,6 +266,13 @@ class Changes(Mocked):
         self.cluster.nodes[0].is_old = True
         error = self.ends(tidelock.Refused, "no_route", self.client.drop_machine, NAMES[0])
         self.assertIn("version 0.7", error.message)
+
+    def test_a_repeated_creation_leaves_no_session_open(self) -> None:
+        client = self.connect(self.cluster.urls[0], attempt=PATIENCE)
+        for _ in range(3):
+            client.create_machine("a", like="template")
+            client.on("a").call("f")
+        self.assertEqual((self.cluster.sessions, self.cluster.replaced), (3, 2))
 
     def test_a_new_machine_gets_a_new_session_and_index(self) -> None:
         async def run() -> None:
