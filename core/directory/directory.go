@@ -110,6 +110,11 @@ type Group struct {
 	// First is the group that the creation began with, if that was abandoned for this one.
 	First core.GroupID `json:"first,omitempty"`
 
+	// Ancestors are the histories that the machine descends from by restores and recoveries, from
+	// History.After backwards. Of more than 16, the first history and the 15 newest are kept. They
+	// need core.LevelTenants.
+	Ancestors []core.HistoryID `json:"ancestors,omitempty"`
+
 	// LostKeys counts the unexpired idempotency keys of its backup that a restore could not keep.
 	LostKeys int `json:"lost_keys,omitempty"`
 

@@ -30,7 +30,7 @@ func (d *Directory) create(c *Change, e *core.Entry) *core.Failure {
 	g := Group{
 		ID: n.ID, Name: n.Name, State: Creating, History: n.History, Epoch: 1, Changed: e.Time,
 		Replicas: n.Replicas, Leader: n.Leader, Holders: union(n.Replicas, n.Seed.Node),
-		Seed: n.Seed, Replaces: n.Replaces, First: first, LostKeys: n.LostKeys,
+		Seed: n.Seed, Replaces: n.Replaces, First: first, LostKeys: n.LostKeys, Ancestors: n.Ancestors,
 		Wanted: n.Wanted, WantedLater: n.WantedLater, Like: origin.Like, Key: origin.Key,
 	}
 	if f := d.checkNew(&g); f != nil {
@@ -219,6 +219,9 @@ func continueGroup(d *Directory, c *Change, e *core.Entry) *core.Failure {
 	}
 	g := *d.Group(c.Group)
 	g.History = c.History
+	if d.hasAncestors() { // the tool that writes this change does not know the feature level
+		g.Ancestors = d.AncestorsAfter(c.History.After, nil)
+	}
 	if slices.Equal(union(c.Replicas, old.Replicas...), c.Replicas) {
 		g.Replicas, g.Leader = old.Replicas, old.Leader
 	} else if len(c.Replicas) < old.WantedReplicas() {

@@ -74,6 +74,9 @@ type Request struct {
 	Wanted      int  `json:"wanted_replicas,omitempty"`
 	WantedLater bool `json:"wanted_later,omitempty"`
 
+	// Ancestors are those of the saved Group, for Restore. They need core.LevelTenants.
+	Ancestors []core.HistoryID `json:"ancestors,omitempty"`
+
 	MaxSize *int64 `json:"max_size,omitempty"` // bytes, see CheckMaxSize; nil: unchanged
 
 	Script []byte `json:"script,omitempty"`
@@ -100,6 +103,9 @@ func DecodeRequest(src []byte) (r Request, err error) {
 		return Request{}, err
 	}
 	if err := r.checkTemplate(); err != nil {
+		return Request{}, err
+	}
+	if err := r.checkAncestors(); err != nil {
 		return Request{}, err
 	}
 	if r.MaxSize != nil {

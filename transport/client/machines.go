@@ -130,11 +130,13 @@ func RestoreMachineShort(
 }
 
 // RestoredMachine describes a machine for BeginRestore. Its fields are those of NewMachine and
-// directory.Group. A cluster whose feature level lacks Wanted or Like does not record them.
+// directory.Group. A cluster whose feature level lacks Wanted, Like or Ancestors does not record
+// them.
 type RestoredMachine struct {
 	Name, Like       string
 	Replicas, Wanted int
 	WantedLater      bool
+	Ancestors        []core.HistoryID
 }
 
 // BeginRestore is the first part of RestoreMachine: it returns once the cluster has the backup and
@@ -180,7 +182,7 @@ func (c *Client) restoreRequest(ctx context.Context, m RestoredMachine) (directo
 	c.mu.Lock()
 	r.Stream = c.random.Uint64()>>11 | 1 // not zero, and exact in any decoder of JSON
 	c.mu.Unlock()
-	if m.Wanted <= m.Replicas && m.Like == "" {
+	if m.Wanted <= m.Replicas && m.Like == "" && len(m.Ancestors) == 0 {
 		return r, nil
 	}
 	level, err := c.level(ctx)
@@ -188,7 +190,7 @@ func (c *Client) restoreRequest(ctx context.Context, m RestoredMachine) (directo
 		r.Wanted, r.WantedLater = m.Wanted, m.WantedLater
 	}
 	if level >= core.LevelTenants {
-		r.Like = m.Like
+		r.Like, r.Ancestors = m.Like, m.Ancestors
 	}
 	return r, err
 }

@@ -47,9 +47,11 @@ func Ready(d *directory.Directory) []*directory.Group {
 	return ready
 }
 
-// SetReplicas sets the numbers of replicas with which a machine is restored, and its template. A
-// recovery during a move can leave it with one replica more, which no new machine may have.
+// SetReplicas sets the numbers of replicas with which a machine is restored, its template and its
+// ancestors. A recovery during a move can leave it with one replica more, which no new machine may
+// have.
 func (m *Machine) SetReplicas(g *directory.Group) {
 	m.Replicas = min(max(len(g.Replicas)-1, 0)|1, directory.MaxReplicas)
 	m.Wanted, m.WantedLater, m.Like = g.Wanted, g.WantedLater, g.Like
+	m.Ancestors = append([]core.HistoryID(nil), g.Lineage()[1:]...)
 }

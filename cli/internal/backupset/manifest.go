@@ -61,6 +61,8 @@ type Machine struct {
 	WantedLater bool `json:"wanted_later,omitempty"`
 
 	Like string `json:"like,omitempty"` // that of directory.Group
+
+	Ancestors []core.HistoryID `json:"ancestors,omitempty"` // those of directory.Group
 }
 
 // Lack is a machine that could not be saved.

@@ -72,9 +72,6 @@ func openMoment(
 		scratch.Close()
 		return nil, saved, err
 	}
-	if saved.Proof != 0 {
-		fmt.Fprintf(s.Err, "the replay has the cluster's digest at entry %d\n", saved.Proof)
-	}
 	return scratchBackup{scratch}, saved, nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -113,7 +114,7 @@ func restoreAll(c *cli.Context, o connect.Options, at source.Request) error {
 }
 
 func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
-	m, err := parseNew(c)
+	asked, err := parseNew(c)
 	if err != nil {
 		return err
 	}
@@ -129,6 +130,7 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 	return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
 		meter := progress.New(o.Err)
 		defer meter.Clear()
+		m := client.RestoredMachine{Name: asked.Name, Like: asked.Like, Replicas: asked.Replicas}
 		isChosen := m.Replicas != 0 || wanted != 0
 		var file io.ReadCloser
 		var saved moment.Saved
@@ -142,21 +144,22 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 		}
 		defer file.Close()
 		meter.Clear()
+		if saved.Proof != 0 {
+			fmt.Fprintf(o.Err, "the replay has the cluster's digest at entry %d\n", saved.Proof)
+		}
 		meta, whole, err := peek(file)
 		if err == nil && at.IsZero() { // the node reports an invalid header
 			quote.Fprintf(o.Err, "the backup is of machine %s\n", cmp.Or(meta.Name, core.DefaultMachine))
 		}
 		// A copy under another name gets the default, like a new machine.
-		isLater := false
+		m.Wanted = wanted
 		if n := int(meta.Replicas); !isChosen && meta.Name == m.Name && n > defaultReplicas {
-			wanted = n
+			m.Wanted = n
 		} else if !isChosen && n > m.Replicas && m.Replicas != 0 { // of a backup of a cluster
-			wanted, isLater = n, true
+			m.Wanted, m.WantedLater = n, true
 		}
 		meter.Step("uploading", files.Size(file), progress.Bytes)
-		await, err := to.BeginRestore(ctx, client.RestoredMachine{
-			Name: m.Name, Like: m.Like, Replicas: m.Replicas, Wanted: wanted, WantedLater: isLater,
-		}, io.TeeReader(whole, meter))
+		await, err := to.BeginRestore(ctx, m, io.TeeReader(whole, meter))
 		var g *directory.Group
 		if err == nil {
 			g, err = await(ctx)
@@ -206,7 +209,8 @@ func warnOfTime(w io.Writer, name string, meta backup.Meta) {
 
 // openBackup opens the argument FILE. A regular file is verified first; the node verifies all.
 func openBackup(
-	ctx context.Context, s program.Streams, m *client.NewMachine, path string, meter *progress.Meter,
+	ctx context.Context, s program.Streams, m *client.RestoredMachine, path string,
+	meter *progress.Meter,
 ) (io.ReadCloser, error) {
 	switch {
 	case path == "-" && program.IsTerminal(s.In):
@@ -239,14 +243,15 @@ func openBackup(
 	return opened, nil
 }
 
-// openMember opens the machine with the name of m in a backup of a cluster. It gives m the number
-// of replicas and the template in the backup, unless it has its own.
+// openMember opens the machine with the name of m in a backup of a cluster. It gives m the
+// ancestors in the backup, and the number of replicas and the template unless it has its own.
 func openMember(
-	ctx context.Context, set *backupset.Set, m *client.NewMachine, file *os.File,
+	ctx context.Context, set *backupset.Set, m *client.RestoredMachine, file *os.File,
 ) (io.ReadCloser, error) {
 	for _, saved := range backupsIn(set) {
 		if saved.Name == m.Name {
 			m.Replicas, m.Like = cmp.Or(m.Replicas, saved.Replicas), cmp.Or(m.Like, saved.Like)
+			m.Ancestors = saved.Ancestors
 			member, err := saved.open(ctx)
 			return struct {
 				io.Reader

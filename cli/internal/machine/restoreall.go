@@ -269,7 +269,7 @@ func (r *restorer) begin(ctx context.Context, m machineBackup) (*forming, error)
 	counted := &io.LimitedReader{R: whole, N: math.MaxInt64} // scheduled backups have no m.Bytes
 	await, err := r.to.BeginRestore(ctx, client.RestoredMachine{
 		Name: m.Name, Like: m.Like, Replicas: min(m.Replicas, cmp.Or(r.maxReplicas, m.Replicas)),
-		Wanted: max(m.Replicas, m.Wanted), WantedLater: m.WantedLater,
+		Wanted: max(m.Replicas, m.Wanted), WantedLater: m.WantedLater, Ancestors: m.Ancestors,
 	}, io.TeeReader(counted, meter))
 	if err != nil {
 		return nil, err

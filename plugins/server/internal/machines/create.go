@@ -164,6 +164,9 @@ func (cr *creator) commitGroup(ctx context.Context, a *asked, g *directory.Group
 		return crowded
 	}
 	g.Like, g.Key = a.Like, a.Key
+	if cr.cluster.Group(core.DefaultGroup).FeatureLevel >= core.LevelTenants {
+		g.Ancestors = cr.cluster.Directory().AncestorsAfter(g.History.After, a.Ancestors)
+	}
 	err := cr.editor.change(ctx, a, directory.Change{Op: directory.OpCreate, New: g})
 	f, ok := errors.AsType[*core.Failure](err)
 	if ok && f.Code == directory.CodePending &&
