@@ -59,23 +59,30 @@ var causeNotRestored = declareCause(cause{
 	meaning: "The cluster was restored from a backup, and still lacks named machines that it had.",
 })
 
+// maxUnrestored is the length at which a node cuts core.NodeStatus.Unrestored.
+const maxUnrestored = 64
+
 // notRestored detects the machines that tidelock restore has left for machine restore.
 func notRestored(v *View) []Finding {
 	var about []*Replica
 	var missing []string
+	atLeast := ""
 	for _, r := range v.answered() {
 		names := slices.DeleteFunc(slices.Clone(r.Node.Status.Unrestored), func(name string) bool {
 			return v.machine(name) != nil
 		})
 		if len(names) > 0 {
 			about, missing = append(about, r), append(missing, names...)
+			if len(r.Node.Status.Unrestored) >= maxUnrestored {
+				atLeast = "at least "
+			}
 		}
 	}
 	if about == nil {
 		return nil
 	}
 	slices.Sort(missing)
-	f := finding(Warning, causeNotRestored, about, "the restored cluster lacks %s",
+	f := finding(Warning, causeNotRestored, about, "the restored cluster lacks %s%s", atLeast,
 		machineNames(slices.Compact(missing)))
 	f.saw("tidelock restore restores only the machine %s", core.DefaultMachine)
 	f.advise(do(actRestore, "run raft-client machine restore --all with the file or URL of the "+

@@ -18,6 +18,8 @@ type cause struct {
 	// to the findings of machineRules. If it is nil, each machine has its own finding.
 	mergeKey func(*Finding) string
 
+	// takesPattern means that the advised commands take a pattern, which a merged finding gives them.
+	takesPattern bool
 	// isTransient means that an election, a move or a creation may give the cause for a moment,
 	// because the nodes do not answer a survey at the same time. Survey then asks again.
 	isTransient bool

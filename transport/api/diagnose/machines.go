@@ -383,7 +383,23 @@ func (v *View) byMachine() (list []Finding) {
 			about += ", and likewise " + machineNames(f.Machines[1:])
 		}
 		f.Text = quote.Sprintf("%s: %s", about, f.Text)
-		f.onMachine(f.Machines[0])
+		if f.cause().takesPattern {
+			f.onMachine(patternFor(f.Machines))
+		} else {
+			f.onMachine(f.Machines[0])
+		}
 	}
 	return list
+}
+
+// patternFor returns the name of a single machine, or else a pattern that matches all machines.
+func patternFor(names []string) string {
+	prefix := stem(names[0])
+	switch {
+	case len(names) == 1:
+		return names[0]
+	case slices.ContainsFunc(names, func(n string) bool { return !strings.HasPrefix(n, prefix) }):
+		return "*"
+	}
+	return prefix + "*"
 }

@@ -13,7 +13,7 @@ const failingFor = 10 * time.Second
 var (
 	causeCallsPaused = declareCause(cause{
 		name: "calls_paused", severity: Warning, page: "docs/scripts/services.md",
-		scope: ofMachine, mergeKey: byText,
+		scope: ofMachine, mergeKey: byText, takesPattern: true,
 		meaning: "The machine sends no outgoing requests, because it was restored or recovered.",
 	})
 	causeCallsFail = declareCause(cause{
