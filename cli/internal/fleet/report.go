@@ -88,6 +88,9 @@ func (f *Fleet) print(m *Machine) error {
 	if o.JSON {
 		return connect.PrintJSON(o.Out, l)
 	}
+	if m.isRows && text == "" {
+		return nil
+	}
 	if l.Body != nil && strings.Contains(text, "\n") {
 		text = quote.Sprintf("%s: %s\n", l.Error, l.Message) + text
 	} else if l.Body != nil {

@@ -57,9 +57,16 @@ type Machine struct {
 	Err    error
 
 	isValue  bool     // Text is the output of a read, and stands in place of the State
+	isRows   bool     // an empty Text prints no line
 	warnings []string // the distinct lines that its work has written to Options.Err
 	warned   int      // how many of them are printed
 	isFinal  bool     // its line may be printed
+}
+
+// SetRows records the result of a read that lists things. Without text, the machine has no line in
+// the output as text.
+func (m *Machine) SetRows(result any, text string) {
+	m.State, m.Result, m.Text, m.isValue, m.isRows = OK, result, text, true, true
 }
 
 // Work is the work for one machine. o is bound to the machine; lines on o.Err become its warnings,

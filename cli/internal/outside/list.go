@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -55,9 +58,13 @@ func listCommand(env connect.Env) *cli.Command {
 			"is a line, with its whole body and answer. ATTEMPTS counts the failed attempts of the\n" +
 			"current leader, and LAST is the outcome of the last one.\n\n" +
 			"  raft-client calls list\n" +
-			"  raft-client calls list payments --output json",
+			"  raft-client calls list payments --output json\n" +
+			"  raft-client calls list --on-machine 'tenant-*'",
 		Flags: connect.QueryFlags(),
-		Action: connect.Action(env, 0, 1, func(c *cli.Context, o connect.Options) error {
+		Action: connect.Action(env.TakingPatterns(), 0, 1, func(c *cli.Context, o connect.Options) error {
+			if o.Pattern != "" {
+				return listAll(c.Context, o, c.Args().First())
+			}
 			return List(c.Context, o, c.Args().First())
 		}),
 	}
@@ -69,10 +76,44 @@ func List(ctx context.Context, o connect.Options, service string) error {
 }
 
 func list(ctx context.Context, o connect.Options, s *connect.Session, service string) error {
-	table := tabwriter.NewWriter(o.Out, 0, 0, 2, ' ', 0)
-	if !o.JSON {
-		fmt.Fprintln(table, "ID\tSTATE\tMADE\tKEY\tCOMMAND\tBODY\tREASON\tATTEMPTS\tLAST")
+	table := newTable(o.Out)
+	err := eachCall(ctx, o, s, service, func(l listed, row string) error {
+		if o.JSON {
+			return connect.PrintJSON(o.Out, l)
+		}
+		_, err := fmt.Fprint(table, row)
+		return err
+	})
+	if err == nil && !o.JSON {
+		err = table.Flush()
 	}
+	if err == nil && program.IsTerminal(o.Err) {
+		noteOfPause(ctx, o, s)
+	}
+	return err
+}
+
+// newTable returns a table of calls with its heading. It writes nothing before Flush.
+func newTable(w io.Writer) *tabwriter.Writer {
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "ID\tSTATE\tMADE\tKEY\tCOMMAND\tBODY\tREASON\tATTEMPTS\tLAST")
+	return table
+}
+
+// noteOfPause says so if the machine is paused. A user who may not see its status gets no note.
+func noteOfPause(ctx context.Context, o connect.Options, s *connect.Session) {
+	status, err := s.Status(ctx)
+	isPaused := func(s core.ServiceStatus) bool { return s.IsPaused }
+	if err == nil && slices.ContainsFunc(status.Services, isPaused) {
+		fmt.Fprintln(o.Err, "the machine is paused, and sends no calls before calls resume")
+	}
+}
+
+// eachCall calls f with each call to a service, and its row in a table.
+func eachCall(
+	ctx context.Context, o connect.Options, s *connect.Session, service string,
+	f func(l listed, row string) error,
+) error {
 	var unknown error // why attempts are not shown
 	err := eachPage(ctx, s, service, false, func(calls []scripting.OutsideCall) error {
 		var attempts map[string]core.FailingCall
@@ -80,19 +121,16 @@ func list(ctx context.Context, o connect.Options, s *connect.Session, service st
 			attempts, unknown = attemptsOf(ctx, s, calls)
 		}
 		for i := range calls {
-			if err := printCall(o, table, &calls[i], attempts); err != nil {
+			if err := f(describe(&calls[i], attempts)); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	if unknown != nil {
+	if err == nil && unknown != nil {
 		quote.Fprintf(o.Err, "the attempts are not shown: %v\n", unknown)
 	}
-	return table.Flush()
+	return err
 }
 
 // eachPage calls f with the pages of the held calls to a service, and then of the pending ones.
@@ -136,11 +174,8 @@ func attemptsOf(
 	return attempts, err
 }
 
-// printCall prints a call. attempts is nil if they are not known.
-func printCall(
-	o connect.Options, table *tabwriter.Writer, c *scripting.OutsideCall,
-	attempts map[string]core.FailingCall,
-) error {
+// describe returns a call for JSON and as a row. attempts is nil if they are not known.
+func describe(c *scripting.OutsideCall, attempts map[string]core.FailingCall) (listed, string) {
 	l := listed{c.ID, "pending", time.UnixMilli(c.Time).UTC(), c.Key(), c.Body,
 		c.Command, c.Held, c.Status, c.Answer, attempts[c.ID].Attempts, attempts[c.ID].Outcome,
 		time.Time{}, c.IsTimeout, c.Request.Method, c.Request.Path, c.Request.Query,
@@ -168,11 +203,7 @@ func printCall(
 	} else if c.Status != 0 {
 		last = fmt.Sprint("status ", c.Status)
 	}
-	if o.JSON {
-		return connect.PrintJSON(o.Out, l)
-	}
-	_, err := quote.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", l.ID, l.State,
+	return l, quote.Sprintf("%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", l.ID, l.State,
 		l.Made.Format(time.RFC3339), l.Key, cmp.Or(l.Command, "-"), fmt.Sprintf("%.60s", body),
 		cmp.Or(l.Reason, "-"), count, last)
-	return err
 }

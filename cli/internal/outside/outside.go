@@ -39,15 +39,21 @@ func retryCommand(env connect.Env) *cli.Command {
 			"Otherwise the call is sent again, with its key and under a new id. A service that has\n" +
 			"forgotten the key may carry it out twice. No call is sent after its deadline.\n\n" +
 			"  raft-client calls retry payments:812-1 payments:815-1\n" +
-			"  raft-client calls retry --service payments",
+			"  raft-client calls retry --service payments\n" +
+			"  raft-client calls retry --service payments --on-machine 'tenant-*'",
 		Flags: append(connect.MachineFlags(), &cli.StringFlag{
 			Name: "service", Usage: "retry all held calls to the service with this `NAME`",
 		}),
-		Action: connect.Action(env, 0, maxIDs, func(c *cli.Context, o connect.Options) error {
-			chosen := selection{ids: c.Args().Slice(), service: c.String("service"), onlyHeld: true}
-			return chosen.operate(c.Context, o, scripting.EncodeRetryCall)
-		}),
+		Action: connect.Action(env.TakingPatterns(), 0, maxIDs, retry),
 	}
+}
+
+func retry(c *cli.Context, o connect.Options) error {
+	chosen := selection{ids: c.Args().Slice(), service: c.String("service"), onlyHeld: true}
+	if o.Pattern != "" {
+		return chosen.retryAll(c.Context, o)
+	}
+	return chosen.operate(c.Context, o, scripting.EncodeRetryCall)
 }
 
 func answerCommand(env connect.Env) *cli.Command {

@@ -6,54 +6,61 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+// lineage is the history of a machine, and then those that it descends from, the newest first.
+type lineage []core.HistoryID
+
+// has reports whether a history is in l. Zero is none.
+func (l lineage) has(h core.HistoryID) bool { return h != 0 && slices.Contains(l, h) }
+
+// since returns the number of restores and recoveries since a history. If l lacks it, it lies
+// before all of l.
+func (l lineage) since(h core.HistoryID) int {
+	if l.has(h) {
+		return slices.Index(l, h)
+	}
+	return len(l)
+}
+
 // member is a machine of a cluster.
 type member struct {
 	name    string // empty: it does not run
-	history core.History
+	lineage lineage
 }
 
 // relative is a running machine that shares a part of its past with another.
 type relative struct {
-	name       string
+	member
 	isOriginal bool // the other was copied from it, directly or through further copies
 }
 
 // relativesOf returns the relatives of a machine among others, the originals first. sentIn is the
 // history in which its state last sent calls, or zero. That is still known after the copies between
 // the two have been dropped.
-func relativesOf(own core.History, sentIn core.HistoryID, others []member) (found []relative) {
-	parents := map[core.HistoryID][]core.HistoryID{own.ID: {own.After, sentIn}}
-	links := map[core.HistoryID][]core.HistoryID{own.ID: {own.After, sentIn}}
-	for _, m := range others {
-		h := m.history
-		parents[h.ID] = append(parents[h.ID], h.After)
-		links[h.ID], links[h.After] = append(links[h.ID], h.After), append(links[h.After], h.ID)
-	}
-	isOriginal, isRelative := reachable(own.ID, parents), reachable(own.ID, links)
-	others = slices.Clone(others)
-	slices.SortStableFunc(others, func(a, b member) int { // ancestors before what has replaced one
-		return rank(isOriginal[a.history.ID]) - rank(isOriginal[b.history.ID])
-	})
-	for _, m := range others {
-		if sentIn != 0 && m.history.After == sentIn && own.After != sentIn { // it has taken its place
-			isOriginal[m.history.ID] = true
+func relativesOf(own lineage, sentIn core.HistoryID, others []member) (found []relative) {
+	parents := map[core.HistoryID][]core.HistoryID{own[0]: {sentIn}}
+	links := map[core.HistoryID][]core.HistoryID{own[0]: {sentIn}}
+	for _, m := range append([]member{{lineage: own}}, others...) {
+		id := m.lineage[0]
+		for _, h := range m.lineage[1:] {
+			parents[id], links[id] = append(parents[id], h), append(links[id], h)
+			links[h] = append(links[h], id)
 		}
 	}
-	for _, wanted := range []bool{true, false} {
-		for _, m := range others {
-			if id := m.history.ID; m.name != "" && isRelative[id] && isOriginal[id] == wanted {
-				found = append(found, relative{m.name, wanted})
-			}
+	isOriginal, isRelative := reachable(own[0], parents), reachable(own[0], links)
+	var replacements, rest []relative
+	for _, m := range others {
+		switch id := m.lineage[0]; {
+		case m.name == "" || !isRelative[id]:
+		case isOriginal[id]:
+			found = append(found, relative{m, true})
+		case m.lineage.has(sentIn) && m.lineage.since(sentIn) < own.since(sentIn):
+			// It has taken the place of the original, as in a restore of the whole cluster.
+			replacements = append(replacements, relative{m, true})
+		default:
+			rest = append(rest, relative{m, false})
 		}
 	}
-	return found
-}
-
-func rank(isFirst bool) int {
-	if isFirst {
-		return 0
-	}
-	return 1
+	return slices.Concat(found, replacements, rest)
 }
 
 // reachable returns the histories that edges lead to. Zero is none, and links nothing.

@@ -8,9 +8,7 @@ import (
 )
 
 func TestRelativesOf(t *testing.T) {
-	machine := func(name string, id, after core.HistoryID) member {
-		return member{name, core.History{ID: id, After: after}}
-	}
+	machine := func(name string, l ...core.HistoryID) member { return member{name, l} }
 	for _, v := range []struct {
 		name          string
 		after, sentIn core.HistoryID // of the machine with history 9
@@ -26,9 +24,13 @@ func TestRelativesOf(t *testing.T) {
 			"[{a true}]"},
 		{"through a copy that is gone", 2, 1, []member{machine("a", 1, 0)}, "[{a true}]"},
 		{"restored beside its copy", 2, 1, []member{machine("a", 3, 1)}, "[{a true}]"},
+		{"through an early ancestor", 1, 1, []member{machine("a", 4, 3, 2, 1)}, "[{a false}]"},
 	} {
-		got := fmt.Sprint(relativesOf(core.History{ID: 9, After: v.after}, v.sentIn, v.others))
-		if got != v.want {
+		var names []string
+		for _, r := range relativesOf(lineage{9, v.after}, v.sentIn, v.others) {
+			names = append(names, fmt.Sprintf("{%s %t}", r.name, r.isOriginal))
+		}
+		if got := fmt.Sprint(names); got != v.want {
 			t.Errorf("%s: got %s, want %s", v.name, got, v.want)
 		}
 	}

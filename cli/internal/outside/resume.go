@@ -11,7 +11,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -59,33 +58,6 @@ type resumer struct {
 	related sync.Mutex
 }
 
-// resumeAll resumes the machines that match a pattern. A failure does not stop the others.
-func (r *resumer) resumeAll(ctx context.Context, o connect.Options) error {
-	return fleet.With(ctx, o, true, func(f *fleet.Fleet) error {
-		step := fleet.Step{What: "resuming", Parallel: fleet.DefaultParallel, IsOnly: true}
-		f.Run(ctx, step, f.Machines, r.resumeOne)
-		return nil
-	})
-}
-
-// resumeOne is the fleet.Work of resumeAll. A machine that has never had a service is unchanged.
-func (r *resumer) resumeOne(ctx context.Context, m *fleet.Machine, o connect.Options) error {
-	s, err := o.Open()
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	wasPaused, err := r.resume(ctx, o, s)
-	if err != nil && !errors.Is(err, &core.Failure{Code: scripting.NoCall}) {
-		return err
-	}
-	m.State = fleet.Unchanged
-	if wasPaused {
-		m.State = fleet.Changed
-	}
-	return nil
-}
-
 // resume resumes the machine of a session, and prints the result.
 func (r *resumer) resume(
 	ctx context.Context, o connect.Options, s *connect.Session,
@@ -101,27 +73,42 @@ func (r *resumer) resume(
 	g, _ := connect.GroupIn(status)
 	mayHaveOthers := o.OnMachine != "" || g.FeatureLevel >= core.LevelDirectory
 	if paused >= 0 && mayHaveOthers && !r.isForced {
-		own := member{cmp.Or(o.OnMachine, core.DefaultMachine), *status.History}
-		found, err := r.relatives(own, status.Services[paused].PausedFrom)
+		own, others, err := r.split(cmp.Or(o.OnMachine, core.DefaultMachine), *status.History)
+		// A state that names no history could send calls only in its first one.
+		sentIn := cmp.Or(status.Services[paused].PausedFrom, own.lineage[len(own.lineage)-1])
+		found := relativesOf(own.lineage, sentIn, others)
 		if len(found) > 0 {
 			r.related.Lock()
 			defer r.related.Unlock()
 		}
 		for i := 0; err == nil && i < len(found); i++ {
-			err = found[i].check(ctx, o, own.name)
+			err = found[i].check(ctx, o, own.name, sentIn)
 		}
 		if err = refusal(o, err); err != nil {
 			return true, err
 		}
 	}
-	return paused >= 0, command(ctx, o, s, scripting.EncodeResumeCalls(status.History.ID), "")
+	err = command(ctx, o, s, scripting.EncodeResumeCalls(status.History.ID), "")
+	f, ok := errors.AsType[*core.Failure](err)
+	if ok && f.Code == scripting.NoCall && o.OnMachine == "" && mayHaveOthers {
+		err = &core.Failure{Code: f.Code, Message: f.Message + " on machine " + core.DefaultMachine +
+			"; for other machines, add --on-machine NAME or --on-machine '*'"}
+	}
+	return paused >= 0, err
 }
 
-// relatives returns the relatives of a machine in the cluster; see relativesOf.
-func (r *resumer) relatives(own member, sentIn core.HistoryID) ([]relative, error) {
+// split returns the machine with a name and a history, and the other machines of the cluster.
+func (r *resumer) split(name string, h core.History) (own member, others []member, _ error) {
 	all, err := r.members()
-	others := slices.DeleteFunc(slices.Clone(all), func(m member) bool { return m.name == own.name })
-	return relativesOf(own.history, sentIn, others), err
+	own = member{name, lineage{h.ID, h.After}}
+	for _, m := range all {
+		if m.lineage[0] == h.ID {
+			own.lineage = m.lineage
+		} else if m.name != name {
+			others = append(others, m)
+		}
+	}
+	return own, others, err
 }
 
 // refusal returns the error of a resume whose check of the relatives has ended with err. A user who
@@ -150,17 +137,17 @@ func members(ctx context.Context, o connect.Options) (all []member, _ error) {
 	}
 	for _, g := range d.Groups {
 		if g.State != directory.Ready { // it only links others
-			all = append(all, member{history: g.History})
+			all = append(all, member{lineage: g.Lineage()})
 		} else {
-			all = append(all, member{g.Name, g.History})
+			all = append(all, member{g.Name, g.Lineage()})
 		}
 	}
 	if o.OnMachine == "" && o.Pattern == "" {
 		return all, nil
 	}
 	status, err := statusOf(ctx, o, core.DefaultMachine)
-	if err == nil && status.History != nil {
-		all = append(all, member{core.DefaultMachine, *status.History})
+	if h := status.History; err == nil && h != nil {
+		all = append(all, member{core.DefaultMachine, lineage{h.ID, h.After}})
 	}
 	return all, err
 }
@@ -179,9 +166,12 @@ func statusOf(ctx context.Context, o connect.Options, machine string) (core.Node
 	return s.Status(ctx)
 }
 
-// check returns an error if a relative forbids that a machine resumes. An original does so even
-// while it is paused itself, because it collects the calls that it will send.
-func (r relative) check(ctx context.Context, o connect.Options, machine string) error {
+// check returns an error if a relative forbids that a machine resumes, whose state last sent calls
+// in the history sentIn. An original does so even while it is paused itself, because it collects
+// the calls that it will send. So does a paused relative that has sent calls after sentIn.
+func (r relative) check(
+	ctx context.Context, o connect.Options, machine string, sentIn core.HistoryID,
+) error {
 	status, err := statusOf(ctx, o, r.name)
 	if err != nil {
 		return connect.Summarize(err, "machine "+r.name)
@@ -189,17 +179,23 @@ func (r relative) check(ctx context.Context, o connect.Options, machine string) 
 	if g, _ := connect.GroupIn(status); g.AppliedIndex == 0 { // its services are not known yet
 		return fmt.Errorf("machine %s is starting", r.name)
 	}
-	if !slices.ContainsFunc(status.Services, func(s core.ServiceStatus) bool {
-		return (s.IsDeclared || s.Pending+s.Held > 0) && (r.isOriginal || !s.IsPaused)
-	}) {
+	at := slices.IndexFunc(status.Services, func(s core.ServiceStatus) bool {
+		return s.IsDeclared || s.Pending+s.Held > 0
+	})
+	if at < 0 {
 		return nil
 	}
-	text := fmt.Sprintf("machine %s is a copy of machine %s, which runs in this cluster", machine,
-		r.name)
-	if !r.isOriginal {
-		text = fmt.Sprintf("machine %s has the same origin as machine %s, which sends calls", machine,
-			r.name)
+	var text string
+	switch s := status.Services[at]; {
+	case r.isOriginal:
+		text = "is a copy of machine " + r.name + ", which runs in this cluster"
+	case !s.IsPaused:
+		text = "has the same origin as machine " + r.name + ", which sends calls"
+	case r.lineage.has(sentIn) && r.lineage.since(s.PausedFrom) < r.lineage.since(sentIn):
+		text = "has the same origin as machine " + r.name + ", which has sent calls later"
+	default:
+		return nil
 	}
-	return &core.Failure{Code: codeOriginalRuns, Message: text +
-		", so a service could get each call twice; to resume anyway, add --force"}
+	return &core.Failure{Code: codeOriginalRuns, Message: fmt.Sprintf("machine %s %s, so a service "+
+		"could get each call twice; to resume anyway, add --force", machine, text)}
 }

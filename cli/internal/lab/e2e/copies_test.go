@@ -80,7 +80,7 @@ func TestSnapshotsOfDifferentTimesBecomeACluster(t *testing.T) {
 		o := staging.Client(t, "cluster", "why")
 		return o.Code == exit.OK && strings.Contains(o.Out, "the weakest tolerates 1 failure")
 	})
-	staging.says(t, "cluster why", exit.OK, "calls resume --on-machine early")
+	staging.says(t, "cluster why", exit.OK, "calls resume --on-machine '*'")
 	staging.Node(1).Kill(t)
 	for _, c := range []*Cluster{staging, c} {
 		c.says(t, "call incr n", exit.OK, "4")

@@ -54,14 +54,22 @@ func (o operator) says(ids, line, want string) {
 
 // run runs raft-client with the nodes in ids as endpoints, and returns its output. DIR stands for
 // the directory of the test.
-func (o operator) run(ids, line string) string {
+func (o operator) run(ids, line string) string { return o.runOn(new(strings.Builder), ids, line) }
+
+// output keeps what a command writes.
+type output interface {
+	Write([]byte) (int, error)
+	String() string
+}
+
+// runOn is run with a given output.
+func (o operator) runOn(out output, ids, line string) string {
 	var endpoints []string
 	for _, digit := range ids {
 		endpoints = append(endpoints, fmt.Sprintf("%c=%s", digit, o.Host(core.NodeID(digit-'0')).API))
 	}
-	var out strings.Builder
 	env := connect.Env{
-		Streams: program.Streams{In: strings.NewReader(""), Out: &out, Err: &out},
+		Streams: program.Streams{In: strings.NewReader(""), Out: out, Err: out},
 		Connect: func(c client.Config) (connect.Client, error) {
 			c.Dial = o.Dial
 			return connect.Dial(c)
