@@ -22,7 +22,8 @@ const golden = `{"index":9,"floor":8,"access":true,` +
 	`"holders":[1,2,3],"removed":[{"node":4,"epoch":2}],` +
 	`"seed":{"node":1,"disk":"0000000000000065","history":"0000000000000009","install":"AQI=",` +
 	`"max_size":2048,"services":["bank"]},` +
-	`"replaces":20,"first":30,"lost_keys":40,"like":"template","key":"6b"}`
+	`"replaces":20,"first":30,"ancestors":["0000000000000006"],` +
+	`"lost_keys":40,"like":"template","key":"6b"}`
 
 func encodeLines(d *Directory) []byte { return bytes.Join(slices.Collect(d.Parts()), []byte("\n")) }
 
