@@ -10,8 +10,8 @@ var backups = []Mutant{
 	}, {
 		Name: "backups: machines are restored with the default number of replicas",
 		File: "cli/internal/machine/restoreall.go", Parts: "whole-backups", Rule: "cluster backups",
-		Old: "replicas := min(m.Replicas, cmp.Or(r.maxReplicas, m.Replicas))",
-		New: "replicas := r.maxReplicas",
+		Old: "Replicas: min(m.Replicas, cmp.Or(r.maxReplicas, m.Replicas))",
+		New: "Replicas: r.maxReplicas",
 	}, {
 		Name: "backups: a restore ignores drops after the backup of the default machine",
 		File: "cli/internal/backupurl/cluster.go", Package: wholeNodes,
