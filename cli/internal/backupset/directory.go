@@ -52,4 +52,7 @@ func Ready(d *directory.Directory) []*directory.Group {
 func (m *Machine) SetReplicas(g *directory.Group) {
 	m.Replicas = min(max(len(g.Replicas)-1, 0)|1, directory.MaxReplicas)
 	m.Wanted, m.WantedLater, m.Like = g.Wanted, g.WantedLater, g.Like
+	if g.Wanted == len(g.Replicas)+1 && !g.WantedLater { // it was created while a node was down
+		m.Replicas, m.Wanted = g.Wanted, 0
+	}
 }

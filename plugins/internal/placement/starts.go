@@ -50,9 +50,18 @@ func (s *Starts) markSuccessors(d *directory.Directory, drained *node) {
 
 // Repair returns the nodes and the leader for a group with replicas on nodes that were removed.
 func (s *Starts) Repair(g *directory.Group) ([]core.NodeID, core.NodeID, error) {
+	return s.rebuild(g, len(g.Replicas))
+}
+
+// Complete returns the nodes and the leader for a group that LacksOne.
+func (s *Starts) Complete(g *directory.Group) ([]core.NodeID, core.NodeID, error) {
+	return s.rebuild(g, g.Wanted)
+}
+
+func (s *Starts) rebuild(g *directory.Group, replicas int) ([]core.NodeID, core.NodeID, error) {
 	need := s.layout.needs[g.ID]
 	need.IsRebuilt = true
-	return s.layout.fill(g, s.layout.among(g.Replicas), len(g.Replicas), need)
+	return s.layout.fill(g, s.layout.among(g.Replicas), replicas, need)
 }
 
 // Begin accounts for the move of a group to some nodes. It may be repeated.

@@ -36,6 +36,9 @@ func (r *Reconciler) coordinate() {
 		r.watchMoves()
 	}
 	r.startMoves()
+	if r.level >= core.LevelTenants {
+		r.addLastReplicas()
+	}
 }
 
 // watch records that a node was removed, is down or is back.
@@ -86,15 +89,20 @@ func (r *Reconciler) giveUp(t task, g *directory.Group, reason string) {
 	}
 	need := placement.Need{Services: g.Seed.Services}
 	_, need.Libraries = reserved.CutLibraries(g.Seed.Install)
-	next, err := NewGroup(r.directory, r.facts, Wanted{
-		Name: g.Name, Replicas: len(g.Replicas), Need: need,
-	}, g.Seed.History, r.host.Random)
+	w := Wanted{Name: g.Name, Replicas: len(g.Replicas), Need: need, MayLackOne: g.Like != ""}
+	if placement.LacksOne(g) {
+		w.Replicas = g.Wanted
+	}
+	next, err := NewGroup(r.directory, r.facts, w, g.Seed.History, r.host.Random)
 	if err != nil {
 		r.fail(t, g, reason+", and "+err.Error())
 		return
 	}
 	next.Seed.Install, next.Seed.MaxSize = g.Seed.Install, g.Seed.MaxSize
-	next.Seed.Services, next.Wanted, next.WantedLater = g.Seed.Services, g.Wanted, g.WantedLater
+	next.Seed.Services = g.Seed.Services
+	if !placement.LacksOne(next) {
+		next.Wanted, next.WantedLater = g.Wanted, g.WantedLater
+	}
 	r.change(t, directory.Change{Op: directory.OpCreate, Group: g.ID, New: next})
 }
 
@@ -107,6 +115,10 @@ type Wanted struct {
 	Name     string
 	Replicas int
 	Need     placement.Need
+
+	// MayLackOne selects placement.NewOrFewer. It needs core.LevelTenants, from which on the leader of
+	// core.DefaultGroup adds the last replica.
+	MayLackOne bool
 }
 
 // NewGroup returns directory.Change.New for a machine in a history of the cluster, with its leader
@@ -115,15 +127,23 @@ func NewGroup(
 	d *directory.Directory, f placement.Facts, w Wanted, cluster core.HistoryID, random func() uint64,
 ) (*directory.Group, error) {
 	w.Need.Machine = w.Name
-	on, leader, err := placement.New(d, f, w.Replicas, w.Need)
+	place := placement.New
+	if w.MayLackOne {
+		place = placement.NewOrFewer
+	}
+	on, leader, err := place(d, f, w.Replicas, w.Need)
 	if err != nil {
 		return nil, err
 	}
 	seed, _ := d.Node(leader)
-	return &directory.Group{
+	g := &directory.Group{
 		ID:   max(core.GroupID(random())&directory.MaxGroupID, core.DefaultGroup+1),
 		Name: w.Name, History: core.History{ID: core.HistoryID(max(random(), 1))},
 		Replicas: on, Leader: leader,
 		Seed: &directory.Seed{Node: seed.ID, Disk: seed.Disk, History: cluster},
-	}, nil
+	}
+	if len(on) < w.Replicas {
+		g.Wanted = w.Replicas
+	}
+	return g, nil
 }

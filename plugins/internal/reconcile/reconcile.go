@@ -92,7 +92,7 @@ type Reconciler struct {
 	directory *directory.Directory // the newest copy
 	active    []*directory.Group   // in it, those with something to do for this node
 	unfloored []*directory.Group   // in it, those whose replica on this node lacks the floor
-	unsettled []*directory.Group   // in it, those that are being created, move, or have lost a node
+	unsettled []*directory.Group   // in it, those that are being created, move, or lack a replica
 	lagging   []core.GroupID       // those whose replica on this node is below level
 	sweepAt   core.Instant
 	level     core.FeatureLevel // of the cluster, committed; zero: not known yet
@@ -216,7 +216,8 @@ func (r *Reconciler) follow(d *directory.Directory, checksAll bool) {
 		} else if holds && !r.hasFloor(g) {
 			r.unfloored = append(r.unfloored, g)
 		}
-		if g.State != directory.Dropped && (g.Settled != g.Epoch || d.HasLost(g.Replicas)) {
+		if g.State != directory.Dropped &&
+			(g.Settled != g.Epoch || d.HasLost(g.Replicas) || placement.LacksOne(g)) {
 			r.unsettled = append(r.unsettled, g)
 			r.noteMove(before.Group(g.ID), g)
 		}
@@ -326,7 +327,8 @@ func (r *Reconciler) logRefusal(t task, reply core.Reply) {
 // change proposes a change of the directory if its task is due.
 func (r *Reconciler) change(t task, c directory.Change) {
 	if r.isDue(t) {
-		c.Strict = (c.Op == directory.OpCreate || c.Op == directory.OpPlace) && r.knowsStalls()
+		c.Strict = r.knowsStalls() &&
+			(c.Op == directory.OpCreate || c.Op == directory.OpPlace || c.Op == directory.OpResize)
 		request := stamped(core.DefaultGroup, access.OfDirectory, directory.Encode(c))
 		request.Local = t.kind == coordinating
 		r.submit(t, request, nil)

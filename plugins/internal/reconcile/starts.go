@@ -12,7 +12,7 @@ import (
 // maxStarts bounds the moves that one Step proposes, or finds behind another that advances.
 const maxStarts = 64
 
-// proposal is a directory.OpPlace that this node has submitted.
+// proposal is a directory.OpPlace or OpResize that this node has submitted.
 type proposal struct {
 	group  *directory.Group // as it was then
 	change directory.Change
@@ -62,6 +62,45 @@ func (r *Reconciler) repair(g *directory.Group) bool {
 		r.place(g, c)
 	}
 	return true
+}
+
+// addLastReplicas begins the moves that complete the groups which were created while a node was
+// down. A group with a planned move waits for that.
+func (r *Reconciler) addLastReplicas() {
+	groups := slices.DeleteFunc(slices.Clone(r.unsettled), func(g *directory.Group) bool {
+		return !r.mayComplete(g)
+	})
+	if len(groups) == 0 || !r.hasFacts() {
+		return
+	}
+	isPlanned, starts := map[core.GroupID]bool{}, 0
+	for _, m := range r.directory.Plan {
+		isPlanned[m.Group] = true
+	}
+	for _, g := range groups {
+		on, leader, err := r.room().Complete(g)
+		if err != nil || isPlanned[g.ID] {
+			continue
+		}
+		c := r.placing(g, on, leader)
+		if c.Op = directory.OpResize; !r.mustWait(g, &c) {
+			r.place(g, c)
+		}
+		if starts++; starts == maxStarts {
+			return
+		}
+	}
+}
+
+// mayComplete reports whether a group lacks its last replica, and another node is there to take it.
+func (r *Reconciler) mayComplete(g *directory.Group) bool {
+	d := r.directory
+	isFree := func(n directory.Node) bool {
+		return !n.Down && !n.Draining && !slices.Contains(g.Replicas, n.ID)
+	}
+	return placement.LacksOne(g) && g.State == directory.Ready && !g.IsMoving() &&
+		slices.ContainsFunc(d.Nodes, isFree) && d.HasMajority(g.Replicas) && !d.HasLost(g.Replicas) &&
+		r.mayPlace(g)
 }
 
 // startMoves begins the planned moves whose group and nodes are free.

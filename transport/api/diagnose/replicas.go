@@ -18,6 +18,7 @@ func fewReplicas(v *View) []Finding {
 	f, d := newMerged(Warning, causeFewReplicas), v.census.Directory
 	var grow, accept []Step
 	least := core.MaxMembers // the lowest wanted number
+	growsItself := false
 	for _, m := range v.machines {
 		g := m.group
 		if len(g.Replicas) >= g.Wanted || g.WantedLater && v.undrained() < g.Wanted ||
@@ -30,11 +31,17 @@ func fewReplicas(v *View) []Finding {
 		if g.Wanted <= v.room() && len(grow) < maxAdvised {
 			grow = append(grow, setReplicas(g.Name, g.Wanted))
 		}
-		if len(accept) < maxAdvised {
+		if g.Wanted == len(g.Replicas)+1 && !g.WantedLater {
+			growsItself = true
+		} else if len(accept) < maxAdvised {
 			accept = append(accept, setReplicas(g.Name, (len(g.Replicas)-1)|1))
 		}
 	}
 	return f.end("too few replicas of %s", func(string) {
+		if growsItself {
+			f.saw("a machine that was created while a node was down gets its last replica by itself, " +
+				"once a node can take it")
+		}
 		switch {
 		case grow != nil:
 			f.advise(grow...)
@@ -43,7 +50,9 @@ func fewReplicas(v *View) []Finding {
 		default: // a node is down, or has not announced itself yet
 			f.adviseToAskAgain("when all nodes run")
 		}
-		f.adviseIf(when(ifChosen, nil, "fewer replicas are enough"), accept...)
+		if accept != nil {
+			f.adviseIf(when(ifChosen, nil, "fewer replicas are enough"), accept...)
+		}
 	})
 }
 

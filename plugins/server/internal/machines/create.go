@@ -71,7 +71,11 @@ func (cr *creator) begin(
 	}
 	_, a.need.Libraries = reserved.CutLibraries(install)
 	if err == nil {
-		err = cr.scripts.checkLibraries(ctx, a.need.Libraries)
+		var silent error
+		err, silent = cr.scripts.askLibraries(ctx, memberIDs(cr.cluster), a.need.Libraries)
+		if a.Verb != directory.Provision { // a template runs with them already; see checkScript
+			err = cmp.Or(err, silent)
+		}
 	}
 	a.need.Services = services
 	if err == nil {
@@ -196,6 +200,7 @@ func (cr *creator) newGroup(
 		return nil, core.ErrBusy
 	}
 	wanted := reconcile.Wanted{Name: a.Name, Replicas: cr.replicasOf(a), Need: a.need}
+	wanted.MayLackOne = a.Verb == directory.Provision
 	g, err := reconcile.NewGroup(d, a.facts, wanted, history, rand.Uint64)
 	n, isAnnounced := d.Node(cmp.Or(seed, cr.id))
 	switch {
@@ -205,6 +210,8 @@ func (cr *creator) newGroup(
 		return nil, cr.inventory.unplaceable(ctx, known, err)
 	case err != nil: // a recovery has asked the nodes itself
 		return nil, answer.Refusal(directory.CodeInvalid, "%v", err)
+	case placement.LacksOne(g):
+		return g, nil
 	case seed != 0:
 		g.Seed.Node, g.Seed.Disk = n.ID, n.Disk
 	}

@@ -142,11 +142,6 @@ func (p *provisioner) ensure(
 				return g, installed, nil
 			}
 		}
-		isDown := func(n directory.Node) bool { return n.Down }
-		if hasCode(err, directory.CodeInvalid) &&
-			slices.ContainsFunc(p.cluster.Directory().Nodes, isDown) { // it may fit when that is back
-			return nil, nil, answer.Busy(err.Error())
-		}
 		if hasCode(err, directory.CodeExists, directory.CodePending) { // another request was first
 			err = cmp.Or(p.cluster.CatchUp(ctx), answer.Busy(err.Error()))
 		}

@@ -84,6 +84,9 @@ func (ts *templates) read(ctx context.Context, name string) (t template, err err
 	t.replicas, t.growsLater = placement.DefaultReplicas(len(memberIDs(ts.cluster))), true
 	if g := ts.cluster.Directory().Group(id); g != nil {
 		t.replicas, t.growsLater = max(len(g.Replicas)-1, 0)|1, g.WantedLater
+		if placement.LacksOne(g) {
+			t.replicas = g.Wanted
+		}
 	}
 	if t.script, err = ts.scriptOf(ctx, id, name); err != nil {
 		return t, err

@@ -25,7 +25,8 @@ type action struct {
 
 // operations are what the operator does, by the copy of the directory at any node.
 var operations = []action{
-	{6, func(p *process) { p.create(p.freeName(), p.w.drawSize(), nil, 0) }},
+	{3, func(p *process) { p.create(p.freeName(), p.w.drawSize(), nil, 0) }},
+	{3, func(p *process) { p.signUp(p.freeName(), p.w.drawSize()) }},
 	{2, func(p *process) { p.create(p.freeName(), p.w.drawSize(), []byte("restored"), 0) }},
 	{1, func(p *process) { p.replace(pick(p.w, p.directory().Groups, isReady)) }},
 	{2, func(p *process) { p.drop(pick(p.w, p.directory().Groups, isLive)) }},
@@ -77,6 +78,17 @@ func (p *process) create(name string, replicas int, items []byte, replaces core.
 	p.change(directory.Change{Op: directory.OpCreate, New: g})
 }
 
+// signUp creates a machine like a template, which may begin without its last replica.
+func (p *process) signUp(name string, replicas int) {
+	w := p.w
+	g, err := reconcile.NewGroup(p.directory(), w.facts(p.directory()),
+		reconcile.Wanted{Name: name, Replicas: replicas, MayLackOne: true}, p.history.ID, w.Rand.Uint64)
+	if err == nil && name != "" && p.history.ID != 0 {
+		g.Like, g.Seed.Install = "template", []byte(install)
+		p.change(directory.Change{Op: directory.OpCreate, New: g})
+	}
+}
+
 // replace recovers a machine from the replica of this node, if it has one.
 func (p *process) replace(g *directory.Group) {
 	if g == nil {
@@ -89,7 +101,7 @@ func (p *process) replace(g *directory.Group) {
 	p.Submit(query, func(reply core.Reply) {
 		if succeeded(reply) && len(reply.Result.Value) > 0 {
 			p.w.ledger(g.ID).isCondemned = true
-			p.create(g.Name, len(g.Replicas), slices.Clone(reply.Result.Value), g.ID)
+			p.create(g.Name, g.WantedReplicas(), slices.Clone(reply.Result.Value), g.ID)
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
 	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
 )
@@ -136,6 +137,8 @@ func (w *world) groupUnrest(g *directory.Group) error {
 		return fmt.Errorf("leader %d has the members %v at epoch %d", leader.id, members, s.Epoch)
 	case w.truth.HasLost(g.Replicas) && len(w.candidates(g)) >= len(g.Replicas):
 		return errors.New("it is not repaired")
+	case placement.LacksOne(g) && !w.truth.HasLost(g.Replicas) && len(w.candidates(g)) >= g.Wanted:
+		return errors.New("it lacks its last replica")
 	case !leader.policy(g.ID).Floor.Covers(floor):
 		return fmt.Errorf("it has the floor %+v, want %+v", leader.policy(g.ID).Floor, floor)
 	}

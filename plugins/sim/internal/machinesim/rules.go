@@ -18,6 +18,7 @@ const (
 	// truth.go
 	ruleMoves    rule = "moves"    // A node is in one large move at a time, and in few small ones.
 	ruleStrength rule = "strength" // A planned move never leaves a group with fewer voters.
+	ruleMajority rule = "majority" // A new group commits on a majority of the replicas that it wants.
 
 	// facts.go
 	ruleBalanced rule = "balanced" // A rebalance after another moves nothing, although figures vary.

@@ -27,6 +27,9 @@ func (w *world) learn(d *directory.Directory) {
 		}
 		if l := w.ledger(g.ID); l.size == 0 && isReady(g) {
 			l.size = len(g.Replicas)
+			if voters := l.members.With(core.Voter); len(voters)/2 < g.Wanted/2 && w.recoveries == 0 {
+				w.Fail(ruleMajority, "group %d wants %d replicas, and is ready on %v", g.ID, g.Wanted, voters)
+			}
 		}
 		if old != nil {
 			w.countChange(old, g)
@@ -51,6 +54,7 @@ func (w *world) countChange(old, g *directory.Group) {
 	hasLeft := func(id core.NodeID) bool { return !slices.Contains(g.Replicas, id) }
 	kept := slices.DeleteFunc(slices.Clone(old.From), hasLeft)
 	w.countIf(movedSeveral, isSettled && len(old.From) > len(kept)+1)
+	w.countIf(completed, isSettled && old.Wanted > g.Wanted)
 	w.countIf(turnedBack, isSettled && !slices.Equal(old.Replicas, g.Replicas))
 	w.countIf(repaired, g.Epoch > old.Epoch && w.truth.HasLost(old.Replicas) && !g.Cancelled)
 	w.countIf(adopted, g.Epoch > old.Epoch && g.IsMoving() && g.From == nil)

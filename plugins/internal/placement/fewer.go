@@ -1,0 +1,40 @@
+package placement
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// LacksOne reports whether a group was placed by NewOrFewer, and has yet to get its last replica.
+func LacksOne(g *directory.Group) bool {
+	return g.Wanted == len(g.Replicas)+1 && !g.WantedLater
+}
+
+// NewOrFewer is New, but leaves out one replica if only a node that is down or has not answered
+// could take it. The majority of 2n replicas is that of 2n+1, so each write is on as many nodes as
+// with all replicas. That does not hold with two replicas fewer.
+func NewOrFewer(
+	d *directory.Directory, f Facts, replicas int, need Need,
+) ([]core.NodeID, core.NodeID, error) {
+	isAbsent := func(n directory.Node) bool {
+		_, hasAnswered := f.Offers[n.ID]
+		return !n.Draining && (n.Down || !hasAnswered)
+	}
+	if replicas < 3 || checkReplicas(replicas) != nil || !slices.ContainsFunc(d.Nodes, isAbsent) {
+		return New(d, f, replicas, need)
+	}
+	l, mayGrow := newLayout(d, f), false
+	l.expect(d.Plan)
+	for _, n := range l.nodes {
+		if isAbsent(n.Node) {
+			n.Down, mayGrow = true, mayGrow || n.replicas < directory.MaxNodeReplicas
+		}
+	}
+	on, leader, err := l.fill(new(directory.Group), nil, replicas-1, need)
+	if err != nil || !mayGrow || l.best(l.among(on), nil, need) != nil {
+		return New(d, f, replicas, need)
+	}
+	return on, leader, nil
+}
