@@ -28,7 +28,8 @@ func (r *Reconciler) coordinate() {
 		switch {
 		case g.State == directory.Creating:
 			r.watchCreation(g)
-		case g.State == directory.Ready && repairs < maxStarts && d.HasLost(g.Replicas) && r.repair(g):
+		case repairs >= maxStarts && !g.IsMoving(): // a move can go back, even if no repair has a node
+		case g.State == directory.Ready && d.HasLost(g.Replicas) && r.repair(g):
 			repairs++
 		}
 	}

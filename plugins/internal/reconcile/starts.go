@@ -79,7 +79,7 @@ func (r *Reconciler) addLastReplicas() {
 	}
 	for _, g := range groups {
 		on, leader, err := r.room().Complete(g)
-		if err != nil || isPlanned[g.ID] {
+		if err != nil || isPlanned[g.ID] || slices.ContainsFunc(on, r.isSilent) {
 			continue
 		}
 		c := r.placing(g, on, leader)
@@ -90,6 +90,13 @@ func (r *Reconciler) addLastReplicas() {
 			return
 		}
 	}
+}
+
+// isSilent reports whether a node may have stopped, even if it is not listed as down yet.
+func (r *Reconciler) isSilent(id core.NodeID) bool {
+	_, hasAnswered := r.facts.Offers[id]
+	_, isSilent := r.silent[id]
+	return isSilent || !hasAnswered
 }
 
 // mayComplete reports whether a group lacks its last replica, and another node is there to take it.

@@ -60,6 +60,19 @@ func TestSignUpBeforeTheNodeIsKnownToBeDown(t *testing.T) {
 	s.wantReplicas(id, 1, 2, 3)
 }
 
+func TestSignUpDoesNotMoveToASilentNode(t *testing.T) {
+	s := newScenario(t, 3)
+	s.host(3).stop()
+	s.wait(2 * second)
+	c := s.creation("a", 1, 2)
+	c.New.Wanted = 3
+	s.do(c)
+	s.wait(5 * second)
+	s.wantReplicas(c.New.ID, 1, 2)
+	s.end()
+	s.wantReplicas(c.New.ID, 1, 2, 3)
+}
+
 func TestSignUpGetsItsLastReplicaOnANewNode(t *testing.T) {
 	for _, isGrowing := range []bool{false, true} {
 		s := withThirdDown(t)
