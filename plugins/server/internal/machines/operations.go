@@ -142,6 +142,11 @@ func (o *Operations) carryOut(ctx context.Context, r *core.Request) (any, error)
 	if handle == nil {
 		return nil, answer.Refusal(directory.CodeInvalid, "this node cannot %s", q.Verb)
 	}
+	// Clients repeat this until their deadline, which would cut off an attempt that waits for a
+	// leader, and leave its outcome unknown.
+	if q.Verb == directory.Provision && o.cluster.Group(core.DefaultGroup).Leader == 0 {
+		return nil, new(core.NotLeaderError)
+	}
 	if q.Verb != directory.Survey && q.Verb != directory.Upload &&
 		!(q.Verb == directory.List && q.Stale) {
 		if err := o.cluster.CatchUp(ctx); err != nil {
