@@ -162,6 +162,14 @@ func TestReplicasAreOdd(t *testing.T) {
 	}
 }
 
+func TestMachineWithoutItsLastReplicaIsRestoredWithAll(t *testing.T) {
+	var m Machine
+	m.SetReplicas(&directory.Group{Replicas: []core.NodeID{1, 2}, Wanted: 3})
+	if m.Replicas != 3 || m.Wanted != 0 {
+		t.Errorf("got %d of %d replicas, want 3", m.Replicas, m.Wanted)
+	}
+}
+
 func FuzzRead(f *testing.F) {
 	m, file := sample(nil)
 	f.Add(file)

@@ -30,6 +30,15 @@ func TestMachineWithFewerReplicasThanWantedIsReported(t *testing.T) {
 	}
 }
 
+func TestMachineWithoutItsLastReplicaIsNotReduced(t *testing.T) {
+	h := newHosting()
+	h.Directory.Groups[0].Replicas, h.Directory.Groups[0].Wanted = []core.NodeID{1, 2}, 3
+	_, text := adviceOn(h.view(), "few_replicas")
+	if !strings.Contains(text, "by itself") || strings.Contains(text, "--replicas 1") {
+		t.Errorf("got %s", text)
+	}
+}
+
 func TestRestoreWithFewerReplicasKeepsTheWantedNumber(t *testing.T) {
 	h := recovered()
 	h.Directory.Groups[7].Replicas = []core.NodeID{4, 5, 6, 7, 8}
