@@ -83,10 +83,12 @@ func (r *Reconciler) addLastReplicas() {
 			continue
 		}
 		c := r.placing(g, on, leader)
-		if c.Op = directory.OpResize; !r.mustWait(g, &c) {
+		c.Op = directory.OpResize
+		if !r.mustWait(g, &c) {
 			r.place(g, c)
 		}
-		if starts++; starts == maxStarts {
+		starts++
+		if starts == maxStarts {
 			return
 		}
 	}

@@ -27,7 +27,7 @@ func withThirdDown(t *testing.T) scenario {
 func TestSignUpsGetTheirLastReplicaWhenTheNodeReturns(t *testing.T) {
 	s := withThirdDown(t)
 	var ids []core.GroupID
-	for i := range 2 * directory.MaxSmallMoves {
+	for i := range directory.MaxSmallMoves + 4 {
 		ids = append(ids, s.signUp(fmt.Sprint("m", i)))
 	}
 	s.write(ids[0], 1)
