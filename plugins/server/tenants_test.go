@@ -340,19 +340,6 @@ func TestSignUpNeedsTheServicesOfTheTemplate(t *testing.T) {
 	wantText(t, signUp(t, n, "other"), "does not list this machine", "busy: false")
 }
 
-func TestSignUpNamesTheNodeThatIsDown(t *testing.T) {
-	nodes := threeWithRoutes(t)
-	createOn(t, nodes[0], tenantTemplate, tenantScript("tenant", 1))
-	if err := nodes[2].Close(); err != nil {
-		t.Fatal(err)
-	}
-	got := "" // an attempt waits for the node until the cluster has found it down
-	for end := time.Now().Add(patience); !strings.Contains(got, "is down") && time.Now().Before(end); {
-		got = signUp(t, nodes[0], "tenant-1")
-	}
-	wantText(t, got, "node 3 is down", "busy: true")
-}
-
 // TestClaimsHoldOnSharedConnections has two tenants on one request for streams, and on one native
 // connection, until their grant is revoked.
 func TestClaimsHoldOnSharedConnections(t *testing.T) {

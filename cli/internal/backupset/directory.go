@@ -54,4 +54,7 @@ func (m *Machine) SetReplicas(g *directory.Group) {
 	m.Replicas = min(max(len(g.Replicas)-1, 0)|1, directory.MaxReplicas)
 	m.Wanted, m.WantedLater, m.Like = g.Wanted, g.WantedLater, g.Like
 	m.Ancestors = append([]core.HistoryID(nil), g.Lineage()[1:]...)
+	if g.Wanted == len(g.Replicas)+1 && !g.WantedLater { // it was created while a node was down
+		m.Replicas, m.Wanted = g.Wanted, 0
+	}
 }

@@ -72,7 +72,11 @@ func (cr *creator) begin(
 	}
 	_, a.need.Libraries = reserved.CutLibraries(install)
 	if err == nil {
-		err = cr.scripts.checkLibraries(ctx, a.need.Libraries)
+		var silent error
+		err, silent = cr.scripts.askLibraries(ctx, memberIDs(cr.cluster), a.need.Libraries)
+		if a.Verb != directory.Provision { // a template runs with them already; see checkScript
+			err = cmp.Or(err, silent)
+		}
 	}
 	a.need.Services = services
 	if err == nil {
@@ -209,18 +213,18 @@ func (cr *creator) newGroup(
 		return nil, core.ErrBusy
 	}
 	wanted := reconcile.Wanted{Name: a.Name, Replicas: cr.replicasOf(a), Need: a.need}
+	wanted.MayLackOne = a.Verb == directory.Provision
 	g, err := reconcile.NewGroup(d, a.facts, wanted, history, rand.Uint64)
 	n, isAnnounced := d.Node(cmp.Or(seed, cr.id))
-	down := slices.IndexFunc(d.Nodes, func(n directory.Node) bool { return n.Down })
 	switch {
 	case !isAnnounced && (err != nil || seed != 0): // a slow disk can outlast announceTime
 		return nil, answer.Busy("the node has not announced itself to the cluster yet; try again")
-	case err != nil && a.Verb == directory.Provision && down >= 0: // it may fit when that is back
-		return nil, blocked(fmt.Sprintf("node %d is down, and %v", d.Nodes[down].ID, err))
 	case err != nil && a.Verb != directory.Recover:
 		return nil, cr.inventory.unplaceable(ctx, known, err)
 	case err != nil: // a recovery has asked the nodes itself
 		return nil, answer.Refusal(directory.CodeInvalid, "%v", err)
+	case placement.LacksOne(g):
+		return g, nil
 	case seed != 0:
 		g.Seed.Node, g.Seed.Disk = n.ID, n.Disk
 	}
