@@ -27,7 +27,9 @@ var (
 const fixed = 20
 
 // rare are the cases that a few seeds may miss. Each has a scenario.
-var rare = []counter{adopted, rescued, replaced, destroyed, logLost, recovered, askedAfterDrop}
+var rare = []counter{
+	adopted, rescued, replaced, destroyed, logLost, recovered, askedAfterDrop, completed,
+}
 
 func logWriter() io.Writer {
 	if *logs {
