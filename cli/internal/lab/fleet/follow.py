@@ -41,7 +41,7 @@ def main() -> None:
                     connections = max(connections, sockets())
                 if len(changed) == len(names):
                     break
-    print(f"{threads} threads, {connections} connections")
+    print(f"{threads} and {connections}")
 
 
 main()
