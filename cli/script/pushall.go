@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
@@ -35,7 +34,7 @@ func pushAll(
 	r.command = "raft-client script push " + quote.Path(o.File)
 	return r.run(ctx, o.Options, func(cluster session) (_ operation, err error) {
 		p := &pushing{src: src, hash: hashOf(src), isBuiltIn: isBuiltIn(o.File, src), forces: force}
-		p.nodes = sync.OnceValues(func() ([]diagnose.Node, error) { return o.AskAll(ctx) })
+		p.nodes = fleet.Once(func() ([]diagnose.Node, error) { return o.AskAll(ctx) })
 		if p.language, err = cluster.language(ctx); err != nil {
 			return nil, err
 		}

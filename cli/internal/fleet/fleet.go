@@ -14,7 +14,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
@@ -49,7 +48,7 @@ type Fleet struct {
 	outErr    error // the first error of these writes
 
 	recent struct { // the newest read of the directory after a failure; see isDropped
-		sync.Mutex
+		lock      Lock
 		begun     time.Time
 		directory *directory.Directory
 		hasFailed bool
@@ -62,6 +61,7 @@ type Fleet struct {
 func With(ctx context.Context, o connect.Options, awaits bool, do func(*Fleet) error) error {
 	f := &Fleet{Options: o, clients: newClients(o.Connect), meter: progress.New(o.Err)}
 	defer f.clients.close()
+	f.recent.lock = NewLock()
 	f.Options.Connect = f.clients.connect
 	if _, err := f.Refresh(ctx, awaits); err != nil {
 		return o.Report(err, 0)
@@ -202,8 +202,7 @@ func (f *Fleet) isDropped(ctx context.Context, m *Machine, err error) bool {
 		return false
 	}
 	failed, r := time.Now(), &f.recent
-	r.Lock()
-	defer r.Unlock()
+	defer r.lock.Hold()()
 	if !r.hasFailed && !r.begun.After(failed) {
 		r.begun = time.Now()
 		r.directory, err = f.list(ctx)

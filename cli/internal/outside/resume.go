@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -35,8 +35,8 @@ func resumeCommand(env connect.Env) *cli.Command {
 			Usage: "resume although the original or another copy runs, so both may send a call",
 		}),
 		Action: connect.Action(env.TakingPatterns(), 0, 0, func(c *cli.Context, o connect.Options) error {
-			r := &resumer{isForced: c.Bool("force")}
-			r.members = sync.OnceValues(func() ([]member, error) { return members(c.Context, o) })
+			r := &resumer{isForced: c.Bool("force"), related: fleet.NewLock()}
+			r.members = fleet.Once(func() ([]member, error) { return members(c.Context, o) })
 			if o.Pattern != "" {
 				return r.resumeAll(c.Context, o)
 			}
@@ -55,7 +55,7 @@ type resumer struct {
 
 	// related is held while a machine with relatives is checked and resumed. Otherwise two copies
 	// could each find the other paused.
-	related sync.Mutex
+	related fleet.Lock
 }
 
 // resume resumes the machine of a session, and prints the result.
@@ -78,8 +78,7 @@ func (r *resumer) resume(
 		sentIn := cmp.Or(status.Services[paused].PausedFrom, own.lineage[len(own.lineage)-1])
 		found := relativesOf(own.lineage, sentIn, others)
 		if len(found) > 0 {
-			r.related.Lock()
-			defer r.related.Unlock()
+			defer r.related.Hold()()
 		}
 		for i := 0; err == nil && i < len(found); i++ {
 			err = found[i].check(ctx, o, own.name, sentIn)
