@@ -340,6 +340,19 @@ func TestSignUpNeedsTheServicesOfTheTemplate(t *testing.T) {
 	wantText(t, signUp(t, n, "other"), "does not list this machine", "busy: false")
 }
 
+func TestSignUpWorksWhileOneOfThreeNodesIsDown(t *testing.T) {
+	nodes := threeWithRoutes(t)
+	createOn(t, nodes[0], tenantTemplate, tenantScript("tenant", 1))
+	if err := nodes[2].Close(); err != nil {
+		t.Fatal(err)
+	}
+	got := "" // an attempt fails while the node that has stopped is the leader
+	for end := time.Now().Add(patience); !strings.Contains(got, `"ready"`) && time.Now().Before(end); {
+		got = signUp(t, nodes[0], "tenant-1")
+	}
+	wantText(t, got, `"state":"ready"`, `"replicas":[1,2]`, `"wanted_replicas":3`)
+}
+
 // TestClaimsHoldOnSharedConnections has two tenants on one request for streams, and on one native
 // connection, until their grant is revoked.
 func TestClaimsHoldOnSharedConnections(t *testing.T) {
