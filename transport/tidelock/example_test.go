@@ -66,6 +66,24 @@ func ExampleDialConfig() {
 	// Output: <nil> <nil>
 }
 
+func ExampleClient_On() {
+	ctx, node, stop := startShop()
+	defer stop()
+	c, err := tidelock.Dial(ctx, node.Addr())
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+
+	fmt.Println(c.CreateMachine(ctx, "tenant-7", "default"))
+	fmt.Println(tidelock.Call[Order](ctx, c.On("tenant-7"), "place", Order{Item: "tea", Count: 2}))
+	fmt.Println(c.DropMachine(ctx, "tenant-7"))
+	// Output:
+	// true <nil>
+	// {1 tea 2} <nil>
+	// true <nil>
+}
+
 func ExampleCall() {
 	ctx, c, stop := startShop()
 	defer stop()
