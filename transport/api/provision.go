@@ -115,7 +115,8 @@ func (c Cluster) provision(r directory.Request) (bool, error) {
 	case !isRefused:
 	case f.Code == directory.CodeNotFound:
 		err = noMachineError(f.Message)
-	case f.Code == directory.CodeInvalid && strings.Contains(f.Message, "unknown "): // verb or field
+	case f.Code == directory.CodeInvalid && (strings.Contains(f.Message, `json: unknown field "`) ||
+		strings.Contains(f.Message, `unknown verb "`)):
 		err = &core.Failure{Code: access.CodeNotUpgraded, Message: fmt.Sprintf("the node runs an "+
 			"earlier version, in which only raft-client creates and drops machines (%s)", f.Message)}
 	}
