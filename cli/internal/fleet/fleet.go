@@ -164,32 +164,26 @@ func (f *Fleet) awaitCreations(
 
 // list reads the directory.
 func (f *Fleet) list(ctx context.Context) (*directory.Directory, error) {
-	d := new(directory.Directory)
-	err := f.Ask(ctx, directory.Request{Verb: directory.List}, d)
-	if errors.Is(err, client.ErrInvalid) { // the node is of a release that has only one machine
-		return d, nil
-	}
-	return d, err
-}
-
-// Ask sends a request about the directory, and decodes its result. It may be called by the work of
-// Run.
-func (f *Fleet) Ask(ctx context.Context, r directory.Request, result any) error {
-	o := f.Options
+	o, d := f.Options, new(directory.Directory)
 	c, err := f.clients.shared(client.Config{
 		Endpoints: o.Addresses(), Timeout: o.Timeout, Cluster: o.Cluster,
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	reply, err := c.Do(ctx, client.Request{Kind: core.RequestDirectory, Data: directory.Encode(r)})
-	if err != nil {
-		return err
+	reply, err := c.Do(ctx, client.Request{
+		Kind: core.RequestDirectory, Data: directory.Encode(directory.Request{Verb: directory.List}),
+	})
+	switch {
+	case errors.Is(err, client.ErrInvalid): // the node is of a release that has only one machine
+		return d, nil
+	case err != nil:
+		return nil, err
 	}
-	if err := json.Unmarshal(reply.Value, result); err != nil {
-		return fmt.Errorf("decode the answer of %s to %s: %w", reply.Endpoint, r.Verb, err)
+	if err := json.Unmarshal(reply.Value, d); err != nil {
+		return nil, fmt.Errorf("decode the list of machines from %s: %w", reply.Endpoint, err)
 	}
-	return nil
+	return d, nil
 }
 
 // isDropped reports whether the drop of a machine explains an error. A request that meets a drop
