@@ -204,7 +204,9 @@ func (c *Client) askAll(n *count, limit time.Duration) {
 	c.mu.Lock()
 	epoch := c.endpoints.epoch
 	for _, e := range c.endpoints.rotation {
-		if e.hasVote() && !e.connected() && e.dialing == nil && !c.isClosing {
+		if e.dialing != nil {
+			e.dialing.isEarly = true
+		} else if e.hasVote() && !e.connected() && !c.isClosing {
 			c.startDial(e)
 		}
 	}

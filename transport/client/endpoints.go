@@ -46,6 +46,10 @@ type dialing struct {
 	done chan struct{} // closed when conn and err are set
 	conn *conn
 	err  error
+
+	// isEarly says that the attempt began before the running choice of a cluster. A node may then
+	// deny a machine that was created since. Client.mu guards it.
+	isEarly bool
 }
 
 // endpoints has the nodes that a client knows. Client.mu guards it.
@@ -337,6 +341,12 @@ func (c *Client) dial(e *endpoint, d *dialing) {
 	}
 	conn, err := connect(ctx, e)
 	c.mu.Lock()
+	for d.isEarly && errors.Is(err, core.ErrNoMachine) { // ends with ctx
+		d.isEarly = false
+		c.mu.Unlock()
+		conn, err = connect(ctx, e)
+		c.mu.Lock()
+	}
 	e.failure = err
 	switch {
 	case c.isClosing:
