@@ -90,6 +90,9 @@ func (want *memoryDemand) peakOn(m *memory) int64 {
 // lackOfMemory returns the member because of whose memory a leader must refuse a demand, or nil.
 // The lack is lasting unless it comes from what passes by itself, or is pending.
 func (g *Guard) lackOfMemory(r *replica, want memoryDemand) (full *member, isLasting bool) {
+	if g.fitsEveryMember(r, &want) {
+		return nil, false
+	}
 	lacks := func(m *member) bool {
 		return m.memory != nil && m.memory.used+want.least > g.ceiling(r, &want, m.memory)
 	}
@@ -110,6 +113,18 @@ func (g *Guard) lackOfMemory(r *replica, want memoryDemand) (full *member, isLas
 	return nil, false
 }
 
+// fitsEveryMember reports whether a demand reaches no ceiling. A leader asks twice for each
+// command, so this usual case takes a single pass over the members.
+func (g *Guard) fitsEveryMember(r *replica, want *memoryDemand) bool {
+	for i := range r.members {
+		m := r.members[i].memory
+		if m != nil && max(m.used+want.least, want.peakOn(m)) > g.ceiling(r, want, m) {
+			return false
+		}
+	}
+	return true
+}
+
 // lastingLack returns the member because of whose memory a machine cannot grow by n bytes, or nil.
 func (g *Guard) lastingLack(r *replica, n int64) *member {
 	if full, isLasting := g.lackOfMemory(r, memoryDemand{effect: grows, least: n}); isLasting {
@@ -123,6 +138,9 @@ func (g *Guard) ceiling(r *replica, want *memoryDemand, m *memory) int64 {
 	bytes := m.ceiling(want.effect, r.footprint())
 	if want.effect == grows && r.refusedMemory(g.round) > 0 {
 		return bytes - Resume.Of(m.limit)
+	}
+	if want.leeway == 0 {
+		return bytes
 	}
 	return bytes + int64(want.leeway*float64((burst-Steady).Of(m.limit)))
 }
