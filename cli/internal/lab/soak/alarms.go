@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -43,11 +44,14 @@ func ofRestart(id core.NodeID) explanation {
 	}
 }
 
-// ofReplacement explains what is true while a node stops, and starts on an empty volume.
-func ofReplacement(id core.NodeID) explanation {
+// ofReplacement explains what is true while a node stops, and starts on an empty volume. Until the
+// empty node has its id, only its address names it.
+func ofReplacement(p testcluster.Place) explanation {
 	return func(f finding) bool {
 		isEmpty := f.Cause == "waiting" || f.Cause == "not_counted"
-		return ofRestart(id)(f) || isEmpty && slices.Equal(f.Nodes, []core.NodeID{id})
+		isNamed := slices.Equal(f.Nodes, []core.NodeID{p.ID}) ||
+			len(f.Nodes) == 0 && bytes.Contains(f.Evidence, []byte(p.API))
+		return ofRestart(p.ID)(f) || isEmpty && isNamed
 	}
 }
 

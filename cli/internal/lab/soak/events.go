@@ -90,7 +90,7 @@ func (s *soak) restart(ctx context.Context, p testcluster.Place, how, wantCode s
 // docs/operate/nodes.md says, that one must get the id and the vote without a command.
 func (s *soak) replaceHost(ctx context.Context) error {
 	p := s.places[0]
-	defer s.alarms.excuse(ofReplacement(p.ID))()
+	defer s.alarms.excuse(ofReplacement(p))()
 	began := time.Now()
 	err := s.stop(ctx, p, "kill", "137")
 	if err == nil {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -79,10 +80,16 @@ func TestEventExcusesOnlyItsOwnFindings(t *testing.T) {
 }
 
 func TestReplacementExcusesOnlyTheEmptyNode(t *testing.T) {
-	for _, cause := range []string{"down", "waiting", "not_counted"} {
-		f := finding{Cause: cause, Nodes: []core.NodeID{1}}
-		if !ofReplacement(1)(f) || ofReplacement(2)(f) || ofRestart(1)(f) != (cause == "down") {
-			t.Errorf("the wrong events explain %s", cause)
+	first := ofReplacement(testcluster.Place{ID: 1, API: "127.0.1.1:8101"})
+	second := ofReplacement(testcluster.Place{ID: 2, API: "127.0.1.2:8101"})
+	for _, f := range []finding{
+		{Cause: "down", Nodes: []core.NodeID{1}},
+		{Cause: "waiting", Nodes: []core.NodeID{1}},
+		{Cause: "not_counted", Nodes: []core.NodeID{1}},
+		{Cause: "waiting", Evidence: []byte(`["a node does not answer here at 127.0.1.1:8101"]`)},
+	} {
+		if !first(f) || second(f) || ofRestart(1)(f) != (f.Cause == "down") {
+			t.Errorf("the wrong events explain %s of the nodes %v", f.Cause, f.Nodes)
 		}
 	}
 }
