@@ -44,17 +44,18 @@ func New(s program.Streams) *cli.Command {
 	return &cli.Command{
 		Name: "restore", Usage: "start a new cluster from a backup", ArgsUsage: "[FILE|URL|DIR|-]",
 		Description: "Creates the data directory of one node of a new cluster from a file that\n" +
-			"raft-client cluster snapshot save has written. Run it once for each node, with the\n" +
-			"flags that you will start the node with. The members are the nodes that the flags\n" +
-			"name, not those of the old cluster. The cluster needs a new name, and the directory\n" +
-			"must be empty. A URL names one backup, or the location given to raft-node --backup,\n" +
-			"whose newest is used. With -, it reads standard input, which needs space in TMPDIR.\n\n" +
+			"raft-client cluster snapshot save has written. Give it the flags that you will start\n" +
+			"the node with. The cluster needs a new name, and the directory must be empty.\n\n" +
+			"With --discover, restore only one node. The others start empty, and join that one.\n" +
+			"With fixed ids, restore each node. The members are then those that the flags name.\n\n" +
+			"A URL names one backup, or the location given to raft-node --backup, whose newest is\n" +
+			"used. With -, it reads standard input, which needs space in TMPDIR.\n\n" +
 			"It restores the machine default, with the users and their grants. For a file of save\n" +
 			"--all and for scheduled backups, it prints the command that restores all others.\n" +
 			"With --at or --before, it restores an earlier moment: from the running cluster of\n" +
 			"--from, from the data directory of a stopped node, or from the log archived at a URL.\n\n" +
-			"  tidelock restore cluster.snap --cluster second --id 1 --peers 2,3\n" +
-			"  raft-node --cluster second --id 1 --peers 2,3\n" +
+			"  tidelock restore monday.tar --cluster second --config tidelock.ini\n" +
+			"  raft-node --cluster second --config tidelock.ini\n" +
 			"  tidelock restore s3://bucket/prefix --cluster second --id 1 --peers 2,3\n" +
 			"  tidelock restore --from 10.0.0.1:8101 --before 1207 --cluster second --id 1\n" +
 			"  zcat cluster.snap.gz | tidelock restore - --cluster second --id 1",
@@ -145,6 +146,7 @@ func run(o Options, rest others) error {
 		return node.ExitError(err)
 	}
 	o.warnOfUsers(r)
+	o.warnOfOtherHosts()
 	rest.print(o.Err, c, r.Machines)
 	if !o.JSON {
 		o.warn(r)
@@ -172,6 +174,14 @@ func (o Options) warnOfUsers(r datadir.Restored) {
 		quote.Fprintf(o.Err, "the backup is of machine %s, which is %s here. It has no users, so access "+
 			"control is off, and a command that a user repeats with an idempotency key is applied again\n",
 			r.Of, core.DefaultMachine)
+	}
+}
+
+// warnOfOtherHosts says that a cluster with discovery is restored on one host, also beside JSON.
+func (o Options) warnOfOtherHosts() {
+	if len(o.Discovery.Names) > 0 {
+		fmt.Fprintln(o.Err, "restore no other node, because each would begin a cluster of its own. "+
+			"Start this node, and the others on empty directories: they join it")
 	}
 }
 

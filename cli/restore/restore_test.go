@@ -171,3 +171,18 @@ func TestRestoreReadsStandardInput(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreWithDiscoverySaysToRestoreNoOtherNode(t *testing.T) {
+	path := file(t)
+	for flags, want := range map[string]bool{
+		"--discover 127.0.0.1,127.0.0.2 --bind 127.0.0.1":               true,
+		"--discover 127.0.0.1,127.0.0.2 --bind 127.0.0.1 --output json": true,
+		"--id 1 --peers 2,3": false,
+	} {
+		words := []string{path, "--cluster", "new", "--data", t.TempDir()}
+		code, out := runLine(append(words, strings.Fields(flags)...)...)
+		if code != exit.OK || strings.Contains(out, "restore no other node") != want {
+			t.Errorf("%s: got code %d, %s", flags, code, out)
+		}
+	}
+}
