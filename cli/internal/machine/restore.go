@@ -211,8 +211,8 @@ func warnOfTemplate(w io.Writer, g *directory.Group, like string) {
 func warnOfTime(w io.Writer, name string, meta backup.Meta) {
 	if ahead := time.Duration(meta.Snapshot.Time - meta.Taken); ahead > 2*core.MaxClockError {
 		quote.Fprintf(w, "warning: the log of machine %s was %v ahead of the clock, and keeps its "+
-			"time. To set it back, restore the backup of that machine to a spare node by tidelock "+
-			"restore --reset-time, save a backup there, and restore the machine from that one\n",
+			"time. To set it back, restore the backup of that machine to a trial cluster by "+
+			"tidelock restore --reset-time, save a backup there, and restore the machine from that one\n",
 			name, ahead.Round(time.Second))
 	}
 }

@@ -124,9 +124,13 @@ func dropMachine(name string) Step {
 	return run("raft-client machine drop %s --confirm %s", name, name)
 }
 
+// whereToRestore ends a step that restores a cluster. With discovery, each restored node would
+// begin a cluster of its own.
+const whereToRestore = "on one host if the nodes use --discover, else on each with the same backup"
+
 // restoreCluster returns the act of beginning a new cluster from a backup.
 func restoreCluster() Step {
-	return do(actRestore, "stop all nodes, and restore each from the same backup by tidelock restore")
+	return do(actRestore, "stop all nodes, and run tidelock restore "+whereToRestore)
 }
 
 // describe returns the command that shows the replicas of a machine.

@@ -96,7 +96,7 @@ func logAhead(v *View) []Finding {
 		do(actWait, "wait: the log runs 10%% slower, and will be correct in %s", catchUpTime(ahead)))
 	f.adviseIf(when(ifChosen, nil, "that takes too long, and the clocks are right"),
 		do(actFixClients, "stop all clients"), run("raft-client cluster snapshot save FILE --all"),
-		do(actRestore, "restore each node into a new cluster, by tidelock restore with --reset-time"))
+		do(actRestore, "begin a new cluster: run tidelock restore with --reset-time "+whereToRestore))
 	return []Finding{f}
 }
 
@@ -128,8 +128,8 @@ func machinesAhead(v *View) []Finding {
 				do(actWait, "wait: once the clocks are right, the log will be in %s", catchUpTime(most)))
 			f.adviseIf(when(ifChosen, nil, "that takes too long, and the clocks are right"),
 				do(actFixClients, "stop the clients of the machine"),
-				do(actRestore, "restore its backup to a spare node by tidelock restore with --reset-time, "+
-					"save a backup there, and restore the machine from that one"))
+				do(actRestore, "restore its backup to a trial cluster by tidelock restore with "+
+					"--reset-time, save a backup there, and restore the machine from that one"))
 		})
 }
 
