@@ -36,8 +36,8 @@ func New(s program.Streams) *cli.Command {
 			"The command gives the data directory a new disk id. The cluster then ignores the earlier\n" +
 			"votes and acknowledgements of the node, and the other nodes send it the missing entries.\n" +
 			"Nothing is deleted. If the node is the only voter, use tidelock recover instead.\n\n" +
-			"  tidelock rejoin data/node3\n" +
-			"  raft-node --id 3 --peers 1,2",
+			"  tidelock rejoin /var/lib/tidelock/node3\n" +
+			"  raft-node --config /etc/tidelock/tidelock.ini",
 		Flags: []cli.Flag{program.OutputFlag()},
 		Action: func(c *cli.Context) error {
 			json, err := program.WantsJSON(c)

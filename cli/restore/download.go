@@ -35,7 +35,11 @@ func runURL(ctx context.Context, o Options) error {
 		if name, err = backupurl.Newest(ctx, bucket); err != nil {
 			return err
 		}
-		quote.Fprintf(o.Err, "the newest backup is %s/%s; restore all nodes from it\n", bucket, name)
+		var advice string
+		if len(o.Discovery.Names) == 0 {
+			advice = "; restore all nodes from it"
+		}
+		quote.Fprintf(o.Err, "the newest backup is %s/%s%s\n", bucket, name, advice)
 	} else if _, err := backupurl.WarnOfLog(ctx, o.Err, bucket); err != nil {
 		return err
 	}

@@ -85,9 +85,9 @@ func advise(err error, dir string) error {
 	}
 	next := "if other nodes have the data: tidelock rejoin " + quote.Path(dir)
 	if _, lost := nodedir.ReadIdentity(vfs.OS(), dir); lost != nil {
-		next = fmt.Sprintf("if other nodes have the data, move %s away and start the node as before, "+
-			"but with --join, or it may begin a cluster of its own. Keep the directory: it may have the "+
-			"only replica of a machine", dir)
+		next = fmt.Sprintf("if other nodes have the data, move %s away and start the node as before; "+
+			"without --discover, start it with --join, or it may begin a cluster of its own. Keep the "+
+			"directory: it may have the only replica of a machine", dir)
 	} else if runs, lost := nodedir.ReadRuns(vfs.OS(), dir); lost == nil && len(runs.Heard) == 0 {
 		next = "start over from a backup: tidelock restore. This says whether a part is intact, and " +
 			"how to save it as one: tidelock log replay " + quote.Path(dir) + " --to-end"

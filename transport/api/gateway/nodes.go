@@ -233,7 +233,7 @@ func (p *poller) mixed(v *view) error {
 		return nil
 	}
 	return fmt.Errorf("%w, which a gateway does not mix: %s; nodes form one cluster if they are "+
-		"started with --peers, or with a file that has [nodes]", client.ErrSplit,
+		"started with the same --discover, with --peers, or with a file that has [nodes]", client.ErrSplit,
 		strings.Join(list, ", "))
 }
 

@@ -34,7 +34,7 @@ func (c *Claims) Add(by core.NodeID, log *slog.Logger) {
 		}
 		log.Error("another cluster counts this node as its member, but this node is a cluster of its "+
 			"own, and that cluster lacks the writes that it acknowledges. Stop it, move its data "+
-			"directory away, and start it with --peers or --join", "peer", uint64(by))
+			"directory away, and start it with --discover, --peers or --join", "peer", uint64(by))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
