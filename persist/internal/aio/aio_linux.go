@@ -18,8 +18,11 @@ type Syncer struct {
 	request iocb
 	list    [1]*iocb // of request
 	event   ioEvent
-	errno   syscall.Errno // of io_getevents
-	lost    error         // the result of a sync is unknown
+	noWait  syscall.Timespec // zero
+	errno   syscall.Errno    // of io_getevents
+	lost    error            // the result of a sync is unknown
+
+	submit, getEvents quickCall
 }
 
 // iocb and ioEvent are the structs of linux/aio_abi.h.
@@ -73,10 +76,7 @@ func (s *Syncer) Sync(f *os.File) error {
 		return s.lost
 	}
 	s.request.fd = uint32(f.Fd())
-	// io_submit only queues the sync, but a tracer or a sandbox can delay it. In a raw call, that
-	// would stop a whole node with one processor, which then could not tell that its disk is slow.
-	n, _, errno := syscall.Syscall(unix.SYS_IO_SUBMIT, s.context, 1,
-		uintptr(unsafe.Pointer(&s.list)))
+	n, errno := s.submit.do(unix.SYS_IO_SUBMIT, s.context, 1, uintptr(unsafe.Pointer(&s.list)), 0, 0)
 	if n != 1 {
 		return fmt.Errorf("%w: io_submit: %v", ErrRefused, errno)
 	}
@@ -102,10 +102,9 @@ func (s *Syncer) wait(path string) error {
 // collect reports whether it has taken the event or failed. The poller is edge-triggered, and each
 // event is an edge, so the counter of the eventfd is never read.
 func (s *Syncer) collect(uintptr) bool {
-	var now syscall.Timespec
 	for {
-		n, _, errno := syscall.Syscall6(unix.SYS_IO_GETEVENTS, s.context, 0, 1,
-			uintptr(unsafe.Pointer(&s.event)), uintptr(unsafe.Pointer(&now)), 0)
+		n, errno := s.getEvents.do(unix.SYS_IO_GETEVENTS, s.context, 0, 1,
+			uintptr(unsafe.Pointer(&s.event)), uintptr(unsafe.Pointer(&s.noWait)))
 		s.errno = errno
 		if errno != syscall.EINTR {
 			return n != 0
