@@ -43,11 +43,10 @@ type Options struct {
 func New(s program.Streams) *cli.Command {
 	return &cli.Command{
 		Name: "restore", Usage: "start a new cluster from a backup", ArgsUsage: "[FILE|URL|DIR|-]",
-		Description: "Creates the data directory of one node of a new cluster from a file that\n" +
-			"raft-client cluster snapshot save has written. Give it the flags that you will start\n" +
-			"the node with. The cluster needs a new name, and the directory must be empty.\n\n" +
-			"With --discover, restore only one node. The others start empty, and join that one.\n" +
-			"With fixed ids, restore each node. The members are then those that the flags name.\n\n" +
+		Description: "Creates the data directory of a new cluster's node from a file that raft-client\n" +
+			"cluster snapshot save has written. Give it the node's flags, a new name for the\n" +
+			"cluster, and an empty directory. With --discover, restore only one node: the others\n" +
+			"join that one. With fixed ids, restore each node; the flags name the members.\n" +
 			"A URL names one backup, or the location given to raft-node --backup, whose newest is\n" +
 			"used. With -, it reads standard input, which needs space in TMPDIR.\n\n" +
 			"It restores the machine default, with the users and their grants. For a file of save\n" +
@@ -55,7 +54,6 @@ func New(s program.Streams) *cli.Command {
 			"With --at or --before, it restores an earlier moment: from the running cluster of\n" +
 			"--from, from the data directory of a stopped node, or from the log archived at a URL.\n\n" +
 			"  tidelock restore monday.tar --cluster second --config tidelock.ini\n" +
-			"  raft-node --cluster second --config tidelock.ini\n" +
 			"  tidelock restore s3://bucket/prefix --cluster second --id 1 --peers 2,3\n" +
 			"  tidelock restore --from 10.0.0.1:8101 --before 1207 --cluster second --id 1\n" +
 			"  zcat cluster.snap.gz | tidelock restore - --cluster second --id 1",
