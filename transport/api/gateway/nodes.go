@@ -233,8 +233,8 @@ func (p *poller) mixed(v *view) error {
 		return nil
 	}
 	return fmt.Errorf("%w, which a gateway does not mix: %s; nodes form one cluster if they are "+
-		"started with the same --discover, with --peers, or with a file that has [nodes]", client.ErrSplit,
-		strings.Join(list, ", "))
+		"started with the same --discover, with --peers, or with a file that has [nodes]",
+		client.ErrSplit, strings.Join(list, ", "))
 }
 
 // isSibling reports whether a node belongs to a running cluster that continues the same history as
