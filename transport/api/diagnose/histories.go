@@ -67,6 +67,20 @@ func (s *side) ids() (list []core.NodeID) {
 	return list
 }
 
+// namesBeside names the nodes of a history. If another history has one of their ids too, it adds
+// their endpoints.
+func (s *side) namesBeside(other *side) string {
+	isInBoth := func(n *Node) bool { return slices.Contains(other.ids(), n.ID) }
+	if !slices.ContainsFunc(s.nodes, isInBoth) {
+		return nodeNames(s.ids())
+	}
+	var list []string
+	for _, n := range s.nodes {
+		list = append(list, fmt.Sprintf("node %d at %s", n.ID, n.Endpoint))
+	}
+	return strings.Join(list, ", ")
+}
+
 // continues reports whether a restore or a recovery has made a history of another.
 func (s *side) continues(o *side) bool { return s.told.History.After == o.history() }
 
@@ -88,8 +102,8 @@ func (s *side) entries() (n core.Index) {
 }
 
 // describeSide says what a history holds.
-func (v *View) describeSide(s *side) string {
-	text := fmt.Sprintf("history %v is on %s", s.history(), nodeNames(s.ids()))
+func (v *View) describeSide(s, other *side) string {
+	text := fmt.Sprintf("history %v is on %s", s.history(), s.namesBeside(other))
 	if s.told.Cluster != v.home {
 		text += ", in the cluster " + clusterName(s.told)
 	}
@@ -140,7 +154,7 @@ func clusterName(s *core.NodeStatus) string { return cmp.Or(s.ClusterName, fmt.S
 func (v *View) twoHistories(own, other *side) Finding {
 	f := finding(Error, causeOtherHistory, nil, "two histories have met, and refuse each other's "+
 		"connections: one is on %s, the other on %s; they cannot be merged, so choose one",
-		nodeNames(own.ids()), nodeNames(other.ids()))
+		own.namesBeside(other), other.namesBeside(own))
 	f.Nodes = other.ids()
 	v.compare(&f, own, other)
 	newAdviser(v, &f).adviseToKeepEither(own, other)
@@ -149,8 +163,8 @@ func (v *View) twoHistories(own, other *side) Finding {
 
 // compare adds what two histories hold.
 func (v *View) compare(f *Finding, own, other *side) {
-	f.saw("%s", v.describeSide(own))
-	f.saw("%s", v.describeSide(other))
+	f.saw("%s", v.describeSide(own, other))
+	f.saw("%s", v.describeSide(other, own))
 }
 
 // adviseToKeepEither adds the remedies for both histories, first for one that could not be read, or
@@ -167,10 +181,10 @@ func (a adviser) adviseToKeepEither(one, other *side) {
 // other stop first, because an empty node would follow a leader of either.
 func (a adviser) adviseToKeep(kept, other *side) {
 	aside := do(actSetAside, "stop %s; move each data directory away, and keep it: tidelock log "+
-		"show reads it", nodeNames(other.ids())).at(other.ids()...)
+		"show reads it", other.namesBeside(kept)).at(other.ids()...)
 	advise := func(also string, steps ...Step) {
 		a.finding.adviseLoss(when(ifKept, kept.ids(), "you keep history %v, that of %s%s", kept.history(),
-			nodeNames(kept.ids()), also), Loss{Nodes: other.ids()}, append([]Step{aside}, steps...)...)
+			kept.namesBeside(other), also), Loss{Nodes: other.ids()}, append([]Step{aside}, steps...)...)
 	}
 	counts := func(r *Replica) bool { return r.Group != nil && kept.diskProblem(r) == "" }
 	switch {

@@ -76,6 +76,19 @@ func TestEitherOfTwoHistoriesCanBeKept(t *testing.T) {
 			[]string{"cluster add ID HOST:PORT --endpoints 3=e:3", "--join 1=h:1,2=h:2"},
 			[]string{"tidelock recover"},
 		},
+		"a backup that was restored as node 1 on two hosts": {
+			func(w []Node) []Node {
+				for i := range w[:2] {
+					g := groupOf(&w[i])
+					g.Role, g.Leader, g.Members = "leader", 1, g.Members[:1]
+					w[i].ID, w[i].Status.Node = 1, 1
+					w[i].Status.History = &core.History{ID: core.HistoryID(7 + i), After: 5}
+				}
+				return w[:2]
+			}, "error other_history",
+			[]string{"one is on node 1 at e:1, the other on node 1 at e:2", "that of node 1 at e:1",
+				"stop node 1 at e:2;", "that of node 1 at e:2", "stop node 1 at e:1;"}, nil,
+		},
 		"a recovered cluster and an old node": {
 			func(w []Node) []Node { return apart(w, core.History{ID: 7, After: 5}, core.History{ID: 5}) },
 			"error other_history", []string{"entries up to 900", "stop it permanently", "--survivors 3"},
