@@ -8,7 +8,7 @@ import (
 // slowCall is the duration from which a system call counts as delayed.
 const slowCall = 10 * time.Millisecond
 
-// quickCall repeats a system call that does not block, unless a tracer or a sandbox delays it.
+// quickCall makes a system call that returns at once, unless a tracer or a sandbox delays it.
 //
 // The call is raw, because the runtime would otherwise often pass the processor to another thread,
 // which costs a node with one processor several percent of its writes. But a delayed raw call stops

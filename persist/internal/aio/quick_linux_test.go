@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestOnlyTheCallAfterASlowOneFreesTheProcessor(t *testing.T) {
+func TestCallAfterASlowOneFreesTheProcessor(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	var c quickCall
 	// A signal can shorten a call, and a busy host can lengthen one.
