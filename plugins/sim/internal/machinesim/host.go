@@ -140,6 +140,7 @@ func (p *process) open() (err error) {
 	if err != nil {
 		return err
 	}
+	p.reportCutCreations()
 	p.Handler, err = node.NewHandler(node.Config{
 		Engine: p.engineConfig(), Cluster: 1, Clock: p.w,
 		Store: watchedStore{p.store, p}, Snapshots: p.snapshots,
@@ -168,6 +169,21 @@ func (p *process) open() (err error) {
 		Node: p.id, Zone: p.zone, Disk: p.diskID, Records: records, Log: slog.New(slog.DiscardHandler),
 	})
 	return nil
+}
+
+// reportCutCreations tells the ledgers of replicas whose first write has reached the disk, although
+// a power cut made that write fail.
+func (p *process) reportCutCreations() {
+	groups, err := p.store.Groups()
+	p.w.Must(err)
+	for _, g := range groups {
+		disk, isReplica := p.replicas[g]
+		if l := p.w.ledger(g); isReplica && l.disks[disk] == 0 {
+			state, err := p.store.State(g)
+			p.w.Must(err)
+			l.creates(p.id, disk, state.Snapshot.Membership)
+		}
+	}
 }
 
 func (h *host) engineConfig() engine.Config {

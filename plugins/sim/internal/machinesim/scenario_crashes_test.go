@@ -44,11 +44,25 @@ func TestPowerCutAtEachStep(t *testing.T) {
 				if len(s.truth.Groups) < machines {
 					t.Fatalf("%s, node %d, step %d: the machine is missing", name, node, step)
 				}
+				s.wantLedgersToKnowAllReplicas()
 			}
 		}
 		t.Logf("%s: %d power cuts", name, cuts)
 		if cuts < 4 {
 			t.Errorf("%s: got only %d power cuts", name, cuts)
+		}
+	}
+}
+
+// wantLedgersToKnowAllReplicas fails if a ledger would not notice the loss of some member's disk.
+func (s scenario) wantLedgersToKnowAllReplicas() {
+	s.t.Helper()
+	for _, g := range s.truth.Groups {
+		l := s.ledger(g.ID)
+		for _, m := range l.members.Members {
+			if l.disks[m.Disk] != kept {
+				s.t.Fatalf("the ledger of group %d lacks the replica of node %d", g.ID, m.ID)
+			}
 		}
 	}
 }
