@@ -105,6 +105,28 @@ func TestRecoveredCreationKeepsItsData(t *testing.T) {
 	s.wantReplicas(id, 2, 3, 4)
 }
 
+func TestDropAfterARecoveryIncludesAReplacementWithData(t *testing.T) {
+	s := newScenario(t, 5)
+	old := s.machine("a", 1, 2, 3)
+	s.ledger(old).isCondemned = true
+	replacement := s.creation("a", 1, 2, 3)
+	replacement.New.Replaces = old
+	id := replacement.New.ID
+	s.do(replacement)
+	join := s.freeze(5, id, isLive)
+	s.settle(id)
+	s.write(id, 1)
+	join()
+	s.Network.Separate(machineGroups, 1) // so that the replacement does not become ready again
+	s.Network.Separate(machineGroups, 2)
+	s.recoverFrom(s.host(5))
+	s.await("directory", func() bool { return s.leader(core.DefaultGroup) != nil })
+	s.wait(second)
+	s.leader(core.DefaultGroup).drop(s.truth.Group(old))
+	s.await("drop of the replacement", func() bool { return s.ledger(id).isDropped })
+	s.end()
+}
+
 // enforce turns access control on, and returns a second user, whom all nodes know.
 func (s scenario) enforce() string {
 	s.t.Helper()
