@@ -132,7 +132,10 @@ func (c *Crowd) leaveReply(m *modest) {
 	header, reply := u.openSession(context.Background(), l)
 	c.observe(c.service, "sessions", reply.Outcome == Done, "open a session %v: %s", u, reply.Text)
 	r := Request{Function: "count", Args: []string{quoted(c.newID())}, session: header}
-	if reply.Outcome == Done && c.ask(u, l, "commands", r, "1") {
+	// By Pipeline, each call of work leaves a session too. In a shrunk table, that user may hold most
+	// of the idle sessions, and then has to give some up.
+	mayHoldMost := m.via == Pipeline && c.way.Shrink > 1
+	if reply.Outcome == Done && c.ask(u, l, "commands", r, "1") && !mayHoldMost {
 		m.kept = append(m.kept, keptCall{u, r, "1"})
 	}
 }
