@@ -191,6 +191,21 @@ func TestUpgradeWaitsForAllNodes(t *testing.T) {
 	}
 }
 
+func TestUpgradeOfAMachineAsksTheClusterWhetherItCanUpgrade(t *testing.T) {
+	c := cluster(nil, true)
+	answer := c.Answer
+	c.Answer = func(call string) (any, error) {
+		if nameOf(call) == "change" && c.Config.Machine != "" {
+			return nil, &core.Failure{Code: "invalid", Message: "the cluster places the replicas"}
+		}
+		return answer(call)
+	}
+	got := c.Run(t, New, "", "script", "upgrade", "--on-machine", "shop")
+	if got.Code != exit.Refused || !strings.Contains(got.Out, `must run first"}`) {
+		t.Errorf("got %+v by %q", got, c.Calls)
+	}
+}
+
 // names returns the names of the calls that the cluster has received, other than @losses.
 func names(c *connecttest.Cluster) string {
 	var names []string

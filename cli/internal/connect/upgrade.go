@@ -15,6 +15,14 @@ import (
 // Upgrade raises the cluster to the newest feature level; with plan it only returns the report. If
 // a member runs an earlier version, the error is a *core.Failure that names it.
 func (s *Session) Upgrade(ctx context.Context, plan bool) (core.ChangeReport, client.Reply, error) {
+	if s.options.OnMachine != "" { // a machine follows the cluster, and refuses the change itself
+		cluster, err := s.options.OfCluster().Open()
+		if err != nil {
+			return core.ChangeReport{}, client.Reply{}, err
+		}
+		defer cluster.Close()
+		return cluster.Upgrade(ctx, plan)
+	}
 	report, reply, err := s.Change(ctx, core.Change{Level: core.NewestFeatureLevel(), Plan: plan})
 	if f := (*core.Failure)(nil); errors.As(err, &f) && strings.Contains(f.Message, `"level"`) {
 		leader := "the leader"     // it does not know the field
