@@ -38,7 +38,7 @@ func TestAdviceNamesProgramsThatAreInstalled(t *testing.T) {
 		"client put x " + large:           "client machine set", // from a node, in JSON
 		"client get x --context gone":     "client context add", // on standard error
 		"client cluster add 4 a:1 --plan": "node --id 4",
-		"rejoin --help":                   "node --id 3",
+		"rejoin --help":                   "node --config",
 	} {
 		words := strings.Fields(line)
 		if got := run(alone, alone, words...); !strings.Contains(got, "tidelock "+advice) ||
