@@ -106,17 +106,11 @@ func (p *process) replace(g *directory.Group) {
 	})
 }
 
-// drop drops a machine, which includes a group that is being created to replace its group.
 func (p *process) drop(g *directory.Group) {
 	if g == nil {
 		return
 	}
 	p.w.ledger(g.ID).isCondemned = true
-	for _, next := range p.w.truth.Groups {
-		if next.Replaces == g.ID {
-			p.w.ledger(next.ID).isCondemned = true
-		}
-	}
 	p.change(directory.Change{Op: directory.OpDrop, Group: g.ID})
 }
 

@@ -17,7 +17,7 @@ func (w *world) learn(d *directory.Directory) {
 	for _, old := range before.Groups {
 		if d.Group(old.ID) == nil {
 			w.Logf("directory %d: group %d is gone", d.Index, old.ID)
-			w.ledger(old.ID).drops(false)
+			w.learnDrop(old, false)
 		}
 	}
 	for _, g := range d.Groups {
@@ -38,9 +38,19 @@ func (w *world) learn(d *directory.Directory) {
 			w.checkMoves(before, g)
 		}
 		if g.State == directory.Dropped {
-			w.ledger(g.ID).drops(g.MayServe())
+			w.learnDrop(g, g.MayServe())
 		}
 	}
+}
+
+// learnDrop records that a group is dropped. The request to drop a machine includes the group that
+// was being created to replace it.
+func (w *world) learnDrop(g *directory.Group, mayServe bool) {
+	l := w.ledger(g.ID)
+	if old := w.truth.Group(g.Replaces); g.Replaces != 0 && (old == nil || !isLive(old)) {
+		l.isCondemned = l.isCondemned || w.ledger(g.Replaces).isCondemned
+	}
+	l.drops(mayServe)
 }
 
 func (w *world) countChange(old, g *directory.Group) {
