@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -26,7 +27,8 @@ type modest struct {
 type keptCall struct {
 	user
 	Request
-	result string
+	result    string
+	mayExpire bool // its session may be closed early
 }
 
 // addModest adds a user for each protocol, and the sender of a webhook.
@@ -80,7 +82,7 @@ func (c *Crowd) work(u *modest) {
 		return
 	}
 	if r.Key != "" {
-		u.kept = append(u.kept, keptCall{u.user, r, want})
+		u.kept = append(u.kept, keptCall{u.user, r, want, false})
 	}
 	r = Request{Function: "counted", Args: r.Args, IsQuery: true}
 	if u.via != Webhook && c.ask(u.user, l, "queries", r, want) && u.via == HTTP {
@@ -132,11 +134,11 @@ func (c *Crowd) leaveReply(m *modest) {
 	header, reply := u.openSession(context.Background(), l)
 	c.observe(c.service, "sessions", reply.Outcome == Done, "open a session %v: %s", u, reply.Text)
 	r := Request{Function: "count", Args: []string{quoted(c.newID())}, session: header}
-	// By Pipeline, each call of work leaves a session too. In a shrunk table, that user may hold most
-	// of the idle sessions, and then has to give some up.
-	mayHoldMost := m.via == Pipeline && c.way.Shrink > 1
-	if reply.Outcome == Done && c.ask(u, l, "commands", r, "1") && !mayHoldMost {
-		m.kept = append(m.kept, keptCall{u, r, "1"})
+	// By Pipeline, each call of work leaves a session too. Those alone can exceed the limit for idle
+	// sessions of a shrunk table, and the user who holds most has to give some up.
+	mayExpire := m.via == Pipeline && c.way.Shrink > 1
+	if reply.Outcome == Done && c.ask(u, l, "commands", r, "1") {
+		m.kept = append(m.kept, keptCall{u, r, "1", mayExpire})
 	}
 }
 
@@ -164,6 +166,8 @@ func (c *Crowd) repeatKept(k keptCall) {
 		}
 		return errors.New(reply.Text)
 	})
-	c.retained.Holds(kind, reply.Outcome == Done && reply.Text == k.result,
+	hasExpired := reply.Outcome == Refused && strings.HasPrefix(reply.Text, session.CodeExpired)
+	isRight := reply.Outcome == Done && reply.Text == k.result
+	c.retained.Holds(kind, isRight || k.mayExpire && hasExpired,
 		"repeat one of the %s %v: got %s, %q, want %s", kind, k.user, reply.Outcome, reply.Text, k.result)
 }
