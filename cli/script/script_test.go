@@ -201,7 +201,8 @@ func TestUpgradeOfAMachineAsksTheClusterWhetherItCanUpgrade(t *testing.T) {
 		return answer(call)
 	}
 	got := c.Run(t, New, "", "script", "upgrade", "--on-machine", "shop")
-	if got.Code != exit.Refused || !strings.Contains(got.Out, `must run first"}`) {
+	if got.Code != exit.Refused || !strings.Contains(got.Out, `must run first"}`) ||
+		names(c) != "@script change" {
 		t.Errorf("got %+v by %q", got, c.Calls)
 	}
 }
