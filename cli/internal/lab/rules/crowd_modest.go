@@ -134,8 +134,8 @@ func (c *Crowd) leaveReply(m *modest) {
 	header, reply := u.openSession(context.Background(), l)
 	c.observe(c.service, "sessions", reply.Outcome == Done, "open a session %v: %s", u, reply.Text)
 	r := Request{Function: "count", Args: []string{quoted(c.newID())}, session: header}
-	// By Pipeline, each call of work leaves a session too. Those alone can exceed the limit for idle
-	// sessions of a shrunk table, and the user who holds most has to give some up.
+	// The Pipeline user also leaves a session behind in each call of Crowd.work. These can exceed a
+	// shrunk table's limit for idle sessions, and the leader then closes some of that user's.
 	mayExpire := m.via == Pipeline && c.way.Shrink > 1
 	if reply.Outcome == Done && c.ask(u, l, "commands", r, "1") {
 		m.kept = append(m.kept, keptCall{u, r, "1", mayExpire})

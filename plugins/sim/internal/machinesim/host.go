@@ -171,8 +171,8 @@ func (p *process) open() (err error) {
 	return nil
 }
 
-// reportCutCreations tells the ledgers of replicas whose first write has reached the disk, although
-// a power cut made that write fail.
+// reportCutCreations adds a replica to its ledger if its first write has reached the disk, although
+// a power cut made that write return an error.
 func (p *process) reportCutCreations() {
 	groups, err := p.store.Groups()
 	p.w.Must(err)
