@@ -191,8 +191,12 @@ func TestChannelsOfClientThatDoesNotReadAreFreed(t *testing.T) {
 			client.send(selecting(id+1), command(1, data))
 		}
 		<-time.After(time.Second)
-		client.send(selecting(1), command(2, data)) // its refusal starts a search for slow clients
-		<-time.After(2 * time.Second)               // less than StallTimeout
+		// The refusal of this request starts a search for slow clients. The request is refused by its
+		// length, so the search may end the connection before the rest is written.
+		client.send(selecting(1))
+		refused := command(2, data)
+		_, _ = client.Write(refused.AppendFrame(nil))
+		<-time.After(2 * time.Second) // less than StallTimeout
 		if _, err := io.Copy(io.Discard, client); err != nil || budget.Used() != 0 {
 			t.Errorf("got %v, and %d bytes are held", err, budget.Used())
 		}
