@@ -39,6 +39,28 @@ func (s schedule) isTooLow(ratio, least float64) bool {
 	return !(ratio >= least)
 }
 
+// significance is the level of the sign test in isMedianClear. Seven pairs can reach it.
+const significance = 0.01
+
+// isMedianClear reports whether so many ratios are on one side of limit that noise is an unlikely
+// cause. It is a sign test, so a lap that was disturbed counts no more than any other.
+func isMedianClear(ratios []float64, limit float64) bool {
+	n, above := len(ratios), 0
+	for _, ratio := range ratios {
+		if ratio >= limit {
+			above++
+		}
+	}
+	// chance is the probability of a minority this small on one side, if the median were limit.
+	// The terms are logarithms, because 2 to the power of -n is zero from 1,075 pairs on.
+	chance, term := 0.0, -float64(n)*math.Ln2
+	for k := range min(above, n-above) + 1 {
+		chance += math.Exp(term)
+		term += math.Log(float64(n-k) / float64(k+1))
+	}
+	return chance <= significance
+}
+
 func (s schedule) check() error {
 	if s.pairs < 1 || min(s.warmUp, s.duration) < minLap {
 		return errors.New("-pairs must be positive, and -warm-up and -duration at least 4ms")

@@ -44,3 +44,22 @@ func TestSinglePairFailsOnlyWithoutAnswers(t *testing.T) {
 		}
 	}
 }
+
+// The limits are those of a table of the sign test, one-sided at 1 %.
+func TestMedianIsClearByTheSignTest(t *testing.T) {
+	for _, c := range []struct {
+		pairs, minority int
+		want            bool
+	}{
+		{6, 0, false}, {7, 0, true}, {7, 1, false}, {14, 2, true}, {14, 3, false},
+		{21, 4, true}, {21, 5, false}, {2000, 900, true}, {2000, 990, false},
+	} {
+		for _, sides := range [][2]float64{{0.9, 0.95}, {0.95, 0.9}} {
+			ratios := slices.Concat(slices.Repeat(sides[:1], c.minority),
+				slices.Repeat(sides[1:], c.pairs-c.minority))
+			if got := isMedianClear(ratios, 0.95); got != c.want {
+				t.Errorf("%d of %d ratios are %v: got %v", c.minority, c.pairs, sides[0], got)
+			}
+		}
+	}
+}

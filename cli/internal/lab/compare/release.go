@@ -18,6 +18,9 @@ import (
 // maxLoss is the fraction of its rate that a load may lose.
 const maxLoss = 0.05
 
+// defaultRounds bounds the rounds of a row. A round is all the pairs of the schedule.
+const defaultRounds = 9
+
 // defaultRows are the rows that guard a release.
 const defaultRows = "logic,queries,reads,puts,set,node-reads,node-writes,user-reads,user-writes"
 
@@ -38,7 +41,8 @@ type starter func(program, dir string) (run runner, stop func(), err error)
 // release measures two versions of Tidelock in pairs of laps.
 type release struct {
 	plan
-	laps          schedule
+	laps          schedule // of one round
+	rounds        int      // at most, for each row
 	before, after string
 	stock         int // rows before the first lap of a rowsLoad
 	rows          []*releaseRow
@@ -55,6 +59,7 @@ func compareRelease(f *flag.FlagSet, words []string) error {
 	f.StringVar(&r.Procs, "procs", "1", "GOMAXPROCS of the library")
 	f.IntVar(&r.Keys, "keys", 100_000, "different keys")
 	f.IntVar(&r.stock, "stock", 1_000_000, "rows of the map in the loads rows-*; at least 100000")
+	f.IntVar(&r.rounds, "rounds", defaultRounds, "the most times that a noisy row runs its pairs")
 	r.laps = schedule{pairs: 7, warmUp: defaultWarmUp, duration: time.Second}
 	r.laps.addFlags(f)
 	if err := f.Parse(words); err != nil {
@@ -65,6 +70,9 @@ func compareRelease(f *flag.FlagSet, words []string) error {
 	}
 	if r.stock < leastStock {
 		return fmt.Errorf("-stock must be at least %d, got %d", leastStock, r.stock)
+	}
+	if r.rounds < 1 {
+		return fmt.Errorf("-rounds must be positive, got %d", r.rounds)
 	}
 	if err := r.laps.check(); err != nil {
 		return err
@@ -143,19 +151,36 @@ func (r *release) run(dir string) error {
 			return err
 		}
 	}
-	if err := r.measureLibrary(versions); err != nil {
-		return err
-	}
 	for _, row := range r.rows {
-		if row.onNodes == nil {
-			continue
-		}
-		err := inTemporary(r.Dir, func(dir string) error { return r.measureNodes(versions, row, dir) })
+		err := r.measureUntilClear(row, func() error { return r.measureRound(versions, row) })
 		if err != nil {
 			return err
 		}
 	}
 	return r.report(os.Stdout, versions[1].name, versions[0].name)
+}
+
+// measureUntilClear runs rounds of a row until its pairs show on which side of the allowed loss the
+// median is, or no round is left. A single pair is not judged, and so not repeated.
+func (r *release) measureUntilClear(row *releaseRow, round func() error) error {
+	for range r.rounds {
+		if err := round(); err != nil {
+			return err
+		}
+		if r.laps.pairs == 1 || isMedianClear(row.ratios(), 1-maxLoss) {
+			break
+		}
+	}
+	return nil
+}
+
+// measureRound adds the pairs of one round to a row. No cluster outlasts the round, because two
+// clusters of one version can differ by as much as the allowed loss.
+func (r *release) measureRound(versions [2]*version, row *releaseRow) error {
+	if row.onNodes == nil {
+		return r.measureLibrary(versions, row)
+	}
+	return inTemporary(r.Dir, func(dir string) error { return r.measureNodes(versions, row, dir) })
 }
 
 // program returns the program that runs a row.
@@ -180,25 +205,16 @@ func (r *release) measureNodes(versions [2]*version, row *releaseRow, dir string
 	return r.laps.measure(&row.ratioRow, runners[0], runners[1])
 }
 
-// libraryRows returns the chosen rows that have a workload.
-func (r *release) libraryRows() []*releaseRow {
-	return slices.DeleteFunc(slices.Clone(r.rows), func(row *releaseRow) bool {
-		return row.workload == ""
-	})
-}
-
-// measureLibrary runs pairs of laps of all workloads. Each lap has a new cluster, because a
-// snapshot that one workload has begun would slow down the next.
-func (r *release) measureLibrary(versions [2]*version) error {
-	for _, row := range r.libraryRows() {
-		for n := range r.laps.pairs {
-			for _, side := range inTurn(n) {
-				o, err := r.outcome(versions[side], row.workload)
-				if err != nil {
-					return fmt.Errorf("%s: %w", versions[side].name, err)
-				}
-				[2]*figure{&row.ours, &row.theirs}[side].add(o)
+// measureLibrary runs pairs of laps of a row's workload. Each lap has a new cluster, because a
+// snapshot that one lap has begun would slow down the next.
+func (r *release) measureLibrary(versions [2]*version, row *releaseRow) error {
+	for n := range r.laps.pairs {
+		for _, side := range inTurn(n) {
+			o, err := r.outcome(versions[side], row.workload)
+			if err != nil {
+				return fmt.Errorf("%s: %w", versions[side].name, err)
 			}
+			[2]*figure{&row.ours, &row.theirs}[side].add(o)
 		}
 	}
 	return nil
@@ -245,19 +261,26 @@ func (r *release) bench(percentReads int, withAccess bool) starter {
 
 // report prints the table. It returns errLost with the rows whose median ratio is too low.
 func (r *release) report(w io.Writer, before, after string) error {
-	var lost []string
-	fmt.Fprintf(w, "\nThousands of requests a second. %v:\n\n"+
-		"| load | %s | %s | ratio | range | busy processors |\n|---|---|---|---|---|---|\n",
-		r.laps, after, before)
+	var lost, unclear []string
+	fmt.Fprintf(w, "\nThousands of requests a second. Medians of pairs of laps of %v:\n\n"+
+		"| load | %s | %s | ratio | range | pairs | busy processors |\n"+
+		"|---|---|---|---|---|---|---|\n", r.laps.duration, after, before)
 	for _, row := range r.rows {
 		ratios := row.ratios()
 		ratio := medianOf(ratios)
-		fmt.Fprintf(w, "| %s | %.1f | %.1f | %.2f | %.2f–%.2f | %s |\n", row.name,
+		fmt.Fprintf(w, "| %s | %.1f | %.1f | %.2f | %.2f–%.2f | %d | %s |\n", row.name,
 			row.ours.median()/1000, row.theirs.median()/1000, ratio,
-			slices.Min(ratios), slices.Max(ratios), row.busy())
+			slices.Min(ratios), slices.Max(ratios), len(ratios), row.busy())
 		if r.laps.isTooLow(ratio, 1-maxLoss) {
 			lost = append(lost, fmt.Sprintf("%s (%.2f)", row.key, ratio))
 		}
+		if r.laps.pairs != 1 && !isMedianClear(ratios, 1-maxLoss) {
+			unclear = append(unclear, row.key)
+		}
+	}
+	if len(unclear) > 0 {
+		fmt.Fprintf(w, "\nWithin the noise of the limit, and judged by the median alone: %s.\n",
+			strings.Join(unclear, ", "))
 	}
 	if len(lost) > 0 {
 		return fmt.Errorf("%w: %s", errLost, strings.Join(lost, ", "))

@@ -23,12 +23,9 @@ func TestReleaseNamesTheRowsThatLostInMostPairs(t *testing.T) {
 	if !errors.Is(err, errLost) || err.Error() != "lost more than 5 %: reads (0.94)" {
 		t.Errorf("got %v", err)
 	}
-	want := "| with logic, 256 clients | 96.0 | 200.0 | 0.96 | 0.10–0.96 | 1.0 / 1.5 |"
+	want := "| with logic, 256 clients | 96.0 | 200.0 | 0.96 | 0.10–0.96 | 3 | 1.0 / 1.5 |"
 	if !strings.Contains(w.String(), want) {
 		t.Errorf("no %q in %s", want, w.String())
-	}
-	if rows := r.libraryRows(); len(rows) != 2 {
-		t.Errorf("got the rows %v, want two of the library", rows)
 	}
 	r.rows = r.rows[:1]
 	if r.report(&w, "old", "new") != nil {
@@ -36,5 +33,42 @@ func TestReleaseNamesTheRowsThatLostInMostPairs(t *testing.T) {
 	}
 	if r.choose("reads,raeds") == nil {
 		t.Error("an unknown row is accepted")
+	}
+}
+
+func TestReleaseRepeatsARowUntilItIsClear(t *testing.T) {
+	for name, c := range map[string]struct {
+		pairs             int
+		first, later      []float64 // rates beside 100, in turn, of the first round and the others
+		wantPairs         int
+		isLost, isUnclear bool
+	}{
+		"level":              {7, []float64{100}, nil, 7, false, false},
+		"slower":             {7, []float64{90}, nil, 7, true, false},
+		"unlucky at first":   {7, []float64{90, 100}, []float64{100}, 21, false, false},
+		"lucky at first":     {7, []float64{100, 90}, []float64{90}, 21, true, false},
+		"just above a loss":  {7, []float64{100, 90}, []float64{100, 90}, 63, false, true},
+		"just a loss":        {7, []float64{90, 100}, []float64{90, 100}, 63, true, true},
+		"one pair, unjudged": {1, []float64{90}, nil, 1, false, false},
+	} {
+		row, rates := &releaseRow{key: "puts"}, c.first
+		r := &release{laps: schedule{pairs: c.pairs}, rounds: defaultRounds, rows: []*releaseRow{row}}
+		err := r.measureUntilClear(row, func() error {
+			for n := range c.pairs {
+				row.ours.add(outcome{rate: rates[n%len(rates)]})
+				row.theirs.add(outcome{rate: 100})
+			}
+			rates = c.later
+			return nil
+		})
+		if got := len(row.ratios()); err != nil || got != c.wantPairs {
+			t.Errorf("%s: got %d pairs and %v, want %d", name, got, err, c.wantPairs)
+		}
+		var w strings.Builder
+		err = r.report(&w, "old", "new")
+		if errors.Is(err, errLost) != c.isLost ||
+			strings.Contains(w.String(), "median alone: puts") != c.isUnclear {
+			t.Errorf("%s: got %v and %s", name, err, w.String())
+		}
 	}
 }
