@@ -3,7 +3,7 @@
 //
 //	compare run        rates and latencies of all systems: about twenty minutes
 //	compare table      logic, sessions, HTTP and Redis beside their baselines: ten minutes
-//	compare release    two versions of Tidelock in pairs of laps: eight minutes, more with noise
+//	compare release    two versions of Tidelock in pairs of laps: 15 to 70 minutes, by the noise
 //	compare tarantool  a small application on Tidelock and on Tarantool: two minutes
 //	compare rows       memory, longest write and restart of a node with ten million rows
 //	compare recover    failover, restarts and the cost of snapshots: about ten minutes

@@ -39,7 +39,7 @@ func (s schedule) isTooLow(ratio, least float64) bool {
 	return !(ratio >= least)
 }
 
-// significance is the level of the sign test in isMedianClear. Seven pairs can reach it.
+// significance is the one-sided level of each call of isMedianClear. Seven pairs can reach it.
 const significance = 0.01
 
 // isMedianClear reports whether so many ratios are on one side of limit that noise is an unlikely
@@ -75,15 +75,16 @@ func (s schedule) String() string {
 }
 
 // measure warms both sides of a row, and then runs pairs of laps. The sides take turns at being
-// first. theirs may be nil.
+// first, also from one call for a row to the next. theirs may be nil.
 func (s schedule) measure(row *ratioRow, ours, theirs runner) error {
 	runners, figures := [2]runner{ours, theirs}, [2]*figure{&row.ours, &row.theirs}
+	earlier := len(row.ours.rates)
 	for n := range 1 + s.pairs {
 		isWarmUp, d := n == 0, s.duration
 		if isWarmUp {
 			d = s.warmUp
 		}
-		for _, side := range inTurn(n) {
+		for _, side := range inTurn(earlier + n) {
 			if runners[side] == nil {
 				continue
 			}

@@ -28,6 +28,13 @@ func TestBothSidesAreWarmedAndTakeTurns(t *testing.T) {
 	if got, want := row.ratios(), []float64{4.0 / 3, 5.0 / 6, 8.0 / 7}; !slices.Equal(got, want) {
 		t.Errorf("got the ratios %v, want %v", got, want)
 	}
+	laps = nil
+	if err := s.measure(&row, side("a"), side("b")); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := strings.Join(laps, " "), "b5s a5s a1s b1s b1s a1s a1s b1s"; got != want {
+		t.Errorf("second round: got %s, want %s", got, want)
+	}
 }
 
 func TestSinglePairFailsOnlyWithoutAnswers(t *testing.T) {

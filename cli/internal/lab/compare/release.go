@@ -18,8 +18,13 @@ import (
 // maxLoss is the fraction of its rate that a load may lose.
 const maxLoss = 0.05
 
-// defaultRounds bounds the rounds of a row. A round is all the pairs of the schedule.
-const defaultRounds = 9
+const (
+	// defaultRounds is the default of -rounds.
+	defaultRounds = 9
+	// minNodeRounds is the least number of rounds that make a row on nodes clear. The pairs of a
+	// round share two clusters, which can differ by the allowed loss even in one version.
+	minNodeRounds = 3
+)
 
 // defaultRows are the rows that guard a release.
 const defaultRows = "logic,queries,reads,puts,set,node-reads,node-writes,user-reads,user-writes"
@@ -59,7 +64,7 @@ func compareRelease(f *flag.FlagSet, words []string) error {
 	f.StringVar(&r.Procs, "procs", "1", "GOMAXPROCS of the library")
 	f.IntVar(&r.Keys, "keys", 100_000, "different keys")
 	f.IntVar(&r.stock, "stock", 1_000_000, "rows of the map in the loads rows-*; at least 100000")
-	f.IntVar(&r.rounds, "rounds", defaultRounds, "the most times that a noisy row runs its pairs")
+	f.IntVar(&r.rounds, "rounds", defaultRounds, "maximum rounds of a row; each runs -pairs pairs")
 	r.laps = schedule{pairs: 7, warmUp: defaultWarmUp, duration: time.Second}
 	r.laps.addFlags(f)
 	if err := f.Parse(words); err != nil {
@@ -160,22 +165,28 @@ func (r *release) run(dir string) error {
 	return r.report(os.Stdout, versions[1].name, versions[0].name)
 }
 
-// measureUntilClear runs rounds of a row until its pairs show on which side of the allowed loss the
-// median is, or no round is left. A single pair is not judged, and so not repeated.
+// measureUntilClear runs rounds of a row until the row is clear, or no round is left. A single pair
+// is not judged, and so not repeated.
 func (r *release) measureUntilClear(row *releaseRow, round func() error) error {
 	for range r.rounds {
 		if err := round(); err != nil {
 			return err
 		}
-		if r.laps.pairs == 1 || isMedianClear(row.ratios(), 1-maxLoss) {
+		if r.laps.pairs == 1 || r.isClear(row) {
 			break
 		}
 	}
 	return nil
 }
 
-// measureRound adds the pairs of one round to a row. No cluster outlasts the round, because two
-// clusters of one version can differ by as much as the allowed loss.
+// isClear reports whether the pairs of a row show on which side of the allowed loss its median is.
+func (r *release) isClear(row *releaseRow) bool {
+	ratios := row.ratios()
+	hasEnoughClusters := row.onNodes == nil || len(ratios) >= minNodeRounds*r.laps.pairs
+	return hasEnoughClusters && isMedianClear(ratios, 1-maxLoss)
+}
+
+// measureRound adds the pairs of one round to a row, on new clusters.
 func (r *release) measureRound(versions [2]*version, row *releaseRow) error {
 	if row.onNodes == nil {
 		return r.measureLibrary(versions, row)
@@ -208,8 +219,8 @@ func (r *release) measureNodes(versions [2]*version, row *releaseRow, dir string
 // measureLibrary runs pairs of laps of a row's workload. Each lap has a new cluster, because a
 // snapshot that one lap has begun would slow down the next.
 func (r *release) measureLibrary(versions [2]*version, row *releaseRow) error {
-	for n := range r.laps.pairs {
-		for _, side := range inTurn(n) {
+	for range r.laps.pairs {
+		for _, side := range inTurn(len(row.ours.rates)) {
 			o, err := r.outcome(versions[side], row.workload)
 			if err != nil {
 				return fmt.Errorf("%s: %w", versions[side].name, err)
@@ -262,9 +273,9 @@ func (r *release) bench(percentReads int, withAccess bool) starter {
 // report prints the table. It returns errLost with the rows whose median ratio is too low.
 func (r *release) report(w io.Writer, before, after string) error {
 	var lost, unclear []string
-	fmt.Fprintf(w, "\nThousands of requests a second. Medians of pairs of laps of %v:\n\n"+
-		"| load | %s | %s | ratio | range | pairs | busy processors |\n"+
-		"|---|---|---|---|---|---|---|\n", r.laps.duration, after, before)
+	fmt.Fprintf(w, "\nThousands of requests a second. Medians of pairs of laps of %v; "+
+		"nodes warm up for %v:\n\n| load | %s | %s | ratio | range | pairs | busy processors |\n"+
+		"|---|---|---|---|---|---|---|\n", r.laps.duration, r.laps.warmUp, after, before)
 	for _, row := range r.rows {
 		ratios := row.ratios()
 		ratio := medianOf(ratios)
@@ -274,12 +285,12 @@ func (r *release) report(w io.Writer, before, after string) error {
 		if r.laps.isTooLow(ratio, 1-maxLoss) {
 			lost = append(lost, fmt.Sprintf("%s (%.2f)", row.key, ratio))
 		}
-		if r.laps.pairs != 1 && !isMedianClear(ratios, 1-maxLoss) {
+		if r.laps.pairs != 1 && !r.isClear(row) {
 			unclear = append(unclear, row.key)
 		}
 	}
 	if len(unclear) > 0 {
-		fmt.Fprintf(w, "\nWithin the noise of the limit, and judged by the median alone: %s.\n",
+		fmt.Fprintf(w, "\nUnclear after the last round, and judged by the median alone: %s.\n",
 			strings.Join(unclear, ", "))
 	}
 	if len(lost) > 0 {

@@ -72,3 +72,25 @@ func TestReleaseRepeatsARowUntilItIsClear(t *testing.T) {
 		}
 	}
 }
+
+func TestOnePairOfClustersDoesNotDecideARow(t *testing.T) {
+	r := &release{plan: plan{lap: new(lap)}, laps: schedule{pairs: 7}, rounds: defaultRounds}
+	if err := r.choose("node-writes"); err != nil {
+		t.Fatal(err)
+	}
+	row, rate := r.rows[0], 100.0
+	err := r.measureUntilClear(row, func() error {
+		for range r.laps.pairs {
+			row.ours.add(outcome{rate: rate})
+			row.theirs.add(outcome{rate: 100})
+		}
+		rate = 90
+		return nil
+	})
+	if err == nil {
+		err = r.report(new(strings.Builder), "old", "new")
+	}
+	if !errors.Is(err, errLost) {
+		t.Errorf("got %v, want the loss that only the first clusters hide", err)
+	}
+}
