@@ -5,7 +5,7 @@ COMMIT := $(shell git rev-parse HEAD 2>/dev/null)
 PACKAGE := github.com/tidelock-raft/tidelock
 LDFLAGS := -s -w -X $(PACKAGE)/cli/internal/build.version=$(VERSION) \
 	-X $(PACKAGE)/cli/internal/build.commit=$(COMMIT)
-PROGRAMS := raft-node raft-client tidelock
+LINKS := raft-node raft-client
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
 APIDIFF := golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
@@ -30,8 +30,9 @@ TAGS := redis,monitoring,sdk,released
 .DEFAULT_GOAL := build
 .PHONY: race-compile $(shell sed -n 's/^\([a-z0-9-]*\):.*\#\# .*/\1/p' Makefile)
 
-build: ## build raft-node, raft-client and tidelock (the default)
-	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o . $(PROGRAMS:%=./cli/%)
+build: ## build tidelock, and its links raft-node and raft-client (the default)
+	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o . ./cli/tidelock
+	for link in $(LINKS); do ln -sf tidelock $$link || exit; done
 
 # Under sudo it installs what make has built: root often lacks Go, and would own the files.
 install: $(if $(SUDO_USER),,build) ## install the programs in PREFIX/bin: PREFIX=/usr/local DESTDIR=
@@ -220,7 +221,7 @@ shop: build ## run examples/shop, with its page and its worker; needs npm, tsc, 
 	PATH='$(CURDIR)':"$$PATH" examples/shop/start.sh $(DIST)/shop
 
 clean: ## remove the programs
-	rm -f $(PROGRAMS)
+	rm -f tidelock $(LINKS)
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
