@@ -1,4 +1,4 @@
-package libraries_test
+package scripting
 
 import (
 	"os"
@@ -6,13 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
 )
 
-// TestExamplesOfTheManualRun loads each example as a script, which runs its assertions.
-func TestExamplesOfTheManualRun(t *testing.T) {
-	manual, err := os.ReadFile("../../../docs/reference/libraries.md")
+// TestExamplesOfLibrariesRun loads each example as a script, which runs its assertions.
+func TestExamplesOfLibrariesRun(t *testing.T) {
+	manual, err := os.ReadFile("../docs/reference/libraries.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,8 +22,8 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 		if !strings.Contains(text, "commands =") {
 			text += `return { name = "m", version = 1, commands = { f = function() end } }`
 		}
-		source := scripting.Source{Name: "manual.lua", Text: []byte(text)}
-		_, err := scripting.New(source, scripting.Config{Language: scripting.NewestLanguage})
+		source := Source{Name: "manual.lua", Text: []byte(text)}
+		_, err := New(source, Config{Language: NewestLanguage})
 		if err != nil {
 			t.Errorf("%v\n%s", err, text)
 		}

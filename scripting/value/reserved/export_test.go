@@ -1,10 +1,12 @@
-package reserved
+package reserved_test
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
+	"strings"
 	"testing"
+
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // goldenExport is a stream with two passes over one row.
@@ -14,7 +16,7 @@ const pass = "\x01\x01m\x01o\x01k\x02vv\x01e" + "\x00\x3a\xd8\xfb\xbd"
 
 // readPasses returns the head and the rows of two passes.
 func readPasses(stream []byte) (text string, err error) {
-	r, err := ReadExport(bytes.NewReader(stream))
+	r, err := reserved.ReadExport(bytes.NewReader(stream))
 	if err != nil {
 		return "", err
 	}
@@ -32,9 +34,10 @@ func readPasses(stream []byte) (text string, err error) {
 
 func TestExportFormatStaysTheSame(t *testing.T) {
 	var got bytes.Buffer
-	err := WriteExport(&got, ExportHead{7, 2}, 2, func(yield func(ExportedRow, error) bool) {
-		yield(ExportedRow{[]byte("m"), []byte("o"), []byte("k"), []byte("vv"), []byte("e")}, nil)
-	})
+	rows := func(yield func(reserved.ExportedRow, error) bool) {
+		yield(reserved.ExportedRow{[]byte("m"), []byte("o"), []byte("k"), []byte("vv"), []byte("e")}, nil)
+	}
+	err := reserved.WriteExport(&got, reserved.ExportHead{Index: 7, Count: 2}, 2, rows)
 	if err != nil || got.String() != goldenExport {
 		t.Errorf("got %q and %v, want %q", &got, err, goldenExport)
 	}
@@ -44,15 +47,19 @@ func TestExportFormatStaysTheSame(t *testing.T) {
 	}
 }
 
+func isDamage(err error) bool {
+	return err != nil && strings.HasPrefix(err.Error(), "the rows from the node are damaged")
+}
+
 func TestDamagedExportIsDetected(t *testing.T) {
 	for i := range len(goldenExport) {
-		if _, err := readPasses([]byte(goldenExport[:i])); !errors.Is(err, errExport) {
+		if _, err := readPasses([]byte(goldenExport[:i])); !isDamage(err) {
 			t.Errorf("cut at %d: got %v", i, err)
 		}
 		flipped := []byte(goldenExport)
 		flipped[i] ^= 1
-		isHead := i == len(exportMagic) || i == len(exportMagic)+1
-		if _, err := readPasses(flipped); !errors.Is(err, errExport) && !isHead {
+		isHead := i == len("tiderows") || i == len("tiderows")+1
+		if _, err := readPasses(flipped); !isDamage(err) && !isHead {
 			t.Errorf("flipped at %d: got %v", i, err)
 		}
 	}
