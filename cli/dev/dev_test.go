@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/urfave/cli/v2"
@@ -96,17 +95,15 @@ error: want off, or a rate from 1/s to 100000/s, got "many"
 	}
 }
 
-// TestReadmesOfExamplesAreTrue runs all clusters at once, as they mostly wait for elections.
+// Each example is a subtest, so that -parallel bounds the clusters of this process. With all at
+// once on a busy host, a vote takes longer than the election timeout, and no cluster gets a leader.
 func TestReadmesOfExamplesAreTrue(t *testing.T) {
 	t.Parallel()
 	tests, _ := filepath.Glob("../../examples/*/*_test.lua")
 	if len(tests) < 11 {
 		t.Fatalf("found only %q", tests)
 	}
-	var running sync.WaitGroup
-	defer running.Wait()
-	network := strings.TrimSuffix(ownHost(), "31")
-	for i, path := range tests {
+	for _, path := range tests {
 		readme, err := os.ReadFile(filepath.Join(filepath.Dir(path), "README.md"))
 		if err != nil {
 			t.Fatal(err)
@@ -114,6 +111,9 @@ func TestReadmesOfExamplesAreTrue(t *testing.T) {
 		script := strings.Replace(path, "_test", "", 1)
 		_, transcript, _ := strings.Cut(string(readme), "$ tidelock dev "+filepath.Base(script)+"\n…\n")
 		transcript, _, _ = strings.Cut(transcript, "```")
-		running.Go(func() { replay(t, transcript, script, "--bind", fmt.Sprint(network, 100+i)) })
+		t.Run(filepath.Base(script), func(t *testing.T) {
+			t.Parallel()
+			replay(t, transcript, script, "--bind", ownHost())
+		})
 	}
 }
