@@ -30,27 +30,67 @@ TAGS := redis,monitoring,sdk,released
 .DEFAULT_GOAL := build
 .PHONY: race-compile $(shell sed -n 's/^\([a-z0-9-]*\):.*\#\# .*/\1/p' Makefile)
 
+##@ Build and run
+
 build: ## build tidelock, and its links raft-node and raft-client (the default)
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o . ./cli/tidelock
 	for link in $(LINKS); do ln -sf tidelock $$link || exit; done
 
 # Under sudo it installs what make has built: root often lacks Go, and would own the files.
-install: $(if $(SUDO_USER),,build) ## install the programs in PREFIX/bin: PREFIX=/usr/local DESTDIR=
+install: $(if $(SUDO_USER),,build) ## install the binary and its links in PREFIX/bin: PREFIX=/usr/local DESTDIR=
 	@cli/packaging/install.sh '$(PREFIX)' '$(DESTDIR)'
+
+demo: build ## write and read on the running cluster; without one, also kill the leader of a fresh cluster
+	examples/demo.sh
+
+cluster: build ## start nodes and a gateway in the background, with their files in ./cluster: NODES=3
+	./tidelock up $(if $(NODES),--nodes $(NODES),$(if $(wildcard cluster/node1 cluster/up.json),,--nodes 3))
+
+status: ## show the nodes of `make cluster`
+	./tidelock up status
+
+logs: ## print the logs of the nodes of `make cluster`, and what follows
+	./tidelock up logs --follow
+
+stop: ## stop the nodes of `make cluster`; their data stays
+	./tidelock up down
+
+shop: build ## run examples/shop, with its page and its worker; needs npm, tsc, esbuild and pip
+	rm -rf $(DIST)/shop
+	transport/sdk/pack.sh $(DIST)/shop $(VERSION)
+	PATH='$(CURDIR)':"$$PATH" examples/shop/start.sh $(DIST)/shop
 
 docker: ## build the image, without a registry: IMAGE=tidelock
 	cli/packaging/image.sh $(IMAGE) . '$(LDFLAGS)'
 
-release: ## build archives, .deb, .rpm, wheel, npm tarball and checksums: TARGETS='linux/amd64 …' DIST=dist
-	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' NFPM=$(NFPM) cli/packaging/release.sh '$(DIST)' $(TARGETS)
+clean: ## remove the binary and its links
+	rm -f tidelock $(LINKS)
 
-test: ## run the tests of all packages, except the slow ones that .ci/slow lists
-	.ci/test quick $$(go list ./... | grep -vxF "$$(awk '/^[a-z]/ && $$2 == "all" { print "$(PACKAGE)/" $$1 }' .ci/slow)")
+help: ## list the targets
+	@awk -F ':.*## ' '/^##@ / { printf "%s%s:\n", n++ ? "\n" : "", substr($$0, 5) } \
+		/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+##@ Test a change
+
+# The packages with quick tests. Those of the lab test the tools for whole clusters, and take minutes.
+QUICK = go list ./... | grep -vxF "$$(awk '/^[a-z]/ && $$2 == "all" { print "$(PACKAGE)/" $$1 }' .ci/slow)"
+LAB := $(PACKAGE)/cli/internal/lab
+
+test: ## run the quick tests; Go skips the packages that have not changed
+	.ci/test quick $$($(QUICK) | grep -v '^$(LAB)/') $(LAB)/e2e
+
+test-lab: ## run the quick tests of the lab, such as whole nodes in virtual time
+	.ci/test quick $$($(QUICK) | grep '^$(LAB)/' | grep -vx '$(LAB)/e2e')
+
+lint: ## gofmt, go vet, staticcheck
+	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt: $$unformatted"; exit 1; }
+	go vet -tags $(TAGS) ./...
+	go run $(STATICCHECK) ./...
 
 test-slow: ## run the slow tests that .ci/slow lists: WITHOUT=directory of a package
 	.ci/test slow $$(awk '/^[a-z]/ && $$1 != "$(WITHOUT)" { print "./" $$1 }' .ci/slow | sort -u)
 
-test-all: ## run the tests of both targets
+test-all: ## run the tests of test, test-lab and test-slow
 	.ci/test all ./...
 
 # Packages whose tests run on one goroutine although .ci/concurrent lists them, or start other programs.
@@ -69,19 +109,8 @@ race-compile:
 e2e: ## run the tests that start real processes
 	.ci/test all ./cli/internal/lab/e2e
 
-test-docker: ## run docker-compose.yml through failures, a partition and a rolling upgrade
-	examples/docker/test.sh $(firstword $(RELEASED))
-
 test-up: build ## type the commands of a first day, on the default ports of a network namespace
 	cli/internal/up/test.sh
-
-test-install: ## type the README in a clone of the last commit; install its clients, and it as a module
-	cli/packaging/clone_test.sh
-	cli/packaging/module_test.sh
-
-# b96e3fc is 0.3, whose package has three separate programs.
-test-package: ## install and run the .deb in a new Debian root with systemd, also over 0.3; needs root
-	cli/packaging/test.sh b96e3fc
 
 ui: build ## test the page at /ui in Debian's chromium: SHOTS=directory for screenshots
 	@command -v chromium >/dev/null || { echo 'chromium is not installed'; exit 1; }
@@ -138,11 +167,6 @@ whole-discovery: ## run whole nodes with --discover through drawn failures: SEED
 		-discovered.first $(or $(SEED),1) -discovered.seeds $(or $(SEEDS),100) \
 		-discovered.only '$(ONLY)' -discovered.without '$(WITHOUT)' $(if $(LOG),-discovered.log)
 
-prices: ## measure the time of a step and the memory of a byte on the worst inputs, and bulk operations on a million rows: RUN=regexp FROM=language
-	go test -run '^$$' -bench Prices -benchtime 1x -timeout 30m ./scripting/internal/language -args \
-		-entries '$(RUN)' -language $(or $(FROM),0)
-	go test -run '^$$' -bench '^BenchmarkBulk$$' -benchtime 1x -timeout 30m ./scripting -args -bulk '$(RUN)'
-
 mutants: ## break production code on purpose, see the tests notice: RUN=regexp IN=package SEEDS=number
 	go run ./cli/internal/lab/mutants -run '$(RUN)' -package '$(IN)' -seeds $(or $(SEEDS),100)
 
@@ -153,25 +177,8 @@ chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, al
 	go run ./cli/internal/lab/chaos -machines -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -disks -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 
-soak: build ## run examples/shop in three containers, under load and an operator's events: FOR=75m DIR=/var/tmp
-	go run ./cli/internal/lab/soak -for $(or $(FOR),75m) -dir $(or $(DIR),/var/tmp)
-
 test-sync: build ## let the device under a node's log fail and hang, with both kinds of sync; needs root
 	persist/wal/devices.sh '$(CURDIR)/tidelock'
-
-churn: ## add, kill, replace, move and remove nodes under 64 clients, and measure: HOLD=3s of calm
-	go run ./cli/internal/lab/churn -hold $(or $(HOLD),3s)
-
-upgrade: ## upgrade a cluster from each released version under 16 clients, and one node back: PARTS=
-	for commit in $(RELEASED); do \
-		.ci/upgrade $$commit $(or $(PARTS),wal:tcp pebble:grpc bbolt:http) || exit; done
-	.ci/upgrade-discovery $(lastword $(RELEASED))
-
-released: build ## open the data, repeat the requests and run the program of the released versions
-	$(RELEASED_DATA)/check.sh .
-	for commit in $(wordlist 2,$(words $(RELEASED)),$(RELEASED)); do \
-		$(RELEASED_DATA)/$$commit/check.sh . && $(RELEASED_DATA)/$$commit/check-program.sh . || exit; done
-	.ci/released-clients
 
 monitoring: ## test the alert rules and the dashboard with Debian's prometheus and promtool
 	@command -v promtool >/dev/null || { echo 'prometheus is not installed'; exit 1; }
@@ -179,16 +186,41 @@ monitoring: ## test the alert rules and the dashboard with Debian's prometheus a
 	promtool test rules examples/monitoring/alerts_test.yml
 	$(GOTEST) -tags monitoring -v -run TestPrometheus ./cli/internal/lab/e2e
 
-lint: ## gofmt, go vet, staticcheck
-	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt: $$unformatted"; exit 1; }
-	go vet -tags $(TAGS) ./...
-	go run $(STATICCHECK) ./...
+##@ Release and measure
 
-vuln: ## look for known vulnerabilities in dependencies; needs access to vuln.go.dev
-	go run $(GOVULNCHECK) ./...
+release: ## build archives, .deb, .rpm, wheel, npm tarball and checksums: TARGETS='linux/amd64 …' DIST=dist
+	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' NFPM=$(NFPM) cli/packaging/release.sh '$(DIST)' $(TARGETS)
 
 api: ## compare the exported API with that of each released version: RELEASED=commits
 	for commit in $(RELEASED); do .ci/api $$commit $(APIDIFF) || exit; done
+
+released: build ## open the data, repeat the requests and run the program of the released versions
+	$(RELEASED_DATA)/check.sh .
+	for commit in $(wordlist 2,$(words $(RELEASED)),$(RELEASED)); do \
+		$(RELEASED_DATA)/$$commit/check.sh . && $(RELEASED_DATA)/$$commit/check-program.sh . || exit; done
+	.ci/released-clients
+
+upgrade: ## upgrade a cluster from each released version under 16 clients, and one node back: PARTS=
+	for commit in $(RELEASED); do \
+		.ci/upgrade $$commit $(or $(PARTS),wal:tcp pebble:grpc bbolt:http) || exit; done
+	.ci/upgrade-discovery $(lastword $(RELEASED))
+
+test-install: ## type the README in a clone of the last commit; install its clients, and it as a module
+	cli/packaging/clone_test.sh
+	cli/packaging/module_test.sh
+
+# b96e3fc is 0.3, whose package has three separate programs.
+test-package: ## install and run the .deb in a new Debian root with systemd, also over 0.3; needs root
+	cli/packaging/test.sh b96e3fc
+
+test-docker: ## run docker-compose.yml through failures, a partition and a rolling upgrade
+	examples/docker/test.sh $(firstword $(RELEASED))
+
+soak: build ## run examples/shop in three containers, under load and an operator's events: FOR=75m DIR=/var/tmp
+	go run ./cli/internal/lab/soak -for $(or $(FOR),75m) -dir $(or $(DIR),/var/tmp)
+
+vuln: ## look for known vulnerabilities in dependencies; needs access to vuln.go.dev
+	go run $(GOVULNCHECK) ./...
 
 compare-release measure: RELEASE = $(lastword $(RELEASED))
 BEFORE = $(if $(wildcard $(RELEASE)/.),$(abspath $(RELEASE)),$(RELEASE))
@@ -200,28 +232,10 @@ compare-release: ## fail if a load is 5 % slower than in RELEASE=commit or direc
 measure: $(if $(WHAT),build) ## run a measurement; without WHAT=name, list them
 	@$(MAKE) --no-print-directory -f cli/internal/lab/measure.mk $(or $(WHAT),help) BEFORE='$(BEFORE)'
 
-cluster: build ## start nodes and a gateway in the background, with their files in ./cluster: NODES=3
-	./tidelock up $(if $(NODES),--nodes $(NODES),$(if $(wildcard cluster/node1 cluster/up.json),,--nodes 3))
+prices: ## measure the time of a step and the memory of a byte on the worst inputs, and bulk operations on a million rows: RUN=regexp FROM=language
+	go test -run '^$$' -bench Prices -benchtime 1x -timeout 30m ./scripting/internal/language -args \
+		-entries '$(RUN)' -language $(or $(FROM),0)
+	go test -run '^$$' -bench '^BenchmarkBulk$$' -benchtime 1x -timeout 30m ./scripting -args -bulk '$(RUN)'
 
-status: ## show the nodes of `make cluster`
-	./tidelock up status
-
-logs: ## print the logs of the nodes of `make cluster`, and what follows
-	./tidelock up logs --follow
-
-stop: ## stop the nodes of `make cluster`; their data stays
-	./tidelock up down
-
-demo: build ## write and read on the running cluster; without one, also kill the leader of a fresh cluster
-	examples/demo.sh
-
-shop: build ## run examples/shop, with its page and its worker; needs npm, tsc, esbuild and pip
-	rm -rf $(DIST)/shop
-	transport/sdk/pack.sh $(DIST)/shop $(VERSION)
-	PATH='$(CURDIR)':"$$PATH" examples/shop/start.sh $(DIST)/shop
-
-clean: ## remove the programs
-	rm -f tidelock $(LINKS)
-
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+churn: ## add, kill, replace, move and remove nodes under 64 clients, and measure: HOLD=3s of calm
+	go run ./cli/internal/lab/churn -hold $(or $(HOLD),3s)
