@@ -11,18 +11,20 @@ fi
 ip link set lo up
 . .ci/checks
 
-# typed: turns a page into a script. It has the commands of sh and console blocks, and saves the
-# blocks that follow the name of a file.
+# typed: turns a page into a script. It has the commands of sh and console blocks. A block that
+# follows the name of a file is saved before the next transcript, which uses the file.
 typed() {
 	awk '
 		/^```/ && kind == "" {
 			kind = substr($0, 4)
-			if (file != "") print "cat >" file " <<\"END\""
+			if (file != "") saves = saves "cat >" file " <<\"END\"\n"
+			if (kind == "console") { printf "%s", saves; saves = "" }
 			next
 		}
-		/^```/ { if (file != "") print "END"; kind = file = ""; next }
+		/^```/ { if (file != "") saves = saves "END\n"; kind = file = ""; next }
 		kind == "" && match($0, /`[a-z]+\.[a-z]+`:$/) { file = substr($0, RSTART + 1, RLENGTH - 3) }
-		kind == "console" && sub(/^\$ /, "") || kind == "sh" || kind != "" && file != ""
+		kind != "" && file != "" { saves = saves $0 "\n"; next }
+		kind == "console" && sub(/^\$ /, "") || kind == "sh"
 	'
 }
 
@@ -39,13 +41,24 @@ cd ~/tidelock
 
 # A reader repeats a request if a node is still starting. TestPagesAreTrue compares the exact output.
 printf '%s\n' silent show-error fail retry-connrefused 'retry = 8' >~/.curlrc
-grep -qx 'make test' README.md || fail "the README does not run the tests"
-typed <README.md | grep -vx 'make test' >"$work/readme"
+grep -q '^make test ' README.md || fail "the README does not run the tests"
+# cluster status exits with 5 while a node is down.
+typed <README.md | sed '/^make test /d; / cluster status$/s/$/ || [ $? = 5 ]/' >"$work/readme"
 timeout 15m bash -emx "$work/readme" &>"$work/output" || fail "$(tail -n 30 "$work/output")"
-for line in 'Nothing was lost.' '{"value":\[\["/home",.*' '{"value":"hello",.*'; do
+for line in 'Nothing was lost.' '{"value":\[\["/home",.*' '3 voters, tolerates 1 failure' 'hello 1'; do
 	grep -qx "$line" "$work/output" || fail "the README does not print $line: $(<"$work/output")"
 done
 pass "the README, from top to bottom"
+
+prints '^tidelock.tidelock$' readlink raft-node raft-client
+pass "make builds one binary and its two links"
+
+tested() { .ci/test quick ./cli/version ./core/quote; }
+tested >/dev/null
+prints 'cli/version.\(cached\).*core/quote.[0-9]' tested
+touch docs/older-versions.md
+prints 'cli/version.[0-9]' tested
+pass "make test repeats the tests whose files have changed, and the tests that start programs"
 
 make() { command make --no-print-directory --silent --assume-old=build "$@" 2>&1; }
 refuses() { prints "$1" eval "! make install ${*:2}"; }

@@ -1,7 +1,6 @@
 # The measurements of `make measure WHAT=name`, which runs this file at the root of the module.
 
 PAGE := $(CURDIR)/docs/reference/performance.md
-README := $(CURDIR)/README.md
 DIR := /var/tmp
 CROWD := go run ./cli/internal/lab/crowd
 COMPARE := go run -C cli/internal/lab/compare .
@@ -22,7 +21,7 @@ tarantool: ## a shop beside Tarantool; needs h2load, tarantool: FLAGS=
 	$(COMPARE) tarantool $(OURS) -docs '$(PAGE)' $(FLAGS)
 
 clients: $(DIR)/node-pg/usr/share/nodejs/pg ## Python and JavaScript beside PostgreSQL; needs postgresql, python3-psycopg2, python3-asyncpg: FLAGS=
-	NODE_PATH='$(<D)' go run ./cli/internal/lab/clients table $(OURS) -docs '$(PAGE)' -readme '$(README)' $(FLAGS)
+	NODE_PATH='$(<D)' go run ./cli/internal/lab/clients table $(OURS) -docs '$(PAGE)' $(FLAGS)
 
 # Debian's node-pg is only unpacked, because installing it would replace a Node from another source.
 $(DIR)/node-pg/usr/share/nodejs/pg:

@@ -12,8 +12,8 @@ import (
 
 var sample = result{
 	contest: contest{crowd{label: "Node"}, []rival{
-		{label: "pg", driver: "pg"}, {label: "joined", driver: pgJoined},
-	}, true},
+		{label: "pg", driver: "pg"}, {label: "joined", driver: "pg-joined"},
+	}},
 	load:   read,
 	ours:   []float64{3300, 2700, 3000},
 	theirs: [][]float64{{1000, 1400}, {12_345}},
@@ -27,29 +27,17 @@ func TestRowsHaveMediansAndTheirRatio(t *testing.T) {
 	}
 }
 
-func TestHeadlineHasRoundedFiguresOfItsContests(t *testing.T) {
-	lone, other := sample, sample
-	lone.label, lone.rivals, lone.ours = "lone", sample.rivals[:1], []float64{959.4}
-	other.isHeadline = false
-	want := "---|\n| read | Node | 3,000 | 1,200 | 12,300 |\n| read | lone | 959 | 1,200 | – |\n\n"
-	if got := headline([]result{sample, other, lone}); !strings.HasSuffix(got, want) {
-		t.Errorf("got %q, want it to end in %q", got, want)
+func TestPageHasTheSection(t *testing.T) {
+	page, err := os.ReadFile("../../../../docs/reference/performance.md")
+	path := filepath.Join(t.TempDir(), "page")
+	if err == nil {
+		err = os.WriteFile(path, page, 0o600)
 	}
-}
-
-func TestPagesHaveTheSection(t *testing.T) {
-	for _, name := range []string{"README.md", "docs/reference/performance.md"} {
-		page, err := os.ReadFile(filepath.Join("../../../..", name))
-		path := filepath.Join(t.TempDir(), "page")
-		if err == nil {
-			err = os.WriteFile(path, page, 0o600)
-		}
-		if err == nil {
-			err = section.Replace(path, "")
-		}
-		if err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
+	if err == nil {
+		err = section.Replace(path, "")
+	}
+	if err != nil {
+		t.Error(err)
 	}
 }
 

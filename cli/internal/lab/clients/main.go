@@ -26,10 +26,10 @@ type options struct {
 	dir     string
 	limit   time.Duration
 
-	docs, readme string
-	postgres     string
-	laps         int
-	lap, warmUp  time.Duration
+	docs        string
+	postgres    string
+	laps        int
+	lap, warmUp time.Duration
 
 	calls int
 }
@@ -74,7 +74,6 @@ func parse(args []string) (o options, err error) {
 	f.StringVar(&o.dir, "dir", "/var/tmp", "a directory on a disk, for the data")
 	f.DurationVar(&o.limit, "limit", time.Hour, "fail after this time")
 	f.StringVar(&o.docs, "docs", "", "table: write the figures into this page")
-	f.StringVar(&o.readme, "readme", "", "table: write the main figures into this page")
 	f.StringVar(&o.postgres, "postgres", "/usr/lib/postgresql/15/bin", "table: PostgreSQL's programs")
 	f.IntVar(&o.laps, "laps", 3, "table: the laps of each side of a row")
 	f.DurationVar(&o.lap, "lap", 3*time.Second, "table: the measured time of a lap")

@@ -2,13 +2,12 @@ package main
 
 import (
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
-// section is in the page of figures, and in the README.
+// section is in the page of figures.
 const section testcluster.Section = "clients"
 
 // tableHead describes what bench.checkDurability checks.
@@ -44,33 +43,9 @@ func (r result) rows() (text string) {
 	return text
 }
 
-// headline returns the table of the README.
-func headline(results []result) string {
-	text := "\n| load | callers | Tidelock | PostgreSQL | PostgreSQL, calls joined by hand |\n" +
-		"|---|---|---|---|---|\n"
-	for _, r := range results {
-		if !r.isHeadline {
-			continue
-		}
-		joined := "–"
-		if i := slices.IndexFunc(r.rivals, func(v rival) bool { return v.driver == pgJoined }); i >= 0 {
-			joined = rounded(r.theirs[i])
-		}
-		text += fmt.Sprintf("| %s | %s | %s | %s | %s |\n", r.load, r.label, rounded(r.ours),
-			rounded(r.theirs[0]), joined)
-	}
-	return text + "\n"
-}
-
 func figure(laps []float64) string {
 	return fmt.Sprintf("%s ±%.0f%%", testcluster.Number("%.0f", median(laps)),
 		50*(slices.Max(laps)-slices.Min(laps))/median(laps))
-}
-
-// rounded returns the median with three significant digits.
-func rounded(laps []float64) string {
-	unit := math.Pow(10, math.Floor(math.Log10(median(laps)))-2)
-	return testcluster.Number("%.0f", math.Round(median(laps)/unit)*unit)
 }
 
 func median(values []float64) float64 {

@@ -25,7 +25,6 @@ const (
 	fillStep = 1000 // accounts in one command
 
 	transfer, read = "transfer", "read" // the loads
-	pgJoined       = "pg-joined"        // a driver of rate.ts
 )
 
 // crowd is a process with concurrent callers.
@@ -37,8 +36,7 @@ type crowd struct {
 // contest compares a crowd that calls Tidelock with ways to call PostgreSQL.
 type contest struct {
 	crowd
-	rivals     []rival // the first is the plain use of a driver
-	isHeadline bool    // the README shows it
+	rivals []rival // the first is the plain use of a driver
 }
 
 // rival is a way to call PostgreSQL: from the same crowd through a driver, or else with pgbench.
@@ -52,19 +50,19 @@ type rival struct {
 var contests = []contest{
 	{crowd{"Node, 64 callers", "node", 64}, []rival{
 		{label: "pg", driver: "pg"},
-		{label: "pg, calls joined by hand", driver: pgJoined},
+		{label: "pg, calls joined by hand", driver: "pg-joined"},
 		{"pgbench, 32 connections", "", pipeline{32, 1, false}, transfer},
 		{"pgbench, 16 pipelines of 16, a commit for each call", "", pipeline{16, 16, true}, transfer},
 		{"pgbench, a pipeline of 64 with one commit", "", pipeline{1, 64, false}, transfer},
 		{"pgbench, 16 connections", "", pipeline{16, 1, false}, read},
 		{"pgbench, 2 pipelines of 64", "", pipeline{2, 64, false}, read},
-	}, true},
-	{crowd{"Node, 1 caller", "node", 1}, []rival{{label: "pg", driver: "pg"}}, true},
+	}},
+	{crowd{"Node, 1 caller", "node", 1}, []rival{{label: "pg", driver: "pg"}}},
 	{crowd{"Python, `asyncio` with 64 tasks", "asyncio", 64},
-		[]rival{{label: "asyncpg", driver: "asyncpg"}}, false},
+		[]rival{{label: "asyncpg", driver: "asyncpg"}}},
 	{crowd{"Python, 16 threads", "threads", 16},
-		[]rival{{label: "psycopg2", driver: "psycopg2"}}, true},
-	{crowd{"Python, 1 caller", "threads", 1}, []rival{{label: "psycopg2", driver: "psycopg2"}}, true},
+		[]rival{{label: "psycopg2", driver: "psycopg2"}}},
+	{crowd{"Python, 1 caller", "threads", 1}, []rival{{label: "psycopg2", driver: "psycopg2"}}},
 }
 
 // under returns the contest without the rivals of other loads.
@@ -121,7 +119,7 @@ func measureTable(ctx context.Context, o options) (err error) {
 			return err
 		}
 	}
-	results, table, err := b.table(ctx)
+	table, err := b.table(ctx)
 	if err != nil {
 		return err
 	}
@@ -130,13 +128,10 @@ func measureTable(ctx context.Context, o options) (err error) {
 		time.Since(begin).Round(time.Second), runtime.NumCPU(), runtime.Version(), drivers, o.laps,
 		o.lap, o.warmUp)
 	fmt.Print(footer)
-	if o.docs != "" {
-		err = section.Replace(o.docs, table+footer)
+	if o.docs == "" {
+		return nil
 	}
-	if o.readme != "" {
-		err = errors.Join(err, section.Replace(o.readme, headline(results)))
-	}
-	return err
+	return section.Replace(o.docs, table+footer)
 }
 
 // drivers returns the versions of PostgreSQL and its drivers, or an error if one is missing.
@@ -161,23 +156,23 @@ func (b *bench) drivers(ctx context.Context) (string, error) {
 }
 
 // table runs all contests, and prints their rows as they are measured.
-func (b *bench) table(ctx context.Context) (results []result, text string, err error) {
+func (b *bench) table(ctx context.Context) (string, error) {
 	if err := b.checkDurability(ctx); err != nil {
-		return nil, "", err
+		return "", err
 	}
-	text = tableHead
+	text := tableHead
 	fmt.Print(text)
 	for _, load := range []string{transfer, read} {
 		for _, c := range contests {
 			r, err := b.run(ctx, c.under(load), load)
 			if err != nil {
-				return nil, "", fmt.Errorf("%s, %s: %w", load, c.label, err)
+				return "", fmt.Errorf("%s, %s: %w", load, c.label, err)
 			}
 			fmt.Print(r.rows())
-			results, text = append(results, r), text+r.rows()
+			text += r.rows()
 		}
 	}
-	return results, text, b.checkDurability(ctx)
+	return text, b.checkDurability(ctx)
 }
 
 // checkDurability returns an error unless each system has three replicas, and waits for two.

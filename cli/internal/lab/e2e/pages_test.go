@@ -27,6 +27,8 @@ var (
 	// some time to catch up or to notice a failure.
 	settling = regexp.MustCompile(`(cluster (status|why|members|upgrade)|--read stale|` +
 		`machine (list|describe .*)|log blame .*|client status .*|^curl .*/(put|get\?.*|metrics .*))$`)
+	// requesting matches a command that is repeated until it succeeds.
+	requesting = regexp.MustCompile(`^(raft-client|tidelock (call|put|get|cluster)) `)
 	// otherHost matches a loopback address that stands for a further host.
 	otherHost = regexp.MustCompile(`\b127\.0\.0\.([2-9])\b`)
 	// followed counts the pages, so that each has another address.
@@ -158,7 +160,7 @@ func repeated(command, output string) string {
 	case strings.TrimSpace(output) == "" || strings.HasSuffix(command, "&"):
 		return command
 	case settling.MatchString(command):
-	case strings.HasPrefix(command, "raft-client "):
+	case requesting.MatchString(command):
 		done = "(($? == 0))"
 	default:
 		return command
