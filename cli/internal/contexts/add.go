@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 // namePattern matches the name of a context.
@@ -28,7 +29,9 @@ func newAdd(env connect.Env) *cli.Command {
 			"saved. Files are saved as absolute paths. A secret from standard input is stored in a\n"+
 			"file that only you can read.\n\n"+
 			"With --force, it changes the given settings of an existing context, and keeps the\n"+
-			"others. An empty value clears a setting, and --tls=false all those of TLS.\n\n"+
+			"others. An empty value clears a setting, and --tls=false all those of TLS. New\n"+
+			"endpoints without any of the old ones clear --cluster. If the context names a machine,\n"+
+			"--force needs --on-machine: the same name, another one, or default.\n\n"+
 			"  raft-client context add prod --endpoints a:8101,b:8102,c:8103 --tls.ca ca.pem --use\n"+
 			"  raft-client context add prod --endpoints a:8101,b:8102,d:8104 --force\n"+
 			"  raft-client context add ci --endpoints a:8101 --token-stdin < token\n"+
@@ -78,6 +81,10 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 		if old, exists := all.ByName[name]; exists && !c.Bool("force") {
 			return exit.Usagef("the context %s exists; use --force to change the given settings, and "+
 				"keep the others", name)
+		} else if exists && old.Machine != "" && old.Machine != core.DefaultMachine &&
+			!c.IsSet(args.OnMachine) {
+			return exit.Usagef("the context %s names the machine %s; add --%s %[2]s to keep that "+
+				"machine, or --%[3]s %s", name, old.Machine, args.OnMachine, core.DefaultMachine)
 		} else if exists {
 			kept = inherit(c, &x, old)
 		}
@@ -95,6 +102,7 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 
 // inherit gives x the settings of old that the command line leaves open, and returns their names.
 // Settings that only work together, such as a user and its password, are kept or replaced together.
+// The name of the cluster goes with its endpoints. The machine is never inherited.
 func inherit(c *cli.Context, x *connect.Context, old connect.Context) (kept []string) {
 	keep := func(name string, to *string, from string, flags ...string) {
 		if from != "" && !slices.ContainsFunc(flags, c.IsSet) {
@@ -102,8 +110,9 @@ func inherit(c *cli.Context, x *connect.Context, old connect.Context) (kept []st
 		}
 	}
 	keep("endpoints", &x.Endpoints, old.Endpoints, "endpoints")
-	keep("cluster", &x.Cluster, old.Cluster, "cluster")
-	keep(args.OnMachine, &x.Machine, old.Machine, args.OnMachine)
+	if old.Endpoints == "" || shareAnAddress(x.Endpoints, old.Endpoints) {
+		keep("cluster", &x.Cluster, old.Cluster, "cluster")
+	}
 	if !c.IsSet("tls") || x.TLS {
 		if old.TLS && !x.TLS {
 			x.TLS, kept = true, append(kept, "tls")
@@ -122,6 +131,16 @@ func inherit(c *cli.Context, x *connect.Context, old connect.Context) (kept []st
 		keep("token-file", &x.TokenFile, old.TokenFile, secrets...)
 	}
 	return kept
+}
+
+// shareAnAddress reports whether two lists of endpoints have an address in common.
+func shareAnAddress(a, b string) bool {
+	addresses := func(list string) []string {
+		endpoints, _ := connect.ParseEndpoints(list) // an invalid list has none
+		return connect.Options{Endpoints: endpoints}.Addresses()
+	}
+	others := addresses(b)
+	return slices.ContainsFunc(addresses(a), func(s string) bool { return slices.Contains(others, s) })
 }
 
 // parse reads and checks the flags.

@@ -41,13 +41,13 @@ func (h host) run(line string, code exit.Code, want string) string {
 	env := connect.Env{Streams: program.Streams{
 		In: strings.NewReader("s3cret\n"), Out: &out, Err: &out, Files: h.files,
 	}}
-	probe := &cli.Command{Name: "probe", Flags: connect.Flags()}
+	probe := &cli.Command{Name: "probe", Flags: connect.MachineFlags()}
 	probe.Action = connect.Action(env, 0, 0, func(_ *cli.Context, o connect.Options) error {
 		fmt.Fprint(&out, o.Endpoints, " tls=", o.TLS != nil)
 		if c := o.Credentials; c != nil {
 			fmt.Fprintf(&out, " %s:%s:%s", c.User, c.Password, c.Token)
 		}
-		out.WriteString(".")
+		fmt.Fprintf(&out, ". machine=%q", o.OnMachine)
 		return nil
 	})
 	root := &cli.Command{Subcommands: []*cli.Command{New(env), probe}}
@@ -144,7 +144,7 @@ func TestAddChecksItsFlags(t *testing.T) {
 
 func TestChangeKeepsTheSettingsThatAreNotGiven(t *testing.T) {
 	h := newHost(t)
-	h.run("context add a --endpoints a:1 --tls.name n --token-stdin --on-machine m --use", 0, "OK")
+	h.run("context add a --endpoints a:1 --tls.name n --token-stdin --use", 0, "OK")
 	for _, c := range []struct{ flags, want string }{
 		{"--endpoints b:1", "[{0 b:1}] tls=true ::s3cret."},
 		{"--user ada --password-stdin", "[{0 b:1}] tls=true ada:s3cret:."},
@@ -153,12 +153,44 @@ func TestChangeKeepsTheSettingsThatAreNotGiven(t *testing.T) {
 		{"--tls=false", "[{0 c:1}] tls=false ::s3cret."},
 		{"--token-file=", "[{0 c:1}] tls=false."},
 	} {
-		h.run("context add a --force "+c.flags, 0, "on-machine")
+		h.run("context add a --force "+c.flags, 0, "kept from before")
 		h.run("probe", 0, c.want)
 	}
 	h.run("context add a --force --user ada --password-stdin", 0, "OK")
 	h.run("context add a --force --user bob", 0, "OK")
 	h.run("probe", exit.Usage, "--user needs")
+}
+
+func TestChangeOfAContextWithAMachineMustNameTheMachine(t *testing.T) {
+	h := newHost(t)
+	for machine, want := range map[string]string{"shop": "shop", "blog": "blog", "default": ""} {
+		h.run("context add job --endpoints a:1 --tls --token-stdin --on-machine shop --force", 0, "OK")
+		for _, flags := range []string{"", "--endpoints b:1", "--token-stdin"} {
+			h.run("context add job --force "+flags, exit.Usage,
+				"add --on-machine shop to keep that machine, or --on-machine default")
+		}
+		h.run("context add job --endpoints b:1 --force --use --on-machine "+machine, 0, "OK")
+		h.run("probe", 0, fmt.Sprintf("[{0 b:1}] tls=true ::s3cret. machine=%q", want))
+	}
+	h.run("context add job --force --on-machine shop", 0, "OK")
+	t.Setenv("RAFT_ON_MACHINE", "blog") // it is not saved, so it does not decide
+	h.run("context add job --force", exit.Usage, "--on-machine shop")
+	h.run("context add job --force --on-machine default", 0, "OK")
+	h.run("context add job --force", 0, "OK")
+}
+
+func TestNameOfTheClusterGoesWithItsEndpoints(t *testing.T) {
+	h := newHost(t)
+	for flags, want := range map[string]string{
+		"--token-stdin": "old", "--endpoints 2=b:1,c:1": "old", "--endpoints c:1": "",
+		"--endpoints c:1 --cluster new": "new",
+	} {
+		h.run("context add a --endpoints a:1,b:1 --cluster old --force", 0, "OK")
+		h.run("context add a --force "+flags, 0, "OK")
+		if all, err := connect.ReadContexts(h.files.Contexts); all.ByName["a"].Cluster != want {
+			t.Errorf("%s: got %v, %v, want the cluster %q", flags, all, err, want)
+		}
+	}
 }
 
 func TestConcurrentChangesAreAllKept(t *testing.T) {
