@@ -17,7 +17,7 @@ import (
 )
 
 // Encoded values that show what a type accepts.
-const zero, yes = "\x00", "\xc3"
+const zero, yes, emptyText = "\x00", "\xc3", "\xa0"
 
 // convert returns the argument for a field. The text of a cell is read as JSON if --type says so,
 // or if the type of the parameter allows no such text. An expiry time becomes milliseconds.

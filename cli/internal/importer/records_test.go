@@ -26,6 +26,9 @@ func lines(pairs ...string) (text string) {
 	return text
 }
 
+// metre is a value that the command reading has stored.
+const metre = `{"unit":"m","value":1}`
+
 func TestRecordsGoBackThroughTheCommandThatStoredThem(t *testing.T) {
 	t.Parallel()
 	c := start(t, "testdata/records.lua")
@@ -40,15 +43,21 @@ func TestRecordsGoBackThroughTheCommandThatStoredThem(t *testing.T) {
 		{"counted --rename count=n", lines(`"a"`, `{"count":3}`), ""},
 		{"save", lines("1", `{"a":1}`, "2", `{"doc":1}`), "add --rename value=doc"},
 		{"save", lines("1", `{"a":1,"doc":2}`), "the whole table is passed as doc"},
-		{"save", lines("1", `{"doc":1}`, "2", `{"a":1}`), "value does not consist of"},
-		{"save", lines("1", `{"doc":1}`, "2", "9"), "value does not consist of"},
+		{"save", lines("1", `{"doc":1}`, "2", `{"a":1}`, "3", `{"a":2}`), "value does not consist of"},
+		{"save", lines("1", `{"doc":1}`, "2", "9", "3", "8"), "value does not consist of"},
+		{"save", lines("1", `{"a":1,"doc":2}`, "2", `{"doc":1}`, "3", `{"a":2,"doc":3}`), "as doc"},
+		{"signed", lines("1", `{"author":"a"}`, "2", `{"a":1}`, "3", `{"a":1,"author":"b"}`), "as doc"},
+		{"required", lines("1", `{"author":"ann","doc":"x","title":"Tides"}`), ""},
+		{"named", lines("1", `{"age":2}`), "name is missing"},
+		{"person", lines("1", `{"age":1}`, "2", `{"age":2}`, "3", `{"age":3,"name":"Cy"}`), ""},
 		{"signed", lines("1", `{"author":"ann","title":"Tides"}`), "passed as doc"},
 		{"signed", lines("1", "[]", "2", `["tea"]`), ""},
 		{"signed", lines("1", "[]", "2", "{}"), ""},
 		{"signed --rename value=doc", lines("1", `{"author":"ann"}`), ""},
 		{"person --rename value.age=age", lines("1", `{"age":2}`), ""},
 		{"required", lines("1", `{"author":"ann"}`), ""},
-		{"reading", lines(`"a"`, `{"value":2}`, `"b"`, `{"unit":"m","value":1}`), ""},
+		{"reading", lines("1", `{"value":2}`, "2", metre, "3", metre), ""},
+		{"reading", lines("1", metre, "2", `{"value":2}`, "3", `{"value":3}`), ""},
 		{"save --rename value=doc", lines("1", `{"doc":1}`), ""},
 		{"load", lines("1", `{"expires":5,"key":null,"value":{}}`, "2", "false"), ""},
 	} {
@@ -72,6 +81,10 @@ func TestRecordsThatAreAmbiguousOrDoNotFitAreRefused(t *testing.T) {
 			"--rename value.author=author"},
 		{"save", lines("1", `{"doc":1}`, "2", "[]"), "line 2: the file fits save(id, doc) in two ways"},
 		{"save", lines("1", "{}", "2", `{"doc":1}`), "line 1: the file fits save(id, doc) in two ways"},
+		{"save", lines("1", `{"doc":1}`, "2", `{"a":1}`), "line 2: the file fits save(id, doc) in two"},
+		{"person", lines("1", `{"age":1,"name":"a","vip":true}`), "add --ignore value.vip or --rename"},
+		{"person", lines("1", `{"name":"a","years":1}`), "value.years in this row has no parameter"},
+		{"reading", lines("1", `{"value":2}`, "2", `{"value":3}`, "3", metre), "line 3: the file fits"},
 		{"person --ignore value.x", lines("1", `{"age":9,"at":5,"x":1}`), `field \"value.at\"`},
 		{"counted --rename count=n", lines("1", `{"count":9}`, "2", "9"), "line 2: value has no named"},
 		{"person --rename age=age", lines("1", `{"age":1,"key":2}`), `field \"value.key\"`},
@@ -112,15 +125,17 @@ func TestWrongTypeThatIsNotCheckedGetsAWarning(t *testing.T) {
 	c.exports("rows", lines("2", `{"zip":"b"}`))
 }
 
-func TestLongPipeIsReadWholeAfterASurveyOfItsBeginning(t *testing.T) {
+func TestLongPipeIsReadWholeAfterItsSurvey(t *testing.T) {
 	t.Parallel()
 	c := start(t, "testdata/records.lua")
 	c.input = lines("0", `{"a":1,"doc":2}`)
 	for i := range 2000 {
 		c.input += lines(fmt.Sprint(i+1), `"`+strings.Repeat("x", 100)+`"`)
 	}
-	c.imports("passed as doc", "save")
-	c.exports("rows", c.input)
+	for command, warning := range map[string]string{"save": "passed as doc", "load": ""} {
+		c.imports(warning, command)
+		c.exports("rows", c.input)
+	}
 }
 
 func TestNumberIsNeverTextWithoutAWarning(t *testing.T) {

@@ -70,7 +70,7 @@ func plainCalls(calls []object) (plainer []object) {
 }
 
 // TestReleasedVersionsLoadGeneratedFilesAlike: what 0.5 has loaded gives the same calls, unless
-// 0.6 passes its fields. What only 0.6 has loaded gives the calls of 0.6.
+// 0.6 takes its values for fields. What only 0.6 has loaded gives the calls of 0.6.
 func TestReleasedVersionsLoadGeneratedFilesAlike(t *testing.T) {
 	t.Parallel()
 	eachSample(t, func(g *generated, s sample) string {
@@ -79,6 +79,14 @@ func TestReleasedVersionsLoadGeneratedFilesAlike(t *testing.T) {
 		passesFields := func() bool { // 0.6 decides by the first row
 			for first := range s.rows {
 				if g.loadReleased("TIDELOCK_06", s, first).made(s.fieldCalls()) {
+					return true
+				}
+			}
+			return false
+		}
+		refusesAnOrder := func() bool {
+			for first := range s.rows {
+				if !g.loadReleased("TIDELOCK_06", s, first).isLoaded {
 					return true
 				}
 			}
@@ -105,6 +113,8 @@ func TestReleasedVersionsLoadGeneratedFilesAlike(t *testing.T) {
 			return "by fields as in 0.6 with another first row; 0.5 passes the whole value"
 		case got.isAmbiguous() && passesFields():
 			return "ambiguous; 0.5 and 0.6 differ"
+		case got.isAmbiguous() && refusesAnOrder():
+			return "ambiguous; 0.6 refuses it with some first row"
 		}
 		t.Errorf("%vgot %+v\n0.5: %+v\n0.6: %+v", s, got, old, last)
 		return "wrong"

@@ -257,16 +257,23 @@ func TestGeneratedFilesLoseNoValue(t *testing.T) {
 	counts := eachSample(t, func(g *generated, s sample) string {
 		got := g.load(s, 0)
 		for first := 1; first < len(s.rows); first++ {
-			if o := g.load(s, first); o.isLoaded != got.isLoaded || !reflect.DeepEqual(o.calls, got.calls) {
+			o := g.load(s, first)
+			isSame := o.isLoaded == got.isLoaded && reflect.DeepEqual(o.calls, got.calls)
+			if !isSame && !o.isAmbiguous() && !got.isAmbiguous() { // the first row settles a tie
 				t.Errorf("%vgot %+v, and from row %d on %+v", s, got, first+1, o)
 			}
 		}
 		switch {
 		case got.isAmbiguous():
 			flags := advisedFlag.FindAllStringSubmatch(got.text, -1)
-			if len(flags) != 2 || !g.load(s, 0, "--rename", flags[0][1]).made(s.wholeCalls()) ||
-				!g.load(s, 0, "--rename", flags[1][1]).made(s.fieldCalls()) {
-				t.Errorf("%vthe advice does not work: %s", s, got.text)
+			if len(flags) == 0 || !g.load(s, 0, "--rename", flags[0][1]).made(s.wholeCalls()) {
+				t.Errorf("%vthe advice for whole values does not work: %s", s, got.text)
+			}
+			if len(flags) < 2 || strings.HasSuffix(flags[1][1], "=PARAMETER") {
+				return "ambiguous, and a row does not fit by its fields"
+			}
+			if !g.load(s, 0, "--rename", flags[1][1]).made(s.fieldCalls()) {
+				t.Errorf("%vthe advice for fields does not work: %s", s, got.text)
 			}
 			return "ambiguous, and both flags work"
 		case !got.isLoaded:
@@ -283,7 +290,7 @@ func TestGeneratedFilesLoseNoValue(t *testing.T) {
 	})
 	for _, kind := range []string{
 		"ambiguous, and both flags work", "refused", "loaded by columns", "loaded whole",
-		"loaded by fields",
+		"loaded by fields", "ambiguous, and a row does not fit by its fields",
 	} {
 		if counts[kind] == 0 {
 			t.Errorf("no file was %s", kind)

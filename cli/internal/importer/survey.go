@@ -26,18 +26,20 @@ type sighting struct {
 	field, target string // a field within its value; the parameter for the whole value
 }
 
-// evidence is what the values of a file say about the passing of a command. Only the lines and
-// names in messages depend on the order of the rows. The target of a row is the parameter that
-// would get its whole value.
+// evidence is what the values of a file say about the passing of a command. The passing does not
+// depend on the order of the rows. The target of a row is the parameter that would get its whole
+// value.
 type evidence struct {
 	whole, byFields trial
 	claimed         int // see command.claimed
+	tally           tally
 
 	record      sighting // a value has a field
 	misfit      sighting // the type of the target does not allow the value
 	namesTarget sighting // a field has the name of the target
 	lacksTarget sighting // a record has no such field
 	namesOther  sighting // a field has the name of another free parameter
+	unknown     sighting // a field has the name of no parameter
 
 	// The fields within values that --rename names, and that --ignore or --type name, in lower case.
 	// A flag that also names a column may be meant for that alone, so flagged has such columns.
@@ -45,7 +47,7 @@ type evidence struct {
 }
 
 // survey sets the passing of each command. It tries both on every row, so that no row decides for
-// the others. It stops reading once further rows cannot change the result.
+// the others. It reads no row if the commands take any value.
 func (b *binder) survey(ctx context.Context, rows *rowfile.Reader) error {
 	commands := slices.DeleteFunc(
 		append([]*command{b.usual, b.expiring}, sortedValues(b.byMap)...),
@@ -54,10 +56,9 @@ func (b *binder) survey(ctx context.Context, rows *rowfile.Reader) error {
 	for _, c := range commands {
 		all[c] = newEvidence(*c)
 	}
-	isOpen := func(c *command) bool { return b.columns.changesFields() || !all[c].isSettled() }
 	trying := *b // its warnings and counts are discarded
 	trying.warned = map[string]bool{}
-	for slices.ContainsFunc(commands, isOpen) {
+	for len(commands) > 0 {
 		row, err := rows.Next()
 		if err == io.EOF || err == nil && lacksValues(rows) {
 			break
@@ -118,6 +119,14 @@ func (c *command) isUntyped(parameter string) bool {
 	return at >= 0 && c.types[at].Accepts([]byte(zero))
 }
 
+// takesScalar reports whether a parameter takes a string, a number or a boolean.
+func (c *command) takesScalar(parameter string) bool {
+	at := slices.Index(c.Parameters, parameter)
+	return at >= 0 && slices.ContainsFunc([]string{emptyText, zero, yes}, func(encoded string) bool {
+		return c.types[at].Accepts([]byte(encoded))
+	})
+}
+
 func newEvidence(c command) *evidence {
 	e := &evidence{
 		whole: trial{command: c}, byFields: trial{command: c},
@@ -125,11 +134,6 @@ func newEvidence(c command) *evidence {
 	}
 	e.byFields.passing = byFields
 	return e
-}
-
-// isSettled reports whether the values can only be passed whole, and what to warn of is known.
-func (e *evidence) isSettled() bool {
-	return e.byFields.err != nil && e.whole.err == nil && e.named().line > 0
 }
 
 // named returns a row with a field that has the name of a free parameter.
@@ -169,31 +173,44 @@ func (e *evidence) addValue(b *binder, at, line int) {
 	}
 	record, isRecord := b.fieldsOf(encoded)
 	if !isRecord {
+		e.tally.whole.add(here)
 		return
 	}
+	s := shape{sighting: here, hasOthers: len(free) > 1}
 	if target >= 0 && !c.types[target].Accepts(jsonvalue.Plain(encoded)) {
-		e.misfit = cmp.Or(e.misfit, here)
+		e.misfit, s.isMisfit = cmp.Or(e.misfit, here), true
 	}
 	e.claimed = max(e.claimed, c.claimedBy(b.fields, record))
-	hasTarget := false
 	for _, f := range record {
-		one := sighting{line, f.column[len(innerPrefix):], here.target}
-		e.record = cmp.Or(e.record, one)
-		if f.isRenamed {
-			e.renamed[strings.ToLower(one.field)] = true
-		} else if f.isIgnored || f.as != "" {
-			e.adjusted[strings.ToLower(one.field)] = true
-		}
-		switch {
-		case f.isIgnored, !slices.Contains(free, f.Name):
-		case f.Name == here.target:
-			e.namesTarget, hasTarget = cmp.Or(e.namesTarget, one), true
-		default:
-			e.namesOther = cmp.Or(e.namesOther, one)
-		}
+		s.hasStray = s.hasStray || b.isStray(c, f)
+		e.addField(&s, f, free)
 	}
-	if !hasTarget {
+	if !s.namesTarget {
 		e.lacksTarget = cmp.Or(e.lacksTarget, here)
+	}
+	if len(record) > 0 && target >= 0 {
+		e.tally.add(c, s)
+	}
+}
+
+// addField takes note of a field of a record, also in the shape of that record.
+func (e *evidence) addField(s *shape, f field, free []string) {
+	one := sighting{s.line, f.column[len(innerPrefix):], s.target}
+	e.record = cmp.Or(e.record, one)
+	if f.isRenamed {
+		e.renamed[strings.ToLower(one.field)] = true
+	} else if f.isIgnored || f.as != "" {
+		e.adjusted[strings.ToLower(one.field)] = true
+	}
+	switch {
+	case f.isIgnored:
+	case !slices.Contains(e.whole.Parameters, f.Name):
+		e.unknown = cmp.Or(e.unknown, one)
+	case !slices.Contains(free, f.Name):
+	case f.Name == s.target:
+		e.namesTarget, s.namesTarget, s.field = cmp.Or(e.namesTarget, one), true, one.field
+	default:
+		e.namesOther, s.namesOther, s.field = cmp.Or(e.namesOther, one), true, one.field
 	}
 }
 
@@ -207,36 +224,51 @@ func (e *evidence) hasOwn(c *columns, fields map[string]bool) bool {
 	return false
 }
 
-// decide returns the passing that fits all rows. If both do, the names of the fields choose. It
-// refuses a file for which passing fields would leave the target empty without a sign that this is
-// meant: save(id, doc, author) would store nothing for {"author": "ann"}.
+// decide returns the passing that the flags ask for, or else the passing that fits all rows. It
+// refuses a file if most rows suggest the other passing: one row with a further field must not make
+// add(id, name, age) get every whole value as name.
 func (e *evidence) decide(b *binder) (passing, error) {
-	c, named := &e.whole.command, e.named()
-	isCalledValue := named.target == rowfile.Value
 	switch {
-	case e.hasOwn(&b.columns, e.renamed), named.line > 0 && e.hasOwn(&b.columns, e.adjusted):
+	case e.hasOwn(&b.columns, e.renamed), e.named().line > 0 && e.hasOwn(&b.columns, e.adjusted):
 		return byFields, nil
 	case e.whole.err != nil && e.byFields.err != nil:
 		return e.nearer(), nil
+	}
+	p, err := e.fitting(b)
+	switch {
+	case err != nil:
+	case e.tally.contradicts(p):
+		err = e.errContradicted(b, p)
+	case p == whole:
+		e.warnOfWhole(b)
+	}
+	return p, err
+}
+
+// fitting returns the passing that fits all rows. If both do, the names of the fields choose. It
+// refuses a file for which passing fields would leave the target empty without a sign that this is
+// meant: save(id, doc, author) would store nothing for {"author": "ann"}.
+func (e *evidence) fitting(b *binder) (passing, error) {
+	c, named := &e.whole.command, e.named()
+	switch {
 	case e.whole.err != nil:
 		return byFields, nil
-	case e.byFields.err != nil,
-		e.namesTarget.line == 0 && c.requires(e.lacksTarget.target):
-	case e.misfit.line > 0:
+	case e.byFields.err != nil:
+		return whole, nil
+	case e.namesTarget.line == 0 && c.requires(e.lacksTarget.target) &&
+		!c.takesScalar(e.misfit.target):
+		return whole, nil
+	case e.misfit.line > 0, e.namesTarget.line > 0 && e.namesOther.line > 0:
 		return byFields, nil
-	case named.line == 0:
-	case e.namesTarget.line > 0 && e.namesOther.line > 0:
-		return byFields, nil
-	case isCalledValue:
+	case named.line == 0, named.target == rowfile.Value:
+		return whole, nil
 	case e.lacksTarget.line > 0:
-		return whole, e.errAmbiguous(b)
-	default:
-		b.warn(c.Signature(), "line %d: the field value.%s is passed to %s. To pass the whole table "+
-			"instead, add %s", named.line, named.field, c.Signature(), b.flagForWhole(named.target))
-		return byFields, nil
+		return whole, e.errTwoWays(b, e.lacksTarget.line, named,
+			"this value has no field for "+e.lacksTarget.target, "add "+flagForFields(named.field))
 	}
-	e.warnOfWhole(b)
-	return whole, nil
+	b.warn(c.Signature(), "line %d: the field value.%s is passed to %s. To pass the whole table "+
+		"instead, add %s", named.line, named.field, c.Signature(), b.flagForWhole(named.target))
+	return byFields, nil
 }
 
 // nearer returns the passing whose error to report if both have one: that which fits more rows.
@@ -257,14 +289,18 @@ func (b *binder) flagForWhole(target string) string {
 	return "--rename " + quote.Shell(rowfile.Value+"="+target)
 }
 
-func (e *evidence) errAmbiguous(b *binder) error {
-	named := e.named()
-	return &rowfile.LineError{Line: e.lacksTarget.line, Err: fmt.Errorf(
-		"the file fits %s in two ways: value.%.64s in line %d has the name of a parameter, but this "+
-			"value has no field for %s. To pass each value whole, add %s; to pass its fields, add "+
-			"--rename %s",
-		e.whole.Signature(), named.field, named.line, e.lacksTarget.target,
-		b.flagForWhole(e.lacksTarget.target), quote.Shell(innerPrefix+named.field+"="+named.field))}
+// flagForFields returns a flag that passes values by their fields, of which it names one.
+func flagForFields(field string) string {
+	return "--rename " + quote.Shell(innerPrefix+field+"="+field)
+}
+
+// errTwoWays returns the error for an ambiguous file. named suggests passing fields, but says what
+// suggests passing whole values, and forFields tells the user how to pass fields.
+func (e *evidence) errTwoWays(b *binder, line int, named sighting, but, forFields string) error {
+	return &rowfile.LineError{Line: line, Err: fmt.Errorf(
+		"the file fits %s in two ways: value.%.64s in line %d has the name of a parameter, but %s. To "+
+			"pass each value whole, add %s; to pass its fields, %s",
+		e.whole.Signature(), named.field, named.line, but, b.flagForWhole(named.target), forFields)}
 }
 
 // warnOfWhole warns of records that are passed whole, unless the command shows that it takes them.

@@ -19,6 +19,9 @@ return {
     ---@param doc table
     required = function(id, doc, author) rows:set(id, doc) end,
 
+    ---@param name string
+    named = function(id, name, age) rows:set(id, { name = name, age = age }) end,
+
     ---@param id integer
     ---@param zip string
     typed = function(id, zip) rows:set(id, { zip = zip }) end,
