@@ -88,6 +88,7 @@ func TestPushAndRollbackNeedTheServicesOnAllMembers(t *testing.T) {
 }
 
 func TestPushWaitsForConversions(t *testing.T) {
+	t.Setenv("RAFT_TIMEOUT", "10ms") // it limits only the requests
 	left := func(conversions ...any) any { return map[string]any{"conversions": conversions} }
 	going := map[string]any{"collection": "a", "done": 3, "rows": 7}
 	stopped := map[string]any{"collection": "a", "key": 4, "failure": "bad"}

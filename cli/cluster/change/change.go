@@ -89,11 +89,7 @@ func (v *verb) command(env connect.Env) *cli.Command {
 			if err != nil {
 				return err
 			}
-			limit := common.WaitLimit(c)
-			if c.Bool("wait") && c.IsSet("timeout") { // the node may never start
-				limit = common.Timeout
-			}
-			waiting, cancel := connect.Within(c.Context, limit)
+			waiting, cancel := connect.Within(c.Context, common.WaitLimit(c))
 			defer cancel()
 			o := Options{common, core.Change{Steps: steps, Force: c.Bool("force"), Plan: c.Bool("plan")}}
 			out, err := run(c.Context, waiting, o)

@@ -34,6 +34,8 @@ func awaitMember(ctx context.Context, o connect.Options, id core.NodeID, index c
 		case ctx.Err() != nil:
 		case !errors.Is(err, client.ErrUnavailable) || time.Since(answered) > o.Timeout:
 			return fmt.Errorf("wait for node %d: %w", id, err)
+		default: // the nodes may be slow, so the next look gets the time of any request
+			w.options.Timeout = max(w.options.Timeout, o.Timeout)
 		}
 		select {
 		case <-ctx.Done():

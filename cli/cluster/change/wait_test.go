@@ -8,8 +8,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/urfave/cli/v2"
+
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -69,4 +72,46 @@ func TestWaitThroughAFollowerEndsAtItsLimit(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// slow is a client of a cluster that needs some time for each status.
+type slow struct {
+	catchingUp
+	delay, timeout time.Duration
+}
+
+func (s slow) Status(ctx context.Context, endpoint string) (core.NodeStatus, error) {
+	<-time.After(min(s.delay, s.timeout))
+	if s.delay > s.timeout {
+		return core.NodeStatus{}, client.ErrUnavailable
+	}
+	return s.catchingUp.Status(ctx, endpoint)
+}
+
+func TestTimeoutOfTheEnvironmentDoesNotEndTheWait(t *testing.T) {
+	for _, test := range []struct {
+		variable, flags string
+		delay           time.Duration
+		want            exit.Code
+	}{
+		{"", "", 0, exit.OK},
+		{"2s", "", 0, exit.OK},
+		{"2s", "", 1500 * time.Millisecond, exit.OK},
+		{"2s", "--timeout 1m", 0, exit.OK},
+		{"1m", "--timeout 2s", 0, exit.Unavailable},
+	} {
+		t.Setenv("RAFT_TIMEOUT", test.variable)
+		synctest.Test(t, func(t *testing.T) {
+			c := catchingUp{clusterForTest(nil), time.Now(), "leader"}
+			got := c.Run(t, func(env connect.Env) *cli.Command {
+				env.Connect = func(config client.Config) (connect.Client, error) {
+					return slow{c, test.delay, config.Timeout}, nil
+				}
+				return commands(env)
+			}, "", strings.Fields("cluster add 4 k:9004 --wait --endpoints h:1 "+test.flags)...)
+			if got.Code != test.want {
+				t.Errorf("%+v: got %+v", test, got)
+			}
+		})
+	}
 }

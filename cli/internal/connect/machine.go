@@ -172,23 +172,6 @@ func (o Options) Administer(
 	return o.Print(result, err)
 }
 
-// WaitLimit returns the limit of a wait that has none of its own: --timeout if that is on the
-// command line, else zero. RAFT_TIMEOUT is meant for all commands, so it only limits requests.
-func (o Options) WaitLimit(c *cli.Context) time.Duration {
-	if program.Said(c, "timeout") {
-		return o.Timeout
-	}
-	return 0
-}
-
-// Within is context.WithTimeout, but a limit of zero is none.
-func Within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
-	if limit == 0 {
-		return context.WithCancel(ctx)
-	}
-	return context.WithTimeout(ctx, limit)
-}
-
 // WithDirectory calls do with a client of the cluster. The directory is not asked at a Target.
 func (o Options) WithDirectory(do func(*client.Client) error) error {
 	opened, err := o.OfCluster().OpenClient()

@@ -3,6 +3,7 @@
 package eval
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,10 +66,7 @@ func New(env connect.Env) *cli.Command {
 			if err != nil {
 				return err
 			}
-			patience := max(Patience, o.Timeout)
-			if program.Said(c, "timeout") {
-				patience = o.Timeout
-			}
+			patience := cmp.Or(o.WaitLimit(c), max(Patience, o.Timeout))
 			if _, err := encode(source); err != nil { // before a long replay
 				return o.Report(err, 0)
 			}
