@@ -99,6 +99,16 @@ func TestRecordsThatAreAmbiguousOrDoNotFitAreRefused(t *testing.T) {
 	c.exports("rows", "")
 }
 
+func TestFirstRowSettlesATie(t *testing.T) {
+	t.Parallel()
+	c := start(t, "testdata/records.lua")
+	c.input = lines("1", "[]", "2", metre)
+	c.imports("passed as value", "reading")
+	c.exports("rows", lines("1", `{"value":[]}`, "2", `{"value":`+metre+"}"))
+	c.input = lines("1", metre, "2", "[]")
+	c.fails(exit.Failed, "in two ways", "import", "-", "--command=reading")
+}
+
 func TestNullIsAMissingField(t *testing.T) {
 	t.Parallel()
 	c := start(t, "testdata/records.lua")

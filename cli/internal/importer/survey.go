@@ -188,7 +188,7 @@ func (e *evidence) addValue(b *binder, at, line int) {
 	if !s.namesTarget {
 		e.lacksTarget = cmp.Or(e.lacksTarget, here)
 	}
-	if len(record) > 0 && target >= 0 {
+	if target >= 0 && (len(record) > 0 || here.target == rowfile.Value) {
 		e.tally.add(c, s)
 	}
 }

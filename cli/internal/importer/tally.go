@@ -34,7 +34,7 @@ func (v *votes) add(at sighting) { v.rows, v.first = v.rows+1, cmp.Or(v.first, a
 // refuses files, and never chooses a passing.
 type tally struct{ whole, byFields votes }
 
-// add counts a record that has fields.
+// add counts a record. An empty record says nothing, unless its target is called value.
 func (t *tally) add(c *command, s shape) {
 	isNamed := s.namesTarget || s.namesOther
 	if s.target == rowfile.Value { // such a parameter usually takes the whole value

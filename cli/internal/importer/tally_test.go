@@ -41,6 +41,7 @@ func TestOneRowDoesNotChangeHowTheOthersAreRead(t *testing.T) {
 		{"score", `{"score":9}`, `{"bonus":1,"score":9}`, "--ignore value.bonus"},
 		{"score", `{"score":9}`, "9", "--rename value=score"},
 		{"reading", metre, `{"at":5,"unit":"m","value":1}`, "--ignore value.at"},
+		{"reading", metre, "[]", "--rename value=value"},
 		{"required", `{"author":"ann"}`, `{"author":"bo","doc":{"a":1}}`, "--rename value=doc"},
 	} {
 		for _, at := range []int{0, 1, 2, 3000} {
