@@ -72,7 +72,7 @@ func TestCallsTakeArgumentsInOrderAndByName(t *testing.T) {
 		{"GET", "/v1/queries/find?id=b&@at-least=x", ``, 400, `option at-least must be`},
 		{"POST", "/v1/commands/@push", `[]`, 400, `a reserved call`},
 		{"POST", "/v1/commands/none", `[]`, 404, `unknown_command`},
-		{"GET", "/v1/commands/order", ``, 405, `GET is not allowed here, but POST`},
+		{"GET", "/v1/commands/order", ``, 405, `this route does not accept GET; use POST`},
 		{"GET", "/v1/cluster/members", ``, 200, `{"node":1,"leader":1,"term":1,"members":null}`},
 		{"GET", "/nowhere", ``, 404, `no_route`},
 		{"GET", "/get?key=x", ``, 404, `/get requires the machine kv, but shop runs`},

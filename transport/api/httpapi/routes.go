@@ -123,6 +123,6 @@ func (x *exchange) notFound(mux *http.ServeMux) error {
 			x.request.URL.Path, pathOn(name, "/openapi.json"))
 	}
 	x.w.Header().Set("Allow", strings.Join(allowed, ", "))
-	return problem(http.StatusMethodNotAllowed, "method", "%s is not allowed here, but %s",
-		x.request.Method, strings.Join(allowed, " and "))
+	return problem(http.StatusMethodNotAllowed, "method", "this route does not accept %s; use %s",
+		x.request.Method, strings.Join(allowed, " or "))
 }
