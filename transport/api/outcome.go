@@ -141,7 +141,7 @@ func BodyAs(name string, err error) Body {
 	var elsewhere *core.NotLeaderError
 	switch {
 	case errors.As(err, &failure):
-		b.Message = failure.Message
+		b.Message = messageOf(failure)
 	case errors.Is(err, core.ErrUnknownOutcome):
 		b.Outcome = "unknown"
 	case b.Error == "not_leader" && errors.As(err, &elsewhere) && elsewhere.Leader != 0:
