@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/configfile"
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -31,7 +31,8 @@ func (o Options) configCommand(program string) *cli.Command {
 		}, {
 			Name: "check", ArgsUsage: "[FILE]", Usage: "check a configuration without starting a node",
 			Description: "Runs all checks that a node runs before it uses its data directory. Without\n" +
-				"--id, the command checks the file for each node of its section [nodes].",
+				"--id, it checks the file for each node of its section [nodes], or else of peer-apis.\n" +
+				"If the file names no nodes, it is checked for node 1.",
 			Flags: Flags(), Action: o.configured(o.check),
 		}},
 	}
@@ -58,16 +59,50 @@ func (o Options) configured(run func(*settings) error) cli.ActionFunc {
 	}
 }
 
-// hasOnlySections reports whether the file has only [routes] and named sections, such as those of
-// webhooks. These are the same for all nodes.
-func (s *settings) hasOnlySections() bool {
-	isOther := func(s configfile.Setting) bool { return !strings.HasPrefix(s.Name, "routes.") }
-	return len(s.file.Named)+len(s.file.Settings) > 0 && !slices.ContainsFunc(s.file.Settings, isOther)
+// nodesToCheck returns the node that --id names, or else the nodes that share the file.
+func (s *settings) nodesToCheck() (ids []core.NodeID, err error) {
+	if s.id() == 0 {
+		for _, n := range s.file.Nodes {
+			ids = append(ids, n.ID)
+		}
+	}
+	switch {
+	case len(ids) > 0:
+		return ids, nil
+	case s.origins["id"].location != "" || s.file.Path == "":
+		return []core.NodeID{s.id()}, nil
+	case s.String("peers") != "":
+		return nil, exit.Usagef("--id is missing: --peers lists the other nodes of one node; a file " +
+			"that all nodes share lists them in its section [nodes]")
+	}
+	members, err := s.idsIn("join")
+	if err != nil {
+		return nil, err
+	}
+	if ids, err = s.idsIn("peer-apis"); err != nil {
+		return nil, err
+	}
+	ids = slices.DeleteFunc(ids, func(id core.NodeID) bool { return slices.Contains(members, id) })
+	if len(ids) == 0 { // the file fits any new node
+		ids = append(ids, slices.Max(append(members, 0))+1)
+	}
+	return ids, nil
+}
+
+// idsIn returns the ids in a flag that lists nodes.
+func (s *settings) idsIn(flag string) (ids []core.NodeID, _ error) {
+	for _, part := range split(args.List(s.String(flag))) {
+		id, _, err := parsePeer(flag, part)
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, id)
+	}
+	return ids, nil
 }
 
 // check checks the configuration of the node that --id names, or else of all nodes of the file.
 func (o Options) check(s *settings) error {
-	ids := []core.NodeID{s.id()}
 	if s.id() == 0 && s.discovers() {
 		if err := o.checkNode(s, true); err != nil {
 			return err
@@ -75,23 +110,24 @@ func (o Options) check(s *settings) error {
 		_, err := fmt.Fprintln(o.Out, "OK")
 		return err
 	}
-	if s.id() == 0 && len(s.file.Nodes) > 0 {
-		ids = nil
-		for _, n := range s.file.Nodes {
-			ids = append(ids, n.ID)
-		}
-	} else if s.origins["id"].location == "" && s.hasOnlySections() {
-		ids[0] = 1
+	ids, err := s.nodesToCheck()
+	if err != nil {
+		return err
 	}
+	lacksPeers := s.id() == 0 && len(s.file.Nodes) == 0 && !s.namesPeers()
 	for _, id := range ids {
-		if err := s.applyFor(id); err != nil {
+		err := s.applyFor(id)
+		if err == nil && lacksPeers { // a node gets --peers when it starts; each checks its own address
+			err = s.Set("peer-apis", "")
+		}
+		if err != nil {
 			return err
 		}
 		if err := o.checkNode(s, id == ids[0]); err != nil { // the others have the same options
 			return fmt.Errorf("node %d: %w", id, err)
 		}
 	}
-	_, err := fmt.Fprintf(o.Out, "OK nodes=%s\n", strings.Trim(fmt.Sprint(ids), "[]"))
+	_, err = fmt.Fprintf(o.Out, "OK nodes=%s\n", strings.Trim(fmt.Sprint(ids), "[]"))
 	return err
 }
 

@@ -160,6 +160,25 @@ func TestCheckChecksEachNode(t *testing.T) {
 	}
 }
 
+func TestCheckNeedsNoIDForAFileWithoutNodes(t *testing.T) {
+	for file, want := range map[string]string{
+		"base_port = 7001\npersistent_state_path = d": "OK nodes=1\n",
+		"script = kv\n[routes]\nlisten = :8200":       "OK nodes=1\n",
+		"peer-apis = 1=a:81,2=b:82,4=c:84":            "OK nodes=1 2 4\n",
+		"join = 1,2,3":                                "OK nodes=4\n",
+		"join = 1\npeer-apis = 1=a:81,2=b:82,3=c:83":  "OK nodes=2 3\n",
+
+		"tick = 1ns":               "node 1: --tick",
+		"peer-apis = 1=a:81,2=b:x": "node 2: --api-listen",
+		"peers = 1,2,3":            "lists them in its section [nodes]",
+	} {
+		out, code, text := runConfig("check " + saved(t, file))
+		if !strings.Contains(out+text, want) || (code == exit.OK) != strings.HasPrefix(want, "OK") {
+			t.Errorf("%q: got code %d, %s%s, want %s", file, code, out, text, want)
+		}
+	}
+}
+
 // TestPrintPrintsAFileThatSetsTheSame prints a configuration, and reads what was printed.
 func TestPrintPrintsAFileThatSetsTheSame(t *testing.T) {
 	saved(t, shared)

@@ -24,7 +24,7 @@ func TestFileWithOnlySectionsIsCheckedWithoutAnID(t *testing.T) {
 	const sections = "[routes]\nlisten = :8200\n[service.pay]\nurl = "
 	for text, want := range map[string]string{
 		sections + "http://a": "OK nodes=1", sections + "ftp://a": "url must",
-		"tick = 20ms\n" + sections + "http://a": "--id is missing", "": "--id is missing",
+		"tick = 20ms\n" + sections + "http://a": "OK nodes=1",
 	} {
 		saved(t, text)
 		if out, _, said := runConfig("check c.ini"); !strings.Contains(out+said, want) {
