@@ -87,7 +87,7 @@ services:
     ports: ["127.0.0.1:${NODE5_PORT-8105}:8105"]
     volumes: ["node5:/data"]
 
-  # A further node, after: tidelock client cluster add 6 node6:9006
+  # A further node, after: tidelock cluster add 6 node6:9006
   node6:
     <<: *service
     profiles: [node6]

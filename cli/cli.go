@@ -27,12 +27,12 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/diag"
 	"github.com/tidelock-raft/tidelock/cli/gateway"
 	"github.com/tidelock-raft/tidelock/cli/internal/acceptreplay"
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/fixture"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/types"
 	"github.com/tidelock-raft/tidelock/cli/internal/up"
-	"github.com/tidelock-raft/tidelock/cli/log"
 	"github.com/tidelock-raft/tidelock/cli/man"
 	"github.com/tidelock-raft/tidelock/cli/migratestore"
 	"github.com/tidelock-raft/tidelock/cli/node"
@@ -53,25 +53,52 @@ func Main() {
 	program.Main(command)
 }
 
+const description = "" +
+	"  tidelock new shop                     # create a script with tests\n" +
+	"  tidelock dev shop/shop.lua            # try it at a prompt\n" +
+	"  tidelock up --script shop/shop.lua    # run it on a local cluster\n\n" +
+	"Manual: docs/README.md in the source or archive; packages put it in /usr/share/doc/tidelock.\n" +
+	"To make a backup: tidelock " + args.Backup
+
 func command(s program.Streams) *cli.Command {
 	advising := s.Advising()
 	start, stop := up.New(advising)
 	env := connect.Env{Streams: s, Connect: connect.Dial}
+	group := client.New("client", s)
+	group.Hidden = true // its commands are listed at the top level
+	cluster := group.Command("cluster")
+	cluster.Command("recover").Hidden = true
+	cluster.Description += "\n\nIf the majority is lost, see tidelock recover."
 	return &cli.Command{
 		Name: "tidelock", Usage: "run a replicated Lua script on a cluster",
+		UsageText: "tidelock COMMAND [options]", Description: description,
 		Subcommands: slices.Concat(
-			program.Commands("run a cluster", node.New("node", s), client.New("client", s),
-				gateway.New(s), start, stop, certs.New(s)),
-			program.Commands("write scripts", create.New(s), dev.New(env), check.New(s), test.New(s),
-				run.New(s), profile.New(s), sim.New(s), types.New(s), fixture.New(s)),
-			program.Commands("inspect", ready.New(advising), log.New(env), wal.New(s), diag.New(env),
-				bench.New(env)),
-			program.Commands("repair", restore.New(advising), rejoin.New(advising),
+			program.Commands("start", create.New(s), dev.New(env), start, stop),
+			program.Commands("write scripts", check.New(s), test.New(s), run.New(s), profile.New(s),
+				sim.New(s), types.New(s), fixture.New(s)),
+			program.Commands("use a cluster", under(group, "calls")...),
+			program.Commands("use keys", under(group, "keys")...),
+			program.Commands("manage a cluster", under(group, "scripts", "cluster")...),
+			program.Commands("deploy", node.New("node", s), gateway.New(s), certs.New(s)),
+			program.Commands("deploy", under(group, "access")...),
+			program.Commands("inspect and repair", diag.New(env), restore.New(advising),
+				ready.New(advising), wal.New(s), bench.New(env), rejoin.New(advising),
 				recover.New(env.Advising()), acceptreplay.New(advising), migratestore.New(advising)),
 			program.Commands("other", plugins.New(s), version.New(s), completion.New(s, programs),
-				man.New(s, programs)),
+				man.New(s, programs), group),
 		),
 	}
+}
+
+// under returns copies of the commands of a group that are under some headings, so that the copies
+// can get another heading.
+func under(group *cli.Command, headings ...string) (commands []*cli.Command) {
+	for _, c := range group.Subcommands {
+		if slices.Contains(headings, c.Category) {
+			commands = append(commands, new(*c))
+		}
+	}
+	return commands
 }
 
 // programs returns the commands of all programs, to be described but not run.

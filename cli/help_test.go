@@ -6,8 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/client"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/node"
 )
 
 // maxListed is the number of commands or flags that --help may list without a further heading.
@@ -16,18 +20,23 @@ const maxListed = 12
 // maxHelpLines is the length of the longest --help.
 const maxHelpLines = 60
 
+func programNamed(name string, s program.Streams) *cli.Command {
+	switch name {
+	case "raft-node":
+		return node.New(name, s)
+	case "raft-client":
+		return client.New(name, s)
+	}
+	return command(s)
+}
+
 // output runs a command line, and returns what it prints.
 func output(t *testing.T, want exit.Code, words ...string) string {
 	t.Helper()
 	var out strings.Builder
 	s := program.Streams{Out: &out, Err: &out}
-	for _, root := range programs() {
-		if root.Name != words[0] {
-			continue
-		}
-		if got := program.Run(t.Context(), s, root, words); got != want {
-			t.Fatalf("%s: got the code %d, want %d: %s", words, got, want, &out)
-		}
+	if got := program.Run(t.Context(), s, programNamed(words[0], s), words); got != want {
+		t.Fatalf("%s: got the code %d, want %d: %s", words, got, want, &out)
 	}
 	return out.String()
 }
@@ -53,7 +62,7 @@ func TestHelpIsShortAndSaysWhereTheRestIs(t *testing.T) {
 func TestHelpHasTheUsualFlags(t *testing.T) {
 	for _, c := range []struct{ command, shown, omitted string }{
 		{"tidelock up", "--nodes --dir --script --store --transport", "--tick --store.wal.segment"},
-		{"raft-node", "--id --peers --join --data --listen --advertise", "--transport.tls.ca"},
+		{"raft-node", "--id --peers --join --discover --data --backup --listen", "--transport.tls.ca"},
 		{"tidelock restore", "--cluster --id --peers", "--tick"},
 		{"raft-client get", "--prefix --read --endpoints --token-file", "--max-stale --tls.ca"},
 		{"tidelock bench", "--clients --duration --rate --call", "--tls.ca"},
@@ -64,19 +73,6 @@ func TestHelpHasTheUsualFlags(t *testing.T) {
 			if got := regexp.MustCompile(`(?m)^ +` + flag + ` `).MatchString(text); got != want {
 				t.Errorf("%s --help lists %s: got %t, want %t", c.command, flag, got, want)
 			}
-		}
-	}
-}
-
-func TestCommandAtTheWrongLevelIsPointedToItsPlace(t *testing.T) {
-	for line, want := range map[string]string{
-		"tidelock call hit /home": "did you mean tidelock client call?",
-		"tidelock status":         "did you mean tidelock client status, or tidelock client cluster",
-		"raft-client why":         "did you mean raft-client cluster why?",
-		"tidelock paint":          "commands: node, client, ",
-	} {
-		if got := output(t, exit.Usage, strings.Fields(line)...); !strings.Contains(got, want) {
-			t.Errorf("%s: got %q, want %q", line, got, want)
 		}
 	}
 }
@@ -103,8 +99,8 @@ func TestHelpListsEverythingInShortLists(t *testing.T) {
 
 func TestHelpBeginsWithWhatIsUsedMost(t *testing.T) {
 	for command, words := range map[string][]string{
-		"tidelock":        {"run a cluster:", "write scripts:", "inspect:", "repair:", "other:"},
-		"raft-client":     {"keys:", "put,", "get ", "keys ", "calls:", "cluster:", "access:"},
+		"tidelock":        {"start:", "new ", "dev ", "up ", "write scripts:", "call ", "other:"},
+		"raft-client":     {"keys:", "put ", "get ", "keys ", "calls:", "cluster:", "access:"},
 		"raft-client get": {"--prefix", "--read", "connection:", "--endpoints", "--tls "},
 		"raft-node":       {"identity and peers:", "--id ", "addresses:", "logs:", "store wal:"},
 	} {
@@ -115,6 +111,73 @@ func TestHelpBeginsWithWhatIsUsedMost(t *testing.T) {
 				t.Errorf("%s --help lacks %q at its place in %q", command, word, words)
 				break
 			}
+		}
+	}
+}
+
+func TestTopHelpBeginsWithTheFirstSteps(t *testing.T) {
+	text := output(t, exit.OK, "tidelock", "--help")
+	head, _, _ := strings.Cut(text, "COMMANDS:")
+	for _, want := range []string{
+		"tidelock new ", "tidelock dev ", "tidelock up ", "docs/README.md", "/usr/share/doc/tidelock",
+		"backup: tidelock cluster snapshot save --all",
+	} {
+		var found bool
+		if _, head, found = strings.Cut(head, want); !found {
+			t.Fatalf("the help lacks %q at its place:\n%s", want, text)
+		}
+	}
+	for _, c := range command(program.Streams{}).VisibleCommands() {
+		if !regexp.MustCompile(`(?m)(^     |, |also: )` + c.Name + `(  |,|$)`).MatchString(text) {
+			t.Errorf("the help does not name the command %s", c.Name)
+		}
+	}
+	const backup = "raft-client cluster snapshot save --all FILE   # a backup"
+	if text := output(t, exit.OK, "raft-client", "--help"); !strings.Contains(text, backup) {
+		t.Errorf("the help lacks %q:\n%s", backup, text)
+	}
+}
+
+func TestHelpOfInsecureSaysThatAnyHostMayJoin(t *testing.T) {
+	text := help(t, "raft-node")
+	if !regexp.MustCompile(`--insecure .*any host join`).MatchString(text) {
+		t.Error(text)
+	}
+}
+
+func TestHelpHasNoEmptyDefaultOrExampleOfAnotherProgram(t *testing.T) {
+	empty := regexp.MustCompile(`.*\(default: "?(push|default|false|none|0|0s)"?\)`)
+	other := regexp.MustCompile(`(?m)^ {5}(raft-client|client|node) [a-z-].*`)
+	for _, c := range program.Walk(command(program.Streams{})) {
+		text := help(t, c.Path...)
+		if line := empty.FindString(text) + other.FindString(text); line != "" {
+			t.Errorf("%s: %s", c.Path, line)
+		}
+	}
+}
+
+func TestHelpListsEachJobOnce(t *testing.T) {
+	for _, root := range programs() {
+		paths := map[string][]string{} // by purpose
+		for _, c := range program.Walk(root) {
+			if c.IsHidden {
+				continue
+			}
+			if other := paths[c.Usage]; other != nil {
+				t.Errorf("%s and %s both %s", other, c.Path, c.Usage)
+			}
+			paths[c.Usage] = c.Path
+		}
+	}
+	for _, line := range []string{
+		"tidelock client", "tidelock up down", "tidelock cluster recover", "tidelock set",
+		"raft-client script check",
+	} {
+		path := strings.Fields(line)
+		help(t, path...) // it still exists
+		listed := regexp.MustCompile(`(?m)^ +(\w+, )?` + path[len(path)-1] + `  `)
+		if listed.MatchString(help(t, path[:len(path)-1]...)) {
+			t.Errorf("the help lists %s", line)
 		}
 	}
 }

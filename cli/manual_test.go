@@ -50,7 +50,7 @@ func TestManualListsCommandsAndFlags(t *testing.T) {
 }
 
 // TestManualOmitsNoCommandOrFlag checks the page without the code that writes it: each command has
-// a row, and each of its flags is in that row or has a row of its own.
+// one row, and each of its flags is in that row or has a row of its own.
 func TestManualOmitsNoCommandOrFlag(t *testing.T) {
 	page := readManual(t)
 	described := map[string]bool{}
@@ -61,14 +61,16 @@ func TestManualOmitsNoCommandOrFlag(t *testing.T) {
 		}
 	}
 	for _, c := range program.Walk(command(program.Streams{}))[1:] {
-		if c.Action == nil || len(c.Subcommands) > 0 && len(c.Flags) == 0 {
+		if !hasRow(c) {
 			continue
 		}
-		name := strings.TrimPrefix(strings.Join(c.Path[1:], " "), "client ")
-		line := regexp.MustCompile("(?m)^\\| `" + name + "( [^a-z].*?)?`").FindString(page)
-		if line == "" {
-			t.Errorf("%s lacks the command %s", manual, name)
+		name := strings.Join(c.Path[1:], " ")
+		rows := regexp.MustCompile("(?m)^\\| `"+name+"( [^a-z].*?)?` \\| "+regexp.QuoteMeta(c.Usage)).
+			FindAllString(page, -1)
+		if len(rows) != 1 {
+			t.Errorf("%s has %d rows for the command %s, want 1", manual, len(rows), name)
 		}
+		line := strings.Join(rows, " ")
 		words := strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" []`", r) })
 		for _, f := range c.VisibleFlags() {
 			if flag := f.Names()[0]; !described[flag] && !slices.Contains(words, "--"+flag) {
@@ -104,7 +106,7 @@ func parts() []part {
 		return r.flag == "read"
 	})
 	tools := slices.DeleteFunc(root.Subcommands, func(c *cli.Command) bool {
-		return c == client || c.Name == "log" // the client has log too
+		return client.Command(c.Name) != nil
 	})
 	return []part{
 		{"raft-node", flagTable(mergePlugins(ofNode))},
@@ -135,7 +137,7 @@ func describeAll(flags []cli.Flag) (rows []row) {
 		doc := f.(cli.DocGenerationFlag)
 		r := row{flag: f.Names()[0], usage: typeName.ReplaceAllString(doc.GetUsage(), "")}
 		if doc.TakesValue() {
-			r.fallback = strings.Trim(cmp.Or(doc.GetDefaultText(), doc.GetValue()), `"`)
+			r.fallback = program.Default(doc)
 		}
 		rows = append(rows, r)
 	}
@@ -183,11 +185,17 @@ func flagTable(rows []row) string {
 	return text + "\n"
 }
 
-// commandTable has a synopsis and a sentence for each command that is more than a group of others.
+// hasRow reports whether a command is listed in the help, and is more than a group of others. A
+// group with the command list does the same as that command.
+func hasRow(c program.Named) bool {
+	return !c.IsHidden && c.Action != nil && c.Command.Command("list") == nil
+}
+
+// commandTable has a synopsis and a sentence for each command that has a row.
 func commandTable(commands []*cli.Command, omitted []row) string {
 	text := "\n| command | purpose |\n|---|---|\n"
 	for _, c := range program.Walk(commands...) {
-		if len(c.Subcommands) > 0 && len(c.Flags) == 0 {
+		if !hasRow(c) {
 			continue
 		}
 		synopsis := strings.TrimSpace(strings.Join(c.Path, " ") + " " + c.ArgsUsage)

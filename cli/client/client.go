@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/del"
 	"github.com/tidelock-raft/tidelock/cli/describe"
 	"github.com/tidelock-raft/tidelock/cli/get"
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/contexts"
 	"github.com/tidelock-raft/tidelock/cli/internal/export"
@@ -29,6 +30,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/script"
 	"github.com/tidelock-raft/tidelock/cli/status"
 	"github.com/tidelock-raft/tidelock/cli/users"
+	"github.com/tidelock-raft/tidelock/cli/version"
 	"github.com/tidelock-raft/tidelock/cli/watch"
 )
 
@@ -38,11 +40,10 @@ func New(name string, s program.Streams) *cli.Command {
 	advising := env.Advising()
 	return &cli.Command{
 		Name: name, Usage: "send commands and queries to a cluster",
-		Description: "Sends requests to the nodes of a cluster. Flags may come before or after\n" +
-			"arguments.\n\n" +
-			"  " + name + " put x 1\n" +
-			"  " + name + " get x --endpoints a:8101,b:8102,c:8103\n" +
-			"  " + name + " status\n\n" +
+		Description: "Sends requests to the nodes of a cluster. Flags may come anywhere.\n\n" +
+			"  raft-client put x 1\n" +
+			"  raft-client get x --endpoints a:8101,b:8102,c:8103\n" +
+			"  raft-client " + args.Backup + "   # a backup\n\n" +
 			"Exit codes: 0 success, 1 refused by the machine, 2 no answer in time, 3 not the\n" +
 			"leader, 4 damaged data, 5 unhealthy, 64 usage error, 65 invalid script. Errors are\n" +
 			"printed as a line of JSON on standard output.",
@@ -56,6 +57,7 @@ func New(name string, s program.Streams) *cli.Command {
 			program.Commands("cluster", status.New(advising), cluster.New(env), machine.New(advising),
 				log.New(env), contexts.New(env)),
 			program.Commands("access", users.New(advising)...),
+			program.Commands("other", version.New(s)),
 		),
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 // ofCluster are the commands and groups that do not act on one machine.
 var ofCluster = []string{
-	"access", "user", "role", "token", "context", "machine", "log audit",
+	"access", "user", "role", "token", "context", "machine", "log audit", "version",
 	"cluster add", "cluster promote", "cluster demote", "cluster remove", "cluster address",
 	"cluster status", "cluster why", "cluster members", "cluster transfer", "cluster upgrade",
 	"cluster admit", "cluster rebalance", "cluster drain", "cluster snapshot inspect",

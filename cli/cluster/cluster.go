@@ -37,7 +37,7 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client cluster transfer 2\n" +
 			"  raft-client cluster remove 1 --plan\n" +
 			"  raft-client cluster resync 3\n" +
-			"  raft-client cluster snapshot save monday.snap",
+			"  raft-client cluster snapshot save --all monday.tar   # a backup",
 		Subcommands: slices.Concat(
 			program.Commands("inspect", status.New(env), health.New(env), why.New(env), members.New(env)),
 			program.Commands("change the members", change.New(env)...),

@@ -15,7 +15,9 @@ import (
 func script(shell string) (string, error) {
 	var out strings.Builder
 	err := run(Options{program.Streams{Out: &out}, shell, []*cli.Command{{
-		Name: "p", Subcommands: []*cli.Command{{Name: "old", Hidden: true}, {
+		Name: "p", Subcommands: []*cli.Command{{
+			Name: "old", Hidden: true, Subcommands: []*cli.Command{{Name: "get"}},
+		}, {
 			Name: "node", Usage: "a node's `ID`", Subcommands: []*cli.Command{{Name: "config"}},
 			Flags: []cli.Flag{&cli.StringFlag{Name: "data"}, &cli.BoolFlag{Name: "dry"}},
 		}},
@@ -32,7 +34,7 @@ func TestBashCompletesCommandsAndFlags(t *testing.T) {
 		_tidelock "$1" "${!#}" "${!COMP_CWORD}"; printf %s "${COMPREPLY[*]}"`
 	for line, want := range map[string]string{
 		"p ": "node", "./p node --d": "--data --dry", "p node --dry ": "config", "p node --data ": "",
-		"p node --data x config -": "--help",
+		"p node --data x config -": "--help", "p old ": "get",
 	} {
 		words := append([]string{"-c", text, "bash"}, strings.Split(line, " ")...)
 		if got, err := exec.Command("bash", words...).Output(); err != nil || string(got) != want {

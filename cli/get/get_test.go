@@ -39,17 +39,17 @@ func TestGet(t *testing.T) {
 			connecttest.Outcome{Code: exit.Failed, Err: "prog: there is no key \"x\"\n"}},
 		{"raw prefix", []string{"get", "x", "--raw", "--prefix"}, nil, "", connecttest.Outcome{
 			Code: exit.Usage, Err: "prog: --raw excludes --prefix, --details, --applied and --output " +
-				"json\nTry: prog --help\n"}},
+				"json\nTry: prog get --help\n"}},
 		{"unused limit", []string{"get", "x", "--max-stale", "5s"}, "1", "", connecttest.Outcome{
 			Out: "1\n", Err: "warning: --max-stale has no effect without --read bounded\n"}},
 		{"key help", []string{"get", "help"}, "1", `query get ["help"]`,
 			connecttest.Outcome{Out: "1\n"}},
 		{"no key", []string{"get"}, nil, "", connecttest.Outcome{Code: exit.Usage,
-			Err: "prog: get: wrong number of arguments: got 0, want KEY\nTry: prog --help\n"}},
+			Err: "prog: get: wrong number of arguments: got 0, want KEY\nTry: prog get --help\n"}},
 		{"level", []string{"get", "x", "--read", "dirty"}, nil, "", connecttest.Outcome{
 			Code: exit.Usage,
 			Err: "prog: --read must be linearizable, lease, bounded or stale, " +
-				"got \"dirty\"\nTry: prog --help\n"}},
+				"got \"dirty\"\nTry: prog get --help\n"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cluster := &connecttest.Cluster{Value: c.value}

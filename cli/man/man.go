@@ -29,7 +29,7 @@ type Options struct {
 func New(s program.Streams, programs func() []*cli.Command) *cli.Command {
 	return &cli.Command{
 		Name: "man", ArgsUsage: "DIR", Usage: "write the manual pages",
-		Description: "Writes a page for each command, such as raft-client-cluster-add.1.\n\n" +
+		Description: "Writes a page for each command, such as tidelock-cluster-add.1.\n\n" +
 			"  tidelock man ~/.local/share/man/man1",
 		Action: func(c *cli.Context) error {
 			if c.NArg() != 1 {
@@ -45,7 +45,15 @@ func run(o Options) error {
 		return err
 	}
 	commands := program.Walk(o.Programs...)
+	var root *cli.Command
 	for _, c := range commands {
+		if len(c.Path) == 1 {
+			root = c.Command
+		}
+		var text strings.Builder
+		fmt.Fprint(program.Examples(&text, root, root.Name), c.Description)
+		c.Command = new(*c.Command) // programs may share the original
+		c.Description = text.String()
 		file := filepath.Join(o.Dir, strings.Join(c.Path, "-")+".1")
 		if err := os.WriteFile(file, []byte(format(c, o.Version)), 0o644); err != nil {
 			return err
@@ -125,10 +133,15 @@ func (p *page) description(text string) {
 
 func (p *page) flag(f cli.DocGenerationFlag) {
 	name, usage := "--"+f.Names()[0], f.GetUsage()
+	for _, alias := range f.Names()[1:] {
+		if len(alias) > 1 {
+			name += ", --" + alias
+		}
+	}
 	if f.TakesValue() {
 		p.line(".TP\n\\fB%s\\fR \\fI%s\\fR\n%s", name, cmp.Or(placeholder.FindString(usage), "VALUE"),
 			usage)
-		if value := strings.Trim(cmp.Or(f.GetDefaultText(), f.GetValue()), `"`); value != "" {
+		if value := program.Default(f); value != "" {
 			p.line("(default: %s)", value)
 		}
 	} else {

@@ -124,7 +124,7 @@ func timingFlags() []cli.Flag {
 			Usage: "`TIME` between ticks, the unit of --heartbeat and --election",
 		},
 		number("priority", 0, "",
-			"election priority `NUMBER`; leadership moves to the node with the lowest"),
+			"election priority `NUMBER`; leadership moves to the node with the lowest, 0 by default"),
 		number("clock-drift", 0, "no lease reads",
 			"maximum clock drift in `PPM`; enables lease reads, which need equal --tick and "+
 				"--election on all nodes"),

@@ -47,6 +47,9 @@ func GatewayFlags() []cli.Flag {
 		}, name)
 	})
 	for _, f := range shared {
+		if insecure, ok := f.(*cli.BoolFlag); ok && insecure.Name == "insecure" { // no host joins here
+			insecure.Usage = "do not warn about ports without access control or TLS"
+		}
 		if slices.Contains([]string{"config", "api", "api-connections"}, f.Names()[0]) {
 			program.Flags("", f) // their headings are those of a node
 		}

@@ -33,21 +33,25 @@ func New(name string, s program.Streams) *cli.Command {
 
 // Command returns the command with these options.
 func (o Options) Command(name string) *cli.Command {
+	typed := name // in examples
+	if name == "node" {
+		typed = "tidelock node"
+	}
 	return &cli.Command{
 		Name: name, Usage: "run a node of a cluster",
 		Description: "Runs a node until SIGINT or SIGTERM. By default, node N listens for peers on\n" +
 			"port 9000+N and for clients on port 8100+N. With --discover and no --id, these\n" +
 			"ports are 9001 and 8101, and discovery uses port 9000.\n\n" +
-			"  " + name + " --config tidelock.ini --discover db.example.org    (on every host)\n" +
-			"  " + name + " init --config tidelock.ini    (once, to form that cluster)\n" +
-			"  " + name + " --id 1 --peers 2,3\n" +
-			"  " + name + " --id 1 --peers 2=b:9002,3=c:9003 --bind 0.0.0.0 --advertise a:9001\n" +
-			"  " + name + " --id 1 --script bank.lua --store.wal.segment 16MiB\n" +
-			"  " + name + " --id 4 --join 1,2,3    (after raft-client cluster add 4 ADDRESS)\n" +
-			"  " + name + " --id 1 --config config.ini    (with the nodes and flags of the file)\n\n" +
+			"  " + typed + " --config tidelock.ini --discover db.example.org    (on every host)\n" +
+			"  " + typed + " init --config tidelock.ini    (once, to form that cluster)\n" +
+			"  " + typed + " --id 1 --peers 2,3\n" +
+			"  " + typed + " --id 1 --peers 2=b:9002,3=c:9003 --bind 0.0.0.0 --advertise a:9001\n" +
+			"  " + typed + " --id 1 --script bank.lua --store.wal.segment 16MiB\n" +
+			"  " + typed + " --id 4 --join 1,2,3    (after raft-client cluster add 4 ADDRESS)\n" +
+			"  " + typed + " --id 1 --config config.ini    (with the nodes and flags of the file)\n\n" +
 			"--peers and --join are only used while the data directory is empty. After that, the\n" +
 			"membership comes from the log.",
-		Flags: Flags(), Subcommands: []*cli.Command{o.initCommand(name), o.configCommand(name)},
+		Flags: Flags(), Subcommands: []*cli.Command{o.initCommand(typed), o.configCommand(typed)},
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 0 {
 				return exit.Usagef("%s: unexpected argument %q; quote lists that have spaces", name,

@@ -41,6 +41,6 @@ rm bin/raft-*
 alone() { PATH=$work/bin "$@"; }
 prints '^OK' alone tidelock client put greeting again
 prints '^again$' alone tidelock client get greeting
-prints 'tidelock client cluster why' alone tidelock client cluster --help
+prints 'tidelock cluster why' alone tidelock cluster --help
 tidelock version
 echo 'install: 1 passed, 0 failed'

@@ -27,25 +27,31 @@ type Options struct {
 func New(s program.Streams) *cli.Command {
 	o := Options{Streams: s}
 	return &cli.Command{
-		Name: "plugins", Usage: "list the built-in transports, stores, machines, APIs and libraries",
+		Name: "plugins", Usage: "show the built-in transports, stores, machines, APIs and libraries",
 		Description: "Lists all plugins and their options. Each option is a flag of a node:\n" +
 			"--store.wal.segment 16MiB is option segment of store wal.\n\n" +
-			"  tidelock plugins\n" +
-			"  tidelock plugins --output json\n" +
+			"  tidelock plugins list\n" +
+			"  tidelock plugins list --output json\n" +
 			"  tidelock plugins describe wal\n" +
 			"  tidelock plugins verify wal --option segment=4KiB",
-		Flags: flags(), Subcommands: []*cli.Command{o.describe(), o.verify()},
-		Action: func(c *cli.Context) error {
-			o, err := o.read(c)
-			if err != nil {
-				return err
-			}
-			if c.NArg() > 0 {
-				return exit.Usagef("plugins: wrong number of arguments: got %d, want none", c.NArg())
-			}
-			return o.run(all())
-		},
+		Flags: flags(), Action: o.list,
+		Subcommands: []*cli.Command{{
+			Name: "list", Usage: "list all plugins with their options", Flags: flags(), Action: o.list,
+			Description: "Lists all plugins and their options. The word list may be left out.\n\n" +
+				"  tidelock plugins list",
+		}, o.describe(), o.verify()},
 	}
+}
+
+func (o Options) list(c *cli.Context) error {
+	o, err := o.read(c)
+	if err != nil {
+		return err
+	}
+	if c.NArg() > 0 {
+		return exit.Usagef("%s: wrong number of arguments: got %d, want none", c.Command.Name, c.NArg())
+	}
+	return o.run(all())
 }
 
 func (o Options) describe() *cli.Command {

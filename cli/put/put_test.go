@@ -45,18 +45,18 @@ func TestPut(t *testing.T) {
 			connecttest.Outcome{Code: exit.Unavailable, Out: `{"error":"unavailable",` +
 				`"message":"client: no endpoint could answer in time"}` + "\n"}},
 		{"too few", []string{"put", "x"}, nil, "", connecttest.Outcome{Code: exit.Usage,
-			Err: "prog: put: wrong number of arguments: got 1, want KEY VALUE\nTry: prog --help\n"}},
+			Err: "prog: put: wrong number of arguments: got 1, want KEY VALUE\nTry: prog put --help\n"}},
 		{"too many", []string{"put", "x", "y", "z"}, nil, "", connecttest.Outcome{Code: exit.Usage,
-			Err: "prog: put: wrong number of arguments: got 3, want KEY VALUE\nTry: prog --help\n"}},
+			Err: "prog: put: wrong number of arguments: got 3, want KEY VALUE\nTry: prog put --help\n"}},
 		{"output", []string{"put", "x", "y", "--output", "xml"}, nil, "", connecttest.Outcome{
 			Code: exit.Usage,
-			Err:  "prog: --output must be table or json, got \"xml\"\nTry: prog --help\n"}},
+			Err:  "prog: --output must be table or json, got \"xml\"\nTry: prog put --help\n"}},
 		{"timeout of nothing", []string{"put", "x", "y", "--timeout", "0s"}, nil, "",
 			connecttest.Outcome{Code: exit.Usage,
-				Err: "prog: --timeout must be positive, got 0s\nTry: prog --help\n"}},
+				Err: "prog: --timeout must be positive, got 0s\nTry: prog put --help\n"}},
 		{"target unknown", []string{"put", "x", "y", "--target", "4", "--endpoints", "h:1"}, nil, "",
 			connecttest.Outcome{Code: exit.Usage, Err: "prog: no endpoint for node 4; " +
-				"add 4=host:port to --endpoints\nTry: prog --help\n"}},
+				"add 4=host:port to --endpoints\nTry: prog put --help\n"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cluster := &connecttest.Cluster{Answer: func(string) (any, error) { return "OK", c.err }}

@@ -44,11 +44,10 @@ func New(s program.Streams) *cli.Command {
 	return &cli.Command{
 		Name: "restore", Usage: "start a new cluster from a backup", ArgsUsage: "[FILE|URL|DIR|-]",
 		Description: "Creates the data directory of a new cluster's node from a file that raft-client\n" +
-			"cluster snapshot save has written. Give it the node's flags, a new name for the\n" +
-			"cluster, and an empty directory. With --discover, restore only one node: the others\n" +
-			"join that one. With fixed ids, restore each node; the flags name the members.\n" +
-			"A URL names one backup, or the location given to raft-node --backup, whose newest is\n" +
-			"used. With -, it reads standard input, which needs space in TMPDIR.\n\n" +
+			"cluster snapshot save has written. Give it the node's flags, a new name for the cluster,\n" +
+			"and an empty directory. With --discover, restore only one node: the others join it. With\n" +
+			"fixed ids, restore each node. A URL names one backup, or the location given to --backup,\n" +
+			"whose newest is used. With -, it reads standard input, which needs space in TMPDIR.\n\n" +
 			"It restores the machine default, with the users and their grants. For a file of save\n" +
 			"--all and for scheduled backups, it prints the command that restores all others.\n" +
 			"With --at or --before, it restores an earlier moment: from the running cluster of\n" +

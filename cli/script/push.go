@@ -38,6 +38,7 @@ type PushOptions struct {
 func checkCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "check", Usage: "test a new version on the state without installing it", ArgsUsage: "FILE",
+		Hidden: true, // the help lists push --plan
 		Description: "Pushes a script in an entry that always rolls back. Commands wait while its\n" +
 			"function migrate runs. Prints the steps and the memory that migrate used, and the number of\n" +
 			"items in each collection before and after. Until raft-client cluster upgrade has run, one\n" +
@@ -60,6 +61,8 @@ func pushCommand(env connect.Env) *cli.Command {
 			"functions of convert are tried on all rows, the rows are compared with their declared\n" +
 			"types, and new indexes are built, while the current script keeps running. FILE may be\n" +
 			"kv or redis: the newest version of that built-in machine.\n\n" +
+			"With --plan it pushes the script in an entry that always rolls back, and prints the\n" +
+			"steps and memory of migrate and the size of each collection before and after.\n\n" +
 			"With --replay it pushes nothing. It runs the recent calls again in this process, in the\n" +
 			"new script and each on the real state, and exits with 1 if any would end differently.\n" +
 			"SOURCE may then be the data directory of a stopped node, or the URL of scheduled backups.\n\n" +
@@ -69,7 +72,7 @@ func pushCommand(env connect.Env) *cli.Command {
 			"  raft-client script push shop.lua\n" +
 			"  raft-client script push shop.lua --on-machine 'tenant-*'\n" +
 			"  raft-client script push shop.lua --replay 1h\n" +
-			"  raft-client script push shop.lua --plan   # the same as check",
+			"  raft-client script push shop.lua --plan",
 		Flags: slices.Concat(connect.MachineFlags(), []cli.Flag{planFlag(), forceFlag(), &cli.BoolFlag{
 			Name: "wait", Usage: "wait until all rows are converted, and show the progress",
 		}, replayFlag(), source.FromFlag()}, rolloutFlags()),

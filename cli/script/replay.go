@@ -27,7 +27,7 @@ import (
 )
 
 func replayFlag() cli.Flag {
-	return &cli.StringFlag{Name: "replay", DefaultText: "push",
+	return &cli.StringFlag{Name: "replay",
 		Usage: "only compare: run the calls of this `PERIOD`, such as 1h, or since a time, in FILE"}
 }
 

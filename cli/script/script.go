@@ -39,9 +39,9 @@ func New(env connect.Env) *cli.Command {
 }
 
 func planFlag() cli.Flag {
-	return &cli.BoolFlag{
-		Name: "plan", EnvVars: []string{"RAFT_PLAN"}, Usage: "only print what would happen",
-	}
+	f := connect.PlanFlag()
+	f.EnvVars = []string{"RAFT_PLAN"}
+	return f
 }
 
 // session is a connect.Session with the calls of this package.

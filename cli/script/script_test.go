@@ -126,8 +126,8 @@ func TestScriptCommands(t *testing.T) {
 		{"bad script", []string{"push", bad}, nil, "", connecttest.Outcome{Code: exit.Refused,
 			Out: `{"error":"refused","message":"next.lua:1: syntax error near the end of the file"}` +
 				"\n"}},
-		{"no file", []string{"push"}, nil, "", connecttest.Outcome{Code: exit.Usage,
-			Err: "prog: push: wrong number of arguments: got 0, want FILE [SOURCE]\nTry: prog --help\n"}},
+		{"no file", []string{"push"}, nil, "", connecttest.Outcome{Code: exit.Usage, Err: "prog: push: " +
+			"wrong number of arguments: got 0, want FILE [SOURCE]\nTry: prog script push --help\n"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cluster := cluster(c.fail, false)

@@ -21,12 +21,9 @@ import (
 )
 
 // The name is examined here and not in package cli, because users' programs may have these names.
+// The command lock starts this file again under another name, and tidelock has that command too.
 func main() {
-	name := programOf(os.Args[0])
-	if os.Getenv(program.LockKeeper) != "" && len(os.Args) > 1 && os.Args[1] != "client" {
-		name = "raft-client" // its command lock has started this file again, under another name
-	}
-	switch name {
+	switch name := programOf(os.Args[0]); name {
 	case "raft-node":
 		program.Main(func(s program.Streams) *cli.Command { return node.New(name, s) })
 	case "raft-client":

@@ -66,7 +66,7 @@ type Config struct {
 
 	APITLS   secure.API       // TLS for clients; default none, whatever PeerTLS is
 	Reload   <-chan os.Signal // each signal makes the node reload and log its certificates
-	Insecure bool             // silence warnings about ports without access control or TLS
+	Insecure bool             // let any host join by Discovery without TLS; no warnings of open ports
 
 	Backup *archive.Schedule // automatic backups; default none
 

@@ -70,7 +70,7 @@ func New(env connect.Env) *cli.Command {
 				Usage: "the newest entries of survivors on other hosts, a `LIST` of id=term.index"},
 			&cli.StringFlag{Name: "destroyed", Usage: "all lost nodes, a `LIST` of ids: confirms that " +
 				"their disks are destroyed and that they will never start again"},
-			&cli.StringFlag{Name: args.OnMachine, DefaultText: core.DefaultMachine,
+			&cli.StringFlag{Name: args.OnMachine,
 				Usage: "recover the machine `NAME` in a running cluster"},
 			&cli.IntFlag{Name: "replicas", DefaultText: "unchanged",
 				Usage: "with --on-machine, the new `NUMBER` of replicas"},

@@ -19,11 +19,11 @@ func TestResyncAsksThatNode(t *testing.T) {
 			connecttest.Outcome{Out: `{"node":"node3","index":1}` + "\n"}},
 		{[]string{"3", "--endpoints", "7=h:1"}, connecttest.Outcome{Code: exit.Usage,
 			Err: "prog: no endpoint for node 3; add 3=host:port to --endpoints\n" +
-				"Try: prog --help\n"}},
+				"Try: prog resync --help\n"}},
 		{[]string{"x"}, connecttest.Outcome{Code: exit.Usage,
-			Err: "prog: resync: \"x\" is not the id of a node\nTry: prog --help\n"}},
+			Err: "prog: resync: \"x\" is not the id of a node\nTry: prog resync --help\n"}},
 		{nil, connecttest.Outcome{Code: exit.Usage,
-			Err: "prog: resync: wrong number of arguments: got 0, want NODE\nTry: prog --help\n"}},
+			Err: "prog: resync: wrong number of arguments: got 0, want NODE\nTry: prog resync --help\n"}},
 	} {
 		cluster := &connecttest.Cluster{Node: 3}
 		got := cluster.Run(t, New, "", append([]string{"resync"}, c.words...)...)

@@ -41,7 +41,7 @@ type Save struct {
 
 func newSave(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "save", Usage: "save the state to a file", ArgsUsage: "FILE",
+		Name: "save", Usage: "save a backup to a file", ArgsUsage: "FILE",
 		Description: "Saves a copy of the state and the script that includes every acknowledged\n" +
 			"write. This needs a majority, even with --target; only --from copies a single node as\n" +
 			"it is. The node keeps serving. The copy is renamed to FILE once it is written, synced\n" +

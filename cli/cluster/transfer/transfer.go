@@ -40,7 +40,7 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client cluster transfer",
 		// Scripts that set RAFT_ON_MACHINE for other commands expect this one to ignore it.
 		Flags: append(connect.Flags(), connect.PlanFlag(), &cli.StringFlag{
-			Name: args.OnMachine, DefaultText: core.DefaultMachine, Usage: "`NAME` of the machine",
+			Name: args.OnMachine, Usage: "`NAME` of the machine",
 		}),
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, common connect.Options) error {
 			o := Options{Options: common, Plan: c.Bool("plan")}

@@ -28,7 +28,7 @@ func TestTransfer(t *testing.T) {
 		{[]string{"3"}, late, `transfer {"to":3}`, connecttest.Outcome{
 			Code: exit.Failed, Out: `{"error":"no_takeover","message":"node 1 leads"}` + "\n"}},
 		{[]string{"x"}, done, "", connecttest.Outcome{Code: exit.Usage,
-			Err: "prog: transfer: \"x\" is not the id of a node\nTry: prog --help\n"}},
+			Err: "prog: transfer: \"x\" is not the id of a node\nTry: prog transfer --help\n"}},
 	} {
 		cluster := &connecttest.Cluster{Answer: c.answer}
 		got := cluster.Run(t, New, "", append([]string{"transfer"}, c.words...)...)

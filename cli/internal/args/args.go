@@ -2,11 +2,10 @@
 //
 // The library that parses flags stops at the first argument that is not a flag. So this package
 // sorts the words first: the path of subcommands, the flags, a double hyphen, the arguments. The
-// errors for unknown commands and flags list the known ones.
+// errors for unknown commands and flags suggest similar ones, or else list the known ones.
 package args
 
 import (
-	"cmp"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -19,13 +18,13 @@ import (
 
 // sorter sorts the words of a command line.
 type sorter struct {
-	program  string         // its name, for messages
-	flags    []cli.Flag     // flags of the command found so far
-	commands []*cli.Command // its subcommands
-	runs     bool           // the command has an action, so it may have arguments
-	path     []string
-	given    []given
-	rest     []string
+	program string // its name, for messages
+	root    *cli.Command
+	called  *cli.Command // see Called
+	command *cli.Command // the command found so far
+	path    []string
+	given   []given
+	rest    []string
 }
 
 // given is a flag of the command line, without hyphens.
@@ -48,26 +47,25 @@ var helpNames = []string{"help", "h", HelpAll}
 // flag --help where a subcommand is expected. Errors are exit.ErrUsage.
 //
 // line includes the flags that environment variables set, and is for the library to parse; typed
-// is the part of it that comes from the command line.
+// is the part of it that comes from the command line. After an error, typed has at least the
+// program and the subcommands that were found.
 func Read(
 	root *cli.Command, words []string, lookup func(string) (string, bool),
 ) (typed, line []string, err error) {
-	s := sorter{program: strings.TrimSuffix(filepath.Base(words[0]), ".exe")}
-	s.enter(root)
-	if err := s.take(words); err != nil {
-		return nil, nil, err
+	called := Called(root, words)
+	s := sorter{
+		program: strings.TrimSuffix(filepath.Base(words[0]), ".exe"),
+		root:    root, called: called[len(called)-1], command: root,
 	}
-	if typed, err = s.sorted(words[0]); err != nil {
-		return nil, nil, err
+	if err = s.take(words); err == nil {
+		typed, err = s.sorted(words[0])
+	}
+	if err != nil {
+		return append([]string{words[0]}, s.path...), nil, err
 	}
 	more, err := s.environment(lookup)
 	flags := 1 + len(s.path)
 	return typed, slices.Concat(typed[:flags], more, typed[flags:]), err
-}
-
-// enter makes c the command found so far.
-func (s *sorter) enter(c *cli.Command) {
-	s.flags, s.commands, s.runs = c.Flags, c.Subcommands, c.Action != nil
 }
 
 // take sorts all words but the first.
@@ -99,7 +97,7 @@ func (s *sorter) take(words []string) error {
 // withHyphens replaces a dash before the name of a flag by two hyphens: word processors write it.
 func (s *sorter) withHyphens(word string) string {
 	name := strings.TrimLeft(word, "‐‑‒–—−")
-	if key, _, _ := strings.Cut(name, "="); name == word || find(s.flags, key) == nil {
+	if key, _, _ := strings.Cut(name, "="); name == word || find(s.command.Flags, key) == nil {
 		return word
 	}
 	return "--" + name
@@ -121,64 +119,28 @@ func parse(word string) given {
 
 // word adds a word that is not a flag: a subcommand if the command has any, else an argument.
 func (s *sorter) word(word string) error {
-	if len(s.commands) == 0 {
+	switch c := s.command.Command(word); {
+	case len(s.command.Subcommands) == 0:
 		s.rest = append(s.rest, word)
-		return nil
-	}
-	if word == "help" {
+	case word == "help":
 		s.given = append(s.given, given{name: "help"})
-		return nil
-	}
-	var names []string
-	for _, c := range s.commands {
-		if c.HasName(word) {
-			s.path = append(s.path, word)
-			s.enter(c)
-			return nil
-		}
-		names = append(names, c.Name)
-	}
-	if s.runs {
+	case c != nil:
+		s.path, s.command = append(s.path, word), c
+	default:
+		err := s.unknownCommand(word)
 		s.rest = append(s.rest, word)
-		return nil
+		return err
 	}
-	if found := pathsTo(word, append([]string{s.program}, s.path...), s.commands); found != nil {
-		return exit.Usagef("unknown command %q; did you mean %s?", word, strings.Join(found, ", or "))
-	}
-	return exit.Usagef("unknown command %q; commands: %s", word, strings.Join(names, ", "))
+	return nil
 }
 
-// pathsTo returns the command lines of the visible commands of a name, at any depth below a path.
-func pathsTo(name string, path []string, commands []*cli.Command) (lines []string) {
-	for _, c := range commands {
-		if c.Hidden {
-			continue
-		}
-		here := append(slices.Clip(path), c.Name)
-		if c.HasName(name) {
-			lines = append(lines, strings.Join(here, " "))
-		}
-		lines = append(lines, pathsTo(name, here, c.Subcommands)...)
-	}
-	return lines
-}
-
-// takesValue reports whether a flag has a value. It searches the command found so far, then the
-// commands below it, because the subcommand may follow the flag.
+// takesValue reports whether a flag has a value. If the called command lacks the flag, the line is
+// invalid; the flags of other commands then help to find the word that the error should name.
 func (s *sorter) takesValue(name string) bool {
-	f := find(s.flags, name)
-	for below := s.commands; f == nil && len(below) > 0; {
-		var next []*cli.Command
-		for _, c := range below {
-			if f == nil {
-				f = find(c.Flags, name)
-			}
-			next = append(next, c.Subcommands...)
-		}
-		below = next
+	if f := find(s.called.Flags, name); f != nil {
+		return takesValue(f)
 	}
-	d, ok := f.(cli.DocGenerationFlag)
-	return ok && d.TakesValue()
+	return takesValue(find(flagsBelow(s.command), name))
 }
 
 func find(flags []cli.Flag, name string) cli.Flag {
@@ -190,68 +152,34 @@ func find(flags []cli.Flag, name string) cli.Flag {
 	return nil
 }
 
-// sorted returns the words in order. It fails if the command does not have one of the flags.
+// sorted returns the words in order, and each flag under its first name. It fails if the command
+// does not have one of the flags.
 func (s *sorter) sorted(program string) ([]string, error) {
 	words := append([]string{program}, s.path...)
 	for i, g := range s.given {
-		f := find(s.flags, g.name)
+		f := find(s.command.Flags, g.name)
 		if f == nil && !slices.Contains(helpNames, g.name) {
-			return nil, s.unknown(g.name)
+			return nil, s.unknownFlag(g.name)
 		}
 		if _, isSingle := f.(*cli.StringFlag); isSingle && g.name == OnMachine &&
 			slices.ContainsFunc(s.given[:i], func(other given) bool { return other.name == g.name }) {
 			return nil, exit.Usagef("--%s is repeated, but the command acts on one machine", g.name)
 		}
-		word := "--" + g.name
+		name, value := g.name, ""
+		if f != nil {
+			name = f.Names()[0]
+		}
 		if g.hasValue {
-			value, err := Value(f, word, g.value)
+			checked, err := Value(f, "--"+g.name, g.value)
 			if err != nil {
 				return nil, err
 			}
-			word += "=" + value
+			value = "=" + checked
 		}
-		words = append(words, word)
+		words = append(words, "--"+name+value)
 	}
 	if len(s.rest) > 0 {
 		words = append(append(words, "--"), s.rest...)
 	}
 	return words, nil
-}
-
-// unknown is the error for an unknown flag. It lists the flags with the same prefix up to the last
-// dot: for --store.wal.colour, those that begin with --store.wal.
-func (s *sorter) unknown(name string) error {
-	prefix := name[:strings.LastIndex(name, ".")+1]
-	var names []string
-	for _, f := range s.flags {
-		known := f.Names()[0]
-		if strings.HasPrefix(known, prefix) && (prefix != "" || !strings.Contains(known, ".")) {
-			names = append(names, "--"+known)
-		}
-	}
-	slices.Sort(names)
-	command := strings.Join(append([]string{""}, s.path...), " ")
-	if name == OnMachine {
-		return exit.Usagef("--%s does not apply to %s, which does not act on one machine of a "+
-			"cluster", name, cmp.Or(strings.TrimSpace(command), "this command"))
-	}
-	if name == "machine" && find(s.flags, OnMachine) != nil {
-		return exit.Usagef("unknown flag --%s%s; did you mean --%s?", name, of(command), OnMachine)
-	}
-	if len(s.commands) == 0 && name != strings.ToLower(name) { // as in a random token
-		return exit.Usagef("unknown flag --%s%s; if it is an argument, put -- before it", name,
-			of(command))
-	}
-	if len(names) == 0 {
-		return exit.Usagef("unknown flag --%s%s", name, of(command))
-	}
-	return exit.Usagef("unknown flag --%s%s; flags: %s",
-		name, of(command), strings.Join(names, ", "))
-}
-
-func of(command string) string {
-	if command == "" {
-		return ""
-	}
-	return " of" + command
 }

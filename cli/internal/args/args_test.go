@@ -22,6 +22,7 @@ func rootForTest() *cli.Command {
 				&cli.StringFlag{Name: "store"}, &cli.StringFlag{Name: "store.wal.size"},
 				&cli.StringFlag{Name: "store.wal.sync"},
 			}, Subcommands: []*cli.Command{{Name: "config"}}, Action: cli.ShowSubcommandHelp},
+			{Name: "bench", Flags: []cli.Flag{&cli.StringFlag{Name: "stale"}}},
 			{Name: "cluster", Subcommands: []*cli.Command{{Name: "add", Flags: []cli.Flag{target}}}},
 		},
 	}
@@ -33,7 +34,7 @@ func TestWordsAreSorted(t *testing.T) {
 		{"put x 2", "put -- x 2"},
 		{"put x 2 --target 3", "put --target=3 -- x 2"},
 		{"put x --target=3 2", "put --target=3 -- x 2"},
-		{"put -t 3 x 2", "put --t=3 -- x 2"},
+		{"put -t 3 x 2", "put --target=3 -- x 2"},
 		{"put x 2 —target 3", "put --target=3 -- x 2"},
 		{"put x —2", "put -- x —2"},
 		{"--target 3 put x 2", "put --target=3 -- x 2"},
@@ -52,6 +53,10 @@ func TestWordsAreSorted(t *testing.T) {
 		{"--version", "--version"},
 		{"cluster add 4 --target 1", "cluster add --target=1 -- 4"},
 		{"--target 1 cluster add 4", "cluster add --target=1 -- 4"},
+		{"--stale get x", "get --stale -- x"}, // bench has the flag too, with a value
+		{"--stale get put", "get --stale -- put"},
+		{"--stale x bench", "bench --stale=x"},
+		{"--stale get bench", "bench --stale=get"},
 		{"node config", "node config"},
 		{"node 2", "node -- 2"},
 		{"node --store.wal.size 4MiB --store wal", "node --store.wal.size=4MiB --store=wal"},
@@ -69,14 +74,17 @@ func equal(a, b []string) bool { return strings.Join(a, "\x00") == strings.Join(
 
 func TestUnsortableWordsAreUsageErrors(t *testing.T) {
 	for _, c := range []struct{ words, want string }{
-		{"set x", `unknown command "set"; commands: put, get, node, cluster`},
+		{"colour x", `unknown command "colour"; commands: put, get, node, bench, cluster`},
+		{"gte x", `unknown command "gte"; did you mean prog get?`},
+		{"node cnofig", `unknown command "cnofig"; did you mean prog node config?`},
+		{"--targt 3 put x", "unknown flag --targt; did you mean --target?"},
 		{"cluster x", `unknown command "x"; commands: add`},
 		{"put x --target", "--target needs a value"},
 		{"put x --colour red", "unknown flag --colour of put; flags: --target"},
 		{"put x -6FIt", "unknown flag --6FIt of put; if it is an argument, put -- before it"},
 		{"--colour", "unknown flag --colour; flags: --version"},
 		{"cluster --target 3", "unknown flag --target of cluster"},
-		{"node --stor wal", "unknown flag --stor of node; flags: --store"},
+		{"node --stor wal", "unknown flag --stor of node; did you mean --store?"},
 		{"node --store.wal.x 1",
 			"unknown flag --store.wal.x of node; flags: --store.wal.size, --store.wal.sync"},
 	} {

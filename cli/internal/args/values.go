@@ -134,7 +134,7 @@ func Address(text string) string {
 // parse differently. It removes a carriage return at the end of a value: files of variables that
 // were saved on Windows have one.
 func (s *sorter) environment(lookup func(string) (string, bool)) (words []string, err error) {
-	for _, f := range s.flags {
+	for _, f := range s.command.Flags {
 		named, ok := f.(cli.DocGenerationFlag)
 		if !ok || s.isGiven(f) {
 			continue

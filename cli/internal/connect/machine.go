@@ -31,7 +31,7 @@ func MachineFlags() []cli.Flag { return append(Flags(), MachineFlag()) }
 // machine, and ParseLocal sets Options.OnMachine.
 func MachineFlag() cli.Flag {
 	return &cli.StringFlag{
-		Name: args.OnMachine, EnvVars: []string{machineVariable}, DefaultText: core.DefaultMachine,
+		Name: args.OnMachine, EnvVars: []string{machineVariable},
 		Usage: "`NAME` of the machine, in a cluster that has several",
 	}
 }

@@ -142,9 +142,11 @@ func SessionFlag() cli.Flag {
 	}
 }
 
-// PlanFlag is the flag --plan of commands that change the cluster.
-func PlanFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "plan", Usage: "only print what would happen"}
+// PlanFlag is the flag --plan, or --dry-run, of commands that change the cluster.
+func PlanFlag() *cli.BoolFlag {
+	return &cli.BoolFlag{
+		Name: "plan", Aliases: []string{"dry-run"}, Usage: "only print what would happen",
+	}
 }
 
 // levels maps the values of --read.

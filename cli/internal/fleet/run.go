@@ -171,7 +171,7 @@ const Help = "With a pattern, such as --on-machine 'tenant-*', it prints the res
 // ParallelFlag is the flag that Parallel reads.
 func ParallelFlag() cli.Flag {
 	return &cli.IntFlag{
-		Name: "parallel", DefaultText: "chosen by the command",
+		Name:  "parallel",
 		Usage: "with a pattern, the `NUMBER` of machines to work on at the same time",
 	}
 }

@@ -93,7 +93,7 @@ func flags() []cli.Flag {
 		rowfile.FormatFlag("from its content"),
 		&cli.StringFlag{Name: "encoding", DefaultText: "from its content",
 			Usage: "`ENCODING` of the file, utf-8 or windows-1252"},
-		&cli.BoolFlag{Name: "dry-run", DisableDefaultText: true,
+		&cli.BoolFlag{Name: "dry-run", Aliases: []string{"plan"}, DisableDefaultText: true,
 			Usage: "check the file and print its warnings, but send nothing"},
 		&cli.BoolFlag{Name: "keep-going", DisableDefaultText: true,
 			Usage: "print and skip rows that the machine refuses"},

@@ -212,8 +212,8 @@ func newDrop(env connect.Env) *cli.Command {
 			"theirs when they return.\n\n" +
 			"  raft-client machine drop shop --confirm shop",
 		Flags: append(connect.DirectoryFlags(defaultWait), &cli.StringFlag{
-			Name: "confirm", DefaultText: "required",
-			Usage: "repeat the `NAME` of the machine to confirm",
+			Name:  "confirm",
+			Usage: "repeat the `NAME` of the machine to confirm; required",
 		}),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
 			name := c.Args().First()

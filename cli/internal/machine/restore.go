@@ -56,8 +56,8 @@ func newRestore(env connect.Env) *cli.Command {
 			"  raft-client machine restore --all monday.tar\n" +
 			"  raft-client machine restore --all s3://bucket/prefix",
 		Flags: append(slices.Concat(connect.DirectoryFlags(0), source.Flags()), &cli.StringFlag{
-			Name: "of", DefaultText: core.DefaultMachine,
-			Usage: "`NAME` of the machine whose state --at or --before restores",
+			Name:  "of",
+			Usage: "`NAME` of the machine whose state --at or --before restores, if not default",
 		}, replicasFlag(), &cli.BoolFlag{
 			Name: "all", Usage: "restore all machines of a backup of a cluster", DisableDefaultText: true,
 		}, &cli.IntFlag{

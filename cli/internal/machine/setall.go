@@ -29,7 +29,7 @@ const (
 func takingPatterns(set *cli.Command) *cli.Command {
 	set.Description += "\n  raft-client machine set 'tenant-*' --max-size 64MiB   # each that matches"
 	set.Flags = append(set.Flags, fleet.ParallelFlag(), &cli.StringFlag{
-		Name: args.OnMachine, DefaultText: "the argument",
+		Name:  args.OnMachine,
 		Usage: "`NAME` of the machine or a pattern, in place of the argument",
 	})
 	return set

@@ -12,12 +12,14 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // Advice returns a writer for text that may tell the user to run raft-client or raft-node. If that
-// program is not installed, it writes "tidelock client" or "tidelock node" instead; a command must
-// be within one Write. Main applies it to s.Err, and Run to help. It is not for stored data.
+// program is not installed, it writes "tidelock" or "tidelock node" instead. It also replaces
+// raft-client if the user has typed a client command directly after tidelock. A command must be
+// within one Write. Main applies it to s.Err, and Run to help. It is not for stored data.
 func (s Streams) Advice(w io.Writer) io.Writer {
 	if s.missing == nil {
 		return w
@@ -39,30 +41,62 @@ func Plain(w io.Writer) io.Writer {
 	return w
 }
 
-// substitutes are the commands of this program that stand in for programs that are not installed.
+// Examples returns a writer for the help of root, which runs under the name self. If root has the
+// client commands, their examples then name self in place of raft-client.
+func Examples(w io.Writer, root *cli.Command, self string) io.Writer {
+	return Streams{missing: newSubstitutes(root, self, "client")}.Advice(w)
+}
+
+// Rename makes Advice call this program self. It is for a process that a command has started under
+// another name.
+func (s Streams) Rename(self string) {
+	if s.missing != nil {
+		s.missing.rename(self)
+	}
+}
+
+// substitutes are the commands of this program that stand in for other programs.
 type substitutes struct {
+	root     *cli.Command
 	self     string                  // the name of this program
-	commands map[string]*cli.Command // by the name of the missing program
+	commands map[string]*cli.Command // by the name of the other program
 	mention  *regexp.Regexp          // what makes it a path or a value, the program, the next word
 }
 
-// findSubstitutes returns nil if root has no substitutes, or none is needed. A program is installed
-// if it is in PATH or beside this one.
-func findSubstitutes(root *cli.Command, self string) *substitutes {
-	commands := map[string]*cli.Command{}
+// findSubstitutes returns the substitutes for Advice, or nil if a command line needs none. A
+// program is installed if it is in PATH or beside this one.
+func findSubstitutes(root *cli.Command, words []string) *substitutes {
+	client, called := root.Command("client"), args.Called(root, words)
+	isDirect := client != nil && len(called) > 1 && client.Command(called[1].Name) != nil
+	var groups []string
 	for _, name := range []string{"client", "node"} {
-		if c := root.Command(name); c != nil && !isInstalled("raft-"+name) {
-			commands["raft-"+name] = c
+		if root.Command(name) != nil && (name == "client" && isDirect || !isInstalled("raft-"+name)) {
+			groups = append(groups, name)
 		}
 	}
-	if len(commands) == 0 {
+	return newSubstitutes(root, words[0], groups...)
+}
+
+// newSubstitutes returns nil if root has none of the groups, which are client and node.
+func newSubstitutes(root *cli.Command, self string, groups ...string) *substitutes {
+	s := &substitutes{root: root, commands: map[string]*cli.Command{}}
+	for _, name := range groups {
+		if c := root.Command(name); c != nil {
+			s.commands["raft-"+name] = c
+		}
+	}
+	if len(s.commands) == 0 {
 		return nil
 	}
-	if self = nameOf(self); quote.Shell(self) != self { // it may be written into JSON
-		self = root.Name
+	s.mention = regexp.MustCompile(`(--[\w.-]+ |[\w/.=:@-])?(raft-client|raft-node)(\s+[\w.-]*\w)`)
+	s.rename(self)
+	return s
+}
+
+func (s *substitutes) rename(self string) {
+	if s.self = nameOf(self); quote.Shell(s.self) != s.self { // it may be written into JSON
+		s.self = s.root.Name
 	}
-	return &substitutes{self, commands,
-		regexp.MustCompile(`(--[\w.-]+ |[\w/.=:@-])?(raft-client|raft-node)(\s+[\w.-]*\w)`)}
 }
 
 func isInstalled(name string) bool {
@@ -90,6 +124,9 @@ func (s *substitutes) replace(match []byte) []byte {
 	isNamed := func(f cli.Flag) bool { return slices.Contains(f.Names(), flag) }
 	if c.Command(word) == nil && !(isFlag && slices.ContainsFunc(c.Flags, isNamed)) {
 		return match
+	}
+	if c.Name == "client" && s.root.Command(word) != nil {
+		return []byte(s.self + parts[3])
 	}
 	return []byte(s.self + " " + c.Name + parts[3])
 }

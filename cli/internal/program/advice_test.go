@@ -13,14 +13,15 @@ func TestAdviceRewritesOnlyCommands(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	root := &cli.Command{Name: "tidelock", Subcommands: []*cli.Command{
 		{Name: "client", Subcommands: []*cli.Command{{Name: "machine"}, {Name: "status"}}},
+		{Name: "machine"}, {Name: "status"},
 		{Name: "node", Flags: []cli.Flag{&cli.IntFlag{Name: "id"}}},
 	}}
-	s := Streams{missing: findSubstitutes(root, "/bin/pigeon.exe")}
+	s := Streams{missing: findSubstitutes(root, []string{"/bin/pigeon.exe"})}
 	for text, want := range map[string]string{ // "": unchanged
-		"see raft-client status.":   "see pigeon client status.",
-		"(raft-client\n  status)":   "(pigeon client\n  status)",
+		"see raft-client status.":   "see pigeon status.",
+		"(raft-client\n  status)":   "(pigeon\n  status)",
 		"raft-node --id 4 --join 1": "pigeon node --id 4 --join 1",
-		"raft-client machine drop raft-node --confirm raft-node": "pigeon client machine drop " +
+		"raft-client machine drop raft-node --confirm raft-node": "pigeon machine drop " +
 			"raft-node --confirm raft-node",
 		"--data raft-node --id 1":  "",
 		"/srv/raft-node --id 1":    "",

@@ -40,9 +40,31 @@ func Flags(heading string, flags ...cli.Flag) []cli.Flag {
 // usualFlags are the flags under a heading that --help lists. It also lists each flag without a
 // heading, and leaves the others to --help-all.
 var usualFlags = []string{
-	"id", "peers", "join", "cluster", "config", "bind", "listen", "advertise", // of a node
-	"api-listen", "transport", "script", "data", "store", "routes.listen", "log-level",
+	"id", "peers", "join", "discover", "cluster", "config", "bind", "listen", // of a node
+	"advertise", "api-listen", "transport", "script", "data", "store", "backup", "routes.listen",
+	"log-level",
 	"endpoints", "timeout", "user", "token-file", "read", // of a client
+}
+
+// maxCommands is the length of the longest list in which --help describes every command.
+const maxCommands = 30
+
+// usualCommands are the commands that --help describes in a longer list. It only names the others.
+var usualCommands = []string{
+	"new", "dev", "up", "down", "check", "test", "call", "query", "describe", "script", "cluster",
+	"machine", "node", "gateway", "diag", "restore", "plugins",
+}
+
+// emptyDefaults only say that a flag is not set.
+var emptyDefaults = []string{"false", "none", "0", "0s"}
+
+// Default returns the default of a flag as the help shows it, or "" if it would say nothing.
+func Default(f cli.DocGenerationFlag) string {
+	text := strings.Trim(f.GetDefaultText(), `"`)
+	if slices.Contains(emptyDefaults, text) {
+		return ""
+	}
+	return text
 }
 
 // fullHelp is the output of a command line with --help-all.
@@ -64,25 +86,56 @@ func printHelp(w io.Writer, template string, command any) {
 	template = strings.NewReplacer(
 		`{{template "visibleCommandCategoryTemplate" .}}`, "{{commands .VisibleCommands}}",
 		`{{template "visibleFlagCategoryTemplate" .}}`, "{{flags .VisibleFlags}}",
+		`{{template "visibleFlagTemplate" .}}`, "{{flags .VisibleFlags}}",
 		"{{if .Category}}", "{{if false}}", // the heading means nothing outside its list
 	).Replace(template)
-	functions := map[string]any{"commands": listCommands, "flags": listUsualFlags}
+	functions := map[string]any{"commands": listUsualCommands, "flags": listUsualFlags}
 	if _, ok := w.(fullHelp); ok {
-		functions["flags"] = listFlags
+		functions = map[string]any{"commands": listCommands, "flags": listFlags}
 	}
-	cli.HelpPrinterCustom(w, template, command, functions)
+	var text strings.Builder
+	cli.HelpPrinterCustom(&text, template, command, functions)
+	fmt.Fprint(w, text.String()) // in one write, because Advice must see commands that span lines
 }
 
 // entry is a line of a list in --help.
 type entry struct{ heading, text string }
 
+func listUsualCommands(commands []*cli.Command) string {
+	if len(commands) <= maxCommands {
+		return listCommands(commands)
+	}
+	var entries []entry
+	others := map[string][]string{} // by heading
+	for i, c := range commands {
+		if slices.Contains(usualCommands, c.Name) {
+			entries = append(entries, commandEntry(c))
+		} else {
+			others[c.Category] = append(others[c.Category], c.Name)
+		}
+		isLast := i == len(commands)-1 || commands[i+1].Category != c.Category
+		if names := others[c.Category]; isLast && len(names) > 0 {
+			text := strings.Join(names, ", ")
+			if len(entries) > 0 && entries[len(entries)-1].heading == c.Category {
+				text = "also: " + text
+			}
+			entries = append(entries, entry{c.Category, text})
+		}
+	}
+	return list(entries) + "\n\n   COMMAND --help describes one command, and --" + args.HelpAll +
+		" gives the purpose of each."
+}
+
 func listCommands(commands []*cli.Command) string {
 	var entries []entry
 	for _, c := range commands {
-		entries = append(entries, entry{c.Category, strings.Join(c.Names(), ", ") + "\t" + c.Usage})
+		entries = append(entries, commandEntry(c))
 	}
 	return list(entries)
 }
+
+// commandEntry omits the aliases of a command.
+func commandEntry(c *cli.Command) entry { return entry{c.Category, c.Name + "\t" + c.Usage} }
 
 func listUsualFlags(flags []cli.Flag) string {
 	usual := slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool {
@@ -100,7 +153,11 @@ func listUsualFlags(flags []cli.Flag) string {
 func listFlags(flags []cli.Flag) string {
 	var entries []entry
 	for _, f := range flags {
-		entries = append(entries, entry{f.(cli.CategorizableFlag).GetCategory(), f.String()})
+		text := f.String()
+		if doc := f.(cli.DocGenerationFlag); Default(doc) == "" {
+			text = strings.Replace(text, " (default: "+doc.GetDefaultText()+")", "", 1)
+		}
+		entries = append(entries, entry{f.(cli.CategorizableFlag).GetCategory(), text})
 	}
 	return list(entries)
 }

@@ -34,7 +34,7 @@ type Streams struct {
 	IgnoresInterrupt bool
 
 	interrupt context.Context // ends with the first signal; nil: there is none
-	missing   *substitutes    // for Advice; nil: all programs are installed
+	missing   *substitutes    // for Advice; nil: no program needs a substitute
 }
 
 // Files are the paths of files that commands read by default. Only Main sets them, so a
@@ -116,7 +116,7 @@ func Main(commands func(Streams) *cli.Command) {
 	context.AfterFunc(ctx, stop)
 	s.interrupt = ctx
 	root := commands(s)
-	if s.missing = findSubstitutes(root, os.Args[0]); s.missing != nil {
+	if s.missing = findSubstitutes(root, os.Args); s.missing != nil {
 		s.Err = s.Advice(s.Err)
 		root = commands(s)
 	}
@@ -131,7 +131,7 @@ func Run(ctx context.Context, s Streams, root *cli.Command, words []string) exit
 		Name: root.Name, Usage: root.Usage, UsageText: root.UsageText, ArgsUsage: root.ArgsUsage,
 		Description: root.Description, Flags: root.Flags, Commands: root.Subcommands,
 		Action: root.Action, Version: build.Version(),
-		Reader: s.In, Writer: s.Advice(s.Out), ErrWriter: s.Err,
+		Reader: s.In, Writer: Examples(s.Advice(s.Out), root, words[0]), ErrWriter: s.Err,
 		HideHelpCommand: true, OnUsageError: usage,
 		ExitErrHandler: func(*cli.Context, error) {},
 	}
@@ -150,7 +150,9 @@ func Run(ctx context.Context, s Streams, root *cli.Command, words []string) exit
 		}
 		return root.Action(c)
 	}
-	top := &cli.Command{Flags: app.Flags, Subcommands: app.Commands, Action: root.Action}
+	top := &cli.Command{
+		Flags: app.Flags, Subcommands: app.Commands, Action: root.Action, ArgsUsage: root.ArgsUsage,
+	}
 	typed, line, err := args.Read(top, words, os.LookupEnv)
 	if err == nil {
 		app.Metadata = map[string]any{lineKey: typed}
@@ -162,7 +164,7 @@ func Run(ctx context.Context, s Streams, root *cli.Command, words []string) exit
 		}
 	}
 	if err != nil && !exit.IsReported(err) {
-		report(s.Err, words, err)
+		report(s.Err, typed, err)
 	}
 	return exit.Of(err)
 }
@@ -229,10 +231,14 @@ func Report(w io.Writer, c *cli.Context, err error) {
 	report(w, words, err)
 }
 
-func report(w io.Writer, words []string, err error) {
-	name := nameOf(words[0])
+// report prints the error of a sorted command line.
+func report(w io.Writer, line []string, err error) {
+	name, path := nameOf(line[0]), line[1:]
+	if end := slices.IndexFunc(path, func(word string) bool { return word[0] == '-' }); end >= 0 {
+		path = path[:end]
+	}
 	fmt.Fprintln(w, name+":", quote.Lines(err.Error()))
 	if exit.Of(err) == exit.Usage {
-		quote.Fprintf(w, "Try: %s --help\n", name)
+		quote.Fprintf(w, "Try: %s --help\n", strings.Join(append([]string{name}, path...), " "))
 	}
 }

@@ -65,8 +65,9 @@ func TestRun(t *testing.T) {
 		{"--version", exit.OK, "p ", ""},
 		{"echo fail", exit.Failed, "", "p: EOF\n"},
 		{"echo quiet", exit.Refused, "", ""},
-		{"echo --times x", exit.Usage, "", "p: --times must be an integer, got \"x\"\nTry: p --help\n"},
-		{"ehco", exit.Usage, "", "p: unknown command \"ehco\"; commands: echo\nTry: p --help\n"},
+		{"echo --times x", exit.Usage, "",
+			"p: --times must be an integer, got \"x\"\nTry: p echo --help\n"},
+		{"ehco", exit.Usage, "", "p: unknown command \"ehco\"; did you mean p echo?\nTry: p --help\n"},
 	} {
 		t.Run(c.line, func(t *testing.T) {
 			var out, err strings.Builder

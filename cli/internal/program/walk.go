@@ -10,15 +10,17 @@ import (
 type Named struct {
 	*cli.Command
 	Path []string // the program first
+	// IsHidden says that the help does not list the command, or a command above it.
+	IsHidden bool
 }
 
-// Walk lists programs and all their visible commands, each before those below it.
-func Walk(programs ...*cli.Command) []Named { return walk(nil, programs) }
+// Walk lists programs and all their commands, each before those below it.
+func Walk(programs ...*cli.Command) []Named { return walk(Named{}, programs) }
 
-func walk(parent []string, commands []*cli.Command) (list []Named) {
+func walk(parent Named, commands []*cli.Command) (list []Named) {
 	for _, c := range commands {
-		path := append(slices.Clip(parent), c.Name)
-		list = append(append(list, Named{c, path}), walk(path, c.VisibleCommands())...)
+		n := Named{c, append(slices.Clip(parent.Path), c.Name), parent.IsHidden || c.Hidden}
+		list = append(append(list, n), walk(n, c.Subcommands)...)
 	}
 	return list
 }

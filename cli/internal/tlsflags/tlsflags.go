@@ -22,7 +22,8 @@ func Server() []cli.Flag {
 			"certificate) or optional (also serves plain text)"),
 		&cli.BoolFlag{
 			Name: "insecure", EnvVars: []string{"RAFT_INSECURE"},
-			Usage: "do not warn about ports without access control or TLS",
+			Usage: "allow --discover without TLS, which lets any host join the cluster; also silences " +
+				"the warnings about ports without access control or TLS",
 		},
 	)
 }

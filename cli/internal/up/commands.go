@@ -22,7 +22,7 @@ func newDown(s program.Streams) *cli.Command {
 	return &cli.Command{
 		Name: "down", Usage: "stop the local cluster and keep its data",
 		Description: "Stops the gateway and all nodes, and returns when they have exited.\n\n" +
-			"  tidelock up down",
+			"  tidelock down",
 		Flags: commonFlags(), Action: action(s, 0, options.down),
 	}
 }

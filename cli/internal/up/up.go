@@ -35,8 +35,10 @@ type options struct {
 	dir string // absolute
 }
 
-// New returns the command, and its subcommand down under the name that it has by itself.
+// New returns the commands up and down. The subcommand down of up does the same, and is not listed.
 func New(s program.Streams) (up, down *cli.Command) {
+	alias := newDown(s)
+	alias.Hidden = true
 	return &cli.Command{
 		Name: "up", Usage: "start a local cluster and a gateway in the background",
 		Description: "Starts a process for each node and a gateway, and returns when all are ready.\n" +
@@ -46,11 +48,11 @@ func New(s program.Streams) (up, down *cli.Command) {
 			"  tidelock up --nodes 3 --script bank.lua\n" +
 			"  tidelock up --config config.ini\n" +
 			"  tidelock up stop 2 --kill\n" +
-			"  tidelock up down",
+			"  tidelock down",
 		Flags:  slices.Concat(commonFlags(), clusterFlags()),
 		Action: action(s, 0, options.up),
 		Subcommands: []*cli.Command{
-			newDown(s), newStatus(s), newLogs(s), newStart(s), newStop(s),
+			alias, newStatus(s), newLogs(s), newStart(s), newStop(s),
 		},
 	}, newDown(s)
 }
@@ -202,7 +204,7 @@ func (o options) complete(
 		p.keepRoutes(status.Plan)
 		if !reflect.DeepEqual(p.Plan, status.Plan) {
 			return status, exit.Usagef("the cluster in %s runs with other flags; stop it first with "+
-				"tidelock up down", o.dir)
+				"tidelock down", o.dir)
 		}
 	}
 	for _, n := range status.Plan.Nodes {

@@ -84,7 +84,7 @@ func TestPlans(t *testing.T) {
 		{"--api-port 9001", "would both use :9002", exit.Usage},
 		{"--script none.lua", "none.lua", exit.Usage},
 		{"--dir bad", "up.json", exit.Failed},
-		{"dwon", `unexpected argument "dwon"`, exit.Usage},
+		{"dwon", `did you mean tidelock up down?`, exit.Usage},
 	} {
 		if got, code := run(t, c.line); code != c.code || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %d, %s; want %d, %s", c.line, code, got, c.code, c.want)

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,6 +13,9 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 )
 
+const echoScript = `return { name = "echo", version = 1,
+	commands = { refuse = function(text) fail("refused", text) end } }`
+
 // TestAdviceNamesProgramsThatAreInstalled runs a tidelock that has no other program beside it.
 func TestAdviceNamesProgramsThatAreInstalled(t *testing.T) {
 	c := programs.Cluster(t, 3)
@@ -19,7 +23,9 @@ func TestAdviceNamesProgramsThatAreInstalled(t *testing.T) {
 	c.says(t, "machine set default --max-size 4KiB", exit.OK, "OK")
 	c.Node(leader%3 + 1).Kill(t)
 	alone := t.TempDir()
-	err := os.Link(filepath.Join(programs.dir, "tidelock"), filepath.Join(alone, "tidelock"))
+	shell, err := exec.LookPath("sh")
+	err = errors.Join(err,
+		os.Link(filepath.Join(programs.dir, "tidelock"), filepath.Join(alone, "tidelock")))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,18 +38,25 @@ func TestAdviceNamesProgramsThatAreInstalled(t *testing.T) {
 	}
 	other := regexp.MustCompile(`raft-(client|node) \S`)
 	for line, advice := range map[string]string{
-		"client cluster status":           "client cluster why",
-		"client cluster why":              "client cluster why --data",
-		"client cluster --help":           "client cluster add",
-		"client put x " + large:           "client machine set", // from a node, in JSON
-		"client get x --context gone":     "client context add", // on standard error
-		"client cluster add 4 a:1 --plan": "node --id 4",
-		"rejoin --help":                   "node --config",
+		"client cluster status":                "cluster why",
+		"client cluster why":                   "cluster why --data",
+		"client put x " + large:                "machine set", // from a node, in JSON
+		"client get x --context gone":          "context add", // on standard error
+		"client lock l --context gone -- true": "context add", // from the second process
+		"client cluster add 4 a:1 --plan":      "node --id 4",
+		"rejoin --help":                        "node --config",
 	} {
 		words := strings.Fields(line)
 		if got := run(alone, alone, words...); !strings.Contains(got, "tidelock "+advice) ||
 			other.MatchString(got) {
 			t.Errorf("%.40s: got %s, want tidelock %s", line, got, advice)
+		}
+		if !strings.HasPrefix(advice, "node") {
+			// Without the word client, the advice names tidelock even if raft-client is installed.
+			if got := run(programs.dir, alone, words[1:]...); !strings.Contains(got, "tidelock "+advice) {
+				t.Errorf("%.40s, without client: got %s, want tidelock %s", line, got, advice)
+			}
+			advice = "client " + advice
 		}
 		for dir, path := range map[string]string{alone: programs.dir, programs.dir: alone} {
 			if got := run(dir, path, words...); !strings.Contains(got, "raft-"+advice) {
@@ -54,10 +67,6 @@ func TestAdviceNamesProgramsThatAreInstalled(t *testing.T) {
 
 	const data = "raft-client cluster why"
 	run(alone, alone, "client", "put", "x", data)
-	shell, err := exec.LookPath("sh")
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, words := range [][]string{
 		{"cluster", "why", "--output", "json"},
 		{"get", "x"}, {"export", "kv"}, {"cluster", "snapshot", "save", "-"},
@@ -69,9 +78,7 @@ func TestAdviceNamesProgramsThatAreInstalled(t *testing.T) {
 		}
 	}
 
-	const script = `return { name = "echo", version = 1,
-		commands = { refuse = function(text) fail("refused", text) end } }`
-	if err := os.WriteFile(filepath.Join(alone, "echo.lua"), []byte(script), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(alone, "echo.lua"), []byte(echoScript), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	run(alone, alone, "client", "machine", "create", "echo", "--script", "echo.lua", "--replicas", "1")

@@ -52,11 +52,10 @@ func TestLinksAnswerAsTheSeparatePrograms(t *testing.T) {
 		"raft-node --unknown": exit.Usage, "raft-client --unknown": exit.Usage,
 		"raft-node --tick soon": exit.Usage, "raft-node config check missing.ini": exit.Usage,
 		"raft-client get": exit.Usage, "raft-client get x": exit.OK,
-		"raft-client call unknown": exit.Failed,
+		"raft-client call unknown": exit.Failed, "raft-client version": exit.OK,
 
 		// Only tidelock has these. Its completion script covers all three programs.
-		"raft-client completion bash": exit.Usage, "raft-client version": exit.Usage,
-		"raft-client client get x": exit.Usage,
+		"raft-client completion bash": exit.Usage, "raft-client client get x": exit.Usage,
 	}
 	var s program.Streams
 	for _, command := range program.Walk(node.New("raft-node", s), client.New("raft-client", s)) {
@@ -70,7 +69,8 @@ func TestLinksAnswerAsTheSeparatePrograms(t *testing.T) {
 		}
 		got.Want(t, code, "RAFT_MISSPELT")
 	}
-	for _, client := range []string{"raft-client", "tidelock client"} { // lock starts its file again
+	// lock starts its file again.
+	for _, client := range []string{"raft-client", "tidelock client", "tidelock"} {
 		links.typed(t, client+" lock l -- raft-client get x", environment...).Want(t, exit.OK, "1\n")
 	}
 	if code := c.Node(1).Stop(t); code != exit.OK {
