@@ -79,6 +79,18 @@ func TestEveryFlagMayPrecedeItsCommand(t *testing.T) {
 	}
 }
 
+// A function of a script may have the name of a command.
+func TestHelpAfterTheNameOfAFunctionIsForThatFunction(t *testing.T) {
+	for _, line := range []string{
+		"tidelock call check", "tidelock client query get", "raft-client query version",
+	} {
+		words := strings.Fields(line + " --help")
+		if got := parsed(t, programNamed(words[0], program.Streams{}), words...); got.NArg() != 1 {
+			t.Errorf("%s: got the arguments %s", line, got.Args().Slice())
+		}
+	}
+}
+
 func TestPlanAndDryRunAreOneFlag(t *testing.T) {
 	t.Setenv("RAFT_PLAN", "true")
 	both := []string{"plan", "dry-run"}

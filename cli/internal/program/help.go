@@ -25,6 +25,8 @@ func registerHelp() {
 // action must call WantsHelp first.
 func WithArgumentHelp(c *cli.Command) *cli.Command {
 	c.CustomHelpTemplate = argumentHelpTemplate()
+	// If this is nil, the library looks for the argument among the commands of the whole program.
+	c.Subcommands = []*cli.Command{}
 	return c
 }
 
