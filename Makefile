@@ -53,7 +53,7 @@ logs: ## print the logs of the nodes of `make cluster`, and what follows
 	./tidelock up logs --follow
 
 stop: ## stop the nodes of `make cluster`; their data stays
-	./tidelock up down
+	./tidelock down
 
 shop: build ## run examples/shop, with its page and its worker; needs npm, tsc, esbuild and pip
 	rm -rf $(DIST)/shop
