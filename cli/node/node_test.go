@@ -152,6 +152,7 @@ func TestLinesThatCannotBe(t *testing.T) {
 		"--id -1":               `--id must be a non-negative integer, got "-1"`,
 		"--id 1 2":              `raft-node: unexpected argument "2"; quote lists that have spaces`,
 		"--id 1 --peers a":      `--peers: "a" is not the id of a node`,
+		"--id 1 --join a":       `--join: "a" is not the id of a node`,
 		"--id 1 --log-level x":  `--log-level is "x", want debug, info, warn or error`,
 		"--id 1 --log-format x": `--log-format is "x", want text or json`,
 		"--id 1 --tick -1s":     `--tick must not be negative, got -1s`,

@@ -15,9 +15,13 @@ import (
 // a list of the addresses that peers have for clients. server.Config.Complete checks the addresses.
 // A joining node names only some members, so apis may then have others, which are not needed.
 func parsePeers(list, apis string, joins bool) ([]server.Peer, error) {
+	flag := "peers"
+	if joins {
+		flag = "join"
+	}
 	var peers []server.Peer
 	for _, part := range split(list) {
-		id, address, err := parsePeer("peers", part)
+		id, address, err := parsePeer(flag, part)
 		if err != nil {
 			return nil, err
 		}
