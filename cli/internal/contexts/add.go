@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // namePattern matches the name of a context.
@@ -29,9 +30,9 @@ func newAdd(env connect.Env) *cli.Command {
 			"saved. Files are saved as absolute paths. A secret from standard input is stored in a\n"+
 			"file that only you can read.\n\n"+
 			"With --force, it changes the given settings of an existing context, and keeps the\n"+
-			"others. An empty value clears a setting, and --tls=false all those of TLS. New\n"+
-			"endpoints without any of the old ones clear --cluster. If the context names a machine,\n"+
-			"--force needs --on-machine: the same name, another one, or default.\n\n"+
+			"others. An empty value clears a setting, and --tls=false all those of TLS. If all\n"+
+			"endpoints are new, --cluster is cleared. If the context names a machine, --force needs\n"+
+			"--on-machine: the same name, another one, or default.\n\n"+
 			"  raft-client context add prod --endpoints a:8101,b:8102,c:8103 --tls.ca ca.pem --use\n"+
 			"  raft-client context add prod --endpoints a:8101,b:8102,d:8104 --force\n"+
 			"  raft-client context add ci --endpoints a:8101 --token-stdin < token\n"+
@@ -77,16 +78,21 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 		return nil, exit.Mark(err, exit.ErrUsage)
 	}
 	var kept []string
+	var cleared string // the name of the old context's cluster, if it has gone with the endpoints
 	result, err := change(path, name, func(all *connect.Contexts) error {
-		if old, exists := all.ByName[name]; exists && !c.Bool("force") {
+		old, exists := all.ByName[name]
+		namesMachine := old.Machine != "" && old.Machine != core.DefaultMachine
+		switch {
+		case exists && !c.Bool("force"):
 			return exit.Usagef("the context %s exists; use --force to change the given settings, and "+
 				"keep the others", name)
-		} else if exists && old.Machine != "" && old.Machine != core.DefaultMachine &&
-			!c.IsSet(args.OnMachine) {
+		case namesMachine && !c.IsSet(args.OnMachine):
 			return exit.Usagef("the context %s names the machine %s; add --%s %[2]s to keep that "+
 				"machine, or --%[3]s %s", name, old.Machine, args.OnMachine, core.DefaultMachine)
-		} else if exists {
-			kept = inherit(c, &x, old)
+		}
+		kept = inherit(c, &x, old)
+		if x.Cluster == "" && !c.IsSet("cluster") {
+			cleared = old.Cluster
 		}
 		all.ByName[name] = x
 		if c.Bool("use") {
@@ -96,6 +102,10 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 	})
 	if err == nil && len(kept) > 0 {
 		fmt.Fprintf(s.Err, "kept from before: %s\n", strings.Join(kept, ", "))
+	}
+	if err == nil && cleared != "" {
+		quote.Fprintf(s.Err, "warning: all endpoints are new, so the context now accepts any cluster "+
+			"there; to keep the check, repeat with --cluster %s\n", quote.Shell(cleared))
 	}
 	return result, err
 }

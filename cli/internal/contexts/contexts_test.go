@@ -186,7 +186,10 @@ func TestNameOfTheClusterGoesWithItsEndpoints(t *testing.T) {
 		"--endpoints c:1 --cluster new": "new",
 	} {
 		h.run("context add a --endpoints a:1,b:1 --cluster old --force", 0, "OK")
-		h.run("context add a --force "+flags, 0, "OK")
+		out := h.run("context add a --force "+flags, 0, "OK")
+		if warns := strings.Contains(out, "repeat with --cluster old"); warns != (want == "") {
+			t.Errorf("%s: got %s, want a warning only if the name is cleared", flags, out)
+		}
 		if all, err := connect.ReadContexts(h.files.Contexts); all.ByName["a"].Cluster != want {
 			t.Errorf("%s: got %v, %v, want the cluster %q", flags, all, err, want)
 		}
