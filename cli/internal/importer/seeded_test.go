@@ -259,7 +259,7 @@ func TestGeneratedFilesLoseNoValue(t *testing.T) {
 		for first := 1; first < len(s.rows); first++ {
 			o := g.load(s, first)
 			isSame := o.isLoaded == got.isLoaded && reflect.DeepEqual(o.calls, got.calls)
-			if !isSame && !o.isAmbiguous() && !got.isAmbiguous() { // the first row settles a tie
+			if !isSame && !o.isAmbiguous() && !got.isAmbiguous() { // see evidence on the order of rows
 				t.Errorf("%vgot %+v, and from row %d on %+v", s, got, first+1, o)
 			}
 		}

@@ -26,9 +26,9 @@ type sighting struct {
 	field, target string // a field within its value; the parameter for the whole value
 }
 
-// evidence is what the values of a file say about the passing of a command. The passing does not
-// depend on the order of the rows. The target of a row is the parameter that would get its whole
-// value.
+// evidence is what the values of a file say about the passing of a command. The order of the rows
+// can decide whether a file is refused as ambiguous, but never which passing it gets. The target of
+// a row is the parameter that would get its whole value.
 type evidence struct {
 	whole, byFields trial
 	claimed         int // see command.claimed
@@ -294,13 +294,13 @@ func flagForFields(field string) string {
 	return "--rename " + quote.Shell(innerPrefix+field+"="+field)
 }
 
-// errTwoWays returns the error for an ambiguous file. named suggests passing fields, but says what
-// suggests passing whole values, and forFields tells the user how to pass fields.
-func (e *evidence) errTwoWays(b *binder, line int, named sighting, but, forFields string) error {
+// errTwoWays returns the error for an ambiguous file. named is a row that suggests passing fields.
+// objection says what speaks against that, and advice tells the user how to pass fields anyway.
+func (e *evidence) errTwoWays(b *binder, line int, named sighting, objection, advice string) error {
 	return &rowfile.LineError{Line: line, Err: fmt.Errorf(
 		"the file fits %s in two ways: value.%.64s in line %d has the name of a parameter, but %s. To "+
 			"pass each value whole, add %s; to pass its fields, %s",
-		e.whole.Signature(), named.field, named.line, but, b.flagForWhole(named.target), forFields)}
+		e.whole.Signature(), named.field, named.line, objection, b.flagForWhole(named.target), advice)}
 }
 
 // warnOfWhole warns of records that are passed whole, unless the command shows that it takes them.

@@ -40,12 +40,18 @@ func (t *tally) add(c *command, s shape) {
 	if s.target == rowfile.Value { // such a parameter usually takes the whole value
 		isNamed = s.namesTarget && s.namesOther
 	}
+	// A record with a stray field suggests passing fields too, if its whole value would land in a
+	// parameter that it names: add(id, name, age) would store {name = {name, age, vip}}. One name may
+	// be chance, so it does not count against earlier rows that all suggest whole values.
+	wouldNest := isNamed && s.namesTarget && s.hasOthers && c.isUntyped(s.target)
+	allSuggestWhole := t.whole.rows > 0 && t.byFields.rows == 0
+	mayBeChance := !s.namesOther && allSuggestWhole
 	switch {
 	case s.isMisfit && (s.namesTarget || s.namesOther && !s.hasStray):
 		t.byFields.add(s.sighting)
 	case s.isMisfit:
-	case s.hasStray && isNamed && s.namesTarget && s.hasOthers && c.isUntyped(s.target):
-		t.byFields.add(s.sighting) // add(id, name, age) would store {name = {name, age, vip}}
+	case s.hasStray && wouldNest && !mayBeChance:
+		t.byFields.add(s.sighting)
 	case s.hasStray, !s.namesTarget && c.requires(s.target):
 		t.whole.add(s.sighting)
 	case isNamed:
@@ -78,19 +84,20 @@ func (b *binder) isStray(c *command, f field) bool {
 func (e *evidence) errContradicted(b *binder, p passing) error {
 	named := cmp.Or(e.tally.byFields.first, e.named(), e.record)
 	line, forFields := named.line, "add "+flagForFields(named.field)
-	but := fmt.Sprintf("the value in line %d looks like one argument", e.tally.whole.first.line)
+	objection := fmt.Sprintf("the value in line %d looks like one argument", e.tally.whole.first.line)
 	switch failed := e.byFields.err; {
 	case p == byFields:
 	case failed == nil:
-		line, but = e.lacksTarget.line, "this value has no field for "+e.lacksTarget.target
+		line, objection = e.lacksTarget.line, "this value has no field for "+e.lacksTarget.target
 	case failed.Line == e.unknown.line:
 		column := innerPrefix + e.unknown.field
-		line, but = failed.Line, fmt.Sprintf("%.64s in this row has no parameter", column)
+		line, objection = failed.Line, fmt.Sprintf("%.64s in this row has no parameter", column)
 		forFields = fmt.Sprintf("add --ignore %s or --rename %s", quote.Shell(column),
 			quote.Shell(column+"=PARAMETER"))
 	default:
-		line, but = failed.Line, fmt.Sprintf("this row does not fit by its fields (%v)", failed.Err)
+		line = failed.Line
+		objection = fmt.Sprintf("this row does not fit by its fields (%v)", failed.Err)
 		forFields = "correct this row or import it separately"
 	}
-	return e.errTwoWays(b, line, named, but, forFields)
+	return e.errTwoWays(b, line, named, objection, forFields)
 }

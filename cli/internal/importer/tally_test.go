@@ -61,6 +61,17 @@ func TestOneRowDoesNotChangeHowTheOthersAreRead(t *testing.T) {
 	c.exports("rows", "")
 }
 
+func TestOneNameOfAParameterAmongOtherFieldsIsPassedWhole(t *testing.T) {
+	t.Parallel()
+	c := start(t, "testdata/records.lua")
+	const first, later = `{"title":"a"}`, `{"name":"Bo","title":"b"}`
+	c.input = exported("jsonl", []string{first, later, later})
+	c.run(exit.OK, "import", "-", "--command=person")
+	c.exports("rows", exported("jsonl", []string{
+		`{"name":` + first + "}", `{"name":` + later + "}", `{"name":` + later + "}",
+	}))
+}
+
 func TestFlagDecidesAFileWithAnOddRow(t *testing.T) {
 	t.Parallel()
 	c := start(t, "testdata/records.lua")
