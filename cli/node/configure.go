@@ -96,6 +96,9 @@ func (s *settings) idsIn(flag string) (ids []core.NodeID, _ error) {
 		if err != nil {
 			return nil, err
 		}
+		if slices.Contains(ids, id) {
+			return nil, exit.Usagef("--%s: node %d is listed twice", flag, id)
+		}
 		ids = append(ids, id)
 	}
 	return ids, nil
@@ -117,7 +120,7 @@ func (o Options) check(s *settings) error {
 	lacksPeers := s.id() == 0 && len(s.file.Nodes) == 0 && !s.namesPeers()
 	for _, id := range ids {
 		err := s.applyFor(id)
-		if err == nil && lacksPeers { // a node gets --peers when it starts; each checks its own address
+		if err == nil && lacksPeers { // --peer-apis needs --peers, which such a node gets at its start
 			err = s.Set("peer-apis", "")
 		}
 		if err != nil {

@@ -168,9 +168,10 @@ func TestCheckNeedsNoIDForAFileWithoutNodes(t *testing.T) {
 		"join = 1,2,3":                                "OK nodes=4\n",
 		"join = 1\npeer-apis = 1=a:81,2=b:82,3=c:83":  "OK nodes=2 3\n",
 
-		"tick = 1ns":               "node 1: --tick",
-		"peer-apis = 1=a:81,2=b:x": "node 2: --api-listen",
-		"peers = 1,2,3":            "lists them in its section [nodes]",
+		"tick = 1ns":                "node 1: --tick",
+		"peer-apis = 1=a:81,2=b:x":  "node 2: --api-listen",
+		"peer-apis = 1=a:81,1=b:82": "node 1 is listed twice",
+		"peers = 1,2,3":             "lists them in its section [nodes]",
 	} {
 		out, code, text := runConfig("check " + saved(t, file))
 		if !strings.Contains(out+text, want) || (code == exit.OK) != strings.HasPrefix(want, "OK") {
