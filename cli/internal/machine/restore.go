@@ -57,7 +57,7 @@ func newRestore(env connect.Env) *cli.Command {
 			"  raft-client machine restore --all s3://bucket/prefix",
 		Flags: append(slices.Concat(connect.DirectoryFlags(0), source.Flags()), &cli.StringFlag{
 			Name:  "of",
-			Usage: "`NAME` of the machine whose state --at or --before restores, if not default",
+			Usage: "with --at or --before: `NAME` of the backed-up machine, unless that is default",
 		}, replicasFlag(), &cli.BoolFlag{
 			Name: "all", Usage: "restore all machines of a backup of a cluster", DisableDefaultText: true,
 		}, &cli.IntFlag{

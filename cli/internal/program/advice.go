@@ -21,10 +21,10 @@ import (
 // raft-client if the user has typed a client command directly after tidelock. A command must be
 // within one Write. Main applies it to s.Err, and Run to help. It is not for stored data.
 func (s Streams) Advice(w io.Writer) io.Writer {
-	if s.missing == nil {
+	if s.substitutes == nil {
 		return w
 	}
-	return adviceWriter{w, s.missing}
+	return adviceWriter{w, s.substitutes}
 }
 
 // Advising returns the streams for a command that prints no stored data, with Advice on Out.
@@ -44,14 +44,14 @@ func Plain(w io.Writer) io.Writer {
 // Examples returns a writer for the help of root, which runs under the name self. If root has the
 // client commands, their examples then name self in place of raft-client.
 func Examples(w io.Writer, root *cli.Command, self string) io.Writer {
-	return Streams{missing: newSubstitutes(root, self, "client")}.Advice(w)
+	return Streams{substitutes: newSubstitutes(root, self, "client")}.Advice(w)
 }
 
 // Rename makes Advice call this program self. It is for a process that a command has started under
 // another name.
 func (s Streams) Rename(self string) {
-	if s.missing != nil {
-		s.missing.rename(self)
+	if s.substitutes != nil {
+		s.substitutes.rename(self)
 	}
 }
 
@@ -133,8 +133,8 @@ func (s *substitutes) replace(match []byte) []byte {
 
 // adviceWriter is the result of Streams.Advice.
 type adviceWriter struct {
-	w       io.Writer
-	missing *substitutes
+	w    io.Writer
+	with *substitutes
 }
 
 // Write implements io.Writer.
@@ -142,7 +142,7 @@ func (a adviceWriter) Write(text []byte) (int, error) {
 	if !bytes.Contains(text, []byte("raft-")) {
 		return a.w.Write(text)
 	}
-	if _, err := a.w.Write(a.missing.mention.ReplaceAllFunc(text, a.missing.replace)); err != nil {
+	if _, err := a.w.Write(a.with.mention.ReplaceAllFunc(text, a.with.replace)); err != nil {
 		return 0, err
 	}
 	return len(text), nil

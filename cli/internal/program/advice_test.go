@@ -16,7 +16,7 @@ func TestAdviceRewritesOnlyCommands(t *testing.T) {
 		{Name: "machine"}, {Name: "status"},
 		{Name: "node", Flags: []cli.Flag{&cli.IntFlag{Name: "id"}}},
 	}}
-	s := Streams{missing: findSubstitutes(root, []string{"/bin/pigeon.exe"})}
+	s := Streams{substitutes: findSubstitutes(root, []string{"/bin/pigeon.exe"})}
 	for text, want := range map[string]string{ // "": unchanged
 		"see raft-client status.":   "see pigeon status.",
 		"(raft-client\n  status)":   "(pigeon\n  status)",

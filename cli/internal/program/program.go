@@ -33,8 +33,8 @@ type Streams struct {
 	// Main handles the signal all the same, and so signal.Ignored does not tell.
 	IgnoresInterrupt bool
 
-	interrupt context.Context // ends with the first signal; nil: there is none
-	missing   *substitutes    // for Advice; nil: no program needs a substitute
+	interrupt   context.Context // ends with the first signal; nil: there is none
+	substitutes *substitutes    // for Advice; nil: no program needs a substitute
 }
 
 // Files are the paths of files that commands read by default. Only Main sets them, so a
@@ -116,7 +116,7 @@ func Main(commands func(Streams) *cli.Command) {
 	context.AfterFunc(ctx, stop)
 	s.interrupt = ctx
 	root := commands(s)
-	if s.missing = findSubstitutes(root, os.Args); s.missing != nil {
+	if s.substitutes = findSubstitutes(root, os.Args); s.substitutes != nil {
 		s.Err = s.Advice(s.Err)
 		root = commands(s)
 	}
