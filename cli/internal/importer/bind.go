@@ -58,7 +58,7 @@ type command struct {
 	types   []*valuetype.Type
 	isOfMap bool // it was chosen by the field rowfile.Map
 	passing passing
-	claimed int // so many parameters at the end are for the fields of records; see claimedBy
+	claimed int // so many parameters at the end are for the fields of records; see claims
 
 	fields  []string // the columns of the last row
 	targets []int    // the parameter index for each of fields; -1: it is omitted

@@ -104,23 +104,6 @@ func isIdentity(f field) bool {
 		(strings.EqualFold(f.Name, rowfile.Key) || strings.EqualFold(f.Name, rowfile.Owner))
 }
 
-// claimedBy returns the number of parameters from the first one that a row shows not to be for the
-// owner or the key, since its record has another value for that parameter.
-func (c *command) claimedBy(row, record []field) (n int) {
-	isGiven := func(f field) bool { return !f.isIgnored && isIdentity(f) }
-	if !slices.ContainsFunc(row, isGiven) {
-		return 0
-	}
-	for _, f := range record {
-		isEqual := func(o field) bool { return isGiven(o) && bytes.Equal(o.Value, f.Value) }
-		at := slices.Index(c.Parameters, f.Name)
-		if at >= 0 && !f.isIgnored && !slices.ContainsFunc(row, isEqual) {
-			n = max(n, len(c.Parameters)-at)
-		}
-	}
-	return n
-}
-
 // join returns the rest of a row with the fields of its record. The owner and the key fill the
 // parameters before those of the fields, or must equal one of the fields. A later parameter that is
 // free may be that of a field which this record lacks, and so may one that other records claim.

@@ -77,8 +77,8 @@ func TestRecordsThatAreAmbiguousOrDoNotFitAreRefused(t *testing.T) {
 	t.Parallel()
 	c := start(t, "testdata/records.lua")
 	for _, test := range [][3]string{
-		{"signed", lines("1", `{"author":"ann"}`), "add --rename value=doc; to pass its fields, add " +
-			"--rename value.author=author"},
+		{"signed", lines("1", `{"author":"ann"}`), "add --rename value.author=author. Only if doc " +
+			"is to get each whole table, add --rename value=doc"},
 		{"save", lines("1", `{"doc":1}`, "2", "[]"), "line 2: the file fits save(id, doc) in two ways"},
 		{"save", lines("1", "{}", "2", `{"doc":1}`), "line 1: the file fits save(id, doc) in two ways"},
 		{"save", lines("1", `{"doc":1}`, "2", `{"a":1}`), "line 2: the file fits save(id, doc) in two"},

@@ -266,6 +266,7 @@ func TestGeneratedFilesLoseNoValue(t *testing.T) {
 		switch {
 		case got.isAmbiguous():
 			flags := advisedFlag.FindAllStringSubmatch(got.text, -1)
+			slices.Reverse(flags) // the flag for whole values is the last
 			if len(flags) == 0 || !g.load(s, 0, "--rename", flags[0][1]).made(s.wholeCalls()) {
 				t.Errorf("%vthe advice for whole values does not work: %s", s, got.text)
 			}

@@ -31,7 +31,7 @@ type sighting struct {
 // a row is the parameter that would get its whole value.
 type evidence struct {
 	whole, byFields trial
-	claimed         int // see command.claimed
+	claims          claims
 	tally           tally
 
 	record      sighting // a value has a field
@@ -75,8 +75,12 @@ func (b *binder) survey(ctx context.Context, rows *rowfile.Reader) error {
 	}
 	for _, c := range commands {
 		var err error
-		c.claimed = all[c].claimed
-		if c.passing, err = all[c].decide(b); err != nil {
+		e := all[c]
+		c.claimed = e.claims.claimed
+		if c.passing, err = e.decide(b); err == nil && c.passing == byFields {
+			err = e.claims.check(c)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -130,6 +134,7 @@ func (c *command) takesScalar(parameter string) bool {
 func newEvidence(c command) *evidence {
 	e := &evidence{
 		whole: trial{command: c}, byFields: trial{command: c},
+		claims:  claims{filling: map[int]int{}},
 		renamed: map[string]bool{}, adjusted: map[string]bool{}, flagged: map[string]bool{},
 	}
 	e.byFields.passing = byFields
@@ -180,7 +185,7 @@ func (e *evidence) addValue(b *binder, at, line int) {
 	if target >= 0 && !c.types[target].Accepts(jsonvalue.Plain(encoded)) {
 		e.misfit, s.isMisfit = cmp.Or(e.misfit, here), true
 	}
-	e.claimed = max(e.claimed, c.claimedBy(b.fields, record))
+	e.claims.add(c, b.fields, record, line)
 	for _, f := range record {
 		s.hasStray = s.hasStray || b.isStray(c, f)
 		e.addField(&s, f, free)
@@ -299,8 +304,9 @@ func flagForFields(field string) string {
 func (e *evidence) errTwoWays(b *binder, line int, named sighting, objection, advice string) error {
 	return &rowfile.LineError{Line: line, Err: fmt.Errorf(
 		"the file fits %s in two ways: value.%.64s in line %d has the name of a parameter, but %s. To "+
-			"pass each value whole, add %s; to pass its fields, %s",
-		e.whole.Signature(), named.field, named.line, objection, b.flagForWhole(named.target), advice)}
+			"pass each field to its own parameter, %s. Only if %s is to get each whole table, add %s",
+		e.whole.Signature(), named.field, named.line, objection, advice, named.target,
+		b.flagForWhole(named.target))}
 }
 
 // warnOfWhole warns of records that are passed whole, unless the command shows that it takes them.

@@ -72,6 +72,27 @@ func TestOneNameOfAParameterAmongOtherFieldsIsPassedWhole(t *testing.T) {
 	}))
 }
 
+func TestOneRowDoesNotTakeTheKeyFromTheOthers(t *testing.T) {
+	t.Parallel()
+	c := start(t, write(t, "people.lua", `local rows = state.map("rows")
+		return { name = "people", version = 1, commands = {
+			add = function(id, name, age) rows:set(name, { id = id, age = age }) end } }`))
+	a, b := lines(`"a"`, `{"age":1,"name":"a"}`), lines(`"b"`, `{"age":2,"name":"b"}`)
+	odd := lines(`"c"`, `{"age":3,"id":77,"name":"c"}`)
+	for line, input := range []string{odd + a + b, a + odd + b, a + b + odd} {
+		c.input = input
+		c.fails(exit.Failed, fmt.Sprintf("line %d: this row has value.id for id of add(id, name, age), "+
+			"but 2 rows would pass their key there. To pass that in every row, add --ignore value.id; "+
+			"to leave id empty in those rows, add --ignore key", line+1), "import", "-", "--command=add")
+	}
+	c.exports("rows", "")
+	c.run(exit.OK, "import", "-", "--command=add", "--ignore=value.id")
+	c.exports("rows", lines(`"a"`, `{"age":1,"id":"a"}`, `"b"`, `{"age":2,"id":"b"}`,
+		`"c"`, `{"age":3,"id":"c"}`))
+	c.run(exit.OK, "import", "-", "--command=add", "--ignore=key")
+	c.exports("rows", lines(`"a"`, `{"age":1}`, `"b"`, `{"age":2}`, `"c"`, `{"age":3,"id":77}`))
+}
+
 func TestFlagDecidesAFileWithAnOddRow(t *testing.T) {
 	t.Parallel()
 	c := start(t, "testdata/records.lua")
