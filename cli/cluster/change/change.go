@@ -99,6 +99,7 @@ func (v *verb) command(env connect.Env) *cli.Command {
 			if err := awaitMember(waiting, common, out.added, out.Index); err != nil {
 				return common.Report(err, 0)
 			}
+			fmt.Fprintf(common.Err, "node %d is running, and has caught up\n", out.added)
 			return nil
 		}),
 	}

@@ -109,7 +109,8 @@ func TestTimeoutOfTheEnvironmentDoesNotEndTheWait(t *testing.T) {
 				}
 				return commands(env)
 			}, "", strings.Fields("cluster add 4 k:9004 --wait --endpoints h:1 "+test.flags)...)
-			if got.Code != test.want {
+			saysDone := strings.HasSuffix(got.Err, "node 4 is running, and has caught up\n")
+			if got.Code != test.want || saysDone != (test.want == exit.OK) {
 				t.Errorf("%+v: got %+v", test, got)
 			}
 		})
