@@ -62,8 +62,14 @@ func (o Options) configured(run func(*settings) error) cli.ActionFunc {
 // nodesToCheck returns the node that --id names, or else the nodes that share the file.
 func (s *settings) nodesToCheck() (ids []core.NodeID, err error) {
 	if s.id() == 0 {
+		owners := map[core.Addr]core.NodeID{}
 		for _, n := range s.file.Nodes {
-			ids = append(ids, n.ID)
+			addr := n.AddrWithPort(s.Int("base-port"))
+			if other, ok := owners[addr]; ok {
+				return nil, exit.Usagef("%s: nodes %d and %d have the same address, %s", s.at(n.Line),
+					other, n.ID, addr)
+			}
+			owners[addr], ids = n.ID, append(ids, n.ID)
 		}
 	}
 	switch {

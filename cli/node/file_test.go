@@ -131,6 +131,7 @@ func TestSharedFileNeedsAnID(t *testing.T) {
 func TestErrorsNameTheLineOfTheFile(t *testing.T) {
 	for text, want := range map[string]string{
 		"id = 1\ntick = 10":                "c.ini:2: tick must be a duration such as 500ms or 10s",
+		"[nodes]\n1 = a\n2 = a:9001":       "c.ini:3: nodes 1 and 2 have the same address, a:9001",
 		"tikc = 1s":                        "c.ini:1: unknown key tikc; did you mean tick?",
 		"id = 4\n[nodes]\n1 = a":           "--id is 4, but c.ini has the nodes 1; add it to [nodes]",
 		"id = 1\nlog-level = loud":         "want debug, info, warn or error (log-level: c.ini:2)",
