@@ -56,6 +56,20 @@ func TestHealthyClusterIsAHeadlineAndATable(t *testing.T) {
 		"4     follower (learner)  3     20      20       0      50ms     -")
 }
 
+func TestAnotherClusterThanTheNamedOneGetsNoVerdict(t *testing.T) {
+	cluster := clusterForTest()
+	for endpoint, n := range cluster.Nodes {
+		n.Cluster, n.ClusterName = core.ClusterIDOf("staging"), "staging"
+		cluster.Nodes[endpoint] = n
+	}
+	for name, want := range map[string]exit.Code{"staging": exit.OK, "prod": exit.Unavailable} {
+		got := cluster.Run(t, New, "", "status", "--endpoints", endpoints, "--cluster", name)
+		if got.Code != want || strings.Contains(got.Out, "staging") != (want != exit.OK) {
+			t.Errorf("--cluster %s: got %+v, want code %d", name, got, want)
+		}
+	}
+}
+
 func TestUnreachableAndQuarantinedNodesAreRows(t *testing.T) {
 	cluster := clusterForTest()
 	delete(cluster.Nodes, "h:2")

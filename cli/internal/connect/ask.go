@@ -2,7 +2,9 @@ package connect
 
 import (
 	"context"
+	"fmt"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -15,7 +17,27 @@ func (o Options) AskAll(ctx context.Context) ([]diagnose.Node, error) { return o
 // AskForHealth is AskAll for a verdict on the cluster: see diagnose.Confirm. If no node answers and
 // one denies access, it returns the nodes beside that error.
 func (o Options) AskForHealth(ctx context.Context) ([]diagnose.Node, error) {
-	return o.ask(ctx, true)
+	nodes, err := o.ask(ctx, true)
+	if err == nil {
+		err = o.checkCluster(nodes)
+	}
+	return nodes, err
+}
+
+// checkCluster returns an error if all nodes that have answered belong to another cluster than
+// o.Cluster. A mixture of clusters is left to the diagnosis.
+func (o Options) checkCluster(nodes []diagnose.Node) (err error) {
+	for _, n := range nodes {
+		switch {
+		case o.Cluster == 0 || n.Status == nil:
+		case n.Status.Cluster == o.Cluster:
+			return nil
+		default:
+			err = exit.Mark(fmt.Errorf("no endpoint is of the cluster that --cluster names; %s belongs "+
+				"to %v", n.Endpoint, originOf(*n.Status)), client.ErrUnavailable)
+		}
+	}
+	return err
 }
 
 func (o Options) ask(ctx context.Context, confirms bool) ([]diagnose.Node, error) {
