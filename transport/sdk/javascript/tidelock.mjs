@@ -522,6 +522,7 @@ var Problem = class {
     return Math.max(this.retryAfter, backoff * this.jitter);
   }
 };
+var isProgress = (answer2) => !(answer2 instanceof Problem && (answer2.isTransient || answer2.isEarly));
 function lost(url, error) {
   const cause = error?.cause ?? error;
   const remedy = isOfOtherAuthority(cause) ? "; set NODE_EXTRA_CA_CERTS to the ca.pem of the node's authority" : "";
@@ -587,14 +588,17 @@ var Limits = class {
 };
 var Limit = class {
   /** An attempt that is under way at the deadline has the seconds of grace. */
-  constructor(seconds, grace, signal, all) {
+  constructor(seconds, grace, isFlexible, signal, all) {
     this.seconds = seconds;
     this.grace = grace;
+    this.isFlexible = isFlexible;
     this.signal = signal;
     this.all = all;
     this.began = now();
+    /** The seconds by which the deadline has moved since the timer was set. */
+    this.extension = 0;
     this.deadline = this.began + seconds;
-    this.timer = setTimeout(() => this.reach("time"), delayOf(seconds + grace));
+    this.timer = setTimeout(() => this.expire(), delayOf(seconds + grace));
     this.stop = signal && onAbort(signal, () => this.cancel());
     this.next = all.first;
     if (this.next)
@@ -605,6 +609,13 @@ var Limit = class {
   }
   cancel() {
     this.reach("signal");
+  }
+  /** Moves a flexible deadline. An exact one stays. */
+  extend(seconds) {
+    if (!this.isFlexible)
+      return;
+    this.deadline += seconds;
+    this.extension += seconds;
   }
   get isReached() {
     return this.cause !== void 0;
@@ -643,6 +654,13 @@ var Limit = class {
     if (this.next)
       this.next.previous = this.previous;
     this.next = this.previous = void 0;
+  }
+  expire() {
+    this.review?.();
+    if (this.extension === 0)
+      return this.reach("time");
+    this.timer = setTimeout(() => this.expire(), delayOf(this.extension));
+    this.extension = 0;
   }
   reach(cause) {
     this.cause ?? (this.cause = cause);
@@ -1639,9 +1657,11 @@ var Calls = class {
     throw this.outcomes.errorOf(call, answer2, limit.signal);
   }
   limitOf(options, wait) {
-    const timeout = checkedSeconds("timeout", options?.timeout ?? this.settings.timeout);
+    const given = options?.timeout ?? void 0;
+    const timeout = checkedSeconds("timeout", given ?? this.settings.timeout);
     const grace = timeout === 0 ? this.settings.attempt + 1 : 0;
-    return new Limit(timeout + wait, grace, options?.signal, this.limits);
+    const isFlexible = timeout === 0 || given === void 0 && this.settings.hasDefaultTimeout;
+    return new Limit(timeout + wait, grace, isFlexible, options?.signal, this.limits);
   }
   /** Waits until a command is worth sending again. Resolves to the end, unless that has come. */
   async awaitEvent(command, end, limit) {
@@ -1868,6 +1888,15 @@ var Lane = class {
     this.isWaiting = false;
     this.isDue = false;
     this.isDueLate = false;
+    /** The time of the last answer to a call that its queue has waited for. */
+    this.answeredAt = 0;
+  }
+  /** Extends the deadline of a queued attempt by its time in the queue up to the last answer. */
+  extendDeadline(attempt) {
+    if (this.answeredAt <= attempt.queuedAt)
+      return;
+    attempt.limit.extend(this.answeredAt - attempt.queuedAt);
+    attempt.queuedAt = this.answeredAt;
   }
   /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
   hasSlot() {
@@ -1937,7 +1966,7 @@ var Waits = class extends Queue {
         return;
       this.queue = batch.attempts;
       for (const attempt of rest)
-        attempt.flight = void 0;
+        [attempt.flight, attempt.queuedAt] = [void 0, now()];
       flight.attempts = [];
       flight.limit.abort();
       this.flights.delete(flight);
@@ -2151,6 +2180,9 @@ var Slots = class {
     /** The other lanes wait for a flight of their account to end, and perhaps for any other. */
     this.behind = /* @__PURE__ */ new Map();
     this.blocked = /* @__PURE__ */ new Set();
+    /** The time of the last answer: to any flight, and for each account that has flights. */
+    this.answeredAt = 0;
+    this.accountAnsweredAt = /* @__PURE__ */ new Map();
   }
   hasRoom({ account, machine }) {
     const count = this.counts.get(account) ?? 0;
@@ -2174,6 +2206,28 @@ var Slots = class {
     if (behind?.delete(lane) && behind.size === 0)
       this.behind.delete(lane.account);
   }
+  /** Records that a flight of a lane has had the final answer to a call. */
+  noteAnswer(lane) {
+    lane.answeredAt = now();
+    if (lane.isWaiting)
+      return;
+    this.answeredAt = lane.answeredAt;
+    this.accountAnsweredAt.set(lane.account, lane.answeredAt);
+  }
+  /**
+   * Updates answeredAt of a queued lane from the flights that it waits for: the flights of its
+   * account, or all flights if the account has none. So the answers of one machine do not keep the
+   * calls of a silent machine waiting.
+   */
+  updateAnsweredAt(lane) {
+    const { account } = lane;
+    let at;
+    if (this.starved.has(lane))
+      at = this.answeredAt;
+    else if (this.behind.get(account)?.has(lane))
+      at = this.accountAnsweredAt.get(account);
+    lane.answeredAt = Math.max(lane.answeredAt, at ?? 0);
+  }
   take({ account }) {
     this.flights++;
     this.counts.set(account, (this.counts.get(account) ?? 0) + 1);
@@ -2189,11 +2243,14 @@ var Slots = class {
     this.resume(this.blocked, () => this.flights < MAX_FLIGHTS);
     const isDue = (lane) => !this.counts.has(account) || this.hasRoom(lane);
     this.resume(this.behind.get(account), isDue);
+    if (!this.counts.has(account))
+      this.accountAnsweredAt.delete(account);
   }
   resume(queue, isDue) {
     for (const lane of queue ?? []) {
       if (!isDue(lane))
         return;
+      this.updateAnsweredAt(lane);
       this.dequeue(lane);
       this.pump(lane);
     }
@@ -2267,7 +2324,18 @@ var Dispatcher = class {
     if (limit.isReached)
       return Promise.resolve(limit.problem("unsent"));
     return new Promise((resolve) => {
-      const attempt = { call, token, resolve, isAnswered: false, isSent: false, flight: void 0 };
+      const attempt = {
+        call,
+        token,
+        limit,
+        resolve,
+        lane: void 0,
+        queuedAt: 0,
+        isAnswered: false,
+        isSent: false,
+        flight: void 0
+      };
+      limit.review = () => this.review(attempt);
       limit.interrupt = () => abandon(attempt, limit, this.urlOf(call.machine) + call.machine.path);
       if (call.kind !== "command" || call.sequence)
         return this.enter(attempt, "");
@@ -2289,6 +2357,14 @@ var Dispatcher = class {
       if (!await exchange.closeSession(session) || now() > end)
         return;
     }
+  }
+  /** Extends the deadline of an attempt that is still queued when its time is up. */
+  review(attempt) {
+    const { lane } = attempt;
+    if (!lane || attempt.flight || attempt.isAnswered)
+      return;
+    this.slots.updateAnsweredAt(lane);
+    lane.extendDeadline(attempt);
   }
   entranceOf({ machine }) {
     let entrance = this.entrances.get(machine.name);
@@ -2325,6 +2401,8 @@ var Dispatcher = class {
       const kind = call.kind === "await" ? Waits : Queue;
       lane = this.laneOf(machine, `${call.kind} ${token}`, (name) => new kind(name, machine));
     }
+    attempt.lane = lane;
+    attempt.queuedAt = now();
     lane.add(attempt);
     this.schedule(lane);
   }
@@ -2371,6 +2449,8 @@ var Dispatcher = class {
       const flight = lane.take(this.sessionFor);
       if (!flight)
         break;
+      for (const attempt of flight.attempts)
+        lane.extendDeadline(attempt);
       void this.fly(lane, flight);
     }
     clearTimeout(lane.timer);
@@ -2393,6 +2473,8 @@ var Dispatcher = class {
     const problem = await this.send(lane, flight, exchange).catch((error) => lost(url, error));
     const { unanswered } = flight;
     if (unanswered.length > 0) {
+      if (problem && isProgress(problem))
+        this.slots.noteAnswer(lane);
       this.fail(unanswered, exchange, problem ?? lost(url, "the answer is cut off"));
     }
     lane.flights.delete(flight);
@@ -2417,6 +2499,8 @@ var Dispatcher = class {
   /** Resolves to the problem of the attempts that it has not answered. */
   async send(lane, flight, exchange) {
     const deliver = (attempt, got) => {
+      if (isProgress(got))
+        this.slots.noteAnswer(lane);
       if (!(got instanceof Problem)) {
         const { machine } = attempt?.call ?? lane;
         machine.index = Math.max(machine.index, got.index ?? 0);
@@ -3446,6 +3530,7 @@ function checked2(token) {
 }
 
 // src/client.ts
+var DEFAULT_TIMEOUT_SECONDS = 20;
 var READ_LEVELS = ["linearizable", "lease", "bounded", "stale"];
 var CLIENT_OPTIONS = ["token", "machine", "attempt", "timeout", "silence", "fetch"];
 var QUERY_OPTIONS = ["read", "maxStale", "atLeast", "timeout", "signal"];
@@ -3481,7 +3566,7 @@ var Client = class {
     if (!(this.attempt > 0 && this.attempt <= 60)) {
       throw new TypeError(`attempt must be above 0 and at most 60 seconds, got ${this.attempt}`);
     }
-    this.timeout = checkedSeconds("timeout", options.timeout ?? 20);
+    defineTimeout(this, options.timeout);
     this.silence = checkedSeconds("silence", options.silence ?? 15);
     const nodes = new Nodes(this.roots, options.fetch, this.closed.signal);
     const tokens = this.tokens = new Tokens(this, options.token);
@@ -3615,6 +3700,18 @@ var Client = class {
     }(), this);
   }
 };
+function defineTimeout(client, option) {
+  let isGiven = option !== void 0 && option !== null;
+  let seconds = checkedSeconds("timeout", option ?? DEFAULT_TIMEOUT_SECONDS);
+  const set = (value) => {
+    [seconds, isGiven] = [value, true];
+  };
+  Object.defineProperties(client, {
+    timeout: { get: () => seconds, set, enumerable: true, configurable: true },
+    // A field of a subclass replaces timeout without calling set.
+    hasDefaultTimeout: { get: () => !isGiven && client.timeout === seconds }
+  });
+}
 var closedView = () => new Refused({ error: "cancelled", message: "the view is closed" });
 function readingOf({ read, maxStale, atLeast }) {
   if (read === void 0 && maxStale === void 0 && !atLeast)

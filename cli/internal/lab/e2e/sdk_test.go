@@ -350,6 +350,14 @@ func TestSDKSendsRequestsOnNode(t *testing.T) {
 	}
 }
 
+// TestSDKKeepsTimeInJavaScript runs the tests of queues and token functions on a mock clock.
+func TestSDKKeepsTimeInJavaScript(t *testing.T) {
+	output, err := inSDK(t, "timeout", "5m", "node", "time.test.mjs").CombinedOutput()
+	if err != nil {
+		t.Errorf("%v\n%s", err, output)
+	}
+}
+
 // TestSDKRunsTheProgramsOfTheReleasedFiles, with only their addresses and import path changed.
 func TestSDKRunsTheProgramsOfTheReleasedFiles(t *testing.T) {
 	const dir = "testdata/released/9f3c3eb"

@@ -91,6 +91,10 @@ export class Problem {
   }
 }
 
+/** Reports whether an answer shows that the cluster gets calls done. */
+export const isProgress = (answer: Answer): boolean =>
+  !(answer instanceof Problem && (answer.isTransient || answer.isEarly));
+
 export function lost(url: string, error: unknown): Problem {
   const cause = (error as { cause?: unknown } | undefined)?.cause ?? error;
   const remedy = isOfOtherAuthority(cause)

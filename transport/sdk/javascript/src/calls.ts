@@ -154,9 +154,11 @@ export class Calls {
   }
 
   private limitOf(options: CallOptions | QueryOptions | undefined, wait: number): Limit {
-    const timeout = checkedSeconds("timeout", options?.timeout ?? this.settings.timeout);
+    const given = options?.timeout ?? undefined;
+    const timeout = checkedSeconds("timeout", given ?? this.settings.timeout);
     const grace = timeout === 0 ? this.settings.attempt + 1 : 0; // for the only attempt
-    return new Limit(timeout + wait, grace, options?.signal, this.limits);
+    const isFlexible = timeout === 0 || (given === undefined && this.settings.hasDefaultTimeout);
+    return new Limit(timeout + wait, grace, isFlexible, options?.signal, this.limits);
   }
 
   /** Waits until a command is worth sending again. Resolves to the end, unless that has come. */

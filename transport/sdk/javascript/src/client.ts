@@ -15,6 +15,8 @@ import { WaitClaim } from "./tabs.js";
 import { Tokens } from "./tokens.js";
 import { encodeArgs } from "./values.js";
 
+const DEFAULT_TIMEOUT_SECONDS = 20;
+
 const READ_LEVELS = ["linearizable", "lease", "bounded", "stale"];
 const CLIENT_OPTIONS = ["token", "machine", "attempt", "timeout", "silence", "fetch"];
 const QUERY_OPTIONS = ["read", "maxStale", "atLeast", "timeout", "signal"];
@@ -42,8 +44,10 @@ export class Client {
   /** The URLs below which the machine is served. */
   readonly urls: readonly string[];
   attempt: number;
-  timeout: number;
+  declare timeout: number;
   silence: number;
+  /** @internal */
+  declare readonly hasDefaultTimeout: boolean;
   /** @internal */
   readonly tokens: Tokens;
   private readonly closed = new AbortController();
@@ -71,7 +75,7 @@ export class Client {
     if (!(this.attempt > 0 && this.attempt <= 60)) {
       throw new TypeError(`attempt must be above 0 and at most 60 seconds, got ${this.attempt}`);
     }
-    this.timeout = checkedSeconds("timeout", options.timeout ?? 20);
+    defineTimeout(this, options.timeout);
     this.silence = checkedSeconds("silence", options.silence ?? 15);
     const nodes = new Nodes(this.roots, options.fetch, this.closed.signal);
     const tokens = (this.tokens = new Tokens(this, options.token));
@@ -217,6 +221,20 @@ export class Client {
   [Symbol.for("nodejs.util.inspect.custom")](): object {
     return Object.assign(new (class Client {})(), this);
   }
+}
+
+/** Defines the property timeout, and records whether the user sets it, even to its default. */
+function defineTimeout(client: Client, option: number | undefined): void {
+  let isGiven = option !== undefined && option !== null;
+  let seconds = checkedSeconds("timeout", option ?? DEFAULT_TIMEOUT_SECONDS);
+  const set = (value: number): void => {
+    [seconds, isGiven] = [value, true];
+  };
+  Object.defineProperties(client, {
+    timeout: { get: () => seconds, set, enumerable: true, configurable: true },
+    // A field of a subclass replaces timeout without calling set.
+    hasDefaultTimeout: { get: () => !isGiven && client.timeout === seconds },
+  });
 }
 
 const closedView = (): Refused =>

@@ -1,6 +1,6 @@
 // Carries out single attempts, and sends those that are made at the same time together.
 
-import { type Answer, Problem, lost } from "./answers.js";
+import { type Answer, Problem, isProgress, lost } from "./answers.js";
 import { type Attempt, type Flight, type Lane, type SessionFor } from "./lanes.js";
 import { Queue, SLOW_SECONDS, Singles, Waits } from "./lanes.js";
 import type { Limit } from "./limit.js";
@@ -85,8 +85,11 @@ export class Dispatcher {
   attempt(call: Call, token: string, limit: Limit): Promise<Answer> {
     if (limit.isReached) return Promise.resolve(limit.problem("unsent"));
     return new Promise((resolve) => {
-      const attempt: Attempt =
-        { call, token, resolve, isAnswered: false, isSent: false, flight: undefined };
+      const attempt: Attempt = {
+        call, token, limit, resolve,
+        lane: undefined, queuedAt: 0, isAnswered: false, isSent: false, flight: undefined,
+      };
+      limit.review = () => this.review(attempt);
       limit.interrupt = () => abandon(attempt, limit, this.urlOf(call.machine) + call.machine.path);
       if (call.kind !== "command" || call.sequence) return this.enter(attempt, "");
       const problem = this.entranceOf(call).arrive(attempt);
@@ -105,6 +108,14 @@ export class Dispatcher {
       const exchange = new Exchange(node, machine, token, CLOSE_SECONDS, signal);
       if (!(await exchange.closeSession(session)) || now() > end) return;
     }
+  }
+
+  /** Extends the deadline of an attempt that is still queued when its time is up. */
+  private review(attempt: Attempt): void {
+    const { lane } = attempt;
+    if (!lane || attempt.flight || attempt.isAnswered) return;
+    this.slots.updateAnsweredAt(lane);
+    lane.extendDeadline(attempt);
   }
 
   private entranceOf({ machine }: Call): Entrance {
@@ -143,6 +154,8 @@ export class Dispatcher {
       const kind = call.kind === "await" ? Waits : Queue;
       lane = this.laneOf(machine, `${call.kind} ${token}`, (name) => new kind(name, machine));
     }
+    attempt.lane = lane;
+    attempt.queuedAt = now();
     lane.add(attempt);
     this.schedule(lane);
   }
@@ -187,6 +200,7 @@ export class Dispatcher {
       if (!lane.isWaiting && !this.slots.hasRoom(lane)) return this.slots.enqueue(lane);
       const flight = lane.take(this.sessionFor);
       if (!flight) break;
+      for (const attempt of flight.attempts) lane.extendDeadline(attempt);
       void this.fly(lane, flight);
     }
     clearTimeout(lane.timer);
@@ -207,6 +221,7 @@ export class Dispatcher {
     const problem = await this.send(lane, flight, exchange).catch((error) => lost(url, error));
     const { unanswered } = flight;
     if (unanswered.length > 0) {
+      if (problem && isProgress(problem)) this.slots.noteAnswer(lane);
       this.fail(unanswered, exchange, problem ?? lost(url, "the answer is cut off"));
     }
     lane.flights.delete(flight);
@@ -231,6 +246,7 @@ export class Dispatcher {
   /** Resolves to the problem of the attempts that it has not answered. */
   private async send(lane: Lane, flight: Flight, exchange: Exchange): Promise<Problem | undefined> {
     const deliver = (attempt: Attempt | undefined, got: Answer): void => {
+      if (isProgress(got)) this.slots.noteAnswer(lane);
       if (!(got instanceof Problem)) {
         const { machine } = attempt?.call ?? lane;
         machine.index = Math.max(machine.index, got.index ?? 0);

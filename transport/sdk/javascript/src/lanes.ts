@@ -1,6 +1,7 @@
 // Lanes decide which attempts share a request, and when that may begin.
 
 import type { Answer } from "./answers.js";
+import type { Limit } from "./limit.js";
 import type { Machine } from "./machines.js";
 import { now } from "./platform.js";
 import type { Session } from "./sessions.js";
@@ -24,7 +25,11 @@ export const SLOW_SECONDS = 0.05;
 export interface Attempt {
   readonly call: Call;
   readonly token: string;
+  readonly limit: Limit;
   readonly resolve: (answer: Answer) => void;
+  lane: Lane | undefined;
+  /** The start of its time in the lane's queue for which the deadline has not been extended. */
+  queuedAt: number;
   isAnswered: boolean;
   /** A request for the call itself has begun. */
   isSent: boolean;
@@ -87,6 +92,8 @@ export abstract class Lane {
   readonly isWaiting: boolean = false;
   isDue = false;
   isDueLate = false;
+  /** The time of the last answer to a call that its queue has waited for. */
+  answeredAt = 0;
   timer: ReturnType<typeof setTimeout> | undefined;
 
   /** Its flights count for the account, which is by default the name of its machine. */
@@ -98,6 +105,13 @@ export abstract class Lane {
 
   /** Returns the next flight, if one may begin. */
   abstract take(sessionFor: SessionFor): Flight | undefined;
+
+  /** Extends the deadline of a queued attempt by its time in the queue up to the last answer. */
+  extendDeadline(attempt: Attempt): void {
+    if (this.answeredAt <= attempt.queuedAt) return;
+    attempt.limit.extend(this.answeredAt - attempt.queuedAt);
+    attempt.queuedAt = this.answeredAt;
+  }
 
   /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
   hasSlot(): boolean {
@@ -174,7 +188,7 @@ export class Waits extends Queue {
       const batch = new Batch();
       if (![...this.queue, ...rest].every((attempt) => batch.add(attempt))) return;
       this.queue = batch.attempts;
-      for (const attempt of rest) attempt.flight = undefined;
+      for (const attempt of rest) [attempt.flight, attempt.queuedAt] = [undefined, now()];
       flight.attempts = [];
       flight.limit.abort();
       this.flights.delete(flight);

@@ -20,29 +20,37 @@ export class Limits {
   }
 }
 
-/** Ends a call at its deadline, by its signal, or when the client is closed. */
+/**
+ * Ends a call at its deadline, by its signal, or when the client is closed. A deadline that the
+ * caller has given is exact. Any other is flexible: extend moves it.
+ */
 export class Limit {
   readonly began = now();
   /** No pause for a further attempt may last beyond this time. */
-  readonly deadline: number;
+  deadline: number;
   /** Ends the step that the call is in. */
   interrupt: (() => void) | undefined;
+  /** Is called when the time is up, and may extend the deadline. */
+  review: (() => void) | undefined;
   /** Its neighbours in Limits. */
   next: Limit | undefined;
   private previous: Limit | undefined;
   private cause: "time" | "signal" | undefined;
-  private readonly timer: ReturnType<typeof setTimeout>;
+  private timer: ReturnType<typeof setTimeout>;
+  /** The seconds by which the deadline has moved since the timer was set. */
+  private extension = 0;
   private readonly stop: (() => void) | undefined;
 
   /** An attempt that is under way at the deadline has the seconds of grace. */
   constructor(
     private readonly seconds: number,
     private readonly grace: number,
+    private readonly isFlexible: boolean,
     readonly signal: AbortSignal | undefined,
     private readonly all: Limits,
   ) {
     this.deadline = this.began + seconds;
-    this.timer = setTimeout(() => this.reach("time"), delayOf(seconds + grace));
+    this.timer = setTimeout(() => this.expire(), delayOf(seconds + grace));
     this.stop = signal && onAbort(signal, () => this.cancel());
     this.next = all.first;
     if (this.next) this.next.previous = this;
@@ -52,6 +60,13 @@ export class Limit {
 
   cancel(): void {
     this.reach("signal");
+  }
+
+  /** Moves a flexible deadline. An exact one stays. */
+  extend(seconds: number): void {
+    if (!this.isFlexible) return;
+    this.deadline += seconds;
+    this.extension += seconds;
   }
 
   get isReached(): boolean {
@@ -94,6 +109,13 @@ export class Limit {
     else this.all.first = this.next;
     if (this.next) this.next.previous = this.previous;
     this.next = this.previous = undefined;
+  }
+
+  private expire(): void {
+    this.review?.();
+    if (this.extension === 0) return this.reach("time");
+    this.timer = setTimeout(() => this.expire(), delayOf(this.extension));
+    this.extension = 0;
   }
 
   private reach(cause: "time" | "signal"): void {

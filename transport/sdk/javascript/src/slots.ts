@@ -1,6 +1,7 @@
 // Bounds the requests under way, so that slow machines leave room for the others.
 
 import type { Lane } from "./lanes.js";
+import { now } from "./platform.js";
 
 const MAX_FLIGHTS = 64; // of all lanes, apart from those that wait
 const MAX_MACHINE_FLIGHTS = 16; // of a machine other than the client's own
@@ -15,6 +16,9 @@ export class Slots {
   /** The other lanes wait for a flight of their account to end, and perhaps for any other. */
   private readonly behind = new Map<string, Set<Lane>>();
   private readonly blocked = new Set<Lane>();
+  /** The time of the last answer: to any flight, and for each account that has flights. */
+  private answeredAt = 0;
+  private readonly accountAnsweredAt = new Map<string, number>();
 
   /** pump is called for a queued lane that may have room now. */
   constructor(private readonly pump: (lane: Lane) => void) {}
@@ -40,6 +44,27 @@ export class Slots {
     if (behind?.delete(lane) && behind.size === 0) this.behind.delete(lane.account);
   }
 
+  /** Records that a flight of a lane has had the final answer to a call. */
+  noteAnswer(lane: Lane): void {
+    lane.answeredAt = now();
+    if (lane.isWaiting) return;
+    this.answeredAt = lane.answeredAt;
+    this.accountAnsweredAt.set(lane.account, lane.answeredAt);
+  }
+
+  /**
+   * Updates answeredAt of a queued lane from the flights that it waits for: the flights of its
+   * account, or all flights if the account has none. So the answers of one machine do not keep the
+   * calls of a silent machine waiting.
+   */
+  updateAnsweredAt(lane: Lane): void {
+    const { account } = lane;
+    let at: number | undefined;
+    if (this.starved.has(lane)) at = this.answeredAt;
+    else if (this.behind.get(account)?.has(lane)) at = this.accountAnsweredAt.get(account);
+    lane.answeredAt = Math.max(lane.answeredAt, at ?? 0);
+  }
+
   take({ account }: Lane): void {
     this.flights++;
     this.counts.set(account, (this.counts.get(account) ?? 0) + 1);
@@ -54,11 +79,13 @@ export class Slots {
     this.resume(this.blocked, () => this.flights < MAX_FLIGHTS);
     const isDue = (lane: Lane): boolean => !this.counts.has(account) || this.hasRoom(lane);
     this.resume(this.behind.get(account), isDue);
+    if (!this.counts.has(account)) this.accountAnsweredAt.delete(account);
   }
 
   private resume(queue: Set<Lane> | undefined, isDue: (lane: Lane) => boolean): void {
     for (const lane of queue ?? []) {
       if (!isDue(lane)) return;
+      this.updateAnsweredAt(lane);
       this.dequeue(lane);
       this.pump(lane);
     }

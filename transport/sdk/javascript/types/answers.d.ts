@@ -52,6 +52,8 @@ export declare class Problem {
     /** Returns the seconds until the next attempt. Those who have failed together return so. */
     pause(failures: number): number;
 }
+/** Reports whether an answer shows that the cluster gets calls done. */
+export declare const isProgress: (answer: Answer) => boolean;
 export declare function lost(url: string, error: unknown): Problem;
 /** Reads the error in a line of a batch or of a stream. */
 export declare function problemIn(line: ErrorLine): Problem;

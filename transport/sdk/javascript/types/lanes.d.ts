@@ -1,4 +1,5 @@
 import type { Answer } from "./answers.js";
+import type { Limit } from "./limit.js";
 import type { Machine } from "./machines.js";
 import type { Session } from "./sessions.js";
 import type { Call } from "./wire.js";
@@ -8,7 +9,11 @@ export declare const SLOW_SECONDS = 0.05;
 export interface Attempt {
     readonly call: Call;
     readonly token: string;
+    readonly limit: Limit;
     readonly resolve: (answer: Answer) => void;
+    lane: Lane | undefined;
+    /** The start of its time in the lane's queue for which the deadline has not been extended. */
+    queuedAt: number;
     isAnswered: boolean;
     /** A request for the call itself has begun. */
     isSent: boolean;
@@ -51,6 +56,8 @@ export declare abstract class Lane {
     readonly isWaiting: boolean;
     isDue: boolean;
     isDueLate: boolean;
+    /** The time of the last answer to a call that its queue has waited for. */
+    answeredAt: number;
     timer: ReturnType<typeof setTimeout> | undefined;
     /** Its flights count for the account, which is by default the name of its machine. */
     constructor(name: string, machine: Machine, account?: string);
@@ -58,6 +65,8 @@ export declare abstract class Lane {
     abstract add(attempt: Attempt): void;
     /** Returns the next flight, if one may begin. */
     abstract take(sessionFor: SessionFor): Flight | undefined;
+    /** Extends the deadline of a queued attempt by its time in the queue up to the last answer. */
+    extendDeadline(attempt: Attempt): void;
     /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
     hasSlot(): boolean;
     protected youngFlights(): number;

@@ -9,26 +9,36 @@ export declare class Limits {
     first: Limit | undefined;
     constructor(closed: AbortSignal);
 }
-/** Ends a call at its deadline, by its signal, or when the client is closed. */
+/**
+ * Ends a call at its deadline, by its signal, or when the client is closed. A deadline that the
+ * caller has given is exact. Any other is flexible: extend moves it.
+ */
 export declare class Limit {
     private readonly seconds;
     private readonly grace;
+    private readonly isFlexible;
     readonly signal: AbortSignal | undefined;
     private readonly all;
     readonly began: number;
     /** No pause for a further attempt may last beyond this time. */
-    readonly deadline: number;
+    deadline: number;
     /** Ends the step that the call is in. */
     interrupt: (() => void) | undefined;
+    /** Is called when the time is up, and may extend the deadline. */
+    review: (() => void) | undefined;
     /** Its neighbours in Limits. */
     next: Limit | undefined;
     private previous;
     private cause;
-    private readonly timer;
+    private timer;
+    /** The seconds by which the deadline has moved since the timer was set. */
+    private extension;
     private readonly stop;
     /** An attempt that is under way at the deadline has the seconds of grace. */
-    constructor(seconds: number, grace: number, signal: AbortSignal | undefined, all: Limits);
+    constructor(seconds: number, grace: number, isFlexible: boolean, signal: AbortSignal | undefined, all: Limits);
     cancel(): void;
+    /** Moves a flexible deadline. An exact one stays. */
+    extend(seconds: number): void;
     get isReached(): boolean;
     get isTimedOut(): boolean;
     /** Returns the problem of an attempt that the limit has ended, perhaps at a URL. */
@@ -38,5 +48,6 @@ export declare class Limit {
     sleep(seconds: number): Promise<void>;
     /** Frees the timer and the listeners of a call that has ended. */
     release(): void;
+    private expire;
     private reach;
 }

@@ -10,7 +10,10 @@ export interface ClientOptions {
     machine?: string;
     /** The time that a node has to answer: 5 by default, at most 60. */
     attempt?: number;
-    /** A call ends after this time, plus its `wait`: 20 by default. 0 makes one attempt. */
+    /**
+     * A call ends after this time, plus its `wait`. 0 makes one attempt. The default is 20, without
+     * the time that a call is queued in the client while answers arrive.
+     */
     timeout?: number;
     /** A stream that is quiet for this long moves to the next node: 15 by default. */
     silence?: number;

@@ -9,12 +9,23 @@ export declare class Slots {
     /** The other lanes wait for a flight of their account to end, and perhaps for any other. */
     private readonly behind;
     private readonly blocked;
+    /** The time of the last answer: to any flight, and for each account that has flights. */
+    private answeredAt;
+    private readonly accountAnsweredAt;
     /** pump is called for a queued lane that may have room now. */
     constructor(pump: (lane: Lane) => void);
     hasRoom({ account, machine }: Lane): boolean;
     /** Queues a lane that has no room. */
     enqueue(lane: Lane): void;
     dequeue(lane: Lane): void;
+    /** Records that a flight of a lane has had the final answer to a call. */
+    noteAnswer(lane: Lane): void;
+    /**
+     * Updates answeredAt of a queued lane from the flights that it waits for: the flights of its
+     * account, or all flights if the account has none. So the answers of one machine do not keep the
+     * calls of a silent machine waiting.
+     */
+    updateAnsweredAt(lane: Lane): void;
     take({ account }: Lane): void;
     release({ account }: Lane): void;
     private resume;

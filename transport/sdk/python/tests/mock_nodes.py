@@ -23,6 +23,7 @@ class Cluster:
         # For each of the next batches: "lose" its answer, let its command "wait", or "answer".
         self.plan: List[str] = []
         self.stuck: Set[str] = set()  # their calls wait for released
+        self.delay = 0.0  # the seconds that a batch takes
         self.leaderless: Set[str] = set()  # their streams end
         self.runs: Counter[str] = collections.Counter()  # of the streams of each machine
         self.open = self.most_open = self.waiting = self.sessions = self.replaced = 0
@@ -109,6 +110,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         if step == "wait":
             line = {"call": 0, "error": "wait", "status": 422, "outcome": "refused", "waits": True}
             return self.answer(200, line, kind="application/x-ndjson")
+        cluster.released.wait(cluster.delay)
         if machine in cluster.stuck:
             with cluster.lock:
                 cluster.waiting += 1

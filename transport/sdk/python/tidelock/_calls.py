@@ -12,7 +12,7 @@ from ._errors import Error, Refused
 from ._hub import Hub
 from ._lanes import Attempt
 from ._machines import Machine
-from ._nodes import Nodes, Settings
+from ._nodes import DefaultTimeout, Nodes, Settings
 from ._outcomes import Answer, Problem, Result, UnknownKeys, user_changed
 from ._runtime import Runtime
 from ._sessions import DROP_KEY, OWN_KEY, SESSION_KEY, ticket_in
@@ -83,6 +83,7 @@ class Calls:
         if machine_id is not None:
             call = Call(machine, "manage", "DELETE", b"", {"id": machine_id})
             call.deadline, call.may_repeat = find.deadline, find.may_repeat
+            call.is_flexible = find.is_flexible
             call.caller, call.key = find.caller, f"{DROP_KEY}{machine_id}"
             call.may_be_applied = key is not None
             await self._change(call)
@@ -111,6 +112,8 @@ class Calls:
                           f"at most {MAX_ARGS_BYTES}")
         call = Call(machine, kind, name, text, options)
         call.may_repeat = seconds > 0
+        is_default = timeout is None and isinstance(seconds, DefaultTimeout)
+        call.is_flexible = is_default or not call.may_repeat
         # A single attempt may take two requests, as when it opens a session.
         call.deadline = began + (seconds if call.may_repeat else 2 * (settings.attempt + 1))
         return call
@@ -299,7 +302,7 @@ def checked_timeout(seconds: float) -> float:
 
 def _part_of(command: Call, call: Call) -> Call:
     call.deadline, call.may_repeat = command.deadline, command.may_repeat
-    call.command = command
+    call.command, call.is_flexible = command, command.is_flexible
     return call
 
 

@@ -13,7 +13,7 @@ from ._engine import Engine
 from ._errors import Refused
 from ._hub import Subscription
 from ._machines import Machine, checked_machine
-from ._nodes import Settings, base_url, checked_name
+from ._nodes import DEFAULT_TIMEOUT, Settings, base_url, checked_name
 from ._runtime import Asyncio, Blocking, Runtime, run_blocking
 from ._streams import AsyncStream, Change, Event, Lost, Reader, StatusCallback, Stream
 from ._tokens import Token
@@ -83,13 +83,14 @@ class _Base:
     silence: _Option[float] = _Option()
 
     def __init__(self, urls: Union[str, Iterable[str]], *, token: Token = None,
-                 machine: Optional[str] = None, attempt: float = 5, timeout: float = 20,
-                 silence: float = 15, tls: Optional[ssl.SSLContext] = None,
-                 encode: Optional[Encode] = None) -> None:
+                 machine: Optional[str] = None, attempt: float = 5,
+                 timeout: float = DEFAULT_TIMEOUT, silence: float = 15,
+                 tls: Optional[ssl.SSLContext] = None, encode: Optional[Encode] = None) -> None:
         """Connects to nothing yet.
 
         token is a string, or a function that returns one. The times are in seconds: a node has
         attempt to answer, a call ends after timeout, and a stream may be quiet for silence.
+        The default timeout does not count the time that a call is queued while answers arrive.
         encode converts a value of a type that the package does not know.
         """
         settings = Settings([], token, attempt, timeout, silence, tls, encode)

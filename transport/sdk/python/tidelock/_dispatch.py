@@ -134,6 +134,7 @@ class Dispatcher:
             if at != self._sweep_at:
                 return
             self._sweep_at, now = math.inf, time.monotonic()
+            self._lanes.extend_deadlines()
             attempts = list(self._lanes.open_attempts())
             late = [a for a in attempts if a.call.deadline <= now]
             # Otherwise calls with a short timeout would stay at a dead node.
@@ -160,6 +161,8 @@ class Dispatcher:
             with self._lock:
                 unanswered = flight.open_attempts()
                 if unanswered:
+                    if problem and outcomes.is_progress(problem):
+                        self._lanes.note_answer(flight)
                     self._fail(unanswered, flight, problem)
                 self._lanes.land(flight)
 
@@ -189,7 +192,7 @@ class Dispatcher:
         def deliver(answers: List[Tuple[int, Answer]]) -> None:
             if any(isinstance(a, Problem) and a.is_transient() for _, a in answers):
                 self._nodes.leave(flight.node, lane.machine)
-            self._answer([(sent[position], answer) for position, answer in answers])
+            self._answer(flight, [(sent[position], answer) for position, answer in answers])
 
         if lane.locates:
             return await exchange.locate(board, deliver, lane.is_single)
@@ -271,8 +274,10 @@ class Dispatcher:
             attempt.answer = outcomes.late(url, False) if is_skipped else problem
             attempt.wake()
 
-    def _answer(self, answers: List[Tuple[Attempt, Answer]]) -> None:
+    def _answer(self, flight: Flight, answers: List[Tuple[Attempt, Answer]]) -> None:
         with self._lock:
+            if any(outcomes.is_progress(answer) for _, answer in answers):
+                self._lanes.note_answer(flight)
             touched = None
             for attempt, answer in answers:
                 attempt.answer = attempt.answer or answer

@@ -3,7 +3,7 @@
 import collections
 import sys
 import time
-from typing import Callable, Deque, Dict, Hashable, Iterator, List, Optional
+from typing import Callable, Deque, Dict, Hashable, Iterable, Iterator, List, Optional
 
 from ._jobs import Interrupt, Loop, Task
 from ._nodes import Node, Nodes
@@ -35,6 +35,8 @@ class Attempt:
         self.lane: Optional[Lane] = None
         self.flight: Optional[Flight] = None
         self.is_sent = False
+        # The start of its time in the queue for which the deadline has not been extended.
+        self.queued_at = time.monotonic()
 
 
 class Lane:
@@ -52,6 +54,14 @@ class Lane:
         self.queue: Deque[Attempt] = collections.deque()
         self.flights: List[Flight] = []
         self.has_timer = False
+        self.answered_at = 0.0  # of the last answer to a call that its queue has waited for
+
+    def extend_deadlines(self, attempts: Iterable[Attempt]) -> None:
+        """Extends the deadlines of attempts by their time in the queue up to the last answer."""
+        for attempt in attempts:
+            if attempt.answer is None and attempt.queued_at < self.answered_at:
+                attempt.call.extend(self.answered_at - attempt.queued_at)
+                attempt.queued_at = self.answered_at
 
     def take(self) -> List[Attempt]:
         taken: List[Attempt] = []
@@ -64,6 +74,7 @@ class Lane:
             if len(taken) >= most or taken and size > MAX_BATCH_BYTES:
                 break
             taken.append(self.queue.popleft())
+        self.extend_deadlines(taken)
         return [attempt for attempt in taken if attempt.answer is None]
 
 
@@ -95,6 +106,8 @@ class Lanes:
         self._prompt = self._held = 0  # flights
         self._counts: Dict[str, int] = {}  # the prompt flights of each account that has some
         self._is_crowded = False  # the callers of the last batch are about to call again
+        self._answered_at = 0.0  # of the last answer to a prompt flight
+        self._account_answered_at: Dict[str, float] = {}  # likewise, for each account in _counts
 
     def add(self, attempt: Attempt, may_block: bool) -> Optional[Flight]:
         """Queues an attempt. If it is alone and may block, it gets a flight for the caller."""
@@ -144,6 +157,20 @@ class Lanes:
         if self._behind or self._starved:  # _behind has all of _blocked
             self._unblock(lane.account)
         self._pump(lane)
+        if lane.account not in self._counts:
+            self._account_answered_at.pop(lane.account, None)
+
+    def note_answer(self, flight: Flight) -> None:
+        """Records that a flight has had the final answer to a call."""
+        now = flight.lane.answered_at = time.monotonic()
+        if not flight.is_held:
+            self._answered_at = self._account_answered_at[flight.lane.account] = now
+
+    def extend_deadlines(self) -> None:
+        """Is Lane.extend_deadlines for all queued attempts."""
+        for lane in self._lanes.values():
+            self._update_answered_at(lane)
+            lane.extend_deadlines(lane.queue)
 
     def flights(self) -> List[Flight]:
         return [flight for lane in self._lanes.values() for flight in lane.flights]
@@ -203,7 +230,19 @@ class Lanes:
                 return
             self._resume(first)
 
+    def _update_answered_at(self, lane: Lane) -> None:
+        """Gives a lane without room the last answer to the flights that it waits for.
+
+        These are the flights of its account, or all flights if the account has none. So the answers
+        of one machine do not keep the calls of a silent machine waiting.
+        """
+        if lane in self._starved:
+            lane.answered_at = max(lane.answered_at, self._answered_at)
+        elif lane in self._behind.get(lane.account, ()):
+            lane.answered_at = max(lane.answered_at, self._account_answered_at.get(lane.account, 0))
+
     def _resume(self, lane: Lane) -> None:
+        self._update_answered_at(lane)
         self._dequeue(lane)
         self._pump(lane)
 
@@ -287,7 +326,7 @@ class Lanes:
             if n > 0 and len(attempts) > 2 * len(lane.queue):
                 break
             for attempt in attempts:
-                attempt.flight = None
+                attempt.flight, attempt.queued_at = None, time.monotonic()
             lane.queue.extend(attempts)
             self._remove(flight)
             flight.interrupt.set()

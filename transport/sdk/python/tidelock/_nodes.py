@@ -27,6 +27,13 @@ MAX_PROBE_BYTES = 64 << 10
 RECHECK_SECONDS = 1  # between two probes of a node that is down
 
 
+class DefaultTimeout(int):
+    """The timeout of a client whose user has set none. See Call.is_flexible."""
+
+
+DEFAULT_TIMEOUT = DefaultTimeout(20)
+
+
 @dataclasses.dataclass
 class Settings:
     urls: Iterable[str]  # each ends with the path of the machine

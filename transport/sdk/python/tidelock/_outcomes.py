@@ -99,6 +99,11 @@ class Problem:
 Answer = Union[Result, Problem]
 
 
+def is_progress(answer: Answer) -> bool:
+    """Reports whether an answer shows that the cluster gets calls done."""
+    return isinstance(answer, Result) or not answer.is_transient()
+
+
 def _unanswered(is_sent: bool) -> Outcome:
     return Outcome.UNKNOWN if is_sent else Outcome.UNSENT
 

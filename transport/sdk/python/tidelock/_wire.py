@@ -44,6 +44,7 @@ class Call(Fate):
         self.options = options  # further members of its line
         self._head = b'{"%s":%s,"args":' % (kind.encode(), dump(checked_name(name)))
         self.deadline = math.inf  # monotonic
+        self.is_flexible = False  # the caller has not given the deadline, so extend moves it
         self.may_repeat = True
         self.caller = Caller()
         self.command: Optional[Call] = None  # the one that an await or a locate is a part of
@@ -56,6 +57,13 @@ class Call(Fate):
     def wait(self) -> float:
         """Returns the seconds that are left of its wait."""
         return 0 if self.wait_until is None else max(0.001, self.wait_until - time.monotonic())
+
+    def extend(self, seconds: float) -> None:
+        """Moves a flexible deadline, also that of the command that the call is a part of."""
+        if self.is_flexible:
+            self.deadline += seconds
+            if self.command:
+                self.command.extend(seconds)
 
     def line(self, may_hold: bool) -> bytes:
         if self.ticket and self.obstacle:
