@@ -488,6 +488,8 @@ var Problem = class {
     this.isBlocked = false;
     /** A node or a proxy has answered 401. */
     this.rejectsToken = false;
+    /** The token function has neither returned nor thrown in time. */
+    this.isTokenLate = false;
     /** The request was ended because another node has answered first. */
     this.hasMoved = false;
     /** The number of calls in the request that has failed. */
@@ -574,6 +576,7 @@ function errorIn(text, status) {
 }
 
 // src/limit.ts
+var MAX_RESERVE_SECONDS = 5;
 var Limits = class {
   constructor(closed) {
     this.closed = closed;
@@ -597,6 +600,7 @@ var Limit = class {
     this.began = now();
     /** The seconds by which the deadline has moved since the timer was set. */
     this.extension = 0;
+    this.hasAddedReserve = false;
     this.deadline = this.began + seconds;
     this.timer = setTimeout(() => this.expire(), delayOf(seconds + grace));
     this.stop = signal && onAbort(signal, () => this.cancel());
@@ -616,6 +620,19 @@ var Limit = class {
       return;
     this.deadline += seconds;
     this.extension += seconds;
+  }
+  /**
+   * Returns the time at which a command that is held for another must go ahead. That leaves a
+   * reserve for its requests: a quarter of its time, at most MAX_RESERVE_SECONDS. A flexible
+   * deadline is extended by the reserve once that time has come, and the hold goes on.
+   */
+  holdEnd(time) {
+    const reserve = Math.min((this.seconds + this.grace) / 4, MAX_RESERVE_SECONDS);
+    if (!this.hasAddedReserve && time >= this.deadline + this.grace - reserve) {
+      this.hasAddedReserve = true;
+      this.extend(reserve);
+    }
+    return this.deadline + this.grace - reserve;
   }
   get isReached() {
     return this.cause !== void 0;
@@ -1581,7 +1598,7 @@ var Calls = class {
     try {
       for (let pause = 0; ; ) {
         const sent = wait && now();
-        const held = this.starts.get(machine.name)?.hold(seconds / 2, limit.signal);
+        const held = this.starts.get(machine.name)?.hold(seconds / 2, this.dispatcher.senders.holdSeconds(limit), limit.signal);
         const answer2 = await this.repeat(call, limit, call, held);
         if (!(answer2 instanceof Problem))
           return answer2.value;
@@ -1722,7 +1739,7 @@ var Calls = class {
         if (pause === 0)
           continue;
         const paused = limit.sleep(pause);
-        if (got === token)
+        if (got === token && !got.isTokenLate)
           this.dispatcher.lacksToken(call, limit.interrupt);
         await paused;
       }
@@ -1975,7 +1992,7 @@ var Waits = class extends Queue {
 };
 
 // src/order.ts
-var HOLD_SECONDS = 1;
+var SHORT_HOLD_SECONDS = 1;
 var TICK_SECONDS = 0.1;
 var GAP_SECONDS = 1e-3;
 var Sequence = class extends Lane {
@@ -2033,19 +2050,38 @@ var Sequence = class extends Lane {
   }
 };
 var mayFollow = (session, before) => session !== void 0 && session.isOrdered && session === before.ticket?.session;
+var Senders = class {
+  constructor() {
+    this.areSeveral = false;
+  }
+  note(token) {
+    if (this.areSeveral || token === this.last)
+      return;
+    this.areSeveral = senderOf(token) !== senderOf(this.last ?? token);
+    this.last = token;
+  }
+  /**
+   * Returns the most seconds that a command may wait for a token that may be another user's. A
+   * signal may be a deadline that the client cannot see.
+   */
+  holdSeconds(limit) {
+    return limit.signal && this.areSeveral ? SHORT_HOLD_SECONDS : Infinity;
+  }
+};
 var Entrance = class {
-  constructor(enter) {
+  constructor(senders, enter) {
+    this.senders = senders;
     this.enter = enter;
     /** The commands that have begun and not ended. The Dispatcher counts them. */
     this.commands = 0;
     this.count = 0;
     this.starts = /* @__PURE__ */ new Map();
     this.arrivals = 0;
-    /** Those of starts that pause after their token function has failed, and what wakes each. */
-    this.paused = /* @__PURE__ */ new Map();
+    /** The numbers of the commands that have left starts without a token, the oldest first. */
     this.late = /* @__PURE__ */ new Map();
-    /** The number of each user's newest command that has passed a late one. */
+    /** The number of each user's newest command that has gone ahead of one without a token. */
     this.newest = /* @__PURE__ */ new Map();
+    this.tickAt = Infinity;
   }
   begin(call) {
     this.list();
@@ -2058,111 +2094,143 @@ var Entrance = class {
   }
   /** Takes the attempt of a command that is in no Sequence. Returns why it cannot be sent. */
   arrive(attempt) {
-    if (this.unlisted === attempt.call && this.starts.size === 0)
+    const { call } = attempt;
+    if (this.unlisted === call && this.starts.size === 0)
       this.unlisted = void 0;
     this.list();
-    const start2 = this.starts.get(attempt.call);
-    if (start2) {
-      start2.arrival = { attempt, time: this.starts.size > 1 ? now() : 0 };
-      this.arrivals++;
-      this.drain();
-      return void 0;
-    }
-    const number = this.late.get(attempt.call) ?? ++this.count;
-    if ((this.newest.get(senderOf(attempt.token)) ?? 0) > number) {
+    const [start2, user] = [this.starts.get(call), senderOf(attempt.token)];
+    const number = start2?.number ?? this.late.get(call) ?? ++this.count;
+    if ((this.newest.get(user) ?? 0) > number) {
       const message = "the token has come too late: a later command of the user was sent";
       return new Problem("no_token", message, "unsent", 400);
     }
-    this.end(attempt.call);
-    this.pass(attempt, number);
+    if (!start2) {
+      this.late.delete(call);
+      this.pass(attempt, user, number, this.late.size > 0);
+      this.drain();
+      return void 0;
+    }
+    const time = now();
+    start2.arrival = { attempt, user, time };
+    this.arrivals++;
+    this.drain();
+    if (this.starts.has(call))
+      this.planTick(attempt.limit.holdEnd(time));
     return void 0;
   }
-  /**
-   * A command keeps its place while the token function fails for all. Once a later command has a
-   * token, it asks once more without a pause, and becomes late if that fails too.
-   */
+  /** Records that a command pauses after its token function has failed. wake ends that pause. */
   lacksToken(call, wake) {
     this.list();
     const start2 = this.starts.get(call);
-    if (start2?.wasWoken && this.arrivals > 0) {
-      this.letPass(call);
-    } else if (start2) {
-      this.paused.set(call, wake);
-      this.drain();
-    }
-  }
-  /** Makes a command late if it has had no token yet. */
-  letPass(call) {
-    const start2 = this.starts.get(call);
-    if (!start2 || start2.arrival)
+    if (!start2)
       return;
-    this.starts.delete(call);
-    this.late.set(call, start2.number);
+    start2.wake = wake;
+    start2.hasFailed = start2.isOverdue;
     this.drain();
   }
   end(call) {
     this.list();
-    this.paused.delete(call);
     if (this.starts.get(call)?.arrival)
       this.arrivals--;
-    if (this.starts.delete(call))
+    if (this.starts.delete(call) || this.late.delete(call))
       this.drain();
-    if (!this.late.delete(call))
-      return;
-    let oldest = Infinity;
-    for (const number of this.late.values())
-      oldest = Math.min(oldest, number);
-    for (const [user, number] of this.newest)
-      if (number < oldest)
-        this.newest.delete(user);
   }
+  /** Passes on the commands that wait for no earlier one. */
   drain() {
-    for (const [call, { number, arrival }] of this.starts) {
-      if (!arrival)
+    for (const [call, { number, arrival, hasFailed }] of this.starts) {
+      if (arrival) {
+        this.release(arrival, number, this.late.size > 0);
+      } else if (hasFailed) {
+        this.starts.delete(call);
+        this.late.set(call, number);
+      } else {
         break;
-      this.starts.delete(call);
-      this.arrivals--;
-      if (!arrival.attempt.isAnswered)
-        this.pass(arrival.attempt, number);
+      }
     }
-    if (this.arrivals > 0) {
-      this.wakePaused();
-      this.timer ?? (this.timer = setTimeout(() => this.tick(), 1e3 * TICK_SECONDS));
-    } else if (this.timer !== void 0) {
-      clearTimeout(this.timer);
-      this.timer = void 0;
-    }
+    if (this.newest.size > 0)
+      this.trimNewest();
+    if (this.arrivals > 0 || this.timer === void 0)
+      return;
+    clearTimeout(this.timer);
+    [this.timer, this.tickAt] = [void 0, Infinity];
   }
-  wakePaused() {
-    for (const [call, wake] of this.paused) {
-      const start2 = this.starts.get(call);
-      if (start2)
-        start2.wasWoken = true;
-      wake?.();
-    }
-    this.paused.clear();
+  release({ attempt, user }, number, isAhead) {
+    this.starts.delete(attempt.call);
+    this.arrivals--;
+    if (!attempt.isAnswered)
+      this.pass(attempt, user, number, isAhead);
   }
-  pass(attempt, number) {
-    const user = senderOf(attempt.token);
-    if (this.late.size > 0)
+  pass(attempt, user, number, isAhead) {
+    if (isAhead) {
+      this.newest.delete(user);
       this.newest.set(user, number);
+    }
     this.enter(attempt, user);
   }
-  /** Makes the commands late that have held up another for too long. */
-  tick() {
-    this.timer = void 0;
-    const due = now() - HOLD_SECONDS;
-    const holding = [];
-    for (const [call, { arrival }] of [...this.starts]) {
-      if (!arrival)
-        holding.push(call);
-      else if (arrival.time <= due)
-        for (const earlier of holding.splice(0))
-          this.letPass(earlier);
+  /** Forgets the commands that are ahead of none any more. */
+  trimNewest() {
+    const [late] = this.late.values();
+    const [start2] = this.starts.values();
+    const oldest = late ?? start2?.number ?? Infinity;
+    for (const [user, number] of this.newest) {
+      if (number > oldest)
+        return;
+      this.newest.delete(user);
     }
-    this.drain();
+  }
+  /** Makes sure that tick runs by a time, and within TICK_SECONDS. */
+  planTick(by) {
+    const at = Math.min(by, now() + TICK_SECONDS);
+    if (at >= this.tickAt)
+      return;
+    clearTimeout(this.timer);
+    this.tickAt = at;
+    this.timer = setTimeout(() => this.tick(), delayOf(Math.max(0, at - now())));
+  }
+  /** Lets the commands go ahead that can wait no longer, each with the earlier ones of its user. */
+  tick() {
+    [this.timer, this.tickAt] = [void 0, Infinity];
+    const time = now();
+    const due = /* @__PURE__ */ new Map();
+    const holding = [];
+    let awaited = 0;
+    let next = Infinity;
+    for (const start2 of this.starts.values()) {
+      const { arrival, number } = start2;
+      if (!arrival) {
+        holding.push(start2);
+        if (!start2.hasFailed)
+          awaited = number;
+        continue;
+      }
+      for (const earlier of holding.splice(0))
+        hurry(earlier, arrival.time, time);
+      const end = this.holdEnd(arrival, time);
+      const isInVain = awaited < (this.newest.get(arrival.user) ?? 0);
+      if (end <= time || isInVain)
+        due.set(arrival.user, number);
+      else
+        next = Math.min(next, end);
+    }
+    for (const { arrival, number } of this.starts.values()) {
+      if (arrival && number <= (due.get(arrival.user) ?? 0))
+        this.release(arrival, number, true);
+    }
+    if (this.arrivals > 0)
+      this.planTick(next);
+  }
+  holdEnd({ attempt: { limit }, time: arrived }, time) {
+    return Math.min(limit.holdEnd(time), arrived + this.senders.holdSeconds(limit));
   }
 };
+function hurry(start2, since, time) {
+  const isFirst = start2.holdsSince === void 0;
+  start2.holdsSince ?? (start2.holdsSince = since);
+  const isOverdue = time >= start2.holdsSince + SHORT_HOLD_SECONDS;
+  if (isFirst || isOverdue !== start2.isOverdue)
+    start2.wake?.();
+  start2.isOverdue = isOverdue;
+}
 var senderOf = (token) => isBrowser ? "" : userOf(token);
 
 // src/slots.ts
@@ -2264,6 +2332,7 @@ var Dispatcher = class {
   constructor(settings, nodes) {
     this.settings = settings;
     this.nodes = nodes;
+    this.senders = new Senders();
     /** Those of the client's own machine, and of the others that have commands. */
     this.entrances = /* @__PURE__ */ new Map();
     this.lanes = /* @__PURE__ */ new Map();
@@ -2323,6 +2392,7 @@ var Dispatcher = class {
   attempt(call, token, limit) {
     if (limit.isReached)
       return Promise.resolve(limit.problem("unsent"));
+    this.senders.note(token);
     return new Promise((resolve) => {
       const attempt = {
         call,
@@ -2369,7 +2439,7 @@ var Dispatcher = class {
   entranceOf({ machine }) {
     let entrance = this.entrances.get(machine.name);
     if (!entrance) {
-      entrance = new Entrance((attempt, user) => this.enter(attempt, user));
+      entrance = new Entrance(this.senders, (attempt, user) => this.enter(attempt, user));
       this.entrances.set(machine.name, entrance);
     }
     return entrance;
@@ -3031,14 +3101,16 @@ var Starts = class {
   }
   /**
    * Resolves when the present watches have begun, after some seconds, or when a signal is aborted.
-   * Commands are released in their order. It returns undefined if there is nothing to wait for.
+   * A watch without a token gets only tokenSeconds. Commands are released in their order. It
+   * returns undefined if there is nothing to wait for.
    */
-  hold(seconds, signal) {
+  hold(seconds, tokenSeconds, signal) {
     if (this.watches.size === 0 || signal?.aborted)
       return void 0;
     return new Promise((resolve) => {
       const release = () => {
         clearTimeout(timer);
+        clearTimeout(tokenTimer);
         stop();
         this.holds.delete(hold);
         if (this.holds.size === 0)
@@ -3047,6 +3119,7 @@ var Starts = class {
       };
       const hold = { last: this.count, release };
       const timer = setTimeout(() => this.giveUp(hold.last), delayOf(seconds));
+      const tokenTimer = tokenSeconds < seconds ? setTimeout(() => this.giveUp(hold.last, (w) => w.lacksToken), delayOf(tokenSeconds)) : void 0;
       const stop = onAbort(signal, release);
       this.holds.add(hold);
       if (this.holds.size === 1)
@@ -3057,10 +3130,12 @@ var Starts = class {
     const [number = Infinity] = this.watches.values();
     return number;
   }
-  giveUp(last) {
+  giveUp(last, isDue = () => true) {
     for (const [watch, number] of this.watches) {
       if (number > last)
         break;
+      if (!isDue(watch))
+        continue;
       this.remove(watch);
       watch.giveUp();
     }
@@ -3104,6 +3179,7 @@ var Feed = class {
     this.source = source;
     this.s = s;
     this.signal = signal;
+    this.lacksToken = true;
     this.ended = new AbortController();
     this.forReaders = new Changes();
     this.forRun = new Changes();
@@ -3229,6 +3305,7 @@ var Feed = class {
     const token = await this.source.tokens.current(this.ended.signal);
     if (token instanceof Problem)
       return token;
+    this.lacksToken = false;
     if (token || isRead)
       this.user ?? (this.user = userOf(token));
     this.admit(userOf(token));
@@ -3514,10 +3591,11 @@ function ask(source, seconds) {
     if (typeof token !== "object" || token === null)
       return checked2(token);
     let timer;
-    const late = new Promise((_, reject) => {
-      timer = setTimeout(reject, delayOf(seconds), `no token after ${seconds} s`);
-    });
-    return Promise.race([token, late]).then(checked2, failed).finally(() => clearTimeout(timer));
+    return new Promise((resolve) => {
+      const late = () => failed(`no token after ${seconds} s`).with({ isTokenLate: true });
+      timer = setTimeout(() => resolve(late()), delayOf(seconds));
+      void Promise.resolve(token).then(checked2, failed).then(resolve);
+    }).finally(() => clearTimeout(timer));
   } catch (error) {
     return failed(error);
   }

@@ -42,6 +42,8 @@ export class Problem {
   isBlocked = false;
   /** A node or a proxy has answered 401. */
   rejectsToken = false;
+  /** The token function has neither returned nor thrown in time. */
+  isTokenLate = false;
   /** The request was ended because another node has answered first. */
   hasMoved = false;
   /** No attempt at this URL can succeed, until someone changes a setting or a certificate. */

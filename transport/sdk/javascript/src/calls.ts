@@ -79,7 +79,8 @@ export class Calls {
       for (let pause = 0; ; ) {
         const sent = wait && now();
         // In each round, or the command would pass those that are held, which are then refused.
-        const held = this.starts.get(machine.name)?.hold(seconds / 2, limit.signal);
+        const held = this.starts.get(machine.name)
+          ?.hold(seconds / 2, this.dispatcher.senders.holdSeconds(limit), limit.signal);
         const answer = await this.repeat(call, limit, call, held);
         if (!(answer instanceof Problem)) return answer.value;
         if (answer.wait === undefined) throw this.outcomes.errorOf(call, answer, limit.signal);
@@ -219,7 +220,7 @@ export class Calls {
         }
         if (pause === 0) continue;
         const paused = limit.sleep(pause);
-        if (got === token) this.dispatcher.lacksToken(call, limit.interrupt);
+        if (got === token && !got.isTokenLate) this.dispatcher.lacksToken(call, limit.interrupt);
         await paused;
       }
     } finally {

@@ -7,7 +7,7 @@ import type { Limit } from "./limit.js";
 import { type Machine, trim } from "./machines.js";
 import type { Node, Nodes } from "./nodes.js";
 import type { Settings } from "./options.js";
-import { Entrance, Sequence } from "./order.js";
+import { Entrance, Senders, Sequence } from "./order.js";
 import { admit, ofOpening, outcomeOfLeaving } from "./outcomes.js";
 import { afterCallbacks, now, randomId } from "./platform.js";
 import { OWN_KEY, type Session } from "./sessions.js";
@@ -28,6 +28,7 @@ interface Owner {
 
 /** Sends attempts to their machines' nodes. */
 export class Dispatcher {
+  readonly senders = new Senders();
   /** Those of the client's own machine, and of the others that have commands. */
   private readonly entrances = new Map<string, Entrance>();
   private readonly lanes = new Map<string, Lane>();
@@ -84,6 +85,7 @@ export class Dispatcher {
 
   attempt(call: Call, token: string, limit: Limit): Promise<Answer> {
     if (limit.isReached) return Promise.resolve(limit.problem("unsent"));
+    this.senders.note(token);
     return new Promise((resolve) => {
       const attempt: Attempt = {
         call, token, limit, resolve,
@@ -121,7 +123,7 @@ export class Dispatcher {
   private entranceOf({ machine }: Call): Entrance {
     let entrance = this.entrances.get(machine.name);
     if (!entrance) {
-      entrance = new Entrance((attempt, user) => this.enter(attempt, user));
+      entrance = new Entrance(this.senders, (attempt, user) => this.enter(attempt, user));
       this.entrances.set(machine.name, entrance);
     }
     return entrance;

@@ -55,6 +55,7 @@ class Changes {
  * watch. So the client has no reference to a stream that is never read, once that has a position.
  */
 export class Feed implements Starting {
+  lacksToken = true;
   /** Why it is offline, until it is online again. */
   outage: Refused | undefined;
   /** What has ended it, until the reader takes that. */
@@ -197,6 +198,7 @@ export class Feed implements Starting {
     const { isRead } = this;
     const token = await this.source.tokens.current(this.ended.signal);
     if (token instanceof Problem) return token;
+    this.lacksToken = false;
     if (token || isRead) this.user ??= userOf(token);
     this.admit(userOf(token));
     return token;

@@ -4,6 +4,8 @@ import { Problem } from "./answers.js";
 import { CANCELLED, type Outcome } from "./outcomes.js";
 import { delayOf, now, onAbort } from "./platform.js";
 
+const MAX_RESERVE_SECONDS = 5; // see Limit.holdEnd
+
 /**
  * The limits of a client's calls, which end when it is closed. They form a list, because a lasting
  * Set keeps removed members alive for a while, which makes garbage collection several times slower.
@@ -39,6 +41,7 @@ export class Limit {
   private timer: ReturnType<typeof setTimeout>;
   /** The seconds by which the deadline has moved since the timer was set. */
   private extension = 0;
+  private hasAddedReserve = false;
   private readonly stop: (() => void) | undefined;
 
   /** An attempt that is under way at the deadline has the seconds of grace. */
@@ -67,6 +70,20 @@ export class Limit {
     if (!this.isFlexible) return;
     this.deadline += seconds;
     this.extension += seconds;
+  }
+
+  /**
+   * Returns the time at which a command that is held for another must go ahead. That leaves a
+   * reserve for its requests: a quarter of its time, at most MAX_RESERVE_SECONDS. A flexible
+   * deadline is extended by the reserve once that time has come, and the hold goes on.
+   */
+  holdEnd(time: number): number {
+    const reserve = Math.min((this.seconds + this.grace) / 4, MAX_RESERVE_SECONDS);
+    if (!this.hasAddedReserve && time >= this.deadline + this.grace - reserve) {
+      this.hasAddedReserve = true;
+      this.extend(reserve);
+    }
+    return this.deadline + this.grace - reserve;
   }
 
   get isReached(): boolean {

@@ -11,13 +11,14 @@
 
 import { Problem } from "./answers.js";
 import { type Attempt, Batch, type Flight, Lane, type SessionFor } from "./lanes.js";
-import { isBrowser, now } from "./platform.js";
+import type { Limit } from "./limit.js";
+import { delayOf, isBrowser, now } from "./platform.js";
 import type { Session } from "./sessions.js";
 import { userOf } from "./users.js";
 import type { Call } from "./wire.js";
 
-const HOLD_SECONDS = 1; // for which a command waits for the token of an earlier one
-const TICK_SECONDS = 0.1; // between two checks of that
+const SHORT_HOLD_SECONDS = 1; // see Entrance
+const TICK_SECONDS = 0.1; // between two checks of the commands that wait for an earlier token
 const GAP_SECONDS = 0.001; // a request that follows another sooner would often overtake it
 
 /** The commands of a user that have not ended, the oldest first. */
@@ -76,21 +77,58 @@ export class Sequence extends Lane {
 const mayFollow = (session: Session | undefined, before: Call): boolean =>
   session !== undefined && session.isOrdered && session === before.ticket?.session;
 
+/** The first attempt of a command. */
+interface Arrival {
+  readonly attempt: Attempt;
+  readonly user: string;
+  readonly time: number;
+}
+
 /** A command that has not been passed on. */
 interface Start {
   readonly number: number;
-  /** Its first attempt, and when that came. */
-  arrival?: { readonly attempt: Attempt; readonly time: number };
-  /** It was woken to ask for a token, because a later command has one. */
-  wasWoken?: boolean;
+  arrival?: Arrival;
+  /** When a later command has begun to wait for its token. */
+  holdsSince?: number;
+  /** Ends its pause after a failure of the token function. */
+  wake?: () => void;
+  /** It has held a later command for SHORT_HOLD_SECONDS. */
+  isOverdue?: boolean;
+  /** Its token function has failed while it was overdue, so no command waits for it. */
+  hasFailed?: boolean;
+}
+
+/** Notices whether the tokens of a client are of several users. */
+export class Senders {
+  private areSeveral = false;
+  private last: string | undefined;
+
+  note(token: string): void {
+    if (this.areSeveral || token === this.last) return;
+    this.areSeveral = senderOf(token) !== senderOf(this.last ?? token);
+    this.last = token;
+  }
+
+  /**
+   * Returns the most seconds that a command may wait for a token that may be another user's. A
+   * signal may be a deadline that the client cannot see.
+   */
+  holdSeconds(limit: Limit): number {
+    return limit.signal && this.areSeveral ? SHORT_HOLD_SECONDS : Infinity;
+  }
 }
 
 /**
  * Passes on the first attempts of commands in the order in which the commands were started.
  *
- * Until a command has a token, it may be of any user, so all later ones wait. On a server, one
- * user's token function must not stop the others. So such a command becomes late after a while,
- * and is refused if one of its own user has passed it by the time its token comes.
+ * Until a command has a token, it may be of any user, so all later ones wait. But one user's token
+ * function must not make the commands of others fail. So a command goes ahead:
+ *
+ *  - when only the reserve of its own time is left; see Limit.holdEnd.
+ *  - after SHORT_HOLD_SECONDS, if the token function of the earlier command still fails.
+ *  - after SHORT_HOLD_SECONDS, if it has a signal and the client has several users.
+ *
+ * A command is refused if one of its own user has gone ahead by the time its token comes.
  */
 export class Entrance {
   /** The commands that have begun and not ended. The Dispatcher counts them. */
@@ -100,14 +138,17 @@ export class Entrance {
   private arrivals = 0; // in starts
   /** The newest command, until starts has to list it. Most have their token at once. */
   private unlisted: Call | undefined;
-  /** Those of starts that pause after their token function has failed, and what wakes each. */
-  private readonly paused = new Map<Call, (() => void) | undefined>();
+  /** The numbers of the commands that have left starts without a token, the oldest first. */
   private readonly late = new Map<Call, number>();
-  /** The number of each user's newest command that has passed a late one. */
+  /** The number of each user's newest command that has gone ahead of one without a token. */
   private readonly newest = new Map<string, number>();
   private timer: ReturnType<typeof setTimeout> | undefined;
+  private tickAt = Infinity;
 
-  constructor(private readonly enter: (attempt: Attempt, user: string) => void) {}
+  constructor(
+    private readonly senders: Senders,
+    private readonly enter: (attempt: Attempt, user: string) => void,
+  ) {}
 
   begin(call: Call): void {
     this.list();
@@ -121,102 +162,137 @@ export class Entrance {
 
   /** Takes the attempt of a command that is in no Sequence. Returns why it cannot be sent. */
   arrive(attempt: Attempt): Problem | undefined {
-    if (this.unlisted === attempt.call && this.starts.size === 0) this.unlisted = undefined;
+    const { call } = attempt;
+    if (this.unlisted === call && this.starts.size === 0) this.unlisted = undefined;
     this.list();
-    const start = this.starts.get(attempt.call);
-    if (start) {
-      start.arrival = { attempt, time: this.starts.size > 1 ? now() : 0 };
-      this.arrivals++;
-      this.drain();
-      return undefined;
-    }
-    const number = this.late.get(attempt.call) ?? ++this.count;
-    if ((this.newest.get(senderOf(attempt.token)) ?? 0) > number) {
+    const [start, user] = [this.starts.get(call), senderOf(attempt.token)];
+    const number = start?.number ?? this.late.get(call) ?? ++this.count;
+    if ((this.newest.get(user) ?? 0) > number) {
       const message = "the token has come too late: a later command of the user was sent";
       return new Problem("no_token", message, "unsent", 400);
     }
-    this.end(attempt.call);
-    this.pass(attempt, number);
+    if (!start) {
+      this.late.delete(call);
+      this.pass(attempt, user, number, this.late.size > 0);
+      this.drain();
+      return undefined;
+    }
+    const time = now();
+    start.arrival = { attempt, user, time };
+    this.arrivals++;
+    this.drain();
+    if (this.starts.has(call)) this.planTick(attempt.limit.holdEnd(time));
     return undefined;
   }
 
-  /**
-   * A command keeps its place while the token function fails for all. Once a later command has a
-   * token, it asks once more without a pause, and becomes late if that fails too.
-   */
+  /** Records that a command pauses after its token function has failed. wake ends that pause. */
   lacksToken(call: Call, wake: (() => void) | undefined): void {
     this.list();
     const start = this.starts.get(call);
-    if (start?.wasWoken && this.arrivals > 0) {
-      this.letPass(call);
-    } else if (start) {
-      this.paused.set(call, wake);
-      this.drain();
-    }
-  }
-
-  /** Makes a command late if it has had no token yet. */
-  private letPass(call: Call): void {
-    const start = this.starts.get(call);
-    if (!start || start.arrival) return;
-    this.starts.delete(call);
-    this.late.set(call, start.number);
+    if (!start) return;
+    start.wake = wake;
+    start.hasFailed = start.isOverdue;
     this.drain();
   }
 
   end(call: Call): void {
     this.list();
-    this.paused.delete(call);
     if (this.starts.get(call)?.arrival) this.arrivals--;
-    if (this.starts.delete(call)) this.drain();
-    if (!this.late.delete(call)) return;
-    let oldest = Infinity;
-    for (const number of this.late.values()) oldest = Math.min(oldest, number);
-    for (const [user, number] of this.newest) if (number < oldest) this.newest.delete(user);
+    if (this.starts.delete(call) || this.late.delete(call)) this.drain();
   }
 
+  /** Passes on the commands that wait for no earlier one. */
   private drain(): void {
-    for (const [call, { number, arrival }] of this.starts) {
-      if (!arrival) break;
-      this.starts.delete(call);
-      this.arrivals--;
-      if (!arrival.attempt.isAnswered) this.pass(arrival.attempt, number);
+    for (const [call, { number, arrival, hasFailed }] of this.starts) {
+      if (arrival) {
+        this.release(arrival, number, this.late.size > 0);
+      } else if (hasFailed) {
+        this.starts.delete(call);
+        this.late.set(call, number);
+      } else {
+        break;
+      }
     }
-    if (this.arrivals > 0) {
-      this.wakePaused();
-      this.timer ??= setTimeout(() => this.tick(), 1000 * TICK_SECONDS);
-    } else if (this.timer !== undefined) {
-      clearTimeout(this.timer);
-      this.timer = undefined;
-    }
+    if (this.newest.size > 0) this.trimNewest();
+    if (this.arrivals > 0 || this.timer === undefined) return;
+    clearTimeout(this.timer);
+    [this.timer, this.tickAt] = [undefined, Infinity];
   }
 
-  private wakePaused(): void {
-    for (const [call, wake] of this.paused) {
-      const start = this.starts.get(call);
-      if (start) start.wasWoken = true;
-      wake?.();
-    }
-    this.paused.clear();
+  private release({ attempt, user }: Arrival, number: number, isAhead: boolean): void {
+    this.starts.delete(attempt.call);
+    this.arrivals--;
+    if (!attempt.isAnswered) this.pass(attempt, user, number, isAhead);
   }
 
-  private pass(attempt: Attempt, number: number): void {
-    const user = senderOf(attempt.token);
-    if (this.late.size > 0) this.newest.set(user, number);
+  private pass(attempt: Attempt, user: string, number: number, isAhead: boolean): void {
+    if (isAhead) {
+      this.newest.delete(user); // so that trimNewest finds the oldest entries first
+      this.newest.set(user, number);
+    }
     this.enter(attempt, user);
   }
 
-  /** Makes the commands late that have held up another for too long. */
-  private tick(): void {
-    this.timer = undefined;
-    const due = now() - HOLD_SECONDS;
-    const holding: Call[] = [];
-    for (const [call, { arrival }] of [...this.starts]) {
-      if (!arrival) holding.push(call);
-      else if (arrival.time <= due) for (const earlier of holding.splice(0)) this.letPass(earlier);
+  /** Forgets the commands that are ahead of none any more. */
+  private trimNewest(): void {
+    const [late] = this.late.values();
+    const [start] = this.starts.values();
+    const oldest = late ?? start?.number ?? Infinity;
+    for (const [user, number] of this.newest) {
+      if (number > oldest) return;
+      this.newest.delete(user);
     }
-    this.drain();
   }
+
+  /** Makes sure that tick runs by a time, and within TICK_SECONDS. */
+  private planTick(by: number): void {
+    const at = Math.min(by, now() + TICK_SECONDS);
+    if (at >= this.tickAt) return;
+    clearTimeout(this.timer);
+    this.tickAt = at;
+    this.timer = setTimeout(() => this.tick(), delayOf(Math.max(0, at - now())));
+  }
+
+  /** Lets the commands go ahead that can wait no longer, each with the earlier ones of its user. */
+  private tick(): void {
+    [this.timer, this.tickAt] = [undefined, Infinity];
+    const time = now();
+    const due = new Map<string, number>(); // the number of each user's last such command
+    const holding: Start[] = [];
+    let awaited = 0; // the number of the last command so far whose token later ones wait for
+    let next = Infinity;
+    for (const start of this.starts.values()) {
+      const { arrival, number } = start;
+      if (!arrival) {
+        holding.push(start);
+        if (!start.hasFailed) awaited = number;
+        continue;
+      }
+      for (const earlier of holding.splice(0)) hurry(earlier, arrival.time, time);
+      const end = this.holdEnd(arrival, time);
+      // Waiting saves no command that the user has already gone ahead of.
+      const isInVain = awaited < (this.newest.get(arrival.user) ?? 0);
+      if (end <= time || isInVain) due.set(arrival.user, number);
+      else next = Math.min(next, end);
+    }
+    for (const { arrival, number } of this.starts.values()) {
+      if (arrival && number <= (due.get(arrival.user) ?? 0)) this.release(arrival, number, true);
+    }
+    if (this.arrivals > 0) this.planTick(next);
+  }
+
+  private holdEnd({ attempt: { limit }, time: arrived }: Arrival, time: number): number {
+    return Math.min(limit.holdEnd(time), arrived + this.senders.holdSeconds(limit));
+  }
+}
+
+/** Ends the pause of a command that holds a later one: at first, and when it becomes overdue. */
+function hurry(start: Start, since: number, time: number): void {
+  const isFirst = start.holdsSince === undefined;
+  start.holdsSince ??= since;
+  const isOverdue = time >= start.holdsSince + SHORT_HOLD_SECONDS;
+  if (isFirst || isOverdue !== start.isOverdue) start.wake?.();
+  start.isOverdue = isOverdue;
 }
 
 /** Only decides which commands wait for each other. A page has one user at a time. */

@@ -6,6 +6,8 @@ const MAX_STARTING = 1024; // watches without a position; then the oldest is giv
 
 /** A watch that no node has given a position yet. */
 export interface Starting {
+  /** Its token function has not given it a token yet. */
+  readonly lacksToken: boolean;
   /** Tells it that commands have begun or ceased to wait. */
   wake(): void;
   /** Tells it that a command goes ahead, whose events it may miss. */
@@ -51,13 +53,19 @@ export class Starts {
 
   /**
    * Resolves when the present watches have begun, after some seconds, or when a signal is aborted.
-   * Commands are released in their order. It returns undefined if there is nothing to wait for.
+   * A watch without a token gets only tokenSeconds. Commands are released in their order. It
+   * returns undefined if there is nothing to wait for.
    */
-  hold(seconds: number, signal: AbortSignal | undefined): Promise<void> | undefined {
+  hold(
+    seconds: number,
+    tokenSeconds: number,
+    signal: AbortSignal | undefined,
+  ): Promise<void> | undefined {
     if (this.watches.size === 0 || signal?.aborted) return undefined;
     return new Promise((resolve) => {
       const release = (): void => {
         clearTimeout(timer);
+        clearTimeout(tokenTimer);
         stop();
         this.holds.delete(hold);
         if (this.holds.size === 0) this.wakeAll();
@@ -65,6 +73,9 @@ export class Starts {
       };
       const hold = { last: this.count, release };
       const timer = setTimeout(() => this.giveUp(hold.last), delayOf(seconds));
+      const tokenTimer = tokenSeconds < seconds
+        ? setTimeout(() => this.giveUp(hold.last, (w) => w.lacksToken), delayOf(tokenSeconds))
+        : undefined;
       const stop = onAbort(signal, release);
       this.holds.add(hold);
       if (this.holds.size === 1) this.wakeAll();
@@ -76,9 +87,10 @@ export class Starts {
     return number;
   }
 
-  private giveUp(last: number): void {
+  private giveUp(last: number, isDue: (watch: Starting) => boolean = () => true): void {
     for (const [watch, number] of this.watches) {
       if (number > last) break;
+      if (!isDue(watch)) continue;
       this.remove(watch);
       watch.giveUp();
     }

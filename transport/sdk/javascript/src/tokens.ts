@@ -129,10 +129,11 @@ function ask(source: () => unknown, seconds: number): Asked {
     const token = source();
     if (typeof token !== "object" || token === null) return checked(token);
     let timer: ReturnType<typeof setTimeout> | undefined;
-    const late = new Promise((_, reject) => {
-      timer = setTimeout(reject, delayOf(seconds), `no token after ${seconds} s`);
-    });
-    return Promise.race([token, late]).then(checked, failed).finally(() => clearTimeout(timer));
+    return new Promise<string | Problem>((resolve) => {
+      const late = (): Problem => failed(`no token after ${seconds} s`).with({ isTokenLate: true });
+      timer = setTimeout(() => resolve(late()), delayOf(seconds));
+      void Promise.resolve(token).then(checked, failed).then(resolve);
+    }).finally(() => clearTimeout(timer));
   } catch (error) {
     return failed(error);
   }

@@ -301,14 +301,15 @@ test("a call goes on after 401, unless the user differs or it could be applied t
   assert.equal(await (await client()).call("add", [name]), 4);
 });
 
-test("a missing token holds up nobody for long, and passes no command of its user", async (t) => {
+test("a missing token fails no other command, and passes no command of its user", async (t) => {
   const [name, source, [released, release]] = [randomUUID(), new AsyncLocalStorage(), latch()];
   const client = connect(t, url, { token: () => source.getStore()() });
-  const add = (token) => source.run(token, () => client.call("add", [name]));
+  const add = (token, options) => source.run(token, () => client.call("add", [name], options));
   const late = (user) => add(() => released.then(() => tokens[user]));
   const [anns, bos] = [failure(late("ann")), late("bo")];
   const failing = failure(add(() => Promise.reject(new Error("logged out"))));
-  assert.equal(await add(() => tokens.ann), 1);
+  await source.run(() => tokens.bo, () => client.query("user"));
+  assert.equal(await add(() => tokens.ann, { signal: new AbortController().signal }), 1);
   release();
   assert.deepEqual([(await anns).name, (await anns).code, await bos], ["Refused", "no_token", 2]);
   await client.close();

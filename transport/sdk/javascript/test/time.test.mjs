@@ -39,7 +39,7 @@ async function endsOf(calls) {
 }
 
 const user = new AsyncLocalStorage();
-const token = () => user.getStore();
+const token = () => (typeof user.getStore() === "function" ? user.getStore()() : user.getStore());
 const LARGE = "x".repeat(200 << 10); // so that each call needs a request
 
 const LOADS = {
@@ -100,4 +100,98 @@ test("answers to other calls keep no call of a silent machine waiting", onMockCl
   ]);
   while (seconds() < 60) await client.query("get");
   assert.deepEqual(await ends, { codes: ["no_answer"], time: 20 });
+}));
+
+const [ann, bo] = ["tl.ann.1", "tl.bo.1"];
+const after = (time, value) => () => sleep(time).then(() => value);
+const never = () => new Promise(() => undefined);
+const raise = () => Promise.reject(new Error("no login"));
+
+/** Starts a command whose token is, or comes from, source. */
+const put = (client, source, name, options) =>
+  user.run(source, () => endOf(client.call("put", [name], options)));
+const codesOf = async (ends) => (await Promise.all(ends)).map((end) => end.code);
+
+for (const [name, time, ofClient, ofCall] of [
+  ["the default deadline", 19], ["a timeout of the client", 50, { timeout: 60 }],
+  ["a timeout of the call", 7, {}, { timeout: 10 }], ["timeout 0", 4, { timeout: 0 }],
+  ["keys", 19, {}, { key: "k" }],
+]) {
+  test(`a slow token refuses no command, and keeps the order, with ${name}`, onMockClock(async () => {
+    for (const viewOf of [(client) => client, (client) => client.on("tenant")]) {
+      const { client, node } = connect({ token, ...ofClient });
+      const ends = [after(time, ann), bo, ann, after(1, ann)].map((source, i) =>
+        put(viewOf(client), source, i, ofCall));
+      assert.deepEqual(await codesOf(ends), ["ok", "ok", "ok", "ok"]);
+      assert.deepEqual(node.applied.filter((i) => i !== 1), [0, 2, 3]);
+    }
+  }));
+}
+
+test("a signal shortens no wait for a token while the client has one user", onMockClock(async () => {
+  const [{ client, node }, { signal }] = [connect({ token }), new AbortController()];
+  const ends = [put(client, after(9, ann), 0, { signal }), put(client, ann, 1, { signal })];
+  assert.deepEqual([await codesOf(ends), node.applied], [["ok", "ok"], [0, 1]]);
+}));
+
+test("a token that never comes fails no command of another user", onMockClock(async () => {
+  for (const hanging of [undefined, { timeout: 600 }]) {
+    for (const options of [undefined, { timeout: 0.05 }, { timeout: 0 }, { timeout: 20 }, { wait: 9 }]) {
+      const { client } = connect({ token }, () => (options ? 0 : 2));
+      const ends = [put(client, never, 0, hanging), put(client, bo, 1, options)];
+      assert.deepEqual(await codesOf(ends), ["no_token", "ok"]);
+    }
+  }
+}));
+
+test("a command that goes ahead takes along only the earlier ones of its user", onMockClock(async () => {
+  const [{ client, node }, { signal }] = [connect({ token }), new AbortController()];
+  const ends = [put(client, after(9, ann), 0), put(client, bo, 1), put(client, ann, 2),
+    put(client, bo, 3, { signal })];
+  assert.ok((await ends[3]).time < 1.2);
+  assert.ok((await put(client, bo, 4)).time < 1.5);
+  assert.deepEqual([await codesOf(ends), node.applied], [["ok", "ok", "ok", "ok"], [1, 3, 4, 0, 2]]);
+  const { starts, late, newest, timer } = client.dispatcher.entrances.get("default");
+  assert.deepEqual([starts.size, late.size, newest.size, timer], [0, 0, 0, undefined]);
+}));
+
+test("a command is never applied after a later one of its user", onMockClock(async () => {
+  const { client, node } = connect({ token });
+  const ends = [put(client, after(9, ann), 0), put(client, ann, 1, { timeout: 2 })];
+  assert.deepEqual([await codesOf(ends), node.applied], [["no_token", "ok"], [1]]);
+}));
+
+test("a token function that fails holds later commands for a second", onMockClock(async () => {
+  const { client, node } = connect({ token });
+  const ends = [put(client, () => (seconds() < 0.9 ? raise() : ann), 0), put(client, ann, 1)];
+  assert.deepEqual([await codesOf(ends), node.applied], [["ok", "ok"], [0, 1]]);
+  const [began, failing] = [seconds(), put(client, raise, 2)];
+  const { code, time } = await put(client, bo, 3);
+  assert.deepEqual([code, time - began < 1.2, (await failing).code], ["ok", true, "no_token"]);
+}));
+
+test("a command that has failed to get a token passes no held one of its user", onMockClock(async () => {
+  const { client, node } = connect({ token });
+  const ends = [after(9, bo), ann, () => (seconds() < 3 ? raise() : ann), bo].map((source, i) =>
+    put(client, source, i));
+  assert.deepEqual(await codesOf(ends), ["ok", "ok", "ok", "ok"]);
+  assert.deepEqual(node.applied.filter((i) => i === 1 || i === 2), [1, 2]);
+}));
+
+test("a token function that is asked again after its time keeps the command's place", onMockClock(async () => {
+  const [{ client, node }, timeout] = [connect({ token }), 60];
+  const ends = [() => (seconds() < 1 ? never() : ann), ann].map((source, i) =>
+    put(client, source, i, { timeout }));
+  assert.deepEqual([await codesOf(ends), node.applied], [["ok", "ok"], [0, 1]]);
+}));
+
+test("a watch whose token never comes fails no command of another user", onMockClock(async () => {
+  const { client } = connect({ token });
+  await codesOf([put(client, ann, 0), put(client, bo, 1)]);
+  for (const [options, most] of [[{ signal: new AbortController().signal }, 1.2], [{ timeout: 4 }, 3]]) {
+    const [began, events] = [seconds(), user.run(never, () => client.watch("sold"))];
+    const { code, time } = await put(client, bo, 2, options);
+    assert.deepEqual([code, time - began < most], ["ok", true]);
+    events.close();
+  }
 }));

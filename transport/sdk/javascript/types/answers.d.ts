@@ -31,6 +31,8 @@ export declare class Problem {
     isBlocked: boolean;
     /** A node or a proxy has answered 401. */
     rejectsToken: boolean;
+    /** The token function has neither returned nor thrown in time. */
+    isTokenLate: boolean;
     /** The request was ended because another node has answered first. */
     hasMoved: boolean;
     /** No attempt at this URL can succeed, until someone changes a setting or a certificate. */

@@ -3,11 +3,13 @@ import type { Limit } from "./limit.js";
 import { type Machine } from "./machines.js";
 import type { Nodes } from "./nodes.js";
 import type { Settings } from "./options.js";
+import { Senders } from "./order.js";
 import { type Call } from "./wire.js";
 /** Sends attempts to their machines' nodes. */
 export declare class Dispatcher {
     private readonly settings;
     private readonly nodes;
+    readonly senders: Senders;
     /** Those of the client's own machine, and of the others that have commands. */
     private readonly entrances;
     private readonly lanes;

@@ -18,6 +18,7 @@ export declare class Feed implements Starting {
     private readonly source;
     private readonly s;
     private readonly signal;
+    lacksToken: boolean;
     /** Why it is offline, until it is online again. */
     outage: Refused | undefined;
     /** What has ended it, until the reader takes that. */

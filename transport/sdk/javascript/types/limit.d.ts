@@ -33,12 +33,19 @@ export declare class Limit {
     private timer;
     /** The seconds by which the deadline has moved since the timer was set. */
     private extension;
+    private hasAddedReserve;
     private readonly stop;
     /** An attempt that is under way at the deadline has the seconds of grace. */
     constructor(seconds: number, grace: number, isFlexible: boolean, signal: AbortSignal | undefined, all: Limits);
     cancel(): void;
     /** Moves a flexible deadline. An exact one stays. */
     extend(seconds: number): void;
+    /**
+     * Returns the time at which a command that is held for another must go ahead. That leaves a
+     * reserve for its requests: a quarter of its time, at most MAX_RESERVE_SECONDS. A flexible
+     * deadline is extended by the reserve once that time has come, and the hold goes on.
+     */
+    holdEnd(time: number): number;
     get isReached(): boolean;
     get isTimedOut(): boolean;
     /** Returns the problem of an attempt that the limit has ended, perhaps at a URL. */

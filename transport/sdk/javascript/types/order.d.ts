@@ -1,5 +1,6 @@
 import { Problem } from "./answers.js";
 import { type Attempt, type Flight, Lane, type SessionFor } from "./lanes.js";
+import type { Limit } from "./limit.js";
 import type { Call } from "./wire.js";
 /** The commands of a user that have not ended, the oldest first. */
 export declare class Sequence extends Lane {
@@ -12,14 +13,31 @@ export declare class Sequence extends Lane {
     hasSlot(): boolean;
     take(sessionFor: SessionFor): Flight | undefined;
 }
+/** Notices whether the tokens of a client are of several users. */
+export declare class Senders {
+    private areSeveral;
+    private last;
+    note(token: string): void;
+    /**
+     * Returns the most seconds that a command may wait for a token that may be another user's. A
+     * signal may be a deadline that the client cannot see.
+     */
+    holdSeconds(limit: Limit): number;
+}
 /**
  * Passes on the first attempts of commands in the order in which the commands were started.
  *
- * Until a command has a token, it may be of any user, so all later ones wait. On a server, one
- * user's token function must not stop the others. So such a command becomes late after a while,
- * and is refused if one of its own user has passed it by the time its token comes.
+ * Until a command has a token, it may be of any user, so all later ones wait. But one user's token
+ * function must not make the commands of others fail. So a command goes ahead:
+ *
+ *  - when only the reserve of its own time is left; see Limit.holdEnd.
+ *  - after SHORT_HOLD_SECONDS, if the token function of the earlier command still fails.
+ *  - after SHORT_HOLD_SECONDS, if it has a signal and the client has several users.
+ *
+ * A command is refused if one of its own user has gone ahead by the time its token comes.
  */
 export declare class Entrance {
+    private readonly senders;
     private readonly enter;
     /** The commands that have begun and not ended. The Dispatcher counts them. */
     commands: number;
@@ -28,28 +46,29 @@ export declare class Entrance {
     private arrivals;
     /** The newest command, until starts has to list it. Most have their token at once. */
     private unlisted;
-    /** Those of starts that pause after their token function has failed, and what wakes each. */
-    private readonly paused;
+    /** The numbers of the commands that have left starts without a token, the oldest first. */
     private readonly late;
-    /** The number of each user's newest command that has passed a late one. */
+    /** The number of each user's newest command that has gone ahead of one without a token. */
     private readonly newest;
     private timer;
-    constructor(enter: (attempt: Attempt, user: string) => void);
+    private tickAt;
+    constructor(senders: Senders, enter: (attempt: Attempt, user: string) => void);
     begin(call: Call): void;
     private list;
     /** Takes the attempt of a command that is in no Sequence. Returns why it cannot be sent. */
     arrive(attempt: Attempt): Problem | undefined;
-    /**
-     * A command keeps its place while the token function fails for all. Once a later command has a
-     * token, it asks once more without a pause, and becomes late if that fails too.
-     */
+    /** Records that a command pauses after its token function has failed. wake ends that pause. */
     lacksToken(call: Call, wake: (() => void) | undefined): void;
-    /** Makes a command late if it has had no token yet. */
-    private letPass;
     end(call: Call): void;
+    /** Passes on the commands that wait for no earlier one. */
     private drain;
-    private wakePaused;
+    private release;
     private pass;
-    /** Makes the commands late that have held up another for too long. */
+    /** Forgets the commands that are ahead of none any more. */
+    private trimNewest;
+    /** Makes sure that tick runs by a time, and within TICK_SECONDS. */
+    private planTick;
+    /** Lets the commands go ahead that can wait no longer, each with the earlier ones of its user. */
     private tick;
+    private holdEnd;
 }

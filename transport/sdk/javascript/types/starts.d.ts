@@ -1,5 +1,7 @@
 /** A watch that no node has given a position yet. */
 export interface Starting {
+    /** Its token function has not given it a token yet. */
+    readonly lacksToken: boolean;
     /** Tells it that commands have begun or ceased to wait. */
     wake(): void;
     /** Tells it that a command goes ahead, whose events it may miss. */
@@ -21,9 +23,10 @@ export declare class Starts {
     remove(watch: Starting): void;
     /**
      * Resolves when the present watches have begun, after some seconds, or when a signal is aborted.
-     * Commands are released in their order. It returns undefined if there is nothing to wait for.
+     * A watch without a token gets only tokenSeconds. Commands are released in their order. It
+     * returns undefined if there is nothing to wait for.
      */
-    hold(seconds: number, signal: AbortSignal | undefined): Promise<void> | undefined;
+    hold(seconds: number, tokenSeconds: number, signal: AbortSignal | undefined): Promise<void> | undefined;
     private get oldest();
     private giveUp;
     private wakeAll;
