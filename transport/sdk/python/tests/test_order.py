@@ -4,6 +4,7 @@ import asyncio
 import concurrent.futures
 import socket
 import threading
+import time
 from typing import List
 
 import tidelock
@@ -91,6 +92,28 @@ class Watches(Case):
         self.assertEqual(client.call("add", [self.name]), 1)
         proxy.meddle = None
         self.assertIsInstance(events.next(PATIENCE), tidelock.Lost)
+
+    def test_do_not_make_a_slow_token_fail_a_command(self) -> None:
+        def token() -> str:
+            time.sleep(3)
+            return TOKENS["ann"]
+
+        async def async_token() -> str:
+            await asyncio.sleep(3)
+            return TOKENS["ann"]
+
+        blocking = self.connect(URL, token=TOKENS["ann"])
+        client = tidelock.AsyncClient(URL, token=TOKENS["ann"])
+        self.addCleanup(lambda: asyncio.run(client.close()))
+        blocking.query("user")  # each learns the version of the node, which may take two attempts
+        asyncio.run(client.query("user"))
+        events, later = blocking.watch(self.name), client.watch(self.name)
+        blocking.token, client.token = token, async_token
+        self.assertEqual(blocking.call("add", [self.name], timeout=10), 1)
+        self.assertEqual(asyncio.run(client.call("add", [self.name], timeout=10)), 2)
+        blocking.token = client.token = TOKENS["ann"]
+        self.assertEqual(value_of(events.next(PATIENCE)), 1)
+        self.assertEqual(value_of(asyncio.run(later.next(PATIENCE))), 2)
 
     def test_that_are_closed_or_dropped_cost_a_command_nothing(self) -> None:
         proxy = self.proxy(node=URL)

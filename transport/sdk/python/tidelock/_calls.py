@@ -3,7 +3,7 @@
 import os
 import re
 import time
-from typing import Any, Dict, Optional, Set
+from typing import Any, Dict, Optional, Set, Union
 
 from . import _tokens as tokens
 from ._digest import digest_of
@@ -25,6 +25,7 @@ HASTY_SECONDS = 0.25  # a shorter round of a waiting command delays the next
 POLLS_PER_SECOND = 500  # of all waiting commands that have no request of their own
 MIN_POLL_SECONDS, MAX_POLL_SECONDS = 0.05, 2
 MAX_LOCATIONS = 3  # tries for the position of watches, after which a command goes ahead
+SLOW_TOKEN_SHARE = 0.1  # of the time that a command has left; see Calls._token_for
 
 
 class Calls:
@@ -259,9 +260,7 @@ class Calls:
     async def _attempt(self, call: Call) -> Answer:
         attempt, whole = None, call.command or call
         try:
-            token = tokens.ask(self._settings)
-            if not isinstance(token, (tokens.Secret, Problem)):
-                token = await tokens.resolve(token, self._runtime, call.deadline)
+            token = await self._token_for(call)
             if isinstance(token, Problem):
                 return token
             if not whole.caller.admit(token, whole.may_apply_twice()):
@@ -281,8 +280,29 @@ class Calls:
         answer = attempt.answer
         assert answer is not None
         if isinstance(answer, Problem) and 401 in (answer.status, answer.proxy_status):
-            whole.caller.rejected = attempt.token
+            whole.caller.rejected, whole.kept_token = attempt.token, None
         return answer
+
+    async def _token_for(self, call: Call) -> Union[tokens.Secret, Problem]:
+        """Returns the token for an attempt.
+
+        A watch must not make a slow token function fail a command. So the token for a locate may
+        take all the time of the command, and a slow one is kept up to the command's first attempt.
+        """
+        whole = call.command or call
+        if kept := whole.kept_token:
+            if call is whole:
+                whole.kept_token = None
+            return kept
+        began, token = time.monotonic(), tokens.ask(self._settings)
+        if not isinstance(token, (tokens.Secret, Problem)):
+            token = await tokens.resolve(token, self._runtime, whole.deadline)
+        if call.kind == "locate" and isinstance(token, tokens.Secret):
+            seconds, left = time.monotonic() - began, max(0, whole.deadline - time.monotonic())
+            call.deadline = time.monotonic() + min(call.deadline - began, left / MAX_LOCATIONS)
+            if seconds > SLOW_TOKEN_SHARE * left:
+                whole.kept_token = token
+        return token
 
 
 def refuse_text(name: str, seconds: object) -> None:

@@ -47,6 +47,7 @@ class Call(Fate):
         self.is_flexible = False  # the caller has not given the deadline, so extend moves it
         self.may_repeat = True
         self.caller = Caller()
+        self.kept_token: Optional[Secret] = None  # see Calls._token_for
         self.command: Optional[Call] = None  # the one that an await or a locate is a part of
         self.owner: Optional[Secret] = None  # a token of its user, who may not be the caller
         self.wait_until: Optional[float] = None  # None: it does not wait
