@@ -3175,14 +3175,19 @@ var Changes = class {
   }
 };
 var Feed = class {
-  constructor(source, s, signal) {
+  constructor(source, s, signal, hasOnStatus) {
     this.source = source;
     this.s = s;
     this.signal = signal;
+    this.hasOnStatus = hasOnStatus;
     this.lacksToken = true;
+    /** It has had no valid token for Tokens.patience. */
+    this.isLockedOut = false;
     this.ended = new AbortController();
     this.forReaders = new Changes();
     this.forRun = new Changes();
+    /** How long a reader has waited for a valid token. */
+    this.tokenSeconds = 0;
     this.isRead = false;
     this.unreadUntil = 0;
     this.failures = 0;
@@ -3253,7 +3258,8 @@ var Feed = class {
   /** Is called when the hub has delivered something, or has detached the subscription. */
   hear() {
     if (this.s.isServed) {
-      this.failures = 0;
+      this.failures = this.tokenSeconds = 0;
+      this.isLockedOut = false;
       this.wasServed = true;
       this.outage = void 0;
       this.wrongUrls.clear();
@@ -3299,16 +3305,29 @@ var Feed = class {
         s.problem = void 0;
     }
   }
-  /** A stream that is made before any login belongs to the user at its first read. */
+  /**
+   * A stream that is made before any login belongs to the user at its first read. While the token
+   * function fails, the stream goes on with its last token.
+   */
   async token() {
     const { isRead } = this;
-    const token = await this.source.tokens.current(this.ended.signal);
-    if (token instanceof Problem)
+    const { tokens } = this.source;
+    const [began, source] = [now(), tokens.source];
+    const token = await tokens.current(this.ended.signal);
+    if (token instanceof Problem) {
+      const { last } = this;
+      if (token.isTransient && last && last.source === tokens.source)
+        return last.token;
+      if (this.isRead)
+        this.tokenSeconds += token.isTokenLate ? tokens.patience : now() - began;
       return token;
+    }
     this.lacksToken = false;
     if (token || isRead)
       this.user ?? (this.user = userOf(token));
     this.admit(userOf(token));
+    if (this.user !== void 0)
+      this.last = { token, source };
     return token;
   }
   admit(user) {
@@ -3348,11 +3367,22 @@ var Feed = class {
       mayPass = this.wasServed || !this.hasRenewed;
       this.hasRenewed = true;
     }
+    if (problem.status === 401)
+      this.last = void 0;
+    const isOfToken = problem.status === 401 || problem.error === "no_token";
+    if (!isOfToken)
+      this.tokenSeconds = 0;
+    this.isLockedOut = this.tokenSeconds >= this.source.tokens.patience;
+    if (this.isLockedOut && !this.hasOnStatus)
+      mayPass = false;
     if (!mayPass)
       return this.end({ error: new Refused(problem) });
     this.outage = new Refused(problem);
     this.announce();
-    await sleep(problem.pause(++this.failures), [this.ended.signal]);
+    const pause = problem.pause(++this.failures);
+    if (isOfToken && this.isRead)
+      this.tokenSeconds += pause;
+    await sleep(pause, [this.ended.signal]);
   }
   listen() {
     const { closed, tokens } = this.source;
@@ -3389,7 +3419,7 @@ var Reader = class {
     this.options = options;
     /** The calls of next that have not returned, the first one first. */
     this.turns = /* @__PURE__ */ new Set();
-    this.feed = new Feed(source, s, options.signal);
+    this.feed = new Feed(source, s, options.signal, Boolean(options.onStatus));
   }
   close() {
     const { signal } = this.options;
@@ -3450,9 +3480,10 @@ var Reader = class {
   report() {
     const isOnline = this.feed.isOnline || this.s.hasUnread;
     const error = isOnline ? void 0 : this.feed.outage;
-    if (isOnline === this.reported || !(isOnline || error))
+    const hasNewCause = this.feed.isLockedOut && error?.code !== this.reported?.code;
+    if (isOnline === this.reported?.isOnline && !hasNewCause || !(isOnline || error))
       return;
-    this.reported = isOnline;
+    this.reported = { isOnline, code: error?.code };
     this.options.onStatus?.(isOnline, error);
   }
 };
@@ -3503,6 +3534,10 @@ var Tokens = class {
     else if (isNew && this.listeners.size > 0)
       void this.current(void 0);
   }
+  /** The seconds for which the client waits for a token. */
+  get patience() {
+    return Math.max(this.settings.timeout, this.settings.attempt);
+  }
   /**
    * Runs where the caller does, so on a server a token function may read the user from its context.
    * The calls of a page share one that is under way.
@@ -3511,7 +3546,7 @@ var Tokens = class {
     const { given } = this;
     if (typeof given !== "function")
       return checked2(given);
-    const asked = this.isOfPage ? this.pending ?? this.askForPage(given) : this.ask(given);
+    const asked = this.isOfPage ? this.pending ?? this.askForPage(given) : ask(given, this.patience);
     if (!signal || !(asked instanceof Promise))
       return asked;
     return new Promise((resolve) => {
@@ -3550,11 +3585,8 @@ var Tokens = class {
       this.planPoll();
     }, 1e3 * (this.isCached ? POLL_SECONDS : UNCACHED_POLL_SECONDS)));
   }
-  ask(source) {
-    return ask(source, Math.max(this.settings.timeout, this.settings.attempt));
-  }
   askForPage(source) {
-    const asked = this.ask(source);
+    const asked = ask(source, this.patience);
     if (!(asked instanceof Promise)) {
       this.isCached = true;
       return this.note(asked);

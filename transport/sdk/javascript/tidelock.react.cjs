@@ -37,6 +37,13 @@ function checkOptions(of, options, valid) {
   }
 }
 
+// src/platform.ts
+var host = globalThis;
+var isBrowser = !host.process?.versions?.node && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
+var MAX_TIMER_MS = 2 ** 31 - 1;
+var delayOf = (seconds) => Math.min(Math.ceil(1e3 * seconds), MAX_TIMER_MS);
+var afterCallbacks = globalThis.setImmediate?.bind(globalThis) ?? ((run) => void Promise.resolve().then(run));
+
 // src/values.ts
 var MAX_DEPTH = 32;
 function encodeArgs(args) {
@@ -222,6 +229,7 @@ var Store = class {
   }
   stop() {
     clearTimeout(this.retry);
+    clearTimeout(this.lockout);
     this.stream?.close();
     this.stream = void 0;
   }
@@ -233,14 +241,23 @@ var Store = class {
     this.set(LOADING);
   }
   follow(retrySeconds) {
-    const onStatus = (online) => {
+    const onStatus = (online, error) => {
       const { state } = this;
+      this.planLockout(error);
       if (!state.error && state.offline === online)
         this.set({ ...state, offline: !online });
     };
     const args = decode(this.json ?? "[]");
     this.stream = this.client.follow(this.name, args, { read: this.read, onStatus });
     void this.show(this.stream, retrySeconds);
+  }
+  /** The stream goes on, so a result replaces the error. */
+  planLockout(error) {
+    clearTimeout(this.lockout);
+    if (!this.state.loading || error?.code !== "no_token")
+      return;
+    const show = () => this.set({ loading: false, offline: false, value: void 0, error });
+    this.lockout = setTimeout(show, delayOf(this.client.tokens.patience));
   }
   async show(stream, retrySeconds) {
     try {
@@ -256,6 +273,7 @@ var Store = class {
       if (stream !== this.stream)
         return;
       const error = thrown;
+      clearTimeout(this.lockout);
       if (error.code === "user_changed")
         return this.beginAgain();
       const next = Math.min(2 * retrySeconds, MAX_RETRY_SECONDS);

@@ -3,6 +3,7 @@
 import { Problem } from "./answers.js";
 import { Refused } from "./errors.js";
 import type { Hub, Subscription } from "./hub.js";
+import type { Token } from "./options.js";
 import { now, onAbort, sleep } from "./platform.js";
 import type { Starting, Starts } from "./starts.js";
 import type { Tokens } from "./tokens.js";
@@ -58,12 +59,18 @@ export class Feed implements Starting {
   lacksToken = true;
   /** Why it is offline, until it is online again. */
   outage: Refused | undefined;
+  /** It has had no valid token for Tokens.patience. */
+  isLockedOut = false;
   /** What has ended it, until the reader takes that. */
   failure: { error: unknown } | undefined;
   private readonly ended = new AbortController();
   private readonly forReaders = new Changes();
   private readonly forRun = new Changes();
   private user: string | undefined;
+  /** The last token of its user and what gave that, until a node rejects the token. */
+  private last: { readonly token: string; readonly source: Token | undefined } | undefined;
+  /** How long a reader has waited for a valid token. */
+  private tokenSeconds = 0;
   private isRead = false;
   private unreadUntil = 0;
   private failures = 0;
@@ -78,6 +85,7 @@ export class Feed implements Starting {
     private readonly source: Source,
     private readonly s: Subscription,
     private readonly signal: AbortSignal | undefined,
+    private readonly hasOnStatus: boolean,
   ) {
     s.wake = () => this.hear();
     if (s.kind !== "follow" && s.after === undefined) {
@@ -150,7 +158,8 @@ export class Feed implements Starting {
   /** Is called when the hub has delivered something, or has detached the subscription. */
   private hear(): void {
     if (this.s.isServed) {
-      this.failures = 0;
+      this.failures = this.tokenSeconds = 0;
+      this.isLockedOut = false;
       this.wasServed = true;
       this.outage = undefined;
       this.wrongUrls.clear();
@@ -193,14 +202,25 @@ export class Feed implements Starting {
     }
   }
 
-  /** A stream that is made before any login belongs to the user at its first read. */
+  /**
+   * A stream that is made before any login belongs to the user at its first read. While the token
+   * function fails, the stream goes on with its last token.
+   */
   private async token(): Promise<string | Problem> {
     const { isRead } = this;
-    const token = await this.source.tokens.current(this.ended.signal);
-    if (token instanceof Problem) return token;
+    const { tokens } = this.source;
+    const [began, source] = [now(), tokens.source];
+    const token = await tokens.current(this.ended.signal);
+    if (token instanceof Problem) {
+      const { last } = this;
+      if (token.isTransient && last && last.source === tokens.source) return last.token;
+      if (this.isRead) this.tokenSeconds += token.isTokenLate ? tokens.patience : now() - began;
+      return token;
+    }
     this.lacksToken = false;
     if (token || isRead) this.user ??= userOf(token);
     this.admit(userOf(token));
+    if (this.user !== undefined) this.last = { token, source };
     return token;
   }
 
@@ -239,10 +259,18 @@ export class Feed implements Starting {
       mayPass = this.wasServed || !this.hasRenewed; // the next token may be late
       this.hasRenewed = true;
     }
+    if (problem.status === 401) this.last = undefined;
+    const isOfToken = problem.status === 401 || problem.error === "no_token";
+    if (!isOfToken) this.tokenSeconds = 0;
+    this.isLockedOut = this.tokenSeconds >= this.source.tokens.patience;
+    // Without onStatus, the reader would never learn why it gets nothing.
+    if (this.isLockedOut && !this.hasOnStatus) mayPass = false;
     if (!mayPass) return this.end({ error: new Refused(problem) });
     this.outage = new Refused(problem);
     this.announce();
-    await sleep(problem.pause(++this.failures), [this.ended.signal]);
+    const pause = problem.pause(++this.failures);
+    if (isOfToken && this.isRead) this.tokenSeconds += pause;
+    await sleep(pause, [this.ended.signal]);
   }
 
   private listen(): void {

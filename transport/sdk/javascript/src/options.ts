@@ -78,7 +78,10 @@ export interface PageOptions extends QueryOptions {
 export interface StreamOptions {
   /** Makes the stream throw the signal's reason. */
   signal?: AbortSignal;
-  /** Is called when the stream goes online or offline. */
+  /**
+   * Is called when the stream goes online or offline. A stream that has had no valid token for the
+   * client's `timeout` reports that here and goes on; without `onStatus` it throws.
+   */
   onStatus?: (online: boolean, error?: TidelockError) => void;
 }
 

@@ -4,6 +4,7 @@ import { useMemo, useSyncExternalStore } from "react";
 import type { Client } from "./client.js";
 import type { TidelockError } from "./errors.js";
 import { type Args, type ReadLevel, checkOptions } from "./options.js";
+import { delayOf } from "./platform.js";
 import type { Stream } from "./streams.js";
 import { decode, encodeArgs } from "./values.js";
 
@@ -57,6 +58,8 @@ class Store<T> {
   private changeSeconds = MIN_CHANGE_SECONDS;
   private stream: Stream<T> | undefined;
   private retry: ReturnType<typeof setTimeout> | undefined;
+  /** Shows the error of a stream that has had neither a result nor a token. */
+  private lockout: ReturnType<typeof setTimeout> | undefined;
   private onChange = (): void => undefined;
 
   constructor(
@@ -93,6 +96,7 @@ class Store<T> {
 
   private stop(): void {
     clearTimeout(this.retry);
+    clearTimeout(this.lockout);
     this.stream?.close();
     this.stream = undefined;
   }
@@ -106,13 +110,22 @@ class Store<T> {
   }
 
   private follow(retrySeconds: number): void {
-    const onStatus = (online: boolean): void => {
+    const onStatus = (online: boolean, error?: TidelockError): void => {
       const { state } = this;
+      this.planLockout(error);
       if (!state.error && state.offline === online) this.set({ ...state, offline: !online });
     };
     const args = decode(this.json ?? "[]") as Args;
     this.stream = this.client.follow<T>(this.name, args, { read: this.read, onStatus });
     void this.show(this.stream, retrySeconds);
+  }
+
+  /** The stream goes on, so a result replaces the error. */
+  private planLockout(error: TidelockError | undefined): void {
+    clearTimeout(this.lockout);
+    if (!this.state.loading || error?.code !== "no_token") return;
+    const show = (): void => this.set({ loading: false, offline: false, value: undefined, error });
+    this.lockout = setTimeout(show, delayOf(this.client.tokens.patience));
   }
 
   private async show(stream: Stream<T>, retrySeconds: number): Promise<void> {
@@ -126,6 +139,7 @@ class Store<T> {
     } catch (thrown) {
       if (stream !== this.stream) return;
       const error = thrown as TidelockError;
+      clearTimeout(this.lockout);
       if (error.code === "user_changed") return this.beginAgain();
       const next = Math.min(2 * retrySeconds, MAX_RETRY_SECONDS);
       this.retry = setTimeout(() => this.follow(next), 1000 * retrySeconds);

@@ -72,7 +72,7 @@ export function streamOf<T>(source: Source, s: Subscription, options: StreamOpti
 /** Takes the items of a stream, and reports its status. */
 class Reader {
   readonly feed: Feed;
-  private reported: boolean | undefined;
+  private reported: { readonly isOnline: boolean; readonly code: string | undefined } | undefined;
   /** The calls of next that have not returned, the first one first. */
   private readonly turns = new Set<object>();
 
@@ -81,7 +81,7 @@ class Reader {
     private readonly s: Subscription,
     private readonly options: StreamOptions,
   ) {
-    this.feed = new Feed(source, s, options.signal);
+    this.feed = new Feed(source, s, options.signal, Boolean(options.onStatus));
   }
 
   close(): void {
@@ -140,8 +140,9 @@ class Reader {
   private report(): void {
     const isOnline = this.feed.isOnline || this.s.hasUnread;
     const error = isOnline ? undefined : this.feed.outage;
-    if (isOnline === this.reported || !(isOnline || error)) return;
-    this.reported = isOnline;
+    const hasNewCause = this.feed.isLockedOut && error?.code !== this.reported?.code;
+    if ((isOnline === this.reported?.isOnline && !hasNewCause) || !(isOnline || error)) return;
+    this.reported = { isOnline, code: error?.code };
     this.options.onStatus?.(isOnline, error);
   }
 }

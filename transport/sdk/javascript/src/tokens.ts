@@ -40,6 +40,11 @@ export class Tokens {
     else if (isNew && this.listeners.size > 0) void this.current(undefined);
   }
 
+  /** The seconds for which the client waits for a token. */
+  get patience(): number {
+    return Math.max(this.settings.timeout, this.settings.attempt);
+  }
+
   /**
    * Runs where the caller does, so on a server a token function may read the user from its context.
    * The calls of a page share one that is under way.
@@ -47,7 +52,8 @@ export class Tokens {
   current(signal: AbortSignal | undefined): Asked {
     const { given } = this;
     if (typeof given !== "function") return checked(given);
-    const asked = this.isOfPage ? this.pending ?? this.askForPage(given) : this.ask(given);
+    const asked =
+      this.isOfPage ? this.pending ?? this.askForPage(given) : ask(given, this.patience);
     if (!signal || !(asked instanceof Promise)) return asked;
     return new Promise((resolve) => {
       const stop = onAbort(signal, () => resolve("")); // the caller sends nothing then
@@ -88,12 +94,8 @@ export class Tokens {
     }, 1000 * (this.isCached ? POLL_SECONDS : UNCACHED_POLL_SECONDS));
   }
 
-  private ask(source: () => unknown): Asked {
-    return ask(source, Math.max(this.settings.timeout, this.settings.attempt));
-  }
-
   private askForPage(source: () => unknown): Asked {
-    const asked = this.ask(source);
+    const asked = ask(source, this.patience);
     if (!(asked instanceof Promise)) {
       this.isCached = true;
       return this.note(asked);

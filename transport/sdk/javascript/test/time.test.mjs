@@ -2,7 +2,10 @@
 
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import test from "node:test";
+import { compileFunction } from "node:vm";
 import { Client } from "tidelock";
 import { onMockClock, seconds, sleep } from "./mock-clock.mjs";
 import { Cluster } from "./mock-nodes.mjs";
@@ -195,3 +198,92 @@ test("a watch whose token never comes fails no command of another user", onMockC
     events.close();
   }
 }));
+
+/**
+ * Returns a stream whose token comes from node.login(). Each connection yields its token, unless
+ * that is node.expired or the node is down. node.cut() ends the connection.
+ */
+function follow(login, options) {
+  const node = { login };
+  const fetch = async (_, { headers }) => {
+    if (node.isDown) throw new Error("the node is down");
+    const value = (headers.Authorization || "").slice("Bearer ".length);
+    const event = value === node.expired
+      ? { stream: 0, event: "end", error: "unauthenticated", status: 401 }
+      : { stream: 0, id: "1.1", value };
+    const start = (controller) => {
+      controller.enqueue(new TextEncoder().encode(`data: ${JSON.stringify(event)}\n\n`));
+      node.cut = () => controller.error(new Error("cut"));
+    };
+    return new Response(new ReadableStream({ start }), { headers: { "Content-Type": "text/event-stream" } });
+  };
+  const client = new Client("http://node.invalid", { fetch, token: () => node.login(), silence: 3000 });
+  const stream = client.follow("user", [], options);
+  return { node, client, next: () => stream.next().then(({ value }) => value, (error) => error.code) };
+}
+
+for (const [name, fail] of [["throws", raise], ["never returns", never]]) {
+  test(`a stream connects with its last token while the function ${name}`, onMockClock(async () => {
+    const { node, next } = follow(() => ann);
+    await next();
+    Object.assign(node, { login: fail, isDown: true }).cut();
+    sleep(300).then(() => (node.isDown = false));
+    assert.equal(await next(), ann);
+  }));
+
+  test(`a stream without a valid token ends if the function ${name}`, onMockClock(async () => {
+    assert.equal(await follow(fail).next(), "no_token");
+    assert.ok(seconds() >= 20 && seconds() < 23, `${seconds()} s`);
+    const { node, next } = follow(() => ann);
+    await next();
+    Object.assign(node, { login: fail, expired: ann }).cut();
+    assert.equal(await next(), "no_token");
+  }));
+
+  test(`a stream does not use the token of a replaced function if the new one ${name}`, onMockClock(async () => {
+    const { node, client, next } = follow(() => ann);
+    await next();
+    client.token = fail;
+    node.cut();
+    assert.equal(await next(), "no_token");
+  }));
+
+  test(`a stream with onStatus reports that the function ${name}, and goes on`, onMockClock(async () => {
+    const codes = [];
+    const { node, next } = follow(() => ann, { onStatus: (_, error) => codes.push(error && error.code) });
+    await next();
+    Object.assign(node, { login: fail, expired: ann }).cut();
+    sleep(300).then(() => (node.login = () => "tl.ann.2"));
+    assert.deepEqual([await next(), codes], ["tl.ann.2", [undefined, "no_answer", "no_token", undefined]]);
+  }));
+}
+
+test("a stream waits for the renewal of its token, but not for ever", onMockClock(async () => {
+  const { node, next } = follow(() => (seconds() < 15 ? ann : "tl.ann.2"));
+  await next();
+  for (const [expired, want] of [[ann, "tl.ann.2"], ["tl.ann.2", "unauthenticated"]]) {
+    Object.assign(node, { expired }).cut();
+    assert.equal(await next(), want);
+  }
+}));
+
+/** Mounts useFollow on a stand-in for React, and returns the function that reads its state. */
+function mount(client) {
+  const useSyncExternalStore = (subscribe, snapshot) => (subscribe(() => undefined), snapshot);
+  const [react, module] = [{ useMemo: (make) => make(), useSyncExternalStore }, {}];
+  const source = readFileSync(createRequire(import.meta.url).resolve("tidelock/react"), "utf8");
+  compileFunction(source, ["require", "module"])(() => react, module);
+  return module.exports.useFollow(client, "user");
+}
+
+for (const [name, fail] of [["throws", raise], ["never returns", never]]) {
+  test(`useFollow shows an error while the token function ${name}`, onMockClock(async () => {
+    const { node, client } = follow(fail);
+    const state = mount(client);
+    await sleep(45);
+    assert.equal(state().error.code, "no_token");
+    node.login = () => ann;
+    await sleep(45);
+    assert.deepEqual([state().value, state().error], [ann, undefined]);
+  }));
+}

@@ -18,9 +18,12 @@ export declare class Feed implements Starting {
     private readonly source;
     private readonly s;
     private readonly signal;
+    private readonly hasOnStatus;
     lacksToken: boolean;
     /** Why it is offline, until it is online again. */
     outage: Refused | undefined;
+    /** It has had no valid token for Tokens.patience. */
+    isLockedOut: boolean;
     /** What has ended it, until the reader takes that. */
     failure: {
         error: unknown;
@@ -29,6 +32,10 @@ export declare class Feed implements Starting {
     private readonly forReaders;
     private readonly forRun;
     private user;
+    /** The last token of its user and what gave that, until a node rejects the token. */
+    private last;
+    /** How long a reader has waited for a valid token. */
+    private tokenSeconds;
     private isRead;
     private unreadUntil;
     private failures;
@@ -38,7 +45,7 @@ export declare class Feed implements Starting {
     private stops;
     /** The first entry that a watch without a position may have to report as lost. */
     private first;
-    constructor(source: Source, s: Subscription, signal: AbortSignal | undefined);
+    constructor(source: Source, s: Subscription, signal: AbortSignal | undefined, hasOnStatus: boolean);
     get isOnline(): boolean;
     get isEnded(): boolean;
     /** Records that the stream has a reader, and checks it. */
@@ -63,7 +70,10 @@ export declare class Feed implements Starting {
      * whoever reads, so a token function that takes the user from there always gives the same one.
      */
     private run;
-    /** A stream that is made before any login belongs to the user at its first read. */
+    /**
+     * A stream that is made before any login belongs to the user at its first read. While the token
+     * function fails, the stream goes on with its last token.
+     */
     private token;
     private admit;
     /** Resolves when the subscription is detached again. */

@@ -18,6 +18,8 @@ export declare class Tokens {
     constructor(settings: Settings, source: Token | undefined);
     get source(): Token | undefined;
     set source(source: Token | undefined);
+    /** The seconds for which the client waits for a token. */
+    get patience(): number;
     /**
      * Runs where the caller does, so on a server a token function may read the user from its context.
      * The calls of a page share one that is under way.
@@ -28,7 +30,6 @@ export declare class Tokens {
     /** Calls a function soon after the user may have changed, until the result is called. */
     listen(listener: () => void): () => void;
     private planPoll;
-    private ask;
     private askForPage;
     /** Records the token of the whole client. A function that fails says nothing about the user. */
     private note;

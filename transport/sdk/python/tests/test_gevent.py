@@ -22,7 +22,24 @@ for total in range(10, 201, 10):
 print(client.query("count", [sys.argv[2]]))
 """
 
+LOCAL_TOKEN = """
+from gevent import monkey
+monkey.patch_all()
+import gevent, gevent.local, sys, tidelock
+
+request = gevent.local.local()
+request.token = "tl.ann.1"
+client = tidelock.Client(sys.argv[1], token=lambda: request.token, timeout=60)
+counts = client.follow("count", [sys.argv[2]])
+next(counts)
+client.call("add", [sys.argv[2]])
+print(gevent.spawn(counts.next, 30).get())
+"""
+
 
 class Gevent(Case):
     def test_child_of_a_fork_takes_nothing_from_its_parent(self) -> None:
         self.assertEqual(run_program(FORK, self.name), "200\n")
+
+    def test_stream_goes_on_in_a_greenlet_that_has_no_token(self) -> None:
+        self.assertEqual(run_program(LOCAL_TOKEN, self.name), "1\n")

@@ -3,6 +3,7 @@
 import asyncio
 import base64
 import concurrent.futures
+import contextlib
 import contextvars
 import functools
 import json
@@ -21,6 +22,10 @@ SECRET = "tl.ann.s3cret"
 
 def jwt(**claims: object) -> str:
     return "e30.%s.c2ln" % base64.urlsafe_b64encode(json.dumps(claims).encode()).decode().strip("=")
+
+
+def fail() -> str:
+    raise LookupError("no login")
 
 
 class Calls(Case):
@@ -99,15 +104,22 @@ class Streams(Case):
             self.assert_changed(unread.next)
             self.assertEqual((counts.online, list(counts)), (False, []))
 
-    def test_yield_nothing_while_the_token_function_raises(self) -> None:
+    def test_go_on_as_their_user_while_the_token_function_raises(self) -> None:
         user: "contextvars.ContextVar[str]" = contextvars.ContextVar("user")
-        client, ann = self.connect(token=user.get), contextvars.copy_context()
-        ann.run(user.set, "tl.ann.1")
+        proxy, ann = self.proxy(node=URL), contextvars.copy_context()
+        client = self.connect(proxy.url, token=user.get)
+        ann.run(user.set, TOKENS["ann"])
         counts = ann.run(client.follow, "count", [self.name])
+        unread = ann.run(client.follow, "user")
         ann.run(counts.next, PATIENCE)
-        ann.run(client.call, "add", [self.name])
-        self.assertRaises(TimeoutError, counts.next, 0.3)
-        self.assertEqual(ann.run(counts.next, PATIENCE), 1)
+        for count in 1, 2:
+            ann.run(client.call, "add", [self.name])
+            self.assertEqual(counts.next(PATIENCE), count)
+            proxy.cut()
+        with tidelock.StreamSet({"user": unread}) as streams:
+            self.assertEqual(streams.next(PATIENCE), ("user", "ann"))
+        ann.run(user.set, TOKENS["bo"])
+        self.assert_changed(functools.partial(ann.run, counts.next))
 
     def test_without_a_token_belong_to_their_first_reader(self) -> None:
         client = self.connect()
@@ -190,6 +202,98 @@ class Streams(Case):
                     await passed.next(PATIENCE)
 
         asyncio.run(main())
+
+
+class FailingTokens(Case):
+    """Each has a client whose token comes from self.login, and that waits 1 s for a token."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.login: Callable[[], Any] = lambda: TOKENS["ann"]
+        self.options: Any = {"token": lambda: self.login(), "timeout": 1, "attempt": 1}
+        self.client = self.connect(URL, **self.options)
+
+    def test_end_a_stream_that_has_no_valid_token(self) -> None:
+        self.login = lambda: "tl.ann.expired"
+        expired = self.client.follow("user")
+        self.login = fail
+        with self.takes(1, PATIENCE), self.assertRaisesRegex(tidelock.Refused, "no_token.*login"):
+            expired.next(PATIENCE)
+        with tidelock.StreamSet({0: self.client.on("default").follow("user")}) as streams:
+            self.assertRegex(str(streams.next(PATIENCE)[1]), "no_token")
+
+    def test_end_a_stream_whose_token_is_never_renewed(self) -> None:
+        proxy = self.proxy(node=URL)
+        users = self.connect(proxy.url, **self.options).follow("user")
+        self.assertEqual(users.next(PATIENCE), "ann")
+        self.login = lambda: "tl.ann.expired"
+        proxy.cut()
+        self.assertRaisesRegex(tidelock.Refused, "unauthenticated", users.next, PATIENCE)
+
+    def test_of_a_new_function_get_no_item(self) -> None:
+        counts = self.client.follow("count", [self.name])
+        counts.next(PATIENCE)
+        self.client.call("add", [self.name], timeout=PATIENCE)
+        self.client.token = fail
+        self.assertRaisesRegex(tidelock.Refused, "no_token", counts.next, PATIENCE)
+
+    def test_are_reported_to_on_status_and_the_stream_goes_on(self) -> None:
+        def note(_: bool, error: Optional[tidelock.Error]) -> None:
+            if error and error.code == "no_token":
+                self.login = lambda: TOKENS["ann"]
+
+        self.login = lambda: "tl.ann.expired"
+        users = self.client.follow("user", on_status=note)
+        self.login = fail
+        self.assertEqual(users.next(PATIENCE), "ann")
+
+    def test_that_never_return_give_items_or_an_error(self) -> None:
+        async def poll(stream: Any) -> object:
+            for _ in range(10 * PATIENCE):
+                with contextlib.suppress(TimeoutError):
+                    return await stream.next(0.1)
+            return "nothing"
+
+        async def main() -> None:
+            async with tidelock.AsyncClient(URL, **self.options) as client:
+                reads: List[Any] = [lambda stream: stream.next(PATIENCE), poll]
+                streams = [client.follow("user") for _ in reads]
+                self.login = asyncio.Future
+                for read, stream in zip(reads, streams):
+                    self.assertEqual(await read(stream), "ann")
+                    with self.assertRaisesRegex(tidelock.Refused, "no_token"):
+                        await read(client.follow("user"))
+
+        asyncio.run(main())
+
+    def test_that_are_slow_give_another_user_no_item(self) -> None:
+        async def main() -> None:
+            async with tidelock.AsyncClient(URL, token=self.options["token"]) as client:
+                counts = client.follow("count", [self.name])
+                await counts.next(PATIENCE)
+                await client.call("add", [self.name])
+                self.login = lambda: asyncio.sleep(0.5, TOKENS["bo"])
+                with self.assertRaises(TimeoutError):
+                    await counts.next(0)
+                with self.assertRaisesRegex(tidelock.Refused, "user_changed"):
+                    await counts.next(PATIENCE)
+
+        asyncio.run(main())
+
+    def test_of_a_stopped_event_loop_hold_up_no_reader(self) -> None:
+        async def follow() -> Any:
+            return client.follow("user")
+
+        client, loop = tidelock.AsyncClient(URL, **self.options), asyncio.new_event_loop()
+        self.addCleanup(loop.close)
+        self.addCleanup(lambda: asyncio.run(client.close()))
+        login, token = self.login, loop.create_future()
+        self.login = lambda: token
+        users = loop.run_until_complete(follow())
+        self.login = login
+        self.assertEqual(asyncio.run(users.next(PATIENCE)), "ann")
+        token.set_result(TOKENS["ann"])
+        loop.run_until_complete(asyncio.wait(asyncio.all_tasks(loop)))
 
 
 class Printing(Case):

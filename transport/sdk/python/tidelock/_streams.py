@@ -17,6 +17,9 @@ from ._runtime import run_blocking
 
 T = TypeVar("T")
 
+STALLED_SECONDS = 0.05  # for each token while the function is stalled; see Reader._ask
+MIN_ASK_SECONDS = 1  # for the last token that a stream asks for before it ends
+
 StatusCallback = Callable[[bool, Optional[Error]], object]
 
 
@@ -58,7 +61,8 @@ class Reader:
     """Takes the items of a stream, and connects it again after each failure.
 
     A stream belongs to the user for whom it is made. At each read, and whenever it wakes up, the
-    reader asks for the token again, and ends the stream if that is of another user.
+    reader asks for the token again, and ends the stream if that is of another user. While the
+    token function fails, the stream goes on with its last token, until a node rejects that.
     """
 
     def __init__(self, engine: Engine, subscription: Subscription,
@@ -68,6 +72,11 @@ class Reader:
         self._is_closed = self._was_served = self._has_renewed = False
         self._failures, self._retry_at, self._made_at = 0, 0.0, time.monotonic()
         self._reported: Optional[bool] = None
+        self._reported_code: Optional[str] = None
+        self._source = engine.settings.token  # what has given the last token
+        self._awaited = 0.0  # the seconds of waiting since the token function last returned
+        self._stalled_until = 0.0
+        self._tokenless = 0.0  # the seconds of waiting for a valid token
         self._prepared: Optional[Tuple[Any]] = None  # the next item
         self._asking = _find_user(engine, subscription)
         if subscription.kind != "follow" and subscription.after is None:
@@ -103,7 +112,7 @@ class Reader:
             if self._is_closed or hub.is_closed:
                 self.close()
                 return None
-            is_asking = self._asking is not None and not self._asking.done()
+            is_asking = self._is_asking()
             if not is_asking and time.monotonic() >= self._retry_at:
                 item = await self._advance(deadline)
                 if item:
@@ -113,6 +122,8 @@ class Reader:
                 raise TimeoutError(f"the stream has had no item for {timeout} seconds")
             if is_asking or s.group is not None and not s.unread:
                 await signal.wait(None if timeout is None else deadline - now)
+                if is_asking and s.token is None:
+                    self._tokenless += time.monotonic() - now
             elif now < self._retry_at:
                 await signal.wait(min(self._retry_at, deadline) - now)
 
@@ -136,24 +147,64 @@ class Reader:
         if self._engine.pid != os.getpid():
             raise RuntimeError("a stream cannot be read after fork; begin it in the child")
 
+    def _is_asking(self) -> bool:
+        """Reports whether the task of _find_user is still worth waiting for."""
+        task = self._asking
+        return task is not None and not task.done() and task.get_loop().is_running()
+
+    def _last_token(self) -> Optional[tokens.Secret]:
+        """Returns the last token of the stream's user, unless the token function was replaced."""
+        return self._subscription.token if self._source is self._engine.settings.token else None
+
+    async def _ask(self, deadline: float) -> Union[tokens.Secret, Problem, None]:
+        """Returns what the token function gives the reader, or None at the reader's deadline.
+
+        An async function is stalled once it has been awaited in vain for the patience, in one read
+        or in several. For as long again, a stream that has a valid token hardly waits for it.
+        """
+        engine, began = self._engine, time.monotonic()
+        has_token = self._last_token() not in (None, self._subscription.refused)
+        token, is_cut_short = tokens.ask(engine.settings), False
+        if not isinstance(token, (tokens.Secret, Problem)):
+            end = min(deadline, began + self._seconds_to_ask(has_token))
+            token = await tokens.resolve(token, engine.runtime, end)
+            is_cut_short = time.monotonic() >= deadline
+        if isinstance(token, tokens.Secret):
+            self._awaited = self._stalled_until = 0
+            return token
+        now, patience = time.monotonic(), _patience(engine)
+        if not has_token:
+            self._tokenless += now - began
+        elif now >= self._stalled_until:
+            self._awaited += now - began
+            if self._awaited >= patience:
+                self._awaited, self._stalled_until = 0, now + patience
+        has_given_up = now < self._stalled_until if has_token else self._tokenless >= patience
+        return None if is_cut_short and not has_given_up else token
+
+    def _seconds_to_ask(self, has_token: bool) -> float:
+        patience = _patience(self._engine)
+        if has_token:
+            is_stalled = time.monotonic() < self._stalled_until
+            return STALLED_SECONDS if is_stalled else patience - self._awaited
+        return patience if self._on_status else max(patience - self._tokenless, MIN_ASK_SECONDS)
+
     async def _advance(self, deadline: float) -> Optional[Tuple[Any]]:
         """Checks the user. Then it takes an item, deals with a failure, or connects."""
         engine, s = self._engine, self._subscription
-        token = tokens.ask(engine.settings)
-        if not isinstance(token, (tokens.Secret, Problem)):
-            token = await tokens.resolve(token, engine.runtime, min(deadline, _patience(engine)))
-            if isinstance(token, Problem) and time.monotonic() >= deadline:
-                return None
-        if isinstance(token, tokens.Secret):
-            if s.token is not None and not tokens.is_same_user(s.token, token):
+        asked = await self._ask(deadline)
+        if isinstance(asked, tokens.Secret):
+            if s.token is not None and not tokens.is_same_user(s.token, asked):
                 self.close()
                 raise Refused("user_changed", "the token is no longer that of the stream's user")
-            s.token = token
-        if self._is_closed:
+            s.token, self._source = asked, engine.settings.token
+        if asked is None or self._is_closed:
             return None
-        if isinstance(token, Problem):  # the reader may be anyone, so it gets no item
-            self._recover(token)
+        token = self._last_token()
+        if isinstance(asked, Problem) and (token is None or not asked.is_transient()):
+            self._recover(asked)
             return None
+        assert token is not None
         taken = engine.hub.take(s)
         if self.is_online() or isinstance(taken, dict):
             self._note_online()
@@ -164,7 +215,10 @@ class Reader:
         if taken is not None:
             self._recover(taken)
         elif s.group is None and not s.unread and not s.problem:
-            engine.hub.attach(s, token)
+            if isinstance(asked, Problem) and token == s.refused:
+                self._recover(asked)
+            else:
+                engine.hub.attach(s, token)
         return None
 
     def _recover(self, problem: Problem) -> None:
@@ -178,10 +232,17 @@ class Reader:
         if problem.status == 401 and callable(self._engine.settings.token):
             may_pass = self._was_served or not self._has_renewed  # the next token may be late
             self._has_renewed = True
-        if not may_pass:
+        is_of_token = problem.status == 401 or problem.code == "no_token"
+        is_locked_out = is_of_token and self._tokenless >= _patience(self._engine)
+        # Without on_status, the reader would never learn why it gets nothing.
+        if not may_pass or is_locked_out and not self._on_status:
             raise self._end(problem)
         self._failures += 1
-        self._retry_at = time.monotonic() + problem.pause(self._failures)
+        pause = problem.pause(self._failures)
+        self._retry_at = time.monotonic() + pause
+        self._tokenless = self._tokenless + pause if is_of_token else 0
+        if is_locked_out and problem.code != self._reported_code:
+            self._reported = None  # it has gone offline for another cause
         self._report(False, Refused(problem.code, problem.message))
 
     def _end(self, problem: Problem) -> Error:
@@ -189,19 +250,19 @@ class Reader:
         return Refused(problem.code, problem.message)
 
     def _note_online(self) -> None:
-        self._failures, self._was_served = 0, True
+        self._failures, self._tokenless, self._was_served = 0, 0, True
         self._report(True, None)
 
     def _report(self, is_online: bool, error: Optional[Error]) -> None:
         if is_online != self._reported:
-            self._reported = is_online
+            self._reported, self._reported_code = is_online, error.code if error else None
             if self._on_status:
                 self._on_status(is_online, error)
 
 
 def _patience(engine: Engine) -> float:
-    """Returns the time by which an async token function must have returned."""
-    return time.monotonic() + max(engine.settings.timeout, engine.settings.attempt)
+    """Returns the seconds for which a stream waits for a token."""
+    return max(engine.settings.timeout, engine.settings.attempt)
 
 
 def _find_user(engine: Engine, s: Subscription) -> Optional["asyncio.Task[None]"]:
@@ -219,7 +280,8 @@ def _find_user(engine: Engine, s: Subscription) -> Optional["asyncio.Task[None]"
         return None
 
     async def finish() -> None:
-        _bind(s, await tokens.resolve(pending, engine.runtime, _patience(engine)))
+        deadline = time.monotonic() + _patience(engine)
+        _bind(s, await tokens.resolve(pending, engine.runtime, deadline))
 
     def end(_: object) -> None:
         tokens.drop(pending)  # the task may have been cancelled before it began
