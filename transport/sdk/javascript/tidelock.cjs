@@ -1906,7 +1906,8 @@ var Batch = class {
   add(attempt) {
     const { call } = attempt;
     const length = call.name.length + call.args.length + (call.key?.length ?? 0) + CALL_LENGTH;
-    const most = Math.min(this.most, call.maxBatch, MAX_BATCH_CALLS / 2 ** call.timesEarly);
+    const halvings = Math.max(0, call.timesEarly - 1);
+    const most = Math.min(this.most, call.maxBatch, MAX_BATCH_CALLS / 2 ** halvings);
     const count = this.attempts.length;
     if (count > 0 && (count >= most || this.length + length > MAX_BATCH_LENGTH))
       return false;
@@ -2049,6 +2050,7 @@ var Sequence = class extends Lane {
   take(sessionFor) {
     const batch = new Batch();
     let before;
+    let hasEarly = false;
     let session;
     for (const attempt of this.calls.values()) {
       const { call, token } = attempt;
@@ -2059,6 +2061,7 @@ var Sequence = class extends Lane {
         if (first || !mayFollow(call.ticket?.session, before ?? call))
           break;
         before = call;
+        hasEarly || (hasEarly = call.timesEarly > 0);
         continue;
       }
       const own = call.ticket?.session ?? (call.key === void 0 ? "new" : void 0);
@@ -2067,7 +2070,8 @@ var Sequence = class extends Lane {
       if (before) {
         const count = batch.attempts.length + 1;
         const next = own === "new" ? sessionFor(this.machine, token, count) : own;
-        if (call.timesEarly > 0 || !mayFollow(next, before))
+        const mayBeDeclined = before.timesEarly === 0 && (hasEarly || call.timesEarly > 0);
+        if (call.timesEarly > 1 || mayBeDeclined || !mayFollow(next, before))
           break;
       }
       if (!batch.add(attempt))

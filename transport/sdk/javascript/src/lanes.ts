@@ -65,7 +65,9 @@ export class Batch {
     const { call } = attempt;
     const length = call.name.length + call.args.length + (call.key?.length ?? 0) + CALL_LENGTH;
     // If many commands of a batch are declined, each round gets only as far as the first of them.
-    const most = Math.min(this.most, call.maxBatch, MAX_BATCH_CALLS / 2 ** call.timesEarly);
+    // A single time may only mean that the request has overtaken another.
+    const halvings = Math.max(0, call.timesEarly - 1);
+    const most = Math.min(this.most, call.maxBatch, MAX_BATCH_CALLS / 2 ** halvings);
     const count = this.attempts.length;
     if (count > 0 && (count >= most || this.length + length > MAX_BATCH_LENGTH)) return false;
     this.attempts.push(attempt);

@@ -49,6 +49,7 @@ export class Sequence extends Lane {
   take(sessionFor: SessionFor): Flight | undefined {
     const batch = new Batch();
     let before: Call | undefined; // the last command that is on its way
+    let hasEarly = false; // a command that is on its way has come too early before
     let session: Session | "new" | undefined; // of the tickets of the batch
     for (const attempt of this.calls.values()) {
       const { call, token } = attempt;
@@ -57,6 +58,7 @@ export class Sequence extends Lane {
       if (attempt.flight) {
         if (first || !mayFollow(call.ticket?.session, before ?? call)) break;
         before = call;
+        hasEarly ||= call.timesEarly > 0;
         continue;
       }
       const own = call.ticket?.session ?? (call.key === undefined ? "new" : undefined);
@@ -64,7 +66,10 @@ export class Sequence extends Lane {
       if (before) {
         const count = batch.attempts.length + 1;
         const next = own === "new" ? sessionFor(this.machine, token, count) : own;
-        if (call.timesEarly > 0 || !mayFollow(next, before)) break;
+        // The requests behind one that came too early are declined too. Their commands are sent
+        // again one behind another, once. No command follows a request that may yet be declined.
+        const mayBeDeclined = before.timesEarly === 0 && (hasEarly || call.timesEarly > 0);
+        if (call.timesEarly > 1 || mayBeDeclined || !mayFollow(next, before)) break;
       }
       if (!batch.add(attempt)) break;
       session ??= own;

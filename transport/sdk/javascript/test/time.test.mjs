@@ -78,6 +78,25 @@ test("queued commands keep their order through a short outage", onMockClock(asyn
   assert.deepEqual(node.applied, range(20));
 }));
 
+test("a request that overtakes another costs a bulk load one more round trip", onMockClock(async () => {
+  const [cluster, applied] = [new Cluster(), []];
+  let batches = 0;
+  const fetch = async (url, init) => {
+    if (!url.endsWith("/batch")) return cluster.fetch(url, init);
+    await sleep(++batches === 2 ? 2.5 : 2);
+    const [{ after }, ...calls] = init.body.split("\n").map((line) => JSON.parse(line));
+    const isEarly = after > applied.length;
+    if (!isEarly) applied.push(...calls.map((call) => call.args[0]));
+    const answer = isEarly ? { error: "session_window", status: 409, outcome: "declined" } : { value: 1 };
+    const lines = calls.map((_, call) => `${JSON.stringify({ call, ...answer })}\n`);
+    return new Response(lines.join(""), { headers: { "Content-Type": "application/x-ndjson" } });
+  };
+  const client = new Client(cluster.urls[0], { fetch });
+  const { codes, time } = await endsOf(range(12).map((i) => client.call("put", [i, LARGE])));
+  assert.deepEqual([codes, applied], [["ok"], range(12)]);
+  assert.ok(time < 6, `${time} s`);
+}));
+
 test("the only attempt of timeout 0 waits in the queue too", onMockClock(async () => {
   assert.deepEqual((await endsOf(LOADS.queries(connect({ timeout: 0 }, () => 4).client))).codes, ["ok"]);
 }));
@@ -217,7 +236,7 @@ function follow(login, options) {
     };
     return new Response(new ReadableStream({ start }), { headers: { "Content-Type": "text/event-stream" } });
   };
-  const client = new Client("http://node.invalid", { fetch, token: () => node.login(), silence: 3000 });
+  const client = new Client("http://node.invalid", { fetch, token: () => node.login(), silence: 3600 });
   const stream = client.follow("user", [], options);
   return { node, client, next: () => stream.next().then(({ value }) => value, (error) => error.code) };
 }
