@@ -231,11 +231,12 @@ class FailingTokens(Case):
         self.assertRaisesRegex(tidelock.Refused, "unauthenticated", users.next, PATIENCE)
 
     def test_of_a_new_function_get_no_item(self) -> None:
-        counts = self.client.follow("count", [self.name])
-        counts.next(PATIENCE)
+        streams = [self.client.follow("count", [self.name]), self.client.follow("user")]
+        self.assertEqual([stream.next(PATIENCE) for stream in streams], [0, "ann"])
         self.client.call("add", [self.name], timeout=PATIENCE)
         self.client.token = fail
-        self.assertRaisesRegex(tidelock.Refused, "no_token", counts.next, PATIENCE)
+        for stream in streams:  # only the first has an item
+            self.assertRaisesRegex(tidelock.Refused, "no_token", stream.next, 10)
 
     def test_are_reported_to_on_status_and_the_stream_goes_on(self) -> None:
         def note(_: bool, error: Optional[tidelock.Error]) -> None:

@@ -120,12 +120,12 @@ class Reader:
             now = time.monotonic()
             if now >= deadline:
                 raise TimeoutError(f"the stream has had no item for {timeout} seconds")
-            if is_asking or s.group is not None and not s.unread:
+            if now < self._retry_at:
+                await signal.wait(min(self._retry_at, deadline) - now)
+            elif is_asking or s.group is not None and not s.unread:
                 await signal.wait(None if timeout is None else deadline - now)
                 if is_asking and s.token is None:
                     self._tokenless += time.monotonic() - now
-            elif now < self._retry_at:
-                await signal.wait(min(self._retry_at, deadline) - now)
 
     async def prepare(self, wake: Callable[[], None]) -> Optional[float]:
         """Makes a step toward the next item. It returns None if next would now return at once.
@@ -141,7 +141,8 @@ class Reader:
             self._prepared = await self._advance(math.inf)
         if self._prepared:
             return None
-        return math.inf if s.group is not None and not s.unread else self._retry_at
+        is_waiting = s.group is not None and not s.unread and time.monotonic() >= self._retry_at
+        return math.inf if is_waiting else self._retry_at
 
     def _refuse_fork(self) -> None:
         if self._engine.pid != os.getpid():
@@ -200,11 +201,13 @@ class Reader:
             s.token, self._source = asked, engine.settings.token
         if asked is None or self._is_closed:
             return None
-        token = self._last_token()
-        if isinstance(asked, Problem) and (token is None or not asked.is_transient()):
+        if not isinstance(asked, Problem):
+            token = asked
+        elif (last := self._last_token()) is not None and asked.is_transient():
+            token = last
+        else:
             self._recover(asked)
             return None
-        assert token is not None
         taken = engine.hub.take(s)
         if self.is_online() or isinstance(taken, dict):
             self._note_online()
