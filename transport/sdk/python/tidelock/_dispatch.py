@@ -276,17 +276,18 @@ class Dispatcher:
 
     def _answer(self, flight: Flight, answers: List[Tuple[Attempt, Answer]]) -> None:
         with self._lock:
-            if any(outcomes.is_progress(answer) for _, answer in answers):
-                self._lanes.note_answer(flight)
-            touched = None
+            touched, has_progress = None, False
             for attempt, answer in answers:
                 attempt.answer = attempt.answer or answer
+                has_progress = has_progress or outcomes.is_progress(answer)
                 if isinstance(answer, Result):
                     machine = attempt.call.machine
                     machine.index = max(machine.index, answer.index)
                     touched = attempt.call.ticket or touched
             if touched:
                 touched.session.touch()
+            if has_progress:
+                self._lanes.note_answer(flight)
         for attempt, _ in answers:
             attempt.wake()
 
