@@ -1994,6 +1994,7 @@ var Waits = class extends Queue {
 
 // src/order.ts
 var SHORT_HOLD_SECONDS = 1;
+var MIN_HOLD_SECONDS = 0.5;
 var TICK_SECONDS = 0.1;
 var GAP_SECONDS = 1e-3;
 var Sequence = class extends Lane {
@@ -2119,7 +2120,7 @@ var Entrance = class {
     this.arrivals++;
     this.drain();
     if (this.starts.has(call))
-      this.planTick(attempt.limit.holdEnd(time));
+      this.planTick(this.holdEnd(start2.arrival, time));
     return void 0;
   }
   /** Records that a command pauses after its token function has failed. wake ends that pause. */
@@ -2224,7 +2225,8 @@ var Entrance = class {
       this.planTick(next);
   }
   holdEnd({ attempt: { limit }, time: arrived }, time) {
-    return Math.min(limit.holdEnd(time), arrived + this.senders.holdSeconds(limit));
+    const end = Math.min(limit.holdEnd(time), arrived + this.senders.holdSeconds(limit));
+    return Math.max(end, arrived + MIN_HOLD_SECONDS);
   }
 };
 function hurry(start2, since, time) {

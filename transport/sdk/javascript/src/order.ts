@@ -18,6 +18,7 @@ import { userOf } from "./users.js";
 import type { Call } from "./wire.js";
 
 const SHORT_HOLD_SECONDS = 1; // see Entrance
+const MIN_HOLD_SECONDS = 0.5; // so that a tiny timeout of one command refuses no earlier one
 const TICK_SECONDS = 0.1; // between two checks of the commands that wait for an earlier token
 const GAP_SECONDS = 0.001; // a request that follows another sooner would often overtake it
 
@@ -129,7 +130,8 @@ export class Senders {
  * Until a command has a token, it may be of any user, so all later ones wait. But one user's token
  * function must not make the commands of others fail. So a command goes ahead:
  *
- *  - when only the reserve of its own time is left; see Limit.holdEnd.
+ *  - when only the reserve of its own time is left (see Limit.holdEnd), but not before
+ *    MIN_HOLD_SECONDS.
  *  - after SHORT_HOLD_SECONDS, if the token function of the earlier command still fails.
  *  - after SHORT_HOLD_SECONDS, if it has a signal and the client has several users.
  *
@@ -186,7 +188,7 @@ export class Entrance {
     start.arrival = { attempt, user, time };
     this.arrivals++;
     this.drain();
-    if (this.starts.has(call)) this.planTick(attempt.limit.holdEnd(time));
+    if (this.starts.has(call)) this.planTick(this.holdEnd(start.arrival, time));
     return undefined;
   }
 
@@ -287,7 +289,8 @@ export class Entrance {
   }
 
   private holdEnd({ attempt: { limit }, time: arrived }: Arrival, time: number): number {
-    return Math.min(limit.holdEnd(time), arrived + this.senders.holdSeconds(limit));
+    const end = Math.min(limit.holdEnd(time), arrived + this.senders.holdSeconds(limit));
+    return Math.max(end, arrived + MIN_HOLD_SECONDS);
   }
 }
 

@@ -158,7 +158,7 @@ test("a signal shortens no wait for a token while the client has one user", onMo
 
 test("a token that never comes fails no command of another user", onMockClock(async () => {
   for (const hanging of [undefined, { timeout: 600 }]) {
-    for (const options of [undefined, { timeout: 0.05 }, { timeout: 0 }, { timeout: 20 }, { wait: 9 }]) {
+    for (const options of [undefined, { timeout: 0.6 }, { timeout: 0 }, { timeout: 20 }, { wait: 9 }]) {
       const { client } = connect({ token }, () => (options ? 0 : 2));
       const ends = [put(client, never, 0, hanging), put(client, bo, 1, options)];
       assert.deepEqual(await codesOf(ends), ["no_token", "ok"]);
@@ -175,6 +175,12 @@ test("a command that goes ahead takes along only the earlier ones of its user", 
   assert.deepEqual([await codesOf(ends), node.applied], [["ok", "ok", "ok", "ok"], [1, 3, 4, 0, 2]]);
   const { starts, late, newest, timer } = client.dispatcher.entrances.get("default");
   assert.deepEqual([starts.size, late.size, newest.size, timer], [0, 0, 0, undefined]);
+}));
+
+test("a command with a tiny timeout refuses no earlier one", onMockClock(async () => {
+  const { client } = connect({ token });
+  const ends = [put(client, after(0.4, ann), 0), put(client, ann, 1, { timeout: 0.01 })];
+  assert.deepEqual(await codesOf(ends), ["ok", "no_answer"]);
 }));
 
 test("a command is never applied after a later one of its user", onMockClock(async () => {

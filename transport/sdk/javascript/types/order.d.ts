@@ -30,7 +30,8 @@ export declare class Senders {
  * Until a command has a token, it may be of any user, so all later ones wait. But one user's token
  * function must not make the commands of others fail. So a command goes ahead:
  *
- *  - when only the reserve of its own time is left; see Limit.holdEnd.
+ *  - when only the reserve of its own time is left (see Limit.holdEnd), but not before
+ *    MIN_HOLD_SECONDS.
  *  - after SHORT_HOLD_SECONDS, if the token function of the earlier command still fails.
  *  - after SHORT_HOLD_SECONDS, if it has a signal and the client has several users.
  *
