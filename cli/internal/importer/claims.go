@@ -62,7 +62,7 @@ func (cl *claims) add(c *command, row, record []field, line int) {
 	}
 }
 
-// check returns an error if the claim would take the owner or the key from more rows than make it.
+// check returns an error if more rows would lose their owner or key than have the claiming field.
 // One row with a further field id must not leave id empty in all other rows.
 func (cl *claims) check(c *command) error {
 	unclaimed, changed := len(c.Parameters)-cl.claimed, 0
@@ -76,8 +76,8 @@ func (cl *claims) check(c *command) error {
 	}
 	claim, displaced := cl.claiming.first, cl.identities[unclaimed:]
 	return &rowfile.LineError{Line: claim.line, Err: fmt.Errorf(
-		"this row has value.%.64s for %s of %s, but %d rows would pass their %s there. To pass that "+
-			"in every row, add --ignore %s; to leave %[2]s empty in those rows, add --ignore %[7]s",
+		"this row has value.%.64s for %s of %s, but %d rows would pass their %s there. To pass the "+
+			"%[5]s in every row, add --ignore %[6]s; to leave %[2]s empty in those rows, add --ignore %[7]s",
 		claim.field, claim.target, c.Signature(), changed, displaced[0],
 		quote.Shell(innerPrefix+claim.field), strings.Join(displaced, " --ignore "))}
 }

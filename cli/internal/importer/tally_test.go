@@ -82,8 +82,9 @@ func TestOneRowDoesNotTakeTheKeyFromTheOthers(t *testing.T) {
 	for line, input := range []string{odd + a + b, a + odd + b, a + b + odd} {
 		c.input = input
 		c.fails(exit.Failed, fmt.Sprintf("line %d: this row has value.id for id of add(id, name, age), "+
-			"but 2 rows would pass their key there. To pass that in every row, add --ignore value.id; "+
-			"to leave id empty in those rows, add --ignore key", line+1), "import", "-", "--command=add")
+			"but 2 rows would pass their key there. To pass the key in every row, add --ignore "+
+			"value.id; to leave id empty in those rows, add --ignore key", line+1),
+			"import", "-", "--command=add")
 	}
 	c.exports("rows", "")
 	c.run(exit.OK, "import", "-", "--command=add", "--ignore=value.id")
