@@ -15,7 +15,8 @@ import (
 func (o Options) AskAll(ctx context.Context) ([]diagnose.Node, error) { return o.ask(ctx, false) }
 
 // AskForHealth is AskAll for a verdict on the cluster: see diagnose.Confirm. If no node answers and
-// one denies access, it returns the nodes beside that error.
+// one denies access, it returns the nodes beside that error. It fails for the nodes of another
+// cluster than o.Cluster.
 func (o Options) AskForHealth(ctx context.Context) ([]diagnose.Node, error) {
 	nodes, err := o.ask(ctx, true)
 	if err == nil {
@@ -30,6 +31,7 @@ func (o Options) checkCluster(nodes []diagnose.Node) (err error) {
 	for _, n := range nodes {
 		switch {
 		case o.Cluster == 0 || n.Status == nil:
+		case n.Status.Cluster == 0: // a gateway that has reached no node
 		case n.Status.Cluster == o.Cluster:
 			return nil
 		default:
