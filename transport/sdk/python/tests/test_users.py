@@ -248,7 +248,7 @@ class FailingTokens(Case):
         self.login = fail
         self.assertEqual(users.next(PATIENCE), "ann")
 
-    def test_that_never_return_give_items_or_an_error(self) -> None:
+    def test_that_are_too_slow_give_an_error_and_no_item(self) -> None:
         async def poll(stream: Any) -> object:
             for _ in range(10 * PATIENCE):
                 with contextlib.suppress(TimeoutError):
@@ -259,11 +259,11 @@ class FailingTokens(Case):
             async with tidelock.AsyncClient(URL, **self.options) as client:
                 reads: List[Any] = [lambda stream: stream.next(PATIENCE), poll]
                 streams = [client.follow("user") for _ in reads]
-                self.login = asyncio.Future
+                self.login = asyncio.Future  # the reader may be anyone
                 for read, stream in zip(reads, streams):
-                    self.assertEqual(await read(stream), "ann")
-                    with self.assertRaisesRegex(tidelock.Refused, "no_token"):
-                        await read(client.follow("user"))
+                    for one in stream, client.follow("user"):
+                        with self.assertRaisesRegex(tidelock.Refused, "no_token"):
+                            await read(one)
 
         asyncio.run(main())
 

@@ -290,7 +290,7 @@ class Calls:
         take all the time of the command, and a slow one is kept up to the command's first attempt.
         """
         whole = call.command or call
-        if kept := whole.kept_token:
+        if (kept := whole.kept_token) is not None:
             if call is whole:
                 whole.kept_token = None
             return kept

@@ -70,6 +70,7 @@ class Problem:
     is_mistake: bool = False  # no repetition at the same URL helps, but one at another may
     is_rerouted: bool = False  # the client has ended the request, as another node answers sooner
     is_late: bool = False  # the deadline of the call has ended the attempt
+    is_token_late: bool = False  # the token function has timed out, and may be another user's
     calls: int = 1  # in the request that has failed
     jitter: float = dataclasses.field(default_factory=lambda: random.uniform(0.5, 1))
 

@@ -17,7 +17,6 @@ from ._runtime import run_blocking
 
 T = TypeVar("T")
 
-STALLED_SECONDS = 0.05  # for each token while the function is stalled; see Reader._ask
 MIN_ASK_SECONDS = 1  # for the last token that a stream asks for before it ends
 
 StatusCallback = Callable[[bool, Optional[Error]], object]
@@ -62,7 +61,7 @@ class Reader:
 
     A stream belongs to the user for whom it is made. At each read, and whenever it wakes up, the
     reader asks for the token again, and ends the stream if that is of another user. While the
-    token function fails, the stream goes on with its last token, until a node rejects that.
+    token function raises, the stream goes on with its last token, until a node rejects that.
     """
 
     def __init__(self, engine: Engine, subscription: Subscription,
@@ -74,8 +73,6 @@ class Reader:
         self._reported: Optional[bool] = None
         self._reported_code: Optional[str] = None
         self._source = engine.settings.token  # what has given the last token
-        self._awaited = 0.0  # the seconds of waiting since the token function last returned
-        self._stalled_until = 0.0
         self._tokenless = 0.0  # the seconds of waiting for a valid token
         self._prepared: Optional[Tuple[Any]] = None  # the next item
         self._asking = _find_user(engine, subscription)
@@ -158,55 +155,40 @@ class Reader:
         return self._subscription.token if self._source is self._engine.settings.token else None
 
     async def _ask(self, deadline: float) -> Union[tokens.Secret, Problem, None]:
-        """Returns what the token function gives the reader, or None at the reader's deadline.
+        """Returns the token with which the reader may go on, or None at the reader's deadline.
 
-        An async function is stalled once it has been awaited in vain for the patience, in one read
-        or in several. For as long again, a stream that has a valid token hardly waits for it.
+        If the token function raises, that is the last token. If the function only takes long, the
+        reader may be another user, so it gets no token.
         """
         engine, began = self._engine, time.monotonic()
-        has_token = self._last_token() not in (None, self._subscription.refused)
-        token, is_cut_short = tokens.ask(engine.settings), False
-        if not isinstance(token, (tokens.Secret, Problem)):
-            end = min(deadline, began + self._seconds_to_ask(has_token))
-            token = await tokens.resolve(token, engine.runtime, end)
-            is_cut_short = time.monotonic() >= deadline
-        if isinstance(token, tokens.Secret):
-            self._awaited = self._stalled_until = 0
-            return token
-        now, patience = time.monotonic(), _patience(engine)
-        if not has_token:
-            self._tokenless += now - began
-        elif now >= self._stalled_until:
-            self._awaited += now - began
-            if self._awaited >= patience:
-                self._awaited, self._stalled_until = 0, now + patience
-        has_given_up = now < self._stalled_until if has_token else self._tokenless >= patience
-        return None if is_cut_short and not has_given_up else token
-
-    def _seconds_to_ask(self, has_token: bool) -> float:
-        patience = _patience(self._engine)
-        if has_token:
-            is_stalled = time.monotonic() < self._stalled_until
-            return STALLED_SECONDS if is_stalled else patience - self._awaited
-        return patience if self._on_status else max(patience - self._tokenless, MIN_ASK_SECONDS)
+        asked = tokens.ask(engine.settings)
+        if not isinstance(asked, (tokens.Secret, Problem)):
+            left = _patience(engine) - (0 if self._on_status else self._tokenless)
+            end = min(deadline, began + max(left, MIN_ASK_SECONDS))
+            asked = await tokens.resolve(asked, engine.runtime, end)
+        if isinstance(asked, tokens.Secret):
+            return asked
+        last = self._last_token()
+        has_valid_token = last not in (None, self._subscription.refused)
+        if has_valid_token and asked.is_transient() and not asked.is_token_late:
+            return last
+        self._tokenless += time.monotonic() - began
+        is_cut_short = asked.is_token_late and time.monotonic() >= deadline
+        return None if is_cut_short and self._tokenless < _patience(engine) else asked
 
     async def _advance(self, deadline: float) -> Optional[Tuple[Any]]:
         """Checks the user. Then it takes an item, deals with a failure, or connects."""
         engine, s = self._engine, self._subscription
-        asked = await self._ask(deadline)
-        if isinstance(asked, tokens.Secret):
-            if s.token is not None and not tokens.is_same_user(s.token, asked):
+        token = await self._ask(deadline)
+        if isinstance(token, tokens.Secret):
+            if s.token is not None and not tokens.is_same_user(s.token, token):
                 self.close()
                 raise Refused("user_changed", "the token is no longer that of the stream's user")
-            s.token, self._source = asked, engine.settings.token
-        if asked is None or self._is_closed:
+            s.token, self._source = token, engine.settings.token
+        if token is None or self._is_closed:
             return None
-        if not isinstance(asked, Problem):
-            token = asked
-        elif (last := self._last_token()) is not None and asked.is_transient():
-            token = last
-        else:
-            self._recover(asked)
+        if isinstance(token, Problem):
+            self._recover(token)
             return None
         taken = engine.hub.take(s)
         if self.is_online() or isinstance(taken, dict):
@@ -218,10 +200,7 @@ class Reader:
         if taken is not None:
             self._recover(taken)
         elif s.group is None and not s.unread and not s.problem:
-            if isinstance(asked, Problem) and token == s.refused:
-                self._recover(asked)
-            else:
-                engine.hub.attach(s, token)
+            engine.hub.attach(s, token)
         return None
 
     def _recover(self, problem: Problem) -> None:

@@ -50,7 +50,9 @@ async def resolve(asked: Awaitable[Optional[str]], runtime: Runtime,
     try:
         return _checked(await runtime.resolve(asked, deadline))
     except Exception as error:
-        return no_token(repr(error), False)
+        problem = no_token(repr(error), False)
+        problem.is_token_late = isinstance(error, TimeoutError)
+        return problem
 
 
 def drop(asked: Awaitable[Optional[str]]) -> None:
