@@ -619,8 +619,8 @@ var Limits = class {
 };
 var Limit = class {
   /** An attempt that is under way at the deadline has the seconds of grace. */
-  constructor(seconds, grace, isFlexible, signal, all) {
-    this.seconds = seconds;
+  constructor(timeout, wait, grace, isFlexible, signal, all) {
+    this.timeout = timeout;
     this.grace = grace;
     this.isFlexible = isFlexible;
     this.signal = signal;
@@ -628,9 +628,9 @@ var Limit = class {
     this.began = now();
     /** The seconds by which the deadline has moved since the timer was set. */
     this.extension = 0;
-    this.hasAddedReserve = false;
-    this.deadline = this.began + seconds;
-    this.timer = setTimeout(() => this.expire(), delayOf(seconds + grace));
+    this.seconds = timeout + wait;
+    this.deadline = this.began + this.seconds;
+    this.timer = setTimeout(() => this.expire(), delayOf(this.seconds + grace));
     this.stop = signal && onAbort(signal, () => this.cancel());
     this.next = all.first;
     if (this.next)
@@ -650,17 +650,15 @@ var Limit = class {
     this.extension += seconds;
   }
   /**
-   * Returns the time at which a command that is held for another must go ahead. That leaves a
-   * reserve for its requests: a quarter of its time, at most MAX_RESERVE_SECONDS. A flexible
-   * deadline is extended by the reserve once that time has come, and the hold goes on.
+   * Returns the time at which a command must go ahead that is held for another since some time. A
+   * flexible deadline moves during the hold. Before an exact deadline, the requests need a reserve:
+   * a quarter of the timeout, at most MAX_RESERVE_SECONDS.
    */
-  holdEnd(time) {
-    const reserve = Math.min((this.seconds + this.grace) / 4, MAX_RESERVE_SECONDS);
-    if (!this.hasAddedReserve && time >= this.deadline + this.grace - reserve) {
-      this.hasAddedReserve = true;
-      this.extend(reserve);
-    }
-    return this.deadline + this.grace - reserve;
+  holdEnd(since) {
+    const end = since + this.timeout + this.grace;
+    if (this.isFlexible)
+      return end;
+    return Math.min(end, this.deadline) - Math.min(this.timeout / 4, MAX_RESERVE_SECONDS);
   }
   get isReached() {
     return this.cause !== void 0;
@@ -1706,7 +1704,7 @@ var Calls = class {
     const timeout = checkedSeconds("timeout", given ?? this.settings.timeout);
     const grace = timeout === 0 ? this.settings.attempt + 1 : 0;
     const isFlexible = timeout === 0 || given === void 0 && this.settings.hasDefaultTimeout;
-    return new Limit(timeout + wait, grace, isFlexible, options?.signal, this.limits);
+    return new Limit(timeout, wait, grace, isFlexible, options?.signal, this.limits);
   }
   /** Waits until a command is worth sending again. Resolves to the end, unless that has come. */
   async awaitEvent(command, end, limit) {
@@ -1736,10 +1734,11 @@ var Calls = class {
    */
   async repeat(call, limit, whole = call, held) {
     let retries;
+    let kept;
     this.dispatcher.begin(call);
     try {
       for (; ; ) {
-        let token = limit.isReached ? limit.problem("unsent") : this.tokens.current(void 0);
+        let token = limit.isReached ? limit.problem("unsent") : kept ?? this.tokens.current(void 0);
         if (held)
           await limit.race(held);
         if (token instanceof Promise)
@@ -1764,6 +1763,8 @@ var Calls = class {
           const reason = limit.isTimedOut ? retries.last ?? problem : problem;
           return this.dispatcher.explain(reason, limit.began);
         }
+        const mayKeep = pause === 0 && !got.rejectsToken;
+        kept = mayKeep && typeof token === "string" ? token : void 0;
         if (pause === 0)
           continue;
         const paused = limit.sleep(pause);
@@ -1889,6 +1890,8 @@ var Flight = class {
     this.limit = new AbortController();
     /** The caller of an attempt has left, so the response may go on after all have their answers. */
     this.isAbandoned = false;
+    /** The time of the last answer to a call of this flight, or of an earlier one of its lane. */
+    this.answeredAt = 0;
     for (const attempt of attempts)
       attempt.flight = this;
   }
@@ -1896,6 +1899,12 @@ var Flight = class {
     return this.attempts.filter((attempt) => !attempt.isAnswered);
   }
 };
+function extendDeadline(attempt, { answeredAt }) {
+  if (answeredAt <= attempt.queuedAt)
+    return;
+  attempt.limit.extend(answeredAt - attempt.queuedAt);
+  attempt.queuedAt = answeredAt;
+}
 var Batch = class {
   constructor(most = MAX_BATCH_CALLS) {
     this.most = most;
@@ -1936,13 +1945,6 @@ var Lane = class {
     this.isDueLate = false;
     /** The time of the last answer to a call that its queue has waited for. */
     this.answeredAt = 0;
-  }
-  /** Extends the deadline of a queued attempt by its time in the queue up to the last answer. */
-  extendDeadline(attempt) {
-    if (this.answeredAt <= attempt.queuedAt)
-      return;
-    attempt.limit.extend(this.answeredAt - attempt.queuedAt);
-    attempt.queuedAt = this.answeredAt;
   }
   /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
   hasSlot() {
@@ -2088,7 +2090,7 @@ var Senders = class {
     this.areSeveral = false;
   }
   note(token) {
-    if (this.areSeveral || token === this.last)
+    if (this.areSeveral || token === "" || token === this.last)
       return;
     this.areSeveral = senderOf(token) !== senderOf(this.last ?? token);
     this.last = token;
@@ -2144,11 +2146,11 @@ var Entrance = class {
       return void 0;
     }
     const time = now();
-    start2.arrival = { attempt, user, time };
+    start2.arrival = { attempt, user, time, extendedTo: time };
     this.arrivals++;
     this.drain();
     if (this.starts.has(call))
-      this.planTick(this.holdEnd(start2.arrival, time));
+      this.planTick(this.holdEnd(start2.arrival));
     return void 0;
   }
   /** Records that a command pauses after its token function has failed. wake ends that pause. */
@@ -2157,8 +2159,8 @@ var Entrance = class {
     const start2 = this.starts.get(call);
     if (!start2)
       return;
-    start2.wake = wake;
-    start2.hasFailed = start2.isOverdue;
+    start2.hasFailed = start2.isOverdue && start2.hasThrown;
+    [start2.wake, start2.hasThrown] = [wake, true];
     this.drain();
   }
   end(call) {
@@ -2238,7 +2240,9 @@ var Entrance = class {
       }
       for (const earlier of holding.splice(0))
         hurry(earlier, arrival.time, time);
-      const end = this.holdEnd(arrival, time);
+      arrival.attempt.limit.extend(time - arrival.extendedTo);
+      arrival.extendedTo = time;
+      const end = this.holdEnd(arrival);
       const isInVain = awaited < (this.newest.get(arrival.user) ?? 0);
       if (end <= time || isInVain)
         due.set(arrival.user, number);
@@ -2252,9 +2256,9 @@ var Entrance = class {
     if (this.arrivals > 0)
       this.planTick(next);
   }
-  holdEnd({ attempt: { limit }, time: arrived }, time) {
-    const end = Math.min(limit.holdEnd(time), arrived + this.senders.holdSeconds(limit));
-    return Math.max(end, arrived + MIN_HOLD_SECONDS);
+  holdEnd({ attempt: { limit }, time }) {
+    const end = Math.min(limit.holdEnd(time), time + this.senders.holdSeconds(limit));
+    return Math.max(end, time + MIN_HOLD_SECONDS);
   }
 };
 function hurry(start2, since, time) {
@@ -2309,10 +2313,14 @@ var Slots = class {
       this.behind.delete(lane.account);
   }
   /** Records that a flight of a lane has had the final answer to a call. */
-  noteAnswer(lane) {
+  noteAnswer(lane, flight) {
     lane.answeredAt = now();
     if (lane.isWaiting)
       return;
+    for (const other of lane.flights) {
+      if (other.began >= flight.began)
+        other.answeredAt = lane.answeredAt;
+    }
     this.answeredAt = lane.answeredAt;
     this.accountAnsweredAt.set(lane.account, lane.answeredAt);
   }
@@ -2462,13 +2470,13 @@ var Dispatcher = class {
         return;
     }
   }
-  /** Extends the deadline of an attempt that is still queued when its time is up. */
+  /** Extends the deadline of an attempt that still waits for its turn when its time is up. */
   review(attempt) {
-    const { lane } = attempt;
-    if (!lane || attempt.flight || attempt.isAnswered)
+    const { lane, flight } = attempt;
+    if (!lane || attempt.isAnswered)
       return;
     this.slots.updateAnsweredAt(lane);
-    lane.extendDeadline(attempt);
+    extendDeadline(attempt, flight ?? lane);
   }
   entranceOf({ machine }) {
     let entrance = this.entrances.get(machine.name);
@@ -2554,7 +2562,7 @@ var Dispatcher = class {
       if (!flight)
         break;
       for (const attempt of flight.attempts)
-        lane.extendDeadline(attempt);
+        extendDeadline(attempt, lane);
       void this.fly(lane, flight);
     }
     clearTimeout(lane.timer);
@@ -2578,7 +2586,9 @@ var Dispatcher = class {
     const { unanswered } = flight;
     if (unanswered.length > 0) {
       if (problem && isProgress(problem))
-        this.slots.noteAnswer(lane);
+        this.slots.noteAnswer(lane, flight);
+      for (const attempt of unanswered)
+        extendDeadline(attempt, flight);
       this.fail(unanswered, exchange, problem ?? lost(url, "the answer is cut off"));
     }
     lane.flights.delete(flight);
@@ -2604,7 +2614,9 @@ var Dispatcher = class {
   async send(lane, flight, exchange) {
     const deliver = (attempt, got) => {
       if (isProgress(got))
-        this.slots.noteAnswer(lane);
+        this.slots.noteAnswer(lane, flight);
+      else if (attempt)
+        extendDeadline(attempt, flight);
       if (!(got instanceof Problem)) {
         const { machine } = attempt?.call ?? lane;
         machine.index = Math.max(machine.index, got.index ?? 0);

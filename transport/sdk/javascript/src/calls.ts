@@ -159,7 +159,7 @@ export class Calls {
     const timeout = checkedSeconds("timeout", given ?? this.settings.timeout);
     const grace = timeout === 0 ? this.settings.attempt + 1 : 0; // for the only attempt
     const isFlexible = timeout === 0 || (given === undefined && this.settings.hasDefaultTimeout);
-    return new Limit(timeout + wait, grace, isFlexible, options?.signal, this.limits);
+    return new Limit(timeout, wait, grace, isFlexible, options?.signal, this.limits);
   }
 
   /** Waits until a command is worth sending again. Resolves to the end, unless that has come. */
@@ -193,10 +193,12 @@ export class Calls {
     held?: Promise<void>,
   ): Promise<Answer> {
     let retries: Retries | undefined;
+    let kept: string | undefined; // the token of an attempt that is repeated at once
     this.dispatcher.begin(call);
     try {
       for (;;) {
-        let token = limit.isReached ? limit.problem("unsent") : this.tokens.current(undefined);
+        let token =
+          limit.isReached ? limit.problem("unsent") : kept ?? this.tokens.current(undefined);
         if (held) await limit.race(held); // for the watches that must have its events
         if (token instanceof Promise) token = (await limit.race(token)) ?? withoutToken(limit);
         if (typeof token === "string" && !whole.caller.admit(token, mayApplyTwice(whole))) {
@@ -218,6 +220,8 @@ export class Calls {
           const reason = limit.isTimedOut ? retries.last ?? problem : problem;
           return this.dispatcher.explain(reason, limit.began);
         }
+        const mayKeep = pause === 0 && !got.rejectsToken;
+        kept = mayKeep && typeof token === "string" ? token : undefined;
         if (pause === 0) continue;
         const paused = limit.sleep(pause);
         if (got === token && !got.isTokenLate) this.dispatcher.lacksToken(call, limit.interrupt);

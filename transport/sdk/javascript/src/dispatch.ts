@@ -2,7 +2,7 @@
 
 import { type Answer, Problem, isProgress, lost } from "./answers.js";
 import { type Attempt, type Flight, type Lane, type SessionFor } from "./lanes.js";
-import { Queue, SLOW_SECONDS, Singles, Waits } from "./lanes.js";
+import { Queue, SLOW_SECONDS, Singles, Waits, extendDeadline } from "./lanes.js";
 import type { Limit } from "./limit.js";
 import { type Machine, trim } from "./machines.js";
 import type { Node, Nodes } from "./nodes.js";
@@ -112,12 +112,12 @@ export class Dispatcher {
     }
   }
 
-  /** Extends the deadline of an attempt that is still queued when its time is up. */
+  /** Extends the deadline of an attempt that still waits for its turn when its time is up. */
   private review(attempt: Attempt): void {
-    const { lane } = attempt;
-    if (!lane || attempt.flight || attempt.isAnswered) return;
+    const { lane, flight } = attempt;
+    if (!lane || attempt.isAnswered) return;
     this.slots.updateAnsweredAt(lane);
-    lane.extendDeadline(attempt);
+    extendDeadline(attempt, flight ?? lane);
   }
 
   private entranceOf({ machine }: Call): Entrance {
@@ -202,7 +202,7 @@ export class Dispatcher {
       if (!lane.isWaiting && !this.slots.hasRoom(lane)) return this.slots.enqueue(lane);
       const flight = lane.take(this.sessionFor);
       if (!flight) break;
-      for (const attempt of flight.attempts) lane.extendDeadline(attempt);
+      for (const attempt of flight.attempts) extendDeadline(attempt, lane);
       void this.fly(lane, flight);
     }
     clearTimeout(lane.timer);
@@ -223,7 +223,8 @@ export class Dispatcher {
     const problem = await this.send(lane, flight, exchange).catch((error) => lost(url, error));
     const { unanswered } = flight;
     if (unanswered.length > 0) {
-      if (problem && isProgress(problem)) this.slots.noteAnswer(lane);
+      if (problem && isProgress(problem)) this.slots.noteAnswer(lane, flight);
+      for (const attempt of unanswered) extendDeadline(attempt, flight);
       this.fail(unanswered, exchange, problem ?? lost(url, "the answer is cut off"));
     }
     lane.flights.delete(flight);
@@ -248,7 +249,8 @@ export class Dispatcher {
   /** Resolves to the problem of the attempts that it has not answered. */
   private async send(lane: Lane, flight: Flight, exchange: Exchange): Promise<Problem | undefined> {
     const deliver = (attempt: Attempt | undefined, got: Answer): void => {
-      if (isProgress(got)) this.slots.noteAnswer(lane);
+      if (isProgress(got)) this.slots.noteAnswer(lane, flight);
+      else if (attempt) extendDeadline(attempt, flight);
       if (!(got instanceof Problem)) {
         const { machine } = attempt?.call ?? lane;
         machine.index = Math.max(machine.index, got.index ?? 0);

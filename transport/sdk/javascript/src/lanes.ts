@@ -28,7 +28,7 @@ export interface Attempt {
   readonly limit: Limit;
   readonly resolve: (answer: Answer) => void;
   lane: Lane | undefined;
-  /** The start of its time in the lane's queue for which the deadline has not been extended. */
+  /** The start of its time behind other calls for which the deadline has not been extended. */
   queuedAt: number;
   isAnswered: boolean;
   /** A request for the call itself has begun. */
@@ -42,6 +42,8 @@ export class Flight {
   readonly limit = new AbortController();
   /** The caller of an attempt has left, so the response may go on after all have their answers. */
   isAbandoned = false;
+  /** The time of the last answer to a call of this flight, or of an earlier one of its lane. */
+  answeredAt = 0;
 
   /** after is the number of the command that its first must follow, in their session; 0: none. */
   constructor(public attempts: Attempt[], readonly token: string, readonly after = 0) {
@@ -51,6 +53,16 @@ export class Flight {
   get unanswered(): Attempt[] {
     return this.attempts.filter((attempt) => !attempt.isAnswered);
   }
+}
+
+/**
+ * Extends the deadline of an attempt by its time behind other calls, up to the last answer to one of
+ * them. The attempt waits in the queue of a lane, or at the node for its turn in a flight.
+ */
+export function extendDeadline(attempt: Attempt, { answeredAt }: Lane | Flight): void {
+  if (answeredAt <= attempt.queuedAt) return;
+  attempt.limit.extend(answeredAt - attempt.queuedAt);
+  attempt.queuedAt = answeredAt;
 }
 
 /** Collects the attempts for one request. */
@@ -107,13 +119,6 @@ export abstract class Lane {
 
   /** Returns the next flight, if one may begin. */
   abstract take(sessionFor: SessionFor): Flight | undefined;
-
-  /** Extends the deadline of a queued attempt by its time in the queue up to the last answer. */
-  extendDeadline(attempt: Attempt): void {
-    if (this.answeredAt <= attempt.queuedAt) return;
-    attempt.limit.extend(this.answeredAt - attempt.queuedAt);
-    attempt.queuedAt = this.answeredAt;
-  }
 
   /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
   hasSlot(): boolean {

@@ -37,23 +37,25 @@ export class Limit {
   /** Its neighbours in Limits. */
   next: Limit | undefined;
   private previous: Limit | undefined;
+  private readonly seconds: number;
   private cause: "time" | "signal" | undefined;
   private timer: ReturnType<typeof setTimeout>;
   /** The seconds by which the deadline has moved since the timer was set. */
   private extension = 0;
-  private hasAddedReserve = false;
   private readonly stop: (() => void) | undefined;
 
   /** An attempt that is under way at the deadline has the seconds of grace. */
   constructor(
-    private readonly seconds: number,
+    private readonly timeout: number,
+    wait: number,
     private readonly grace: number,
     private readonly isFlexible: boolean,
     readonly signal: AbortSignal | undefined,
     private readonly all: Limits,
   ) {
-    this.deadline = this.began + seconds;
-    this.timer = setTimeout(() => this.expire(), delayOf(seconds + grace));
+    this.seconds = timeout + wait;
+    this.deadline = this.began + this.seconds;
+    this.timer = setTimeout(() => this.expire(), delayOf(this.seconds + grace));
     this.stop = signal && onAbort(signal, () => this.cancel());
     this.next = all.first;
     if (this.next) this.next.previous = this;
@@ -73,17 +75,14 @@ export class Limit {
   }
 
   /**
-   * Returns the time at which a command that is held for another must go ahead. That leaves a
-   * reserve for its requests: a quarter of its time, at most MAX_RESERVE_SECONDS. A flexible
-   * deadline is extended by the reserve once that time has come, and the hold goes on.
+   * Returns the time at which a command must go ahead that is held for another since some time. A
+   * flexible deadline moves during the hold. Before an exact deadline, the requests need a reserve:
+   * a quarter of the timeout, at most MAX_RESERVE_SECONDS.
    */
-  holdEnd(time: number): number {
-    const reserve = Math.min((this.seconds + this.grace) / 4, MAX_RESERVE_SECONDS);
-    if (!this.hasAddedReserve && time >= this.deadline + this.grace - reserve) {
-      this.hasAddedReserve = true;
-      this.extend(reserve);
-    }
-    return this.deadline + this.grace - reserve;
+  holdEnd(since: number): number {
+    const end = since + this.timeout + this.grace;
+    if (this.isFlexible) return end;
+    return Math.min(end, this.deadline) - Math.min(this.timeout / 4, MAX_RESERVE_SECONDS);
   }
 
   get isReached(): boolean {

@@ -88,6 +88,8 @@ interface Arrival {
   readonly attempt: Attempt;
   readonly user: string;
   readonly time: number;
+  /** The time up to which its deadline has been extended for the hold. */
+  extendedTo: number;
 }
 
 /** A command that has not been passed on. */
@@ -100,17 +102,19 @@ interface Start {
   wake?: () => void;
   /** It has held a later command for SHORT_HOLD_SECONDS. */
   isOverdue?: boolean;
-  /** Its token function has failed while it was overdue, so no command waits for it. */
+  /** Its token function has thrown at least once. */
+  hasThrown?: boolean;
+  /** Its token function has thrown again while it was overdue, so no command waits for it. */
   hasFailed?: boolean;
 }
 
-/** Notices whether the tokens of a client are of several users. */
+/** Notices whether the tokens of a client are of several users. A call without a token has none. */
 export class Senders {
   private areSeveral = false;
   private last: string | undefined;
 
   note(token: string): void {
-    if (this.areSeveral || token === this.last) return;
+    if (this.areSeveral || token === "" || token === this.last) return;
     this.areSeveral = senderOf(token) !== senderOf(this.last ?? token);
     this.last = token;
   }
@@ -130,8 +134,7 @@ export class Senders {
  * Until a command has a token, it may be of any user, so all later ones wait. But one user's token
  * function must not make the commands of others fail. So a command goes ahead:
  *
- *  - when only the reserve of its own time is left (see Limit.holdEnd), but not before
- *    MIN_HOLD_SECONDS.
+ *  - at Limit.holdEnd, but not before MIN_HOLD_SECONDS.
  *  - after SHORT_HOLD_SECONDS, if the token function of the earlier command still fails.
  *  - after SHORT_HOLD_SECONDS, if it has a signal and the client has several users.
  *
@@ -185,10 +188,10 @@ export class Entrance {
       return undefined;
     }
     const time = now();
-    start.arrival = { attempt, user, time };
+    start.arrival = { attempt, user, time, extendedTo: time };
     this.arrivals++;
     this.drain();
-    if (this.starts.has(call)) this.planTick(this.holdEnd(start.arrival, time));
+    if (this.starts.has(call)) this.planTick(this.holdEnd(start.arrival));
     return undefined;
   }
 
@@ -197,8 +200,8 @@ export class Entrance {
     this.list();
     const start = this.starts.get(call);
     if (!start) return;
-    start.wake = wake;
-    start.hasFailed = start.isOverdue;
+    start.hasFailed = start.isOverdue && start.hasThrown;
+    [start.wake, start.hasThrown] = [wake, true];
     this.drain();
   }
 
@@ -276,7 +279,9 @@ export class Entrance {
         continue;
       }
       for (const earlier of holding.splice(0)) hurry(earlier, arrival.time, time);
-      const end = this.holdEnd(arrival, time);
+      arrival.attempt.limit.extend(time - arrival.extendedTo);
+      arrival.extendedTo = time;
+      const end = this.holdEnd(arrival);
       // Waiting saves no command that the user has already gone ahead of.
       const isInVain = awaited < (this.newest.get(arrival.user) ?? 0);
       if (end <= time || isInVain) due.set(arrival.user, number);
@@ -288,9 +293,9 @@ export class Entrance {
     if (this.arrivals > 0) this.planTick(next);
   }
 
-  private holdEnd({ attempt: { limit }, time: arrived }: Arrival, time: number): number {
-    const end = Math.min(limit.holdEnd(time), arrived + this.senders.holdSeconds(limit));
-    return Math.max(end, arrived + MIN_HOLD_SECONDS);
+  private holdEnd({ attempt: { limit }, time }: Arrival): number {
+    const end = Math.min(limit.holdEnd(time), time + this.senders.holdSeconds(limit));
+    return Math.max(end, time + MIN_HOLD_SECONDS);
   }
 }
 

@@ -1,6 +1,6 @@
 // Bounds the requests under way, so that slow machines leave room for the others.
 
-import type { Lane } from "./lanes.js";
+import type { Flight, Lane } from "./lanes.js";
 import { now } from "./platform.js";
 
 const MAX_FLIGHTS = 64; // of all lanes, apart from those that wait
@@ -45,9 +45,12 @@ export class Slots {
   }
 
   /** Records that a flight of a lane has had the final answer to a call. */
-  noteAnswer(lane: Lane): void {
+  noteAnswer(lane: Lane, flight: Flight): void {
     lane.answeredAt = now();
     if (lane.isWaiting) return;
+    for (const other of lane.flights) {
+      if (other.began >= flight.began) other.answeredAt = lane.answeredAt;
+    }
     this.answeredAt = lane.answeredAt;
     this.accountAnsweredAt.set(lane.account, lane.answeredAt);
   }

@@ -91,10 +91,45 @@ test("a request that overtakes another costs a bulk load one more round trip", o
     const lines = calls.map((_, call) => `${JSON.stringify({ call, ...answer })}\n`);
     return new Response(lines.join(""), { headers: { "Content-Type": "application/x-ndjson" } });
   };
-  const client = new Client(cluster.urls[0], { fetch });
+  const client = new Client(cluster.urls[0], { fetch, token: () => sleep(12).then(() => "tl.ann.1") });
   const { codes, time } = await endsOf(range(12).map((i) => client.call("put", [i, LARGE])));
   assert.deepEqual([codes, applied], [["ok"], range(12)]);
-  assert.ok(time < 6, `${time} s`);
+  assert.ok(time < 12 + 6, `${time} s`); // and no further token
+}));
+
+/** Returns a client of a node that answers one call a second, and times out after four of a batch. */
+function connectToBusyNode() {
+  const cluster = new Cluster();
+  const fetch = async (url, init) => {
+    if (!url.endsWith("/batch")) return cluster.fetch(url, init);
+    const calls = init.body.split("\n").map((line) => JSON.parse(line)).filter((line) => line.args);
+    const timeout = { error: "timeout", status: 504, outcome: "unknown" };
+    const start = async (controller) => {
+      for (const [call, { args }] of calls.entries()) {
+        const isDone = call < 4 && args[0] !== "stuck";
+        if (isDone) await sleep(1);
+        const line = JSON.stringify({ call, ...(isDone ? { value: 1 } : timeout) });
+        controller.enqueue(new TextEncoder().encode(`${line}\n`));
+      }
+      controller.close();
+    };
+    return new Response(new ReadableStream({ start }), { headers: { "Content-Type": "application/x-ndjson" } });
+  };
+  return new Client(cluster.urls[0], { fetch });
+}
+
+test("the default deadline lets calls wait at the node while earlier ones get answers", onMockClock(async () => {
+  const client = connectToBusyNode();
+  const { codes, time } = await endsOf(range(200).map((i) => client.call("put", [i])));
+  assert.deepEqual([codes, time > 30], [["ok"], true]);
+}));
+
+test("the default deadline ends a call that always fails beside others", onMockClock(async () => {
+  const client = connectToBusyNode();
+  let end;
+  endOf(client.query("get", ["stuck"])).then((got) => (end = got));
+  while (!end && seconds() < 300) await client.query("get", [0]);
+  assert.equal(end && end.code, "timeout");
 }));
 
 test("the only attempt of timeout 0 waits in the queue too", onMockClock(async () => {
@@ -152,6 +187,7 @@ for (const [name, time, ofClient, ofCall] of [
 
 test("a signal shortens no wait for a token while the client has one user", onMockClock(async () => {
   const [{ client, node }, { signal }] = [connect({ token }), new AbortController()];
+  await user.run(null, () => client.query("get")); // before the login
   const ends = [put(client, after(9, ann), 0, { signal }), put(client, ann, 1, { signal })];
   assert.deepEqual([await codesOf(ends), node.applied], [["ok", "ok"], [0, 1]]);
 }));
@@ -164,6 +200,19 @@ test("a token that never comes fails no command of another user", onMockClock(as
       assert.deepEqual(await codesOf(ends), ["no_token", "ok"]);
     }
   }
+}));
+
+test("a command that was held for a token has its whole default deadline left", onMockClock(async () => {
+  const { client } = connect({ token }, () => (seconds() < 35 ? 1000 : 0));
+  const ends = [put(client, never, 0), put(client, bo, 1)];
+  assert.deepEqual(await codesOf(ends), ["no_token", "ok"]);
+}));
+
+test("the wait of a command does not lengthen its hold", onMockClock(async () => {
+  const { client } = connect({ token });
+  const hanging = put(client, never, 0, { wait: 600 });
+  const { code, time } = await put(client, bo, 1, { wait: 300 });
+  assert.deepEqual([code, time < 21, (await hanging).code], ["ok", true, "no_token"]);
 }));
 
 test("a command that goes ahead takes along only the earlier ones of its user", onMockClock(async () => {
@@ -196,6 +245,12 @@ test("a token function that fails holds later commands for a second", onMockCloc
   const [began, failing] = [seconds(), put(client, raise, 2)];
   const { code, time } = await put(client, bo, 3);
   assert.deepEqual([code, time - began < 1.2, (await failing).code], ["ok", true, "no_token"]);
+}));
+
+test("a token function that throws once, however late, refuses no command", onMockClock(async () => {
+  const { client, node } = connect({ token });
+  const ends = [put(client, () => (seconds() < 1 ? sleep(3).then(raise) : ann), 0), put(client, ann, 1)];
+  assert.deepEqual([await codesOf(ends), node.applied], [["ok", "ok"], [0, 1]]);
 }));
 
 test("a command that has failed to get a token passes no held one of its user", onMockClock(async () => {

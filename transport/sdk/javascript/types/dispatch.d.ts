@@ -32,7 +32,7 @@ export declare class Dispatcher {
     attempt(call: Call, token: string, limit: Limit): Promise<Answer>;
     /** Lets the cluster drop the last results, after all calls have ended. Else they would expire. */
     close(): Promise<void>;
-    /** Extends the deadline of an attempt that is still queued when its time is up. */
+    /** Extends the deadline of an attempt that still waits for its turn when its time is up. */
     private review;
     private entranceOf;
     private leaveOrder;

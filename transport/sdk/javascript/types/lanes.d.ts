@@ -12,7 +12,7 @@ export interface Attempt {
     readonly limit: Limit;
     readonly resolve: (answer: Answer) => void;
     lane: Lane | undefined;
-    /** The start of its time in the lane's queue for which the deadline has not been extended. */
+    /** The start of its time behind other calls for which the deadline has not been extended. */
     queuedAt: number;
     isAnswered: boolean;
     /** A request for the call itself has begun. */
@@ -28,10 +28,17 @@ export declare class Flight {
     readonly limit: AbortController;
     /** The caller of an attempt has left, so the response may go on after all have their answers. */
     isAbandoned: boolean;
+    /** The time of the last answer to a call of this flight, or of an earlier one of its lane. */
+    answeredAt: number;
     /** after is the number of the command that its first must follow, in their session; 0: none. */
     constructor(attempts: Attempt[], token: string, after?: number);
     get unanswered(): Attempt[];
 }
+/**
+ * Extends the deadline of an attempt by its time behind other calls, up to the last answer to one of
+ * them. The attempt waits in the queue of a lane, or at the node for its turn in a flight.
+ */
+export declare function extendDeadline(attempt: Attempt, { answeredAt }: Lane | Flight): void;
 /** Collects the attempts for one request. */
 export declare class Batch {
     private most;
@@ -65,8 +72,6 @@ export declare abstract class Lane {
     abstract add(attempt: Attempt): void;
     /** Returns the next flight, if one may begin. */
     abstract take(sessionFor: SessionFor): Flight | undefined;
-    /** Extends the deadline of a queued attempt by its time in the queue up to the last answer. */
-    extendDeadline(attempt: Attempt): void;
     /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
     hasSlot(): boolean;
     protected youngFlights(): number;

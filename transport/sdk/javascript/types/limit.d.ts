@@ -14,7 +14,7 @@ export declare class Limits {
  * caller has given is exact. Any other is flexible: extend moves it.
  */
 export declare class Limit {
-    private readonly seconds;
+    private readonly timeout;
     private readonly grace;
     private readonly isFlexible;
     readonly signal: AbortSignal | undefined;
@@ -29,23 +29,23 @@ export declare class Limit {
     /** Its neighbours in Limits. */
     next: Limit | undefined;
     private previous;
+    private readonly seconds;
     private cause;
     private timer;
     /** The seconds by which the deadline has moved since the timer was set. */
     private extension;
-    private hasAddedReserve;
     private readonly stop;
     /** An attempt that is under way at the deadline has the seconds of grace. */
-    constructor(seconds: number, grace: number, isFlexible: boolean, signal: AbortSignal | undefined, all: Limits);
+    constructor(timeout: number, wait: number, grace: number, isFlexible: boolean, signal: AbortSignal | undefined, all: Limits);
     cancel(): void;
     /** Moves a flexible deadline. An exact one stays. */
     extend(seconds: number): void;
     /**
-     * Returns the time at which a command that is held for another must go ahead. That leaves a
-     * reserve for its requests: a quarter of its time, at most MAX_RESERVE_SECONDS. A flexible
-     * deadline is extended by the reserve once that time has come, and the hold goes on.
+     * Returns the time at which a command must go ahead that is held for another since some time. A
+     * flexible deadline moves during the hold. Before an exact deadline, the requests need a reserve:
+     * a quarter of the timeout, at most MAX_RESERVE_SECONDS.
      */
-    holdEnd(time: number): number;
+    holdEnd(since: number): number;
     get isReached(): boolean;
     get isTimedOut(): boolean;
     /** Returns the problem of an attempt that the limit has ended, perhaps at a URL. */

@@ -13,7 +13,7 @@ export declare class Sequence extends Lane {
     hasSlot(): boolean;
     take(sessionFor: SessionFor): Flight | undefined;
 }
-/** Notices whether the tokens of a client are of several users. */
+/** Notices whether the tokens of a client are of several users. A call without a token has none. */
 export declare class Senders {
     private areSeveral;
     private last;
@@ -30,8 +30,7 @@ export declare class Senders {
  * Until a command has a token, it may be of any user, so all later ones wait. But one user's token
  * function must not make the commands of others fail. So a command goes ahead:
  *
- *  - when only the reserve of its own time is left (see Limit.holdEnd), but not before
- *    MIN_HOLD_SECONDS.
+ *  - at Limit.holdEnd, but not before MIN_HOLD_SECONDS.
  *  - after SHORT_HOLD_SECONDS, if the token function of the earlier command still fails.
  *  - after SHORT_HOLD_SECONDS, if it has a signal and the client has several users.
  *

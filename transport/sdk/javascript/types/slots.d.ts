@@ -1,4 +1,4 @@
-import type { Lane } from "./lanes.js";
+import type { Flight, Lane } from "./lanes.js";
 /** Counts flights by the accounts of their lanes. In each queue, the first to come is first. */
 export declare class Slots {
     private readonly pump;
@@ -19,7 +19,7 @@ export declare class Slots {
     enqueue(lane: Lane): void;
     dequeue(lane: Lane): void;
     /** Records that a flight of a lane has had the final answer to a call. */
-    noteAnswer(lane: Lane): void;
+    noteAnswer(lane: Lane, flight: Flight): void;
     /**
      * Updates answeredAt of a queued lane from the flights that it waits for: the flights of its
      * account, or all flights if the account has none. So the answers of one machine do not keep the

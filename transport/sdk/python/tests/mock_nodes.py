@@ -24,6 +24,7 @@ class Cluster:
         self.plan: List[str] = []
         self.stuck: Set[str] = set()  # their calls wait for released
         self.delay = 0.0  # the seconds that a batch takes
+        self.most = 1 << 20  # the calls of a batch that get a value; the others time out
         self.leaderless: Set[str] = set()  # their streams end
         self.runs: Counter[str] = collections.Counter()  # of the streams of each machine
         self.open = self.most_open = self.waiting = self.sessions = self.replaced = 0
@@ -115,7 +116,10 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             with cluster.lock:
                 cluster.waiting += 1
             cluster.released.wait(2 * PATIENCE)
-        self.answer(200, *({"call": i, "value": machine, "index": 7} for i in range(len(calls))),
+        value = {"value": machine, "index": 7}
+        timeout = {"error": "timeout", "status": 504, "outcome": "unknown"}
+        answers = [value if i < cluster.most else timeout for i in range(len(calls))]
+        self.answer(200, *(dict(answer, call=i) for i, answer in enumerate(answers)),
                     kind="application/x-ndjson")
 
     def streams(self, of_path: str, lines: List[Any]) -> None:

@@ -14,8 +14,8 @@ from support import PATIENCE, Case
 from tidelock import _lanes
 from tidelock._nodes import DefaultTimeout
 
-SHORT = DefaultTimeout(2)  # stands in for the default
-CALLS, DELAY = 30, 0.1  # one call at a time, so all take longer than SHORT
+SHORT = DefaultTimeout(5)  # stands in for the default
+CALLS, DELAY = 60, 0.1  # one call at a time, so all take longer than SHORT
 
 user: "contextvars.ContextVar[str]" = contextvars.ContextVar("user", default="")
 
@@ -76,13 +76,20 @@ class Queues(Case):
         ends = self.each(*(self.ends(self.client(), start) for start in STARTS))
         self.assertEqual(ends, [{"ok"}] * len(STARTS))
 
+    def test_do_so_too_if_they_wait_at_the_node(self) -> None:
+        self.limit(MAX_BATCH_CALLS=CALLS)
+        self.cluster.delay, self.cluster.most = 2, CALLS // 4
+        self.assertEqual(self.each(self.ends(self.client(), STARTS[0])), [{"ok"}])
+
     def test_of_threads_do_so_too(self) -> None:
         client = self.connect(*self.cluster.urls, timeout=SHORT, attempt=PATIENCE)
         with concurrent.futures.ThreadPoolExecutor(CALLS) as pool:
             self.assertEqual(set(pool.map(client.call, ["put"] * CALLS)), {"default"})
 
     def test_do_not_outlast_a_deadline_that_the_caller_gives(self) -> None:
-        ends = self.each(self.ends(self.client(2), STARTS[0]), self.ends(self.client(2), as_user),
+        given = int(SHORT)
+        ends = self.each(self.ends(self.client(given), STARTS[0]),
+                         self.ends(self.client(given), as_user),
                          self.ends(self.client(), lambda c, i: c.call("put", timeout=c.timeout)))
         self.assertEqual(ends, [{"ok", "no_answer"}] * 3)
 
@@ -91,7 +98,7 @@ class Queues(Case):
             await client.call("put")
             self.cluster.stuck.add("default")
 
-        with self.takes(SHORT, 5 * SHORT):
+        with self.takes(SHORT, PATIENCE):
             self.assertEqual(self.each(self.ends(self.client(), stop_after_one)),
                              [{"ok", "no_answer"}])
 
@@ -99,7 +106,7 @@ class Queues(Case):
         async def main() -> Set[str]:
             ends, began = asyncio.ensure_future(self.ends(client, as_user)), time.monotonic()
             while not ends.done():
-                self.assertLess(time.monotonic() - began, 5 * SHORT)
+                self.assertLess(time.monotonic() - began, PATIENCE / 2)
                 await client.query("get", timeout=PATIENCE)
             return ends.result()
 

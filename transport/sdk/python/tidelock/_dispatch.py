@@ -11,7 +11,7 @@ from typing import Dict, List, Optional, Sequence, Tuple, Union
 from . import _outcomes as outcomes
 from ._http import NoAnswer
 from ._jobs import Flag, Interrupt, Loop, Task, Wait, run_here
-from ._lanes import Attempt, Flight, Lanes
+from ._lanes import Attempt, Flight, Lanes, extend_deadlines
 from ._machines import Machine
 from ._nodes import Node, Nodes, Settings
 from ._outcomes import Answer, Problem, Result
@@ -163,6 +163,7 @@ class Dispatcher:
                 if unanswered:
                     if problem and outcomes.is_progress(problem):
                         self._lanes.note_answer(flight)
+                    extend_deadlines(unanswered, flight.answered_at)
                     self._fail(unanswered, flight, problem)
                 self._lanes.land(flight)
 
@@ -276,18 +277,19 @@ class Dispatcher:
 
     def _answer(self, flight: Flight, answers: List[Tuple[Attempt, Answer]]) -> None:
         with self._lock:
-            touched, has_progress = None, False
+            failed = [attempt for attempt, answer in answers if not outcomes.is_progress(answer)]
+            if len(failed) < len(answers):
+                self._lanes.note_answer(flight)
+            extend_deadlines(failed, flight.answered_at)
+            touched = None
             for attempt, answer in answers:
                 attempt.answer = attempt.answer or answer
-                has_progress = has_progress or outcomes.is_progress(answer)
                 if isinstance(answer, Result):
                     machine = attempt.call.machine
                     machine.index = max(machine.index, answer.index)
                     touched = attempt.call.ticket or touched
             if touched:
                 touched.session.touch()
-            if has_progress:
-                self._lanes.note_answer(flight)
         for attempt, _ in answers:
             attempt.wake()
 

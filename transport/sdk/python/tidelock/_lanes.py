@@ -35,8 +35,19 @@ class Attempt:
         self.lane: Optional[Lane] = None
         self.flight: Optional[Flight] = None
         self.is_sent = False
-        # The start of its time in the queue for which the deadline has not been extended.
+        # The start of its time behind other calls for which the deadline has not been extended.
         self.queued_at = time.monotonic()
+
+
+def extend_deadlines(attempts: Iterable[Attempt], answered_at: float) -> None:
+    """Extends the deadlines of attempts by their time behind other calls, up to the last answer.
+
+    An attempt waits in the queue of a lane, or at the node for its turn in a flight.
+    """
+    for attempt in attempts:
+        if attempt.answer is None and attempt.queued_at < answered_at:
+            attempt.call.extend(answered_at - attempt.queued_at)
+            attempt.queued_at = answered_at
 
 
 class Lane:
@@ -56,13 +67,6 @@ class Lane:
         self.has_timer = False
         self.answered_at = 0.0  # of the last answer to a call that its queue has waited for
 
-    def extend_deadlines(self, attempts: Iterable[Attempt]) -> None:
-        """Extends the deadlines of attempts by their time in the queue up to the last answer."""
-        for attempt in attempts:
-            if attempt.answer is None and attempt.queued_at < self.answered_at:
-                attempt.call.extend(self.answered_at - attempt.queued_at)
-                attempt.queued_at = self.answered_at
-
     def take(self) -> List[Attempt]:
         taken: List[Attempt] = []
         size = 0
@@ -74,7 +78,7 @@ class Lane:
             if len(taken) >= most or taken and size > MAX_BATCH_BYTES:
                 break
             taken.append(self.queue.popleft())
-        self.extend_deadlines(taken)
+        extend_deadlines(taken, self.answered_at)
         return [attempt for attempt in taken if attempt.answer is None]
 
 
@@ -87,6 +91,7 @@ class Flight:
         self.attempts: List[Attempt] = []
         self.has_boarded = self.is_full = False
         self.is_launched = False  # on the background thread; else it is the caller's to run
+        self.answered_at = 0.0  # of the last answer in it, or in an earlier flight of its lane
 
     def open_attempts(self) -> List[Attempt]:
         return [a for a in self.attempts if a.answer is None and a.flight is self]
@@ -165,12 +170,17 @@ class Lanes:
         now = flight.lane.answered_at = time.monotonic()
         if not flight.is_held:
             self._answered_at = self._account_answered_at[flight.lane.account] = now
+            for other in flight.lane.flights:
+                if other.began >= flight.began and not other.is_held:
+                    other.answered_at = now
 
     def extend_deadlines(self) -> None:
-        """Is Lane.extend_deadlines for all queued attempts."""
+        """Extends the deadlines of all attempts that wait for their turn."""
         for lane in self._lanes.values():
             self._update_answered_at(lane)
-            lane.extend_deadlines(lane.queue)
+            extend_deadlines(lane.queue, lane.answered_at)
+            for flight in lane.flights:
+                extend_deadlines(flight.open_attempts(), flight.answered_at)
 
     def flights(self) -> List[Flight]:
         return [flight for lane in self._lanes.values() for flight in lane.flights]
