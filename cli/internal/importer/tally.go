@@ -12,7 +12,7 @@ import (
 
 // shape is how the value of one row compares with the parameters of a command.
 type shape struct {
-	sighting // its field is one that names a free parameter, if there is one
+	sighting // with a field that names a free parameter, if the value has such a field
 
 	isMisfit    bool // the type of the target does not allow the value
 	namesTarget bool // a field has the name of the target
@@ -46,8 +46,9 @@ func (t *tally) add(c *command, s shape) {
 	wouldNest := isNamed && s.namesTarget && s.hasOthers && c.isUntyped(s.target)
 	allSuggestWhole := t.whole.rows > 0 && t.byFields.rows == 0
 	mayBeChance := !s.namesOther && allSuggestWhole
+	fitsOthers := s.namesOther && !s.hasStray
 	switch {
-	case s.isMisfit && (s.namesTarget || s.namesOther && !s.hasStray):
+	case s.isMisfit && (s.namesTarget || fitsOthers):
 		t.byFields.add(s.sighting)
 	case s.isMisfit:
 	case s.hasStray && wouldNest && !mayBeChance:
@@ -75,8 +76,13 @@ func (t *tally) contradicts(p passing) bool {
 // isStray reports whether a field of a record has no parameter that the leader would accept it for.
 func (b *binder) isStray(c *command, f field) bool {
 	at := slices.Index(c.Parameters, f.Name)
-	return !f.isIgnored &&
-		(at < 0 || b.checksTypes && !c.types[at].Accepts(jsonvalue.Plain(f.Value)))
+	switch {
+	case f.isIgnored:
+		return false
+	case at < 0:
+		return true
+	}
+	return b.checksTypes && !c.types[at].Accepts(jsonvalue.Plain(f.Value))
 }
 
 // errContradicted returns the error for a passing that the tally contradicts. The error is about

@@ -70,7 +70,8 @@ func findSubstitutes(root *cli.Command, words []string) *substitutes {
 	isDirect := client != nil && len(called) > 1 && client.Command(called[1].Name) != nil
 	var groups []string
 	for _, name := range []string{"client", "node"} {
-		if root.Command(name) != nil && (name == "client" && isDirect || !isInstalled("raft-"+name)) {
+		isPreferred := name == "client" && isDirect
+		if root.Command(name) != nil && (isPreferred || !isInstalled("raft-"+name)) {
 			groups = append(groups, name)
 		}
 	}
