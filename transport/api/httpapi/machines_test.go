@@ -105,7 +105,7 @@ func TestRoutesReachTheMachineThatTheyName(t *testing.T) {
 		h.expect("DELETE cache/del?prefix=", 400, "the prefix is empty")
 		h.expect("GET cache/del?key=k", 403, `"origin"`, "Sec-Fetch-Site: cross-site")
 		h.expect("GET shop/get?key=k", 404, "see GET /v1/machines/shop/openapi.json")
-		h.expect("GET shop/commands/order", 405, "but POST")
+		h.expect("GET shop/commands/order", 405, "use POST")
 		h.expect("GET shop/users", 404, "GET /v1/machines/shop/openapi.json lists")
 		h.expect("GET none/status", 404, `"no_machine","message":"there is no machine none;`)
 		for _, path := range []string{"Shop/status", "/v1/machines//queries/get", "../state"} {
