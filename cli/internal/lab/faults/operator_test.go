@@ -28,11 +28,11 @@ var notDrawn = map[string][]string{
 	"it needs an overdue schedule; the tests of scripts append its entry":  {"timers skip"},
 	"it is a revocation like user remove and role revoke, which are drawn": {"token revoke"},
 	"it works on the directories of stopped nodes, so no load or fault can meet it": {
-		"recover", "accept-replay", "migrate-store", "access recover",
+		"accept-replay", "migrate-store", "access recover",
 	},
 	"it only reads": {
 		"get", "query", "describe", "watch", "keys", "export", "status", "log", "script show",
-		"script check", "script suspects", "cluster status", "cluster health", "cluster why",
+		"script suspects", "cluster status", "cluster health", "cluster why",
 		"cluster members", "cluster snapshot inspect", "calls list", "machine list",
 		"machine describe", "user list", "token list", "access status", "diag", "ready", "wal",
 		"script stats", "script logs", "timers list", "timezones show", "script eval", "types",
@@ -53,7 +53,8 @@ func TestEveryCommandIsDrawnOrExcused(t *testing.T) {
 	drawn, excused := slices.Clone(alsoDrawn), []string(nil)
 	for _, p := range commands() {
 		for _, s := range p.Strikes {
-			drawn = append(drawn, s.Name)
+			// The tables list cluster recover under its other name.
+			drawn = append(drawn, strings.Replace(s.Name, "cluster recover", "recover", 1))
 		}
 	}
 	for _, names := range notDrawn {
