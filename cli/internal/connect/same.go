@@ -23,13 +23,19 @@ func (o lockOptions) isSameCluster(ctx context.Context, x, y Context, connectY c
 	if x.Cluster != "" && y.Cluster != "" && x.Cluster != y.Cluster {
 		return false
 	}
-	others := y.addresses()
-	if slices.ContainsFunc(x.addresses(), func(a string) bool { return slices.Contains(others, a) }) {
+	if x.SharesAddress(y) {
 		return true
 	}
 	limit := min(o.Timeout, maxHistoryWait)
 	history := x.history(ctx, o.anonymous, limit)
 	return history != 0 && history == y.history(ctx, connectY, limit)
+}
+
+// SharesAddress reports whether the endpoints of two contexts have an address in common.
+func (x Context) SharesAddress(y Context) bool {
+	others := y.addresses()
+	isShared := func(address string) bool { return slices.Contains(others, address) }
+	return slices.ContainsFunc(x.addresses(), isShared)
 }
 
 // addresses returns the addresses of the endpoints, or none if they are invalid.

@@ -120,7 +120,7 @@ func inherit(c *cli.Context, x *connect.Context, old connect.Context) (kept []st
 		}
 	}
 	keep("endpoints", &x.Endpoints, old.Endpoints, "endpoints")
-	if old.Endpoints == "" || shareAnAddress(x.Endpoints, old.Endpoints) {
+	if old.Endpoints == "" || x.SharesAddress(old) {
 		keep("cluster", &x.Cluster, old.Cluster, "cluster")
 	}
 	if !c.IsSet("tls") || x.TLS {
@@ -141,16 +141,6 @@ func inherit(c *cli.Context, x *connect.Context, old connect.Context) (kept []st
 		keep("token-file", &x.TokenFile, old.TokenFile, secrets...)
 	}
 	return kept
-}
-
-// shareAnAddress reports whether two lists of endpoints have an address in common.
-func shareAnAddress(a, b string) bool {
-	addresses := func(list string) []string {
-		endpoints, _ := connect.ParseEndpoints(list) // an invalid list has none
-		return connect.Options{Endpoints: endpoints}.Addresses()
-	}
-	others := addresses(b)
-	return slices.ContainsFunc(addresses(a), func(s string) bool { return slices.Contains(others, s) })
 }
 
 // parse reads and checks the flags.
