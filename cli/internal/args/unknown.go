@@ -23,7 +23,8 @@ func (s *sorter) unknownCommand(word string) error {
 		}
 	}
 	runs := s.command.Action != nil
-	if runs && (s.command.ArgsUsage != "" || len(s.rest) > 0) {
+	takesArguments := s.command.ArgsUsage != "" || len(s.rest) > 0
+	if runs && takesArguments {
 		return nil
 	}
 	if lines := s.commandsLike(word); len(lines) > 0 {
@@ -77,7 +78,7 @@ func addCommands(lines map[string][]string, path string, c *cli.Command) {
 }
 
 // unknownFlag returns the error for an unknown flag. If no flag is similar, it lists the flags with
-// the same prefix up to the last dot: for --store.wal.colour, those that begin with --store.wal.
+// the same prefix up to the last dot: for --store.wal.colour, all flags of --store.wal.
 func (s *sorter) unknownFlag(name string) error {
 	command := strings.Join(s.path, " ")
 	if name == OnMachine {
@@ -98,7 +99,8 @@ func (s *sorter) unknownFlag(name string) error {
 	var names []string
 	for _, f := range s.command.Flags {
 		known := f.Names()[0]
-		if strings.HasPrefix(known, prefix) && (prefix != "" || !strings.Contains(known, ".")) {
+		isNested := prefix == "" && strings.Contains(known, ".")
+		if strings.HasPrefix(known, prefix) && !isNested {
 			names = append(names, "--"+known)
 		}
 	}
