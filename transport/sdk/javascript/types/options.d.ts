@@ -5,7 +5,7 @@ export declare type ReadLevel = "linearizable" | "lease" | "bounded" | "stale";
 export declare type Token = string | (() => string | null | undefined | Promise<string | null | undefined>);
 /** Times are in seconds. */
 export interface ClientOptions {
-    /** A function is called before each attempt, so let it return a cached token. */
+    /** A function is called for each call and most retries, so let it return a cached token. */
     token?: Token;
     machine?: string;
     /** The time that a node has to answer: 5 by default, at most 60. */
