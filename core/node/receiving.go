@@ -89,8 +89,12 @@ func (r *receiving) take(p piece) {
 }
 
 // receiver returns the transfer that a chunk belongs to, and starts it if it is new. It returns nil
-// for a chunk of an older snapshot than the one being received.
+// for a chunk of an older snapshot than the one being received, and of one that would overwrite the
+// snapshot that this replica has taken at the same position.
 func (h *Handler) receiver(m *core.Message) *receiving {
+	if own := h.machine(m.Group).saving; own.Index != 0 && own == m.Snapshot.Position {
+		return nil
+	}
 	fresh := &receiving{handler: h, group: m.Group, meta: m.Snapshot}
 	for i, r := range h.receiving {
 		if r.group != m.Group {
@@ -115,6 +119,13 @@ func (h *Handler) receiver(m *core.Message) *receiving {
 	h.receiving = append(h.receiving, fresh)
 	h.logReceiving(fresh, m.From)
 	return fresh
+}
+
+// isReceiving reports whether a transfer writes the body of a group at a position, or has done so.
+func (h *Handler) isReceiving(g core.GroupID, at core.Position) bool {
+	return slices.ContainsFunc(h.receiving, func(r *receiving) bool {
+		return r.group == g && r.meta.Position == at
+	})
 }
 
 func (h *Handler) logReceiving(r *receiving, from core.NodeID) {

@@ -54,3 +54,36 @@ func TestProgressOfASnapshotIsLoggedByTenths(t *testing.T) {
 		}
 	}
 }
+
+// Two replicas may encode the same state differently, and the log records the checksum of one body.
+func TestSnapshotOfTheLeaderDoesNotOverwriteOneAtTheSamePosition(t *testing.T) {
+	w := newWorld(t, 8, 3)
+	c, follower, leader := newClient(w), w.follower(), w.leader()
+	w.workUntil(c, 2000, func() bool { return follower.status().SnapshotIndex > 0 })
+	w.sleep(second)
+	other := core.SnapshotMeta{Position: follower.handler.machine(core.DefaultGroup).recorded, Size: 1}
+	w.arrive(core.Message{
+		Kind: core.MsgSnapshotChunk, Group: core.DefaultGroup, From: leader.id, To: follower.id,
+		Term: leader.status().Term, Snapshot: &other, Data: []byte{1},
+	})
+	w.sleep(second)
+	follower.power()
+	follower.start() // fails for a body that differs from the recorded one
+	w.converge(c)
+}
+
+func TestReplicaTakesNoSnapshotAtThePositionOfOneThatArrives(t *testing.T) {
+	w := newWorld(t, 8, 3)
+	c, follower := newClient(w), w.follower()
+	w.work(c, 1, tick)
+	h, m := follower.handler, follower.handler.machine(core.DefaultGroup)
+	arriving := core.SnapshotMeta{Position: m.at, Size: 2}
+	h.receiver(&core.Message{Group: m.group, Snapshot: &arriving})
+	if err := m.freeze(); err != nil {
+		t.Fatal(err)
+	}
+	h.save(m, m.frozenStates[0])
+	if got := h.completed.Saved; len(got) != 1 || got[0].OK {
+		t.Errorf("got %+v, want a snapshot that was not taken", got)
+	}
+}

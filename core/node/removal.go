@@ -57,8 +57,7 @@ func (v remover) removeUnrecorded(g core.GroupID, at core.Position, writer Worke
 		return
 	}
 	m := h.machine(g)
-	isReceived := func(r *receiving) bool { return r.group == g && r.meta.Position == at }
-	if m.saving != at && !slices.ContainsFunc(h.receiving, isReceived) {
+	if m.saving != at && !h.isReceiving(g, at) {
 		v.removeSnapshots(m, writer, func(held core.Position) bool { return held == at })
 	}
 }

@@ -44,6 +44,11 @@ func (h *Handler) replaceSnapshot(g core.GroupID, i core.Index) {
 // save writes a frozen state to a file and reads it back. Only then may the entries that it covers
 // be removed from the log. If a snapshot cannot be written, the log grows, and nothing is lost.
 func (h *Handler) save(m *machine, t frozenState) {
+	if h.isReceiving(m.group, t.meta.Position) { // both bodies would have the same name
+		t.snapshot.Release()
+		h.completed.Saved = append(h.completed.Saved, engine.Saved{Group: m.group, Meta: t.meta})
+		return
+	}
 	g, since, p := m.group, h.config.Clock.Now(), h.newPace()
 	m.pace, m.saving = p, t.meta.Position
 	h.workers.Go(Worker{Kind: WorkerSave, Group: g}, func() func() {
