@@ -33,6 +33,7 @@ type Engine struct {
 	out      *Effects     // of the current Step
 	err      error        // the error of the first group that failed
 	forwards forwards
+	resuming []core.GroupID // see Resume
 
 	ticks    int      // since the start
 	nextBeat int      // the tick of the next heartbeats
@@ -156,6 +157,7 @@ func (e *Engine) Step(now core.Instant, in *Events, out *Effects) {
 			g.served(&s)
 		}
 	}
+	e.resume()
 	e.snapshots(in, out)
 	e.unreachable(in, out)
 	for _, id := range in.Stalled {

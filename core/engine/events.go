@@ -102,7 +102,7 @@ type Damaged struct {
 //     it, are durable.
 //  3. If History is not zero, it is durable before Send is sent and anything else is done.
 //  4. The work for one group's machine is done in order. Results go to their callers, and Applied
-//     reports each piece.
+//     reports each piece. Work that is not done is returned by Engine.Brake.
 type Effects struct {
 	Batch      uint64        // number of the newest batch handed out, Write included
 	Write      []core.Update // empty: nothing to write
@@ -150,6 +150,7 @@ type Work struct {
 	Leader  core.NodeID        // as known now, for the replies to Queries
 	Note    bool               // report the digest of the state in Events.Noted
 	Save    bool               // take a snapshot, and report the result in Events.Saved
+	MayWait bool               // a node without memory may leave Entries to Engine.Brake
 }
 
 // Join appends next's queries to w if both are only queries for one group's machine. It reports

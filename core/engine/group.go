@@ -89,6 +89,7 @@ type group struct {
 	sinceBytes   int64
 	unsavedBytes int64 // before sinceBytes: their snapshot is not recorded
 	relief       relief
+	brake        brake
 	due          due
 	aging        aging
 	needed       needed
@@ -219,6 +220,7 @@ func (e *Engine) effects(g *group, out *Effects) {
 	if o.RoleChanged {
 		g.roleChanged(out)
 		g.noteLeading()
+		g.updateBrake()
 		g.startClock(e.now)
 		out.Roles = append(out.Roles, RoleChange{g.id, o.Role.String(), o.Term, o.Leader})
 	}
@@ -352,6 +354,7 @@ func (g *group) restore(meta *core.SnapshotMeta, out *Effects) {
 	g.aging.noteRestored(g, meta.Index)
 	g.replay.discard(g, out)
 	g.restored()
+	g.releaseBrake()
 	out.Work = append(out.Work, Work{Group: g.id, Restore: meta, Note: true})
 }
 
@@ -383,7 +386,7 @@ func (g *group) workFor(entries []core.Entry) Work {
 	}
 	g.sinceEntries += len(entries)
 	g.sinceBytes += sizeOf(entries)
-	return Work{Group: g.id, Entries: entries, Calls: calls}
+	return Work{Group: g.id, Entries: entries, Calls: calls, MayWait: g.mayWait(entries)}
 }
 
 // readsEnded handles the reads that raft has confirmed or failed.

@@ -29,11 +29,12 @@ type resync struct {
 func (g *group) halted() bool { return g.quarantine != nil && !g.quarantine.Restored }
 
 // bar tells raft whether this replica must not lead, because its state has diverged or is not
-// compared yet, or its disk is sick; and whether it must not apply entries, because its state has
-// diverged.
+// compared yet, or it lacks room; and whether it must not apply entries, because its state has
+// diverged or it is braked.
 func (g *group) bar() {
 	isHeld := g.replay.isHeld || g.awaitsPeers
-	g.raft.Bar(g.quarantine != nil || isHeld || g.sick || g.relief.isBarred, g.halted())
+	lacksRoom := g.sick || g.relief.isBarred || g.brakeBars()
+	g.raft.Bar(g.quarantine != nil || isHeld || lacksRoom, g.halted() || g.brake.isOn)
 }
 
 // stateTrusted reports whether this replica may take snapshots of its state.

@@ -91,7 +91,7 @@ func (g *group) replaceSnapshot(i core.Index, wall int64) {
 // snapshot, when it is urgent, or after 1.5 times the distance or the budget of the node's log.
 func (g *group) mayTakeSnapshot() bool {
 	s := &g.saving
-	if s.at != 0 || !s.wanted && !g.holdsTooMuchLog() && !g.due.isDue() {
+	if s.at != 0 || g.brake.isOn || !s.wanted && !g.holdsTooMuchLog() && !g.due.isDue() {
 		return false
 	}
 	return *g.writing == 0 || s.trusted || *g.writing < maxUrgent && g.due.isUrgent() ||

@@ -24,6 +24,7 @@ type DiskUse struct {
 
 	SnapshotIndex core.Index        // of the newest snapshot
 	Level         core.FeatureLevel // of the newest membership
+	IsBraked      bool              // see Engine.Brake
 }
 
 // Relief says what a replica is to do for a disk that fills up. IsShort and Bar hold until the next
@@ -35,7 +36,8 @@ type Relief struct {
 	Snapshot   bool // take a snapshot at the next checkpoint
 	Checkpoint bool // as the leader, make the newest entry a checkpoint, for the snapshots of all
 
-	// Fetch makes a follower ask its leader for a snapshot after this index; zero: for none.
+	// Fetch makes a follower ask its leader for a snapshot after this index; zero: for none. The
+	// snapshot replaces the state of a braked replica, even if its log has all entries.
 	Fetch core.Index
 }
 
@@ -54,7 +56,7 @@ func (e *Engine) DiskUses() []DiskUse {
 		s := g.raft.Status()
 		uses[i] = DiskUse{
 			g.id, g.snapshotSize, g.logBytes(), g.raft.Leader(), g.members().Members, s.Applied, s.Last,
-			g.relief.hasFailed, 0, 0, g.raft.Snapshot().Index, g.members().FeatureLevel(),
+			g.relief.hasFailed, 0, 0, g.raft.Snapshot().Index, g.members().FeatureLevel(), g.brake.isOn,
 		}
 	}
 	return uses
@@ -86,6 +88,9 @@ func (g *group) relieve(r Relief, at moment, out *Effects) {
 		g.mark(at)
 	}
 	if leader := g.raft.Leader(); r.Fetch != 0 && leader != 0 && !g.leads() {
+		if g.brake.isOn {
+			g.raft.Rebuild(true)
+		}
 		g.send(out, core.Message{Kind: core.MsgResync, To: leader, Log: core.Position{Index: r.Fetch}})
 	}
 	g.trim()

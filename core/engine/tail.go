@@ -34,6 +34,13 @@ func (t *tail) mark(at core.Index, since int64, oldest core.Index, c *Config) {
 	t.marks = slices.DeleteFunc(t.marks, func(m mark) bool { return m.at < keep })
 }
 
+// forgetAfter removes the marks after an index.
+func (t *tail) forgetAfter(i core.Index) {
+	for n := len(t.marks); n > 0 && t.marks[n-1].at > i; n-- {
+		t.counted, t.marks = t.counted-t.marks[n-1].bytes, t.marks[:n-1]
+	}
+}
+
 // before returns the index up to which the log may be compacted for a snapshot at an index.
 func (t *tail) before(at core.Index, c *Config) core.Index {
 	cut := at - min(at, core.Index(c.TailEntries))

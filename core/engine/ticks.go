@@ -70,6 +70,7 @@ func (e *Engine) catchUp(g *group) {
 		g.repair.tick(g, e.moment(), e.out)
 		g.tickResync(e.out)
 		g.tickTransfer()
+		g.tickBrake(e.out)
 		g.roll.tick()
 		g.tickReads(e.config.ForwardTicks, e.out)
 		g.tickRest()
@@ -92,5 +93,5 @@ func (e *Engine) schedule(g *group) {
 func (g *group) isIdle() bool {
 	return g.audit.idle > g.config.DigestTicks && g.id != core.DefaultGroup &&
 		len(g.batch)+len(g.gathered)+len(g.ready)+g.asked.Len() == 0 &&
-		g.leaderTransfer == nil && g.roll == nil && !g.resync.wanted
+		g.leaderTransfer == nil && g.roll == nil && !g.resync.wanted && !g.brake.isOn
 }

@@ -15,10 +15,11 @@ const (
 	maxResultBytes = 16 << 20
 )
 
-// apply applies the commands among the entries and sends the results to their callers.
-func (m *machine) apply(entries []core.Entry, calls []engine.Call) error {
-	for {
-		n, err := m.applyPart(entries, calls)
+// apply applies the commands among the entries of a task, and sends the results to their callers.
+// If the node has no memory for all, it leaves the rest of the task in m.unapplied.
+func (m *machine) apply(t *engine.Work) error {
+	for entries, calls := t.Entries, t.Calls; ; {
+		n, err := m.applyPart(entries, calls, t.MayWait)
 		if err != nil {
 			return err
 		}
@@ -30,6 +31,12 @@ func (m *machine) apply(entries []core.Entry, calls []engine.Call) error {
 		clear(m.results)
 		clear(m.commands)
 		m.commands, m.results = m.commands[:0], m.results[:0]
+		if n == 0 {
+			rest := *t
+			rest.Entries, rest.Calls, m.unapplied = entries, calls, &rest
+			*t = engine.Work{Group: t.Group, Entries: t.Entries[:len(t.Entries)-len(entries)]}
+			return nil
+		}
 		m.at, m.time = entries[n-1].Position, entries[n-1].Time
 		if n == len(entries) {
 			return nil
@@ -41,9 +48,10 @@ func (m *machine) apply(entries []core.Entry, calls []engine.Call) error {
 	}
 }
 
-// applyPart applies the first entries, at least one, and returns their number. It stops after a
-// membership, which may change the feature level and with it the rules for later entries.
-func (m *machine) applyPart(entries []core.Entry, calls []engine.Call) (int, error) {
+// applyPart applies the first entries, and returns their number, which is zero only for lack of
+// memory. It stops after a membership, which may change the feature level and with it the rules for
+// later entries.
+func (m *machine) applyPart(entries []core.Entry, calls []engine.Call, mayWait bool) (int, error) {
 	commands := entries
 	for i := range entries {
 		if !isCommand(&entries[i]) {
@@ -55,7 +63,7 @@ func (m *machine) applyPart(entries []core.Entry, calls []engine.Call) (int, err
 			break
 		}
 	}
-	if err := m.applyCommands(commands); err != nil {
+	if err := m.applyCommands(commands, mayWait); err != nil {
 		return 0, err
 	}
 	m.keepLarge(commands, calls)
@@ -70,12 +78,19 @@ func (m *machine) applyPart(entries []core.Entry, calls []engine.Call) (int, err
 }
 
 // applyCommands applies commands until their results, which it leaves in m.results, are too large.
-func (m *machine) applyCommands(commands []core.Entry) error {
-	step := len(commands)
+// With mayWait it also stops when the node has no memory for another.
+func (m *machine) applyCommands(commands []core.Entry, mayWait bool) error {
+	most := len(commands)
 	if m.contract.LargeReplier != nil {
-		step = maxApplied
+		most = maxApplied
 	}
 	for done, bytes := 0, 0; done < len(commands) && bytes < maxResultBytes; done = len(m.results) {
+		step := most
+		if mayWait {
+			if step = min(most, m.allowance()); step == 0 {
+				return nil
+			}
+		}
 		some := commands[done:min(done+step, len(commands))]
 		results, applied, err := m.sm.ApplySome(m.results, some)
 		if n := len(results) - done; err == nil && n != applied {
@@ -90,6 +105,7 @@ func (m *machine) applyCommands(commands []core.Entry) error {
 		}
 		m.results = results
 		m.usage.measureSize()
+		m.countMemory()
 	}
 	return nil
 }

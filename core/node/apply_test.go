@@ -42,14 +42,15 @@ func newLevelled(t *testing.T, size int) (*levelled, *machine) {
 	return inner, b.machine(core.DefaultGroup)
 }
 
-// commandsOf returns n commands with their calls.
-func commandsOf(n int, caller core.Caller) (entries []core.Entry, calls []engine.Call) {
+// commandsOf returns a task of n commands with their calls.
+func commandsOf(n int, caller core.Caller) *engine.Work {
+	t := new(engine.Work)
 	for i := range n {
 		at := core.Position{Term: 1, Index: core.Index(i + 1)}
-		entries = append(entries, core.Entry{Position: at, Kind: core.EntryCommand})
-		calls = append(calls, engine.Call{Position: at, Token: uint64(i), Caller: caller})
+		t.Entries = append(t.Entries, core.Entry{Position: at, Kind: core.EntryCommand})
+		t.Calls = append(t.Calls, engine.Call{Position: at, Token: uint64(i), Caller: caller})
 	}
-	return entries, calls
+	return t
 }
 
 func TestSharesFollowTheLevelOfTheLog(t *testing.T) {
@@ -61,11 +62,11 @@ func TestSharesFollowTheLevelOfTheLog(t *testing.T) {
 	}
 	raised = raised.AtLevel(core.LevelShares)
 	replies := answers{}
-	entries, calls := commandsOf(4, replies)
-	entries[1].Kind = core.EntryMembership
-	entries[1].Data, _ = raised.AppendBinary(nil)
+	task := commandsOf(4, replies)
+	task.Entries[1].Kind = core.EntryMembership
+	task.Entries[1].Data, _ = raised.AppendBinary(nil)
 	want := []core.FeatureLevel{core.FeatureLevel1, core.LevelShares, core.LevelShares}
-	if err := m.apply(entries, calls); err != nil || !slices.Equal(inner.levels, want) {
+	if err := m.apply(task); err != nil || !slices.Equal(inner.levels, want) {
 		t.Fatalf("got the levels %v, %v, want %v", inner.levels, err, want)
 	}
 	for token, size := range []int{1, 0, 1, 1} {

@@ -103,6 +103,12 @@ type Config struct {
 	// their sessions; see session.Keeper. The limit of keys needs Engine.Judge. Default: none.
 	MaxKeptBytes int
 
+	// Allowance returns how many commands a replica may apply before it asks again, given the bytes
+	// that its machine holds, and that all machines hold; see session.Contract.Measured. At zero the
+	// replica is braked: see engine.Engine.Brake. Allowance is called from several goroutines, and
+	// must not block. Default: no limit.
+	Allowance func(g core.GroupID, own, all int64) int
+
 	// ShrinkTables divides the limits of the sessions and keys of each group, for tests. It must be
 	// the same on all nodes, and whenever the log is applied. Default 1.
 	ShrinkTables int

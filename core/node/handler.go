@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
@@ -43,7 +44,8 @@ type Handler struct {
 	greetAt   core.Instant // when to greet next; zero: never
 	roleCheck core.Instant // when to check for groups without a leader next
 	roleLines roleLines
-	queries   queryLoad // of all groups
+	queries   queryLoad    // of all groups
+	held      atomic.Int64 // the bytes of all machines that know their memory
 	large     largeResults
 	keeper    *session.Keeper
 	relieveAt core.Instant // when to ask the keeper next

@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
@@ -34,6 +35,7 @@ type machine struct {
 	slow        slowUsers
 	long        longQueries
 	upkeep      upkeep
+	isBraked    bool         // the engine may wait for resume
 	drained     func()       // see closeGroup; nil: the group is open
 	relieving   unanswered   // see relieve
 	expireAt    core.Instant // see expireResults
@@ -41,6 +43,8 @@ type machine struct {
 	unsaved     logLimit     // of failures to replace the recorded snapshot
 
 	comparison comparison // read-only once the group is open
+
+	held atomic.Int64 // the part of Handler.held that is this machine's
 
 	failed       bool              // an error occurred within a task: the state is undefined
 	sm           *session.Machine  // wraps the user's machine
@@ -51,6 +55,7 @@ type machine struct {
 	restores     uint64            // number of tasks that replaced the state
 	queryWorker  uint64            // the query worker that got the last view
 	answered     int               // queries answered in the batch in running
+	unapplied    *engine.Work      // the rest of a task that has found no memory
 	results      []core.Result
 	commands     []core.Entry
 	parts        []core.NamedDigest
@@ -75,6 +80,7 @@ func newMachine(h *Handler, g core.GroupID, sm core.StateMachine) *machine {
 }
 
 func (m *machine) close() {
+	m.handler.held.Add(-m.held.Swap(0))
 	if err := m.sm.Close(); err != nil {
 		m.handler.config.Log.Warn("closing machine", "group", m.group, "err", err)
 	}
@@ -206,6 +212,10 @@ func (m *machine) done(err error) {
 	m.reportServed(m.answered, nil)
 	m.answered = 0
 	m.publish()
+	if m.unapplied != nil {
+		m.unapplied = nil
+		m.brake()
+	}
 	m.leadership.applied = m.at.Term
 	m.reportLeading()
 	if h.keeper.IsShort() {
@@ -284,7 +294,7 @@ func (m *machine) do(t *engine.Work) (err error) {
 		m.restores++
 		err = m.restore(t.Restore)
 	case t.Entries != nil:
-		err = m.apply(t.Entries, t.Calls)
+		err = m.apply(t)
 	case t.Queries != nil:
 		err = m.query(t)
 	}
@@ -335,6 +345,7 @@ func (m *machine) restore(meta *core.SnapshotMeta) error {
 		t.Resume(m.time)
 	}
 	m.usage.restart()
+	m.countMemory()
 	return nil
 }
 
@@ -393,11 +404,7 @@ func (m *machine) reply(entries []core.Entry, calls []engine.Call) {
 // failWork answers the calls and queries of tasks that will not run.
 func failWork(tasks []engine.Work) {
 	for i := range tasks {
-		for _, c := range tasks[i].Calls {
-			if c.Caller != nil {
-				c.Caller.Replied(c.Token, core.Reply{Err: core.ErrUnknownOutcome})
-			}
-		}
+		failCalls(tasks[i].Calls)
 		for _, q := range tasks[i].Queries {
 			q.Caller.Replied(q.Token, core.Reply{Err: core.ErrClosed})
 		}

@@ -42,7 +42,8 @@ func (m *machine) reclaim() {
 	m.compact()
 }
 
-// compact continues the compactions that wait, as for the end of a view, which is no event.
+// compact continues the compactions and the braked replicas that wait for what is no event, such as
+// the end of a view.
 func (h *Handler) compact() {
 	if h.now < h.compactAt {
 		return
@@ -51,6 +52,7 @@ func (h *Handler) compact() {
 	for _, m := range h.machines {
 		m.upkeep.isWaiting = false
 		m.compact()
+		m.resume()
 	}
 }
 
@@ -70,6 +72,7 @@ func (m *machine) compact() {
 			m.contract.Reclaimer.Reclaim()
 		}
 		canContinue := c != nil && !m.failed && c.NeedsCompaction() && c.Compact()
+		m.countMemory()
 		return func() {
 			m.freezing--
 			m.upkeep.isWaiting = !canContinue

@@ -56,8 +56,8 @@ func (u *usage) lap(clock core.Clock) int64 {
 }
 
 // runSlice is run on the apply worker. It returns the number of tasks that it has dealt with, which
-// are fewer than all after applySlice. Only the time of entries counts as spent: a replay repeats
-// neither queries nor snapshots.
+// are fewer than all after applySlice, or for lack of memory. Only the time of entries counts as
+// spent: a replay repeats neither queries nor snapshots.
 func (m *machine) runSlice() (int, error) {
 	u, clock := &m.usage, m.handler.config.Clock
 	u.lap(clock)
@@ -75,15 +75,19 @@ func (m *machine) runSlice() (int, error) {
 		if m.running[i].Entries == nil || m.running[i].Save {
 			u.lap(clock)
 		}
-		if u.at >= end {
+		if u.at >= end || m.unapplied != nil {
 			return i + 1, nil
 		}
 	}
 	return len(m.running), nil
 }
 
-// postpone puts the tasks of the batch from n on before those that have been gathered since.
+// postpone puts m.unapplied and the tasks of the batch from n on before those that have been
+// gathered since.
 func (m *machine) postpone(n int) {
+	if m.unapplied != nil {
+		m.running = slices.Insert(m.running, n, *m.unapplied)
+	}
 	if n == len(m.running) {
 		return
 	}

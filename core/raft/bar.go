@@ -15,6 +15,14 @@ func (r *Raft) Bar(lead, apply bool) {
 	}
 }
 
+// TakeBack reports that the machine will not apply the entries after i that Take has returned. Take
+// returns them again. The entry at i must be applied.
+func (r *Raft) TakeBack(i core.Index) {
+	r.Applied(i)
+	r.applying = i
+	r.unapplied.clear()
+}
+
 // stepDown makes this replica a follower. A leader first asks the most up-to-date voter to take
 // over.
 func (r *Raft) stepDown() {
