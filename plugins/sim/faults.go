@@ -71,6 +71,10 @@ const (
 	FaultReturn  // a host gets its previous disk back
 
 	FaultCrawl // each write to the log takes Span longer, which makes a leader hand over
+
+	// FaultNoMemory brakes the replica after Number commands of other leaders. If Span is set, the
+	// replica asks for a snapshot at that interval.
+	FaultNoMemory
 	faultKinds = iota + 1
 )
 

@@ -29,6 +29,9 @@ func TestEverythingIsReached(t *testing.T) {
 			if k == FaultForeign || k == FaultReturn {
 				o.Votes = VotesOfDisks // otherwise nodes name neither histories nor disks
 			}
+			if k == FaultNoMemory {
+				o.Votes = VotesOfDisks // for the newest feature level
+			}
 			if k == FaultReturn {
 				o.Schedule = Schedule{{Kind: FaultWipe, Node: 2, At: Second / 2, Until: Second},
 					{Kind: FaultReturn, Node: 2, At: 2 * Second, Until: 5 * Second / 2}}

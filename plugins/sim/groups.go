@@ -26,8 +26,11 @@ func Groups() []string {
 
 // Group returns the name of the group.
 func (k FaultKind) Group() string {
-	if k == FaultCrawl { // it follows the other kinds, which keep their numbers
+	switch k { // these follow the other kinds, which keep their numbers
+	case FaultCrawl:
 		return FaultLatency.Group()
+	case FaultNoMemory:
+		return FaultSlowApply.Group()
 	}
 	name := ""
 	for _, g := range groups {

@@ -155,7 +155,7 @@ func (h *Host) open() error {
 		OnOlderCopy: func(c core.OlderCopy) { h.w.checkOlderCopy(c) },
 		Groups:      []node.Group{{ID: core.DefaultGroup, Members: h.bootstrap}},
 		Store:       &watchedStore{store, h}, Snapshots: snapshots, Clock: nodeClock{h},
-		Log: quiet, ChunkBytes: h.w.Options.ChunkBytes,
+		Log: quiet, ChunkBytes: h.w.Options.ChunkBytes, Allowance: h.allowance,
 		Machine: func(core.GroupID) (core.StateMachine, error) {
 			return &watchedMachine{Machine: lua, h: h}, nil
 		},

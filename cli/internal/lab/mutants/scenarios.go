@@ -9,6 +9,11 @@ var scenarios = []Mutant{
 		New:  "g.refuse(g.calls.Last(), core.ErrBusy, out)",
 		Test: "TestAmbiguousUnderSnapshot",
 	}, {
+		Name: "a braked leader keeps the lead", File: "core/engine/brake.go",
+		Old:  "case errors.Is(g.raft.Transfer(0), raft.ErrTransfer):",
+		New:  "case errors.Is(raft.ErrTransfer, raft.ErrTransfer):",
+		Test: "TestBrakedNodeThatIsElectedHandsOver",
+	}, {
 		Name: "a follower does not learn the address of a leader that its log does not name",
 		File: "core/engine/group.go",
 		Old:  "case m.Kind == core.MsgPreVote, m.Kind == core.MsgAppend:",
