@@ -235,7 +235,7 @@ func (p *parts) nodeConfig(l *loading) node.Config {
 		Log: p.replicas.GroupLog(), IsUnplaced: p.cluster.IsUnplaced, Clock: c.Clock,
 		MaxRequestBytes: room.queueBytes(), MaxMessageBytes: room.queueBytes(), Observer: c.Monitor,
 		MaxKeptBytes: room.keptBytes(c.Development.ShrinkTables),
-		ShrinkTables: c.Development.ShrinkTables,
+		ShrinkTables: c.Development.ShrinkTables, Allowance: p.keeper.Allowance,
 		OnUnreadable: p.scrubber.Report, OnSnapshot: p.retained.Copy,
 	}
 }

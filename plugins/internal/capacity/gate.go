@@ -140,14 +140,17 @@ func (g *gate) decide(r *ownRoom, round int) (fetch core.Index) {
 	g.isStalled, g.takesSnapshot = g.isClosed(), snapshotHelps && fitsPast
 
 	snapshotFreesHalf := 2*o.size <= max(o.snapshot, r.fileBytes())
-	isStuck := g.isClosed() || r.Last < g.from || r.wasDeclined && snapshotFreesHalf
-	if !isStuck || !snapshotHelps || !r.disk.stores(o.size) || r.Last >= o.applied ||
+	reached, isStuck := r.Last, g.isClosed() || r.Last < g.from || r.wasDeclined && snapshotFreesHalf
+	if r.IsBraked { // its log has entries that it cannot apply
+		reached, isStuck = r.Applied, isClearlyLess(o.memory, r.footprint())
+	}
+	if !isStuck || !snapshotHelps || !r.disk.stores(o.size) || reached >= o.applied ||
 		round < g.fetchAt {
 		return 0
 	}
 	g.fetchAt = round + restRounds(o.size)
 	if newestWillDo := fitsPast && r.disk.stores(o.snapshot) && o.snapshot <= 2*o.size; newestWillDo {
-		return max(r.Last+1, g.from, 2) - 1
+		return max(reached+1, g.from, 2) - 1
 	}
 	return o.applied
 }

@@ -109,7 +109,7 @@ func (g *Guard) Round(in *Input) *Plan {
 		reliefs[i] = g.reliefOf(r, &extra)
 	}
 	claims := g.stepGates(reliefs)
-	p.Reports = g.reports(claims)
+	p.Reports, p.Brake = g.reports(claims), g.brake(in.Memory)
 	p.IsCounting = g.countsDisks || g.countsMemory
 
 	// Reliefs wake idle replicas, so they are given only while needed, and once more to end them.
@@ -135,6 +135,9 @@ func (g *Guard) updateReplicas(measured []Replica) {
 		}
 		r.update(m, g.id, g.round)
 		g.replicas[i], byGroup[m.Group], followers[m.Group] = r, r, g.followerOf(m.Group)
+		if m.IsBraked {
+			g.decline(followers[m.Group], m.Group, core.StalledMemory)
+		}
 	}
 	g.byGroup, g.followers = byGroup, followers
 }

@@ -33,13 +33,13 @@ func (g *Guard) lackOf(f *follower) string {
 	return f.lack
 }
 
-// decline records that a message has found no room.
-func (g *Guard) decline(f *follower, m *core.Message, lack string) {
+// decline records that a message of a group has found no room, or that its replica is braked.
+func (g *Guard) decline(f *follower, group core.GroupID, lack string) {
 	f.lack, f.declinedAt = lack, g.round
 	if lack == core.StalledDisk {
-		g.declined.ForDisk = m.Group
+		g.declined.ForDisk = group
 	} else {
-		g.declined.ForMemory = m.Group
+		g.declined.ForMemory = group
 	}
 }
 
@@ -61,7 +61,7 @@ func (g *Guard) TakeAppend(m *core.Message, now core.Instant) int {
 		passing.Entries = m.Entries[:f.gate.passing(m)]
 	}
 	if !g.storesEntries(f, &passing) {
-		g.decline(f, m, core.StalledDisk)
+		g.decline(f, m.Group, core.StalledDisk)
 		return 0
 	}
 	return len(passing.Entries)
@@ -102,14 +102,14 @@ func (g *Guard) isExempt(f *follower, m *core.Message) bool {
 func (g *Guard) TakeChunk(m *core.Message, now core.Instant) bool {
 	f, size := g.followerOf(m.Group), m.Snapshot.Size
 	if !g.self.disk.stores(size) {
-		g.decline(f, m, core.StalledDisk)
+		g.decline(f, m.Group, core.StalledDisk)
 		return false
 	}
 	// A state is at least as large as its snapshot, and replaces the one that the replica has. One
 	// that does not fit would end the node, and with it the node's other replicas.
 	r := g.byGroup[m.Group]
 	if r != nil && g.memory.limit > 0 && size-r.memory > max(g.memory.below(Peak), 0) {
-		g.decline(f, m, core.StalledMemory)
+		g.decline(f, m.Group, core.StalledMemory)
 		return false
 	}
 	g.noteContact(f, m, now)

@@ -54,6 +54,7 @@ type Plan struct {
 	Watch, Unwatch []core.GroupID // the machines that are to observe their functions, or to stop
 	Reclaim        []core.GroupID // those that are to free old versions of their rows
 	Collect        bool           // a garbage collection would make the next Reading exact
+	Brake          Brake
 
 	// IsCounting is false while all nodes have plenty of room. Judge then admits every command
 	// without a bound.

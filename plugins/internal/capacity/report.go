@@ -73,7 +73,7 @@ func (g *Guard) reports(claims []claim) []core.Message {
 			getsOrder := r.Leader == g.id && (m.hasGate || m.isExcluded)
 			if getsOrder {
 				orders[m.id] = append(orders[m.id], order{
-					r.Group, r.waitsForLeader(m), r.peaks.since, r.Applied, r.peaks.most, r.footprint(),
+					r.Group, m.isExcluded, r.peaks.since, r.Applied, r.peaks.most, r.footprint(),
 					r.SnapshotBytes, r.next.size,
 				})
 			}

@@ -47,7 +47,7 @@ var verbs = map[string]func(*cluster, *step){
 	"write": (*cluster).submit, "update": (*cluster).submit, "delete": (*cluster).submit,
 	"timer": (*cluster).submit, "answer": (*cluster).submit, "session": (*cluster).submit,
 	"append": (*cluster).append, "chunk": (*cluster).chunk, "status": (*cluster).status,
-	"show": (*cluster).show, "hide": (*cluster).show,
+	"apply": (*cluster).apply, "show": (*cluster).show, "hide": (*cluster).show,
 }
 
 // do takes a step.

@@ -3,6 +3,7 @@ package capacity_test
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -232,6 +233,19 @@ func (c *cluster) chunk(s *step) {
 	default:
 		c.print("the chunk passes")
 	}
+}
+
+func (c *cluster) apply(s *step) {
+	g := c.group(s.word())
+	n := c.place(s, g)
+	var all int64
+	for _, r := range n.replicas {
+		held, _, _, _ := r.MemoryUse()
+		all += held
+	}
+	own, _, _, _ := n.replicas[g].MemoryUse()
+	how := map[int]string{0: "no command", 1: "commands singly", math.MaxInt: "any commands"}
+	c.print("%d: %s applies %s", n.id, c.name(g), how[n.keeper.Allowance(g, own, all)])
 }
 
 func (c *cluster) status(s *step) {

@@ -24,7 +24,7 @@ type replica struct {
 	size, events, rows, idle, past, perEntry, holds int64
 	snapshot, log, keys, replies, refused, peak     int64
 	applied, unapplied, saved, known                int64
-	hasFailed, isWorking                            bool
+	hasFailed, isWorking, isBraked                  bool
 
 	command   command // the one that is being judged
 	standing  any
@@ -68,6 +68,7 @@ func (r *replica) set(s *step) {
 		"snapshot": &r.snapshot, "log": &r.log, "keys": &r.keys, "replies": &r.replies,
 		"refused": &r.refused, "peak": &r.peak, "applied": &r.applied, "unapplied": &r.unapplied,
 		"saved": &r.saved, "known": &r.known, "failed": &r.hasFailed, "working": &r.isWorking,
+		"braked": &r.isBraked,
 	})
 	if r.leader != leader || r.term != term {
 		r.standing = nil
@@ -127,7 +128,7 @@ func (r *replica) use() engine.DiskUse {
 		Group: r.group, SnapshotBytes: r.snapshot, LogBytes: r.log, Leader: core.NodeID(r.leader),
 		Members: r.members(), Applied: core.Index(r.applied), Last: core.Index(r.last()),
 		HasFailed: r.hasFailed, KeyBytes: r.keys, ReplyBytes: r.replies,
-		SnapshotIndex: core.Index(r.saved), Level: levels[r.version],
+		SnapshotIndex: core.Index(r.saved), Level: levels[r.version], IsBraked: r.isBraked,
 	}
 }
 

@@ -42,6 +42,7 @@ var rewrite = flag.Bool("rewrite", false, "write the output of transcripts into 
 //	  saved= known=       the index of its snapshot; the commit index, if the leader does not run
 //	  refused= peak=      told once: growth that a bound has refused; the most that a call took
 //	  working=yes late=   it converts rows; its timer is so many ms late, or "none", or "work"
+//	  braked=yes          it has no memory to apply the next command
 //	drop NAME           The replicas are removed.
 //	save NAME SIZE      A snapshot is written, if it fits, and takes free space.
 //
@@ -65,6 +66,7 @@ var rewrite = flag.Bool("rewrite", false, "write the output of transcripts into 
 //	append NAME SIZE..  A message for each size, with entries=1 from= commit= kind=command.
 //	                    The node behind the guard takes all of them, or takes=N.
 //	chunk NAME SIZE     A part of a snapshot of this size, at index=.
+//	apply NAME          Prints how many commands the replica may apply at a time.
 //	status [NAME]       Prints the status of a replica, or of the node.
 //
 // A round prints what has changed, by node, and in which rounds of the block if there were several.

@@ -33,6 +33,8 @@ const (
 type Gauge interface {
 	// read returns a reading, given what the Lua machines hold.
 	read(held int64) capacity.Reading
+	// hardLimit returns the limit without a reading, or zero.
+	hardLimit() int64
 	// refresh asks for a garbage collection, so that a later reading is exact. It does not block.
 	refresh()
 	// run does the work of refresh until ctx ends.
@@ -47,6 +49,8 @@ func (g FixedGauge) read(int64) capacity.Reading {
 	limit, used := g()
 	return capacity.Reading{Limit: limit, Lasting: used, Current: used, Most: used}
 }
+
+func (g FixedGauge) hardLimit() int64 { return g.read(0).Limit }
 
 func (FixedGauge) refresh()            {}
 func (FixedGauge) run(context.Context) {}
@@ -115,6 +119,13 @@ func (g *processGauge) read(held int64) capacity.Reading {
 		r.Limit, r.LimitBy = min(g.limit.Available(), g.least, capacity.MaxMemoryBytes), g.limit.By
 	}
 	return r
+}
+
+func (*processGauge) hardLimit() int64 {
+	if l := garbage.FindHardLimit(); l.By != "" {
+		return min(l.Bytes, capacity.MaxMemoryBytes)
+	}
+	return 0
 }
 
 // divide returns the part of a heap that the Lua machines do not hold.

@@ -57,6 +57,7 @@ type Memory struct {
 // out its plans. Its methods may be called from several goroutines.
 type Keeper struct {
 	config  Config
+	first   capacity.Brake                               // until there is a plan
 	plan    atomic.Pointer[capacity.Plan]                // of the last round; nil: none yet
 	stalled atomic.Pointer[map[core.GroupID]core.NodeID] // see LeaderIfStalled; nil: none
 
@@ -76,6 +77,7 @@ type Keeper struct {
 func New(c Config) *Keeper {
 	return &Keeper{
 		config: c, guard: capacity.New(c.Node, core.Instant(c.Heartbeat)), log: troubleLog{log: c.Log},
+		first: capacity.FirstBrake(c.Memory.Gauge.hardLimit()),
 	}
 }
 
@@ -174,6 +176,14 @@ func (k *Keeper) Judge(c Command, q *engine.Proposal, entry core.EntryKind) engi
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.guard.Judge(&c, q, entry, k.config.Clock)
+}
+
+// Allowance implements node.Config.Allowance; see capacity.Brake.
+func (k *Keeper) Allowance(g core.GroupID, own, all int64) int {
+	if p := k.plan.Load(); p != nil {
+		return p.Brake.Allowance(g, own, all)
+	}
+	return k.first.Allowance(g, own, all)
 }
 
 // AddStatus is capacity.Guard.AddStatus.

@@ -53,7 +53,7 @@ func (l *troubleLog) plan(p *capacity.Plan) {
 			"used", used, "limit", soft)
 	}
 	if g := p.Declined.ForMemory; g != 0 && l.isDue(&l.memoryAt, complainEvery) {
-		l.log.Error("the memory has no room for the leader's snapshot: this replica falls behind",
-			"group", g, "used", used, "limit", limit)
+		l.log.Error("the memory has no room for the leader's entries or snapshot: this replica "+
+			"falls behind", "group", g, "used", used, "limit", limit)
 	}
 }

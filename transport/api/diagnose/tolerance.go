@@ -24,6 +24,8 @@ func (v *View) Tolerance() int {
 		return 0 // at least; only the leader knows how many answer it
 	case v.Leader == nil:
 		return min(spare, -1)
+	case spare < 0 && v.spare(func(r *Replica) bool { return v.stores(r) || v.isBraked(r) }) >= 0:
+		return 0
 	case spare <= 0:
 		return spare
 	default:
@@ -61,6 +63,14 @@ func (v *View) stores(r *Replica) bool {
 		return v.Answers(r) && !r.Member.Barred
 	}
 	return v.Answers(r) && !r.waitsForDisk() && r.Group.Stalled == ""
+}
+
+// isBraked reports whether a voter lacks the memory to apply committed entries that it has stored.
+// It stores further ones while the majority needs it.
+func (v *View) isBraked(r *Replica) bool {
+	g := r.Group
+	return g != nil && g.Stalled == core.StalledMemory && v.Answers(r) && !r.waitsForDisk() &&
+		g.AppliedIndex < g.CommitIndex
 }
 
 func (r *Replica) mayLead() bool {

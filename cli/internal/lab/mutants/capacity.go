@@ -10,6 +10,10 @@ var fullNodes = []Mutant{
 		File: capacityPath + "gate.go", Package: capacitysim, Violates: "fits",
 		Old: "case r.memory.limit == 0 ||", New: "case r.memory.limit >= 0 ||",
 	}, {
+		Name: "capacity: a follower applies all that it has stored",
+		File: capacityPath + "brake.go", Package: capacitysim, Violates: "fits",
+		Old: "case b.limit == 0:", New: "case b.limit >= 0:",
+	}, {
 		Name: "capacity: the disks refuse nothing",
 		File: capacityPath + "disk.go", Package: capacitysim, Violates: "fits",
 		Old: "if d == nil {\n\t\treturn true", New: "if true {\n\t\treturn true",

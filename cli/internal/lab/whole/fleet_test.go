@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -139,7 +140,11 @@ func (f *fleet) wantReady(id core.NodeID, reason string) {
 
 // Status implements diagnose.Client. An endpoint is the id of a node.
 func (f *fleet) Status(_ context.Context, endpoint string) (core.NodeStatus, error) {
-	return f.Host(core.NodeID(endpoint[0] - '0')).Status(), nil
+	id := core.NodeID(endpoint[0] - '0')
+	if !slices.Contains(f.Running(), id) {
+		return core.NodeStatus{}, syscall.ECONNREFUSED
+	}
+	return f.Host(id).Status(), nil
 }
 
 // wantCauses checks the causes that cluster why would report.

@@ -16,6 +16,7 @@ const (
 	refusedByDisk
 	stalledByMemory
 	stalledByDisk
+	braked
 	barred
 	fetched
 	snapshotSent
@@ -32,7 +33,8 @@ const (
 
 var counterNames = [counters]string{
 	"command accepted", "command answered with busy", "refusal by memory", "refusal by disk",
-	"look at a stall by memory", "look at a stall by disk", "leader barred", "snapshot fetched",
+	"look at a stall by memory", "look at a stall by disk", "look at a braked replica",
+	"leader barred", "snapshot fetched",
 	"chunk of a snapshot sent", "snapshot taken early", "node caught up",
 	"node restarted", "node cut off", "node paused", "memory taken", "limit lowered", "disk taken",
 }

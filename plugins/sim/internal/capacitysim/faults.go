@@ -21,6 +21,20 @@ func (w *world) strike() {
 	})
 }
 
+// strikeAfterStalls lets hosts fail one after the other while the first is stalled for memory. The
+// majority then needs the stalled host, whose log may be the longest.
+func (w *world) strikeAfterStalls() {
+	w.Repeat(lookEvery, func() bool {
+		isCalm := w.Now() > w.struckAt+second/2 && !w.isHealed
+		if isCalm && w.hosts[0].lacksMemory && w.Chance(0.2) {
+			if h := draw(w, w.hosts...); !h.isAway {
+				draw(w, faults[:3]...)(h, w.Span(second/2, 4*second))
+			}
+		}
+		return !w.isHealed
+	})
+}
+
 func (h *host) restart(span core.Instant) {
 	h.leave("stops", restarted)
 	h.stop()

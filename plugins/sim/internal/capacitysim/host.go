@@ -23,6 +23,8 @@ type host struct {
 	neighbour int64 // what another program uses of the limit
 	disk      disk
 
+	lacksMemory bool // a replica was stalled for that at the last look
+
 	// For the checkers.
 	tolerance tolerance
 	roomSince core.Instant // see hasRoomToGrow; zero: it has none

@@ -60,7 +60,7 @@ func (p *process) open() error {
 	})
 	c := node.Config{
 		Engine: p.engineConfig(), Cluster: 1, Clock: w, Store: p.store, Snapshots: snapshots,
-		Machine: p.makeMachine, ChunkBytes: queueBytes,
+		Machine: p.makeMachine, ChunkBytes: queueBytes, Allowance: p.keeper.Allowance,
 		OnHistory: func(known core.History) error {
 			p.history = known
 			return nil

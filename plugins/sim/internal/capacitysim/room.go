@@ -6,10 +6,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// The manual says "about 60%" for growth, and "within 70%" for catching up. The checkers demand
-// either only well below that, in percent of the limit.
+// The manual says "about 60%" for growth, and "within 70%" for catching up. These are percent of
+// the limit. A machine that fills its node alone, and was refused, grows again from 56.5 %.
 const (
-	growsWithin     = 50
+	growsWithin     = 56
 	catchesUpWithin = 62
 )
 
@@ -42,8 +42,11 @@ func (h *host) observe() {
 	if h.process == nil {
 		return
 	}
+	h.lacksMemory = false
 	for _, u := range h.process.DiskUses() {
 		lack := h.process.stalled(&u)
+		h.lacksMemory = h.lacksMemory || lack == core.StalledMemory
+		h.w.countIf(braked, u.IsBraked)
 		h.w.countIf(stalledByMemory, lack == core.StalledMemory)
 		h.w.countIf(stalledByDisk, lack == core.StalledDisk)
 	}

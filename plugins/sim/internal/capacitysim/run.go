@@ -44,6 +44,7 @@ type world struct {
 
 	isEqual   bool // all hosts have the same memory and the same disk
 	hasFaults bool // or a neighbour
+	isAimed   bool // the first host is small, and the faults follow its stalls
 	isHealed  bool // no fault begins any more
 
 	phase      phase
@@ -60,7 +61,9 @@ func run(seed uint64, sizes scale, log io.Writer) *world {
 	}
 	w.look()
 	w.serve()
-	if w.hasFaults {
+	if w.isAimed {
+		w.strikeAfterStalls()
+	} else if w.hasFaults {
 		w.strike()
 	}
 	w.enter(filling, w.Span(4*second, 9*second))
@@ -84,6 +87,9 @@ func newWorld(seed uint64, sizes scale, log io.Writer) *world {
 		w.machines = append(w.machines, &machine{w: w, group: core.DefaultGroup + core.GroupID(i)})
 	}
 	least := draw(w, sizes[:]...)
+	if w.isAimed = seed%10 == 9; w.isAimed {
+		least, w.isEqual, w.hasFaults = sizes[0], false, true
+	}
 	least[0] += int64(len(w.machines)) * 128 * kib // for the blocks that are partly used
 	w.longestRow = draw(w, 6*kib, 14*kib, 40*kib)
 	if least[1] < sizes[0][1] {
@@ -94,7 +100,7 @@ func newWorld(seed uint64, sizes scale, log io.Writer) *world {
 		if i == 0 || !w.isEqual {
 			memory, disk = w.between(least[0], 2*least[0]), w.between(least[1], 2*least[1])
 		}
-		if i == 0 && !w.isEqual && seed%3 == 0 { // one host is much smaller than the others
+		if i == 0 && !w.isEqual && (seed%3 == 0 || w.isAimed) { // one host is much smaller
 			memory, disk = least[0], least[1]
 			least = [2]int64{memory * 3 / 2, disk * 3 / 2}
 		}

@@ -15,7 +15,7 @@ var (
 	first   = flag.Uint64("sim.first", 0, "the seed to begin with; 0: run the fixed seeds")
 	seeds   = flag.Int("sim.seeds", 1, "with -sim.first, how many seeds to run")
 	logs    = flag.Bool("sim.log", false, "print phases, faults, and the room of each node")
-	isTight = flag.Bool("sim.tight", false, "use smaller hosts, on which some seeds fail")
+	isTight = flag.Bool("sim.tight", false, "use smaller hosts")
 
 	until = flag.Int("sim.until", 0, "run up to so many seeds, until one violates -sim.rule")
 	want  = flag.String("sim.rule", "", "with -sim.until, the rule")
