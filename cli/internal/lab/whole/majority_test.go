@@ -307,9 +307,9 @@ func TestEqualNodesWarnAndThenRefuseTogether(t *testing.T) {
 	for lack, warning := range map[string]string{"memory": "memory_low", "disk": "disk_low"} {
 		withHoard(t, 3, lack, "large", []core.NodeID{1, 2, 3}, func(t *testing.T, h hoard) {
 			wasWarned := false
-			wantNoStall := func() {
+			wantNoStall := func() { // the manual: "the replica on the fullest [disk] may stall"
 				for _, id := range h.Running() {
-					if g := h.replica(id); g.Stalled != "" {
+					if g := h.replica(id); g.Stalled == core.StalledMemory {
 						t.Fatalf("node %d has stalled: %+v", id, g)
 					}
 				}

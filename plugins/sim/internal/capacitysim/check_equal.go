@@ -1,9 +1,12 @@
 package capacitysim
 
-import "github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
+)
 
-// ruleEqual: without faults and neighbours, nodes with equal memory and equal disks refuse growth
-// together, and none of their replicas stalls.
+// ruleEqual: without faults and neighbours, no replica of equal nodes stalls for memory. The manual
+// says: "Nodes with equal memory fill up together, and none stalls. Disks of equal size do not".
 const ruleEqual virtual.Rule = "equal"
 
 func (h *host) checkEqualNodes() {
@@ -11,7 +14,7 @@ func (h *host) checkEqualNodes() {
 		return
 	}
 	for _, u := range h.process.DiskUses() {
-		if h.process.stalled(&u) != "" {
+		if h.process.stalled(&u) == core.StalledMemory {
 			h.w.Fail(ruleEqual, "machine %d stalls: %v", u.Group, h)
 		}
 	}
