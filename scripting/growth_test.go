@@ -9,6 +9,23 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 )
 
+func TestLongCallIsJudgedByWhatItsFunctionHasDone(t *testing.T) {
+	for _, c := range []struct {
+		sum  growthSum
+		want int
+	}{
+		{growthSum{}, 1},
+		{growthSum{bytes: 0, calls: 1}, 0},
+		{growthSum{bytes: growthSlack + 1, calls: 1}, 1},
+		{growthSum{bytes: -1, calls: 1}, -1},
+	} {
+		g := growth{sums: map[string]growthSum{"save": c.sum}}
+		if got := g.expected([]byte("save"), make([]byte, maxTrialBytes+1)); got != c.want {
+			t.Errorf("after %+v: got %d, want %d", c.sum, got, c.want)
+		}
+	}
+}
+
 func TestDeletionsAreToldFromGrowthByTheirEffect(t *testing.T) {
 	large := strings.Repeat("x", 2*growthSlack)
 	for _, c := range []struct {
