@@ -52,6 +52,50 @@ func TestSnapshotThatWasSentIsRemovedOnceItIsFree(t *testing.T) {
 	}
 }
 
+func TestOldSnapshotIsNotKeptForAFollowerThatTakesNothing(t *testing.T) {
+	w := newWorld(t, 8, 3)
+	c, late, leader := newClient(w), w.follower(), w.leader()
+	late.power()
+	w.work(c, 100, tick/4)
+	w.tamper = func(m core.Message) []core.Message {
+		if m.Kind == core.MsgSnapshotChunk {
+			return nil
+		}
+		return []core.Message{m}
+	}
+	late.start()
+	w.run(second, "transfer", func() bool { return len(leader.handler.sending) > 0 })
+	before := leader.status().SnapshotIndex
+	w.workUntil(c, 2000, func() bool { return leader.status().SnapshotIndex > before })
+	w.sleep(second)
+	if got := leader.snapshotFiles(); len(got) != 1 {
+		t.Errorf("got %v, want only the newest", got)
+	}
+	w.tamper = nil
+	w.converge(c)
+}
+
+// The first acknowledgement of each transfer arrives after the leader has taken another snapshot.
+func TestSlowFollowerGetsASnapshotWhileTheLeaderTakesNewOnes(t *testing.T) {
+	w := newWorld(t, 8, 3)
+	c, late, leader := newClient(w), w.follower(), w.leader()
+	late.power()
+	w.work(c, 100, tick/4)
+	w.tamper = func(m core.Message) []core.Message {
+		if m.Kind == core.MsgSnapshotChunk {
+			w.at(3*resendAfter, func() { w.arrive(m) })
+			return nil
+		}
+		return []core.Message{m}
+	}
+	late.start()
+	for end := w.now + minute/2; late.status().SnapshotIndex == 0; w.work(c, 10, tick) {
+		if w.now > end {
+			t.Fatalf("no snapshot has arrived; the leader's is at %d", leader.status().SnapshotIndex)
+		}
+	}
+}
+
 func TestPartOfASnapshotIsKeptForAWhile(t *testing.T) {
 	w, _, late := stalledTransfer(t)
 	w.cut[[2]core.NodeID{w.leader().id, late.id}] = true
