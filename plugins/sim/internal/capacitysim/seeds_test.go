@@ -74,9 +74,19 @@ func TestSeedsThatFailedOnce(t *testing.T) {
 	}
 }
 
-func TestFormerLeaderFreesTheSnapshotThatItWasSending(t *testing.T) {
-	if v := run(100774, usual, nil).Violation; v != nil {
-		t.Error(v)
+func TestSeedsOfKnownCauses(t *testing.T) {
+	for _, c := range []struct {
+		seed  uint64
+		sizes scale
+	}{
+		{100774, usual},  // a former leader kept the snapshot that it was sending
+		{201123, usual},  // a leader kept an old snapshot for a stalled follower, which declined it
+		{200214, usual},  // deletions waited for a snapshot that had failed
+		{8810303, tight}, // the fullest of equal disks stalls, as it may
+	} {
+		if v := run(c.seed, c.sizes, nil).Violation; v != nil {
+			t.Errorf("seed %d: %v", c.seed, v)
+		}
 	}
 }
 
