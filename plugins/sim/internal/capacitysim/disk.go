@@ -18,14 +18,15 @@ const (
 	snapshotsDir = "snapshots"
 )
 
-// disk is a file system with a size. A removed file counts as free at once.
+// disk is a file system with a size.
 type disk struct {
 	files     *vfs.Memory
 	size      int64
 	neighbour int64 // what another program uses
 
-	used      int64 // by files, if isCounted
+	used      int64 // by files that have a name, if isCounted
 	isCounted bool
+	removed   removed
 }
 
 // volume is a disk as one process sees it.
@@ -42,9 +43,17 @@ func (v volume) Space(string) (free, size uint64) {
 func (d *disk) mount() vfs.FS { return volume{vfs.NewFaulty(d.files, d.operate), d} }
 
 // replace sets the files that the end of a process has left.
-func (d *disk) replace(files *vfs.Memory) { d.files, d.isCounted = files, false }
+func (d *disk) replace(files *vfs.Memory) {
+	d.files, d.isCounted = files, false
+	d.removed.closeAll()
+}
 
-func (d *disk) free() int64 {
+// free returns the space that the file system reports as free.
+func (d *disk) free() int64 { return max(d.writable()-d.removed.freeing(), 0) }
+
+// writable returns the space that writes can take. Before a file system fails a write, it frees the
+// files that are removed and closed.
+func (d *disk) writable() int64 {
 	if !d.isCounted {
 		d.used, d.isCounted = 0, true
 		for _, dir := range []string{dataDir, logDir, snapshotsDir} {
@@ -55,7 +64,7 @@ func (d *disk) free() int64 {
 			}
 		}
 	}
-	return max(d.size-d.neighbour-d.used, 0)
+	return max(d.size-d.neighbour-d.used-d.removed.openBytes, 0)
 }
 
 // operate is called before each operation, and refuses one that needs more space than is free.
@@ -66,10 +75,10 @@ func (d *disk) operate(op vfs.Op) error {
 	case vfs.OpWrite, vfs.OpPreallocate:
 		size, err := d.files.Size(op.Path)
 		more := inBlocks(op.Offset+op.Length) - inBlocks(size)
-		if err != nil || more <= 0 { // a removed file takes no space
+		if err != nil || more <= 0 { // a removed file does not grow
 			return nil
 		}
-		if more > d.free() {
+		if more > d.writable() {
 			return &fs.PathError{Op: "write", Path: op.Path, Err: syscall.ENOSPC}
 		}
 		d.used += more

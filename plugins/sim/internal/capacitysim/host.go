@@ -34,7 +34,10 @@ type host struct {
 // addHost adds a host that is down and has an empty disk.
 func (w *world) addHost(memory, diskBytes int64) {
 	h := &host{w: w, id: core.NodeID(len(w.hosts) + 1), memory: memory, limit: memory}
-	h.disk = disk{files: vfs.NewMemory(w.Rand.Uint64()), size: diskBytes}
+	seed := w.Rand.Uint64()
+	h.disk = disk{files: vfs.NewMemory(seed), size: diskBytes, removed: removed{
+		clock: w, delay: core.Instant(seed % uint64(maxFreeDelay)), open: map[string]*openFile{},
+	}}
 	w.hosts = append(w.hosts, h)
 	w.Logf("node %d has %d KiB of memory and %d KiB of disk", h.id, memory/kib, diskBytes/kib)
 }
