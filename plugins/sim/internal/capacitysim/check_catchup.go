@@ -21,7 +21,7 @@ type target struct {
 func (h *host) checkCatchUp() {
 	w := h.w
 	switch {
-	case h.isAway || !h.hasMemory(catchesUpWithin, 0) || !h.hasDisk() || !w.isLed():
+	case h.isAway || !h.hasMemory(catchesUpWithin, 0) || !h.hasDisk(w.machines...) || !w.isLed():
 		h.target = nil
 	case h.target == nil || h.hasApplied(h.target.indexes):
 		w.countIf(caughtUp, h.target != nil && w.Now()-h.target.setAt > 2*lookEvery)

@@ -21,7 +21,7 @@ func (m *machine) checkGrowth() {
 		return
 	}
 	m.insist(m.write(), func(since core.Instant) bool {
-		if w.Now()-max(since, w.struckAt, w.majorityHasRoomSince()) > growthPatience {
+		if w.Now()-max(since, w.struckAt, m.majorityHasRoomSince()) > growthPatience {
 			w.Fail(ruleGrowth, "machine %d does not grow, though a majority has room", m.group)
 		}
 		return w.phase != ending
@@ -29,11 +29,12 @@ func (m *machine) checkGrowth() {
 }
 
 // majorityHasRoomSince returns since when the same majority has had room, or else the present.
-func (w *world) majorityHasRoomSince() core.Instant {
+func (m *machine) majorityHasRoomSince() core.Instant {
+	w := m.w
 	var since []core.Instant
 	for _, h := range w.hosts {
-		if h.roomSince != 0 {
-			since = append(since, h.roomSince)
+		if at, ok := h.roomSince[m]; ok {
+			since = append(since, at)
 		}
 	}
 	if 2*len(since) <= len(w.hosts) {

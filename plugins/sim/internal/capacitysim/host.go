@@ -27,13 +27,16 @@ type host struct {
 
 	// For the checkers.
 	tolerance tolerance
-	roomSince core.Instant // see hasRoomToGrow; zero: it has none
-	target    *target      // nil: the state does not fit
+	roomSince map[*machine]core.Instant // since when each has had room to grow, if it has
+	target    *target                   // nil: the state does not fit
+
+	hasLackedDisk bool // see ruleEqual
 }
 
 // addHost adds a host that is down and has an empty disk.
 func (w *world) addHost(memory, diskBytes int64) {
 	h := &host{w: w, id: core.NodeID(len(w.hosts) + 1), memory: memory, limit: memory}
+	h.roomSince = map[*machine]core.Instant{}
 	seed := w.Rand.Uint64()
 	h.disk = disk{files: vfs.NewMemory(seed), size: diskBytes, removed: removed{
 		clock: w, delay: core.Instant(seed % uint64(maxFreeDelay)), open: map[string]*openFile{},

@@ -34,10 +34,12 @@ func (m *machine) observe() {
 
 // observe notes whether a host has room to grow, and counts its stalls.
 func (h *host) observe() {
-	if h.isAway || !h.hasMemory(growsWithin, mostGrowth) || !h.hasDisk() {
-		h.roomSince = 0
-	} else if h.roomSince == 0 {
-		h.roomSince = h.w.Now()
+	for _, m := range h.w.machines {
+		if h.isAway || !h.hasMemory(growsWithin, mostGrowth) || !h.hasDisk(m) {
+			delete(h.roomSince, m)
+		} else if h.roomSince[m] == 0 {
+			h.roomSince[m] = h.w.Now()
+		}
 	}
 	if h.process == nil {
 		return
@@ -65,15 +67,31 @@ func (h *host) hasMemory(percent, more int64) bool {
 	return bytes <= h.limit*percent/100
 }
 
-// hasDisk reports whether the disk has room for the present states of all machines to grow. It
-// has if the reserve and new snapshots of all fit beside its files. Whatever those are, it has if
-// no neighbour uses it, and it has four times the data beside twice the reserve.
-func (h *host) hasDisk() bool {
-	data, reserve := mostGrowth, h.disk.size/8
-	for _, m := range h.w.machines {
-		data += m.size
+// hasDisk reports whether the disk has room for the present states of these machines to grow. The
+// manual asks for "the next snapshot plus the reserve". The margin beyond that is:
+//
+//   - the part of every state that the node's snapshot lacks, which the next one takes for good;
+//   - the command itself, in the log and in the snapshot;
+//   - a sixteenth of the snapshot, because growth does not resume at the point of a refusal.
+//
+// Whatever its files are, a disk has room if no neighbour uses it, and it has four times the data
+// beside twice the reserve.
+func (h *host) hasDisk(growing ...*machine) bool {
+	if h.process == nil {
+		return false
 	}
-	return h.disk.free() >= 2*data+reserve || h.disk.neighbour == 0 && h.disk.size >= 4*data+2*reserve
+	data, reserve := mostGrowth, h.disk.size/8
+	var largest, unsaved int64
+	for _, u := range h.process.DiskUses() {
+		size := h.w.machine(u.Group).size
+		data, unsaved = data+size, unsaved+max(size-u.SnapshotBytes, 0)
+	}
+	for _, m := range growing {
+		largest = max(largest, m.size)
+	}
+	margin := unsaved + 2*mostGrowth + largest/16
+	return h.disk.free() >= largest+reserve+margin ||
+		h.disk.neighbour == 0 && h.disk.size >= 4*data+2*reserve
 }
 
 // String describes the room and the replicas of a host.
