@@ -11,10 +11,14 @@ import (
 // anyIndex is gate.to of a gate that lets all later commands pass.
 const anyIndex core.Index = math.MaxUint64
 
+// answerRounds is how long it may take until an order reflects a claim.
+const answerRounds = 3
+
 // gate decides what a replica takes from its leader, from when the replica is excluded or finds no
 // room until it has caught up. The gate follows the leader's orders:
 //
-//   - While the leader's state does not fit, the replica takes no commands.
+//   - While the leader's state does not fit, the replica takes no commands, unless it lacks only
+//     memory and the majority needs it. The brake then protects its node.
 //   - If all states since its last entry fit, the replica takes entries. While it is excluded, it
 //     takes only those that the leader has run.
 //   - If only the present state fits, as after deletions, the replica asks for a new snapshot.
@@ -25,11 +29,13 @@ type gate struct {
 
 	from, to      core.Index // it takes the commands after from and up to to, and later snapshots
 	takesSnapshot bool
+	takesAll      bool // all commands pass nevertheless, because the majority needs the replica
 
 	lack         string // core.GroupStatus.Stalled
 	isStalled    bool   // see claim
 	lackedMemory bool   // at any time it had less than plenty, so an order must cover the entries
 	fetchAt      int    // the round before which it asks for no snapshot
+	neededFor    int    // the rounds for which it has stalled without being excluded
 }
 
 func (g *gate) isClosed() bool { return g.to == 0 }
@@ -39,7 +45,7 @@ func (g *gate) passing(m *core.Message) int {
 	i := slices.IndexFunc(m.Entries, func(e core.Entry) bool {
 		return isCommand(e) && (e.Index <= g.from || e.Index > g.to)
 	})
-	if i < 0 {
+	if i < 0 || g.takesAll {
 		return len(m.Entries)
 	}
 	return i
@@ -50,12 +56,12 @@ func (g *gate) passing(m *core.Message) int {
 func (g *gate) obey(o order) {
 	g.order = &o
 	if o.isExcluded {
-		g.to = min(g.to, o.applied)
+		g.to, g.takesAll = min(g.to, o.applied), false
 	}
 }
 
 // reset closes the gate until the next order.
-func (g *gate) reset() { g.order, g.to, g.takesSnapshot = nil, 0, false }
+func (g *gate) reset() { g.order, g.to, g.takesSnapshot, g.takesAll = nil, 0, false, false }
 
 // stepGates sets the gates for a round. It adds what they need to the reliefs, of which there is
 // one for each replica, and returns the claims of this node.
@@ -81,7 +87,8 @@ func (g *Guard) stepGates(reliefs []engine.Relief) (claims []claim) {
 			}
 		}
 		reliefs[i].Bar = reliefs[i].Bar || isExcluded && r.Leader != 0
-		claims = append(claims, claim{r.Group, f.gate.isStalled})
+		// An open gate is of no use to the majority while the disk has no room for what passes it.
+		claims = append(claims, claim{r.Group, f.gate.isStalled || g.lackOf(f) == core.StalledDisk})
 	}
 	return claims
 }
@@ -125,10 +132,11 @@ func (g *gate) decide(r *ownRoom, round int) (fetch core.Index) {
 	if g.lackedMemory {
 		g.from = o.since
 	}
+	hasDisk := r.hasDisk(o, max(o.size, r.next.size), 0)
 	switch {
 	case !fitsNow || !fitsPast:
 		g.to, g.lack = 0, core.StalledMemory
-	case !r.hasDisk(o, max(o.size, r.next.size), 0):
+	case !hasDisk:
 		g.to, g.lack = 0, core.StalledDisk
 	case o.isExcluded && r.isOverMemoryLimit():
 		g.to, g.lack = o.applied, core.StalledMemory
@@ -138,6 +146,10 @@ func (g *gate) decide(r *ownRoom, round int) (fetch core.Index) {
 	// A snapshot replaces the files of the replica. It is of no use if the replica would stall again.
 	snapshotHelps := fitsNow && r.hasDisk(o, o.size, r.fileBytes()-o.size)
 	g.isStalled, g.takesSnapshot = g.isClosed(), snapshotHelps && fitsPast
+	if g.neededFor++; !g.isStalled || o.isExcluded {
+		g.neededFor = 0
+	}
+	g.takesAll = hasDisk && (g.neededFor > answerRounds || r.IsBraked && !o.isExcluded)
 
 	snapshotFreesHalf := 2*o.size <= max(o.snapshot, r.fileBytes())
 	reached, isStuck := r.Last, g.isClosed() || r.Last < g.from || r.wasDeclined && snapshotFreesHalf

@@ -135,8 +135,8 @@ func (g *Guard) updateReplicas(measured []Replica) {
 		}
 		r.update(m, g.id, g.round)
 		g.replicas[i], byGroup[m.Group], followers[m.Group] = r, r, g.followerOf(m.Group)
-		if m.IsBraked {
-			g.decline(followers[m.Group], m.Group, core.StalledMemory)
+		if f := followers[m.Group]; m.IsBraked && g.lackOf(f) != core.StalledDisk {
+			g.decline(f, m.Group, core.StalledMemory)
 		}
 	}
 	g.byGroup, g.followers = byGroup, followers

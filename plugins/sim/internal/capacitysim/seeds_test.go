@@ -83,6 +83,8 @@ func TestSeedsOfKnownCauses(t *testing.T) {
 		{201123, usual},  // a leader kept an old snapshot for a stalled follower, which declined it
 		{200214, usual},  // deletions waited for a snapshot that had failed
 		{8810303, tight}, // the fullest of equal disks stalls, as it may
+		{201432, usual},  // a follower applied all that it had stored, and exceeded its memory
+		{6000016, usual}, // a leader counted on a follower whose disk had no room for its snapshot
 	} {
 		if v := run(c.seed, c.sizes, nil).Violation; v != nil {
 			t.Errorf("seed %d: %v", c.seed, v)
