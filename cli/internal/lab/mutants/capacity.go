@@ -22,6 +22,10 @@ var fullNodes = []Mutant{
 		File: capacityPath + "thresholds.go", Package: capacitysim, Violates: "growth",
 		Old: "Growth = all * 2 / 3", New: "Growth = all / 3",
 	}, {
+		Name: "capacity: growth needs the disk space of two snapshots",
+		File: capacityPath + "disk.go", Package: capacitysim, Violates: "growth",
+		Old: "growth := size + min(", New: "growth := 2*size + min(",
+	}, {
 		Name: "capacity: one node without memory refuses growth for all",
 		File: capacityPath + "admit_memory.go", Package: capacitysim, Violates: "growth",
 		Old: "return !r.byMajority || m.memory.isOverLimit(0) && !m.isExcluded", New: "return true",

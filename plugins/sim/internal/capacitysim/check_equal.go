@@ -11,10 +11,17 @@ func (h *host) checkEqualNodes() {
 	if !h.w.isEqual || h.w.hasFaults {
 		return
 	}
-	h.hasLackedDisk = h.hasLackedDisk || !h.hasDisk(h.w.machines...)
 	for _, u := range h.process.DiskUses() {
 		if h.process.stalled(&u) != "" && !h.hasLackedDisk {
 			h.w.Fail(ruleEqual, "machine %d stalls: %v", u.Group, h)
 		}
+	}
+}
+
+// noteFreeSpace is called when a node measures its disk. The manual lets it lack room while the
+// free space is "below the next snapshot plus the reserve", also if removed files are the cause.
+func (h *host) noteFreeSpace() {
+	for _, m := range h.w.machines {
+		h.hasLackedDisk = h.hasLackedDisk || h.disk.free() < m.size+h.disk.reserve()
 	}
 }

@@ -48,6 +48,9 @@ func (d *disk) replace(files *vfs.Memory) {
 	d.removed.closeAll()
 }
 
+// reserve returns what a node keeps free on a disk that is this small.
+func (d *disk) reserve() int64 { return d.size / 8 }
+
 // free returns the space that the file system reports as free.
 func (d *disk) free() int64 { return max(d.writable()-d.removed.freeing(), 0) }
 
@@ -55,16 +58,19 @@ func (d *disk) free() int64 { return max(d.writable()-d.removed.freeing(), 0) }
 // files that are removed and closed.
 func (d *disk) writable() int64 {
 	if !d.isCounted {
-		d.used, d.isCounted = 0, true
-		for _, dir := range []string{dataDir, logDir, snapshotsDir} {
-			names, _ := d.files.List(dir) // it may not exist yet
-			for _, name := range names {
-				size, _ := d.files.Size(filepath.Join(dir, name))
-				d.used += inBlocks(size)
-			}
-		}
+		d.used, d.isCounted = d.bytesIn(dataDir)+d.bytesIn(logDir)+d.bytesIn(snapshotsDir), true
 	}
 	return max(d.size-d.neighbour-d.used-d.removed.openBytes, 0)
+}
+
+// bytesIn returns the space that the files of a directory take.
+func (d *disk) bytesIn(dir string) (bytes int64) {
+	names, _ := d.files.List(dir) // it may not exist yet
+	for _, name := range names {
+		size, _ := d.files.Size(filepath.Join(dir, name))
+		bytes += inBlocks(size)
+	}
+	return bytes
 }
 
 // operate is called before each operation, and refuses one that needs more space than is free.

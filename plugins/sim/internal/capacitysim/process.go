@@ -112,6 +112,7 @@ func (p *process) run() {
 }
 
 func (p *process) round() {
+	p.noteFreeSpace()
 	p.keeper.Round()
 	p.keeper.FindStalls(p)
 	p.After(core.Instant(space.Period), p.round)

@@ -68,7 +68,8 @@ func (h *host) hasMemory(percent, more int64) bool {
 }
 
 // hasDisk reports whether the disk has room for the present states of these machines to grow. The
-// manual asks for "the next snapshot plus the reserve". The margin beyond that is:
+// manual asks for "the next snapshot plus the reserve". Only the log and the newest snapshots count
+// as used, so a node gains no excuse by keeping other files. The margin is:
 //
 //   - the part of every state that the node's snapshot lacks, which the next one takes for good;
 //   - the command itself, in the log and in the snapshot;
@@ -80,18 +81,19 @@ func (h *host) hasDisk(growing ...*machine) bool {
 	if h.process == nil {
 		return false
 	}
-	data, reserve := mostGrowth, h.disk.size/8
-	var largest, unsaved int64
+	d := &h.disk
+	free, data, reserve := d.size-d.neighbour-d.bytesIn(logDir), mostGrowth, d.reserve()
+	var next, unsaved int64
 	for _, u := range h.process.DiskUses() {
 		size := h.w.machine(u.Group).size
-		data, unsaved = data+size, unsaved+max(size-u.SnapshotBytes, 0)
+		free, data = free-inBlocks(u.SnapshotBytes), data+size
+		unsaved += max(size-u.SnapshotBytes, 0)
 	}
 	for _, m := range growing {
-		largest = max(largest, m.size)
+		next = max(next, m.size)
 	}
-	margin := unsaved + 2*mostGrowth + largest/16
-	return h.disk.free() >= largest+reserve+margin ||
-		h.disk.neighbour == 0 && h.disk.size >= 4*data+2*reserve
+	margin := unsaved + 2*mostGrowth + next/16
+	return free >= next+reserve+margin || d.neighbour == 0 && d.size >= 4*data+2*reserve
 }
 
 // String describes the room and the replicas of a host.
