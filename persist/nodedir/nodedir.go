@@ -5,6 +5,7 @@
 //	identity.json     the node, its cluster, its store, its machine and its disk id
 //	incarnation.json  the incarnations of the node and its peers, and the end of its log
 //	heard.json        the incarnations of its peers, while the disk is full
+//	written.N         empty; entry N of the recorded ends of other logs counts only with it
 //	replicas.json     its replicas of machines other than the default, if it has ever had any
 //	digests.json      the digests that the replay of its next start is compared with
 //	recovered.json    the audit of the last recovery without a quorum

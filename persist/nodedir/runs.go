@@ -35,6 +35,9 @@ type Runs struct {
 
 	// Written holds the last entries of the most recently written other groups, newest first.
 	Written []Written `json:"written,omitempty"`
+	// NeedsMarks says that an entry of Written counts only with its mark; see MarkPrefix. ReadRuns
+	// omits the other entries, and clears this field.
+	NeedsMarks bool `json:"needs_marks,omitzero"`
 
 	// HasDigests says that the newest incarnation writes DigestsName. Earlier versions drop it.
 	HasDigests bool `json:"has_digests,omitzero"`
@@ -152,7 +155,7 @@ func ReadRuns(fsys vfs.FS, dir string) (Runs, error) {
 	case found.Last == 0:
 		return found, &core.CorruptError{Path: path, Offset: -1, Err: errors.New("a field is missing")}
 	}
-	return found, nil
+	return found.withoutUnmarked(fsys, dir)
 }
 
 // Compare checks that a log, whose store returned state, still holds the entry r.Reach. It returns

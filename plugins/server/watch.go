@@ -61,5 +61,5 @@ func (p *parts) noteApplied() error {
 	}
 	p.cluster.SetMembers(g.Members)
 	defer p.witness.Report()
-	return p.records.NoteApplied(p.store, g.AppliedIndex)
+	return p.records.NoteApplied(p.store, g)
 }

@@ -20,7 +20,7 @@ import (
 var passingPatterns = []string{
 	"snapshots/*.snap", "retained/*.log", "retained/*.log.tmp", "recovery-token",
 	"*.json.tmp", "recovery-token.tmp", "bbolt/log.bbolt.tmp", "snapshots/*.snap.tmp",
-	"uploads/*.upload", "uploads/*.seed", "*.before-*.new",
+	"uploads/*.upload", "uploads/*.seed", "*.before-*.new", "written.?.tmp",
 	"*.before-rejoin-*", "snapshots/*.before-rejoin-*", "*.before-????????",
 	"snapshots/*.before-????????", "wal", "bbolt", "pebble", "*.copy", "*.new",
 }

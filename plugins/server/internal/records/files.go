@@ -24,7 +24,7 @@ const maxAsideNames = 64
 // The patterns of names in a data directory.
 const (
 	recordPattern = `(identity|incarnation|heard|replicas|recovered|recovering|digests)\.json|` +
-		`recovery-token|described`
+		`written\.\d|recovery-token|described`
 	asidePattern = `.+\.before-(rejoin-\d+|[0-9a-f]{8})`
 )
 

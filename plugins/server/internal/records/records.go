@@ -62,6 +62,12 @@ type Records struct {
 	isUnsaved bool   // runs.Heard is newer than the file
 	run       uint32 // runs.Last at the start
 
+	// named has the groups that the file may have a valid entry for in nodedir.Runs.Written. A write
+	// that has found the disk full may still have replaced the file.
+	named map[core.GroupID]bool
+	// isUnmarked means that a mark is missing, or that the file has an entry without one.
+	isUnmarked bool
+
 	former map[core.NodeID]uint32 // see Hear
 
 	dropped    atomic.Pointer[string] // runs.Dropped after Begin
@@ -82,6 +88,7 @@ type Records struct {
 func Open(c Config) (*Records, error) {
 	r := &Records{dir: c.Dir, store: c.storeDir(), held: heldFiles{}, copies: newCopies(c.FS, c.Dir)}
 	r.fs, c.FS, r.former = r.copies, r.copies, map[core.NodeID]uint32{}
+	r.named = map[core.GroupID]bool{}
 	r.files, r.machine, r.makeRoom = newStoreFiles(r.store), c.Machine, c.MakeRoom
 	err := r.withRoom(func() error { return repair(c) })
 	if err == nil {
@@ -178,13 +185,22 @@ func (r *Records) next(now time.Time) nodedir.Runs {
 // save writes the incarnations. The caller holds mu.
 func (r *Records) save(next nodedir.Runs) error {
 	written := next
+	written.NeedsMarks = len(next.Written) > 0
 	if r.isRevoked {
 		written.Last = max(written.Before, 1) // zero, after the file was lost, would read as damage
 	}
 	err := r.withRoom(func() error { return written.Write(r.fs, r.dir) })
 	if err == nil {
 		r.runs, r.isUnsaved = next, false
-		err = allocateHeard(r)
+		clear(r.named)
+	}
+	if err == nil || vfs.IsFull(err) {
+		for _, w := range next.Written {
+			r.named[w.Group] = true
+		}
+	}
+	if err == nil {
+		err = errors.Join(r.mark(), allocateHeard(r))
 	}
 	return r.explained(err)
 }
@@ -301,9 +317,17 @@ func (r *Records) Learn(known core.History) error {
 // History returns the known history of the cluster. It does not block.
 func (r *Records) History() core.History { return *r.known.Load() }
 
-// NoteApplied records the last applied entry of core.DefaultGroup, which is committed and durable
-// here.
-func (r *Records) NoteApplied(store core.Store, applied core.Index) error {
+// NoteApplied records the last applied entry of core.DefaultGroup, whose status is g. That entry is
+// committed and durable here, unless it is the end of a leader's snapshot: the machine restores
+// that while the store may still have another entry at its index.
+func (r *Records) NoteApplied(store core.Store, g core.GroupStatus) error {
+	applied := g.AppliedIndex
+	if applied < g.FirstIndex {
+		state, err := store.State(core.DefaultGroup)
+		if err != nil || state.Start.Index < applied {
+			return nil // the next call records it
+		}
+	}
 	term, err := store.Term(core.DefaultGroup, applied)
 	if errors.Is(err, core.ErrCompacted) || errors.Is(err, core.ErrClosed) {
 		return nil // the next call records it
@@ -333,7 +357,7 @@ func (r *Records) extend(to nodedir.Reach) error {
 		next.Reach = old
 	}
 	hasGrown := next.Reach != r.runs.Reach || !slices.Equal(next.Written, r.runs.Written)
-	if !hasGrown && !r.isUnsaved {
+	if !hasGrown && !r.isUnsaved && !r.isUnmarked {
 		r.unrecorded.Store(nil)
 		return nil
 	}

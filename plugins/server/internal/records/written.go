@@ -1,6 +1,7 @@
 package records
 
 import (
+	"fmt"
 	"slices"
 	"sync"
 
@@ -43,19 +44,43 @@ func (r *Records) beforeWrite(batch []core.Update) error {
 	return nil
 }
 
+// forget takes back the entry of a group. On a full disk it removes the mark of the entry instead
+// of replacing the file, because the batch may be what makes room. Errors: core.ErrFull if not even
+// that is possible.
 func (r *Records) forget(g core.GroupID) error {
 	r.written.replace(g)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !slices.ContainsFunc(r.runs.Written, func(e nodedir.Written) bool { return e.Group == g }) {
+	if !r.named[g] {
 		return nil
 	}
+	// No later write of the file may bring the entry back.
+	r.runs.Written = slices.DeleteFunc(slices.Clone(r.runs.Written),
+		func(e nodedir.Written) bool { return e.Group == g })
 	next := r.runs
 	next.Written = r.written.list()
 	if err := r.save(next); !vfs.IsFull(err) {
 		return err
 	}
-	// The batch makes room, and extend tries again. A crash before that looks like a loss.
+	r.isUnmarked = true
+	err := nodedir.Unmark(r.fs, r.dir, g)
+	if vfs.IsFull(err) {
+		return fmt.Errorf("%w: %w", core.ErrFull, err)
+	}
+	if err == nil {
+		delete(r.named, g)
+	}
+	return r.explained(err)
+}
+
+// mark creates the marks of the file that was just written. It returns only errors for which
+// IsFatal holds, because extend tries again. The caller holds mu.
+func (r *Records) mark() error {
+	err := r.runs.Mark(r.fs, r.dir)
+	r.isUnmarked = err != nil
+	if IsFatal(err) {
+		return err
+	}
 	return nil
 }
 
