@@ -10,7 +10,7 @@ import "github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
 func Parts() []whole.Part {
 	return append([]whole.Part{
 		crashes(), hangs(), cuts(), delays(), clocks(), gateway(), brokenBackups(),
-		lostDisks(), fullDisks(), damagedFiles(), olderCopies(),
+		lostDisks(), fullDisks(), fullDiskKills(), damagedFiles(), olderCopies(),
 		restarts(), replacements(),
 	}, commands()...)
 }

@@ -24,5 +24,16 @@ var damage = []Mutant{
 		Test: "TestLostVoteOutlastsCheckpoints",
 		Old:  "g.Last.Index++",
 		New:  "_ = g",
+	}, {
+		Name: "damage: a replica that was deleted on a full disk counts as lost",
+		File: "plugins/server/internal/records/written.go", Parts: "writes,full-disk-kills",
+		Old: "err := nodedir.Unmark(r.fs, r.dir, g)",
+		New: "var err error",
+	}, {
+		Name: "damage: an entry that a leader's snapshot replaces counts as lost",
+		File: "plugins/server/internal/records/records.go", Package: "plugins/server/internal/records",
+		Test: "TestSnapshotIsAppliedBeforeItIsInstalled",
+		Old:  "if applied < g.FirstIndex {",
+		New:  "if false {",
 	},
 }

@@ -27,11 +27,14 @@ type Disk struct {
 	outside  atomic.Int64 // bytes that they use beyond that
 	isSeized atomic.Bool  // they take all that becomes free
 
+	afterSnapshot atomic.Pointer[func()] // see AfterSnapshot
+
 	lacksInodes atomic.Bool // see TakeInodes
 }
 
-// Release ends Volume.Fill, Seize and TakeInodes.
+// Release ends Volume.Fill, Seize, TakeInodes and AfterSnapshot.
 func (d *Disk) Release() {
+	d.afterSnapshot.Store(nil)
 	d.outside.Store(0)
 	d.isSeized.Store(false)
 	d.lacksInodes.Store(false)
@@ -39,6 +42,10 @@ func (d *Disk) Release() {
 
 // Seize lets another program take all free space, and all that becomes free later.
 func (d *Disk) Seize() { d.isSeized.Store(true) }
+
+// AfterSnapshot calls fill once, as soon as the node has the body of a new snapshot. That is before
+// its log and its records refer to the snapshot.
+func (d *Disk) AfterSnapshot(fill func()) { d.afterSnapshot.Store(&fill) }
 
 // IsFilled reports whether another program has taken space or inodes since Release.
 func (d *Disk) IsFilled() bool {
@@ -150,6 +157,12 @@ func (v *Volume) Rename(from, to string) error {
 	delete(v.files, from)
 	v.mu.Unlock()
 	v.replace(to, moved)
+	if filepath.Ext(to) != ".snap" {
+		return nil
+	}
+	if fill := v.disk.afterSnapshot.Swap(nil); fill != nil {
+		(*fill)()
+	}
 	return nil
 }
 
