@@ -42,7 +42,6 @@ func TestLeaderFindsACopyThatLacksOnlyTheLastWrites(t *testing.T) {
 			o.Pass(300 * time.Millisecond)
 			o.end(h)
 			putBack()
-			o.tally.isSetBack = true
 			startOnCopy(o, h)
 			for _, other := range others {
 				if !slices.ContainsFunc(other.Status().Peers, func(p core.PeerStatus) bool {

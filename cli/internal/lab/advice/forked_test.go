@@ -73,12 +73,16 @@ func TestForkedSeeds(t *testing.T) {
 func (f *fork) forkHistory() {
 	ids := slices.Clone(f.Directory().Find(replicated, directory.Ready).Replicas)
 	f.Rand.Shuffle(len(ids), func(i, k int) { ids[i], ids[k] = ids[k], ids[i] })
-	copied, away, stale := f.hosts[ids[0]], f.hosts[ids[1]], f.hosts[ids[2]]
-	f.away = away
 	first, second := f.drawSide(), f.drawSide()
 	if f.Rand.IntN(3) == 0 { // equal terms and indexes, if the first side needs no other election
 		first.elections, second = 1, side{0, first.writes}
 	}
+	f.inject(f.hosts[ids[0]], f.hosts[ids[1]], f.hosts[ids[2]], first, second)
+}
+
+// inject runs the first side without the stale node, and the second on an older copy.
+func (f *fork) inject(copied, away, stale *host, first, second side) {
+	f.away = away
 	f.Note("node %d is set back; with node %d: %+v; with node %d: %+v", copied.ID, away.ID,
 		first, stale.ID, second)
 
@@ -89,7 +93,7 @@ func (f *fork) forkHistory() {
 	f.end(away)
 	f.end(copied)
 	putBack()
-	copied.isHarmed, f.tally.isSetBack = true, true
+	copied.isHarmed = true
 	f.Pass(settleTime) // no leader remembers what the node has acknowledged
 	f.launch(copied)
 	f.end(copied) // before it reaches a peer, which would refuse the copy

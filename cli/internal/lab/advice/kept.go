@@ -38,14 +38,51 @@ func (t *tally) onDisks() map[string]int {
 func (t *tally) onlyOn(h *host) (machines []string) {
 	t.observe()
 	for _, name := range t.machines {
-		if slices.ContainsFunc(t.written[name], func(w write) bool {
-			has := func(h *host) bool { return w.index <= h.holds[name] }
-			return has(h) && !slices.ContainsFunc(except(t.known(), h), has)
-		}) {
+		if t.soleWrites(h, name) != nil {
 			machines = append(machines, name)
 		}
 	}
 	return machines
+}
+
+// soleWrites returns the acknowledged writes to a machine that only the disk of one host has.
+func (t *tally) soleWrites(h *host, name string) (list []write) {
+	for _, w := range t.written[name] {
+		has := func(h *host) bool { return w.index <= h.holds[name] }
+		if has(h) && !slices.ContainsFunc(except(t.known(), h), has) {
+			list = append(list, w)
+		}
+	}
+	return list
+}
+
+// setBack puts an older copy of a directory back, and notes the writes that no remedy has to name
+// as lost: "A node on an older copy of its directory may have forgotten writes that it
+// acknowledged" (docs/operate/recover.md). Those are the writes after the copy that no other disk
+// has, because "no acknowledged command is lost" with the disks of a minority
+// (docs/start/guarantees.md).
+func (t *tally) setBack(h *host, putBack func()) {
+	sole := map[string][]write{}
+	for _, name := range t.machines {
+		sole[name] = t.soleWrites(h, name)
+	}
+	putBack()
+	for name, writes := range sole {
+		for _, w := range writes {
+			if w.index > h.holds[name] {
+				t.forgotten[name] = append(t.forgotten[name], w.number)
+			}
+		}
+	}
+}
+
+// mayLack reports whether a machine may lack all acknowledged writes after some count.
+func (t *tally) mayLack(name string, count int) bool {
+	for slices.Contains(t.forgotten[name], count+1) {
+		count++
+	}
+	return count >= t.acknowledged[name] ||
+		slices.Contains(t.givenUp, name) || slices.Contains(t.givenUp, "")
 }
 
 // checkDeletions checks all remedies of a finding, not only the one that the operator follows: none
@@ -75,8 +112,7 @@ func (t *tally) checkWrites(kept map[string]int) {
 		count := int(result.(int64))
 		t.demand(ruleKept, "writes on disks", count >= kept[name],
 			"machine %s has %d writes, but a disk had %d", name, count, kept[name])
-		isExcused := t.isSetBack || slices.Contains(t.givenUp, name) || slices.Contains(t.givenUp, "")
-		t.demand(ruleKept, "acknowledged writes", count >= t.acknowledged[name] || isExcused,
+		t.demand(ruleKept, "acknowledged writes", t.mayLack(name, count),
 			"machine %s has %d of %d writes, and no remedy said so", name, count, t.acknowledged[name])
 		t.acknowledged[name] = count
 	}

@@ -145,8 +145,7 @@ func setBack(o *operator, h *host) bool {
 	if o.Rand.IntN(2) == 0 {
 		h.spare = o.copyDisk(h)
 	}
-	putBack()
-	o.tally.isSetBack = true
+	o.tally.setBack(h, putBack)
 	o.launchHarmed(h)
 	return true
 }
@@ -169,8 +168,7 @@ func setBackRunning(o *operator, h *host) bool {
 	if o.Rand.IntN(2) == 0 {
 		h.spare = o.copyDisk(h)
 	}
-	putBack()
-	o.tally.isSetBack = true
+	o.tally.setBack(h, putBack)
 	startOnCopy(o, h)
 	return true
 }

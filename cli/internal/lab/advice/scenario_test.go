@@ -22,6 +22,8 @@ type scenario struct {
 	voters int
 	parts  string // separated by commas
 	script string // of the machines; empty: tallyScript
+
+	configure func(*server.Config) // of each node that starts; may be nil
 }
 
 // losing returns a scenario in which the operator may give up data.
@@ -29,8 +31,21 @@ func losing(seed uint64, voters int) scenario {
 	return scenario{seed: seed, voters: voters, parts: "data-losses,mistakes"}
 }
 
-// run runs a test, which may leave faults behind. Each node has a disk of 64 MiB.
+// run runs a test, which may leave faults behind, but must not break a rule.
 func (s scenario) run(t *testing.T, test func(*operator)) {
+	result := s.play(t, test)
+	for _, v := range result.Verdicts {
+		if err := v.Err(); err != nil {
+			t.Errorf("rule %s: %v", v.Rule, err)
+		}
+	}
+	if t.Failed() || *verbose {
+		t.Log("\n" + result.Story)
+	}
+}
+
+// play returns the result of some steps. Each node has a disk of 64 MiB.
+func (s scenario) play(t *testing.T, steps func(*operator)) whole.Result {
 	o := newOperator()
 	if s.script != "" {
 		o.tally.source = s.script
@@ -40,6 +55,9 @@ func (s scenario) run(t *testing.T, test func(*operator)) {
 		Configure: func(w *whole.World, c *server.Config) {
 			if h := w.Host(c.ID); h.Disk == nil {
 				h.Disk = &whole.Disk{Size: 64 << 20}
+			}
+			if s.configure != nil {
+				s.configure(c)
 			}
 		},
 	}
@@ -51,18 +69,10 @@ func (s scenario) run(t *testing.T, test func(*operator)) {
 		t.Fatal(err)
 	}
 	plan.Parts = append(plan.Parts, size)
-	result := whole.RunScenario(t, plan, nil, func(w *whole.World) {
-		test(o)
+	return whole.RunScenario(t, plan, nil, func(w *whole.World) {
+		steps(o)
 		w.Abort()
 	})
-	for _, v := range result.Verdicts {
-		if err := v.Err(); err != nil {
-			t.Errorf("rule %s: %v", v.Rule, err)
-		}
-	}
-	if t.Failed() || *verbose {
-		t.Log("\n" + result.Story)
-	}
 }
 
 // holders returns the hosts with a replica of a machine.

@@ -47,7 +47,7 @@ type tally struct {
 
 	acknowledged map[string]int     // by machine: the number of the newest write
 	written      map[string][]write // by machine: the writes since the last cure
-	isSetBack    bool               // a directory was set back since then
+	forgotten    map[string][]int   // by machine: the numbers of those that an older copy has lost
 	givenUp      []string           // the machines whose loss a remedy has announced; "": any
 }
 
@@ -76,7 +76,8 @@ func (o *operator) tallyPart() whole.Part {
 }
 
 func (t *tally) prepare(w *whole.World) {
-	t.World, t.machines, t.written = w, []string{replicated, single}, map[string][]write{}
+	t.World, t.machines = w, []string{replicated, single}
+	t.written, t.forgotten = map[string][]write{}, map[string][]int{}
 	t.placed = []*whole.Machine{w.PlaceNamed(replicated, t.source), w.PlaceNamed(single, t.source)}
 	t.placed[0].Replicas, t.placed[1].Replicas = 3, 1
 	if t.mayLose() {
@@ -173,7 +174,8 @@ func (t *tally) keepBusy() (stop func()) {
 // renew forgets the faults so far, and writes to a healthy cluster.
 func (t *tally) renew() {
 	clear(t.written)
-	t.isSetBack, t.givenUp = false, nil
+	clear(t.forgotten)
+	t.givenUp = nil
 	t.Await("write to tally", func() error { return t.writeAll(settleTime, 0) })
 }
 
