@@ -31,8 +31,7 @@ func badDisks(v *View, r *Replica) *Finding {
 	var f Finding
 	switch {
 	case d.State == core.DiskFull:
-		f = r.finding(Error, causeDiskFull, "the disk of node %d %s: it cannot store entries and "+
-			"does not lead", r.ID, orNoInodes(d, "is full"))
+		return fullDisk(r, d)
 	case d.State == core.DiskHung:
 		f = r.finding(Error, causeDiskHung, "the disk of node %d hangs: a write has not returned, and "+
 			"it does not lead", r.ID)
@@ -46,13 +45,24 @@ func badDisks(v *View, r *Replica) *Finding {
 	default:
 		return nil
 	}
+	f.sawWrites(d)
+	return &f
+}
+
+// fullDisk returns the finding about a running node whose disk is full.
+func fullDisk(r *Replica, d *core.DiskStatus) *Finding {
+	f := r.finding(Error, causeDiskFull, "the disk of node %d %s: it cannot store entries and "+
+		"does not lead", r.ID, orNoInodes(d, "is full"))
+	f.sawWrites(d)
+	f.explainDisk(r.ID, d)
+	f.advise(append(makeRoom(r.ID, d), do(actWait, "it resumes automatically"))...)
+	return &f
+}
+
+// sawWrites adds the duration of the writes to a disk, and its free space.
+func (f *Finding) sawWrites(d *core.DiskStatus) {
 	f.saw("recent writes take %d ms each; one has been running for %d ms", d.MeanMS, d.PendingMS)
 	f.sawFree(d)
-	if d.State == core.DiskFull {
-		f.explainDisk(r.ID, d)
-		f.advise(append(makeRoom(r.ID, d), do(actWait, "it resumes automatically"))...)
-	}
-	return &f
 }
 
 // firstWritesMS is the time for which the first writes of a node count in DiskStatus.MeanMS.
