@@ -283,11 +283,28 @@ func neededZones(v *View) []Finding {
 		fullest)
 	f.saw("%s are in it, and the other voters are no majority of the %d", names(zones[fullest]),
 		len(v.Voters))
-	step := startNew()
-	step.Text += "; choose a host outside of zone " + fullest
-	f.advise(step)
-	f.advise(run("raft-client cluster remove %d", zones[fullest][0].ID).saying("or shrink"))
+	v.adviseOnZone(&f, fullest, zones[fullest])
 	return []Finding{f}
+}
+
+// adviseOnZone adds the remedies for a zone with too many voters. Beside fullVoters, a new node
+// stays a spare until a voter is removed.
+func (v *View) adviseOnZone(f *Finding, zone string, voters []*Replica) {
+	remove := func(r *Replica) Step { return run("raft-client cluster remove %d", r.ID) }
+	add := []Step{startNew()}
+	add[0].Text += "; choose a host outside of zone " + zone
+	if len(v.Voters) >= fullVoters {
+		add = append(add, do(actWait, "wait until it is a spare"),
+			remove(voters[0]).saying("give it the place of a voter in that zone"))
+	}
+	f.advise(add...)
+	var shrink []Step
+	others := len(v.Voters) - len(voters)
+	for _, r := range voters[:len(voters)-others+1] { // the others are then a majority
+		shrink = append(shrink, remove(r))
+	}
+	shrink[0].Text = "or shrink"
+	f.advise(shrink...)
 }
 
 var causeMoved = declareCause(cause{
