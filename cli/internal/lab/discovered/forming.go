@@ -3,6 +3,7 @@ package discovered
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -124,20 +125,25 @@ func (s *site) initKilled(h *host, step int) (isKilled bool) {
 	return isKilled
 }
 
-// loseFounder gives the founder an empty volume after others have joined it, but before they vote.
-// Nothing is served until the operator has cleared all directories, and run init again.
-func (s *site) loseFounder() {
-	var err error
-	founder, init := s.founder(), s.initOn(s.shuffled()[0], 0, &err)
+// initUntil begins init, and waits until some hosts have directories. The result ends that command.
+func (s *site) initUntil(directories int) context.CancelFunc {
+	init := s.initOn(s.shuffled()[0], 0, new(error))
 	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
 	s.dying.Go(func() { init(ctx) }) // ends with ctx
 	s.await(restTime, func() error {
-		if s.directories() < 2 {
-			return errors.New("no node has joined the founder")
+		if n := s.directories(); n < directories {
+			return fmt.Errorf("%d hosts have a directory, want %d", n, directories)
 		}
 		return nil
 	})
+	return cancel
+}
+
+// loseFounder gives the founder an empty volume after others have joined it, but before they vote.
+// Nothing is served until the operator has cleared all directories, and run init again.
+func (s *site) loseFounder() {
+	founder := s.founder()
+	defer s.initUntil(2)()
 	founder.kill()
 	founder.volume = s.newVolume()
 	founder.start()
