@@ -1,5 +1,6 @@
 // Package advice has an operator for the seeds of package whole, who undoes the strikes of a round
 // by doing exactly what cluster why says. It also has the faults that only this operator cures.
+// Findings and remedies that seeds do not reach have cases in directed_test.go.
 //
 // Read next: cure.go, operator.go, and diagnose.Remedy.
 package advice

@@ -46,7 +46,7 @@ func paste(o *operator, step diagnose.Step) (line []string) {
 		}
 		line = append(line, word)
 	}
-	if line[1] == "rejoin" || line[0] == "tidelock" && line[1] == "log" {
+	if line[0] == "tidelock" && line[1] != "recover" { // it asks no node
 		return line
 	}
 	if !strings.Contains(fmt.Sprint(line), "--endpoints") {
