@@ -157,10 +157,10 @@ sim-roster: ## simulate joins, promotions and exchanges of voters with faults: S
 	cd plugins/sim/internal/rostersim && $(GOTEST) -timeout 60m -v -run 'TestSeeds$$' -args \
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
-whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number WITH=parts WITHOUT=parts ONLY=parts LOG=1 STRICT=1
+whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number WITH=parts WITHOUT=parts ONLY=parts LOG=1
 	cd cli/internal/lab/whole && $(GOTEST) -timeout 180m -run '^TestSeeds$$' -args \
 		-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),100) -whole.with '$(WITH)' \
-		-whole.without '$(WITHOUT)' -whole.only '$(ONLY)' $(if $(LOG),-whole.log) $(if $(STRICT),-whole.strict)
+		-whole.without '$(WITHOUT)' -whole.only '$(ONLY)' $(if $(LOG),-whole.log)
 
 whole-discovery: ## run whole nodes with --discover through drawn failures: SEED=first SEEDS=number ONLY=episodes WITHOUT=episodes LOG=1
 	cd cli/internal/lab/discovered && $(GOTEST) -timeout 180m -run '^TestSeeds$$' -args \

@@ -51,8 +51,7 @@ func TestFilesAreCheckedAfterAStartAndOnRequest(t *testing.T) {
 			t.Errorf("the check took %d ms, want more than 5000", took)
 		}
 	})
-	broken, _ := violations(plan, result)
-	for _, v := range broken {
+	for _, v := range brokenRules(result) {
 		t.Errorf("rule %s: %v\n%s", v.Rule, v.Err(), result.Story)
 	}
 }

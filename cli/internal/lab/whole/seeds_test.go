@@ -22,7 +22,6 @@ var (
 	only    = flag.String("whole.only", "", "parts or presets that every seed has, and no others")
 	verbose = flag.Bool("whole.log", false, "print the story, and the logs of nodes and gateway")
 	shrinks = flag.Bool("whole.shrink", true, "run a failed seed again without each of its parts")
-	strict  = flag.Bool("whole.strict", false, "fail for known failures too")
 	until   = flag.String("whole.until", "-",
 		"stop at the first violation of the rule with this name; empty: of any rule")
 )
@@ -36,8 +35,7 @@ func TestSeeds(t *testing.T) {
 		t.Fatal("-whole.seeds must be positive")
 	}
 	s := series{
-		struck: map[string]int{}, known: map[string][]uint64{}, judged: map[string]map[string]int{},
-		verdicts: map[string]int{},
+		struck: map[string]int{}, judged: map[string]map[string]int{}, verdicts: map[string]int{},
 	}
 	for ; s.count < *seeds && !s.isCaught; s.count++ {
 		seed := *first + s.count
@@ -48,11 +46,6 @@ func TestSeeds(t *testing.T) {
 		fmt.Printf("rule %s: %s\n", rule, listed(s.judged[rule]))
 		if len(s.judged[rule]) == 0 && s.verdicts[rule] >= enoughVerdicts {
 			t.Errorf("rule %s has judged nothing in %d verdicts", rule, s.verdicts[rule])
-		}
-	}
-	for _, k := range knownFailures {
-		if in := s.known[k.name]; in != nil {
-			fmt.Printf("known failure %q in %d seeds, first %d: %s\n", k.name, len(in), in[0], k.cause)
 		}
 	}
 }
@@ -93,7 +86,6 @@ type series struct {
 	count    uint64
 	isCaught bool // a seed has broken the rule of -whole.until
 	struck   map[string]int
-	known    map[string][]uint64       // seeds, by known failure
 	judged   map[string]map[string]int // by rule and kind
 	verdicts map[string]int            // by rule
 }
@@ -116,10 +108,7 @@ func (s *series) run(t *testing.T, seed uint64) {
 		add(s.judged[v.Rule], v.Judged)
 		s.verdicts[v.Rule]++
 	}
-	broken, known := violations(plan, result)
-	for name := range known {
-		s.known[name] = append(s.known[name], seed)
-	}
+	broken := brokenRules(result)
 	for _, v := range broken {
 		t.Errorf("rule %s: %v", v.Rule, v.Err())
 		if (*until == "" || *until == v.Rule) && !s.isCaught { // cli/internal/lab/mutants reads the line
@@ -127,31 +116,19 @@ func (s *series) run(t *testing.T, seed uint64) {
 			fmt.Printf("caught by rule %s after %d seeds\n", v.Rule, s.count+1)
 		}
 	}
-	if broken != nil || *verbose {
+	if len(broken) > 0 || *verbose {
 		t.Logf("\n%sagain: %s", result.Story, command(plan))
 	}
-	if broken != nil && *shrinks && *until == "-" && !testing.Short() { // slow with -race
+	if len(broken) > 0 && *shrinks && *until == "-" && !testing.Short() { // slow with -race
 		rule := broken[0].Rule
 		t.Logf("smallest for rule %s: %s", rule, command(shrink(t, catalog, plan, rule)))
 	}
 }
 
-// violations returns the verdicts with violations that are not known, and the known failures.
-func violations(p whole.Plan, r whole.Result) (broken []rules.Verdict, known map[string]bool) {
-	known = map[string]bool{}
-	for _, v := range r.Verdicts {
-		v.Violations = slices.DeleteFunc(slices.Clone(v.Violations), func(text string) bool {
-			name := knownAs(p, v.Rule, text)
-			if name != "" {
-				known[name] = true
-			}
-			return name != "" && !*strict
-		})
-		if v.Err() != nil {
-			broken = append(broken, v)
-		}
-	}
-	return broken, known
+// brokenRules returns the verdicts with violations.
+func brokenRules(r whole.Result) []rules.Verdict {
+	isKept := func(v rules.Verdict) bool { return v.Err() == nil }
+	return slices.DeleteFunc(slices.Clone(r.Verdicts), isKept)
 }
 
 // shrinkRuns is how often a smaller plan is tried, since two runs of a seed differ in details.
@@ -167,7 +144,7 @@ func shrink(t *testing.T, catalog func() []whole.Part, p whole.Plan, rule string
 			if err != nil || smaller.Has(name) {
 				break // another part requires it
 			}
-			broken, _ := violations(smaller, whole.RunSeed(t, smaller, nil))
+			broken := brokenRules(whole.RunSeed(t, smaller, nil))
 			if slices.ContainsFunc(broken, func(v rules.Verdict) bool { return v.Rule == rule }) {
 				p = smaller
 				break

@@ -52,8 +52,7 @@ func TestUpgradeLeavesAMachineWithoutALeaderForLater(t *testing.T) {
 		says("cluster upgrade", "nothing to do")
 		says("machine restore copy "+w.Dir+"/new.snap --replicas 1", "OK machine=copy")
 	})
-	broken, _ := violations(plan, result)
-	for _, v := range broken {
+	for _, v := range brokenRules(result) {
 		t.Errorf("rule %s: %v\n%s", v.Rule, v.Err(), result.Story)
 	}
 }
