@@ -29,7 +29,6 @@ return { name = "backlog", version = 1,
   queries = { answers = function(key) return answers:get(key) or 0 end } }`
 
 const (
-	depotAddr    = "127.0.3.41:80"
 	attemptsSays = "A final status ends a call, and any other has it sent again after Retry-After. " +
 		"A service that is down gets a few probes, and calls that fail delay no other."
 
@@ -45,6 +44,7 @@ const (
 // backlogLoad checks when and how often calls are sent. It is also their service.
 type backlogLoad struct {
 	machine *whole.Machine
+	addr    string // of the service
 	judge   *rules.Judge
 	isBusy  bool // a backlog of this round fails
 
@@ -69,16 +69,18 @@ func backlog() []whole.Part {
 		OnlyBecause: "it checks what leaves a node, which does not depend on the entrance",
 		Needs:       []whole.Trait{whole.Kept, whole.NewestLevel, whole.ExactClocks, whole.LargeDisks},
 		Causes:      []string{"calls_fail", "call_fails"},
-		Prepare:     func(w *whole.World) { l.machine = w.Place("backlog", depotScript) },
+		Prepare: func(w *whole.World) {
+			l.machine, l.addr = w.Place("backlog", depotScript), w.NewAddr()
+		},
 		Configure: func(_ *whole.World, c *server.Config) {
 			whole.AddService(c, "depot", server.Service{
-				URL: "http://" + depotAddr, Timeout: rules.ServiceTime, Allow: []string{"POST */*:ship/"},
+				URL: "http://" + l.addr, Timeout: rules.ServiceTime, Allow: []string{"POST */*:ship/"},
 			})
 		},
 		Start: func(w *whole.World) whole.Load {
 			l.judge = w.Judge("attempts", attemptsSays)
 			w.Create(l.machine)
-			w.Cleanup(w.Serve(depotAddr, l))
+			w.Cleanup(w.Serve(l.addr, l))
 			l.tryStatuses(w)
 			return whole.Load{}
 		},

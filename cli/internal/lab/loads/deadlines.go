@@ -39,7 +39,6 @@ return { name = "deadlines", version = 1,
   end } }`
 
 const (
-	courierAddr   = "127.0.3.42:80"
 	deadlinesSays = "No attempt of a call begins after its deadline. The call ends once: with an " +
 		"answer of its service, or with a timeout that is no success, and not before the deadline."
 
@@ -50,6 +49,7 @@ const (
 // deadlinesLoad has calls with deadlines meet faults. It is also their service.
 type deadlinesLoad struct {
 	machine *whole.Machine
+	addr    string // of the service
 	judge   *rules.Judge
 	batches int
 
@@ -73,16 +73,18 @@ func deadlines() []whole.Part {
 		OnlyBecause: "it checks what leaves a node, which does not depend on the entrance",
 		Needs:       []whole.Trait{whole.Kept, whole.NewestLevel, whole.ExactClocks, whole.LargeDisks},
 		Causes:      []string{"calls_fail", "call_fails", "calls_forbidden", "calls_held"},
-		Prepare:     func(w *whole.World) { l.machine = w.Place("deadlines", courierScript) },
+		Prepare: func(w *whole.World) {
+			l.machine, l.addr = w.Place("deadlines", courierScript), w.NewAddr()
+		},
 		Configure: func(_ *whole.World, c *server.Config) {
 			whole.AddService(c, "courier", server.Service{
-				URL: "http://" + courierAddr, Timeout: 4 * rules.ServiceTime, Allow: []string{"POST /"},
+				URL: "http://" + l.addr, Timeout: 4 * rules.ServiceTime, Allow: []string{"POST /"},
 			})
 		},
 		Start: func(w *whole.World) whole.Load {
 			l.judge = w.Judge("deadlines", deadlinesSays)
 			w.Create(l.machine)
-			w.Cleanup(w.Serve(courierAddr, l))
+			w.Cleanup(w.Serve(l.addr, l))
 			w.Await("the first calls", func() error { return l.send(w) })
 			return whole.Load{Finish: func() []rules.Verdict {
 				l.finish(w)

@@ -11,9 +11,6 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
-// tillAddr is where rules.ShopService listens.
-const tillAddr = "127.0.3.2:80"
-
 const (
 	// failingTime is how long a call fails before that is a finding.
 	failingTime = 10 * time.Second
@@ -25,7 +22,8 @@ const (
 type functionsLoad struct {
 	machine *whole.Machine
 	shop    *rules.Shop
-	isBusy  bool // a strike of this round has caused a finding
+	addr    string // of rules.ShopService
+	isBusy  bool   // a strike of this round has caused a finding
 }
 
 // functions returns that load.
@@ -36,10 +34,12 @@ func functions() []whole.Part {
 		OnlyBecause: "a route hides the text of a crash, and a timer or an answer that fails is held",
 		Needs:       []whole.Trait{whole.Kept, whole.ExactClocks},
 		Causes:      []string{"script_mismatch", "calls_fail", "call_fails"},
-		Prepare:     func(w *whole.World) { l.machine = w.Place("functions", rules.ShopScript(1)) },
+		Prepare: func(w *whole.World) {
+			l.machine, l.addr = w.Place("functions", rules.ShopScript(1)), w.NewAddr()
+		},
 		Configure: func(_ *whole.World, c *server.Config) {
 			whole.AddService(c, rules.ShopService,
-				server.Service{URL: "http://" + tillAddr, Timeout: rules.ServiceTime})
+				server.Service{URL: "http://" + l.addr, Timeout: rules.ServiceTime})
 		},
 		Start: l.start,
 		Strikes: []whole.Strike{
@@ -52,7 +52,7 @@ func functions() []whole.Part {
 func (l *functionsLoad) start(w *whole.World) whole.Load {
 	j := w.Judge("functions", rules.FunctionsSays)
 	l.shop = rules.StartShop(w.Create(l.machine), w.Truth, l.machine.Name, j)
-	w.Cleanup(w.Serve(tillAddr, l.shop))
+	w.Cleanup(w.Serve(l.addr, l.shop))
 	w.Cleanup(l.shop.Stop)
 	return whole.Load{Tell: l.shop.Tell, Finish: func() []rules.Verdict {
 		l.shop.CheckFindings()

@@ -17,12 +17,6 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
-// The hosts of a greedy load.
-const (
-	crowdIssuerAddr = "127.0.3.30:80"
-	newsletterAddr  = "127.0.3.31:80"
-)
-
 // greedyLoad lets one user take as much as possible beside modest ones.
 type greedyLoad struct {
 	name         string
@@ -32,6 +26,7 @@ type greedyLoad struct {
 	table    *rules.Way // is filled after the rounds; nil: none
 	machines []*whole.Machine
 	issuer   issuer
+	addr     string // of rules.CrowdService
 	crowd    *rules.Crowd
 	begun    int  // how often the greedy user has begun
 	isTaking bool // in this round
@@ -53,7 +48,6 @@ func greedy() []whole.Part {
 // the only load: it sets the clocks ahead, and waits until no client holds memory.
 func Greedy(name string, odds int, ways, tables []rules.Way) whole.Part {
 	l := &greedyLoad{name: name, ways: ways, tables: tables}
-	l.issuer.Issuer = rules.NewIssuer("crowd", crowdIssuerAddr)
 	p := whole.Part{
 		Name: name, Kind: whole.Work, Odds: odds, Requires: []string{"access"},
 		Needs:       []whole.Trait{whole.Kept, whole.ExactClocks},
@@ -80,6 +74,7 @@ func waysBy(e rules.Entrance, ways []rules.Way) []rules.Way {
 }
 
 func (l *greedyLoad) prepare(w *whole.World) {
+	l.issuer.Issuer, l.addr = rules.NewIssuer("crowd", w.NewAddr()), w.NewAddr()
 	own := slices.IndexFunc(w.Parts, func(p whole.Part) bool { return p.Name == l.name })
 	e, isNewest := w.Parts[own].Entrances[0], w.Keeps(whole.NewestLevel)
 	l.way = whole.Pick(w, waysBy(e, l.ways)...)
@@ -119,7 +114,7 @@ func (l *greedyLoad) prepare(w *whole.World) {
 func (l *greedyLoad) configure(w *whole.World, c *server.Config) {
 	l.issuer.configure(w, c)
 	whole.AddService(c, rules.CrowdService, server.Service{
-		URL: "http://" + newsletterAddr, Allow: []string{"*"},
+		URL: "http://" + l.addr, Allow: []string{"*"},
 	})
 	if w.Keeps(whole.NewestLevel) {
 		w.OpenRoutes(c, l.machines[0].Name)
@@ -168,7 +163,7 @@ func startVisitors(w *whole.World) func(context.Context, netip.Addr, string) (ne
 }
 
 func (l *greedyLoad) start(w *whole.World) whole.Load {
-	w.Cleanup(w.Serve(newsletterAddr, http.HandlerFunc(unavailable)))
+	w.Cleanup(w.Serve(l.addr, http.HandlerFunc(unavailable)))
 	m := l.machines[0]
 	claimsRedis := func(p whole.Part) bool { return slices.Contains(p.Claims, whole.RedisAPI) }
 	hasRedis := m.Entrance == rules.Redis ||

@@ -11,13 +11,11 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
-// bankAddr is where the service bank listens.
-const bankAddr = "127.0.3.1:80"
-
 // namedLoad is a ledger on a named machine, whose writes make outside calls.
 type namedLoad struct {
 	machine  *whole.Machine // the present one; a restore may change its name
 	clients  *rules.Named
+	bankAddr string // of the service bank
 	restores int
 	isPaused bool // the machine waits for calls resume
 }
@@ -33,7 +31,7 @@ func named() []whole.Part {
 		Prepare: l.prepare,
 		Configure: func(_ *whole.World, c *server.Config) {
 			whole.AddService(c, "bank",
-				server.Service{URL: "http://" + bankAddr, Timeout: rules.ServiceTime})
+				server.Service{URL: "http://" + l.bankAddr, Timeout: rules.ServiceTime})
 		},
 		Start: l.start, Strikes: []whole.Strike{resuming},
 	}, {
@@ -53,6 +51,7 @@ func named() []whole.Part {
 
 // prepare places the machine. The default one would not do, since it cannot be dropped.
 func (l *namedLoad) prepare(w *whole.World) {
+	l.bankAddr = w.NewAddr()
 	at := slices.IndexFunc(w.Parts, func(p whole.Part) bool { return p.Name == "named" })
 	e := w.Parts[at].Entrances[0]
 	l.machine = w.PlaceNamed("named", rules.WithEntrance(rules.NamedScript(), e))
@@ -66,7 +65,7 @@ func (l *namedLoad) start(w *whole.World) whole.Load {
 	}
 	clients, err := rules.StartNamed(c, w.Truth, l.machine.Name, l.group(w).History.ID)
 	w.Check(err)
-	w.Cleanup(w.Serve(bankAddr, clients))
+	w.Cleanup(w.Serve(l.bankAddr, clients))
 	w.Cleanup(clients.Stop)
 	l.clients = clients
 	return whole.Load{Tell: clients.Tell, Finish: func() []rules.Verdict {

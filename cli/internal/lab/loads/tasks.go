@@ -12,11 +12,10 @@ import (
 // lockHolders is the number of clients that want the lock.
 const lockHolders = 3
 
-func holderIP(i int) netip.Addr { return netip.AddrFrom4([4]byte{127, 0, 3, byte(40 + i)}) }
-
 // tasks is locks, commands that wait, and imports.
 func tasks() []whole.Part {
 	var locks, jobs *whole.Machine
+	var hosts [lockHolders]netip.Addr
 	return []whole.Part{{
 		Name: "tasks", Kind: whole.Work, Odds: 20,
 		OnlyBecause: "lock, import and a command that waits choose their own protocols",
@@ -30,8 +29,9 @@ func tasks() []whole.Part {
 		},
 		Start: func(w *whole.World) whole.Load {
 			var holders []rules.Dialer
-			for i := range lockHolders {
-				process := w.Network.Start(holderIP(i))
+			for i := range hosts {
+				hosts[i] = w.NewIP()
+				process := w.Network.Start(hosts[i])
 				w.Cleanup(process.Kill)
 				holders = append(holders, process.Dial)
 			}
@@ -42,16 +42,19 @@ func tasks() []whole.Part {
 				Tell: clients.Tell, Finish: func() []rules.Verdict { return clients.Finish().Check() },
 			}
 		},
-		Strikes: []whole.Strike{{Name: "unplug holders of the lock", Weight: 10, Begin: unplugHolders}},
+		Strikes: []whole.Strike{{
+			Name: "unplug holders of the lock", Weight: 10,
+			Begin: func(w *whole.World) bool { return unplugHolders(w, hosts) },
+		}},
 	}}
 }
 
 // unplugHolders unplugs all clients of the lock but one.
-func unplugHolders(w *whole.World) bool {
+func unplugHolders(w *whole.World, hosts [lockHolders]netip.Addr) bool {
 	w.Truth.IsVague = true
 	w.Tell("unplug holders of the lock")
 	for _, i := range w.Rand.Perm(lockHolders)[1:] {
-		w.Unplug(holderIP(i))
+		w.Unplug(hosts[i])
 	}
 	w.Pass(w.Between(0, 3*time.Second))
 	return true

@@ -15,8 +15,6 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
-const webIssuerAddr = "127.0.4.1:80"
-
 // webLoad has end users with browsers, and an issuer and a service that fail.
 type webLoad struct {
 	machine  *whole.Machine
@@ -30,7 +28,6 @@ type webLoad struct {
 
 func web() []whole.Part {
 	l := new(webLoad)
-	l.issuer.Issuer = rules.NewIssuer("web", webIssuerAddr)
 	return []whole.Part{{
 		Name: "browsers", Kind: whole.Work, Odds: 20, Requires: []string{"access"},
 		Needs: []whole.Trait{whole.Kept, whole.ExactClocks}, Entrances: rules.Entrances(),
@@ -65,6 +62,7 @@ func (t *logText) String() string {
 }
 
 func (l *webLoad) prepare(w *whole.World) {
+	l.issuer.Issuer = rules.NewIssuer("web", w.NewAddr())
 	l.machine = w.Place("browsers", rules.WebScript())
 	l.notifier.draw(w)
 	var log slog.Handler = slog.NewTextHandler(&l.log, nil)
@@ -178,7 +176,7 @@ func (l *webLoad) loseIssuer(w *whole.World) time.Duration {
 	faults.End(w, fmt.Sprint("restart node ", id), whole.Pick(w, rules.Stopped, rules.Killed), id)
 	faults.Restart(w, id)
 	if w.Rand.IntN(2) == 0 {
-		w.Unplug(netip.MustParseAddrPort(webIssuerAddr).Addr())
+		w.Unplug(netip.MustParseAddrPort(l.issuer.Addr).Addr())
 	}
 	w.Pass(12 * time.Second)
 	l.clients.AskWhy(id)

@@ -28,10 +28,12 @@ const PartialService = "partial"
 // partialService is for the operator's own machines.
 func partialService() whole.Part {
 	var lacking []core.NodeID
+	var addr string
 	return whole.Part{
 		Name: "partial-service", Odds: 10, Requires: []string{"machines"},
 		Causes: []string{"service_missing", "service_shared"},
 		Prepare: func(w *whole.World) {
+			addr = w.NewAddr()
 			for range 1 + w.Rand.IntN(2) {
 				lacking = append(lacking, core.NodeID(1+w.Rand.IntN(w.Options.Nodes)))
 			}
@@ -39,7 +41,7 @@ func partialService() whole.Part {
 		},
 		Configure: func(_ *whole.World, c *server.Config) {
 			if !slices.Contains(lacking, c.ID) {
-				whole.AddService(c, PartialService, server.Service{URL: "http://127.0.3.20:80"})
+				whole.AddService(c, PartialService, server.Service{URL: "http://" + addr})
 			}
 		},
 	}

@@ -28,8 +28,6 @@ const (
 	farLimit = 256 << 20
 	// routeTime is how long a node may take to serve a new machine and its routes.
 	routeTime = time.Second
-	// echoAddr is where rules.EchoService listens.
-	echoAddr = "127.0.3.200:80"
 )
 
 // Machine is the machine of a load.
@@ -125,7 +123,7 @@ func (w *World) openEntrances(c *server.Config) {
 		case m.HasRoutes:
 			w.OpenRoutes(c, m.Name)
 		case m.Entrance == rules.Answer:
-			AddService(c, rules.EchoService, server.Service{URL: "http://" + echoAddr})
+			AddService(c, rules.EchoService, server.Service{URL: "http://" + w.echoAddr})
 		case m.Entrance == rules.Redis && m.Name != core.DefaultMachine:
 			c.APIs = []server.Plugin{{Name: "native"}, {Name: "http"}, {Name: "grpc"},
 				{Name: "redis", Options: map[string]string{"machine": m.Name}}}

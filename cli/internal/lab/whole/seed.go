@@ -72,7 +72,7 @@ func (w *World) Abort() { w.abort() }
 
 // prepare draws the options, and lets the parts change them.
 func (w *World) prepare(log slog.Handler) {
-	w.Rand = stream(w.Seed, "options")
+	w.Rand, w.echoAddr = stream(w.Seed, "options"), w.NewAddr()
 	snapshots := Pick(w, 0, 0, 20, 60) // entries between snapshots; zero: the default
 	w.Options = Options{
 		Nodes: Pick(w, 3, 3, 3, 4, 5), Seed: w.Seed, Log: w.alarms.beside(log),
@@ -107,7 +107,7 @@ func (w *World) prepare(log slog.Handler) {
 // begin starts the nodes, the gateway and the parts.
 func (w *World) begin() {
 	w.Rand = stream(w.Seed, "begin")
-	w.Cleanup(w.Serve(echoAddr, http.HandlerFunc(echo)))
+	w.Cleanup(w.Serve(w.echoAddr, http.HandlerFunc(echo)))
 	w.Truth.Gateway.API = GatewayAddr
 	for _, p := range w.Parts {
 		w.Allow(p.Causes...)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"os"
 	"slices"
 	"strings"
@@ -40,6 +41,8 @@ type World struct {
 	story    strings.Builder
 	struck   map[string]int // by the name of the strike
 	newest   core.NodeID    // the highest id so far
+	lastIP   netip.Addr     // see NewIP
+	echoAddr string         // where rules.EchoService listens
 	parsing  sync.Mutex     // see rules.Config
 	operator *rules.Workload
 	machines []*Machine

@@ -1,0 +1,30 @@
+package whole_test
+
+import (
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+)
+
+// TestSeedsThatOnceFailed runs a seed for each cause of an earlier failure. Each names all its
+// parts, so that a new part does not change it.
+func TestSeedsThatOnceFailed(t *testing.T) {
+	for _, c := range []struct {
+		cause string
+		seed  uint64
+		only  string
+	}{
+		{"two loads share a host", 15, "tasks,deadlines"},
+	} {
+		t.Run(c.cause, func(t *testing.T) {
+			plan, err := whole.Draw(c.seed, catalog(), selectionOf("", "", c.only))
+			if err != nil {
+				t.Fatal(err)
+			}
+			result := whole.RunSeed(t, plan, nil)
+			for _, v := range brokenRules(result) {
+				t.Errorf("rule %s: %v\n%sagain: %s", v.Rule, v.Err(), result.Story, command(plan))
+			}
+		})
+	}
+}
