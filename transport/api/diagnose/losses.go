@@ -116,11 +116,12 @@ func (a adviser) adviseOnMachine(m *machine, away []*Replica) {
 		f.advise(start(stopped...))
 	}
 	name, lost := m.group.Name, ids(away)
+	hasData := slices.ContainsFunc(m.Replicas, (*Replica).hasData)
 	switch {
-	case !isSure:
+	case !isSure, !hasData && a.copiesOutside(m) != nil && a.isStranded(m): // see adviseToRescue
 		f.advise(seeOthers())
 		f.advise(askAgain("in a few seconds"))
-	case slices.ContainsFunc(m.Replicas, (*Replica).hasData):
+	case hasData:
 		f.saw("%s: a recovery keeps the newest log of the replicas that answer", name)
 		adviseToRecoverMachine(a, m, lost)
 	case 2*len(stopped) > len(m.group.Replicas): // a drop would wait for them, and fail
@@ -129,6 +130,7 @@ func (a adviser) adviseOnMachine(m *machine, away []*Replica) {
 			nodeNames(stopped)))
 	default:
 		a.adviseToSalvage(m, away)
+		a.adviseOnLeftover(m, lost)
 		f.adviseLoss(disksLost(lost...), Loss{Machines: []string{name}},
 			append(a.makeRoom(), dropMachine(name), a.restoreFromBackup(m))...)
 	}
@@ -163,6 +165,20 @@ func (a adviser) adviseToSalvage(m *machine, away []*Replica) {
 			"nothing yet: start node %d again, and use the next remedy)", name, id), start(id))
 	a.finding.adviseLoss(when(ifChosen, []core.NodeID{id}, "no backup is newer than what is intact"),
 		Loss{[]string{name}, ids(away)}, append(steps, a.replaceBySaved(m, id)...)...)
+}
+
+// adviseOnLeftover adds the remedy that continues a machine from a replica that a removed node has
+// kept. The directory forgets such a node once the machine has moved, so only the operator knows.
+func (a adviser) adviseOnLeftover(m *machine, lost []core.NodeID) {
+	name := m.group.Name
+	file := name + "-from-removed-node.snap"
+	save := run("tidelock log replay DIR --on-machine %s --to-end --save %s", name, file).
+		saying("stop that node, save its replica, and bring the file here (if this fails, drop " +
+			"nothing yet)")
+	restore := a.restoreMachine(m, run("raft-client machine restore %s %s", name, file))
+	a.finding.adviseLoss(when(ifChosen, nil, "a node that was removed from the cluster still has a "+
+		"replica of machine %s, and no backup is newer", name), Loss{[]string{name}, lost},
+		append(a.makeRoom(), save, dropMachine(name), restore)...)
 }
 
 // makeRoom returns the steps that keep a restore from failing for lack of space. That would leave

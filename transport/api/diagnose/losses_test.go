@@ -103,3 +103,30 @@ func TestNoRemedyStartsANodeThatARecoveryGaveUp(t *testing.T) {
 		t.Errorf("got %s, want only the restore", text)
 	}
 }
+
+func TestRemovedNodesAreSearchedBeforeADrop(t *testing.T) {
+	h := recovered()
+	h.nodes[1].Status.GivenUp = []core.NodeID{4}
+	_, text := adviceOn(h.view(), "machine_no_quorum")
+	before, _, hasDrop := strings.Cut(text, "machine drop s")
+	if !hasDrop || !strings.Contains(before, "was removed from the cluster still has a replica") ||
+		!strings.Contains(before, "log replay DIR --on-machine s") {
+		t.Errorf("got %s, want to save the replica of a removed node first", text)
+	}
+}
+
+// TestMachineIsNotDroppedWhileARemovedNodeShowsItsReplica has moved the machine from node 4 to
+// node 5, which was destroyed then.
+func TestMachineIsNotDroppedWhileARemovedNodeShowsItsReplica(t *testing.T) {
+	h := recovered()
+	h.Directory.Find("s", directory.Ready).Replicas = []core.NodeID{5}
+	h.nodes[1].Status.GivenUp = []core.NodeID{5}
+	h.removed(30, "s")
+	if list, text := adviceOn(h.view(), "machine_no_quorum"); len(list) != 1 ||
+		strings.Contains(text, "machine drop") {
+		t.Errorf("got %s, want no drop", text)
+	}
+	if _, text := adviceOn(h.view(), "removed"); !strings.Contains(text, "--from 4") {
+		t.Errorf("got %s, want to save the replica of node 4", text)
+	}
+}

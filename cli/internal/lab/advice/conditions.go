@@ -57,6 +57,30 @@ func isPossible(o *operator, r diagnose.Remedy) (doesSomething bool) {
 	return doesSomething
 }
 
+// findLeftover completes a remedy that reads the directory of a removed node which the finding
+// cannot name. It reports false if no such node has a replica. Other remedies stay as they are.
+func (o *operator) findLeftover(r diagnose.Remedy) (_ diagnose.Remedy, ok bool) {
+	at := slices.IndexFunc(r.Steps, func(s diagnose.Step) bool {
+		return s.Nodes == nil && slices.Contains(s.Command, "--to-end")
+	})
+	if at < 0 {
+		return r, true
+	}
+	machine, newest := r.Loses.Machines[0], new(host)
+	for _, h := range o.known() {
+		if h.isRemoved && h.holds[machine] > newest.holds[machine] {
+			newest = h
+		}
+	}
+	if newest.Host == nil {
+		return r, false
+	}
+	nodes := []core.NodeID{newest.ID}
+	r.Steps = slices.Insert(slices.Clone(r.Steps), at, diagnose.Step{Act: "stop_node", Nodes: nodes})
+	r.Steps[at+1].Nodes = nodes
+	return r, true
+}
+
 // canStart reports whether a node does not answer, and has its data directory.
 func (o *operator) canStart(h *host) bool {
 	return !o.answers(h) && !h.isEmpty && !h.isRetired && o.Node(h.ID) != nil

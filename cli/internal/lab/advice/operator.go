@@ -160,7 +160,8 @@ func (o *operator) follow(findings []diagnose.Finding, persists bool) bool {
 	for _, f := range findings {
 		for i, r := range f.Remedies {
 			key := fmt.Sprint(f.Cause, f.Nodes, f.Machines, summary(r))
-			if o.fork != nil && o.fork.passesOver(f.Remedies[i:]) || o.tries[key] >= maxTries ||
+			r, hasHost := o.findLeftover(r)
+			if !hasHost || o.fork != nil && o.fork.passesOver(f.Remedies[i:]) || o.tries[key] >= maxTries ||
 				!holds(o, r.If, persists) || !isPossible(o, r) || !o.mayLose() && !isHarmless(f, r) {
 				continue
 			}
