@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,11 +29,12 @@ type operator struct {
 	fork    forkWatcher // nil: the history has not forked
 	logged  errorLog
 
-	due    string          // a cause that the present cure must meet; empty: none
-	raised map[string]bool // the causes that it has met
-	tries  map[string]int  // by remedy
-	way    asking          // of the present report
-	next   *asking         // of the next one, if a remedy has asked for it
+	due      string          // a cause that the present cure must meet; empty: none
+	raised   map[string]bool // the causes that it has met
+	tries    map[string]int  // by remedy
+	refusals map[*host]error // the errors of nodes that its remedies have failed to start
+	way      asking          // of the present report
+	next     *asking         // of the next one, if a remedy has asked for it
 }
 
 // forkWatcher follows the cure of a fork, which the counts of tally cannot judge.
@@ -50,7 +52,9 @@ type forkWatcher interface {
 func newOperator() *operator {
 	f := &fleet{hosts: map[core.NodeID]*host{}}
 	t := &tally{fleet: f, source: tallyScript, acknowledged: map[string]int{}}
-	return &operator{fleet: f, tally: t, app: &application{fleet: f, tally: t}}
+	return &operator{
+		fleet: f, tally: t, app: &application{fleet: f, tally: t}, refusals: map[*host]error{},
+	}
 }
 
 // drawWay returns all hosts, any one or the gateway as the endpoints, mostly with a token.
@@ -71,6 +75,7 @@ func (o *operator) usesGateway() bool { return !o.mayLose() && o.Authority == ni
 // operate asks why and carries out the first remedy, until nothing is wrong.
 func (o *operator) operate() {
 	o.raised, o.tries = map[string]bool{}, map[string]int{}
+	clear(o.refusals)
 	maxAsks := asksPerNode * (len(o.known()) + 1)
 	o.askEarly()
 	o.Pass(settleTime)
@@ -82,7 +87,7 @@ func (o *operator) operate() {
 		if ok && len(findings) == 0 {
 			return
 		}
-		if ok && !o.follow(findings, false) && !o.follow(findings, true) {
+		if ok && !o.follow(findings, false) && !o.follow(findings, true) && !o.followRefusal() {
 			o.Note("no remedy is left")
 			clear(o.tries)
 		}
@@ -168,11 +173,43 @@ func (o *operator) follow(findings []diagnose.Finding, persists bool) bool {
 			o.tries[key]++
 			o.Note("remedy of %s: %s", f.Cause, summary(r))
 			o.tally.giveUp(r.Loses)
+			before := o.exits()
 			o.carryOut(r)
+			for h, err := range o.exits() {
+				if !errors.Is(err, before[h]) {
+					o.refusals[h] = err
+				}
+			}
 			return true
 		}
 	}
 	return false
+}
+
+// followRefusal does what the error says of a node that a remedy has failed to start, and reports
+// whether there was one. No finding has to name that cause, because the node does not answer.
+func (o *operator) followRefusal() bool {
+	for _, h := range o.members() {
+		if h.Node == nil && h.exit != nil && errors.Is(h.exit, o.refusals[h]) {
+			delete(o.refusals, h)
+			o.Note("do what the error of node %d says", h.ID)
+			step := diagnose.Step{Act: "follow_error", Nodes: []core.NodeID{h.ID}}
+			o.carryOut(diagnose.Remedy{Steps: []diagnose.Step{step}})
+			return true
+		}
+	}
+	return false
+}
+
+// exits returns the errors of the nodes that have refused to start, or have stopped by themselves.
+func (o *operator) exits() map[*host]error {
+	exits := map[*host]error{}
+	for _, h := range o.known() {
+		if h.exit != nil {
+			exits[h] = h.exit
+		}
+	}
+	return exits
 }
 
 // carryOut takes the steps of a remedy, until one fails.
