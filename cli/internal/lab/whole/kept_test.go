@@ -15,6 +15,10 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 		only  string
 	}{
 		{"two loads share a host", 15, "tasks,deadlines"},
+		{"a remedy fails to start a node", 542,
+			"small-disks,learner,tally,full-disks,tls,data-losses,mistakes,advice"},
+		{"only a removed node has a replica", 536,
+			"small-disks,access,learner,tally,cuts,full-disks,data-losses,mistakes,advice"},
 	} {
 		t.Run(c.cause, func(t *testing.T) {
 			plan, err := whole.Draw(c.seed, catalog(), selectionOf("", "", c.only))
