@@ -116,6 +116,13 @@ func (v *Volume) Fill(left int64) {
 	v.disk.outside.Add(max(v.free()-left, 0))
 }
 
+// Enlarge doubles the size of the disk.
+func (v *Volume) Enlarge() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.disk.Size *= 2
+}
+
 // Create implements vfs.FS.
 func (v *Volume) Create(path string) (vfs.File, error) {
 	if err := v.checkInodes(path); err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -19,12 +20,16 @@ const restTime = 2 * Patience
 func (w *World) Rest() *directory.Directory {
 	j := w.Judge("rest", "Without faults, all work ends: each node has the replicas that belong on "+
 		"it and no others, all of them vote, and their states are equal.")
+	hasEnlarged := false
 	for end := time.Now().Add(restTime); ; w.Pass(250 * time.Millisecond) {
 		w.checkRunning()
 		census, err := w.Unrest()
 		if err == nil {
 			j.Succeeds("rests", nil)
 			return census.Directory
+		}
+		if time.Now().After(end) && !hasEnlarged && w.enlargeNeededDisks() {
+			end, hasEnlarged = time.Now().Add(restTime), true
 		}
 		if time.Now().After(end) {
 			why, _ := w.Operate(commandTime, "cluster", "why") // it fails for findings
@@ -83,6 +88,45 @@ func (w *World) mayStall(id core.NodeID, machine string, own core.GroupStatus) b
 	free, _ := h.Volume.Space("")
 	needed := ahead.DiskBytes + max(ahead.DiskBytes-own.DiskBytes, 0)
 	return int64(free) < needed+int64(h.Status().Disk.ReserveBytes)
+}
+
+// enlargeNeededDisks gives space to each replica that may stall, if another failure has left its
+// machine without a majority. It reports whether there was one. No work can end before, because
+// docs/operate/capacity.md counts a stall as a failure: "Writes go on, but the machine tolerates
+// one failure fewer".
+func (w *World) enlargeNeededDisks() (found bool) {
+	for _, machine := range slices.Sorted(maps.Keys(w.Look().Machines)) {
+		leader := w.LeaderOf(machine)
+		if leader == 0 {
+			continue
+		}
+		g, _ := w.Replica(leader, machine)
+		var stalled []core.NodeID
+		voters, working := 0, 0
+		for _, m := range g.Members {
+			if m.Role != "voter" {
+				continue
+			}
+			voters++
+			if w.Node(m.ID) == nil || m.Place != "" { // it was removed, or has lost its replica
+				continue
+			}
+			if own, _ := w.Replica(m.ID, machine); w.mayStall(m.ID, machine, own) {
+				stalled = append(stalled, m.ID)
+			} else {
+				working++
+			}
+		}
+		if 2*working > voters || working+len(stalled) == voters { // stalls must leave a majority
+			continue
+		}
+		for _, id := range stalled {
+			w.Note("machine %s has no majority without node %d, whose disk is enlarged", machine, id)
+			w.Host(id).Volume.Enlarge()
+			found = true
+		}
+	}
+	return found
 }
 
 // AwaitCatchUp checks that no replica stays stalled, now that there is room.
