@@ -39,13 +39,15 @@ var claims = map[string]claim{
 	"wrong_address": ofHost((*host).isAtOtherAddress),
 
 	"disk_full":    lacksSpace,
-	"disk_low":     lacksSpace,
+	"disk_low":     func(o *operator, _ asking, h *host) bool { return o.WasDiskLow(h.ID) },
 	"no_room":      lacksSpace,
 	"no_snapshots": lacksSpace,
 	"memory_low":   lacksMemory,
 	"stalled": func(o *operator, y asking, h *host) bool {
 		return lacksSpace(o, y, h) || lacksMemory(o, y, h)
 	},
+
+	"replica_not_ready": isHindered,
 
 	"wrong_certificate": ofHost((*host).hasBadTLS),
 	"certificate_ends":  ofHost(func(h *host) bool { return time.Until(h.expires) < whole.Year/2 }),
@@ -89,7 +91,7 @@ var transient = []string{
 	"no_leader", "machine_no_leader", "starting", "lagging", "not_ready", "not_promoted",
 	"change_pending", "replica_fails", "replica_replaced", "survey_failed", "move_stuck",
 	"drop_stuck", "unknown_replica", "calls_paused", "calls_fail", "machine_no_quorum", "not_asked",
-	"issuer_keys_stale", "call_fails", "replica_not_ready",
+	"issuer_keys_stale", "call_fails",
 }
 
 func ofHost(is func(*host) bool) claim {
@@ -116,6 +118,13 @@ func lacksSpace(o *operator, _ asking, h *host) bool {
 }
 
 func lacksMemory(_ *operator, _ asking, h *host) bool { return h.wasSqueezed }
+
+// isHindered reports whether a fault may keep the replicas of a node from serving, or has ended
+// too recently for them to have caught up.
+func isHindered(o *operator, _ asking, h *host) bool {
+	return o.asked.Sub(o.changed) < rules.SettleTime || o.Truth.MayHinder(h.ID) ||
+		!o.isIntact() || slices.ContainsFunc(o.known(), func(p *host) bool { return p.widen != nil })
+}
 
 // isSilent reports whether a node cannot answer one who asks in some way, or its leader.
 func isSilent(o *operator, y asking, h *host) bool {

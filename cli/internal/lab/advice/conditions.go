@@ -121,7 +121,7 @@ func (o *operator) isOfOthers(f diagnose.Finding) bool {
 		return false
 	case f.Cause == fewReplicas: // see restoreReplicas
 		return true
-	case f.Cause == "history_short": // only time cures it
+	case f.Cause == "history_short" && !o.isIntact(): // a new replica may have more by now
 		return true
 	case f.Cause == "not_upgraded": // other loads may count on their feature level
 		return o.hasOtherLoads("writes", "apis")
@@ -134,5 +134,5 @@ func (o *operator) isOfOthers(f diagnose.Finding) bool {
 	case slices.Contains(ofScripts, f.Cause) && o.hasOtherLoads():
 		return !slices.ContainsFunc(f.Machines, o.tally.has)
 	}
-	return o.Truth.Allows(f)
+	return o.Explains(f)
 }

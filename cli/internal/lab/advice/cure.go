@@ -184,7 +184,7 @@ func (o *operator) checkQuiet() {
 			y := o.drawWay()
 			y.hasToken = true
 			r, err := o.console.why(y)
-			findings := slices.DeleteFunc(r.Findings, o.Truth.Allows)
+			findings := slices.DeleteFunc(r.Findings, o.Explains)
 			o.demand(ruleQuiet, "reports", err == nil && len(findings) == 0,
 				"%v of a healthy cluster: %+v, %v", y, findings, err)
 		}

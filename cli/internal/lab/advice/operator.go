@@ -35,6 +35,9 @@ type operator struct {
 	refusals map[*host]error // the errors of nodes that its remedies have failed to start
 	way      asking          // of the present report
 	next     *asking         // of the next one, if a remedy has asked for it
+
+	changed time.Time // when the present cure began, or a remedy last did more than to wait
+	asked   time.Time // when the present report began
 }
 
 // forkWatcher follows the cure of a fork, which the counts of tally cannot judge.
@@ -76,6 +79,7 @@ func (o *operator) usesGateway() bool { return !o.mayLose() && o.Authority == ni
 func (o *operator) operate() {
 	o.raised, o.tries = map[string]bool{}, map[string]int{}
 	clear(o.refusals)
+	o.changed = time.Now()
 	maxAsks := asksPerNode * (len(o.known()) + 1)
 	o.askEarly()
 	o.Pass(settleTime)
@@ -112,6 +116,7 @@ func (o *operator) ask(isFirst bool) (findings []diagnose.Finding, ok bool) {
 		o.way = asking{hasToken: true}
 	}
 	o.reap()
+	o.asked = time.Now()
 	r, err := o.console.why(o.way)
 	o.demand(ruleCured, "reports", err == nil || o.way.isHTTP, "%v has no remedy: %.200v", o.way, err)
 	if err != nil { // the error of a browser names its cause
@@ -224,6 +229,9 @@ func (o *operator) carryOut(r diagnose.Remedy) {
 			err = o.fork.take(r, s)
 		} else {
 			err = acts[s.Act](o, s)
+		}
+		if s.Act != "wait" {
+			o.changed = time.Now()
 		}
 		if err != nil {
 			o.Note("it fails: %.400v", err)

@@ -89,6 +89,7 @@ func (l *fillLoad) strike(name string, weight int, atRest bool, f func(*whole.Wo
 		w.AfterHeal(func() { l.isBusy = false })
 		w.Expect("no_room", "machine_full", "disk_full", "no_snapshots", "timers_held", "calls_held",
 			"webhook_refused", "visitors_unlimited", "stalled")
+		w.Expect("disk_low") // a deferred command makes the next snapshot larger than all files
 		w.Tell(fmt.Sprintf("%s, by values of %d bytes", name, l.valueBytes))
 		f(w)
 		l.endIfViolated(w)

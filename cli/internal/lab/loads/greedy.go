@@ -163,6 +163,9 @@ func startVisitors(w *whole.World) func(context.Context, netip.Addr, string) (ne
 }
 
 func (l *greedyLoad) start(w *whole.World) whole.Load {
+	if w.Has("small-disks") { // kept results count for the next snapshot before any file has them
+		w.Allow("disk_low")
+	}
 	w.Cleanup(w.Serve(l.addr, http.HandlerFunc(unavailable)))
 	m := l.machines[0]
 	claimsRedis := func(p whole.Part) bool { return slices.Contains(p.Claims, whole.RedisAPI) }

@@ -24,6 +24,8 @@ type Report struct {
 	Span
 	diagnose.Report
 	Text string
+	// Confirmed has the indexes of the findings for which Workload.Confirms holds.
+	Confirmed []int
 }
 
 func (w *Workload) probeWhy(ctx context.Context, random *rand.Rand) {
@@ -36,6 +38,11 @@ func (w *Workload) probeWhy(ctx context.Context, random *rand.Rand) {
 		r.Text, _ = w.Operate(ctx, "cluster", "why", "--output", "json") // findings are an error
 	}
 	_ = json.Unmarshal([]byte(r.Text), &r.Report) // after an error it has no headline
+	for i, f := range r.Findings {
+		if w.Confirms(ctx, f) {
+			r.Confirmed = append(r.Confirmed, i)
+		}
+	}
 	r.End = time.Now()
 	w.note(func(h *History) { h.Reports = append(h.Reports, r) })
 }
@@ -56,7 +63,8 @@ type scene struct {
 	Report
 }
 
-// causes says for each cause whether a finding is true. Others are only if Truth.Causes has them.
+// causes says for each cause whether a finding is true. Others are only if Truth.Causes has them,
+// or if they are Report.Confirmed.
 var causes = map[string]func(s scene, nodes []core.NodeID) bool{
 	"down":           func(s scene, nodes []core.NodeID) bool { return s.state(nodes[0]) != Running },
 	"partition":      func(s scene, n []core.NodeID) bool { return s.cutsBetween(n[0], n[1]) == 2 },
@@ -89,10 +97,10 @@ var causes = map[string]func(s scene, nodes []core.NodeID) bool{
 	},
 	"machine_no_quorum": hasFault, "machine_no_leader": hasFault, "survey_failed": hasFault,
 	"replica_not_ready": func(s scene, nodes []core.NodeID) bool {
-		return hasFault(s, nodes) || s.Slack > 0 || len(s.Causes) > 0 // or a part strains the nodes
+		isUnhindered := func(id core.NodeID) bool { return !s.MayHinder(id) }
+		return s.Slack > 0 || !slices.ContainsFunc(nodes, isUnhindered)
 	},
 	"unconfirmed":  hasFault,
-	"disk_low":     func(scene, []core.NodeID) bool { return true }, // of the computer of the test
 	"disk_slow":    func(s scene, _ []core.NodeID) bool { return s.Slack > 0 },
 	"long_command": func(s scene, _ []core.NodeID) bool { return s.Slack > 0 },
 }
@@ -107,8 +115,9 @@ func checkFindings(h *History, v *Verdict) {
 		}
 		s := scene{h, t, r}
 		v.judge("reports", r.Headline != "", r.End, "in %v, cluster why says %s", t, r.Text)
-		for _, f := range r.Findings {
-			isTrue := causes[f.Cause] != nil && causes[f.Cause](s, f.Nodes)
+		for i, f := range r.Findings {
+			isTrue := causes[f.Cause] != nil && causes[f.Cause](s, f.Nodes) ||
+				slices.Contains(r.Confirmed, i)
 			v.judge("findings "+f.Cause, isTrue || t.Allows(f), r.End,
 				"in %v, cluster why says %s: %s %q", t, f.Cause, f.Text, f.Evidence)
 		}

@@ -53,6 +53,14 @@ func good() *History {
 	return h
 }
 
+// reportWhole adds a report from before the cut, with a finding about node 3.
+func reportWhole(h *History, cause string) *Report {
+	h.Reports = append(h.Reports, Report{Span: span(10), Report: diagnose.Report{
+		Headline: "3 voters", Findings: []diagnose.Finding{{Cause: cause, Nodes: []core.NodeID{3}}},
+	}})
+	return &h.Reports[len(h.Reports)-1]
+}
+
 // TestEachCheckerRejectsItsViolations, and no other checker does.
 func TestEachCheckerRejectsItsViolations(t *testing.T) {
 	conn := func(h *History) *Connection { return h.Streams[0].Connections[0] }
@@ -81,6 +89,27 @@ func TestEachCheckerRejectsItsViolations(t *testing.T) {
 		"nothing is wrong":   {"7 findings", func(h *History) { h.Reports[0].Findings = nil }},
 		"a wrong cause": {"7 findings", func(h *History) {
 			h.Reports[0].Findings[0].Cause = "partition"
+		}},
+		"a low disk":       {"", func(h *History) { reportWhole(h, "disk_low").Confirmed = []int{0} }},
+		"a disk with room": {"7 findings", func(h *History) { reportWhole(h, "disk_low") }},
+		"a whole history":  {"7 findings", func(h *History) { reportWhole(h, "history_short") }},
+		"unready and cut off": {"", func(h *History) {
+			reportWhole(h, "replica_not_ready").Span = span(30)
+			h.Reports[1].Findings = append(h.Reports[1].Findings, h.Reports[0].Findings...)
+		}},
+		"unready without room": {"", func(h *History) {
+			reportWhole(h, "replica_not_ready")
+			h.Periods[0].Causes = []string{"no_room"}
+		}},
+		"unready beside an unrelated cause": {"7 findings", func(h *History) {
+			reportWhole(h, "replica_not_ready")
+			h.Periods[0].Causes = []string{"shared_zone"}
+		}},
+		"unready beside the cut of others": {"7 findings", func(h *History) {
+			reportWhole(h, "replica_not_ready")
+			h.Periods[0].Cuts = []Cut{{1, 2}}
+			h.Reports[1].Findings = append(h.Reports[1].Findings,
+				diagnose.Finding{Cause: "one_way", Nodes: []core.NodeID{1, 2}})
 		}},
 		"a time ahead": {"7 findings", func(h *History) {
 			h.Calls[2].Span = Span{at(-9), at(-8)}

@@ -28,10 +28,9 @@ type Truth struct {
 	MachineLogsMayBeAhead bool
 }
 
-// Allows reports whether a part of the seed may have caused a finding. Full disks, new disks and
-// moved replicas shorten the retained log for an hour, which no cure ends.
+// Allows reports whether a part of the seed may have caused a finding.
 func (t Truth) Allows(f diagnose.Finding) bool {
-	return slices.Contains(t.Causes, f.Cause) || f.Cause == "history_short" ||
+	return slices.Contains(t.Causes, f.Cause) ||
 		t.MachineLogsMayBeAhead && f.Cause == "log_ahead" && len(f.Machines) > 0
 }
 
@@ -166,6 +165,13 @@ func (t Truth) IsWhole() bool {
 
 // LacksRoom reports whether a load may have used up the room on the disks.
 func (t Truth) LacksRoom() bool { return slices.Contains(t.Causes, "no_room") }
+
+// MayHinder reports whether something may keep the replicas of a node from serving: it lacks the
+// link to a node, which may lead their machines, or a load has used up the disks or the memory.
+func (t Truth) MayHinder(id core.NodeID) bool {
+	return t.count(func(n Node) bool { return !t.IsLinked(id, n.ID) }) > 0 || t.LacksRoom() ||
+		slices.Contains(t.Causes, "no_memory")
+}
 
 // isOrderly reports whether the only fault of nodes is that one of several was stopped in order.
 func (t Truth) isOrderly() bool {

@@ -31,6 +31,9 @@ type Config struct {
 	// Slack is how late a process may be because its computer is busy; zero in virtual time. If it is
 	// not zero, findings about slow disks and long commands are ignored.
 	Slack time.Duration
+	// WasDiskLow reports whether the disk of a node was almost full during the report of cluster why
+	// that has just ended; default IsRealDiskLow of Dir. Several goroutines call it.
+	WasDiskLow func(core.NodeID) bool
 	// BackupDir is where the nodes write scheduled backups every BackupEvery, each history into a
 	// directory below it. They keep all. Empty: they make none.
 	BackupDir   string
@@ -96,6 +99,9 @@ func newWorkload(c Config, t Truth) *Workload {
 		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", address)
 		}
+	}
+	if c.WasDiskLow == nil {
+		c.WasDiskLow = func(core.NodeID) bool { return IsRealDiskLow(c.Dir) }
 	}
 	c.Parsing = cmp.Or(c.Parsing, new(sync.Mutex))
 	w := &Workload{config: c, seeds: rand.New(rand.NewPCG(c.Seed, 0)), told: make(chan struct{})}

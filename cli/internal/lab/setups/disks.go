@@ -15,7 +15,7 @@ func smallDisks() whole.Part {
 	var delay time.Duration
 	var small int
 	return whole.Part{
-		Name: "small-disks", Odds: 15, Causes: []string{"disk_low"},
+		Name: "small-disks", Odds: 15,
 		Needs: []whole.Trait{whole.WAL}, Breaks: []whole.Trait{whole.LargeDisks},
 		Prepare: func(w *whole.World) {
 			size, small = whole.Pick[int64](w, 4, 6, 8)<<20, whole.Pick(w, 1, 2, 5, 5)

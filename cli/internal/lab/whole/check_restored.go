@@ -102,7 +102,7 @@ func (w *World) checkFindings() {
 	j := w.restoredJudge()
 	j.Holds("reports", err == nil && r.Headline != "", "cluster why says %q", out)
 	for _, f := range r.Findings {
-		j.Holds("findings", w.Truth.Allows(f), "cluster why says %s: %s %q",
+		j.Holds("findings", w.Explains(f), "cluster why says %s: %s %q",
 			f.Cause, f.Text, f.Evidence)
 	}
 }

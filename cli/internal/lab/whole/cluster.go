@@ -65,6 +65,7 @@ type Cluster struct {
 	name    string
 	script  string // its file; empty: none
 	hosts   map[core.NodeID]*Host
+	volumes sync.Map // the newest Host.Volume by core.NodeID, for WasDiskLow
 	clients *memnet.Process
 	gateway *gateway // nil: none runs
 	dying   sync.WaitGroup

@@ -30,11 +30,16 @@ type Disk struct {
 	afterSnapshot atomic.Pointer[func()] // see AfterSnapshot
 
 	lacksInodes atomic.Bool // see TakeInodes
+
+	lowAt atomic.Int64 // when it was last almost full, in Unix nanoseconds; see Volume.noteLow
 }
 
 // Release ends Volume.Fill, Seize, TakeInodes and AfterSnapshot.
 func (d *Disk) Release() {
 	d.afterSnapshot.Store(nil)
+	if d.IsFilled() {
+		d.lowAt.Store(time.Now().UnixNano())
+	}
 	d.outside.Store(0)
 	d.isSeized.Store(false)
 	d.lacksInodes.Store(false)
@@ -120,6 +125,7 @@ func (v *Volume) Fill(left int64) {
 func (v *Volume) Enlarge() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	v.noteLow()
 	v.disk.Size *= 2
 }
 
@@ -178,6 +184,7 @@ func (v *Volume) replace(path string, next *extent) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if old := v.files[path]; old != nil {
+		v.noteLow()
 		v.used, old.isRemoved = v.used-old.bytes, true
 	}
 	delete(v.files, path)

@@ -163,6 +163,7 @@ func (h *Host) TryStart() error {
 	if h.Disk != nil {
 		h.Volume = h.Disk.Mount(config.Dir, config.Seed)
 		config.StoreFS = h.Volume
+		c.volumes.Store(h.ID, h.Volume)
 	}
 	ctx, giveUp := context.WithCancel(context.Background())
 	defer time.AfterFunc(Patience, giveUp).Stop()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
 // World is a cluster under a plan. It owns the truth about the faults. One goroutine uses it; only
@@ -100,6 +101,14 @@ func (w *World) Allow(causes ...string) {
 	w.allowed, w.Truth.Causes = append(w.allowed, causes...), append(w.Truth.Causes, causes...)
 }
 
+// Explains reports whether a part may have caused a finding of a report that has just ended, or the
+// disks or the logs bear it out.
+func (w *World) Explains(f diagnose.Finding) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), Patience)
+	defer cancel()
+	return w.Truth.Allows(f) || w.operator.Confirms(ctx, f)
+}
+
 // Judge returns the judge of a rule, whose verdict is part of the result.
 func (w *World) Judge(rule, says string) *rules.Judge {
 	for _, j := range w.judges {
@@ -120,6 +129,7 @@ func (w *World) Clients() rules.Config {
 	w.Check(err)
 	return rules.Config{
 		Dial: w.Dial, Seed: w.Rand.Uint64(), Dir: dir, Users: w.Users, Parsing: &w.parsing,
+		WasDiskLow: w.WasDiskLow,
 	}
 }
 
