@@ -18,6 +18,7 @@ type namedLoad struct {
 	bankAddr string // of the service bank
 	restores int
 	isPaused bool // the machine waits for calls resume
+	isBeside bool // the machine that it is a copy of still runs
 }
 
 // named returns that load, and the restores and the recovery of its machine.
@@ -87,7 +88,7 @@ func (l *namedLoad) group(w *whole.World) *directory.Group {
 func (l *namedLoad) resume(w *whole.World) {
 	if l.isPaused {
 		w.Note("resume the calls of %s", l.machine.Name)
-		w.Check(l.clients.Resume())
+		w.Check(l.clients.Resume(l.isBeside))
 		l.isPaused = false
 	}
 }

@@ -41,10 +41,11 @@ func (l *namedLoad) restoreBeside(w *whole.World) bool {
 	w.Unsettle(fmt.Sprint("restore ", filepath.Base(file), " as ", name, " beside ", old))
 	l.restore(w, name, file, func() {
 		l.clients.Switch(name, file)
-		l.machine.Name = name
+		l.machine.Name, l.isBeside = name, true
 		l.adopt(w)
 		w.Pass(w.Between(0, 2*time.Second))
 		dropCaller(w, old)
+		l.isBeside = false
 		l.clients.Alone()
 	})
 	return true

@@ -46,7 +46,7 @@ type Copy struct {
 //	n.Switch(name, file) or n.Recovering(survivor) // begins the next history
 //	n.Inspect(history)                             // once its machine works
 //	n.Alone()                                      // once the earlier machine is gone
-//	n.Resume()                                     // at any time after Inspect, or not at all
+//	n.Resume(false)                                // at any time after Inspect, or not at all
 type Named struct {
 	*Workload
 	epochs map[core.HistoryID]int // the number of restores before each history
@@ -115,11 +115,16 @@ func (n *Named) Alone() {
 	n.note(func(h *History) { h.Named.Copies[len(h.Restores)-1].Alone = time.Now() })
 }
 
-// Resume lets the newest machine send its calls, while there is no fault.
-func (n *Named) Resume() error {
+// Resume lets the newest machine send its calls, while there is no fault. A copy whose original
+// still runs needs isForced.
+func (n *Named) Resume(isForced bool) error {
 	n.note(func(h *History) { h.Named.Resumes = append(h.Named.Resumes, time.Now()) })
+	words := []string{"calls", "resume"}
+	if isForced {
+		words = append(words, "--force")
+	}
 	return insist(func() error {
-		_, err := n.operateOn(context.Background(), "calls", "resume")
+		_, err := n.operateOn(context.Background(), words...)
 		return err
 	})
 }

@@ -19,6 +19,7 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 			"small-disks,learner,tally,full-disks,tls,data-losses,mistakes,advice"},
 		{"only a removed node has a replica", 536,
 			"small-disks,access,learner,tally,cuts,full-disks,data-losses,mistakes,advice"},
+		{"a copy resumes its calls beside its original", 1, "named:native,machine-restores"},
 	} {
 		t.Run(c.cause, func(t *testing.T) {
 			plan, err := whole.Draw(c.seed, catalog(), selectionOf("", "", c.only))
