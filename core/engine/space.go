@@ -25,6 +25,9 @@ type DiskUse struct {
 	SnapshotIndex core.Index        // of the newest snapshot
 	Level         core.FeatureLevel // of the newest membership
 	IsBraked      bool              // see Engine.Brake
+
+	// Uncounted are the voters that answer this leader from a disk without a vote.
+	Uncounted []core.NodeID
 }
 
 // Relief says what a replica is to do for a disk that fills up. IsShort and Bar hold until the next
@@ -57,9 +60,21 @@ func (e *Engine) DiskUses() []DiskUse {
 		uses[i] = DiskUse{
 			g.id, g.snapshotSize, g.logBytes(), g.raft.Leader(), g.members().Members, s.Applied, s.Last,
 			g.relief.hasFailed, 0, 0, g.raft.Snapshot().Index, g.members().FeatureLevel(), g.brake.isOn,
+			uncounted(&s),
 		}
 	}
 	return uses
+}
+
+// uncounted returns DiskUse.Uncounted.
+func uncounted(s *raft.Status) (ids []core.NodeID) {
+	for _, p := range s.Peers {
+		isVoter := p.Member.Role&(core.Voter|core.Outgoing) != 0
+		if s.Role == raft.Leader && isVoter && p.Disk != 0 && !p.Counts {
+			ids = append(ids, p.ID)
+		}
+	}
+	return ids
 }
 
 // logBytes returns the size of the entries after the newest snapshot.

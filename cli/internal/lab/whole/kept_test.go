@@ -20,6 +20,8 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 		{"only a removed node has a replica", 536,
 			"small-disks,access,learner,tally,cuts,full-disks,data-losses,mistakes,advice"},
 		{"a copy resumes its calls beside its original", 1, "named:native,machine-restores"},
+		{"a disk is lost beside a stalled replica", 913, "small-disks,access,writes:native,fill:timer," +
+			"greedy-user:timer,cuts,delays,lost-disks,older-copies,machines,scripts"},
 	} {
 		t.Run(c.cause, func(t *testing.T) {
 			plan, err := whole.Draw(c.seed, catalog(), selectionOf("", "", c.only))

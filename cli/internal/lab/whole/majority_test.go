@@ -178,6 +178,27 @@ func TestMinorityWithoutRoomStallsAndCatchesUp(t *testing.T) {
 	}
 }
 
+// TestStalledReplicaDoesNotWaitForANewDisk loses the disk of one voter while another has stalled.
+// The new disk gets no vote before the stalled replica takes entries again.
+func TestStalledReplicaDoesNotWaitForANewDisk(t *testing.T) {
+	withHoard(t, 3, core.StalledDisk, "large", []core.NodeID{3}, func(t *testing.T, h hoard) {
+		operator(h.hosting).run("1", "cluster transfer 1 --on-machine large")
+		h.Pass(time.Second)
+		h.outgrow(1, true)
+		h.Pass(5 * time.Second)
+		h.Host(2).Kill()
+		h.Host(2).LoseDisk()
+		h.Host(2).Start()
+		h.Pass(time.Second)
+		_ = h.call(1, "toss", 0) // it cannot be committed yet
+		for range 4 {
+			h.Host(3).Volume.Enlarge()
+		}
+		h.Pass(Patience)
+		h.Check(h.call(1, "keep", "last", "v"))
+	})
+}
+
 func TestReplicaThatWasCutOffTakesOnlyWhatFits(t *testing.T) {
 	withHoard(t, 3, core.StalledMemory, "large", []core.NodeID{3}, func(t *testing.T, h hoard) {
 		operator(h.hosting).run("1", "cluster transfer 1 --on-machine large")
