@@ -92,7 +92,8 @@ func (a adviser) adviseOnMachine(m *machine, away []*Replica) {
 	for _, r := range away {
 		switch closed, isClosed := m.closed[r.ID]; {
 		case !v.isMember(r.ID) && (v.Runs(r.ID) || v.foreign(r.ID) != nil),
-			isClosed && !closed.Damaged:
+			isClosed && !closed.Damaged,
+			v.isSurveyed(r.ID) && v.isCutFromLeader(r.ID): // a drop would wait for it, and fail
 			isSure = false
 		case v.isGivenUp(r.ID):
 		case !v.isMember(r.ID):

@@ -224,6 +224,12 @@ func (v *View) Runs(id core.NodeID) bool {
 		v.Leader != nil && r.Member != nil && r.Member.Alive)
 }
 
+// isCutFromLeader reports whether a member is known not to answer the leader.
+func (v *View) isCutFromLeader(id core.NodeID) bool {
+	r := v.find(id)
+	return v.Leader != nil && r != nil && r != v.Leader && r.Member != nil && !r.Member.Alive
+}
+
 // isMember reports whether a node is a member of the cluster.
 func (v *View) isMember(id core.NodeID) bool {
 	r := v.find(id)

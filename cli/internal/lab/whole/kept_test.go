@@ -19,6 +19,8 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 			"small-disks,learner,tally,full-disks,tls,data-losses,mistakes,advice"},
 		{"only a removed node has a replica", 536,
 			"small-disks,access,learner,tally,cuts,full-disks,data-losses,mistakes,advice"},
+		{"a drop is advised that waits for a node behind a cut", 1040045,
+			"tally,cuts,data-losses,advice"},
 		{"a copy resumes its calls beside its original", 1, "named:native,machine-restores"},
 		{"a disk is lost beside a stalled replica", 913, "small-disks,access,writes:native,fill:timer," +
 			"greedy-user:timer,cuts,delays,lost-disks,older-copies,machines,scripts"},
