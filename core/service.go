@@ -131,6 +131,9 @@ type NodeStatus struct {
 	Services []ServiceStatus `json:"services,omitempty"`
 	// StoppedConversions are the maps of the script whose conversion has failed for a row.
 	StoppedConversions []string `json:"stopped_conversions,omitempty"`
+	// WaitingConversions are the maps whose conversion continues by itself once there is memory or
+	// disk space. Those that lack memory are also in StoppedConversions.
+	WaitingConversions []string `json:"waiting_conversions,omitempty"`
 	// Crashing are the functions of the running script that keep crashing on this replica.
 	Crashing []CrashingFunction `json:"crashing,omitempty"`
 	// Timers describes the held and the lost timers, if there are any.

@@ -258,6 +258,18 @@ func TestConversionStopsAtTheMemoryBound(t *testing.T) {
 	if l.size() > most || l.StoppedConversions() == nil {
 		t.Errorf("got the size %d, want a stop before %d", l.size(), most)
 	}
+	if maps, least := l.WaitingConversions(); len(maps) != 1 || least < 500 || least > 520 {
+		t.Errorf("got %v that wait for %d bytes, want one map and the growth of a row", maps, least)
+	}
+	l.wantAnswer("more memory; the conversion then continues by itself", progressQuery)
+	running, _ := l.Running()
+	prepare, err := EncodePrepare(ledger(3, "", "convert = { rows = function(r) return r end }"),
+		running.Hash)
+	const recorded = `"memory-full: a node has no memory for the converted rows. Delete rows, or ` +
+		`give the nodes more memory; machine set --max-size then continues the conversion"`
+	if got := l.do(must(t, prepare, err)); !strings.Contains(got, recorded) {
+		t.Errorf("got %s, want the failure that earlier versions record, %s", got, recorded)
+	}
 	l.SetBound(0, nil)
 	l.SetMaxSize("shop", 0)
 	l.finish()

@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
@@ -192,13 +191,17 @@ type builder struct {
 	executing *executing
 	arranged  func() // called when the numbers of collections may have changed
 
-	builds  []build                  // decoded from buildsName
-	stopped atomic.Pointer[[]string] // see StoppedConversions
-	page    []state.Pair
+	builds         []build // decoded from buildsName
+	conversionRoom conversionRoom
+	page           []state.Pair
 }
 
-// findBuilds reads the builds after the state or the script was replaced.
-func (b *builder) findBuilds() { b.builds, _ = buildsIn(b.live) } // Restore has checked them
+// findWork reads the builds, and forgets what conversions have needed, after the state or the
+// script was replaced.
+func (b *builder) findWork() {
+	b.builds, _ = buildsIn(b.live) // Restore has checked them
+	clear(b.conversionRoom.growth)
+}
 
 // prepare executes @prepare. Builds that exist already keep their cursors.
 func (b *builder) prepare(running *installed.Script, a *arguments) core.Result {
@@ -221,7 +224,7 @@ func (b *builder) prepare(running *installed.Script, a *arguments) core.Result {
 	if err := b.setBuilds(builds); err != nil {
 		return script.Failed(Refused, err.Error())
 	}
-	return (&view{v: b.live}).progress(&arguments{})
+	return reply(progressOf(b.live, storedFailure)) // sessions record this result
 }
 
 // cancel executes @cancel.

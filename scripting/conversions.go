@@ -2,7 +2,6 @@ package scripting
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -19,19 +18,6 @@ import (
 // stepSteps bounds the steps of the interpreter in one step of a conversion, to some milliseconds.
 // Each row has the limits of a command, so the last one may exceed it.
 const stepSteps = 250_000
-
-// conversionLacksMemory is stored with a conversion, so it must never change.
-const conversionLacksMemory = "a node has no memory for the converted rows. Delete rows, or give " +
-	"the nodes more memory; machine set --max-size then continues the conversion"
-
-// StoppedConversions returns the maps whose next row cannot be converted. It may be called
-// from any goroutine.
-func (m *Machine) StoppedConversions() []string {
-	if all := m.builder.stopped.Load(); all != nil {
-		return slices.Clone(*all)
-	}
-	return nil
-}
 
 // isRollback reports whether s replaces a later version of itself.
 func isRollback(s, other *script.Script) bool { return s.Version < other.Version }
@@ -136,25 +122,6 @@ func (b *builder) conversions(f func(script.Companion, script.Conversion) bool) 
 	}
 }
 
-// watchConversions publishes the conversions that have stopped, and reports whether others
-// continue.
-func (b *builder) watchConversions() (goOn bool) {
-	var stopped []string
-	for c, now := range b.conversions {
-		if isStopped(b.live, c.Of, now) {
-			stopped = append(stopped, b.writer.Collections[c.Of].Name)
-		} else {
-			goOn = true
-		}
-	}
-	if stopped != nil {
-		b.stopped.Store(new(stopped))
-	} else if b.stopped.Load() != nil {
-		b.stopped.Store(nil)
-	}
-	return goOn
-}
-
 // stepConversion converts the next rows of a map and commits. It returns false if there are none.
 func (b *builder) stepConversion(e *core.Entry) bool {
 	for c, now := range b.conversions {
@@ -200,8 +167,8 @@ func (b *builder) convertRows(number int, was script.Conversion) script.Conversi
 	s, now := b.writer, script.Conversion{Earlier: was.Earlier}
 	s.Entry, s.Space, s.View = nil, nil, b.live
 	b.page, now.Next = rowsOfStep(b.page[:0], b.live, number, was.Next)
-	least := min(b.memoryRoom(), 0)
-	var steps int64
+	least, before := min(b.memoryRoom(), 0), b.size()
+	var steps, byFirstRow int64
 	var fitting, mark int // the number of rows that fit, and the end of their writes
 	for i, p := range b.page {
 		if b.memoryRoom() >= least {
@@ -223,16 +190,21 @@ func (b *builder) convertRows(number int, was script.Conversion) script.Conversi
 		if val != p.Val {
 			b.space.Set(number, script.Raw(p.Key), script.Raw(val))
 		}
+		if i == 0 {
+			byFirstRow = b.size() - before
+		}
 	}
 	if b.memoryRoom() >= least {
+		b.conversionRoom.note(number, b.size()-before)
 		return now
 	}
 	b.space.Rollback(mark)
+	b.conversionRoom.note(number, b.size()-before)
 	next := b.page[fitting]
 	now = script.Conversion{Next: next.Key, Earlier: was.Earlier}
 	if fitting == 0 {
-		f := core.Failure{Code: core.CodeMemoryFull, Message: conversionLacksMemory}
-		now.Failure, now.Failed = f.Error(), script.RowSum(next.Val)
+		now.Failure, now.Failed = storedLackOfMemory, script.RowSum(next.Val)
+		b.conversionRoom.note(number, byFirstRow)
 	}
 	return now
 }

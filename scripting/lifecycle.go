@@ -239,6 +239,6 @@ func (v *view) script(a *arguments) core.Result {
 		}, e.Libraries))
 	}
 	answer["history"] = past
-	v.addProgress(answer)
+	addProgress(answer, v.v, shownFailure)
 	return reply(answer)
 }

@@ -229,7 +229,7 @@ func (m *Machine) activate(next *installed.Script, s *script.Script, space *stat
 	m.effects.UseLargeLimits(s.Rules.LargeValues)
 	m.sweeper.findExpiry()
 	m.outside.findOutbox()
-	m.builder.findBuilds()
+	m.builder.findWork()
 	m.zoneUse.publish(&m.active, next.Text)
 }
 

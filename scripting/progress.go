@@ -27,22 +27,27 @@ func (v *view) progress(a *arguments) core.Result {
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}
 	}
-	answer := map[string]any{"builds": []any{}, "conversions": []any{}}
-	v.addProgress(answer)
-	return reply(answer)
+	return reply(progressOf(v.v, shownFailure))
 }
 
-// addProgress adds the builds and conversions to an answer.
-func (v *view) addProgress(answer map[string]any) {
-	names := v.v.Names()
+// progressOf returns the builds and conversions of a state. failure describes one that has stopped.
+func progressOf(v *state.View, failure func(script.Conversion) string) map[string]any {
+	answer := map[string]any{"builds": []any{}, "conversions": []any{}}
+	addProgress(answer, v, failure)
+	return answer
+}
+
+// addProgress is progressOf for an answer that has other fields. It adds no empty lists.
+func addProgress(answer map[string]any, v *state.View, failure func(script.Conversion) string) {
+	names := v.Names()
 	add := func(kind, collection, next string, about map[string]any) {
 		number := slices.Index(names, collection)
-		about["collection"], about["rows"] = collection, v.v.Len(number)
-		about["done"], _ = v.v.Place(state.Order{Number: number}, next)
+		about["collection"], about["rows"] = collection, v.Len(number)
+		about["done"], _ = v.Place(state.Order{Number: number}, next)
 		list, _ := answer[kind].([]any)
 		answer[kind] = append(list, about)
 	}
-	builds, _ := buildsIn(v.v) // Restore has checked them
+	builds, _ := buildsIn(v) // Restore has checked them
 	for _, b := range builds {
 		add("builds", b.collection, b.next, map[string]any{
 			"order": b.name, "target": b.target, "complete": b.next == state.BehindRank,
@@ -53,10 +58,10 @@ func (v *view) addProgress(answer map[string]any) {
 		if !ok || !slices.Contains(names, name) {
 			continue
 		}
-		if c, ok := script.New().ConversionIn(v.v, at); ok {
+		if c, ok := script.New().ConversionIn(v, at); ok {
 			about := map[string]any{}
-			if isStopped(v.v, slices.Index(names, name), c) {
-				about["key"], about["failure"] = script.ShownKey(c.Next), c.Failure
+			if isStopped(v, slices.Index(names, name), c) {
+				about["key"], about["failure"] = script.ShownKey(c.Next), failure(c)
 			}
 			add("conversions", name, c.Next, about)
 		}

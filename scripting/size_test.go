@@ -135,6 +135,9 @@ func TestConversionStopsAtTheLimitUntilThatIsSet(t *testing.T) {
 		t.Fatalf("got %d converted rows, size %d of %d, stopped %v", n, size, limit,
 			l.StoppedConversions())
 	}
+	if maps, _ := l.WaitingConversions(); maps != nil {
+		t.Errorf("got %v that wait for memory, want none", maps)
+	}
 	l.wantAnswer(`"c":2500}`, "get", 2500)
 	l.restart()
 	l.limitTo(1 << 20)

@@ -56,6 +56,11 @@ func (m *Machine) NextTimer() (ms int64, ok bool) {
 	if m.working.Load() {
 		return 0, true
 	}
+	return m.NextDue()
+}
+
+// NextDue is NextTimer without the rows to free, to sort or to convert.
+func (m *Machine) NextDue() (ms int64, ok bool) {
 	next := min(m.effects.NextTimer(), m.sweeper.expiry.Load(), m.outside.deadline.Load())
 	return next, next != effects.Never
 }
@@ -94,9 +99,8 @@ func (m *Machine) notify() {
 		m.timers.findStall(m.time.Load())
 	}
 	m.outside.publishOutbox()
-	converts := m.builder.watchConversions()
-	frees := m.sweeper.isPaced() && m.IsFreeing()
-	if is := converts || m.builder.isBuilding() || frees; is != m.working.Load() {
+	hasOtherWork := m.builder.isBuilding() || m.sweeper.isPaced() && m.IsFreeing()
+	if is := m.builder.watchConversions(hasOtherWork) || hasOtherWork; is != m.working.Load() {
 		m.working.Store(is)
 	}
 	next, _ := m.NextTimer()

@@ -171,6 +171,7 @@ type Replica struct {
 	LongCommands       []core.LongCommand   `json:"long_commands,omitempty"`
 	Services           []core.ServiceStatus `json:"services,omitempty"`
 	StoppedConversions []string             `json:"stopped_conversions,omitempty"`
+	WaitingConversions []string             `json:"waiting_conversions,omitempty"`
 	Backup             *core.BackupStatus   `json:"backup,omitempty"`
 
 	Crashing []core.CrashingFunction `json:"crashing,omitempty"`

@@ -19,6 +19,7 @@ type Proposal struct {
 	Level core.FeatureLevel // of the newest membership in the log, which precedes the request
 	Kind  core.RequestKind
 	Data  []byte
+	Term  core.Term // of the leader
 
 	// Standing is the newest Verdict.Standing whose entry this leader has appended in its current
 	// term, or nil. The entry of the request is committed only if that one is.
@@ -60,8 +61,8 @@ func (g *group) verdictOn(kind core.RequestKind, data []byte) Verdict {
 	if g.config.Judge == nil {
 		return VerdictOf(g.refusal(kind, data))
 	}
-	p := Proposal{Group: g.id, Level: g.level(), Kind: kind, Data: data}
-	if g.standing.term == g.raft.Term() {
+	p := Proposal{Group: g.id, Level: g.level(), Kind: kind, Data: data, Term: g.raft.Term()}
+	if g.standing.term == p.Term {
 		p.Standing = g.standing.value
 	}
 	return g.config.Judge(p)

@@ -148,6 +148,12 @@ func (p *parts) replicasConfig() replicas.Config {
 		Charge: func(g core.GroupID, user string, steps int64, commandBytes int) {
 			p.guard.Charge(g, user, steps, commandBytes) // which needs the replicas
 		},
+		HasRoomToResume: func(g core.GroupID, bytes int64) bool {
+			return p.keeper.HasRoomToResume(g, bytes) // which needs the replicas
+		},
+		HasDiskToConvert: func(g core.GroupID, bytes int64) bool {
+			return p.keeper.HasDiskToConvert(g, bytes)
+		},
 		AskReport: func(ctx context.Context, to core.NodeID, data []byte) ([]byte, error) {
 			return p.machines.AskReport(ctx, to, data) // which needs the replicas
 		},

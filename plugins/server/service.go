@@ -146,7 +146,13 @@ func (p *parts) judge(q engine.Proposal) engine.Verdict {
 		return engine.VerdictOf(f)
 	}
 	entry := entryKindOf(q.Kind)
-	q.Kind, q.Data = p.guard.Unstamped(q.Kind, q.Data)
+	kind, data := p.guard.Unstamped(q.Kind, q.Data)
+	if kind == 0 {
+		if f := r.AdmitSizeLimit(&q, state.Policy); f != nil {
+			return engine.VerdictOf(f)
+		}
+	}
+	q.Kind, q.Data = kind, data
 	if f := r.Admit(q.Level, q.Kind, q.Data); f != nil {
 		return engine.VerdictOf(f)
 	}

@@ -64,6 +64,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Host, str
 	defer p.watchAll()()
 	stopDigests := saveDigests(p.digests, p.end)
 	defer p.replicas.WatchCommands()()
+	defer p.replicas.ResumeConversions()()
 	defer p.replicas.LogOutputs()()
 	defer p.watchCertificates()()
 	logRunning(c, service, api)

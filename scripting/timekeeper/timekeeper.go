@@ -8,7 +8,8 @@
 // timer that stays due; the pause after each command leaves time for the commands of clients.
 //
 // The leader's Keeper also proposes the seeds of a script that uses state.random, and resumes the
-// timers and answers that wait for room.
+// timers and answers that wait for room. It asks for no step of a conversion for which the disks
+// have no room.
 package timekeeper
 
 import (
@@ -68,6 +69,7 @@ type Keeper struct {
 	replies chan core.Reply // capacity 1; at most one command is outstanding
 	seeder  seeder
 	resumer resumer
+	pacer   pacer
 
 	start sync.Once
 	stop  chan struct{} // closed by Close
@@ -120,9 +122,11 @@ func (k *Keeper) run(s core.Service, c Clock) {
 		settable.OnSet(k.wake)
 	}
 	timer, seedTimer, resumeTimer := time.NewTimer(0), time.NewTimer(0), time.NewTimer(0)
+	paceTimer := time.NewTimer(0)
 	defer timer.Stop()
 	defer seedTimer.Stop()
 	defer resumeTimer.Stop()
+	defer paceTimer.Stop()
 	var asked int64         // when the timer is due for which a command is outstanding
 	var waiting bool        // for a reply
 	var notBefore time.Time // no command is submitted earlier
@@ -135,6 +139,7 @@ func (k *Keeper) run(s core.Service, c Clock) {
 		case <-timer.C:
 		case <-seedTimer.C:
 		case <-resumeTimer.C:
+		case <-paceTimer.C:
 		case <-k.resumer.replied:
 			k.resumer.ended()
 		case r := <-k.seeder.replies:
@@ -150,7 +155,8 @@ func (k *Keeper) run(s core.Service, c Clock) {
 		}
 		k.seeder.step(s, seedTimer)
 		k.resumer.step(s, resumeTimer)
-		ms, ok := k.machine.NextTimer()
+		k.pacer.step(paceTimer)
+		ms, ok := k.nextTimer()
 		switch wait := max(log.until(ms), time.Until(notBefore)); {
 		case waiting || !ok:
 			timer.Stop()
@@ -168,7 +174,7 @@ func (k *Keeper) run(s core.Service, c Clock) {
 
 // pause returns the pause after a reply.
 func (k *Keeper) pause(r core.Reply, asked int64) time.Duration {
-	ms, ok := k.machine.NextTimer()
+	ms, ok := k.nextTimer()
 	switch {
 	case errors.Is(r.Err, core.ErrNotLeader):
 		return follow

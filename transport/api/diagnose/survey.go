@@ -194,7 +194,8 @@ func (v *View) nodeOf(id core.NodeID, r *directory.Replica) Node {
 	}
 	s := &core.NodeStatus{
 		Node: id, Time: v.now(), Groups: []core.GroupStatus{g}, LongCommands: r.LongCommands,
-		Services: r.Services, StoppedConversions: r.StoppedConversions, Backup: r.Backup,
+		WaitingConversions: r.WaitingConversions,
+		Services:           r.Services, StoppedConversions: r.StoppedConversions, Backup: r.Backup,
 		Crashing: r.Crashing, Timers: r.Timers, ScriptWebhooks: r.ScriptWebhooks, HasRoutes: r.HasRoutes,
 		TimeZones: r.TimeZones, HasPublicCommands: r.HasPublicCommands,
 	}

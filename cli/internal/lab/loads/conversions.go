@@ -62,7 +62,8 @@ func conversions() []whole.Part {
 }
 
 // grow lets the rows take half of the memory, which fits but is more than the share of one machine
-// in one round, or all of it. The conversion meets a fault, and ends once there is room.
+// in one round, or all of it. The conversion meets a fault, and ends by itself
+// once there is room.
 func (l *conversionLoad) grow(w *whole.World) bool {
 	bytes := whole.Pick[int64](w, conversionMemory/2, conversionMemory)
 	w.Expect("memory_low", "no_memory", "conversion_stopped", "script_mismatch")
@@ -84,7 +85,6 @@ func (l *conversionLoad) grow(w *whole.World) bool {
 		"after a conversion that needs %d bytes of %d, cluster why says %s", bytes, conversionMemory, why)
 
 	limitMemory(w, plentyOfMemory)
-	w.Must("machine set", l.machine.Name, "--max-size", l.machine.MaxSize)
 	l.awaitSize(w, func(size int64) bool { return size >= bytes })
 	l.push(w, 0)
 	l.awaitSize(w, func(size int64) bool { return size < bytes/paddedRows+paddedRows*100 })

@@ -68,6 +68,7 @@ func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Rep
 	s.config.AddSpace(&status.Groups[0])
 	return directory.Replica{
 		GroupStatus: status.Groups[0], LongCommands: status.LongCommands, Services: status.Services,
+		WaitingConversions: status.WaitingConversions,
 		StoppedConversions: status.StoppedConversions, Backup: s.config.BackupStatus(r.id),
 		Replaced: s.replaced.damage(r.id), Crashing: status.Crashing, LastTerm: s.lastTerm(&g),
 		Timers: status.Timers, ScriptWebhooks: status.ScriptWebhooks, HasRoutes: status.HasRoutes,

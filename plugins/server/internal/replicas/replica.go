@@ -31,6 +31,7 @@ type Replica struct {
 	script      Script
 	description descriptions
 	lostKeys    lostKeys
+	resumption  resumption
 	long        longCommands
 	output      scriptOutput
 	keeper      *timekeeper.Keeper  // nil: the machine has no timers
@@ -124,6 +125,7 @@ func (r *Replica) AddStatus(s *core.NodeStatus) {
 	s.LongCommands, s.LostKeys = r.long.status(time.Now()), r.lostKeys.status(r.made)
 	if m, ok := r.made.(*scripting.Machine); ok {
 		s.StoppedConversions, s.Crashing = m.StoppedConversions(), r.crashing(s.Groups)
+		s.WaitingConversions = r.waitingConversions(m)
 		s.Timers, s.ScriptWebhooks, s.HasRoutes = m.TimerStatus(), m.Webhooks(), m.HasRoutes()
 		s.TimeZones, s.HasPublicCommands = m.TimeZones(), m.HasPublicCommands()
 	}

@@ -51,6 +51,9 @@ type Config struct {
 	Status func(*Replica) core.NodeStatus
 	// AddSpace adds what is known of the disks to the status of a replica.
 	AddSpace func(*core.GroupStatus)
+	// HasRoomToResume reports whether a conversion that has stopped for lack of memory may add so
+	// many bytes, and HasDiskToConvert whether the disks allow that to one that runs.
+	HasRoomToResume, HasDiskToConvert func(g core.GroupID, bytes int64) bool
 	// BackupStatus describes the scheduled backups of a group, or returns nil.
 	BackupStatus func(core.GroupID) *core.BackupStatus
 	// CheckFiles starts a check of the node's files; see requests.Logs.CheckFiles. It may be nil.

@@ -74,6 +74,7 @@ func (s *Set) MakeMachine(g core.GroupID) (m core.StateMachine, err error) {
 	d.machine, d.named, d.script = c.Describer, c.Stringer, r.script
 	if timed := c.Timers; timed != nil {
 		r.keeper = timekeeper.New(g, timed)
+		r.keeper.PaceBy(func(bytes int64) bool { return s.config.HasDiskToConvert(g, bytes) })
 	}
 	if lua, ok := m.(*scripting.Machine); ok {
 		if s.config.AllowSameVersion {

@@ -82,6 +82,7 @@ func (v *view) Status() core.NodeStatus {
 	}
 	s.Groups, s.History = []core.GroupStatus{g}, new(v.history)
 	s.Script, s.LongCommands, s.LostKeys = of.Script, of.LongCommands, of.LostKeys
+	s.WaitingConversions = of.WaitingConversions
 	s.Services, s.StoppedConversions, s.Backup = of.Services, of.StoppedConversions, of.Backup
 	s.Crashing, s.Timers, s.ScriptWebhooks = of.Crashing, of.Timers, of.ScriptWebhooks
 	s.HasRoutes, s.HasPublicCommands, s.TimeZones = of.HasRoutes, of.HasPublicCommands, of.TimeZones
