@@ -61,6 +61,8 @@ type Need struct {
 	IsUnplaced bool `json:"unplaced,omitempty"`
 	// IsRebuilt says that the replica replaces one that was lost, or is wanted; see room.go.
 	IsRebuilt bool `json:"-"`
+
+	isNew bool // the machine is being created
 }
 
 // missing returns a library of a machine that a node is not known to have, if there is one.

@@ -32,6 +32,7 @@ func NewOrFewer(
 			n.Down, mayGrow = true, mayGrow || n.replicas < directory.MaxNodeReplicas
 		}
 	}
+	need.isNew = !need.IsRebuilt
 	on, leader, err := l.fill(new(directory.Group), nil, replicas-1, need)
 	if err != nil || !mayGrow || l.best(l.among(on), nil, need) != nil {
 		return New(d, f, replicas, need)

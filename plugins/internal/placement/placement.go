@@ -186,6 +186,7 @@ func New(
 	}
 	l := newLayout(d, f)
 	l.expect(d.Plan)
+	need.isNew = !need.IsRebuilt
 	return l.fill(new(directory.Group), nil, replicas, need)
 }
 

@@ -26,7 +26,8 @@ import (
 //   - for a replica that IsRebuilt, because a lost replica is worse than refused growth;
 //   - for a replica that is negligible.
 //
-// An empty replica fits everywhere.
+// An empty replica fits everywhere, except that a new machine does not fit a node above Peak: each
+// takes memory for its script, so that enough of them would end the node.
 
 const (
 	// negligibleShare: replicas that together take at most this fraction of the memory of a node, or
@@ -122,7 +123,13 @@ func (n *node) checkRoom(need Need) error {
 func (n *node) fits(need Need) bool { return n.hasMemory(need) && n.hasSpace(need) }
 
 func (n *node) hasMemory(need Need) bool {
-	return n.MemoryLimit == 0 || need.Memory == 0 || need.Memory <= n.spareMemory(need)
+	if n.MemoryLimit == 0 {
+		return true
+	}
+	if need.Memory == 0 {
+		return !need.isNew || n.MemoryUsed <= capacity.Peak.Of(n.MemoryLimit)
+	}
+	return need.Memory <= n.spareMemory(need)
 }
 
 func (n *node) hasSpace(need Need) bool {
@@ -259,7 +266,8 @@ func (l *layout) expect(plan []directory.Move) {
 func explain(nodes []*node, need Need) string {
 	var needs, lacking, reasons []string
 	if slices.ContainsFunc(nodes, func(n *node) bool { return !n.hasMemory(need) }) {
-		needs, lacking = append(needs, inUnits(need.Memory)+" of memory"), append(lacking, "memory")
+		memory := inUnits(cmp.Or(need.Memory, replicaCost))
+		needs, lacking = append(needs, memory+" of memory"), append(lacking, "memory")
 	}
 	if slices.ContainsFunc(nodes, func(n *node) bool { return !n.hasSpace(need) }) {
 		needs, lacking = append(needs, inUnits(need.Bytes)+" of disk"), append(lacking, "disk space")

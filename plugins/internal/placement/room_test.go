@@ -80,6 +80,19 @@ func TestReplicaLeavesOtherMachinesTheMemoryToGrow(t *testing.T) {
 	}
 }
 
+func TestEmptyMachinesDoNotTakeANodeBeyondItsLimit(t *testing.T) {
+	d, o := hosting(1, []core.NodeID{1}), holding(0)
+	o.MemoryUsed = capacity.Peak.Of(limit)
+	if _, _, err := New(d, offering(o), 1, Need{}); err != nil {
+		t.Errorf("on a full node: %v", err)
+	}
+	o.MemoryUsed++
+	const want = "needs 1.0 MiB of memory, but node 1 uses 864.0 MiB of its 960.0 MiB"
+	if _, _, err := New(d, offering(o), 1, Need{}); !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+}
+
 func TestRefusalHasTheFigures(t *testing.T) {
 	d, o := hosting(1, []core.NodeID{1}), holding(0, 320)
 	o.RoomBytes, o.GrowthBytes = 500*mib, 300*mib
