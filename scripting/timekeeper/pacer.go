@@ -59,7 +59,8 @@ func (p *pacer) step(timer *time.Timer) {
 		p.lackedAt = time.Now()
 	}
 	isHeld := growth > 0 && time.Since(p.lackedAt) < lastingRoom
-	if p.isHeld.Store(isHeld); isHeld {
+	p.isHeld.Store(isHeld)
+	if isHeld {
 		timer.Reset(pacePeriod)
 	}
 }

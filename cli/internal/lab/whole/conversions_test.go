@@ -199,6 +199,27 @@ func TestConversionThatHasFailedIsNotRepeated(t *testing.T) {
 	})
 }
 
+// TestIndexThatDoesNotFitIsDiscarded: a build that waited would keep the nodes too full for writes.
+func TestIndexThatDoesNotFitIsDiscarded(t *testing.T) {
+	const indexed = `local rows = state.map("rows", { %s })
+		return { name = "indexed", version = %d, commands = {
+		  fill = function(n) for i = 1, n do rows:set(i, { a = string.rep("x", 300) .. i }) end end } }`
+	o := Options{Nodes: 3, Script: fmt.Sprintf(indexed, "", 1)}
+	withHosting(t, o, func(t *testing.T, h hosting) {
+		p := padding{hoard{h, core.DefaultMachine}}
+		p.Pass(5 * time.Second)
+		p.Check(p.call(1, "fill", 6000))
+		p.limitMemory(paddedMemory)
+		file := filepath.Join(p.Dir, "indexed.lua")
+		p.Check(os.WriteFile(file, fmt.Appendf(nil, indexed, `indexes = { a = { "a" } }`, 2), 0o600))
+		operator(h).says("1", "script push "+file, "the build was cancelled")
+		p.Pass(5 * time.Second)
+		p.Check(p.call(1, "fill", 1))
+		p.limitMemory(1 << 30)
+		operator(h).says("1", "script push "+file, "OK version=2")
+	})
+}
+
 // outgrowDisks begins a conversion whose rows do not fit the disks, and checks that it waits.
 func (p padding) outgrowDisks() {
 	p.t.Helper()
