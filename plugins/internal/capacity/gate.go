@@ -161,7 +161,9 @@ func (g *gate) decide(r *ownRoom, round int) (fetch core.Index) {
 		return 0
 	}
 	g.fetchAt = round + restRounds(o.size)
-	if newestWillDo := fitsPast && r.disk.stores(o.snapshot) && o.snapshot <= 2*o.size; newestWillDo {
+	// A new snapshot needs a commit, and that may need a replica which is not excluded.
+	waitsForSmaller := o.isExcluded && o.snapshot > 2*o.size
+	if newestWillDo := fitsPast && r.disk.stores(o.snapshot) && !waitsForSmaller; newestWillDo {
 		return max(reached+1, g.from, 2) - 1
 	}
 	return o.applied

@@ -83,6 +83,7 @@ func TestSeedsOfKnownCauses(t *testing.T) {
 		{100774, atOnce}, // a former leader kept the snapshot that it was sending
 		{201123, atOnce}, // a leader kept an old snapshot for a stalled follower, which declined it
 		{200214, atOnce}, // deletions waited for a snapshot that had failed
+		{5100780, tight}, // a replica waited for a new snapshot, whose commit needed that replica
 		{8810303, tight}, // the fullest of equal disks stalls, as it may
 		{201432, usual},  // a follower applied all that it had stored, and exceeded its memory
 		{6000016, usual}, // a leader counted on a follower whose disk had no room for its snapshot
