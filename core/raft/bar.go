@@ -21,6 +21,7 @@ func (r *Raft) TakeBack(i core.Index) {
 	r.Applied(i)
 	r.applying = i
 	r.unapplied.clear()
+	r.trim()
 }
 
 // stepDown makes this replica a follower. A leader first asks the most up-to-date voter to take

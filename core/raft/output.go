@@ -252,9 +252,12 @@ func (r *Raft) Applied(i core.Index) {
 }
 
 // trim removes entries from memory that are unlikely to be needed. Entries that are yet to be
-// applied are kept up to a limit: a machine may be slow or halted, and they can be read from the
-// disk.
+// applied are kept up to a limit, unless the machine is halted. They can be read from the disk.
 func (r *Raft) trim() {
+	if r.halted {
+		r.log.evict(0, r.log.durable)
+		return
+	}
 	r.log.evict(r.limits.CacheBytes, min(r.log.durable, r.applied))
 	r.log.evict(r.limits.CacheBytes+r.limits.ApplyBytes, r.log.durable)
 }
