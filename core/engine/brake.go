@@ -1,11 +1,9 @@
 package engine
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/raft"
 )
 
 // A replica whose node has no memory for the next command is braked: it stores entries, votes and
@@ -13,7 +11,7 @@ import (
 //
 // Its log may be the only one with which a leader can be elected. So it campaigns while it knows no
 // leader, and as the leader hands over to a voter as soon as that has its log. If no other voter
-// may lead, it applies the entries after all, because deletions need a leader that applies them.
+// gets there, it applies the entries after all, because deletions need a leader that applies them.
 
 // brakePatience is how long a group waits for another leader before a braked replica applies its
 // entries, in multiples of raft.Config.ElectionTicks.
@@ -23,7 +21,8 @@ const brakePatience = 2
 type brake struct {
 	isOn     bool
 	ledTerm  core.Term  // the last in which this replica has led, and so admitted the commands
-	waited   int        // ticks for which the group has depended on this replica
+	waited   int        // ticks in which no other replica has come closer to leading
+	copied   core.Index // the sum of the last entries that the possible successors have
 	exemptTo core.Index // the entries up to here do not wait for memory
 }
 
@@ -44,8 +43,8 @@ func (g *group) mayWait(entries []core.Entry) bool {
 // two Steps, with the newest Applied of the machine, which the next Step must report too.
 //
 // rest is all work of the group that was handed out after a.Index, up to the next Work.Restore. The
-// engine keeps its queries, and leaves its calls to the caller. The replica is braked unless a
-// Work.Restore follows.
+// engine keeps its queries and its calls, and the replica is braked. If a Work.Restore follows, the
+// engine keeps only the queries.
 func (e *Engine) Brake(a Applied, rest []Work) {
 	g := e.byID[a.Group]
 	g.parkQueries(a.Index, rest)
@@ -59,12 +58,13 @@ func (e *Engine) Brake(a Applied, rest []Work) {
 		g.sinceEntries = max(g.sinceEntries-len(rest[i].Entries), 0)
 		g.sinceBytes -= sizeOf(rest[i].Entries)
 	}
+	g.takeCallsBack(rest)
 	g.audit.tail.forgetAfter(a.Index)
 	g.audit.requested, g.replay.noted = min(g.audit.requested, a.Index), min(g.replay.noted, a.Index)
 	g.lastHandedOut = a.Index
-	g.raft.TakeBack(a.Index)
 	g.brake.isOn, g.brake.waited = true, 0
 	g.bar()
+	g.raft.TakeBack(a.Index)
 }
 
 // Resume lets a braked replica apply entries from the next Step on. It is called between two Steps.
@@ -96,6 +96,19 @@ func (g *group) parkQueries(applied core.Index, rest []Work) {
 			}
 			g.ready = append(g.ready, r)
 		}
+	}
+}
+
+// takeCallsBack puts the calls of the work before those that wait already.
+func (g *group) takeCallsBack(rest []Work) {
+	later := g.calls.Len()
+	for i := range rest {
+		for _, c := range rest[i].Calls {
+			g.calls.Push(c)
+		}
+	}
+	for range later {
+		g.calls.Push(g.calls.Pop())
 	}
 }
 
@@ -134,6 +147,21 @@ func (g *group) updateBrake() {
 	}
 }
 
+// handOver asks another voter to lead, and waits longer while one catches up.
+func (g *group) handOver() {
+	_ = g.raft.Transfer(0) // it is repeated with each tick
+	var copied core.Index
+	for _, p := range g.raft.Status().Peers {
+		if p.ID != g.node && p.Member.Role&core.Voter != 0 && !p.Barred {
+			copied += p.Match
+		}
+	}
+	if copied > g.brake.copied {
+		g.brake.waited = 0
+	}
+	g.brake.copied = copied
+}
+
 // tickBrake makes a braked leader hand over, and releases the brake if the group has no other way
 // to a leader that applies entries. A replica that is held cannot lead before its replay has ended.
 func (g *group) tickBrake(out *Effects) {
@@ -147,8 +175,9 @@ func (g *group) tickBrake(out *Effects) {
 		if g.raft.Leader() == 0 && g.replay.isPending() {
 			needed = g.replay.expected.At.Index
 		}
-	case errors.Is(g.raft.Transfer(0), raft.ErrTransfer): // no other voter may lead
+	default:
 		needed = g.raft.LastIndex()
+		g.handOver()
 	}
 	if needed == 0 {
 		b.waited = 0

@@ -229,6 +229,7 @@ func (e *Engine) message(m *core.Message, wall int64, out *Effects) {
 		g.resync.asked = 0 // a snapshot is being transferred
 		if m.Kind == core.MsgSnapshotAck {
 			g.raft.SnapshotProgress(m.From)
+			g.brake.waited = 0
 		}
 		if m.Term >= g.raft.Term() || m.Kind == core.MsgSnapshotAck {
 			out.Transfers = append(out.Transfers, *m)

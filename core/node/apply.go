@@ -34,7 +34,7 @@ func (m *machine) apply(t *engine.Work) error {
 		if n == 0 {
 			rest := *t
 			rest.Entries, rest.Calls, m.unapplied = entries, calls, &rest
-			*t = engine.Work{Group: t.Group, Entries: t.Entries[:len(t.Entries)-len(entries)]}
+			t.Entries, t.Note, t.Save = t.Entries[:len(t.Entries)-len(entries)], false, false
 			return nil
 		}
 		m.at, m.time = entries[n-1].Position, entries[n-1].Time

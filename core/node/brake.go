@@ -42,7 +42,9 @@ func (m *machine) brake() {
 	} else {
 		for i := range rest {
 			m.countQueries(-int64(len(rest[i].Queries)), -dataBytes(rest[i].Queries))
-			failCalls(rest[i].Calls)
+			if n < len(m.gathering) { // the snapshot replaces their results
+				failCalls(rest[i].Calls)
+			}
 		}
 		h.engine.Brake(engine.Applied{Group: m.group, Restores: m.restores, Index: m.at.Index}, rest)
 		m.isBraked = true

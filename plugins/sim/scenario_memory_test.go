@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -96,6 +97,27 @@ func TestBrakedLeaderAppliesIfNoOtherCanLead(t *testing.T) {
 		if status := follower.Status(); status.AppliedIndex+20 > status.LastIndex {
 			s.Fatalf("node %d has applied %d of %d", follower.ID, status.AppliedIndex, status.LastIndex)
 		}
+	})
+}
+
+func TestBrakedLeaderDoesNotWaitForAVoterThatGetsNoEntries(t *testing.T) {
+	staged(t, Options{Nodes: 5, Votes: VotesOfDisks}, 2, func(s *stage) {
+		s.put("before", "old")
+		s.run(Second)
+		leader := s.leader().ID
+		stuck := s.other(leader).ID
+		s.takeMemory(0, slices.DeleteFunc(ids(1, 5), func(id core.NodeID) bool {
+			return id == leader || id == stuck
+		})...)
+		s.w.Net.Hold = func(m *core.Message) bool {
+			return m.To == stuck && (len(m.Entries) > 0 || m.Kind == core.MsgSnapshotChunk)
+		}
+		s.fill("k", 20)
+		s.kill(leader)
+		s.run(5 * Second)
+		s.put("after", "new")
+		s.w.Net.held, s.w.Net.Hold = nil, nil
+		s.w.EndFaults()
 	})
 }
 

@@ -10,8 +10,8 @@ var scenarios = []Mutant{
 		Test: "TestAmbiguousUnderSnapshot",
 	}, {
 		Name: "a braked leader keeps the lead", File: "core/engine/brake.go",
-		Old:  "case errors.Is(g.raft.Transfer(0), raft.ErrTransfer):",
-		New:  "case errors.Is(raft.ErrTransfer, raft.ErrTransfer):",
+		Old:  "_ = g.raft.Transfer(0)",
+		New:  "_ = g.raft",
 		Test: "TestBrakedNodeThatIsElectedHandsOver",
 	}, {
 		Name: "a follower does not learn the address of a leader that its log does not name",
