@@ -33,7 +33,8 @@ type Guard struct {
 	replicas      []*replica
 	byGroup       map[core.GroupID]*replica
 	sum           totals
-	neededReliefs bool // in the last round
+	neededReliefs bool  // in the last round
+	defaultHeld   int64 // by the default machine in the last round below Peak
 
 	// Admission.
 	logged, stored meter // what all admitted commands add to the logs, and to the memory
@@ -133,9 +134,10 @@ func (g *Guard) updateReplicas(measured []Replica) {
 		if r == nil {
 			r = newReplica(m, g.round)
 		}
-		r.update(m, g.id, g.round)
-		g.replicas[i], byGroup[m.Group], followers[m.Group] = r, r, g.followerOf(m.Group)
-		if f := followers[m.Group]; m.IsBraked && g.lackOf(f) != core.StalledDisk {
+		f := g.followerOf(m.Group)
+		r.update(m, g.id, f.behindTo, g.round)
+		g.replicas[i], byGroup[m.Group], followers[m.Group] = r, r, f
+		if m.IsBraked && g.lackOf(f) != core.StalledDisk {
 			g.decline(f, m.Group, core.StalledMemory)
 		}
 	}

@@ -16,6 +16,7 @@ type follower struct {
 	contact    contact
 	lack       string // what the last message without room has lacked; see core.GroupStatus.Stalled
 	declinedAt int
+	behindTo   core.Index // the newest entry that was committed well before it got here
 }
 
 func (g *Guard) followerOf(id core.GroupID) *follower {
@@ -124,7 +125,7 @@ func (g *Guard) TakeChunk(m *core.Message, now core.Instant) bool {
 }
 
 // noteContact closes the gate of a replica if the node lacks plenty of room, and an append or a
-// chunk has commands that were admitted without regard to that.
+// chunk has commands that were admitted without regard to that. It also sets follower.behindTo.
 func (g *Guard) noteContact(f *follower, m *core.Message, now core.Instant) {
 	r, last := g.byGroup[m.Group], core.Index(0)
 	if r != nil {
@@ -134,8 +135,14 @@ func (g *Guard) noteContact(f *follower, m *core.Message, now core.Instant) {
 		r = g.byGroup[core.DefaultGroup]
 	}
 	hasPlenty := g.self.disk == nil && g.self.memory == nil
-	if r != nil && r.byMajority && f.contact.isUnbounded(m, last, now) && !hasPlenty {
+	wasAway := r != nil && r.byMajority && f.contact.isUnbounded(m, last, now)
+	if wasAway && !hasPlenty {
 		f.shut().reset()
+	}
+	if m.Kind == core.MsgSnapshotChunk {
+		f.behindTo = m.Snapshot.Index
+	} else if n := len(m.Entries); wasAway || n > 0 && m.Entries[n-1].Index < m.Commit {
+		f.behindTo = m.Commit
 	}
 }
 

@@ -62,8 +62,7 @@ func conversions() []whole.Part {
 }
 
 // grow lets the rows take half of the memory, which fits but is more than the share of one machine
-// in one round, or all of it. The conversion meets a fault, and ends by itself
-// once there is room.
+// in one round, or all of it. The conversion meets a fault, and ends by itself once there is room.
 func (l *conversionLoad) grow(w *whole.World) bool {
 	bytes := whole.Pick[int64](w, conversionMemory/2, conversionMemory)
 	w.Expect("memory_low", "no_memory", "conversion_stopped", "script_mismatch")

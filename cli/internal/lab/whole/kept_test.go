@@ -21,6 +21,7 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 			"small-disks,access,learner,tally,cuts,full-disks,data-losses,mistakes,advice"},
 		{"a drop is advised that waits for a node behind a cut", 1040045,
 			"tally,cuts,data-losses,advice"},
+		{"a new leader trusts reports that lack its growth as a follower", 7015, "conversions,hangs"},
 		{"a copy resumes its calls beside its original", 1, "named:native,machine-restores"},
 		{"a disk is lost beside a stalled replica", 913, "small-disks,access,writes:native,fill:timer," +
 			"greedy-user:timer,cuts,delays,lost-disks,older-copies,machines,scripts"},
