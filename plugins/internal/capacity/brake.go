@@ -11,7 +11,10 @@ import (
 type Brake struct {
 	limit int64 // of the memory; zero: unknown
 	rest  int64 // the bytes in use beside the machines that know their memory
-	inGo  int64 // the part of rest that the default machine is taken to hold, if that is in Go
+
+	// defaultUpTo is the memory up to which the default machine goes on above Peak, because it has
+	// the users, and the drops and moves of the other machines.
+	defaultUpTo int64
 
 	// isBounded has the groups whose next commands have a bound for this node. nil: all.
 	isBounded map[core.GroupID]bool
@@ -25,11 +28,10 @@ func FirstBrake(limit int64) Brake {
 // Allowance implements node.Config.Allowance. Commands are applied singly where several could use
 // up the memory: if no bound protects the node from them, or it has no room for growth.
 func (b *Brake) Allowance(g core.GroupID, own, all int64) int {
-	isSmallDefault := g == core.DefaultGroup && own+b.inGo <= SmallDefault.Of(b.limit)
 	switch used := all + b.rest; {
 	case b.limit == 0:
 		return math.MaxInt
-	case used > Peak.Of(b.limit) && !isSmallDefault:
+	case used > Peak.Of(b.limit) && (g != core.DefaultGroup || own >= b.defaultUpTo):
 		return 0
 	case used > Steady.Of(b.limit), b.isBounded != nil && !b.isBounded[g]:
 		return 1
@@ -44,8 +46,8 @@ func (g *Guard) brake(in Reading) Brake {
 		b.isBounded = make(map[core.GroupID]bool, len(g.replicas))
 	}
 	for _, r := range g.replicas {
-		if r.Group == core.DefaultGroup && r.IsInGo {
-			b.inGo = r.memory / (1 + goCopies)
+		if r.Group == core.DefaultGroup {
+			b.defaultUpTo = g.defaultUpTo(r, &b)
 		}
 		if g.followers[r.Group].gate != nil {
 			r.gatedAt = g.round
@@ -60,4 +62,24 @@ func (g *Guard) brake(in Reading) Brake {
 		}
 	}
 	return b
+}
+
+// defaultUpTo returns Brake.defaultUpTo. The default machine may stay small. Beside other machines
+// it may also grow a little beyond what it held before the node went above Peak.
+func (g *Guard) defaultUpTo(r *replica, b *Brake) int64 {
+	held, all := r.Held, b.rest
+	if r.IsInGo { // its memory is a part of rest
+		held = r.memory / (1 + goCopies)
+	}
+	for _, other := range g.replicas {
+		all += other.Held
+	}
+	if b.limit == 0 || all <= Peak.Of(b.limit) || r.openedAt == g.round {
+		g.defaultHeld = held
+	}
+	upTo := SmallDefault.Of(b.limit)
+	if len(g.replicas) > 1 {
+		upTo = max(upTo, g.defaultHeld+trial.Of(b.limit))
+	}
+	return upTo - (held - r.Held)
 }

@@ -146,7 +146,8 @@ func (g *gate) decide(r *ownRoom, round int) (fetch core.Index) {
 	// A snapshot replaces the files of the replica. It is of no use if the replica would stall again.
 	snapshotHelps := fitsNow && r.hasDisk(o, o.size, r.fileBytes()-o.size)
 	g.isStalled, g.takesSnapshot = g.isClosed(), snapshotHelps && fitsPast
-	if g.neededFor++; !g.isStalled || o.isExcluded {
+	g.neededFor++
+	if !g.isStalled || o.isExcluded {
 		g.neededFor = 0
 	}
 	g.takesAll = hasDisk && (g.neededFor > answerRounds || r.IsBraked && !o.isExcluded)

@@ -97,6 +97,10 @@ func TestDropFreesTheMemoryOfABrakedReplica(t *testing.T) {
 		if h.name == core.DefaultMachine {
 			return
 		}
+		for i := range crampedRows / 6 { // too much for a small default machine
+			h.Check(hoard{h.hosting, core.DefaultMachine}.call(1, "make", i, hoardBytes))
+		}
+		h.Pass(3 * time.Second)
 		cramp(3)
 		h.Host(2).Stop()
 		h.Pass(5 * time.Second)
