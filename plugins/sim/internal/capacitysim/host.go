@@ -34,15 +34,13 @@ type host struct {
 }
 
 // addHost adds a host that is down and has an empty disk.
-func (w *world) addHost(memory, diskBytes int64, freesAtOnce bool) {
+func (w *world) addHost(memory, diskBytes int64) {
 	h := &host{w: w, id: core.NodeID(len(w.hosts) + 1), memory: memory, limit: memory}
 	h.roomSince = map[*machine]core.Instant{}
 	seed := w.Rand.Uint64()
 	h.disk = disk{files: vfs.NewMemory(seed), size: diskBytes}
 	h.disk.removed = removed{clock: w, open: map[string]*openFile{}}
-	if !freesAtOnce {
-		h.disk.removed.delay = core.Instant(seed % uint64(maxFreeDelay))
-	}
+	h.disk.removed.delay = core.Instant(seed % uint64(maxFreeDelay))
 	w.hosts = append(w.hosts, h)
 	w.Logf("node %d has %d KiB of memory and %d KiB of disk", h.id, memory/kib, diskBytes/kib)
 }

@@ -24,19 +24,15 @@ const (
 	patience = 6 * second
 )
 
-// scale describes the hosts that a seed may draw.
-type scale struct {
-	// least has the least memory and disk of a host in three kinds of worlds: the memory runs out
-	// first, or the disk, or either may.
-	least       [3][2]int64
-	freesAtOnce bool // no disk has a delay; see maxFreeDelay
-}
+// scale has the least memory and disk of a host in three kinds of worlds: the memory runs out
+// first, or the disk, or either may.
+type scale [3][2]int64
 
 // The clients are equally fast at both scales. In a tight world they fill a disk within 3 s, and a
 // segment of the log is as long as the guard's last margin, so the guard does not always keep up.
 var (
-	usual = scale{least: [3][2]int64{{2 * mib, 12 * mib}, {12 * mib, 6 * mib}, {4 * mib, 6 * mib}}}
-	tight = scale{least: [3][2]int64{{2 * mib, 12 * mib}, {8 * mib, 3 * mib}, {2 * mib, 3 * mib}}}
+	usual = scale{{2 * mib, 12 * mib}, {12 * mib, 6 * mib}, {4 * mib, 6 * mib}}
+	tight = scale{{2 * mib, 12 * mib}, {8 * mib, 3 * mib}, {2 * mib, 3 * mib}}
 )
 
 // world is a simulated cluster with its environment.
@@ -58,7 +54,10 @@ type world struct {
 
 // run runs the world of a seed up to its end, or to a violation.
 func run(seed uint64, sizes scale, log io.Writer) *world {
-	w := newWorld(seed, sizes, log)
+	return newWorld(seed, sizes, log).run()
+}
+
+func (w *world) run() *world {
 	if !w.Until(10*second, w.isReady) {
 		w.Fail(virtual.RuleRuns, "the machines do not reach the newest feature level")
 		return w
@@ -90,13 +89,13 @@ func newWorld(seed uint64, sizes scale, log io.Writer) *world {
 	for i := range draw(w, 1, 2, 2, 3, 6) {
 		w.machines = append(w.machines, &machine{w: w, group: core.DefaultGroup + core.GroupID(i)})
 	}
-	least := draw(w, sizes.least[:]...)
+	least := draw(w, sizes[:]...)
 	if w.isAimed = seed%10 == 9; w.isAimed {
-		least, w.isEqual, w.hasFaults = sizes.least[0], false, true
+		least, w.isEqual, w.hasFaults = sizes[0], false, true
 	}
 	least[0] += int64(len(w.machines)) * 128 * kib // for the blocks that are partly used
 	w.longestRow = draw(w, 6*kib, 14*kib, 40*kib)
-	if least[1] < sizes.least[0][1] {
+	if least[1] < sizes[0][1] {
 		w.longestRow = min(w.longestRow, 20*kib)
 	}
 	var memory, disk int64
@@ -108,7 +107,7 @@ func newWorld(seed uint64, sizes scale, log io.Writer) *world {
 			memory, disk = least[0], least[1]
 			least = [2]int64{memory * 3 / 2, disk * 3 / 2}
 		}
-		w.addHost(memory, disk, sizes.freesAtOnce)
+		w.addHost(memory, disk)
 	}
 	w.Logf("%d machines, rows of up to %d KiB, faults: %t", len(w.machines), w.longestRow/kib,
 		w.hasFaults)

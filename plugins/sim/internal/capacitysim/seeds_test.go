@@ -75,22 +75,35 @@ func TestSeedsThatFailedOnce(t *testing.T) {
 }
 
 func TestSeedsOfKnownCauses(t *testing.T) {
-	atOnce := scale{least: usual.least, freesAtOnce: true}
 	for _, c := range []struct {
 		seed  uint64
 		sizes scale
 	}{
-		{100774, atOnce}, // a former leader kept the snapshot that it was sending
-		{201123, atOnce}, // a leader kept an old snapshot for a stalled follower, which declined it
-		{200214, atOnce}, // deletions waited for a snapshot that had failed
+		{201432, usual},  // a follower applied all that it had stored, and exceeded its memory
+		{5100532, usual}, // a leader counted on a follower whose disk had no room for its snapshot
+		{6000016, usual}, // the same beside a braked follower
 		{5100780, tight}, // a replica waited for a new snapshot, whose commit needed that replica
 		{8810303, tight}, // the fullest of equal disks stalls, as it may
-		{201432, usual},  // a follower applied all that it had stored, and exceeded its memory
-		{6000016, usual}, // a leader counted on a follower whose disk had no room for its snapshot
 		{5100299, tight}, // a replica that has stalled for its disk then waits for memory, as it may
 	} {
 		if v := run(c.seed, c.sizes, nil).Violation; v != nil {
 			t.Errorf("seed %d: %v", c.seed, v)
+		}
+	}
+}
+
+func TestSeedsOfKnownCausesOnDisksThatFreeAtOnce(t *testing.T) {
+	for _, seed := range []uint64{
+		100774, // a former leader kept the snapshot that it was sending
+		201123, // a leader kept an old snapshot for a stalled follower, which declined it
+		200214, // deletions waited for a snapshot that had failed
+	} {
+		w := newWorld(seed, usual, nil)
+		for _, h := range w.hosts {
+			h.disk.removed.delay = 0
+		}
+		if v := w.run().Violation; v != nil {
+			t.Errorf("seed %d: %v", seed, v)
 		}
 	}
 }
