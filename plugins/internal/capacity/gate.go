@@ -87,8 +87,10 @@ func (g *Guard) stepGates(reliefs []engine.Relief) (claims []claim) {
 			}
 		}
 		reliefs[i].Bar = reliefs[i].Bar || isExcluded && r.Leader != 0
-		// An open gate is of no use to the majority while the disk has no room for what passes it.
-		claims = append(claims, claim{r.Group, f.gate.isStalled || g.lackOf(f) == core.StalledDisk})
+		// An open gate is of no use to the majority while there is no room for what passes it. A braked
+		// replica needs only the disk.
+		declines := room.wasDeclined && (!r.IsBraked || f.lack == core.StalledDisk)
+		claims = append(claims, claim{r.Group, f.gate.isStalled || declines})
 	}
 	return claims
 }

@@ -46,7 +46,7 @@ func (t *trend) grownTo(n int64) int64 {
 // claim is what a replica with a gate tells the other members in each round.
 type claim struct {
 	group     core.GroupID
-	isStalled bool // it has no room for the leader's state; otherwise it is catching up
+	isStalled bool // it has no room for the leader's state or messages; else it is catching up
 }
 
 // order is what a leader tells a member in each round, while the member is excluded or has a gate.
