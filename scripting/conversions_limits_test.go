@@ -52,3 +52,16 @@ func TestConversionsOfOneCallHaveALimit(t *testing.T) {
 		t.Errorf("a row that exceeds the limit: got %s", got)
 	}
 }
+
+// The steps of a build convert rows first, so they must wait for disk space too.
+func TestBuildDoesNotHideTheGrowthOfAConversion(t *testing.T) {
+	const pad = `convert = { rows = function(row) row.pad = string.rep("x", 500) return row end }`
+	l := withBounds(t, ledger(1, "", ""), NewestLanguage)
+	l.call("fill", 1, 9000)
+	l.do(pushOver(t, l.Machine, ledger(2, "", pad)))
+	l.prepare(ledger(3, `order = "b"`, pad))
+	l.do(Fire())
+	if _, growth := l.GrowingConversion(); growth <= 0 {
+		t.Errorf("got a growth of %d, want that of the last step", growth)
+	}
+}

@@ -42,7 +42,7 @@ type conversionNeeds struct {
 	least   int64    // the smallest growth that one of waiting needs; at least 1
 
 	next   string // the map that the next step converts; empty: none
-	growth int64  // by its last step; zero if Fire has other work too
+	growth int64  // by its last step; zero if Fire also frees rows
 }
 
 // note records the growth for a map.
@@ -74,7 +74,7 @@ func (m *Machine) WaitingConversions() (maps []string, least int64) {
 }
 
 // GrowingConversion returns the map that Fire converts next, and the bytes that its last step has
-// added. These are zero if Fire also has rows to free or to sort. It may be called from any
+// added. These are zero if Fire also has rows to free. It may be called from any
 // goroutine.
 func (m *Machine) GrowingConversion() (name string, growth int64) {
 	n := m.builder.conversionRoom.needs()
@@ -82,7 +82,8 @@ func (m *Machine) GrowingConversion() (name string, growth int64) {
 }
 
 // watchConversions publishes the state of the conversions, and reports whether one continues.
-func (b *builder) watchConversions(hasOtherWork bool) (goOn bool) {
+// frees says that Fire also has rows to free, which must not wait.
+func (b *builder) watchConversions(frees bool) (goOn bool) {
 	var n conversionNeeds
 	for c, now := range b.conversions {
 		name, growth := b.writer.Collections[c.Of].Name, max(b.conversionRoom.growth[c.Of], 0)
@@ -100,7 +101,7 @@ func (b *builder) watchConversions(hasOtherWork bool) (goOn bool) {
 			}
 		}
 	}
-	if hasOtherWork {
+	if frees {
 		n.growth = 0
 	}
 	if published := &b.conversionRoom.published; n.stopped != nil || n.next != "" {

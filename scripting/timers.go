@@ -99,8 +99,9 @@ func (m *Machine) notify() {
 		m.timers.findStall(m.time.Load())
 	}
 	m.outside.publishOutbox()
-	hasOtherWork := m.builder.isBuilding() || m.sweeper.isPaced() && m.IsFreeing()
-	if is := m.builder.watchConversions(hasOtherWork) || hasOtherWork; is != m.working.Load() {
+	frees := m.sweeper.isPaced() && m.IsFreeing()
+	converts := m.builder.watchConversions(frees)
+	if is := converts || m.builder.isBuilding() || frees; is != m.working.Load() {
 		m.working.Store(is)
 	}
 	next, _ := m.NextTimer()
