@@ -12,15 +12,15 @@ func LacksOne(g *directory.Group) bool {
 	return g.Wanted == len(g.Replicas)+1 && !g.WantedLater
 }
 
-// NewOrFewer is New, but leaves out one replica if only a node that is down or has not answered
-// could take it. The majority of 2n replicas is that of 2n+1, so each write is on as many nodes as
-// with all replicas. That does not hold with two replicas fewer.
+// NewOrFewer is New, but leaves out one replica if only a node that is down, has not answered
+// or is nearly out of memory could take it. The majority of 2n replicas is that of 2n+1, so each
+// write is on as many nodes as with all replicas. That does not hold with two replicas fewer.
 func NewOrFewer(
 	d *directory.Directory, f Facts, replicas int, need Need,
 ) ([]core.NodeID, core.NodeID, error) {
 	isAbsent := func(n directory.Node) bool {
-		_, hasAnswered := f.Offers[n.ID]
-		return !n.Draining && (n.Down || !hasAnswered)
+		o, hasAnswered := f.Offers[n.ID]
+		return !n.Draining && (n.Down || !hasAnswered || o.isNearlyOutOfMemory())
 	}
 	if replicas < 3 || checkReplicas(replicas) != nil || !slices.ContainsFunc(d.Nodes, isAbsent) {
 		return New(d, f, replicas, need)

@@ -127,9 +127,13 @@ func (n *node) hasMemory(need Need) bool {
 		return true
 	}
 	if need.Memory == 0 {
-		return !need.isNew || n.MemoryUsed <= capacity.Peak.Of(n.MemoryLimit)
+		return !need.isNew || !n.isNearlyOutOfMemory()
 	}
 	return need.Memory <= n.spareMemory(need)
+}
+
+func (o Offer) isNearlyOutOfMemory() bool {
+	return o.MemoryLimit > 0 && o.MemoryUsed > capacity.Peak.Of(o.MemoryLimit)
 }
 
 func (n *node) hasSpace(need Need) bool {
@@ -296,7 +300,9 @@ func (n *node) figures(need Need) string {
 		has = fmt.Sprintf("uses %s of its %s of memory", inUnits(n.MemoryUsed), inUnits(n.MemoryLimit))
 		spare, isExpecting = n.spareMemory(need), n.expected.Memory > n.MemoryLimit/negligibleShare
 		bound = ", and stalls at " + inUnits(capacity.Stall.Of(n.MemoryLimit))
-		if n.guardsMemory(need) {
+		if need.Memory == 0 {
+			bound = ", and takes no new machine above " + inUnits(capacity.Peak.Of(n.MemoryLimit))
+		} else if n.guardsMemory(need) {
 			bound = ", and its other machines stop growing at " + inUnits(n.growthCeiling())
 		}
 	}

@@ -93,6 +93,15 @@ func TestEmptyMachinesDoNotTakeANodeBeyondItsLimit(t *testing.T) {
 	}
 }
 
+func TestOneNodeWithoutMemoryDoesNotStopSignUps(t *testing.T) {
+	d, full := hosting(3, []core.NodeID{1, 2, 3}), holding(0)
+	full.MemoryUsed = capacity.Peak.Of(limit) + 1
+	on, _, err := NewOrFewer(d, offering(holding(0), holding(0), full), 3, Need{})
+	if got := fmt.Sprint(on, err); got != "[1 2] <nil>" {
+		t.Errorf("got %s, want the nodes 1 and 2", got)
+	}
+}
+
 func TestRefusalHasTheFigures(t *testing.T) {
 	d, o := hosting(1, []core.NodeID{1}), holding(0, 320)
 	o.RoomBytes, o.GrowthBytes = 500*mib, 300*mib
