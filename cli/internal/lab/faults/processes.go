@@ -40,6 +40,9 @@ func End(w *whole.World, event string, state rules.State, ids ...core.NodeID) bo
 	if len(ids) == 0 {
 		return false
 	}
+	for ; state == rules.Stopped && len(ids) > 1; ids = ids[1:] {
+		End(w, event, state, ids[0]) // which takes time, while the others still run
+	}
 	for _, id := range ids {
 		w.Node(id).State = state
 	}
