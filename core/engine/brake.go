@@ -152,7 +152,7 @@ func (g *group) handOver() {
 	_ = g.raft.Transfer(0) // it is repeated with each tick
 	var copied core.Index
 	for _, p := range g.raft.Status().Peers {
-		if p.ID != g.node && p.Member.Role&core.Voter != 0 && !p.Barred {
+		if p.ID != g.node && p.Member.Role&core.Voter != 0 && p.Counts && !p.Barred {
 			copied += p.Match
 		}
 	}

@@ -22,7 +22,9 @@ type Brake struct {
 
 // FirstBrake returns the Brake of a node with this memory limit before its first round.
 func FirstBrake(limit int64) Brake {
-	return Brake{limit: limit, isBounded: map[core.GroupID]bool{}}
+	return Brake{
+		limit: limit, defaultUpTo: SmallDefault.Of(limit), isBounded: map[core.GroupID]bool{},
+	}
 }
 
 // Allowance implements node.Config.Allowance. Commands are applied singly where several could use
