@@ -19,7 +19,9 @@ func (k *Keeper) measureDisk() capacity.Disk {
 		largest = p.LargestBytes
 	}
 	k.config.Disk.limitRetained(largest)
+	written := k.config.Snapshots.written.Load()
 	d := k.config.Disk.measure()
+	d.Written = written
 	k.log.ballast(k.config.Disk.tend(d))
 	d.Passing = k.config.Snapshots.passing()
 	d.Free += d.Passing

@@ -20,6 +20,7 @@ type Snapshots struct {
 	clock core.Clock
 
 	writing atomic.Int64 // bytes of the bodies that are neither committed nor aborted
+	written atomic.Int64 // see capacity.Disk.Written
 
 	mu     sync.Mutex
 	newest map[core.GroupID]attempt
@@ -130,6 +131,7 @@ func (w *writer) Write(p []byte) (int, error) {
 	}
 	w.written += int64(len(p))
 	w.snapshots.writing.Add(int64(len(p)))
+	w.snapshots.written.Add(int64(len(p)))
 	return w.SnapshotWriter.Write(p)
 }
 

@@ -83,6 +83,8 @@ func TestSeedsOfKnownCauses(t *testing.T) {
 		{5100532, usual}, // a leader counted on a follower whose disk had no room for its snapshot
 		{6000016, usual}, // the same beside a braked follower
 		{5100780, tight}, // a replica waited for a new snapshot, whose commit needed that replica
+		{6100285, tight}, // entries and a snapshot took the same free space
+		{6100460, tight}, // the last entries left the log no room to begin a segment
 		{8810303, tight}, // the fullest of equal disks stalls, as it may
 		{5100299, tight}, // a replica that has stalled for its disk then waits for memory, as it may
 	} {
