@@ -17,6 +17,9 @@ import (
 // ReportTime is how long a node needs to tell its peers of a write, and they to record that.
 const ReportTime = 3 * time.Second
 
+// closingTime is how long a node that ends lets the requests on one port finish.
+const closingTime = 5 * time.Second
+
 // CopiesJudge returns the judge of the rule about older copies.
 func CopiesJudge(w *whole.World) *rules.Judge {
 	return w.Judge("copies", "A node on an older copy of its directory stops, at every start, and "+
@@ -68,6 +71,10 @@ func checkRefused(w *whole.World, id core.NodeID) {
 	h.Start()
 	w.Pass(ReportTime)
 	exit := h.Reap()
+	if exit == nil {
+		w.Pass(closingTime)
+		exit = h.Reap()
+	}
 	j.Holds("exits", errors.Is(exit, core.ErrCorrupt), "node %d on an older copy: got %v", id, exit)
 	h.Kill()
 	why, _ := w.Operate(commandTime, "cluster", "why", "--data", h.Dir()) // it fails for findings
