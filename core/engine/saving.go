@@ -144,12 +144,15 @@ func (g *group) snapshotWritten(s Saved, out *Effects) {
 
 // tickSaving discards a written snapshot if no verdict arrives within three times DigestTicks. A
 // leader to which no member reports records it, because no other node could send a verdict, and the
-// log must be compacted.
+// log must be compacted. It waits only DigestTicks if a member has asked, and none may report.
 func (g *group) tickSaving(out *Effects) {
-	const patience = 3 // times DigestTicks
+	patience := 3 // times DigestTicks
 	s := &g.saving
 	if s.written == nil {
 		return
+	}
+	if s.trusted && g.areOthersUnfit() {
+		patience = 1
 	}
 	if s.age++; s.age < patience*g.config.DigestTicks {
 		return
@@ -159,6 +162,14 @@ func (g *group) tickSaving(out *Effects) {
 		s.ruling = agreed
 	}
 	g.finishSnapshot(out)
+}
+
+// areOthersUnfit reports whether each other member of a leader's group is silent or must not lead,
+// as a braked one. No digest may then come from any.
+func (g *group) areOthersUnfit() bool {
+	return !slices.ContainsFunc(g.raft.Status().Peers, func(p raft.Peer) bool {
+		return p.ID != g.node && p.Active && !p.Barred
+	})
 }
 
 // finishSnapshot records a snapshot that is written and agrees with the majority, or discards it.
