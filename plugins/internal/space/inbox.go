@@ -59,7 +59,7 @@ func (k *Keeper) takes(m *core.Message) (entries int, isWhole bool) {
 	case isChunk:
 		return 0, k.guard.TakeChunk(m, now)
 	}
-	entries = k.guard.TakeAppend(m, now, k.config.Snapshots.written.Load())
+	entries = k.guard.TakeAppend(m, now, k.config.Snapshots.left.Load())
 	return entries, entries == len(m.Entries)
 }
 

@@ -1,6 +1,8 @@
 package space
 
 import (
+	"math"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/session"
@@ -19,9 +21,8 @@ func (k *Keeper) measureDisk() capacity.Disk {
 		largest = p.LargestBytes
 	}
 	k.config.Disk.limitRetained(largest)
-	written := k.config.Snapshots.written.Load()
+	k.config.Snapshots.left.Store(math.MaxInt64)
 	d := k.config.Disk.measure()
-	d.Written = written
 	k.log.ballast(k.config.Disk.tend(d))
 	d.Passing = k.config.Snapshots.passing()
 	d.Free += d.Passing

@@ -20,7 +20,7 @@ type Snapshots struct {
 	clock core.Clock
 
 	writing atomic.Int64 // bytes of the bodies that are neither committed nor aborted
-	written atomic.Int64 // see capacity.Disk.Written
+	left    atomic.Int64 // the free bytes that a writer last expected to leave, in this round
 
 	mu     sync.Mutex
 	newest map[core.GroupID]attempt
@@ -116,6 +116,9 @@ func (w *writer) makeRoom(n int64) error {
 	if r.Size > 0 && r.Free-d.held.Load()-n < r.Unit() {
 		d.Release()
 	}
+	if r.Size > 0 {
+		w.snapshots.left.Store(r.Free - (w.allowed - w.written))
+	}
 	if n == 0 {
 		w.snapshots.note(w.group, attempt{})
 	}
@@ -131,7 +134,6 @@ func (w *writer) Write(p []byte) (int, error) {
 	}
 	w.written += int64(len(p))
 	w.snapshots.writing.Add(int64(len(p)))
-	w.snapshots.written.Add(int64(len(p)))
 	return w.SnapshotWriter.Write(p)
 }
 

@@ -32,15 +32,20 @@ type disk struct {
 // volume is a disk as one process sees it.
 type volume struct {
 	vfs.FS
-	disk *disk
+	disk     *disk
+	measured func()
 }
 
 // Space implements vfs.SpaceOf.
 func (v volume) Space(string) (free, size uint64) {
+	v.measured()
 	return uint64(v.disk.free()), uint64(v.disk.size)
 }
 
-func (d *disk) mount() vfs.FS { return volume{vfs.NewFaulty(d.files, d.operate), d} }
+// mount returns the file system. It calls measured whenever it is asked for its free space.
+func (d *disk) mount(measured func()) vfs.FS {
+	return volume{vfs.NewFaulty(d.files, d.operate), d, measured}
+}
 
 // replace sets the files that the end of a process has left.
 func (d *disk) replace(files *vfs.Memory) {

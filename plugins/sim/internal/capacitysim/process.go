@@ -34,7 +34,7 @@ type process struct {
 
 // open opens the files, and makes the keeper and the handler.
 func (p *process) open() error {
-	w, files, quiet := p.w, p.disk.mount(), slog.New(slog.DiscardHandler)
+	w, files, quiet := p.w, p.disk.mount(p.noteFreeSpace), slog.New(slog.DiscardHandler)
 	guarded := space.OpenDisk(files, dataDir, 0, quiet)
 	log, err := wal.Open(files, logDir, wal.Config{Inline: true, Salt: uint64(p.id), Logger: quiet})
 	if err != nil {
@@ -112,7 +112,6 @@ func (p *process) run() {
 }
 
 func (p *process) round() {
-	p.noteFreeSpace()
 	p.keeper.Round()
 	p.keeper.FindStalls(p)
 	p.After(core.Instant(space.Period), p.round)

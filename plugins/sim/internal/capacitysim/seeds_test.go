@@ -85,6 +85,9 @@ func TestSeedsOfKnownCauses(t *testing.T) {
 		{5100780, tight}, // a replica waited for a new snapshot, whose commit needed that replica
 		{6100285, tight}, // entries and a snapshot took the same free space
 		{6100460, tight}, // the last entries left the log no room to begin a segment
+		{6200606, tight}, // braked followers waited for a snapshot that waited for their digests
+		{6200930, tight}, // a follower declined a long entry before a deletion that needed it
+		{6201053, tight}, // a short snapshot had to leave more room than a full disk had
 		{8810303, tight}, // the fullest of equal disks stalls, as it may
 		{5100299, tight}, // a replica that has stalled for its disk then waits for memory, as it may
 	} {
