@@ -133,15 +133,28 @@ func (g *group) releaseBrake() {
 	g.bar()
 }
 
+// follows reports whether another replica is known to lead.
+func (g *group) follows() bool { return g.raft.Leader() != 0 && !g.leads() }
+
 // brakeBars reports whether the replica must not lead because it is braked.
-func (g *group) brakeBars() bool { return g.brake.isOn && g.raft.Leader() != 0 && !g.leads() }
+func (g *group) brakeBars() bool { return g.brake.isOn && g.follows() }
+
+// replayBars reports whether the replica must not lead because its replay is not compared yet. One
+// that is braked serves nothing, so it may be elected to hand over if it may also vote.
+func (g *group) replayBars() bool {
+	mayHandOver := g.brake.isOn && g.replay.isPending() && g.replay.hasHeard
+	return g.replay.isHeld && !mayHandOver
+}
 
 // updateBrake is called when the role or the leader has changed.
 func (g *group) updateBrake() {
 	if g.leads() {
 		g.brake.ledTerm = g.raft.Term()
 	}
-	g.brake.waited, g.brake.exemptTo = 0, 0
+	if g.follows() {
+		g.brake.exemptTo = 0
+	}
+	g.brake.waited = 0
 	if g.brake.isOn {
 		g.bar()
 	}
@@ -163,25 +176,27 @@ func (g *group) handOver() {
 }
 
 // tickBrake makes a braked leader hand over, and releases the brake if the group has no other way
-// to a leader that applies entries. A replica that is held cannot lead before its replay has ended.
+// to a leader that applies entries.
 func (g *group) tickBrake(out *Effects) {
 	b := &g.brake
-	var needed core.Index
-	switch {
-	case !b.isOn:
+	if !b.isOn {
 		return
-	case !g.leads():
-		g.failCalls(out) // other replicas may still apply them
-		if g.raft.Leader() == 0 && g.replay.isPending() {
-			needed = g.replay.expected.At.Index
-		}
-	default:
-		needed = g.raft.LastIndex()
-		g.handOver()
 	}
-	if needed == 0 {
+	needed := g.raft.LastIndex()
+	if g.replay.isPending() { // it cannot serve before that has ended
+		needed = g.replay.expected.At.Index
+	}
+	if g.leads() {
+		g.handOver()
+	} else {
+		g.failCalls(out) // other replicas may still apply them
+	}
+	if !g.leads() && (g.follows() || !g.replayBars()) {
 		b.waited = 0
-	} else if b.waited++; b.waited >= brakePatience*g.config.Raft.ElectionTicks {
+		return
+	}
+	b.waited++
+	if b.waited >= brakePatience*g.config.Raft.ElectionTicks {
 		b.exemptTo = needed
 		g.releaseBrake()
 	}

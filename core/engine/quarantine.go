@@ -32,7 +32,7 @@ func (g *group) halted() bool { return g.quarantine != nil && !g.quarantine.Rest
 // compared yet, or it lacks room; and whether it must not apply entries, because its state has
 // diverged or it is braked.
 func (g *group) bar() {
-	isHeld := g.replay.isHeld || g.awaitsPeers
+	isHeld := g.replayBars() || g.awaitsPeers
 	lacksRoom := g.sick || g.relief.isBarred || g.brakeBars()
 	g.raft.Bar(g.quarantine != nil || isHeld || lacksRoom, g.halted() || g.brake.isOn)
 }

@@ -110,3 +110,25 @@ func TestDropFreesTheMemoryOfABrakedReplica(t *testing.T) {
 		h.wantWithinMemory(50)
 	})
 }
+
+// Node 3 has the longest log, and would need twice its memory to end the replay of its start.
+func TestNodeThatIsBrakedInItsReplayHandsOverWithoutEndingIt(t *testing.T) {
+	withCramped(t, func(t *testing.T, h hoard, _ func(...core.NodeID)) {
+		small := h.Host(3)
+		small.Stop()
+		small.MemoryLimit.Store(crampedRows * hoardBytes / 2)
+		small.Start()
+		h.Pass(5 * time.Second)
+		h.Host(2).Stop()
+		h.Pass(5 * time.Second)
+		h.toss(1, 0, 2)
+		h.Host(1).Kill()
+		h.Host(2).Start()
+		h.Pass(10 * time.Second)
+		h.toss(2, 2, 3)
+		if has, err := h.QueryOn(2, h.name, "has", 1); err != nil || has != false {
+			t.Errorf("got %v, %v, want the deletion that only node 3 had", has, err)
+		}
+		h.wantWithinMemory(100)
+	})
+}
