@@ -56,6 +56,6 @@ func (c *yieldingChecker) Sent(h *Host, m *core.Message) {
 		c.s.w.Fail("slow leader", "host %d wants to lead again %.1f s after its disk became slow",
 			h.ID, seconds(since))
 	}
-	y.yields = yields
+	y.yields, h.yields = yields, yields
 	c.hosts[h.ID] = y
 }

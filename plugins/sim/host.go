@@ -34,6 +34,7 @@ type Host struct {
 	inspecting       bool              // a checker reads the disk; faults do not apply
 	incarnation      uint32
 	events           engine.Events
+	yields           bool // its last reply to a leader said that it has handed over for a slow disk
 	done             []func()
 	woken            bool
 	paused           core.Instant // end of the pause of the process

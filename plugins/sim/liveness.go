@@ -192,7 +192,7 @@ func (w *World) becomeReady(hosts []*Host) error {
 // staysStable checks that leader and term do not change without faults.
 func (w *World) staysStable(hosts []*Host) error {
 	leader := w.commonLeader(hosts)
-	term := leader.Status().Term
+	term, didYield := leader.Status().Term, leader.yields
 	if err := w.Run(quiet); err != nil {
 		return err
 	}
@@ -200,6 +200,11 @@ func (w *World) staysStable(hosts []*Host) error {
 	var id core.NodeID
 	if now != nil {
 		id = now.ID
+	}
+	// The manual: a leader "hands over by itself if most commits of 10 s wait 100 ms for its disk".
+	// That period may have begun before the faults ended.
+	if now != nil && now != leader && !didYield && leader.yields {
+		return w.staysStable(hosts)
 	}
 	if now != leader || now.Status().Term != term {
 		w.Fail("calm", "host %d led in term %d; after %.0f s without a fault host %d leads: %+v",

@@ -56,6 +56,7 @@ var kept = []struct {
 	{41000612, "a checker compared a follower with a leader that had applied less"},
 	{43003986, "the simulator counted on a disk whose vote had gone to the one that had replaced it"},
 	{43010523, "the simulator demoted a voter beside such a disk"},
+	{7300241, "a checker allowed no hand-over for a disk that had been slow until the faults ended"},
 	{1223, "not recorded"}, {1000096, "not recorded"}, {1000430, "not recorded"},
 	{1000456, "not recorded"},
 }
