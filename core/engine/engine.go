@@ -233,6 +233,7 @@ func (e *Engine) message(m *core.Message, wall int64, out *Effects) {
 		}
 		if m.Term >= g.raft.Term() || m.Kind == core.MsgSnapshotAck {
 			out.Transfers = append(out.Transfers, *m)
+			g.yieldSpace(m, out)
 		}
 	case core.MsgPreVote:
 		g.recordAddr(m)

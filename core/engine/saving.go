@@ -164,6 +164,17 @@ func (g *group) tickSaving(out *Effects) {
 	g.finishSnapshot(out)
 }
 
+// yieldSpace discards a snapshot that waits for its verdict, if m is a chunk of a newer one. The
+// disk may have room for only one of them.
+func (g *group) yieldSpace(m *core.Message, out *Effects) {
+	s := &g.saving
+	isNewer := m.Kind == core.MsgSnapshotChunk && m.Snapshot != nil && m.Snapshot.Index > s.at
+	if isNewer && s.written != nil && s.ruling == 0 {
+		s.ruling = undecided
+		g.finishSnapshot(out)
+	}
+}
+
 // areOthersUnfit reports whether each other member of a leader's group is silent or must not lead,
 // as a braked one. No digest may then come from any.
 func (g *group) areOthersUnfit() bool {
