@@ -30,6 +30,8 @@ func (a admission) admitToMemory() (growth int64, _ *core.Failure) {
 		return 0, busy()
 	case r == nil:
 		return inMemory(int64(c.Bytes)), nil
+	case r.isExcluded && a.memory.isOverLimit(r.byBound.bytes):
+		return 0, busy() // it gives up the lead, and neither a bound nor the brake would protect it
 	}
 	least := r.leastMemory(c.Bytes)
 	growth = least
