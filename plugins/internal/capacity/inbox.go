@@ -53,16 +53,15 @@ func (f *follower) shut() *gate {
 }
 
 // TakeAppend returns how many of the first entries of an append the replica gets. The log is
-// shared, so a write that waits for space would stop all machines. left is the free space that
-// snapshots have left since the last round.
-func (g *Guard) TakeAppend(m *core.Message, now core.Instant, left int64) int {
+// shared, so a write that waits for space would stop all machines.
+func (g *Guard) TakeAppend(m *core.Message, now core.Instant) int {
 	f := g.followerOf(m.Group)
 	passing := *m
 	g.noteContact(f, m, now)
 	if f.gate != nil {
 		passing.Entries = m.Entries[:f.gate.passing(m)]
 	}
-	if !g.storesEntries(f, &passing, left) {
+	if !g.storesEntries(f, &passing) {
 		g.decline(f, m.Group, core.StalledDisk)
 		return 0
 	}
@@ -70,7 +69,7 @@ func (g *Guard) TakeAppend(m *core.Message, now core.Instant, left int64) int {
 }
 
 // storesEntries reports whether the disk has room for an append, and counts it if so.
-func (g *Guard) storesEntries(f *follower, m *core.Message, left int64) bool {
+func (g *Guard) storesEntries(f *follower, m *core.Message) bool {
 	own := g.self.disk
 	if own == nil || g.isExempt(f, m) || !slices.ContainsFunc(m.Entries, isCommand) {
 		return true
@@ -81,7 +80,7 @@ func (g *Guard) storesEntries(f *follower, m *core.Message, left int64) bool {
 	if m.Group == core.DefaultGroup { // a drop may wait behind it
 		floor = own.floor(0)
 	}
-	if min(own.Free-own.Passing, left)-g.receivedBefore-2*g.received-n < floor {
+	if own.Free-own.Passing-g.receivedBefore-2*g.received-n < floor {
 		return false
 	}
 	g.received += n

@@ -59,7 +59,8 @@ func (k *Keeper) takes(m *core.Message) (entries int, isWhole bool) {
 	case isChunk:
 		return 0, k.guard.TakeChunk(m, now)
 	}
-	entries = k.guard.TakeAppend(m, now, k.config.Snapshots.left.Load())
+	k.guard.NoteSnapshots(k.config.Snapshots.left.Load())
+	entries = k.guard.TakeAppend(m, now)
 	return entries, entries == len(m.Entries)
 }
 

@@ -175,6 +175,7 @@ func (k *Keeper) Judge(c Command, q *engine.Proposal, entry core.EntryKind) engi
 	defer k.judging.Unlock()
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	k.guard.NoteSnapshots(k.config.Snapshots.left.Load())
 	return k.guard.Judge(&c, q, entry, k.config.Clock)
 }
 

@@ -1,8 +1,6 @@
 package space
 
 import (
-	"math"
-
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/session"
@@ -21,7 +19,7 @@ func (k *Keeper) measureDisk() capacity.Disk {
 		largest = p.LargestBytes
 	}
 	k.config.Disk.limitRetained(largest)
-	k.config.Snapshots.left.Store(math.MaxInt64)
+	k.config.Snapshots.left.Store(capacity.MaxDiskBytes)
 	d := k.config.Disk.measure()
 	k.log.ballast(k.config.Disk.tend(d))
 	d.Passing = k.config.Snapshots.passing()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/internal/capacity"
 )
 
 // settleTime is how long a committed snapshot is expected to replace an older one and a log.
@@ -36,7 +37,9 @@ type attempt struct {
 
 // Guard returns snapshots that are on this disk as Snapshots.
 func (d *Disk) Guard(s core.Snapshots, clock core.Clock) *Snapshots {
-	return &Snapshots{Snapshots: s, disk: d, clock: clock, newest: map[core.GroupID]attempt{}}
+	guarded := &Snapshots{Snapshots: s, disk: d, clock: clock, newest: map[core.GroupID]attempt{}}
+	guarded.left.Store(capacity.MaxDiskBytes)
+	return guarded
 }
 
 // Create implements core.Snapshots.
