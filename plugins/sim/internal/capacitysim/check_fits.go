@@ -42,6 +42,7 @@ func (h *host) tolerateReplay() {
 // checkMemory is called after each step of a node.
 func (h *host) checkMemory() {
 	t, used := &h.tolerance, h.used()
+	h.hasPassedPeak = h.hasPassedPeak || used > h.limit*9/10
 	if h.w.Now() < t.until {
 		t.marks = t.marks[:0]
 		for _, u := range h.process.DiskUses() {

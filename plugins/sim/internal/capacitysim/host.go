@@ -31,6 +31,7 @@ type host struct {
 	target    *target                   // nil: the state does not fit
 
 	hasLackedDisk bool // see ruleEqual
+	hasPassedPeak bool // likewise
 }
 
 // addHost adds a host that is down and has an empty disk.

@@ -82,6 +82,9 @@ func TestSeedsOfKnownCauses(t *testing.T) {
 		{201432, usual},  // a follower applied all that it had stored, and exceeded its memory
 		{5100532, usual}, // a leader counted on a follower whose disk had no room for its snapshot
 		{6000016, usual}, // the same beside a braked follower
+		{7410968, usual}, // a snapshot without a verdict took the room of the leader's
+		{7411549, usual}, // a leader that had excluded itself admitted commands without a bound
+		{7400292, tight}, // a leader admitted entries into the space that its snapshot was taking
 		{5100780, tight}, // a replica waited for a new snapshot, whose commit needed that replica
 		{6100285, tight}, // entries and a snapshot took the same free space
 		{6100460, tight}, // the last entries left the log no room to begin a segment
