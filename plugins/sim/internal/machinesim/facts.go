@@ -72,7 +72,14 @@ func (w *world) checkBalanced(d *directory.Directory, moves []directory.Move) {
 			g.Holders = g.Replicas
 		}
 	}
-	if again := placement.Rebalance(&after, w.facts(&after)); len(again) > 0 {
+	again := placement.Rebalance(&after, w.facts(&after))
+	// The manual: "A rebalance leaves nodes alone that differ by less than 1/16". Nodes that were left
+	// alone may differ by just that much.
+	movesReplica := func(m directory.Move) bool { return m.To != 0 }
+	if !slices.ContainsFunc(moves, movesReplica) && slices.ContainsFunc(again, movesReplica) {
+		return
+	}
+	if len(again) > 0 {
 		w.Fail(ruleBalanced, "after the moves %v of %s, a rebalance has the moves %v", moves,
 			directory.Encode(d), again)
 	}
