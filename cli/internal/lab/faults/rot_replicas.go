@@ -159,10 +159,15 @@ func (r *rot) hasMajority(g *directory.Group, without ...core.NodeID) bool {
 }
 
 // checkOthers has each machine but the damaged one commit an entry, if most of its nodes run.
+// The manual counts a stall as a failure: "the machine tolerates one failure fewer".
 func (r *rot) checkOthers(d *directory.Directory, damaged *directory.Group) {
 	all := &directory.Group{Name: core.DefaultMachine, Replicas: r.IDs()}
 	for _, g := range append([]*directory.Group{all}, d.Groups...) {
-		if g == damaged || !r.hasMajority(g) {
+		stalled := slices.DeleteFunc(slices.Clone(g.Replicas), func(id core.NodeID) bool {
+			own, _ := r.Replica(id, g.Name)
+			return own.Stalled == ""
+		})
+		if g == damaged || !r.hasMajority(g, stalled...) {
 			continue
 		}
 		for end := time.Now().Add(whole.Patience); ; r.Pass(time.Second / 4) {

@@ -96,11 +96,12 @@ func (w *World) mayStall(id core.NodeID, machine string, own core.GroupStatus) b
 // one failure fewer".
 func (w *World) enlargeNeededDisks() (found bool) {
 	for _, machine := range slices.Sorted(maps.Keys(w.Look().Machines)) {
-		leader := w.LeaderOf(machine)
-		if leader == 0 {
-			continue
+		var g core.GroupStatus // of the leader, or else of any replica
+		for _, id := range w.IDs() {
+			if own, _ := w.Replica(id, machine); g.Members == nil || own.Role == "leader" {
+				g = own
+			}
 		}
-		g, _ := w.Replica(leader, machine)
 		var stalled []core.NodeID
 		voters, working := 0, 0
 		for _, m := range g.Members {
@@ -113,7 +114,7 @@ func (w *World) enlargeNeededDisks() (found bool) {
 			}
 			if own, _ := w.Replica(m.ID, machine); w.mayStall(m.ID, machine, own) {
 				stalled = append(stalled, m.ID)
-			} else {
+			} else if own.Members != nil { // or its replica is damaged, and closed
 				working++
 			}
 		}
