@@ -69,7 +69,7 @@ type Keeper struct {
 	replies chan core.Reply // capacity 1; at most one command is outstanding
 	seeder  seeder
 	resumer resumer
-	pacer   pacer
+	pacer   *pacer // a pointer keeps Keeper comparable
 
 	start sync.Once
 	stop  chan struct{} // closed by Close
@@ -80,7 +80,7 @@ type Keeper struct {
 // New returns a Keeper of a machine that has not been used yet. It does nothing before Start.
 func New(group core.GroupID, m Machine) *Keeper {
 	k := &Keeper{
-		group: group, machine: m,
+		group: group, machine: m, pacer: new(pacer),
 		changed: make(chan struct{}, 1), replies: make(chan core.Reply, 1),
 		stop: make(chan struct{}), ended: make(chan struct{}),
 	}
