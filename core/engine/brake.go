@@ -99,7 +99,7 @@ func (g *group) parkQueries(applied core.Index, rest []Work) {
 	}
 }
 
-// takeCallsBack puts the calls of the work before those that wait already.
+// takeCallsBack puts the calls of the work at the front of g.calls.
 func (g *group) takeCallsBack(rest []Work) {
 	later := g.calls.Len()
 	for i := range rest {
@@ -191,7 +191,8 @@ func (g *group) tickBrake(out *Effects) {
 	} else {
 		g.failCalls(out) // other replicas may still apply them
 	}
-	if !g.leads() && (g.follows() || !g.replayBars()) {
+	cannotBeElected := !g.follows() && g.replayBars()
+	if !g.leads() && !cannotBeElected {
 		b.waited = 0
 		return
 	}

@@ -30,10 +30,11 @@ func FirstBrake(limit int64) Brake {
 // Allowance implements node.Config.Allowance. Commands are applied singly where several could use
 // up the memory: if no bound protects the node from them, or it has no room for growth.
 func (b *Brake) Allowance(g core.GroupID, own, all int64) int {
+	isExempt := g == core.DefaultGroup && own < b.defaultUpTo
 	switch used := all + b.rest; {
 	case b.limit == 0:
 		return math.MaxInt
-	case used > Peak.Of(b.limit) && (g != core.DefaultGroup || own >= b.defaultUpTo):
+	case used > Peak.Of(b.limit) && !isExempt:
 		return 0
 	case used > Steady.Of(b.limit), b.isBounded != nil && !b.isBounded[g]:
 		return 1

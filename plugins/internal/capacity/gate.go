@@ -89,7 +89,8 @@ func (g *Guard) stepGates(reliefs []engine.Relief) (claims []claim) {
 		reliefs[i].Bar = reliefs[i].Bar || isExcluded && r.Leader != 0
 		// An open gate is of no use to the majority while there is no room for what passes it. A braked
 		// replica needs only the disk.
-		declines := room.wasDeclined && (!r.IsBraked || f.lack == core.StalledDisk)
+		isOnlyBraked := r.IsBraked && f.lack != core.StalledDisk
+		declines := room.wasDeclined && !isOnlyBraked
 		claims = append(claims, claim{r.Group, f.gate.isStalled || declines})
 	}
 	return claims
@@ -152,7 +153,8 @@ func (g *gate) decide(r *ownRoom, round int) (fetch core.Index) {
 	if !g.isStalled || o.isExcluded {
 		g.neededFor = 0
 	}
-	g.takesAll = hasDisk && (g.neededFor > answerRounds || r.IsBraked && !o.isExcluded)
+	isNeeded, onlyStores := g.neededFor > answerRounds, r.IsBraked && !o.isExcluded
+	g.takesAll = hasDisk && (isNeeded || onlyStores)
 
 	snapshotFreesHalf := 2*o.size <= max(o.snapshot, r.fileBytes())
 	reached, isStuck := r.Last, g.isClosed() || r.Last < g.from || r.wasDeclined && snapshotFreesHalf

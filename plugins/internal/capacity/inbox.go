@@ -139,9 +139,10 @@ func (g *Guard) noteContact(f *follower, m *core.Message, now core.Instant) {
 	if wasAway && !hasPlenty {
 		f.shut().reset()
 	}
+	endsBeforeCommit := len(m.Entries) > 0 && m.Entries[len(m.Entries)-1].Index < m.Commit
 	if m.Kind == core.MsgSnapshotChunk {
 		f.behindTo = m.Snapshot.Index
-	} else if n := len(m.Entries); wasAway || n > 0 && m.Entries[n-1].Index < m.Commit {
+	} else if wasAway || endsBeforeCommit {
 		f.behindTo = m.Commit
 	}
 }
