@@ -7,7 +7,8 @@ const capacitysim = "plugins/sim/internal/capacitysim"
 var fullNodes = []Mutant{
 	{
 		Name: "capacity: a stalled replica takes a state that does not fit",
-		File: capacityPath + "gate.go", Package: capacitysim, Violates: "fits",
+		// The brake would still keep a simulated node within its memory.
+		File: capacityPath + "gate.go", Package: "plugins/internal/capacity", Test: "TestTranscripts",
 		Old: "case r.memory.limit == 0 ||", New: "case r.memory.limit >= 0 ||",
 	}, {
 		Name: "capacity: a follower applies all that it has stored",
