@@ -261,16 +261,18 @@ func (k *Keeper) Sweep(d *directory.Directory) error {
 	return errs
 }
 
-// discard forgets the state of a group, and removes it unless the group has begun.
+// discard forgets the state of a group, and removes it unless the group has begun. A group with a
+// damaged log has begun.
 func (k *Keeper) discard(g core.GroupID) error {
 	k.mu.Lock()
 	delete(k.seeds, g)
 	k.mu.Unlock()
-	_, err := k.config.Store.State(g)
-	if errors.Is(err, core.ErrNoGroup) {
-		err = k.config.Snapshots.Retain(g)
-	}
-	if err != nil {
+	switch _, err := k.config.Store.State(g); {
+	case errors.Is(err, core.ErrNoGroup):
+		if err := k.config.Snapshots.Retain(g); err != nil {
+			return err
+		}
+	case err != nil && !errors.Is(err, core.ErrCorrupt):
 		return err
 	}
 	return os.RemoveAll(k.markOf(g))

@@ -65,6 +65,27 @@ func TestUploadsHaveLimitsAndExpire(t *testing.T) {
 	})
 }
 
+// damagedStore has a damaged log for every group.
+type damagedStore struct{ core.Store }
+
+func (damagedStore) State(core.GroupID) (core.State, error) { return core.State{}, core.ErrCorrupt }
+
+// TestDamagedLogOfARestoredMachineStopsNoStart has no Snapshots, so it panics if Open removes one.
+func TestDamagedLogOfARestoredMachineStopsNoStart(t *testing.T) {
+	c := Config{Dir: t.TempDir(), Store: damagedStore{}}
+	if err := (&Keeper{config: c}).mark(7); err != nil {
+		t.Fatal(err)
+	}
+	k, err := Open(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer k.Close()
+	if files, err := os.ReadDir(c.Dir); len(files) > 0 || err != nil {
+		t.Errorf("got the files %v, %v, want none", files, err)
+	}
+}
+
 func TestPlanNeedsALostMajorityAndTakesTheNewestLog(t *testing.T) {
 	g := &directory.Group{ID: 7, Name: "a", Replicas: []core.NodeID{1, 2, 3, 4, 5}}
 	var members []core.MemberStatus
