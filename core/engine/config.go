@@ -41,8 +41,8 @@ type Config struct {
 	// Raft is the template for every group; the engine fills in the fields above, ID and Group. Its
 	// defaults here are 50 ticks (0.5 to 1 s) for elections, 10 (0.1 s) for heartbeats, and
 	// messages of 2 MiB. Several groups share MaxUncommittedBytes, MaxApplyBytes and 16 times
-	// CacheBytes. SlowWaitTicks, SlowPeriodTicks and YieldTicks apply only to core.DefaultGroup, and
-	// default to 0.1 s, 10 s and 10 minutes.
+	// CacheBytes. SlowWaitTicks, SlowPeriodTicks and YieldTicks apply to core.DefaultGroup and to
+	// the groups of the directory, and default to 0.1 s, 10 s and 10 minutes.
 	Raft raft.Config
 
 	// SnapshotEntries and SnapshotBytes are the applied entries, or their bytes, after which a

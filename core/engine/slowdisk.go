@@ -7,9 +7,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core/raft"
 )
 
-// A leader of core.DefaultGroup hands over if most commits of slowPeriod wait slowWait for its
-// disk, and is not preferred for yieldTime. All are in nanoseconds. The leaders of other groups are
-// placed by the directory.
+// The leader of a machine hands over if most commits of slowPeriod wait slowWait for its disk, and
+// is not preferred for yieldTime. All are in nanoseconds.
 const (
 	slowWait   core.Instant = 100e6
 	slowPeriod core.Instant = 10e9

@@ -254,6 +254,7 @@ func (r *Raft) replyToCandidate(m, reply core.Message) {
 // handleTimeoutNow starts an election immediately, at the leader's request (thesis §3.10).
 func (r *Raft) handleTimeoutNow(m core.Message) {
 	if m.From == r.leader && r.mayCampaign() {
+		r.acceptPlacement()
 		r.becomeCandidate(true)
 	}
 }

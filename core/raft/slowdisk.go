@@ -97,6 +97,15 @@ func (r *Raft) yield() {
 	r.yielding = r.config.YieldTicks
 }
 
+// acceptPlacement ends the yielding of a replica that was asked to lead a group of the directory.
+// The directory asks it if a move leaves no other voter, and a node of version 0.7 asks it whenever
+// it is the wanted leader. If the replica handed over at once, it would be asked again without end.
+func (r *Raft) acceptPlacement() {
+	if r.config.Epoch != 0 {
+		r.yielding = 0
+	}
+}
+
 // priority returns the rank of this replica as a leader; lower is preferred.
 func (r *Raft) priority() uint64 {
 	if r.yielding > 0 {

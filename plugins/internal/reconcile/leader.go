@@ -91,8 +91,8 @@ func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
 	case len(except(target, voting)) > 0: // raft promotes them once they have caught up
 	case slices.Contains(target, g.Leader) && r.prefer(t, g, s):
 	case slices.Contains(extra, r.config.Node):
-		if at := slices.IndexFunc(target, func(id core.NodeID) bool { return canLead(s, id) }); at >= 0 {
-			r.submit(t, transfer(g, target[at]), nil)
+		if to := successor(s, target); to != 0 {
+			r.submit(t, transfer(g, to), nil)
 		}
 	case len(extra) > 0:
 		// A recovery can leave an even number of replicas, which survives fewer failures than one more.
@@ -151,7 +151,8 @@ func (r *Reconciler) changeMembers(
 // fails holds up commands, so it is not repeated soon.
 func (r *Reconciler) prefer(t task, g *directory.Group, s *core.GroupStatus) bool {
 	paused := task{kind: preferring, group: g.ID}
-	if n, ok := r.directory.Node(g.Leader); !ok || n.Down || !r.isDue(paused) || !canLead(s, n.ID) {
+	n, ok := r.directory.Node(g.Leader)
+	if !ok || n.Down || !r.isDue(paused) || !canLead(s, n.ID) || yields(s, n.ID) {
 		return false
 	}
 	r.submit(t, transfer(g, g.Leader), func(reply core.Reply) {
@@ -175,6 +176,23 @@ func canLead(s *core.GroupStatus, id core.NodeID) bool {
 	m, _ := member(s, id)
 	return m.Role == "voter" && m.Alive && !m.Barred && !m.Differs && m.Place == "" && m.Match > 0 &&
 		m.Match+maxLag >= s.CommitIndex
+}
+
+// yields reports whether a member has handed over because its disk is slow.
+func yields(s *core.GroupStatus, id core.NodeID) bool {
+	m, _ := member(s, id)
+	return m.Yields
+}
+
+// successor returns the first of some members that can lead, or zero. It takes one that yields only
+// if there is no other.
+func successor(s *core.GroupStatus, ids []core.NodeID) (to core.NodeID) {
+	for _, id := range ids {
+		if canLead(s, id) && (to == 0 || yields(s, to) && !yields(s, id)) {
+			to = id
+		}
+	}
+	return to
 }
 
 func voters(s *core.GroupStatus) (ids []core.NodeID) {

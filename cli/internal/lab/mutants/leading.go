@@ -7,6 +7,14 @@ var leading = []Mutant{
 		Old: "\t\te.watchDisk(&c)\n", New: "",
 		Test: "TestSlowLeaderHandsOver",
 	}, {
+		Name: "slow leader: that of a named machine stays", File: "core/engine/replicas.go",
+		Old: "\te.watchDisk(&c)\n", New: "",
+		Test: "TestWantedLeaderOfANamedMachineWithASlowDiskHandsOver", Package: "cli/internal/lab/whole",
+	}, {
+		Name: "slow leader: the directory brings it back", File: "plugins/internal/reconcile/leader.go",
+		Old: " || yields(s, n.ID) {", New: " {",
+		Test: "TestWantedLeaderOfANamedMachineWithASlowDiskHandsOver", Package: "cli/internal/lab/whole",
+	}, {
 		Name: "slow leader: it hands over to disks that are as slow", File: "core/raft/slowdisk.go",
 		Old: " && 2*s.waiting > 3*s.replicating", New: "",
 		Test: "TestEquallySlowDisksKeepTheLeader", Package: "core/raft",

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
@@ -79,12 +80,14 @@ func TestOnLeaderRunsWhereTheLeaderIs(t *testing.T) {
 	})
 }
 
-func TestPreferredLeaderWithASlowDiskHandsOver(t *testing.T) {
-	crawl := func(c *server.Config) {
-		if c.ID == 1 {
-			c.Store = server.Plugin{Name: "crawling"}
-		}
+// crawl gives node 1 a slow disk.
+func crawl(c *server.Config) {
+	if c.ID == 1 {
+		c.Store = server.Plugin{Name: "crawling"}
 	}
+}
+
+func TestPreferredLeaderWithASlowDiskHandsOver(t *testing.T) {
 	withFleet(t, 3, crawl, func(t *testing.T, f *fleet) {
 		f.Pass(5 * time.Second)
 		if leader := f.Host(2).Group().Leader; leader != 1 {
@@ -99,6 +102,53 @@ func TestPreferredLeaderWithASlowDiskHandsOver(t *testing.T) {
 		g := f.Host(2).Group()
 		if plan := diagnose.PlanTransfer(g, 2, 0); g.Leader != 2 || plan.To != 3 {
 			t.Errorf("node %d leads, and a transfer would go to node %d; want 2 and 3", g.Leader, plan.To)
+		}
+	})
+}
+
+func TestWantedLeaderOfANamedMachineWithASlowDiskHandsOver(t *testing.T) {
+	withFleet(t, 3, crawl, func(t *testing.T, f *fleet) {
+		f.CreateMachine("shop", counter, 3)
+		shop := func(node core.NodeID) core.GroupStatus {
+			return must(f.Host(node).Node.Machine(t.Context(), "shop")).Status().Groups[0]
+		}
+		transfer := func() error {
+			_, err := must(f.Host(2).Node.Machine(t.Context(), "shop")).Do(t.Context(), core.Request{
+				Kind: core.RequestTransfer, Data: directory.Encode(core.Transfer{To: 1}),
+			})
+			return err
+		}
+		slowDown := func() {
+			for end := time.Now().Add(12 * time.Second); time.Now().Before(end); {
+				must(f.CallOn(2, "shop", "add", "k"))
+				f.Pass(100 * time.Millisecond)
+			}
+		}
+		f.Settle()
+		f.Await("node 1 leads", transfer)
+		slowDown()
+		handed := shop(2)
+		f.Pass(5 * time.Minute)
+		if g := shop(2); g.Leader < 2 || g.Term != handed.Term {
+			t.Fatalf("node %d leads in term %d, want another than node 1 in term %d", g.Leader, g.Term,
+				handed.Term)
+		}
+		if err := transfer(); !strings.Contains(fmt.Sprint(err), "its disk is slow") {
+			t.Errorf("a transfer to node 1 returns %v, want a refusal", err)
+		}
+		f.Pass(6 * time.Minute)
+		if leader := shop(2).Leader; leader != 1 {
+			t.Fatalf("node %d leads after the 10 minutes, want node 1", leader)
+		}
+
+		// A move that leaves only the slow node ends without waiting for the 10 minutes.
+		slowDown()
+		f.Check(f.Ask(2, directory.Request{
+			Verb: directory.Set, Name: "shop", Replicas: 1, Nodes: []core.NodeID{1},
+		}, new(any)))
+		f.Pass(30 * time.Second)
+		if g := shop(1); g.Leader != 1 || len(g.Members) != 1 {
+			t.Errorf("node %d leads %d members, want node 1 alone", g.Leader, len(g.Members))
 		}
 	})
 }

@@ -114,6 +114,12 @@ func (mv *mover) successor(
 			if plan.Refused != "" {
 				return 0, answer.Refusal(directory.CodeInvalid, "machine %s: %s", g.Name, plan.Refused)
 			}
+			isSlow := func(m core.MemberStatus) bool { return m.ID == plan.To && m.Yields }
+			if slices.ContainsFunc(r.Members, isSlow) {
+				return 0, answer.Refusal(directory.CodeInvalid, "machine %s: node %d has handed over "+
+					"because its disk is slow; it may lead again after 10 minutes, or after a restart",
+					g.Name, plan.To)
+			}
 			return plan.To, nil
 		}
 	}
