@@ -220,6 +220,7 @@ func unknownZone(s *script.Script, rules zoneRules) (effects.Schedule, error) {
 
 // describeZones answers the query @timezones.
 func describeZones(v *view, a *arguments) core.Result {
+	wantsUpdate := a.left > 0 && a.next(value.Bool).Bool
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}
 	}
@@ -228,7 +229,19 @@ func describeZones(v *view, a *arguments) core.Result {
 	}
 	z := zoneRulesIn(v.v)
 	answer := map[string]any{"release": z.release, "index": uint64(z.index), "zones": len(z.all())}
+	if wantsUpdate && z.index != 0 {
+		answer["update"] = string(z.update())
+	}
 	return replyWithFrozen(v.s, answer)
+}
+
+// update returns the command that gives these rules to a machine with libraries.BaseRelease.
+func (z zoneRules) update() []byte {
+	zones := map[string]string{"UTC": libraries.BaseZone("UTC")} // a command has at least one zone
+	maps.Copy(zones, z.stored)
+	command := value.AppendString(value.AppendArray(nil, 4), names.TimeZones)
+	command = value.AppendString(value.AppendString(command, z.release), libraries.PackZones(zones))
+	return value.AppendBool(command, libraries.IsOlderRelease(z.release, libraries.BaseRelease))
 }
 
 // replyWithFrozen is reply, with the release that a script has in place of the machine's, if any.

@@ -113,7 +113,8 @@ type request struct {
 }
 
 // send sends the request to one machine or, with --all, to each. It goes on after an error, and
-// returns the first.
+// returns the first. A machine that is created meanwhile may have copied the earlier rules of its
+// template, so an update lists the machines again at its end.
 func (r request) send(c *cli.Context, o connect.Options) (first error) {
 	if !c.Bool("all") {
 		return r.sendTo(c.Context, o, false)
@@ -126,8 +127,22 @@ func (r request) send(c *cli.Context, o connect.Options) (first error) {
 		return o.Report(err, 0)
 	}
 	first = r.sendTo(c.Context, o.OfCluster(), true)
+	first = cmp.Or(first, r.sendToEach(c.Context, o, names))
+	if r.kind != core.RequestCommand {
+		return first
+	}
+	later, err := namedMachines(c.Context, o)
+	if err != nil {
+		return cmp.Or(first, o.Report(err, 0))
+	}
+	later = slices.DeleteFunc(later, func(name string) bool { return slices.Contains(names, name) })
+	return cmp.Or(first, r.sendToEach(c.Context, o, later))
+}
+
+// sendToEach sends the request to named machines, and returns the first error.
+func (r request) sendToEach(ctx context.Context, o connect.Options, names []string) (first error) {
 	for _, name := range names {
-		first = cmp.Or(first, r.sendTo(c.Context, o.OfMachine(name), true))
+		first = cmp.Or(first, r.sendTo(ctx, o.OfMachine(name), true))
 	}
 	return first
 }

@@ -5,7 +5,8 @@ package reserved
 // rules have changed, and those that keep theirs because the command lacks them. It also has
 // frozen, as the query does.
 //
-// The query @timezones has no arguments. It answers {release, index, zones, frozen}: the entry that
-// brought the release, or 0; the number of zones; and the release with which the script computes
-// instead, if it does.
+// The query @timezones answers {release, index, zones, frozen}: the entry that brought the release,
+// or 0; the number of zones; and the release with which the script computes instead, if it does.
+// With the argument true, and unless index is 0, the answer also has update: the command that gives
+// these rules to a new machine. Nodes of version 0.7 refuse that argument.
 const TimeZones = "@timezones"

@@ -79,7 +79,7 @@ func (p *provisioner) admitted(handle verb) verb {
 //
 // A push to a pattern of names lists the machines again at its end. So it either finds the new
 // machine, or has changed the template before that was in the directory. For that case, provision
-// reads the template again afterwards.
+// reads the template again afterwards. The same holds for an update of all zone rules.
 func (p *provisioner) provision(ctx context.Context, a *asked) (any, error) {
 	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q", a.user, cmp.Or(a.Key, rand.Text())))
 	a.Key, a.note = hex.EncodeToString(digest[:keyBytes]), noteOfProvision(a)
@@ -102,7 +102,9 @@ func (p *provisioner) provision(ctx context.Context, a *asked) (any, error) {
 	case g.Like != a.Like:
 		err = p.templates.checkAlike(ctx, g, a.Like)
 	case isNew:
-		err = p.templates.bringUpToDate(ctx, g, installed)
+		if err = p.templates.copyZoneRules(ctx, g); err == nil { // a newer script may need a new zone
+			err = p.templates.bringUpToDate(ctx, g, installed)
+		}
 	}
 	if _, isFinal := errors.AsType[*core.Failure](err); err != nil && !isFinal && isOwn {
 		err = fmt.Errorf("%w: machine %s is being created (%v); repeat the request",

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -24,6 +25,7 @@ import (
 // templates reads the scripts and limits of machines, and copies a script to a new machine. It acts
 // as the node, so the user needs no right to read or change a script.
 type templates struct {
+	log      *slog.Logger
 	cluster  *cluster.State
 	replicas *replicas.Set
 	relay    *relay.Relay
@@ -31,7 +33,9 @@ type templates struct {
 }
 
 func newTemplates(c Config) *templates {
-	return &templates{cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay, router: c.Router}
+	return &templates{
+		log: c.Log, cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay, router: c.Router,
+	}
 }
 
 // script is the script that a machine runs.
@@ -164,6 +168,15 @@ func (ts *templates) send(ctx context.Context, r core.Request) (core.Reply, erro
 		api.Retry{NoLeader: true, Busy: true, Reserve: setReserve, Timeout: setTime})
 }
 
+// command commits a command of the node in any group.
+func (ts *templates) command(ctx context.Context, id core.GroupID, command []byte) error {
+	stamp := access.Stamp{Content: access.OfCommand, User: access.NodeUser}
+	_, err := ts.send(ctx, core.Request{
+		Group: id, Kind: core.RequestStamped, Data: append(stamp.Append(nil), command...),
+	})
+	return err
+}
+
 // scriptsOf reads the script of a machine, and then that of a template.
 func (ts *templates) scriptsOf(
 	ctx context.Context, g *directory.Group, like string,
@@ -214,10 +227,7 @@ func (ts *templates) bringUpToDate(
 	if err != nil {
 		return err
 	}
-	stamp := access.Stamp{Content: access.OfCommand, User: access.NodeUser}
-	_, err = ts.send(ctx, core.Request{
-		Group: g.ID, Kind: core.RequestStamped, Data: append(stamp.Append(nil), command...),
-	})
+	err = ts.command(ctx, g.ID, command)
 	switch f, isRefused := errors.AsType[*core.Failure](err); {
 	case !isRefused:
 		return err

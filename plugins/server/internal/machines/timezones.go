@@ -1,0 +1,80 @@
+package machines
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// copyZoneRules gives a new machine the zone rules that its template has now. A machine that has
+// received a newer release meanwhile keeps it.
+func (ts *templates) copyZoneRules(ctx context.Context, g *directory.Group) error {
+	id, err := ts.find(g.Like)
+	if hasCode(err, directory.CodeNotFound) {
+		return nil // the template was dropped
+	} else if err != nil {
+		return err
+	}
+	update, err := ts.zoneUpdateFor(ctx, g, id)
+	if err != nil {
+		return answer.Busy(fmt.Sprintf("the zone rules of machine %s cannot be read now: %v", g.Like,
+			err))
+	} else if update == "" {
+		return nil
+	}
+	err = ts.command(ctx, g.ID, []byte(update))
+	switch f, isRefused := errors.AsType[*core.Failure](err); {
+	case !isRefused:
+		return err
+	case f.Code == scripting.Version:
+		return nil
+	default:
+		return answer.Refusal(scripting.Refused, "machine %s was created, but refuses the zone rules "+
+			"of %s: %s", g.Name, g.Like, f.Message)
+	}
+}
+
+// zoneUpdateFor returns the command that gives a new machine the zone rules of its template, or ""
+// if the machine needs none. A replica of version 0.7 cannot supply the command. A sign-up must not
+// fail during an upgrade, so that is only logged.
+func (ts *templates) zoneUpdateFor(
+	ctx context.Context, g *directory.Group, template core.GroupID,
+) (string, error) {
+	rules, err := ts.zoneRulesOf(ctx, template, true)
+	if hasCode(err, scripting.BadArguments) {
+		rules, err = ts.zoneRulesOf(ctx, template)
+		if index, _ := rules["index"].(int64); index != 0 {
+			ts.log.Warn("a new machine lacks the zone rules of its template, because a node of an "+
+				"earlier version has answered; run raft-client timezones update --all",
+				"machine", g.Name, "template", g.Like, "release", rules["release"])
+		}
+	}
+	if hasCode(err, scripting.UnknownQuery) { // its version of the language has no zone rules
+		return "", nil
+	}
+	update, _ := rules["update"].(string)
+	return update, err
+}
+
+// zoneRulesOf answers the query reserved.TimeZones linearizably.
+func (ts *templates) zoneRulesOf(
+	ctx context.Context, id core.GroupID, args ...any,
+) (map[string]any, error) {
+	query, _ := scripting.EncodeCall(reserved.TimeZones, args...) // at most one boolean
+	reply, err := ts.send(ctx, core.Request{
+		Group: id, Kind: core.RequestQuery, Level: core.Linearizable, Data: query,
+	})
+	if err != nil {
+		return nil, err
+	}
+	decoded, err := value.ToAny(reply.Result.Value)
+	rules, _ := decoded.(map[string]any)
+	return rules, err
+}
