@@ -16,11 +16,14 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/transport/api/apipb"
 	"github.com/tidelock-raft/tidelock/transport/client"
+	"github.com/tidelock-raft/tidelock/transport/secure"
+	"github.com/tidelock-raft/tidelock/transport/secure/securetest"
 )
 
 func payer(version int, service string) scripting.Source {
@@ -151,5 +154,41 @@ func TestLeaderRefusesAScriptWhoseServiceItLacks(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(err), step.want) {
 			t.Errorf("step %d: got %v, want %s", i, err, step.want)
 		}
+	}
+}
+
+// TestServiceGetsTheCertificateOfTheNode calls servers that ask for a certificate as a node does.
+func TestServiceGetsTheCertificateOfTheNode(t *testing.T) {
+	authority := must(securetest.New(t.TempDir()))
+	shared, own := must(authority.Shared("127.0.0.1")), must(authority.Server(1))
+	foreign := own
+	foreign.CA = must(authority.Client("another authority")).Cert
+	for _, c := range []struct {
+		name          string
+		caller, asker secure.API
+		want          string
+	}{
+		{"shared", secure.API{Files: shared}, secure.API{Files: shared, Mode: secure.Mutual}, "1"},
+		{"own", secure.API{Files: own, Mode: secure.Mutual}, secure.API{Files: own, Mode: secure.Mutual},
+			"1"},
+		{"own, which would log in", secure.API{Files: own}, secure.API{Files: own}, "0"},
+		{"another authority", secure.API{Files: shared}, secure.API{Files: foreign}, "0"},
+		{"none", secure.API{}, secure.API{Files: shared}, "0"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			bank := httptest.NewUnstartedServer(http.HandlerFunc(
+				func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, len(r.TLS.VerifiedChains)) }))
+			bank.TLS = must(c.asker.Load(nil)).Config()
+			bank.StartTLS()
+			defer bank.Close()
+			service := must(Config{
+				APITLS: c.caller, Services: map[string]Service{"bank": {URL: bank.URL, CAFile: own.CA}},
+			}.openServices())["bank"]
+			defer service.Close()
+			if r := service.Send(t.Context(), outbox.Request{}); string(r.Body) != c.want {
+				t.Errorf("the server has got %q certificates, and the error is %v; want %s", r.Body, r.Err,
+					c.want)
+			}
+		})
 	}
 }

@@ -77,7 +77,12 @@ type Service struct {
 
 // NewService checks a configuration and reads its files. Errors never include their contents or the
 // URL.
-func NewService(c Config) (*Service, error) {
+func NewService(c Config) (*Service, error) { return NewServiceWith(c, nil) }
+
+// NewServiceWith is NewService with tls.Config.GetClientCertificate.
+func NewServiceWith(
+	c Config, certificate func(*tls.CertificateRequestInfo) (*tls.Certificate, error),
+) (*Service, error) {
 	c.Method = cmp.Or(strings.ToUpper(c.Method), http.MethodPost)
 	c.Encoding = cmp.Or(c.Encoding, "json")
 	u, err := url.Parse(c.URL)
@@ -107,7 +112,8 @@ func NewService(c Config) (*Service, error) {
 		Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true,
 		MaxIdleConnsPerHost: cmp.Or(c.Parallel, Parallel),
 		IdleConnTimeout:     time.Minute, MaxResponseHeaderBytes: maxFile,
-		TLSClientConfig: &tls.Config{RootCAs: authorities}, TLSHandshakeTimeout: c.Timeout,
+		TLSClientConfig:     &tls.Config{RootCAs: authorities, GetClientCertificate: certificate},
+		TLSHandshakeTimeout: c.Timeout,
 	}
 	if c.Dial != nil {
 		transport.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
