@@ -62,7 +62,7 @@ func seenCandidates(nodes []Node) (list []Node) {
 // withSeen returns nodes with those of the answers behind which something runs.
 func withSeen(nodes, answers []Node) []Node {
 	return slices.Concat(nodes, slices.DeleteFunc(answers, func(n Node) bool {
-		return n.outcome() == gotNothing
+		return n.outcome() == gotNothing || n.needsOtherSettings(nodes)
 	}))
 }
 

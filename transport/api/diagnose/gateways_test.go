@@ -1,12 +1,14 @@
 package diagnose
 
 import (
+	"crypto/x509"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 )
 
 // relayed returns the answer of a gateway that passes on the status of a node.
@@ -85,6 +87,32 @@ func TestBuildsOfOneCommitAreOneVersion(t *testing.T) {
 		}
 		if got := versionSkew(NewView(nodes)); len(got) != want {
 			t.Errorf("%v: got %+v, want %d findings", versions, got, want)
+		}
+	}
+}
+
+func TestSettingsForAGatewayBlameNoCertificateOfANode(t *testing.T) {
+	leader := answered(1, 0, 1, 2)
+	leader.Group().Members[1].API = "e:2"
+	discovering([]Node{leader}, core.DiscoveryMember)
+	leader.Status.Discovery.Seen = []core.DiscoveredNode{discovered(2, 2, core.DiscoveryMember)}
+	otherName := x509.HostnameError{Certificate: new(x509.Certificate), Host: "e"}
+	for _, c := range []struct {
+		name     string
+		first    Node
+		err      error
+		isBlamed bool
+	}{
+		{"a gateway has another name", relayed(leader), otherName, false},
+		{"a gateway has another authority", relayed(leader), x509.UnknownAuthorityError{}, false},
+		{"only a gateway has no TLS", relayed(leader), trouble.ErrNeedsTLS, false},
+		{"a node has another name", leader, otherName, false},
+		{"one node has another authority", leader, x509.UnknownAuthorityError{}, true},
+	} {
+		refusing := statusFunc(func(string) (core.NodeStatus, error) { return core.NodeStatus{}, c.err })
+		nodes := AskSeen(t.Context(), refusing, Search(t.Context(), refusing, []Node{c.first}))
+		if got := refused(NewView(nodes)); (len(got) > 0) != c.isBlamed {
+			t.Errorf("%s: got the findings %+v, want any: %t", c.name, got, c.isBlamed)
 		}
 	}
 }

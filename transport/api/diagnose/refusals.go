@@ -64,6 +64,19 @@ func (n *Node) isDistrusted() bool {
 	return n != nil && (n.outcome() == gotExpired || n.outcome() == gotStranger)
 }
 
+// needsOtherSettings reports whether TLS has failed at an address that this client has learned from
+// the answers of nodes, although the certificate there may be right: the user may reach that node
+// by a name, or has the settings for a gateway, which need not fit the nodes.
+func (n *Node) needsOtherSettings(nodes []Node) bool {
+	var hasGateway, hasNode bool
+	for i := range nodes {
+		isGateway := nodes[i].IsGateway()
+		hasGateway, hasNode = hasGateway || isGateway, hasNode || !isGateway && nodes[i].Status != nil
+	}
+	isOfTLS := slices.Contains([]outcome{gotStranger, gotAlert, gotOtherTLS}, n.outcome())
+	return wraps[x509.HostnameError](n.Err) || isOfTLS && hasGateway && !hasNode
+}
+
 // hasExpiredAs reports whether the certificate at an endpoint has expired, and names a node.
 func (n *Node) hasExpiredAs(id core.NodeID) bool {
 	e, ok := errors.AsType[*tls.CertificateVerificationError](n.Err)

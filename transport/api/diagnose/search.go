@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"context"
-	"crypto/x509"
 	"math"
 	"net"
 	"slices"
@@ -76,7 +75,7 @@ func withRefusals(nodes, candidates, answers []Node) []Node {
 		of := &candidates[i]
 		isIt := slices.ContainsFunc(members(of), func(m core.MemberStatus) bool {
 			return m.ID == of.ID && m.API == n.Endpoint
-		}) && !wraps[x509.HostnameError](n.Err) // the user may reach it by a name
+		}) && !n.needsOtherSettings(nodes)
 		isIt = isIt || n.hasExpiredAs(of.ID)
 		if p := n.public; p != nil {
 			isIt = p.Node == of.ID && p.Cluster == of.Status.Cluster &&
