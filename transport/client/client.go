@@ -60,6 +60,7 @@ type state struct {
 	views      *views
 	trunks     *trunks
 	usesTrunks bool // it connects by trunks, which belong to another client
+	ownsDialer bool // config.dialer is not that of another client
 
 	lasting context.Context // the life of owner
 	running sync.WaitGroup  // all goroutines: dials, connections and retried calls
@@ -73,6 +74,7 @@ type state struct {
 
 // New returns a client. It connects when first used.
 func New(c Config) (*Client, error) {
+	ownsDialer := c.dialer == nil
 	c, err := c.withDefaults()
 	if err != nil {
 		return nil, err
@@ -88,6 +90,7 @@ func New(c Config) (*Client, error) {
 			return nil, fmt.Errorf("client: %w", err)
 		}
 	}
+	client.ownsDialer = ownsDialer
 	client.exchanges.New, client.calls.New = newExchange, newCall
 	client.sessions.groups = make(map[sessionKey]*groupSessions)
 	client.shares.held = map[string]int64{}
@@ -206,6 +209,9 @@ func (c *Client) Close() error {
 		c.trunks.wait()
 	}
 	c.running.Wait()
+	if c.ownsDialer {
+		c.config.dialer.resolver.Close()
+	}
 	return nil
 }
 

@@ -26,6 +26,8 @@ const (
 // Config configures a Client. A zero field means its default.
 type Config struct {
 	// Endpoints are API addresses, host:port, of some nodes; one is enough to find the leader.
+	// If a host has several IP addresses, each is an endpoint of its own, written host@ip:port, and
+	// the client follows their changes. An endpoint may also be given in that form.
 	Endpoints []string
 	// Cluster, if set, makes the client refuse endpoints that belong to another cluster.
 	Cluster core.ClusterID
@@ -50,8 +52,12 @@ type Config struct {
 	// Seed seeds the choice of the first endpoint and the pauses between retries; default: random.
 	Seed uint64
 	// Dial connects to an address; default: TCP. The Dial method of a secure.Dialer uses TLS, with
-	// files that may be renewed while the client runs.
+	// files that may be renewed while the client runs. Without Resolve, Dial gets host names, and a
+	// name is one endpoint unless Dial passes it on to a secure.Dialer, with its context.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
+	// Resolve, if set, returns the IP addresses of a host, as net.DefaultResolver.LookupHost does.
+	// Dial then gets these in place of the name. Resolve has to return soon after ctx has ended.
+	Resolve func(ctx context.Context, host string) ([]string, error)
 	// TLS, if set, encrypts the connections that Dial opens. Its ServerName defaults to the host of
 	// each endpoint. At an address that the client has learned from the cluster, the certificate may
 	// instead be valid for the host of one of Endpoints; also with a secure.Dialer.
@@ -60,7 +66,8 @@ type Config struct {
 	// client is the user that its certificate names, or anonymous.
 	Credentials *core.Credentials
 
-	given []string // the Endpoints of the user, where this package has replaced them
+	given  []string // the Endpoints of the user, where this package has replaced them
+	dialer *dialer  // made of Dial and Resolve, or that of the client whose connections are shared
 }
 
 // Request is a request to the cluster.
@@ -111,11 +118,8 @@ func (c Config) withDefaults() (Config, error) {
 	c.AttemptTimeout = cmp.Or(max(c.AttemptTimeout, 0), DefaultAttemptTimeout)
 	c.DialTimeout = cmp.Or(max(c.DialTimeout, 0), DefaultDialTimeout)
 	c.MaxPending = cmp.Or(max(c.MaxPending, 0), DefaultMaxPending)
-	if c.Dial == nil {
-		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-			var dialer net.Dialer
-			return dialer.DialContext(ctx, "tcp", address)
-		}
+	if c.dialer == nil {
+		c.dialer = newDialer(c)
 	}
 	return c, nil
 }

@@ -3,24 +3,46 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
 	"github.com/tidelock-raft/tidelock/transport/internal/keepalive"
+	"github.com/tidelock-raft/tidelock/transport/internal/lookup"
 	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
-// dial connects and does the handshake. The caller has to run write and read.
-func dial(
-	ctx context.Context, config *Config, address string, version uint32,
+// dial connects and does the handshake. The caller has to run write and read. Of the addresses of a
+// name it takes the first at which the handshake succeeds.
+func dial(ctx context.Context, config *Config, address string, version uint32) (*conn, error) {
+	c, err := dialOne(ctx, config, config.dialer.connect, address, version)
+	several, ok := errors.AsType[*severalError](err)
+	if !ok {
+		return c, err
+	}
+	return lookup.Race[*conn]{
+		Attempt: func(ctx context.Context, address string) (*conn, error) {
+			return dialOne(ctx, config, config.dialer.connectResolved, address, version)
+		},
+		Discard: func(c *conn) { _ = c.link.Close() }, // unused, so the error is irrelevant
+		IsFinal: func(err error) bool {
+			return errors.Is(err, errVersion) || errors.Is(err, core.ErrNoMachine)
+		},
+	}.Run(ctx, several.endpoints)
+}
+
+// dialOne is dial for one address.
+func dialOne(
+	ctx context.Context, config *Config, connect lookup.DialFunc, address string, version uint32,
 ) (*conn, error) {
 	ctx = secure.WithEndpoints(ctx, config.given)
-	link, err := config.Dial(ctx, address)
+	link, err := connect(ctx, address)
 	if err == nil {
 		_ = keepalive.Watch(link) // a system without these options keeps its own timeouts
 	}

@@ -54,7 +54,7 @@ func (c *Client) On(machine string) (*Client, error) {
 
 // Share is Sibling for a client that uses the connections of the views of c, and ends with c.
 // Unlike a view it has its own configuration and sessions, and must be closed when it is no longer
-// needed. The Dial and TLS of c replace those of config.
+// needed. The Dial, Resolve and TLS of c replace those of config.
 func (c *Client) Share(config Config) (*Client, error) {
 	other, err := c.newSharing(config)
 	if err != nil {
@@ -67,7 +67,7 @@ func (c *Client) Share(config Config) (*Client, error) {
 
 // newSharing returns a client that connects by the trunks of c.
 func (c *Client) newSharing(config Config) (*Client, error) {
-	config.Dial, config.TLS = c.config.Dial, c.config.TLS
+	config.dialer, config.TLS = c.config.dialer, c.config.TLS
 	other, err := c.Sibling(config)
 	if err == nil {
 		other.trunks, other.usesTrunks = c.trunks, true

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/lookup"
 	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 )
 
@@ -65,13 +66,14 @@ func (d *Dialer) Config() *tls.Config {
 	}
 }
 
-// Dial connects to host:port. It fits the field Dial of a client's Config.
+// Dial connects to host:port, or to one address of a host, host@ip:port. It fits the field Dial of
+// a client's Config.
 func (d *Dialer) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return dial(ctx, address, d.Config())
 }
 
 func dial(ctx context.Context, address string, c *tls.Config) (net.Conn, error) {
-	raw, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	raw, err := lookup.Dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}
@@ -86,8 +88,9 @@ var errPlain = trouble.ErrNoTLS
 func Handshake(ctx context.Context, raw net.Conn, address string, c *tls.Config) (net.Conn, error) {
 	if c.ServerName == "" {
 		c = c.Clone()
-		c.ServerName, _, _ = net.SplitHostPort(address) // without a name the handshake fails
-		acceptHosts(c, vouchingHosts(ctx, address))
+		name := lookup.ServerName(ctx, address)
+		c.ServerName, _, _ = net.SplitHostPort(name) // without a name the handshake fails
+		acceptHosts(c, vouchingHosts(ctx, name))
 	}
 	conn := tls.Client(raw, c)
 	if err := conn.HandshakeContext(ctx); err != nil {
@@ -121,7 +124,7 @@ func (a API) DialNode(ctx context.Context, address string, peerCAs []string) (ne
 	addAuthorities(all, append([]string{a.CA}, peerCAs...))
 	peers := x509.NewCertPool()
 	addAuthorities(peers, peerCAs)
-	host, _, _ := net.SplitHostPort(address) // dial reports an invalid address
+	host, _, _ := net.SplitHostPort(lookup.ServerName(ctx, address)) // dial reports an invalid address
 	c := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true}
 	c.VerifyConnection = func(state tls.ConnectionState) error { // replaces the skipped verification
 		if namesNode(state) == nil && verifyChain(state, peers, "") == nil {
@@ -134,7 +137,7 @@ func (a API) DialNode(ctx context.Context, address string, peerCAs []string) (ne
 	}
 	conn, err := dial(ctx, address, c)
 	if a.Mode == Optional && errors.Is(err, errPlain) {
-		return new(net.Dialer).DialContext(ctx, "tcp", address)
+		return lookup.Dial(ctx, address)
 	}
 	return conn, err
 }

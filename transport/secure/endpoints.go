@@ -5,7 +5,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net"
-	"slices"
+
+	"github.com/tidelock-raft/tidelock/transport/internal/lookup"
 )
 
 // endpointsKey is the key of the value of WithEndpoints.
@@ -22,11 +23,12 @@ func WithEndpoints(ctx context.Context, endpoints []string) context.Context {
 // vouchingHosts returns the hosts of the endpoints, unless the address is one of them.
 func vouchingHosts(ctx context.Context, address string) (hosts []string) {
 	endpoints, _ := ctx.Value(endpointsKey{}).([]string)
-	if slices.Contains(endpoints, address) {
-		return nil
-	}
 	for _, endpoint := range endpoints {
-		if host, _, _ := net.SplitHostPort(endpoint); host != "" {
+		name, _ := lookup.Split(endpoint)
+		if name == address {
+			return nil
+		}
+		if host, _, _ := net.SplitHostPort(name); host != "" {
 			hosts = append(hosts, host)
 		}
 	}
