@@ -21,6 +21,7 @@ var errNoChannel = errors.New("the node has no room for another channel")
 // noMachineError is the answer of a node that the cluster lacks the machine of the client.
 type noMachineError struct {
 	origin Origin // zero: the node's version has no machines
+	node   core.NodeID
 	text   string
 }
 
@@ -57,7 +58,7 @@ func bindingOf(machine string, deadline time.Time) wire.Binding {
 func checkBinding(w wire.Welcome, o wire.Origin, machine string) error {
 	switch {
 	case o.Refusal == wire.NoMachine:
-		return &noMachineError{originOf(w, o), "the cluster has no machine " + machine}
+		return &noMachineError{originOf(w, o), w.Node, "the cluster has no machine " + machine}
 	case o.Refusal == wire.NoChannel:
 		return errNoChannel
 	case o.Refusal != "":
@@ -95,15 +96,20 @@ func (c *Client) isFinal(t *task, e *endpoint, err error) (bool, error) {
 func (b *endpoints) decideMachine(n *count, missing int, timeIsUp bool) bool {
 	var origins, hosts []Origin
 	var denials []*noMachineError
+	counted := voters{}
 	n.err = nil
 	for _, e := range b.rotation {
 		denial, isDenied := errors.AsType[*noMachineError](e.failure)
 		switch {
 		case !e.hasVote() || e.dialing != nil:
 		case e.connected():
-			origins, hosts = append(origins, e.conn.origin), append(hosts, e.conn.origin.host())
+			if counted.add(e, e.node, e.conn.origin) {
+				origins, hosts = append(origins, e.conn.origin), append(hosts, e.conn.origin.host())
+			}
 		case isDenied && denial.origin != Origin{}:
-			denials, hosts = append(denials, denial), append(hosts, denial.origin.host())
+			if counted.add(e, denial.node, denial.origin) {
+				denials, hosts = append(denials, denial), append(hosts, denial.origin.host())
+			}
 		case n.err == nil || !isDenied: // nodes that are too old decide only if all are
 			n.err = e.failure
 		}

@@ -42,8 +42,9 @@ type clusterChoice struct {
 
 // count is a question to all endpoints, with everyone who waits for the outcome.
 type count struct {
-	done chan struct{} // closed when err is set
-	err  error
+	done  chan struct{} // closed when err is set
+	err   error
+	began time.Time // when the last endpoints were asked; Client.mu guards it
 }
 
 // stranger is the error for an endpoint of another cluster or history.
@@ -167,7 +168,7 @@ func (c *Client) choose(ctx context.Context, t *task) error {
 	}
 	n := b.count
 	if n == nil {
-		n = &count{done: make(chan struct{})}
+		n = &count{done: make(chan struct{}), began: time.Now()}
 		b.count = n
 		limit := min(answerTime, time.Until(t.deadline)/2)
 		c.running.Go(func() { c.owner.askAll(n, limit) }) // ends with the last dial, or Close
@@ -200,8 +201,8 @@ func isVerdict(err error) bool {
 // askAll connects to all endpoints, until those that are left cannot change the outcome, or the
 // limit is reached.
 func (c *Client) askAll(n *count, limit time.Duration) {
-	end := time.Now().Add(limit)
 	c.mu.Lock()
+	c.followNames()
 	epoch := c.endpoints.epoch
 	for _, e := range c.endpoints.rotation {
 		if e.dialing != nil {
@@ -210,11 +211,17 @@ func (c *Client) askAll(n *count, limit time.Duration) {
 			c.startDial(e)
 		}
 	}
-	for !c.isClosing && !c.endpoints.decide(n, !time.Now().Before(end)) {
+	for !c.isClosing {
+		left := limit - time.Since(n.began)
+		if c.endpoints.lacksOnlyOneFamily() {
+			left = min(left, familyTime-time.Since(n.began))
+		}
+		if c.endpoints.decide(n, left <= 0) {
+			break
+		}
 		changed := make(chan struct{})
 		c.endpoints.changed = changed
 		c.mu.Unlock()
-		left := time.Until(end)
 		if left <= 0 {
 			left = c.config.DialTimeout // no endpoint has answered
 		}
@@ -237,11 +244,14 @@ func (c *Client) askAll(n *count, limit time.Duration) {
 func (b *endpoints) decide(n *count, timeIsUp bool) bool {
 	var origins []Origin
 	var missing int
+	counted := voters{}
 	for _, e := range b.rotation {
 		switch {
 		case !e.hasVote() && (b.machine == "" || !e.connected()): // a machine's origin has its cluster
 		case e.connected():
-			origins = append(origins, e.conn.origin)
+			if counted.add(e, e.node, e.conn.origin) {
+				origins = append(origins, e.conn.origin)
+			}
 		case e.dialing != nil:
 			missing++
 		default:

@@ -152,13 +152,9 @@ func (c *Client) start(ctx context.Context, t task, done func(Reply, error)) {
 func (c *Client) Status(ctx context.Context, endpoint string) (core.NodeStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
-	addresses := []string{endpoint}
-	if endpoint == "" {
-		addresses = c.Endpoints()
-	}
 	var status core.NodeStatus
 	var err error
-	for _, address := range addresses {
+	for ctx, address := range c.inTurn(ctx, endpoint) {
 		if c.isClosed() {
 			return core.NodeStatus{}, core.ErrClosed
 		}
@@ -178,10 +174,12 @@ func (c *Client) Status(ctx context.Context, endpoint string) (core.NodeStatus, 
 
 // Endpoints lists the known endpoints: first those of Config, then those of leaders that replies
 // have named, and of members that a status has named. So a program that calls Status from time to
-// time keeps reaching a cluster whose nodes are replaced.
+// time keeps reaching a cluster whose nodes are replaced. Once a name is known to have several
+// addresses, these are listed in its place.
 func (c *Client) Endpoints() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.followNames()
 	return c.endpoints.addresses()
 }
 

@@ -26,6 +26,9 @@ func dial(ctx context.Context, config *Config, address string, version uint32) (
 	if !ok {
 		return c, err
 	}
+	if split, ok := ctx.Value(splitKey{}).(func() bool); ok && split() {
+		return nil, several
+	}
 	return lookup.Race[*conn]{
 		Attempt: func(ctx context.Context, address string) (*conn, error) {
 			return dialOne(ctx, config, config.dialer.connectResolved, address, version)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
+	"github.com/tidelock-raft/tidelock/transport/internal/lookup"
 )
 
 const (
@@ -30,7 +31,9 @@ var errTooMany = errors.New("client: too many endpoints")
 // endpoint is an address, and the connection to it. Client.mu guards its fields.
 type endpoint struct {
 	address    string
-	configured bool        // listed in Config
+	name       string      // host:port, if address is host@ip:port; otherwise address
+	configured bool        // listed in Config, or an address of a name that is
+	isTarget   bool        // it has been the Target of a request
 	member     core.NodeID // the member with this address; zero: none
 	found      uint64      // value of endpoints.searches when it was last used
 	node       core.NodeID // the node last seen there; zero: unknown
@@ -61,6 +64,7 @@ type endpoints struct {
 	clusterChoice
 	rotation  []*endpoint
 	byAddress map[string]*endpoint
+	names     []*name
 	searches  uint64
 	leaders   map[core.GroupID]*endpoint
 	home      int // the endpoint to ask when no leader is known
@@ -97,6 +101,7 @@ func (b *endpoints) init(addresses []string, random *rand.Rand) {
 			b.byAddress[address].configured = true
 		}
 	}
+	b.names = namesIn(b.rotation)
 	b.home = random.IntN(len(b.rotation))
 }
 
@@ -109,6 +114,7 @@ func (b *endpoints) find(address string) *endpoint {
 			return nil
 		}
 		e = &endpoint{address: address}
+		e.name, _ = lookup.Split(address)
 		b.byAddress[address] = e
 	}
 	b.searches++
@@ -145,6 +151,9 @@ func (b *endpoints) retire(old *endpoint) {
 
 // connected reports whether there is a live connection.
 func (e *endpoint) connected() bool { return e.conn != nil && e.conn.alive() }
+
+// isDown reports whether the endpoint has failed to connect, or to answer, within avoidTime.
+func (e *endpoint) isDown() bool { return time.Now().Before(e.downUntil) }
 
 func (b *endpoints) addresses() []string {
 	addresses := make([]string, len(b.rotation))
@@ -206,6 +215,7 @@ func (c *Client) pick(t *task) (*endpoint, *conn, error) {
 		if e = c.endpoints.find(t.request.Target); e == nil {
 			return nil, nil, errTooMany
 		}
+		e.isTarget = true
 	case t.lacksKeys: // other requests stay with the leader
 		all := c.endpoints.rotation
 		e = all[(slices.Index(all, t.at)+1)%len(all)]
@@ -245,13 +255,14 @@ func (c *Client) learnLeader(t *task, e *endpoint, node core.NodeID, r *wire.Rep
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	group, known := t.request.Group, c.endpoints.byAddress[r.API]
+	api := c.endpoints.alias(r.API)
+	group, known := t.request.Group, c.endpoints.byAddress[api]
 	switch leads := r.Leader == node; {
 	case leads && t.request.Target == "":
 		c.endpoints.leads(group, e)
 	case leads || r.Leader == 0:
 	case r.API != "" && (known == nil || time.Now().After(known.downUntil)):
-		c.endpoints.hint(group, r.API)
+		c.endpoints.hint(group, api)
 	default:
 		c.findLeader(group, r.Leader)
 	}
@@ -285,7 +296,7 @@ func (c *Client) leaveEndpoint(t *task, e *endpoint, api string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.endpoints.leave(t.request.Group, e)
-	if api != "" && api != e.address {
+	if api = c.endpoints.alias(api); api != "" && api != e.address {
 		c.endpoints.hint(t.request.Group, api)
 	}
 }
@@ -335,6 +346,7 @@ func (c *Client) startDial(e *endpoint) *dialing {
 func (c *Client) dial(e *endpoint, d *dialing) {
 	ctx, cancel := context.WithTimeout(c.life, c.config.DialTimeout)
 	defer cancel()
+	ctx = c.withSplit(ctx, e)
 	connect := c.handshake
 	if c.usesTrunks {
 		connect = c.openChannel
@@ -347,6 +359,7 @@ func (c *Client) dial(e *endpoint, d *dialing) {
 		conn, err = connect(ctx, e)
 		c.mu.Lock()
 	}
+	c.followNames()
 	e.failure = err
 	switch {
 	case c.isClosing:
@@ -354,6 +367,7 @@ func (c *Client) dial(e *endpoint, d *dialing) {
 	case err != nil:
 		d.err = err
 		e.downUntil = time.Now().Add(avoidTime)
+		c.refreshNames(ageAfterFailure)
 	default:
 		d.conn, e.conn, e.downUntil = conn, conn, time.Time{}
 		e.node = conn.welcome.Node

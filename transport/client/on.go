@@ -71,6 +71,7 @@ func (c *Client) newSharing(config Config) (*Client, error) {
 	other, err := c.Sibling(config)
 	if err == nil {
 		other.trunks, other.usesTrunks = c.trunks, true
+		c.inheritNames(other)
 	}
 	return other, err
 }
@@ -195,6 +196,9 @@ func (vs *views) close() {
 // been replaced since a machine was last used.
 func (b *endpoints) include(addresses []string) {
 	for _, address := range addresses {
+		if b.isSplit(address) {
+			continue // the client follows the name itself
+		}
 		if e := b.find(address); e != nil && !slices.Contains(b.rotation, e) {
 			e.configured, b.rotation = true, append(b.rotation, e)
 		}

@@ -91,7 +91,7 @@ func (s service) Status() core.NodeStatus {
 func (c *Client) bestStatus(ctx context.Context) (found core.NodeStatus, refusal error) {
 	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
-	for _, address := range c.Endpoints() {
+	for ctx, address := range c.inTurn(ctx, "") {
 		status, err := c.Status(ctx, address)
 		if _, isMissing := err.(*noMachineError); isMissing || isOverQuota(err) {
 			return found, err

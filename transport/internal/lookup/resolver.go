@@ -45,8 +45,8 @@ type Func = func(ctx context.Context, host string) ([]string, error)
 // goroutines.
 type Resolver struct {
 	resolve Func
-	life    context.Context // ends with Close
-	cancel  context.CancelFunc
+	life    context.Context    // ends with Close
+	cancel  context.CancelFunc // nil in the resolver of the process, which is never closed
 	running sync.WaitGroup
 	changes atomic.Uint64
 
@@ -168,7 +168,11 @@ func (r *Resolver) begin(host string) *record {
 	}
 	if h.done == nil && r.life.Err() == nil {
 		h.done, h.began = make(chan struct{}), time.Now()
-		r.running.Go(func() { r.run(host, h) }) // ends within lookupTime, or with Close
+		if r.cancel == nil {
+			go r.run(host, h) // ends within lookupTime
+		} else {
+			r.running.Go(func() { r.run(host, h) }) // ends with Close at the latest
+		}
 	}
 	return h
 }
