@@ -112,3 +112,40 @@ func TestSurveysAreBounded(t *testing.T) {
 		}
 	})
 }
+
+// inHistory is a member of a history.
+type inHistory struct {
+	member
+	id core.HistoryID
+}
+
+func (m inHistory) Status() core.NodeStatus {
+	s := m.member.Status()
+	s.History = &core.History{ID: m.id}
+	for i := range s.Groups[0].Members {
+		s.Groups[0].Members[i].API = fmt.Sprintf("api%d:%d", i+1, m.id)
+	}
+	return s
+}
+
+func TestGatewayAsksItsMembersIfItsNameLeadsToAStranger(t *testing.T) {
+	statusAt := func(_ context.Context, endpoint string) (core.NodeStatus, error) {
+		at := inHistory{1, 6}
+		_, _ = fmt.Sscanf(endpoint, "api%d:%d", &at.member, &at.id) // the name has neither
+		if at.id == 6 && endpoint != "db:7" {
+			return core.NodeStatus{}, errors.New("refused")
+		}
+		s := at.Status()
+		s.Peers = nil
+		return s, nil
+	}
+	c := api.Cluster{
+		Service: inHistory{0, 7}, Surveyor: api.NewSurveyor(statusAt, map[string]core.NodeID{"db:7": 0}),
+	}
+	got, err := c.Do(t.Context(), "nodes", nil)
+	for id := 1; id <= 3; id++ {
+		if !strings.Contains(string(got), fmt.Sprintf(`"endpoint":"api%d:7"`, id)) {
+			t.Errorf("got %s, %v, want node %d", got, err, id)
+		}
+	}
+}

@@ -76,12 +76,13 @@ func (s *Surveyor) view(ctx context.Context, local core.Service) (*diagnose.View
 }
 
 // successors returns the members that a gateway knows, if none of them is among the nodes that have
-// answered: those that it was given have been replaced.
+// answered: those that it was given have been replaced, or a name has led to another node.
 func successors(local core.Service, nodes []diagnose.Node) (members []diagnose.Node) {
-	g, _ := local.Status().Group(core.DefaultGroup)
+	own := local.Status()
+	g, _ := own.Group(core.DefaultGroup)
 	for _, m := range g.Members {
 		at := slices.IndexFunc(nodes, func(n diagnose.Node) bool {
-			return n.ID == m.ID || n.Endpoint == m.API
+			return n.ID == m.ID && !isStranger(n.Status, own) || n.Endpoint == m.API
 		})
 		switch {
 		case at >= 0 && nodes[at].Status != nil:
@@ -91,6 +92,11 @@ func successors(local core.Service, nodes []diagnose.Node) (members []diagnose.N
 		}
 	}
 	return members
+}
+
+// isStranger reports whether a status, which may be nil, is of another history than own.
+func isStranger(s *core.NodeStatus, own core.NodeStatus) bool {
+	return s != nil && s.History != nil && own.History != nil && s.History.ID != own.History.ID
 }
 
 // self returns the answer of the local node.

@@ -276,3 +276,40 @@ func TestClustersAreNotMixed(t *testing.T) {
 		}
 	})
 }
+
+// TestGatewayUsesEachAddressOfAName has a name whose first node, which has two addresses, belongs
+// to another cluster. Then the name gets the address of a further node.
+func TestGatewayUsesEachAddressOfAName(t *testing.T) {
+	withGateway(t, func(t *testing.T, c *cluster) {
+		nodes := map[string]string{
+			"10.0.0.1:1": "a", "[fd00::1]:1": "a", "10.0.0.2:1": "b", "10.0.0.3:1": "c",
+		}
+		var ips atomic.Pointer[[]string]
+		byName := func(first ...string) *cluster {
+			ips.Store(&first)
+			g, err := gateway.New(client.Config{
+				Endpoints: []string{"db:1"},
+				Resolve:   func(context.Context, string) ([]string, error) { return *ips.Load(), nil },
+				Dial: func(ctx context.Context, address string) (net.Conn, error) {
+					return c.dial(ctx, nodes[address])
+				},
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = g.Close() })
+			return &cluster{Gateway: g}
+		}
+		c.nodes["a"].own.Store(&core.History{ID: 9})
+		mixed := byName("10.0.0.1", "fd00::1", "10.0.0.2", "10.0.0.3")
+		if got := mixed.answers(t, "get", 0); got != [3]int{0, 3, 3} {
+			t.Errorf("beside a stranger: got %v", got)
+		}
+		growing := byName("10.0.0.2")
+		ips.Store(&[]string{"10.0.0.2", "10.0.0.3"})
+		<-time.After(10 * time.Second)
+		if got := growing.answers(t, "get", 0); got != [3]int{0, 3, 3} {
+			t.Errorf("with a further address: got %v", got)
+		}
+	})
+}

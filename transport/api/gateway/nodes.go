@@ -209,6 +209,13 @@ func (p *poller) publish() *view {
 	return v
 }
 
+// voter is a node, which counts once for all its addresses of a name.
+type voter struct {
+	name    string
+	node    core.NodeID
+	history core.HistoryID
+}
+
 // mixed returns a client.ErrSplit if the endpoints belong to several running clusters, and the one
 // that the gateway has met first does not have most of them. Members that have lost their data do
 // not count, nor do nodes that were restored.
@@ -216,11 +223,18 @@ func (p *poller) mixed(v *view) error {
 	own, _ := v.best.status.Group(core.DefaultGroup)
 	var origins []client.Origin
 	var list []string
+	counted := map[voter]bool{}
 	for _, address := range p.addresses {
 		s := p.polled[address].status
 		if s == nil || s.History == nil {
 			continue
 		}
+		name, _ := client.SplitEndpoint(address)
+		who := voter{name, s.Node, s.History.ID}
+		if counted[who] {
+			continue
+		}
+		counted[who] = true
 		isMember := slices.ContainsFunc(own.Members, func(m core.MemberStatus) bool {
 			return m.ID == s.Node
 		})
