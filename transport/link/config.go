@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/codec"
+	"github.com/tidelock-raft/tidelock/transport/internal/lookup"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -92,9 +93,7 @@ func (c Config) orDefaults() Config {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	if c.Dial == nil {
-		c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", addr)
-		}
+		c.Dial = lookup.Dial
 	}
 	return c
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/transport/internal/keepalive"
+	"github.com/tidelock-raft/tidelock/transport/internal/lookup"
 )
 
 // watchedTransport is the result of WatchHTTP.
@@ -20,12 +21,14 @@ type watchedTransport struct {
 // Port does. After a request has timed out, later ones get new connections, because a NAT or a
 // proxy may have dropped the old ones. Requests in progress keep theirs. It switches no protocols:
 // a 101 has no body, and ends its connection. template must have an IdleConnTimeout or
-// DisableKeepAlives.
+// DisableKeepAlives. Without a DialContext, names are dialed by the Resolver of the process.
 func WatchHTTP(template *http.Transport) http.RoundTripper {
 	t := &watchedTransport{template: template.Clone()}
 	dial := template.DialContext
 	if dial == nil {
-		dial = new(net.Dialer).DialContext
+		dial = func(ctx context.Context, _, address string) (net.Conn, error) {
+			return lookup.Dial(ctx, address)
+		}
 	}
 	t.template.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := dial(ctx, network, address)
