@@ -135,7 +135,7 @@ var arrows = []arrow{
 	part("routes", "webhook", "core", "scripting/value", "transport/api", "transport/secure"),
 	part("webhook", "", "core", "scripting/value"),
 	part("discovery", "", "core!", "core/raft", "persist/nodedir", "persist/vfs",
-		"plugins/internal/roster", "transport/secure"),
+		"plugins/internal/roster", "transport/secure", "transport/api/port"),
 	part("relay", "", "core", "transport/api!"),
 	part("requests", "", "core!", "persist/backup"),
 	part("seeds", "answer", "core", "persist"),

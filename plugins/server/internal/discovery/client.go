@@ -14,11 +14,15 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core/quote"
+	ports "github.com/tidelock-raft/tidelock/transport/api/port"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // idleTime is how long a connection stays open without a request. It is longer than calmPeriod.
 const idleTime = 30 * time.Second
+
+// lookupTime is enough for the last of three name servers: package net waits 5 s for each.
+const lookupTime = 15 * time.Second
 
 // Network is how discovery reaches other nodes. A nil function is that of package net.
 type Network struct {
@@ -27,25 +31,24 @@ type Network struct {
 	Resolve func(ctx context.Context, host string) ([]string, error)
 
 	TLS     *secure.Shared // nil: none
-	Timeout time.Duration  // of one lookup, and of one request for a description
+	Timeout time.Duration  // of the wait for a lookup, and of one request for a description
 }
 
 // client sends the requests of discovery. Its methods may be called from several goroutines.
 type client struct {
 	Network
 	transport *http.Transport
+	resolver  *ports.Resolver
 }
 
 func newClient(n Network) *client {
+	c := &client{Network: n, resolver: ports.NewResolver(n.Resolve)}
+	c.Resolve = c.resolver.LookupHost
 	if n.Dial == nil {
-		n.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", address)
+		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			return c.resolver.Dial(ctx, address, nil)
 		}
 	}
-	if n.Resolve == nil {
-		n.Resolve = net.DefaultResolver.LookupHost
-	}
-	c := &client{Network: n}
 	c.transport = &http.Transport{DialContext: c.connect, IdleConnTimeout: idleTime / 2}
 	return c
 }
@@ -62,7 +65,22 @@ func (c *client) connect(ctx context.Context, _, address string) (net.Conn, erro
 	return secure.Handshake(ctx, conn, address, c.TLS.Client())
 }
 
-func (c *client) close() { c.transport.CloseIdleConnections() }
+func (c *client) close() {
+	c.transport.CloseIdleConnections()
+	c.resolver.Close()
+}
+
+// awaitNames waits for the lookups of names, host:port, for at most lookupTime. It is for a caller
+// that makes too few surveys to get a late answer. The survey reports a name that does not resolve.
+func (c *client) awaitNames(ctx context.Context, names []string) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	for _, name := range names {
+		if host, _, _ := net.SplitHostPort(name); net.ParseIP(host) == nil && host != "localhost" {
+			_, _ = c.Resolve(ctx, host)
+		}
+	}
+}
 
 // describe returns the description of the node at an address.
 func (c *client) describe(

@@ -95,6 +95,7 @@ func (c InitConfig) search(ctx context.Context, client *client) (search, error) 
 		from.names, from.cluster = local.Names, local.Cluster
 	}
 	_, from.port, _ = net.SplitHostPort(from.names[0])
+	client.awaitNames(ctx, from.names)
 	return from, nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -135,6 +136,36 @@ func TestSurveyMergesAddressesAndNamesFailures(t *testing.T) {
 		s.failures[0].Error != errNoDiscovery.Error() || s.failures[1].Address != "x:9000" {
 		t.Errorf("got %+v", s.seen(0))
 	}
+}
+
+// TestSurveyOutlastsASlowNameServer has lookups that take longer than a survey waits, and then fail.
+func TestSurveyOutlastsASlowNameServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		client := newClient(Network{
+			Timeout: 2 * time.Second,
+			Resolve: func(ctx context.Context, _ string) ([]string, error) {
+				select {
+				case <-time.After(10 * time.Second):
+				case <-ctx.Done():
+				}
+				if ctx.Err() != nil || time.Since(began) > time.Minute {
+					return nil, errors.New("no name server answers")
+				}
+				return []string{"10.0.0.1"}, nil
+			},
+			Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("refused") },
+		})
+		defer client.close()
+		from, _ := InitConfig{Names: []string{"db:9000"}}.search(t.Context(), client)
+		for range 4 {
+			s := client.survey(t.Context(), from)
+			if len(s.failures) != 1 || s.failures[0].Address != "10.0.0.1:9000" {
+				t.Errorf("after %v: got %+v", time.Since(began), s.failures)
+			}
+			<-time.After(time.Minute)
+		}
+	})
 }
 
 func TestMemberIsFoundAtAnAddressThatNoNameHas(t *testing.T) {

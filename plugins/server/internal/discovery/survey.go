@@ -3,7 +3,6 @@ package discovery
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -76,9 +75,6 @@ func (s *surveyor) resolve(ctx context.Context, name string) {
 	limited, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	hosts, err := s.Resolve(limited, host)
-	if err == nil && len(hosts) == 0 {
-		err = errors.New("the name has no address")
-	}
 	if err != nil && s.reserve(name) {
 		s.record(name, answer{err: err})
 	}
