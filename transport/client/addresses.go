@@ -9,8 +9,8 @@ import (
 
 // Addresses returns an endpoint for each address of an endpoint's host, sorted. Each has the form
 // host@ip:port: a client connects to the IP address, and verifies the certificate for the host. The
-// result is the endpoint itself if its host is an IP address, localhost, or a name with one address.
-// Of the Config, only Resolve is used.
+// result is the endpoint itself if its host is an IP address, localhost, or a name with one
+// address. Of the Config, only Resolve is used.
 func (c Config) Addresses(ctx context.Context, endpoint string) ([]string, error) {
 	host, isName := lookup.HostOf(endpoint)
 	if !isName {

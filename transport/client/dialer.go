@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/transport/internal/lookup"
 )
@@ -44,13 +45,31 @@ func (d *dialer) connect(ctx context.Context, endpoint string) (net.Conn, error)
 	name, address := lookup.Split(endpoint)
 	switch {
 	case name == address:
-		found := func(ips []string) error { return d.found(name, ips) }
-		return d.follow(ctx, lookup.Route{Name: name, Found: found})
+		return d.connectByName(ctx, name)
 	case d.isOpaque && !d.isResolved(name): // the user has given this address
 		link, err := d.dial(lookup.WithRoute(ctx, lookup.Route{Name: name, Address: address}), address)
 		return link, naming(endpoint, err)
 	}
 	return d.connectResolved(ctx, endpoint)
+}
+
+// connectByName is connect for host:port. The error of package net has only the IP address.
+func (d *dialer) connectByName(ctx context.Context, name string) (net.Conn, error) {
+	var hasOneAddress atomic.Bool
+	link, err := d.follow(ctx, lookup.Route{Name: name, Found: func(ips []string) error {
+		if slices.Contains(d.given, name) {
+			d.resolved.Store(name, nil)
+		}
+		if lookup.AreSeveral(ips) {
+			return &severalError{lookup.Endpoints(name, ips)}
+		}
+		hasOneAddress.Store(true)
+		return nil
+	}})
+	if hasOneAddress.Load() {
+		err = naming(name, err)
+	}
+	return link, err
 }
 
 // connectResolved opens a connection to an address that a dial of its name has reported.
@@ -66,16 +85,6 @@ func (d *dialer) follow(ctx context.Context, route lookup.Route) (net.Conn, erro
 		return d.dial(ctx, route.Name)
 	}
 	return d.resolver.Dial(ctx, route.Name, d.dial)
-}
-
-func (d *dialer) found(name string, ips []string) error {
-	if slices.Contains(d.given, name) {
-		d.resolved.Store(name, nil)
-	}
-	if lookup.AreSeveral(ips) {
-		return &severalError{lookup.Endpoints(name, ips)}
-	}
-	return nil
 }
 
 func (d *dialer) isResolved(name string) bool {

@@ -17,6 +17,8 @@ const (
 	// A name is looked up again after a failure, and with a request for a status, if its last lookup
 	// is at least so old.
 	ageAfterFailure, ageWithStatus = time.Second, 5 * time.Second
+	// samplePause is the least time between two choices from the same answer.
+	samplePause = 250 * time.Millisecond
 	// familyTime is how long the choice of a cluster waits for IPv6 addresses of a name if only IPv4
 	// addresses answer, and the other way round. Package net waits as long.
 	familyTime = 300 * time.Millisecond
@@ -30,7 +32,8 @@ type name struct {
 	limit          int // of its endpoints
 
 	ips     []string // the answer that the rotation reflects; nil: none yet
-	changes uint64   // Resolver.Changes at that time
+	applied time.Time
+	changes uint64 // Resolver.Changes at that time
 	isSplit bool
 	isExact bool // the rotation has all of ips, and no other address of the name
 }
@@ -96,7 +99,8 @@ func (c *Client) followNames() {
 	d := c.config.dialer
 	for _, n := range c.endpoints.names {
 		changes := d.resolver.Changes()
-		if n.isExact && n.changes == changes || !d.isResolved(n.endpoint) {
+		isCurrent := n.changes == changes && (n.isExact || time.Since(n.applied) < samplePause)
+		if isCurrent || !d.isResolved(n.endpoint) {
 			continue
 		}
 		ips := d.resolver.Last(n.host)
@@ -105,7 +109,7 @@ func (c *Client) followNames() {
 		}
 		wasSplit := n.isSplit
 		n.isSplit = wasSplit || lookup.AreSeveral(ips) || c.hasMoved(n, ips)
-		n.ips, n.changes, n.isExact = ips, changes, true
+		n.ips, n.applied, n.changes, n.isExact = ips, time.Now(), changes, true
 		if n.isSplit {
 			c.replaceAddresses(n, !wasSplit)
 		}

@@ -360,6 +360,11 @@ func TestErrorNamesEachAddressWithItsName(t *testing.T) {
 				t.Errorf("got %v, want %q", err, want)
 			}
 		}
+		s.name("10.0.0.1")
+		_, err = s.open(client.Config{}).Do(t.Context(), put("x"))
+		if !errors.Is(err, syscall.ECONNREFUSED) || !strings.Contains(err.Error(), "db:1: ") {
+			t.Errorf("with one address: got %v", err)
+		}
 	})
 }
 

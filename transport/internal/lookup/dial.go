@@ -93,9 +93,12 @@ func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 
 // Race connects to whichever of several addresses answers first.
 type Race[C any] struct {
-	Attempt func(ctx context.Context, address string) (C, error) // has to end soon after ctx
-	Discard func(C)                                              // closes a connection that has lost
-	IsFinal func(error) bool                                     // whether an error ends the race; may be nil
+	// Attempt connects to one address. It has to return soon after ctx has ended.
+	Attempt func(ctx context.Context, address string) (C, error)
+	// Discard closes a connection that has lost.
+	Discard func(C)
+	// IsFinal, if set, reports whether an error ends the race.
+	IsFinal func(error) bool
 }
 
 // outcome is the result of the attempt at the address with an index.

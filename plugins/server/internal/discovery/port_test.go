@@ -138,7 +138,7 @@ func TestSurveyMergesAddressesAndNamesFailures(t *testing.T) {
 	}
 }
 
-// TestSurveyOutlastsASlowNameServer has lookups that take longer than a survey waits, and then fail.
+// TestSurveyOutlastsASlowNameServer has lookups that take longer than a survey, and then fail.
 func TestSurveyOutlastsASlowNameServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
