@@ -1,12 +1,16 @@
 package port
 
 import (
+	"cmp"
 	"context"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/transport/internal/lookup"
 )
 
 // expiring is a context whose deadline is the closing of a channel.
@@ -84,5 +88,41 @@ func TestSuspectConnectionGetsNoFurtherRequest(t *testing.T) {
 		if third := from(t.Context(), "/"); second == first || third == second || third == "" {
 			t.Errorf("HTTP/%d: got the connections %q, %q and %q, want three", major, first, second, third)
 		}
+	}
+}
+
+// TestUnavailableAddressOfANameIsLeft has three servers behind a name, of which one serves.
+func TestUnavailableAddressOfANameIsLeft(t *testing.T) {
+	ips := []string{"127.0.0.2", "127.0.0.4", "127.0.0.3"}
+	var port string
+	for _, ip := range ips {
+		l, err := net.Listen("tcp", net.JoinHostPort(ip, cmp.Or(port, "0")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, port, _ = net.SplitHostPort(l.Addr().String())
+		s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			if ip != "127.0.0.4" {
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
+		})}
+		go s.Serve(l) // ended by Close
+		defer s.Close()
+	}
+	resolver := lookup.New(func(context.Context, string) ([]string, error) { return ips, nil })
+	defer resolver.Close()
+	c := http.Client{Transport: watchHTTP(&http.Transport{IdleConnTimeout: time.Minute}, resolver)}
+	defer c.CloseIdleConnections()
+	var got []int
+	for range 5 {
+		response, err := c.Get("http://db.test:" + port)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got = append(got, response.StatusCode)
+		_ = response.Body.Close()
+	}
+	if got[0] != http.StatusServiceUnavailable || got[3] != http.StatusOK || got[4] != http.StatusOK {
+		t.Errorf("got the statuses %v, want 503 first, and 200 once each address was tried", got)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"strings"
 	"time"
 )
@@ -19,6 +20,9 @@ type DialFunc = func(ctx context.Context, address string) (net.Conn, error)
 type Route struct {
 	Name    string // host:port
 	Address string // the ip:port to connect to in place of Name; empty: look Name up
+	// Turn, unless zero, chooses the address of Name to begin with. Successive turns begin with each
+	// address, however a name server orders them.
+	Turn uint64
 	// Found, if set, is called with the addresses of Name. Its error ends the dial.
 	Found func(ips []string) error
 }
@@ -72,6 +76,10 @@ func (r *Resolver) Dial(ctx context.Context, endpoint string, dial DialFunc) (ne
 		if err := route.Found(ips); err != nil {
 			return nil, err
 		}
+	}
+	if first := route.Turn % uint64(len(ips)); route.Turn != 0 {
+		sorted := slices.Sorted(slices.Values(ips))
+		ips = slices.Concat(sorted[first:], sorted[:first])
 	}
 	_, port, _ := net.SplitHostPort(endpoint)
 	conn, err := Race[net.Conn]{
