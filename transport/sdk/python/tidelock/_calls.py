@@ -215,7 +215,7 @@ class Calls:
     async def _repeat(self, call: Call) -> Answer:
         """Makes attempts until one decides, or no further one can."""
         began, may_renew = time.monotonic(), callable(self._settings.token)
-        failures = mistakes = 0
+        failures = mistakes = skipped = 0
         earlier: Optional[Problem] = None
         while True:
             answer = await self._attempt(call)
@@ -237,8 +237,10 @@ class Calls:
             elif (problem.lacks_route or problem.is_rerouted or _shrink(call, problem)
                   or problem.is_mistake and mistakes < len(self._nodes.all)):
                 pause = 0
+            elif skipped < problem.other_addresses:  # one attempt may dial all of a name
+                skipped, pause = skipped + 1, 0
             elif call.may_repeat and _may_pass(call, problem):
-                failures, earlier = failures + 1, problem
+                failures, skipped, earlier = failures + 1, 0, problem
             else:
                 break
             if time.monotonic() + pause >= call.deadline:

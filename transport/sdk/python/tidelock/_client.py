@@ -130,7 +130,7 @@ class _Base:
         """The URLs below which the machine is served."""
         if self._view:
             engine, machine = self._view.target()
-            return [node.root + machine.path for node in engine.nodes.all]
+            return [root + machine.path for root in engine.nodes.roots]
         return list(self._settings.urls)
 
     @property

@@ -93,7 +93,8 @@ class Dispatcher:
         with self._lock:
             self._is_closed = True
             sessions, self._sessions = self._sessions, {}
-            unneeded = {owner: s for owner, s in sessions.items() if s.is_unneeded()}
+            unneeded = {owner: s for owner, s in sessions.items()
+                        if s.is_unneeded() and not owner[1].is_gone}
             self._end(list(self._lanes.open_attempts()), False)
             for flight in self._lanes.flights():
                 flight.interrupt.set()
@@ -114,7 +115,7 @@ class Dispatcher:
             problem = outcomes.cancelled(a.is_sent)
             if is_late:
                 node = a.flight.node if a.flight else self._nodes.of(a.call.machine)
-                problem = outcomes.late(node.root + a.call.machine.path, a.is_sent)
+                problem = outcomes.late(node.describe(a.call.machine.path), a.is_sent)
             a.answer = a.answer or problem
             a.wake()
         for flight in {attempt.flight for attempt in attempts}:
@@ -171,7 +172,7 @@ class Dispatcher:
         """A node gets no more time than its callers have, and if possible only half of that."""
         deadline = max([attempt.call.deadline for attempt in flight.attempts])
         left = max(0.001, deadline - time.monotonic())
-        if len(self._nodes.all) > 1 and left > MIN_ATTEMPT_SECONDS:
+        if self._nodes.has_others(flight.node) and left > MIN_ATTEMPT_SECONDS:
             left = max(left / 2, MIN_ATTEMPT_SECONDS)
         return Exchange(self._nodes, flight.node, flight.lane.machine.path,
                         flight.attempts[0].token, min(self._settings.attempt, left), deadline,
@@ -230,7 +231,8 @@ class Dispatcher:
                     await Wait(opening.ended, exchange.deadline)
             if opening.problem:
                 return opening.problem
-        return outcomes.lost(NoAnswer(f"{flight.node.url}: no session was opened", False))
+        url = flight.node.describe(machine.path)
+        return outcomes.lost(NoAnswer(f"{url}: no session was opened", False))
 
     async def _open(self, owner: _Owner, machine: Machine, exchange: Exchange,
                     old: Optional[Session], opening: _Opening) -> None:
@@ -255,7 +257,7 @@ class Dispatcher:
 
     def _fail(self, attempts: List[Attempt], flight: Flight, problem: Optional[Problem]) -> None:
         node, machine, now = flight.node, flight.lane.machine, time.monotonic()
-        url = node.root + machine.path
+        url = node.describe(machine.path)
         if all(attempt.call.deadline <= now for attempt in attempts):
             self._nodes.leave(node, machine)
             self._end(attempts, True)

@@ -2,6 +2,7 @@
 
 import base64
 import http.client
+import math
 import re
 import socket
 import ssl
@@ -11,8 +12,9 @@ import urllib.parse
 import urllib.request
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple, TypeVar, cast
 
+from ._hosts import Host
 from ._jobs import Interrupt, is_ready, shut_down
-from ._sockets import READ_BYTES, Host, Patience, receive, send, shake_hands
+from ._sockets import READ_BYTES, Address, Patience, connect, receive, send, shake_hands
 
 T = TypeVar("T")
 
@@ -32,12 +34,14 @@ _REMEDY = "; pass the node's authority, as in tls=ssl.create_default_context(caf
 class NoAnswer(Exception):
     """A request has no answer. Unless is_sent, none of it has left the client.
 
-    is_mistake says that the cause is in a configuration, so that no repetition at this URL helps.
+    is_mistake says that the cause is in a configuration, so that no repetition at this node helps.
+    If an address has taken no connection, other_addresses counts the others of its name.
     """
 
-    def __init__(self, message: str, is_sent: bool, is_mistake: bool = False) -> None:
+    def __init__(self, message: str, is_sent: bool, is_mistake: bool = False,
+                 other_addresses: int = 0) -> None:
         super().__init__(message)
-        self.is_sent, self.is_mistake = is_sent, is_mistake
+        self.is_sent, self.is_mistake, self.other_addresses = is_sent, is_mistake, other_addresses
 
 
 class Request(NamedTuple):
@@ -96,8 +100,8 @@ class _Received:
     flush = close
 
 
-class Connections:
-    """The connections to an address. Like urllib, it obeys http_proxy, https_proxy and no_proxy."""
+class Route:
+    """The way to a URL. Like urllib, it obeys http_proxy, https_proxy and no_proxy."""
 
     def __init__(self, url: str, tls: Callable[[], ssl.SSLContext], is_direct: bool) -> None:
         self.url, self.tls = urllib.parse.urlsplit(url), tls
@@ -108,11 +112,24 @@ class Connections:
         if self.proxy and self.url.scheme == "http":
             self.prefix = f"http://{self.url.netloc}{self.prefix}"
             self.headers.update(_login(self.proxy))
+
+
+class Connections:
+    """The connections to one address of a URL. TLS and the header Host still have its name."""
+
+    def __init__(self, route: Route, address: Optional[Address]) -> None:
+        self.route = route
+        self.address = address  # None until the first lookup, and behind a proxy
         self.heard_at = 0.0  # when the last response began
+        self.unreached_at = -math.inf  # when the address has last failed to take a connection
         self.active: Set[Interrupt] = set()  # those of the requests under way
         self._lock = threading.Lock()
         self._idle: List[Tuple[socket.socket, float]] = []
         self._is_closed = False
+
+    def describe(self, url: str) -> str:
+        """Returns a URL for a message, with the address if the URL has a name."""
+        return f"{url} at {self.address[4][0]}" if self.address and self.route.host.is_name else url
 
     def close(self) -> None:
         with self._lock:
@@ -164,9 +181,7 @@ class Link:
                 shut_down(sock)
             sock.close()
         if isinstance(error, _FAILURES):
-            remedy = _REMEDY if getattr(error, "verify_code", 0) in _OF_OTHER_AUTHORITY else ""
-            raise NoAnswer(f"{connections.url.geturl()}: {error!r}{remedy}", self._is_sent,
-                           self._is_mistake(error)) from error
+            raise self._no_answer(error) from error
 
     async def connect(self) -> None:
         self._sock = self._connections.take()
@@ -177,7 +192,7 @@ class Link:
     async def send(self, request: Request) -> http.client.HTTPResponse:
         """Writes a request after connect, and returns the response for its status and headers."""
         connections = self._connections
-        data = _written(request, connections.prefix, connections.headers)
+        data = _written(request, connections.route.prefix, connections.route.headers)
         self._is_sent, self._is_free = True, False
         await self._exchange(request.method, data)
         self.patience.alarm, connections.heard_at = None, time.monotonic()
@@ -200,14 +215,18 @@ class Link:
         return bytes(body)
 
     async def _dial(self) -> None:
-        connections = self._connections
-        self._sock = await connections.host.connect(self.patience)
-        if connections.url.scheme == "http":
+        route, patience = self._connections.route, self.patience
+        await route.host.resolve(patience)
+        if address := self._connections.address:
+            self._sock = await connect(address, patience, patience.end())
+        else:
+            self._sock = await route.host.connect_to_any(patience)
+        if route.url.scheme == "http":
             return
-        if connections.proxy:
-            await self._tunnel(connections.proxy)
-        self._sock = secure = connections.tls().wrap_socket(
-            self._sock, server_hostname=connections.url.hostname, do_handshake_on_connect=False)
+        if route.proxy:
+            await self._tunnel(route.proxy)
+        self._sock = secure = route.tls().wrap_socket(
+            self._sock, server_hostname=route.url.hostname, do_handshake_on_connect=False)
         await shake_hands(secure, self.patience)
 
     async def _exchange(self, method: str, data: memoryview) -> None:
@@ -234,13 +253,22 @@ class Link:
             received.add(await receive(self._sock, self.patience))
 
     async def _tunnel(self, proxy: urllib.parse.SplitResult) -> None:
-        host, port = _address(self._connections.url)
+        host, port = _address(self._connections.route.url)
         target = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
         request = Request("CONNECT", target, None, _login(proxy))
         await self._exchange("CONNECT", _written(request, "", {"Host": target}))
         if self.response.status != 200:
             self._lacks_login = self.response.status == 407
             raise OSError(f"the proxy has answered {self.response.status} to CONNECT")
+
+    def _no_answer(self, error: BaseException) -> NoAnswer:
+        connections, route, others = self._connections, self._connections.route, 0
+        if connections.address and not self._sock and not isinstance(error, InterruptedError):
+            connections.unreached_at = time.monotonic()
+            others = sum(address != connections.address for address in route.host.addresses)
+        remedy = _REMEDY if getattr(error, "verify_code", 0) in _OF_OTHER_AUTHORITY else ""
+        message = f"{connections.describe(route.url.geturl())}: {error!r}{remedy}"
+        return NoAnswer(message, self._is_sent, self._is_mistake(error), others)
 
     def _is_mistake(self, error: BaseException) -> bool:
         reason = str(getattr(error, "reason", "")) if isinstance(error, ssl.SSLError) else ""

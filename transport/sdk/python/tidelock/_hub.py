@@ -337,8 +337,8 @@ class Hub:
         return Request("GET", path + watch_path(s.kind, s.name), None, headers)
 
     async def _read(self, c: _Connection, request: Request) -> None:
-        url = c.node.root + (c.group.machine.path if c.group.machine else "/v1")
-        problem = outcomes.lost(NoAnswer(f"{url}: the stream has ended", True))
+        path = c.group.machine.path if c.group.machine else "/v1"
+        problem: Optional[Problem] = None
         try:
             with self._nodes.link(c.node, Patience(self._settings.silence), c.interrupt) as link:
                 await link.connect()
@@ -347,7 +347,7 @@ class Hub:
                     status = link.response.status  # 0.6 wants a token in the header, as may a proxy
                     if c.token is None and status < 500 and status not in (408, 429):
                         return self._split(c, c.node.mark_unmixed)
-                    problem = await problem_of(link, url)
+                    problem = await problem_of(link, c.node.describe(path))
                     # 0.6 checks the rights for the machine default, and a proxy may hide the path.
                     is_stranger = status == 401 and not problem.proxy_status
                     if not c.group.machine and (status in (403, 404, 405) or is_stranger):
@@ -365,7 +365,8 @@ class Hub:
         except NoAnswer as error:
             problem = outcomes.lost(error)
         finally:
-            self._fail(c, problem)
+            ended = NoAnswer(f"{c.node.describe(path)}: the stream has ended", True)
+            self._fail(c, problem or outcomes.lost(ended))
 
     def _deliver(self, c: _Connection, message: Message, size: int) -> None:
         with self._lock:

@@ -10,11 +10,11 @@ import time
 import urllib.parse
 from typing import Callable, Dict, Iterable, List, Optional
 
-from ._http import Connections, Link, NoAnswer, Request
+from ._http import Connections, Link, NoAnswer, Request, Route
 from ._jobs import Flag, Interrupt, Loop, Wait
 from ._machines import Machine
 from ._outcomes import Problem, lost
-from ._sockets import Patience
+from ._sockets import Address, Patience
 from ._tokens import Token
 from ._values import Encode
 
@@ -47,19 +47,22 @@ class Settings:
 
 
 class Node:
-    """A node, a gateway, or a proxy in front of some."""
+    """One address of a URL: a node, a gateway, or a proxy in front of some."""
 
-    def __init__(self, url: str, tls: Callable[[], ssl.SSLContext], is_direct: bool) -> None:
-        root = re.sub("/v1(/machines/[^/]+)?$", "", url)
-        self.url, self.path = url, url[len(root):]  # path: of the client's own machine
-        self.root = root
+    def __init__(self, root: str, path: str, connections: Connections) -> None:
+        self.root, self.path = root, path  # path: of the client's own machine
+        self.connections = connections
+        self.is_gone = False  # its name no longer has the address
         self.left_at = self.mistaken_at = self._old_until = self._unmixed_until = 0.0
         self._unnamed_until = 0.0
         self.is_down = False  # it has failed to answer, and has not answered a probe since
         self.recheck_at = 0.0
-        self.connections = Connections(root, tls, is_direct)
         self.mistake = ""  # the message of the last one
         self.probes: Dict[Node, Interrupt] = {}  # those that run because this node is quiet
+
+    def describe(self, path: str) -> str:
+        """Returns the URL of a path, and the address, for a message."""
+        return self.connections.describe(self.root + path)
 
     def is_old(self) -> bool:
         """Reports whether it lacks sessions, batches and shared streams, as version 0.5 does."""
@@ -89,6 +92,9 @@ class Nodes:
     The client's own machine stays with the current node until that fails, or is silent while
     another answers. Other machines are spread over the nodes that are not down. A node that gives
     no answer is down for all machines; an error that it reports moves only that machine.
+
+    Each address of a name is a node. Until its first lookup, a URL has one node, which then takes
+    the first address. A URL behind a proxy stays one node.
     """
 
     def __init__(self, settings: Settings, loop: Loop) -> None:
@@ -100,8 +106,10 @@ class Nodes:
             return tls
 
         self._settings, self._loop = settings, loop
-        self._lock = threading.Lock()  # for changing current and probes
-        self.all = [Node(url, context, settings.is_direct) for url in settings.urls]
+        self._lock = threading.Lock()  # for changing all, current and probes
+        self._by_url = [[self._first_node(url, context)] for url in settings.urls]
+        self.all = [nodes[0] for nodes in self._by_url]  # it is replaced, never changed
+        self.roots = [node.root for node in self.all]
         self.current = self.all[0]
         self._is_spread = False  # machines other than the client's own have been called
 
@@ -109,8 +117,14 @@ class Nodes:
         """Returns the node for the next request of a machine."""
         if machine.is_own:
             return self.current
-        usable, home = self.usable(), self.all[machine.place % len(self.all)]
-        return home if home in usable else usable[machine.place // len(self.all) % len(usable)]
+        nodes, usable = self.all, self.usable()
+        home = nodes[machine.place % len(nodes)]
+        return home if home in usable else usable[machine.place // len(nodes) % len(usable)]
+
+    def has_others(self, node: Node) -> bool:
+        """Reports whether there is another node, or a lookup may be about to find one."""
+        route = node.connections.route
+        return len(self.all) > 1 or node.is_gone or not route.proxy and route.host.may_change()
 
     def usable(self) -> List[Node]:
         """Returns the nodes that are not down, or else all. It probes those that are down."""
@@ -124,10 +138,11 @@ class Nodes:
 
     def link(self, node: Node, patience: Patience, interrupt: Interrupt) -> Link:
         """Returns a link for a request whose response should begin soon."""
-        if len(self.all) > 1:
+        node.connections.route.host.refresh()
+        if self.has_others(node):
             is_known = node.connections.heard_at > node.left_at
             seconds, now = KNOWN_NODE_SECONDS if is_known else NEW_NODE_SECONDS, time.monotonic()
-            patience.alarm = now + seconds, functools.partial(self._doubt, node, now, seconds / 2)
+            patience.alarm = now + seconds, functools.partial(self._ring, node, now, seconds / 2)
         return Link(node.connections, patience, interrupt)
 
     def note(self, node: Node, problem: Problem, machine: Optional[Machine]) -> None:
@@ -143,7 +158,11 @@ class Nodes:
                 self.leave(node, machine)
 
     def are_all_mistaken(self, since: float) -> bool:
-        return all(node.mistaken_at >= since for node in self.all)
+        """Reports whether each URL has had a mistake at all addresses that take connections."""
+        return all(any(node.mistaken_at >= since for node in nodes)
+                   and all(max(node.mistaken_at, node.connections.unreached_at) >= since
+                           for node in nodes)
+                   for nodes in self._by_url)
 
     def explain(self, problem: Problem, since: float) -> Problem:
         """Adds to a missing answer a recent mistake at another node, which may be the cause."""
@@ -154,6 +173,7 @@ class Nodes:
 
     def leave(self, node: Node, machine: Machine) -> None:
         """Moves a machine to another node, unless another failure has done so."""
+        node.connections.route.host.doubt()
         if machine.is_own:
             self._advance(node)
             return
@@ -161,12 +181,37 @@ class Nodes:
             if self.of(machine) is node:
                 machine.place += 1
 
+    def _first_node(self, url: str, tls: Callable[[], ssl.SSLContext]) -> Node:
+        root = re.sub("/v1(/machines/[^/]+)?$", "", url)
+        route = Route(root, tls, self._settings.is_direct)
+        if not route.proxy:
+            route.host.on_change = functools.partial(self._set_addresses, route)
+        return Node(root, url[len(root):], Connections(route, None))
+
+    def _set_addresses(self, route: Route, addresses: List[Address]) -> None:
+        """Gives a URL one node for each address. The requests under way at others go on."""
+        with self._lock:
+            i = [nodes[0].connections.route for nodes in self._by_url].index(route)
+            first = self._by_url[i][0]
+            first.connections.address = first.connections.address or addresses[0]
+            old = {node.connections.address: node for node in self._by_url[i]}
+            self._by_url[i] = [old.pop(address) if address in old
+                               else Node(first.root, first.path, Connections(route, address))
+                               for address in addresses]
+            self.all = [node for nodes in self._by_url for node in nodes]
+            for node in old.values():
+                node.is_gone = True
+                node.connections.close()
+            if self.current.is_gone:
+                self.current = min(self._by_url[i], key=lambda node: node.is_down)
+
     def _mark_down(self, node: Node, successor: Optional[Node] = None) -> bool:
         """Reports whether that has moved any machine."""
+        node.connections.route.host.doubt()
         if len(self.all) > 1 and not node.is_down:
             node.is_down, node.left_at = True, time.monotonic()
             node.recheck_at = node.left_at + RECHECK_SECONDS
-        return self._advance(node, successor) or self._is_spread
+        return self._advance(node, successor) or self._is_spread or node.is_gone
 
     def _advance(self, node: Node, successor: Optional[Node] = None) -> bool:
         """Replaces the current node, by default with the next, if that is still this one."""
@@ -174,20 +219,30 @@ class Nodes:
             if node is not self.current:
                 return False
             node.left_at = time.monotonic()
-            self.current = successor or self.all[(self.all.index(node) + 1) % len(self.all)]
+            following = self.all[(self.all.index(node) + 1) % len(self.all)]
+            self.current = successor if successor and not successor.is_gone else following
             return True
+
+    def _ring(self, quiet: Node, since: float, lead: float) -> Optional[float]:
+        """Is the alarm of a request. It rings again while a lookup may find further nodes."""
+        may_change = quiet.connections.route.host.may_change()
+        if self.all != [quiet]:
+            self._doubt(quiet, since, lead)
+        return time.monotonic() + NEW_NODE_SECONDS if may_change else None
 
     def _doubt(self, quiet: Node, since: float, lead: float) -> None:
         with self._lock:
-            is_used = quiet is self.current or self._is_spread
-            if not is_used or quiet.probes or quiet.connections.heard_at > since:
+            is_used = quiet is self.current or self._is_spread or quiet.is_gone
+            if not is_used or quiet.connections.heard_at > since:
                 return
             try:
                 self._loop.start()
             except RuntimeError:  # in atexit, no thread can start
                 return
-            probes = quiet.probes = {node: Interrupt() for node in self.all}
-            for node, interrupt in probes.copy().items():
+            for node in [quiet, *self.all]:
+                if node in quiet.probes:
+                    continue
+                interrupt = quiet.probes[node] = Interrupt()
                 delay = 0 if node is quiet else lead
                 self._loop.run(functools.partial(self._probe, node, quiet, since, delay), interrupt)
 
@@ -200,7 +255,7 @@ class Nodes:
                     return
                 if not await self._lives(node, quiet.probes[node]):
                     return
-                for interrupt in quiet.probes.values():
+                for interrupt in quiet.probes.copy().values():
                     interrupt.set()
                 if quiet.connections.heard_at <= since and self._mark_down(quiet, node):
                     for interrupt in quiet.connections.active.copy():
@@ -225,6 +280,7 @@ class Nodes:
             self._loop.run(recheck, interrupt)
 
     async def _lives(self, node: Node, interrupt: Interrupt) -> bool:
+        node.connections.route.host.refresh()
         # A client that only has streams would keep an idle connection to each node.
         headers = {"Connection": "close"} if self._is_spread else {}
         patience = Patience(self._settings.attempt, time.monotonic() + self._settings.attempt)

@@ -67,8 +67,9 @@ class Problem:
     wait: Optional[float] = None  # the command has called wait, with this limit
     proxy_status: int = 0
     lacks_route: bool = False  # the request can be repeated at once, as version 0.5 takes it
-    is_mistake: bool = False  # no repetition at the same URL helps, but one at another may
+    is_mistake: bool = False  # no repetition at the same node helps, but one at another may
     is_rerouted: bool = False  # the client has ended the request, as another node answers sooner
+    other_addresses: int = 0  # of the name, if this one has taken no connection
     is_late: bool = False  # the deadline of the call has ended the attempt
     is_token_late: bool = False  # the token function has timed out, and may be another user's
     calls: int = 1  # in the request that has failed
@@ -110,7 +111,8 @@ def _unanswered(is_sent: bool) -> Outcome:
 
 
 def lost(error: NoAnswer) -> Problem:
-    return Problem("no_answer", str(error), _unanswered(error.is_sent), is_mistake=error.is_mistake)
+    return Problem("no_answer", str(error), _unanswered(error.is_sent), is_mistake=error.is_mistake,
+                   other_addresses=error.other_addresses)
 
 
 def late(url: str, is_sent: bool) -> Problem:

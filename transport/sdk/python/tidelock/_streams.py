@@ -70,6 +70,7 @@ class Reader:
         self._client = client  # which would close the engine when it is collected
         self._is_closed = self._was_served = self._has_renewed = False
         self._failures, self._retry_at, self._made_at = 0, 0.0, time.monotonic()
+        self._skipped = 0  # the addresses that have taken no connection in this attempt
         self._reported: Optional[bool] = None
         self._reported_code: Optional[str] = None
         self._source = engine.settings.token  # what has given the last token
@@ -207,6 +208,10 @@ class Reader:
         """Plans the next attempt, or raises the problem that ends the stream."""
         if problem.lacks_route or problem.is_rerouted or self._engine.hub.is_closed:
             return
+        if self._skipped < problem.other_addresses:  # one attempt may dial all of a name
+            self._skipped += 1
+            return
+        self._skipped = 0
         self._was_served |= self._subscription.is_served
         may_pass = problem.is_transient() or problem.status >= 500
         if problem.is_mistake:  # once a stream has worked, that is a kind of outage
@@ -232,7 +237,7 @@ class Reader:
         return Refused(problem.code, problem.message)
 
     def _note_online(self) -> None:
-        self._failures, self._tokenless, self._was_served = 0, 0, True
+        self._failures, self._skipped, self._tokenless, self._was_served = 0, 0, 0, True
         self._report(True, None)
 
     def _report(self, is_online: bool, error: Optional[Error]) -> None:

@@ -91,7 +91,6 @@ class Exchange:
                  deadline: float, interrupt: Interrupt) -> None:
         """path is that of the machine."""
         self.node, self.deadline, self._path = node, deadline, path
-        self._url = node.root + path
         self._nodes, self._attempt, self._interrupt = nodes, attempt, interrupt
         self._headers = headers_for(token, attempt)
 
@@ -188,6 +187,10 @@ class Exchange:
                               else outcomes.of_line(message))])
         return None
 
+    @property
+    def _url(self) -> str:
+        return self.node.describe(self._path)
+
     def _link(self) -> Link:
         patience = Patience(self._attempt + 1, self.deadline)
         return self._nodes.link(self.node, patience, self._interrupt)
@@ -209,7 +212,8 @@ def _of_managing(problem: Problem, node: Node) -> Problem:
     """Lets a request go on to the other nodes if this one is too old for it."""
     if (problem.status, problem.code) != (404, "no_route"):
         return problem
-    message = f"{node.root}: creating and dropping machines needs a node of version 0.7 or later"
+    url = node.describe("")
+    message = f"{url}: creating and dropping machines needs a node of version 0.7 or later"
     return dataclasses.replace(problem, message=message, is_mistake=True)
 
 

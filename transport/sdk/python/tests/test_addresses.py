@@ -1,0 +1,189 @@
+"""Each address of a name is a node, and only the first lookup is waited for.
+
+The node at TIDELOCK_OPEN_URL also has the machine shop. The one at TIDELOCK_REMOVED_URL was removed
+from its cluster, and the one at TIDELOCK_CUT_OFF_URL hears no other node.
+"""
+
+import os
+import socket
+import ssl
+import threading
+import urllib.parse
+from typing import Any, Callable, Dict, List, Tuple
+from unittest import mock
+
+import tidelock
+from support import PATIENCE, eventually, open_url
+from test_time import LONG, Both
+
+URL = "http://db.test"
+REFUSING = 1  # a port
+
+
+def port_of(url: str) -> int:
+    return urllib.parse.urlsplit(url).port or 0
+
+
+class Names(Both):
+    """The addresses of every name are those in ports: a port of 127.0.0.1 stands for a host."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.good, self.lookups = port_of(open_url()), 0
+        self.ports: List[int] = []  # none: lookups fail
+        self.may_answer = threading.Event()
+        self.may_answer.set()
+        self.addCleanup(self.may_answer.set)
+        resolve = socket.getaddrinfo
+
+        def look_up(name: str, *args: Any) -> List[Tuple[Any, ...]]:
+            if name == "127.0.0.1":
+                return list(resolve(name, *args))
+            self.lookups += 1
+            self.may_answer.wait()
+            if not self.ports:
+                raise socket.gaierror(socket.EAI_AGAIN, "no name server answers")
+            return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", ("127.0.0.1", port))
+                    for port in self.ports]
+
+        self.patch("socket.getaddrinfo", look_up)
+
+    def patch(self, name: str, value: object) -> None:
+        patcher = mock.patch(name, value)
+        patcher.start()
+        self.addCleanup(patcher.stop)
+
+    def bad_hosts(self) -> Dict[str, int]:
+        return {"off": self.unreachable(), "refusing": REFUSING,
+                "hanging": port_of(self.silent().url),
+                "cut off": port_of(os.environ["TIDELOCK_CUT_OFF_URL"]),
+                "removed": port_of(os.environ["TIDELOCK_REMOVED_URL"])}
+
+
+class BadHosts(Names):
+    def test_stop_no_call(self) -> None:
+        def check(invoke: Callable[..., Any]) -> None:
+            counts.append(invoke("call", "add", [self.name]))
+
+        counts: List[int] = []
+        for kind, port in self.bad_hosts().items():
+            self.ports = [port, self.good]
+            with self.subTest(kind):
+                self.each_client(check, URL, attempt=1)
+        self.assertEqual(counts, list(range(1, 11)))
+
+    def test_stop_no_query_or_stream_of_a_named_machine(self) -> None:
+        for kind, port in self.bad_hosts().items():
+            for self.ports in [port, self.good], [self.good, port]:
+                with self.subTest(kind, ports=self.ports):
+                    shop = self.connect(URL, attempt=1).on("shop")
+                    self.assertEqual(shop.follow("count", [self.name]).next(PATIENCE), 0)
+                    self.assertEqual(shop.query("count", [self.name]), 0)
+                    self.assertEqual(shop.urls, [URL + "/v1/machines/shop"])
+
+    def test_get_only_a_part_of_a_short_timeout(self) -> None:
+        self.ports = [self.bad_hosts()["cut off"], self.good]
+        self.assertEqual(self.connect(URL, timeout=8, **LONG).call("add", [self.name]), 1)
+
+    def test_that_lose_an_answer_make_no_command_run_twice(self) -> None:
+        def lose(data: bytes, sock: socket.socket) -> bool:
+            if b"/batch" in data:
+                with socket.create_connection(("127.0.0.1", self.good)) as node:
+                    node.sendall(data)
+                    eventually(lambda: bool(self.connect().query("count", [self.name])))
+                lossy.close()
+            return b"/batch" in data
+
+        lossy = self.proxy(lose)
+        self.ports = [port_of(lossy.url), self.good]
+        self.patch("tidelock._nodes.NEW_NODE_SECONDS", PATIENCE)  # however busy the host is
+        client = self.connect(URL, **LONG)
+        self.assertEqual([client.call("add", [self.name]) for _ in range(2)], [1, 2])
+        self.assertEqual(lossy.seen(b"/batch HTTP/1.1\r\nHost: db.test\r\n"), 1)
+
+    def test_that_refuse_cost_no_attempt(self) -> None:
+        self.ports, reports = [REFUSING, REFUSING + 1, self.good], []
+        self.assertEqual(self.connect(URL, timeout=0).call("add", [self.name]), 1)
+        counts = self.connect(URL).follow("count", [self.name],
+                                          on_status=lambda online, _: reports.append(online))
+        self.assertEqual((counts.next(PATIENCE), reports), (1, [True]))
+
+    def test_are_named_in_an_error(self) -> None:
+        self.ports = [REFUSING, REFUSING + 1]
+        with self.assertRaisesRegex(tidelock.Refused, r"db\.test at 127\.0\.0\.1: ConnectionRef"):
+            self.connect(URL, timeout=0).call("add", [self.name], key=self.name)
+
+
+class Certificates(Names):
+    def test_are_checked_against_the_name(self) -> None:
+        self.ports = [REFUSING, port_of(os.environ["TIDELOCK_TLS_URL"])]
+        tls = ssl.create_default_context(cafile=os.environ["TIDELOCK_CA"])
+        self.assertEqual(self.connect("https://localhost", tls=tls).query("count", [self.name]), 0)
+        with self.takes(0, 10), self.assertRaisesRegex(tidelock.Refused, "not valid for 'db.test'"):
+            self.connect("https://db.test", tls=tls).query("count", [self.name])
+
+
+class Lookups(Names):
+    def test_outlive_the_calls_that_wait_for_them(self) -> None:
+        self.ports = [self.unreachable(), self.good]
+        self.may_answer.clear()
+        client = self.connect(URL, **LONG)
+        with self.takes(0.2, 4), self.assertRaises(tidelock.Refused):
+            client.call("add", [self.name], timeout=0.2)
+        self.may_answer.set()
+        eventually(lambda: len(client._engine().nodes.all) == 2)
+        self.assertEqual([client.call("add", [self.name]) for _ in range(3)], [1, 2, 3])
+
+    def test_that_are_slow_do_not_keep_a_call_at_a_silent_address(self) -> None:
+        self.ports = [self.unreachable(), self.good]
+        self.may_answer.clear()
+        threading.Timer(1, self.may_answer.set).start()
+        with self.takes(0.5, 15):
+            self.assertEqual(self.connect(URL, **LONG).call("add", [self.name]), 1)
+
+    def test_are_not_made_for_each_call_or_connection(self) -> None:
+        self.patch("tidelock._hosts.FRESH_SECONDS", PATIENCE)
+        self.patch("tidelock._http.MAX_IDLE", 0)
+        self.ports = [self.good]
+        client = self.connect(URL)
+        self.assertEqual([client.call("add", [self.name]) for _ in range(3)], [1, 2, 3])
+        self.assertEqual(self.lookups, 1)
+
+    def test_that_fail_or_hang_leave_the_last_answer(self) -> None:
+        self.patch("tidelock._hosts.FRESH_SECONDS", 0)
+        self.patch("tidelock._http.MAX_IDLE", 0)
+        self.ports = [self.good]
+        client = self.connect(URL, timeout=0)
+        client.call("add", [self.name])
+        self.ports, before = [], self.lookups
+        eventually(lambda: client.query("count", [self.name]) == 1 and self.lookups > before + 2)
+        self.may_answer.clear()
+        self.assertEqual([client.call("add", [self.name]) for _ in range(2)], [2, 3])
+
+    def test_follow_a_name_whose_address_fails(self) -> None:
+        self.patch("tidelock._hosts.FRESH_SECONDS", 2 * PATIENCE)
+        old = self.proxy()
+        self.ports = [port_of(old.url)]
+        client = self.connect(URL)
+        events = client.watch(self.name)
+        client.call("add", [self.name])
+        self.ports = [self.good]
+        old.close()
+        self.assertEqual(client.call("add", [self.name]), 2)
+        values = [getattr(events.next(PATIENCE), "value", None) for _ in range(2)]
+        self.assertEqual(values, [1, 2])
+
+    def test_move_calls_from_an_address_that_is_gone(self) -> None:
+        self.patch("tidelock._hosts.FRESH_SECONDS", 0)
+        new = self.proxy()
+        self.ports = [self.good]
+        client = self.connect(URL)
+        client.call("add", [self.name])
+        self.ports = [port_of(new.url)]
+        eventually(lambda: client.query("count", [self.name]) == 1 and new.seen(b"/batch") > 0)
+
+    def test_are_left_to_a_proxy(self) -> None:
+        proxy = self.proxy()
+        with mock.patch.dict(os.environ, http_proxy=proxy.url, no_proxy=""):
+            self.assertEqual(self.connect(URL).query("count", [self.name]), 0)
+        self.assertEqual((proxy.seen(b"POST http://db.test/v1/batch"), self.lookups), (1, 0))
