@@ -284,6 +284,15 @@ function trim(all, most) {
 // src/platform.ts
 var host = globalThis;
 var isBrowser = !host.process?.versions?.node && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
+var isWindows = () => host.process?.platform === "win32";
+function loadModule(name) {
+  const module2 = host.process?.getBuiltinModule?.(name);
+  return module2 ?? import(
+    /* webpackIgnore: true */
+    /* @vite-ignore */
+    name
+  ).then((loaded) => loaded.default);
+}
 var now = () => performance.now() / 1e3;
 var MAX_TIMER_MS = 2 ** 31 - 1;
 var delayOf = (seconds) => Math.min(Math.ceil(1e3 * seconds), MAX_TIMER_MS);
@@ -294,10 +303,11 @@ function randomId() {
     return crypto.getRandomValues(words).join("-");
   return `${words.map(() => Math.random() * 2 ** 32).join("-")}-${Date.now()}`;
 }
+var isUnreached = (error) => error?.cause?.syscall === "connect";
 function isUnsent(error) {
   const cause = error?.cause;
   const codes = /^(ECONNREFUSED|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
-  const isConnecting = cause?.syscall === "connect" || cause?.syscall === "getaddrinfo";
+  const isConnecting = isUnreached(error) || cause?.syscall === "getaddrinfo";
   return isConnecting || codes.test(String(cause?.code));
 }
 function sleep(seconds, signals) {
@@ -520,6 +530,8 @@ var Problem = class {
     this.isTokenLate = false;
     /** The request was ended because another node has answered first. */
     this.hasMoved = false;
+    /** The number of other addresses of the name, if this one has taken no connection. */
+    this.otherAddresses = 0;
     /** The number of calls in the request that has failed. */
     this.calls = 1;
     this.jitter = 0.5 + 0.5 * Math.random();
@@ -896,6 +908,114 @@ var WaitClaim = class {
   }
 };
 
+// src/hosts.ts
+var MAX_ADDRESSES = 64;
+var MAX_HOSTS = 1024;
+var FRESH_SECONDS = 10;
+var MIN_FRESH_SECONDS = 1;
+var Address = class {
+  /** found is undefined until the first lookup of the name has succeeded. */
+  constructor(host3, found) {
+    this.host = host3;
+    this.found = found;
+    /**
+     * Is the option lookup of a socket. So a request keeps its name for TLS, for the header Host, and
+     * for a program that has given node:http a proxy, which may ask for another name or for none.
+     */
+    this.lookup = (name, options, callback) => {
+      if (name !== this.host.name)
+        return void dns().then((d) => d.lookup(name, options, callback));
+      const answer2 = (error) => afterCallbacks(() => {
+        const { found } = this;
+        if (!found)
+          callback(error);
+        else if (options.all)
+          callback(null, [found]);
+        else
+          callback(null, found.address, found.family);
+      });
+      if (this.found)
+        answer2();
+      else
+        this.host.resolve().then(answer2, answer2);
+    };
+  }
+};
+var Host = class {
+  constructor(name) {
+    this.name = name;
+    /** In the order in which they have appeared. The array is replaced, never changed. */
+    this.addresses = [new Address(this, void 0)];
+    // Both are infinite until the name has addresses.
+    this.endedAt = Infinity;
+    this.refreshAt = Infinity;
+  }
+  /** Whether a lookup runs, or the first one is yet to come. */
+  get mayChange() {
+    return this.lookup !== void 0 || this.endedAt === Infinity;
+  }
+  /** Brings the next lookup forward, as the name may have moved. */
+  doubt() {
+    this.refreshAt = this.endedAt + MIN_FRESH_SECONDS;
+  }
+  /** Begins a lookup in the background, if one is due. */
+  refresh() {
+    if (!this.lookup && now() >= this.refreshAt)
+      this.resolve().catch(() => void 0);
+  }
+  /** Returns the lookup that runs, or begins one. */
+  resolve() {
+    return this.lookup ?? (this.lookup = this.run());
+  }
+  async run() {
+    try {
+      this.keep(await addressesOf(this.name));
+    } finally {
+      this.lookup = void 0;
+      if (this.addresses[0]?.found) {
+        this.endedAt = now();
+        this.refreshAt = this.endedAt + FRESH_SECONDS;
+      }
+    }
+  }
+  /** Name servers rotate their answers, which must not move a client. */
+  keep(answer2) {
+    const [first] = this.addresses;
+    if (first)
+      first.found ?? (first.found = answer2[0]);
+    const added = new Map(answer2.map((found) => [found.address, found]));
+    const kept = this.addresses.filter(({ found }) => found && added.delete(found.address));
+    if (added.size === 0 && kept.length === this.addresses.length)
+      return;
+    const others = [...added.values()].map((found) => new Address(this, found));
+    this.addresses = [...kept, ...others].slice(0, MAX_ADDRESSES);
+  }
+};
+var hosts = /* @__PURE__ */ new Map();
+function hostOf(url) {
+  const { hostname } = new URL(url);
+  if (/^\[|^[\d.]+$/.test(hostname))
+    return void 0;
+  const host3 = hosts.get(hostname) ?? new Host(hostname);
+  hosts.set(hostname, host3);
+  trim(hosts, MAX_HOSTS);
+  return host3;
+}
+var dns = async () => loadModule("node:dns");
+async function addressesOf(name) {
+  const module2 = await dns();
+  const options = { all: true, hints: isWindows() ? 0 : module2.ADDRCONFIG };
+  return new Promise((resolve, reject) => {
+    module2.lookup(name, options, (error, found, family = 4) => {
+      const all = typeof found === "string" ? [{ address: found, family }] : found ?? [];
+      if (!error && all.length > 0)
+        return resolve(all);
+      const syscall = "getaddrinfo";
+      reject(error ?? Object.assign(new Error(`${name} has no address`), { syscall }));
+    });
+  });
+}
+
 // src/node-http.ts
 var IDLE_SECONDS = 4;
 var MAX_IDLE_SOCKETS = 64;
@@ -920,9 +1040,18 @@ function isPlain(dispatcher) {
 var Pool = class {
   constructor(module2) {
     this.module = module2;
+    this.ofAddresses = /* @__PURE__ */ new WeakMap();
     this.lastUsed = 0;
     const timeout = 1e3 * IDLE_SECONDS;
     this.agent = new module2.Agent({ keepAlive: true, maxFreeSockets: MAX_IDLE_SOCKETS, timeout });
+  }
+  /** An agent keeps connections by name, so each address needs its own. */
+  at(address) {
+    if (!address)
+      return this;
+    const pool = this.ofAddresses.get(address) ?? new Pool(this.module);
+    this.ofAddresses.set(address, pool);
+    return pool;
   }
   request(to, outgoing, respond) {
     const { agent } = this;
@@ -935,6 +1064,7 @@ var Pool = class {
       agent,
       host: to.hostname.replace(/^\[|\]$/g, ""),
       port: to.port,
+      lookup: outgoing.address?.lookup,
       method: outgoing.method,
       path: to.pathname + outgoing.path,
       headers: { ...HEADERS, ...outgoing.headers }
@@ -947,20 +1077,15 @@ function poolOf(protocol) {
   const known = pools.get(protocol);
   if (known)
     return known;
-  const name = `node:${protocol.slice(0, -1)}`;
   const keep = (module3) => {
     const pool = new Pool(module3);
     pools.set(protocol, pool);
     return pool;
   };
-  const module2 = host2.process?.getBuiltinModule?.(name);
-  if (module2)
+  const module2 = loadModule(`node:${protocol.slice(0, -1)}`);
+  if (!(module2 instanceof Promise))
     return keep(module2);
-  const loading = import(
-    /* webpackIgnore: true */
-    /* @vite-ignore */
-    name
-  ).then((loaded) => keep(loaded.default), () => void 0);
+  const loading = module2.then(keep, () => void 0);
   pools.set(protocol, loading);
   return loading;
 }
@@ -980,7 +1105,7 @@ function startOnNode(url, outgoing, byFetch) {
     const pool = found instanceof Pool ? found : await found;
     if (isAborted)
       throw aborted();
-    transfer = pool ? send(pool, to, outgoing) : byFetch();
+    transfer = pool ? send(pool.at(outgoing.address), to, outgoing) : byFetch();
     return transfer.response;
   };
   const abort = () => {
@@ -1028,15 +1153,24 @@ function send(pool, to, outgoing) {
   });
   request.on("error", onError);
   request.end(outgoing.body);
-  return { response, abort: () => void (isOver || fail(aborted())) };
+  const abort = () => {
+    if (!isOver)
+      fail(request.socket?.connecting ? unconnected() : aborted());
+  };
+  return { response, abort };
+}
+function unconnected() {
+  const cause = new Error("no connection until the request has timed out, or was cancelled");
+  return Object.assign(aborted(), { cause: Object.assign(cause, { syscall: "connect" }) });
 }
 var aborted = () => new Error("the request has timed out, or was cancelled");
 
 // src/http.ts
 function start(url, request, fetcher) {
   const byFetch = () => startByFetch(url, request, fetcher);
-  return fetcher || !isFetchOfNode() ? byFetch() : startOnNode(url, request, byFetch);
+  return isOnNode(fetcher) ? startOnNode(url, request, byFetch) : byFetch();
 }
+var isOnNode = (fetcher) => !fetcher && isFetchOfNode();
 function replyOf(url, { status, headers, read }, hear) {
   if (status === 0 || status >= 300 && status < 400) {
     throw new Error("the answer is a redirect, which the client does not follow");
@@ -1098,19 +1232,16 @@ var HEARD_SECONDS = 1.5;
 var HEAD_START = 0.25;
 var Search = class {
   /** found is called with the first node that answers. */
-  constructor(node, others, model, found) {
+  constructor(node, all, model, found) {
     this.node = node;
+    this.all = all;
     this.model = model;
     this.found = found;
     this.hasEnded = false;
     /** Each ends a request, because another node has answered. */
     this.requests = /* @__PURE__ */ new Set();
-    const ms = 1e3 * (node.isHeard ? HEARD_SECONDS : SILENT_SECONDS);
-    const askOthers = () => others.forEach((other) => void this.ask(other));
-    this.timer = setTimeout(() => {
-      this.timer = setTimeout(askOthers, HEAD_START * ms);
-      void this.ask(node);
-    }, (1 - HEAD_START) * ms);
+    this.asked = /* @__PURE__ */ new Set();
+    this.timer = this.plan(node.isHeard ? HEARD_SECONDS : SILENT_SECONDS);
   }
   add(leave) {
     this.requests.add(leave);
@@ -1125,8 +1256,27 @@ var Search = class {
     clearTimeout(this.timer);
     this.limit?.abort();
   }
+  /** Asks the nodes after some time, and again while a lookup may find further ones. */
+  plan(seconds) {
+    const { node } = this;
+    return setTimeout(() => {
+      const mayChange = node.address?.host.mayChange;
+      const others = this.all().filter((other) => other !== node);
+      this.timer = setTimeout(() => {
+        if (mayChange)
+          this.timer = this.plan(SILENT_SECONDS);
+        for (const other of others)
+          void this.ask(other);
+      }, HEAD_START * (1e3 * seconds));
+      if (others.length > 0)
+        void this.ask(node);
+    }, (1 - HEAD_START) * (1e3 * seconds));
+  }
   /** Sends an empty batch. A node of any version refuses that by itself, and changes nothing. */
   async ask(node) {
+    if (this.asked.has(node))
+      return;
+    this.asked.add(node);
     const request = { ...this.model, method: "POST", path: "/batch", body: "" };
     this.limit ?? (this.limit = new AbortController());
     const problem = await node.transfer(request, this.limit.signal, problemOf);
@@ -1146,12 +1296,22 @@ var OLD_SECONDS = 60;
 var RECHECK_SECONDS = 1;
 var PROBE_SECONDS = 2;
 var Node = class {
-  /** url ends with /v1. */
-  constructor(url, fetcher) {
+  /**
+   * id is unique in the client, and url ends with /v1. address is undefined if the URL has no name,
+   * or if fetch resolves that. newSearch returns undefined if there is no other node.
+   */
+  constructor(id, url, address, fetcher, newSearch) {
+    this.id = id;
     this.url = url;
+    this.address = address;
     this.fetcher = fetcher;
+    this.newSearch = newSearch;
     /** It has answered since the client has turned to it, so it is not on a host that is down. */
     this.isHeard = false;
+    /** When it has last had a problem with wrongUrl. */
+    this.wrongAt = -Infinity;
+    /** When its address has last failed to take a connection. */
+    this.unreachedAt = -Infinity;
     /** It has failed to answer, and has not answered a probe since. */
     this.isDown = false;
     this.recheckAt = 0;
@@ -1162,6 +1322,11 @@ var Node = class {
     /** It has served a route that version 0.5 lacks. */
     this.wasNew = false;
     this.timesHidden = 0;
+  }
+  /** Returns the URL of a machine's path, and the address, for a message. */
+  describe(path) {
+    const found = this.address?.found;
+    return found ? `${this.url}${path} at ${found.address}` : this.url + path;
   }
   /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */
   get isOld() {
@@ -1201,6 +1366,7 @@ var Node = class {
     if (now() < this.recheckAt)
       return;
     this.recheckAt = Infinity;
+    this.address?.host.refresh();
     const [headers, seconds] = [headersFor("", PROBE_SECONDS), PROBE_SECONDS];
     const request = { method: "POST", machine: "", path: "/batch", body: "", headers, seconds };
     const problem = await this.transfer(request, signal, problemOf);
@@ -1229,10 +1395,13 @@ var Node = class {
   }
   /** Ends the request if this node is quiet, and another answers. */
   sendOrMove(request, signal, read) {
-    if (!this.newSearch || signal.aborted)
+    if (signal.aborted)
       return this.transfer(request, signal, read);
+    this.address?.host.refresh();
     if (!this.search || this.search.hasEnded)
-      this.search = this.newSearch(request);
+      this.search = this.newSearch(this, request);
+    if (!this.search)
+      return this.transfer(request, signal, read);
     const [search, limit, began] = [this.search, new AbortController(), now()];
     const leave = () => limit.abort();
     const stop = onAbort(signal, () => {
@@ -1256,10 +1425,9 @@ var Node = class {
   }
   /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
   async transfer({ method, machine, path, body, headers, seconds, firstSeconds = seconds }, signal, read) {
-    const url = this.url + machine;
     if (signal.aborted)
-      return lost(url, "the request was cancelled");
-    const outgoing = { method, path: machine + path, body, headers };
+      return lost(this.describe(machine), "the request was cancelled");
+    const outgoing = { method, path: machine + path, body, headers, address: this.address };
     const { response, abort } = start(this.url, outgoing, this.fetcher);
     let timer = setTimeout(abort, delayOf(Math.min(firstSeconds, seconds)));
     const hear = () => {
@@ -1274,11 +1442,21 @@ var Node = class {
       const incoming = await response;
       if (firstSeconds < seconds)
         hear();
-      return await read(replyOf(url, incoming, hear));
+      const got = await read(replyOf(this.describe(machine), incoming, hear));
+      if (got instanceof Problem && got.wrongUrl !== void 0)
+        this.wrongAt = now();
+      return got;
     } catch (error) {
-      const problem = lost(url, error);
-      if (problem.wrongUrl !== void 0)
-        this.mistake = { message: problem.message, time: now() };
+      const problem = lost(this.describe(machine), error);
+      if (problem.wrongUrl !== void 0) {
+        this.wrongAt = now();
+        this.mistake = { message: problem.message, time: this.wrongAt };
+      }
+      if (this.address?.found && isUnreached(error) && !signal.aborted) {
+        this.unreachedAt = now();
+        const others = this.address.host.addresses.filter((other) => other !== this.address);
+        problem.otherAddresses = others.length;
+      }
       return this.fetcher ? ofOwnFetch(problem) : problem;
     } finally {
       abort();
@@ -1287,34 +1465,56 @@ var Node = class {
     }
   }
 };
+var NO_ADDRESSES = [void 0];
 var Nodes = class {
   constructor(urls, fetcher, closed) {
+    this.fetcher = fetcher;
     this.closed = closed;
-    this.all = urls.map((url) => new Node(url, fetcher));
-    if (!this.all[0])
-      throw new TypeError("a client needs at least one URL");
-    this.current = this.all[0];
-    this.urls = new Set(urls).size;
-    for (const node of this.urls > 1 ? this.all : []) {
-      const others = this.all.filter((other) => other.url !== node.url);
-      node.newSearch = (request) => new Search(node, others, request, (found) => {
+    this.nodes = [];
+    this.lastId = 0;
+    this.newSearch = (node, request) => {
+      if (!this.hasOthers(node))
+        return void 0;
+      return new Search(node, () => this.all, request, (found) => {
         found.isHeard = true;
         found.isDown = false;
-        if (found !== node)
-          node.markDown();
-        if (this.current === node)
+        if (found === node)
+          return;
+        node.markDown();
+        node.address?.host.doubt();
+        if (this.all.includes(found) && this.current === node)
           this.current = found;
       });
-    }
+    };
+    this.endpoints = [...new Set(urls)].map((url) => ({ url, addresses: [], nodes: [] }));
+    const [first] = this.all;
+    if (!first)
+      throw new TypeError("a client needs at least one URL");
+    this.current = first;
+  }
+  get all() {
+    this.update();
+    return this.nodes;
   }
   /** Returns the node for the next request of a machine. */
   of({ isOwn, place }) {
+    const { all } = this;
     if (isOwn)
       return this.current;
-    const [usable, home] = [this.usable(), this.all[place % this.all.length]];
+    const [usable, home] = [this.usable(), all[place % all.length]];
     if (usable.includes(home))
       return home;
-    return usable[Math.floor(place / this.all.length) % usable.length];
+    return usable[Math.floor(place / all.length) % usable.length];
+  }
+  /** Reports whether there is another node, or a lookup may be about to find one. */
+  hasOthers(node) {
+    const { all } = this;
+    return all.length > 1 || all[0] !== node || node.address?.host.mayChange === true;
+  }
+  /** Reports whether each URL has been wrong at all addresses that take connections. */
+  areAllWrong(since) {
+    this.update();
+    return this.endpoints.every(({ nodes }) => nodes.some((node) => node.wrongAt >= since) && nodes.every((node) => Math.max(node.wrongAt, node.unreachedAt) >= since));
   }
   /** Returns the nodes that are not down, or else all. It probes those that are down. */
   usable() {
@@ -1333,7 +1533,8 @@ var Nodes = class {
   }
   /** Moves a machine to another node, unless another failure has already done so. */
   leave(node, machine, problem) {
-    const isDown = problem.isSilence && this.urls > 1;
+    node.address?.host.doubt();
+    const isDown = problem.isSilence && this.all.length > 1;
     if (isDown)
       node.markDown();
     if (isDown || machine.isOwn)
@@ -1344,10 +1545,31 @@ var Nodes = class {
       machine.place++;
   }
   advance(node) {
+    const { all } = this;
     if (node !== this.current)
       return;
-    this.current = this.all[(this.all.indexOf(node) + 1) % this.all.length] ?? node;
+    this.current = all[(all.indexOf(node) + 1) % all.length] ?? node;
     this.current.isHeard = false;
+  }
+  /** Follows the lookups. The requests under way at an address that is gone go on. */
+  update() {
+    const mayChoose = isOnNode(this.fetcher);
+    for (const endpoint of this.endpoints) {
+      if (mayChoose && endpoint.host === void 0)
+        endpoint.host = hostOf(endpoint.url) ?? null;
+      const addresses = mayChoose && endpoint.host ? endpoint.host.addresses : NO_ADDRESSES;
+      if (addresses !== endpoint.addresses)
+        this.setAddresses(endpoint, addresses);
+    }
+  }
+  setAddresses(endpoint, addresses) {
+    const { url, nodes: old } = endpoint;
+    const nodes = addresses.map((address) => old.find((node) => node.address === address) ?? new Node(++this.lastId, url, address, this.fetcher, this.newSearch));
+    Object.assign(endpoint, { addresses, nodes });
+    this.nodes = this.endpoints.flatMap((each) => each.nodes);
+    if (old.includes(this.current) && !nodes.includes(this.current)) {
+      this.current = nodes.find((node) => !node.isDown) ?? nodes[0];
+    }
   }
 };
 function baseUrl(given) {
@@ -1570,7 +1792,7 @@ var Exchange = class {
       const problem = await problemOf(reply);
       if (problem.status !== 404 || problem.error !== "no_route")
         return problem;
-      const message = `${this.node.url}: creating and dropping machines needs a node of version 0.7 or later`;
+      const message = `${this.node.describe("")}: creating and dropping machines needs a node of version 0.7 or later`;
       return problem.with({ message, wrongUrl: reply.url });
     });
   }
@@ -1756,12 +1978,13 @@ var Calls = class {
         if (isRefusal(call, got))
           return noteRefusal(call, got);
         const problem = noteAttempt(call, got);
-        retries ?? (retries = new Retries(typeof this.settings.token === "function", this.dispatcher.urls));
+        const mayRenew = typeof this.settings.token === "function";
+        retries ?? (retries = new Retries(mayRenew, this.dispatcher.nodes, limit.began));
         const pause = limit.isReached ? void 0 : retries.pauseAfter(call, problem);
         if (pause === void 0 || pause > 0 && now() + pause > limit.deadline) {
           noteLastAttempt(call, problem);
           const reason = limit.isTimedOut ? retries.last ?? problem : problem;
-          return this.dispatcher.explain(reason, limit.began);
+          return this.dispatcher.nodes.explain(reason, limit.began);
         }
         const mayKeep = pause === 0 && !got.rejectsToken;
         kept = mayKeep && typeof token === "string" ? token : void 0;
@@ -1791,13 +2014,16 @@ var Calls = class {
   }
 };
 var Retries = class {
-  constructor(mayRenew, urls) {
+  constructor(mayRenew, nodes, began) {
     this.mayRenew = mayRenew;
-    this.urls = urls;
+    this.nodes = nodes;
+    this.began = began;
     this.failures = 0;
-    /** The URLs at which no further attempt can succeed. */
+    /** The nodes at which no further attempt can succeed. */
     this.wrong = /* @__PURE__ */ new Set();
     this.blocks = 0;
+    /** The addresses that have taken no connection since the last pause. */
+    this.skipped = 0;
   }
   /** Returns the seconds until the next attempt, or undefined if that would be in vain. */
   pauseAfter(call, problem) {
@@ -1810,7 +2036,7 @@ var Retries = class {
     if (problem.isOversize && shrink(call, problem))
       return 0;
     const isBlocked = problem.isBlocked && problem.outcome !== "unsent";
-    if (isBlocked && ++this.blocks > MAX_BLOCKS * this.urls) {
+    if (isBlocked && ++this.blocks > MAX_BLOCKS * this.nodes.all.length) {
       if (shrink(call, problem))
         return 0;
       if (!call.ticket)
@@ -1820,14 +2046,24 @@ var Retries = class {
       this.mayRenew = false;
       return 0;
     }
+    if (this.skipped < problem.otherAddresses) {
+      this.skipped++;
+      return 0;
+    }
     if (problem.wrongUrl === void 0) {
       if (!problem.isTransient)
         return void 0;
-    } else if (!this.wrong.has(problem.wrongUrl)) {
+    } else {
       this.last ?? (this.last = problem);
-      return this.wrong.add(problem.wrongUrl).size < this.urls ? 0 : void 0;
+      if (this.nodes.areAllWrong(this.began))
+        return void 0;
+      const isNew = !this.wrong.has(problem.wrongUrl);
+      this.wrong.add(problem.wrongUrl);
+      if (isNew)
+        return 0;
     }
     this.last = problem;
+    this.skipped = 0;
     return problem.pause(this.failures++);
   }
 };
@@ -2370,6 +2606,7 @@ var Slots = class {
 // src/dispatch.ts
 var MAX_SESSIONS = 4096;
 var CLOSE_SECONDS = 1;
+var MIN_ATTEMPT_SECONDS = 1;
 var Dispatcher = class {
   constructor(settings, nodes) {
     this.settings = settings;
@@ -2386,16 +2623,9 @@ var Dispatcher = class {
       return session?.hasRoom(commands) ? session : void 0;
     };
   }
-  /** The number of different URLs. */
-  get urls() {
-    return this.nodes.urls;
-  }
   /** Returns the URL of the node for the next request of a machine. */
   urlOf(machine) {
     return this.nodes.of(machine).url;
-  }
-  explain(problem, since) {
-    return this.nodes.explain(problem, since);
   }
   /** Gives a command its place in the order. Later ones wait until end is called for it. */
   begin(call) {
@@ -2448,7 +2678,7 @@ var Dispatcher = class {
         flight: void 0
       };
       limit.review = () => this.review(attempt);
-      limit.interrupt = () => abandon(attempt, limit, this.urlOf(call.machine) + call.machine.path);
+      limit.interrupt = () => this.abandon(attempt);
       if (call.kind !== "command" || call.sequence)
         return this.enter(attempt, "");
       const problem = this.entranceOf(call).arrive(attempt);
@@ -2463,12 +2693,35 @@ var Dispatcher = class {
     const { signal } = new AbortController();
     const end = now() + CLOSE_SECONDS;
     for (const { token, node, machine, session } of owners) {
-      if (!session?.isUnneeded)
+      if (!session?.isUnneeded || !this.nodes.all.includes(node))
         continue;
       const exchange = new Exchange(node, machine, token, CLOSE_SECONDS, signal);
       if (!await exchange.closeSession(session) || now() > end)
         return;
     }
+  }
+  /** Ends an attempt whose caller has left. */
+  abandon(attempt) {
+    if (attempt.isAnswered)
+      return;
+    const { call: { machine }, flight, limit } = attempt;
+    const node = flight?.node ?? this.nodes.of(machine);
+    const problem = limit.problem(outcomeOfLeaving(attempt.isSent), node.describe(machine.path));
+    if (flight)
+      flight.isAbandoned = true;
+    if (flight && limit.isTimedOut)
+      this.nodes.leave(node, machine, problem);
+    answer(attempt, problem);
+  }
+  /** A node gets only half of the time that its callers have left, if there is another. */
+  secondsFor(node, { attempts }) {
+    const { attempt } = this.settings;
+    if (!this.nodes.hasOthers(node))
+      return attempt;
+    const left = attempts.reduce((last, { limit }) => Math.max(last, limit.deadline), 0) - now();
+    if (left <= MIN_ATTEMPT_SECONDS)
+      return attempt;
+    return Math.min(attempt, Math.max(left / 2, MIN_ATTEMPT_SECONDS));
   }
   /** Extends the deadline of an attempt that still waits for its turn when its time is up. */
   review(attempt) {
@@ -2575,21 +2828,22 @@ var Dispatcher = class {
   }
   async fly(lane, flight) {
     const { machine } = lane;
-    const node = this.nodes.of(machine);
-    const url = node.url + machine.path;
+    const node = flight.node = this.nodes.of(machine);
+    const failure = (error) => lost(node.describe(machine.path), error);
     const { signal } = flight.limit;
-    const exchange = new Exchange(node, machine, flight.token, this.settings.attempt, signal);
+    const seconds = this.secondsFor(node, flight);
+    const exchange = new Exchange(node, machine, flight.token, seconds, signal);
     lane.flights.add(flight);
     if (!lane.isWaiting)
       this.slots.take(lane);
-    const problem = await this.send(lane, flight, exchange).catch((error) => lost(url, error));
+    const problem = await this.send(lane, flight, exchange).catch(failure);
     const { unanswered } = flight;
     if (unanswered.length > 0) {
       if (problem && isProgress(problem))
         this.slots.noteAnswer(lane, flight);
       for (const attempt of unanswered)
         extendDeadline(attempt, flight);
-      this.fail(unanswered, exchange, problem ?? lost(url, "the answer is cut off"));
+      this.fail(unanswered, exchange, problem ?? failure("the answer is cut off"));
     }
     lane.flights.delete(flight);
     if (!lane.isWaiting)
@@ -2671,7 +2925,7 @@ var Dispatcher = class {
     return void 0;
   }
 };
-var ownerName = (node, machine, token) => `${node.url}${machine.path} ${token}`;
+var ownerName = (node, machine, token) => `${node.id}${machine.path} ${token}`;
 var needsTicket = ({ call }) => call.kind === "command" && call.key === void 0 && !call.ticket;
 function markSent(attempt) {
   if (admit(attempt.call))
@@ -2696,13 +2950,6 @@ function answer(attempt, got) {
   const { flight } = attempt;
   if (flight?.isAbandoned && flight.attempts.every((each) => each.isAnswered))
     flight.limit.abort();
-}
-function abandon(attempt, limit, url) {
-  if (attempt.isAnswered)
-    return;
-  if (attempt.flight)
-    attempt.flight.isAbandoned = true;
-  answer(attempt, limit.problem(outcomeOfLeaving(attempt.isSent), url));
 }
 
 // src/hub.ts
@@ -2785,9 +3032,8 @@ var Hub = class {
     this.nodes = nodes;
     this.groups = /* @__PURE__ */ new Set();
   }
-  /** The number of different URLs. */
-  get urls() {
-    return this.nodes.urls;
+  areAllWrong(since) {
+    return this.nodes.areAllWrong(since);
   }
   attach(s, token) {
     const owner = isBrowser ? userOf(token) : token;
@@ -3239,7 +3485,10 @@ var Feed = class {
     this.failures = 0;
     this.wasServed = false;
     this.hasRenewed = false;
-    this.wrongUrls = /* @__PURE__ */ new Set();
+    /** When it was made, or has last been served. */
+    this.servedAt = now();
+    /** The addresses that have taken no connection in this attempt. */
+    this.skipped = 0;
     s.wake = () => this.hear();
     if (s.kind !== "follow" && s.after === void 0) {
       this.first = s.machine.index + 1;
@@ -3308,7 +3557,8 @@ var Feed = class {
       this.isLockedOut = false;
       this.wasServed = true;
       this.outage = void 0;
-      this.wrongUrls.clear();
+      this.servedAt = now();
+      this.skipped = 0;
     }
     if (this.s.isServed && this.first !== void 0) {
       this.first = void 0;
@@ -3345,7 +3595,7 @@ var Feed = class {
         s.problem = token;
       else if (!this.isEnded)
         await this.connect(token);
-      if (s.problem && !isDetour(s.problem))
+      if (s.problem && !isDetour(s.problem) && !this.maySkip(s.problem))
         this.unreadUntil = 0;
       if (!isWanted && this.user === void 0)
         s.problem = void 0;
@@ -3399,14 +3649,21 @@ var Feed = class {
         source.hub.detach(s);
     }
   }
+  /** Reports whether an attempt goes on at another address. It may dial all of a name. */
+  maySkip(problem) {
+    return this.skipped < problem.otherAddresses;
+  }
   /** Waits for the next attempt, or ends the stream. */
   async recover(problem) {
     this.s.problem = void 0;
     if (isDetour(problem))
       return;
+    if (this.maySkip(problem))
+      return void this.skipped++;
+    this.skipped = 0;
     let mayPass = problem.isTransient || problem.status >= 500;
     if (problem.wrongUrl !== void 0) {
-      const hasOthers = this.wrongUrls.add(problem.wrongUrl).size < this.source.hub.urls;
+      const hasOthers = !this.source.hub.areAllWrong(this.servedAt);
       mayPass = hasOthers || mayPass && this.wasServed;
     }
     if (problem.status === 401 && typeof this.source.tokens.source === "function") {

@@ -46,8 +46,10 @@ export class Problem {
   isTokenLate = false;
   /** The request was ended because another node has answered first. */
   hasMoved = false;
-  /** No attempt at this URL can succeed, until someone changes a setting or a certificate. */
+  /** No attempt at this node can succeed, until someone changes a setting or a certificate. */
   wrongUrl: string | undefined;
+  /** The number of other addresses of the name, if this one has taken no connection. */
+  otherAddresses = 0;
   /** The number of calls in the request that has failed. */
   calls = 1;
   jitter = 0.5 + 0.5 * Math.random();

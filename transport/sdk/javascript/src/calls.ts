@@ -6,7 +6,7 @@ import type { Dispatcher } from "./dispatch.js";
 import { Refused } from "./errors.js";
 import { Limit, Limits } from "./limit.js";
 import type { Machine } from "./machines.js";
-import type { Reading } from "./nodes.js";
+import type { Nodes, Reading } from "./nodes.js";
 import type { Args, CallOptions, CreateOptions, DropOptions, QueryOptions } from "./options.js";
 import type { Settings } from "./options.js";
 import { checkOptions, checkedSeconds } from "./options.js";
@@ -213,12 +213,13 @@ export class Calls {
         if (got.rejectsToken && typeof token === "string") whole.caller.reject(token);
         if (isRefusal(call, got)) return noteRefusal(call, got);
         const problem = noteAttempt(call, got);
-        retries ??= new Retries(typeof this.settings.token === "function", this.dispatcher.urls);
+        const mayRenew = typeof this.settings.token === "function";
+        retries ??= new Retries(mayRenew, this.dispatcher.nodes, limit.began);
         const pause = limit.isReached ? undefined : retries.pauseAfter(call, problem);
         if (pause === undefined || (pause > 0 && now() + pause > limit.deadline)) {
           noteLastAttempt(call, problem);
           const reason = limit.isTimedOut ? retries.last ?? problem : problem;
-          return this.dispatcher.explain(reason, limit.began);
+          return this.dispatcher.nodes.explain(reason, limit.began);
         }
         const mayKeep = pause === 0 && !got.rejectsToken;
         kept = mayKeep && typeof token === "string" ? token : undefined;
@@ -253,11 +254,17 @@ class Retries {
   failures = 0;
   /** The last failure, which explains a timeout. */
   last: Problem | undefined;
-  /** The URLs at which no further attempt can succeed. */
+  /** The nodes at which no further attempt can succeed. */
   private readonly wrong = new Set<string>();
   private blocks = 0;
+  /** The addresses that have taken no connection since the last pause. */
+  private skipped = 0;
 
-  constructor(private mayRenew: boolean, private readonly urls: number) {}
+  constructor(
+    private mayRenew: boolean,
+    private readonly nodes: Nodes,
+    private readonly began: number,
+  ) {}
 
   /** Returns the seconds until the next attempt, or undefined if that would be in vain. */
   pauseAfter(call: Call, problem: Problem): number | undefined {
@@ -268,7 +275,7 @@ class Retries {
     if (problem.lacksRoute || problem.hasMoved) return 0;
     if (problem.isOversize && shrink(call, problem)) return 0;
     const isBlocked = problem.isBlocked && problem.outcome !== "unsent";
-    if (isBlocked && ++this.blocks > MAX_BLOCKS * this.urls) {
+    if (isBlocked && ++this.blocks > MAX_BLOCKS * this.nodes.all.length) {
       // Else one such command would hold up all later ones, and fail those of its request.
       if (shrink(call, problem)) return 0;
       if (!call.ticket) return undefined;
@@ -277,13 +284,21 @@ class Retries {
       this.mayRenew = false;
       return 0;
     }
+    if (this.skipped < problem.otherAddresses) {
+      this.skipped++; // one attempt may dial all of a name
+      return 0;
+    }
     if (problem.wrongUrl === undefined) {
       if (!problem.isTransient) return undefined;
-    } else if (!this.wrong.has(problem.wrongUrl)) {
+    } else {
       this.last ??= problem;
-      return this.wrong.add(problem.wrongUrl).size < this.urls ? 0 : undefined;
+      if (this.nodes.areAllWrong(this.began)) return undefined;
+      const isNew = !this.wrong.has(problem.wrongUrl);
+      this.wrong.add(problem.wrongUrl);
+      if (isNew) return 0;
     }
     this.last = problem;
+    this.skipped = 0;
     return problem.pause(this.failures++);
   }
 }

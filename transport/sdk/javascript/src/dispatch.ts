@@ -16,6 +16,7 @@ import { type Call, Exchange } from "./wire.js";
 
 const MAX_SESSIONS = 4096; // one for each token, node and machine
 const CLOSE_SECONDS = 1; // for closing a session, and after which no further one is closed
+const MIN_ATTEMPT_SECONDS = 1; // down to which one is shortened to leave time for another node
 
 /** A session takes new commands only at the node that has opened it: another may be too old. */
 interface Owner {
@@ -36,20 +37,11 @@ export class Dispatcher {
   /** The one that was used last is the last. */
   private readonly owners = new Map<string, Owner>();
 
-  constructor(private readonly settings: Settings, private readonly nodes: Nodes) {}
-
-  /** The number of different URLs. */
-  get urls(): number {
-    return this.nodes.urls;
-  }
+  constructor(private readonly settings: Settings, readonly nodes: Nodes) {}
 
   /** Returns the URL of the node for the next request of a machine. */
   urlOf(machine: Machine): string {
     return this.nodes.of(machine).url;
-  }
-
-  explain(problem: Problem, since: number): Problem {
-    return this.nodes.explain(problem, since);
   }
 
   /** Gives a command its place in the order. Later ones wait until end is called for it. */
@@ -92,7 +84,7 @@ export class Dispatcher {
         lane: undefined, queuedAt: 0, isAnswered: false, isSent: false, flight: undefined,
       };
       limit.review = () => this.review(attempt);
-      limit.interrupt = () => abandon(attempt, limit, this.urlOf(call.machine) + call.machine.path);
+      limit.interrupt = () => this.abandon(attempt);
       if (call.kind !== "command" || call.sequence) return this.enter(attempt, "");
       const problem = this.entranceOf(call).arrive(attempt);
       if (problem) answer(attempt, problem);
@@ -106,10 +98,31 @@ export class Dispatcher {
     const { signal } = new AbortController();
     const end = now() + CLOSE_SECONDS;
     for (const { token, node, machine, session } of owners) {
-      if (!session?.isUnneeded) continue;
+      if (!session?.isUnneeded || !this.nodes.all.includes(node)) continue;
       const exchange = new Exchange(node, machine, token, CLOSE_SECONDS, signal);
       if (!(await exchange.closeSession(session)) || now() > end) return;
     }
+  }
+
+  /** Ends an attempt whose caller has left. */
+  private abandon(attempt: Attempt): void {
+    if (attempt.isAnswered) return;
+    const { call: { machine }, flight, limit } = attempt;
+    const node = flight?.node ?? this.nodes.of(machine);
+    const problem = limit.problem(outcomeOfLeaving(attempt.isSent), node.describe(machine.path));
+    if (flight) flight.isAbandoned = true;
+    // Otherwise calls with a short timeout would stay at a node that is cut off from its peers.
+    if (flight && limit.isTimedOut) this.nodes.leave(node, machine, problem);
+    answer(attempt, problem);
+  }
+
+  /** A node gets only half of the time that its callers have left, if there is another. */
+  private secondsFor(node: Node, { attempts }: Flight): number {
+    const { attempt } = this.settings;
+    if (!this.nodes.hasOthers(node)) return attempt;
+    const left = attempts.reduce((last, { limit }) => Math.max(last, limit.deadline), 0) - now();
+    if (left <= MIN_ATTEMPT_SECONDS) return attempt;
+    return Math.min(attempt, Math.max(left / 2, MIN_ATTEMPT_SECONDS));
   }
 
   /** Extends the deadline of an attempt that still waits for its turn when its time is up. */
@@ -214,18 +227,19 @@ export class Dispatcher {
 
   private async fly(lane: Lane, flight: Flight): Promise<void> {
     const { machine } = lane;
-    const node = this.nodes.of(machine);
-    const url = node.url + machine.path;
+    const node = (flight.node = this.nodes.of(machine));
+    const failure = (error: unknown): Problem => lost(node.describe(machine.path), error);
     const { signal } = flight.limit;
-    const exchange = new Exchange(node, machine, flight.token, this.settings.attempt, signal);
+    const seconds = this.secondsFor(node, flight);
+    const exchange = new Exchange(node, machine, flight.token, seconds, signal);
     lane.flights.add(flight);
     if (!lane.isWaiting) this.slots.take(lane);
-    const problem = await this.send(lane, flight, exchange).catch((error) => lost(url, error));
+    const problem = await this.send(lane, flight, exchange).catch(failure);
     const { unanswered } = flight;
     if (unanswered.length > 0) {
       if (problem && isProgress(problem)) this.slots.noteAnswer(lane, flight);
       for (const attempt of unanswered) extendDeadline(attempt, flight);
-      this.fail(unanswered, exchange, problem ?? lost(url, "the answer is cut off"));
+      this.fail(unanswered, exchange, problem ?? failure("the answer is cut off"));
     }
     lane.flights.delete(flight);
     if (!lane.isWaiting) this.slots.release(lane);
@@ -306,7 +320,7 @@ export class Dispatcher {
 }
 
 const ownerName = (node: Node, machine: Machine, token: string): string =>
-  `${node.url}${machine.path} ${token}`;
+  `${node.id}${machine.path} ${token}`;
 
 const needsTicket = ({ call }: Attempt): boolean =>
   call.kind === "command" && call.key === undefined && !call.ticket;
@@ -336,11 +350,4 @@ function answer(attempt: Attempt, got: Answer): void {
   attempt.resolve(got);
   const { flight } = attempt;
   if (flight?.isAbandoned && flight.attempts.every((each) => each.isAnswered)) flight.limit.abort();
-}
-
-/** Ends an attempt whose caller has left. */
-function abandon(attempt: Attempt, limit: Limit, url: string): void {
-  if (attempt.isAnswered) return;
-  if (attempt.flight) attempt.flight.isAbandoned = true;
-  answer(attempt, limit.problem(outcomeOfLeaving(attempt.isSent), url));
 }

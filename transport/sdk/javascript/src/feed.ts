@@ -76,7 +76,10 @@ export class Feed implements Starting {
   private failures = 0;
   private wasServed = false;
   private hasRenewed = false;
-  private readonly wrongUrls = new Set<string>();
+  /** When it was made, or has last been served. */
+  private servedAt = now();
+  /** The addresses that have taken no connection in this attempt. */
+  private skipped = 0;
   private stops: (() => void)[] | undefined;
   /** The first entry that a watch without a position may have to report as lost. */
   private first: number | undefined;
@@ -162,7 +165,8 @@ export class Feed implements Starting {
       this.isLockedOut = false;
       this.wasServed = true;
       this.outage = undefined;
-      this.wrongUrls.clear();
+      this.servedAt = now();
+      this.skipped = 0;
     }
     if (this.s.isServed && this.first !== undefined) {
       this.first = undefined;
@@ -197,7 +201,7 @@ export class Feed implements Starting {
       token ??= await this.token();
       if (token instanceof Problem) s.problem = token;
       else if (!this.isEnded) await this.connect(token);
-      if (s.problem && !isDetour(s.problem)) this.unreadUntil = 0;
+      if (s.problem && !isDetour(s.problem) && !this.maySkip(s.problem)) this.unreadUntil = 0;
       if (!isWanted && this.user === undefined) s.problem = undefined; // a login may have followed
     }
   }
@@ -245,14 +249,21 @@ export class Feed implements Starting {
     }
   }
 
+  /** Reports whether an attempt goes on at another address. It may dial all of a name. */
+  private maySkip(problem: Problem): boolean {
+    return this.skipped < problem.otherAddresses;
+  }
+
   /** Waits for the next attempt, or ends the stream. */
   private async recover(problem: Problem): Promise<void> {
     this.s.problem = undefined;
     if (isDetour(problem)) return;
+    if (this.maySkip(problem)) return void this.skipped++;
+    this.skipped = 0;
     let mayPass = problem.isTransient || problem.status >= 500;
     if (problem.wrongUrl !== undefined) {
       // A certificate that goes wrong under a running stream is an outage.
-      const hasOthers = this.wrongUrls.add(problem.wrongUrl).size < this.source.hub.urls;
+      const hasOthers = !this.source.hub.areAllWrong(this.servedAt);
       mayPass = hasOthers || (mayPass && this.wasServed);
     }
     if (problem.status === 401 && typeof this.source.tokens.source === "function") {

@@ -1,5 +1,6 @@
 // One request and its response, by fetch or by the faster modules of Node.
 
+import type { Address } from "./hosts.js";
 import { isFetchOfNode, startOnNode } from "./node-http.js";
 import type { ClientOptions } from "./options.js";
 
@@ -8,6 +9,8 @@ export interface Outgoing {
   path: string;
   body?: string;
   headers: Record<string, string>;
+  /** Where the modules of Node connect, if the URL has a name. */
+  address?: Address;
 }
 
 export interface Incoming {
@@ -35,8 +38,11 @@ export interface Reply extends Omit<Incoming, "read"> {
 /** Begins a request for a path below a URL. It is sent once, and no redirect is followed. */
 export function start(url: string, request: Outgoing, fetcher: ClientOptions["fetch"]): Transfer {
   const byFetch = (): Transfer => startByFetch(url, request, fetcher);
-  return fetcher || !isFetchOfNode() ? byFetch() : startOnNode(url, request, byFetch);
+  return isOnNode(fetcher) ? startOnNode(url, request, byFetch) : byFetch();
 }
+
+/** Reports whether requests go by the modules of Node. Only those can choose their address. */
+export const isOnNode = (fetcher: ClientOptions["fetch"]): boolean => !fetcher && isFetchOfNode();
 
 /** Reads a response by lines, and calls hear for each part of its body. */
 export function replyOf(url: string, { status, headers, read }: Incoming, hear: () => void): Reply {

@@ -160,9 +160,8 @@ export class Hub {
 
   constructor(private readonly settings: Settings, private readonly nodes: Nodes) {}
 
-  /** The number of different URLs. */
-  get urls(): number {
-    return this.nodes.urls;
+  areAllWrong(since: number): boolean {
+    return this.nodes.areAllWrong(since);
   }
 
   attach(s: Subscription, token: string): void {

@@ -3,6 +3,7 @@
 import type { Answer } from "./answers.js";
 import type { Limit } from "./limit.js";
 import type { Machine } from "./machines.js";
+import type { Node } from "./nodes.js";
 import { now } from "./platform.js";
 import type { Session } from "./sessions.js";
 import type { Call } from "./wire.js";
@@ -44,6 +45,8 @@ export class Flight {
   isAbandoned = false;
   /** The time of the last answer to a call of this flight, or of an earlier one of its lane. */
   answeredAt = 0;
+  /** Where it has gone. */
+  node: Node | undefined;
 
   /** after is the number of the command that its first must follow, in their session; 0: none. */
   constructor(public attempts: Attempt[], readonly token: string, readonly after = 0) {

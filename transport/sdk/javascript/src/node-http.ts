@@ -1,7 +1,8 @@
 // Requests by node:http and node:https, which take a third of the processor time of Node's fetch.
 
+import type { Address } from "./hosts.js";
 import type { Incoming, Outgoing, Transfer } from "./http.js";
-import { now } from "./platform.js";
+import { loadModule, now } from "./platform.js";
 
 // Few proxies close a connection sooner. The fetch of Node keeps one as long.
 const IDLE_SECONDS = 4;
@@ -20,6 +21,7 @@ interface Agent {
 }
 
 interface Request {
+  readonly socket: { readonly connecting?: boolean } | null;
   on(event: "error", listener: (error: Error) => void): void;
   end(body?: string): void;
   destroy(): void;
@@ -35,7 +37,6 @@ interface Response {
 }
 
 const host = globalThis as {
-  process?: { getBuiltinModule?: (name: string) => Module };
   fetch?: unknown;
   [key: symbol]: object | undefined;
 };
@@ -63,14 +64,26 @@ function isPlain(dispatcher: object): boolean {
   return dispatcher.constructor.name === "Agent" && !options?.connect;
 }
 
-/** The kept connections of one protocol. All clients share them, and they keep no process alive. */
+/**
+ * The kept connections of one protocol, to one address of a name or to the URLs that have no name.
+ * All clients share them, and they keep no process alive.
+ */
 class Pool {
+  private readonly ofAddresses = new WeakMap<Address, Pool>();
   private readonly agent: Agent;
   private lastUsed = 0;
 
   constructor(private readonly module: Module) {
     const timeout = 1000 * IDLE_SECONDS; // closes only idle sockets
     this.agent = new module.Agent({ keepAlive: true, maxFreeSockets: MAX_IDLE_SOCKETS, timeout });
+  }
+
+  /** An agent keeps connections by name, so each address needs its own. */
+  at(address: Address | undefined): Pool {
+    if (!address) return this;
+    const pool = this.ofAddresses.get(address) ?? new Pool(this.module);
+    this.ofAddresses.set(address, pool);
+    return pool;
   }
 
   request(to: URL, outgoing: Outgoing, respond: (response: Response) => void): Request {
@@ -84,6 +97,7 @@ class Pool {
       agent,
       host: to.hostname.replace(/^\[|\]$/g, ""),
       port: to.port,
+      lookup: outgoing.address?.lookup,
       method: outgoing.method,
       path: to.pathname + outgoing.path,
       headers: { ...HEADERS, ...outgoing.headers },
@@ -94,20 +108,18 @@ class Pool {
 const pools = new Map<string, Pool | Promise<Pool | undefined>>();
 const targets = new Map<string, URL>();
 
-/** Loads a module in ways that bundlers ignore. Resolves to undefined if a sandbox objects. */
+/** Resolves to undefined if the module cannot be loaded. */
 function poolOf(protocol: string): Pool | Promise<Pool | undefined> {
   const known = pools.get(protocol);
   if (known) return known;
-  const name = `node:${protocol.slice(0, -1)}`;
   const keep = (module: Module): Pool => {
     const pool = new Pool(module);
     pools.set(protocol, pool);
     return pool;
   };
-  const module = host.process?.getBuiltinModule?.(name); // from Node 20.16 on
-  if (module) return keep(module);
-  const loading = import(/* webpackIgnore: true */ /* @vite-ignore */ name)
-    .then((loaded: { default: Module }) => keep(loaded.default), () => undefined);
+  const module = loadModule<Module>(`node:${protocol.slice(0, -1)}`);
+  if (!(module instanceof Promise)) return keep(module);
+  const loading = module.then(keep, () => undefined);
   pools.set(protocol, loading);
   return loading;
 }
@@ -133,7 +145,7 @@ export function startOnNode(url: string, outgoing: Outgoing, byFetch: () => Tran
     const found = poolOf(to.protocol);
     const pool = found instanceof Pool ? found : await found;
     if (isAborted) throw aborted();
-    transfer = pool ? send(pool, to, outgoing) : byFetch();
+    transfer = pool ? send(pool.at(outgoing.address), to, outgoing) : byFetch();
     return transfer.response;
   };
   const abort = (): void => {
@@ -180,7 +192,16 @@ function send(pool: Pool, to: URL, outgoing: Outgoing): Transfer {
   });
   request.on("error", onError);
   request.end(outgoing.body);
-  return { response, abort: () => void (isOver || fail(aborted())) };
+  const abort = (): void => {
+    if (!isOver) fail(request.socket?.connecting ? unconnected() : aborted());
+  };
+  return { response, abort };
+}
+
+/** Is the error of a request that was ended before it had a connection, so none of it has left. */
+function unconnected(): Error {
+  const cause = new Error("no connection until the request has timed out, or was cancelled");
+  return Object.assign(aborted(), { cause: Object.assign(cause, { syscall: "connect" }) });
 }
 
 const aborted = (): Error => new Error("the request has timed out, or was cancelled");

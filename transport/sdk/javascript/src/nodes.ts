@@ -1,11 +1,12 @@
 // The nodes of a client, and requests to them.
 
 import { Problem, lost, problemOf } from "./answers.js";
-import { type Reply, replyOf, start } from "./http.js";
+import { type Address, type Host, hostOf } from "./hosts.js";
+import { type Reply, isOnNode, replyOf, start } from "./http.js";
 import type { Machine } from "./machines.js";
 import type { ClientOptions } from "./options.js";
 import { ofOwnFetch } from "./outcomes.js";
-import { delayOf, now, onAbort, randomId } from "./platform.js";
+import { delayOf, isUnreached, now, onAbort, randomId } from "./platform.js";
 import { SILENT_SECONDS, Search } from "./search.js";
 
 const OLD_SECONDS = 60; // after which a node without batches or order is asked for them again
@@ -29,12 +30,14 @@ export interface Request {
 
 export type { Reply };
 
-/** A node, a gateway, or a proxy in front of some. */
+/** One address of a URL: a node, a gateway, or a proxy in front of some. */
 export class Node {
   /** It has answered since the client has turned to it, so it is not on a host that is down. */
   isHeard = false;
-  /** Begins a search for a request. Undefined if there is no other node. */
-  newSearch: ((request: Request) => Search) | undefined;
+  /** When it has last had a problem with wrongUrl. */
+  wrongAt = -Infinity;
+  /** When its address has last failed to take a connection. */
+  unreachedAt = -Infinity;
   /** The last failure to set up TLS with it. */
   mistake: { readonly message: string; readonly time: number } | undefined;
   /** It has failed to answer, and has not answered a probe since. */
@@ -49,8 +52,23 @@ export class Node {
   private wasNew = false;
   private timesHidden = 0;
 
-  /** url ends with /v1. */
-  constructor(readonly url: string, private readonly fetcher: ClientOptions["fetch"]) {}
+  /**
+   * id is unique in the client, and url ends with /v1. address is undefined if the URL has no name,
+   * or if fetch resolves that. newSearch returns undefined if there is no other node.
+   */
+  constructor(
+    readonly id: number,
+    readonly url: string,
+    readonly address: Address | undefined,
+    private readonly fetcher: ClientOptions["fetch"],
+    private readonly newSearch: (node: Node, request: Request) => Search | undefined,
+  ) {}
+
+  /** Returns the URL of a machine's path, and the address, for a message. */
+  describe(path: string): string {
+    const found = this.address?.found;
+    return found ? `${this.url}${path} at ${found.address}` : this.url + path;
+  }
 
   /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */
   get isOld(): boolean {
@@ -97,6 +115,7 @@ export class Node {
   async recheck(signal: AbortSignal): Promise<void> {
     if (now() < this.recheckAt) return;
     this.recheckAt = Infinity;
+    this.address?.host.refresh();
     const [headers, seconds] = [headersFor("", PROBE_SECONDS), PROBE_SECONDS];
     const request = { method: "POST", machine: "", path: "/batch", body: "", headers, seconds };
     const problem = await this.transfer(request, signal, problemOf);
@@ -131,8 +150,10 @@ export class Node {
     signal: AbortSignal,
     read: (reply: Reply) => Promise<T>,
   ): Promise<T | Problem> {
-    if (!this.newSearch || signal.aborted) return this.transfer(request, signal, read);
-    if (!this.search || this.search.hasEnded) this.search = this.newSearch(request);
+    if (signal.aborted) return this.transfer(request, signal, read);
+    this.address?.host.refresh();
+    if (!this.search || this.search.hasEnded) this.search = this.newSearch(this, request);
+    if (!this.search) return this.transfer(request, signal, read);
     const [search, limit, began] = [this.search, new AbortController(), now()];
     const leave = (): void => limit.abort();
     const stop = onAbort(signal, () => {
@@ -162,9 +183,8 @@ export class Node {
     signal: AbortSignal,
     read: (reply: Reply) => Promise<T>,
   ): Promise<T | Problem> {
-    const url = this.url + machine;
-    if (signal.aborted) return lost(url, "the request was cancelled");
-    const outgoing = { method, path: machine + path, body, headers };
+    if (signal.aborted) return lost(this.describe(machine), "the request was cancelled");
+    const outgoing = { method, path: machine + path, body, headers, address: this.address };
     const { response, abort } = start(this.url, outgoing, this.fetcher);
     let timer = setTimeout(abort, delayOf(Math.min(firstSeconds, seconds)));
     const hear = (): void => {
@@ -176,10 +196,20 @@ export class Node {
     try {
       const incoming = await response;
       if (firstSeconds < seconds) hear();
-      return await read(replyOf(url, incoming, hear));
+      const got = await read(replyOf(this.describe(machine), incoming, hear));
+      if (got instanceof Problem && got.wrongUrl !== undefined) this.wrongAt = now();
+      return got;
     } catch (error) {
-      const problem = lost(url, error);
-      if (problem.wrongUrl !== undefined) this.mistake = { message: problem.message, time: now() };
+      const problem = lost(this.describe(machine), error);
+      if (problem.wrongUrl !== undefined) {
+        this.wrongAt = now();
+        this.mistake = { message: problem.message, time: this.wrongAt };
+      }
+      if (this.address?.found && isUnreached(error) && !signal.aborted) {
+        this.unreachedAt = now();
+        const others = this.address.host.addresses.filter((other) => other !== this.address);
+        problem.otherAddresses = others.length;
+      }
       return this.fetcher ? ofOwnFetch(problem) : problem;
     } finally {
       abort(); // or the rest of the body would hold the connection
@@ -189,44 +219,67 @@ export class Node {
   }
 }
 
+const NO_ADDRESSES = [undefined];
+
+/** A URL of the client, with a node for each of its addresses. */
+interface Endpoint {
+  readonly url: string;
+  /** Undefined until requests go by the modules of Node, and null if the URL has no name. */
+  host?: Host | null;
+  addresses: readonly (Address | undefined)[];
+  nodes: readonly Node[];
+}
+
 /**
  * Chooses the node for each machine. The client's own machine stays with the current node until
  * that fails. Other machines are spread over the nodes that are not down. A node that gives no
  * answer is down for all machines; an error that it reports moves only that machine.
+ *
+ * Each address of a name is a node. Until its first lookup, a URL has one node, which then takes
+ * the first address. A URL that fetch resolves stays one node.
  */
 export class Nodes {
+  private readonly endpoints: readonly Endpoint[];
+  private nodes: readonly Node[] = [];
   private current: Node;
-  /** The number of different URLs. */
-  readonly urls: number;
-  readonly all: readonly Node[];
+  private lastId = 0;
 
   constructor(
     urls: readonly string[],
-    fetcher: ClientOptions["fetch"],
+    private readonly fetcher: ClientOptions["fetch"],
     private readonly closed: AbortSignal,
   ) {
-    this.all = urls.map((url) => new Node(url, fetcher));
-    if (!this.all[0]) throw new TypeError("a client needs at least one URL");
-    this.current = this.all[0];
-    this.urls = new Set(urls).size;
-    for (const node of this.urls > 1 ? this.all : []) {
-      const others = this.all.filter((other) => other.url !== node.url);
-      node.newSearch = (request) =>
-        new Search(node, others, request, (found) => {
-          found.isHeard = true;
-          found.isDown = false;
-          if (found !== node) node.markDown();
-          if (this.current === node) this.current = found;
-        });
-    }
+    this.endpoints = [...new Set(urls)].map((url) => ({ url, addresses: [], nodes: [] }));
+    const [first] = this.all;
+    if (!first) throw new TypeError("a client needs at least one URL");
+    this.current = first;
+  }
+
+  get all(): readonly Node[] {
+    this.update();
+    return this.nodes;
   }
 
   /** Returns the node for the next request of a machine. */
   of({ isOwn, place }: Machine): Node {
+    const { all } = this;
     if (isOwn) return this.current;
-    const [usable, home] = [this.usable(), this.all[place % this.all.length] as Node];
+    const [usable, home] = [this.usable(), all[place % all.length] as Node];
     if (usable.includes(home)) return home;
-    return usable[Math.floor(place / this.all.length) % usable.length] as Node;
+    return usable[Math.floor(place / all.length) % usable.length] as Node;
+  }
+
+  /** Reports whether there is another node, or a lookup may be about to find one. */
+  hasOthers(node: Node): boolean {
+    const { all } = this;
+    return all.length > 1 || all[0] !== node || node.address?.host.mayChange === true;
+  }
+
+  /** Reports whether each URL has been wrong at all addresses that take connections. */
+  areAllWrong(since: number): boolean {
+    this.update();
+    return this.endpoints.every(({ nodes }) => nodes.some((node) => node.wrongAt >= since) &&
+      nodes.every((node) => Math.max(node.wrongAt, node.unreachedAt) >= since));
   }
 
   /** Returns the nodes that are not down, or else all. It probes those that are down. */
@@ -245,7 +298,8 @@ export class Nodes {
 
   /** Moves a machine to another node, unless another failure has already done so. */
   leave(node: Node, machine: Machine, problem: Problem): void {
-    const isDown = problem.isSilence && this.urls > 1;
+    node.address?.host.doubt();
+    const isDown = problem.isSilence && this.all.length > 1;
     if (isDown) node.markDown();
     if (isDown || machine.isOwn) this.advance(node);
     if (machine.isOwn) return;
@@ -253,10 +307,44 @@ export class Nodes {
   }
 
   private advance(node: Node): void {
+    const { all } = this;
     if (node !== this.current) return;
-    this.current = this.all[(this.all.indexOf(node) + 1) % this.all.length] ?? node;
+    this.current = all[(all.indexOf(node) + 1) % all.length] ?? node;
     this.current.isHeard = false;
   }
+
+  /** Follows the lookups. The requests under way at an address that is gone go on. */
+  private update(): void {
+    const mayChoose = isOnNode(this.fetcher);
+    for (const endpoint of this.endpoints) {
+      if (mayChoose && endpoint.host === undefined) endpoint.host = hostOf(endpoint.url) ?? null;
+      const addresses = mayChoose && endpoint.host ? endpoint.host.addresses : NO_ADDRESSES;
+      if (addresses !== endpoint.addresses) this.setAddresses(endpoint, addresses);
+    }
+  }
+
+  private setAddresses(endpoint: Endpoint, addresses: Endpoint["addresses"]): void {
+    const { url, nodes: old } = endpoint;
+    const nodes = addresses.map((address) => old.find((node) => node.address === address) ??
+      new Node(++this.lastId, url, address, this.fetcher, this.newSearch));
+    Object.assign(endpoint, { addresses, nodes });
+    this.nodes = this.endpoints.flatMap((each) => each.nodes);
+    if (old.includes(this.current) && !nodes.includes(this.current)) {
+      this.current = nodes.find((node) => !node.isDown) ?? (nodes[0] as Node);
+    }
+  }
+
+  private readonly newSearch = (node: Node, request: Request): Search | undefined => {
+    if (!this.hasOthers(node)) return undefined;
+    return new Search(node, () => this.all, request, (found) => {
+      found.isHeard = true;
+      found.isDown = false;
+      if (found === node) return;
+      node.markDown();
+      node.address?.host.doubt();
+      if (this.all.includes(found) && this.current === node) this.current = found;
+    });
+  };
 }
 
 /** Returns the URL of a node with /v1. On a page, url may be relative. */

@@ -1,6 +1,12 @@
 // What differs between browsers, Node and other runtimes.
 
-const host = globalThis as { process?: { versions?: { node?: string } } };
+const host = globalThis as {
+  process?: {
+    versions?: { node?: string };
+    platform?: string;
+    getBuiltinModule?: (name: string) => unknown;
+  };
+};
 
 /**
  * A page has one user and six connections to a node. A server may have many of both, and one that
@@ -8,6 +14,15 @@ const host = globalThis as { process?: { versions?: { node?: string } } };
  */
 export const isBrowser = !host.process?.versions?.node && "location" in globalThis &&
   ("document" in globalThis || "importScripts" in globalThis);
+
+export const isWindows = (): boolean => host.process?.platform === "win32";
+
+/** Loads a module of Node in ways that bundlers ignore. Rejects if a sandbox objects. */
+export function loadModule<T>(name: string): T | Promise<T> {
+  const module = host.process?.getBuiltinModule?.(name) as T | undefined; // from Node 20.16 on
+  return module ?? import(/* webpackIgnore: true */ /* @vite-ignore */ name)
+    .then((loaded: { default: T }) => loaded.default);
+}
 
 /** Returns seconds on a clock that nobody sets. */
 export const now = (): number => performance.now() / 1000;
@@ -30,12 +45,16 @@ export function randomId(): string {
   return `${words.map(() => Math.random() * 2 ** 32).join("-")}-${Date.now()}`; // Node 18
 }
 
+/** Reports whether an error says that an address has taken no connection. */
+export const isUnreached = (error: unknown): boolean =>
+  (error as { cause?: { syscall?: unknown } } | undefined)?.cause?.syscall === "connect";
+
 /** Reports whether an error of fetch proves that no request has left. Browsers do not tell. */
 export function isUnsent(error: unknown): boolean {
   type Cause = { code?: unknown; syscall?: unknown } | undefined;
   const cause = (error as { cause?: Cause } | undefined)?.cause;
   const codes = /^(ECONNREFUSED|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
-  const isConnecting = cause?.syscall === "connect" || cause?.syscall === "getaddrinfo";
+  const isConnecting = isUnreached(error) || cause?.syscall === "getaddrinfo";
   return isConnecting || codes.test(String(cause?.code));
 }
 

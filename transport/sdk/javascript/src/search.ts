@@ -18,20 +18,16 @@ export class Search {
   /** Ends the questions, once there are some. */
   private limit: AbortController | undefined;
   private timer: ReturnType<typeof setTimeout>;
+  private readonly asked = new Set<Node>();
 
   /** found is called with the first node that answers. */
   constructor(
     private readonly node: Node,
-    others: readonly Node[],
+    private readonly all: () => readonly Node[],
     private readonly model: Request,
     private readonly found: (node: Node) => void,
   ) {
-    const ms = 1000 * (node.isHeard ? HEARD_SECONDS : SILENT_SECONDS);
-    const askOthers = (): void => others.forEach((other) => void this.ask(other));
-    this.timer = setTimeout(() => {
-      this.timer = setTimeout(askOthers, HEAD_START * ms);
-      void this.ask(node);
-    }, (1 - HEAD_START) * ms);
+    this.timer = this.plan(node.isHeard ? HEARD_SECONDS : SILENT_SECONDS);
   }
 
   add(leave: () => void): void {
@@ -49,8 +45,24 @@ export class Search {
     this.limit?.abort();
   }
 
+  /** Asks the nodes after some time, and again while a lookup may find further ones. */
+  private plan(seconds: number): ReturnType<typeof setTimeout> {
+    const { node } = this;
+    return setTimeout(() => {
+      const mayChange = node.address?.host.mayChange;
+      const others = this.all().filter((other) => other !== node);
+      this.timer = setTimeout(() => {
+        if (mayChange) this.timer = this.plan(SILENT_SECONDS);
+        for (const other of others) void this.ask(other);
+      }, HEAD_START * (1000 * seconds));
+      if (others.length > 0) void this.ask(node);
+    }, (1 - HEAD_START) * (1000 * seconds));
+  }
+
   /** Sends an empty batch. A node of any version refuses that by itself, and changes nothing. */
   private async ask(node: Node): Promise<void> {
+    if (this.asked.has(node)) return;
+    this.asked.add(node);
     const request = { ...this.model, method: "POST", path: "/batch", body: "" };
     this.limit ??= new AbortController();
     const problem = await node.transfer(request, this.limit.signal, problemOf);

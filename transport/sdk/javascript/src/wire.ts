@@ -173,8 +173,8 @@ export class Exchange {
       }
       const problem = await problemOf(reply);
       if (problem.status !== 404 || problem.error !== "no_route") return problem;
-      const message = `${this.node.url}: creating and dropping machines needs a node of version ` +
-        "0.7 or later";
+      const message = `${this.node.describe("")}: creating and dropping machines needs a node ` +
+        "of version 0.7 or later";
       return problem.with({ message, wrongUrl: reply.url });
     });
   }

@@ -35,8 +35,10 @@ export declare class Problem {
     isTokenLate: boolean;
     /** The request was ended because another node has answered first. */
     hasMoved: boolean;
-    /** No attempt at this URL can succeed, until someone changes a setting or a certificate. */
+    /** No attempt at this node can succeed, until someone changes a setting or a certificate. */
     wrongUrl: string | undefined;
+    /** The number of other addresses of the name, if this one has taken no connection. */
+    otherAddresses: number;
     /** The number of calls in the request that has failed. */
     calls: number;
     jitter: number;

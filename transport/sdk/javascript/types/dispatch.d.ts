@@ -1,4 +1,4 @@
-import { type Answer, Problem } from "./answers.js";
+import { type Answer } from "./answers.js";
 import type { Limit } from "./limit.js";
 import { type Machine } from "./machines.js";
 import type { Nodes } from "./nodes.js";
@@ -8,7 +8,7 @@ import { type Call } from "./wire.js";
 /** Sends attempts to their machines' nodes. */
 export declare class Dispatcher {
     private readonly settings;
-    private readonly nodes;
+    readonly nodes: Nodes;
     readonly senders: Senders;
     /** Those of the client's own machine, and of the others that have commands. */
     private readonly entrances;
@@ -17,11 +17,8 @@ export declare class Dispatcher {
     /** The one that was used last is the last. */
     private readonly owners;
     constructor(settings: Settings, nodes: Nodes);
-    /** The number of different URLs. */
-    get urls(): number;
     /** Returns the URL of the node for the next request of a machine. */
     urlOf(machine: Machine): string;
-    explain(problem: Problem, since: number): Problem;
     /** Gives a command its place in the order. Later ones wait until end is called for it. */
     begin(call: Call): void;
     /** Records that a call pauses after its token function has failed. wake ends that pause. */
@@ -32,6 +29,10 @@ export declare class Dispatcher {
     attempt(call: Call, token: string, limit: Limit): Promise<Answer>;
     /** Lets the cluster drop the last results, after all calls have ended. Else they would expire. */
     close(): Promise<void>;
+    /** Ends an attempt whose caller has left. */
+    private abandon;
+    /** A node gets only half of the time that its callers have left, if there is another. */
+    private secondsFor;
     /** Extends the deadline of an attempt that still waits for its turn when its time is up. */
     private review;
     private entranceOf;

@@ -41,7 +41,10 @@ export declare class Feed implements Starting {
     private failures;
     private wasServed;
     private hasRenewed;
-    private readonly wrongUrls;
+    /** When it was made, or has last been served. */
+    private servedAt;
+    /** The addresses that have taken no connection in this attempt. */
+    private skipped;
     private stops;
     /** The first entry that a watch without a position may have to report as lost. */
     private first;
@@ -78,6 +81,8 @@ export declare class Feed implements Starting {
     private admit;
     /** Resolves when the subscription is detached again. */
     private connect;
+    /** Reports whether an attempt goes on at another address. It may dial all of a name. */
+    private maySkip;
     /** Waits for the next attempt, or ends the stream. */
     private recover;
     private listen;

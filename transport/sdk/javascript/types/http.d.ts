@@ -1,9 +1,12 @@
+import type { Address } from "./hosts.js";
 import type { ClientOptions } from "./options.js";
 export interface Outgoing {
     method: string;
     path: string;
     body?: string;
     headers: Record<string, string>;
+    /** Where the modules of Node connect, if the URL has a name. */
+    address?: Address;
 }
 export interface Incoming {
     readonly status: number;
@@ -26,5 +29,7 @@ export interface Reply extends Omit<Incoming, "read"> {
 }
 /** Begins a request for a path below a URL. It is sent once, and no redirect is followed. */
 export declare function start(url: string, request: Outgoing, fetcher: ClientOptions["fetch"]): Transfer;
+/** Reports whether requests go by the modules of Node. Only those can choose their address. */
+export declare const isOnNode: (fetcher: ClientOptions["fetch"]) => boolean;
 /** Reads a response by lines, and calls hear for each part of its body. */
 export declare function replyOf(url: string, { status, headers, read }: Incoming, hear: () => void): Reply;

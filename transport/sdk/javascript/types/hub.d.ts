@@ -90,8 +90,7 @@ export declare class Hub {
     private readonly nodes;
     private readonly groups;
     constructor(settings: Settings, nodes: Nodes);
-    /** The number of different URLs. */
-    get urls(): number;
+    areAllWrong(since: number): boolean;
     attach(s: Subscription, token: string): void;
     detach(s: Subscription, problem?: Problem): void;
     /** Returns a group with room. It prefers one of the owner, as quotas count connections. */

@@ -1,6 +1,7 @@
 import type { Answer } from "./answers.js";
 import type { Limit } from "./limit.js";
 import type { Machine } from "./machines.js";
+import type { Node } from "./nodes.js";
 import type { Session } from "./sessions.js";
 import type { Call } from "./wire.js";
 /** After this time, no call waits for a flight merely to form a batch. */
@@ -30,6 +31,8 @@ export declare class Flight {
     isAbandoned: boolean;
     /** The time of the last answer to a call of this flight, or of an earlier one of its lane. */
     answeredAt: number;
+    /** Where it has gone. */
+    node: Node | undefined;
     /** after is the number of the command that its first must follow, in their session; 0: none. */
     constructor(attempts: Attempt[], token: string, after?: number);
     get unanswered(): Attempt[];

@@ -1,4 +1,5 @@
 import { Problem } from "./answers.js";
+import { type Address } from "./hosts.js";
 import { type Reply } from "./http.js";
 import type { Machine } from "./machines.js";
 import type { ClientOptions } from "./options.js";
@@ -17,14 +18,19 @@ export interface Request {
     firstSeconds?: number;
 }
 export type { Reply };
-/** A node, a gateway, or a proxy in front of some. */
+/** One address of a URL: a node, a gateway, or a proxy in front of some. */
 export declare class Node {
+    readonly id: number;
     readonly url: string;
+    readonly address: Address | undefined;
     private readonly fetcher;
+    private readonly newSearch;
     /** It has answered since the client has turned to it, so it is not on a host that is down. */
     isHeard: boolean;
-    /** Begins a search for a request. Undefined if there is no other node. */
-    newSearch: ((request: Request) => Search) | undefined;
+    /** When it has last had a problem with wrongUrl. */
+    wrongAt: number;
+    /** When its address has last failed to take a connection. */
+    unreachedAt: number;
     /** The last failure to set up TLS with it. */
     mistake: {
         readonly message: string;
@@ -41,8 +47,13 @@ export declare class Node {
     /** It has served a route that version 0.5 lacks. */
     private wasNew;
     private timesHidden;
-    /** url ends with /v1. */
-    constructor(url: string, fetcher: ClientOptions["fetch"]);
+    /**
+     * id is unique in the client, and url ends with /v1. address is undefined if the URL has no name,
+     * or if fetch resolves that. newSearch returns undefined if there is no other node.
+     */
+    constructor(id: number, url: string, address: Address | undefined, fetcher: ClientOptions["fetch"], newSearch: (node: Node, request: Request) => Search | undefined);
+    /** Returns the URL of a machine's path, and the address, for a message. */
+    describe(path: string): string;
     /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */
     get isOld(): boolean;
     markOld(): void;
@@ -72,16 +83,25 @@ export declare class Node {
  * Chooses the node for each machine. The client's own machine stays with the current node until
  * that fails. Other machines are spread over the nodes that are not down. A node that gives no
  * answer is down for all machines; an error that it reports moves only that machine.
+ *
+ * Each address of a name is a node. Until its first lookup, a URL has one node, which then takes
+ * the first address. A URL that fetch resolves stays one node.
  */
 export declare class Nodes {
+    private readonly fetcher;
     private readonly closed;
+    private readonly endpoints;
+    private nodes;
     private current;
-    /** The number of different URLs. */
-    readonly urls: number;
-    readonly all: readonly Node[];
+    private lastId;
     constructor(urls: readonly string[], fetcher: ClientOptions["fetch"], closed: AbortSignal);
+    get all(): readonly Node[];
     /** Returns the node for the next request of a machine. */
     of({ isOwn, place }: Machine): Node;
+    /** Reports whether there is another node, or a lookup may be about to find one. */
+    hasOthers(node: Node): boolean;
+    /** Reports whether each URL has been wrong at all addresses that take connections. */
+    areAllWrong(since: number): boolean;
     /** Returns the nodes that are not down, or else all. It probes those that are down. */
     usable(): readonly Node[];
     /** Adds to a missing answer a recent mistake at another node, which may be the real cause. */
@@ -89,6 +109,10 @@ export declare class Nodes {
     /** Moves a machine to another node, unless another failure has already done so. */
     leave(node: Node, machine: Machine, problem: Problem): void;
     private advance;
+    /** Follows the lookups. The requests under way at an address that is gone go on. */
+    private update;
+    private setAddresses;
+    private readonly newSearch;
 }
 /** Returns the URL of a node with /v1. On a page, url may be relative. */
 export declare function baseUrl(given: unknown): string;

@@ -3,6 +3,9 @@
  * renders pages may have a document too.
  */
 export declare const isBrowser: boolean;
+export declare const isWindows: () => boolean;
+/** Loads a module of Node in ways that bundlers ignore. Rejects if a sandbox objects. */
+export declare function loadModule<T>(name: string): T | Promise<T>;
 /** Returns seconds on a clock that nobody sets. */
 export declare const now: () => number;
 /** Returns the delay for setTimeout of some seconds, which may be Infinity. */
@@ -11,6 +14,8 @@ export declare const delayOf: (seconds: number) => number;
 export declare const afterCallbacks: (run: () => void) => void;
 /** Returns 128 random bits as text. */
 export declare function randomId(): string;
+/** Reports whether an error says that an address has taken no connection. */
+export declare const isUnreached: (error: unknown) => boolean;
 /** Reports whether an error of fetch proves that no request has left. Browsers do not tell. */
 export declare function isUnsent(error: unknown): boolean;
 /** Resolves after some seconds, or as soon as a signal is aborted. */
