@@ -36,21 +36,43 @@ func (s *seeker) runOnce(ctx context.Context) error {
 	if err := s.open(); err != nil {
 		return advise(asConfigError(err), s.config.Dir)
 	}
-	seat, hasID, err := s.agent.Resume(ctx)
-	if hasID {
-		if err = s.runAt(ctx, seat); !errors.Is(err, errNoLog) {
+	for hasAppeared := false; ; hasAppeared = true {
+		if mustWait, err := s.resume(ctx, hasAppeared); !mustWait {
 			return err
 		}
-		s.agent.Wait()
-	} else if err != nil {
-		return asConfigError(err)
+		if err := s.join(ctx); !errors.Is(err, discovery.ErrDataAppeared) {
+			return err
+		}
 	}
+}
+
+// resume runs the node from its data, or reports that it must wait. Data that has appeared while
+// the node waited may look damaged only because its copy has paused.
+func (s *seeker) resume(ctx context.Context, hasAppeared bool) (mustWait bool, err error) {
+	seat, hasID, err := s.agent.Resume(ctx)
+	if !hasID {
+		return err == nil, asConfigError(err)
+	}
+	switch err = s.runAt(ctx, seat); {
+	case errors.Is(err, errNoLog):
+		s.agent.Wait()
+	case hasAppeared && !s.waiting.isOver && errors.Is(err, core.ErrCorrupt):
+		s.agent.WaitForRest(err)
+	default:
+		return false, err
+	}
+	return true, nil
+}
+
+// join waits for an id, and then runs the node. Errors: also discovery.ErrDataAppeared.
+func (s *seeker) join(ctx context.Context) error {
 	s.waiting.agent.Store(s.agent)
 	if err := s.waiting.serve(); err != nil {
 		return err
 	}
 	s.started(s.waiting, s.waiting.server.Addr())
-	if seat, err = s.agent.Join(ctx); err != nil && errors.Is(err, ctx.Err()) {
+	seat, err := s.agent.Join(ctx)
+	if err != nil && errors.Is(err, ctx.Err()) {
 		s.config.Log.Info("node is stopping")
 		return nil
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -124,5 +126,60 @@ func TestFounderThatNobodyJoinsServesNothing(t *testing.T) {
 	g, _ := n.Status().Group(core.DefaultGroup)
 	if g.Role != "leader" || g.UnreadyCause != core.UnreadyForming {
 		t.Errorf("got %+v", g)
+	}
+}
+
+// TestWaitingNodesStartFromDataThatAppears gives two of three nodes their data back. The log of one
+// is at first incomplete.
+func TestWaitingNodesStartFromDataThatAppears(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	old, configs := discoveringConfigs(t, 3), discoveringConfigs(t, 3)
+	var nodes []*Node
+	for _, c := range old {
+		nodes = append(nodes, startDiscovering(t, c))
+	}
+	must(Init(ctx, old[0]))
+	must(nodes[0].Call(ctx, "put", "greeting", "hello"))
+	for _, n := range nodes {
+		must(n.Query(ctx, "get", "greeting"))
+	}
+	for _, n := range nodes {
+		check(n.Close())
+	}
+	for i, c := range configs {
+		nodes[i] = startDiscovering(t, c)
+	}
+
+	segment := must(filepath.Glob(filepath.Join(old[1].Dir, "node*", "wal", "*.wal")))[0]
+	whole := must(os.ReadFile(segment))
+	check(os.Truncate(segment, 100))
+	for i, c := range configs[:2] {
+		check(os.Remove(filepath.Join(old[i].Dir, nodedir.PathLockName)))
+		check(os.CopyFS(c.Dir, os.DirFS(old[i].Dir)))
+	}
+	if _, err := Init(ctx, configs[2]); !errors.Is(err, ErrClusterExists) {
+		t.Fatalf("Init beside the data: got %v", err)
+	}
+	for !strings.Contains(nodes[1].Status().Unreached, "cannot be used yet") {
+		select {
+		case <-ctx.Done():
+			t.Fatalf("with half a log: got %+v", nodes[1].Status())
+		case <-nodes[1].Done():
+			t.Fatalf("with half a log: got %v", nodes[1].Close())
+		case <-time.After(minPause):
+		}
+	}
+	check(os.WriteFile(strings.Replace(segment, old[1].Dir, configs[1].Dir, 1), whole, 0o600))
+	for i, n := range nodes {
+		if got := must(n.Query(ctx, "get", "greeting")); got != "hello" {
+			t.Errorf("host %d: got %v", i, got)
+		}
 	}
 }

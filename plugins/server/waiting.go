@@ -150,7 +150,7 @@ func (w *waiting) Status() core.NodeStatus {
 	case phase != nil:
 		s.Unreached = "it is starting: " + *phase
 	case w.disk.Load() == nil:
-		s.Unreached = "it is starting: it has joined its cluster"
+		s.Unreached = "it is starting: it has found its cluster"
 	default:
 		s.Disk = new(*w.disk.Load())
 		s.Unreached = "its disk is " + w.lack() + ", and it starts as soon as there is room"

@@ -65,6 +65,20 @@ func TestWaitingNodes(t *testing.T) {
 					member))}
 			}, "error waiting", []string{"several histories", "--endpoints e:2,e:3"}, noFlags,
 		},
+		"data has appeared": {
+			func([]Node) []Node { return []Node{waitingAt(1, core.WaitsForData), waitingAt(2, none)} },
+			"error waiting", []string{"e:1: because of new_data", "finish the copy", "mount"},
+			append(noFlags, "e:1 has no log", "restore"),
+		},
+		"data has appeared on the majority": {
+			func(w []Node) []Node {
+				silent(discovering(w, member), 1)
+				silent(w, 2)
+				w[0], w[1] = waitingAt(1, core.WaitsForData), waitingAt(2, core.WaitsForData)
+				leaderless(w)
+				return w
+			}, "error waiting, error no_quorum", nil, []string{"has no data", "tidelock recover"},
+		},
 		"beside a leader": {
 			func(w []Node) []Node { return append(discovering(w, member), waitingAt(4, core.WaitsForID)) },
 			"warning waiting", []string{"tolerates 1 failure", "because of no_id"}, noFlags,

@@ -224,10 +224,10 @@ func noQuorum(v *View) []Finding {
 	for _, step := range next {
 		f.advise(step)
 	}
-	if slices.ContainsFunc(v.sorted(away), func(r *Replica) bool {
+	if v.waitsFor(core.WaitsForData) || slices.ContainsFunc(v.sorted(away), func(r *Replica) bool {
 		return r.Group != nil || v.foreign(r.ID) != nil
 	}) {
-		f.advise(seeOthers()) // the disk of a missing voter exists
+		f.advise(seeOthers()) // the disk of a missing voter exists, or may have just appeared
 	} else {
 		newAdviser(v, &f).adviseToRecover()
 	}
@@ -247,6 +247,8 @@ func (v *View) describeAbsence(r *Replica) string {
 	case stray != nil:
 		return fmt.Sprintf("node %d answers at %s, but belongs to another cluster or history",
 			r.ID, stray.Endpoint)
+	case r.Node.hasNewData():
+		return fmt.Sprintf("node %d waits at %s, whose data path has changed", r.ID, r.Node.Endpoint)
 	case r.Node.waits():
 		return fmt.Sprintf("node %d has no data: it waits at %s", r.ID, r.Node.Endpoint)
 	case r.Member != nil && r.Member.Alive:

@@ -121,6 +121,9 @@ func (v *View) row(r *Replica) Row {
 	if r.Node.waits() {
 		line.Role, line.Zone = core.DiscoveryWaiting, r.Node.discovery().Zone
 		line.Error = r.Node.Endpoint + " has no data"
+		if r.Node.hasNewData() {
+			line.Error = "the data path of " + r.Node.Endpoint + " has changed"
+		}
 		return line
 	}
 	g := r.Group

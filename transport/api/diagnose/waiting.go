@@ -41,6 +41,8 @@ func waitingNodes(v *View) []Finding {
 		f.advise(shareCertificate())
 	}
 	switch {
+	case v.waitsFor(core.WaitsForData):
+		v.adviseOnNewData(&f)
 	case !v.knowsOfData():
 		f.Text = waitCount(len(v.waiting)) + " without data, and no node with data is seen: nothing " +
 			"is served"
@@ -115,6 +117,9 @@ func (v *View) describeWaiting(n *Node) string {
 	if n.Status.Cluster != v.home {
 		reason += fmt.Sprintf("; its --cluster is %s, unlike that of the others", d.Cluster)
 	}
+	if n.hasNewData() {
+		return fmt.Sprintf("%s: %s", n.Endpoint, reason)
+	}
 	return fmt.Sprintf("%s has no log in %s: %s", n.Endpoint, d.Dir, reason)
 }
 
@@ -156,9 +161,23 @@ func (v *View) knowsOfData() bool {
 
 // mountVolumes returns the act of giving the waiting nodes their data back.
 func mountVolumes() Step {
-	return do(actPutBack, "stop the waiting nodes, mount the volumes that have their data or correct "+
-		"--data, and start them")
+	return do(actPutBack, "mount the volumes that have the data of the waiting nodes, which notice "+
+		"that by themselves; or restart those nodes with the right --data")
 }
+
+// adviseOnNewData adds the remedies for nodes whose data path has changed.
+func (v *View) adviseOnNewData(f *Finding) {
+	f.Text = waitCount(len(v.waiting)) + ", and a data path has changed"
+	f.advise(askAgain("in 10 s: a node starts from data that is complete and no longer changes"))
+	f.adviseIf(persists(), do(actPutBack, "finish the copy, or remove the cause above; a node that "+
+		"is restarted uses its data as it is"))
+	if slices.ContainsFunc(v.waiting, func(n *Node) bool { return !n.hasNewData() }) {
+		f.adviseIf(when(ifChosen, nil, "the other waiting nodes were members"), mountVolumes())
+	}
+}
+
+// hasNewData reports whether a node waits because its data path has changed.
+func (n *Node) hasNewData() bool { return n.waits() && n.discovery().Cause == core.WaitsForData }
 
 // adviseOnAllEmpty adds the remedies for nodes that see no data. Empty volumes look exactly like a
 // first start, so the remedy that begins a cluster comes last.

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -52,7 +54,6 @@ type Agent struct {
 	process uint64
 	client  *client
 	port    *port
-	lock    io.Closer // of the data path; nil: the id is fixed
 
 	founded   chan struct{}          // signalled by answerFound
 	last      atomic.Pointer[survey] // never nil
@@ -62,7 +63,9 @@ type Agent struct {
 	callers   callers
 
 	mu        sync.Mutex
+	lock      io.Closer // of the data path; nil: the path is the directory of a node
 	holdings  holdings
+	arrival   arrival
 	isWaiting bool   // the node has no log, and no seat
 	cause     string // why it waits
 	reason    string
@@ -85,13 +88,15 @@ func Open(c Config) (*Agent, error) {
 	a.last.Store(new(survey))
 	err := a.lockPath()
 	if err == nil {
+		a.arrival.listing = list(&a.config, "")
 		a.holdings, err = readHoldings(&a.config)
 	}
 	if err == nil {
 		a.hold(a.holdings.current)
-		err = a.checkFixedID()
+		err = a.holdings.checkFixedID(&a.config)
 	}
 	if err == nil {
+		a.leaveWorkingDirectory()
 		a.port, err = openPort(a)
 	}
 	if err != nil {
@@ -100,8 +105,18 @@ func Open(c Config) (*Agent, error) {
 	return a, nil
 }
 
-// lockPath locks the data path, unless it is the directory of a node, which that node locks.
-func (a *Agent) lockPath() (err error) {
+// leaveWorkingDirectory makes the data path of a waiting node absolute. A relative path does not
+// lead to a volume that is later mounted over the working directory.
+func (a *Agent) leaveWorkingDirectory() {
+	full := absolute(a.config.Path)
+	if _, err := os.Stat(full); a.isWaiting && !errors.Is(err, fs.ErrPermission) {
+		a.config.Path = full
+	}
+}
+
+// lockPath locks the data path, unless it is the directory of a node, which that node locks. The
+// caller holds mu, or is alone.
+func (a *Agent) lockPath() error {
 	c := &a.config
 	if d, _ := readDirectory(c, c.Path); c.ID != 0 || d != nil && !d.Removed {
 		return nil
@@ -109,29 +124,23 @@ func (a *Agent) lockPath() (err error) {
 	if err := c.FS.MkdirAll(c.Path); err != nil {
 		return fmt.Errorf("create data path: %w", err)
 	}
-	a.lock, err = nodedir.LockFile(c.FS, filepath.Join(c.Path, nodedir.PathLockName))
+	lock, err := nodedir.LockFile(c.FS, filepath.Join(c.Path, nodedir.PathLockName))
+	if err == nil {
+		a.lock = lock
+	}
 	if errors.Is(err, vfs.ErrLocked) {
 		return &DirError{c.Path + " is in use by another node; give each node a data path of its own"}
 	}
 	return err
 }
 
+// unlockPath undoes lockPath. The caller holds mu, or is alone.
 func (a *Agent) unlockPath() error {
-	if a.lock == nil {
+	lock := a.lock
+	if a.lock = nil; lock == nil {
 		return nil
 	}
-	return a.lock.Close()
-}
-
-// checkFixedID returns an error if the node would need a new id, but has a fixed one. The caller
-// holds mu, or is alone.
-func (a *Agent) checkFixedID() error {
-	if a.config.ID == 0 || len(a.holdings.former) == 0 {
-		return nil
-	}
-	return &DirError{fmt.Sprintf("node %d in %s was removed from its cluster, and an id is never "+
-		"used again; start it without an id, and it joins under a new one", a.holdings.former[0].Node,
-		a.config.Path)}
+	return lock.Close()
 }
 
 // hold makes a directory the node's own; nil: it has none. The caller holds mu, or is alone.
@@ -145,6 +154,8 @@ func (a *Agent) hold(d *directory) {
 func (a *Agent) Close() error {
 	err := a.port.close()
 	a.client.close()
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	return errors.Join(err, a.unlockPath())
 }
 
@@ -184,6 +195,9 @@ func (a *Agent) Status() *core.DiscoveryStatus {
 func (a *Agent) answerDescribe(
 	_ context.Context, _ string, q describeRequest,
 ) (*description, error) {
+	a.mu.Lock()
+	a.look() // Init relies on this answer
+	a.mu.Unlock()
 	own := a.describe()
 	if q.History != 0 && q.History == own.History && a.callers.add(q.Address) {
 		if m := a.member.Load(); m != nil {
@@ -210,6 +224,8 @@ func (a *Agent) describe() *description {
 	d.HasData = a.holdings.hasData()
 	if a.isWaiting {
 		d.State, d.Seen = core.DiscoveryWaiting, a.last.Load().seen(a.process)
+		d.IsChanging = a.arrival.isPending
+		d.HasData = d.HasData || d.IsChanging && a.arrival.listing.hasData
 	}
 	a.mu.Unlock()
 	if m := a.member.Load(); m != nil {

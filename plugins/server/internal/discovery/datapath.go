@@ -37,14 +37,11 @@ func DirOf(path string, id core.NodeID) string {
 	return filepath.Join(path, fmt.Sprintf("node%d", id))
 }
 
-// readHoldings reads the data path itself, which is the directory of a node with a fixed id, and
-// otherwise also its subdirectories nodeN.
+// readHoldings reads the data directories in the data path.
 func readHoldings(c *Config) (h holdings, err error) {
-	paths := []string{c.Path}
-	if c.ID == 0 {
-		if paths, err = withSubdirectories(c.Path); err != nil {
-			return h, err
-		}
+	paths, err := dataDirectories(c)
+	if err != nil {
+		return h, err
 	}
 	for _, path := range paths {
 		switch d, err := readDirectory(c, path); {
@@ -64,17 +61,21 @@ func readHoldings(c *Config) (h holdings, err error) {
 	return h, nil
 }
 
-// withSubdirectories returns a path, and the paths nodeN in it.
-func withSubdirectories(path string) ([]string, error) {
-	entries, err := os.ReadDir(path)
+// dataDirectories returns the data path itself, which is the directory of a node with a fixed id,
+// and otherwise also its subdirectories nodeN.
+func dataDirectories(c *Config) ([]string, error) {
+	paths := []string{c.Path}
+	if c.ID != 0 {
+		return paths, nil
+	}
+	entries, err := os.ReadDir(c.Path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read data path: %w", err)
 	}
-	paths := []string{path}
 	for _, e := range entries {
 		number, isNode := strings.CutPrefix(e.Name(), "node")
 		if _, err := strconv.ParseUint(number, 10, 64); isNode && err == nil && !e.Type().IsRegular() {
-			paths = append(paths, filepath.Join(path, e.Name()))
+			paths = append(paths, filepath.Join(c.Path, e.Name()))
 		}
 	}
 	return paths, nil
@@ -113,6 +114,15 @@ func (d *directory) write(fsys vfs.FS) error {
 		return err
 	}
 	return errors.Join(d.Identity.Write(fsys, d.path), lock.Close())
+}
+
+// checkFixedID returns an error if the node would need a new id, but has a fixed one.
+func (h holdings) checkFixedID(c *Config) error {
+	if c.ID == 0 || len(h.former) == 0 {
+		return nil
+	}
+	return &DirError{fmt.Sprintf("node %d in %s was removed from its cluster, and an id is never "+
+		"used again; start it without an id, and it joins under a new one", h.former[0].Node, c.Path)}
 }
 
 // hasData reports whether the node has or had an id.

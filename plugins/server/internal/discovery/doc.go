@@ -17,6 +17,8 @@
 //  4. A new cluster serves no client until it has three voters. So a second founder, which finds no
 //     nodes to join it, acknowledges no write.
 //  5. No directory is deleted or replaced.
+//  6. A waiting node watches its data path. After a change, it neither joins nor founds a cluster
+//     until it has read the path again.
 //
 // Package plugins/internal/roster makes the decisions of the leader. Read next: Open, Agent.Join,
 // Agent.Attend, then Init.

@@ -114,6 +114,9 @@ func chooseFounder(s *survey, cluster string) (*node, error) {
 			return nil, fmt.Errorf("%w: the node at %s is of cluster %q, not %q", ErrNotReady, n.via,
 				n.Cluster, cluster)
 		}
+		if n.IsChanging {
+			return nil, pathChanged(n.Address)
+		}
 		if err := checkSameView(s, n); err != nil {
 			return nil, err
 		}
@@ -134,6 +137,10 @@ func checkNoData(s *survey) error {
 		holders := slices.DeleteFunc(slices.Clone(n.Seen), func(seen core.DiscoveredNode) bool {
 			return seen.Error != "" || seen.State == core.DiscoveryWaiting
 		})
+		if n.hasNewData() {
+			return fmt.Errorf("%w: data has appeared in %s of the node at %s, which starts from it once "+
+				"it is complete", ErrHasData, n.Dir, n.Address)
+		}
 		if n.HasData {
 			holders = []core.DiscoveredNode{n.DiscoveredNode}
 		}
@@ -166,6 +173,12 @@ func checkSameView(s *survey, n *node) error {
 		}
 	}
 	return nil
+}
+
+// pathChanged returns the error for a node whose data path has changed.
+func pathChanged(address string) error {
+	return fmt.Errorf("%w: the data path of the node at %s has just changed; raft-client cluster why "+
+		"says whether data has appeared there", ErrNotReady, address)
 }
 
 // silence returns the error for an address that does not answer.
@@ -249,15 +262,17 @@ func (a *Agent) found() error {
 		return fmt.Errorf("%w: the node at %s has just founded or joined it", ErrHasData,
 			a.config.Address)
 	}
-	d, err := a.newDirectory(cmp.Or(a.config.ID, 1))
+	_, err := a.claim(func() (*directory, error) {
+		d, err := a.newDirectory(cmp.Or(a.config.ID, 1))
+		d.Forming = true
+		return d, err
+	})
+	if errors.Is(err, errPathChanged) {
+		return pathChanged(a.config.Address)
+	}
 	if err != nil {
 		return err
 	}
-	d.Forming = true
-	if err := d.write(a.config.FS); err != nil {
-		return err
-	}
-	a.hold(d)
 	a.founded <- struct{}{}
 	return nil
 }

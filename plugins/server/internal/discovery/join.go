@@ -3,6 +3,7 @@ package discovery
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -68,7 +69,8 @@ func (a *Agent) retireIfRemoved(s *survey) error {
 	if a.lock == nil {
 		err = a.lockPath()
 	}
-	return cmp.Or(a.checkFixedID(), err)
+	a.acceptOwnWrites()
+	return cmp.Or(a.holdings.checkFixedID(&a.config), err)
 }
 
 // Wait declares that the node has no log, although it may have an id. Join must follow.
@@ -76,26 +78,18 @@ func (a *Agent) Wait() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.isWaiting = true
+	a.acceptOwnWrites()
 }
 
 // Join waits until a leader gives the node an id, or Init makes it the founder of a new cluster.
-// The id is durable when Join returns. Errors: that of ctx, *DirError, and those of the disk.
+// The id is durable when Join returns. Errors: that of ctx, ErrDataAppeared, *DirError, and those
+// of the disk.
 func (a *Agent) Join(ctx context.Context) (Seat, error) {
 	var logged time.Time
 	for {
-		s := a.survey(ctx)
-		if err := a.retireIfRemoved(s); err != nil {
-			return Seat{}, err
-		}
-		leader, cause, reason := chooseLeader(s, a.describe())
-		if leader != nil {
-			granted, err := a.askForID(ctx, leader)
-			if err == nil {
-				return a.take(granted)
-			}
-			cause = core.WaitsForID
-			reason = fmt.Sprintf("the leader, node %d at %s, has given it no id: %v", leader.Node,
-				leader.Address, err)
+		seat, cause, reason, err := a.tryToJoin(ctx)
+		if cause == "" {
+			return seat, err
 		}
 		if ctx.Err() == nil && (a.setReason(cause, reason) || time.Since(logged) >= reasonPause) {
 			a.config.Log.Info("node is waiting for its cluster", "reason", reason)
@@ -110,6 +104,33 @@ func (a *Agent) Join(ctx context.Context) (Seat, error) {
 		case <-time.After(waitPeriod):
 		}
 	}
+}
+
+// tryToJoin is one attempt of Join. cause is empty unless the node goes on waiting.
+func (a *Agent) tryToJoin(ctx context.Context) (seat Seat, cause, reason string, err error) {
+	s := a.survey(ctx)
+	if reason, err = a.followPath(); reason != "" {
+		return seat, core.WaitsForData, reason, nil
+	}
+	if err == nil {
+		err = a.retireIfRemoved(s)
+	}
+	if err != nil {
+		return seat, "", "", err
+	}
+	leader, cause, reason := chooseLeader(s, a.describe())
+	if leader == nil {
+		return seat, cause, reason, nil
+	}
+	granted, err := a.askForID(ctx, leader)
+	if err != nil {
+		return seat, core.WaitsForID, fmt.Sprintf("the leader, node %d at %s, has given it no id: %v",
+			leader.Node, leader.Address, err), nil
+	}
+	if seat, err = a.take(granted); errors.Is(err, errPathChanged) {
+		return seat, core.WaitsForData, err.Error(), nil
+	}
+	return seat, "", "", err
 }
 
 // setReason records why the node waits, and reports whether that is new.
@@ -132,7 +153,16 @@ func chooseLeader(s *survey, own *description) (leader *node, cause, reason stri
 			}
 		}
 	}
+	arriving := slices.IndexFunc(s.nodes, func(n *node) bool {
+		return n.Cluster == own.Cluster && n.hasNewData() && n.Process != own.Process
+	})
+	hasServed := slices.ContainsFunc(members, func(n *node) bool {
+		return n.State != core.DiscoveryForming
+	})
 	switch {
+	case arriving >= 0 && !hasServed: // a new cluster must not get its voters beside that data
+		return nil, core.WaitsForLeader, fmt.Sprintf("data has appeared on the node at %s, which has "+
+			"yet to start from it", s.nodes[arriving].Address)
 	case len(members) == 0:
 		return nil, core.WaitsForCluster, describeNoCluster(s, own)
 	case hasSeveralHistories(members, leader):
@@ -224,27 +254,26 @@ func (a *Agent) askForID(ctx context.Context, leader *node) (granted joinAnswer,
 }
 
 // take stores the id and the history that a leader has granted. A node that was made the founder
-// meanwhile stays the founder.
+// meanwhile stays the founder. Errors: as claim.
 func (a *Agent) take(granted joinAnswer) (Seat, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	d := a.holdings.current
+	held := a.holdings.current
 	if !a.isWaiting {
-		return Seat{ID: d.Node, Dir: d.path}, nil
+		return Seat{ID: held.Node, Dir: held.path}, nil
 	}
-	var err error
-	if d == nil {
-		if d, err = a.newDirectory(granted.Node); err != nil {
-			return Seat{}, err
+	d, err := a.claim(func() (d *directory, err error) {
+		if held == nil {
+			d, err = a.newDirectory(granted.Node)
+		} else if d, err = readDirectory(&a.config, held.path); d == nil { // a start may have changed it
+			return nil, cmp.Or(err, error(&DirError{held.path + " has lost its files"}))
 		}
-	} else if d, err = readDirectory(&a.config, d.path); d == nil { // a start may have changed it
-		return Seat{}, cmp.Or(err, error(&DirError{a.holdings.current.path + " has lost its files"}))
-	}
-	d.History, d.Forming = granted.History, granted.IsForming
-	if err := d.write(a.config.FS); err != nil {
+		d.History, d.Forming = granted.History, granted.IsForming
+		return d, err
+	})
+	if err != nil {
 		return Seat{}, err
 	}
-	a.hold(d)
 	a.config.Log.Info("node has joined its cluster", "id", uint64(d.Node), "history", d.History.ID)
 	return Seat{ID: d.Node, Dir: d.path, Peers: granted.Peers}, nil
 }

@@ -36,8 +36,10 @@ type description struct {
 	Names   []string `json:"names"`          // Config.Names
 
 	Disk    core.DiskID `json:"disk,omitzero"`
-	HasData bool        `json:"has_data"`         // it has or had an id
+	HasData bool        `json:"has_data"`         // it has or had an id, or data has appeared
 	Leader  core.NodeID `json:"leader,omitempty"` // as far as it knows
+	// IsChanging says that the data path of a waiting node has changed, and is not in use yet.
+	IsChanging bool `json:"changing,omitempty"`
 
 	Members []Peer `json:"members,omitempty"`
 	// Retired has the ids of removed nodes. Only a leader sets it, while no change is under way.
@@ -63,6 +65,9 @@ type Peer struct {
 
 // isWaiting reports whether the node has no log.
 func (d *description) isWaiting() bool { return d.State == core.DiscoveryWaiting }
+
+// hasNewData reports whether data has appeared on a waiting node, which has yet to start from it.
+func (d *description) hasNewData() bool { return d.IsChanging && d.HasData }
 
 // isOf reports whether the node has a log of a history, and is not known to be removed.
 func (d *description) isOf(cluster string, history core.HistoryID) bool {
