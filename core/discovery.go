@@ -54,4 +54,9 @@ type DiscoveredNode struct {
 	Zone    string    `json:"zone,omitempty"`
 	Learner bool      `json:"learner,omitempty"` // it is never promoted automatically
 	Leads   bool      `json:"leads,omitempty"`
+
+	// Stranger says that the node belongs to a separate cluster, to which only an outdated address has
+	// led. InPlaceOf is the member that had the address; zero: none. Only Seen has them.
+	Stranger  bool   `json:"stranger,omitempty"`
+	InPlaceOf NodeID `json:"in_place_of,omitempty"`
 }

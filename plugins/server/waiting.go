@@ -100,7 +100,7 @@ func (w *waiting) leader() core.DiscoveredNode {
 	if agent := w.agent.Load(); agent != nil {
 		s := agent.Status()
 		for _, n := range s.Seen {
-			if s.Cause == core.WaitsForID && n.Leads && n.Cluster == s.Cluster {
+			if s.Cause == core.WaitsForID && n.Leads && n.Cluster == s.Cluster && !n.Stranger {
 				return n
 			}
 		}

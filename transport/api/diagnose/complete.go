@@ -50,7 +50,7 @@ func Complete(ctx context.Context, c Client, nodes []Node) []Node {
 // identify returns a copy of nodes in which an endpoint without an answer and an id has the id of
 // the missing member that is expected there.
 func identify(nodes []Node) []Node {
-	nodes = slices.Clone(nodes)
+	nodes = slices.Clone(withoutStrangers(nodes))
 	v := NewView(nodes)
 	for _, r := range v.Replicas {
 		if r.Member == nil || r.Node != nil || v.foreign(r.ID) != nil {

@@ -43,6 +43,7 @@ func AskSeen(ctx context.Context, c Client, nodes []Node) []Node {
 
 // seenCandidates returns the client addresses of the nodes that were seen, and have not answered.
 func seenCandidates(nodes []Node) (list []Node) {
+	nodes = withoutStrangers(nodes)
 	for i := range nodes {
 		d := nodes[i].discovery()
 		for j := 0; d != nil && j < len(d.Seen) && len(list) < maxSeen; j++ {
@@ -50,7 +51,8 @@ func seenCandidates(nodes []Node) (list []Node) {
 			isIt := func(n Node) bool {
 				return n.Endpoint == seen.API || n.discovery() != nil && isSame(n.discovery(), seen.Addr)
 			}
-			if seen.API != "" && seen.Cluster == d.Cluster && !slices.ContainsFunc(nodes, isIt) &&
+			isOwn := seen.Cluster == d.Cluster && !seen.Stranger
+			if seen.API != "" && isOwn && !slices.ContainsFunc(nodes, isIt) &&
 				!slices.ContainsFunc(list, isIt) {
 				list = append(list, Node{Endpoint: seen.API, ID: seen.Node})
 			}
@@ -91,13 +93,14 @@ func (v *View) placeWaiting() {
 	}
 }
 
-// seen returns what discovery has found at each address, by the first node that reports it.
+// seen returns what discovery has found at each address, by the first node that reports it. It
+// leaves out separate clusters.
 func (v *View) seen() (list []core.DiscoveredNode) {
 	for i := range v.Nodes {
 		d := v.Nodes[i].discovery()
 		for j := 0; d != nil && j < len(d.Seen); j++ {
 			s := d.Seen[j]
-			if !slices.ContainsFunc(list, func(o core.DiscoveredNode) bool {
+			if !s.Stranger && !slices.ContainsFunc(list, func(o core.DiscoveredNode) bool {
 				return o.Address == s.Address && o.State == s.State
 			}) {
 				list = append(list, s)

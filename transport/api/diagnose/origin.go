@@ -261,7 +261,7 @@ func refusedLinks(v *View) (list []Finding) {
 		for _, o := range v.Replicas {
 			failed := r.sendErrorTo(o)
 			if failed.text == "" || o == r || v.foreign(o.ID) != nil || v.olderCopyOf(o).Node != 0 ||
-				isCompared(o) ||
+				isCompared(o) || v.isDisplaced(o) ||
 				r == v.Leader && o.Member != nil && o.Member.Alive && !v.misses(o, r) || // it is over
 				v.Leader != nil && r != v.Leader && !(v.Answers(r) && v.Answers(o) && v.misses(o, r)) {
 				continue

@@ -254,6 +254,8 @@ func (v *View) describeAbsence(r *Replica) string {
 	case r.Member != nil && r.Member.Alive:
 		return fmt.Sprintf("node %d answers its leader, but its vote does not count: it has a new "+
 			"disk, or other entries", r.ID)
+	case v.isDisplaced(r):
+		return v.describeDisplaced(r)
 	case r.Node == nil:
 		text = fmt.Sprintf("node %d: its client endpoint is unknown (--endpoints %d=HOST:PORT)",
 			r.ID, r.ID)

@@ -25,6 +25,7 @@ func Search(ctx context.Context, c Client, nodes []Node) []Node {
 	defer cancel()
 	asked := map[string]bool{}
 	for {
+		nodes = withoutStrangers(nodes)
 		candidates := absent(nodes, asked)
 		answers := Ask(ctx, c, candidates)
 		nodes = withRefusals(nodes, candidates, answers)

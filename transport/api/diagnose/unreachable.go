@@ -20,6 +20,13 @@ func down(v *View, r *Replica) *Finding {
 	}
 	f := r.finding(Error, causeDown, "node %d is down or unreachable", r.ID)
 	f.saw("%s", v.describeAbsence(r))
+	if v.isDisplaced(r) {
+		f.advise(start(r.ID).saying("start node %d on its data at any other address, where discovery "+
+			"finds it", r.ID))
+		v.explainExchange(&f, r)
+		newAdviser(v, &f).adviseToRemove(r.ID)
+		return &f
+	}
 	f.advise(start(r.ID))
 	refuses := when(ifRefuses, []core.NodeID{r.ID}, "it refuses to start")
 	f.adviseIf(refuses, run("raft-client cluster why --data DIR").as(actAskThere).at(r.ID))

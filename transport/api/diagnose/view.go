@@ -57,7 +57,7 @@ type Replica struct {
 
 // NewView combines answers.
 func NewView(nodes []Node) *View {
-	v := &View{Nodes: nodes}
+	v := &View{Nodes: withoutStrangers(nodes)}
 	v.home, v.history = v.origin()
 	return v.combine()
 }
@@ -65,6 +65,10 @@ func NewView(nodes []Node) *View {
 // NewViewOf combines answers for a gateway, which belongs to a cluster and a history whatever most
 // nodes say. A zero history fits all.
 func NewViewOf(nodes []Node, cluster core.ClusterID, history core.HistoryID) *View {
+	isGiven := func(s core.DiscoveredNode) bool { return s.History == history }
+	if !slices.ContainsFunc(strangersIn(nodes), isGiven) {
+		nodes = withoutStrangers(nodes)
+	}
 	return (&View{Nodes: nodes, home: cluster, history: history, isGiven: true}).combine()
 }
 

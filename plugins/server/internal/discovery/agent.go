@@ -220,6 +220,7 @@ func (a *Agent) describe() *description {
 	a.mu.Lock()
 	if own := a.holdings.current; own != nil {
 		d.Node, d.History, d.Disk, d.Dir = own.Node, own.History.ID, own.Disk, absolute(own.path)
+		d.After = own.History.After
 	}
 	d.HasData = a.holdings.hasData()
 	if a.isWaiting {
@@ -242,7 +243,7 @@ func (a *Agent) survey(ctx context.Context) *survey {
 	from := search{names: a.config.Names, members: own.Members, port: port, cluster: own.Cluster}
 	if !own.isWaiting() {
 		from.own = describeRequest{own.History, own.Address}
-		from.names = slices.Concat(from.names, a.callers.recent())
+		from.callers = a.callers.recent()
 	}
 	s := a.client.survey(ctx, from)
 	if ctx.Err() == nil {

@@ -146,7 +146,8 @@ func (a *Agent) setReason(cause, reason string) bool {
 func chooseLeader(s *survey, own *description) (leader *node, cause, reason string) {
 	var members []*node
 	for _, n := range s.nodes {
-		if n.Cluster == own.Cluster && !n.isWaiting() && n.State != core.DiscoveryRemoved {
+		hasLog := !n.isWaiting() && n.State != core.DiscoveryRemoved
+		if n.Cluster == own.Cluster && hasLog && !n.Stranger {
 			members = append(members, n)
 			if n.Leads && (leader == nil || len(leader.Members) < len(n.Members)) {
 				leader = n

@@ -137,7 +137,8 @@ func (m *member) keepSurveying(ctx context.Context) {
 // describe adds what the running node knows.
 func (m *member) describe(d *description) {
 	s := m.status.Load()
-	d.History, d.Disk = m.History().ID, m.Disk
+	history := m.History()
+	d.History, d.After, d.Disk = history.ID, history.After, m.Disk
 	d.Leader, d.Leads, d.Zones = s.Leader, s.Role == raft.Leader, *m.zones.Load()
 	for _, one := range s.Membership.Members {
 		d.Members = append(d.Members, Peer{one.ID, one.Addr})

@@ -41,6 +41,9 @@ type description struct {
 	// IsChanging says that the data path of a waiting node has changed, and is not in use yet.
 	IsChanging bool `json:"changing,omitempty"`
 
+	// After is the history that its own continues, after a restore or a recovery.
+	After core.HistoryID `json:"after,omitzero"`
+
 	Members []Peer `json:"members,omitempty"`
 	// Retired has the ids of removed nodes. Only a leader sets it, while no change is under way.
 	Retired retired                   `json:"retired,omitzero"`

@@ -31,6 +31,7 @@ type node struct {
 // search says where a survey begins, and which nodes it follows to further addresses.
 type search struct {
 	names   []string // host:port; a host may have several addresses
+	callers []string // host:port of nodes that have asked this one
 	members []Peer   // asked at the host of their peer address
 	port    string   // of the discovery of members
 
@@ -46,6 +47,7 @@ type surveyor struct {
 
 	mu      sync.Mutex
 	answers map[string]answer // by address, or by a name that does not resolve
+	named   []string          // the addresses of the names
 	isCut   bool              // there were more than maxAddresses
 }
 
@@ -59,6 +61,9 @@ func (c *client) survey(ctx context.Context, from search) *survey {
 	s := &surveyor{client: c, search: from, answers: map[string]answer{}}
 	for _, name := range from.names {
 		s.running.Go(func() { s.resolve(ctx, name) }) // ends with its time limit
+	}
+	for _, address := range from.callers {
+		s.follow(ctx, address)
 	}
 	s.askMembers(ctx, from.members)
 	s.running.Wait()
@@ -86,13 +91,23 @@ func (s *surveyor) resolve(ctx context.Context, name string) {
 func (s *surveyor) askMembers(ctx context.Context, members []Peer) {
 	for _, m := range members {
 		if host := HostOf(m.Addr); host != "" {
-			s.ask(ctx, net.JoinHostPort(host, s.port))
+			s.follow(ctx, net.JoinHostPort(host, s.port))
 		}
 	}
 }
 
-// ask asks an address in the background, unless it was asked before.
+// ask is follow for an address of a name.
 func (s *surveyor) ask(ctx context.Context, address string) {
+	s.mu.Lock()
+	if len(s.named) < maxAddresses {
+		s.named = append(s.named, address)
+	}
+	s.mu.Unlock()
+	s.follow(ctx, address)
+}
+
+// follow asks an address in the background, unless it was asked before.
+func (s *surveyor) follow(ctx context.Context, address string) {
 	if !s.reserve(address) {
 		return
 	}
@@ -102,7 +117,7 @@ func (s *surveyor) ask(ctx context.Context, address string) {
 		if err != nil || d.Cluster != s.cluster {
 			return
 		}
-		s.ask(ctx, d.Address)
+		s.follow(ctx, d.Address)
 		if s.own.History == 0 || s.own.History == d.History {
 			s.askMembers(ctx, d.Members)
 		}
@@ -156,6 +171,7 @@ func (s *surveyor) result() *survey {
 		fail(strings.Join(s.names, ","), fmt.Sprintf("more than %d addresses", maxAddresses))
 	}
 	slices.SortStableFunc(r.nodes, func(a, b *node) int { return cmp.Compare(a.Addr, b.Addr) })
+	s.markStrangers(r.nodes)
 	return &r
 }
 

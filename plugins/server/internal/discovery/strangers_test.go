@@ -1,0 +1,127 @@
+package discovery
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// site is the nodes that answer, by host. A host is a letter, and the name db has several.
+type site struct {
+	nodes map[string]*description
+	db    string // its hosts; empty: the lookup fails
+}
+
+// addresses converts a list of names, in which each has the port 9000.
+func addresses(names string) (list []string) {
+	for name := range strings.FieldsSeq(names) {
+		list = append(list, name+":9000")
+	}
+	return list
+}
+
+// run starts the members of a history on hosts, in place of other nodes. The first leads.
+func (s *site) run(history core.HistoryID, hosts, names string) {
+	var members []Peer
+	for i, host := range strings.Fields(hosts) {
+		members = append(members, Peer{core.NodeID(i + 1), core.Addr(host + ":9001")})
+	}
+	for _, m := range members {
+		host := HostOf(m.Addr)
+		s.nodes[host] = &description{
+			Process: uint64(host[0]), Names: addresses(names), Members: members, HasData: true,
+			DiscoveredNode: core.DiscoveredNode{
+				Address: host + ":9000", Addr: m.Addr, State: core.DiscoveryMember, Cluster: "tidelock",
+				Node: m.ID, History: history, Leads: m.ID == 1,
+			},
+		}
+	}
+}
+
+// survey returns what a node with some names finds.
+func (s *site) survey(t *testing.T, names string, own core.HistoryID) *survey {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_ = json.NewEncoder(w).Encode(s.nodes[HostOf(core.Addr(r.Host))])
+	}))
+	defer server.Close()
+	c := newClient(Network{
+		Timeout: time.Minute,
+		Dial: func(context.Context, string) (net.Conn, error) {
+			return net.Dial("tcp", server.Listener.Addr().String())
+		},
+		Resolve: func(_ context.Context, host string) ([]string, error) {
+			if host != "db" {
+				return []string{host}, nil
+			} else if s.db == "" {
+				return nil, errors.New("no answer")
+			}
+			return strings.Fields(s.db), nil
+		},
+	})
+	defer c.close()
+	return c.survey(t.Context(), search{
+		names: addresses(names), port: "9000", cluster: "tidelock", own: describeRequest{History: own},
+	})
+}
+
+// Node 3 of history 7 has been on host c, where history 8 now has a node.
+func TestStrangerBlocksNoJoinButASecondHistoryDoes(t *testing.T) {
+	removeThird := func(s *site) {
+		s.nodes["a"].Members, s.nodes["b"].Members = s.nodes["a"].Members[:2], s.nodes["a"].Members[:2]
+	}
+	for name, c := range map[string]struct {
+		own, other, db string // the names of the histories, and the hosts of db
+		change         func(*site)
+		isStranger     bool
+	}{
+		"DNS is current":            {"db", "other", "a b", nil, true},
+		"DNS is outdated":           {"db", "other", "a b c", nil, true},
+		"the name of a namespace":   {"db", "db", "a b", nil, true},
+		"both lists have the host":  {"a b c", "c x y", "", nil, true},
+		"the member was removed":    {"a b c", "c x y", "", removeThird, true},
+		"one name for both":         {"db", "db", "a b c x y", nil, false},
+		"one name, after a removal": {"db", "db", "a b c", removeThird, false},
+		"one list for both":         {"a b c", "a b c", "", nil, false},
+		"lists that overlap":        {"a b c", "b c x y", "", nil, false},
+		"the name has all of both":  {"db", "other", "a b c x y", nil, false},
+		"a shared name fails":       {"a db", "db", "", nil, false},
+		"a recovery":                {"db", "other", "a b", func(s *site) { s.nodes["c"].After = 7 }, false},
+		"left out of a recovery":    {"db", "other", "a b", func(s *site) { s.nodes["a"].After = 8 }, false},
+	} {
+		s := &site{nodes: map[string]*description{}, db: c.db}
+		s.run(7, "a b c", c.own)
+		s.run(8, "c x y", c.other)
+		if c.change != nil {
+			c.change(s)
+		}
+		waiting := waitingNodes(1).nodes[0].description
+		leader, cause, reason := chooseLeader(s.survey(t, c.own, 0), waiting)
+		joins := leader != nil && leader.History == 7
+		if joins != c.isStranger || !joins && cause != core.WaitsForHistory {
+			t.Errorf("%s: got the leader %v, %s", name, leader, reason)
+		}
+		if n := s.survey(t, c.own, 7).find('c'); n.Stranger != c.isStranger ||
+			n.Stranger && c.change == nil && n.InPlaceOf != 3 {
+			t.Errorf("%s: a member sees %+v", name, n.DiscoveredNode)
+		}
+	}
+}
+
+func TestWaitingNodeDoesNotJoinAStrangerWhileItsClusterHasNoLeader(t *testing.T) {
+	s := &site{nodes: map[string]*description{}}
+	s.run(7, "a b c", "a b c")
+	s.run(8, "c x y", "c x y")
+	s.nodes["a"].Leads = false
+	_, cause, reason := chooseLeader(s.survey(t, "a b c", 0), waitingNodes(1).nodes[0].description)
+	if cause != core.WaitsForLeader {
+		t.Errorf("got %s: %s", cause, reason)
+	}
+}

@@ -1,0 +1,66 @@
+package diagnose
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
+)
+
+// displaced returns the answers of nodes 1 and 2, and those of a separate cluster whose first node
+// has the address of node 3.
+func displaced(w []Node) (own, separate []Node) {
+	discovering(w, core.DiscoveryMember)
+	separate = healthyNodes()
+	var seen []core.DiscoveredNode
+	for i := range separate {
+		n, d := &separate[i], discovered(3+i, separate[i].ID, core.DiscoveryMember)
+		n.Endpoint, n.Status.History, d.History = d.API, &core.History{ID: 5}, 5
+		n.Status.Discovery = &core.DiscoveryStatus{DiscoveredNode: d}
+		seen = append(seen, d)
+	}
+	separate[0].discovery().Seen = slices.Clone(seen[1:])
+	seen[0].Stranger, seen[0].InPlaceOf = true, 3
+	silent(w, 3)
+	for i := range w[:2] {
+		w[i].Status.History, w[i].discovery().Seen = &core.History{ID: 7}, seen[:1]
+		w[i].Status.Peers[1].Error = trouble.OtherHistory
+		groupOf(&w[i]).Members[2].API = "e:3"
+	}
+	return w[:2], separate
+}
+
+func TestStrangerAtTheAddressOfAMemberIsLeftAlone(t *testing.T) {
+	for name, asked := range map[string]func(own, separate []Node) []Node{
+		"not asked":       func(own, _ []Node) []Node { return own },
+		"asked first":     func(own, separate []Node) []Node { return append(separate[:1], own...) },
+		"in the majority": func(own, separate []Node) []Node { return append(separate, own...) },
+		"it refuses the client": func(own, separate []Node) []Node {
+			n := &separate[0]
+			n.public, n.Status, n.Err = n.Status, nil, errors.New("denied")
+			return append(own, *n)
+		},
+	} {
+		t.Run(name, scenario{
+			func(w []Node) []Node { return asked(displaced(w)) }, "error down",
+			[]string{"3 voters, 2 answer", "separate cluster", "any other address", "cluster remove 3"},
+			[]string{"keep history", "data directory away", "out of the data path", "rejoin"},
+		}.check)
+	}
+}
+
+func TestNodesOfASeparateClusterAreNotAsked(t *testing.T) {
+	own, separate := displaced(healthyNodes())
+	if got := seenCandidates(append(separate[:1], own...)); len(got) > 0 {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestGatewayOfTheSeparateClusterKeepsItsNodes(t *testing.T) {
+	own, separate := displaced(healthyNodes())
+	if v := NewViewOf(append(own, separate...), 9, 5); len(v.answered()) != 3 {
+		t.Errorf("got %s", v.Summary())
+	}
+}
