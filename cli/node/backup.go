@@ -9,8 +9,9 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
-// parseBackup parses the value of --backup. It returns nil if that is empty.
-func parseBackup(ctx context.Context, url string) (*archive.Schedule, error) {
+// parseBackup parses the value of --backup. It returns nil if that is empty. It contacts nothing,
+// because a failure outside the node may pass, and must not keep it from starting.
+func parseBackup(url string) (*archive.Schedule, error) {
 	if url == "" {
 		return nil, nil
 	}
@@ -21,8 +22,16 @@ func parseBackup(ctx context.Context, url string) (*archive.Schedule, error) {
 	if file != "" {
 		return nil, exit.Usagef("--backup must name a directory or a prefix, got the file %s", file)
 	}
-	if err := backupurl.CheckCredentials(ctx, schedule.Bucket); err != nil {
-		return nil, exit.Usagef("--backup: %w", err)
-	}
 	return &schedule, nil
+}
+
+// checkCredentials returns an error if scheduled backups have no source of credentials now.
+func checkCredentials(ctx context.Context, schedule *archive.Schedule) error {
+	if schedule == nil {
+		return nil
+	}
+	if err := backupurl.CheckCredentials(ctx, schedule.Bucket); err != nil {
+		return exit.Usagef("--backup: %w", err)
+	}
+	return nil
 }

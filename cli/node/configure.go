@@ -143,6 +143,9 @@ func (o Options) check(s *settings) error {
 // checkNode checks the configuration of one node.
 func (o Options) checkNode(s *settings, warnsOfUnused bool) error {
 	config, err := o.config(s)
+	if err == nil {
+		err = checkCredentials(s.Context.Context, config.Backup)
+	}
 	if err != nil {
 		return err
 	}

@@ -122,7 +122,7 @@ func (o Options) config(c *settings) (server.Config, error) {
 		return config, err
 	}
 	if err = c.addSections(&config); err == nil {
-		config.Backup, err = parseBackup(c.Context.Context, c.String("backup"))
+		config.Backup, err = parseBackup(c.String("backup"))
 	}
 	return config, err
 }
