@@ -105,6 +105,16 @@ func TestNodeOnLoopbackStartsWithoutDNS(t *testing.T) {
 	}
 }
 
+func TestBindThatDoesNotResolveIsNoErrorOfTheConfiguration(t *testing.T) {
+	_, err := Config{Bind: "db1", Discovery: Discovery{
+		Names:   []string{"db"},
+		Resolve: func(context.Context, string) ([]string, error) { return nil, errors.New("no DNS") },
+	}}.Complete()
+	if err == nil || errors.Is(err, ErrConfig) {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestFounderThatNobodyJoinsServesNothing(t *testing.T) {
 	c := discoveringConfigs(t, 1)[0]
 	founder := nodedir.NewIdentity(1, c.Cluster, "wal")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"slices"
@@ -200,8 +201,11 @@ func (c Config) checkDiscoveryAccess() error {
 	if c.Insecure || !slices.ContainsFunc(c.Transports, lacksTLS) {
 		return nil
 	}
+	var unknown error // no *ConfigError, because a failure of DNS may pass
 	for _, p := range c.ports() {
-		if isLocal, _ := c.isLocalOnly(p.address); !isLocal {
+		if isLocal, isKnown := c.isLocalOnly(p.address); !isKnown {
+			unknown = fmt.Errorf("listen on %s: the name does not resolve", p.address)
+		} else if !isLocal {
 			return invalid("Discovery.Names", " needs TLS between nodes, because other hosts reach %s, "+
 				"and any of them could become a member. Run tidelock certs init and tidelock certs node "+
 				"--shared, and set %s, %s and %s without the mode optional; or accept the risk with %s",
@@ -209,7 +213,7 @@ func (c Config) checkDiscoveryAccess() error {
 				Field("Insecure"))
 		}
 	}
-	return nil
+	return unknown
 }
 
 // isLocalOnly reports whether only this host reaches an address. isKnown is false, like isLocal, if

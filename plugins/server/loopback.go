@@ -91,10 +91,8 @@ func (c Config) checkLoopback(m hosts.Machine, members core.Membership) error {
 	if !isMapped && !hosts.IsLoopback(host) && len(hidden) == 0 {
 		return nil
 	}
-	remote := slices.IndexFunc(members.Members, func(p core.Member) bool {
-		return p.ID != c.ID && m.IsRemote(cluster.HostOf(string(p.Addr)))
-	})
-	if remote < 0 {
+	peer, isSure := c.remotePeer(m, members)
+	if peer == nil {
 		return nil
 	}
 	if isMapped || hosts.IsLoopback(host) {
@@ -104,9 +102,9 @@ func (c Config) checkLoopback(m hosts.Machine, members core.Membership) error {
 		} else if line, ok := m.LoopbackLine(cluster.HostOf(string(self.Addr))); ok {
 			text += fmt.Sprintf(", as its advertised name is by %v", line)
 		}
-		peer := members.Members[remote]
 		text += fmt.Sprintf(", so node %d at %s cannot reach it at %s", peer.ID, peer.Addr, self.Addr)
-		if (isMapped || c.isDefaultBind && c.Listen == "") && isUnreachable(m, listen, self.Addr) {
+		isUnintended := isMapped || c.isDefaultBind && c.Listen == ""
+		if isSure && isUnintended && isUnreachable(m, listen, self.Addr) {
 			return c.loopbackError(text, isMapped, self.Addr)
 		}
 		c.Log.Warn(text + ", unless a proxy or a tunnel forwards its connections")
@@ -115,6 +113,29 @@ func (c Config) checkLoopback(m hosts.Machine, members core.Membership) error {
 		c.Log.Warn(text)
 	}
 	return nil
+}
+
+// remotePeer returns a member that seems to be on another machine, or nil. isSure is false if that
+// rests on a failure that is no fault of the configuration: the addresses of this machine are
+// unknown, or a name does not resolve although the node has data.
+func (c Config) remotePeer(m hosts.Machine, members core.Membership) (_ *core.Member, isSure bool) {
+	_, noData := nodedir.ReadIdentity(c.fs(), c.Dir)
+	var doubtful *core.Member
+	for i := range members.Members {
+		p := &members.Members[i]
+		switch host := cluster.HostOf(string(p.Addr)); {
+		case p.ID == c.ID || !m.IsRemote(host):
+		case m.OwnErr != nil:
+			c.Log.Warn("the node cannot list the addresses of its host, so it cannot check that its peers "+
+				"reach it; under systemd, add AF_NETLINK to RestrictAddressFamilies", "err", m.OwnErr)
+			return p, false
+		case noData != nil || m.Resolves(host):
+			return p, true
+		default:
+			doubtful = p
+		}
+	}
+	return doubtful, false
 }
 
 // isUnreachable reports whether peers expect a listener on loopback at its own port of this

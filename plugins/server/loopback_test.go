@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/hosts"
 )
 
@@ -60,6 +62,41 @@ func TestListenerOnLoopbackBesideRemotePeers(t *testing.T) {
 		}
 		if got := log.String(); (got == "") != (c.warning == "") || !strings.Contains(got, c.warning) {
 			t.Errorf("%s: logged %q, want %q", name, got, c.warning)
+		}
+	}
+}
+
+func TestOutsideFailureIsNoReasonToRefuseAListener(t *testing.T) {
+	for name, c := range map[string]struct {
+		peer    string
+		hasData bool
+		ownErr  error
+		warning string // empty: the node is refused
+	}{
+		"a new node without DNS":     {"db2:1", false, nil, ""},
+		"a member without DNS":       {"db2:1", true, nil, "unless a proxy"},
+		"a member with a wrong bind": {"10.0.0.2:1", true, nil, ""},
+		"no list of addresses":       {"10.0.0.2:1", false, errors.New("not supported"), "AF_NETLINK"},
+	} {
+		var log strings.Builder
+		config := must(Config{
+			ID: 1, Bind: "db1", Peers: []Peer{{ID: 2, Addr: c.peer}}, Dir: t.TempDir(),
+			Log: slog.New(slog.NewTextHandler(&log, nil)),
+		}.complete())
+		m := hosts.Machine{
+			File: filepath.Join(t.TempDir(), "hosts"), Lookup: func(string) []net.IP { return nil },
+			Own: func() []net.IP { return nil }, OwnErr: c.ownErr,
+		}
+		err := os.WriteFile(m.File, []byte("127.0.1.1 db1\n"), 0o600)
+		if err == nil && c.hasData {
+			err = nodedir.NewIdentity(1, config.Cluster, "wal").Write(vfs.OS(), config.Dir)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = config.checkLoopback(m, config.Members())
+		if errors.Is(err, ErrConfig) != (c.warning == "") || !strings.Contains(log.String(), c.warning) {
+			t.Errorf("%s: got %v and the log %q, want %q", name, err, &log, c.warning)
 		}
 	}
 }

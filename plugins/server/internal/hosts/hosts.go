@@ -22,17 +22,23 @@ const (
 	askTime = time.Second
 )
 
-// Machine is the network as a process sees it. All fields are required.
+// Machine is the network as a process sees it. All fields but OwnErr are required.
 type Machine struct {
 	File    string                     // the path of the hosts file
 	Lookup  func(name string) []net.IP // nil: the name does not resolve
 	Own     func() []net.IP            // the addresses of its interfaces, without loopback
 	Answers func(hostPort string) bool // reports whether something listens there
+
+	OwnErr error // why Own has no addresses; nil: they are known
 }
 
 // System returns the machine that this process runs on.
 func System() Machine {
-	return Machine{File: "/etc/hosts", Lookup: lookup, Own: own, Answers: answers}
+	ips, err := own()
+	return Machine{
+		File: "/etc/hosts", Lookup: lookup, Answers: answers,
+		Own: func() []net.IP { return slices.Clone(ips) }, OwnErr: err,
+	}
 }
 
 // Line is a line of the hosts file.
@@ -92,6 +98,9 @@ func (m Machine) IsRemote(host string) bool {
 	})
 }
 
+// Resolves reports whether a host is an IP address, or a name that has one now.
+func (m Machine) Resolves(host string) bool { return len(m.resolve(host)) > 0 }
+
 // IsUnserved reports whether other machines would reach this one at a host and port, and find
 // nothing there, such as a proxy, that listens.
 func (m Machine) IsUnserved(host, port string) bool {
@@ -124,14 +133,15 @@ func lookup(name string) []net.IP {
 	return list
 }
 
-func own() (list []net.IP) {
-	addrs, _ := net.InterfaceAddrs() // nil after an error
+// own returns the addresses of the interfaces. On Linux, that takes a socket of AF_NETLINK.
+func own() (list []net.IP, err error) {
+	addrs, err := net.InterfaceAddrs()
 	for _, addr := range addrs {
 		if n, ok := addr.(*net.IPNet); ok && n.IP.IsGlobalUnicast() {
 			list = append(list, n.IP)
 		}
 	}
-	return list
+	return list, err
 }
 
 func answers(hostPort string) bool {
