@@ -50,6 +50,7 @@ func (v *View) Findings() []Finding {
 	v.adviseOnCopies(findings)
 	adviseOnce(findings)
 	for i := range findings {
+		v.avoidStrangers(&findings[i])
 		v.FitToDiscovery(&findings[i])
 	}
 	return findings

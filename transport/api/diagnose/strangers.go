@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // This file keeps separate clusters out of a view. Discovery marks their nodes, which have only got
@@ -50,11 +51,47 @@ func withoutStrangers(nodes []Node) []Node {
 	}
 	nodes = slices.Clone(nodes)
 	for i := range nodes {
-		if n := &nodes[i]; n.isAmong(strangers) {
-			*n = Node{Endpoint: n.Endpoint, Err: errStranger, Error: errStranger.Error()}
+		n := nodes[i]
+		if !n.isAmong(strangers) {
+			continue
+		}
+		nodes[i] = Node{Endpoint: n.Endpoint, Err: errStranger, Error: errStranger.Error()}
+		for _, s := range strangers {
+			if s.InPlaceOf != 0 && s.Node == n.ID && n.isAmong([]core.DiscoveredNode{s}) {
+				nodes[i].ID = s.InPlaceOf
+			}
 		}
 	}
 	return nodes
+}
+
+// avoidStrangers gives the commands of a finding the endpoints of the members. Those of the reader
+// may lead to a stranger, and a command such as cluster remove would then change its cluster.
+func (v *View) avoidStrangers(f *Finding) {
+	members := v.answeringMembers()
+	if len(strangersIn(v.Nodes)) == 0 || len(members) == 0 || v.gateway() != nil {
+		return
+	}
+	f.rewrite(func(command []string) []string {
+		if slices.Contains(command, "--endpoints") {
+			return command
+		}
+		return append(command, "--endpoints", endpoints(members))
+	})
+}
+
+// strangerNotes returns a note for each endpoint that leads to a separate cluster.
+func (v *View) strangerNotes() (list []Note) {
+	for _, n := range v.Nodes {
+		if errors.Is(n.Err, errStranger) {
+			var f Finding
+			f.advise(do(actFixNetwork, "take that address out of DNS, --discover and the endpoints of "+
+				"all clients"))
+			list = append(list, Note{n.ID, quote.Sprintf("%s leads to a separate cluster, which a client "+
+				"with that endpoint may use by mistake", n.Endpoint), f.Next, f.Remedies})
+		}
+	}
+	return list
 }
 
 // strangerAt returns the node of a separate cluster that has the address of a member.
@@ -77,6 +114,6 @@ func (v *View) isDisplaced(r *Replica) bool {
 func (v *View) describeDisplaced(r *Replica) string {
 	s, _ := v.strangerAt(r)
 	return fmt.Sprintf("node %d is not at its address: node %d of a separate cluster (%s, history %v) "+
-		"answers at %s. Leave that node as it is; the two clusters ignore each other", r.ID, s.Node,
-		s.Cluster, s.History, s.Address)
+		"answers at %s. Leave that node as it is, and keep its address out of DNS and of the "+
+		"endpoints of clients", r.ID, s.Node, s.Cluster, s.History, s.Address)
 }

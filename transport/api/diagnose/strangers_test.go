@@ -45,10 +45,22 @@ func TestStrangerAtTheAddressOfAMemberIsLeftAlone(t *testing.T) {
 	} {
 		t.Run(name, scenario{
 			func(w []Node) []Node { return asked(displaced(w)) }, "error down",
-			[]string{"3 voters, 2 answer", "separate cluster", "any other address", "cluster remove 3"},
+			[]string{"3 voters, 2 answer", "separate cluster", "any other address",
+				"cluster remove 3 --endpoints 1=e:1,2=e:2\n"},
 			[]string{"keep history", "data directory away", "out of the data path", "rejoin"},
 		}.check)
 	}
+}
+
+func TestEndpointOfASeparateClusterGetsANote(t *testing.T) {
+	scenario{func(w []Node) []Node {
+		own, separate := displaced(w)
+		for i := range own {
+			groupOf(&own[i]).Members = groupOf(&own[i]).Members[:2]
+			own[i].Status.Peers, own[i].discovery().Seen[0].InPlaceOf = own[i].Status.Peers[:1], 0
+		}
+		return append(own, separate[0])
+	}, "", []string{"e:3 leads to a separate cluster"}, nil}.check(t)
 }
 
 func TestNodesOfASeparateClusterAreNotAsked(t *testing.T) {

@@ -161,5 +161,5 @@ func (v *View) notes(findings []Finding) (list []Note) {
 		list = append(list, Note{r.ID, quote.Sprintf("node %d keeps %s in files that were set aside",
 			r.ID, inUnits(d.Usage.SetAside.Bytes)), f.Next, f.Remedies})
 	}
-	return append(list, v.formerNotes()...)
+	return slices.Concat(list, v.formerNotes(), v.strangerNotes())
 }
