@@ -163,3 +163,21 @@ func TestPolicyOpensEachPortToItsCallers(t *testing.T) {
 		}
 	}
 }
+
+func TestPolicyAdmitsClientsOfLabelledNamespacesOnly(t *testing.T) {
+	client := labels.Set{"tidelock-client": "true"}
+	admits := func(namespace, pod labels.Set) bool {
+		selects := func(p networking.NetworkPolicyPeer) bool {
+			return p.NamespaceSelector != nil &&
+				labels.SelectorFromSet(p.NamespaceSelector.MatchLabels).Matches(namespace) &&
+				(p.PodSelector == nil || labels.SelectorFromSet(p.PodSelector.MatchLabels).Matches(pod))
+		}
+		return slices.ContainsFunc(find[*networking.NetworkPolicy](t, "tidelock").Spec.Ingress,
+			func(rule networking.NetworkPolicyIngressRule) bool {
+				return slices.ContainsFunc(rule.From, selects)
+			})
+	}
+	if !admits(client, client) || admits(nil, client) || admits(client, nil) {
+		t.Error("a client of another namespace must need the label on its pod and on its namespace")
+	}
+}

@@ -15,8 +15,14 @@ spec:
             matchLabels:
               app.kubernetes.io/name: tidelock
       ports: [{port: discovery}, {port: peers}, {port: clients}]
-    - from: # clients and monitoring in this namespace; for others, add a namespaceSelector
+    - from: # clients and monitoring in this namespace, and in those that have the label too
         - podSelector:
+            matchLabels:
+              tidelock-client: "true"
+        - namespaceSelector:
+            matchLabels:
+              tidelock-client: "true"
+          podSelector:
             matchLabels:
               tidelock-client: "true"
       ports: [{port: clients}]

@@ -74,7 +74,7 @@ func newCluster(t *testing.T, program string) *cluster {
 		network: fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), 1+rand.IntN(250)),
 		claims:  map[int]string{},
 	}
-	shared := "node --shared --hosts *.tidelock-peers," + c.hosts(5, "")
+	shared := "node --shared --hosts " + c.hosts(5, "")
 	for _, line := range []string{"init", shared, "client admin"} {
 		must(t, run(exec.Command(program, strings.Fields("certs "+line+" --dir "+c.secret)...)))
 	}
@@ -210,7 +210,8 @@ func (c *cluster) newPod(t *testing.T, spec core.PodSpec, of core.Container, ord
 	peers := c.set.Spec.ServiceName
 	names := []string{ // pairs for strings.NewReplacer
 		peers + ":9100", c.hosts(3, ":9100"), "tidelock:8100", c.network + "1:8100",
-		c.set.Name + "-", c.network, "." + peers, "", "0.0.0.0", p.ip, "10.0.0.0/8", "127.0.0.0/8",
+		c.set.Name + "-", c.network, "." + peers + ".$(NAMESPACE).svc", "", "0.0.0.0", p.ip,
+		"10.0.0.0/8", "127.0.0.0/8",
 	}
 	for _, m := range p.VolumeMounts {
 		if dirs[m.Name] == "" {

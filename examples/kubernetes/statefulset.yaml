@@ -6,7 +6,7 @@ kind: StatefulSet
 metadata:
   name: tidelock
 spec:
-  replicas: 3
+  replicas: 3 # change it here, like the image: the next apply would undo any other change
   ordinals:
     start: 1
   serviceName: tidelock-peers
@@ -52,15 +52,19 @@ spec:
             - name: POD
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
             # Kubernetes 1.35 and later copy this label from the host. Before, the node has no zone.
             - name: RAFT_ZONE
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
             - {name: RAFT_CONFIG, value: /config/tidelock.ini}
-            - {name: RAFT_ADVERTISE, value: $(POD).tidelock-peers}
+            # Clients are sent to this name, so it must resolve in every namespace.
+            - {name: RAFT_ADVERTISE, value: $(POD).tidelock-peers.$(NAMESPACE).svc}
             # For kubectl exec tidelock-1 -- raft-client …, as the user admin.
-            - {name: RAFT_ENDPOINTS, value: "$(POD).tidelock-peers:8100"}
+            - {name: RAFT_ENDPOINTS, value: "$(RAFT_ADVERTISE):8100"}
             - {name: RAFT_TLS_CA, value: /tls/ca.pem}
             - {name: RAFT_TLS_CERT, value: /tls/client-admin.pem}
             - {name: RAFT_TLS_KEY, value: /tls/client-admin.key}
