@@ -67,6 +67,9 @@ func (v *View) ownSummary() string {
 		return fmt.Sprintf("the cluster is forming, with %d of %d voters: nothing is served yet",
 			len(v.Voters), foundingVoters)
 	}
+	if v.waitsFor(core.WaitsForData) && len(v.answered()) == 0 {
+		return waitCount(len(v.waiting)) + ", and no member answers yet"
+	}
 	if len(v.waiting) > 0 && len(v.answered()) == 0 {
 		return waitCount(len(v.waiting)) + " without data, and no member answers"
 	}

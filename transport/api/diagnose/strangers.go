@@ -113,7 +113,7 @@ func (v *View) isDisplaced(r *Replica) bool {
 // describeDisplaced says that a stranger has the address of a member.
 func (v *View) describeDisplaced(r *Replica) string {
 	s, _ := v.strangerAt(r)
-	return fmt.Sprintf("node %d is not at its address: node %d of a separate cluster (%s, history %v) "+
-		"answers at %s. Leave that node as it is, and keep its address out of DNS and of the "+
+	return fmt.Sprintf("node %d is not at its address: node %d of a separate cluster (%s, history "+
+		"%v) answers at %s. Leave that node as it is, and keep its address out of DNS and of the "+
 		"endpoints of clients", r.ID, s.Node, s.Cluster, s.History, s.Address)
 }

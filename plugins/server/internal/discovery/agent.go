@@ -137,9 +137,10 @@ func (a *Agent) lockPath() error {
 // unlockPath undoes lockPath. The caller holds mu, or is alone.
 func (a *Agent) unlockPath() error {
 	lock := a.lock
-	if a.lock = nil; lock == nil {
+	if lock == nil {
 		return nil
 	}
+	a.lock = nil
 	return lock.Close()
 }
 

@@ -209,8 +209,9 @@ func TestNoClusterFormsBesideDataThatHasAppeared(t *testing.T) {
 	founder := s.nodes[0]
 	founder.become(1, 7)
 	founder.Leads = true
-	for state, joins := range map[string]bool{core.DiscoveryForming: false, core.DiscoveryMember: true} {
+	for _, state := range []string{core.DiscoveryForming, core.DiscoveryMember} {
 		founder.State = state
+		joins := state == core.DiscoveryMember
 		if leader, _, reason := chooseLeader(s, s.nodes[1].description); (leader != nil) != joins {
 			t.Errorf("the leader is %s: got %v, %s", state, leader, reason)
 		}

@@ -77,6 +77,9 @@ func TestStrangerBlocksNoJoinButASecondHistoryDoes(t *testing.T) {
 	removeThird := func(s *site) {
 		s.nodes["a"].Members, s.nodes["b"].Members = s.nodes["a"].Members[:2], s.nodes["a"].Members[:2]
 	}
+	continues := func(host string, history core.HistoryID) func(*site) {
+		return func(s *site) { s.nodes[host].After = history }
+	}
 	for name, c := range map[string]struct {
 		own, other, db string // the names of the histories, and the hosts of db
 		change         func(*site)
@@ -93,8 +96,8 @@ func TestStrangerBlocksNoJoinButASecondHistoryDoes(t *testing.T) {
 		"lists that overlap":        {"a b c", "b c x y", "", nil, false},
 		"the name has all of both":  {"db", "other", "a b c x y", nil, false},
 		"a shared name fails":       {"a db", "db", "", nil, false},
-		"a recovery":                {"db", "other", "a b", func(s *site) { s.nodes["c"].After = 7 }, false},
-		"left out of a recovery":    {"db", "other", "a b", func(s *site) { s.nodes["a"].After = 8 }, false},
+		"a recovery":                {"db", "other", "a b", continues("c", 7), false},
+		"left out of a recovery":    {"db", "other", "a b", continues("a", 8), false},
 	} {
 		s := &site{nodes: map[string]*description{}, db: c.db}
 		s.run(7, "a b c", c.own)
