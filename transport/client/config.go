@@ -65,6 +65,9 @@ type Config struct {
 	// Credentials holds the token, or the user and password, sent with every request. By default the
 	// client is the user that its certificate names, or anonymous.
 	Credentials *core.Credentials
+	// Accept, if set, is called with the id of the node that has answered the handshake at an
+	// endpoint, or zero for a gateway. An error refuses the connection. Calls may overlap.
+	Accept func(endpoint string, node core.NodeID) error
 
 	given  []string // the Endpoints of the user, where this package has replaced them
 	dialer *dialer  // made of Dial and Resolve, or that of the client whose connections are shared

@@ -62,6 +62,9 @@ func dialOne(
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
+	if err == nil && config.Accept != nil {
+		err = config.Accept(address, welcome.Node)
+	}
 	if err != nil {
 		_ = link.Close()
 		return nil, fmt.Errorf("%s: %w", address, err)
