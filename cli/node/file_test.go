@@ -120,6 +120,28 @@ func TestGatewaySharesTheOptionsOfAPIs(t *testing.T) {
 	}
 }
 
+func TestGatewayTakesTLSWithTheEndpointsOfTheFile(t *testing.T) {
+	const nodes = "discover = db\n[api.tls]\ncert = node.pem\nca = ca.pem\n[gateway]\n"
+	for _, c := range []struct{ own, flags, want string }{
+		{"", "", "db:8101 true ca.pem"}, {"nodes = a:1", "", "a:1 true ca.pem"},
+		{"tls.ca = own.pem", "", "db:8101 true own.pem"}, {"tls = false", "", "db:8101 false "},
+		{"", "--nodes a:1", "a:1 false "},
+	} {
+		var got string
+		gateway := &cli.Command{Flags: GatewayFlags(), Action: func(c *cli.Context) error {
+			_, err := ConfigureGateway(c)
+			got = c.String("nodes") + " " + c.String("tls") + " " + c.String("tls.ca")
+			return err
+		}}
+		var log strings.Builder
+		words := strings.Fields("gateway --config " + saved(t, nodes+c.own) + " " + c.flags)
+		program.Run(t.Context(), program.Streams{Out: &log, Err: &log}, gateway, words)
+		if got != c.want {
+			t.Errorf("%+v: got %q\n%s", c, got, &log)
+		}
+	}
+}
+
 func TestSharedFileNeedsAnID(t *testing.T) {
 	saved(t, shared)
 	want := "--id is missing: choose one of the nodes 1, 2 in c.ini"

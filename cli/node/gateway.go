@@ -3,9 +3,8 @@ package node
 import (
 	"fmt"
 	"log/slog"
-	"net"
+	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -17,7 +16,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
-	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
 // gatewayPrefix begins the settings of the section [gateway], which nodes skip.
@@ -80,6 +78,12 @@ func ConfigureGateway(c *cli.Context) (chosen []clients.API, err error) {
 
 func applyGateway(c *cli.Context, file *configfile.File, log *slog.Logger) error {
 	values, err := gatewayValues(file)
+	if err != nil {
+		return err
+	}
+	if !c.IsSet("nodes") {
+		addWayToNodes(c, values, file.Client())
+	}
 	for name, value := range values {
 		if err == nil && !c.IsSet(name) {
 			err = c.Set(name, value)
@@ -96,6 +100,16 @@ func applyGateway(c *cli.Context, file *configfile.File, log *slog.Logger) error
 	return err
 }
 
+// addWayToNodes adds the endpoints and the TLS of a file's nodes to the values of its section
+// [gateway], which take precedence.
+func addWayToNodes(c *cli.Context, values map[string]string, way configfile.Client) {
+	if values["nodes"] == "" && len(way.Endpoints) > 0 {
+		values["nodes"] = strings.Join(way.Endpoints, ",")
+	}
+	isSet := func(flag string) bool { return c.IsSet(flag) || values[flag] != "" }
+	maps.Copy(values, way.TLSFlags(isSet))
+}
+
 // isSharedWithGateway reports whether a gateway takes a flag from the sections of the nodes: an
 // option of an API, so that both serve alike, but not an address or a certificate.
 func isSharedWithGateway(flag string) bool {
@@ -107,9 +121,6 @@ func isSharedWithGateway(flag string) bool {
 // gatewayValues returns the checked values that a file has for the flags of a gateway.
 func gatewayValues(file *configfile.File) (values map[string]string, err error) {
 	values = map[string]string{}
-	if list := endpointsOf(file); list != "" {
-		values["nodes"] = list
-	}
 	for _, f := range GatewayFlags() {
 		name := f.Names()[0]
 		for _, s := range file.Settings {
@@ -123,29 +134,6 @@ func gatewayValues(file *configfile.File) (values map[string]string, err error) 
 		}
 	}
 	return values, nil
-}
-
-// endpointsOf lists where the nodes of a file serve clients: as peer-apis says, or else on the
-// default port of their hosts in [nodes], or else at the names of discovery.
-func endpointsOf(file *configfile.File) string {
-	var list []string
-	for _, s := range file.Settings {
-		if s.Name == "peer-apis" {
-			list = split(args.List(s.Value))
-		}
-	}
-	for _, n := range file.Nodes {
-		id := fmt.Sprintf("%d=", n.ID)
-		if !slices.ContainsFunc(list, func(e string) bool { return strings.HasPrefix(e, id) }) {
-			_, address := n.AddrWithPort(0).Split()
-			host, _, _ := net.SplitHostPort(string(address)) // configfile has checked it
-			list = append(list, id+net.JoinHostPort(host, strconv.Itoa(defaults.APIPort+int(n.ID))))
-		}
-	}
-	if len(list) == 0 {
-		list = file.Discovered()
-	}
-	return strings.Join(list, ",")
 }
 
 // fileKeys returns the names of all flags that a configuration file may set.

@@ -2,6 +2,7 @@ package configfile
 
 import (
 	"cmp"
+	"crypto/x509"
 	"fmt"
 	"maps"
 	"net"
@@ -19,6 +20,11 @@ type Client struct {
 	Endpoints []string // id=host:port or host:port, the local node first; empty: not set
 	TLS       bool
 	CA        string // file; empty: the authorities of the system
+
+	// Cert and Key are the files of the node, if it requires a certificate of its clients, and this
+	// process can present that one.
+	Cert, Key string
+	Server    *x509.Certificate // that the node presents; nil: unknown
 }
 
 // ReadClient reads a file for a client, which does not know the flags of nodes: it ignores all keys
@@ -26,22 +32,25 @@ type Client struct {
 func ReadClient(path string) (Client, error) {
 	p := newParser(path, []string{
 		"id", "bind", "api-listen", "peers", "join", "peer-apis", "api.tls.cert", "api.tls.ca",
-		"api.tls.mode", "transport.tls.ca", "discover",
+		"api.tls.key", "api.tls.mode", "transport.tls.ca", "discover",
 	})
 	p.isLenient = true
 	file, err := p.read()
 	if err != nil {
 		return Client{}, err
 	}
-	flags := file.flags()
-	c := Client{Endpoints: file.Discovered()}
+	return file.Client(), nil
+}
+
+// Client returns the way of clients to the nodes of the file.
+func (f *File) Client() Client {
+	flags := f.flags()
+	c := Client{Endpoints: f.discovered()}
 	if c.Endpoints == nil {
-		c.Endpoints = endpoints(file.Nodes, flags)
+		c.Endpoints = endpoints(f.Nodes, flags)
 	}
-	if flags["api.tls.cert"] != "" && !strings.EqualFold(flags["api.tls.mode"], "optional") {
-		c.TLS, c.CA = true, cmp.Or(flags["transport.tls.ca"], flags["api.tls.ca"])
-	}
-	return c, nil
+	c.useTLS(flags)
+	return c
 }
 
 // endpoints returns the addresses for clients, as the nodes derive them from their flags.
@@ -91,8 +100,8 @@ func (f *File) flags() map[string]string {
 	return flags
 }
 
-// Discovered returns the addresses for clients, if the nodes run with discovery and without ids.
-func (f *File) Discovered() (list []string) {
+// discovered returns the addresses for clients, if the nodes run with discovery and without ids.
+func (f *File) discovered() (list []string) {
 	flags := f.flags()
 	if flags["discover"] == "" || flags["id"] != "" || len(f.Nodes) > 0 {
 		return nil

@@ -10,7 +10,8 @@
 //
 // A section and a key, joined by a dot, are the name of a flag. Letter case does not matter, nor
 // whether a name is written with _ or -. The file has three keys of its own, see Setting.Flag, and
-// the section [nodes]. The package knows neither the flags of a program nor what their values mean.
+// the section [nodes]. The package knows only the flags that lead a client to the nodes, see
+// Client, and those that name a file to read, which may be beside the configuration.
 //
 // The file may have any encoding and line ends of package plain.
 package configfile
@@ -96,7 +97,11 @@ func (p *parser) read() (*File, error) {
 		return nil, exit.Mark(fmt.Errorf("read configuration: %w", err), exit.ErrUsage)
 	}
 	defer file.Close()
-	return p.parse(file)
+	f, err := p.parse(file)
+	if err == nil {
+		f.findInputs()
+	}
+	return f, err
 }
 
 func (p *parser) parse(source io.Reader) (*File, error) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
+	"github.com/tidelock-raft/tidelock/cli/internal/configfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/supervisor"
@@ -245,8 +247,22 @@ func (p *plan) addGateway(c *cli.Context) error {
 	return parse(c, node.GatewayFlags(), words, func(c *cli.Context) error {
 		_, err := node.ConfigureGateway(c)
 		p.gateway = args.Address(c.String("listen"))
-		return err
+		return cmp.Or(err, p.addGatewayTLS(c))
 	})
+}
+
+// addGatewayTLS adds the TLS of the configuration file, which a gateway with --nodes does not take
+// by itself. c has the flags of the gateway.
+func (p *plan) addGatewayTLS(c *cli.Context) error {
+	if c.String("config") == "" {
+		return nil
+	}
+	way, err := configfile.ReadClient(c.String("config"))
+	flags := way.TLSFlags(c.IsSet)
+	for _, name := range slices.Sorted(maps.Keys(flags)) {
+		p.Gateway = append(p.Gateway, "--"+name+"="+flags[name])
+	}
+	return err
 }
 
 // checkPorts returns an error if an address is in use. A node would notice that too, but only after
