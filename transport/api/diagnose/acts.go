@@ -96,11 +96,11 @@ func trust(id core.NodeID, file string) Step {
 }
 
 // resync returns the command that replaces the state of a replica. It names the endpoints, because
-// the command needs that of the node, which the reader may not have.
+// a client before 0.8 needs that of the node. With discovery, the reader has a name for all.
 func (v *View) resync(id core.NodeID, flags ...string) Step {
 	s, cluster := run("raft-client cluster resync %d", id), cmp.Or(v.cluster, v)
 	s.Command = append(s.Command, flags...)
-	if members := cluster.answeringMembers(); cluster.gateway() == nil &&
+	if members := cluster.answeringMembers(); cluster.gateway() == nil && !cluster.discovers(id) &&
 		slices.Contains(ids(members), id) {
 		s.Command = append(s.Command, "--endpoints", endpoints(members))
 	}

@@ -44,7 +44,7 @@ func Confirm(ctx context.Context, c Client, nodes []Node) []Node {
 // node is older than d.
 func (v *View) isOnHearsay(d time.Duration) bool {
 	return slices.ContainsFunc(v.silent(), func(r *Replica) bool {
-		if r.Node.refuses() || r != v.RemoteLeader && (v.Leader == nil || !r.Member.Alive) {
+		if r.Node.refuses() || !v.Runs(r.ID) {
 			return false
 		}
 		isKnown := false // earlier versions do not say whom they hear

@@ -41,7 +41,7 @@ const (
 
 // Findings returns the findings of all rules, errors first.
 func (v *View) Findings() []Finding {
-	findings := append([]Finding{}, v.withMachines(v.ownFindings())...)
+	findings := append([]Finding{}, v.withWitnessed(v.withMachines(v.ownFindings()))...)
 	v.withholdLosses(findings)
 	slices.SortStableFunc(findings, func(a, b Finding) int {
 		return strings.Compare(a.Severity, b.Severity)
@@ -52,6 +52,7 @@ func (v *View) Findings() []Finding {
 	for i := range findings {
 		v.avoidStrangers(&findings[i])
 		v.FitToDiscovery(&findings[i])
+		v.fitToReader(&findings[i])
 	}
 	return findings
 }

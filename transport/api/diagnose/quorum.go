@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // VoterSet is a set of voters that needs a majority. A joint membership has two.
@@ -56,7 +57,12 @@ func (v *View) partition(h VoterSet) (there, away VoterSet) {
 }
 
 // Summary returns a line with the numbers of voters and of tolerated failures.
-func (v *View) Summary() string { return v.ownSummary() + v.machineSummary() }
+func (v *View) Summary() string {
+	if v.RemoteLeader != nil && v.witness != nil {
+		return quote.Sprintf("%s, as %s sees it", v.witness.Headline, v.witnessAt)
+	}
+	return v.ownSummary() + v.machineSummary()
+}
 
 // ownSummary is Summary for the default group.
 func (v *View) ownSummary() string {

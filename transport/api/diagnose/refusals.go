@@ -174,7 +174,11 @@ func refused(v *View) (list []Finding) {
 // vouchesFor reports whether a leader is known that has no complaint about a node.
 func (v *View) vouchesFor(id core.NodeID) bool {
 	r := v.find(id)
-	return v.RemoteLeader != nil || v.Leader != nil && (r == nil || r.Member == nil || r.Member.Alive)
+	if r == nil || r.Member == nil {
+		return v.isLed()
+	}
+	return v.RemoteLeader != nil && (!r.isVoter() || v.isKnownToRun(r)) ||
+		v.Leader != nil && r.Member.Alive
 }
 
 // explainRefusal sets the cause, the text and the remedies for some endpoints.

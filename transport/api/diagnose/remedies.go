@@ -298,16 +298,21 @@ func (f *Finding) onMachine(name string) {
 	f.acceptOn(name)
 	f.decideOn(name)
 	f.rewrite(func(c []string) []string {
-		switch line := strings.Join(c[1:], " "); {
-		case line == "cluster status":
+		if strings.Join(c[1:], " ") == "cluster status" {
 			c = []string{c[0], "status"}
-		case c[1] != "status" && c[1] != "script" && c[1] != "calls" && c[1] != "timers" &&
-			c[1] != "timezones" &&
-			!strings.HasPrefix(line, "cluster resync ") && !strings.HasPrefix(line, "cluster transfer "):
-			return c
 		}
-		return append(c, "--on-machine", name)
+		if actsOnMachine(c) {
+			c = append(c, "--on-machine", name)
+		}
+		return c
 	})
+}
+
+// actsOnMachine reports whether a command that asks the cluster is about one machine.
+func actsOnMachine(c []string) bool {
+	line := strings.Join(c[1:], " ")
+	return slices.Contains([]string{"status", "script", "calls", "timers", "timezones"}, c[1]) ||
+		strings.HasPrefix(line, "cluster resync ") || strings.HasPrefix(line, "cluster transfer ")
 }
 
 // Connect gives the commands of a report the flags by which its reader reaches the cluster, each as

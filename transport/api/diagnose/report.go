@@ -76,6 +76,8 @@ func (v *View) Overview() Overview {
 	}
 	if v.Leader != nil {
 		s.Leader = v.Leader.ID
+	} else if v.witness != nil {
+		s.Leader, s.Spare = v.witness.Leader, v.witness.Spare
 	}
 	for _, r := range v.Replicas {
 		s.Nodes = append(s.Nodes, v.row(r))

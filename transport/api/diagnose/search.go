@@ -28,7 +28,7 @@ func Search(ctx context.Context, c Client, nodes []Node) []Node {
 		nodes = withoutStrangers(nodes)
 		candidates := absent(nodes, asked)
 		answers := Ask(ctx, c, candidates)
-		nodes = withRefusals(nodes, candidates, answers)
+		nodes = withSilent(withRefusals(nodes, candidates, answers), candidates, answers)
 		found := membersAmong(candidates, answers)
 		if len(found) == 0 {
 			return identify(nodes)

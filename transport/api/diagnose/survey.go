@@ -218,10 +218,11 @@ func (v *View) find(id core.NodeID) *Replica {
 	return nil
 }
 
-// Runs reports whether a node answers this client or its leader.
+// Runs reports whether a node answers this client, or another node has heard it.
 func (v *View) Runs(id core.NodeID) bool {
 	r := v.find(id)
-	return r != nil && (r.Group != nil || r.Node.refuses() || r == v.RemoteLeader ||
+	return r != nil && (r.Group != nil || r.Node.refuses() ||
+		v.RemoteLeader != nil && v.isKnownToRun(r) ||
 		v.Leader != nil && r.Member != nil && r.Member.Alive)
 }
 

@@ -1,8 +1,6 @@
 package diagnose
 
 import (
-	"fmt"
-
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -12,10 +10,18 @@ var causeDown = declareCause(cause{
 	meaning:      "A member is unreachable.",
 })
 
-// down detects members that answer neither this client nor the leader.
+// isDown reports whether a member without a status does not answer the leader either. If the leader
+// cannot be asked, the other voters are.
+func (v *View) isDown(r *Replica) bool {
+	if v.RemoteLeader != nil {
+		return !r.Node.refuses() && (v.isMissed(r) || v.witnessMisses(r)) && !v.isKnownToRun(r)
+	}
+	return (v.Leader == nil || !r.Member.Alive) && !v.mayRun(r)
+}
+
+// down detects members that answer neither this client nor the other nodes.
 func down(v *View, r *Replica) *Finding {
-	if v.RemoteLeader != nil || v.Leader != nil && r.Member.Alive || v.mayRun(r) ||
-		v.explained(r, nil) || v.olderCopyOf(r).Node != 0 {
+	if !v.isDown(r) || v.explained(r, nil) || v.olderCopyOf(r).Node != 0 {
 		return nil
 	}
 	f := r.finding(Error, causeDown, "node %d is down or unreachable", r.ID)
@@ -41,27 +47,36 @@ func down(v *View, r *Replica) *Finding {
 }
 
 var causeAPIUnreachable = declareCause(cause{
-	name: "api_unreachable", severity: Warning,
-	meaning: "A node's client port does not answer.",
+	name: "api_unreachable", severity: errorOrWarning,
+	meaning: "A node's client port does not answer. It is an error unless another node knows that " +
+		"this voter works.",
 })
 
 // apiUnreachable detects members that do not answer this client but may run: the leader hears them,
 // or the leader does not answer either.
 func apiUnreachable(v *View, r *Replica) *Finding {
-	text := fmt.Sprintf("node %d participates, but cannot be queried from here", r.ID)
+	severity, text := Warning, "node %d participates, but cannot be queried from here"
 	switch {
-	case r.Node.refuses():
+	case r.Node.refuses() || !v.isLed() || v.isDown(r) || v.witnessBlames(r) && !v.witnessReaches(r):
 		return nil
 	case r == v.RemoteLeader:
-		text = fmt.Sprintf("node %d leads, but cannot be queried from here", r.ID)
+		text = "node %d leads, but cannot be queried from here"
+	case v.RemoteLeader != nil && v.isKnownToRun(r):
 	case v.RemoteLeader != nil:
-		text = fmt.Sprintf("node %d cannot be queried from here; node %d, the leader, knows whether it "+
-			"is running",
-			r.ID, v.RemoteLeader.ID)
-	case v.Leader == nil || !r.Member.Alive || r.Node == nil:
+		text = "node %d cannot be queried from here, and no node that answers knows whether it runs"
+		if r.isVoter() {
+			severity = Error
+		}
+	case !r.Member.Alive:
+		return nil
+	case r.isVoter() && r.Member.Barred && !v.witnessReaches(r):
+		severity = Error
+		text = "node %d cannot be queried from here, and tells its leader that it must not lead: it " +
+			"is in quarantine, or lacks a working disk or memory"
+	case r.Node == nil:
 		return nil
 	}
-	f := r.finding(Warning, causeAPIUnreachable, "%s", text)
+	f := r.finding(severity, causeAPIUnreachable, text, r.ID)
 	if r.Node == nil {
 		f.saw("it was not found at any address derived from %s, its peer address",
 			r.Member.Addr)

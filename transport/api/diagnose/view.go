@@ -45,6 +45,10 @@ type View struct {
 	relief map[core.NodeID][]directory.Move // the reply to directory.Relief; nil: none
 
 	waiting []*Node // they have no log, and are in Replicas only in the place of a member
+
+	witness   *Overview // of a node that reaches a leader; nil: see Consult
+	witnessAt string    // its endpoint
+	reader    *Reader   // nil: see AdviseFor
 }
 
 // Replica is a node with its own status and its membership according to others.
