@@ -63,7 +63,7 @@ const description = "" +
 func command(s program.Streams) *cli.Command {
 	advising := s.Advising()
 	start, stop := up.New(advising)
-	env := connect.Env{Streams: s, Connect: connect.Dial}
+	env := connect.SystemEnv(s)
 	group := client.New("client", s)
 	group.Hidden = true // its commands are listed at the top level
 	cluster := group.Command("cluster")

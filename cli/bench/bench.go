@@ -169,14 +169,15 @@ func run(ctx context.Context, o Options) error {
 	printer := newPrinter(o.Out, o.JSON)
 	failed := false
 	for _, n := range o.Clients {
-		before := newSurvey(ctx, o, connections[0])
+		members := o.atMembers(ctx)
+		before := newSurvey(ctx, members, connections[0])
 		r := newLoad(o, connections, n).run(ctx)
 		if err := ctx.Err(); err != nil {
 			return o.Report(err, 0)
 		}
-		after := newSurvey(ctx, o, connections[0])
+		after := newSurvey(ctx, members, connections[0])
 		r.Nodes = stages(before.working(), after.working())
-		r.outages, _ = outages(o, before, after)
+		r.outages, _ = outages(members, before, after)
 		if err := printer.print(r); err != nil {
 			return err
 		}

@@ -60,7 +60,8 @@ func TestBenchMeasuresWhatIsAnswered(t *testing.T) {
 			t.Fatalf("got %s, want a value %s", call, want)
 		}
 	}
-	if kinds["put"] == 0 || kinds["query get"] == 0 || len(kinds) != 2 || cluster.Closed != 2 {
+	const opened = 2 + 2 // for the load, and to find the members before each run
+	if kinds["put"] == 0 || kinds["query get"] == 0 || len(kinds) != 2 || cluster.Closed != opened {
 		t.Errorf("calls: %v; closed %d connections", kinds, cluster.Closed)
 	}
 }

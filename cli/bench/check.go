@@ -11,7 +11,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
@@ -78,18 +77,19 @@ func runChecks(ctx context.Context, o Options, limits Limits) error {
 		return o.Report(err, 0)
 	}
 	defer closeAll(connections)
-	answered, skew := clocks(ctx, o, connections[0])
-	before := newSurvey(ctx, o, connections[0])
+	members := o.atMembers(ctx)
+	answered, skew := clocks(ctx, members, connections[0])
+	before := newSurvey(ctx, members, connections[0])
 	r := newLoad(o, connections, o.Clients[0]).run(ctx)
 	if err := ctx.Err(); err != nil {
 		return o.Report(err, 0)
 	}
-	after := newSurvey(ctx, o, connections[0])
+	after := newSurvey(ctx, members, connections[0])
 	r.Nodes = stages(before.working(), after.working())
 	var still int
-	r.outages, still = outages(o, before, after)
+	r.outages, still = outages(members, before, after)
 	answered = min(answered, still)
-	verdicts := verdictsOn(r, limits, answered, len(o.Endpoints), skew)
+	verdicts := verdictsOn(r, limits, answered, len(members.Endpoints), skew)
 	failed := 0
 	for _, v := range verdicts {
 		word := "PASS"
@@ -156,10 +156,9 @@ func clocks(ctx context.Context, o Options, c connect.Client) (answered int, ske
 	type offset struct{ least, most int64 } // from the clock of this host
 	var all []offset
 	for _, e := range o.Endpoints {
-		var s core.NodeStatus
-		var err error
 		asked := time.Now()
-		if s, err = c.Status(ctx, e.Address); err != nil {
+		s, ok := statusAt(ctx, c, e)
+		if !ok {
 			continue
 		}
 		answered++

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
 // Stage is the work of one node during a run, including the warm-up. Times are measured by the
@@ -24,10 +25,38 @@ type Stage struct {
 // survey holds the status of each endpoint, or nil for one that did not answer.
 type survey []*core.NodeStatus
 
+// atMembers returns o with an endpoint for each member, for surveys. That of a member that was not
+// found has no address. If no node knows the members, the endpoints stay as they are.
+func (o Options) atMembers(ctx context.Context) Options {
+	o.Target = ""
+	nodes, _ := o.AskAll(ctx) // the load reports a cluster that refuses
+	var members []connect.Endpoint
+	for _, r := range diagnose.NewView(nodes).Replicas {
+		if r.Member != nil && r.Node != nil {
+			members = append(members, connect.Endpoint{ID: r.ID, Address: r.Node.Endpoint})
+		} else if r.Member != nil {
+			members = append(members, connect.Endpoint{ID: r.ID})
+		}
+	}
+	if members != nil {
+		o.Endpoints = members
+	}
+	return o
+}
+
+// statusAt returns the status at an endpoint, if the node that is expected there answers.
+func statusAt(ctx context.Context, c connect.Client, e connect.Endpoint) (core.NodeStatus, bool) {
+	if e.Address == "" {
+		return core.NodeStatus{}, false
+	}
+	s, err := c.Status(ctx, e.Address)
+	return s, err == nil && (e.ID == 0 || s.Node == 0 || s.Node == e.ID)
+}
+
 func newSurvey(ctx context.Context, o Options, c connect.Client) survey {
 	all := make(survey, len(o.Endpoints))
 	for i, e := range o.Endpoints {
-		if s, err := c.Status(ctx, e.Address); err == nil {
+		if s, ok := statusAt(ctx, c, e); ok {
 			all[i] = &s
 		}
 	}

@@ -36,7 +36,7 @@ import (
 
 // New returns the group. Its name is client, or raft-client if it is a program of its own.
 func New(name string, s program.Streams) *cli.Command {
-	env := connect.Env{Streams: s, Connect: connect.Dial}
+	env := connect.SystemEnv(s)
 	advising := env.Advising()
 	return &cli.Command{
 		Name: name, Usage: "send commands and queries to a cluster",

@@ -42,6 +42,12 @@ func (s *shell) callAt(ctx context.Context, node string, l core.ReadLevel, words
 	}
 	o := s.Options.Options
 	o.Endpoints, o.Target, o.Level = []connect.Endpoint{e}, e.Address, l
+	if s.IsLive {
+		o.Endpoints, o.Target = s.Endpoints, ""
+		if err := o.Insist(ctx, e.ID); err != nil {
+			return err
+		}
+	}
 	if l == core.Linearizable {
 		if err := awaitLeader(ctx, o); err != nil {
 			return err

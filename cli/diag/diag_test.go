@@ -43,7 +43,7 @@ func options(t *testing.T) Options {
 	partly := func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/metrics":
-			_, _ = w.Write(make([]byte, maxFileBytes+1))
+			_, _ = w.Write(make([]byte, connect.MaxAnswerBytes+1))
 		case "/v1/debug/log":
 			http.Error(w, `{"message":"not for you"}`, http.StatusForbidden)
 		default:

@@ -5,21 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/plugins/monitor"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
-	"github.com/tidelock-raft/tidelock/transport/secure"
 )
-
-// maxFileBytes limits each answer of a node.
-const maxFileBytes = 32 << 20
 
 // file is a file of the archive, or the reason why it is missing.
 type file struct {
@@ -52,7 +46,7 @@ func (o Options) routes() []route {
 // fetchAll returns the files of the cluster and of each node, and the number of nodes that have
 // given any. It is an error if none has.
 func (o Options) fetchAll(ctx context.Context) (files []file, answered int, err error) {
-	nodes, err := o.AskAll(ctx)
+	nodes, err := connect.AskMembers(ctx, o.Options)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -108,6 +102,9 @@ func (o Options) fetchNode(ctx context.Context, n diagnose.Node) []file {
 		}
 	}
 	routes := o.routes()
+	if address == "" {
+		routes = nil
+	}
 	files := make([]file, 1+len(routes))
 	files[0] = inJSON("status.json", n.Status)
 	if n.Err != nil {
@@ -116,47 +113,12 @@ func (o Options) fetchNode(ctx context.Context, n diagnose.Node) []file {
 	var group sync.WaitGroup
 	for i, r := range routes {
 		group.Go(func() { // ends within the timeout
-			data, err := o.get(ctx, address, r)
+			ctx, cancel := context.WithTimeout(ctx, o.Timeout+r.time)
+			defer cancel()
+			data, err := connect.Get(ctx, o.Options, address, n.ID, r.path)
 			files[1+i] = file{r.name, data, err}
 		})
 	}
 	group.Wait()
 	return files
-}
-
-// get returns the body of a route. It uses no proxy and follows no redirection.
-func (o Options) get(ctx context.Context, address string, r route) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, o.Timeout+r.time)
-	defer cancel()
-	scheme, transport := "http://", &http.Transport{DisableKeepAlives: true}
-	if o.TLS != nil {
-		scheme = "https://"
-		transport.DialTLSContext = func(context.Context, string, string) (net.Conn, error) {
-			return o.TLS.Dial(secure.WithEndpoints(ctx, o.Addresses()), address)
-		}
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+address+r.path, nil)
-	if err != nil {
-		return nil, err
-	}
-	if header := api.Authorization(o.Credentials); header != "" {
-		request.Header.Set("Authorization", header)
-	}
-	response, err := transport.RoundTrip(request)
-	if err != nil {
-		return nil, fmt.Errorf("HTTP at %s: %w", address, err)
-	}
-	defer response.Body.Close()
-	data, err := io.ReadAll(io.LimitReader(response.Body, maxFileBytes+1))
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("read answer: %w", err)
-	case len(data) > maxFileBytes:
-		return nil, fmt.Errorf("the answer has more than %d bytes", maxFileBytes)
-	case response.StatusCode != http.StatusOK:
-		body := api.Body{Message: http.StatusText(response.StatusCode)}
-		_ = json.Unmarshal(data, &body) // the answer of a proxy is no JSON
-		return nil, fmt.Errorf("status %d: %.200s", response.StatusCode, body.Message)
-	}
-	return data, nil
 }

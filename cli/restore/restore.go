@@ -65,7 +65,7 @@ func New(s program.Streams) *cli.Command {
 }
 
 func action(c *cli.Context, s program.Streams) error {
-	env, least := connect.Env{Streams: s, Connect: connect.Dial}, 1
+	env, least := connect.SystemEnv(s), 1
 	if c.IsSet("at") || c.IsSet("before") || c.IsSet("from") {
 		least = 0
 	}

@@ -15,7 +15,7 @@ import (
 // New returns the command.
 func New(env connect.Env) *cli.Command {
 	c := connect.Bare(env, "status", "print the role, term and progress of each node",
-		"Asks every endpoint and prints a row for each. LAG is the number of committed\n"+
+		"Prints a row for each member and each other endpoint. LAG is the number of committed\n"+
 			"entries that the node has not applied yet, by the highest commit index of all. If a node is\n"+
 			"quarantined, QUARANTINED is the index at which its state differed from that of the others,\n"+
 			"and the collections that differed. The last line is the earliest state that machine\n"+
@@ -29,7 +29,7 @@ func New(env connect.Env) *cli.Command {
 }
 
 func run(ctx context.Context, o connect.Options) error {
-	nodes, err := o.AskAll(ctx)
+	nodes, err := connect.AskMembers(ctx, o)
 	if err != nil {
 		return o.Report(err, 0)
 	}

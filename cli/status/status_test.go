@@ -47,7 +47,7 @@ func TestTargetIsAskedAlone(t *testing.T) {
 		"2     pre-candidate  2     -       9       9        0    12    127.0.0.1:8102")
 	check(t, clusterForTest().Run(t, New, "", "status", "--target", "4"), exit.Unavailable,
 		"NODE  ROLE         TERM  LEADER  COMMIT  APPLIED  LAG  LAST  ENDPOINT",
-		"-     unreachable  -     -       -       -        -    -     127.0.0.1:8104 "+
+		"4     unreachable  -     -       -       -        -    -     127.0.0.1:8104 "+
 			"(dial 127.0.0.1:8104: connection refused)")
 }
 

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -25,7 +26,7 @@ func printTable(w io.Writer, nodes []diagnose.Node) error {
 	for _, n := range nodes {
 		if n.Status == nil {
 			rows = append(rows, []string{number(n.ID), "-", "unreachable", "-", "-", "-", "-", "-", "-",
-				"-", fmt.Sprintf("%s (%s)", n.Endpoint, n.Error)})
+				"-", fmt.Sprintf("%s (%s)", cmp.Or(n.Endpoint, "-"), n.Error)})
 			continue
 		}
 		if len(n.Status.Groups) == 0 && (n.IsGateway() || n.Status.Unreached != "") {

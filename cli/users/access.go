@@ -79,7 +79,8 @@ func (i identity) Text(w io.Writer) error {
 
 // recovery is the result of recover in JSON.
 type recovery struct {
-	File string `json:"file"`
+	File  string `json:"file"`
+	flags string // see connect.LocalNodeFlags
 }
 
 func writeRecoveryToken(o connect.Options, dir string) error {
@@ -87,13 +88,14 @@ func writeRecoveryToken(o connect.Options, dir string) error {
 		return exit.Usagef("%s is not the data directory of a node: %v", dir, err)
 	}
 	path, err := nodedir.WriteRecoveryToken(vfs.OS(), dir, time.Now().UnixNano())
-	return o.Print(recovery{path}, err)
+	return o.Print(recovery{path, connect.LocalNodeFlags(o.Files)}, err)
 }
 
 // Text implements connect.Result.
 func (r recovery) Text(w io.Writer) error {
 	_, err := quote.Fprintf(w, "wrote %[1]s, which this node accepts for %.0[2]f minutes or until "+
 		"the file is removed. Next:\n  raft-client user password NAME --token-file %[3]s --endpoints "+
-		"ADDRESS_OF_THIS_NODE\n", r.File, nodedir.RecoveryTokenTime.Minutes(), quote.Path(r.File))
+		"ADDRESS_OF_THIS_NODE%[4]s\n", r.File, nodedir.RecoveryTokenTime.Minutes(), quote.Path(r.File),
+		r.flags)
 	return err
 }

@@ -50,7 +50,7 @@ const (
 func probeAll(
 	ctx context.Context, o connect.Options, own client.Origin, members []core.Member,
 ) ([]probed, error) {
-	c, err := o.Connect(client.Config{Endpoints: endpoints(o), Timeout: o.Timeout})
+	c, err := o.Connect(client.Config{Endpoints: o.Addresses(), Timeout: o.Timeout})
 	if err != nil {
 		return nil, err
 	}
@@ -64,22 +64,13 @@ func probeAll(
 	return signs, nil
 }
 
-func endpoints(o connect.Options) (list []string) {
-	for _, e := range o.Endpoints {
-		list = append(list, e.Address)
-	}
-	return list
-}
-
 func probe(
 	ctx context.Context, c connect.Client, o connect.Options, own client.Origin, m core.Member,
 ) probed {
 	s := probed{Node: m.ID, Addr: m.Addr}
 	var given []string
 	for _, e := range o.Endpoints {
-		if e.ID == m.ID {
-			given = append(given, e.Address)
-		}
+		given = append(given, connect.AddressesOf(ctx, o, e)...)
 	}
 	found, ok := diagnose.Find(ctx, c, own.Cluster, m, given)
 	if ok && !waits(found) && !isNamesake(found, own.History, m) {

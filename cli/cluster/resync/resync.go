@@ -47,25 +47,12 @@ func New(env connect.Env) *cli.Command {
 			if o.Plan {
 				return o.Print(o.plan(c.Context))
 			}
-			if err := o.Insist(c, o.Node); err != nil && !o.find(c.Context) {
+			if err := o.Insist(c.Context, o.Node); err != nil {
 				return err
 			}
 			return o.Print(run(c.Context, o))
 		}),
 	}
-}
-
-// find sets Target to the client address of a node that the endpoints do not name, and reports
-// whether the node answers there.
-func (o *Options) find(ctx context.Context) bool {
-	nodes, _ := o.AskAll(ctx) // the caller reports that the node has no endpoint
-	for _, n := range nodes {
-		if n.Status != nil && !n.IsGateway() && n.Status.Node == o.Node {
-			o.Target = n.Endpoint
-			return true
-		}
-	}
-	return false
 }
 
 // outcome is the result in JSON.
@@ -82,10 +69,6 @@ func run(ctx context.Context, o Options) (outcome, error) {
 	}
 	defer s.Close()
 	reply, err := s.Resync(ctx)
-	if err == nil && reply.Node != o.Node {
-		err = fmt.Errorf("%s is node %d, not %d; node %[2]d was resynced, which is harmless: correct "+
-			"--endpoints, and repeat the command", o.Target, reply.Node, o.Node)
-	}
 	return outcome{exit.Node(reply.Node), reply.Index}, err
 }
 

@@ -44,9 +44,6 @@ func TestErrorsAreBodies(t *testing.T) {
 	}{
 		{&core.Failure{Code: "leader", Message: "it leads"}, connecttest.Outcome{Code: exit.Failed,
 			Out: `{"error":"leader","message":"it leads"}` + "\n"}},
-		{nil, connecttest.Outcome{Code: exit.Failed, Out: `{"error":"error","message":` +
-			`"127.0.0.1:8103 is node 4, not 3; node 4 was resynced, ` +
-			`which is harmless: correct --endpoints, and repeat the command"}` + "\n"}},
 	} {
 		cluster := &connecttest.Cluster{Node: 4, Answer: func(string) (any, error) { return nil, c.err }}
 		if got := cluster.Run(t, New, "", "resync", "3"); got != c.want {

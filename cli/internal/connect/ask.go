@@ -3,6 +3,8 @@ package connect
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -13,6 +15,15 @@ import (
 // AskAll requests the status of all endpoints, and searches for members that have not answered.
 // With a Target, it asks only that.
 func (o Options) AskAll(ctx context.Context) ([]diagnose.Node, error) { return o.ask(ctx, false) }
+
+// AskMembers is AskAll for a report with a line for each member, also for one that was not found.
+func AskMembers(ctx context.Context, o Options) ([]diagnose.Node, error) {
+	nodes, err := o.AskAll(ctx)
+	if err == nil && o.Target == "" {
+		nodes = diagnose.WithMissing(nodes)
+	}
+	return nodes, err
+}
 
 // AskForHealth is AskAll for a verdict on the cluster: see diagnose.Confirm. If no node answers and
 // one denies access, it returns the nodes beside that error. It fails for the nodes of another
@@ -43,25 +54,16 @@ func (o Options) checkCluster(nodes []diagnose.Node) (err error) {
 }
 
 func (o Options) ask(ctx context.Context, confirms bool) ([]diagnose.Node, error) {
-	var nodes []diagnose.Node
-	for _, e := range o.Endpoints {
-		if o.Target == "" || o.Target == e.Address {
-			nodes = append(nodes, diagnose.Node{Endpoint: e.Address, ID: e.ID})
-		}
-	}
-	if len(nodes) == 0 {
-		nodes = append(nodes, diagnose.Node{Endpoint: o.Target})
-	}
-	config := client.Config{Timeout: o.Timeout}
-	for _, n := range nodes {
-		config.Endpoints = append(config.Endpoints, n.Endpoint)
+	endpoints, config := o.Endpoints, client.Config{Endpoints: o.Addresses(), Timeout: o.Timeout}
+	if o.Target != "" {
+		endpoints, config.Endpoints = []Endpoint{{o.targetID, o.Target}}, []string{o.Target}
 	}
 	c, err := o.Connect(config)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	nodes = diagnose.Ask(ctx, c, nodes)
+	nodes := o.askAt(ctx, c, endpoints)
 	if err := noMachine(nodes); err != nil {
 		return nil, err
 	}
@@ -83,4 +85,41 @@ func (o Options) ask(ctx context.Context, confirms bool) ([]diagnose.Node, error
 		nodes = diagnose.Confirm(ctx, c, nodes)
 	}
 	return nodes, nil
+}
+
+// askAt requests the status at each address of some endpoints, concurrently.
+func (o Options) askAt(ctx context.Context, c Client, endpoints []Endpoint) []diagnose.Node {
+	answers := make([][]diagnose.Node, len(endpoints))
+	var asking sync.WaitGroup
+	for i, e := range endpoints {
+		asking.Go(func() { answers[i] = o.askName(ctx, c, e) }) // ends within two timeouts
+	}
+	asking.Wait()
+	return slices.Concat(answers...)
+}
+
+// askName returns the answer of an endpoint, or of each node if its name has several addresses.
+func (o Options) askName(ctx context.Context, c Client, e Endpoint) []diagnose.Node {
+	addresses := AddressesOf(ctx, o, e)
+	if len(addresses) == 1 {
+		return diagnose.Ask(ctx, c, []diagnose.Node{{Endpoint: e.Address, ID: e.ID}})
+	}
+	var nodes []diagnose.Node
+	for _, address := range addresses {
+		nodes = append(nodes, diagnose.Node{Endpoint: address})
+	}
+	return diagnose.OfName(diagnose.Ask(ctx, c, nodes))
+}
+
+// AddressesOf returns an endpoint for each address of a name. A name that does not resolve stays as
+// it is, and the connection to it reports the error.
+func AddressesOf(ctx context.Context, o Options, e Endpoint) []string {
+	if o.isOnNetwork && e.Address != o.Target {
+		ctx, cancel := Within(ctx, o.Timeout)
+		defer cancel()
+		if all, err := (client.Config{}).Addresses(ctx, e.Address); err == nil && len(all) > 1 {
+			return all
+		}
+	}
+	return []string{e.Address}
 }

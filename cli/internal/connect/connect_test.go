@@ -41,25 +41,13 @@ func TestParseEndpoints(t *testing.T) {
 	}
 }
 
-func TestTargetIsFoundByIDOrUsualPort(t *testing.T) {
-	endpoints := []Endpoint{{2, "h:8102"}, {7, "h:99"}}
-	for _, c := range []struct {
-		id    core.NodeID
-		given bool
-		want  string // or part of the error
-	}{
-		{7, true, "h:99"},
-		{2, false, "h:8102"},
-		{4, false, "127.0.0.1:8104"},
-		{4, true, "no endpoint for node 4; add 4=host:port"},
-		{60000, false, "no endpoint for node 60000"},
+func TestPortsSuggestIDsOnlyInListsOfFixedIDs(t *testing.T) {
+	for list, want := range map[string]core.NodeID{
+		"db:8101": 0, "a:8101,b:8101": 0, "127.0.0.1:8101,127.0.0.2:8101": 0,
+		"127.0.0.1:8102": 2, "a:8101,b:8102": 1, "3=db:8101": 3,
 	} {
-		got, err := addressOf(c.id, endpoints, c.given)
-		if err != nil {
-			got = err.Error()
-		}
-		if !strings.Contains(got, c.want) {
-			t.Errorf("%d: got %s, want %s", c.id, got, c.want)
+		if got, err := ParseEndpoints(list); err != nil || got[0].ID != want {
+			t.Errorf("%s: got %v, %v, want node %d first", list, got, err, want)
 		}
 	}
 }

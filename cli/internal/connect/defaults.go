@@ -84,6 +84,7 @@ func (o *Options) useOwnDefaults(
 func (o *Options) useContext(
 	c *cli.Context, name string, from Context,
 ) (secrets core.Credentials, err error) {
+	o.advice.useDefaults(c, name, from)
 	from = from.without(c)
 	for flag, value := range from.Flags() {
 		if value != "" && !isGiven(c, flag) {
@@ -154,7 +155,7 @@ func (o Options) localNode() Context {
 		}
 		return Context{}
 	}
-	x := Context{TLS: node.TLS, CA: node.CA}
+	x := Context{TLS: node.TLS, CA: node.CA, Cert: node.Cert, Key: node.Key}
 	usual, _ := ParseEndpoints(defaultEndpoints) // a constant
 	if slices.ContainsFunc(endpoints, func(e Endpoint) bool { return !slices.Contains(usual, e) }) {
 		x.Endpoints = strings.Join(node.Endpoints, ",")

@@ -14,14 +14,13 @@ import (
 // apiPort plus the id of a node is the default port of its API.
 const apiPort = 8100
 
-// Endpoint is the API address of a node.
+// Endpoint is a way into a cluster: the API address of a node or gateway, or a name for several.
 type Endpoint struct {
-	ID      core.NodeID // zero: unknown
+	ID      core.NodeID // the node that is expected there, until one answers; zero: unknown
 	Address string
 }
 
-// ParseEndpoints parses a list of host:port or id=host:port, separated as in args.List. Without an
-// id, it derives the id from a default port.
+// ParseEndpoints parses a list of host:port or id=host:port, separated as in args.List.
 func ParseEndpoints(list string) ([]Endpoint, error) {
 	var endpoints []Endpoint
 	for part := range strings.SplitSeq(args.List(list), ",") {
@@ -37,8 +36,6 @@ func ParseEndpoints(list string) ([]Endpoint, error) {
 		if !IsAddress(address) {
 			return nil, exit.Usagef("--endpoints: %q is not host:port or id=host:port", part)
 		}
-		_, port, _ := net.SplitHostPort(address)
-		n, _ := strconv.Atoi(port) // IsAddress has checked it
 		e := Endpoint{Address: address}
 		if found {
 			number, err := args.Node(id)
@@ -46,8 +43,6 @@ func ParseEndpoints(list string) ([]Endpoint, error) {
 				return nil, exit.Usagef("--endpoints: %w", err)
 			}
 			e.ID = number
-		} else if n > apiPort && n <= apiPort+99 {
-			e.ID = core.NodeID(n - apiPort)
 		}
 		endpoints = append(endpoints, e)
 	}
@@ -55,22 +50,28 @@ func ParseEndpoints(list string) ([]Endpoint, error) {
 		return nil, exit.Usagef("--endpoints has %d addresses, the limit is %d", len(endpoints),
 			client.MaxEndpoints)
 	}
+	expectByPorts(endpoints)
 	return endpoints, nil
 }
 
-// addressOf returns the endpoint of a node. If the user gave no list, and the default one does not
-// have the node, it is the default port on this host.
-func addressOf(id core.NodeID, endpoints []Endpoint, given bool) (string, error) {
+// expectByPorts gives the endpoints without an id that of their default port, if the list is like
+// that of nodes with fixed ids: no port occurs twice, and a single endpoint is on this host. With
+// discovery, all nodes have the port of node 1.
+func expectByPorts(endpoints []Endpoint) {
+	ports := map[string]int{}
 	for _, e := range endpoints {
-		if e.ID == id {
-			return e.Address, nil
+		_, port, _ := net.SplitHostPort(e.Address)
+		ports[port]++
+	}
+	for i, e := range endpoints {
+		host, port, _ := net.SplitHostPort(e.Address)
+		n, _ := strconv.Atoi(port) // IsAddress has checked it
+		isLocal := host == "localhost" || host == "127.0.0.1" || host == "::1"
+		isDefault := n > apiPort && n <= apiPort+99
+		if e.ID == 0 && isDefault && ports[port] == 1 && (len(endpoints) > 1 || isLocal) {
+			endpoints[i].ID = core.NodeID(n - apiPort)
 		}
 	}
-	if given || id > 65535-apiPort {
-		return "", exit.Usagef("no endpoint for node %d; add %d=host:port to --endpoints",
-			id, id)
-	}
-	return net.JoinHostPort("127.0.0.1", strconv.Itoa(apiPort+int(id))), nil
 }
 
 // ParseNode parses the id of a node, an argument of a command.

@@ -59,11 +59,8 @@ func (s *Session) Zones(ctx context.Context) (core.NodeStatus, map[core.NodeID]s
 	return best, zones, nil
 }
 
-func (s *Session) askEndpoints(ctx context.Context) (nodes []diagnose.Node) {
-	for _, e := range s.options.Endpoints {
-		nodes = append(nodes, diagnose.Node{Endpoint: e.Address, ID: e.ID})
-	}
-	return diagnose.Ask(ctx, s.client, nodes)
+func (s *Session) askEndpoints(ctx context.Context) []diagnose.Node {
+	return s.options.askAt(ctx, s.client, s.options.Endpoints)
 }
 
 // leaderAmong is findLeader with the answers of the endpoints.

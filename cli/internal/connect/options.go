@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -37,7 +38,11 @@ type Env struct {
 	DialPeer func(ctx context.Context, address string) (net.Conn, error)
 
 	takesPatterns bool
+	isOnNetwork   bool // Connect uses the network of the system, so DNS and HTTP lead to its nodes
 }
+
+// SystemEnv returns the Env of the programs.
+func SystemEnv(s program.Streams) Env { return Env{Streams: s, Connect: Dial, isOnNetwork: true} }
 
 // Advising returns e with program.Streams.Advising.
 func (e Env) Advising() Env {
@@ -72,6 +77,9 @@ type Options struct {
 	origin    origin // of the values that no flag or variable gives
 	isGuessed bool   // Endpoints are defaultEndpoints, because the user named none
 	isChosen  bool   // the machine was named, even if it is the default one
+
+	targetID core.NodeID // the node that Insist has chosen; zero: none
+	advice   advice
 
 	who         Context // see chooseCredentials
 	machineFrom machineSource
@@ -171,11 +179,6 @@ func Parse(env Env, c *cli.Context, least, most int) (Options, error) {
 	if name := c.String("cluster"); name != "" {
 		o.Cluster = core.ClusterIDOf(name)
 	}
-	if id := core.NodeID(c.Uint64("target")); id != 0 {
-		if err = o.Insist(c, id); err != nil {
-			return o, err
-		}
-	}
 	o.Timeout, o.NoSession, o.Applied = c.Duration("timeout"), c.Bool("no-session"), c.Bool("applied")
 	if o.Timeout <= 0 {
 		return o, exit.Usagef("--timeout must be positive, got %v", o.Timeout)
@@ -192,12 +195,16 @@ func Parse(env Env, c *cli.Context, least, most int) (Options, error) {
 	if o.MaxStale = c.Duration("max-stale"); o.MaxStale < 0 {
 		return o, exit.Usagef("--max-stale must not be negative, got %v", o.MaxStale)
 	}
-	return o, nil
+	if id := core.NodeID(c.Uint64("target")); id != 0 {
+		err = o.Insist(c.Context, id)
+	}
+	return o, err
 }
 
 // parseConnection reads the endpoints, TLS and the credentials.
 func (o *Options) parseConnection(c *cli.Context) error {
 	o.dial = o.Connect
+	o.advice.hasMachine = isNamedMachine(os.Getenv(machineVariable))
 	secrets, source, err := o.useDefaults(c)
 	if err == nil {
 		o.Endpoints, err = ParseEndpoints(c.String("endpoints"))
@@ -282,12 +289,6 @@ func Action(
 		common.command = commandOf(c)
 		return run(c, common)
 	}
-}
-
-// Insist sets Target to the endpoint of a node.
-func (o *Options) Insist(c *cli.Context, id core.NodeID) (err error) {
-	o.Target, err = addressOf(id, o.Endpoints, c.IsSet("endpoints"))
-	return err
 }
 
 // OpenClient connects a client to the endpoints.

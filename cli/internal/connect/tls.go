@@ -18,9 +18,17 @@ func (o *Options) parseTLS(c *cli.Context) error {
 		return err
 	}
 	connect, dial := o.Connect, dialer.Dial
+	seen := new(commonCertificate)
+	if c.String("tls.name") == "" {
+		o.advice.certificate = seen
+	}
 	if given := o.Addresses(); len(given) > 0 { // a command may make a client for a learned address
 		dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return dialer.Dial(secure.WithEndpoints(ctx, given), address)
+			conn, err := dialer.Dial(secure.WithEndpoints(ctx, given), address)
+			if err == nil {
+				seen.add(conn, address, given)
+			}
+			return conn, err
 		}
 	}
 	o.TLS, o.Connect = dialer, func(config client.Config) (Client, error) {

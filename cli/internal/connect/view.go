@@ -2,6 +2,7 @@ package connect
 
 import (
 	"context"
+	"encoding/json"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -12,11 +13,27 @@ import (
 // surveyTime is the least timeout of a survey: the node that makes it waits for silent ones.
 const surveyTime = 5 * time.Second
 
-// ViewOf combines the answers of nodes, and surveys the other machines of their cluster.
+// ViewOf combines the answers of nodes, asks those about the nodes that have not answered, and
+// surveys the other machines of their cluster.
 func (o Options) ViewOf(ctx context.Context, nodes []diagnose.Node) *diagnose.View {
 	v := diagnose.NewView(nodes)
+	v.AdviseFor(diagnose.Reader{Flags: o.advice.flagsFor, HasMachine: o.advice.hasMachine})
+	if o.isOnNetwork {
+		v.Consult(func(endpoint string) (diagnose.Overview, error) { return o.overviewAt(ctx, endpoint) })
+	}
 	v.Survey(ctx, o.AskDirectory(ctx))
 	return v
+}
+
+// overviewAt returns the health of the cluster as the node at an endpoint sees it.
+func (o Options) overviewAt(ctx context.Context, endpoint string) (s diagnose.Overview, err error) {
+	ctx, cancel := context.WithTimeout(ctx, max(o.Timeout, 2*surveyTime)) // nodes, then machines
+	defer cancel()
+	data, err := Get(ctx, o, endpoint, 0, "/v1/cluster/nodes")
+	if err == nil {
+		err = json.Unmarshal(data, &s)
+	}
+	return s, err
 }
 
 // AskDirectory returns a function that sends the surveys of a diagnose.View.
