@@ -114,7 +114,9 @@ func TestArchiveHasWhatNodesGiveAndListsTheRest(t *testing.T) {
 
 func TestNoArchiveWithoutAnAnswer(t *testing.T) {
 	o := options(t)
-	o.Target = o.Endpoints[2].Address
+	if err := o.Insist(t.Context(), 3); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := run(t.Context(), o); !errors.Is(err, client.ErrUnavailable) {
 		t.Errorf("got %v, want %v", err, client.ErrUnavailable)
 	}

@@ -72,8 +72,8 @@ func (o Options) locate(ctx context.Context, id core.NodeID) (string, error) {
 		return address, nil
 	}
 	if len(diagnose.NewView(nodes).Voters) > 0 {
-		return "", exit.Usagef("node %d is not a member, and no endpoint answers as that node; if it "+
-			"runs, add %[1]d=host:port to --endpoints", id)
+		return "", exit.Usagef("no endpoint for node %d, which is not a member; if it runs, add "+
+			"%[1]d=host:port to --endpoints", id)
 	}
 	return "", exit.Usagef("no endpoint for node %d; add %[1]d=host:port to --endpoints", id)
 }
