@@ -136,6 +136,11 @@ type nodeClient struct {
 
 func (c *nodeClient) Close() error { return c.data.Close() }
 
+func (c *nodeClient) Status(_ context.Context, endpoint string) (core.NodeStatus, error) {
+	ids := map[string]core.NodeID{"127.0.0.1:8102": 2, "h:1": 1}
+	return core.NodeStatus{Node: ids[endpoint]}, nil
+}
+
 func (c *nodeClient) Do(_ context.Context, r client.Request) (client.Reply, error) {
 	asked := must(core.DecodeLogRequest(r.Data))
 	if r.Kind != core.RequestLog || r.Target != "127.0.0.1:8102" {

@@ -54,7 +54,7 @@ func TestPut(t *testing.T) {
 		{"timeout of nothing", []string{"put", "x", "y", "--timeout", "0s"}, nil, "",
 			connecttest.Outcome{Code: exit.Usage,
 				Err: "prog: --timeout must be positive, got 0s\nTry: prog put --help\n"}},
-		{"target unknown", []string{"put", "x", "y", "--target", "4", "--endpoints", "h:1"}, nil, "",
+		{"target unknown", []string{"put", "x", "y", "--target", "4", "--endpoints", "1=h:1"}, nil, "",
 			connecttest.Outcome{Code: exit.Usage, Err: "prog: no endpoint for node 4; " +
 				"add 4=host:port to --endpoints\nTry: prog put --help\n"}},
 	} {
@@ -66,7 +66,11 @@ func TestPut(t *testing.T) {
 			if c.call == "" && len(cluster.Calls) == 0 {
 				return
 			}
-			if len(cluster.Calls) != 1 || cluster.Calls[0] != c.call || cluster.Closed != 1 {
+			opened := 1
+			if strings.Contains(c.call, " at ") { // another client has looked for the target
+				opened++
+			}
+			if len(cluster.Calls) != 1 || cluster.Calls[0] != c.call || cluster.Closed != opened {
 				t.Errorf("got calls %q, %d closed; want %s", cluster.Calls, cluster.Closed, c.call)
 			}
 		})
