@@ -35,6 +35,7 @@ func companions() []string {
 	return []string{
 		"advice", "tally", "mistakes", "outages", "webhook-mistakes", "data-losses", "tls", "learner",
 		"access", "small-disks", whole.SizeLimit, "crashes", "cuts", "clocks", "full-disks",
+		"grpc-peers", "http-peers",
 	}
 }
 

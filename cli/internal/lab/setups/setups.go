@@ -23,6 +23,7 @@ func Parts() []whole.Part {
 	return []whole.Part{
 		store("pebble"), store("bbolt"), smallDisks(), crowdedDisks(), oldLevel(), access(),
 		scheduledBackups(), zones(), partialService(), smallMemory(),
+		transport("grpc-peers", whole.GRPC), transport("http-peers", whole.HTTP),
 		{Name: whole.OneReplica, Odds: 20},
 		{Name: whole.SizeLimit, Odds: 35, Needs: []whole.Trait{whole.NewestLevel}},
 	}

@@ -47,6 +47,7 @@ type Options struct {
 
 	SocketBytes int           // see memnet.Network.LimitBuffers; default no limit
 	ApplyDelay  time.Duration // see Host.SlowApply; default none
+	Transport   string        // of a new cluster; default TCP
 }
 
 // Cluster is a cluster in virtual time. One goroutine uses it; only Dial is for all.
@@ -64,6 +65,7 @@ type Cluster struct {
 	options Options
 	name    string
 	script  string // its file; empty: none
+	swapped string // see SetTransport; empty: there was no swap
 	hosts   map[core.NodeID]*Host
 	volumes sync.Map // the newest Host.Volume by core.NodeID, for WasDiskLow
 	clients *memnet.Process

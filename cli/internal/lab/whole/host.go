@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing/synctest"
 	"time"
@@ -21,12 +20,9 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
-	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/monitor"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	_ "github.com/tidelock-raft/tidelock/plugins/standard" // the plugins of raft-node
-	"github.com/tidelock-raft/tidelock/transport/secure"
-	"github.com/tidelock-raft/tidelock/transport/tcp"
 )
 
 // SegmentBytes is the length of a segment of the log, which Kill copies.
@@ -54,6 +50,9 @@ type Host struct {
 
 	Moves int            // counts the changes of its address for peers
 	Taken netip.AddrPort // an address for peers that it has taken over from another host; or zero
+
+	// Listeners are its transports during a swap; nil: it has only Listener.
+	Listeners []Listener
 
 	cluster *Cluster
 	clock   *clock
@@ -103,34 +102,6 @@ func (h *Host) peers() (peers []server.Peer) {
 	return peers
 }
 
-// processRegistry has the processes of nodes that are starting, by their data directories.
-var processRegistry sync.Map
-
-// linkOptions are the options of the transport memnet, which is tcp on a memnet.Network.
-type linkOptions struct {
-	Dir string `help:"data directory of the node"`
-
-	Cert string `option:"tls.cert" help:"certificate file"`
-	Key  string `option:"tls.key" help:"private key file"`
-	CA   string `option:"tls.ca" help:"CA file"`
-}
-
-func init() { plugins.RegisterTransport("memnet", openTransport) }
-
-func openTransport(e plugins.Env, o linkOptions) (core.Transport, error) {
-	found, _ := processRegistry.LoadAndDelete(o.Dir)
-	process := found.(*memnet.Process)
-	listener, err := process.Listen("tcp", string(e.Listen))
-	if err != nil {
-		return nil, err
-	}
-	return tcp.Open(tcp.Config{
-		Node: e.Node, Cluster: e.Cluster, Seed: e.Seed, Logger: e.Log, Verifier: e.Verifier,
-		APIAddr: e.Clients.APIAddr, Listener: listener, Dial: process.Dial,
-		TLS: secure.Files{Cert: o.Cert, Key: o.Key, CA: o.CA},
-	}, e.Inbox)
-}
-
 // Start starts the node on the data that it had before, if any.
 func (h *Host) Start() {
 	h.cluster.t.Helper()
@@ -144,15 +115,14 @@ func (h *Host) TryStart() error {
 	c.Check(err)
 	h.process = c.Network.Start(h.IP)
 	h.process.TakeOver(h.Taken.Addr())
-	processRegistry.Store(h.Dir(), h.process)
 	config := server.Config{
 		ID: h.ID, Cluster: c.name, Dir: h.Dir(), Peers: h.peers(), Join: h.Join,
-		Listen: h.PeerAddr(), APIListen: h.API, ListenAPI: h.process.Listen, DialAPI: h.process.Dial,
-		Transports: []server.Plugin{{Name: "memnet", Options: map[string]string{"dir": h.Dir()}}},
-		Store:      server.Plugin{Options: map[string]string{"segment": SegmentBytes}},
-		Seed:       c.options.Seed<<8 + uint64(h.ID), Clock: h.clock, Monitor: m, Log: c.logger(),
+		APIListen: h.API, ListenAPI: h.process.Listen, DialAPI: h.process.Dial,
+		Store: server.Plugin{Options: map[string]string{"segment": SegmentBytes}},
+		Seed:  c.options.Seed<<8 + uint64(h.ID), Clock: h.clock, Monitor: m, Log: c.logger(),
 		DiskReserve: reserveBytes, CheckFiles: checkPeriod,
 	}
+	h.setTransports(&config)
 	config.Development.Memory = func() (limit, used int64) { return h.MemoryLimit.Load(), 0 }
 	if c.script != "" {
 		config.Machine.Options = map[string]string{"script": c.script}
