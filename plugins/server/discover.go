@@ -96,7 +96,7 @@ func (s *seeker) open() error {
 	s.agent, err = discovery.Open(discovery.Config{
 		Network: network, Names: c.Discovery.Names, Listen: c.Discovery.Listen,
 		Address: string(c.discoveryAddress()), Cluster: c.Cluster, Store: c.Store.Name,
-		Machine: c.Machine.Name, Addr: core.Addr(c.Advertise), API: c.clientsAt(), Zone: c.Zone,
+		Machine: c.Machine.Name, Addrs: c.peerAddresses(), API: c.clientsAt(), Zone: c.Zone,
 		IsLearner: c.Discovery.Learner, ReplaceAfter: c.Discovery.ReplaceAfter,
 		ID: c.ID, Path: c.Dir, FS: c.fs(), Log: c.Log,
 	})

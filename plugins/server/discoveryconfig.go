@@ -27,7 +27,8 @@ import (
 // Without Config.ID, these defaults differ:
 //
 //	Dir        is the parent of the node's directory nodeN; default data
-//	Bind       all addresses, unless Names are loopback addresses or Listen is set
+//	Bind       all addresses, unless Names are loopback addresses or Listen has an address
+//	           without the name of a transport
 //	Listen     the port of node 1, as for APIListen
 //	Advertise  the host name, if the node listens on all addresses; the port may be omitted
 //
@@ -98,7 +99,8 @@ func (c Config) withDiscoveryNames() (Config, error) {
 	}
 	if c.ID == 0 {
 		c.Dir = cmp.Or(c.Dir, "data")
-		if c.Bind == "" && c.Listen == "" && !isLocal {
+		// The addresses that a swap of the transport adds to Listen leave the other ports as they are.
+		if c.Bind == "" && !slices.Contains(c.listenNames(), "") && !isLocal {
 			c.Bind = net.IPv4zero.String()
 		}
 	}
@@ -118,20 +120,64 @@ func withPort(address, port string) string {
 	return address
 }
 
-// discoveredAddress returns the peer address that a node with discovery advertises.
+// listenNames returns the name of the transport in each address of Listen; empty: it has none.
+func (c Config) listenNames() (names []string) {
+	for address := range strings.FieldsFuncSeq(c.Listen, func(r rune) bool { return r == ',' }) {
+		name, _ := core.Addr(strings.TrimSpace(address)).Split()
+		names = append(names, name)
+	}
+	return names
+}
+
+// advertisedTransport returns the index of the transport that Advertise belongs to.
+func (c Config) advertisedTransport() int {
+	name, _ := core.Addr(c.Advertise).Split()
+	return max(slices.Index(c.transportNames(), name), 0) // an unknown one is refused later
+}
+
+// discoveredAddress returns the peer address that a node with discovery advertises. It names its
+// transport if Advertise or Listen does.
 func (c Config) discoveredAddress() (string, error) {
-	host, port, _ := net.SplitHostPort(string(c.listen[0])) // it is checked
+	at := c.advertisedTransport()
+	host, port, _ := net.SplitHostPort(string(c.listen[at])) // it is checked
+	address := string(c.listen[at])
 	if c.Advertise != "" {
-		return withPort(c.Advertise, port), nil
+		address = withPort(c.Advertise, port)
+	} else if host == "" || net.ParseIP(host).IsUnspecified() {
+		host, err := os.Hostname()
+		if err = cmp.Or(err, core.CheckHost(host)); err != nil || host == "localhost" {
+			return "", invalid("Advertise", " is missing, and other nodes cannot use the host name %q", host)
+		}
+		address = net.JoinHostPort(host, port)
 	}
-	if host != "" && !net.ParseIP(host).IsUnspecified() {
-		return string(c.listen[0]), nil
+	transport := c.Transports[at].Name
+	if name, _ := core.Addr(address).Split(); name == "" && slices.Contains(c.listenNames(), transport) {
+		address = transport + "://" + address
 	}
-	host, err := os.Hostname()
-	if err = cmp.Or(err, core.CheckHost(host)); err != nil || host == "localhost" {
-		return "", invalid("Advertise", " is missing, and other nodes cannot use the host name %q", host)
+	return address, nil
+}
+
+// peerAddresses returns the addresses at which peers reach each transport. A transport that listens
+// on all addresses, or on the same as the advertised one, is reached at the advertised host.
+func (c Config) peerAddresses() discovery.Addresses {
+	a, at := discovery.Addresses{Advertised: core.Addr(c.Advertise)}, c.advertisedTransport()
+	_, advertised := a.Advertised.Split()
+	for i, name := range c.transportNames() {
+		_, port, _ := net.SplitHostPort(string(c.listen[i]))
+		host := cluster.HostOf(string(c.listen[i]))
+		if host == "" || host == cluster.HostOf(string(c.listen[at])) {
+			host = cluster.HostOf(c.Advertise)
+		}
+		prefix, own := core.Addr(name+"://"), core.Addr(net.JoinHostPort(host, port))
+		if i == at {
+			a.All = append(a.All, prefix+advertised)
+		}
+		// After a swap, the port in Advertise may still be that of the earlier transport.
+		if i != at || own != advertised && slices.Contains(c.listenNames(), name) {
+			a.All = append(a.All, prefix+own)
+		}
 	}
-	return net.JoinHostPort(host, port), nil
+	return a
 }
 
 // withDiscoveryPort sets and checks Discovery.Listen. The other addresses are complete.

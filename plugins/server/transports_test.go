@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -84,5 +85,29 @@ func TestEachTransportHasItsOptions(t *testing.T) {
 	err = Run(t.Context(), config)
 	if err == nil || !strings.HasPrefix(err.Error(), "transport grpc: plugins: invalid option: ") {
 		t.Errorf("got %v", err)
+	}
+}
+
+// TestDiscoveryAdvertisesEachTransport has the flags of a swap, beside a file without bind.
+func TestDiscoveryAdvertisesEachTransport(t *testing.T) {
+	for _, c := range []struct{ names, listen, advertise, want string }{
+		{"tcp", "", "h", "0.0.0.0:8101 {h:9001 [tcp://h:9001]}"},
+		{"tcp", "g:1", "", "127.0.0.1:8101 {g:1 [tcp://g:1]}"},
+		{"tcp,grpc", "grpc://g:2", "h", "0.0.0.0:8101 {h:9001 [tcp://h:9001 grpc://g:2]}"},
+		{"tcp,grpc", "grpc://:2", "h", "0.0.0.0:8101 {h:9001 [tcp://h:9001 grpc://h:2]}"},
+		{"tcp,grpc", "grpc://:2", "grpc://h", "0.0.0.0:8101 {grpc://h:2 [tcp://h:9001 grpc://h:2]}"},
+		{"tcp,grpc", "g:1,grpc://g:2", "h", "127.0.0.1:8101 {h:1 [tcp://h:1 grpc://h:2]}"},
+		{"grpc", "grpc://g:2", "", "0.0.0.0:8101 {grpc://g:2 [grpc://g:2]}"},
+		{"grpc", "grpc://:2", "h:1", "0.0.0.0:8101 {grpc://h:1 [grpc://h:1 grpc://h:2]}"},
+	} {
+		config := withTransports(c.names)
+		config.ID, config.Discovery.Names = 0, []string{"db"}
+		config.Listen, config.Advertise = c.listen, c.advertise
+		for range 2 { // a complete configuration stays as it is
+			config = must(config.complete())
+			if got := fmt.Sprint(config.APIListen, " ", config.peerAddresses()); got != c.want {
+				t.Errorf("%s %s %s: got %s, want %s", c.names, c.listen, c.advertise, got, c.want)
+			}
+		}
 	}
 }

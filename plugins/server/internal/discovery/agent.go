@@ -32,7 +32,7 @@ type Config struct {
 	Cluster string
 	Store   string    // the name of the plugin
 	Machine string    // the name of the plugin
-	Addr    core.Addr // the peer address that the node advertises
+	Addrs   Addresses // for its peers
 	API     string    // its client address
 	Zone    string
 
@@ -212,9 +212,9 @@ func (a *Agent) answerDescribe(
 func (a *Agent) describe() *description {
 	c := &a.config
 	d := &description{Process: a.process, Names: c.Names, DiscoveredNode: core.DiscoveredNode{
-		Address: c.Address, State: core.DiscoveryMember, Cluster: c.Cluster, Node: c.ID, Addr: c.Addr,
-		API: c.API, Dir: absolute(c.Path), Zone: c.Zone, Learner: c.IsLearner,
-	}}
+		Address: c.Address, State: core.DiscoveryMember, Cluster: c.Cluster, Node: c.ID,
+		Addr: c.Addrs.Advertised, API: c.API, Dir: absolute(c.Path), Zone: c.Zone, Learner: c.IsLearner,
+	}, Addresses: c.Addrs}
 	if a.IsForming() {
 		d.State = core.DiscoveryForming
 	}

@@ -183,8 +183,9 @@ func chooseLeader(s *survey, own *description) (leader *node, cause, reason stri
 func hasSeveralHistories(members []*node, leader *node) bool {
 	var history core.HistoryID
 	for _, n := range members {
+		isIt := func(m Peer) bool { return m.ID == n.Node && n.addresses().has(m.Addr) }
 		isStranger := n.History == 0 && leader != nil && n != leader &&
-			!slices.Contains(leader.Members, Peer{n.Node, n.Addr})
+			!slices.ContainsFunc(leader.Members, isIt)
 		history = cmp.Or(history, n.History)
 		if isStranger || n.History != 0 && n.History != history {
 			return true
@@ -240,8 +241,8 @@ func (a *Agent) askForID(ctx context.Context, leader *node) (granted joinAnswer,
 	a.mu.Lock()
 	q := joinRequest{
 		Cluster: c.Cluster, History: leader.History, Machine: c.Machine, Process: a.process,
-		Address: c.Address, Addr: c.Addr, Want: own.Node, Above: a.holdings.highestFormer(),
-		Zone: c.Zone, IsLearner: c.IsLearner,
+		Address: c.Address, Addr: own.Addr, Addresses: c.Addrs, Want: own.Node,
+		Above: a.holdings.highestFormer(), Zone: c.Zone, IsLearner: c.IsLearner,
 	}
 	a.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, requestTime)

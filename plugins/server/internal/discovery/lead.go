@@ -5,10 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/raft"
 	"github.com/tidelock-raft/tidelock/plugins/internal/roster"
 )
 
@@ -80,21 +81,16 @@ func describeSteps(steps []core.ChangeStep) (text string) {
 func (m *member) view(s *survey) roster.View {
 	a, own := m.agent, m.agent.describe()
 	v := roster.View{
-		Raft: m.Raft(), Found: map[core.NodeID]roster.Found{}, Moved: map[core.NodeID]core.Addr{},
-		IsForming: a.IsForming(),
+		Raft: m.Raft(), Found: map[core.NodeID]roster.Found{}, IsForming: a.IsForming(),
 	}
-	maps.Copy(v.Moved, own.Moved)
 	zones := map[core.NodeID]string{own.Node: own.Zone}
 	found := membersIn(s, own)
+	v.Moved = m.moved(&v.Raft, found)
 	for id, n := range found {
-		v.Found[id] = roster.Found{Addr: n.Addr, Disk: n.Disk, IsLearner: n.Learner}
+		recorded, _ := v.Raft.Membership.Find(id)
+		addr := m.addressOf(n.description, cmp.Or(recorded.Addr, n.Addr))
+		v.Found[id] = roster.Found{Addr: addr, Disk: n.Disk, IsLearner: n.Learner}
 		zones[id] = n.Zone
-		if n.Moved[own.Node] == own.Addr {
-			v.Moved[own.Node] = own.Addr
-		}
-	}
-	if len(v.Raft.Peers) == 1 { // there is nobody to confirm its address
-		v.Moved[own.Node] = own.Addr
 	}
 	for _, p := range v.Raft.Peers {
 		if _, isKnown := zones[p.ID]; isKnown {
@@ -108,6 +104,32 @@ func (m *member) view(s *survey) roster.View {
 	v.Zones = zones
 	m.zones.Store(&zones)
 	return v
+}
+
+// moved returns roster.View.Moved.
+func (m *member) moved(s *raft.Status, found map[core.NodeID]*node) map[core.NodeID]core.Addr {
+	moved, own := map[core.NodeID]core.Addr{}, m.agent.config.Addrs
+	for id, one := range m.agent.redirects.all() {
+		// An operator may have changed the address since the redirect began.
+		if recorded, _ := s.Membership.Find(id); recorded.Addr == one.from && one.to != one.from {
+			moved[id] = one.to
+		}
+	}
+	self, _ := s.Membership.Find(s.ID)
+	name, _ := self.Addr.Split()
+	if len(s.Peers) == 1 { // there is nobody to confirm its address
+		moved[s.ID] = own.inPlaceOf(self.Addr, own)
+	}
+	for _, n := range found {
+		switch reached := n.Moved[s.ID]; {
+		case reached == "" || !own.has(reached):
+		case name == "": // only the other node knows whether a bare address does for it
+			moved[s.ID] = reached
+		default: // the log of the other node may lack a change of the transport
+			moved[s.ID] = own.inPlaceOf(self.Addr, own)
+		}
+	}
+	return moved
 }
 
 // answerJoin gives a waiting node an id, if this node leads.
@@ -127,8 +149,12 @@ func (a *Agent) answerJoin(ctx context.Context, from string, q joinRequest) (joi
 	if err := m.Confirm(ctx); err != nil {
 		return joinAnswer{}, fmt.Errorf("no majority confirms the leader: %w", err)
 	}
+	addr, err := joinAddress(q.Addresses.orOnly(q.Addr), a.config.Addrs, m.Raft())
+	if err != nil {
+		return joinAnswer{}, err
+	}
 	request := roster.Request{
-		Addr: q.Addr, Want: q.Want, Above: q.Above, Zone: q.Zone, IsLearner: q.IsLearner,
+		Addr: addr, Want: q.Want, Above: q.Above, Zone: q.Zone, IsLearner: q.IsLearner,
 	}
 	m.mu.Lock()
 	grant, err := m.roster.Admit(m.view(a.last.Load()), request, m.Clock.Now())
@@ -144,7 +170,7 @@ func (a *Agent) answerJoin(ctx context.Context, from string, q joinRequest) (joi
 		m.roster.Added(grant.Node, m.Clock.Now())
 		m.mu.Unlock()
 	}
-	note := fmt.Sprintf("cluster join node %d at %s, from %s", grant.Node, q.Addr, from)
+	note := fmt.Sprintf("cluster join node %d at %s, from %s", grant.Node, addr, from)
 	if err := m.Audit(note); err != nil {
 		return joinAnswer{}, err
 	}
@@ -155,6 +181,31 @@ func (a *Agent) answerJoin(ctx context.Context, from string, q joinRequest) (joi
 		}
 	}
 	return granted, nil
+}
+
+// joinAddress returns the address under which a leader admits a node: that of the newest member at
+// one of its addresses, or else the one with the transport of the leader's own.
+func joinAddress(joiner, leader Addresses, s raft.Status) (core.Addr, error) {
+	self, _ := s.Membership.Find(s.ID)
+	addr, ok := joiner.Advertised, true
+	if len(joiner.All) > 0 {
+		addr, ok = joiner.like(self.Addr, leader)
+	}
+	if !ok {
+		name, _ := self.Addr.Split()
+		return "", fmt.Errorf("it runs transport %.64s, but the cluster uses %s; start it with the "+
+			"--transport and --listen of the members", strings.Join(joiner.transports(), ","),
+			cmp.Or(name, leader.first()))
+	}
+	for _, one := range s.Membership.Members {
+		if same, _ := joiner.like(one.Addr, leader); joiner.has(one.Addr) && same != "" {
+			addr = same
+		}
+	}
+	if err := addr.Check(); err != nil {
+		return "", fmt.Errorf("its peer address %.300q %w", addr, err)
+	}
+	return addr, nil
 }
 
 // checkJoiner returns an error unless a node fits the cluster, and waits at the address that it

@@ -142,6 +142,9 @@ func (m *member) describe(d *description) {
 	d.Leader, d.Leads, d.Zones = s.Leader, s.Role == raft.Leader, *m.zones.Load()
 	for _, one := range s.Membership.Members {
 		d.Members = append(d.Members, Peer{one.ID, one.Addr})
+		if one.ID == s.ID {
+			d.Addr = m.addressOf(d, one.Addr)
+		}
 	}
 	if s.Settled {
 		d.Retired = retired(s.Membership.Retired)
@@ -149,6 +152,11 @@ func (m *member) describe(d *description) {
 	if m.IsRemoved() {
 		d.State = core.DiscoveryRemoved
 	}
+}
+
+// addressOf returns the address at which this node reaches one that is recorded at an address.
+func (m *member) addressOf(d *description, recorded core.Addr) core.Addr {
+	return d.addresses().inPlaceOf(recorded, m.agent.config.Addrs)
 }
 
 // follow acts on the status of the node and on the last survey, whatever the node's role.
@@ -182,10 +190,11 @@ func (m *member) noticeRemoval(s *raft.Status, isRetired bool) {
 
 // hasNewTrouble reports whether a member's recorded address has begun to fail within hurryTime.
 func (m *member) hasNewTrouble(s *raft.Status) bool {
-	r, troubles := &m.agent.redirects, 0
+	r, own, troubles := &m.agent.redirects, m.agent.config.Addrs, 0
 	for _, one := range s.Membership.Members {
 		_, isRedirected := m.agent.Redirect(one.ID)
-		if isRedirected || r.hasFailed(one.Addr) || one.ID == s.ID && one.Addr != m.agent.config.Addr {
+		hasMoved := one.ID == s.ID && own.inPlaceOf(one.Addr, own) != one.Addr
+		if isRedirected || r.hasFailed(one.Addr) || hasMoved {
 			troubles++
 		}
 	}
@@ -258,10 +267,13 @@ func (m *member) heal(s *raft.Status, found map[core.NodeID]*node) {
 	for i := range s.Peers {
 		p := &s.Peers[i]
 		n := found[p.ID]
-		if n == nil || n.Addr.Check() != nil {
+		if n == nil {
 			continue
 		}
-		one := redirect{p.Member.Addr, n.Addr}
+		one := redirect{p.Member.Addr, m.addressOf(n.description, p.Member.Addr)}
+		if one.to.Check() != nil {
+			continue
+		}
 		if before[p.ID] == one || one.from == one.to {
 			next[p.ID] = one
 		} else if m.hasLeft(s, p) {
@@ -271,8 +283,9 @@ func (m *member) heal(s *raft.Status, found map[core.NodeID]*node) {
 		}
 	}
 	for id, n := range found { // a leader or a candidate may be missing from an outdated log
-		if _, isMember := s.Membership.Find(id); !isMember && n.Addr.Check() == nil {
-			next[id] = redirect{n.Addr, n.Addr}
+		to := m.addressOf(n.description, n.Addr)
+		if _, isMember := s.Membership.Find(id); !isMember && to.Check() == nil {
+			next[id] = redirect{to, to}
 		}
 	}
 	r.byNode.Store(&next)

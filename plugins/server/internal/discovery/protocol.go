@@ -34,6 +34,8 @@ type description struct {
 
 	Process uint64   `json:"process,string"` // random for each start
 	Names   []string `json:"names"`          // Config.Names
+	// Addresses has all its peer addresses. Addr is the one that a member should be recorded at.
+	Addresses Addresses `json:"addresses,omitzero"`
 
 	Disk    core.DiskID `json:"disk,omitzero"`
 	HasData bool        `json:"has_data"`         // it has or had an id, or data has appeared
@@ -97,6 +99,8 @@ type joinRequest struct {
 	Process uint64    `json:"process,string"`
 	Address string    `json:"address"` // of its discovery port
 	Addr    core.Addr `json:"addr"`
+	// Addresses has all its peer addresses, of which the leader records one.
+	Addresses Addresses `json:"addresses,omitzero"`
 
 	Want  core.NodeID `json:"want,omitempty"` // see roster.Request
 	Above core.NodeID `json:"above,omitempty"`

@@ -1,0 +1,112 @@
+package discovery
+
+import (
+	"cmp"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// Addresses are the addresses at which peers reach a node. Discovery follows a member to another
+// host or port, but the transport of its recorded address is the choice of the operator.
+//
+// An address without the name of a transport is bare. A node sends to it by its first transport.
+type Addresses struct {
+	// Advertised is the address that the configuration of the node advertises.
+	Advertised core.Addr `json:"advertised,omitempty"`
+	// All has at least one address for each transport, with its name, in the order of the transports.
+	// Version 0.7 does not send it.
+	All []core.Addr `json:"all,omitempty"`
+}
+
+// orOnly returns the addresses of a node, which may be of version 0.7 and tell only one.
+func (a Addresses) orOnly(addr core.Addr) Addresses {
+	a.Advertised = cmp.Or(a.Advertised, addr)
+	return a
+}
+
+// transports returns the names of the node's transports; nil: they are unknown.
+func (a Addresses) transports() (names []string) {
+	for _, addr := range a.All {
+		if name, _ := addr.Split(); !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// first returns the transport by which the node sends to bare addresses; empty: it is unknown.
+func (a Addresses) first() string { return cmp.Or(a.transports()...) }
+
+// has reports whether the node is at the host and port of an address, by whichever transport.
+func (a Addresses) has(addr core.Addr) bool {
+	_, want := addr.Split()
+	return slices.ContainsFunc(append(slices.Clip(a.All), a.Advertised), func(own core.Addr) bool {
+		_, hostPort := own.Split()
+		return strings.EqualFold(string(hostPort), string(want))
+	})
+}
+
+// inPlaceOf returns the address at which a sender reaches the node that is recorded at an address.
+// That is the recorded one, unless the node has moved or no longer runs that transport.
+func (a Addresses) inPlaceOf(recorded core.Addr, sender Addresses) core.Addr {
+	if addr, ok := a.like(recorded, sender); ok {
+		return addr
+	}
+	name, _ := recorded.Split()
+	advertised, _ := a.Advertised.Split()
+	isChosen := slices.Contains(sender.transports(), advertised)
+	isAbandoned := name != "" && !slices.Contains(sender.transports(), name)
+	if isChosen || isAbandoned && advertised == "" && a.first() == sender.first() {
+		return a.Advertised
+	}
+	return recorded
+}
+
+// like returns the address of the node for the transport by which a sender reaches another address,
+// and false if the node lacks that transport. The result is bare if the other address is, and means
+// the same transport to both nodes.
+func (a Addresses) like(other core.Addr, sender Addresses) (core.Addr, bool) {
+	name, hostPort := other.Split()
+	if len(a.All) == 0 {
+		return a.guessLike(other), true
+	}
+	by := cmp.Or(name, sender.first())
+	var best core.Addr
+	for _, addr := range a.All {
+		switch transport, own := addr.Split(); {
+		case transport != by:
+		case own == hostPort:
+			return other, true
+		case best == "" || portOf(own) == portOf(hostPort):
+			best = own
+		}
+	}
+	if best == "" || name == "" && a.first() == by {
+		return best, best != ""
+	}
+	return core.Addr(by) + "://" + best, true
+}
+
+// guessLike is like for a node of version 0.7. A bare address of such a node may belong to any of
+// its transports, so only the host is taken from it.
+func (a Addresses) guessLike(other core.Addr) core.Addr {
+	name, _ := other.Split()
+	host, _, err := net.SplitHostPort(string(a.Advertised))
+	if advertised, _ := a.Advertised.Split(); name == "" || advertised != "" || err != nil {
+		return a.Advertised
+	}
+	return core.Addr(name + "://" + net.JoinHostPort(host, portOf(other)))
+}
+
+// portOf returns the port of an address; empty: it has none.
+func portOf(addr core.Addr) string {
+	_, hostPort := addr.Split()
+	_, port, _ := net.SplitHostPort(string(hostPort))
+	return port
+}
+
+// addresses returns the peer addresses of the node.
+func (d *description) addresses() Addresses { return d.Addresses.orOnly(d.Addr) }
