@@ -173,8 +173,8 @@ func (v *View) fitStep(s Step) Step {
 			"client uses").with("--api-listen HOST:PORT")
 	case namesMembers && s.Act == actStart:
 		return start(id)
-	case namesMembers && slices.Contains(s.Flags, "--listen"):
-		return reconfigure(id, "--listen %s", s.Flags[1])
+	case slices.ContainsFunc(s.Flags, func(f string) bool { return strings.HasPrefix(f, tlsPrefix) }):
+		return v.fitTLS(s)
 	case !slices.Contains(s.Fill, "DIR") || s.Act == actDeleteAside:
 		return s
 	case len(s.Nodes) == 1 && v.dirOf(id) != "":
@@ -183,6 +183,24 @@ func (v *View) fitStep(s Step) Step {
 		s.Fill = slices.DeleteFunc(slices.Clone(s.Fill), func(w string) bool { return w == "DIR" })
 	case !strings.Contains(s.Text, dirHint):
 		s.Text = strings.TrimPrefix(s.Text+"; "+dirHint, "; ")
+	}
+	return s
+}
+
+// fitTLS returns a step that changes the TLS between nodes with discovery. They need the shared
+// certificate, and accept peers without one only on loopback or with --insecure.
+func (v *View) fitTLS(s Step) Step {
+	if slices.Contains(s.Fill, "CERT") {
+		s.Text = strings.TrimSuffix(s.Text, ", but with") + ", with the certificate that all nodes " +
+			"share (tidelock certs node --shared)"
+	}
+	needsInsecure := slices.ContainsFunc(s.Nodes, func(id core.NodeID) bool {
+		r := v.find(id)
+		return r != nil && r.Group != nil && !r.Node.Status.Insecure && (r.servesOtherHosts() ||
+			slices.ContainsFunc(r.Node.Status.PeerPorts, func(p core.PeerPort) bool { return p.Exposed }))
+	})
+	if needsInsecure && slices.Contains(s.Flags, "optional") {
+		s.Flags = append(slices.Clip(s.Flags), "--insecure")
 	}
 	return s
 }

@@ -213,7 +213,7 @@ func wrongPort(v *View) (list []Finding) {
 		if v.isLed() {
 			f.advise(readdress(r))
 		}
-		f.advise(v.withJoin(r, reconfigure(r.ID, "--listen %s", r.Member.Addr)))
+		f.advise(v.withJoin(r, v.listenAtAddress(r, r.listenHost())))
 		list = append(list, f)
 	}
 	return list
@@ -228,7 +228,8 @@ func (a adviser) adviseOnAddress(r *Replica) {
 		return
 	}
 	f.saw("its address cannot be changed while there is no leader")
-	move := reconfigure(r.ID, "--listen %s", r.Member.Addr).saying("stop what listens at that "+
+	host, _, _ := splitAddress(string(r.Member.Addr))
+	move := a.view.listenAtAddress(r, host).saying("stop what listens at that "+
 		"address, and restart node %d on its data, on the host that has the address, with", r.ID)
 	f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "no other member needs the address %s",
 		r.Member.Addr), a.view.withJoin(r, move))
@@ -238,7 +239,7 @@ func (a adviser) adviseOnAddress(r *Replica) {
 // have that address. With --peers, it would refuse to start at another than the first.
 func (v *View) withJoin(r *Replica, move Step) Step {
 	others := v.join(r.ID)
-	if others == "" || r.Group != nil && slices.ContainsFunc(r.Group.Members,
+	if others == "" || v.discovers(r.ID) || r.Group != nil && slices.ContainsFunc(r.Group.Members,
 		func(m core.MemberStatus) bool { return m.ID == r.ID && m.Addr == r.Member.Addr }) {
 		return move
 	}
@@ -251,7 +252,11 @@ func (v *View) withJoin(r *Replica, move Step) Step {
 // at one which others can dial, the command has that.
 func readdress(r *Replica) Step {
 	if r.Group != nil && len(r.Node.Status.PeerPorts) == 1 {
-		own := r.Node.Status.PeerPorts[0].Addr
+		port := r.Node.Status.PeerPorts[0]
+		own := port.Addr
+		if r.Member != nil && strings.Contains(string(r.Member.Addr), "://") {
+			own = core.Addr(port.Transport) + "://" + own
+		}
 		host, _, _ := splitAddress(string(own))
 		if ip := net.ParseIP(host); ip != nil && !ip.IsUnspecified() && (r.Member == nil ||
 			own != r.Member.Addr) {

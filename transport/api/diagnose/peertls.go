@@ -8,6 +8,9 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
+// tlsPrefix begins the flags for TLS between nodes.
+const tlsPrefix = "--transport.tls."
+
 // tlsFlags are the flags that turn on TLS between nodes.
 const tlsFlags = "--transport.tls.cert CERT --transport.tls.key KEY --transport.tls.ca CA"
 

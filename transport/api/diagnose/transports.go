@@ -58,7 +58,7 @@ var causeWrongTransport = declareCause(cause{
 func wrongTransport(v *View) (list []Finding) {
 	for _, r := range v.Replicas {
 		if by := v.transportOf(r); !r.Node.RunsTransport(by) {
-			list = append(list, swappedTransport(r, by))
+			list = append(list, v.swappedTransport(r, by))
 			continue
 		}
 		var f Finding
@@ -73,7 +73,10 @@ func wrongTransport(v *View) (list []Finding) {
 					f = r.finding(Error, causeWrongTransport, "node %d runs transport %s, but not %s, which "+
 						"members' addresses require",
 						r.ID, r.Node.Status.Transport, transport)
-					f.advise(reconfigure(r.ID, "--transport %s", r.Node.Status.Transport+","+transport))
+					if from != r && transport != v.transportOf(r) { // the sender has another one first
+						f.advise(v.runTransports(from, v.neededTransports(from.transports())))
+					}
+					f.advise(v.runTransports(r, v.neededTransports(append(r.transports(), transport))))
 				}
 				f.saw("node %d sends to node %d, at %s, by %s", from.ID, to.ID, to.Member.Addr, transport)
 			}
@@ -106,18 +109,31 @@ func (v *View) transportOf(r *Replica) (by string) {
 
 // swappedTransport returns the finding about a member that lacks the transport of its own address.
 // The others are right, although they lack the one by which it sends.
-func swappedTransport(r *Replica, by string) Finding {
+func (v *View) swappedTransport(r *Replica, by string) Finding {
 	f := r.finding(Error, causeWrongTransport, "node %d runs transport %s, but the cluster reaches "+
 		"it "+
 		"by %s; its data are intact", r.ID, r.Node.Status.Transport, by)
 	f.saw("its address in the membership is %s; to change the transport of a cluster, the nodes run "+
 		"both for a while", r.Member.Addr)
-	if name, _ := r.Member.Addr.Split(); name != "" {
-		f.advise(reconfigure(r.ID, "--transport %s --listen %s", by, r.Member.Addr))
-	} else {
-		f.advise(reconfigure(r.ID, "--transport %s", by))
-	}
+	f.advise(v.runTransports(r, v.neededTransports(nil)))
 	return f
+}
+
+// neededTransports returns some transports, and those by which the cluster reaches its members. That
+// of the addresses without a name is the first, as it has to be.
+func (v *View) neededTransports(names []string) []string {
+	for _, r := range v.Replicas {
+		by := v.transportOf(r)
+		if by == "" {
+			continue
+		}
+		if name, _ := r.Member.Addr.Split(); name == "" {
+			names = append([]string{by}, slices.DeleteFunc(names, func(n string) bool { return n == by })...)
+		} else if !slices.Contains(names, by) {
+			names = append(names, by)
+		}
+	}
+	return names
 }
 
 // lacksTransport reports whether a transport is missing in either direction.
