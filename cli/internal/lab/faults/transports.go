@@ -61,12 +61,16 @@ func beginSwap(w *whole.World, machine string) {
 	})
 }
 
+func (s swap) judge() *rules.Judge {
+	return s.Judge("swap", "No write fails because of a swap of the transport, and afterwards the "+
+		"address of each member names the new one.")
+}
+
 // take takes some steps on a cluster without faults, while a client writes.
 func (s swap) take(steps []func()) {
 	s.Rest()
 	if !s.Truth.MayHinder(s.IDs()[0]) { // a load may have used up the disks or the memory
-		j := s.Judge("swap", "No write fails because of a swap of the transport.")
-		defer rules.WriteSteadily(s.Clients(), s.Truth, s.machine, j)()
+		defer rules.WriteSteadily(s.Clients(), s.Truth, s.machine, s.judge())()
 	}
 	for _, step := range steps {
 		step()
@@ -100,11 +104,10 @@ func (s swap) restart(h *whole.Host, listeners ...whole.Listener) {
 
 // end checks the addresses of the members, and makes the new transport that of all later starts.
 func (s swap) end() {
-	j := s.Judge("swapped", "After a swap, the address of each member names the new transport.")
 	s.Rest()
 	for _, id := range s.IDs() {
 		m, err := s.Member(id)
-		j.Holds("addresses", err == nil && string(m.Addr) == s.next[id].String(),
+		s.judge().Holds("addresses", err == nil && string(m.Addr) == s.next[id].String(),
 			"node %d has the address %q (%v), want %s", id, m.Addr, err, s.next[id])
 	}
 	s.SetTransport(s.to)

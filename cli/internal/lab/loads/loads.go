@@ -27,6 +27,9 @@ func Parts() []whole.Part {
 		deadlines(),
 		slowCommands(),
 		schedules(),
+		documents(),
+		ordered(),
+		signUps(),
 
 		settings(),
 		upgrade(),

@@ -71,6 +71,7 @@ var lists = [][]Mutant{
 	advice,
 	timers,
 	deliveries,
+	promises,
 }
 
 // wholeNodes is the package that runs whole nodes in virtual time.
