@@ -34,6 +34,7 @@ func signUps() []whole.Part {
 func (l *signUpsLoad) start(w *whole.World) whole.Load {
 	config := w.Create(l.template)
 	if w.Users.App != "" {
+		w.Allow("service_shared") // the grant limits a user to some machines
 		w.Must("role grant app provision --on-machine tenant-* --like", l.template.Name)
 	}
 	var err error

@@ -29,6 +29,7 @@ type Request struct {
 	Follows bool          // the reply is the first answer of a followed query; HTTP with Names only
 
 	session session.Header // Native only; zero: the Go client uses a session of its own
+	isExact bool           // Native and Pipeline keep nulls and empty objects, as other entrances do
 	topic   string         // is watched, in place of a call; only for leaver.leave
 
 	machine string // set by caller.call; empty: the default one. Redis ignores it

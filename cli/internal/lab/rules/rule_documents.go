@@ -83,7 +83,8 @@ func (d *Documents) keepStoring(ctx context.Context, r *rand.Rand) {
 			continue
 		}
 		misfit := pick(r, misfits)
-		call := d.send(c, Request{Function: misfit[0], Args: append([]string{quoted(one.id)}, misfit[1:]...)})
+		args := append([]string{quoted(one.id)}, misfit[1:]...)
+		call := d.send(c, Request{Function: misfit[0], Args: args})
 		if call.Outcome == Done || call.Outcome == Refused {
 			d.rows.Holds("rows that do not fit", call.Outcome == Refused, "%v; want a failure", call)
 		}
@@ -103,6 +104,7 @@ func (d *Documents) keepStoring(ctx context.Context, r *rand.Rand) {
 
 // send makes a call by the entrance of the clients.
 func (d *Documents) send(c *caller, r Request) Call {
+	r.isExact = true
 	return c.send(pick(c.r, d.entrances()), c.anywhere(), r)
 }
 

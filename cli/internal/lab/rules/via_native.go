@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	native "github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -72,7 +73,11 @@ func (l *nativeLink) encode(r Request) (request native.Request, err error) {
 	if err != nil {
 		return request, err
 	}
-	data, err := scripting.EncodeCall(r.Function, args...)
+	language := uint32(scripting.OldestLanguage)
+	if r.isExact {
+		language = jsonvalue.ExactFrom
+	}
+	data, err := scripting.EncodeCallIn(language, r.Function, args...)
 	if l.isBatched {
 		item := batch.Item{Kind: batch.Command, Data: data}
 		if r.IsQuery {
