@@ -172,11 +172,14 @@ func (l *backlogLoad) fail(w *whole.World) bool {
 	l.isBusy = true
 	status := whole.Pick(w, 500, 502, 503)
 	w.Note("the service answers a backlog with %d", status)
+	first, _ := w.Replica(awaitLeader(w, l.machine.Name), l.machine.Name)
 	b := l.ship(w, &batch{calls: backlogCalls, status: status})
 	w.Pass(outageTime)
 	n := len(l.attemptsOf(b))
-	l.judge.Holds("outages", n > 0 && n <= maxAttempts, "%d calls have cost %d attempts in %v",
-		b.calls, n, outageTime)
+	last, _ := w.Replica(awaitLeader(w, l.machine.Name), l.machine.Name)
+	terms := int(last.Term-first.Term) + 1 // a new leader does not know that the service is down
+	l.judge.Holds("outages", n > 0 && n <= terms*maxAttempts,
+		"%d calls have cost %d attempts in %v and %d terms", b.calls, n, outageTime, terms)
 	l.checkPrompt(w, "a backlog that fails")
 	w.OnHeal(func() {
 		l.mu.Lock()
