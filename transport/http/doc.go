@@ -7,7 +7,9 @@
 //	POST /raft/append_entries   {"term", "leader_id", "prev_log_index", "prev_log_term", "entries",
 //	                            "leader_commit", …}
 //	POST /raft/request_vote     {"term", "candidate_id", "last_log_index", "last_log_term", …}
-//	POST /raft/message          every other kind: {"kind", "term", "from", "log_index", …}
+//	POST /raft/message          any kind: {"kind", "term", "from", "log_index", …}
+//
+// A node uses the first two only until a batch has two requests, since each takes a round trip.
 //
 // A POST has one message or an array of messages; an empty array is a keep-alive. The response
 // confirms the delivery only: Raft's replies are messages too, which the other node POSTs after its

@@ -40,6 +40,10 @@ func maxBody(c *link.Config) int { return 2 * c.Limits.MaxFrameBytes }
 const (
 	maxHeaderBytes = 8 << 10
 	maxReplyBytes  = 8 << 10 // of a response
+
+	// maxShapedPosts is the number of requests in a batch after which all messages go to messagePath.
+	// Each request takes a round trip, and the messages of several groups alternate between shapes.
+	maxShapedPosts = 2
 )
 
 // session sends messages to one node, one request at a time.
@@ -134,6 +138,10 @@ func (s *session) do(
 func (s *session) Add(m *core.Message) error {
 	if _, err := s.config.Limits.Check(m); err != nil {
 		return err
+	}
+	encode := encode
+	if len(s.posts) >= maxShapedPosts {
+		encode = encodeAny
 	}
 	path, text, err := encode(m, s.withCommands)
 	if s.withCommands && (err != nil || len(text) > maxBody(&s.config)-2) {

@@ -160,6 +160,16 @@ func named[K interface {
 
 // encode returns the path and the JSON of a message that has passed codec.Limits.Check.
 func encode(m *core.Message, withCommands bool) (string, []byte, error) {
+	return encodeAs(m.Kind, m, withCommands)
+}
+
+// encodeAny is encode in the shape of messagePath, which takes every kind.
+func encodeAny(m *core.Message, withCommands bool) (string, []byte, error) {
+	return encodeAs(0, m, withCommands)
+}
+
+// encodeAs is encode in the shape for a kind.
+func encodeAs(kind core.MessageKind, m *core.Message, withCommands bool) (string, []byte, error) {
 	r := rest{
 		To: m.To, Group: m.Group, Reject: m.Reject, Force: m.Force, Round: m.Round, Token: m.Token,
 		HintIndex: m.Hint.Index, HintTerm: m.Hint.Term, Offset: m.Offset, Data: m.Data,
@@ -181,7 +191,7 @@ func encode(m *core.Message, withCommands bool) (string, []byte, error) {
 	}
 	f := fields{m.Term, m.From, m.Log.Index, m.Log.Term, entries, m.Commit, r}
 	path, shape := messagePath, any(nil)
-	switch m.Kind {
+	switch kind {
 	case core.MsgAppend:
 		path, shape = appendPath, appendEntries(f)
 	case core.MsgVote:
