@@ -151,7 +151,8 @@ func (c Config) discoveredAddress() (string, error) {
 		address = net.JoinHostPort(host, port)
 	}
 	transport := c.Transports[at].Name
-	if name, _ := core.Addr(address).Split(); name == "" && slices.Contains(c.listenNames(), transport) {
+	name, _ := core.Addr(address).Split()
+	if name == "" && slices.Contains(c.listenNames(), transport) {
 		address = transport + "://" + address
 	}
 	return address, nil

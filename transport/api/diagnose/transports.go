@@ -119,8 +119,8 @@ func (v *View) swappedTransport(r *Replica, by string) Finding {
 	return f
 }
 
-// neededTransports returns some transports, and those by which the cluster reaches its members. That
-// of the addresses without a name is the first, as it has to be.
+// neededTransports returns some transports, and those by which the cluster reaches its members.
+// That of the addresses without a name is the first, as it has to be.
 func (v *View) neededTransports(names []string) []string {
 	for _, r := range v.Replicas {
 		by := v.transportOf(r)

@@ -1,11 +1,13 @@
 package loads
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/faults"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
 // signUpsLoad creates machines like a template, while faults strike.
@@ -79,7 +81,12 @@ func (l *signUpsLoad) begin(w *whole.World) *rules.Tenant {
 	w.Note("  %s: %.300v", t.Name, err)
 	w.AfterHeal(func() {
 		w.Check(l.backend.End(t))
-		w.Rest()
+		w.Await("give "+t.Name+" its last replica", func() error { // it may begin without
+			if got := w.Rest().Find(t.Name, directory.Ready).Replicas; len(got) != l.template.Replicas {
+				return fmt.Errorf("it is on %v, want %d replicas", got, l.template.Replicas)
+			}
+			return nil
+		})
 		g, _ := w.Replica(awaitLeader(w, t.Name), t.Name)
 		l.judge.Holds("size limits", g.MaxSize == l.template.MaxSize,
 			"machine %s has the size limit %d, want %d", t.Name, g.MaxSize, l.template.MaxSize)

@@ -13,8 +13,8 @@ import (
 )
 
 // OrderSays is the rule of docs/clients/batches.md about ordered sessions.
-const OrderSays = "A command of an ordered session is applied once, and only after the one before " +
-	"it has a result, whichever nodes get the batches."
+const OrderSays = "A command of an ordered session is applied once, and only after the one " +
+	"before it has a result, whichever nodes get the batches."
 
 // OrderScript is the script for StartOrdered. Its command returns the number of the session's
 // command that was applied before it.
@@ -101,7 +101,8 @@ func (o Ordered) burst(r *rand.Rand, s *orderedSession) (*orderedSession, error)
 			})
 			after = numbers[len(numbers)-1]
 		}
-		if sending.Wait(); s.pending(done+1) == nil {
+		sending.Wait()
+		if s.pending(done+1) == nil {
 			return s, nil
 		}
 	}
@@ -145,7 +146,7 @@ func (o Ordered) post(at Node, path, body string) ([]byte, batchAnswer) {
 	return l.post(ctx, Request{Token: o.config.Users.App, machine: o.named()}, path, body)
 }
 
-// check judges the results from a number on. A command without a known result may have been refused.
+// check judges the results from a number on. A command without an answer may have been refused.
 func (o Ordered) check(s *orderedSession, first int) {
 	for number := first; number <= s.last; number++ {
 		a, hasEnded := s.answers[number]

@@ -145,7 +145,8 @@ func (s *SignUps) put(at Node, name, key string) (isCreated bool, _ error) {
 	var answer struct{ Created bool }
 	isValid := json.Unmarshal(text, &answer) == nil &&
 		(status == http.StatusCreated && answer.Created || status == http.StatusOK && !answer.Created)
-	if s.judge.Holds("answers", isValid, "%v", failure); !isValid {
+	s.judge.Holds("answers", isValid, "%v", failure)
+	if !isValid {
 		return false, failure
 	}
 	return answer.Created, nil
