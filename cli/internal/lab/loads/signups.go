@@ -24,6 +24,7 @@ func signUps() []whole.Part {
 		Name: "sign-ups", Kind: whole.Work, Odds: 20,
 		OnlyBecause: "a sign-up is no call of a script",
 		Needs:       []whole.Trait{whole.Kept, whole.NewestLevel},
+		Causes:      []string{"service_shared"}, // the grant of provision limits a user to some machines
 		Prepare:     func(w *whole.World) { l.template = w.PlaceNamed("template", rules.TenantScript) },
 		Start:       l.start,
 		Strikes: []whole.Strike{
@@ -36,7 +37,6 @@ func signUps() []whole.Part {
 func (l *signUpsLoad) start(w *whole.World) whole.Load {
 	config := w.Create(l.template)
 	if w.Users.App != "" {
-		w.Allow("service_shared") // the grant limits a user to some machines
 		w.Must("role grant app provision --on-machine tenant-* --like", l.template.Name)
 	}
 	var err error
