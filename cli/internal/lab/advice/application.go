@@ -48,7 +48,7 @@ type application struct {
 
 func (o *operator) outagesPart() whole.Part {
 	return whole.Part{
-		Name: "outages", Kind: whole.Command, Odds: 8, Requires: []string{"tally"},
+		Name: "outages", Kind: whole.Command, Odds: 12, Requires: []string{"tally"},
 		Strikes: []whole.Strike{
 			o.strike("stop the service", 1, stopService),
 			o.strike("fail one call", 2, failOneCall),

@@ -49,7 +49,7 @@ func moments() []whole.Part {
 			{Name: "restore a moment", Weight: 15, Begin: l.strike},
 		},
 	}, {
-		Name: "archived-moments", Kind: whole.Fault, Odds: 10, Requires: []string{"moments"},
+		Name: "archived-moments", Kind: whole.Fault, Odds: 16, Requires: []string{"moments"},
 		Claims: []string{whole.Destination}, Causes: []string{"archive_lags", "backup_fails"},
 		Configure: func(w *whole.World, c *server.Config) {
 			if l.archive == "" {

@@ -43,7 +43,7 @@ func named() []whole.Part {
 			l.copying("restore beside", 8, l.restoreBeside),
 		},
 	}, {
-		Name: "machine-recoveries", Kind: whole.Command, Odds: 12, Requires: []string{"named"},
+		Name: "machine-recoveries", Kind: whole.Command, Odds: 16, Requires: []string{"named"},
 		Causes:  []string{"calls_paused"},
 		Prepare: func(w *whole.World) { w.Options.Nodes = max(w.Options.Nodes, 5) }, // two are lost
 		Strikes: []whole.Strike{l.copying("recover a machine", 16, l.recover)},

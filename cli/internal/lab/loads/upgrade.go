@@ -21,7 +21,7 @@ type upgrader struct {
 func upgrade() []whole.Part {
 	u := new(upgrader)
 	return []whole.Part{{
-		Name: "upgrade", Kind: whole.Command, Odds: 10, Requires: []string{"old-level"},
+		Name: "upgrade", Kind: whole.Command, Odds: 14, Requires: []string{"old-level"},
 		Needs: []whole.Trait{whole.Kept}, Start: u.start, Cure: func(w *whole.World) { u.look(w) },
 		Strikes: []whole.Strike{{Name: "cluster upgrade", Weight: 30, Begin: u.run}},
 	}}
