@@ -264,7 +264,7 @@ func (e *Engine) snapshots(in *Events, out *Effects) {
 	}
 	for _, d := range in.Damaged {
 		if g := e.touched(d.Group); g != nil {
-			g.repair.report(g, d, in.Wall)
+			g.repair.report(g, d, e.moment())
 		}
 	}
 	for _, r := range in.Reliefs {
@@ -336,7 +336,7 @@ func (e *Engine) advance(g *group, batch uint64, out *Effects) {
 	if !e.holds(g) {
 		g.propose(e.now, out)
 	}
-	g.finishRoll(e.wall, out)
+	g.finishRoll(e.moment(), out)
 	e.startRead(g, out)
 	g.replay.noteSnapshot(g, out)
 	for g.raft.Take(&g.out) {

@@ -14,12 +14,12 @@ type repair struct {
 }
 
 // report handles an event Damaged.
-func (r *repair) report(g *group, d Damaged, wall int64) {
+func (r *repair) report(g *group, d Damaged, at moment) {
 	if d.IsEntry {
 		g.raft.MarkDamaged(d.Index)
 		return
 	}
-	g.replaceSnapshot(d.Index, wall)
+	g.replaceSnapshot(d.Index, at)
 	if d.Index == g.raft.Snapshot().Index {
 		r.snapshot = d.Index
 	}

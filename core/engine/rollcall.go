@@ -49,7 +49,7 @@ func movedTo(steps []core.ChangeStep, id core.NodeID) core.Addr {
 
 // finishRoll decides on the change of a roll call, once all members that can be expected to answer
 // have done so, or the time is up.
-func (g *group) finishRoll(wall int64, out *Effects) {
+func (g *group) finishRoll(at moment, out *Effects) {
 	r := g.roll
 	if r == nil {
 		return
@@ -73,6 +73,6 @@ func (g *group) finishRoll(wall int64, out *Effects) {
 	}
 	g.roll = nil
 	if g.mayChange(s, &r.call, out) {
-		g.decideChange(s, r.change, wall, r.call, out)
+		g.decideChange(s, r.change, g.logTime(at.now, at.wall), r.call, out)
 	}
 }

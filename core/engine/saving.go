@@ -73,7 +73,7 @@ func (g *group) scheduleSnapshot(out *Effects) {
 // replaceSnapshot requests a new snapshot if the damaged one at index i is the newest. Until then,
 // this replica can neither restart nor send its state. The new one needs a higher index, so an idle
 // leader proposes an empty entry.
-func (g *group) replaceSnapshot(i core.Index, wall int64) {
+func (g *group) replaceSnapshot(i core.Index, at moment) {
 	s := &g.saving
 	if i != g.raft.Snapshot().Index || s.wanted || s.at != 0 || !g.stateTrusted() {
 		return
@@ -81,7 +81,7 @@ func (g *group) replaceSnapshot(i core.Index, wall int64) {
 	s.wanted, g.newestBody = true, max(g.newestBody, i)
 	if g.leads() && g.lastHandedOut <= g.newestBody {
 		// On an error there is no room, and other entries will bring the next checkpoint.
-		_ = g.raft.Propose([]core.Entry{{Kind: core.EntryNoop, Time: wall}})
+		_ = g.raft.Propose([]core.Entry{{Kind: core.EntryNoop, Time: g.logTime(at.now, at.wall)}})
 	}
 }
 

@@ -87,3 +87,41 @@ func TestLeaderBesideEarlierVersionsKeepsItsClock(t *testing.T) {
 		}
 	}
 }
+
+// TestNoEntryGetsTheTimeOfALeaderWhoseClockIsWrong has the entries that no request proposes at
+// once.
+func TestNoEntryGetsTheTimeOfALeaderWhoseClockIsWrong(t *testing.T) {
+	const day = 24 * 3600e9
+	for name, cause := range map[string]func(leader *desk){
+		"a change after a roll call": func(leader *desk) {
+			leader.ask(notes{}, change(t, step(core.ChangeAdd, 4)))
+		},
+		"a damaged snapshot": func(leader *desk) {
+			g := leader.engine.byID[core.DefaultGroup]
+			g.newestBody = g.lastHandedOut // it is idle
+			leader.in.Damaged = append(leader.in.Damaged, Damaged{Group: core.DefaultGroup})
+		},
+	} {
+		p := newPool(t, Config{}, 1, 2, 3)
+		leader := p.lead()
+		last := func() core.Index { return leader.engine.Status()[0].LastIndex }
+		run := func() {
+			for range 100 {
+				for _, d := range p.desks {
+					d.in.Wall = int64(day + d.now)
+				}
+				leader.in.Wall += 30 * day
+				p.step()
+			}
+		}
+		run()
+		before := last()
+		cause(leader)
+		run()
+		got := leader.engine.byID[core.DefaultGroup].raft.LastTime()
+		if last() == before || got < day || got > 2*day {
+			t.Errorf("%s: the log has grown from %v to %v, and is at day %d; want 1", name, before, last(),
+				got/day)
+		}
+	}
+}

@@ -51,8 +51,8 @@ var scenarios = []Mutant{
 		Test: "TestLateNodeCatchesUpBySnapshot", Package: "core/node",
 	}, {
 		Name: "a damaged snapshot is not replaced", File: "core/engine/repair.go",
-		Old:  "g.replaceSnapshot(d.Index, wall)",
-		New:  "g.replaceSnapshot(0, wall)",
+		Old:  "g.replaceSnapshot(d.Index, at)",
+		New:  "g.replaceSnapshot(0, at)",
 		Test: "TestDamagedSnapshotIsReplaced",
 	},
 }

@@ -30,6 +30,9 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 		{"the log of a machine is damaged soon after its restore", 20270101027,
 			"scheduled-backups,zones,apis,functions:pipeline,backlog,crashes,hangs,cuts,delays," +
 				"broken-backups,lost-disks,damaged-files,older-copies,restarts,machines,scripts"},
+		{"a leader whose clock is wrong changes an address", 231,
+			"small-disks,one-replica,documents:gRPC,sign-ups,tally,hangs,cuts,clocks,lost-disks," +
+				"full-disks,replacements,moves,machines,mistakes,advice"},
 	} {
 		t.Run(c.cause, func(t *testing.T) {
 			plan, err := whole.Draw(c.seed, catalog(), selectionOf("", "", c.only))
