@@ -27,8 +27,9 @@ import (
 // Without Config.ID, these defaults differ:
 //
 //	Dir        is the parent of the node's directory nodeN; default data
-//	Bind       all addresses, unless Names are loopback addresses or Listen has an address
-//	           without the name of a transport
+//	Bind       all addresses, unless Names are loopback addresses or Listen is set. If each address
+//	           in Listen names its transport, it is all addresses too, provided that a transport
+//	           has no address there, or APITLS or Insecure is set
 //	Listen     the port of node 1, as for APIListen
 //	Advertise  the host name, if the node listens on all addresses; the port may be omitted
 //
@@ -99,8 +100,7 @@ func (c Config) withDiscoveryNames() (Config, error) {
 	}
 	if c.ID == 0 {
 		c.Dir = cmp.Or(c.Dir, "data")
-		// The addresses that a swap of the transport adds to Listen leave the other ports as they are.
-		if c.Bind == "" && !slices.Contains(c.listenNames(), "") && !isLocal {
+		if c.Bind == "" && !isLocal && c.bindsAll() {
 			c.Bind = net.IPv4zero.String()
 		}
 	}
@@ -118,6 +118,17 @@ func withPort(address, port string) string {
 		return transport + "://" + address
 	}
 	return address
+}
+
+// bindsAll reports whether the default of Bind is all addresses, if Names lead to other hosts.
+//
+// The addresses that a swap of the transport adds to Listen must leave the other ports as they are.
+// But version 0.7 keeps the client port on loopback if Listen has an address for each transport. An
+// upgrade opens that port only if it has TLS, or if Insecure lets any host become a member anyway.
+func (c Config) bindsAll() bool {
+	names := c.listenNames()
+	isComplete := len(names) >= max(len(c.Transports), 1)
+	return !slices.Contains(names, "") && (!isComplete || c.APITLS.Enabled() || c.Insecure)
 }
 
 // listenNames returns the name of the transport in each address of Listen; empty: it has none.

@@ -36,6 +36,10 @@ func (c Config) checkDiscoverable(m hosts.Machine) error {
 	listen, advertised := string(c.listen[0]), cluster.HostOf(c.Advertise)
 	line, isMapped := m.LoopbackLine(cluster.HostOf(listen))
 	hidden := c.hiddenPorts(m)
+	if c.ID == 0 && c.isDefaultBind && cluster.HostOf(c.APIListen) == c.Bind {
+		hidden = append(hidden, fmt.Sprintf("the node listens for clients on %s, so other hosts cannot "+
+			"reach that port; to open it, add --bind 0.0.0.0", c.APIListen))
+	}
 	isLoopback := isMapped || hosts.IsLoopback(cluster.HostOf(listen))
 	if !isLoopback && !hosts.IsLoopback(advertised) && len(hidden) == 0 {
 		return nil

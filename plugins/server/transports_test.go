@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"strings"
@@ -102,12 +103,26 @@ func TestDiscoveryAdvertisesEachTransport(t *testing.T) {
 	} {
 		config := withTransports(c.names)
 		config.ID, config.Discovery.Names = 0, []string{"db"}
-		config.Listen, config.Advertise = c.listen, c.advertise
+		config.Listen, config.Advertise, config.Insecure = c.listen, c.advertise, true
 		for range 2 { // a complete configuration stays as it is
 			config = must(config.complete())
 			if got := fmt.Sprint(config.APIListen, " ", config.peerAddresses()); got != c.want {
 				t.Errorf("%s %s %s: got %s, want %s", c.names, c.listen, c.advertise, got, c.want)
 			}
 		}
+	}
+}
+
+// TestUpgradeOpensNoClientPortWithoutTLS has flags with which version 0.7 starts.
+func TestUpgradeOpensNoClientPortWithoutTLS(t *testing.T) {
+	var log strings.Builder
+	c := withTransports("grpc")
+	c.ID, c.Discovery.Names, c.Listen = 0, []string{"192.0.2.1"}, "grpc://192.0.2.2:9101"
+	c.Log = slog.New(slog.NewTextHandler(&log, nil))
+	c = must(c.complete())
+	err := c.checkListeners()
+	if c.APIListen != "127.0.0.1:8101" || err != nil || !strings.Contains(log.String(), "--bind") {
+		t.Errorf("got the client port %s, %v and the log %q; want loopback and a warning", c.APIListen,
+			err, &log)
 	}
 }
