@@ -162,11 +162,6 @@ whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number W
 		-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),100) -whole.with '$(WITH)' \
 		-whole.without '$(WITHOUT)' -whole.only '$(ONLY)' $(if $(LOG),-whole.log)
 
-whole-discovery: ## run whole nodes with --discover through drawn failures: SEED=first SEEDS=number ONLY=episodes WITHOUT=episodes LOG=1
-	cd cli/internal/lab/discovered && $(GOTEST) -timeout 180m -run '^TestSeeds$$' -args \
-		-discovered.first $(or $(SEED),1) -discovered.seeds $(or $(SEEDS),100) \
-		-discovered.only '$(ONLY)' -discovered.without '$(WITHOUT)' $(if $(LOG),-discovered.log)
-
 mutants: ## break production code on purpose, see the tests notice: RUN=regexp IN=package SEEDS=number
 	go run ./cli/internal/lab/mutants -run '$(RUN)' -package '$(IN)' -seeds $(or $(SEEDS),100)
 

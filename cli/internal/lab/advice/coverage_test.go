@@ -77,9 +77,10 @@ func hasReason(cause string) bool {
 	return false
 }
 
-// directedCauses returns the causes that have a case in directed, or in package discovered.
+// directedCauses returns the causes that have a case in directed, or one with discovery in
+// package whole.
 func directedCauses(t *testing.T) (causes []string) {
-	source, err := os.ReadFile("../discovered/advice_test.go")
+	source, err := os.ReadFile("../whole/site_advice_test.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ func Parts() []whole.Part {
 		crashes(), hangs(), cuts(), delays(), clocks(), gateway(), brokenBackups(),
 		lostDisks(), fullDisks(), fullDiskKills(), damagedFiles(), olderCopies(),
 		restarts(), replacements(), transportSwaps(),
-	}, commands()...)
+	}, append(episodes(), commands()...)...)
 }
 
 // How many of n members a fault strikes.

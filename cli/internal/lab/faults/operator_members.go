@@ -153,6 +153,7 @@ func (m membership) removeByForce() bool {
 	if m.Rand.IntN(3) == 0 {
 		m.run("cluster remove --force", id)
 	} else {
+		m.Order("cluster", "remove", fmt.Sprint(id))
 		c := core.Change{Force: true, Steps: []core.ChangeStep{{Op: core.ChangeRemove, Node: id}}}
 		m.record(outcome{line: what, err: m.request(contact, core.RequestChange, c, nil)})
 	}
@@ -216,6 +217,9 @@ func (o *operator) checkClaim(what string, isReached, isDone bool) {
 func (m membership) restartRemoved(id core.NodeID) {
 	h := m.Host(id)
 	defer h.Kill()
+	if m.Site != nil {
+		return // "At its next start it joins again", which the part resizes checks
+	}
 	for end := time.Now().Add(downTime); h.Group().Role != "removed"; m.Pass(time.Second / 4) {
 		if time.Now().After(end) {
 			return // it was not reached in time

@@ -155,7 +155,7 @@ func startVisitors(w *whole.World) func(context.Context, netip.Addr, string) (ne
 	for _, host := range rules.VisitorHosts() {
 		visitor := w.Network.Start(host)
 		w.Cleanup(visitor.Kill)
-		dials[host] = visitor.Dial
+		dials[host] = w.Secure(visitor.Dial)
 	}
 	return func(ctx context.Context, host netip.Addr, address string) (net.Conn, error) {
 		return dials[host](ctx, address)

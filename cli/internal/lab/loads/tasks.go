@@ -33,7 +33,7 @@ func tasks() []whole.Part {
 				hosts[i] = w.NewIP()
 				process := w.Network.Start(hosts[i])
 				w.Cleanup(process.Kill)
-				holders = append(holders, process.Dial)
+				holders = append(holders, w.Secure(process.Dial))
 			}
 			w.Create(locks)
 			clients := rules.StartTasks(w.Create(jobs), w.Truth, locks.Name, holders)

@@ -9,6 +9,7 @@
 package memnet
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"net"
@@ -31,7 +32,8 @@ type Network struct {
 	cuts      map[[2]netip.Addr]bool
 	unplugged map[netip.Addr]bool
 	delays    map[[2]netip.Addr]time.Duration
-	changed   chan struct{} // closed and replaced when a fault ends
+	aliases   map[netip.Addr]netip.Addr // see Alias
+	changed   chan struct{}             // closed and replaced when a fault ends
 }
 
 // New returns a network on which data takes from latency to twice as long.
@@ -41,6 +43,7 @@ func New(seed uint64, latency time.Duration) *Network {
 		listeners: map[netip.AddrPort]*listener{}, conns: map[*conn]bool{},
 		cuts: map[[2]netip.Addr]bool{}, unplugged: map[netip.Addr]bool{},
 		delays: map[[2]netip.Addr]time.Duration{}, changed: make(chan struct{}),
+		aliases: map[netip.Addr]netip.Addr{},
 	}
 }
 
@@ -74,6 +77,17 @@ func (n *Network) Delay(from, to netip.Addr, d time.Duration) {
 	n.delays[[2]netip.Addr{from, to}] = d
 }
 
+// Alias lets the faults of a host also strike a second address. See Process.TakeOver.
+func (n *Network) Alias(address, host netip.Addr) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.aliases[address] = host
+}
+
+func (n *Network) hostOf(address netip.Addr) netip.Addr {
+	return cmp.Or(n.aliases[address], address)
+}
+
 // Heal ends all faults. The data of stalled connections arrives.
 func (n *Network) Heal() {
 	n.mu.Lock()
@@ -90,13 +104,14 @@ func (n *Network) announce() {
 }
 
 func (n *Network) isStalled(from, to netip.Addr) bool {
+	to = n.hostOf(to)
 	return n.cuts[[2]netip.Addr{from, to}] || n.unplugged[from] || n.unplugged[to]
 }
 
 // travel draws the time that data takes.
 func (n *Network) travel(from, to netip.Addr) time.Duration {
 	jitter := time.Duration(n.random.Int64N(int64(n.latency) + 1))
-	return n.latency + jitter + n.delays[[2]netip.Addr{from, to}]
+	return n.latency + jitter + n.delays[[2]netip.Addr{n.hostOf(from), n.hostOf(to)}]
 }
 
 // Process owns listeners and connections on a host.

@@ -1,6 +1,7 @@
 package setups
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -9,16 +10,18 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
-// zones puts node N into zone N modulo the number of zones.
+// zones puts node N into zone N modulo the number of zones. A host keeps its zone under another id.
 func zones() whole.Part {
 	var count int
 	return whole.Part{
-		Name: "zones", Odds: 35, Causes: []string{"shared_zone"},
+		Name: "zones", Odds: 35, Causes: []string{"shared_zone", "zone_needed"},
 		Prepare: func(w *whole.World) {
 			count = whole.Pick(w, 2, 3, 3, 9)
 			w.Note("up to %d zones", count)
 		},
-		Configure: func(_ *whole.World, c *server.Config) { c.Zone = fmt.Sprint("z", int(c.ID)%count) },
+		Configure: func(_ *whole.World, c *server.Config) {
+			c.Zone = cmp.Or(c.Zone, fmt.Sprint("z", int(c.ID)%count))
+		},
 	}
 }
 

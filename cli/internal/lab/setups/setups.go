@@ -26,6 +26,7 @@ func Parts() []whole.Part {
 		transport("grpc-peers", whole.GRPC), transport("http-peers", whole.HTTP),
 		{Name: whole.OneReplica, Odds: 20},
 		{Name: whole.SizeLimit, Odds: 35, Needs: []whole.Trait{whole.NewestLevel}},
+		discovery(), sharedTLS(),
 	}
 }
 

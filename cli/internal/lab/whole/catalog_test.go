@@ -49,6 +49,9 @@ var presets = map[string]string{
 	"greedy": "greedy-user?,greedy-shrunk?,crashes,cuts",
 	"web":    "browsers,common,restarts,replacements?",
 
+	"episodes": "discovery,writes,empty-volumes,init-again,twins,addresses,addresses-empty,joins," +
+		"exchanges,names,strangers,resizes,shared-tls?,zones?,access?",
+
 	"advised": "data-losses,mistakes,outages,crashes,cuts,tls?,learner?,access?,clocks?,full-disks?," +
 		"webhook-mistakes?",
 }

@@ -61,14 +61,18 @@ func (a *Authority) sign(template *x509.Certificate) (*x509.Certificate, *ecdsa.
 
 // tlsFiles returns the paths of the credentials of a host.
 func (h *Host) tlsFiles() secure.Files {
-	base := filepath.Join(h.cluster.Dir, fmt.Sprint("node-", h.ID))
+	base := filepath.Join(h.cluster.Dir, fmt.Sprint("host-", h.IP))
 	return secure.Files{Cert: base + ".pem", Key: base + ".key", CA: base + "-ca.pem"}
 }
 
-// Issue replaces the certificate and the key of a host.
+// Issue replaces the certificate and the key of a host. In a Site, it has the shared name.
 func (a *Authority) Issue(h *Host, lasts time.Duration) {
+	name := secure.Name(h.ID)
+	if h.names != nil {
+		name = secure.SharedName
+	}
 	signed, key := a.sign(&x509.Certificate{
-		Subject: pkix.Name{CommonName: secure.Name(h.ID)}, DNSNames: []string{secure.Name(h.ID)},
+		Subject: pkix.Name{CommonName: name}, DNSNames: []string{name},
 		IPAddresses: []net.IP{h.IP.AsSlice()}, NotAfter: time.Now().Add(lasts),
 	})
 	der, err := x509.MarshalPKCS8PrivateKey(key)
@@ -101,7 +105,7 @@ func (c *Cluster) Secure(dial DialFunc) DialFunc {
 	config.RootCAs.AddCert(c.Authority.own)
 	return func(ctx context.Context, address string) (net.Conn, error) {
 		raw, err := dial(ctx, address)
-		if err != nil || address != apiAddr(netip.MustParseAddrPort(address).Addr()) {
+		if err != nil || address != c.apiAddr(netip.MustParseAddrPort(address).Addr()) {
 			return raw, err
 		}
 		return secure.Handshake(ctx, raw, address, config)

@@ -6,7 +6,7 @@
 // that a seed has drawn: setups, loads with their checkers, faults and commands. The parts are in
 // the packages setups, loads, faults and advice, and TestSeeds has their catalog.
 //
-// Read next: host.go, part.go, seed.go, and docs/contribute/testing.md.
+// Read next: host.go, part.go, seed.go, site.go, and docs/contribute/testing.md.
 package whole
 
 import (
@@ -45,6 +45,8 @@ type Options struct {
 
 	AdjustGateway func(*front.Config) // if set, changes the configuration of each gateway
 
+	Discovery *Discovery // if set, the nodes of a World run with discovery
+
 	SocketBytes int           // see memnet.Network.LimitBuffers; default no limit
 	ApplyDelay  time.Duration // see Host.SlowApply; default none
 	Transport   string        // of a new cluster; default TCP
@@ -57,6 +59,8 @@ type Cluster struct {
 	// Authority is the one that clients trust; nil: the nodes have no TLS. It is set before the first
 	// node starts.
 	Authority *Authority
+	// Site is nil unless the nodes run with discovery.
+	Site *Site
 
 	report func(error) // records a failure
 	abort  func()      // ends the calling goroutine after a failure
@@ -169,6 +173,10 @@ func (c *Cluster) Serve(address string, h http.Handler) (stop func()) {
 
 // Pass lets time pass, and waits until all goroutines are blocked.
 func (c *Cluster) Pass(d time.Duration) {
+	if c.Site != nil {
+		c.Site.pass(d)
+		return
+	}
 	time.Sleep(d)
 	synctest.Wait()
 }

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing/synctest"
@@ -54,6 +55,8 @@ type Host struct {
 	// Listeners are its transports during a swap; nil: it has only Listener.
 	Listeners []Listener
 
+	SiteHost
+
 	cluster *Cluster
 	clock   *clock
 	process *memnet.Process
@@ -65,23 +68,32 @@ func (c *Cluster) Host(id core.NodeID) *Host {
 	if c.hosts[id] == nil {
 		ip := netip.AddrFrom4([4]byte{127, 0, 0, byte(id)}) // others would be reported as open
 		c.hosts[id] = &Host{
-			ID: id, IP: ip, API: apiAddr(ip), cluster: c,
+			ID: id, IP: ip, API: c.apiAddr(ip), cluster: c,
 			Routes: fmt.Sprint(ip, ":8200"),
 			clock:  newClock(c.options.Seed<<8 + uint64(id)),
 		}
 		c.hosts[id].SlowApply(c.options.ApplyDelay)
+		if c.Site != nil {
+			c.Site.equip(c.hosts[id])
+		}
 	}
 	return c.hosts[id]
 }
 
 // apiAddr returns the address for clients on the host of a node.
-func apiAddr(ip netip.Addr) string {
+func (c *Cluster) apiAddr(ip netip.Addr) string {
+	if c.Site != nil {
+		return fmt.Sprint(ip, ":", siteAPIPort)
+	}
 	id := int(ip.As4()[3])
 	return fmt.Sprint(ip, ":", 7000+7*id*id)
 }
 
 // PeerAddr returns the address of the node for its peers.
 func (h *Host) PeerAddr() string {
+	if h.names != nil {
+		return fmt.Sprint(h.peerIP, ":", sitePeerPort+100*h.Moves)
+	}
 	if h.Taken.IsValid() {
 		return h.Taken.String()
 	}
@@ -90,7 +102,17 @@ func (h *Host) PeerAddr() string {
 
 // Dir returns the data directory, which Kill and LoseDisk change.
 func (h *Host) Dir() string {
-	return filepath.Join(h.cluster.Dir, fmt.Sprintf("node%d.%d", h.ID, h.disks))
+	if h.names != nil {
+		return filepath.Join(h.Path(), fmt.Sprint("node", h.ID))
+	}
+	return h.Path()
+}
+
+// Path returns the value of --data. With discovery, that is the parent of Dir.
+func (h *Host) Path() string { return h.pathOf(h.disks) }
+
+func (h *Host) pathOf(disk int) string {
+	return filepath.Join(h.cluster.Dir, fmt.Sprintf("host%v-%d", h.IP, disk))
 }
 
 func (h *Host) peers() (peers []server.Peer) {
@@ -111,12 +133,18 @@ func (h *Host) Start() {
 // TryStart is Start for a node that may refuse. One that waits for longer than Patience is ended.
 func (h *Host) TryStart() error {
 	c := h.cluster
-	m, err := monitor.New(monitor.Config{Node: h.ID})
+	h.isStarting.Store(true)
+	defer h.isStarting.Store(false)
+	identity := monitor.Config{Node: h.ID}
+	if h.names != nil {
+		identity.Node = 0
+	}
+	m, err := monitor.New(identity)
 	c.Check(err)
 	h.process = c.Network.Start(h.IP)
 	h.process.TakeOver(h.Taken.Addr())
 	config := server.Config{
-		ID: h.ID, Cluster: c.name, Dir: h.Dir(), Peers: h.peers(), Join: h.Join,
+		ID: h.ID, Cluster: c.name, Dir: h.Path(), Peers: h.peers(), Join: h.Join, Zone: h.Zone,
 		APIListen: h.API, ListenAPI: h.process.Listen, DialAPI: h.process.Dial,
 		Store: server.Plugin{Options: map[string]string{"segment": SegmentBytes}},
 		Seed:  c.options.Seed<<8 + uint64(h.ID), Clock: h.clock, Monitor: m, Log: c.logger(),
@@ -127,13 +155,16 @@ func (h *Host) TryStart() error {
 	if c.script != "" {
 		config.Machine.Options = map[string]string{"script": c.script}
 	}
-	if c.options.Adjust != nil {
+	if c.options.Adjust != nil && !h.isNeighbor() {
 		c.options.Adjust(&config)
 	}
 	if h.Disk != nil {
 		h.Volume = h.Disk.Mount(config.Dir, config.Seed)
 		config.StoreFS = h.Volume
 		c.volumes.Store(h.ID, h.Volume)
+	}
+	if h.names != nil {
+		h.discover(&config)
 	}
 	ctx, giveUp := context.WithCancel(context.Background())
 	defer time.AfterFunc(Patience, giveUp).Stop()
@@ -146,7 +177,7 @@ func (h *Host) TryStart() error {
 
 // Reap returns the error of a node that has stopped by itself, which then does not run any more.
 func (h *Host) Reap() error {
-	if h.Node == nil {
+	if h.Node == nil || h.fuse.hasBlown() { // the next look kills that one
 		return nil
 	}
 	select {
@@ -154,6 +185,9 @@ func (h *Host) Reap() error {
 		err := cmp.Or(h.Close(), errors.New("it gives no reason"))
 		h.process.Kill()
 		h.Node = nil
+		if isRemovedEarlier(err) {
+			return h.TryStart()
+		}
 		return err
 	default:
 		return nil
@@ -170,7 +204,7 @@ func (h *Host) Stop() {
 	err := h.Close()
 	h.process.Kill()
 	h.Node = nil
-	if err != nil {
+	if err != nil && !isRemovedEarlier(err) {
 		h.cluster.report(fmt.Errorf("node %d: %w", h.ID, err))
 	}
 }
@@ -186,9 +220,9 @@ func (h *Host) Kill() {
 		h.cluster.report(unexpectedStop(h.ID, err))
 		return
 	}
-	n, dir := h.Node, h.Dir()
+	n, dir := h.Node, h.Path()
 	h.Node, h.disks = nil, h.disks+1
-	err := os.CopyFS(h.Dir(), os.DirFS(dir))
+	err := h.keepVolume(dir)
 	h.process.Kill()
 	h.Resume()
 	h.cluster.dying.Go(func() { // ends with the node
@@ -199,7 +233,12 @@ func (h *Host) Kill() {
 }
 
 // LoseDisk gives a node that does not run an empty data directory.
-func (h *Host) LoseDisk() { h.disks++ }
+func (h *Host) LoseDisk() {
+	h.disks, h.held = h.disks+1, nil
+	if h.names != nil {
+		h.cluster.Check(os.Mkdir(h.Path(), 0o700))
+	}
+}
 
 // SetClock sets how far the time of day of the host is ahead.
 func (h *Host) SetClock(ahead time.Duration) { h.clock.ahead.Store(int64(ahead)) }
@@ -227,6 +266,7 @@ func (h *Host) Group() core.GroupStatus {
 // restore with further flags. It returns the output for the first node.
 func (c *Cluster) Restore(ids []core.NodeID, file string, flags ...string) (said string) {
 	c.name += "+"
+	othersJoin := c.Site != nil && c.Site.prepareRestore(ids)
 	for _, id := range ids {
 		h := c.Host(id)
 		h.Peers, h.Join = ids, false
@@ -235,13 +275,18 @@ func (c *Cluster) Restore(ids []core.NodeID, file string, flags ...string) (said
 		for _, p := range h.peers() {
 			peers = append(peers, fmt.Sprintf("%d=%s", p.ID, p.Addr))
 		}
+		place := []string{"--id", fmt.Sprint(id), "--data", h.Dir(), "--peers", strings.Join(peers, ",")}
+		if othersJoin && id != ids[0] {
+			continue
+		} else if othersJoin {
+			place = []string{"--discover", serviceName, "--data", h.Path()}
+		}
 		var out strings.Builder
 		s := program.Streams{Out: &out, Err: &out}
-		if program.Run(context.Background(), s, restore.New(s), append([]string{
-			"restore", file, "--cluster", c.name, "--id", fmt.Sprint(id), "--data", h.Dir(),
-			"--listen", h.PeerAddr(), "--peers", strings.Join(peers, ","),
+		if program.Run(context.Background(), s, restore.New(s), slices.Concat([]string{
+			"restore", file, "--cluster", c.name, "--listen", h.PeerAddr(),
 			"--store.wal.segment", SegmentBytes,
-		}, flags...)) != exit.OK {
+		}, place, flags)) != exit.OK {
 			c.Check(errors.New(out.String()))
 		}
 		if !c.missesMachines { // the operator does without the others, as cluster why advises

@@ -37,6 +37,9 @@ func (c *Cluster) Await(what string, step func() error) {
 // Ask sends a request about machines to a node, and decodes the reply into result unless that is
 // nil.
 func (c *Cluster) Ask(id core.NodeID, r directory.Request, result any) error {
+	if c.Host(id).isWaiting() {
+		return fmt.Errorf("node %d waits for its cluster", id)
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
 	request := core.Request{Kind: core.RequestDirectory, Data: directory.Encode(r)}

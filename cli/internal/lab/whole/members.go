@@ -18,6 +18,9 @@ func (w *World) NewMember() *Host {
 	h := w.Host(w.newest)
 	h.Peers, h.Join = w.IDs(), true
 	w.Truth.Nodes = append(w.Truth.Nodes, rules.Node{ID: h.ID, API: h.API, Routes: h.Routes})
+	if w.Site != nil {
+		w.Site.Enlist(h)
+	}
 	return h
 }
 
@@ -29,6 +32,9 @@ func (w *World) Forget(id core.NodeID) {
 		if h := w.Host(other); h.Peers != nil {
 			h.Peers = w.IDs()
 		}
+	}
+	if w.Site != nil {
+		w.Site.delist(id)
 	}
 	w.Tell(fmt.Sprint("node ", id, " is removed"))
 }
@@ -91,11 +97,12 @@ func (w *World) Member(id core.NodeID) (m core.MemberStatus, err error) {
 // maxVoters is the number of voters beyond which a cluster with machines promotes no node.
 const maxVoters = 5
 
-// AwaitVoter waits until the vote of a node that runs counts. It promotes one beyond maxVoters.
+// AwaitVoter waits until the vote of a node that runs counts. It promotes one beyond maxVoters,
+// and any with discovery, where a fourth node would stay a spare.
 func (w *World) AwaitVoter(id core.NodeID) {
 	w.Await(fmt.Sprintf("wait for node %d to count", id), func() error {
 		m, err := w.Member(id)
-		if m.Role == "learner" && len(w.IDs()) > maxVoters {
+		if m.Role == "learner" && (len(w.IDs()) > maxVoters || w.Site != nil) {
 			_, _ = w.Try("cluster promote", id) // it is refused until the node has caught up
 			w.Pass(time.Second)
 		}
@@ -107,10 +114,14 @@ func (w *World) AwaitVoter(id core.NodeID) {
 	})
 }
 
-// AwaitMember repeats a command until a node is a member, or is none.
+// AwaitMember repeats a command until a node is a member, or is none. With discovery, a node joins
+// without the command.
 func (w *World) AwaitMember(id core.NodeID, isMember bool, words ...any) {
 	w.Await(fmt.Sprintf("%v", words), func() error {
 		m, err := w.Member(id)
+		if err == nil && m.ID != id && isMember && w.Site != nil {
+			err = errors.New("it has not joined")
+		}
 		if err == nil && (m.ID == id) != isMember {
 			_, err = w.Try(words...)
 		}

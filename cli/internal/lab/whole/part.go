@@ -14,6 +14,11 @@ type Part struct {
 
 	// Requires names the parts that a seed with this one has too.
 	Requires []string
+	// Given names a part that it requires too, but does not bring along: Odds counts only the seeds
+	// that have drawn that part.
+	Given string
+	// Excludes has further parts that it conflicts with, and why.
+	Excludes map[string]string
 	// Two parts conflict if one Needs a trait that the other Breaks, or if they have the same claim.
 	Needs, Breaks []Trait
 	Claims        []string

@@ -57,8 +57,16 @@ func Draw(seed uint64, catalog []Part, s Selection) (Plan, error) {
 	slices.SortFunc(names, func(a, b string) int {
 		return cmp.Compare(stream(seed, "order", a).Uint64(), stream(seed, "order", b).Uint64())
 	})
+	given := map[string]string{} // the parts without one come first
+	for _, p := range catalog {
+		given[p.Name] = p.Given
+	}
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(given[a], given[b]) })
 	for _, name := range names {
 		p, _ := d.find(name)
+		if p.Given != "" && !d.Has(p.Given) {
+			continue
+		}
 		isFirstLoad := p.Kind == Work && d.Loads() == 0
 		if isFirstLoad || stream(seed, "odds", p.Name).IntN(100) < cmp.Or(p.Odds, 50) {
 			before := d.Parts
@@ -91,6 +99,9 @@ func (d *drawing) find(name string) (Part, error) {
 		return Part{}, fmt.Errorf("there is no part %q", name)
 	}
 	p := d.catalog[at]
+	if p.Given != "" {
+		p.Requires = append(slices.Clip(p.Requires), p.Given)
+	}
 	if p.Kind == Work && !slices.Contains(p.Breaks, DefaultLimits) {
 		p.Needs = append(slices.Clip(p.Needs), DefaultLimits)
 	}
@@ -145,6 +156,9 @@ func (d *drawing) addVariant(p Part) error {
 
 // conflict returns the trait or the claim for which two parts conflict, or nothing.
 func conflict(a, b Part) string {
+	if reason := cmp.Or(a.Excludes[b.Name], b.Excludes[a.Name]); reason != "" {
+		return reason
+	}
 	if a.Meets != nil && !slices.Contains(a.Meets, b.Name) ||
 		b.Meets != nil && !slices.Contains(b.Meets, a.Name) {
 		return "one meets only the parts that it names"

@@ -11,7 +11,7 @@ import (
 )
 
 // draws is the number of seeds within which everything has to meet.
-const draws = 3000
+const draws = 8000
 
 // strangers returns the pairs of parts, and of a load and an entrance, that neither meet in the
 // first draws nor declare a conflict.

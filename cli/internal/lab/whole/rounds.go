@@ -120,6 +120,9 @@ func (w *World) undo() {
 	if !w.isUnsettled {
 		return
 	}
+	if w.Site != nil {
+		w.Site.endRound()
+	}
 	w.CheckRestored()
 	w.isUnsettled, w.Truth.IsVague, w.Truth.Causes = false, false, slices.Clone(w.allowed)
 	w.Tell("at rest")

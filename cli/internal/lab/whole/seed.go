@@ -45,9 +45,10 @@ func RunScenario(t *testing.T, p Plan, log slog.Handler, steps func(*World)) Res
 	var verdicts []rules.Verdict
 	o := w.Options
 	o.Nodes = 0 // begin starts them
-	Run(t, o, func(_ *testing.T, c *Cluster) {
+	Run(t, o, func(t *testing.T, c *Cluster) {
 		w.Cluster, w.start = c, time.Now()
 		j := w.stepsJudge()
+		report := c.report
 		c.report = func(err error) { j.Holds("failures", false, "%v", err) }
 		c.abort = runtime.Goexit
 		done := make(chan struct{})
@@ -58,7 +59,10 @@ func RunScenario(t *testing.T, p Plan, log slog.Handler, steps func(*World)) Res
 			w.finish(&verdicts)
 		}()
 		<-done
-		c.abort = t.FailNow
+		c.report, c.abort = report, t.FailNow
+		if w.Site != nil {
+			w.Site.Hosts = nil // so that no cleanup is judged
+		}
 		unwind(&w.cleanups)
 	})
 	for _, j := range w.judges {
@@ -112,6 +116,9 @@ func (w *World) begin() {
 	for _, p := range w.Parts {
 		w.Allow(p.Causes...)
 	}
+	if d := w.Options.Discovery; d != nil {
+		w.Site = w.newSite(*d)
+	}
 	for range w.Options.Nodes {
 		w.NewMember()
 	}
@@ -121,7 +128,10 @@ func (w *World) begin() {
 		h.Start()
 	}
 	w.SetUsers(rules.Users{})
-	w.StartGateway(w.IDs()[:1+w.Rand.IntN(w.Options.Nodes)]...)
+	if w.Site != nil {
+		w.Site.form()
+	}
+	w.StartGateway(w.IDs()[:1+w.Rand.IntN(len(w.IDs()))]...)
 	for _, id := range w.IDs() {
 		w.AwaitVoter(id)
 	}

@@ -144,6 +144,7 @@ func (w *World) SetUsers(u rules.Users) {
 func (w *World) Operate(limit time.Duration, words ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
+	w.Order(words...)
 	return w.operator.Operate(ctx, words...)
 }
 

@@ -3,7 +3,7 @@
 // the roster with surveys that may be outdated, and submits its changes, sometimes late.
 //
 // A seed forms a cluster under faults, lets it rest, and may then kill a voter beside a spare. The
-// rules are in check.go and rest.go. Real discovery runs in cli/internal/lab/discovered.
+// rules are in check.go and rest.go. Real discovery runs in cli/internal/lab/whole.
 //
 // Read next: run.go, agent.go, and docs/contribute/testing.md.
 package rostersim
