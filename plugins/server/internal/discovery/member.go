@@ -72,7 +72,7 @@ type member struct {
 	troubles    int        // members whose recorded addresses fail
 	troubled    time.Time  // when their number last rose
 
-	mu     sync.Mutex // guards roster; not held during a change
+	mu     channelLock // guards roster; not held during a change
 	roster *roster.Roster
 
 	// changing is full while a change is decided and committed. It guards the fields below. It is no
@@ -82,11 +82,21 @@ type member struct {
 	refusal  string    // why
 }
 
+// channelLock is a mutex whose holder may wait for the event loop. With a sync.Mutex, a loop that
+// hangs would stop the virtual time of testing/synctest. Its capacity is one.
+type channelLock chan struct{}
+
+// Lock implements sync.Locker.
+func (l channelLock) Lock() { l <- struct{}{} }
+
+// Unlock implements sync.Locker.
+func (l channelLock) Unlock() { <-l }
+
 // Attend heals the addresses of a running node and, while it leads, changes the members, until ctx
 // ends.
 func (a *Agent) Attend(ctx context.Context, n Node) {
 	m := &member{
-		Node: n, agent: a, hurry: make(chan struct{}, 1),
+		Node: n, agent: a, hurry: make(chan struct{}, 1), mu: make(channelLock, 1),
 		roster:   roster.New(roster.Config{ReplaceAfter: core.Instant(a.config.ReplaceAfter)}),
 		changing: make(chan struct{}, 1),
 	}
