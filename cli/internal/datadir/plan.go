@@ -46,6 +46,9 @@ func (v *recovery) plan() error {
 	v.after = before.Succeeded(members)
 	v.After = membersText(v.after)
 	v.Commands = v.commands()
+	if v.best.Dir == "" { // only that host knows the disk of the voter, and writes the members
+		return nil
+	}
 	return v.after.Check()
 }
 

@@ -18,6 +18,18 @@ import (
 // survivorForTest makes the data directory of a node of five, with an entry of each of these terms.
 func survivorForTest(t *testing.T, node core.NodeID, cluster string, terms ...core.Term) string {
 	t.Helper()
+	var members core.Membership
+	for id := core.NodeID(1); id <= 5; id++ {
+		members.Members = append(members.Members, core.Member{ID: id, Role: core.Voter, Addr: "h:1"})
+	}
+	return survivorAmong(t, members, node, cluster, terms...)
+}
+
+// survivorAmong is survivorForTest with other members.
+func survivorAmong(
+	t *testing.T, members core.Membership, node core.NodeID, cluster string, terms ...core.Term,
+) string {
+	t.Helper()
 	dir := t.TempDir()
 	owner := nodedir.Identity{Format: 1, Node: node, Cluster: cluster, Store: "wal"}
 	if err := owner.Write(vfs.OS(), dir); err != nil {
@@ -26,10 +38,6 @@ func survivorForTest(t *testing.T, node core.NodeID, cluster string, terms ...co
 	store, err := openStore(owner, "wal", filepath.Join(dir, "wal"))
 	if err != nil {
 		t.Fatal(err)
-	}
-	var members core.Membership
-	for id := core.NodeID(1); id <= 5; id++ {
-		members.Members = append(members.Members, core.Member{ID: id, Role: core.Voter, Addr: "h:1"})
 	}
 	u := core.Update{Group: core.DefaultGroup, Install: &core.SnapshotMeta{Membership: members}}
 	for i, term := range terms {
@@ -331,6 +339,28 @@ func TestPlanOfAnotherHostIsCarriedOut(t *testing.T) {
 	r.Confirm = (&recovery{Recovery: refused}).code()
 	if done, err := Recover(r); err != nil || !done.Done || done.Start != 3 {
 		t.Errorf("got %+v, %v", done, err)
+	}
+}
+
+// TestSpareOnAnotherHostCanHaveTheNewestLog: no log names the disk of a learner.
+func TestSpareOnAnotherHostCanHaveTheNewestLog(t *testing.T) {
+	members := core.Membership{Placed: true, Members: []core.Member{
+		{ID: 1, Role: core.Voter, Addr: "h:1", Disk: 11},
+		{ID: 2, Role: core.Voter, Addr: "h:2", Disk: 12},
+		{ID: 3, Role: core.Voter, Addr: "h:3", Disk: 13},
+		{ID: 4, Role: core.Learner, Addr: "h:4"},
+	}}
+	r := RecoverRequest{
+		Dirs: []string{survivorAmong(t, members, 3, "c", 1, 1)}, Survivors: []core.NodeID{3, 4},
+		Held: map[core.NodeID]core.Position{4: {Term: 1, Index: 3}},
+	}
+	plan, err := Recover(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Confirm = plan.Confirm
+	if done, err := Recover(r); err != nil || !done.Done || done.Start != 4 {
+		t.Errorf("got %+v, %v, want that node 4 goes on", done, err)
 	}
 }
 
