@@ -13,9 +13,16 @@ import (
 // programs are built by TestMain.
 var programs *Programs
 
+// programsVariable names the directory of the programs to a test that another test has started.
+const programsVariable = "E2E_PROGRAMS"
+
 func TestMain(m *testing.M) {
 	if filepath.Base(os.Args[0]) == grpcurlName {
 		os.Exit(grpcurl(os.Args[1:]))
+	}
+	if dir := os.Getenv(programsVariable); dir != "" {
+		programs = &Programs{dir}
+		os.Exit(m.Run())
 	}
 	os.Exit(run(m))
 }

@@ -38,6 +38,7 @@ func Build(dir string) (*Programs, error) {
 
 // Process is a running program. It is killed at the end of the test.
 type Process struct {
+	name    string // heads the output in the log of a test; by default the command line
 	process *testcluster.Process
 	output  output
 }
@@ -71,7 +72,7 @@ func (p *Programs) Start(t *testing.T, dir, program string, args ...string) *Pro
 // launch is Start for a command, which may have its own streams.
 func launch(t *testing.T, command *exec.Cmd) *Process {
 	t.Helper()
-	p := &Process{}
+	p := &Process{name: strings.Join(command.Args, " ")}
 	if patient(command).Stderr == nil {
 		command.Stdout, command.Stderr = &p.output, &p.output
 	}
@@ -84,7 +85,7 @@ func launch(t *testing.T, command *exec.Cmd) *Process {
 	t.Cleanup(func() {
 		p.Kill(t)
 		if t.Failed() {
-			t.Logf("%s:\n%s", strings.Join(command.Args, " "), p.Output())
+			t.Logf("%s:\n%s", p.name, p.Output())
 		}
 	})
 	return p

@@ -38,19 +38,24 @@ func newTally(t *testing.T, c *Cluster) *tally {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = connected.Close() })
-	return &tally{
-		cluster: c, client: connected, acked: map[int64]bool{}, unknown: map[int64]bool{},
-		last: time.Now(),
-	}
+	y := emptyTally()
+	y.cluster, y.client = c, connected
+	return y
 }
 
-// add adds the next number. It retries only after errors that exclude an effect.
-func (y *tally) add(ctx context.Context, t *testing.T) {
+// emptyTally returns a tally without a client.
+func emptyTally() *tally {
+	return &tally{acked: map[int64]bool{}, unknown: map[int64]bool{}, last: time.Now()}
+}
+
+// add adds the next number, and returns the error of the last attempt. It retries only after errors
+// that exclude an effect.
+func (y *tally) add(ctx context.Context, t *testing.T) error {
 	n := y.next.Add(1)
 	data, err := scripting.EncodeCall("add", n)
 	if err != nil {
 		t.Error(err)
-		return
+		return err
 	}
 	for {
 		_, err = y.client.Do(ctx, client.Request{Data: data})
@@ -68,6 +73,18 @@ func (y *tally) add(ctx context.Context, t *testing.T) {
 		y.unknown[n] = true
 	case ctx.Err() == nil:
 		t.Errorf("add %d: %v", n, err)
+	}
+	return err
+}
+
+// note records a number that another client has sent.
+func (y *tally) note(n int64, isAcknowledged bool) {
+	y.mu.Lock()
+	defer y.mu.Unlock()
+	if isAcknowledged {
+		y.acked[n] = true
+	} else {
+		y.unknown[n] = true
 	}
 }
 
