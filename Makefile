@@ -25,7 +25,7 @@ export AWS_EC2_METADATA_DISABLED := true
 
 # make lint runs vet. That of go test has other options, so it would analyse all dependencies again.
 GOTEST := go test -count=1 -vet=off
-TAGS := redis,monitoring,sdk,released
+TAGS := redis,monitoring,sdk,released,setup
 
 .DEFAULT_GOAL := build
 .PHONY: race-compile $(shell sed -n 's/^\([a-z0-9-]*\):.*\#\# .*/\1/p' Makefile)
@@ -108,6 +108,9 @@ race-compile:
 
 e2e: ## run the tests that start real processes
 	.ci/test all ./cli/internal/lab/e2e
+
+test-setup: ## run the jobs of docs/operate in the recommended set-up; needs user namespaces: JOB=name
+	.ci/test all -tags setup -parallel 4 -run 'TestRecommendedSetup/$(if $(JOB),^($(JOB))$$)' ./cli/internal/lab/e2e
 
 test-up: build ## type the commands of a first day, on the default ports of a network namespace
 	cli/internal/up/test.sh
