@@ -51,7 +51,8 @@ func (s *site) useAPIs(curl, name, ip string, port int) {
 	} {
 		n := s.ledger.next.Add(1)
 		err := write(address, s.dialer(name).Config(), n)
-		if s.ledger.note(n, err == nil); err != nil {
+		s.ledger.note(n, err == nil)
+		if err != nil {
 			s.t.Errorf("%s at %s: %v", api, address, err)
 		}
 	}

@@ -81,7 +81,8 @@ func (c *computer) statusIDs(flags string) (ids []core.NodeID) {
 	c.site.t.Helper()
 	var rows []struct{ Status *core.NodeStatus }
 	p := c.run("raft-client status --output json %s", flags)
-	if p.is(); p.Code == exit.OK {
+	p.is()
+	if p.Code == exit.OK {
 		p.decode(&rows)
 	}
 	for _, row := range rows {
@@ -185,7 +186,8 @@ func lostDiskJob(s *site) {
 	h.node.Kill(s.t)
 	h.run("rm -r /var/lib/tidelock/*").ok()
 	h.start()
-	if h.identify(); h.id != 1 {
+	h.identify()
+	if h.id != 1 {
 		s.t.Errorf("the empty host has node %d, want 1", h.id)
 	}
 	h.awaitProbe("readyz")

@@ -60,7 +60,8 @@ func benchJob(s *site) {
 	var report struct {
 		Run struct{ Nodes []struct{ Node core.NodeID } }
 	}
-	if p.decode(&report); len(report.Run.Nodes) != len(s.hosts) {
+	p.decode(&report)
+	if len(report.Run.Nodes) != len(s.hosts) {
 		s.t.Errorf("%v\nwant the figures of %d nodes", p, len(s.hosts))
 	}
 	h.run("raft-client machine drop bench --confirm bench").ok()
