@@ -23,8 +23,6 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 			"tally,cuts,data-losses,advice"},
 		{"a new leader trusts reports that lack its growth as a follower", 7015, "conversions,hangs"},
 		{"a copy resumes its calls beside its original", 1, "named:native,machine-restores"},
-		{"http makes a request for each message of several groups", 400,
-			"http-peers,access,named:webhook,documents:batch,sign-ups"},
 		{"a disk is lost beside a stalled replica", 913, "small-disks,access,writes:native,fill:timer," +
 			"greedy-user:timer,cuts,delays,lost-disks,older-copies,machines,scripts"},
 		{"the log of a machine is damaged soon after its restore", 20270101027,

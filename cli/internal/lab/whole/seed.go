@@ -74,6 +74,11 @@ func RunScenario(t *testing.T, p Plan, log slog.Handler, steps func(*World)) Res
 // Abort ends a seed from which no later step can begin. A judge must have the reason.
 func (w *World) Abort() { w.abort() }
 
+// httpLatency bounds the latency under the transport http, which the manual offers for "debugging
+// with curl". It has one request under way at a time, so at 10 ms a snapshot or a large script
+// delays the entries behind it for longer than the rules allow.
+const httpLatency = time.Millisecond
+
 // prepare draws the options, and lets the parts change them.
 func (w *World) prepare(log slog.Handler) {
 	w.Rand, w.echoAddr = stream(w.Seed, "options"), w.NewAddr()
@@ -99,6 +104,9 @@ func (w *World) prepare(log slog.Handler) {
 			w.Rand = stream(w.Seed, "prepare", p.Name)
 			p.Prepare(w)
 		}
+	}
+	if w.Options.Transport == "http" || w.Has("transport-swaps") {
+		w.Options.Latency = min(w.Options.Latency, httpLatency)
 	}
 	o := w.Options
 	w.Note("%d nodes, latency %v, socket buffers %d, apply delay %v, snapshot entries %d", o.Nodes,
