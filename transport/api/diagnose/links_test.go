@@ -223,7 +223,8 @@ func checkLinks(t *testing.T, cases map[string]linkCase) {
 	}
 }
 
-// TestNodesOutOfReachAreNotDead has a client that reaches only followers.
+// TestNodesOutOfReachAreNotDead has a client that reaches only followers. Those know that the
+// leader works, but not whether another follower does.
 func TestNodesOutOfReachAreNotDead(t *testing.T) {
 	for _, hidden := range [][]core.NodeID{{1}, {1, 2}} {
 		w := healthyNodes()
@@ -233,7 +234,8 @@ func TestNodesOutOfReachAreNotDead(t *testing.T) {
 			t.Errorf("without %v: got %s", hidden, got)
 		}
 		findings := v.Findings()
-		if !Healthy(findings) || len(findings) != len(hidden) || v.Tolerance() < 0 {
+		isKnown := len(hidden) == 1
+		if Healthy(findings) != isKnown || len(findings) != len(hidden) || v.Tolerance() < 0 {
 			t.Errorf("without %v: got %d to spare, %+v", hidden, v.Tolerance(), findings)
 		}
 		for _, f := range findings {

@@ -177,7 +177,7 @@ func (v *View) vouchesFor(id core.NodeID) bool {
 	if r == nil || r.Member == nil {
 		return v.isLed()
 	}
-	return v.RemoteLeader != nil && (!r.isVoter() || v.isKnownToRun(r)) ||
+	return v.RemoteLeader != nil && (!r.isVoter() || v.isVouchedFor(r)) ||
 		v.Leader != nil && r.Member.Alive
 }
 

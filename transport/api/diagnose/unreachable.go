@@ -61,9 +61,9 @@ func apiUnreachable(v *View, r *Replica) *Finding {
 		return nil
 	case r == v.RemoteLeader:
 		text = "node %d leads, but cannot be queried from here"
-	case v.RemoteLeader != nil && v.isKnownToRun(r):
+	case v.RemoteLeader != nil && v.isVouchedFor(r):
 	case v.RemoteLeader != nil:
-		text = "node %d cannot be queried from here, and no node that answers knows whether it runs"
+		text = "node %d cannot be queried from here, and no node that answers knows whether it works"
 		if r.isVoter() {
 			severity = Error
 		}

@@ -89,7 +89,13 @@ func (v *View) isMissed(r *Replica) bool {
 // isKnownToRun reports whether anybody who was asked has heard a member lately. It is for a view
 // with a RemoteLeader.
 func (v *View) isKnownToRun(r *Replica) bool {
+	return v.isVouchedFor(r) || v.isHeard(r.ID) || v.census != nil && v.isSurveyed(r.ID)
+}
+
+// isVouchedFor reports whether a fault of a member would be among the findings. That a follower
+// hears the member is not enough: it may be cut off from the leader, or unable to store entries. It
+// is for a view with a RemoteLeader, which has a majority.
+func (v *View) isVouchedFor(r *Replica) bool {
 	isHeardByLeader := v.witness != nil && !v.witnessBlames(r) && !v.isMissed(r)
-	return r == v.RemoteLeader || v.isHeard(r.ID) || v.witnessReaches(r) || isHeardByLeader ||
-		v.census != nil && v.isSurveyed(r.ID)
+	return r == v.RemoteLeader || v.witnessReaches(r) || isHeardByLeader
 }

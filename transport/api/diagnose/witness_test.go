@@ -37,7 +37,8 @@ func TestUnknownVoterIsAnError(t *testing.T) {
 		witness *Overview
 		want    string
 	}{
-		"heard":                   {heard, nil, ""},
+		"heard":                   {heard, nil, "api_unreachable[3]"},
+		"heard, and works":        {heard, works, ""},
 		"missed":                  {missed, nil, "down[3]"},
 		"unknown":                 {unknown, nil, "api_unreachable[3]"},
 		"witness without leader":  {unknown, &Overview{}, "api_unreachable[3]"},
