@@ -55,6 +55,7 @@ type Raft struct {
 	quorumChecked bool       // leader: tickLeader has checked the quorum in this term
 	slowDisk      slowDisk   // leader: how long commits wait for its disk
 	yielding      int        // ticks for which this replica still has slowPriority, in any role
+	staying       int        // ticks for which it does not yield again; see acceptPlacement
 
 	termStart     core.Index // leader: the first entry of its term
 	lastTime      int64      // leader: Entry.Time of the last entry
@@ -158,6 +159,7 @@ func (r *Raft) Tick() {
 	}
 	r.ticks = (r.ticks + 1) % r.config.HeartbeatTicks
 	r.yielding = max(r.yielding-1, 0)
+	r.staying = max(r.staying-1, 0)
 	if !r.timerReset { // a tick may have been due before the reset
 		r.electionElapsed++
 		r.sinceLeader = min(r.sinceLeader+1, r.config.ElectionTicks)

@@ -80,7 +80,7 @@ func (r *Raft) tickSlowDisk() {
 	if s.ticks++; s.ticks < r.config.SlowPeriodTicks || s.samples < minSamples {
 		return
 	}
-	if 2*s.slow > s.samples {
+	if 2*s.slow > s.samples && r.staying == 0 {
 		r.yield()
 	}
 	s.samples, s.slow, s.ticks = 0, 0, 0
@@ -99,10 +99,11 @@ func (r *Raft) yield() {
 
 // acceptPlacement ends the yielding of a replica that was asked to lead a group of the directory.
 // The directory asks it if a move leaves no other voter, and a node of version 0.7 asks it whenever
-// it is the wanted leader. If the replica handed over at once, it would be asked again without end.
+// it is the wanted leader. After each handover it would be asked again, so the replica does not
+// yield for Config.YieldTicks.
 func (r *Raft) acceptPlacement() {
-	if r.config.Epoch != 0 {
-		r.yielding = 0
+	if r.config.Epoch != 0 && r.yielding > 0 {
+		r.yielding, r.staying = 0, r.config.YieldTicks
 	}
 }
 

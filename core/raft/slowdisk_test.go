@@ -34,7 +34,10 @@ type diskBatch struct {
 }
 
 // newSpindles elects node 1, which has the best priority.
-func newSpindles(t *testing.T) *spindles {
+func newSpindles(t *testing.T) *spindles { return newSpindlesIn(t, 0) }
+
+// newSpindlesIn is newSpindles with a Config.Epoch, as in a group of the directory.
+func newSpindlesIn(t *testing.T, epoch uint64) *spindles {
 	w := &spindles{}
 	for i := range w.nodes {
 		st := core.State{}
@@ -44,14 +47,29 @@ func newSpindles(t *testing.T) *spindles {
 		}
 		c := raft.Config{ID: core.NodeID(i + 1), Group: 1, ElectionTicks: 50, HeartbeatTicks: 10,
 			SlowWaitTicks: slowWait, Priority: min(i, 1) * raft.MaxPriority, CacheBytes: 1 << 30}
+		if epoch != 0 {
+			c.Epoch, c.Priority = epoch, 0
+		}
 		var err error
 		if w.nodes[i], err = raft.New(c, st, nullDisk{}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	w.run(200)
+	w.placeOnFirst(50)
 	w.want(t, 1, 0)
 	return w
+}
+
+// placeOnFirst is run, while each other leader transfers to node 1 as the directory of version 0.7
+// does with its wanted leader.
+func (w *spindles) placeOnFirst(ticks int) {
+	for range ticks / 50 {
+		for _, r := range w.nodes[1:] {
+			_ = r.Transfer(1) // only a leader accepts it
+		}
+		w.run(50)
+	}
 }
 
 func (w *spindles) run(ticks int) {
@@ -122,6 +140,15 @@ func TestSlowLeaderStaysAwayForYieldTicks(t *testing.T) {
 	}
 	w.run(400)
 	w.want(t, 1, 1)
+}
+
+func TestSlowLeaderThatIsPlacedAgainStaysForYieldTicks(t *testing.T) {
+	w := newSpindlesIn(t, 1)
+	w.disks[0].takes = 12
+	w.placeOnFirst(yieldTicks)
+	w.want(t, 1, 1)
+	w.placeOnFirst(5 * slowPeriod)
+	w.want(t, 1, 2)
 }
 
 // TestEquallySlowDisksKeepTheLeader starts the followers' writes at each offset from the leader's.
