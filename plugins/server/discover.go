@@ -80,7 +80,14 @@ func (s *seeker) join(ctx context.Context) error {
 	if err != nil {
 		return asConfigError(err)
 	}
-	return s.runAt(ctx, seat)
+	if err = s.runAt(ctx, seat); !errors.Is(err, core.ErrCorrupt) {
+		return err
+	}
+	if dir, ok := s.agent.LateDirectory(); ok { // nothing is damaged, so systemd may restart the node
+		return fmt.Errorf("the node has joined its cluster before its volume was mounted, and has now "+
+			"stopped; start it again, and it uses %s", dir)
+	}
+	return err
 }
 
 // open opens the agent, unless it is open.

@@ -193,3 +193,40 @@ func TestWaitingNodesStartFromDataThatAppears(t *testing.T) {
 		}
 	}
 }
+
+// TestLateVolumeOfANodeThatHasJoinedIsNoDamage checks the error, because systemd does not restart a
+// node with damaged data.
+func TestLateVolumeOfANodeThatHasJoinedIsNoDamage(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	configs := discoveringConfigs(t, 3)
+	var nodes []*Node
+	for _, c := range configs {
+		n := must(Start(ctx, c))
+		defer n.Close()
+		nodes = append(nodes, n)
+	}
+	must(Init(ctx, configs[0]))
+	for _, n := range nodes {
+		must(n.Call(ctx, "put", "greeting", "hello"))
+	}
+	for i, isOfCluster := range []bool{true, false} {
+		path, volume := configs[i].Dir, t.TempDir()
+		earlier := must(nodedir.ReadIdentity(vfs.OS(), must(filepath.Glob(path + "/node*"))[0]))
+		earlier.Disk++
+		if !isOfCluster {
+			earlier.History.ID++
+		}
+		dir := filepath.Join(volume, "node7")
+		err := errors.Join(os.Mkdir(dir, 0o700), earlier.Write(vfs.OS(), dir),
+			os.Rename(path, path+".below"), os.Rename(volume, path))
+		if err != nil {
+			t.Fatal(err)
+		}
+		<-nodes[i].Done()
+		err = nodes[i].Close()
+		if err == nil || errors.Is(err, core.ErrCorrupt) == isOfCluster {
+			t.Errorf("a volume of this cluster: %v: got %v", isOfCluster, err)
+		}
+	}
+}

@@ -232,6 +232,17 @@ func (d *directory) checkComplete(fsys vfs.FS) error {
 	return nil
 }
 
+// LateDirectory returns the directory that a late mount has put in place of the node's own: another
+// one of the same history.
+func (a *Agent) LateDirectory() (path string, ok bool) {
+	own := a.describe()
+	h, err := readHoldings(&a.config)
+	if d := h.current; err == nil && d != nil && d.History.ID == own.History && d.Disk != own.Disk {
+		return d.path, true
+	}
+	return "", false
+}
+
 // errPathChanged is returned by claim if the data path has changed.
 var errPathChanged = errors.New("the data path has just changed")
 
