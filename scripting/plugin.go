@@ -19,6 +19,14 @@ type options struct {
 	Readers int    `help:"idle interpreters kept for queries; 0: one per processor"`
 }
 
+// unreadable is the error of the option script, with the error of the file.
+type unreadable struct {
+	error
+	cause error
+}
+
+func (e unreadable) Unwrap() []error { return []error{e.error, e.cause} }
+
 func init() {
 	registerBuiltInLibraries()
 	plugins.RegisterMachine("lua", func(_ plugins.Env, o options) (core.StateMachine, error) {
@@ -26,7 +34,7 @@ func init() {
 		if o.Script != "" {
 			var err error
 			if src, err = ReadSource(o.Script); err != nil {
-				return nil, &plugins.OptionError{Name: "script", Reason: err.Error()}
+				return nil, unreadable{&plugins.OptionError{Name: "script", Reason: err.Error()}, err}
 			}
 		}
 		m, err := newEmpty(src, Config{Readers: o.Readers}, true) // the log may have further zones

@@ -2,12 +2,17 @@ package node
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
@@ -135,5 +140,58 @@ func TestFieldsHaveFlags(t *testing.T) {
 		if !known[flagOf(field)] {
 			t.Errorf("%s: there is no flag %s", field, flagOf(field))
 		}
+	}
+}
+
+// TestMissingFileOfANodeWithDataIsNoUsageError, because systemd does not restart a node after such
+// an error, and secrets may be mounted late.
+func TestMissingFileOfANodeWithDataIsNoUsageError(t *testing.T) {
+	t.Chdir(t.TempDir())
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	dir := filepath.Join("data", "node1")
+	check(os.MkdirAll(dir, 0o700))
+	check(nodedir.NewIdentity(1, "tidelock", "wal").Write(vfs.OS(), dir))
+	codeOf := func(line string) (exit.Code, string) {
+		var text strings.Builder
+		s := program.Streams{Out: &text, Err: &text}
+		command := Options{Streams: s, Run: server.Run}.Command("raft-node")
+		return program.Run(t.Context(), s, command, strings.Fields("raft-node "+line)), text.String()
+	}
+	const service = "[service.a]\nurl = https://127.0.0.1:7/\n"
+	for _, file := range []string{
+		"script = none.lua",
+		"[api.tls]\ncert = none\nkey = none",
+		"[transport.tls]\ncert = none\nkey = none\nca = none",
+		"[transport.tcp]\ntls.cert = none\ntls.key = none\ntls.ca = none",
+		"[routes]\nlisten = 127.0.0.1:8200\n[routes.tls]\ncert = none\nkey = none",
+		service + "headers_file = none",
+		service + "secret_file = none",
+		service + "ca_file = none",
+		"[webhook.a]\nscheme = standard\nsecret_file = none",
+		"[issuer.a]\nurl = https://127.0.0.1:7\naudience = a\nca_file = none",
+	} {
+		check(os.WriteFile("c.ini", []byte(file+"\n"), 0o600))
+		for line, want := range map[string]exit.Code{
+			"--id 1 --data " + dir:              exit.Failed,
+			"--id 1":                            exit.Failed,
+			"--id 2":                            exit.Usage,
+			"--discover 127.0.0.1":              exit.Failed,
+			"--id 1 --data new":                 exit.Usage,
+			"--discover 127.0.0.1 --data new":   exit.Usage,
+			"config check --id 1 --data " + dir: exit.Usage,
+		} {
+			got, text := codeOf(line + " --config c.ini")
+			if got != want || !strings.Contains(text, "no such file") {
+				t.Errorf("%s, with %q: got %d, want %d: %s", line, file, got, want, text)
+			}
+		}
+	}
+	if got, text := codeOf("--id 1 --tick 1us --data " + dir); got != exit.Usage {
+		t.Errorf("an invalid flag: got %d: %s", got, text)
 	}
 }
