@@ -234,6 +234,11 @@ func (v *View) spares() []*Replica {
 	})
 }
 
+// mayBeSpare reports whether the leader hears a learner that has not answered here.
+func (r *Replica) mayBeSpare() bool {
+	return r.Group == nil && r.Member != nil && r.Member.Role == "learner" && r.Member.Alive
+}
+
 // explainExchange adds what a leader with discovery does about a member that is down.
 func (v *View) explainExchange(f *Finding, r *Replica) {
 	if v.Leader == nil || v.Leader.Node.discovery() == nil {
@@ -248,6 +253,9 @@ func (v *View) explainExchange(f *Finding, r *Replica) {
 	case len(spares) > 0:
 		f.saw("%s, the leader gives its vote to a spare (%s); node %d then %s", when, names(spares),
 			r.ID, stays)
+	case slices.ContainsFunc(v.Replicas, (*Replica).mayBeSpare):
+		f.saw("%s, the leader gives its vote to a learner, unless that has --learner; node %d then %s",
+			when, r.ID, stays)
 	default:
 		f.saw("there is no spare; with one, the leader gives it the vote %s, and node %d then %s",
 			when, r.ID, stays)
