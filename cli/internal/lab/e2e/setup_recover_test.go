@@ -61,8 +61,8 @@ func benchJob(s *site) {
 		Run struct{ Nodes []struct{ Node core.NodeID } }
 	}
 	p.decode(&report)
-	if len(report.Run.Nodes) != len(s.hosts) {
-		s.t.Errorf("%v\nwant the figures of %d nodes", p, len(s.hosts))
+	if want := len(s.replicas("bench")); len(report.Run.Nodes) != want {
+		s.t.Errorf("%v\nwant the figures of %d nodes", p, want)
 	}
 	h.run("raft-client machine drop bench --confirm bench").ok()
 }
