@@ -102,3 +102,15 @@ func TestAFollowerIsAskedAboutTheOtherVoters(t *testing.T) {
 		t.Errorf("a voter is stopped: got %d\n%s", code, out)
 	}
 }
+
+func TestSilentEndpointStandsForATargetOnlyByItsForm(t *testing.T) {
+	for endpoints, want := range map[string]exit.Code{
+		"127.0.0.1:1": exit.Usage, "127.0.0.1:1,127.0.0.1:2": exit.Usage,
+		"2=127.0.0.1:1": exit.Unavailable, "db@127.0.0.1:1": exit.Unavailable,
+	} {
+		code, out := ask(t, "status --target 2 --endpoints %s", endpoints)
+		if code != want {
+			t.Errorf("%s: got %d, %s, want %d", endpoints, code, out, want)
+		}
+	}
+}

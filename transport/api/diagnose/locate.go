@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -51,11 +52,13 @@ func Locate(nodes []Node, id core.NodeID) (Node, bool) {
 
 // ExpectedAddress returns where a node that Locate does not find will answer when it runs: an
 // endpoint without an answer that has its id, or the address of that member. While no members are
-// known, any endpoint without an answer and an id may be its. It returns "" if there is none.
+// known, an endpoint without an answer and an id may be its, if that has a default port of the node
+// or is one of the addresses of a name. It returns "" if there is none.
 func ExpectedAddress(nodes []Node, id core.NodeID) string {
-	silentAs := func(id core.NodeID) string {
+	silentAs := func(label core.NodeID) string {
 		for _, n := range nodes {
-			if n.ID == id && n.Status == nil && n.public == nil {
+			isSilent := n.Status == nil && n.public == nil
+			if isSilent && n.ID == label && (label != 0 || mayLeadTo(n.Endpoint, id)) {
 				return n.Endpoint
 			}
 		}
@@ -77,6 +80,13 @@ func ExpectedAddress(nodes []Node, id core.NodeID) string {
 		return list[0]
 	}
 	return ""
+}
+
+// mayLeadTo reports whether an endpoint is one of the addresses of a name, or has the default port
+// of a node: that of its id or, with discovery, that of node 1.
+func mayLeadTo(endpoint string, id core.NodeID) bool {
+	host, port, _ := splitAddress(endpoint)
+	return strings.Contains(host, "@") || port == defaultAPIPort+1 || port == defaultAPIPort+int(id)
 }
 
 // WithMissing adds an error without an endpoint for each member that is not among the nodes.

@@ -32,3 +32,14 @@ func TestStrangerIsNotTheMemberWithItsID(t *testing.T) {
 		t.Errorf("got %q, want e:2", n.Endpoint)
 	}
 }
+
+func TestSilentEndpointIsExpectedOnlyAtADefaultPortOrInAName(t *testing.T) {
+	for endpoint, isExpected := range map[string]bool{
+		"h:8101": true, "h:8102": true, "db@10.0.0.1:80": true, "h:8103": false, "h:80": false,
+	} {
+		got := ExpectedAddress([]Node{{Endpoint: endpoint, Err: errors.New("gone")}}, 2)
+		if (got == endpoint) != isExpected {
+			t.Errorf("%s: got %q, want that endpoint: %t", endpoint, got, isExpected)
+		}
+	}
+}
