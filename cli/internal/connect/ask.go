@@ -110,16 +110,3 @@ func (o Options) askName(ctx context.Context, c Client, e Endpoint) []diagnose.N
 	}
 	return diagnose.OfName(diagnose.Ask(ctx, c, nodes))
 }
-
-// AddressesOf returns an endpoint for each address of a name. A name that does not resolve stays as
-// it is, and the connection to it reports the error.
-func AddressesOf(ctx context.Context, o Options, e Endpoint) []string {
-	if o.isOnNetwork && e.Address != o.Target {
-		ctx, cancel := Within(ctx, o.Timeout)
-		defer cancel()
-		if all, err := (client.Config{}).Addresses(ctx, e.Address); err == nil && len(all) > 1 {
-			return all
-		}
-	}
-	return []string{e.Address}
-}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/port"
 	"github.com/tidelock-raft/tidelock/transport/client"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
@@ -22,10 +23,10 @@ const MaxAnswerBytes = 32 << 20
 func Get(
 	ctx context.Context, o Options, endpoint string, id core.NodeID, path string,
 ) ([]byte, error) {
-	name, address := client.SplitEndpoint(endpoint)
+	name, _ := client.SplitEndpoint(endpoint)
 	scheme, transport := "http://", &http.Transport{DisableKeepAlives: true}
 	transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "tcp", address)
+		return port.NewResolver(nil).Dial(ctx, endpoint, nil)
 	}
 	if o.TLS != nil {
 		scheme = "https://"

@@ -36,13 +36,18 @@ type Env struct {
 	Connect func(client.Config) (Client, error)
 	// DialPeer connects to the port of a node for its peers; nil: by TCP.
 	DialPeer func(ctx context.Context, address string) (net.Conn, error)
+	// Resolve returns the endpoints of a name, as client.Config.Addresses does. Later dials of the
+	// name use its answer. nil: a name is one endpoint.
+	Resolve func(ctx context.Context, endpoint string) ([]string, error)
 
 	takesPatterns bool
-	isOnNetwork   bool // Connect uses the network of the system, so DNS and HTTP lead to its nodes
+	isOnNetwork   bool // Connect uses the network of the system, so HTTP leads to its nodes
 }
 
 // SystemEnv returns the Env of the programs.
-func SystemEnv(s program.Streams) Env { return Env{Streams: s, Connect: Dial, isOnNetwork: true} }
+func SystemEnv(s program.Streams) Env {
+	return Env{Streams: s, Connect: Dial, Resolve: client.Config{}.Addresses, isOnNetwork: true}
+}
 
 // Advising returns e with program.Streams.Advising.
 func (e Env) Advising() Env {
@@ -194,6 +199,9 @@ func Parse(env Env, c *cli.Context, least, most int) (Options, error) {
 	o.Level, o.AtLeast = level, core.Index(c.Uint64("at-least"))
 	if o.MaxStale = c.Duration("max-stale"); o.MaxStale < 0 {
 		return o, exit.Usagef("--max-stale must not be negative, got %v", o.MaxStale)
+	}
+	if !c.IsSet("timeout") {
+		AwaitLookup(c.Context, env, o.Addresses()...)
 	}
 	if id := core.NodeID(c.Uint64("target")); id != 0 {
 		err = o.Insist(c.Context, id)
