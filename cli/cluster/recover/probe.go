@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+	"github.com/tidelock-raft/tidelock/transport/api/port"
 	"github.com/tidelock-raft/tidelock/transport/client"
 	"github.com/tidelock-raft/tidelock/transport/link"
 	"github.com/tidelock-raft/tidelock/transport/secure"
@@ -58,7 +59,7 @@ func probeAll(
 	signs := make([]probed, len(members))
 	var group sync.WaitGroup
 	for i, m := range members {
-		group.Go(func() { signs[i] = probe(ctx, c, o, own, m) }) // ends within a few probeTimes
+		group.Go(func() { signs[i] = probe(ctx, c, o, own, m) }) // each step has a time limit
 	}
 	group.Wait()
 	return signs, nil
@@ -68,6 +69,8 @@ func probe(
 	ctx context.Context, c connect.Client, o connect.Options, own client.Origin, m core.Member,
 ) probed {
 	s := probed{Node: m.ID, Addr: m.Addr}
+	_, hostPort := m.Addr.Split()
+	connect.AwaitLookup(ctx, o.Env, string(hostPort)) // a lookup may take longer than probeTime
 	var given []string
 	for _, e := range o.Endpoints {
 		given = append(given, connect.AddressesOf(ctx, o, e)...)
@@ -111,7 +114,7 @@ func peerDialer(o connect.Options) dialFunc {
 		if o.DialPeer != nil {
 			return o.DialPeer(ctx, address)
 		}
-		return new(net.Dialer).DialContext(ctx, "tcp", address)
+		return port.NewResolver(nil).Dial(ctx, address, nil)
 	}
 }
 
