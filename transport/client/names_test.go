@@ -384,3 +384,19 @@ func TestOwnDialWithoutResolveGetsTheName(t *testing.T) {
 		}
 	})
 }
+
+// answered is a core.Caller that passes on its replies.
+type answered chan core.Reply
+
+func (a answered) Replied(_ uint64, r core.Reply) { a <- r }
+
+func TestFirstEndpointOfARouteMayBeASplitName(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		s.delay.Store(int64(time.Millisecond))
+		c, replies := s.open(client.Config{}), make(answered, 1)
+		c.Forward(core.Request{Kind: core.RequestQuery, Caller: replies}, client.Route{First: "db:1"})
+		if r := <-replies; r.Err != nil || s.lookups.Load() > 10 {
+			t.Errorf("got %v after %d lookups", r.Err, s.lookups.Load())
+		}
+	})
+}
