@@ -108,5 +108,29 @@ func (o Options) askName(ctx context.Context, c Client, e Endpoint) []diagnose.N
 	for _, address := range addresses {
 		nodes = append(nodes, diagnose.Node{Endpoint: address})
 	}
-	return diagnose.OfName(diagnose.Ask(ctx, c, nodes))
+	answers := diagnose.Ask(ctx, c, nodes)
+	if n, ok := soleNode(e, answers); ok {
+		n.Endpoint = e.Address
+		return []diagnose.Node{n}
+	}
+	return diagnose.OfName(answers)
+}
+
+// soleNode returns the answer that stands for all addresses of an endpoint, if they are those of
+// one host, as far as the answers show.
+func soleNode(e Endpoint, answers []diagnose.Node) (diagnose.Node, bool) {
+	if slices.ContainsFunc(answers, func(n diagnose.Node) bool { return core.IsDenied(n.Err) }) {
+		return diagnose.Node{}, false
+	}
+	answered := slices.DeleteFunc(slices.Clone(answers), func(n diagnose.Node) bool {
+		return n.Status == nil
+	})
+	if len(answered) == 0 {
+		n := answers[0]
+		n.ID = e.ID
+		return n, e.ID != 0
+	}
+	n := answered[0]
+	mayHaveOthers := n.Status.Discovery != nil && len(answered) < len(answers)
+	return n, len(diagnose.OfName(answered)) == 1 && !mayHaveOthers
 }

@@ -2,6 +2,7 @@ package connect
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 )
@@ -30,15 +31,21 @@ func AwaitLookup(ctx context.Context, env Env, endpoints ...string) {
 	resolving.Wait()
 }
 
-// AddressesOf returns an endpoint for each address of a name. A name that does not resolve stays as
-// it is, and the connection to it reports the error.
+// AddressesOf returns an endpoint for each address of a name. The name of one host stays as it is.
+// So does a name that does not resolve, and the connection to it reports the error.
 func AddressesOf(ctx context.Context, o Options, e Endpoint) []string {
 	if o.Resolve != nil && e.Address != o.Target {
 		ctx, cancel := Within(ctx, o.Timeout)
 		defer cancel()
-		if all, err := o.Resolve(ctx, e.Address); err == nil && len(all) > 1 {
+		if all, err := o.Resolve(ctx, e.Address); err == nil && !isOneHost(all) {
 			return all
 		}
 	}
 	return []string{e.Address}
+}
+
+// isOneHost reports whether the endpoints of a name have at most one address in each version of IP.
+func isOneHost(endpoints []string) bool {
+	isIPv6 := func(i int) bool { return strings.HasPrefix(endpoints[i], "[") }
+	return len(endpoints) < 2 || len(endpoints) == 2 && isIPv6(0) != isIPv6(1)
 }

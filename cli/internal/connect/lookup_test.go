@@ -13,6 +13,8 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // runWith parses the shared flags of a line, and calls do.
@@ -50,6 +52,68 @@ func TestDefaultTimeoutBeginsAfterTheFirstLookup(t *testing.T) {
 			runWith(t, env, "--endpoints "+line, func(Options) {
 				if got := time.Since(began); got != want {
 					t.Errorf("%s: the command began after %v, want %v", line, got, want)
+				}
+			})
+		})
+	}
+}
+
+// hosts is a Client with the status at some endpoints. The others hang for a second.
+type hosts struct {
+	Client
+	statuses map[string]core.NodeStatus
+}
+
+func (h hosts) Status(ctx context.Context, endpoint string) (core.NodeStatus, error) {
+	if s, ok := h.statuses[endpoint]; ok && ctx.Err() == nil {
+		return s, nil
+	}
+	select {
+	case <-time.After(time.Second):
+	case <-ctx.Done():
+	}
+	return core.NodeStatus{}, client.ErrUnavailable
+}
+
+func (hosts) Close() error { return nil }
+
+// env returns an Env in which every name has the same addresses.
+func (h hosts) env(addresses ...string) Env {
+	return Env{
+		Connect: func(client.Config) (Client, error) { return h, nil },
+		Resolve: func(context.Context, string) ([]string, error) { return addresses, nil },
+	}
+}
+
+func TestNameOfOneNodeStaysItsEndpoint(t *testing.T) {
+	const a, b, six = "h@10.0.0.1:1", "h@10.0.0.2:1", "[h@fd00::1]:1"
+	type at = map[string]core.NodeStatus
+	fixed, found := core.NodeStatus{Node: 1}, core.NodeStatus{Node: 1}
+	found.Discovery = new(core.DiscoveryStatus)
+	members := []core.MemberStatus{{ID: 1}}
+	found.Groups = []core.GroupStatus{{Group: core.DefaultGroup, Members: members}}
+	for _, c := range []struct {
+		name, endpoint, other string
+		statuses              at
+		want                  string
+	}{
+		{"IPv4 and IPv6", "h:1", six, nil, "h:1"},
+		{"a fixed id", "h:1", b, at{b: fixed}, "h:1"},
+		{"one node at all addresses", "h:1", b, at{a: found, b: found}, "h:1"},
+		{"a silent node with an id", "1=h:1", b, nil, "h:1"},
+		{"silent addresses", "h:1", b, nil, a + " " + b},
+		{"one of several hosts", "h:1", b, at{a: found}, a},
+		{"two nodes", "1=h:1", b, at{a: fixed, b: {Node: 2}}, a + " " + b},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			h := hosts{statuses: c.statuses}
+			runWith(t, h.env(a, c.other), "--endpoints "+c.endpoint, func(o Options) {
+				var got []string
+				for _, n := range o.askAt(t.Context(), h, o.Endpoints) {
+					got = append(got, n.Endpoint)
+				}
+				if strings.Join(got, " ") != c.want {
+					t.Errorf("%s: got %v, want %s", c.name, got, c.want)
 				}
 			})
 		})
