@@ -53,22 +53,32 @@ func onlyNode(connect connector, target string, id core.NodeID) connector {
 }
 
 // locate returns the address for Insist. It first asks where the endpoints suggest the node, which
-// may be outside of the cluster. Then it asks all endpoints, and the nodes that those know.
+// may be outside of the cluster. Then it asks the other endpoints, and then the nodes that those
+// know. All that has one timeout.
 func (o Options) locate(ctx context.Context, id core.NodeID) (string, error) {
 	c, err := o.Connect(client.Config{Endpoints: o.Addresses(), Timeout: o.Timeout})
 	if err != nil {
 		return "", err
 	}
 	defer c.Close()
-	suggested := o.askAt(ctx, c, o.suggesting(id))
-	if n, ok := diagnose.Locate(suggested, id); ok {
-		return steadiest(ctx, c, n), nil
+	ctx, cancel := Within(ctx, o.Timeout)
+	defer cancel()
+	suggested := o.suggesting(id)
+	others := slices.DeleteFunc(slices.Clone(o.Endpoints), func(e Endpoint) bool {
+		return slices.Contains(suggested, e)
+	})
+	var nodes []diagnose.Node
+	for _, endpoints := range [][]Endpoint{suggested, others} {
+		nodes = append(nodes, o.askAt(ctx, c, endpoints)...)
+		if n, ok := diagnose.Locate(nodes, id); ok {
+			return steadiest(ctx, c, n), nil
+		}
 	}
-	nodes := diagnose.Search(ctx, c, diagnose.AskSeen(ctx, c, o.askAt(ctx, c, o.Endpoints)))
+	nodes = diagnose.Search(ctx, c, diagnose.AskSeen(ctx, c, nodes))
 	if n, ok := diagnose.Locate(nodes, id); ok {
 		return steadiest(ctx, c, n), nil
 	}
-	if address := diagnose.ExpectedAddress(slices.Concat(suggested, nodes), id); address != "" {
+	if address := diagnose.ExpectedAddress(nodes, id); address != "" {
 		return address, nil
 	}
 	if len(diagnose.NewView(nodes).Voters) > 0 {
