@@ -47,6 +47,8 @@ type advice struct {
 	defaults    []string           // stand in for the context or the file, which --endpoints turns off
 	certificate *commonCertificate // nil: there is no TLS, or --tls.name is set
 	hasMachine  bool               // a context or a variable names a machine
+	files       secure.Files       // of TLS
+	serverName  string             // --tls.name
 }
 
 // useDefaults records the context, or the configuration file if name is empty, that supplies the
@@ -86,6 +88,36 @@ func (a advice) flagsFor(addresses []string) []string {
 		return append(slices.Clone(a.defaults), "--tls.name="+name)
 	}
 	return a.defaults
+}
+
+// curl implements diagnose.Reader.Curl. It shows no secret; curl asks for the password of a user.
+func (o Options) curl(endpoint, path string) []string {
+	command := []string{"curl"}
+	add := func(flag, value string) {
+		if value != "" {
+			command = append(command, flag, value)
+		}
+	}
+	name, address := client.SplitEndpoint(endpoint)
+	scheme := ""
+	if o.TLS != nil {
+		scheme = "https://"
+		add("--cacert", o.advice.files.CA)
+		add("--cert", o.advice.files.Cert)
+		add("--key", o.advice.files.Key)
+	}
+	if _, port, _ := net.SplitHostPort(name); o.advice.serverName != "" {
+		name = net.JoinHostPort(o.advice.serverName, port)
+	}
+	if name != address {
+		add("--connect-to", "::"+address)
+	}
+	if who := o.Credentials; who != nil && who.Token != "" {
+		add("-H", "Authorization: Bearer TOKEN")
+	} else if who != nil {
+		add("--user", who.User)
+	}
+	return append(command, scheme+name+path)
 }
 
 // commonCertificate is a certificate that a node has presented for the name of an endpoint, though

@@ -19,7 +19,8 @@ func (o *Options) parseTLS(c *cli.Context) error {
 	}
 	connect, dial := o.Connect, dialer.Dial
 	seen := new(commonCertificate)
-	if c.String("tls.name") == "" {
+	o.advice.files, o.advice.serverName = tlsflags.ClientFiles(c), c.String("tls.name")
+	if o.advice.serverName == "" {
 		o.advice.certificate = seen
 	}
 	if given := o.Addresses(); len(given) > 0 { // a command may make a client for a learned address

@@ -17,7 +17,9 @@ const surveyTime = 5 * time.Second
 // surveys the other machines of their cluster.
 func (o Options) ViewOf(ctx context.Context, nodes []diagnose.Node) *diagnose.View {
 	v := diagnose.NewView(nodes)
-	v.AdviseFor(diagnose.Reader{Flags: o.advice.flagsFor, HasMachine: o.advice.hasMachine})
+	v.AdviseFor(diagnose.Reader{
+		Flags: o.advice.flagsFor, Curl: o.curl, HasMachine: o.advice.hasMachine,
+	})
 	if o.isOnNetwork {
 		v.Consult(func(endpoint string) (diagnose.Overview, error) { return o.overviewAt(ctx, endpoint) })
 	}

@@ -64,10 +64,13 @@ func Client() []cli.Flag {
 	)
 }
 
+// ClientFiles returns the files that the flags of Client name.
+func ClientFiles(c *cli.Context) secure.Files { return files(c, "tls") }
+
 // Dialer reads the files that the flags of Client name. It returns nil without TLS. log may be nil.
 // The error is exit.ErrUsage.
 func Dialer(c *cli.Context, log *slog.Logger) (*secure.Dialer, error) {
-	f, name := files(c, "tls"), c.String("tls.name")
+	f, name := ClientFiles(c), c.String("tls.name")
 	if !c.Bool("tls") && !f.Enabled() && name == "" {
 		return nil, nil
 	}

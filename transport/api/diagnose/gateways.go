@@ -56,7 +56,7 @@ func onlyGateway(v *View) []Finding {
 		f.Severity = Error
 		f.saw("%s", n.Status.Unreached)
 	}
-	f.advise(run("curl %s", n.Endpoint+"/v1/cluster/why").as(actAskThere).saying("check all nodes " +
+	f.advise(v.curl(n.Endpoint, "/v1/cluster/why").as(actAskThere).saying("check all nodes " +
 		"through the gateway"))
 	f.advise(run("raft-client cluster why --endpoints LIST").as(actAskThere).saying("on a host that " +
 		"can reach the nodes"))

@@ -12,6 +12,9 @@ type Reader struct {
 	// these addresses, because that flag turns off a context and the configuration file. An address
 	// may be a placeholder.
 	Flags func(addresses []string) []string
+	// Curl, if set, returns the command that gets a route of the HTTP API at an endpoint. A token
+	// is the placeholder TOKEN.
+	Curl func(endpoint, path string) []string
 	// HasMachine means that a command without --on-machine does not act on the default machine.
 	HasMachine bool
 }
@@ -37,6 +40,18 @@ func (v *View) fitToReader(f *Finding) {
 		isForTLS := func(word string) bool { return strings.HasPrefix(word, "--tls") }
 		return append(slices.DeleteFunc(c, isForTLS), reader.Flags(addresses)...) // a witness has its own
 	})
+}
+
+// curl returns the step in which the reader gets a route of the HTTP API at an endpoint.
+func (v *View) curl(endpoint, path string) Step {
+	s := run("curl %s", endpoint+path)
+	if v.reader != nil && v.reader.Curl != nil {
+		s.Command = v.reader.Curl(endpoint, path)
+	}
+	if slices.Contains(s.Command, "Authorization: Bearer TOKEN") {
+		s.Fill = []string{"TOKEN"}
+	}
+	return s
 }
 
 // hostFlags is Reader.Flags for a client on the host of a node.
