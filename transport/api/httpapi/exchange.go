@@ -50,6 +50,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, handle func(*exch
 	if r.ContentLength != 0 { // the handler may not read the body
 		_ = x.control.SetReadDeadline(time.Now().Add(api.StallTime))
 	}
+	s.stateHistory(w)
 	x.hold.Budget = s.node.Budget
 	defer x.hold.Release()
 	err := x.admit()
@@ -112,6 +113,9 @@ func (x *exchange) readHeaders() error {
 	header := x.request.Header
 	if id := header.Get("X-Request-Id"); id != "" && len(id) <= maxIDBytes {
 		x.w.Header().Set("X-Request-Id", id)
+	}
+	if err := x.checkHistory(); err != nil {
+		return err
 	}
 	if err := x.checkMachineHeader(); err != nil {
 		return err

@@ -26,6 +26,7 @@ var headers = []struct {
 	{"Last-Event-ID", pageSends}, {"If-None-Match", pageSends}, {"Raft-Machine", pageSends},
 	{api.KeyName, pageSends}, {"X-Request-Id", pageSends | pageReads},
 	{"Raft-Key-Age", pageSends}, {"Raft-Key-Since", pageSends},
+	{"Raft-History", pageSends | pageReads}, {"Raft-Continues", pageReads},
 	{api.TraceName, pageSends},
 	{"Tracestate", pageSends}, {"Baggage", pageSends}, // tracing libraries send them with it
 
