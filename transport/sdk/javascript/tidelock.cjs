@@ -530,7 +530,7 @@ var Problem = class {
     this.isTokenLate = false;
     /** The request was ended because another node has answered first. */
     this.hasMoved = false;
-    /** The number of other addresses of the name, if this one has taken no connection. */
+    /** The number of other addresses, if this one has taken no connection or is of another cluster. */
     this.otherAddresses = 0;
     /** The number of calls in the request that has failed. */
     this.calls = 1;
@@ -908,6 +908,121 @@ var WaitClaim = class {
   }
 };
 
+// src/histories.ts
+var POLL_SECONDS = 1;
+var NO_HISTORY = { id: "0".repeat(16) };
+var Choice = class {
+  /** all returns no nodes if requests go by fetch: an older node allows a page no such header. */
+  constructor(all, closed) {
+    this.all = all;
+    this.closed = closed;
+  }
+  /** The number of nodes beside any one. */
+  get others() {
+    return this.all().length - 1;
+  }
+  /** Returns the history that a request to a node names, unless the node is the only one. */
+  wantedAt(node) {
+    return this.all().some((other) => other !== node) ? (this.own ?? NO_HISTORY).id : void 0;
+  }
+  /** Takes the history of the only node, whose name may get further addresses. */
+  learnFrom(node) {
+    if (this.wantedAt(node) === void 0)
+      this.own = node.history ?? this.own;
+  }
+  /** Reports whether a node that has just answered would refuse the client's requests. */
+  isStranger(node) {
+    if (!this.own || !node.history || this.wantedAt(node) === void 0)
+      return false;
+    return node.history.id !== this.own.id;
+  }
+  /** Asks all nodes after one has refused a request. Resolves to whether that node is right. */
+  async accepts(node, signal) {
+    const isOwn = () => this.own !== void 0 && this.own.id === node.history?.id;
+    if (isOwn() || signal.aborted || this.closed.aborted)
+      return isOwn();
+    const poll = this.poll ?? (this.poll = this.askAll(node).then((votes) => {
+      this.poll = void 0;
+      if (!this.closed.aborted)
+        this.conclude(votes);
+    }));
+    await new Promise((resolve) => {
+      const stop = onAbort(signal, resolve);
+      void poll.then(stop).then(resolve);
+    });
+    return isOwn() && !signal.aborted;
+  }
+  askAll(first) {
+    const votes = /* @__PURE__ */ new Map([[first, first.history]]);
+    const [asked, done, limit] = [/* @__PURE__ */ new Set([first]), /* @__PURE__ */ new Set([first]), new AbortController()];
+    return new Promise((resolve) => {
+      const end = () => {
+        clearTimeout(timer);
+        stop();
+        limit.abort();
+        resolve(votes);
+      };
+      const [timer, stop] = [setTimeout(end, 1e3 * POLL_SECONDS), onAbort(this.closed, end)];
+      const ask2 = async (node) => {
+        asked.add(node);
+        const own = new AbortController();
+        onAbort(limit.signal, () => own.abort());
+        const problem = await node.probe(own.signal, NO_HISTORY.id);
+        if (limit.signal.aborted)
+          return;
+        if (problem.outcome === "declined")
+          votes.set(node, node.history);
+        done.add(node);
+        step();
+      };
+      const step = () => {
+        const all = this.all();
+        const given = all.map((node) => votes.get(node));
+        if (all.every((node) => done.has(node)) || isSettled(this.own ?? NO_HISTORY, given))
+          end();
+        else
+          for (const node of all)
+            if (!asked.has(node))
+              void ask2(node);
+      };
+      step();
+    });
+  }
+  conclude(votes) {
+    const own = this.own ?? NO_HISTORY;
+    const heard = this.all().filter((node) => votes.has(node));
+    const silent = this.all().filter((node) => !votes.has(node));
+    const mayBeOwn = silent.filter((node) => (node.history ?? own).id === own.id);
+    this.own = choose(own, heard.map((node) => votes.get(node)), mayBeOwn.length);
+    if (this.own.id !== own.id)
+      for (const node of silent)
+        node.history ?? (node.history = NO_HISTORY);
+    for (const node of heard)
+      node.isDown = this.isStranger(node);
+  }
+};
+var replaces = ({ after }, other) => Boolean(after) && (after === other.id || after === other.after);
+var isKnown = (vote) => vote !== void 0 && vote.id !== NO_HISTORY.id;
+var count = (votes, { id }) => votes.filter((vote) => vote?.id === id).length;
+function choose(own, votes, silent) {
+  const known = votes.filter(isKnown);
+  const related = known.filter((history) => history.id === own.id || replaces(history, own));
+  const ranked = related.length > 0 ? related : known;
+  const [best] = ranked.sort((a, b) => count(votes, b) - count(votes, a));
+  if (!best)
+    return own;
+  const [most, old] = [count(votes, best), votes.filter((vote) => !vote).length];
+  if (ranked.some((other) => other.id !== best.id && count(votes, other) === most))
+    return own;
+  if (own.id === NO_HISTORY.id)
+    return most >= old ? best : own;
+  return related.length > 0 || most > old + silent ? best : own;
+}
+function isSettled(own, votes) {
+  const candidates = own.id === NO_HISTORY.id ? votes.filter(isKnown) : [own];
+  return candidates.some((history) => 2 * count(votes, history) > votes.length);
+}
+
 // src/hosts.ts
 var MAX_ADDRESSES = 64;
 var MAX_HOSTS = 1024;
@@ -939,6 +1054,17 @@ var Address = class {
       else
         this.host.resolve().then(answer2, answer2);
     };
+  }
+  /** Returns a lookup that fails unless a condition holds at its end. */
+  lookupIf(holds) {
+    if (!holds)
+      return this.lookup;
+    return (name, options, callback) => this.lookup(name, options, (error, found, family) => {
+      if (error || holds())
+        return callback(error, found, family);
+      const syscall = "getaddrinfo";
+      callback(Object.assign(new Error(`${name} has several addresses`), { syscall }));
+    });
   }
 };
 var Host = class {
@@ -1064,7 +1190,7 @@ var Pool = class {
       agent,
       host: to.hostname.replace(/^\[|\]$/g, ""),
       port: to.port,
-      lookup: outgoing.address?.lookup,
+      lookup: outgoing.address?.lookupIf(outgoing.mayConnect),
       method: outgoing.method,
       path: to.pathname + outgoing.path,
       headers: { ...HEADERS, ...outgoing.headers }
@@ -1277,10 +1403,10 @@ var Search = class {
     if (this.asked.has(node))
       return;
     this.asked.add(node);
-    const request = { ...this.model, method: "POST", path: "/batch", body: "" };
+    const request = { ...this.model, method: "POST", path: "/batch", body: "", history: void 0 };
     this.limit ?? (this.limit = new AbortController());
     const problem = await node.transfer(request, this.limit.signal, problemOf);
-    const isOfNode = problem.outcome === "declined";
+    const isOfNode = problem.outcome === "declined" && !node.isStranger;
     if (this.hasEnded || !isOfNode || problem.isTransient || problem.wrongUrl !== void 0)
       return;
     this.end();
@@ -1300,12 +1426,13 @@ var Node = class {
    * id is unique in the client, and url ends with /v1. address is undefined if the URL has no name,
    * or if fetch resolves that. newSearch returns undefined if there is no other node.
    */
-  constructor(id, url, address, fetcher, newSearch) {
+  constructor(id, url, address, fetcher, newSearch, choice) {
     this.id = id;
     this.url = url;
     this.address = address;
     this.fetcher = fetcher;
     this.newSearch = newSearch;
+    this.choice = choice;
     /** It has answered since the client has turned to it, so it is not on a host that is down. */
     this.isHeard = false;
     /** When it has last had a problem with wrongUrl. */
@@ -1322,6 +1449,10 @@ var Node = class {
     /** It has served a route that version 0.5 lacks. */
     this.wasNew = false;
     this.timesHidden = 0;
+  }
+  /** Whether it would refuse the client's requests, by its last answer. */
+  get isStranger() {
+    return this.choice.isStranger(this);
   }
   /** Returns the URL of a machine's path, and the address, for a message. */
   describe(path) {
@@ -1361,18 +1492,22 @@ var Node = class {
       this.recheckAt = now() + RECHECK_SECONDS;
     this.isDown = true;
   }
-  /** Probes a node that is down, if that is due. A node refuses the empty batch by itself. */
+  /** Probes a node that is down, if that is due. */
   async recheck(signal) {
     if (now() < this.recheckAt)
       return;
     this.recheckAt = Infinity;
     this.address?.host.refresh();
+    const problem = await this.probe(signal);
+    this.recheckAt = now() + RECHECK_SECONDS;
+    if (!problem.isSilence && !this.isStranger)
+      this.isDown = false;
+  }
+  /** Sends an empty batch, which a node refuses by itself. */
+  probe(signal, history) {
     const [headers, seconds] = [headersFor("", PROBE_SECONDS), PROBE_SECONDS];
     const request = { method: "POST", machine: "", path: "/batch", body: "", headers, seconds };
-    const problem = await this.transfer(request, signal, problemOf);
-    this.recheckAt = now() + RECHECK_SECONDS;
-    if (!problem.isSilence)
-      this.isDown = false;
+    return this.transfer({ ...request, history }, signal, problemOf);
   }
   /**
    * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
@@ -1380,9 +1515,9 @@ var Node = class {
    */
   send(request, signal, read) {
     if (this.wasNew)
-      return this.sendOrMove(request, signal, read);
+      return this.sendToCluster(request, signal, read);
     const isNew = /^\/(sessions|batch|streams)/.test(request.path);
-    return this.sendOrMove(request, signal, async (reply) => {
+    return this.sendToCluster(request, signal, async (reply) => {
       this.wasNew || (this.wasNew = isNew && reply.status === 200);
       const got = await read(reply);
       if (!(got instanceof Problem && got.isHidden) || this.wasNew)
@@ -1392,6 +1527,33 @@ var Node = class {
       this.oldUntil = this.timesHidden = 0;
       return got;
     });
+  }
+  /** Sends a request that only a node of the client's cluster runs. */
+  async sendToCluster(request, signal, read, mayRepeat = true) {
+    const { choice } = this;
+    const history = choice.wantedAt(this);
+    let [isStopped, isRefused] = [false, false];
+    const mayConnect = () => !(isStopped = choice.wantedAt(this) !== history);
+    const isFirst = history === void 0 && this.address && !this.address.found;
+    const named = { ...request, history, mayConnect: isFirst ? mayConnect : void 0 };
+    const got = await this.sendOrMove(named, signal, (reply) => {
+      if (history === void 0)
+        choice.learnFrom(this);
+      else
+        isRefused = reply.status === 421 && (this.history?.id ?? history) !== history;
+      return isRefused ? problemOf(reply) : read(reply);
+    });
+    if (!(got instanceof Problem) || got.hasMoved)
+      return got;
+    if (isStopped)
+      return this.sendToCluster(request, signal, read);
+    if (!isRefused)
+      return got;
+    if (mayRepeat && await choice.accepts(this, signal)) {
+      return this.sendToCluster(request, signal, read, false);
+    }
+    const message = `${this.describe("")}: ${got.message}`;
+    return got.with({ message, otherAddresses: choice.others });
   }
   /** Ends the request if this node is quiet, and another answers. */
   sendOrMove(request, signal, read) {
@@ -1424,10 +1586,14 @@ var Node = class {
     });
   }
   /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
-  async transfer({ method, machine, path, body, headers, seconds, firstSeconds = seconds }, signal, read) {
+  async transfer(request, signal, read) {
+    const { method, machine, path, body, history, mayConnect } = request;
+    const { seconds, firstSeconds = seconds } = request;
     if (signal.aborted)
       return lost(this.describe(machine), "the request was cancelled");
-    const outgoing = { method, path: machine + path, body, headers, address: this.address };
+    const headers = history ? { ...request.headers, "Raft-History": history } : request.headers;
+    const { address } = this;
+    const outgoing = { method, path: machine + path, body, headers, address, mayConnect };
     const { response, abort } = start(this.url, outgoing, this.fetcher);
     let timer = setTimeout(abort, delayOf(Math.min(firstSeconds, seconds)));
     const hear = () => {
@@ -1442,6 +1608,11 @@ var Node = class {
       const incoming = await response;
       if (firstSeconds < seconds)
         hear();
+      const id = incoming.headers.get("Raft-History");
+      if (id)
+        this.history = { id, after: incoming.headers.get("Raft-Continues") };
+      else if (incoming.status < 500)
+        this.history = void 0;
       const got = await read(replyOf(this.describe(machine), incoming, hear));
       if (got instanceof Problem && got.wrongUrl !== void 0)
         this.wrongAt = now();
@@ -1486,6 +1657,7 @@ var Nodes = class {
           this.current = found;
       });
     };
+    this.choice = new Choice(() => isOnNode(fetcher) ? this.all : [], closed);
     this.endpoints = [...new Set(urls)].map((url) => ({ url, addresses: [], nodes: [] }));
     const [first] = this.all;
     if (!first)
@@ -1534,7 +1706,7 @@ var Nodes = class {
   /** Moves a machine to another node, unless another failure has already done so. */
   leave(node, machine, problem) {
     node.address?.host.doubt();
-    const isDown = problem.isSilence && this.all.length > 1;
+    const isDown = (problem.isSilence || problem.error === "other_history") && this.all.length > 1;
     if (isDown)
       node.markDown();
     if (isDown || machine.isOwn)
@@ -1564,7 +1736,7 @@ var Nodes = class {
   }
   setAddresses(endpoint, addresses) {
     const { url, nodes: old } = endpoint;
-    const nodes = addresses.map((address) => old.find((node) => node.address === address) ?? new Node(++this.lastId, url, address, this.fetcher, this.newSearch));
+    const nodes = addresses.map((address) => old.find((node) => node.address === address) ?? new Node(++this.lastId, url, address, this.fetcher, this.newSearch, this.choice));
     Object.assign(endpoint, { addresses, nodes });
     this.nodes = this.endpoints.flatMap((each) => each.nodes);
     if (old.includes(this.current) && !nodes.includes(this.current)) {
@@ -1707,9 +1879,9 @@ var Exchange = class {
     this.signal = signal;
   }
   /** Asks for an ordered session, unless the node is of version 0.6, which refuses that. */
-  async openSession(replaces) {
+  async openSession(replaces2) {
     const ordered = this.node.lacksOrder ? void 0 : true;
-    const body = JSON.stringify({ replaces: replaces?.name, ordered });
+    const body = JSON.stringify({ replaces: replaces2?.name, ordered });
     const request = this.request("/sessions", body);
     const got = await this.node.send(request, this.signal, async (reply) => {
       if (reply.status !== 200)
@@ -1722,7 +1894,7 @@ var Exchange = class {
     if (got instanceof Session || !ordered || got.error !== "malformed")
       return got;
     this.node.markUnordered();
-    return this.openSession(replaces);
+    return this.openSession(replaces2);
   }
   /** Resolves to whether the node has answered. */
   async closeSession(session) {
@@ -2153,8 +2325,8 @@ var Batch = class {
     const length = call.name.length + call.args.length + (call.key?.length ?? 0) + CALL_LENGTH;
     const halvings = Math.max(0, call.timesEarly - 1);
     const most = Math.min(this.most, call.maxBatch, MAX_BATCH_CALLS / 2 ** halvings);
-    const count = this.attempts.length;
-    if (count > 0 && (count >= most || this.length + length > MAX_BATCH_LENGTH))
+    const count2 = this.attempts.length;
+    if (count2 > 0 && (count2 >= most || this.length + length > MAX_BATCH_LENGTH))
       return false;
     this.attempts.push(attempt);
     this.length += length;
@@ -2307,8 +2479,8 @@ var Sequence = class extends Lane {
       if (first && token !== first.token || own && session && own !== session)
         break;
       if (before) {
-        const count = batch.attempts.length + 1;
-        const next = own === "new" ? sessionFor(this.machine, token, count) : own;
+        const count2 = batch.attempts.length + 1;
+        const next = own === "new" ? sessionFor(this.machine, token, count2) : own;
         const mayBeDeclined = before.timesEarly === 0 && (hasEarly || call.timesEarly > 0);
         if (call.timesEarly > 1 || mayBeDeclined || !mayFollow(next, before))
           break;
@@ -2527,11 +2699,11 @@ var Slots = class {
     this.accountAnsweredAt = /* @__PURE__ */ new Map();
   }
   hasRoom({ account, machine }) {
-    const count = this.counts.get(account) ?? 0;
-    if (count === 0)
+    const count2 = this.counts.get(account) ?? 0;
+    if (count2 === 0)
       return this.flights < MAX_FLIGHTS + SPARE_FLIGHTS;
     const isOwn = machine.isOwn && account === machine.name;
-    return this.flights < MAX_FLIGHTS && (isOwn || count < MAX_MACHINE_FLIGHTS);
+    return this.flights < MAX_FLIGHTS && (isOwn || count2 < MAX_MACHINE_FLIGHTS);
   }
   /** Queues a lane that has no room. */
   enqueue(lane) {
@@ -2580,9 +2752,9 @@ var Slots = class {
   }
   release({ account }) {
     this.flights--;
-    const count = (this.counts.get(account) ?? 0) - 1;
-    if (count > 0)
-      this.counts.set(account, count);
+    const count2 = (this.counts.get(account) ?? 0) - 1;
+    if (count2 > 0)
+      this.counts.set(account, count2);
     else
       this.counts.delete(account);
     this.resume(this.starved, () => this.flights < MAX_FLIGHTS + SPARE_FLIGHTS);
@@ -3810,7 +3982,7 @@ function itemOf(kind, { id, event, value, from, to }) {
 }
 
 // src/tokens.ts
-var POLL_SECONDS = 0.5;
+var POLL_SECONDS2 = 0.5;
 var UNCACHED_POLL_SECONDS = 5;
 var Tokens = class {
   constructor(settings, source) {
@@ -3886,7 +4058,7 @@ var Tokens = class {
       this.poll = void 0;
       void this.current(void 0);
       this.planPoll();
-    }, 1e3 * (this.isCached ? POLL_SECONDS : UNCACHED_POLL_SECONDS)));
+    }, 1e3 * (this.isCached ? POLL_SECONDS2 : UNCACHED_POLL_SECONDS)));
   }
   askForPage(source) {
     const asked = ask(source, this.patience);

@@ -4,6 +4,8 @@ package e2e
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,10 +21,18 @@ func TestSDKUsesEachAddressOfAName(t *testing.T) {
 	a := startApp(t, programs, 3, anyHost...)
 	removed := a.Node(a.Leader(t)%3 + 1)
 	a.says(t, fmt.Sprintf("cluster remove %d --force", removed.ID), exit.OK, "OK")
+	backup := filepath.Join(t.TempDir(), "backup")
+	a.says(t, "cluster snapshot save "+backup, exit.OK, "OK")
 	a.says(t, "machine create shop --script "+appScript(t), exit.OK, "OK")
 
 	alone := startApp(t, programs, 2, anyHost...)
 	alone.Node(2).Kill(t)
+
+	other, locked := startApp(t, programs, 1, anyHost...), startApp(t, programs, 1, anyHost...)
+	other.says(t, "machine create shop --script "+appScript(t), exit.OK, "OK")
+	locked.enableAccess(t)
+	restored := programs.Restored(t, 1, backup, anyHost...)
+	restored.Leader(t)
 
 	certs := makeCertificates(t)
 	flags := append(tlsFlags("api.tls", certs, "node-1"), "--script", appScript(t))
@@ -30,7 +40,10 @@ func TestSDKUsesEachAddressOfAName(t *testing.T) {
 	variables := []string{
 		"TIDELOCK_URL=" + a.urls[0], "TIDELOCK_OPEN_URL=" + a.urls[0], "TIDELOCK_TOKENS=",
 		"TIDELOCK_REMOVED_URL=http://" + removed.API,
-		"TIDELOCK_CUT_OFF_URL=http://" + alone.Node(1).API,
+		"TIDELOCK_CUT_OFF_URL=" + withoutHistory(t, "http://"+alone.Node(1).API),
+		"TIDELOCK_OLD_URL=" + withoutHistory(t, a.urls[0]),
+		"TIDELOCK_OTHER_URL=" + other.urls[0], "TIDELOCK_LOCKED_URL=" + locked.urls[0],
+		"TIDELOCK_RESTORED_URL=http://" + restored.Node(1).API,
 		"TIDELOCK_TLS_URL=https://" + programs.Cluster(t, 1, flags...).Node(1).API,
 		"TIDELOCK_CA=" + ca, "NODE_EXTRA_CA_CERTS=" + ca, "timeout", "5m",
 	}
@@ -45,4 +58,19 @@ func TestSDKUsesEachAddressOfAName(t *testing.T) {
 			}
 		})
 	}
+}
+
+// withoutHistory returns a URL at which a node neither checks nor states its history, as in 0.7.
+func withoutHistory(t *testing.T, node string) string {
+	proxy := passTo(node)
+	proxy.ModifyResponse = func(r *http.Response) error {
+		r.Header.Del("Raft-History")
+		return nil
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Del("Raft-History")
+		proxy.ServeHTTP(w, r)
+	}))
+	t.Cleanup(func() { server.CloseClientConnections(); server.Close() })
+	return server.URL
 }

@@ -65,7 +65,7 @@ func newRelay(t *testing.T, tell lie, nodes ...string) *relay {
 	return p
 }
 
-func passTo(node string) http.Handler {
+func passTo(node string) *httputil.ReverseProxy {
 	target, _ := url.Parse(node) // a test has made it
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.ErrorLog = log.New(io.Discard, "", 0)

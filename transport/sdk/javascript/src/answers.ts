@@ -48,7 +48,7 @@ export class Problem {
   hasMoved = false;
   /** No attempt at this node can succeed, until someone changes a setting or a certificate. */
   wrongUrl: string | undefined;
-  /** The number of other addresses of the name, if this one has taken no connection. */
+  /** The number of other addresses, if this one has taken no connection or is of another cluster. */
   otherAddresses = 0;
   /** The number of calls in the request that has failed. */
   calls = 1;

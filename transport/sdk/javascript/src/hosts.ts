@@ -41,6 +41,16 @@ export class Address {
     if (this.found) answer();
     else this.host.resolve().then(answer, answer);
   };
+
+  /** Returns a lookup that fails unless a condition holds at its end. */
+  lookupIf(holds: (() => boolean) | undefined): Address["lookup"] {
+    if (!holds) return this.lookup;
+    return (name, options, callback) => this.lookup(name, options, (error, found, family) => {
+      if (error || holds()) return callback(error, found, family);
+      const syscall = "getaddrinfo"; // see isUnsent
+      callback(Object.assign(new Error(`${name} has several addresses`), { syscall }));
+    });
+  }
 }
 
 /** A name. Only its first lookup is waited for, and it keeps its addresses while lookups fail. */

@@ -11,6 +11,8 @@ export interface Outgoing {
   headers: Record<string, string>;
   /** Where the modules of Node connect, if the URL has a name. */
   address?: Address;
+  /** Is asked after the lookup of that address. If it says no, the request fails unsent. */
+  mayConnect?: () => boolean;
 }
 
 export interface Incoming {

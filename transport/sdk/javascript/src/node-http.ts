@@ -97,7 +97,7 @@ class Pool {
       agent,
       host: to.hostname.replace(/^\[|\]$/g, ""),
       port: to.port,
-      lookup: outgoing.address?.lookup,
+      lookup: outgoing.address?.lookupIf(outgoing.mayConnect),
       method: outgoing.method,
       path: to.pathname + outgoing.path,
       headers: { ...HEADERS, ...outgoing.headers },

@@ -1,6 +1,7 @@
 // The nodes of a client, and requests to them.
 
 import { Problem, lost, problemOf } from "./answers.js";
+import { Choice, type History } from "./histories.js";
 import { type Address, type Host, hostOf } from "./hosts.js";
 import { type Reply, isOnNode, replyOf, start } from "./http.js";
 import type { Machine } from "./machines.js";
@@ -26,6 +27,10 @@ export interface Request {
   seconds: number;
   /** The time for the response to begin, if that is less. */
   firstSeconds?: number;
+  /** Only a node of this history runs the request. */
+  history?: string;
+  /** See Outgoing. */
+  mayConnect?: () => boolean;
 }
 
 export type { Reply };
@@ -42,6 +47,8 @@ export class Node {
   mistake: { readonly message: string; readonly time: number } | undefined;
   /** It has failed to answer, and has not answered a probe since. */
   isDown = false;
+  /** As it has last stated it. */
+  history: History | undefined;
   private recheckAt = 0;
   private unnamedUntil = 0;
   private search: Search | undefined;
@@ -62,7 +69,13 @@ export class Node {
     readonly address: Address | undefined,
     private readonly fetcher: ClientOptions["fetch"],
     private readonly newSearch: (node: Node, request: Request) => Search | undefined,
+    private readonly choice: Choice,
   ) {}
+
+  /** Whether it would refuse the client's requests, by its last answer. */
+  get isStranger(): boolean {
+    return this.choice.isStranger(this);
+  }
 
   /** Returns the URL of a machine's path, and the address, for a message. */
   describe(path: string): string {
@@ -111,16 +124,21 @@ export class Node {
     this.isDown = true;
   }
 
-  /** Probes a node that is down, if that is due. A node refuses the empty batch by itself. */
+  /** Probes a node that is down, if that is due. */
   async recheck(signal: AbortSignal): Promise<void> {
     if (now() < this.recheckAt) return;
     this.recheckAt = Infinity;
     this.address?.host.refresh();
+    const problem = await this.probe(signal);
+    this.recheckAt = now() + RECHECK_SECONDS;
+    if (!problem.isSilence && !this.isStranger) this.isDown = false;
+  }
+
+  /** Sends an empty batch, which a node refuses by itself. */
+  probe(signal: AbortSignal, history?: string): Promise<Problem> {
     const [headers, seconds] = [headersFor("", PROBE_SECONDS), PROBE_SECONDS];
     const request = { method: "POST", machine: "", path: "/batch", body: "", headers, seconds };
-    const problem = await this.transfer(request, signal, problemOf);
-    this.recheckAt = now() + RECHECK_SECONDS;
-    if (!problem.isSilence) this.isDown = false;
+    return this.transfer({ ...request, history }, signal, problemOf);
   }
 
   /**
@@ -132,9 +150,9 @@ export class Node {
     signal: AbortSignal,
     read: (reply: Reply) => Promise<T>,
   ): Promise<T | Problem> {
-    if (this.wasNew) return this.sendOrMove(request, signal, read);
+    if (this.wasNew) return this.sendToCluster(request, signal, read);
     const isNew = /^\/(sessions|batch|streams)/.test(request.path);
-    return this.sendOrMove(request, signal, async (reply) => {
+    return this.sendToCluster(request, signal, async (reply) => {
       this.wasNew ||= isNew && reply.status === 200;
       const got = await read(reply);
       if (!(got instanceof Problem && got.isHidden) || this.wasNew) return got;
@@ -142,6 +160,35 @@ export class Node {
       this.oldUntil = this.timesHidden = 0; // the proxy finds nothing at all
       return got;
     });
+  }
+
+  /** Sends a request that only a node of the client's cluster runs. */
+  private async sendToCluster<T>(
+    request: Request,
+    signal: AbortSignal,
+    read: (reply: Reply) => Promise<T>,
+    mayRepeat = true,
+  ): Promise<T | Problem> {
+    const { choice } = this;
+    const history = choice.wantedAt(this);
+    let [isStopped, isRefused] = [false, false];
+    // The first lookup may show that the node is not the only one.
+    const mayConnect = (): boolean => !(isStopped = choice.wantedAt(this) !== history);
+    const isFirst = history === undefined && this.address && !this.address.found;
+    const named = { ...request, history, mayConnect: isFirst ? mayConnect : undefined };
+    const got = await this.sendOrMove<T | Problem>(named, signal, (reply) => {
+      if (history === undefined) choice.learnFrom(this);
+      else isRefused = reply.status === 421 && (this.history?.id ?? history) !== history;
+      return isRefused ? problemOf(reply) : read(reply);
+    });
+    if (!(got instanceof Problem) || got.hasMoved) return got;
+    if (isStopped) return this.sendToCluster(request, signal, read);
+    if (!isRefused) return got;
+    if (mayRepeat && (await choice.accepts(this, signal))) {
+      return this.sendToCluster(request, signal, read, false);
+    }
+    const message = `${this.describe("")}: ${got.message}`;
+    return got.with({ message, otherAddresses: choice.others });
   }
 
   /** Ends the request if this node is quiet, and another answers. */
@@ -179,12 +226,16 @@ export class Node {
 
   /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
   async transfer<T>(
-    { method, machine, path, body, headers, seconds, firstSeconds = seconds }: Request,
+    request: Request,
     signal: AbortSignal,
     read: (reply: Reply) => Promise<T>,
   ): Promise<T | Problem> {
+    const { method, machine, path, body, history, mayConnect } = request;
+    const { seconds, firstSeconds = seconds } = request;
     if (signal.aborted) return lost(this.describe(machine), "the request was cancelled");
-    const outgoing = { method, path: machine + path, body, headers, address: this.address };
+    const headers = history ? { ...request.headers, "Raft-History": history } : request.headers;
+    const { address } = this;
+    const outgoing = { method, path: machine + path, body, headers, address, mayConnect };
     const { response, abort } = start(this.url, outgoing, this.fetcher);
     let timer = setTimeout(abort, delayOf(Math.min(firstSeconds, seconds)));
     const hear = (): void => {
@@ -196,6 +247,10 @@ export class Node {
     try {
       const incoming = await response;
       if (firstSeconds < seconds) hear();
+      const id = incoming.headers.get("Raft-History");
+      // With a status from 500 on, a proxy may have answered for a node that is down.
+      if (id) this.history = { id, after: incoming.headers.get("Raft-Continues") };
+      else if (incoming.status < 500) this.history = undefined;
       const got = await read(replyOf(this.describe(machine), incoming, hear));
       if (got instanceof Problem && got.wrongUrl !== undefined) this.wrongAt = now();
       return got;
@@ -243,12 +298,14 @@ export class Nodes {
   private nodes: readonly Node[] = [];
   private current: Node;
   private lastId = 0;
+  private readonly choice: Choice;
 
   constructor(
     urls: readonly string[],
     private readonly fetcher: ClientOptions["fetch"],
     private readonly closed: AbortSignal,
   ) {
+    this.choice = new Choice(() => (isOnNode(fetcher) ? this.all : []), closed);
     this.endpoints = [...new Set(urls)].map((url) => ({ url, addresses: [], nodes: [] }));
     const [first] = this.all;
     if (!first) throw new TypeError("a client needs at least one URL");
@@ -299,7 +356,7 @@ export class Nodes {
   /** Moves a machine to another node, unless another failure has already done so. */
   leave(node: Node, machine: Machine, problem: Problem): void {
     node.address?.host.doubt();
-    const isDown = problem.isSilence && this.all.length > 1;
+    const isDown = (problem.isSilence || problem.error === "other_history") && this.all.length > 1;
     if (isDown) node.markDown();
     if (isDown || machine.isOwn) this.advance(node);
     if (machine.isOwn) return;
@@ -326,7 +383,7 @@ export class Nodes {
   private setAddresses(endpoint: Endpoint, addresses: Endpoint["addresses"]): void {
     const { url, nodes: old } = endpoint;
     const nodes = addresses.map((address) => old.find((node) => node.address === address) ??
-      new Node(++this.lastId, url, address, this.fetcher, this.newSearch));
+      new Node(++this.lastId, url, address, this.fetcher, this.newSearch, this.choice));
     Object.assign(endpoint, { addresses, nodes });
     this.nodes = this.endpoints.flatMap((each) => each.nodes);
     if (old.includes(this.current) && !nodes.includes(this.current)) {

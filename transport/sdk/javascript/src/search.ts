@@ -63,10 +63,10 @@ export class Search {
   private async ask(node: Node): Promise<void> {
     if (this.asked.has(node)) return;
     this.asked.add(node);
-    const request = { ...this.model, method: "POST", path: "/batch", body: "" };
+    const request = { ...this.model, method: "POST", path: "/batch", body: "", history: undefined };
     this.limit ??= new AbortController();
     const problem = await node.transfer(request, this.limit.signal, problemOf);
-    const isOfNode = problem.outcome === "declined";
+    const isOfNode = problem.outcome === "declined" && !node.isStranger;
     if (this.hasEnded || !isOfNode || problem.isTransient || problem.wrongUrl !== undefined) return;
     this.end();
     this.found(node);

@@ -2,7 +2,10 @@
 //
 // The node at TIDELOCK_URL also has the machine shop. The one at TIDELOCK_REMOVED_URL was removed
 // from its cluster, and the one at TIDELOCK_CUT_OFF_URL hears no other node. The certificate at
-// TIDELOCK_TLS_URL is for localhost and 127.0.0.1.
+// TIDELOCK_TLS_URL is for localhost and 127.0.0.1. The nodes at TIDELOCK_CUT_OFF_URL and
+// TIDELOCK_OLD_URL state no history. TIDELOCK_OTHER_URL and TIDELOCK_LOCKED_URL are separate
+// clusters, the second with access control, and TIDELOCK_RESTORED_URL was restored from a backup of
+// the first node.
 
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
@@ -31,6 +34,8 @@ const hanging = () => undefined;
 const cutOff = passTo(env.TIDELOCK_CUT_OFF_URL);
 const removed = passTo(env.TIDELOCK_REMOVED_URL);
 const badHosts = { refusing, hanging, "cut off": cutOff, removed };
+const [other, locked, restored, old] =
+  ["OTHER", "LOCKED", "RESTORED", "OLD"].map((kind) => passTo(env[`TIDELOCK_${kind}_URL`]));
 
 /**
  * Starts hosts at 127.0.0.2 and so on, with one port, and makes them the addresses of a new name.
@@ -141,6 +146,105 @@ test("an error has the name and the address", async (t) => {
   const message = /\.test:\d+\/v1 at 127\.0\.0\.3: .*ECONNREFUSED/;
   const call = clientOf(t, url, { timeout: 0 }).call("add", ["a"], { key: "k" });
   await assert.rejects(call, { name: "Refused", message });
+});
+
+const countAt = (t, url, name) => clientOf(t, url).query("count", [name]);
+
+/** Returns a host whose node can be replaced. */
+function movable(node) {
+  const sockets = [];
+  const host = (socket) => (sockets.push(socket), node(socket));
+  host.move = (next) => {
+    node = next;
+    sockets.forEach((socket) => socket.destroy());
+  };
+  return host;
+}
+
+for (const [kind, stranger] of Object.entries({ other, locked, restored })) {
+  for (const own of [good, old]) {
+    test(`a new client takes the cluster of most addresses, not the ${kind} one`, async (t) => {
+      const { url, name } = await nameOf(t, [stranger, own, own]);
+      const client = clientOf(t, url, { timeout: 0 });
+      const counts = await Promise.all([1, 2, 3].map(() => client.call("add", [name])));
+      assert.deepEqual([counts, await countAt(t, env.TIDELOCK_URL, name)], [[1, 2, 3], 3]);
+    });
+  }
+}
+
+test("so does one with a list of URLs", async (t) => {
+  const { url, name } = await nameOf(t, [good]);
+  await clientOf(t, [env.TIDELOCK_OTHER_URL, env.TIDELOCK_URL, url]).call("add", [name]);
+  assert.equal(await countAt(t, env.TIDELOCK_URL, name), 1);
+});
+
+for (const at of [0, 1, 2]) {
+  test("so do named machines and streams", async (t) => {
+    const { url, name } = await nameOf(t, [0, 1, 2].map((i) => (i === at ? other : good)));
+    await clientOf(t, url).on("shop").call("add", [name], { key: name });
+    assert.equal(await first(clientOf(t, url).on("shop").follow("count", [name])), 1);
+    assert.equal(await clientOf(t, env.TIDELOCK_URL).on("shop").query("count", [name]), 1);
+  });
+}
+
+test("a large first request arrives", async (t) => {
+  const [{ url, name }, text] = [await nameOf(t, [other, good, good]), "x".repeat(600000)];
+  assert.equal(await clientOf(t, url, { timeout: 0 }).call("echo", [text], { key: name }), text);
+});
+
+test("a tie of clusters is refused", async (t) => {
+  const { url, name } = await nameOf(t, [other, good]);
+  const call = clientOf(t, url, { timeout: 0 }).call("add", [name]);
+  await assert.rejects(call, { name: "Refused", code: "other_history", message: /at 127/ });
+});
+
+test("a running client stays in its cluster", async (t) => {
+  const { url, name, stops } = await nameOf(t, [good, other, good, good]);
+  const client = clientOf(t, url);
+  assert.equal(await client.call("add", [name]), 1);
+  stops[0]();
+  assert.equal(await client.call("add", [name], { key: name }), 2);
+  for (const stop of stops.slice(2)) stop();
+  for (let i = 0; i < 2; i++) {
+    await assert.rejects(client.call("add", [name], { key: `${name}2`, timeout: 0.5 }));
+  }
+  assert.equal(await countAt(t, env.TIDELOCK_OTHER_URL, name), 0);
+});
+
+test("a client keeps the cluster of its first address", async (t) => {
+  const [site, age] = [await nameOf(t, [good, other]), mockAging(t)];
+  site.addresses = ["127.0.0.2"];
+  const client = clientOf(t, site.url);
+  await client.call("add", [site.name]);
+  assert.doesNotMatch(site.sent[0], /Raft-History/);
+  site.addresses = ["127.0.0.2", "127.0.0.3"];
+  age();
+  await eventually(async () =>
+    (await client.query("count", [site.name])) && site.sent[0].includes("Raft-History"));
+  site.stops[0]();
+  await assert.rejects(client.query("count", [site.name], { timeout: 0.5 }), { name: "Refused" });
+});
+
+for (const [kind, next, kept] of [["RESTORED", restored, 1], ["OTHER", other, 2]]) {
+  test("a running client follows a restore or a replacement", async (t) => {
+    const hosts = [good, good, good].map(movable);
+    const { url, name, stops } = await nameOf(t, hosts);
+    const client = clientOf(t, url);
+    await client.call("add", [name]);
+    for (const stop of stops.slice(kept)) stop();
+    for (const host of hosts) host.move(next);
+    assert.equal(await client.call("add", [name], { key: name }), 1);
+    assert.equal(await countAt(t, env[`TIDELOCK_${kind}_URL`], name), 1);
+  });
+}
+
+test("an address that has never answered prevents no replacement", async (t) => {
+  const host = movable(good);
+  const { url, name } = await nameOf(t, [refusing, host]);
+  const client = clientOf(t, url);
+  await client.call("add", [name]);
+  host.move(other);
+  assert.equal(await client.call("add", [name], { key: name }), 1);
 });
 
 test("the header Host and TLS have the name", async (t) => {

@@ -37,7 +37,7 @@ export declare class Problem {
     hasMoved: boolean;
     /** No attempt at this node can succeed, until someone changes a setting or a certificate. */
     wrongUrl: string | undefined;
-    /** The number of other addresses of the name, if this one has taken no connection. */
+    /** The number of other addresses, if this one has taken no connection or is of another cluster. */
     otherAddresses: number;
     /** The number of calls in the request that has failed. */
     calls: number;

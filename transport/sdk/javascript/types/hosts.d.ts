@@ -16,6 +16,8 @@ export declare class Address {
     readonly lookup: (name: string, options: {
         all?: boolean;
     }, callback: Callback) => void;
+    /** Returns a lookup that fails unless a condition holds at its end. */
+    lookupIf(holds: (() => boolean) | undefined): Address["lookup"];
 }
 /** A name. Only its first lookup is waited for, and it keeps its addresses while lookups fail. */
 export declare class Host {

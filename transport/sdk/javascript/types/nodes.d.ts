@@ -1,4 +1,5 @@
 import { Problem } from "./answers.js";
+import { Choice, type History } from "./histories.js";
 import { type Address } from "./hosts.js";
 import { type Reply } from "./http.js";
 import type { Machine } from "./machines.js";
@@ -16,6 +17,10 @@ export interface Request {
     seconds: number;
     /** The time for the response to begin, if that is less. */
     firstSeconds?: number;
+    /** Only a node of this history runs the request. */
+    history?: string;
+    /** See Outgoing. */
+    mayConnect?: () => boolean;
 }
 export type { Reply };
 /** One address of a URL: a node, a gateway, or a proxy in front of some. */
@@ -25,6 +30,7 @@ export declare class Node {
     readonly address: Address | undefined;
     private readonly fetcher;
     private readonly newSearch;
+    private readonly choice;
     /** It has answered since the client has turned to it, so it is not on a host that is down. */
     isHeard: boolean;
     /** When it has last had a problem with wrongUrl. */
@@ -38,6 +44,8 @@ export declare class Node {
     } | undefined;
     /** It has failed to answer, and has not answered a probe since. */
     isDown: boolean;
+    /** As it has last stated it. */
+    history: History | undefined;
     private recheckAt;
     private unnamedUntil;
     private search;
@@ -51,7 +59,9 @@ export declare class Node {
      * id is unique in the client, and url ends with /v1. address is undefined if the URL has no name,
      * or if fetch resolves that. newSearch returns undefined if there is no other node.
      */
-    constructor(id: number, url: string, address: Address | undefined, fetcher: ClientOptions["fetch"], newSearch: (node: Node, request: Request) => Search | undefined);
+    constructor(id: number, url: string, address: Address | undefined, fetcher: ClientOptions["fetch"], newSearch: (node: Node, request: Request) => Search | undefined, choice: Choice);
+    /** Whether it would refuse the client's requests, by its last answer. */
+    get isStranger(): boolean;
     /** Returns the URL of a machine's path, and the address, for a message. */
     describe(path: string): string;
     /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */
@@ -67,17 +77,21 @@ export declare class Node {
     get mayName(): boolean;
     markUnnamed(): void;
     markDown(): void;
-    /** Probes a node that is down, if that is due. A node refuses the empty batch by itself. */
+    /** Probes a node that is down, if that is due. */
     recheck(signal: AbortSignal): Promise<void>;
+    /** Sends an empty batch, which a node refuses by itself. */
+    probe(signal: AbortSignal, history?: string): Promise<Problem>;
     /**
      * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
      * the newer routes again and again, from the start: single calls have no order.
      */
     send<T>(request: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
+    /** Sends a request that only a node of the client's cluster runs. */
+    private sendToCluster;
     /** Ends the request if this node is quiet, and another answers. */
     private sendOrMove;
     /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
-    transfer<T>({ method, machine, path, body, headers, seconds, firstSeconds }: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
+    transfer<T>(request: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
 }
 /**
  * Chooses the node for each machine. The client's own machine stays with the current node until
@@ -94,6 +108,7 @@ export declare class Nodes {
     private nodes;
     private current;
     private lastId;
+    private readonly choice;
     constructor(urls: readonly string[], fetcher: ClientOptions["fetch"], closed: AbortSignal);
     get all(): readonly Node[];
     /** Returns the node for the next request of a machine. */

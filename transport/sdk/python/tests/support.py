@@ -67,6 +67,12 @@ class Proxy:
         while self._sockets:
             _end(self._sockets.pop())
 
+    def move(self, node: str) -> None:
+        """Puts another node behind the address."""
+        parts = urllib.parse.urlsplit(node)
+        self._node = parts.hostname, parts.port or 80
+        self.cut()
+
     def close(self) -> None:
         _end(self._listener)
         self.cut()

@@ -1,7 +1,10 @@
 """Each address of a name is a node, and only the first lookup is waited for.
 
 The node at TIDELOCK_OPEN_URL also has the machine shop. The one at TIDELOCK_REMOVED_URL was removed
-from its cluster, and the one at TIDELOCK_CUT_OFF_URL hears no other node.
+from its cluster, and the one at TIDELOCK_CUT_OFF_URL hears no other node. That one and the one at
+TIDELOCK_OLD_URL state no history. TIDELOCK_OTHER_URL and TIDELOCK_LOCKED_URL are separate clusters,
+the second with access control, and TIDELOCK_RESTORED_URL was restored from a backup of the first
+node.
 """
 
 import os
@@ -13,7 +16,7 @@ from typing import Any, Callable, Dict, List, Tuple
 from unittest import mock
 
 import tidelock
-from support import PATIENCE, eventually, open_url
+from support import PATIENCE, Proxy, eventually, open_url
 from test_time import LONG, Both
 
 URL = "http://db.test"
@@ -112,6 +115,98 @@ class BadHosts(Names):
         self.ports = [REFUSING, REFUSING + 1]
         with self.assertRaisesRegex(tidelock.Refused, r"db\.test at 127\.0\.0\.1: ConnectionRef"):
             self.connect(URL, timeout=0).call("add", [self.name], key=self.name)
+
+
+class Clusters(Names):
+    def setUp(self) -> None:
+        super().setUp()
+        self.other, self.locked, self.restored, self.old = (
+            os.environ[f"TIDELOCK_{kind}_URL"] for kind in ("OTHER", "LOCKED", "RESTORED", "OLD"))
+
+    def hosts(self, *nodes: str) -> List[Proxy]:
+        """Gives the name an address for each node."""
+        proxies = [self.proxy(node=node) for node in nodes]
+        self.ports = [port_of(proxy.url) for proxy in proxies]
+        return proxies
+
+    def count_at(self, url: str, machine: str = "default") -> Any:
+        return self.connect(url).on(machine).query("count", [self.name])
+
+    def test_a_new_client_takes_that_of_most_addresses(self) -> None:
+        def check(invoke: Callable[..., Any]) -> None:
+            invoke("call", "add", [self.name])
+
+        for own in open_url(), self.old:
+            for stranger in self.other, self.locked, self.restored:
+                self.hosts(stranger, own, own)
+                self.each_client(check, URL, timeout=0)
+        self.each_client(check, self.other, open_url(), self.proxy().url)
+        self.assertEqual((self.count_at(open_url()), self.count_at(self.other)), (14, 0))
+
+    def test_so_do_named_machines_and_streams(self) -> None:
+        for first in range(3):
+            self.hosts(*[self.other if i == first else open_url() for i in range(3)])
+            self.connect(URL).on("shop").call("add", [self.name], key=f"{self.name}{first}")
+            counts = self.connect(URL).on("shop").follow("count", [self.name])
+            self.assertEqual(counts.next(PATIENCE), first + 1)
+        self.assertEqual(self.count_at(self.other, "shop"), 0)
+
+    def test_a_large_first_request_arrives(self) -> None:
+        self.hosts(self.other, open_url(), open_url())
+        text = "x" * 600_000
+        self.assertEqual(self.connect(URL, timeout=0).call("echo", [text], key=self.name), text)
+
+    def test_a_tie_is_refused(self) -> None:
+        self.hosts(self.other, open_url())
+        with self.assertRaisesRegex(tidelock.Refused, "other_history.*db.test at 127"):
+            self.connect(URL, timeout=0).call("add", [self.name])
+
+    def test_a_running_client_stays_in_its_own(self) -> None:
+        first, _, *others = self.hosts(open_url(), self.other, open_url(), open_url())
+        client = self.connect(URL)
+        self.assertEqual(client.call("add", [self.name]), 1)
+        first.close()
+        self.assertEqual(client.call("add", [self.name], key=self.name), 2)
+        for host in others:
+            host.close()
+        for _ in range(2):
+            with self.assertRaises(tidelock.Error):
+                client.call("add", [self.name], key=self.name + "2", timeout=0.5)
+        self.assertEqual(self.count_at(self.other), 0)
+
+    def test_a_client_keeps_that_of_its_first_address(self) -> None:
+        self.patch("tidelock._hosts.FRESH_SECONDS", 0)
+        first, stranger = self.hosts(open_url(), self.other)
+        self.ports = [port_of(first.url)]
+        client = self.connect(URL)
+        client.call("add", [self.name])
+        self.assertEqual(first.seen(b"Raft-History"), 0)
+        self.ports = [port_of(first.url), port_of(stranger.url)]
+        eventually(lambda: client.query("count", [self.name]) == 1
+                   and len(client._engine().nodes.all) == 2)
+        first.close()
+        with self.assertRaises(tidelock.Refused):
+            client.query("count", [self.name], timeout=0.5)
+
+    def test_a_running_client_follows_a_restore_or_a_replacement(self) -> None:
+        for node, kept in (self.restored, 1), (self.other, 2):
+            hosts = self.hosts(open_url(), open_url(), open_url())
+            client = self.connect(URL)
+            client.call("add", [self.name])
+            for host in hosts[kept:]:
+                host.close()
+            for host in hosts[:kept]:
+                host.move(node)
+            self.assertEqual(client.call("add", [self.name], key=self.name), 1)
+            self.assertEqual(self.count_at(node), 1)
+
+    def test_an_address_that_has_never_answered_prevents_no_replacement(self) -> None:
+        host, = self.hosts(open_url())
+        self.ports.insert(0, REFUSING)
+        client = self.connect(URL)
+        client.call("add", [self.name])
+        host.move(self.other)
+        self.assertEqual(client.call("add", [self.name], key=self.name), 1)
 
 
 class Certificates(Names):

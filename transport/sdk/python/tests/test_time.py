@@ -166,12 +166,14 @@ class SilentHosts(Both):
         self.assertEqual(self.connect(slow.url, other.url, **LONG).query("count", [self.name]), 0)
         self.assertEqual((slow.seen(b"/batch"), other.seen(b"/batch")), (1, 0))
 
-    def test_cost_a_healthy_client_no_request_and_no_thread(self) -> None:
-        other = self.proxy()
+    def test_cost_a_healthy_client_no_request_after_its_first_call(self) -> None:
+        own, other = self.proxy(), self.proxy()
         with mock.patch("tidelock._nodes.NEW_NODE_SECONDS", PATIENCE):  # however busy the host is
-            before = set(threading.enumerate())
-            self.connect(open_url(), other.url).query("count", [self.name])
-            self.assertEqual((other.sent, set(threading.enumerate()) - before), ([], set()))
+            client = self.connect(own.url, other.url)
+            client.query("count", [self.name])
+            before = len(own.sent), len(other.sent)
+            client.query("count", [self.name])
+            self.assertEqual((len(own.sent) - 1, len(other.sent)), before)
 
 
 class Mistakes(Both):

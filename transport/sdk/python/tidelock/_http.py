@@ -12,6 +12,7 @@ import urllib.parse
 import urllib.request
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple, TypeVar, cast
 
+from ._histories import History
 from ._hosts import Host
 from ._jobs import Interrupt, is_ready, shut_down
 from ._sockets import READ_BYTES, Address, Patience, connect, receive, send, shake_hands
@@ -121,6 +122,7 @@ class Connections:
         self.route = route
         self.address = address  # None until the first lookup, and behind a proxy
         self.heard_at = 0.0  # when the last response began
+        self.history: Optional[History] = None  # as the node has last stated it
         self.unreached_at = -math.inf  # when the address has last failed to take a connection
         self.active: Set[Interrupt] = set()  # those of the requests under way
         self._lock = threading.Lock()
@@ -196,7 +198,20 @@ class Link:
         self._is_sent, self._is_free = True, False
         await self._exchange(request.method, data)
         self.patience.alarm, connections.heard_at = None, time.monotonic()
+        header = self.response.headers.get
+        if stated := header("Raft-History"):
+            connections.history = History(stated, header("Raft-Continues"))
+        elif self.response.status < 500:  # else a proxy may have answered for a node that is down
+            connections.history = None
         return self.response
+
+    async def prepare_next(self, limit: int) -> None:
+        """Drops a response of at most limit bytes, so that another request can be sent."""
+        await self.read_all(limit)
+        if self._sock and not self._is_free:
+            self._sock.close()
+            self._sock = None
+            await self._dial()
 
     async def read(self) -> bytes:
         """Returns the next part of the body, or none at its end."""

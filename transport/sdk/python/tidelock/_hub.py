@@ -345,7 +345,7 @@ class Hub:
                 await link.send(request)
                 if not is_stream(link):
                     status = link.response.status  # 0.6 wants a token in the header, as may a proxy
-                    if c.token is None and status < 500 and status not in (408, 429):
+                    if c.token is None and status < 500 and status not in (408, 421, 429):
                         return self._split(c, c.node.mark_unmixed)
                     problem = await problem_of(link, c.node.describe(path))
                     # 0.6 checks the rights for the machine default, and a proxy may hide the path.

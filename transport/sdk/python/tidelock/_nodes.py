@@ -3,13 +3,15 @@
 import contextlib
 import dataclasses
 import functools
+import http.client
 import re
 import ssl
 import threading
 import time
 import urllib.parse
-from typing import Callable, Dict, Iterable, List, Optional
+from typing import Callable, Dict, Iterable, List, Optional, Set
 
+from ._histories import NO_HISTORY, History, choose, is_settled
 from ._http import Connections, Link, NoAnswer, Request, Route
 from ._jobs import Flag, Interrupt, Loop, Wait
 from ._machines import Machine
@@ -25,6 +27,7 @@ NEW_NODE_SECONDS = 0.15
 KNOWN_NODE_SECONDS = 1
 MAX_PROBE_BYTES = 64 << 10
 RECHECK_SECONDS = 1  # between two probes of a node that is down
+POLL_SECONDS = 1  # for which the choice of a cluster waits for nodes that do not answer
 
 
 class DefaultTimeout(int):
@@ -86,6 +89,48 @@ class Node:
         self._unnamed_until = time.monotonic() + OLD_SECONDS
 
 
+class _Poll:
+    """The question to all nodes for their histories. It outlives the requests that wait for it."""
+
+    def __init__(self, first: Node) -> None:
+        self.answers: Dict[Node, Optional[History]] = {first: first.connections.history}
+        self.asked: Set[Node] = {first}
+        self.done: Set[Node] = {first}  # with or without an answer
+        self.changed, self.ended = Flag(), Flag()
+
+
+class _ClusterLink(Link):
+    """A link whose request only a node of the client's cluster runs."""
+
+    def __init__(self, nodes: "Nodes", node: Node, patience: Patience,
+                 interrupt: Interrupt) -> None:
+        super().__init__(node.connections, patience, interrupt)
+        self._nodes, self._node = nodes, node
+
+    async def send(self, request: Request) -> http.client.HTTPResponse:
+        nodes, node = self._nodes, self._node
+        if nodes.all == [node]:
+            response = await super().send(request)
+            if nodes.all == [node]:  # the name may get further addresses
+                nodes.history = node.connections.history or nodes.history
+            return response
+        wanted = (nodes.history or NO_HISTORY).id
+        response = await self._send_for(wanted, request)
+        stated = response.headers.get("Raft-History", wanted)
+        if response.status != 421 or stated == wanted:
+            return response
+        if not nodes.history or nodes.history.id != stated:
+            await nodes.choose_cluster(node, self.patience)
+        if not nodes.history or nodes.history.id != stated:
+            return response
+        await self.prepare_next(MAX_PROBE_BYTES)
+        return await self._send_for(stated, request)
+
+    async def _send_for(self, history: str, request: Request) -> http.client.HTTPResponse:
+        headers = {**request.headers, "Raft-History": history}
+        return await super().send(request._replace(headers=headers))
+
+
 class Nodes:
     """Chooses the node for each machine.
 
@@ -112,6 +157,8 @@ class Nodes:
         self.roots = [node.root for node in self.all]
         self.current = self.all[0]
         self._is_spread = False  # machines other than the client's own have been called
+        self.history: Optional[History] = None  # of the client's cluster; None before any choice
+        self._poll: Optional[_Poll] = None  # the one that runs
 
     def of(self, machine: Machine) -> Node:
         """Returns the node for the next request of a machine."""
@@ -143,7 +190,24 @@ class Nodes:
             is_known = node.connections.heard_at > node.left_at
             seconds, now = KNOWN_NODE_SECONDS if is_known else NEW_NODE_SECONDS, time.monotonic()
             patience.alarm = now + seconds, functools.partial(self._ring, node, now, seconds / 2)
-        return Link(node.connections, patience, interrupt)
+        return _ClusterLink(self, node, patience, interrupt)
+
+    async def choose_cluster(self, refusing: Node, patience: Patience) -> None:
+        """Asks all nodes for their histories, after one has refused that of a request."""
+        poll = _Poll(refusing)
+        try:
+            self._loop.start()
+        except RuntimeError:  # in atexit, no thread can start
+            for node in self.all:
+                if node is not refusing:
+                    await self._ask(node, poll, Interrupt())
+            return self._conclude(poll)
+        with self._lock:
+            if self._poll is None:
+                self._loop.run(functools.partial(self._ask_all, poll), Interrupt())
+                self._poll = poll
+            poll = self._poll
+        await patience.wait(poll.ended)
 
     def note(self, node: Node, problem: Problem, machine: Optional[Machine]) -> None:
         """Learns from a request that has failed. That may have been of no single machine."""
@@ -151,8 +215,12 @@ class Nodes:
             node.mark_old()
         if problem.is_mistake:
             node.mistake, node.mistaken_at = problem.message, time.monotonic()
+        is_stranger = problem.code == "other_history"
+        if is_stranger:
+            problem.message = f"{node.describe('')}: {problem.message}"
+            problem.other_addresses = len(self.all) - 1
         if problem.blames_node():
-            if problem.code == "no_answer" and problem.is_outage():
+            if is_stranger or problem.code == "no_answer" and problem.is_outage():
                 self._mark_down(node)
             if machine:
                 self.leave(node, machine)
@@ -204,6 +272,58 @@ class Nodes:
                 node.connections.close()
             if self.current.is_gone:
                 self.current = min(self._by_url[i], key=lambda node: node.is_down)
+
+    async def _ask_all(self, poll: _Poll) -> None:
+        end = time.monotonic() + POLL_SECONDS
+        try:
+            with contextlib.suppress(InterruptedError):
+                while not self._is_complete(poll):
+                    poll.changed = Flag()
+                    for node in set(self.all) - poll.asked:  # a lookup may add some
+                        poll.asked.add(node)
+                        interrupt = Interrupt()
+                        self._loop.run(functools.partial(self._ask, node, poll, interrupt),
+                                       interrupt)
+                    if not await Wait(poll.changed, end):
+                        break
+                self._conclude(poll)
+        finally:
+            with self._lock:
+                self._poll = None
+            poll.ended.set()
+
+    async def _ask(self, node: Node, poll: _Poll, interrupt: Interrupt) -> None:
+        patience = Patience(POLL_SECONDS, time.monotonic() + POLL_SECONDS)
+        with contextlib.suppress(NoAnswer), Link(node.connections, patience, interrupt) as link:
+            await link.connect()
+            response = await link.send(Request("GET", "/livez", None, {"Connection": "close"}))
+            if response.status == 200 or "Raft-History" in response.headers:
+                poll.answers[node] = node.connections.history
+        poll.done.add(node)
+        poll.changed.set()
+
+    def _is_complete(self, poll: _Poll) -> bool:
+        nodes = self.all
+        answers = [poll.answers[node] for node in nodes if node in poll.answers]
+        return poll.done.issuperset(nodes) or is_settled(self.history or NO_HISTORY, answers,
+                                                         len(nodes))
+
+    def _conclude(self, poll: _Poll) -> None:
+        own, nodes = self.history or NO_HISTORY, self.all
+        heard = [node for node in nodes if node in poll.answers]
+        silent = [node.connections for node in nodes if node not in poll.answers]
+        self.history = choose(own, [poll.answers[node] for node in heard],
+                              sum((c.history or own).id == own.id for c in silent))
+        if self.history.id != own.id:
+            for connections in silent:  # such as the other family of localhost: it does not count
+                connections.history = connections.history or NO_HISTORY
+        for node in heard:
+            node.is_down = self._is_stranger(node)
+
+    def _is_stranger(self, node: Node) -> bool:
+        """Reports whether a node that has just answered would refuse the client's requests."""
+        own, its = self.history, node.connections.history
+        return own is not None and its is not None and its.id != own.id and self.all != [node]
 
     def _mark_down(self, node: Node, successor: Optional[Node] = None) -> bool:
         """Reports whether that has moved any machine."""
@@ -288,8 +408,9 @@ class Nodes:
             await link.connect()
             response = await link.send(Request("GET", "/livez", None, headers))
             await link.read_all(MAX_PROBE_BYTES)
-            node.is_down &= response.status >= 500
-            return response.status < 500
+            is_usable = response.status < 500 and not self._is_stranger(node)
+            node.is_down &= not is_usable
+            return is_usable
 
 
 def base_url(url: str, machine: Optional[str]) -> str:

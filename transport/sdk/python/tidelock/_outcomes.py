@@ -69,7 +69,7 @@ class Problem:
     lacks_route: bool = False  # the request can be repeated at once, as version 0.5 takes it
     is_mistake: bool = False  # no repetition at the same node helps, but one at another may
     is_rerouted: bool = False  # the client has ended the request, as another node answers sooner
-    other_addresses: int = 0  # of the name, if this one has taken no connection
+    other_addresses: int = 0  # if this one has taken no connection, or is of another cluster
     is_late: bool = False  # the deadline of the call has ended the attempt
     is_token_late: bool = False  # the token function has timed out, and may be another user's
     calls: int = 1  # in the request that has failed
