@@ -164,7 +164,8 @@ class SilentHosts(Both):
 
         slow, other = self.proxy(delay), self.silent()
         self.assertEqual(self.connect(slow.url, other.url, **LONG).query("count", [self.name]), 0)
-        self.assertEqual((slow.seen(b"/batch"), other.seen(b"/batch")), (1, 0))
+        # The first request names no history, and is refused.
+        self.assertEqual((slow.seen(b"/batch"), other.seen(b"/batch")), (2, 0))
 
     def test_cost_a_healthy_client_no_request_after_its_first_call(self) -> None:
         own, other = self.proxy(), self.proxy()
