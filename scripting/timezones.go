@@ -220,7 +220,7 @@ func unknownZone(s *script.Script, rules zoneRules) (effects.Schedule, error) {
 
 // describeZones answers the query @timezones.
 func describeZones(v *view, a *arguments) core.Result {
-	wantsUpdate := a.left > 0 && a.next(value.Bool).Bool
+	wantsUpdate := a.left == 1 && a.next(value.Bool).Bool
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}
 	}
