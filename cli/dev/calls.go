@@ -44,7 +44,7 @@ func (s *shell) callAt(ctx context.Context, node string, l core.ReadLevel, words
 	o.Endpoints, o.Target, o.Level = []connect.Endpoint{e}, e.Address, l
 	if s.IsLive {
 		o.Endpoints, o.Target = s.Endpoints, ""
-		if err := o.Insist(ctx, e.ID); err != nil {
+		if err := connect.InsistOn(ctx, &o, e.ID); err != nil {
 			return err
 		}
 	}

@@ -114,7 +114,7 @@ func TestArchiveHasWhatNodesGiveAndListsTheRest(t *testing.T) {
 
 func TestNoArchiveWithoutAnAnswer(t *testing.T) {
 	o := options(t)
-	if err := o.Insist(t.Context(), 3); err != nil {
+	if err := connect.InsistOn(t.Context(), &o.Options, 3); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := run(t.Context(), o); !errors.Is(err, client.ErrUnavailable) {

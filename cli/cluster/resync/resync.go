@@ -47,7 +47,7 @@ func New(env connect.Env) *cli.Command {
 			if o.Plan {
 				return o.Print(o.plan(c.Context))
 			}
-			if err := o.Insist(c.Context, o.Node); err != nil {
+			if err := o.Insist(c, o.Node); err != nil {
 				return err
 			}
 			return o.Print(run(c.Context, o))

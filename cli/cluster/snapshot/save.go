@@ -73,7 +73,7 @@ func newSave(env connect.Env) *cli.Command {
 				if err != nil {
 					return err
 				}
-				if err := o.Insist(c.Context, id); err != nil {
+				if err := o.Insist(c, id); err != nil {
 					return err
 				}
 			}

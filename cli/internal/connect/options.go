@@ -204,7 +204,7 @@ func Parse(env Env, c *cli.Context, least, most int) (Options, error) {
 		AwaitLookup(c.Context, env, o.Addresses()...)
 	}
 	if id := core.NodeID(c.Uint64("target")); id != 0 {
-		err = o.Insist(c.Context, id)
+		err = o.Insist(c, id)
 	}
 	return o, err
 }

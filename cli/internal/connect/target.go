@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/urfave/cli/v2"
+
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
@@ -20,7 +22,10 @@ const advertisedTime = time.Second
 // Insist sets Target to the address at which a node answers, or else is expected. The error is
 // exit.ErrUsage if no such address is known. Every connection to Target is refused unless that node
 // has answered the handshake, so no other node gets a request that is meant for it.
-func (o *Options) Insist(ctx context.Context, id core.NodeID) error {
+func (o *Options) Insist(c *cli.Context, id core.NodeID) error { return InsistOn(c.Context, o, id) }
+
+// InsistOn is Options.Insist without a command line.
+func InsistOn(ctx context.Context, o *Options, id core.NodeID) error {
 	target, err := o.OfCluster().locate(ctx, id)
 	if err != nil {
 		return err
