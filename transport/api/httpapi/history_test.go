@@ -1,3 +1,5 @@
+//go:build !race
+
 package httpapi
 
 import (
@@ -10,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
+// TestRequestForAnotherHistoryIsRefused uses the fakes of allocs_test.go, hence the build tag.
 func TestRequestForAnotherHistoryIsRefused(t *testing.T) {
 	s, err := New(Config{}, Node{Log: discard()})
 	if err != nil {
