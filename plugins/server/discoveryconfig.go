@@ -128,7 +128,8 @@ func withPort(address, port string) string {
 func (c Config) bindsAll() bool {
 	names := c.listenNames()
 	isComplete := len(names) >= max(len(c.Transports), 1)
-	return !slices.Contains(names, "") && (!isComplete || c.APITLS.Enabled() || c.Insecure)
+	mayOpenClientPort := !isComplete || c.APITLS.Enabled() || c.Insecure
+	return !slices.Contains(names, "") && mayOpenClientPort
 }
 
 // listenNames returns the name of the transport in each address of Listen; empty: it has none.

@@ -184,11 +184,12 @@ func yields(s *core.GroupStatus, id core.NodeID) bool {
 	return m.Yields
 }
 
-// successor returns the first of some members that can lead, or zero. It takes one that yields only
-// if there is no other.
+// successor returns the first of some members that can lead, or zero. A member that yields is
+// chosen only if no other can lead.
 func successor(s *core.GroupStatus, ids []core.NodeID) (to core.NodeID) {
 	for _, id := range ids {
-		if canLead(s, id) && (to == 0 || yields(s, to) && !yields(s, id)) {
+		isFaster := yields(s, to) && !yields(s, id)
+		if canLead(s, id) && (to == 0 || isFaster) {
 			to = id
 		}
 	}
