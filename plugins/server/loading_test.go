@@ -7,13 +7,16 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"regexp"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // slowMachine has a large snapshot, and waits in the middle of a Restore.
@@ -76,7 +79,8 @@ func TestNodeSaysThatItIsLoading(t *testing.T) {
 		return l, err
 	}
 	go func() { started <- must(Start(t.Context(), c)) }()
-	answer := must(http.Get("http://" + <-ports + "/readyz"))
+	address := <-ports
+	answer := must(http.Get("http://" + address + "/readyz"))
 	var body struct{ Checks []struct{ Message string } }
 	err := json.NewDecoder(answer.Body).Decode(&body)
 	answer.Body.Close()
@@ -84,10 +88,36 @@ func TestNodeSaysThatItIsLoading(t *testing.T) {
 		!strings.HasPrefix(body.Checks[0].Message, "it is starting: ") {
 		t.Errorf("got %d, %+v, %v", answer.StatusCode, body, err)
 	}
+	checkNotMisdirected(t, address)
 	for !strings.Contains(<-log, "of 32 MiB") {
 	}
 	close(resume)
 	n = <-started
 	defer n.Close()
 	must(n.Do(t.Context(), core.Request{Kind: core.RequestCommand, Data: []byte("x")}))
+}
+
+// checkNotMisdirected calls each route of a node that does not serve yet. Only a request with
+// Raft-Target may get 421, which gRPC shares with the refusals of a script.
+func checkNotMisdirected(t *testing.T, address string) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	for route := range api.Rules {
+		method, path, _ := strings.Cut(route, " ")
+		if !strings.HasPrefix(path, "/") {
+			continue
+		}
+		path = regexp.MustCompile(`\{.*\}`).ReplaceAllString(path, "1")
+		for _, path := range []string{path, strings.Replace(path, "/v1/", "/v1/machines/a/", 1)} {
+			calls.Go(func() {
+				r := must(http.NewRequestWithContext(t.Context(), method, "http://"+address+path, nil))
+				r.Header.Set("Raft-Timeout", "200ms")
+				answer := must(http.DefaultClient.Do(r))
+				defer answer.Body.Close()
+				if answer.StatusCode == http.StatusMisdirectedRequest {
+					t.Errorf("%s %s: got %s", method, path, answer.Status)
+				}
+			})
+		}
+	}
 }

@@ -32,10 +32,19 @@ const attemptTime = 100 * time.Millisecond
 func Do(ctx context.Context, s core.Service, r core.Request) (core.Reply, error) {
 	retry := Retry{NoLeader: !r.Local, Busy: !r.Local && r.AtLeast != 0, Reserve: attemptTime}
 	reply, err := doForClient(ctx, s, r, retry)
-	if retry.NoLeader && errors.Is(err, core.ErrNotLeader) && !errors.Is(err, ErrNoLeader) {
-		err = noLeaderError{err}
+	if retry.NoLeader {
+		err = asNoLeader(err)
 	}
 	return reply, err
+}
+
+// asNoLeader adds ErrNoLeader to a core.ErrNotLeader. It is for a client that has not insisted on
+// this node: to such a client the cluster is unavailable, and the request is not misdirected.
+func asNoLeader(err error) error {
+	if errors.Is(err, core.ErrNotLeader) && !errors.Is(err, ErrNoLeader) {
+		return noLeaderError{err}
+	}
+	return err
 }
 
 // noLeaderError is an ErrNoLeader that wraps the last refusal.

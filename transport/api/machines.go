@@ -59,7 +59,7 @@ func resolve(ctx context.Context, s core.Service, name string) (core.MachineServ
 	if err != nil && OutcomeOf(err).Carried != No { // whatever the host has tried, it was no request
 		return nil, fmt.Errorf("%w: find machine %s: %v", client.ErrUnavailable, name, err)
 	}
-	return view, err
+	return view, asNoLeader(err)
 }
 
 // unlessStranger returns err if g knows the client, whatever its rights are, and else why not. An

@@ -159,7 +159,7 @@ func Authorize(ctx context.Context, g core.Guard, a core.Action) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, DefaultTimeout)
 	defer cancel()
-	return g.Authorize(ctx, a)
+	return asNoLeader(g.Authorize(ctx, a))
 }
 
 // Denial is Authorize, but returns nil unless the client is refused, or would be by a node that is
