@@ -162,8 +162,7 @@ func (s *Site) look() {
 		running[id], r.runs[id] = h, now
 		// Any log counts, because the leader may have been killed since the last look.
 		g, _ := h.status.Group(core.DefaultGroup)
-		hasVoters := g.Placed && !isJoint(g.Members) && len(votersOf(g.Members)) >= MinVoters
-		r.hasFormed = r.hasFormed || hasVoters
+		r.hasFormed = r.hasFormed || isFormed(g)
 		if h.status.History != nil {
 			s.checkHistory(h.status.History.ID, h.name())
 		}
@@ -244,7 +243,8 @@ func (s *Site) Leader() (leader *Host) {
 	return leader
 }
 
-// checkRefuses sends a command to a node of a cluster that has not formed.
+// checkRefuses sends a command to a node of a cluster that had not formed at the last look. Time
+// passes while a node answers, so the voters that count are those after the answer.
 func (s *Site) checkRefuses(h *Host) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookPeriod)
 	defer cancel()
@@ -252,8 +252,14 @@ func (s *Site) checkRefuses(h *Host) {
 	s.Check(err)
 	_, err = h.Do(ctx, core.Request{Kind: core.RequestCommand, Local: true, Data: data})
 	_, hasRun := errors.AsType[*core.Failure](err)
-	s.Require(err != nil && !hasRun, ruleForming, "%s answers %v with the voters %v", h.name(), err,
-		votersOf(s.roster.members))
+	isRefused := err != nil && !hasRun
+	g, _ := h.Status().Group(core.DefaultGroup)
+	s.Require(isRefused || isFormed(g), ruleForming, "%s answers %v with the voters %v", h.name(), err,
+		votersOf(g.Members))
+}
+
+func isFormed(g core.GroupStatus) bool {
+	return g.Placed && !isJoint(g.Members) && len(votersOf(g.Members)) >= MinVoters
 }
 
 func (s *Site) checkHistory(id core.HistoryID, of string) {
