@@ -109,12 +109,14 @@ func (w *World) enlargeNeededDisks() (found bool) {
 				continue
 			}
 			voters++
-			if w.Node(m.ID) == nil || m.Place != "" { // it was removed, or has lost its replica
+			if w.Node(m.ID) == nil { // it was removed
 				continue
 			}
-			if own, _ := w.Replica(m.ID, machine); w.mayStall(m.ID, machine, own) {
+			switch own, _ := w.Replica(m.ID, machine); {
+			case m.Place != "" || !holdsVote(own, m.ID):
+			case w.mayStall(m.ID, machine, own):
 				stalled = append(stalled, m.ID)
-			} else if own.Members != nil { // or its replica is damaged, and closed
+			default:
 				working++
 			}
 		}
@@ -128,6 +130,14 @@ func (w *World) enlargeNeededDisks() (found bool) {
 		}
 	}
 	return found
+}
+
+// holdsVote reports whether a replica is open, and is not a new one in place of a lost one. It goes
+// by the replica's own status, because a machine without a majority often has no leader to ask.
+func holdsVote(own core.GroupStatus, id core.NodeID) bool {
+	return slices.ContainsFunc(own.Members, func(m core.MemberStatus) bool {
+		return m.ID == id && m.Place == ""
+	})
 }
 
 // AwaitCatchUp checks that no replica stays stalled, now that there is room.
