@@ -16,8 +16,9 @@ const (
 	FeatureLevel5 FeatureLevel = 5 // version 0.5: language 9
 	FeatureLevel6 FeatureLevel = 6 // version 0.6: language 10
 	FeatureLevel7 FeatureLevel = 7 // version 0.7: language 11
+	FeatureLevel8 FeatureLevel = 8 // version 0.8
 
-	newestLevel = FeatureLevel7
+	newestLevel = FeatureLevel8
 )
 
 // The lowest level that enables each feature. Code that needs a feature compares with one of these.
@@ -80,6 +81,8 @@ const (
 	LevelTenants = FeatureLevel7 // a machine may be made like another; grants may name a claim
 
 	LevelParallelMoves = FeatureLevel7 // a node may take part in several moves of small machines
+
+	LevelBackup9 = FeatureLevel8 // a backup has version 9: readers of version 8 refuse the level
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

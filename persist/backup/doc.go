@@ -8,7 +8,8 @@
 //	8    version    4   1, or 2 if a history is known, or 3 if the membership has a Level too,
 //	                    or 4 for a machine other than core.DefaultMachine,
 //	                    or 5 for any machine at core.LevelBackup5, or 6 at core.LevelBackup6,
-//	                    or 7 at core.LevelBackup7, or 8 from core.LevelBackup8 on
+//	                    or 7 at core.LevelBackup7, or 8 at core.LevelBackup8,
+//	                    or 9 from core.LevelBackup9 on
 //	12   length     4   of the fields, at most 64 KiB
 //	16   fields         cluster 8, node 8, group 8, taken 8 (Unix ns);
 //	                    from version 2 on, core.History: id 8, not zero, after 8, from 8;

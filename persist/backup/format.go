@@ -23,7 +23,8 @@ const (
 	withLevel4  = 5 // as 4, with the level core.LevelBackup5; the name may be empty
 	withLevel5  = 6 // as 5, with the level core.LevelBackup6, and Meta.Replicas
 	withLevel6  = 7 // as 6, with the level core.LevelBackup7
-	latest      = 8 // as 7, with a level of at least core.LevelBackup8
+	withLevel7  = 8 // as 7, with the level core.LevelBackup8
+	latest      = 9 // as 8, with a level of at least core.LevelBackup9
 	fixedBytes  = 16
 	sumBytes    = 4
 	endBytes    = 4 + 8 + 8
@@ -102,8 +103,10 @@ func (m Meta) head() ([]byte, error) {
 	}
 	texts := []string{m.Machine, m.Version}
 	switch {
-	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup8:
+	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup9:
 		format, texts = latest, append(texts, m.Name)
+	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup8:
+		format, texts = withLevel7, append(texts, m.Name)
 	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup7:
 		format, texts = withLevel6, append(texts, m.Name)
 	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup6:
