@@ -83,6 +83,8 @@ const (
 	LevelParallelMoves = FeatureLevel7 // a node may take part in several moves of small machines
 
 	LevelBackup9 = FeatureLevel8 // a backup has version 9: readers of version 8 refuse the level
+
+	LevelExactDrops = FeatureLevel8 // a drop records which replicas may still form a majority
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

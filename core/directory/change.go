@@ -75,6 +75,9 @@ type Change struct {
 	// Strict selects the rules of core.LevelStalledMoves: no creation, repair or resize may choose a
 	// node that was drained meanwhile, and only moves that advance hold up a plan.
 	Strict bool `json:"strict,omitempty"`
+	// Exact selects the rules of core.LevelExactDrops for the group that OpDrop or OpReport drops: see
+	// Group.MayServe.
+	Exact bool `json:"exact,omitempty"`
 }
 
 // The codes of failures of a Change and a Request.

@@ -101,6 +101,10 @@ type Group struct {
 	// core.LevelParallelMoves, and means nothing without From.
 	Small bool `json:"small,omitempty"`
 
+	// GrewFrom is From of a Dropped group that was moving to more replicas. It needs
+	// core.LevelExactDrops.
+	GrewFrom []core.NodeID `json:"grew_from,omitempty"`
+
 	Holders []core.NodeID `json:"holders,omitempty"` // may hold a replica and have no Removal
 	Removed []Removal     `json:"removed,omitempty"`
 
@@ -252,7 +256,20 @@ func (g *Group) Removal(id core.NodeID) (Removal, bool) {
 
 // MayServe reports whether the replicas of a Dropped group that are not deleted may be a majority.
 // A node that has not learned of the drop could then still carry out requests.
-func (g *Group) MayServe() bool { return 2*len(g.Removed) > len(g.Replicas) }
+//
+// Only the voters of the last settled placement, or of a later one, can elect or confirm a leader:
+// Raft lets no earlier membership do so once that one is committed. So replicas that were released
+// before the drop need not count, and from core.LevelExactDrops on, the drop discards their
+// Removals if their nodes are down. Such a node deletes its replica once the group has left the
+// directory.
+func (g *Group) MayServe() bool {
+	voters := len(g.Replicas)
+	if g.GrewFrom != nil { // at worst, only those new replicas vote that are not deleted
+		isOld := func(r Removal) bool { return slices.Contains(g.GrewFrom, r.Node) }
+		voters = min(voters, len(g.GrewFrom)+len(without(g.Removed, isOld)))
+	}
+	return 2*len(g.Removed) > voters
+}
 
 // MayAdmit reports whether some node may let clients use the group: it is Ready, or it was and
 // MayServe. A revocation has to wait for such a group.

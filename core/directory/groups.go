@@ -25,7 +25,7 @@ func (d *Directory) create(c *Change, e *core.Entry) *core.Failure {
 			return f
 		}
 		first = earlier.Creation()
-		d.dropGroup(earlier, e)
+		d.dropGroup(earlier, c, e)
 	}
 	g := Group{
 		ID: n.ID, Name: n.Name, State: Creating, History: n.History, Epoch: 1, Changed: e.Time,
@@ -113,7 +113,7 @@ func (d *Directory) fail(c *Change, e *core.Entry) *core.Failure {
 	if f != nil {
 		return f
 	}
-	d.dropGroup(g, e)
+	d.dropGroup(g, c, e)
 	reason := strings.ToValidUTF8(c.Reason[:min(len(c.Reason), maxReason)], "")
 	kept := d.Failures[max(0, len(d.Failures)+1-maxFailures):]
 	d.Failures = append(slices.Clone(kept), Failure{g.Name, e.Index, reason})
@@ -126,14 +126,20 @@ func (d *Directory) drop(c *Change, e *core.Entry) *core.Failure {
 	if f != nil {
 		return f
 	}
-	d.dropGroup(g, e)
+	d.dropGroup(g, c, e)
 	if next := d.Find(g.Name, Creating); next != nil {
-		d.dropGroup(*next, e)
+		d.dropGroup(*next, c, e)
 	}
 	return nil
 }
 
-func (d *Directory) dropGroup(g Group, e *core.Entry) {
+func (d *Directory) dropGroup(g Group, c *Change, e *core.Entry) {
+	if c.Exact {
+		g.Removed = without(g.Removed, func(r Removal) bool { n, _ := d.Node(r.Node); return n.Down })
+		if len(g.From) < len(g.Replicas) {
+			g.GrewFrom = g.From
+		}
+	}
 	d.release(&g, nil)
 	g.State, g.Changed, g.Seed, g.From, g.Cancelled = Dropped, e.Time, nil, nil, false
 	g.Stalled = false
@@ -166,7 +172,7 @@ func (d *Directory) report(c *Change, e *core.Entry) *core.Failure {
 		return refusal(CodeOutdated, "a report of floor %d, want %d", c.Floor, d.Floor)
 	}
 	if old := d.Group(g.Replaces); old != nil && old.State == Ready {
-		d.dropGroup(*old, e)
+		d.dropGroup(*old, c, e)
 	}
 	d.release(&g, c.Replicas)
 	g.State, g.Settled, g.Replicas = Ready, g.Epoch, c.Replicas

@@ -80,7 +80,22 @@ var machines = []Mutant{
 	}, {
 		Name: "machines: a drop returns while a majority is left",
 		File: "core/directory/directory.go", Package: machinesim, Violates: "dropped",
-		Old: "2*len(g.Removed) > len(g.Replicas)", New: "false",
+		Old: "2*len(g.Removed) > voters", New: "false && voters > 0",
+	}, {
+		Name: "machines: a drop waits for the dead nodes that its machine has left",
+		File: "core/directory/groups.go", Package: machinesim,
+		Test: "TestDropEndsWithoutTheHostsThatWereReplaced",
+		Old:  "return n.Down })", New: "return n.Down && false })",
+	}, {
+		Name: "machines: a drop takes new replicas for voters",
+		File: "core/directory/groups.go", Package: machinesim,
+		Test: "TestDropOfAGrowingMachineWaitsForItsOldVoters",
+		Old:  "g.GrewFrom = g.From", New: "g.GrewFrom = nil",
+	}, {
+		Name: "machines: a drop gives up silent nodes that may serve",
+		File: "plugins/internal/reconcile/drops.go", Package: machinesim,
+		Test: "TestDropWaitsForASilentMajority",
+		Old:  " || g.MayAdmit() {", New: " {",
 	}, {
 		Name: "machines: a revocation does not wait for a dropped group",
 		File: "core/directory/directory.go", Package: machinesim,

@@ -34,7 +34,9 @@ func newEditor(c Config, n *node.Node) *editor {
 func (ed *editor) change(ctx context.Context, a *asked, c directory.Change) error {
 	// The node checks the level itself. A leader of an earlier version would append the entry, which
 	// nodes of the two versions apply differently.
-	switch level := ed.cluster.Group(core.DefaultGroup).FeatureLevel; {
+	s := ed.cluster.Group(core.DefaultGroup)
+	c.Exact = c.Op == directory.OpDrop && s.FeatureLevel >= core.LevelExactDrops && !s.Upgrading
+	switch level := s.FeatureLevel; {
 	case level == 0:
 		return core.ErrClosed
 	case level < core.LevelDirectory:

@@ -111,7 +111,9 @@ func (p *process) drop(g *directory.Group) {
 		return
 	}
 	p.w.ledger(g.ID).isCondemned = true
-	p.change(directory.Change{Op: directory.OpDrop, Group: g.ID})
+	s, _ := p.status(core.DefaultGroup)
+	isExact := s.FeatureLevel >= core.LevelExactDrops && !s.Upgrading
+	p.change(directory.Change{Op: directory.OpDrop, Group: g.ID, Exact: isExact})
 }
 
 func (p *process) rebalance() {

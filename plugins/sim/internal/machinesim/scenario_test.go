@@ -154,7 +154,7 @@ func (s scenario) move(id core.GroupID, leader core.NodeID, path ...core.NodeID)
 func (s scenario) drop(id core.GroupID) {
 	s.t.Helper()
 	s.ledger(id).isCondemned = true
-	s.do(directory.Change{Op: directory.OpDrop, Group: id})
+	s.do(directory.Change{Op: directory.OpDrop, Group: id, Exact: true})
 }
 
 // serves reports whether a write or a read of a user through a node is carried out within 3 s.

@@ -1,0 +1,49 @@
+package directory
+
+import (
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+func TestMayServeAfterADrop(t *testing.T) {
+	for _, c := range []struct {
+		name                          string
+		from, replicas, released      []core.NodeID // nodes from 7 on are down
+		deleted                       []core.NodeID
+		mayServe, mayServeBelowLevel8 bool
+	}{
+		{"replaced hosts", nil, ids(1, 2, 3), ids(7, 8, 9), ids(1, 2), false, true},
+		{"a majority is left", nil, ids(1, 2, 3), ids(7), ids(1), true, true},
+		{"a majority is down", nil, ids(1, 7, 8), nil, ids(1), true, true},
+		{"a single replica", nil, ids(1), ids(7), ids(1), false, true},
+		{"a move with the old majority", ids(1, 7, 8), ids(1, 2, 7), nil, ids(1, 2), true, true},
+		{"a move off a dead node", ids(1, 2, 7), ids(1, 2, 3), ids(8), ids(1, 2, 3), false, true},
+		{"growth with the old voter", ids(1), ids(1, 2, 3), nil, ids(2, 3), true, false},
+		{"growth with a new replica", ids(1), ids(1, 2, 7), nil, ids(1, 2), false, false},
+		{"growth with two new replicas", ids(1), ids(1, 2, 3, 4, 5), nil, ids(1, 2, 3), true, false},
+		{"shrinking", ids(1, 2, 3), ids(1), nil, ids(2, 3), true, true},
+	} {
+		for isExact, want := range map[bool]bool{true: c.mayServe, false: c.mayServeBelowLevel8} {
+			d := &Directory{Index: 1}
+			for id := core.NodeID(1); id <= 9; id++ {
+				d.Nodes = append(d.Nodes, Node{ID: id, Down: id >= 7})
+			}
+			g := Group{
+				ID: 10, Name: "a", State: Ready, Epoch: 4, Settled: 3, From: c.from, Replicas: c.replicas,
+				Holders: union(c.from, c.replicas...),
+			}
+			for _, id := range c.released {
+				g.Removed = append(g.Removed, Removal{id, 3})
+			}
+			d.set(g)
+			d = after(t, d, Change{Op: OpDrop, Group: 10, Exact: isExact})
+			for _, id := range c.deleted {
+				d = after(t, d, deletion(10, id, 4))
+			}
+			if left := d.Group(10); (left != nil && left.MayServe()) != want {
+				t.Errorf("%s, exact %t: got %s, want MayServe %t", c.name, isExact, Encode(left), want)
+			}
+		}
+	}
+}
