@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/raft"
+	"github.com/tidelock-raft/tidelock/plugins/internal/roster"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
@@ -162,6 +163,10 @@ func (p *parts) attend() (stop func()) {
 		Zone: func(id core.NodeID) string {
 			known, _ := p.cluster.Directory().Node(id)
 			return known.Zone
+		},
+		Vacancy: func() roster.Vacancy {
+			after := core.Instant(p.config.replaceReplicasAfter())
+			return roster.Vacancy{After: after, Holders: p.cluster.Holders()}
 		},
 		Confirm: p.cluster.CatchUp, Change: p.changeMembers, Audit: p.guard.Audit,
 		RecordFormed: p.records.RecordFormed, RecordRemoval: p.removed, IsRemoved: p.cluster.IsRemoved,

@@ -172,6 +172,9 @@ func newCluster(c Config) *cluster.State {
 	for _, peer := range c.Peers {
 		known.Peers = append(known.Peers, cluster.Peer(peer))
 	}
+	if c.agent != nil && c.replaceReplicasAfter() > 0 {
+		known.Missing = c.agent.Missing
+	}
 	return cluster.New(known)
 }
 

@@ -29,13 +29,21 @@ type Request struct {
 
 	Zone      string
 	IsLearner bool // it must not be promoted automatically
+
+	Vacancy Vacancy // from the leader, not from the node
+}
+
+// Vacancy says which learners a join may remove if the cluster has core.MaxMembers.
+type Vacancy struct {
+	After   core.Instant  // the silence after which replicas move; not positive: none is removed
+	Holders []core.NodeID // the nodes that named machines need; they stay
 }
 
 // Grant is an id for a node.
 type Grant struct {
 	Node core.NodeID
 	// Steps add the node as a learner, and must be committed before the node learns its id. They are
-	// empty for the id of a member.
+	// empty for the id of a member. In a full cluster they first remove a dead learner.
 	Steps []core.ChangeStep
 }
 
@@ -55,15 +63,45 @@ func (r *Roster) Admit(v View, q Request, now core.Instant) (Grant, error) {
 	if id == 0 {
 		id = max(highestID(m), q.Above) + 1
 	}
-	switch {
-	case m.Retired.Has(id):
+	if m.Retired.Has(id) {
 		return Grant{}, fmt.Errorf("node %d was removed, and an id is never used again", id)
-	case len(m.Members) >= core.MaxMembers:
-		return Grant{}, fmt.Errorf("the cluster has %d members, which is the limit: remove those "+
-			"that are gone with raft-client cluster remove", core.MaxMembers)
+	}
+	var steps []core.ChangeStep
+	if len(m.Members) >= core.MaxMembers {
+		dead, err := r.vacate(v, q.Vacancy, now)
+		if err != nil {
+			return Grant{}, err
+		}
+		steps = append(steps, core.ChangeStep{Op: core.ChangeRemove, Node: dead})
 	}
 	add := core.ChangeStep{Op: core.ChangeAdd, Node: id, Addr: q.Addr, Learner: true}
-	return Grant{Node: id, Steps: []core.ChangeStep{add}}, nil
+	return Grant{Node: id, Steps: append(steps, add)}, nil
+}
+
+// vacate returns the learner that a join removes from a full cluster: the longest silent one that
+// holds no replica. Silence counts from the start of the term, so ties are common; the lowest id
+// wins them.
+func (r *Roster) vacate(v View, rule Vacancy, now core.Instant) (dead core.NodeID, _ error) {
+	for i := range v.Raft.Peers {
+		p := &v.Raft.Peers[i]
+		m := r.members[p.ID]
+		_, isFound := v.Found[p.ID]
+		isDead := m.isSilent && !isFound
+		isIdle := p.Member.Role == core.Learner && !slices.Contains(rule.Holders, p.ID)
+		if isDead && isIdle && (dead == 0 || m.heard < r.members[dead].heard) {
+			dead = p.ID
+		}
+	}
+	switch {
+	case dead == 0 || rule.After <= 0:
+		return 0, fmt.Errorf("the cluster has %d members, which is the limit: remove those "+
+			"that are gone with raft-client cluster remove", core.MaxMembers)
+	case now-r.members[dead].heard < rule.After:
+		return 0, fmt.Errorf("the cluster has %d members, which is the limit: this node joins once "+
+			"node %d has been silent for %d s under this leader, or after raft-client cluster remove %[2]d",
+			core.MaxMembers, dead, rule.After/second)
+	}
+	return dead, nil
 }
 
 // Added reports that the steps of a Grant are committed. If the node then asks again, because the

@@ -23,6 +23,16 @@ var rosters = []Mutant{
 		File: rosterPath + "admit.go", Package: rostersim, Violates: "rest",
 		Old: "highest = max(highest, id)", New: "highest = max(highest, id*0)",
 	}, {
+		Name: "roster: a join removes a learner with replicas",
+		File: rosterPath + "admit.go", Package: "plugins/internal/roster",
+		Test: "TestJoinAtTheLimitRemovesADeadLearner",
+		Old:  " && !slices.Contains(rule.Holders, p.ID)", New: "",
+	}, {
+		Name: "roster: a join removes a voter",
+		File: rosterPath + "admit.go", Package: "plugins/internal/roster",
+		Test: "TestJoinAtTheLimitRemovesADeadLearner",
+		Old:  "isIdle := p.Member.Role == core.Learner && ", New: "isIdle := ",
+	}, {
 		Name: "roster: a node with --learner gets the id of a voter",
 		File: rosterPath + "admit.go", Package: "plugins/internal/roster",
 		Test: "TestAddressOfAVoterGivesNoVoteThatAnExchangeWouldRefuse",

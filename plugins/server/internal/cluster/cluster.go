@@ -28,6 +28,9 @@ type Config struct {
 	Node      core.NodeID
 	APIListen string // host:port for clients
 	Peers     []Peer
+
+	// Missing returns the members that discovery does not find. It is nil unless the cluster heals.
+	Missing func() []core.NodeID
 }
 
 // State is what a node knows of its cluster. Its methods may be called from several goroutines.

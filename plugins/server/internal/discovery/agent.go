@@ -253,6 +253,10 @@ func (a *Agent) survey(ctx context.Context) *survey {
 	return s
 }
 
+// Missing returns the members that the last survey has asked in vain. The list must not be
+// modified.
+func (a *Agent) Missing() []core.NodeID { return a.last.Load().missing }
+
 // absolute returns the absolute path, if possible.
 func absolute(path string) string {
 	if full, err := filepath.Abs(path); err == nil {

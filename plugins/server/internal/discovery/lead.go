@@ -155,6 +155,7 @@ func (a *Agent) answerJoin(ctx context.Context, from string, q joinRequest) (joi
 	}
 	request := roster.Request{
 		Addr: addr, Want: q.Want, Above: q.Above, Zone: q.Zone, IsLearner: q.IsLearner,
+		Vacancy: m.Vacancy(),
 	}
 	m.mu.Lock()
 	grant, err := m.roster.Admit(m.view(a.last.Load()), request, m.Clock.Now())
@@ -171,6 +172,12 @@ func (a *Agent) answerJoin(ctx context.Context, from string, q joinRequest) (joi
 		m.mu.Unlock()
 	}
 	note := fmt.Sprintf("cluster join node %d at %s, from %s", grant.Node, addr, from)
+	if len(grant.Steps) > 1 {
+		dead := grant.Steps[0].Node
+		m.Log.Warn("the cluster has the most members, so a join has removed a dead learner",
+			"removed", uint64(dead), "joined", uint64(grant.Node))
+		note += fmt.Sprintf(", removing node %d", dead)
+	}
 	if err := m.Audit(note); err != nil {
 		return joinAnswer{}, err
 	}

@@ -39,6 +39,7 @@ type Node struct {
 	Status  func() core.NodeStatus // for Peers and UptimeMS
 	History func() core.History
 	Zone    func(core.NodeID) string // from the machine directory; empty: unknown
+	Vacancy func() roster.Vacancy
 
 	// Confirm waits until a majority has confirmed the leader.
 	Confirm func(context.Context) error

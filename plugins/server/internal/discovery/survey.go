@@ -18,6 +18,7 @@ import (
 type survey struct {
 	nodes    []*node               // one for each process, ordered by peer address
 	failures []core.DiscoveredNode // ordered by address
+	missing  []core.NodeID         // the members that were asked, and have not answered
 }
 
 // node is a process that has answered a survey.
@@ -172,7 +173,20 @@ func (s *surveyor) result() *survey {
 	}
 	slices.SortStableFunc(r.nodes, func(a, b *node) int { return cmp.Compare(a.Addr, b.Addr) })
 	s.markStrangers(r.nodes)
+	for _, m := range s.members {
+		if !slices.ContainsFunc(r.nodes, func(n *node) bool { return n.mayBe(m, s.own.History) }) {
+			r.missing = append(r.missing, m.ID)
+		}
+	}
 	return &r
+}
+
+// mayBe reports whether the node is a member of a history, or is about to start as that member.
+func (n *node) mayBe(m Peer, history core.HistoryID) bool {
+	if n.isWaiting() {
+		return n.addresses().has(m.Addr)
+	}
+	return n.Node == m.ID && (n.History == history || n.History == 0)
 }
 
 // find returns the node of a process, or nil.

@@ -73,7 +73,7 @@ func (cr *creator) begin(
 	_, a.need.Libraries = reserved.CutLibraries(install)
 	if err == nil {
 		var silent error
-		err, silent = cr.scripts.askLibraries(ctx, memberIDs(cr.cluster), a.need.Libraries)
+		err, silent = cr.scripts.askLibraries(ctx, presentIDs(cr.cluster), a.need.Libraries)
 		if a.Verb != directory.Provision { // a template runs with them already; see checkScript
 			err = cmp.Or(err, silent)
 		}

@@ -182,7 +182,7 @@ func (in *inventory) facts(ctx context.Context) placement.Facts {
 // factsIn asks the members that are not down.
 func (in *inventory) factsIn(ctx context.Context, s scope) placement.Facts {
 	d := in.cluster.Directory()
-	return in.ask(ctx, s, slices.DeleteFunc(memberIDs(in.cluster), func(id core.NodeID) bool {
+	return in.ask(ctx, s, slices.DeleteFunc(presentIDs(in.cluster), func(id core.NodeID) bool {
 		n, _ := d.Node(id)
 		return n.Down
 	}))
@@ -246,7 +246,7 @@ func (in *inventory) askFacts(ctx context.Context, s scope, id core.NodeID) *nod
 // gatherIn returns the facts for a placement. It waits, for announceTime at most, until the
 // directory has the members that have answered, or all members.
 func (in *inventory) gatherIn(ctx context.Context, s scope, ofAll bool) placement.Facts {
-	f, members := in.factsIn(ctx, s), memberIDs(in.cluster)
+	f, members := in.factsIn(ctx, s), presentIDs(in.cluster)
 	isMissing := func(id core.NodeID) bool {
 		_, isKnown := in.cluster.Directory().Node(id)
 		_, hasAnswered := f.Offers[id]
@@ -266,7 +266,7 @@ func (in *inventory) gatherIn(ctx context.Context, s scope, ofAll bool) placemen
 // unplaceable returns the answer to a request for which the directory has too few nodes: the
 // refusal, unless a member answers that the directory does not know yet, or still lists as down.
 func (in *inventory) unplaceable(ctx context.Context, d *directory.Directory, refusal error) error {
-	absent := slices.DeleteFunc(memberIDs(in.cluster), func(id core.NodeID) bool {
+	absent := slices.DeleteFunc(presentIDs(in.cluster), func(id core.NodeID) bool {
 		n, isKnown := d.Node(id)
 		return isKnown && !n.Down
 	})

@@ -20,7 +20,7 @@ func (o *Operations) lagging(ctx context.Context, _ *asked) (any, error) {
 		return []directory.Lag{}, nil
 	}
 	for n := 1; ; n++ {
-		census := o.relay.Survey(ctx, memberIDs(o.cluster))
+		census := o.relay.Survey(ctx, presentIDs(o.cluster))
 		lags := lagsOf(o.cluster.Directory(), census.Nodes, level)
 		if len(lags) == 0 || n == lagSurveys {
 			return lags, nil

@@ -94,7 +94,7 @@ func (sc *scriptChecker) checkScript(ctx context.Context, r core.Request, comman
 		}
 		list = previousLibraries(described, command)
 	}
-	lacking, silent := sc.askLibraries(ctx, memberIDs(sc.cluster), list)
+	lacking, silent := sc.askLibraries(ctx, presentIDs(sc.cluster), list)
 	if lacking != nil || silent == nil {
 		return lacking
 	}
@@ -134,7 +134,7 @@ func (sc *scriptChecker) queryFor(
 
 // checkLibraries implements Operations.CheckLibraries.
 func (sc *scriptChecker) checkLibraries(ctx context.Context, list []core.LibraryStatus) error {
-	return cmp.Or(sc.askLibraries(ctx, memberIDs(sc.cluster), list))
+	return cmp.Or(sc.askLibraries(ctx, presentIDs(sc.cluster), list))
 }
 
 // askLibraries asks nodes for their libraries, and those that do not answer once more. It returns

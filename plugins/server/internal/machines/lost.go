@@ -36,7 +36,7 @@ func (n reached) mayHave(g core.GroupID) bool {
 func (rc *recoverer) search(ctx context.Context, ids []core.NodeID) map[core.NodeID]reached {
 	ctx, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
-	members := memberIDs(rc.cluster)
+	members := presentIDs(rc.cluster)
 	holdings, serves := make([]directory.Holding, len(ids)), make([]bool, len(ids))
 	var asking sync.WaitGroup
 	for i, id := range ids {

@@ -178,3 +178,9 @@ func memberIDs(c *cluster.State) (ids []core.NodeID) {
 	}
 	return ids
 }
+
+// presentIDs returns the members that a request asks or waits for; see cluster.State.SplitMembers.
+func presentIDs(c *cluster.State) []core.NodeID {
+	present, _ := c.SplitMembers()
+	return present
+}

@@ -1,9 +1,11 @@
 package machines
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -167,5 +169,15 @@ func (o *Operations) survey(ctx context.Context, a *asked) (any, error) {
 	if a.Stale {
 		return o.relay.Survey(ctx, []core.NodeID{o.id}), nil
 	}
-	return o.relay.Survey(ctx, memberIDs(o.cluster)), nil
+	present, dead := o.cluster.SplitMembers()
+	census := o.relay.Survey(ctx, present)
+	if census.Directory.IsEnabled() {
+		for _, id := range dead {
+			census.Nodes = append(census.Nodes, relay.Silent(id))
+		}
+	}
+	slices.SortFunc(census.Nodes, func(a, b directory.Holding) int {
+		return cmp.Compare(a.Node, b.Node)
+	})
+	return census, nil
 }

@@ -75,11 +75,16 @@ func (r *Relay) holding(ctx context.Context, node core.NodeID, d detours) direct
 	}
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		return directory.Holding{Node: node, Error: fmt.Sprintf("node %d does not answer", node)}
+		return Silent(node)
 	case err != nil:
 		return directory.Holding{Node: node, Error: err.Error()}
 	}
 	return h
+}
+
+// Silent returns what a survey has of a node that does not answer.
+func Silent(node core.NodeID) directory.Holding {
+	return directory.Holding{Node: node, Error: fmt.Sprintf("node %d does not answer", node)}
 }
 
 // reach returns the reply of a node to opHolding. If that is late or an error, reach also asks

@@ -1,0 +1,59 @@
+package cluster
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// SplitMembers returns the members of the cluster in two lists. The dead ones are silent learners
+// without replicas, which replaced hosts leave behind. No request asks them or waits for them.
+func (s *State) SplitMembers() (present, dead []core.NodeID) {
+	var missing []core.NodeID
+	if s.config.Missing != nil {
+		missing = s.config.Missing()
+	}
+	return splitMembers(s.Group(core.DefaultGroup).Members, s.Directory(), missing)
+}
+
+// Holders returns the nodes that a named machine needs, in ascending order.
+func (s *State) Holders() []core.NodeID { return holdersIn(s.Directory()) }
+
+func splitMembers(
+	members []core.MemberStatus, d *directory.Directory, missing []core.NodeID,
+) (present, dead []core.NodeID) {
+	var holders []core.NodeID
+	if len(missing) > 0 {
+		holders = holdersIn(d)
+	}
+	for _, m := range members {
+		n, isKnown := d.Node(m.ID)
+		answersLeader := m.Alive || isKnown && !n.Down
+		isSilent := slices.Contains(missing, m.ID) && !answersLeader
+		isIdle := m.Role == "learner" && !m.Outgoing && !slices.Contains(holders, m.ID)
+		if isSilent && isIdle {
+			dead = append(dead, m.ID)
+		} else {
+			present = append(present, m.ID)
+		}
+	}
+	return present, dead
+}
+
+// holdersIn returns the nodes with a replica that is in use, or that a drop has to wait for.
+func holdersIn(d *directory.Directory) []core.NodeID {
+	holders := map[core.NodeID]bool{}
+	for _, g := range d.Groups {
+		for _, id := range g.Holders {
+			holders[id] = true
+		}
+		if g.State == directory.Dropped && g.MayAdmit() {
+			for _, r := range g.Removed {
+				holders[r.Node] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(holders))
+}
