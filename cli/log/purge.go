@@ -139,6 +139,10 @@ func (p purger) purge(ctx context.Context, name string) (m purgedMachine) {
 		m.Error = m.err.Error()
 		return m
 	}
+	if m.Replicas, m.err = withFormer(ctx, o, name, m.Replicas); m.err != nil {
+		m.Error = m.err.Error()
+		return m
+	}
 	var running sync.WaitGroup
 	for i := range m.Replicas {
 		if r := &m.Replicas[i]; p.confirm && r.Error == "" {
@@ -177,6 +181,51 @@ func replicasOf(ctx context.Context, o connect.Options) ([]purgedReplica, error)
 		return list, errors.New("no node knows the members")
 	}
 	return list, nil
+}
+
+// withFormer adds the nodes that a machine has left, and that have yet to delete their replicas.
+// It reads the directory after the members were read, so that it misses no node that leaves.
+func withFormer(
+	ctx context.Context, o connect.Options, name string, list []purgedReplica,
+) ([]purgedReplica, error) {
+	if name == core.DefaultMachine {
+		return list, nil
+	}
+	var d directory.Directory
+	err := o.WithDirectory(func(c *client.Client) error {
+		data := directory.Encode(directory.Request{Verb: directory.List, Name: name})
+		reply, err := c.Do(ctx, client.Request{Kind: core.RequestDirectory, Data: data})
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(reply.Value, &d)
+	})
+	if err != nil {
+		return list, fmt.Errorf("list the former replicas: %w", err)
+	}
+	for _, id := range formerNodes(d.Only(name)) {
+		if !slices.ContainsFunc(list, func(r purgedReplica) bool { return r.Node == id }) {
+			list = append(list, purgedReplica{
+				Node: id, Error: "it has not deleted its former replica" + removalHint(id),
+			})
+		}
+	}
+	return list, nil
+}
+
+// formerNodes returns the nodes that may have data of a group, and are not in its placement.
+func formerNodes(d *directory.Directory) (ids []core.NodeID) {
+	for _, g := range d.Groups {
+		for _, r := range g.Removed {
+			ids = append(ids, r.Node)
+		}
+		for _, id := range g.Holders {
+			if !slices.Contains(g.Replicas, id) {
+				ids = append(ids, id)
+			}
+		}
+	}
+	return ids
 }
 
 // ask has one replica purge its log.

@@ -48,6 +48,9 @@ func describeReplica(r *diagnose.Replica) purgedReplica {
 	switch {
 	case r.Group == nil:
 		d.Error = "it does not answer"
+		if r.Member.Role == "learner" {
+			d.Error += removalHint(r.ID)
+		}
 		return d
 	case r.Group.Replica != 0:
 		d.Error = "its replica is not open"
@@ -61,6 +64,12 @@ func describeReplica(r *diagnose.Replica) purgedReplica {
 		d.SetAside = disk.Usage.SetAside.Files
 	}
 	return d
+}
+
+// removalHint ends the error of a node that may have been replaced. Only an operator knows that its
+// data are gone.
+func removalHint(id core.NodeID) string {
+	return fmt.Sprintf("; if its disk is destroyed, run raft-client cluster remove %d", id)
 }
 
 // fail records an error, if there is one.

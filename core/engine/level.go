@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/raft"
@@ -17,6 +18,9 @@ func raiseLevel(s raft.Status, level core.FeatureLevel) (next core.Membership, e
 	for _, p := range s.Peers {
 		switch {
 		case !p.Active && p.ID != s.ID && next.Epoch != 0:
+		case !p.Active && p.ID != s.ID && p.Member.Role == core.Learner:
+			return next, fmt.Errorf("node %d does not answer; start the silent learners, or if they are "+
+				"gone for good, run raft-client cluster remove %s", p.ID, silentLearners(s))
 		case !p.Active && p.ID != s.ID:
 			return next, fmt.Errorf("node %d does not answer", p.ID)
 		case p.Level < level:
@@ -30,4 +34,15 @@ func raiseLevel(s raft.Status, level core.FeatureLevel) (next core.Membership, e
 		}
 	}
 	return next.AtLevel(level), nil
+}
+
+// silentLearners returns the ids of the learners that do not answer, as arguments of a command.
+func silentLearners(s raft.Status) string {
+	var ids []string
+	for _, p := range s.Peers {
+		if !p.Active && p.Member.Role == core.Learner {
+			ids = append(ids, fmt.Sprint(p.ID))
+		}
+	}
+	return strings.Join(ids, " ")
 }

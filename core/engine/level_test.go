@@ -94,3 +94,16 @@ func TestGroupOfTheDirectoryBeginsLowAndRisesWithAMajority(t *testing.T) {
 		t.Errorf("got %s and level %d, want ok and 4", got, level())
 	}
 }
+
+func TestRefusedLevelNamesTheRemovalOfSilentLearners(t *testing.T) {
+	s := raft.Status{ID: 1}
+	for id, role := range []core.Role{core.Learner, core.Voter, core.Learner, core.Learner} {
+		m := core.Member{ID: core.NodeID(id + 2), Role: role}
+		s.Peers = append(s.Peers, raft.Peer{ID: m.ID, Member: m, Active: m.ID == 4})
+	}
+	const want = "run raft-client cluster remove 2 5"
+	_, err := raiseLevel(s, core.FeatureLevel3)
+	if err == nil || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
