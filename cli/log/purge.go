@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -200,7 +201,9 @@ func withFormer(
 		}
 		return json.Unmarshal(reply.Value, &d)
 	})
-	if err != nil {
+	if core.IsDenied(err) { // up to 0.7, nodes refuse the admin of one machine
+		quote.Fprintf(o.Err, "warning: former replicas of %s were not checked: %v\n", name, err)
+	} else if err != nil {
 		return list, fmt.Errorf("list the former replicas: %w", err)
 	}
 	for _, id := range formerNodes(d.Only(name)) {

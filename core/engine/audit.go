@@ -101,7 +101,7 @@ func (c *checkpoint) put(r report) {
 	c.reports[i] = r
 }
 
-// decide looks for the digest that more than half of all members report or, after the time limit
+// decide looks for the digest that more than half of some members report or, after the time limit
 // for reports, more than half of those that have reported. A majority, once found, is final.
 func (c *checkpoint) decide(members int, over bool) {
 	if c.ruling == agreed {
@@ -252,7 +252,7 @@ func (g *group) addReport(at core.Position, r report, out *Effects) {
 // may have to step down.
 func (g *group) judge(c *checkpoint, news core.NodeID, out *Effects) {
 	before := c.ruling
-	c.decide(len(g.members().Members), c.age >= g.config.DigestTicks)
+	c.decide(g.countJudges(c), c.age >= g.config.DigestTicks)
 	if c.ruling == 0 {
 		return
 	}
@@ -269,6 +269,25 @@ func (g *group) judge(c *checkpoint, news core.NodeID, out *Effects) {
 	if own != nil {
 		g.applyVerdict(c.at, c.verdict(own), out)
 	}
+}
+
+// countJudges returns the number of members of which a majority decides a checkpoint at once. It
+// leaves out silent learners without a report: replaced hosts may outnumber the others, and every
+// verdict would wait for the time limit. A single report never decides for several members.
+func (g *group) countJudges(c *checkpoint) int {
+	members := g.members().Members
+	isLearner := func(m core.Member) bool { return m.Role == core.Learner }
+	if !slices.ContainsFunc(members, isLearner) {
+		return len(members)
+	}
+	judges := 0
+	for _, p := range g.raft.Status().Peers {
+		hasReported := slices.ContainsFunc(c.reports, func(r report) bool { return r.node == p.ID })
+		if !isLearner(p.Member) || p.Active || hasReported {
+			judges++
+		}
+	}
+	return max(judges, 2)
 }
 
 // sendVerdict answers a report.

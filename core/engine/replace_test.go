@@ -71,3 +71,19 @@ func TestImmediatePromotionsAreOneChange(t *testing.T) {
 		t.Errorf("got %s, and %s", got, leader.membership())
 	}
 }
+
+func TestSilentLearnersDelayNoVerdict(t *testing.T) {
+	p, leader := poolWithLearners(t)
+	g := leader.engine.byID[core.DefaultGroup]
+	want := func(judges int, reports ...report) {
+		t.Helper()
+		if got := g.countJudges(&checkpoint{reports: reports}); got != judges {
+			t.Errorf("got %d judges, want %d", got, judges)
+		}
+	}
+	want(5)
+	p.cut[4], p.cut[5], p.cut[leader.engine.config.Node%3+1] = true, true, true
+	p.sleep(150)
+	want(3)
+	want(4, report{node: 5})
+}

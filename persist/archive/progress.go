@@ -137,13 +137,8 @@ func (p *progress) gapWait(self core.NodeID, g *core.GroupStatus) time.Duration 
 }
 
 // followerRank returns how many followers have their turns before a node.
-func followerRank(self core.NodeID, g *core.GroupStatus) (rank time.Duration) {
-	for _, m := range g.Members {
-		if m.ID != g.Leader && m.ID < self {
-			rank++
-		}
-	}
-	return min(rank, maxRank)
+func followerRank(self core.NodeID, g *core.GroupStatus) time.Duration {
+	return time.Duration(min(followersBefore(self, g), maxRank))
 }
 
 // age returns that of the oldest entry that is not archived. The caller holds mu.

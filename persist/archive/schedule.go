@@ -245,12 +245,26 @@ func rankOf(s *core.NodeStatus) (rank, members int) {
 	if g.Leader == 0 || g.AppliedIndex == 0 || g.Quarantined != nil || g.Role == "removed" {
 		return 0, 0
 	}
+	return followersBefore(s.Node, &g), len(g.Members)
+}
+
+// followersBefore returns how many followers have their turn before a node. Learners come after the
+// other followers, because replaced hosts stay learners, and have the lowest ids. The leader is
+// last.
+func followersBefore(id core.NodeID, g *core.GroupStatus) (n int) {
+	isLearner := slices.ContainsFunc(g.Members, func(m core.MemberStatus) bool {
+		return m.ID == id && m.Role == "learner"
+	})
 	for _, m := range g.Members {
-		if m.ID != g.Leader && (m.ID < s.Node || s.Node == g.Leader) {
-			rank++
+		isEarlier := m.ID < id
+		if (m.Role == "learner") != isLearner {
+			isEarlier = isLearner
+		}
+		if m.ID != g.Leader && (isEarlier || id == g.Leader) {
+			n++
 		}
 	}
-	return rank, len(g.Members)
+	return n
 }
 
 // due returns the turn of a node after the last backup, which is zero if there is none.

@@ -64,6 +64,8 @@ type machine struct {
 
 	applied core.Index // of Size
 	term    core.Term  // the term of Leader
+
+	dead []core.NodeID // see deadLearners
 }
 
 // replica is what a node has of a machine.
@@ -112,7 +114,37 @@ func read(ctx context.Context, o connect.Options) (all list, d *directory.Direct
 			return h.Node == id && h.Error == ""
 		})
 	})
+	if v.Leader != nil && v.Leader.Node.Status.Discovery != nil {
+		all[0].dead = all.deadLearners(v.Runs)
+	}
 	return all, d, nil
+}
+
+// deadLearners returns the learners of the default machine that do not run, and that no other
+// machine is placed on.
+func (l list) deadLearners(runs func(core.NodeID) bool) (ids []core.NodeID) {
+	for _, r := range l[0].Nodes {
+		isPlaced := slices.ContainsFunc(l[1:], func(m machine) bool {
+			isOnNode := slices.Contains(m.Replicas, r.Node) || slices.Contains(m.MovingFrom, r.Node)
+			return isOnNode && m.State != "dropping"
+		})
+		if r.Note == "learner" && !runs(r.Node) && !isPlaced {
+			ids = append(ids, r.Node)
+		}
+	}
+	return ids
+}
+
+// withoutDead returns the machine as the table of a list shows it. Replaced hosts would otherwise
+// fill its row, and make it degraded for ever.
+func (m machine) withoutDead() machine {
+	if m.dead == nil {
+		return m
+	}
+	isDead := func(id core.NodeID) bool { return slices.Contains(m.dead, id) }
+	m.Replicas = slices.DeleteFunc(slices.Clone(m.Replicas), isDead)
+	m.Nodes = slices.DeleteFunc(slices.Clone(m.Nodes), func(r replica) bool { return isDead(r.Node) })
+	return m
 }
 
 // markNodes marks the replicas on nodes that are drained, down or cut off. The directory calls a

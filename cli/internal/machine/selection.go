@@ -125,7 +125,7 @@ func (m machine) listed() diagnose.Listed {
 	return diagnose.Listed{
 		Name: m.Name, State: m.State, Replicas: slices.Concat(m.Replicas, m.MovingFrom),
 		Leader: m.Leader, Script: m.ScriptID, Size: m.Size,
-		IsDegraded: m.silent() != "",
+		IsDegraded: m.withoutDead().silent() != "",
 	}
 }
 
@@ -156,6 +156,7 @@ func (l listing) Text(w io.Writer) error {
 	fmt.Fprint(table, "NAME\tSTATE\tLEADER\tREPLICAS\tSCRIPT\tSIZE")
 	endRow("DEGRADED")
 	for _, m := range l.shown {
+		m = m.withoutDead()
 		quote.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s", m.Name, m.State, m.leader(), m.placement(),
 			cmp.Or(m.Script, "-"), m.size())
 		endRow(cmp.Or(m.silent(), "-"))
@@ -165,7 +166,7 @@ func (l listing) Text(w io.Writer) error {
 		quote.Fprintf(&b, "%s\n", l.summary())
 	}
 	l.printLevels(&b)
-	l.all[0].printNodes(&b) // the default machine is on every node
+	l.all[0].withoutDead().printNodes(&b) // the default machine is on every node
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -102,7 +102,7 @@ func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
 	default:
 		r.change(t, directory.Change{
 			Op: directory.OpReport, Group: g.ID, Epoch: s.Epoch, Replicas: voting,
-			Floor: r.host.Floor(g.ID).Index,
+			Floor: r.host.Floor(g.ID).Index, Exact: r.level >= core.LevelExactDrops,
 		})
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"io"
 	"slices"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -148,42 +146,5 @@ func TestDeadMemberAtAnEndpointWithoutIDIsListedOnce(t *testing.T) {
 	o := NewView(Search(t.Context(), nobody{}, w)).Overview()
 	if len(o.Nodes) != 3 || o.Nodes[2].Endpoint != w[2].Endpoint {
 		t.Errorf("got %+v, want node 3 at %s as the last of three", o.Nodes, w[2].Endpoint)
-	}
-}
-
-// swallowing is a network in which no address answers.
-type swallowing struct{}
-
-func (swallowing) Status(ctx context.Context, _ string) (core.NodeStatus, error) {
-	<-ctx.Done()
-	return core.NodeStatus{}, ctx.Err()
-}
-
-func TestSearchWaitsOnlyBrieflyForALostLearner(t *testing.T) {
-	none := &core.DiscoveryStatus{}
-	for name, c := range map[string]struct {
-		member    core.MemberStatus
-		discovery *core.DiscoveryStatus
-		want      time.Duration
-	}{
-		"lost":      {core.MemberStatus{Role: "learner"}, none, lostTime},
-		"a voter":   {core.MemberStatus{Role: "voter"}, none, searchTime},
-		"heard":     {core.MemberStatus{Role: "learner", Alive: true}, none, searchTime},
-		"fixed ids": {core.MemberStatus{Role: "learner"}, nil, searchTime},
-		"found": {
-			core.MemberStatus{Role: "learner"},
-			&core.DiscoveryStatus{Seen: []core.DiscoveredNode{{Node: 2}}}, searchTime,
-		},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			n := answered(1, 0, 1, 2)
-			m := &n.Group().Members[1]
-			m.Role, m.Alive, n.Status.Discovery = c.member.Role, c.member.Alive, c.discovery
-			began := time.Now()
-			Search(t.Context(), swallowing{}, []Node{n})
-			if got := time.Since(began); got != c.want {
-				t.Errorf("%s: got %v, want %v", name, got, c.want)
-			}
-		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"slices"
 	"sync"
 	"time"
 
@@ -145,6 +146,9 @@ func (p *reports) collect(r *Replica, q question) core.Result {
 	return core.Result{Value: value.AppendString(nil, text)}
 }
 
+// errSilent is why the part of a node is missing, unless the node has refused.
+var errSilent = errors.New("it does not answer")
+
 // statistics combines the parts of all members that answer.
 func (p *reports) statistics(r *Replica, q question, g core.GroupStatus) ([]byte, error) {
 	own, through, err := r.partOf(q)
@@ -154,8 +158,11 @@ func (p *reports) statistics(r *Replica, q question, g core.GroupStatus) ([]byte
 	q.AtLeast = max(q.AtLeast, through)
 	answers, errs := make([][]byte, len(g.Members)), make([]error, len(g.Members))
 	var asking sync.WaitGroup
+	_, dead := p.config.Cluster.SplitMembers()
 	for i, m := range g.Members {
-		if m.ID != r.node {
+		if slices.Contains(dead, m.ID) {
+			errs[i] = errSilent
+		} else if m.ID != r.node {
 			asking.Go(func() { answers[i], errs[i] = p.ask(m.ID, q) }) // ends within reportTime
 		}
 	}
@@ -201,7 +208,7 @@ func (p *reports) ask(node core.NodeID, q question) ([]byte, error) {
 	case isRefused:
 		return nil, errors.New(f.Message)
 	case err != nil:
-		return nil, errors.New("it does not answer")
+		return nil, errSilent
 	}
 	return data, nil
 }

@@ -8,10 +8,22 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
+// replacingHosts is newScenario with replicas that move after 10 s of silence.
+func replacingHosts(t *testing.T, nodes int) scenario {
+	t.Helper()
+	s := scenario{newWorld(options{
+		seed: *scenarioSeed, nodes: nodes, voters: 3, zones: 1, snapshotEntries: 20, log: logWriter(),
+		isPlain: true, replaceAfter: 10 * second,
+	}), t}
+	s.begin()
+	s.check()
+	return s
+}
+
 // The old hosts return together, and miss the drop and the revocation. They are all the voters of
 // the first membership, but elect no leader.
 func TestDropEndsWithoutTheHostsThatWereReplaced(t *testing.T) {
-	s := healing(t, 6, 1)
+	s := replacingHosts(t, 6)
 	id, old := s.machine("a", 4, 5, 6), []core.NodeID{4, 5, 6}
 	user := s.enforce()
 	for _, node := range old {
@@ -60,7 +72,7 @@ func TestDropOfAGrowingMachineWaitsForItsOldVoters(t *testing.T) {
 }
 
 func TestDropWaitsForASilentMajority(t *testing.T) {
-	s := healing(t, 5, 1)
+	s := replacingHosts(t, 5)
 	id := s.machine("a", 4, 5, 1)
 	s.Network.Separate(defaultGroup, 4, 5)
 	s.drop(id)
@@ -72,7 +84,7 @@ func TestDropWaitsForASilentMajority(t *testing.T) {
 }
 
 func TestDropOutlastsASilentMinorityOnlyUntilReplicasMove(t *testing.T) {
-	s := healing(t, 4, 1)
+	s := replacingHosts(t, 4)
 	id := s.machine("a", 1, 2, 4)
 	s.host(4).stop()
 	s.drop(id)
