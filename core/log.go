@@ -20,7 +20,8 @@ type LogRequest struct {
 	Check bool `json:"check,omitempty"`
 
 	// Purge has the node remove from its files the entries up to this index, and the states before
-	// it. The reply is empty, and follows the removal. After WaitMS it is a Failure that says what is
+	// it. The reply follows the removal. It is empty, or for a named machine the JSON array of the
+	// nodes that may have a replica, even a former one. After WaitMS it is a Failure that says what is
 	// left. Only admins may ask for it, and only the node that has the replica.
 	Purge  Index `json:"purge,omitempty"`
 	WaitMS int64 `json:"wait_ms,omitempty"`

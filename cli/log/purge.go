@@ -17,7 +17,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -140,10 +139,6 @@ func (p purger) purge(ctx context.Context, name string) (m purgedMachine) {
 		m.Error = m.err.Error()
 		return m
 	}
-	if m.Replicas, m.err = withFormer(ctx, o, name, m.Replicas); m.err != nil {
-		m.Error = m.err.Error()
-		return m
-	}
 	var running sync.WaitGroup
 	for i := range m.Replicas {
 		if r := &m.Replicas[i]; p.confirm && r.Error == "" {
@@ -151,7 +146,21 @@ func (p purger) purge(ctx context.Context, name string) (m purgedMachine) {
 		}
 	}
 	running.Wait()
+	m.Replicas = withFormer(m.Replicas)
 	return m
+}
+
+// withFormer adds the nodes that a machine has left, and that have yet to delete their replicas.
+func withFormer(list []purgedReplica) []purgedReplica {
+	for _, member := range list {
+		for _, id := range member.keepers {
+			if !slices.ContainsFunc(list, func(r purgedReplica) bool { return r.Node == id }) {
+				const former = "it has not deleted its former replica"
+				list = append(list, purgedReplica{Node: id, Error: former + removalHint(id)})
+			}
+		}
+	}
+	return list
 }
 
 // commitEmpty commits an empty entry, which follows all acknowledged ones, and returns its index.
@@ -184,53 +193,6 @@ func replicasOf(ctx context.Context, o connect.Options) ([]purgedReplica, error)
 	return list, nil
 }
 
-// withFormer adds the nodes that a machine has left, and that have yet to delete their replicas.
-// It reads the directory after the members were read, so that it misses no node that leaves.
-func withFormer(
-	ctx context.Context, o connect.Options, name string, list []purgedReplica,
-) ([]purgedReplica, error) {
-	if name == core.DefaultMachine {
-		return list, nil
-	}
-	var d directory.Directory
-	err := o.WithDirectory(func(c *client.Client) error {
-		data := directory.Encode(directory.Request{Verb: directory.List, Name: name})
-		reply, err := c.Do(ctx, client.Request{Kind: core.RequestDirectory, Data: data})
-		if err != nil {
-			return err
-		}
-		return json.Unmarshal(reply.Value, &d)
-	})
-	if core.IsDenied(err) { // up to 0.7, nodes refuse the admin of one machine
-		quote.Fprintf(o.Err, "warning: former replicas of %s were not checked: %v\n", name, err)
-	} else if err != nil {
-		return list, fmt.Errorf("list the former replicas: %w", err)
-	}
-	for _, id := range formerNodes(d.Only(name)) {
-		if !slices.ContainsFunc(list, func(r purgedReplica) bool { return r.Node == id }) {
-			list = append(list, purgedReplica{
-				Node: id, Error: "it has not deleted its former replica" + removalHint(id),
-			})
-		}
-	}
-	return list, nil
-}
-
-// formerNodes returns the nodes that may have data of a group, and are not in its placement.
-func formerNodes(d *directory.Directory) (ids []core.NodeID) {
-	for _, g := range d.Groups {
-		for _, r := range g.Removed {
-			ids = append(ids, r.Node)
-		}
-		for _, id := range g.Holders {
-			if !slices.Contains(g.Replicas, id) {
-				ids = append(ids, id)
-			}
-		}
-	}
-	return ids
-}
-
 // ask has one replica purge its log.
 func (p purger) ask(
 	ctx context.Context, o connect.Options, r *purgedReplica, through core.Index,
@@ -254,7 +216,13 @@ func (p purger) ask(
 	if err == nil && reply.Node != r.Node {
 		return fmt.Errorf("node %d has answered in its place", reply.Node)
 	}
-	return err
+	if err != nil || len(reply.Value) == 0 {
+		return err
+	}
+	if err := json.Unmarshal(reply.Value, &r.keepers); err != nil {
+		return fmt.Errorf("decode the reply: %w", err)
+	}
+	return nil
 }
 
 // codeUnknownRequest is the failure of a core.LogRequest that a node cannot decode.

@@ -1,19 +1,17 @@
 package log
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
-func TestPurgeCountsTheNodesThatAMachineHasLeft(t *testing.T) {
-	d := &directory.Directory{Groups: []*directory.Group{{
-		Replicas: []core.NodeID{3, 4, 5}, Holders: []core.NodeID{2, 3, 4, 5},
-		Removed: []directory.Removal{{Node: 1}},
-	}}}
-	if got := formerNodes(d); !slices.Equal(got, []core.NodeID{1, 2}) {
-		t.Errorf("got %v, want [1 2]", got)
+func TestPurgeFailsForANodeThatTheMachineHasLeft(t *testing.T) {
+	list := withFormer([]purgedReplica{
+		{Node: 2, keepers: []core.NodeID{1, 2, 3}}, {Node: 3, keepers: []core.NodeID{1, 2, 3}},
+	})
+	p := purged{Machines: []purgedMachine{{Replicas: list}}}
+	if len(list) != 3 || list[2].Node != 1 || p.failures() != 1 {
+		t.Errorf("got %+v, want a failure of node 1", list)
 	}
 }

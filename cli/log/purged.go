@@ -40,6 +40,7 @@ type purgedReplica struct {
 	Error         string      `json:"error,omitempty"`
 
 	endpoint string
+	keepers  []core.NodeID // from its reply: the nodes that may have a replica
 	err      error
 }
 

@@ -21,6 +21,23 @@ func (s *State) SplitMembers() (present, dead []core.NodeID) {
 // Holders returns the nodes that a named machine needs, in ascending order.
 func (s *State) Holders() []core.NodeID { return holdersIn(s.Directory()) }
 
+// Keepers returns the members that may have the data of a group on their disks. These include the
+// nodes that the group has left, until they have deleted their replicas.
+func (s *State) Keepers(id core.GroupID) []core.NodeID { return keepersIn(s.Directory(), id) }
+
+func keepersIn(d *directory.Directory, id core.GroupID) []core.NodeID {
+	g, ids := d.Group(id), []core.NodeID{}
+	if g == nil {
+		return ids
+	}
+	for _, n := range d.Nodes {
+		if _, isRemoved := g.Removal(n.ID); isRemoved || slices.Contains(g.Holders, n.ID) {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
 func splitMembers(
 	members []core.MemberStatus, d *directory.Directory, missing []core.NodeID,
 ) (present, dead []core.NodeID) {

@@ -41,3 +41,15 @@ func TestOnlySilentLearnersWithoutReplicasAreDead(t *testing.T) {
 		t.Errorf("without discovery: got %v dead", dead)
 	}
 }
+
+func TestFormerReplicasAreKeptUntilTheyAreDeleted(t *testing.T) {
+	d := &directory.Directory{
+		Nodes: []directory.Node{{ID: 1}, {ID: 2}, {ID: 3}},
+		Groups: []*directory.Group{
+			{ID: 10, Holders: []core.NodeID{3, 4}, Removed: []directory.Removal{{Node: 1}}},
+		},
+	}
+	if got := keepersIn(d, 10); !slices.Equal(got, []core.NodeID{1, 3}) {
+		t.Errorf("got %v, want [1 3]", got)
+	}
+}

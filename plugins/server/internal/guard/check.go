@@ -137,8 +137,7 @@ func (b *batch) permit(in *intent, from *core.Credentials) error {
 			return b.who.refusal(part)
 		}
 	}
-	mayInstead := b.who.may(in.instead) || b.who.may(in.purge)
-	if !b.who.may(in.action) && !mayInstead && !in.setsOwnPassword(from) {
+	if !b.who.may(in.action) && !b.who.may(in.instead) && !in.setsOwnPassword(from) {
 		return b.who.refusalOf(in)
 	}
 	return nil
@@ -209,7 +208,6 @@ type intent struct {
 	isLost bool           // the directory lacks its group, so that the actions have no machine
 
 	instead   core.Action // allows the request too; zero: none
-	purge     core.Action // likewise: a purge looks for the former replicas of its machine
 	isListing bool        // it only reads the directory
 }
 

@@ -96,7 +96,6 @@ func intentOfDirectory(data []byte) (intent, error) {
 		r.Verb == directory.Lagging || r.Verb == directory.Relief
 	if r.Verb == directory.List && r.Name != "" {
 		in.instead = access.Provisioning(r.Name, "")
-		in.purge = core.Action{Kind: access.Cluster, Name: "purge", Machine: r.Name}
 	}
 	return in, nil
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
-	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
 func TestPurgeNeedsItsOwnRightAndIsRecorded(t *testing.T) {
@@ -19,18 +18,6 @@ func TestPurgeNeedsItsOwnRightAndIsRecorded(t *testing.T) {
 		if err != nil || [2]string{in.action.Name, in.note} != want ||
 			operator.May(in.action) != (want[0] == "log") {
 			t.Errorf("%s: got %+v, %v, want %q", data, in, err, want)
-		}
-	}
-}
-
-func TestAdminOfAMachineMayLookUpOnlyThatMachine(t *testing.T) {
-	grant := access.Grant{Role: access.Admin, Machine: "shop"}
-	admin := access.User{Grants: []access.Grant{grant}}
-	for name, want := range map[string]bool{"shop": true, "bank": false, "": false} {
-		data := directory.Encode(directory.Request{Verb: directory.List, Name: name})
-		in, err := bareGuard().intentOf(&core.Request{Kind: core.RequestDirectory, Data: data})
-		if got := admin.May(in.action) || admin.May(in.purge); err != nil || got != want {
-			t.Errorf("%q: got %t, %v, want %t", name, got, err, want)
 		}
 	}
 }

@@ -125,7 +125,7 @@ func (s *Set) Attach(n *node.Node) {
 	s.node = n
 	s.logs = requests.NewLogs(s.config.Cluster.Group, s.config.Store, s.config.Snapshots)
 	s.logs.CheckFiles, s.logs.Retained = s.config.CheckFiles, s.config.Retained
-	s.logs.Purge = s.config.Purge
+	s.logs.Purge, s.logs.Keepers = s.config.Purge, s.config.Cluster.Keepers
 	s.backups = requests.NewBackups(s.statusOf, n.Freeze)
 	s.backups.Replicas = func(id core.GroupID) int {
 		if g := s.config.Cluster.Directory().Group(id); g != nil {

@@ -36,6 +36,8 @@ type Logs struct {
 	Retained Retained
 	// Purge carries out core.LogRequest.Purge. It is set before the first request; nil: it is refused.
 	Purge func(ctx context.Context, g core.GroupID, through core.Index) error
+	// Keepers returns the nodes in the reply to a purge. It is set with Purge; nil: there are none.
+	Keepers func(core.GroupID) []core.NodeID
 
 	status    func(core.GroupID) core.GroupStatus
 	store     core.Store

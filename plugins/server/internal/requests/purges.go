@@ -2,6 +2,7 @@ package requests
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"time"
 
@@ -69,5 +70,8 @@ func (l *Logs) purge(r *core.Request) ([]byte, error) {
 	if err = l.Purge(ctx, r.Group, asked.Purge); err != nil && l.open.Err() != nil {
 		return nil, core.ErrClosed
 	}
-	return nil, err
+	if err != nil || l.Keepers == nil || r.Group == core.DefaultGroup {
+		return nil, err
+	}
+	return json.Marshal(l.Keepers(r.Group))
 }
