@@ -37,7 +37,43 @@ type DiscoveryStatus struct {
 	Unreplaced string `json:"unreplaced,omitempty"`
 	// Successors has, for each voter, the spare that a leader would promote after its removal.
 	Successors map[NodeID]NodeID `json:"successors,omitempty"`
+	// Silent has the nodes with replicas of other machines that a leader lists as down, ascending.
+	Silent []SilentNode `json:"silent,omitempty"`
 }
+
+// SilentNode describes the healing of the replicas on a node that does not answer the leader of
+// DefaultGroup. Its JSON form is stable.
+type SilentNode struct {
+	Node     NodeID `json:"node"`
+	SilentMS int64  `json:"silent_ms"` // counted from the election of this leader at the earliest
+	// MovesInMS is the time until its replicas begin to move; 0: it has passed; -1: healing is off.
+	MovesInMS int64 `json:"moves_in_ms"`
+
+	// Replicas counts the machines that have a replica on the node, or are to get one. Moving counts
+	// those of them that are in a move. The others are Stuck, or wait for their time or their turn.
+	Replicas int             `json:"replicas"`
+	Moving   int             `json:"moving,omitempty"`
+	Stuck    []StuckReplicas `json:"stuck,omitempty"` // by cause; empty while healing is off
+}
+
+// StuckReplicas are the replicas on a SilentNode that cannot move for one cause.
+type StuckReplicas struct {
+	Cause string `json:"cause"` // such as StuckNoMajority
+	Count int    `json:"count"`
+	// Groups has the first few. The directory has their names, for users who may see them.
+	Groups []GroupID `json:"groups"`
+}
+
+// The causes of StuckReplicas.
+const (
+	StuckSingle     = "single_replica" // the machine has no other replica
+	StuckNoMajority = "no_majority"    // no majority of its replicas answers
+	StuckLevel      = "feature_level"  // the cluster is below LevelParallelMoves
+	StuckNoNode     = "no_node"        // each other node is silent, is drained or has a replica
+	StuckZone       = "zone"           // each free node would give its zone a majority
+	StuckNoLibrary  = "no_library"     // each free node in a suitable zone lacks a library
+	StuckNoRoom     = "no_room"        // each suitable node lacks disk space or memory
+)
 
 // DiscoveredNode is a node as discovery sees it, or an address at which none answers.
 type DiscoveredNode struct {

@@ -196,6 +196,9 @@ func (p *parts) addDiscovery(s *core.NodeStatus) {
 		return
 	}
 	s.Discovery = p.config.agent.Status()
+	if f := p.follower.Load(); f != nil {
+		s.Discovery.Silent = f.Silent()
+	}
 	for i := range s.Groups {
 		if g := &s.Groups[i]; s.Discovery.State == core.DiscoveryForming {
 			g.Unready, g.UnreadyCause = formingReason, core.UnreadyForming

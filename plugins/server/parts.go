@@ -78,6 +78,8 @@ type parts struct {
 	ports  atomic.Pointer[[]core.PeerPort] // nil: not yet open
 	usage  atomic.Pointer[core.DiskUsage]  // nil: not yet known
 
+	follower atomic.Pointer[machines.Follower] // nil: not yet started
+
 	unrestored atomic.Pointer[[]string] // see noteRestored; nil: it has not run
 }
 
