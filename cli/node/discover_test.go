@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/transport/secure"
@@ -80,4 +81,24 @@ func TestDiscoveryThatIsRefused(t *testing.T) {
 			t.Errorf("%s: got code %d, %s\nwant %s", line, code, text, want)
 		}
 	}
+}
+
+// A value that equals the default for replicas still sets the time for the vote.
+func TestReplaceAfterIsSetFromAnySource(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "tidelock.ini")
+	if err := os.WriteFile(file, []byte("replace-after = 5m\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	check := func(flags string, want time.Duration) {
+		t.Helper()
+		if got := completed(t, "--discover 127.0.0.1"+flags).Discovery.ReplaceAfter; got != want {
+			t.Errorf("%q: got %v, want %v", flags, got, want)
+		}
+	}
+	check("", 0)
+	check(" --replace-after 0", -1)
+	check(" --replace-after 5m", 5*time.Minute)
+	check(" --config "+file, 5*time.Minute)
+	t.Setenv("RAFT_REPLACE_AFTER", "5m")
+	check("", 5*time.Minute)
 }

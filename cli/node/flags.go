@@ -49,7 +49,10 @@ func identityFlags() []cli.Flag {
 		},
 		&cli.DurationFlag{
 			Name: "replace-after", Value: defaults.ReplaceAfter, EnvVars: variable("replace-after"),
-			Usage: "with --discover: `TIME` of silence after which a spare replaces a voter; 0: never",
+			DefaultText: fmt.Sprintf("%v for the vote, %v for replicas", defaults.ReplaceVoteAfter,
+				defaults.ReplaceAfter),
+			Usage: "with --discover: `TIME` of silence after which other nodes take the vote and the " +
+				"replicas of a node; 0: never",
 		},
 		text("cluster", defaults.Cluster, "",
 			"`NAME` of the cluster; messages from other clusters are refused"),

@@ -22,5 +22,9 @@ const (
 	CheckFiles = 24 * time.Hour
 
 	DiscoveryPort = 9000 // the same for all nodes
-	ReplaceAfter  = 5 * time.Minute
+
+	// The two defaults of --replace-after: the silence after which a spare takes the vote of a node,
+	// which copies no data, and that after which its replicas move, which is longer than a reboot.
+	ReplaceVoteAfter = 10 * time.Second
+	ReplaceAfter     = 5 * time.Minute
 )

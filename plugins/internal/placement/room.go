@@ -232,10 +232,13 @@ func (n *node) add(need Need) {
 // expectReplicas reserves what the nodes of a group do not show yet.
 func (g *group) expectReplicas() {
 	for _, n := range g.on {
+		mayArrive := g.IsMoving() && !slices.Contains(g.From, n.ID) // without From, any replica may
 		switch held, isListed := n.Held[g.ID]; {
-		case g.State == directory.Creating || g.From != nil && !slices.Contains(g.From, n.ID):
+		case g.State == directory.Creating || mayArrive:
 			n.reserve(g.need, held)
 		case !isListed && n.StatesMemory > 0 && IsNegligible(g.need.Memory, n.MemoryLimit): // omitted
+		case !isListed && n.Held != nil: // it has moved there since the node answered
+			n.reserve(g.need, held)
 		case n.Held != nil: // it may lag, or not have measured the state yet; logs differ in any case
 			n.reserve(Need{Memory: g.need.Memory}, held)
 		}

@@ -87,8 +87,9 @@ func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
 	missing, extra := except(target, members), except(members, target)
 	switch {
 	case len(missing) > 0 || s.Epoch < g.Epoch:
-		r.changeMembers(t, g, core.ChangeAdd, missing, false)
-	case len(except(target, voting)) > 0: // raft promotes them once they have caught up
+		r.add(t, g, s, target, missing)
+	case len(except(target, voting)) > 0:
+		r.promote(t, g, s, target)
 	case slices.Contains(target, g.Leader) && r.prefer(t, g, s):
 	case slices.Contains(extra, r.config.Node):
 		if to := successor(s, target); to != 0 {
@@ -98,7 +99,7 @@ func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
 		// A recovery can leave an even number of replicas, which survives fewer failures than one more.
 		// So do the fewer replicas that an operator has asked for, and those after a move of several.
 		force := (len(target)%2 == 0 || len(extra) > 1) && r.isStrongEnough(g, s, target)
-		r.changeMembers(t, g, core.ChangeRemove, extra, force)
+		r.changeMembers(t, g, steps(core.ChangeRemove, extra), force)
 	default:
 		r.change(t, directory.Change{
 			Op: directory.OpReport, Group: g.ID, Epoch: s.Epoch, Replicas: voting,
@@ -133,18 +134,20 @@ func (r *Reconciler) weak(s *core.GroupStatus, ids []core.NodeID) []core.NodeID 
 	})
 }
 
-// changeMembers adds or removes members. Unless forced, the group refuses a removal after which
-// fewer nodes may fail.
-func (r *Reconciler) changeMembers(
-	t task, g *directory.Group, op core.ChangeOp, ids []core.NodeID, force bool,
-) {
-	c := core.Change{Epoch: g.Epoch, Force: force, User: access.NodeUser}
-	for _, id := range ids {
-		c.Steps = append(c.Steps, core.ChangeStep{Op: op, Node: id})
-	}
+// changeMembers changes the members. Unless forced, the group refuses a removal after which fewer
+// nodes may fail.
+func (r *Reconciler) changeMembers(t task, g *directory.Group, s []core.ChangeStep, force bool) {
+	c := core.Change{Steps: s, Epoch: g.Epoch, Force: force, User: access.NodeUser}
 	r.submit(t, core.Request{
 		Group: g.ID, Kind: core.RequestChange, Local: true, Data: directory.Encode(c),
 	}, nil)
+}
+
+func steps(op core.ChangeOp, ids []core.NodeID) (list []core.ChangeStep) {
+	for _, id := range ids {
+		list = append(list, core.ChangeStep{Op: op, Node: id})
+	}
+	return list
 }
 
 // prefer transfers leadership to the wanted leader, and reports whether it tries. A transfer that

@@ -42,6 +42,7 @@ func (r *Reconciler) tend(g *directory.Group) {
 	}
 	at, hasRecord := r.recordAt(g.ID)
 	switch removal, isRemoved := g.Removal(r.config.Node); {
+	case isRemoved && hasRecord && r.mayBeLastCopy(g):
 	case isRemoved && hasRecord &&
 		(g.State == directory.Dropped || r.records[at].Epoch <= removal.Epoch):
 		r.delete(t, r.records[at])
@@ -60,6 +61,12 @@ func (r *Reconciler) tend(g *directory.Group) {
 			r.open(t, r.records[at], nil)
 		}
 	}
+}
+
+// mayBeLastCopy reports whether a replica that has moved away is kept for now. Healing moves one
+// without the operator, and its node may return after the others were lost.
+func (r *Reconciler) mayBeLastCopy(g *directory.Group) bool {
+	return r.heals() && g.State == directory.Ready && !r.hasMajority(g)
 }
 
 // release asks for the Removal of a replica that the directory does not know, once the leader of

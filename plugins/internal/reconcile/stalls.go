@@ -30,9 +30,11 @@ func (r *Reconciler) watchMove(g *directory.Group) {
 		arrivals = except(g.Replicas, g.From)
 	}
 	isDown := func(id core.NodeID) bool { n, _ := d.Node(id); return n.Down }
+	lacksMajority := g.From != nil && !d.HasMajority(g.From)
+	cannotShrink := shrinks(g) && slices.ContainsFunc(g.Replicas, r.isGone)
 	since, isKnown := r.advanced[g.ID]
 	switch {
-	case slices.ContainsFunc(arrivals, isDown) || g.From != nil && !d.HasMajority(g.From):
+	case slices.ContainsFunc(arrivals, isDown) || lacksMajority || cannotShrink:
 		r.stall(g, true)
 	case !isKnown:
 		r.advanced[g.ID] = r.now
@@ -58,3 +60,7 @@ func (r *Reconciler) stall(g *directory.Group, is bool) {
 			directory.Change{Op: directory.OpStall, Group: g.ID, Epoch: g.Epoch, Stalled: is})
 	}
 }
+
+// shrinks reports whether a move leaves a group with fewer replicas. Such a move waits while one
+// that stays is down.
+func shrinks(g *directory.Group) bool { return len(g.From) > len(g.Replicas) && !g.Cancelled }
