@@ -32,7 +32,7 @@ var machines = []Mutant{
 		Old:  "g.Removal(id); isRemoved {", New: "g.Removal(id); isRemoved && false {",
 		With: &Mutant{
 			File: "plugins/internal/reconcile/starts.go",
-			Old:  "case !to.Down && !mustDelete:", New: "case !to.Down || mustDelete:",
+			Old:  "case to.Down || mustDelete:", New: "case to.Down && !mustDelete:",
 		},
 	}, {
 		Name: "machines: a node takes part in several moves",

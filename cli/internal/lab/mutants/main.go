@@ -57,7 +57,7 @@ var lists = [][]Mutant{
 	web,
 	functions, providers,
 	space, fullNodes,
-	rosters,
+	rosters, healing,
 	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
 	requests, health, streams, rules, applications, machines,
 	backups, undos,

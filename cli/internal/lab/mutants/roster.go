@@ -50,6 +50,10 @@ var rosters = []Mutant{
 		File: rosterPath + "roster.go", Package: rostersim, Violates: "silence",
 		Old: "now-m.heard < r.config.ReplaceAfter {", New: "now-m.heard < r.config.ReplaceAfter/2 {",
 	}, {
+		Name: "roster: a spare waits for a minute",
+		File: rosterPath + "roster.go", Package: rostersim, Violates: "prompt",
+		Old: "now-m.heard < r.config.ReplaceAfter {", New: "now-m.heard < 6*r.config.ReplaceAfter {",
+	}, {
 		Name: "roster: a new address is not recorded",
 		File: rosterPath + "roster.go", Package: rostersim, Violates: "rest",
 		Old: "if hasMoved && to != p.Member.Addr &&", New: "if hasMoved && to == \"\" &&",

@@ -9,5 +9,5 @@
 // A world has one goroutine, and draws everything from its seed. For a while an operator, clients
 // and faults act at the same time. Then all is healed, and the cluster has to come to rest.
 //
-// Read next: run.go, the rules in rules.go, then operator.go and faults.go.
+// Read next: run.go, the rules in rules.go, then operator.go, faults.go and outages.go.
 package machinesim

@@ -1,6 +1,7 @@
 package machinesim
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -9,7 +10,7 @@ import (
 )
 
 // Machines and nodes have no real memory here. Their sizes are those of a usual cluster, and leave
-// room for every move.
+// room for every move, unless a fault squeezes a host.
 const (
 	mib        = 1 << 20
 	nodeMemory = 1024 * mib // twice that on every fourth host
@@ -49,6 +50,34 @@ func (w *world) facts(d *directory.Directory) placement.Facts {
 			}
 		}
 		f.Offers[n.ID] = o
+	}
+	return f
+}
+
+// answers returns the facts that a reconciler gets. Only running nodes answer, replicas take disk
+// space, and hosts may be short of room.
+func (w *world) answers(d *directory.Directory) placement.Facts {
+	f := w.facts(d)
+	runs := func(id core.NodeID) bool { return w.host(id).process != nil }
+	for _, g := range d.Groups {
+		need := f.Needs[g.ID]
+		need.Bytes = need.Memory
+		f.Needs[g.ID] = need
+		if !slices.ContainsFunc(g.Holders, runs) {
+			delete(f.Needs, g.ID)
+		}
+	}
+	for _, n := range d.Nodes {
+		h, o := w.host(n.ID), f.Offers[n.ID]
+		o.MemoryLimit = cmp.Or(h.memory, o.MemoryLimit)
+		o.RoomBytes = cmp.Or(h.space, o.RoomBytes) - o.MemoryUsed
+		for id, held := range o.Held {
+			o.Held[id] = placement.Share{Bytes: held.Memory, Memory: held.Memory}
+		}
+		f.Offers[n.ID] = o
+		if !runs(n.ID) {
+			delete(f.Offers, n.ID)
+		}
 	}
 	return f
 }

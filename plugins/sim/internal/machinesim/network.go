@@ -21,6 +21,7 @@ func (p *process) Send(to core.Addr, messages []core.Message) {
 		}
 		w.Transmit(p.id, id, m, func(arrived []core.Message) {
 			if receiver := w.host(id).process; receiver != nil && w.recoveries == recoveries {
+				receiver.hear(p.id, &m)
 				receiver.Deliver(arrived)
 			}
 		})

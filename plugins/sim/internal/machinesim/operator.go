@@ -255,6 +255,10 @@ func (w *world) nextStep() (core.Change, bool) {
 	for _, h := range w.hosts {
 		step := core.ChangeStep{Node: h.id}
 		switch m, isMember := members.Find(h.id); {
+		case h.isUnnoticed && m.Role&core.Voter != 0: // as package roster does
+			step.Op, step.By = core.ChangeReplace, w.spare(members)
+		case h.isUnnoticed:
+			continue
 		case isMember && h.isGone:
 			step.Op = core.ChangeRemove
 		case !isMember && !h.isGone:
@@ -264,9 +268,21 @@ func (w *world) nextStep() (core.Change, bool) {
 		default:
 			continue
 		}
-		return core.Change{Steps: []core.ChangeStep{step}, Force: h.isGone}, true
+		if step.Op != core.ChangeReplace || step.By != 0 {
+			return core.Change{Steps: []core.ChangeStep{step}, Force: h.isGone}, true
+		}
 	}
 	return core.Change{}, false
+}
+
+// spare returns a learner whose host is not gone, or zero.
+func (w *world) spare(members core.Membership) core.NodeID {
+	for _, id := range members.With(core.Learner) {
+		if !w.host(id).isGone {
+			return id
+		}
+	}
+	return 0
 }
 
 // keepMembers asks for the next change of the members of core.DefaultGroup.

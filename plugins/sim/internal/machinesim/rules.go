@@ -20,6 +20,14 @@ const (
 	ruleStrength rule = "strength" // A planned move never leaves a group with fewer voters.
 	ruleMajority rule = "majority" // A new group commits on a majority of the replicas that it wants.
 
+	// healing.go
+	ruleSilence rule = "silence" // A replica leaves a node only after its silence under one leader.
+	ruleZones   rule = "zones"   // Healing gives no zone a majority that it lacked.
+	ruleRoom    rule = "room"    // Healing fills neither the memory nor the disk of a node.
+	ruleCopies  rule = "copies"  // Without a majority, no replica is replaced or deleted.
+	ruleVoters  rule = "voters"  // Healing keeps the number of replicas, and turns no growth back.
+	ruleHeals   rule = "heals"   // A machine with a majority leaves a dead node, if another fits.
+
 	// facts.go
 	ruleBalanced rule = "balanced" // A rebalance after another moves nothing, although figures vary.
 

@@ -29,6 +29,7 @@ const fixed = 20
 // rare are the cases that a few seeds may miss. Each has a scenario.
 var rare = []counter{
 	adopted, rescued, replaced, destroyed, logLost, recovered, askedAfterDrop, completed,
+	retargeted, healedBack,
 }
 
 func logWriter() io.Writer {

@@ -25,12 +25,15 @@ func run(seed uint64, log io.Writer) *world {
 	w.act(w.Span(second, 8*second))
 	w.Pass(turmoil)
 	w.isHealed, w.lostReply, w.upset, w.hesitation = true, 0, 0, 0
-	if w.Chance(0.8) { // else exchanges take the time
+	if w.Chance(0.4) { // else spares replace them
 		w.removeDeadVoters()
 	}
 	w.rest()
 	if w.Chance(0.3) {
 		w.killVoter()
+	}
+	if w.Chance(0.4) {
+		w.replaceVoters()
 	}
 	return w
 }

@@ -84,6 +84,7 @@ const (
 	recorded     counter = "address recorded"
 	promoted     counter = "spares promoted"
 	exchanged    counter = "exchange proposed"
+	inTurn       counter = "voter replaced right after another"
 	unreplaced   counter = "dead voter kept for its zone"
 	spareKilled  counter = "spare killed during an exchange"
 	leaderKilled counter = "leader killed during an exchange"
@@ -96,7 +97,7 @@ const (
 var counters = []counter{
 	joined, replyLost, joinedAtOnce, joinUpset, idTaken, rejoined, removed, diskLost, destroyed,
 	swapped, recorded, promoted, exchanged, unreplaced, spareKilled, leaderKilled, voterBack, outdated,
-	written,
+	written, inTurn,
 }
 
 func (w *world) count(c counter) { w.coverage[c]++ }
