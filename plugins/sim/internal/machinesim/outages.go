@@ -72,15 +72,17 @@ func (w *world) loseZone(zone string) {
 	}
 }
 
-// squeeze leaves some hosts the memory or the disk space for few machines, until all is healed.
+// squeeze leaves some hosts the memory or the disk space for few machines, for a while.
 func (w *world) squeeze() {
-	for _, id := range w.drawSide() {
-		h, left := w.host(id), (16+w.Rand.Int64N(48))*mib
-		w.Logf("node %d has room for %d bytes", id, left)
-		if w.Chance(0.5) {
-			h.memory = left
-		} else {
-			h.space = left
+	limit := func(h *host) *int64 { return &h.memory }
+	if w.Chance(0.5) {
+		limit = func(h *host) *int64 { return &h.space }
+	}
+	for _, h := range w.living() {
+		if w.Chance(0.8) {
+			*limit(h) = (1 + w.Rand.Int64N(64)) * mib
+			w.Logf("node %d has %d bytes of memory, %d of disk", h.id, h.memory, h.space)
+			w.After(w.Span(2*w.replaceAfter, 3*w.replaceAfter), func() { *limit(h) = 0 })
 		}
 	}
 }
@@ -91,10 +93,38 @@ func (w *world) replaceHosts() {
 	for range 3 {
 		if h := pick(w, w.hosts, (*host).isUp); w.Violation == nil {
 			h.process.vanish()
+			if w.Chance(0.5) {
+				w.squeeze()
+			}
 			w.checkHeals()
 		}
 	}
 	w.awaitHealing()
+	w.rest()
+}
+
+// returnLate stops a host until a machine has left it, and starts it while the machine has no
+// majority. It stops learners of core.DefaultGroup first, so that mostly a leader remains.
+func (w *world) returnLate() {
+	g := pick(w, w.truth.Groups, func(g *directory.Group) bool { return len(g.Replicas) >= 3 })
+	if g == nil {
+		return
+	}
+	learners := w.ledger(core.DefaultGroup).members.With(core.Learner)
+	inOrder := func(ids []core.NodeID) []core.NodeID {
+		voters := without(ids, learners)
+		return append(without(ids, voters), voters...)
+	}
+	late := w.host(inOrder(g.Replicas)[0])
+	late.stop()
+	w.Pass(w.replaceAfter + 4*second)
+	for _, id := range inOrder(w.truth.Group(g.ID).Replicas)[:len(g.Replicas)/2+1] {
+		w.host(id).stop()
+	}
+	w.Pass(w.replaceAfter + 2*second)
+	late.start()
+	w.Pass(6 * second)
+	w.heal()
 	w.rest()
 }
 

@@ -27,7 +27,6 @@ func (w *world) heal() {
 		if h.isGone {
 			h.stop()
 		}
-		h.memory, h.space = 0, 0
 		h.start()
 	}
 }
