@@ -23,8 +23,8 @@ const (
 
 	DiscoveryPort = 9000 // the same for all nodes
 
-	// The two defaults of --replace-after: the silence after which a spare takes the vote of a node,
-	// which copies no data, and that after which its replicas move, which is longer than a reboot.
+	// ReplaceVoteAfter is the default of --replace-after for a vote, whose exchange copies no data.
 	ReplaceVoteAfter = 10 * time.Second
-	ReplaceAfter     = 5 * time.Minute
+	// ReplaceAfter is the default of --replace-after for replicas. It is longer than a reboot.
+	ReplaceAfter = 5 * time.Minute
 )

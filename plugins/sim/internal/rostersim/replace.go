@@ -24,7 +24,8 @@ func (w *world) replaceVoters() {
 		next.zone, next.isLearner = old.zone, false
 		next.start()
 		w.Pass(spareAfter + exchangeTime)
-		if w.rest(); w.Violation != nil {
+		w.rest()
+		if w.Violation != nil {
 			return
 		}
 		if len(w.spares()) > 0 && !w.awaitExchange(old) {
