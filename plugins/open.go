@@ -41,6 +41,10 @@ type Clients struct {
 	Guard core.Guard
 	// StatusAt fetches the status of the node at a client address; nil: other nodes are not asked.
 	StatusAt func(ctx context.Context, endpoint string) (core.NodeStatus, error)
+	// CheckSafety asks the voters of all machines anew, and returns why the loss of one more node may
+	// stop a machine, or nil. The error names no machine. Calls are costly, so an API spaces them
+	// out. It is nil in a gateway, and in a node that waits.
+	CheckSafety func(context.Context) error
 	// Endpoints are the addresses of the nodes behind a gateway, each with its id or zero.
 	Endpoints map[string]core.NodeID
 	// Monitor provides the metrics; nil: there are none.

@@ -40,6 +40,7 @@ type Options struct {
 	Client    secure.Files // a certificate to present if the server's own is not accepted
 	Timeout   time.Duration
 	Live      bool // ask only whether the server runs
+	Safe      bool // ask also whether any one node may be destroyed
 }
 
 // New returns the command.
@@ -58,6 +59,8 @@ func New(s program.Streams) *cli.Command {
 			Usage: "`TIME` limit of the request, which is not retried",
 		}, &cli.BoolFlag{
 			Name: "live", Usage: "request /livez, which a node also passes while it waits for its cluster",
+		}, &cli.BoolFlag{
+			Name: "safe", Usage: "request /safez, which passes only if every machine tolerates a failure",
 		}),
 		Action: func(c *cli.Context) error {
 			o, err := parse(s, c)
@@ -77,7 +80,10 @@ func flags() []cli.Flag {
 }
 
 func parse(s program.Streams, c *cli.Context) (Options, error) {
-	o := Options{Streams: s, Timeout: c.Duration("timeout"), Live: c.Bool("live")}
+	o := Options{Streams: s, Timeout: c.Duration("timeout"), Live: c.Bool("live"), Safe: c.Bool("safe")}
+	if o.Live && o.Safe {
+		return o, exit.Usagef("--live and --safe exclude each other")
+	}
 	if c.NArg() > 1 {
 		return o, exit.Usagef("ready: wrong number of arguments: got %d, want [ADDRESS]", c.NArg())
 	}
@@ -125,6 +131,8 @@ func run(ctx context.Context, o Options) (err error) {
 	path, state := "/readyz", "ready"
 	if o.Live {
 		path, state = "/livez", "live"
+	} else if o.Safe {
+		path, state = "/safez", "safe"
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url+path, nil)
 	if err != nil {

@@ -64,6 +64,19 @@ func TestLiveServerNeedNotBeReady(t *testing.T) {
 	expect(t, exit.OK, "is live", "--live", s.Listener.Addr().String())
 }
 
+func TestReadyNodeNeedNotBeSafe(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/safez" {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			io.WriteString(w, `{"checks":[{"message":"a"}]}`)
+		}
+	}))
+	defer s.Close()
+	expect(t, exit.OK, "is ready", s.Listener.Addr().String())
+	expect(t, exit.Unhealthy, "is not safe: a", "--safe", s.Listener.Addr().String())
+	expect(t, exit.Usage, "exclude each other", "--safe", "--live")
+}
+
 func TestAddressIsThatOfTheNode(t *testing.T) {
 	address, file := serve(t, 200, ""), filepath.Join(t.TempDir(), "config.ini")
 	text := "api-listen = " + strings.Replace(address, "127.0.0.1", "0.0.0.0", 1)

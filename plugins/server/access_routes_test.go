@@ -104,6 +104,7 @@ var routeRoles = []struct {
 	{"GET /v1/debug/config", operators, ""},
 	{"GET /v1/debug/pprof/{profile}", operators, "/v1/debug/pprof/heap"},
 	{"GET /livez", everybody, ""},
+	{"GET /safez", everybody, ""},
 	{"GET /readyz", everybody, ""},
 	{"GET /ui", everybody, ""},
 	{"GET /ui/{file...}", everybody, "/ui/"},

@@ -22,6 +22,7 @@ func (p *parts) serveClients(service core.Service) (*clients.Server, error) {
 		MaxConns: c.APIConnections, MaxRequestBytes: engine.MaxLargeCommandBytes,
 		APIAddr: p.cluster.APIAddr, History: p.records.History, Guard: p.guard, Monitor: c.Monitor,
 		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt, Budget: p.budget,
+		CheckSafety: p.machines.CheckSafety,
 	})
 	apis.TLS, apis.Open = p.tls, trimmingRoutes(p)
 	return clients.Serve(apis, service)

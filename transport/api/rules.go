@@ -73,6 +73,7 @@ var Rules = map[string]Rule{
 	"GET /v1/debug/pprof/{profile}":  operation("debug"),
 	"GET /livez":                     {},
 	"GET /readyz":                    {},
+	"GET /safez":                     {},
 	"GET /ui":                        {},
 	"GET /ui/{file...}":              {},
 

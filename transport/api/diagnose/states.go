@@ -104,14 +104,19 @@ var causeLagging = declareCause(cause{
 	meaning: "A node is far behind the leader.",
 })
 
-func lagging(v *View, r *Replica) *Finding {
+// isBehind reports whether a replica lacks many entries, or has an old state.
+func (v *View) isBehind(r *Replica) bool {
 	entries, age, known := v.Lag(r)
-	behind := entries >= manyEntries || known && age >= oldState &&
-		(entries >= someEntries || v.settled() >= oldState)
-	if r.Member == nil || r.Group.Quarantined != nil || !behind || v.isOutdated(r) || r.differs() ||
-		r.Group.Stalled != "" {
+	isOld := known && age >= oldState && (entries >= someEntries || v.settled() >= oldState)
+	return entries >= manyEntries || isOld
+}
+
+func lagging(v *View, r *Replica) *Finding {
+	if r.Member == nil || r.Group.Quarantined != nil || !v.isBehind(r) || v.isOutdated(r) ||
+		r.differs() || r.Group.Stalled != "" {
 		return nil
 	}
+	entries, age, known := v.Lag(r)
 	f := r.finding(Error, causeLagging, "node %d lags: %d committed entries are not applied there",
 		r.ID, entries)
 	if known {

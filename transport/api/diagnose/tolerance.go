@@ -16,20 +16,23 @@ const maxTried = 16
 // committed. It is negative if nothing can be committed now. Of two voter sets, the smaller number
 // counts. A voter that cannot store entries has failed already; among the others, one that may lead
 // must be left with links to a majority.
-func (v *View) Tolerance() int {
-	switch spare := v.spare(v.stores); {
+func (v *View) Tolerance() int { return v.toleranceBy(v.stores) }
+
+// toleranceBy is Tolerance if the voters that do not count have failed already.
+func (v *View) toleranceBy(counts func(*Replica) bool) int {
+	switch spare := v.spare(counts); {
 	case len(v.Voters) == 0:
 		return -1
 	case v.RemoteLeader != nil:
 		return 0 // at least; only the leader knows how many answer it
 	case v.Leader == nil:
 		return min(spare, -1)
-	case spare < 0 && v.spare(func(r *Replica) bool { return v.stores(r) || v.isBraked(r) }) >= 0:
+	case spare < 0 && v.spare(func(r *Replica) bool { return counts(r) || v.isBraked(r) }) >= 0:
 		return 0
 	case spare <= 0:
 		return spare
 	default:
-		return max(min(spare, v.spareByLinks()), 0)
+		return max(min(spare, v.spareByLinks(counts)), 0)
 	}
 }
 
@@ -94,13 +97,13 @@ func (v *View) isCut(one, other core.NodeID) bool {
 
 // spareByLinks returns the size of the smallest set of voters without which no leader can be
 // elected, less one. Of more than maxTried voters it counts only those that have all their links.
-func (v *View) spareByLinks() int {
+func (v *View) spareByLinks(counts func(*Replica) bool) int {
 	voters := slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {
-		return !r.isVoter() || !v.stores(r)
+		return !r.isVoter() || !counts(r)
 	})
 	if len(voters) > maxTried {
 		return v.spare(func(r *Replica) bool {
-			return v.stores(r) && r.mayLead() &&
+			return counts(r) && r.mayLead() &&
 				!slices.ContainsFunc(voters, func(o *Replica) bool { return !v.areLinked(r, o) })
 		})
 	}

@@ -12,7 +12,10 @@ import (
 const (
 	livePath  = "/livez"
 	readyPath = "/readyz"
+	safePath  = "/safez"
 )
+
+func isProbe(path string) bool { return path == livePath || path == readyPath || path == safePath }
 
 // live reports whether the event loop of the node answers.
 func (x *exchange) live() error {
@@ -25,20 +28,29 @@ func (x *exchange) live() error {
 
 // ready reports whether the node should get requests.
 func (x *exchange) ready() error {
-	s, err := x.server.pulse.Status(x.server.service)
-	checks, isReady := api.Checks(s, x.server.isDraining.Load())
-	if err != nil {
-		checks, isReady = []api.Check{{Name: "running", Message: err.Error()}}, false
-	}
-	status := http.StatusOK
-	if !isReady {
-		x.w.Header().Set("Retry-After", "1")
-		status = http.StatusServiceUnavailable
-	}
-	return x.sendJSON(status, struct {
+	checks, isReady := x.server.readiness()
+	return x.sendProbe(isReady, struct {
 		Ready  bool        `json:"ready"`
 		Checks []api.Check `json:"checks"`
 	}{isReady, checks})
+}
+
+// readiness returns the conditions of a node that should get requests, and whether all hold.
+func (s *Server) readiness() (checks []api.Check, isReady bool) {
+	status, err := s.pulse.Status(s.service)
+	if err != nil {
+		return []api.Check{{Name: "running", Message: err.Error()}}, false
+	}
+	return api.Checks(status, s.isDraining.Load())
+}
+
+// sendProbe answers a probe.
+func (x *exchange) sendProbe(passes bool, document any) error {
+	if passes {
+		return x.sendJSON(http.StatusOK, document)
+	}
+	x.w.Header().Set("Retry-After", "1")
+	return x.sendJSON(http.StatusServiceUnavailable, document)
 }
 
 // excessKey is a key in the context of a connection beyond the limit.

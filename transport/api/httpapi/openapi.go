@@ -58,6 +58,7 @@ func (x *exchange) openAPI() error {
 		maps.Copy(operation, manyCallsOperation(r.pattern))
 		maps.Copy(operation, evalOperation(r.pattern))
 		maps.Copy(operation, provisionOperation(r.pattern))
+		maps.Copy(operation, safetyOperation(r.pattern))
 		item[strings.ToLower(method)] = operation
 	}
 	nameCollidingRoutes(paths)
@@ -65,20 +66,23 @@ func (x *exchange) openAPI() error {
 	return x.sendJSON(http.StatusOK, withRoutes(d, object{
 		"openapi":  "3.1.0",
 		"info":     withDescription(object{"title": d.Name, "version": fmt.Sprint(d.Version)}, d.Doc),
-		"paths":    paths,
+		"paths":    withHistory(paths),
 		"security": []object{{}, need("password"), need("token")}, // none while access control is off
-		"components": object{"securitySchemes": securitySchemes(), "schemas": object{
-			"answer": answer, "error": object{
-				"type": "object", "required": []string{"error"}, "properties": object{
-					"error":   object{"type": "string", "description": "for programs"},
-					"message": object{"type": "string", "description": "for people"},
-					"leader":  object{"type": "string"},
-					"outcome": object{"const": "unknown",
-						"description": "the command may or may not have been carried out"},
-				},
-			},
-		}},
+		"components": object{
+			"securitySchemes": securitySchemes(), "headers": historyHeaders(),
+			"schemas": object{"answer": answer, "error": errorSchema()},
+		},
 	}))
+}
+
+func errorSchema() object {
+	return objectSchema(object{
+		"error":   object{"type": "string", "description": "for programs"},
+		"message": object{"type": "string", "description": "for people"},
+		"leader":  object{"type": "string"},
+		"outcome": object{"const": "unknown",
+			"description": "the command may or may not have been carried out"},
+	}, "error")
 }
 
 // withRoutes adds the routes of a script to a document. They are no paths of it, because another

@@ -37,6 +37,18 @@ func TestOpenAPIIsValid(t *testing.T) {
 	}
 }
 
+func TestOpenAPIHasSafezAndTheHeadersOfHistories(t *testing.T) {
+	document := validDocument(t, machine(t, scripting.Source{Name: "x.lua", Text: []byte(
+		`return { name = "x", version = 1, commands = { c = function() end } }`)}))
+	if document.Paths.Find("/safez").Get.Responses.Status(503) == nil {
+		t.Error("/safez lacks the status 503")
+	}
+	headers := document.Paths.Find("/v1/commands/c").Post.Responses.Default().Value.Headers
+	if headers["Raft-History"] == nil || headers["Raft-Continues"] == nil {
+		t.Errorf("got the headers %v", headers)
+	}
+}
+
 func TestRouteGetsAnIdOnlyIfItsNameWouldCollide(t *testing.T) {
 	document := validDocument(t, machine(t, scripting.Source{Name: "x.lua", Text: []byte(`return {
 		name = "x", version = 1, commands = { c = function() end },

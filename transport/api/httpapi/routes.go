@@ -70,6 +70,7 @@ func table() []route {
 		{"GET /status", cluster("status")},
 		{"GET /livez", (*exchange).live},
 		{"GET /readyz", (*exchange).ready},
+		{"GET /safez", (*exchange).safe},
 		{"GET /openapi.json", (*exchange).openAPI},
 		{"GET /ui", (*exchange).page},
 		{"GET /ui/{file...}", (*exchange).page},
@@ -82,7 +83,7 @@ func (s *Server) routes() http.Handler {
 	for _, r := range table() {
 		handle := func(w http.ResponseWriter, request *http.Request) { s.serve(w, request, r.guarded) }
 		method, path, _ := strings.Cut(r.pattern, " ")
-		if path == livePath || path == readyPath {
+		if isProbe(path) {
 			mux.HandleFunc(path, handle)
 			continue
 		}

@@ -52,7 +52,7 @@ func TestNoAnswerMayBeCached(t *testing.T) {
 	url := machine(t, scripting.KV())
 	for _, path := range []string{
 		"/get?key=k", "/del?key=k", "/v1/queries/get?key=k", "/v1/queries/none", "/v1/state/kv",
-		"/status", "/readyz", "/livez", "/openapi.json", "/nowhere", "/get?;",
+		"/status", "/readyz", "/safez", "/livez", "/openapi.json", "/nowhere", "/get?;",
 	} {
 		response, _ := ask(t, "GET", url+path, "")
 		if got := response.Header.Get("Cache-Control"); got != "no-store" {

@@ -30,7 +30,7 @@ func (r *Relay) Survey(ctx context.Context, members []core.NodeID) directory.Cen
 	if !d.IsEnabled() {
 		return census
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.config.Silence+minSilence/4)
+	ctx, cancel := context.WithTimeout(ctx, r.surveyTime())
 	defer cancel()
 	census.Nodes = make([]directory.Holding, len(members))
 	var asking sync.WaitGroup
@@ -42,6 +42,38 @@ func (r *Relay) Survey(ctx context.Context, members []core.NodeID) directory.Cen
 	asking.Wait()
 	return census
 }
+
+// StatusOfNode asks a node for its own status, with core.DefaultGroup, and waits as long as Survey.
+// The answer is never from before the call. The cluster must be at core.LevelDirectory.
+func (r *Relay) StatusOfNode(ctx context.Context, node core.NodeID) (core.NodeStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.surveyTime())
+	defer cancel()
+	var reply core.Reply
+	if node == r.config.Node {
+		reply = r.localStatus(core.DefaultGroup)
+	} else {
+		q := core.Request{Group: core.DefaultGroup}
+		reply = r.await(ctx, &call{op: opStatus, target: node, Request: q})
+	}
+	var s core.NodeStatus
+	value, err := valueOf(reply)
+	if err == nil {
+		err = json.Unmarshal(value, &s)
+	}
+	if err != nil {
+		return core.NodeStatus{}, err
+	}
+	for i := range s.Groups { // localStatus has replaced the role
+		g := &s.Groups[i]
+		if g.Role, g.Replica = "follower", 0; g.Leader == s.Node {
+			g.Role = "leader"
+		}
+	}
+	return s, nil
+}
+
+// surveyTime is how long a survey waits for a node.
+func (r *Relay) surveyTime() time.Duration { return r.config.Silence + minSilence/4 }
 
 // Search asks a node for its replicas, directly and through all other members, until ctx ends. The
 // directory must be enabled.

@@ -1,0 +1,124 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// This file decides whether any one node may be destroyed now, which is what /safez reports.
+
+// Hazard is a reason why /safez fails. Its JSON form is stable.
+type Hazard struct {
+	Reason   string   `json:"reason"`             // names no machine, as /safez needs no login
+	Machines []string `json:"machines,omitempty"` // ascending
+}
+
+// HazardOldLevel is the Hazard.Reason of a cluster below core.LevelDirectory, whose nodes cannot
+// ask each other.
+const HazardOldLevel = "the feature level is too low for this check: run cluster upgrade"
+
+// The other values of Hazard.Reason.
+const (
+	hazardUnchecked = "the machines could not be checked"
+	hazardNoLeader  = "no leader of a machine answers"
+	hazardFew       = "a machine has fewer than three voters"
+	hazardWeak      = "a machine has too few replicas that answer and are up to date"
+	hazardChanging  = "the replicas of a machine are changing"
+	hazardCreating  = "a machine is being created"
+)
+
+// hazardOrder is the order of hazards: first those that do not end by themselves.
+var hazardOrder = []string{hazardFew, hazardNoLeader, hazardWeak, hazardChanging, hazardCreating}
+
+// HazardsOf returns the Hazards by the answers of nodes, and by a census of the same time.
+func HazardsOf(answers []core.NodeStatus, census *directory.Census) []Hazard {
+	nodes := make([]Node, len(answers))
+	for i := range answers {
+		nodes[i] = Node{ID: answers[i].Node, Status: &answers[i]}
+	}
+	v := NewView(nodes)
+	if v.Leader != nil {
+		v.setCensus(census)
+	}
+	return v.Hazards()
+}
+
+// Hazards returns why the loss of one more node may stop a machine, or nothing. Unlike Tolerance,
+// it takes no leader's word for a voter: a leader counts on a node for a while after its end.
+func (v *View) Hazards() (list []Hazard) {
+	byReason := map[string][]string{}
+	add := func(reason, name string) { byReason[reason] = append(byReason[reason], name) }
+	add(v.hazard(), core.DefaultMachine)
+	for _, m := range v.machines {
+		reason := m.hazard()
+		if reason == "" && m.group.IsMoving() {
+			reason = hazardChanging
+		}
+		add(reason, m.group.Name)
+	}
+	switch {
+	case v.census != nil:
+		for _, g := range v.census.Directory.Groups {
+			if g.State == directory.Creating {
+				add(hazardCreating, g.Name)
+			}
+		}
+	case v.Leader == nil:
+	case v.Leader.Group.FeatureLevel < core.LevelDirectory:
+		list = append(list, Hazard{Reason: HazardOldLevel})
+	default:
+		list = append(list, Hazard{Reason: hazardUnchecked})
+	}
+	for _, reason := range hazardOrder {
+		if names := byReason[reason]; names != nil {
+			slices.Sort(names)
+			list = append(list, Hazard{reason, names})
+		}
+	}
+	return list
+}
+
+// hazard returns the Hazard.Reason of one group, or nothing.
+func (v *View) hazard() string {
+	switch {
+	case v.Leader == nil:
+		return hazardNoLeader
+	case len(v.Outgoing) > 0 || v.Leader.Group.Changing:
+		return hazardChanging
+	case len(v.Voters) < safeReplicas:
+		return hazardFew
+	case v.toleranceBy(v.isSound) < 1:
+		return hazardWeak
+	}
+	return ""
+}
+
+// isSound reports whether a voter's own answer shows that it could stand in for another now. The
+// view must have a leader.
+func (v *View) isSound(r *Replica) bool {
+	if r.Group == nil || !v.stores(r) {
+		return false
+	}
+	g, leader := r.Group, v.Leader.Group
+	follows := g.Term == leader.Term && g.Leader == v.Leader.ID
+	hasVotingDisk := r.Member.Place == "" && r.Node.Status.DiskID == r.Member.Disk
+	needsSnapshot := g.LastIndex == 0 || g.LastIndex+1 < leader.FirstIndex
+	isCurrent := g.Unready == "" && !needsSnapshot && !v.isBehind(r)
+	isIntact := g.Quarantined == nil && !v.hasDamagedFiles(r.ID)
+	return follows && hasVotingDisk && isCurrent && isIntact
+}
+
+// hasDamagedFiles reports whether a node has found damage that may keep it from starting again.
+func (v *View) hasDamagedFiles(id core.NodeID) bool {
+	if v.cluster != nil {
+		return v.cluster.hasDamagedFiles(id)
+	}
+	r := v.find(id)
+	if r == nil || r.Group == nil {
+		return false
+	}
+	files := r.Node.Status.Files
+	return files != nil && len(files.Damaged) > 0
+}

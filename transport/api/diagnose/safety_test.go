@@ -1,0 +1,73 @@
+package diagnose
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// hazards returns what /safez finds.
+func (h *hosting) hazards() []Hazard {
+	var answers []core.NodeStatus
+	for _, n := range h.nodes {
+		if n.Status != nil {
+			answers = append(answers, *n.Status)
+		}
+	}
+	return HazardsOf(answers, &h.Census)
+}
+
+func TestVoterCountsOnlyByItsOwnAnswer(t *testing.T) {
+	of := func(reason string, names ...string) []Hazard { return []Hazard{{reason, names}} }
+	all, one := of(hazardWeak, "default", "m0", "m1"), of(hazardWeak, "m1")
+	for name, c := range map[string]struct {
+		change func(h *hosting)
+		want   []Hazard
+	}{
+		"healthy": {func(*hosting) {}, nil},
+		"the leaders still count on a destroyed node": {func(h *hosting) {
+			h.nodes[2].Status = nil
+			h.unsurveyed(3)
+		}, all},
+		"a new disk has the id": {func(h *hosting) {
+			h.nodes[2].Status.DiskID, h.Nodes[2].Replicas = 7, nil
+		}, all},
+		"damaged files": {func(h *hosting) {
+			h.nodes[1].Status.Files = &core.FilesStatus{Damaged: []core.FileDamage{{}}}
+		}, all},
+		"a full disk":  {func(h *hosting) { h.nodes[1].Status.Disk.State = core.DiskFull }, all},
+		"another disk": {func(h *hosting) { h.replica(1, 3).Members[2].Disk = 7 }, one},
+		"not counted":  {func(h *hosting) { h.replica(1, 1).Members[2].Place = core.PlaceEmpty }, one},
+		"empty":        {func(h *hosting) { h.replica(1, 3).LastIndex = 0 }, one},
+		"closed":       {func(h *hosting) { h.replica(1, 3).Error = "damaged" }, one},
+		"stalled":      {func(h *hosting) { h.replica(1, 3).Stalled = core.StalledDisk }, one},
+		"quarantined":  {func(h *hosting) { h.replica(1, 3).Quarantined = new(core.Quarantine) }, one},
+		"not ready":    {func(h *hosting) { h.replica(1, 3).Unready = "catching up" }, one},
+		"a newer term": {func(h *hosting) { h.replica(1, 3).Term++ }, one},
+		"far behind": {func(h *hosting) {
+			h.replica(1, 1).CommitIndex, h.replica(1, 1).AppliedIndex = 5000, 5000
+			h.replica(1, 2).AppliedIndex = 5000
+		}, one},
+		"awaits a snapshot": {func(h *hosting) {
+			h.replica(1, 1).FirstIndex, h.replica(1, 3).LastIndex = 50, 40
+		}, one},
+		"no leader":   {func(h *hosting) { h.replica(1, 1).Role = "candidate" }, of(hazardNoLeader, "m1")},
+		"one replica": {func(h *hosting) { h.only(1, 2) }, of(hazardFew, "m1")},
+		"a move":      {func(h *hosting) { h.changed(1, directory.Ready, 0) }, of(hazardChanging, "m1")},
+		"a creation":  {func(h *hosting) { h.changed(1, directory.Creating, 0) }, of(hazardCreating, "m1")},
+		"a drop":      {func(h *hosting) { h.changed(1, directory.Dropped, 0) }, nil},
+		"joint":       {func(h *hosting) { h.nodes = joint(h.nodes) }, of(hazardChanging, "default")},
+		"a dead learner": {func(h *hosting) {
+			g := groupOf(&h.nodes[0])
+			g.Members = append(g.Members, core.MemberStatus{ID: 4, Role: "learner"})
+		}, nil},
+	} {
+		h := hostingOf(2)
+		c.change(h)
+		if got := h.hazards(); fmt.Sprint(got) != fmt.Sprint(c.want) {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
