@@ -12,7 +12,7 @@ groups:
           description: Run raft-client cluster why.
 
       - alert: TidelockWarning
-        expr: max by (job, cause) (tidelock_findings{severity="warning"}) > 0
+        expr: max by (job, cause) (tidelock_findings{severity="warning", cause!="learner_gone"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -143,6 +143,12 @@ func printReport(w io.Writer, r diagnose.Report) error {
 			quote.Fprintf(&b, "  next  %s\n", line)
 		}
 	}
+	if len(r.Unsafe) > 0 {
+		b.WriteString("\n")
+	}
+	for _, h := range r.Unsafe {
+		quote.Fprintf(&b, "/safez fails: %s\n", h.String())
+	}
 	for _, n := range r.Notes {
 		quote.Fprintf(&b, "\nnote: %s\n", n.Text)
 		for _, line := range n.Next {

@@ -26,7 +26,7 @@ func Complete(ctx context.Context, c Client, nodes []Node) []Node {
 	seen := slices.DeleteFunc(seenCandidates(nodes), func(n Node) bool {
 		return slices.ContainsFunc(candidates, func(o Node) bool { return o.Endpoint == n.Endpoint })
 	})
-	answers := Ask(ctx, c, slices.Concat(candidates, seen))
+	answers := askMembers(ctx, c, nodes, slices.Concat(candidates, seen))
 	nodes = withSeen(nodes, answers[len(candidates):])
 	for i, n := range answers[:len(candidates)] {
 		if n.waits() && !n.isGuess {

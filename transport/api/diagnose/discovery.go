@@ -226,43 +226,6 @@ func startNew() Step {
 		"with an empty data path: it joins by itself")
 }
 
-// spares returns the learners that the leader may promote.
-func (v *View) spares() []*Replica {
-	return slices.DeleteFunc(v.answeringMembers(), func(r *Replica) bool {
-		d := r.Node.discovery()
-		return d == nil || d.Learner || r.Member.Role != "learner" || !r.Member.Alive
-	})
-}
-
-// mayBeSpare reports whether the leader hears a learner that has not answered here.
-func (r *Replica) mayBeSpare() bool {
-	return r.Group == nil && r.Member != nil && r.Member.Role == "learner" && r.Member.Alive
-}
-
-// explainExchange adds what a leader with discovery does about a member that is down.
-func (v *View) explainExchange(f *Finding, r *Replica) {
-	if v.Leader == nil || v.Leader.Node.discovery() == nil {
-		return
-	}
-	const when = "after the silence of --replace-after (five minutes by default)"
-	const stays = "stays a learner until it returns as a spare, or raft-client cluster remove " +
-		"removes it"
-	switch spares := v.spares(); {
-	case !r.isVoter():
-		f.saw("it is no voter, so the majority does not need it; it %s", stays)
-	case len(spares) > 0:
-		f.saw("%s, the leader gives its vote to a spare (%s); node %d then %s", when, names(spares),
-			r.ID, stays)
-	case slices.ContainsFunc(v.Replicas, (*Replica).mayBeSpare):
-		f.saw("%s, the leader gives its vote to a learner, unless that has --learner; node %d then %s",
-			when, r.ID, stays)
-	default:
-		f.saw("there is no spare; with one, the leader gives it the vote %s, and node %d then %s",
-			when, r.ID, stays)
-		f.adviseIf(hostsGone(r.ID), startNew())
-	}
-}
-
 var causeUnreplaced = declareCause(cause{
 	name: "unreplaced", severity: Warning, page: "docs/operate/nodes.md",
 	meaning: "With `--discover`, the leader cannot give the vote of a silent voter to a spare.",

@@ -166,14 +166,14 @@ func TestMembersWithDiscovery(t *testing.T) {
 		"a former directory": {with(func(w []Node) { w[1].discovery().Former = []string{"/data/node7"} }),
 			"", []string{"may be deleted", "rm -r -- /data/node7"}, nil},
 		"a dead voter": {with(func(w []Node) { silent(w, 3) }), "error down",
-			[]string{"no spare", "five minutes", "cluster remove", "--discover"}, noFlags},
+			[]string{"no spare", "10 s", "--discover", "cluster remove"}, noFlags},
 		"a dead voter, and a spare that cannot be asked": {with(func(w []Node) {
 			spare(w)
 			silent(w, 3)
 			w[1] = Node{Endpoint: w[1].Endpoint, Err: errors.New("closed"), Error: "closed"}
 		}), "error no_quorum, error down", []string{"its vote to a learner"}, []string{"no spare"}},
 		"a dead learner": {with(func(w []Node) { spare(w); silent(w, 2) }), "error down",
-			[]string{"stays a learner"}, noFlags},
+			[]string{"a spare again"}, noFlags},
 		"it is not replaced": {with(func(w []Node) {
 			silent(w,
 				3)

@@ -41,6 +41,7 @@ const (
 
 // Findings returns the findings of all rules, errors first.
 func (v *View) Findings() []Finding {
+	v = v.withoutDeparted()
 	findings := append([]Finding{}, v.withWitnessed(v.withMachines(v.ownFindings()))...)
 	v.withholdLosses(findings)
 	slices.SortStableFunc(findings, func(a, b Finding) int {

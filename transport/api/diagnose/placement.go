@@ -150,7 +150,8 @@ func stuckDrops(v *View) []Finding {
 	for _, g := range v.groups(directory.Dropped) {
 		var left []core.NodeID
 		for _, r := range g.Removed {
-			if !v.isGivenUp(r.Node) { // the directory is about to forget it
+			// The directory is about to forget a node that was given up.
+			if !v.isGivenUp(r.Node) && !slices.Contains(ids(v.gone), r.Node) {
 				left = append(left, r.Node)
 			}
 		}

@@ -105,14 +105,17 @@ func (v *View) ownSummary() string {
 	default:
 		text += ", tolerates " + count(spare, "failure")
 	}
-	learners := 0
-	for _, r := range v.Replicas {
+	learners, w := 0, v.withoutDeparted()
+	for _, r := range w.Replicas {
 		if r.Member != nil && !r.isVoter() && r.Member.Role != "outgoing" {
 			learners++
 		}
 	}
 	if learners > 0 {
 		text += "; " + count(learners, "learner")
+	}
+	if len(w.gone) > 0 {
+		text += "; " + count(len(w.gone), "silent learner")
 	}
 	return text
 }

@@ -15,12 +15,17 @@ type Report struct {
 
 	// Unchecked describes what could not be checked, beyond what the findings say.
 	Unchecked []string `json:"unchecked,omitempty"`
+	// Unsafe says why /safez fails, which is not always a problem.
+	Unsafe []Hazard `json:"unsafe,omitempty"`
 }
 
 // Report returns what cluster why prints.
 func (v *View) Report() Report {
 	findings := v.Findings()
-	return Report{Healthy(findings), v.Summary(), findings, v.notes(findings), v.uncheckedFiles()}
+	return Report{
+		Healthy: Healthy(findings), Headline: v.Summary(), Findings: findings, Notes: v.notes(findings),
+		Unchecked: v.uncheckedFiles(), Unsafe: v.knownHazards(),
+	}
 }
 
 // Overview is the health of a cluster with a row for each node. Its JSON form is stable.
@@ -37,6 +42,7 @@ type Overview struct {
 	Findings []Finding   `json:"findings"`
 
 	Unchecked []string `json:"unchecked,omitempty"` // as in Report
+	Unsafe    []Hazard `json:"unsafe,omitempty"`    // likewise
 }
 
 // Half is the old half of a joint membership, whose majority must agree, too.
@@ -69,7 +75,7 @@ func (v *View) Overview() Overview {
 	s := Overview{
 		Healthy: Healthy(findings), Headline: v.Summary(), Voters: len(v.Voters),
 		Majority: v.Voters.Majority(), Spare: v.spareOfAll(), Commit: v.Commit, Findings: findings,
-		Unchecked: v.uncheckedFiles(),
+		Unchecked: v.uncheckedFiles(), Unsafe: v.knownHazards(),
 	}
 	if n := len(v.Outgoing); n > 0 {
 		s.Outgoing = &Half{n, v.Outgoing.Majority()}

@@ -55,7 +55,7 @@ func surveyRules(own []Finding) []rule {
 		func(v *View) []Finding { return mergeBackups(own, v.byMachine()) },
 		stuckMoves, stuckCreations, stuckDrops, unknownReplicas, replacedReplicas,
 		fullMachines, machinesNotUpgraded, sharedZones, missingBackups, fewReplicas,
-		machinesAhead, unlimitedVisitors, differentVersions,
+		machinesAhead, unlimitedVisitors, differentVersions, healing, cannotHeal, goneLearners,
 	}
 }
 

@@ -23,7 +23,7 @@ const HazardOldLevel = "the feature level is too low for this check: run cluster
 const (
 	hazardUnchecked = "the machines could not be checked"
 	hazardNoLeader  = "no leader of a machine answers"
-	hazardFew       = "a machine has fewer than three voters"
+	hazardFew       = "a machine has fewer than three voting replicas"
 	hazardWeak      = "a machine has too few replicas that answer and are up to date"
 	hazardChanging  = "the replicas of a machine are changing"
 	hazardCreating  = "a machine is being created"
@@ -78,6 +78,24 @@ func (v *View) Hazards() (list []Hazard) {
 		}
 	}
 	return list
+}
+
+// String returns the reason with the names of the first machines.
+func (h Hazard) String() string {
+	if len(h.Machines) == 0 {
+		return h.Reason
+	}
+	return h.Reason + ": " + machineNames(h.Machines)
+}
+
+// knownHazards is Hazards for a client, which may not reach the nodes that a node reaches. It
+// returns nothing if a voter runs that has not answered, as findings then say what is unknown.
+func (v *View) knownHazards() []Hazard {
+	isUnasked := func(r *Replica) bool { return r.isVoter() && v.Runs(r.ID) }
+	if len(v.Voters) == 0 || v.isBlind() || slices.ContainsFunc(v.silent(), isUnasked) {
+		return nil
+	}
+	return v.Hazards()
 }
 
 // hazard returns the Hazard.Reason of one group, or nothing.

@@ -27,7 +27,7 @@ func Search(ctx context.Context, c Client, nodes []Node) []Node {
 	for {
 		nodes = withoutStrangers(nodes)
 		candidates := absent(nodes, asked)
-		answers := Ask(ctx, c, candidates)
+		answers := askMembers(ctx, c, nodes, candidates)
 		nodes = withSilent(withRefusals(nodes, candidates, answers), candidates, answers)
 		found := membersAmong(candidates, answers)
 		if len(found) == 0 {

@@ -29,7 +29,7 @@ func down(v *View, r *Replica) *Finding {
 	if v.isDisplaced(r) {
 		f.advise(start(r.ID).saying("start node %d on its data at any other address, where discovery "+
 			"finds it", r.ID))
-		v.explainExchange(&f, r)
+		v.explainHealing(&f, r)
 		newAdviser(v, &f).adviseToRemove(r.ID)
 		return &f
 	}
@@ -41,7 +41,7 @@ func down(v *View, r *Replica) *Finding {
 	gone := when(ifDirGone, []core.NodeID{r.ID}, "the data directory of node %d is gone", r.ID)
 	f.adviseIf(gone, v.startEmpty(r.ID))
 	f.adviseIf(persists(), do(actFixNetwork, "repair the network to it").at(r.ID))
-	v.explainExchange(&f, r)
+	v.explainHealing(&f, r)
 	newAdviser(v, &f).adviseToRemove(r.ID)
 	return &f
 }

@@ -46,6 +46,8 @@ type View struct {
 
 	waiting []*Node // they have no log, and are in Replicas only in the place of a member
 
+	gone []*Replica // the learners that withoutDeparted has taken out of Replicas
+
 	witness   *Overview // of a node that reaches a leader; nil: see Consult
 	witnessAt string    // its endpoint
 	reader    *Reader   // nil: see AdviseFor

@@ -35,7 +35,7 @@ func (o *Operations) CheckSafety(ctx context.Context) error {
 	return nil
 }
 
-// votersOf returns the nodes that may vote in some machine. A check need not wait for the others.
+// votersOf returns the nodes that may vote in some machine.
 func votersOf(first core.GroupStatus, d *directory.Directory) (ids []core.NodeID) {
 	for _, m := range first.Members {
 		if m.Role == "voter" || m.Outgoing {

@@ -1,0 +1,118 @@
+package diagnose
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// This file is about departed learners. With discovery, each host that was replaced leaves one: a
+// learner that answers nobody, and holds no replica. Nothing depends on it.
+
+// departedTime is the timeout for the status of a learner that its leader does not hear. A
+// destroyed host refuses no connection, so each command would otherwise wait its full time.
+const departedTime = 300 * time.Millisecond
+
+// askMembers is Ask, with departedTime for the learners that a leader among known does not hear.
+func askMembers(ctx context.Context, c Client, known, candidates []Node) []Node {
+	v := NewView(known)
+	candidates = slices.Clone(candidates)
+	for i := range candidates {
+		if r := v.find(candidates[i].ID); r != nil && v.isSilentLearner(r) {
+			candidates[i].timeout = departedTime
+		}
+	}
+	return Ask(ctx, c, candidates)
+}
+
+// isSilentLearner reports whether a learner answers neither this client nor a leader with
+// discovery.
+func (v *View) isSilentLearner(r *Replica) bool {
+	if v.Leader == nil || v.Leader.Node.discovery() == nil || r.Member == nil {
+		return false
+	}
+	runs := r.Member.Alive || r.Group != nil || r.Node.refuses()
+	return r.Member.Role == "learner" && !r.isVoter() && !runs
+}
+
+// holders returns the nodes that hold a replica of a machine, or are to get one, by the census.
+func (v *View) holders() map[core.NodeID]bool {
+	holds := map[core.NodeID]bool{}
+	for _, g := range v.census.Directory.Groups {
+		if g.State == directory.Dropped {
+			continue
+		}
+		for _, id := range slices.Concat(g.Replicas, g.From, g.Holders) {
+			holds[id] = true
+		}
+	}
+	return holds
+}
+
+// departed returns the departed learners. Without a census, any learner may hold replicas.
+func (v *View) departed() (list []*Replica) {
+	if v.census == nil {
+		return nil
+	}
+	holds := v.holders()
+	for _, r := range v.Replicas {
+		isSilent := v.isSilentLearner(r) || v.Leader == nil && v.isDepartedForWitness(r)
+		if isSilent && !holds[r.ID] && !v.isSurveyed(r.ID) {
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+func (v *View) isDepartedForWitness(r *Replica) bool {
+	return v.witness != nil && r.Group == nil &&
+		slices.Contains(causes(v.witness.Findings, r.ID), causeLearnerGone.name)
+}
+
+// withoutDeparted returns the view that the rules check, in which no departed learner is a member.
+func (v *View) withoutDeparted() *View {
+	w := *v
+	w.gone = v.departed()
+	w.Replicas = slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {
+		return slices.Contains(w.gone, r)
+	})
+	return &w
+}
+
+var causeLearnerGone = declareCause(cause{
+	name: "learner_gone", severity: Warning, page: "docs/operate/nodes.md#healing",
+	meaning: "With `--discover`, a learner is silent and holds no replica, as after the " +
+		"replacement of its host. Nothing depends on it.",
+})
+
+// goneLearners reports all departed learners in one finding.
+func goneLearners(v *View) []Finding {
+	if len(v.gone) == 0 {
+		return nil
+	}
+	f := finding(Warning, causeLearnerGone, v.gone, "%s without replicas: nothing depends on %s",
+		count(len(v.gone), "silent learner"), namesOfFirst(v.gone))
+	f.saw("a learner that returns is a spare again; at %d members, a new node takes the place of "+
+		"the one that has been silent longest", core.MaxMembers)
+	remove := run("raft-client cluster remove")
+	for _, r := range v.gone {
+		remove.Command = append(remove.Command, fmt.Sprint(r.ID))
+	}
+	f.adviseIf(when(ifHostsGone, f.Nodes, "the hosts are permanently gone"),
+		remove.saying("to end this warning, and before cluster upgrade"))
+	f.adviseIf(when(ifChosen, f.Nodes, "a host still exists"),
+		do(actStart, "start its node as before").at(f.Nodes...))
+	return []Finding{f}
+}
+
+// namesOfFirst is names for at most maxNamed replicas.
+func namesOfFirst(list []*Replica) string {
+	if len(list) > maxNamed {
+		return names(list[:maxNamed]) + ", …"
+	}
+	return names(list)
+}
