@@ -33,6 +33,8 @@ type DiscoveryStatus struct {
 	Moved map[NodeID]Addr `json:"moved,omitempty"`
 	// Former are the directories of the ids that it had before it was removed. It does not use them.
 	Former []string `json:"former,omitempty"`
+	// ReplacesNone says that the node moves no vote and no replica off a silent node while it leads.
+	ReplacesNone bool `json:"replaces_none,omitempty"`
 	// Unreplaced says why a leader does not replace a voter that has been silent for long enough.
 	Unreplaced string `json:"unreplaced,omitempty"`
 	// Successors has, for each voter, the spare that a leader would promote after its removal.

@@ -196,6 +196,7 @@ func (p *parts) addDiscovery(s *core.NodeStatus) {
 		return
 	}
 	s.Discovery = p.config.agent.Status()
+	s.Discovery.ReplacesNone = p.config.Discovery.ReplaceAfter < 0
 	if f := p.follower.Load(); f != nil {
 		s.Discovery.Silent = f.Silent()
 	}

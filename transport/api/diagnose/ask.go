@@ -30,7 +30,6 @@ type Node struct {
 
 	public  *core.NodeStatus // what it tells a client that may not read the status; nil: nothing
 	isGuess bool             // nothing says that the node listens at Endpoint
-	timeout time.Duration    // of the request for its status; zero: that of the client
 }
 
 // Client requests the status of the node at an endpoint. *client.Client implements it.
@@ -52,11 +51,6 @@ func Ask(ctx context.Context, c Client, nodes []Node) []Node {
 }
 
 func (n *Node) ask(ctx context.Context, c Client) {
-	if n.timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, n.timeout)
-		defer cancel()
-	}
 	began := time.Now()
 	status, err := c.Status(ctx, n.Endpoint)
 	if err != nil {

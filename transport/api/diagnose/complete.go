@@ -14,19 +14,20 @@ import (
 func Complete(ctx context.Context, c Client, nodes []Node) []Node {
 	nodes = identify(nodes)
 	v := NewView(nodes)
-	var candidates []Node
+	var candidates, known []Node // known has the status that lists each candidate
 	for _, r := range v.Replicas {
 		if r.Member == nil || r.Node != nil || v.foreign(r.ID) != nil {
 			continue
 		}
 		for _, address := range likelyAddresses(nodes, *r.Member) {
 			candidates = append(candidates, Node{Endpoint: address, ID: r.ID, isGuess: r.Member.API == ""})
+			known = append(known, Node{Endpoint: address, ID: r.ID, Status: v.source.Node.Status})
 		}
 	}
 	seen := slices.DeleteFunc(seenCandidates(nodes), func(n Node) bool {
 		return slices.ContainsFunc(candidates, func(o Node) bool { return o.Endpoint == n.Endpoint })
 	})
-	answers := askMembers(ctx, c, nodes, slices.Concat(candidates, seen))
+	answers := Ask(ctx, hurryingLost(c, known), slices.Concat(candidates, seen))
 	nodes = withSeen(nodes, answers[len(candidates):])
 	for i, n := range answers[:len(candidates)] {
 		if n.waits() && !n.isGuess {

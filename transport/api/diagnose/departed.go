@@ -1,10 +1,8 @@
 package diagnose
 
 import (
-	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -13,26 +11,9 @@ import (
 // This file is about departed learners. With discovery, each host that was replaced leaves one: a
 // learner that answers nobody, and holds no replica. Nothing depends on it.
 
-// departedTime is the timeout for the status of a learner that its leader does not hear. A
-// destroyed host refuses no connection, so each command would otherwise wait its full time.
-const departedTime = 300 * time.Millisecond
-
-// askMembers is Ask, with departedTime for the learners that a leader among known does not hear.
-func askMembers(ctx context.Context, c Client, known, candidates []Node) []Node {
-	v := NewView(known)
-	candidates = slices.Clone(candidates)
-	for i := range candidates {
-		if r := v.find(candidates[i].ID); r != nil && v.isSilentLearner(r) {
-			candidates[i].timeout = departedTime
-		}
-	}
-	return Ask(ctx, c, candidates)
-}
-
-// isSilentLearner reports whether a learner answers neither this client nor a leader with
-// discovery.
+// isSilentLearner reports whether a learner answers neither this client nor a leader that heals.
 func (v *View) isSilentLearner(r *Replica) bool {
-	if v.Leader == nil || v.Leader.Node.discovery() == nil || r.Member == nil {
+	if !v.heals() || r.Member == nil {
 		return false
 	}
 	runs := r.Member.Alive || r.Group != nil || r.Node.refuses()

@@ -10,6 +10,15 @@ import (
 // This file has what a leader with discovery does about a silent member: a spare takes its vote,
 // and other nodes take its replicas.
 
+// heals reports whether there is a leader with discovery, and without --replace-after 0.
+func (v *View) heals() bool {
+	if v.Leader == nil {
+		return false
+	}
+	d := v.Leader.Node.discovery()
+	return d != nil && !d.ReplacesNone
+}
+
 // silentNodes returns the leader's report on healing.
 func (v *View) silentNodes() []core.SilentNode {
 	if v.Leader == nil || v.Leader.Node.discovery() == nil {
@@ -36,22 +45,25 @@ func (v *View) explainHealing(f *Finding, r *Replica) {
 	if v.Leader == nil || v.Leader.Node.discovery() == nil {
 		return
 	}
-	v.explainVote(f, r)
+	if !v.heals() {
+		f.saw("the leader has --replace-after 0, so the node keeps its vote and its replicas")
+		return
+	}
+	isVoteSafe := v.explainVote(f, r)
 	at := slices.IndexFunc(v.silentNodes(), func(n core.SilentNode) bool { return n.Node == r.ID })
 	switch {
 	case at < 0 && v.census != nil && v.isListedDown(r.ID) && v.holders()[r.ID]:
 		f.saw("the leader reports no healing of its replicas, as a leader of version 0.7 moves none")
 	case at < 0:
-	case v.silentNodes()[at].MovesInMS < 0:
-		f.saw("its replicas stay, because the leader has --replace-after 0")
-	case len(v.silentNodes()[at].Stuck) == 0 && !r.isVoter():
-		f.adviseIf(hostsGone(r.ID), do(actWait, "wait until its replicas have moved; the command "+
-			"below only saves that time"))
+	case len(v.silentNodes()[at].Stuck) == 0 && isVoteSafe:
+		f.adviseIf(hostsGone(r.ID), do(actWait, "wait until its replicas have moved; removing the "+
+			"node only saves that time"))
 	}
 }
 
-// explainVote adds what becomes of the vote of a member that is down.
-func (v *View) explainVote(f *Finding, r *Replica) {
+// explainVote adds what becomes of the vote of a member that is down. It returns false if
+// the member has a vote that no spare can take.
+func (v *View) explainVote(f *Finding, r *Replica) bool {
 	const when = "after 10 s of silence, unless --replace-after sets another time"
 	switch spares := v.spares(); {
 	case !r.isVoter():
@@ -63,7 +75,9 @@ func (v *View) explainVote(f *Finding, r *Replica) {
 	default:
 		f.saw("there is no spare; with one, the leader gives it the vote %s", when)
 		f.adviseIf(hostsGone(r.ID), startNew())
+		return false
 	}
+	return v.Leader.Node.discovery().Unreplaced == "" || !r.isVoter()
 }
 
 // isListedDown reports whether the directory of the census lists a node as down.

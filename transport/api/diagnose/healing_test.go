@@ -98,7 +98,10 @@ func TestReportSaysWhatHeals(t *testing.T) {
 			[]string{"2 replicas from node 4 to other nodes in 4m0s", "wait until its replicas"}},
 		"now": {reports(core.SilentNode{Moving: 1}), "error down, warning healing",
 			[]string{"1 under way"}},
-		"off": {reports(core.SilentNode{MovesInMS: -1}), "error down", []string{"--replace-after 0"}},
+		"off": {func(h *hosting) {
+			reports(core.SilentNode{MovesInMS: -1})(h)
+			h.Directory.Groups[1].Holders, h.nodes[0].discovery().ReplacesNone = nil, true
+		}, "error down", []string{"--replace-after 0"}},
 		"in part": {reports(core.SilentNode{Stuck: zone}),
 			"error down, warning healing, warning cannot_heal",
 			[]string{"moves 1 replica", "1 machine (m1): each free node", "zone of the silent node"}},
@@ -122,7 +125,7 @@ func TestDeadLearnersDelayNoSearch(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			search(t.Context(), dropsPackets{}, withDeadLearners(60).nodes)
-			if took := time.Since(began); took > departedTime {
+			if took := time.Since(began); took > lostTime {
 				t.Errorf("took %v", took)
 			}
 		})

@@ -92,13 +92,16 @@ func (v *View) Overview() Overview {
 		s.Nodes = append(s.Nodes, Row{Node: n.ID, Endpoint: n.Endpoint, Role: "stranger", LagMS: -1,
 			ContactMS: -1})
 	}
+	hasRow := func(n *Node) bool {
+		return slices.ContainsFunc(v.Replicas, func(r *Replica) bool { return r.Node == n })
+	}
 	for i := range v.Nodes {
-		if n := &v.Nodes[i]; n.ID == 0 && !n.IsGateway() && !n.waits() {
+		if n := &v.Nodes[i]; n.ID == 0 && !n.IsGateway() && !n.waits() && !hasRow(n) {
 			s.Nodes = append(s.Nodes, v.row(&Replica{Node: n}))
 		}
 	}
 	for _, n := range v.waiting {
-		if !slices.ContainsFunc(v.Replicas, func(r *Replica) bool { return r.Node == n }) {
+		if !hasRow(n) {
 			s.Nodes = append(s.Nodes, v.row(&Replica{ID: n.ID, Node: n}))
 		}
 	}

@@ -17,6 +17,10 @@ const defaultAPIPort = 8100
 // searchTime is the timeout of the search for members without an endpoint.
 const searchTime = 2 * time.Second
 
+// lostTime is the timeout for a learner that its cluster has lost. A replaced host leaves one
+// behind, whose address may swallow packets.
+const lostTime = 300 * time.Millisecond
+
 // Search searches for the members that have not answered, at every address where they may listen
 // for clients. A found member replaces its endpoint without an answer, or is appended. A member
 // that is not found gives its id to the endpoint at which it is expected.
@@ -27,7 +31,7 @@ func Search(ctx context.Context, c Client, nodes []Node) []Node {
 	for {
 		nodes = withoutStrangers(nodes)
 		candidates := absent(nodes, asked)
-		answers := askMembers(ctx, c, nodes, candidates)
+		answers := Ask(ctx, hurryingLost(c, candidates), candidates)
 		nodes = withSilent(withRefusals(nodes, candidates, answers), candidates, answers)
 		found := membersAmong(candidates, answers)
 		if len(found) == 0 {
@@ -42,6 +46,46 @@ func Search(ctx context.Context, c Client, nodes []Node) []Node {
 			}
 		}
 	}
+}
+
+// hurrying is a Client that waits only lostTime at some endpoints.
+type hurrying struct {
+	Client
+	isHurried map[string]bool
+}
+
+// hurryingLost returns a Client that hurries at the endpoints of the candidates that are lost.
+func hurryingLost(c Client, candidates []Node) Client {
+	h := hurrying{c, map[string]bool{}}
+	for i := range candidates {
+		h.isHurried[candidates[i].Endpoint] = hasLost(&candidates[i], candidates[i].ID)
+	}
+	return h
+}
+
+// Status implements Client.
+func (h hurrying) Status(ctx context.Context, endpoint string) (core.NodeStatus, error) {
+	if h.isHurried[endpoint] {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, lostTime)
+		defer cancel()
+	}
+	return h.Client.Status(ctx, endpoint)
+}
+
+// hasLost reports whether a member is a learner that a node neither hears, nor finds by discovery.
+func hasLost(n *Node, id core.NodeID) bool {
+	at := slices.IndexFunc(members(n), func(m core.MemberStatus) bool { return m.ID == id })
+	if at < 0 || n.discovery() == nil {
+		return false
+	}
+	m := members(n)[at]
+	isFound := slices.ContainsFunc(n.discovery().Seen, func(seen core.DiscoveredNode) bool {
+		return !seen.Stranger && (seen.Node == id || seen.Addr == m.Addr)
+	})
+	ago, ever := (&Replica{Node: n}).Heard(id)
+	isHeard := m.Alive || ever && ago <= silence
+	return m.Role == "learner" && !m.Outgoing && !isFound && !isHeard
 }
 
 // Find searches for one member of a cluster, at its default address for clients and at endpoints.
