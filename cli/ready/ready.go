@@ -80,7 +80,9 @@ func flags() []cli.Flag {
 }
 
 func parse(s program.Streams, c *cli.Context) (Options, error) {
-	o := Options{Streams: s, Timeout: c.Duration("timeout"), Live: c.Bool("live"), Safe: c.Bool("safe")}
+	o := Options{
+		Streams: s, Timeout: c.Duration("timeout"), Live: c.Bool("live"), Safe: c.Bool("safe"),
+	}
 	if o.Live && o.Safe {
 		return o, exit.Usagef("--live and --safe exclude each other")
 	}

@@ -53,12 +53,14 @@ func TestVoterCountsOnlyByItsOwnAnswer(t *testing.T) {
 		"awaits a snapshot": {func(h *hosting) {
 			h.replica(1, 1).FirstIndex, h.replica(1, 3).LastIndex = 50, 40
 		}, one},
-		"no leader":   {func(h *hosting) { h.replica(1, 1).Role = "candidate" }, of(hazardNoLeader, "m1")},
+		"no leader": {func(h *hosting) { h.replica(1, 1).Role = "candidate" },
+			of(hazardNoLeader, "m1")},
 		"one replica": {func(h *hosting) { h.only(1, 2) }, of(hazardFew, "m1")},
 		"a move":      {func(h *hosting) { h.changed(1, directory.Ready, 0) }, of(hazardChanging, "m1")},
-		"a creation":  {func(h *hosting) { h.changed(1, directory.Creating, 0) }, of(hazardCreating, "m1")},
-		"a drop":      {func(h *hosting) { h.changed(1, directory.Dropped, 0) }, nil},
-		"joint":       {func(h *hosting) { h.nodes = joint(h.nodes) }, of(hazardChanging, "default")},
+		"a creation": {func(h *hosting) { h.changed(1, directory.Creating, 0) },
+			of(hazardCreating, "m1")},
+		"a drop": {func(h *hosting) { h.changed(1, directory.Dropped, 0) }, nil},
+		"joint":  {func(h *hosting) { h.nodes = joint(h.nodes) }, of(hazardChanging, "default")},
 		"a dead learner": {func(h *hosting) {
 			g := groupOf(&h.nodes[0])
 			g.Members = append(g.Members, core.MemberStatus{ID: 4, Role: "learner"})

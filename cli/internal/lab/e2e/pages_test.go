@@ -25,7 +25,7 @@ var (
 	running = regexp.MustCompile(`(?m)^(\d+) +(leader|follower) .*$`)
 	// settling matches a command that is repeated until its output is as expected, since nodes need
 	// some time to catch up or to notice a failure.
-	settling = regexp.MustCompile(`(cluster (status|why|members|upgrade)|--read stale|` +
+	settling = regexp.MustCompile(`(cluster (status|why|members|upgrade)|--read stale|--safe .*|` +
 		`machine (list|describe .*)|log blame .*|client status .*|^curl .*/(put|get\?.*|metrics .*))$`)
 	// requesting matches a command that is repeated until it succeeds.
 	requesting = regexp.MustCompile(`^(raft-client|tidelock (call|put|get|cluster)) `)

@@ -65,7 +65,8 @@ func (r *Relay) StatusOfNode(ctx context.Context, node core.NodeID) (core.NodeSt
 	}
 	for i := range s.Groups { // localStatus has replaced the role
 		g := &s.Groups[i]
-		if g.Role, g.Replica = "follower", 0; g.Leader == s.Node {
+		g.Role, g.Replica = "follower", 0
+		if g.Leader == s.Node {
 			g.Role = "leader"
 		}
 	}
