@@ -53,7 +53,8 @@ func (v *View) explainHealing(f *Finding, r *Replica) {
 	at := slices.IndexFunc(v.silentNodes(), func(n core.SilentNode) bool { return n.Node == r.ID })
 	switch {
 	case at < 0 && v.census != nil && v.isListedDown(r.ID) && v.holders()[r.ID]:
-		f.saw("the leader reports no healing of its replicas, as a leader of version 0.7 moves none")
+		f.saw("the leader reports no healing: one of version 0.7 moves none of the replicas, and by " +
+			"default moves a vote only after 5 minutes")
 	case at < 0:
 	case len(v.silentNodes()[at].Stuck) == 0 && isVoteSafe:
 		f.adviseIf(hostsGone(r.ID), do(actWait, "wait until its replicas have moved; removing the "+
