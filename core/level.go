@@ -85,6 +85,8 @@ const (
 	LevelBackup9 = FeatureLevel8 // a backup has version 9: readers of version 8 refuse the level
 
 	LevelExactDrops = FeatureLevel8 // a drop records which replicas may still form a majority
+
+	LevelSwaps = FeatureLevel8 // a new replica may join as a learner, which its leader promotes
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

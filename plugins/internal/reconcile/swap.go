@@ -12,15 +12,12 @@ import (
 // replaces a silent voter joins as a learner, and one joint change swaps their votes. The two
 // voters that stay are a majority throughout.
 
-// swapLevel is the level from which moves swap. A leader of version 0.7 never promotes a learner.
-const swapLevel = core.LevelParallelMoves + 1
-
 // add adds the missing members of a move, and records its epoch.
 func (r *Reconciler) add(
 	t task, g *directory.Group, s *core.GroupStatus, target, missing []core.NodeID,
 ) {
 	list := steps(core.ChangeAdd, missing)
-	if len(list) == 1 && r.heals() && r.level >= swapLevel {
+	if len(list) == 1 && r.heals() && r.level >= core.LevelSwaps {
 		list[0].Learner = replaceable(s, target) != 0
 	}
 	r.changeMembers(t, g, list, false)
