@@ -14,18 +14,13 @@ const (
 	maxHosts = 7
 	// outageTime bounds the time for which an episode keeps a majority down.
 	outageTime = 12 * time.Second
-	// replaceAfter is --replace-after in seeds with exchanges. The default would cost too much.
-	replaceAfter = 20 * time.Second
 )
 
 // episodes returns the parts that need discovery.
 func episodes() []whole.Part {
 	joins, exchanges := changing(episode("joins", grow)), changing(episode("exchanges", exchange))
 	joins.Prepare = func(w *whole.World) { w.Options.Discovery.HasFuses = true }
-	exchanges.Causes = []string{"unreplaced"} // after any long fault
-	exchanges.Prepare = func(w *whole.World) {
-		w.Options.Discovery.HasFuses, w.Options.Discovery.ReplaceAfter = true, replaceAfter
-	}
+	exchanges.Prepare = joins.Prepare
 	addresses := episode("addresses", readdress)
 	addresses.Prepare = func(w *whole.World) { w.Options.Discovery.HasPeerNetwork = true }
 	addressesEmpty := changing(episode("addresses-empty", readdressEmpty))
@@ -34,13 +29,13 @@ func episodes() []whole.Part {
 		episode("empty-volumes", unmount), episode("init-again", initAgain),
 		episode("twins", startCopy), addresses, addressesEmpty, joins, exchanges,
 		changing(episode("names", restartMisled)), changing(episode("strangers", meetStrangers)),
-		changing(episode("resizes", resize)),
+		changing(episode("resizes", resize)), healing(),
 	}
 }
 
 // episode returns a part whose strike begins at rest, and ends its own faults. Discovery must then
-// settle without an operator, who afterwards removes the hosts that run has added. run gets a host
-// that has no only replica.
+// settle without an operator, who afterwards goes back to the former number of hosts. run gets a
+// host that has no only replica.
 func episode(name string, run func(*whole.Site, *whole.Host)) whole.Part {
 	begin := func(w *whole.World) bool {
 		id, ok := expendable(w)
@@ -52,7 +47,8 @@ func episode(name string, run func(*whole.Site, *whole.Host)) whole.Part {
 		run(s, w.Host(id))
 		s.AwaitSettled()
 		s.Tidy()
-		for _, h := range s.Where(func(h *whole.Host) bool { return !slices.Contains(before, h) }) {
+		added := s.Where(func(h *whole.Host) bool { return !slices.Contains(before, h) })
+		for _, h := range added[:len(s.Hosts)-len(before)] {
 			Retire(w, h.ID)
 		}
 		return true
@@ -198,13 +194,13 @@ func readdress(s *whole.Site, _ *whole.Host) {
 	s.Mislead(whole.Truthful)
 }
 
-// readdressEmpty is readdress while one host loses its volume. The operator does not wait for an
-// exchange, unless that takes little time.
+// readdressEmpty is readdress while one host loses its volume. The operator may not wait for an
+// exchange.
 func readdressEmpty(s *whole.Site, expendable *whole.Host) {
 	s.Kill(expendable)
 	expendable.LoseDisk()
 	readdress(s, nil)
-	if s.ReplaceAfter == 0 || s.Chance(50) {
+	if s.Chance(50) {
 		s.AwaitJoins()
 		s.Tidy()
 	}
@@ -269,7 +265,7 @@ func exchange(s *whole.Site, _ *whole.Host) {
 	if s.Chance(50) {
 		s.Unplug(dead.IP)
 	}
-	s.Pass(replaceAfter + s.Between(0, time.Second))
+	s.Pass(s.ExchangeAfter() + s.Between(0, time.Second))
 	struck := whole.Pick(s.World, "spare", "leader", "voter", "nobody")
 	s.Note("the exchange strikes %s", struck)
 	for _, h := range s.Hosts {

@@ -3,6 +3,7 @@ package rules
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"time"
@@ -75,11 +76,16 @@ func checkReadiness(h *History, v *Verdict) {
 }
 
 // IsReady reports whether a node answers /readyz with 200.
-func (w *Workload) IsReady(n Node) bool {
-	l := w.openHTTP(n.API)
+func (w *Workload) IsReady(n Node) bool { return w.Probe(n.API, "/readyz") == nil }
+
+// Probe asks for a path without a login, and returns an error unless the answer is 200.
+func (w *Workload) Probe(address, path string) error {
+	l := w.openHTTP(address)
 	defer l.close()
-	status, _ := l.ask(context.Background(), http.MethodGet, "/readyz", "")
-	return status == http.StatusOK
+	if status, text := l.ask(context.Background(), http.MethodGet, path, ""); status != http.StatusOK {
+		return fmt.Errorf("%s%s answers %d %s", address, path, status, text)
+	}
+	return nil
 }
 
 // Read makes a linearizable query that every machine answers, through a node. It waits as long as a

@@ -101,6 +101,7 @@ var causes = map[string]func(s scene, nodes []core.NodeID) bool{
 		return s.Slack > 0 || !slices.ContainsFunc(nodes, isUnhindered)
 	},
 	"unconfirmed":  hasFault,
+	"unreplaced":   hasFault,
 	"disk_slow":    func(s scene, _ []core.NodeID) bool { return s.Slack > 0 },
 	"long_command": func(s scene, _ []core.NodeID) bool { return s.Slack > 0 },
 }

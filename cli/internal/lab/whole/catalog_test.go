@@ -50,7 +50,7 @@ var presets = map[string]string{
 	"web":    "browsers,common,restarts,replacements?",
 
 	"episodes": "discovery,writes,empty-volumes,init-again,twins,addresses,addresses-empty,joins," +
-		"exchanges,names,strangers,resizes,shared-tls?,zones?,access?",
+		"exchanges,healing,names,strangers,resizes,shared-tls?,zones?,access?",
 
 	"advised": "data-losses,mistakes,outages,crashes,cuts,tls?,learner?,access?,clocks?,full-disks?," +
 		"webhook-mistakes?",

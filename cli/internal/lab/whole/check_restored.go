@@ -96,13 +96,20 @@ func (w *World) leftovers(d *directory.Directory) (left []string) {
 
 // checkFindings asks why after the last cure.
 func (w *World) checkFindings() {
-	out, _ := w.Operate(commandTime, "cluster", "why", "--output", "json") // findings are an error
-	var r diagnose.Report
-	err := json.NewDecoder(strings.NewReader(out)).Decode(&r)
+	r, out := w.why()
 	j := w.restoredJudge()
-	j.Holds("reports", err == nil && r.Headline != "", "cluster why says %q", out)
+	j.Holds("reports", r.Headline != "", "cluster why says %q", out)
 	for _, f := range r.Findings {
 		j.Holds("findings", w.Explains(f), "cluster why says %s: %s %q",
 			f.Cause, f.Text, f.Evidence)
 	}
+}
+
+// why returns the report of cluster why, and its text. After an error the report has no headline.
+func (w *World) why() (r diagnose.Report, text string) {
+	text, _ = w.Operate(commandTime, "cluster", "why", "--output", "json") // findings are an error
+	if json.NewDecoder(strings.NewReader(text)).Decode(&r) != nil {
+		return diagnose.Report{}, text
+	}
+	return r, text
 }

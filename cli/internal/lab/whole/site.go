@@ -24,7 +24,7 @@ type Discovery struct {
 	Form func(*Site)
 	// Zones are those of the first hosts.
 	Zones []string
-	// ReplaceAfter is server.Discovery.ReplaceAfter; zero: the default.
+	// ReplaceAfter is server.Discovery.ReplaceAfter; zero: the defaults.
 	ReplaceAfter time.Duration
 	// HasFuses allows Host.KillAt. The stores then do not notice that a file in use is removed.
 	HasFuses bool
@@ -187,6 +187,7 @@ func (s *Site) Defuse() {
 // members. A host whose id was not the expected one is restarted, because parts configure a node by
 // its id. The operator then deletes the directories of its former ids, and omits --learner.
 func (s *Site) Adopt() {
+	s.roster.placed = nil
 	changed := s.Where(func(h *Host) bool { return h.ID != h.status.Node })
 	for _, h := range changed {
 		delete(s.hosts, h.ID)

@@ -55,9 +55,6 @@ func TestAdviceCuresTheFindingsOfDiscovery(t *testing.T) {
 		if c.isForming {
 			one.form, one.steps = cure, nil
 		}
-		if c.cause == "unreplaced" {
-			one.replaceAfter = 20 * time.Second
-		}
 		t.Run(c.cause+"/"+c.name, one.run)
 	}
 }
@@ -231,11 +228,11 @@ func (a adviser) formAgain() *diagnose.Loss {
 	return loss
 }
 
-// outlast has a voter be down for longer than --replace-after, without a spare.
+// outlast has a voter be down until its exchange is due, without a spare.
 func (a adviser) outlast(remedy string) {
 	dead := a.Hosts[0]
 	a.Kill(dead)
-	a.Pass(a.ReplaceAfter)
+	a.Pass(a.ExchangeAfter())
 	a.follow("unreplaced", remedy)
 	a.AwaitSettled()
 	if dead.Node == nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -32,6 +33,9 @@ const (
 	ruleLearners Rule = "learners"
 	ruleData     Rule = "data"
 	ruleSettled  Rule = "settled"
+	ruleMoves    Rule = "moves"
+	ruleSafe     Rule = "safe"
+	RuleHealed   Rule = "healed"
 )
 
 var ruleTexts = map[Rule]string{
@@ -39,17 +43,23 @@ var ruleTexts = map[Rule]string{
 	RuleIDs:      "An id is not used again, nor by two nodes at once.",
 	ruleForming:  "No command is accepted before there are three voters.",
 	ruleVoters:   "Only the operator removes a member, or lowers the voters.",
-	rulePatience: "A voter is exchanged only after --replace-after of silence.",
+	rulePatience: "A voter is exchanged only after 10 s of silence, or --replace-after.",
 	ruleZones:    "No promotion gives a zone a majority that it lacked.",
 	ruleLearners: "Only the operator promotes a node with --learner.",
 	ruleData:     "No directory is deleted, emptied or given to another node.",
 	ruleSettled: "Without faults and without an operator, nodes join, addresses " +
 		"are recorded, spares are promoted and dead voters are exchanged.",
+	ruleMoves: "Without an operator, a replica leaves a node only after 5 minutes of silence, " +
+		"or --replace-after.",
+	ruleSafe: "/safez passes only while every machine survives the loss of any further node.",
+	RuleHealed: "Once new hosts run in place of destroyed ones, /safez passes, no write is lost, " +
+		"and the dead learners obstruct nothing.",
 }
 
 // What the manual promises.
 const (
-	defaultReplaceAfter = 5 * time.Minute
+	defaultExchangeAfter = 10 * time.Second
+	defaultMoveAfter     = 5 * time.Minute
 	// MinVoters is the number of voters from which a cluster with discovery serves.
 	MinVoters = 3
 )
@@ -70,8 +80,11 @@ type roster struct {
 	queue   []core.NodeID       // these hosts are blind, until the id below theirs is given out
 
 	runs   map[core.NodeID]run       // the last one with each id
-	deadAt map[core.NodeID]time.Time // when it had last been silent for ReplaceAfter
+	deadAt map[core.NodeID]time.Time // when it had last been silent for ExchangeAfter
+	goneAt map[core.NodeID]time.Time // when it had last been silent for MoveAfter
 	orders sync.Map                  // has each order of the operator, until the next rest
+
+	placed *directory.Directory // the newest since Begin; nil: the operator may move replicas
 }
 
 // run is a node as it was last seen.
@@ -93,6 +106,7 @@ type order struct {
 func (r *roster) reset() {
 	r.members, r.index, r.highest = nil, 0, 0
 	r.runs, r.deadAt = map[core.NodeID]run{}, map[core.NodeID]time.Time{}
+	r.goneAt, r.placed = map[core.NodeID]time.Time{}, nil
 }
 
 func (r *roster) isOrdered(id core.NodeID, verbs ...string) bool {
@@ -167,17 +181,14 @@ func (s *Site) look() {
 			s.checkHistory(h.status.History.ID, h.name())
 		}
 	}
-	for id, last := range r.runs {
-		if time.Since(last.heard) >= s.replaceAfter() {
-			r.deadAt[id] = time.Now()
-		}
-	}
+	s.noteSilences()
 	if leader := s.Leader(); leader != nil {
 		g, _ := leader.status.Group(core.DefaultGroup)
 		if !isJoint(g.Members) && g.CommitIndex == g.LastIndex && g.CommitIndex >= r.index {
 			s.checkChange(r.members, g.Members)
 			r.members, r.index = g.Members, g.CommitIndex
 		}
+		s.checkMoves(leader)
 	}
 	if len(r.queue) > 0 && running[r.queue[0]-1] != nil {
 		s.Names.setBlind(r.queue[0], false)
@@ -223,13 +234,14 @@ func (h *Host) state() string {
 	return h.status.Discovery.State
 }
 
-// maySeemSilent reports whether a fault may keep the leader from hearing a node that runs.
+// maySeemSilent reports whether the leader may not hear a node that runs: there is a fault, or the
+// node has yet to find the leader after its start.
 func (s *Site) maySeemSilent(h *Host) bool {
 	n := s.Node(h.ID)
-	return s.IsSlow || len(s.Truth.Cuts) > 0 || n != nil && n.State != rules.Running
+	g, _ := h.status.Group(core.DefaultGroup)
+	hasFault := n != nil && n.State != rules.Running
+	return s.IsSlow || len(s.Truth.Cuts) > 0 || hasFault || g.Leader == 0
 }
-
-func (s *Site) replaceAfter() time.Duration { return cmp.Or(s.ReplaceAfter, defaultReplaceAfter) }
 
 // Leader returns the host that has led in the newest term at the last look, or nil.
 func (s *Site) Leader() (leader *Host) {

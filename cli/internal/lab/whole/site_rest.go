@@ -7,15 +7,17 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
 // errDead says that a dead voter is yet to be exchanged.
 var errDead = errors.New("a spare can take the place of a dead voter")
 
 // Begin announces work on the hosts of a cluster at rest. From now on, no directory may change its
-// node or its disk id, unless the host loses its volume.
+// node or its disk id, unless the host loses its volume. Until Adopt, no operator moves a replica.
 func (s *Site) Begin(event string) {
 	s.Unsettle(event)
+	s.roster.placed = new(directory.Directory)
 	for _, h := range s.Hosts {
 		h.held = nil
 	}
@@ -24,7 +26,10 @@ func (s *Site) Begin(event string) {
 }
 
 // await lets time pass until a step succeeds, for at most a time.
-func (s *Site) await(limit time.Duration, step func() error) {
+func (s *Site) await(limit time.Duration, step func() error) { s.awaitBy(ruleSettled, limit, step) }
+
+// awaitBy is await for any rule.
+func (s *Site) awaitBy(r Rule, limit time.Duration, step func() error) {
 	for end := time.Now().Add(limit); ; {
 		s.Pass(lookPeriod)
 		for _, h := range s.Hosts {
@@ -33,7 +38,7 @@ func (s *Site) await(limit time.Duration, step func() error) {
 			}
 		}
 		if err := step(); err == nil || time.Now().After(end) {
-			s.Require(err == nil, ruleSettled, "after %v: %v", limit, err)
+			s.Require(err == nil, r, "after %v: %v", limit, err)
 			return
 		}
 	}
@@ -53,7 +58,7 @@ func (s *Site) AwaitJoins() {
 func (s *Site) AwaitSettled() {
 	s.AwaitJoins()
 	if dead := len(s.DeadVoters()); dead > 0 {
-		s.await(time.Duration(dead)*s.replaceAfter()+restTime, s.unrest)
+		s.await(time.Duration(dead)*s.ExchangeAfter()+restTime, s.unrest)
 	}
 	s.checkVolumes()
 }

@@ -84,9 +84,10 @@ func TestClusterFormsWhereverItsFounderIsKilled(t *testing.T) {
 	}
 }
 
-// TestZoneOfADeadVoterOutlastsARollingRestart has the default of --replace-after.
+// TestZoneOfADeadVoterOutlastsARollingRestart has a --replace-after that outlasts the restarts.
 func TestZoneOfADeadVoterOutlastsARollingRestart(t *testing.T) {
-	siteCase{zones: []string{"a", "a", "b"}, isIdle: true, steps: func(s *whole.Site) {
+	zones := []string{"a", "a", "b"}
+	siteCase{zones: zones, isIdle: true, replaceAfter: time.Minute, steps: func(s *whole.Site) {
 		s.Allow("shared_zone")
 		addIn(s, "a")
 		s.AwaitSettled()
@@ -96,7 +97,7 @@ func TestZoneOfADeadVoterOutlastsARollingRestart(t *testing.T) {
 			s.Start(h)
 			s.Pass(10 * time.Second)
 		}
-		s.Pass(5 * time.Minute)
+		s.Pass(s.ExchangeAfter())
 		if dead := s.DeadVoters(); len(dead) > 0 {
 			t.Errorf("nodes %v still vote: %s", dead, s.Leader().Seen().Discovery.Unreplaced)
 		}
