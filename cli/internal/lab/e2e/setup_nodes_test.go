@@ -183,8 +183,7 @@ func replaceHostJob(s *site) {
 // lostDiskJob starts a voter without its data. It gets its id and its replica of shop back.
 func lostDiskJob(s *site) {
 	h := s.founder
-	h.node.Kill(s.t)
-	h.run("rm -r /var/lib/tidelock/*").ok()
+	h.destroy()
 	h.start()
 	h.identify()
 	if h.id != 1 {
@@ -196,7 +195,6 @@ func lostDiskJob(s *site) {
 
 // spareJob has the spare take the place of a silent voter.
 func spareJob(s *site) {
-	s.restartAll(same("--replace-after 5s"))
 	s.voter.node.Kill(s.t)
 	s.desk.await(fmt.Sprintf(`(?m)^%d +voter`, s.spare.id), "raft-client cluster members")
 	s.voter.start()
@@ -230,6 +228,12 @@ func moveJob(s *site) {
 	h.start()
 	s.desk.await(`(?m)^1 +voter .*moved:9001`, "raft-client cluster members")
 	s.awaitNoFinding()
+}
+
+// destroy kills the node of a host, and deletes its data.
+func (c *computer) destroy() {
+	c.node.Kill(c.site.t)
+	c.run("rm -r /var/lib/tidelock/*").ok()
 }
 
 // switchOff takes a host off the network without a word, and kills its node.
@@ -312,6 +316,7 @@ func nameServerJob(s *site) {
 // reaches neither the leader nor the voter that stops.
 func outsideJob(s *site) {
 	s.lead(s.founder)
+	s.desk.run("raft-client cluster promote %d", s.spare.id).ok() // so that no exchange follows
 	s.names.set(clusterName, s.voter, s.spare)
 	s.names.hideHostsFrom(s.desk)
 	s.awaitHealth()

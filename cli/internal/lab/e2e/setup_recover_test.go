@@ -163,8 +163,7 @@ func lostMajorityJob(s *site) {
 	s.stopWriting()
 	s.awaitReplica(s.voter)
 	for _, h := range []*computer{s.founder, s.entrance} {
-		h.node.Kill(s.t)
-		h.run("rm -r /var/lib/tidelock/*").ok()
+		h.destroy()
 	}
 	s.voter.awaitFinding("no_quorum")
 	s.voter.stop()
@@ -185,4 +184,25 @@ func lostMajorityJob(s *site) {
 	s.awaitReadiness()
 	s.awaitHealth()
 	s.startWriting()
+}
+
+// machineLostMajorityJob destroys two replicas of shop, while default keeps its majority.
+func machineLostMajorityJob(s *site) {
+	s.stopWriting()
+	s.awaitReplica(s.voter)
+	for _, h := range []*computer{s.founder, s.spare} {
+		h.destroy()
+		s.forget(h)
+	}
+	s.names.set(clusterName, s.hosts...)
+	h := s.entrance
+	h.awaitFinding("machine_no_quorum")
+	const recovery = "raft-client cluster recover --on-machine shop --replicas 1" // two nodes are left
+	confirmation := h.await(`--destroyed \S+ --confirm \w+`, "%s --plan", recovery)
+	h.run("%s %s", recovery, confirmation).is(`(?m)^OK`)
+	s.startWriting()
+	fresh := s.join()
+	h.await(fmt.Sprintf(`(?m)^%d +voter`, fresh.id), "raft-client cluster members")
+	h.run("raft-client machine set shop --replicas 3").ok()
+	s.wantReplicas("shop", s.entrance, s.voter, fresh)
 }

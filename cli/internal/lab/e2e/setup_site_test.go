@@ -149,18 +149,30 @@ func (c *computer) curl(port int) string {
 		requestTime.Seconds(), clusterName, port, c.ip)
 }
 
-// awaitProbe waits until the node passes livez or readyz.
+// probe asks the node for livez, readyz or safez.
+func (c *computer) probe(name string) printed {
+	s := c.site
+	s.t.Helper()
+	return s.desk.run("%s %s https://db.example.org:8101/%s", c.curl(8101), s.curlFlags, name)
+}
+
+// awaitProbe waits until the node passes a probe.
 func (c *computer) awaitProbe(probe string) {
+	c.site.t.Helper()
+	c.awaitProbeFor(stepTime, probe)
+}
+
+func (c *computer) awaitProbeFor(limit time.Duration, probe string) {
 	s := c.site
 	s.t.Helper()
 	for began := time.Now(); ; testcluster.Sleep(s.t.Context(), stepPause) {
 		c.startAfterExit()
-		p := s.desk.run("%s %s https://db.example.org:8101/%s", c.curl(8101), s.curlFlags, probe)
+		p := c.probe(probe)
 		if p.Code == exit.OK {
 			return
 		}
-		if time.Since(began) > stepTime {
-			s.t.Fatalf("%s does not pass %s within %v:\n%v", c.name, probe, stepTime, p)
+		if time.Since(began) > limit {
+			s.t.Fatalf("%s does not pass %s within %v:\n%v", c.name, probe, limit, p)
 		}
 	}
 }
@@ -285,8 +297,13 @@ func (s *site) dialer(name string) *secure.Dialer {
 // connect returns a client of shop.
 func (s *site) connect(d *secure.Dialer, endpoint string) *client.Client {
 	s.t.Helper()
+	return s.connectTo("shop", d, endpoint)
+}
+
+func (s *site) connectTo(machine string, d *secure.Dialer, endpoint string) *client.Client {
+	s.t.Helper()
 	c, err := client.New(client.Config{
-		Endpoints: []string{endpoint}, Machine: "shop", Dial: d.Dial,
+		Endpoints: []string{endpoint}, Machine: machine, Dial: d.Dial,
 		Credentials: &core.Credentials{Token: s.token},
 	})
 	if err != nil {

@@ -20,6 +20,7 @@ type job struct {
 
 // jobs has the longest first, because they run in parallel.
 var jobs = []job{
+	{name: "replace-all", guide: "nodes", run: replaceAllJob},
 	{name: "transport-grpc", guide: "plugins", run: transportJob("grpc")},
 	{name: "transport-http", guide: "plugins", run: transportJob("http")},
 	{name: "transport-pigeon", guide: "plugins", run: pigeonJob, example: "pigeon"},
@@ -39,6 +40,7 @@ var jobs = []job{
 	{name: "move", guide: "nodes", run: moveJob},
 	{name: "stranger", guide: "nodes", run: strangerJob},
 	{name: "lost-majority", guide: "recover", run: lostMajorityJob},
+	{name: "machine-lost-majority", guide: "recover", run: machineLostMajorityJob},
 	{name: "copies", guide: "recover", run: copiesJob},
 	{name: "older-copy", guide: "recover", run: olderCopyJob},
 	{name: "damage", guide: "recover", run: damageJob},
@@ -126,7 +128,7 @@ var commandJobs = map[string]coverage{
 	"cluster members":          {job: "deploy"},
 	"cluster promote":          {job: "zones"},
 	"cluster rebalance":        {job: "machines"},
-	"cluster recover":          {reason: "the healing of named machines has no jobs yet"},
+	"cluster recover":          {job: "machine-lost-majority"},
 	"cluster remove":           {job: "grow-and-shrink"},
 	"cluster resync":           {job: "node-ids"},
 	"cluster snapshot":         aGroup,

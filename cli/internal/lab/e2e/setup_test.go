@@ -51,13 +51,19 @@ func inNamespaces(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	limit := "8m"
+	if isFullSize() {
+		limit = "40m"
+	}
 	command := exec.CommandContext(t.Context(), "unshare", "--map-root-user", "--net", "--mount",
-		"--pid", "--fork", "--kill-child", "--mount-proc", self, "-test.v", "-test.timeout=8m",
+		"--pid", "--fork", "--kill-child", "--mount-proc", self, "-test.v", "-test.timeout="+limit,
 		"-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
 	command.Env = append(os.Environ(), programsVariable+"="+programs.dir, siteVariable+"="+t.TempDir())
 	output, err := command.CombinedOutput()
 	if err != nil || !strings.Contains(string(output), "--- PASS: "+t.Name()) {
 		t.Errorf("%v\n%s", err, output)
+	} else {
+		t.Logf("%s", output)
 	}
 }
 
