@@ -204,5 +204,7 @@ func machineLostMajorityJob(s *site) {
 	fresh := s.join()
 	h.await(fmt.Sprintf(`(?m)^%d +voter`, fresh.id), "raft-client cluster members")
 	h.run("raft-client machine set shop --replicas 3").ok()
+	h.run("raft-client cluster remove %d %d", s.founder.id, s.spare.id).ok()
+	h.await(`^NAME.*\nshop +ready.*\n$`, "raft-client machine list shop")
 	s.wantReplicas("shop", s.entrance, s.voter, fresh)
 }

@@ -75,7 +75,8 @@ func (s *Site) AskSafe(h *Host) error {
 }
 
 // survivesFailure reports whether more than a majority of the voters of a machine run and have
-// their data, by the members that one of its replicas knows.
+// their data, by the members that its leader knows. Only a leader knows of an empty disk, but
+// during an election any replica has to do.
 func (s *Site) survivesFailure(machine string) bool {
 	replicas := map[core.NodeID]core.GroupStatus{}
 	for _, id := range s.IDs() {
@@ -98,7 +99,11 @@ func (s *Site) survivesFailure(machine string) bool {
 	}
 	isVoter := func(m core.MemberStatus) bool { return m.Role == "voter" }
 	wasVoter := func(m core.MemberStatus) bool { return m.Outgoing }
-	for _, g := range replicas {
+	leader := s.LeaderOf(machine)
+	for id, g := range replicas {
+		if leader != 0 && id != leader {
+			continue
+		}
 		isOldHalfSafe := !isJoint(g.Members) || exceedsMajority(g.Members, wasVoter)
 		if isOldHalfSafe && exceedsMajority(g.Members, isVoter) {
 			return true
