@@ -25,7 +25,7 @@ func healing() whole.Part {
 	p.Odds, p.Needs = 85, append(p.Needs, whole.NewestLevel)
 	p.Prepare = func(w *whole.World) { w.Options.Discovery.ReplaceAfter = replaceAfter }
 	begin := p.Strikes[0].Begin
-	p.Strikes[0].Weight = 20
+	p.Strikes[0].Weight = 60
 	p.Strikes[0].Begin = func(w *whole.World) bool {
 		hasWrongClock := slices.ContainsFunc(w.Truth.Nodes, func(n rules.Node) bool { return n.Clock != 0 })
 		mayBeUnhealthy := hasWrongClock || w.Truth.BackupsFail
@@ -112,7 +112,8 @@ func (p *platform) silence(h, witness *whole.Host) {
 // destroy kills a host, whose connections may stay open, and asks another for /safez at once.
 func (p *platform) destroy(h, witness *whole.Host) {
 	p.write(witness)
-	_ = p.AskSafe(witness) // so that it has a recent view
+	_ = p.AskSafe(witness)                      // so that it has a recent view
+	p.Pass(whole.Pick(p.World, 0, time.Second)) // after which it may survey again at once
 	if p.Chance(50) {
 		p.Unplug(h.IP)
 	}

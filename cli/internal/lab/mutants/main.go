@@ -72,6 +72,7 @@ var lists = [][]Mutant{
 	timers,
 	deliveries,
 	promises,
+	platform,
 }
 
 // wholeNodes is the package that runs whole nodes in virtual time.

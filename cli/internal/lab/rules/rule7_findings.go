@@ -102,6 +102,8 @@ var causes = map[string]func(s scene, nodes []core.NodeID) bool{
 	},
 	"unconfirmed":  hasFault,
 	"unreplaced":   hasFault,
+	"healing":      hasFault,
+	"cannot_heal":  hasFault,
 	"disk_slow":    func(s scene, _ []core.NodeID) bool { return s.Slack > 0 },
 	"long_command": func(s scene, _ []core.NodeID) bool { return s.Slack > 0 },
 }

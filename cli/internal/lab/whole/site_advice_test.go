@@ -31,6 +31,10 @@ var advised = []struct {
 	{"forming", "majority lost", noZones(3), true, adviser.loseFormingMajority},
 	{"unreplaced", "start the voter", noZones(3), false, func(a adviser) { a.outlast("start_node") }},
 	{"unreplaced", "start a spare", noZones(3), false, func(a adviser) { a.outlast("start_new") }},
+	{"healing", "wait", noZones(4), false, func(a adviser) { a.loseHolder("healing", "wait") }},
+	{"cannot_heal", "start the node", noZones(3), false, func(a adviser) { a.stall("start_node") }},
+	{"cannot_heal", "start a host", noZones(3), false, func(a adviser) { a.stall("start_new") }},
+	{"learner_gone", "remove", noZones(3), false, adviser.loseSpare},
 	{"moved", "no leader", noZones(5), false, adviser.moveWithoutLeader},
 	{"zone_needed", "add", []string{"a", "a", "b"}, false, func(a adviser) { a.crowd("start_new") }},
 	{"zone_needed", "remove", []string{"a", "a", "b"}, false, func(a adviser) { a.crowd("shrink") }},
@@ -54,6 +58,9 @@ func TestAdviceCuresTheFindingsOfDiscovery(t *testing.T) {
 		one := siteCase{zones: c.zones, steps: cure}
 		if c.isForming {
 			one.form, one.steps = cure, nil
+		}
+		if strings.Contains(c.cause, "heal") {
+			one.replaceAfter = 15 * time.Second
 		}
 		t.Run(c.cause+"/"+c.name, one.run)
 	}
@@ -238,6 +245,35 @@ func (a adviser) outlast(remedy string) {
 	if dead.Node == nil {
 		a.Drop(dead)
 	}
+}
+
+// loseHolder kills a host with a replica, and follows the advice until the cluster has healed.
+func (a adviser) loseHolder(cause, remedy string) {
+	dead := a.Host(createShop(a.Site).Replicas[0])
+	a.Kill(dead)
+	a.follow(cause, remedy)
+	if dead.Node == nil {
+		a.Drop(dead)
+	}
+	if len(a.Hosts) < len(a.Zones) {
+		a.Start(a.Add()) // for the vote
+	}
+	a.AwaitSettled()
+	a.Adopt()
+	a.AwaitHealed()
+}
+
+// stall is loseHolder without a node that could take the replica.
+func (a adviser) stall(remedy string) { a.loseHolder("cannot_heal", remedy) }
+
+// loseSpare destroys a host that has neither a vote nor a replica.
+func (a adviser) loseSpare() {
+	createShop(a.Site)
+	h := a.NewMember()
+	a.Start(h)
+	a.AwaitSettled()
+	a.Kill(h)
+	a.follow("learner_gone", "cluster remove")
 }
 
 // moveWithoutLeader moves one of the two voters that run, so that no leader records its address.

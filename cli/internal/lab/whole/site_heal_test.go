@@ -6,12 +6,17 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
+func createShop(s *whole.Site) *directory.Group {
+	return s.CreateMachine("shop", string(scripting.Default().Text), 3)
+}
+
 // staysPlaced creates a machine. The result checks that the machine has not been placed again.
 func staysPlaced(t *testing.T, s *whole.Site) (check func()) {
-	id := s.CreateMachine("shop", string(scripting.Default().Text), 3).ID
+	id := createShop(s).ID
 	was := s.Settle().Group(id)
 	return func() {
 		if is := s.Settle().Group(id); is.Epoch != was.Epoch {
@@ -57,7 +62,7 @@ func TestLossOfOneZoneOfThreeMovesNoReplica(t *testing.T) {
 // only the named machine keeps /safez from passing.
 func TestHostIsReplacedWithTheDefaultFlags(t *testing.T) {
 	siteCase{zones: noZones(3), isIdle: true, steps: func(s *whole.Site) {
-		id := s.CreateMachine("shop", string(scripting.Default().Text), 3).ID
+		id := createShop(s).ID
 		old, fresh := s.Hosts[0], s.NewMember()
 		s.Start(fresh)
 		s.AwaitSafe(fresh)
