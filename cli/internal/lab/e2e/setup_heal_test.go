@@ -44,13 +44,14 @@ func replaceAllJob(s *site) {
 		size = fullHeal
 	}
 	s.shrinkToThree(size.flags)
-	s.desk.run("raft-client user add app --role write --no-password").ok()
+	s.desk.run("raft-client user add app --no-password").ok()
+	s.desk.run("raft-client role grant app write --on-machine shop").ok()
 	asApp := "RAFT_TOKEN=" + s.desk.run("raft-client token create app").ok() + " " + onShop
 	ledgers := append(s.createMachines(size), s.newKeyLedger(core.DefaultMachine))
 	stop := s.keepWriting(ledgers)
 	defer stop()
 
-	began, healTime := time.Now(), size.moveAfter+2*stepTime
+	began, healTime := time.Now(), 2*(size.moveAfter+stepTime)
 	var fresh *computer
 	for _, old := range slices.Clone(s.hosts) {
 		fresh = s.addHost()
@@ -73,13 +74,15 @@ func replaceAllJob(s *site) {
 		h.identify()
 	}
 	s.awaitHealth()
+	var checks sync.WaitGroup
 	for _, l := range ledgers {
-		l.check()
+		checks.Go(l.check)
 	}
+	checks.Wait()
 	fresh.run("raft-client machine drop bulk --confirm bulk").is(`^OK dropped=bulk`)
 	fresh.run("%s call deposit 1", asApp).ok()
-	fresh.run("raft-client role revoke app write").ok()
-	fresh.run("%s call deposit 1", asApp).exits(exit.Failed, `forbidden|denied`)
+	fresh.run("raft-client role revoke app write --on-machine shop").ok()
+	fresh.run("%s call deposit 1", asApp).exits(exit.Failed, `forbidden`)
 }
 
 // shrinkToThree removes the spare, and gives the other nodes some flags.

@@ -156,8 +156,9 @@ func (p *platform) finish() {
 		p.Require(value == "kept", whole.RuleHealed, "write %d is %v", key, value)
 	}
 	for _, line := range []string{
-		"machine drop NAME --confirm NAME", "user add NAME --role write --no-password",
-		"role revoke NAME write", "user remove NAME",
+		"machine drop NAME --confirm NAME", "user add NAME --no-password",
+		"role grant NAME write --on-machine *", "role revoke NAME write --on-machine *",
+		"user remove NAME",
 	} {
 		words := strings.Fields(strings.ReplaceAll(line, "NAME", healedName))
 		_, err := p.Operate(whole.Patience, words...)

@@ -6,7 +6,7 @@ const goneFile = "plugins/internal/reconcile/silent.go"
 var platform = []Mutant{
 	{
 		Name: "platform: a vote is exchanged after half the time",
-		File: rosterPath + "roster.go", Parts: "exchanges", Rule: "patience",
+		File: rosterPath + "roster.go", Parts: "healing", Rule: "patience",
 		Old: "now-m.heard < r.config.ReplaceAfter {", New: "now-m.heard < r.config.ReplaceAfter/2 {",
 	}, {
 		Name: "platform: replicas move after half the time",
