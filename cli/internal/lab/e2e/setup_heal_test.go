@@ -138,7 +138,8 @@ func (s *site) reportPauses(total time.Duration, ledgers []*keyLedger) {
 	var ofDefault, ofNamed time.Duration
 	writes := 0
 	for _, l := range ledgers {
-		if writes += len(l.lengths); l.machine == core.DefaultMachine {
+		writes += len(l.lengths)
+		if l.machine == core.DefaultMachine {
 			ofDefault = l.longest
 		} else {
 			ofNamed = max(ofNamed, l.longest)

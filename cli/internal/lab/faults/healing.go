@@ -27,8 +27,8 @@ func healing() whole.Part {
 	begin := p.Strikes[0].Begin
 	p.Strikes[0].Weight = 60
 	p.Strikes[0].Begin = func(w *whole.World) bool {
-		hasWrongClock := slices.ContainsFunc(w.Truth.Nodes, func(n rules.Node) bool { return n.Clock != 0 })
-		mayBeUnhealthy := hasWrongClock || w.Truth.BackupsFail
+		hasWrongClock := func(n rules.Node) bool { return n.Clock != 0 }
+		mayBeUnhealthy := slices.ContainsFunc(w.Truth.Nodes, hasWrongClock) || w.Truth.BackupsFail
 		return !mayBeUnhealthy && begin(w)
 	}
 	return p

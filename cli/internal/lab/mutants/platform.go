@@ -2,7 +2,7 @@ package main
 
 const goneFile = "plugins/internal/reconcile/silent.go"
 
-// platform breaks the replacement of hosts without an operator, each for one checker of whole nodes.
+// platform breaks the replacement of hosts by a platform, each for one checker of whole nodes.
 var platform = []Mutant{
 	{
 		Name: "platform: a vote is exchanged after half the time",
