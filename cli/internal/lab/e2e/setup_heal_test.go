@@ -103,8 +103,9 @@ func (s *site) createMachines(size healSize) (ledgers []*keyLedger) {
 		name := fmt.Sprint("tenant-", i)
 		s.desk.run("raft-client machine create %s --script kv", name).ok()
 		l := s.newKeyLedger(name)
-		l.pause = writePause * time.Duration(1+size.tenants/10) // so that all of them cost little
-		ledgers = append(ledgers, l)
+		l.pause = writePause * time.Duration(1+size.tenants/5) // so that all of them cost little
+		l.put("first")                                         // or all would connect at once
+		l.longest, ledgers = 0, append(ledgers, l)
 	}
 	s.desk.run("raft-client machine create bulk --script kv --max-size 1GiB").ok()
 	bulk, noise := s.newKeyLedger("bulk"), make([]byte, base64.StdEncoding.DecodedLen(valueBytes))
@@ -122,8 +123,9 @@ func (s *site) createMachines(size healSize) (ledgers []*keyLedger) {
 func (s *site) keepWriting(ledgers []*keyLedger) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var writers sync.WaitGroup
-	for _, l := range ledgers {
+	for i, l := range ledgers {
 		writers.Go(func() { // ended by stop
+			testcluster.Sleep(ctx, l.pause*time.Duration(i)/time.Duration(len(ledgers)))
 			for l.put("kept") && testcluster.Sleep(ctx, l.pause) {
 			}
 		})
@@ -148,6 +150,9 @@ func (s *site) reportPauses(total time.Duration, ledgers []*keyLedger) {
 	s.t.Logf("all hosts were replaced in %v, beside %d writes; the longest pause of a write was %v "+
 		"on default, and %v on the named machines", total.Round(time.Second), writes,
 		ofDefault.Round(time.Millisecond), ofNamed.Round(time.Millisecond))
+	if longest := max(ofDefault, ofNamed); longest > requestTime {
+		s.t.Errorf("a write has taken %v, want at most %v", longest, requestTime)
+	}
 }
 
 // keyLedger writes the keys 0, 1, 2 and so on to a machine with the script kv.
@@ -187,14 +192,15 @@ func (l *keyLedger) check() {
 	}
 }
 
-// do calls a function of the machine, and retries as tally.add does. A failure is an error.
+// do calls a function that may run twice. It retries for so long that a pause can be measured.
 func (l *keyLedger) do(kind core.RequestKind, function string, args ...any) (value any, ok bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), requestTime)
+	ctx, cancel := context.WithTimeout(context.Background(), stepTime)
 	defer cancel()
 	data, err := scripting.EncodeCall(function, args...)
 	var reply client.Reply
-	for isDue := err == nil; isDue; isDue = errors.Is(err, client.ErrUnavailable) && ctx.Err() == nil {
+	for isDue := err == nil; isDue && ctx.Err() == nil; {
 		reply, err = l.client.Do(ctx, client.Request{Kind: kind, Data: data})
+		isDue = errors.Is(err, client.ErrUnavailable) || errors.Is(err, core.ErrUnknownOutcome)
 	}
 	if err == nil {
 		value, err = scripting.DecodeValue(reply.Value)
