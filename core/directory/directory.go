@@ -104,6 +104,9 @@ type Group struct {
 	// GrewFrom is From of a Dropped group that was moving to more replicas. It needs
 	// core.LevelExactDrops.
 	GrewFrom []core.NodeID `json:"grew_from,omitempty"`
+	// VotersUnknown says that a Dropped group was placed again during its last move, so that any one
+	// of its replicas may be a majority. It needs core.LevelExactDrops.
+	VotersUnknown bool `json:"voters_unknown,omitempty"`
 
 	Holders []core.NodeID `json:"holders,omitempty"` // may hold a replica and have no Removal
 	Removed []Removal     `json:"removed,omitempty"`
@@ -264,7 +267,10 @@ func (g *Group) Removal(id core.NodeID) (Removal, bool) {
 // directory.
 func (g *Group) MayServe() bool {
 	voters := len(g.Replicas)
-	if g.GrewFrom != nil { // at worst, only those new replicas vote that are not deleted
+	switch {
+	case g.VotersUnknown:
+		voters = 1
+	case g.GrewFrom != nil: // at worst, only those new replicas vote that are not deleted
 		isOld := func(r Removal) bool { return slices.Contains(g.GrewFrom, r.Node) }
 		voters = min(voters, len(g.GrewFrom)+len(without(g.Removed, isOld)))
 	}

@@ -33,6 +33,9 @@ func TestMayServeAfterADrop(t *testing.T) {
 				ID: 10, Name: "a", State: Ready, Epoch: 4, Settled: 3, From: c.from, Replicas: c.replicas,
 				Holders: union(c.from, c.replicas...),
 			}
+			if c.from == nil {
+				g.Settled = g.Epoch
+			}
 			for _, id := range c.released {
 				g.Removed = append(g.Removed, Removal{id, 3})
 			}
@@ -44,6 +47,43 @@ func TestMayServeAfterADrop(t *testing.T) {
 			if left := d.Group(10); (left != nil && left.MayServe()) != want {
 				t.Errorf("%s, exact %t: got %s, want MayServe %t", c.name, isExact, Encode(left), want)
 			}
+		}
+	}
+}
+
+// A machine grows from node 1 to three nodes. Node 1 may be its only voter until the move ends.
+func TestMayServeAfterAMoveThatWasPlacedAgain(t *testing.T) {
+	cancel, forget := Change{Op: OpCancel}, Change{Op: OpForget, Node: 3}
+	repair := Change{Op: OpPlace, Group: 10, Epoch: 2, Replicas: ids(1, 2, 4), Leader: 1}
+	retarget := Change{Op: OpAdopt, Group: 10, Epoch: 3, Replicas: ids(1, 2, 4)}
+	for _, c := range []struct {
+		name     string
+		changes  []Change
+		deleted  []core.NodeID
+		mayServe bool
+	}{
+		{"a repair", []Change{forget, repair}, ids(2, 4), true},
+		{"another target", []Change{retarget}, ids(2, 3, 4), true},
+		{"cancelled", []Change{cancel}, ids(2, 3), true},
+		{"cancelled, without the voter", []Change{cancel}, ids(1, 2), false},
+	} {
+		d := &Directory{Index: 1, Nodes: []Node{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}}}
+		d.set(Group{
+			ID: 10, Name: "a", State: Ready, Epoch: 1, Settled: 1, Replicas: ids(1), Holders: ids(1),
+		})
+		d = after(t, d, Change{Op: OpResize, Group: 10, Epoch: 1, Replicas: ids(1, 2, 3), Leader: 1})
+		for _, change := range c.changes {
+			d = after(t, d, change)
+		}
+		if old := after(t, d, Change{Op: OpDrop, Group: 10}).Group(10); old.VotersUnknown {
+			t.Errorf("%s: got %s below level 8", c.name, Encode(old))
+		}
+		d = after(t, d, Change{Op: OpDrop, Group: 10, Exact: true})
+		for _, id := range c.deleted {
+			d = after(t, d, deletion(10, id, d.Group(10).Epoch))
+		}
+		if left := d.Group(10); left.MayServe() != c.mayServe {
+			t.Errorf("%s: got %s, want MayServe %t", c.name, Encode(left), c.mayServe)
 		}
 	}
 }

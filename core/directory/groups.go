@@ -136,7 +136,10 @@ func (d *Directory) drop(c *Change, e *core.Entry) *core.Failure {
 func (d *Directory) dropGroup(g Group, c *Change, e *core.Entry) {
 	if c.Exact {
 		g.Removed = without(g.Removed, func(r Removal) bool { n, _ := d.Node(r.Node); return n.Down })
-		if len(g.From) < len(g.Replicas) {
+		switch {
+		case g.IsMoving() && !g.isFromSettled():
+			g.VotersUnknown = true
+		case len(g.From) < len(g.Replicas):
 			g.GrewFrom = g.From
 		}
 	}
@@ -145,6 +148,16 @@ func (d *Directory) dropGroup(g Group, c *Change, e *core.Entry) {
 	g.Stalled = false
 	d.Plan = without(d.Plan, func(m Move) bool { return m.Group == g.ID })
 	d.set(g)
+}
+
+// isFromSettled reports whether From of a moving group is its last settled placement. A repair
+// during a move replaces From, and OpAdopt clears it.
+func (g *Group) isFromSettled() bool {
+	epochs := uint64(1)
+	if g.Cancelled {
+		epochs++
+	}
+	return g.From != nil && g.Epoch == g.Settled+epochs
 }
 
 // release gives a Removal to each holder that does not stay.
