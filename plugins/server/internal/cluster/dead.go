@@ -15,7 +15,7 @@ func (s *State) SplitMembers() (present, dead []core.NodeID) {
 	if s.config.Missing != nil {
 		missing = s.config.Missing()
 	}
-	return splitMembers(s.Group(core.DefaultGroup).Members, s.Directory(), missing)
+	return splitMembers(s.config.Node, s.Group(core.DefaultGroup).Members, s.Directory(), missing)
 }
 
 // Holders returns the nodes that a named machine needs, in ascending order.
@@ -39,7 +39,7 @@ func keepersIn(d *directory.Directory, id core.GroupID) []core.NodeID {
 }
 
 func splitMembers(
-	members []core.MemberStatus, d *directory.Directory, missing []core.NodeID,
+	self core.NodeID, members []core.MemberStatus, d *directory.Directory, missing []core.NodeID,
 ) (present, dead []core.NodeID) {
 	var holders []core.NodeID
 	if len(missing) > 0 {
@@ -48,7 +48,7 @@ func splitMembers(
 	for _, m := range members {
 		n, isKnown := d.Node(m.ID)
 		answersLeader := m.Alive || isKnown && !n.Down
-		isSilent := slices.Contains(missing, m.ID) && !answersLeader
+		isSilent := m.ID != self && slices.Contains(missing, m.ID) && !answersLeader
 		isIdle := m.Role == "learner" && !m.Outgoing && !slices.Contains(holders, m.ID)
 		if isSilent && isIdle {
 			dead = append(dead, m.ID)

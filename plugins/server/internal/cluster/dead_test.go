@@ -21,6 +21,7 @@ func TestOnlySilentLearnersWithoutReplicasAreDead(t *testing.T) {
 		{ID: 8, Role: "learner"},              // discovery finds it
 		{ID: 9, Role: "learner"},              // its replicas have moved
 		{ID: 10, Role: "learner"},             // it has never announced itself
+		{ID: 11, Role: "learner"},             // this node, which cannot reach its own address
 	}
 	d := &directory.Directory{Groups: []*directory.Group{
 		{State: directory.Ready, Holders: ids{4}, Removed: []directory.Removal{{Node: 9}}},
@@ -33,11 +34,11 @@ func TestOnlySilentLearnersWithoutReplicasAreDead(t *testing.T) {
 	for _, id := range (ids{1, 2, 3, 4, 5, 6, 8, 9}) {
 		d.Nodes = append(d.Nodes, directory.Node{ID: id, Down: id != 6})
 	}
-	present, dead := splitMembers(members, d, ids{1, 2, 3, 4, 5, 6, 7, 9, 10})
-	if !slices.Equal(dead, ids{9, 10}) || len(present) != 8 {
+	present, dead := splitMembers(11, members, d, ids{1, 2, 3, 4, 5, 6, 7, 9, 10, 11})
+	if !slices.Equal(dead, ids{9, 10}) || len(present) != 9 {
 		t.Errorf("got %v present, and %v dead", present, dead)
 	}
-	if _, dead := splitMembers(members, d, nil); dead != nil {
+	if _, dead := splitMembers(11, members, d, nil); dead != nil {
 		t.Errorf("without discovery: got %v dead", dead)
 	}
 }
