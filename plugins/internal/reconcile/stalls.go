@@ -24,11 +24,7 @@ func (r *Reconciler) watchMoves() {
 // watchMove stalls a move at once if nodes that it needs are down, and otherwise once the leader of
 // its group has not confirmed for downTime that it can go on.
 func (r *Reconciler) watchMove(g *directory.Group) {
-	d := r.directory
-	var arrivals []core.NodeID
-	if g.From != nil && !g.Cancelled {
-		arrivals = except(g.Replicas, g.From)
-	}
+	d, arrivals := r.directory, r.arrivals(g)
 	isDown := func(id core.NodeID) bool { n, _ := d.Node(id); return n.Down }
 	lacksMajority := g.From != nil && !d.HasMajority(g.From)
 	cannotShrink := shrinks(g) && slices.ContainsFunc(g.Replicas, r.isGone)
@@ -52,6 +48,20 @@ func (r *Reconciler) watchMove(g *directory.Group) {
 			}
 		})
 	}
+}
+
+// arrivals returns the nodes that may have to get a vote before a move can end. A repair during the
+// move replaces From, and OpAdopt clears it, so healing then takes any replica for a new one.
+func (r *Reconciler) arrivals(g *directory.Group) []core.NodeID {
+	switch isPlacedAgain := g.Epoch > g.Settled+1; {
+	case g.Cancelled:
+		return nil
+	case isPlacedAgain && r.heals():
+		return g.Replicas
+	case g.From == nil:
+		return nil
+	}
+	return except(g.Replicas, g.From)
 }
 
 func (r *Reconciler) stall(g *directory.Group, is bool) {

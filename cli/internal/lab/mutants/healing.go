@@ -53,7 +53,12 @@ var healing = []Mutant{
 	}, {
 		Name: "healing: a move waits for its dead target",
 		File: reconcilePath + "heal.go", Package: machinesim, Violates: "heals",
-		Old: "if g.Cancelled || !waitsForNode {", New: "if g.Cancelled || !waitsForNode || true {",
+		Old: "!slices.Contains(o.arrivals(g), id) {", New: "true {",
+	}, {
+		Name: "healing: a move that was repaired waits for its first target",
+		File: reconcilePath + "stalls.go", Package: machinesim,
+		Test: "TestHealReplacesATargetFromBeforeARepair",
+		Old:  "g.Epoch > g.Settled+1", New: "g.From == nil",
 	}, {
 		Name: "healing: a plan waits for its dead target",
 		File: reconcilePath + "starts.go", Package: machinesim, Test: "TestHealBesideAPlanThatIsStuck",
