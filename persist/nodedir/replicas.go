@@ -32,7 +32,8 @@ type Replica struct {
 	Disk    core.DiskID  `json:"disk"`    // the disk that it votes with, regardless of Identity.Disk
 	Epoch   uint64       `json:"epoch"`   // of the group when the replica was created
 
-	// Cluster is the history of the cluster at that time. Earlier versions record none.
+	// Cluster is the last history of the cluster whose directory has listed the replica. Earlier
+	// versions record none.
 	Cluster core.HistoryID `json:"cluster,omitzero"`
 }
 

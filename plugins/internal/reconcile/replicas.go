@@ -16,7 +16,7 @@ type Record struct {
 	History core.History   // of the machine
 	Disk    core.DiskID    // the disk that it votes with; random, and new for each creation
 	Epoch   uint64         // of the group at that time
-	Cluster core.HistoryID // the history of the cluster at that time; zero: unknown
+	Cluster core.HistoryID // the last history of the cluster that has listed it; zero: unknown
 }
 
 func (r *Reconciler) recordAt(g core.GroupID) (int, bool) { return findRecord(r.records, g) }
@@ -59,7 +59,20 @@ func (r *Reconciler) tend(g *directory.Group) {
 	default:
 		if _, isOpen := r.statusOf(g.ID); !isOpen {
 			r.open(t, r.records[at], nil)
+		} else {
+			r.recordHistory(t, r.records[at])
 		}
+	}
+}
+
+// recordHistory records that a replica from before a recovery belongs to the present history of the
+// cluster. If this node then misses the drop of the group, deleteDropped deletes the replica. A
+// history that this node learns while it runs is not recorded: its copy may be of the earlier one.
+func (r *Reconciler) recordHistory(t task, record Record) {
+	if record.Cluster != r.history && r.history == r.host.History() {
+		next := record
+		next.Cluster = r.history
+		r.save(t, &next, func() {})
 	}
 }
 

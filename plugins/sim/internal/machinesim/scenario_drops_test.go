@@ -98,3 +98,20 @@ func TestDropOutlastsASilentMinorityOnlyUntilReplicasMove(t *testing.T) {
 		t.Error("node 4 has kept its replica")
 	}
 }
+
+func TestNodeThatMissesADropDeletesAReplicaFromBeforeARecovery(t *testing.T) {
+	s := replacingHosts(t, 4)
+	id := s.machine("a", 1, 2, 4)
+	s.recoverFrom(s.host(1))
+	s.awaitRest()
+	s.wait(10 * second)
+	s.host(4).stop()
+	s.drop(id)
+	s.await("end of the drop", func() bool { return s.truth.Group(id) == nil })
+	s.host(4).start()
+	s.wait(10 * second)
+	if s.has(4, id) {
+		t.Error("node 4 has kept its replica")
+	}
+	s.end()
+}
