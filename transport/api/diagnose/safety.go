@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"slices"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -26,8 +27,12 @@ const (
 	hazardFew       = "a machine has fewer than three voting replicas"
 	hazardWeak      = "a machine has too few replicas that answer and are up to date"
 	hazardChanging  = "the replicas of a machine are changing"
-	hazardCreating  = "a machine is being created"
+	hazardCreating  = "the creation of a machine takes long, or has too few nodes"
 )
+
+// maxSkew is how much older the state of a sound replica may be than the newest. Nodes answer at
+// different moments, between which a busy machine commits many entries.
+const maxSkew = time.Second
 
 // hazardOrder is the order of hazards: first those that do not end by themselves.
 var hazardOrder = []string{hazardFew, hazardNoLeader, hazardWeak, hazardChanging, hazardCreating}
@@ -53,7 +58,7 @@ func (v *View) Hazards() (list []Hazard) {
 	add(v.hazard(), core.DefaultMachine)
 	for _, m := range v.machines {
 		reason := m.hazard()
-		if reason == "" && m.group.IsMoving() {
+		if reason == "" && mayWeaken(m.group) {
 			reason = hazardChanging
 		}
 		add(reason, m.group.Name)
@@ -61,7 +66,7 @@ func (v *View) Hazards() (list []Hazard) {
 	switch {
 	case v.census != nil:
 		for _, g := range v.census.Directory.Groups {
-			if g.State == directory.Creating {
+			if g.State == directory.Creating && !v.isSafeCreation(g) {
 				add(hazardCreating, g.Name)
 			}
 		}
@@ -78,6 +83,22 @@ func (v *View) Hazards() (list []Hazard) {
 		}
 	}
 	return list
+}
+
+// mayWeaken reports whether the move of a group may soon change what the group tolerates. A stalled
+// move can last for ever, so the present voters decide, unless it ends with too few.
+func mayWeaken(g *directory.Group) bool {
+	endsWithFew := len(g.Replicas) < safeReplicas || g.Cancelled && len(g.From) < safeReplicas
+	return g.IsMoving() && (!g.Stalled || endsWithFew)
+}
+
+// isSafeCreation reports whether a group that is being created will tolerate a failure once it is
+// ready. Until then it has acknowledged nothing, and some clusters create machines all the time. A
+// long creation is not safe: it is stuck, or is a restore that the loss of a node would end.
+func (v *View) isSafeCreation(g *directory.Group) bool {
+	isAway := func(id core.NodeID) bool { return !v.isMember(id) || !v.isSurveyed(id) }
+	isRecent := time.Duration(v.now()-g.Changed) < blockedFor
+	return isRecent && len(g.Replicas) >= safeReplicas && !slices.ContainsFunc(g.Replicas, isAway)
 }
 
 // String returns the reason with the names of the first machines.
@@ -120,12 +141,19 @@ func (v *View) isSound(r *Replica) bool {
 		return false
 	}
 	g, leader := r.Group, v.Leader.Group
+	stays := v.cluster == nil || v.cluster.isMember(r.ID) // a removed node is about to be stopped
 	follows := g.Term == leader.Term && g.Leader == v.Leader.ID
 	hasVotingDisk := r.Member.Place == "" && r.Node.Status.DiskID == r.Member.Disk
 	needsSnapshot := g.LastIndex == 0 || g.LastIndex+1 < leader.FirstIndex
-	isCurrent := g.Unready == "" && !needsSnapshot && !v.isBehind(r)
+	isCurrent := g.Unready == "" && !needsSnapshot && (!v.isBehind(r) || v.keepsUp(r))
 	isIntact := g.Quarantined == nil && !v.hasDamagedFiles(r.ID)
-	return follows && hasVotingDisk && isCurrent && isIntact
+	return stays && follows && hasVotingDisk && isCurrent && isIntact
+}
+
+// keepsUp reports whether a replica lacks only entries of the last moment.
+func (v *View) keepsUp(r *Replica) bool {
+	_, age, isKnown := v.Lag(r)
+	return isKnown && age < maxSkew && v.settled() < oldState
 }
 
 // hasDamagedFiles reports whether a node has found damage that may keep it from starting again.

@@ -3,6 +3,7 @@ package diagnose
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -17,6 +18,22 @@ func (h *hosting) hazards() []Hazard {
 		}
 	}
 	return HazardsOf(answers, &h.Census)
+}
+
+// stalledMove begins a move of m1 to some nodes, which cannot go on.
+func (h *hosting) stalledMove(to ...core.NodeID) {
+	g := h.changed(1, directory.Ready, time.Hour)
+	g.From, g.Holders, g.Replicas, g.Stalled = g.Replicas, g.Replicas, to, true
+}
+
+// behind gives m1 entries that node 3 lacks. They span some time, and have ended some time ago.
+func (h *hosting) behind(span, ago time.Duration) {
+	const last = int64(time.Hour)
+	for _, id := range []core.NodeID{1, 2} {
+		r := h.replica(1, id)
+		r.CommitIndex, r.AppliedIndex, r.AppliedTime, r.LogTime = 5000, 5000, last, last+int64(ago)
+	}
+	h.replica(1, 3).AppliedTime = last - int64(span)
 }
 
 func TestVoterCountsOnlyByItsOwnAnswer(t *testing.T) {
@@ -55,10 +72,31 @@ func TestVoterCountsOnlyByItsOwnAnswer(t *testing.T) {
 		}, one},
 		"no leader": {func(h *hosting) { h.replica(1, 1).Role = "candidate" },
 			of(hazardNoLeader, "m1")},
-		"one replica": {func(h *hosting) { h.only(1, 2) }, of(hazardFew, "m1")},
-		"a move":      {func(h *hosting) { h.changed(1, directory.Ready, 0) }, of(hazardChanging, "m1")},
-		"a creation": {func(h *hosting) { h.changed(1, directory.Creating, 0) },
+		"one replica":    {func(h *hosting) { h.only(1, 2) }, of(hazardFew, "m1")},
+		"a move":         {func(h *hosting) { h.changed(1, directory.Ready, 0) }, of(hazardChanging, "m1")},
+		"a stalled move": {func(h *hosting) { h.stalledMove(1, 2, 4) }, nil},
+		"a stalled move to one replica": {func(h *hosting) { h.stalledMove(4) },
+			of(hazardChanging, "m1")},
+		"a creation": {func(h *hosting) { h.changed(1, directory.Creating, 0) }, nil},
+		"a long creation": {func(h *hosting) { h.changed(1, directory.Creating, time.Minute) },
 			of(hazardCreating, "m1")},
+		"a creation on a destroyed node": {func(h *hosting) {
+			h.changed(1, directory.Creating, 0).Replicas = []core.NodeID{1, 2, 4}
+		}, of(hazardCreating, "m1")},
+		"a creation of one replica": {func(h *hosting) {
+			h.changed(1, directory.Creating, 0).Replicas = []core.NodeID{1}
+		}, of(hazardCreating, "m1")},
+		"answers of a busy machine, 20 ms apart": {func(h *hosting) {
+			h.behind(20*time.Millisecond, 0)
+		}, nil},
+		"behind by seconds": {func(h *hosting) { h.behind(3*time.Second, 0) }, one},
+		"behind since an old burst": {func(h *hosting) {
+			h.behind(20*time.Millisecond, time.Minute)
+		}, one},
+		"a removed node still runs": {func(h *hosting) {
+			g := groupOf(&h.nodes[0])
+			g.Members = g.Members[:2]
+		}, append(of(hazardFew, "default"), of(hazardWeak, "m0", "m1")...)},
 		"a drop": {func(h *hosting) { h.changed(1, directory.Dropped, 0) }, nil},
 		"joint":  {func(h *hosting) { h.nodes = joint(h.nodes) }, of(hazardChanging, "default")},
 		"a dead learner": {func(h *hosting) {

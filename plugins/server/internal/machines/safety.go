@@ -35,7 +35,7 @@ func (o *Operations) CheckSafety(ctx context.Context) error {
 	return nil
 }
 
-// votersOf returns the nodes that may vote in some machine.
+// votersOf returns the nodes that may vote in some machine, even in one that is being created.
 func votersOf(first core.GroupStatus, d *directory.Directory) (ids []core.NodeID) {
 	for _, m := range first.Members {
 		if m.Role == "voter" || m.Outgoing {
@@ -43,7 +43,7 @@ func votersOf(first core.GroupStatus, d *directory.Directory) (ids []core.NodeID
 		}
 	}
 	for _, g := range d.Groups {
-		if g.State == directory.Ready {
+		if g.State != directory.Dropped {
 			ids = append(append(ids, g.Replicas...), g.From...)
 		}
 	}
