@@ -114,7 +114,7 @@ func read(ctx context.Context, o connect.Options) (all list, d *directory.Direct
 			return h.Node == id && h.Error == ""
 		})
 	})
-	if v.Leader != nil && v.Leader.Node.Status.Discovery != nil {
+	if v.Heals() {
 		all[0].dead = all.deadLearners(v.Runs)
 	}
 	return all, d, nil

@@ -60,7 +60,7 @@ func warnOfZones(ctx context.Context, o connect.Options, c *client.Client, g *di
 		}
 	}
 	for _, n := range d.Nodes {
-		if n.Zone != "" && !n.Draining && !slices.Contains(g.Replicas, n.ID) &&
+		if n.Zone != "" && !n.Down && !n.Draining && !slices.Contains(g.Replicas, n.ID) &&
 			len(zones[n.Zone])+1 < len(zones[fullest]) {
 			quote.Fprintf(o.Err, "warning: the nodes %s of machine %s are in zone %s, and can fail "+
 				"together; node %d is in zone %s\n", joined(zones[fullest]), g.Name, fullest, n.ID, n.Zone)

@@ -14,20 +14,19 @@ import (
 func Complete(ctx context.Context, c Client, nodes []Node) []Node {
 	nodes = identify(nodes)
 	v := NewView(nodes)
-	var candidates, known []Node // known has the status that lists each candidate
+	var candidates []Node
 	for _, r := range v.Replicas {
 		if r.Member == nil || r.Node != nil || v.foreign(r.ID) != nil {
 			continue
 		}
 		for _, address := range likelyAddresses(nodes, *r.Member) {
 			candidates = append(candidates, Node{Endpoint: address, ID: r.ID, isGuess: r.Member.API == ""})
-			known = append(known, Node{Endpoint: address, ID: r.ID, Status: v.source.Node.Status})
 		}
 	}
 	seen := slices.DeleteFunc(seenCandidates(nodes), func(n Node) bool {
 		return slices.ContainsFunc(candidates, func(o Node) bool { return o.Endpoint == n.Endpoint })
 	})
-	answers := Ask(ctx, hurryingLost(c, known), slices.Concat(candidates, seen))
+	answers := Ask(ctx, hurryingLost(c, nodes, candidates), slices.Concat(candidates, seen))
 	nodes = withSeen(nodes, answers[len(candidates):])
 	for i, n := range answers[:len(candidates)] {
 		if n.waits() && !n.isGuess {
@@ -46,6 +45,32 @@ func Complete(ctx context.Context, c Client, nodes []Node) []Node {
 	}
 	slices.SortStableFunc(nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
 	return nodes
+}
+
+// hurrying is a Client that waits only lostTime at some endpoints.
+type hurrying struct {
+	Client
+	isHurried map[string]bool
+}
+
+// hurryingLost returns a Client that hurries at the endpoints whose candidates are all lost.
+func hurryingLost(c Client, nodes, candidates []Node) Client {
+	h := hurrying{c, map[string]bool{}}
+	for _, n := range candidates {
+		isHurried, isShared := h.isHurried[n.Endpoint]
+		h.isHurried[n.Endpoint] = isLost(nodes, n.ID) && (isHurried || !isShared)
+	}
+	return h
+}
+
+// Status implements Client.
+func (h hurrying) Status(ctx context.Context, endpoint string) (core.NodeStatus, error) {
+	if h.isHurried[endpoint] {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, lostTime)
+		defer cancel()
+	}
+	return h.Client.Status(ctx, endpoint)
 }
 
 // identify returns a copy of nodes in which an endpoint without an answer and an id has the id of

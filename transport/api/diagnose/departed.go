@@ -13,22 +13,27 @@ import (
 
 // isSilentLearner reports whether a learner answers neither this client nor a leader that heals.
 func (v *View) isSilentLearner(r *Replica) bool {
-	if !v.heals() || r.Member == nil {
+	if !v.Heals() || r.Member == nil {
 		return false
 	}
 	runs := r.Member.Alive || r.Group != nil || r.Node.refuses()
 	return r.Member.Role == "learner" && !r.isVoter() && !runs
 }
 
-// holders returns the nodes that hold a replica of a machine, or are to get one, by the census.
+// holders returns the nodes that hold a replica of a machine, are to get one, or have one that a
+// drop waits for, by the census.
 func (v *View) holders() map[core.NodeID]bool {
 	holds := map[core.NodeID]bool{}
 	for _, g := range v.census.Directory.Groups {
-		if g.State == directory.Dropped {
-			continue
-		}
-		for _, id := range slices.Concat(g.Replicas, g.From, g.Holders) {
-			holds[id] = true
+		switch {
+		case g.State != directory.Dropped:
+			for _, id := range slices.Concat(g.Replicas, g.From, g.Holders) {
+				holds[id] = true
+			}
+		case g.MayAdmit():
+			for _, r := range g.Removed {
+				holds[r.Node] = true
+			}
 		}
 	}
 	return holds

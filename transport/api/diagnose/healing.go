@@ -10,8 +10,8 @@ import (
 // This file has what a leader with discovery does about a silent member: a spare takes its vote,
 // and other nodes take its replicas.
 
-// heals reports whether there is a leader with discovery, and without --replace-after 0.
-func (v *View) heals() bool {
+// Heals reports whether there is a leader with discovery, and without --replace-after 0.
+func (v *View) Heals() bool {
 	if v.Leader == nil {
 		return false
 	}
@@ -45,14 +45,14 @@ func (v *View) explainHealing(f *Finding, r *Replica) {
 	if v.Leader == nil || v.Leader.Node.discovery() == nil {
 		return
 	}
-	if !v.heals() {
+	if !v.Heals() {
 		f.saw("the leader has --replace-after 0, so the node keeps its vote and its replicas")
 		return
 	}
 	isVoteSafe := v.explainVote(f, r)
 	at := slices.IndexFunc(v.silentNodes(), func(n core.SilentNode) bool { return n.Node == r.ID })
 	switch {
-	case at < 0 && v.census != nil && v.isListedDown(r.ID) && v.holders()[r.ID]:
+	case at < 0 && v.census != nil && v.isListedDown(r.ID) && v.isPlacedOn(r.ID):
 		f.saw("the leader reports no healing: one of version 0.7 moves none of the replicas, and by " +
 			"default moves a vote only after 5 minutes")
 	case at < 0:
@@ -79,6 +79,12 @@ func (v *View) explainVote(f *Finding, r *Replica) bool {
 		return false
 	}
 	return v.Leader.Node.discovery().Unreplaced == "" || !r.isVoter()
+}
+
+// isPlacedOn reports whether a machine that is ready has a replica on a node.
+func (v *View) isPlacedOn(id core.NodeID) bool {
+	all, _ := v.placedOn(id)
+	return all != nil
 }
 
 // isListedDown reports whether the directory of the census lists a node as down.

@@ -2,7 +2,9 @@ package diagnose
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -66,6 +68,11 @@ func TestDeadLearnerWithoutReplicasIsNoError(t *testing.T) {
 		"a dropped machine": {func(h *hosting) {
 			h.changed(1, directory.Dropped, time.Hour).Removed = []directory.Removal{{Node: 4}}
 		}, mild, nil},
+		"a drop waits for it": {func(h *hosting) {
+			g := h.changed(1, directory.Dropped, time.Hour)
+			g.Settled, g.Removed = 1, []directory.Removal{{Node: 3}, {Node: 4}}
+			h.nodes[0].Status.Peers = nil
+		}, "error down, warning drop_stuck", nil},
 		"a new host has its address": {func(h *hosting) {
 			h.nodes = append(h.nodes, waitingAt(4, core.WaitsForID))
 		}, "warning waiting, " + mild, nil},
@@ -127,6 +134,43 @@ func TestDeadLearnersDelayNoSearch(t *testing.T) {
 			search(t.Context(), dropsPackets{}, withDeadLearners(60).nodes)
 			if took := time.Since(began); took > lostTime {
 				t.Errorf("took %v", took)
+			}
+		})
+	}
+}
+
+// distant is a Client of nodes that answer after twice lostTime.
+type distant map[string]*core.NodeStatus
+
+func (d distant) Status(ctx context.Context, endpoint string) (core.NodeStatus, error) {
+	if d[endpoint] == nil {
+		return core.NodeStatus{}, errors.New("connection refused")
+	}
+	select {
+	case <-time.After(2 * lostTime):
+		return *d[endpoint], nil
+	case <-ctx.Done():
+		return core.NodeStatus{}, ctx.Err()
+	}
+}
+
+func TestSearchWaitsForALearnerThatMayRun(t *testing.T) {
+	for name, change := range map[string]func(leader, follower *Node){
+		"only the leader hears it": func(leader, _ *Node) { members(leader)[3].Alive = true },
+		"healing is off": func(leader, follower *Node) {
+			leader.discovery().ReplacesNone, follower.discovery().ReplacesNone = true, true
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			nodes := withDeadLearners(1).nodes
+			leader, follower, learner := &nodes[0], &nodes[1], *nodes[2].Status
+			learner.Node, members(leader)[0].API = 4, "e:1"
+			groupOf(follower).Members = slices.Clone(members(leader))
+			change(leader, follower)
+			c := distant{"e:1": leader.Status, "e:4": &learner}
+			found := Search(t.Context(), c, nodes[1:])
+			if r := NewView(found).find(4); r.Group == nil {
+				t.Errorf("%s: node 4 was not found", name)
 			}
 		})
 	}

@@ -25,17 +25,28 @@ const lostTime = 300 * time.Millisecond
 // for clients. A found member replaces its endpoint without an answer, or is appended. A member
 // that is not found gives its id to the endpoint at which it is expected.
 func Search(ctx context.Context, c Client, nodes []Node) []Node {
-	ctx, cancel := context.WithTimeout(ctx, searchTime)
-	defer cancel()
 	asked := map[string]bool{}
+	// Lost learners come last, because a node that is found meanwhile may hear them.
+	nodes = searchFor(ctx, c, nodes, asked, searchTime, isLost)
+	isNone := func([]Node, core.NodeID) bool { return false }
+	return identify(searchFor(ctx, c, nodes, asked, lostTime, isNone))
+}
+
+// searchFor is one pass of Search, which adds the addresses that it tries to asked.
+func searchFor(
+	ctx context.Context, c Client, nodes []Node, asked map[string]bool, limit time.Duration,
+	isSkipped func([]Node, core.NodeID) bool,
+) []Node {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
 	for {
 		nodes = withoutStrangers(nodes)
-		candidates := absent(nodes, asked)
-		answers := Ask(ctx, hurryingLost(c, candidates), candidates)
+		candidates := absent(nodes, asked, isSkipped)
+		answers := Ask(ctx, c, candidates)
 		nodes = withSilent(withRefusals(nodes, candidates, answers), candidates, answers)
 		found := membersAmong(candidates, answers)
 		if len(found) == 0 {
-			return identify(nodes)
+			return nodes
 		}
 		for _, f := range found { // its status may have further members and addresses
 			at := slices.IndexFunc(nodes, func(n Node) bool { return n.ID == f.ID && n.Status == nil })
@@ -48,42 +59,31 @@ func Search(ctx context.Context, c Client, nodes []Node) []Node {
 	}
 }
 
-// hurrying is a Client that waits only lostTime at some endpoints.
-type hurrying struct {
-	Client
-	isHurried map[string]bool
-}
-
-// hurryingLost returns a Client that hurries at the endpoints of the candidates that are lost.
-func hurryingLost(c Client, candidates []Node) Client {
-	h := hurrying{c, map[string]bool{}}
-	for i := range candidates {
-		h.isHurried[candidates[i].Endpoint] = hasLost(&candidates[i], candidates[i].ID)
+// isLost reports whether all nodes that list a member have lost it. Only the leader hears learners.
+func isLost(nodes []Node, id core.NodeID) (is bool) {
+	for i := range nodes {
+		list := members(&nodes[i])
+		at := slices.IndexFunc(list, func(m core.MemberStatus) bool { return m.ID == id })
+		if at < 0 {
+			continue
+		}
+		if is = hasLost(&nodes[i], list[at]); !is {
+			break
+		}
 	}
-	return h
-}
-
-// Status implements Client.
-func (h hurrying) Status(ctx context.Context, endpoint string) (core.NodeStatus, error) {
-	if h.isHurried[endpoint] {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, lostTime)
-		defer cancel()
-	}
-	return h.Client.Status(ctx, endpoint)
+	return is
 }
 
 // hasLost reports whether a member is a learner that a node neither hears, nor finds by discovery.
-func hasLost(n *Node, id core.NodeID) bool {
-	at := slices.IndexFunc(members(n), func(m core.MemberStatus) bool { return m.ID == id })
-	if at < 0 || n.discovery() == nil {
+// With --replace-after 0, no learner is lost.
+func hasLost(n *Node, m core.MemberStatus) bool {
+	if n.discovery() == nil || n.discovery().ReplacesNone {
 		return false
 	}
-	m := members(n)[at]
 	isFound := slices.ContainsFunc(n.discovery().Seen, func(seen core.DiscoveredNode) bool {
-		return !seen.Stranger && (seen.Node == id || seen.Addr == m.Addr)
+		return !seen.Stranger && (seen.Node == m.ID || seen.Addr == m.Addr)
 	})
-	ago, ever := (&Replica{Node: n}).Heard(id)
+	ago, ever := (&Replica{Node: n}).Heard(m.ID)
 	isHeard := m.Alive || ever && ago <= silence
 	return m.Role == "learner" && !m.Outgoing && !isFound && !isHeard
 }
@@ -192,7 +192,9 @@ func samePort(a, b core.Addr) bool {
 
 // absent returns the members that have not answered, once for each address where they may listen
 // for clients and that is not in asked. Node.Status is that of a node that has them as members.
-func absent(nodes []Node, asked map[string]bool) (candidates []Node) {
+func absent(
+	nodes []Node, asked map[string]bool, isSkipped func([]Node, core.NodeID) bool,
+) (candidates []Node) {
 	for i := range nodes {
 		asked[nodes[i].Endpoint] = true
 	}
@@ -200,7 +202,7 @@ func absent(nodes []Node, asked map[string]bool) (candidates []Node) {
 		for _, m := range members(&nodes[i]) {
 			if slices.ContainsFunc(nodes, func(n Node) bool {
 				return n.ID == m.ID && n.Status != nil && n.Status.Cluster == nodes[i].Status.Cluster
-			}) {
+			}) || isSkipped(nodes, m.ID) {
 				continue
 			}
 			for _, address := range clientAddresses(nodes, m) {
