@@ -54,7 +54,9 @@ func moveAndRemove(
 		case !isMovable:
 			err = refusal
 		default:
-			if err = reduce(moving, o, c, d, leaving, report.Members); err == nil {
+			status, _ := glance(ctx, s) // without it, all members count
+			staying := withoutDead(report.Members, d, status.Discovery)
+			if err = reduce(moving, o, c, d, leaving, staying); err == nil {
 				err = drain(moving, o, c, d, leaving)
 			}
 		}
@@ -133,6 +135,21 @@ func canMove(d *directory.Directory, leaving []core.NodeID, members []core.Membe
 }
 
 func isSilent(m core.MemberStatus) bool { return !m.Alive }
+
+// withoutDead leaves out the silent learners without replicas, which replaced hosts leave behind in
+// a cluster that heals. They can take no replica, and no move waits for them.
+func withoutDead(
+	members []core.MemberStatus, d *directory.Directory, discovery *core.DiscoveryStatus,
+) []core.MemberStatus {
+	if discovery == nil || discovery.ReplacesNone {
+		return members
+	}
+	return slices.DeleteFunc(slices.Clone(members), func(m core.MemberStatus) bool {
+		n, isKnown := d.Node(m.ID)
+		isDown := isSilent(m) && (n.Down || !isKnown)
+		return m.Role == "learner" && isDown && !hasReplicas(d, []core.NodeID{m.ID})
+	})
+}
 
 // reduce gives each machine on the leaving nodes that has more replicas than members stay the
 // largest odd number that fits. It refuses to leave such a machine with a single replica.
