@@ -91,6 +91,7 @@ func (p purger) run(ctx context.Context) error {
 	}
 	result.Done = p.confirm && result.failures() == 0
 	result.printRest(p.Err)
+	result.printRemoval(p.Err)
 	if err := p.Print(result, nil); err != nil || result.Done || !p.confirm {
 		return err
 	}
@@ -156,7 +157,7 @@ func withFormer(list []purgedReplica) []purgedReplica {
 		for _, id := range member.keepers {
 			if !slices.ContainsFunc(list, func(r purgedReplica) bool { return r.Node == id }) {
 				const former = "it has not deleted its former replica"
-				list = append(list, purgedReplica{Node: id, Error: former + removalHint(id)})
+				list = append(list, purgedReplica{Node: id, Error: former, mayBeGone: true})
 			}
 		}
 	}

@@ -39,9 +39,10 @@ type purgedReplica struct {
 	SetAside      uint64      `json:"set_aside_files,omitempty"` // of its node; they stay
 	Error         string      `json:"error,omitempty"`
 
-	endpoint string
-	keepers  []core.NodeID // from its reply: the nodes that may have a replica
-	err      error
+	endpoint  string
+	keepers   []core.NodeID // from its reply: the nodes that may have a replica
+	mayBeGone bool          // it has no vote, and its host may have been replaced
+	err       error
 }
 
 func describeReplica(r *diagnose.Replica) purgedReplica {
@@ -49,9 +50,7 @@ func describeReplica(r *diagnose.Replica) purgedReplica {
 	switch {
 	case r.Group == nil:
 		d.Error = "it does not answer"
-		if r.Member.Role == "learner" {
-			d.Error += removalHint(r.ID)
-		}
+		d.mayBeGone = r.Member.Role == "learner" && !r.Member.Alive
 		return d
 	case r.Group.Replica != 0:
 		d.Error = "its replica is not open"
@@ -65,12 +64,6 @@ func describeReplica(r *diagnose.Replica) purgedReplica {
 		d.SetAside = disk.Usage.SetAside.Files
 	}
 	return d
-}
-
-// removalHint ends the error of a node that may have been replaced. Only an operator knows that its
-// data are gone.
-func removalHint(id core.NodeID) string {
-	return fmt.Sprintf("; if its disk is destroyed, run raft-client cluster remove %d", id)
 }
 
 // fail records an error, if there is one.
@@ -127,6 +120,27 @@ func (p purged) printRest(w io.Writer) {
 		fmt.Fprintf(w, "warning: node %d has files that rejoin, recover or migrate-store has set aside; "+
 			"they stay until you delete them\n", id)
 	}
+}
+
+// printRemoval names the command that removes the nodes whose hosts may have been replaced. Only an
+// operator knows that their data are gone.
+func (p purged) printRemoval(w io.Writer) {
+	gone := map[core.NodeID]bool{}
+	for _, m := range p.Machines {
+		for _, r := range m.Replicas {
+			if r.mayBeGone {
+				gone[r.Node] = true
+			}
+		}
+	}
+	if len(gone) == 0 {
+		return
+	}
+	fmt.Fprint(w, "note: if the disks of these nodes are destroyed, run raft-client cluster remove")
+	for _, id := range slices.Sorted(maps.Keys(gone)) {
+		fmt.Fprint(w, " ", id)
+	}
+	fmt.Fprintln(w)
 }
 
 // Text implements connect.Result.
