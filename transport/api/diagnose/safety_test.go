@@ -36,13 +36,27 @@ func (h *hosting) behind(span, ago time.Duration) {
 	h.replica(1, 3).AppliedTime = last - int64(span)
 }
 
+// hazardCases are changes of a cluster with the machines m0 and m1, and what /safez then finds.
+type hazardCases map[string]struct {
+	change func(h *hosting)
+	want   []Hazard
+}
+
+func (cases hazardCases) check(t *testing.T) {
+	for name, c := range cases {
+		h := hostingOf(2)
+		c.change(h)
+		if got := h.hazards(); fmt.Sprint(got) != fmt.Sprint(c.want) {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func hazardOf(reason string, names ...string) []Hazard { return []Hazard{{reason, names}} }
+
 func TestVoterCountsOnlyByItsOwnAnswer(t *testing.T) {
-	of := func(reason string, names ...string) []Hazard { return []Hazard{{reason, names}} }
-	all, one := of(hazardWeak, "default", "m0", "m1"), of(hazardWeak, "m1")
-	for name, c := range map[string]struct {
-		change func(h *hosting)
-		want   []Hazard
-	}{
+	all, one := hazardOf(hazardWeak, "default", "m0", "m1"), hazardOf(hazardWeak, "m1")
+	hazardCases{
 		"healthy": {func(*hosting) {}, nil},
 		"the leaders still count on a destroyed node": {func(h *hosting) {
 			h.nodes[2].Status = nil
@@ -71,21 +85,8 @@ func TestVoterCountsOnlyByItsOwnAnswer(t *testing.T) {
 			h.replica(1, 1).FirstIndex, h.replica(1, 3).LastIndex = 50, 40
 		}, one},
 		"no leader": {func(h *hosting) { h.replica(1, 1).Role = "candidate" },
-			of(hazardNoLeader, "m1")},
-		"one replica":    {func(h *hosting) { h.only(1, 2) }, of(hazardFew, "m1")},
-		"a move":         {func(h *hosting) { h.changed(1, directory.Ready, 0) }, of(hazardChanging, "m1")},
-		"a stalled move": {func(h *hosting) { h.stalledMove(1, 2, 4) }, nil},
-		"a stalled move to one replica": {func(h *hosting) { h.stalledMove(4) },
-			of(hazardChanging, "m1")},
-		"a creation": {func(h *hosting) { h.changed(1, directory.Creating, 0) }, nil},
-		"a long creation": {func(h *hosting) { h.changed(1, directory.Creating, time.Minute) },
-			of(hazardCreating, "m1")},
-		"a creation on a destroyed node": {func(h *hosting) {
-			h.changed(1, directory.Creating, 0).Replicas = []core.NodeID{1, 2, 4}
-		}, of(hazardCreating, "m1")},
-		"a creation of one replica": {func(h *hosting) {
-			h.changed(1, directory.Creating, 0).Replicas = []core.NodeID{1}
-		}, of(hazardCreating, "m1")},
+			hazardOf(hazardNoLeader, "m1")},
+		"one replica": {func(h *hosting) { h.only(1, 2) }, hazardOf(hazardFew, "m1")},
 		"answers of a busy machine, 20 ms apart": {func(h *hosting) {
 			h.behind(20*time.Millisecond, 0)
 		}, nil},
@@ -96,18 +97,32 @@ func TestVoterCountsOnlyByItsOwnAnswer(t *testing.T) {
 		"a removed node still runs": {func(h *hosting) {
 			g := groupOf(&h.nodes[0])
 			g.Members = g.Members[:2]
-		}, append(of(hazardFew, "default"), of(hazardWeak, "m0", "m1")...)},
+		}, append(hazardOf(hazardFew, "default"), hazardOf(hazardWeak, "m0", "m1")...)},
 		"a drop": {func(h *hosting) { h.changed(1, directory.Dropped, 0) }, nil},
-		"joint":  {func(h *hosting) { h.nodes = joint(h.nodes) }, of(hazardChanging, "default")},
+		"joint": {func(h *hosting) { h.nodes = joint(h.nodes) },
+			hazardOf(hazardChanging, "default")},
 		"a dead learner": {func(h *hosting) {
 			g := groupOf(&h.nodes[0])
 			g.Members = append(g.Members, core.MemberStatus{ID: 4, Role: "learner"})
 		}, nil},
-	} {
-		h := hostingOf(2)
-		c.change(h)
-		if got := h.hazards(); fmt.Sprint(got) != fmt.Sprint(c.want) {
-			t.Errorf("%s: got %v, want %v", name, got, c.want)
-		}
-	}
+	}.check(t)
+}
+
+func TestChangeIsAHazardOnlyIfItMayWeakenAMachine(t *testing.T) {
+	hazardCases{
+		"a move": {func(h *hosting) { h.changed(1, directory.Ready, 0) },
+			hazardOf(hazardChanging, "m1")},
+		"a stalled move": {func(h *hosting) { h.stalledMove(1, 2, 4) }, nil},
+		"a stalled move to one replica": {func(h *hosting) { h.stalledMove(4) },
+			hazardOf(hazardChanging, "m1")},
+		"a creation": {func(h *hosting) { h.changed(1, directory.Creating, 0) }, nil},
+		"a long creation": {func(h *hosting) { h.changed(1, directory.Creating, time.Minute) },
+			hazardOf(hazardCreating, "m1")},
+		"a creation on a destroyed node": {func(h *hosting) {
+			h.changed(1, directory.Creating, 0).Replicas = []core.NodeID{1, 2, 4}
+		}, hazardOf(hazardCreating, "m1")},
+		"a creation of one replica": {func(h *hosting) {
+			h.changed(1, directory.Creating, 0).Replicas = []core.NodeID{1}
+		}, hazardOf(hazardCreating, "m1")},
+	}.check(t)
 }
