@@ -92,9 +92,9 @@ func (l *Log) makeRoom(need int64) error {
 }
 
 func (l *Log) write(batch []core.Update, length int64) error {
-	// The room includes the next record of clean, unless the disk is full: the batch may free space.
-	err := l.makeRoom(frameRoom(length) + alignUp(l.cleaner.need))
-	if errors.Is(err, core.ErrFull) && l.cleaner.need > 0 {
+	forCleaning := l.roomForCleaning(frameRoom(length))
+	err := l.makeRoom(frameRoom(length) + forCleaning)
+	if errors.Is(err, core.ErrFull) && forCleaning > 0 { // the batch may free space
 		err = l.makeRoom(frameRoom(length))
 	}
 	if err != nil {
@@ -115,6 +115,20 @@ func (l *Log) write(batch []core.Update, length int64) error {
 	}
 	l.retire()
 	return nil
+}
+
+// roomForCleaning returns the room that a frame of this length gets for the next record of clean.
+// A new segment for that record may take at most half of the free space. The rest is left to
+// snapshots, without which no entry is ever removed.
+func (l *Log) roomForCleaning(frame int64) int64 {
+	need := alignUp(l.cleaner.need)
+	if need == 0 || l.room() >= frame+need || l.pool.hasNext(frame+need) {
+		return need
+	}
+	if free, size := vfs.SpaceOf(l.fs, l.dir); size > 0 && uint64(need) > free/2 {
+		return 0
+	}
+	return need
 }
 
 var errRoom = errors.New("frame exceeds its reserved space")
