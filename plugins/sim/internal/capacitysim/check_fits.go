@@ -56,9 +56,24 @@ func (h *host) checkMemory() {
 	if t.marks != nil && h.hasApplied(t.marks) {
 		t.marks = nil
 	}
-	if own := used - h.neighbour; own > h.memory || used > h.limit && own > t.bytes {
+	own := used - h.neighbour
+	exceeds := own > h.memory || used > h.limit && own > t.bytes
+	if isExcused := h.defaultHasGoneOn(used); exceeds && !isExcused {
 		h.w.Fail(ruleFits, "%v", h)
 	}
+}
+
+// defaultHasGoneOn reports whether the memory in use is explained by the default machine, which has
+// grown above the peak beside other machines. docs/operate/capacity.md lets a node exceed its limit
+// "by one command of a named machine and one of default that together store more than a twelfth".
+func (h *host) defaultHasGoneOn(used int64) bool {
+	peak, held := h.limit*9/10, h.held(core.DefaultGroup)
+	if used <= peak {
+		h.defaultBelowPeak = held
+	}
+	grown := held - h.defaultBelowPeak
+	most := peak + mostGrowth + min(grown, h.limit/64+mostGrowth)
+	return len(h.w.machines) > 1 && grown > 0 && used <= most
 }
 
 // hasApplied reports whether each replica has applied the entry at its index.

@@ -29,6 +29,9 @@ const (
 	mostGrowth = 160 * kib
 	// retryEvery is the time between two attempts of a client that insists.
 	retryEvery = 200 * millisecond
+	// From driftAfter on, that time is shorter by retryDrift. retryEvery is also the length of a
+	// leader's round, so each attempt could otherwise come after others have used the round's share.
+	driftAfter, retryDrift = 2 * second, 30 * millisecond
 )
 
 // phase is what the clients do for a while.
@@ -168,7 +171,11 @@ func (m *machine) insist(command []byte, goOn func(since core.Instant) bool, don
 	var attempt func()
 	attempt = func() {
 		m.send(command, func(ok bool) { isAccepted = isAccepted || ok })
-		m.w.After(retryEvery, func() {
+		pause := retryEvery
+		if m.w.Now()-since >= driftAfter {
+			pause -= retryDrift
+		}
+		m.w.After(pause, func() {
 			if isAccepted {
 				done()
 			} else if goOn(since) {

@@ -32,6 +32,8 @@ type host struct {
 
 	hasLackedDisk bool // see ruleEqual
 	hasPassedPeak bool // likewise
+
+	defaultBelowPeak int64 // what the default machine held when the node was last below its peak
 }
 
 // addHost adds a host that is down and has an empty disk.

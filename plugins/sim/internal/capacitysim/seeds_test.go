@@ -84,6 +84,8 @@ func TestSeedsOfKnownCauses(t *testing.T) {
 		{6000016, usual}, // the same beside a braked follower
 		{7410968, usual}, // a snapshot without a verdict took the room of the leader's
 		{7411549, usual}, // a leader that had excluded itself admitted commands without a bound
+		{9100180, usual}, // each attempt of a client came at the same moment of the leader's round
+		{9100333, usual}, // two large commands, one of them of the default machine, exceed the memory
 		{7400292, tight}, // a leader admitted entries into the space that its snapshot was taking
 		{5100780, tight}, // a replica waited for a new snapshot, whose commit needed that replica
 		{6100285, tight}, // entries and a snapshot took the same free space
