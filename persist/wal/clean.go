@@ -39,6 +39,7 @@ func (l *Log) dirty() bool {
 // provides the room.
 func (l *Log) clean(room, length int64) {
 	if !l.dirty() {
+		l.cleaner.need = 0 // or each Write would begin a segment with room that stays unused
 		return
 	}
 	c, victim := &l.cleaner, l.index.segments[0]

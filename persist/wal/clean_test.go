@@ -102,3 +102,29 @@ func TestCleaningKeepsNoBatchFromAFullDisk(t *testing.T) {
 	write(t, l, core.Update{Group: 1, Entries: entries(1, 1, 2, 20)})
 	must(t, l.Close())
 }
+
+func TestRoomIsMadeOnceForARecordThatNeedNotMove(t *testing.T) {
+	l := open(t, vfs.NewMemory(1), small())
+	write(t, l, install(1))
+	before := l.active().number
+	l.cleaner.need = 2 * l.config.SegmentBytes
+	for i := core.Index(1); i <= 3; i++ {
+		write(t, l, core.Update{Group: 1, Entries: entries(1, i, i+1, 20)})
+	}
+	if got := l.active().number - before; got != 1 {
+		t.Errorf("got %d new segments, want 1", got)
+	}
+	must(t, l.Close())
+}
+
+func TestCleaningLeavesHalfOfTheFreeSpace(t *testing.T) {
+	l := open(t, smallDisk{vfs.NewMemory(1)}, small())
+	write(t, l, install(1))
+	free, _ := smallDisk{}.Space("")
+	l.cleaner.need = int64(free / 2)
+	write(t, l, core.Update{Group: 1, Entries: entries(1, 1, 2, 20)})
+	if got := l.active().size; got > l.config.SegmentBytes {
+		t.Errorf("got a segment of %d bytes, with %d free", got, free)
+	}
+	must(t, l.Close())
+}

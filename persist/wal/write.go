@@ -125,7 +125,7 @@ func (l *Log) roomForCleaning(frame int64) int64 {
 	if need == 0 || l.room() >= frame+need || l.pool.hasNext(frame+need) {
 		return need
 	}
-	if free, size := vfs.SpaceOf(l.fs, l.dir); size > 0 && uint64(need) > free/2 {
+	if free, size := vfs.SpaceOf(l.fs, l.dir); size > 0 && uint64(frame+need) > free/2 {
 		return 0
 	}
 	return need
