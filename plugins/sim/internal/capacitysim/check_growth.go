@@ -17,11 +17,14 @@ const growthPatience = 4 * second
 // checkGrowth insists on one write after the other, until the clients end.
 func (m *machine) checkGrowth() {
 	w := m.w
+	m.isOverdue = false
 	if w.phase == ending {
 		return
 	}
 	m.insist(m.write(), func(since core.Instant) bool {
-		if w.Now()-max(since, w.struckAt, m.majorityHasRoomSince()) > growthPatience {
+		waited := w.Now() - max(since, w.struckAt, m.majorityHasRoomSince())
+		m.isOverdue = waited > growthPatience/2
+		if waited > growthPatience {
 			w.Fail(ruleGrowth, "machine %d does not grow, though a majority has room", m.group)
 		}
 		return w.phase != ending

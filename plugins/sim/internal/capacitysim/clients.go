@@ -29,9 +29,9 @@ const (
 	mostGrowth = 160 * kib
 	// retryEvery is the time between two attempts of a client that insists.
 	retryEvery = 200 * millisecond
-	// From driftAfter on, that time is shorter by retryDrift. retryEvery is also the length of a
+	// retryDrift shortens that time while a write is overdue. retryEvery is also the length of a
 	// leader's round, so each attempt could otherwise come after others have used the round's share.
-	driftAfter, retryDrift = 2 * second, 30 * millisecond
+	retryDrift = 30 * millisecond
 )
 
 // phase is what the clients do for a while.
@@ -62,6 +62,8 @@ type machine struct {
 	leader     *host // nil: none
 	applied    core.Index
 	size, held int64
+
+	isOverdue bool // checkGrowth has used half of its patience
 }
 
 func (w *world) machine(g core.GroupID) *machine { return w.machines[g-core.DefaultGroup] }
@@ -172,7 +174,7 @@ func (m *machine) insist(command []byte, goOn func(since core.Instant) bool, don
 	attempt = func() {
 		m.send(command, func(ok bool) { isAccepted = isAccepted || ok })
 		pause := retryEvery
-		if m.w.Now()-since >= driftAfter {
+		if m.isOverdue {
 			pause -= retryDrift
 		}
 		m.w.After(pause, func() {
