@@ -105,7 +105,7 @@ func (w *World) prepare(log slog.Handler) {
 			p.Prepare(w)
 		}
 	}
-	if w.Options.Transport == "http" || w.Has("transport-swaps") {
+	if w.Options.Transport == HTTP || w.Has("transport-swaps") {
 		w.Options.Latency = min(w.Options.Latency, httpLatency)
 	}
 	o := w.Options
