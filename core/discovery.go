@@ -33,6 +33,9 @@ type DiscoveryStatus struct {
 	Moved map[NodeID]Addr `json:"moved,omitempty"`
 	// Former are the directories of the ids that it had before it was removed. It does not use them.
 	Former []string `json:"former,omitempty"`
+	// SpreadOver has the zones of the voters when the node last knew them in three or more, ascending.
+	// A restart forgets it.
+	SpreadOver []string `json:"spread_over,omitempty"`
 	// ReplacesNone says that the node moves no vote and no replica off a silent node while it leads.
 	ReplacesNone bool `json:"replaces_none,omitempty"`
 	// Unreplaced says why a leader does not replace a voter that has been silent for long enough.

@@ -6,6 +6,26 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+// minZones is the least number of zones over which voters can outlive the loss of one.
+const minZones = 3
+
+// SpreadOver returns the zones of the voters at the last Step that had them in three or more,
+// ascending. It outlasts the removal of a zone's last voter. The caller must not modify it.
+func (r *Roster) SpreadOver() []string { return r.spreadOver }
+
+func (r *Roster) recordSpread(v View) {
+	var zones []string
+	for _, id := range v.Raft.Membership.With(core.Voter) {
+		if zone := v.Zones[id]; zone != "" && !slices.Contains(zones, zone) {
+			zones = append(zones, zone)
+		}
+	}
+	if len(zones) >= minZones {
+		slices.Sort(zones)
+		r.spreadOver = zones
+	}
+}
+
 // choose returns the n spares that spread the voters best over the zones, together with those that
 // stay. It leaves out each spare that could give its zone a majority that it lacked before, and
 // returns nil if too few are left. Fewer than MinVoters tolerate no failure, so any choice improves

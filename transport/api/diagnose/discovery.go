@@ -251,54 +251,6 @@ func unreplaced(v *View) []Finding {
 	return []Finding{f}
 }
 
-var causeZoneNeeded = declareCause(cause{
-	name: "zone_needed", severity: Warning, page: "docs/operate/nodes.md",
-	meaning: "With `--discover`, the voters are in three or more zones, but have no majority " +
-		"without one of them.",
-})
-
-// neededZones detects voters that are spread over enough zones to outlive one, and do not.
-func neededZones(v *View) []Finding {
-	zones, fullest := map[string][]*Replica{}, ""
-	for _, r := range v.Voters {
-		if d := r.Node.discovery(); d != nil && d.Zone != "" {
-			zones[d.Zone] = append(zones[d.Zone], r)
-			if len(zones[d.Zone]) > len(zones[fullest]) {
-				fullest = d.Zone
-			}
-		}
-	}
-	if len(zones) < foundingVoters || len(v.Voters)-len(zones[fullest]) >= v.Voters.Majority() {
-		return nil
-	}
-	f := finding(Warning, causeZoneNeeded, zones[fullest], "the cluster stops if zone %s fails",
-		fullest)
-	f.saw("%s are in it, and the other voters are no majority of the %d", names(zones[fullest]),
-		len(v.Voters))
-	v.adviseOnZone(&f, fullest, zones[fullest])
-	return []Finding{f}
-}
-
-// adviseOnZone adds the remedies for a zone with too many voters. Beside fullVoters, a new node
-// stays a spare until a voter is removed.
-func (v *View) adviseOnZone(f *Finding, zone string, voters []*Replica) {
-	remove := func(r *Replica) Step { return run("raft-client cluster remove %d", r.ID) }
-	add := []Step{startNew()}
-	add[0].Text += "; choose a host outside of zone " + zone
-	if len(v.Voters) >= fullVoters {
-		add = append(add, do(actWait, "wait until it is a spare"),
-			remove(voters[0]).saying("give it the place of a voter in that zone"))
-	}
-	f.advise(add...)
-	var shrink []Step
-	others := len(v.Voters) - len(voters)
-	for _, r := range voters[:len(voters)-others+1] { // the others are then a majority
-		shrink = append(shrink, remove(r))
-	}
-	shrink[0].Text = "or shrink"
-	f.advise(shrink...)
-}
-
 var causeMoved = declareCause(cause{
 	name: "moved", severity: Warning,
 	meaning: "With `--discover`, a member runs at a new address, which the leader has not recorded " +

@@ -212,17 +212,3 @@ func TestNodesThatDiscoveryHasSeenAreAsked(t *testing.T) {
 		}
 	}
 }
-
-func TestZoneWithoutWhichNoMajorityIsLeft(t *testing.T) {
-	for zones, want := range map[string]int{"abc": 0, "aabc": 1, "aabbc": 0, "aaabc": 1, "aab": 0} {
-		v := new(View)
-		for i, zone := range zones {
-			n := waitingAt(i, "")
-			n.discovery().Zone = string(zone)
-			v.Voters = append(v.Voters, &Replica{ID: core.NodeID(i + 1), Node: &n})
-		}
-		if got := neededZones(v); len(got) != want {
-			t.Errorf("%s: got %+v", zones, got)
-		}
-	}
-}

@@ -66,7 +66,7 @@ func (v *View) explainHealing(f *Finding, r *Replica) {
 // the member has a vote that no spare can take.
 func (v *View) explainVote(f *Finding, r *Replica) bool {
 	const when = "after 10 s of silence, unless --replace-after sets another time"
-	switch spares := v.spares(); {
+	switch spares := v.sparesFor(r); {
 	case !r.isVoter():
 		f.saw("it is no voter of %s, and is a spare again if it returns", core.DefaultMachine)
 	case len(spares) > 0:
@@ -74,8 +74,12 @@ func (v *View) explainVote(f *Finding, r *Replica) bool {
 	case slices.ContainsFunc(v.Replicas, (*Replica).mayBeSpare):
 		f.saw("the leader gives its vote to a learner without --learner %s", when)
 	default:
-		f.saw("there is no spare; with one, the leader gives it the vote %s", when)
-		f.adviseIf(hostsGone(r.ID), startNew())
+		lack := "no spare"
+		if len(v.spares()) > 0 {
+			lack += " in a suitable zone"
+		}
+		f.saw("there is %s; with one, the leader gives it the vote %s", lack, when)
+		f.adviseIf(hostsGone(r.ID), v.startNewBeside(v.votersWithout(r)))
 		return false
 	}
 	return v.Leader.Node.discovery().Unreplaced == "" || !r.isVoter()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // adviser plans the remedies of one finding that depend on the state of the cluster. It only reads
@@ -306,11 +307,17 @@ func (a adviser) adviseToRemove(id core.NodeID) {
 	if !v.worksWithout(id) || v.surveyErr != nil {
 		return
 	}
+	var caution string
+	if zone := v.zoneNeededWithout(v.find(id)); zone != "" {
+		a.finding.adviseIf(hostsGone(id), v.startNewBeside(v.votersWithout(v.find(id))))
+		caution = quote.Sprintf("once the new node is a spare (without it, the cluster then stops if "+
+			"zone %s fails)", zone)
+	}
 	if _, dependent := v.placedOn(id); dependent != nil {
 		a.finding.adviseLoss(hostsGone(id), Loss{dependent, []core.NodeID{id}},
-			run("raft-client cluster remove %d --force", id))
+			run("raft-client cluster remove %d --force", id).saying("%s", caution))
 	} else {
-		a.finding.adviseIf(hostsGone(id), run("raft-client cluster remove %d", id))
+		a.finding.adviseIf(hostsGone(id), run("raft-client cluster remove %d", id).saying("%s", caution))
 	}
 }
 

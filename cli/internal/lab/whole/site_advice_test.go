@@ -38,6 +38,8 @@ var advised = []struct {
 	{"moved", "no leader", noZones(5), false, adviser.moveWithoutLeader},
 	{"zone_needed", "add", []string{"a", "a", "b"}, false, func(a adviser) { a.crowd("start_new") }},
 	{"zone_needed", "remove", []string{"a", "a", "b"}, false, func(a adviser) { a.crowd("shrink") }},
+	{"zone_needed", "exchange", []string{"a", "b", "c"}, false, adviser.removeZone},
+	{"zone_needed", "forget", []string{"a", "b", "c"}, false, adviser.giveUpZone},
 }
 
 const initLine = "raft-node init"
@@ -138,6 +140,12 @@ func (a adviser) take(step diagnose.Step) {
 		a.run(step.Command)
 	case "start_node":
 		a.Start(hosts...)
+	case "reconfigure":
+		for _, h := range hosts {
+			a.Stop(h)
+			a.Start(h)
+			a.AwaitSettled()
+		}
 	case "stop_node":
 		a.Stop(hosts...)
 	case "set_aside":
@@ -155,19 +163,22 @@ func (a adviser) take(step diagnose.Step) {
 	}
 }
 
-// run runs init, or removes a node and stops its host.
+// run runs init, or changes a member. It stops the host of a member that it removes.
 func (a adviser) run(command []string) {
 	line := strings.Join(command, " ")
 	if line == initLine {
 		a.MustInit()
 		return
 	}
+	var op string
 	var id core.NodeID
-	_, err := fmt.Sscanf(line, "raft-client cluster remove %d", &id)
+	_, err := fmt.Sscanf(line, "raft-client cluster %s %d", &op, &id)
 	a.Check(err)
 	_, err = a.Operate(whole.Patience, command[1:]...)
 	a.Check(err)
-	a.Drop(a.Host(id))
+	if op == "remove" {
+		a.Drop(a.Host(id))
+	}
 }
 
 // forgetVolumes restarts all hosts of a cluster without their volumes.
@@ -291,4 +302,28 @@ func (a adviser) crowd(remedy string) {
 	a.AwaitSettled()
 	a.Adopt()
 	a.follow("zone_needed", remedy)
+}
+
+// loseZone removes the dead voter of zone c, so that a spare gives zone a the majority.
+func (a adviser) loseZone() {
+	addIn(a.Site, "a")
+	a.AwaitSettled()
+	a.Kill(a.Hosts[2])
+	a.follow("down", "cluster remove")
+	a.AwaitSettled()
+	a.Adopt()
+}
+
+// removeZone loses a zone, and spreads the voters over three zones again.
+func (a adviser) removeZone() {
+	a.loseZone()
+	a.follow("zone_needed", "start_new")
+	a.AwaitSettled()
+	a.follow("zone_needed", "cluster demote")
+}
+
+// giveUpZone loses a zone, and stays in the other two.
+func (a adviser) giveUpZone() {
+	a.loseZone()
+	a.follow("zone_needed", "reconfigure")
 }

@@ -181,6 +181,7 @@ func (a *Agent) Status() *core.DiscoveryStatus {
 	if m := a.member.Load(); m != nil {
 		o := m.outlook.Load()
 		s.Unreplaced, s.Successors = o.unreplaced, maps.Clone(o.successors)
+		s.SpreadOver = slices.Clone(o.spreadOver)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -13,10 +13,11 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/internal/roster"
 )
 
-// outlook is what a leader says of its voters in its status. It must not be modified.
+// outlook is what a node says of the voters in its status. It must not be modified.
 type outlook struct {
 	unreplaced string
 	successors map[core.NodeID]core.NodeID
+	spreadOver []string
 }
 
 // lead makes the next change of the members, if this node leads.
@@ -28,7 +29,9 @@ func (m *member) lead(ctx context.Context) {
 	m.mu.Lock()
 	v, now := m.view(m.agent.last.Load()), m.Clock.Now()
 	action := m.roster.Step(v, now)
-	m.outlook.Store(&outlook{m.roster.Unreplaced(), m.roster.Successors(v, now)})
+	m.outlook.Store(&outlook{
+		m.roster.Unreplaced(), m.roster.Successors(v, now), m.roster.SpreadOver(),
+	})
 	m.mu.Unlock()
 	if len(action.Steps) == 0 || time.Since(m.refused) < changePause {
 		return
