@@ -180,8 +180,9 @@ func (v *View) spreadSteps(crowd []*Replica) []Step {
 		if !isOdd {
 			return []Step{promote}
 		}
-		return []Step{promote, run("raft-client cluster demote %d", leaving.ID).
-			saying("take one from zone %s", leaving.zone())}
+		return []Step{promote, do(actWait, "wait until it is a voter"),
+			run("raft-client cluster demote %d", leaving.ID).
+				saying("take a vote from zone %s", leaving.zone())}
 	}
 	add := v.startNewBeside(staying)
 	switch {

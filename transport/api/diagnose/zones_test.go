@@ -49,7 +49,7 @@ func TestZoneWithoutWhichNoMajorityIsLeft(t *testing.T) {
 		{"a", "bc", "", nil}, // the leader promotes both
 		{"aabc", "", "", []string{"in zone b or c", "or shrink"}},
 		{"aaabc", "", "", []string{"in zone b or c", "remove 1", "or shrink"}},
-		{"aab", "c", "", []string{"promote 4", "demote 2"}},
+		{"aab", "c", "", []string{"promote 4", "wait", "demote 2"}},
 		{"aba", "bc", "abc", []string{"promote 5", "demote 3"}},
 		{"aaabb", "c", "", []string{"promote 6", "demote 3"}},
 		{"aabb", "c", "", []string{"promote 5"}},
