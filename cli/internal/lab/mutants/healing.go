@@ -53,7 +53,7 @@ var healing = []Mutant{
 	}, {
 		Name: "healing: a move waits for its dead target",
 		File: reconcilePath + "heal.go", Package: machinesim, Violates: "heals",
-		Old: "!slices.Contains(o.arrivals(g), id) {", New: "true {",
+		Old: "!slices.Contains(arrivals, id) {", New: "true {",
 	}, {
 		Name: "healing: a move that was repaired waits for its first target",
 		File: reconcilePath + "stalls.go", Package: machinesim,
