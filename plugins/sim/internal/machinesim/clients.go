@@ -75,10 +75,11 @@ func (p *process) ask(g *directory.Group, user string, isWrite bool, carriedOut 
 	w.countIf(askedAfterDrop, hasEnded)
 	r, item := w.newRequest(g.ID, access.Stamp{User: user, Checked: policy.Index}, isWrite)
 	p.route(g, r, func(reply core.Reply) {
+		isKeptByStrays := l.hasEnded && w.hasStrays()
 		switch {
 		case !succeeded(reply):
 			return
-		case isBarred():
+		case isBarred() && !isKeptByStrays:
 			w.Fail(ruleRevoked, "group %d serves user %q through node %d", g.ID, user, p.id)
 		case hasEnded && l.hasEnded && !w.hasStrays():
 			w.Fail(ruleDropped, "group %d serves a request through node %d", g.ID, p.id)
@@ -132,7 +133,8 @@ func (p *process) route(g *directory.Group, r core.Request, done func(core.Reply
 }
 
 // hasStrays reports whether a node that was removed by force still runs. The directory does not
-// wait for it to delete its replicas.
+// wait for it to delete its replicas: "Neither a drop nor a later revocation waits for a node that
+// was removed", says docs/operate/machines.md.
 func (w *world) hasStrays() bool {
 	return slices.ContainsFunc(w.hosts, func(h *host) bool { return h.isGone && h.process != nil })
 }

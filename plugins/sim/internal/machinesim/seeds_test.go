@@ -66,6 +66,17 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
+func TestSeedsOfKnownCauses(t *testing.T) {
+	for _, seed := range []uint64{
+		9131027, // a removed node that still runs keeps a dropped machine serving, as it may
+		9131296, // after a recovery, a move waited for a dead node that was not known to be new
+	} {
+		if v := run(seed, nil).Violation; v != nil {
+			t.Errorf("seed %d: %v", seed, v)
+		}
+	}
+}
+
 func TestSeedRepeatsItself(t *testing.T) {
 	if a, b := run(1, nil), run(1, nil); a.Trace != b.Trace || a.Scheduled != b.Scheduled {
 		t.Errorf("got trace %x of %d events, then %x of %d", a.Trace, a.Scheduled, b.Trace, b.Scheduled)
