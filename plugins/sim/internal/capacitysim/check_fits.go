@@ -32,7 +32,16 @@ type tolerance struct {
 func (h *host) tolerateLoss() { h.tolerance.until = h.w.Now() + reactionTime }
 
 // tolerateReplay is called when a node starts.
+//
+// docs/operate/capacity.md lets a node exceed its limit "at a start just after one machine has
+// shrunk and another has grown", because the snapshots of both are then large.
 func (h *host) tolerateReplay() {
+	h.loaded = 0
+	for i, before := range h.lastHeld {
+		if h.held(h.w.machines[i].group) > before+rowBlockBytes {
+			h.loaded = h.used() - h.neighbour
+		}
+	}
 	if h.isSqueezed() {
 		h.tolerance.until = h.w.Now() + millisecond
 		h.checkMemory()
@@ -58,8 +67,15 @@ func (h *host) checkMemory() {
 	}
 	own := used - h.neighbour
 	exceeds := own > h.memory || used > h.limit && own > t.bytes
-	if isExcused := h.defaultHasGoneOn(used); exceeds && !isExcused {
+	if isExcused := h.defaultHasGoneOn(used) || own <= h.loaded; exceeds && !isExcused {
 		h.w.Fail(ruleFits, "%v", h)
+	}
+	if !exceeds {
+		h.loaded = 0
+	}
+	h.lastHeld = h.lastHeld[:0]
+	for _, m := range h.w.machines {
+		h.lastHeld = append(h.lastHeld, h.held(m.group))
 	}
 }
 
@@ -72,7 +88,7 @@ func (h *host) defaultHasGoneOn(used int64) bool {
 		h.defaultBelowPeak = held
 	}
 	grown := held - h.defaultBelowPeak
-	most := peak + mostGrowth + min(grown, h.limit/64+mostGrowth)
+	most := max(peak+mostGrowth, h.loaded) + min(grown, h.limit/64+mostGrowth)
 	return len(h.w.machines) > 1 && grown > 0 && used <= most
 }
 

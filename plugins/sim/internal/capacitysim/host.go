@@ -33,7 +33,9 @@ type host struct {
 	hasLackedDisk bool // see ruleEqual
 	hasPassedPeak bool // likewise
 
-	defaultBelowPeak int64 // what the default machine held when the node was last below its peak
+	defaultBelowPeak int64   // what the default machine held when the node was last below its peak
+	lastHeld         []int64 // by each machine after the last step
+	loaded           int64   // what outdated snapshots have made a start use, until it fits again
 }
 
 // addHost adds a host that is down and has an empty disk.

@@ -86,6 +86,7 @@ func TestSeedsOfKnownCauses(t *testing.T) {
 		{7411549, usual}, // a leader that had excluded itself admitted commands without a bound
 		{9100180, usual}, // each attempt of a client came at the same moment of the leader's round
 		{9100333, usual}, // two large commands, one of them of the default machine, exceed the memory
+		{9110079, tight}, // a start loads the snapshots of a shrunk machine and of a grown one
 		{7400292, tight}, // a leader admitted entries into the space that its snapshot was taking
 		{5100780, tight}, // a replica waited for a new snapshot, whose commit needed that replica
 		{6100285, tight}, // entries and a snapshot took the same free space
