@@ -9,7 +9,7 @@ import (
 )
 
 // This file is about departed learners. With discovery, each host that was replaced leaves one: a
-// learner that answers nobody, and holds no replica. Nothing depends on it.
+// learner that answers nobody, and holds no replica. No request depends on it.
 
 // isSilentLearner reports whether a learner answers neither this client nor a leader that heals.
 func (v *View) isSilentLearner(r *Replica) bool {
@@ -72,7 +72,8 @@ func (v *View) withoutDeparted() *View {
 var causeLearnerGone = declareCause(cause{
 	name: "learner_gone", severity: Warning, page: "docs/operate/nodes.md#healing",
 	meaning: "With `--discover`, a learner is silent and holds no replica, as after the " +
-		"replacement of its host. Nothing depends on it.",
+		"replacement of its host. It holds up `cluster upgrade`, `log purge`, and below feature " +
+		"level 8 some drops.",
 })
 
 // goneLearners reports all departed learners in one finding.
@@ -80,19 +81,85 @@ func goneLearners(v *View) []Finding {
 	if len(v.gone) == 0 {
 		return nil
 	}
-	f := finding(Warning, causeLearnerGone, v.gone, "%s without replicas: nothing depends on %s",
-		count(len(v.gone), "silent learner"), namesOfFirst(v.gone))
+	effect := "nothing depends on"
+	if held := v.heldByDeparted(); held != nil {
+		effect = fmt.Sprintf("below feature level %d, a drop of %s would wait for", core.LevelExactDrops,
+			machineNames(held))
+	}
+	f := finding(Warning, causeLearnerGone, v.gone, "%s without replicas: %s %s",
+		count(len(v.gone), "silent learner"), effect, namesOfFirst(v.gone))
 	f.saw("a learner that returns is a spare again; at %d members, a new node takes the place of "+
 		"the one that has been silent longest", core.MaxMembers)
-	remove := run("raft-client cluster remove")
-	for _, r := range v.gone {
-		remove.Command = append(remove.Command, fmt.Sprint(r.ID))
-	}
-	f.adviseIf(when(ifHostsGone, f.Nodes, "the hosts are permanently gone"),
-		remove.saying("to end this warning, and before cluster upgrade"))
-	f.adviseIf(when(ifChosen, f.Nodes, "a host still exists"),
-		do(actStart, "start its node as before").at(f.Nodes...))
+	v.adviseOnDeparted(&f, "to end this warning, and before cluster upgrade")
 	return []Finding{f}
+}
+
+// adviseOnDeparted adds the remedies after which no learner is departed.
+func (v *View) adviseOnDeparted(f *Finding, purpose string) {
+	nodes, remove := ids(v.gone), run("raft-client cluster remove")
+	for _, id := range nodes {
+		remove.Command = append(remove.Command, fmt.Sprint(id))
+	}
+	f.adviseIf(when(ifHostsGone, nodes, "the hosts are permanently gone"),
+		remove.saying("%s", purpose))
+	f.adviseIf(when(ifChosen, nodes, "a host still exists"),
+		do(actStart, "start its node as before").at(nodes...))
+}
+
+// prepareUpgrades puts the remedies for departed learners before each remedy that runs cluster
+// upgrade, which needs an answer from every member.
+func (v *View) prepareUpgrades(findings []Finding) {
+	upgrades := func(r Remedy) bool {
+		return slices.ContainsFunc(r.Steps, func(s Step) bool {
+			return len(s.Command) > 2 && s.Command[1] == "cluster" && s.Command[2] == "upgrade"
+		})
+	}
+	for i := range findings {
+		f := &findings[i]
+		remedies, at := f.Remedies, slices.IndexFunc(f.Remedies, upgrades)
+		if at < 0 || len(v.gone) == 0 {
+			continue
+		}
+		f.saw("cluster upgrade fails while a learner is silent: %s", namesOfFirst(v.gone))
+		f.Remedies, f.Next = nil, nil
+		for k, r := range remedies {
+			if k == at {
+				v.adviseOnDeparted(f, "first remove the silent learners")
+			}
+			f.Advise(r)
+		}
+	}
+}
+
+// heldByDeparted returns the machines whose drop would wait for departed learners. Below
+// core.LevelExactDrops, the replicas that have moved away count until they are deleted.
+func (v *View) heldByDeparted() (names []string) {
+	if v.Leader == nil || v.Leader.Group.FeatureLevel >= core.LevelExactDrops {
+		return nil
+	}
+	for _, m := range v.machines {
+		undeleted := slices.DeleteFunc(ids(v.gone), func(id core.NodeID) bool {
+			_, isRemoved := m.group.Removal(id)
+			return !isRemoved
+		})
+		if 2*len(undeleted) > len(m.group.Replicas) {
+			names = append(names, m.group.Name)
+		}
+	}
+	return names
+}
+
+// dropsWaitingFor returns the dropped machines that may serve until a node deletes its replica.
+func (v *View) dropsWaitingFor(id core.NodeID) (names []string) {
+	if v.census == nil {
+		return nil
+	}
+	for _, g := range v.groups(directory.Dropped) {
+		if _, isRemoved := g.Removal(id); isRemoved && g.MayAdmit() {
+			names = append(names, g.Name)
+		}
+	}
+	return names
 }
 
 // namesOfFirst is names for at most maxNamed replicas.

@@ -55,11 +55,34 @@ func (v *View) explainHealing(f *Finding, r *Replica) {
 	case at < 0 && v.census != nil && v.isListedDown(r.ID) && v.isPlacedOn(r.ID):
 		f.saw("the leader reports no healing: one of version 0.7 moves none of the replicas, and by " +
 			"default moves a vote only after 5 minutes")
+		if next := v.healingSuccessor(); next != nil {
+			f.adviseIf(hostsGone(r.ID), run("raft-client cluster transfer %d", next.ID).
+				saying("let a voter of a later version lead, which moves the replicas"))
+		}
 	case at < 0:
 	case len(v.silentNodes()[at].Stuck) == 0 && isVoteSafe:
 		f.adviseIf(hostsGone(r.ID), do(actWait, "wait until its replicas have moved; removing the "+
 			"node only saves that time"))
 	}
+}
+
+// healingSuccessor returns a voter that would heal in place of a leader of version 0.7, or nil.
+func (v *View) healingSuccessor() *Replica {
+	canHeal := func(r *Replica) bool {
+		return r.Member != nil && max(r.Member.FeatureLevel, r.Member.NewestLevel) >= core.FeatureLevel8
+	}
+	if canHeal(v.Leader) || v.Leader.Group.FeatureLevel < core.LevelParallelMoves {
+		return nil
+	}
+	for _, r := range v.Voters {
+		if r.Group == nil || !canHeal(r) || !v.stores(r) || r.Member.Barred {
+			continue
+		}
+		if d := r.Node.discovery(); d != nil && !d.ReplacesNone {
+			return r
+		}
+	}
+	return nil
 }
 
 // explainVote adds what becomes of the vote of a member that is down. It returns false if
@@ -186,6 +209,11 @@ func (v *View) explainStuck(f *Finding, id core.NodeID, s core.StuckReplicas) {
 	if c.host == "" {
 		f.adviseIf(hostsGone(id), seeOthers())
 		return
+	}
+	for _, g := range s.Groups {
+		if m := v.byGroup[g]; m != nil {
+			v.adviseToEndDrains(f, m.group, s.Cause == core.StuckZone)
+		}
 	}
 	step := startNew()
 	step.Text += "; choose " + c.host

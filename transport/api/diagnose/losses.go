@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -88,6 +89,10 @@ func planRecovery(survivors []core.NodeID) []Step {
 // adviseOnMachine adds the remedies for a machine that cannot elect a leader without some replicas.
 func (a adviser) adviseOnMachine(m *machine, away []*Replica) {
 	v, f := a.view, a.finding
+	hasData := slices.ContainsFunc(m.Replicas, (*Replica).hasData)
+	if !hasData && m.group.From != nil {
+		away = a.sourcesOfMove(m, away)
+	}
 	var stopped []core.NodeID
 	isSure := v.isLed() && a.hasSeenAll(m) // replicas open only while the cluster has a leader
 	for _, r := range away {
@@ -118,7 +123,6 @@ func (a adviser) adviseOnMachine(m *machine, away []*Replica) {
 		f.advise(start(stopped...))
 	}
 	name, lost := m.group.Name, ids(away)
-	hasData := slices.ContainsFunc(m.Replicas, (*Replica).hasData)
 	switch {
 	case !isSure, !hasData && a.copiesOutside(m) != nil && a.isStranded(m): // see adviseToRescue
 		f.advise(seeOthers())
@@ -126,7 +130,7 @@ func (a adviser) adviseOnMachine(m *machine, away []*Replica) {
 	case hasData:
 		f.saw("%s: a recovery keeps the newest log of the replicas that answer", name)
 		adviseToRecoverMachine(a, m, lost)
-	case 2*len(stopped) > len(m.group.Replicas): // a drop would wait for them, and fail
+	case holdUpDrop(m.group, stopped): // a drop would wait for them, and fail
 		f.adviseIf(disksLost(stopped...), do(actSeeOthers, "see the other findings: machine %s can be "+
 			"dropped and restored from a backup only after an empty start or the removal of %s", name,
 			nodeNames(stopped)))
@@ -136,6 +140,33 @@ func (a adviser) adviseOnMachine(m *machine, away []*Replica) {
 		f.adviseLoss(disksLost(lost...), Loss{Machines: []string{name}},
 			append(a.makeRoom(), dropMachine(name), a.restoreFromBackup(m))...)
 	}
+}
+
+// sourcesOfMove returns the replicas that can have had the data of a moving machine, if all that
+// answer are empty: those from before the move, and the new ones among away that cannot be read.
+func (a adviser) sourcesOfMove(m *machine, away []*Replica) (list []*Replica) {
+	var unread []core.NodeID
+	for _, r := range away {
+		if !a.view.isSurveyed(r.ID) || m.closed[r.ID] != nil {
+			unread = append(unread, r.ID)
+		}
+	}
+	for _, id := range union(m.group.From, unread...) {
+		list = append(list, cmp.Or(m.find(id), &Replica{ID: id}))
+	}
+	return list
+}
+
+// holdUpDrop reports whether the drop of a group would wait for some nodes that do not answer.
+func holdUpDrop(g *directory.Group, silent []core.NodeID) bool {
+	dropped := directory.Group{Replicas: g.Replicas}
+	if len(g.From) < len(g.Replicas) {
+		dropped.GrewFrom = g.From
+	}
+	for _, id := range silent {
+		dropped.Removed = append(dropped.Removed, directory.Removal{Node: id})
+	}
+	return dropped.MayServe()
 }
 
 // adviseToRecoverMachine adds the remedy that continues a machine from its newest log.

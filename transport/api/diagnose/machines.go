@@ -37,6 +37,7 @@ func (v *View) withMachines(own []Finding) []Finding {
 	}
 	more := v.apply(surveyRules(own)) // it changes own
 	all := slices.Concat(own, more)
+	v.prepareUpgrades(all)
 	return append(all, v.replicasNotReady(all)...)
 }
 
@@ -290,9 +291,8 @@ func (v *View) weakened(own []Finding) (list []Finding) {
 		f := fails[id]
 		list = append(list, f.end(fmt.Sprintf("node %d does not participate in %%s", id),
 			func(name string) {
-				if m := v.machine(name); !v.isMember(id) && m.Leader != nil && !v.hasRoomFor(m) {
-					f.advise(addNode().saying("no node is left for its replica; add one, and start it as " +
-						"this prints"))
+				if m := v.machine(name); !v.isMember(id) && m.Leader != nil {
+					v.adviseOnVacancy(&f.Finding, m, id)
 				}
 				f.advise(describe(name), askAgain("later"))
 				switch {

@@ -30,7 +30,7 @@ func down(v *View, r *Replica) *Finding {
 		f.advise(start(r.ID).saying("start node %d on its data at any other address, where discovery "+
 			"finds it", r.ID))
 		v.explainHealing(&f, r)
-		newAdviser(v, &f).adviseToRemove(r.ID)
+		v.adviseOnGone(&f, r.ID)
 		return &f
 	}
 	f.advise(start(r.ID))
@@ -42,7 +42,7 @@ func down(v *View, r *Replica) *Finding {
 	f.adviseIf(gone, v.startEmpty(r.ID))
 	f.adviseIf(persists(), do(actFixNetwork, "repair the network to it").at(r.ID))
 	v.explainHealing(&f, r)
-	newAdviser(v, &f).adviseToRemove(r.ID)
+	v.adviseOnGone(&f, r.ID)
 	return &f
 }
 

@@ -95,7 +95,12 @@ func run(o *operator, step diagnose.Step) error {
 	case "promote":
 		o.host(id).isLearner = false
 	case "remove":
-		o.host(id).isRemoved = true
+		for _, word := range step.Command[3:] {
+			if strings.HasPrefix(word, "-") {
+				break
+			}
+			o.host(parseID(word)).isRemoved = true
+		}
 	case "address":
 		h := o.host(id)
 		h.isMisplaced, h.hasMoved = false, h.port != 0

@@ -1,0 +1,152 @@
+package diagnose
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// wantText checks that the finding of a cause has some parts in this order. A part that begins with
+// ! must be absent.
+func wantText(t *testing.T, h *hosting, cause string, parts ...string) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		text := ""
+		for _, f := range h.view().Report().Findings {
+			if f.Cause == cause {
+				text += fmt.Sprintln(f.Text, f.Evidence, strings.Join(f.Next, "\n"))
+			}
+		}
+		rest := text
+		for _, part := range parts {
+			if absent, ok := strings.CutPrefix(part, "!"); ok {
+				if strings.Contains(text, absent) {
+					t.Errorf("%s has %q: %s", cause, absent, text)
+				}
+			} else if _, rest, ok = strings.Cut(rest, part); !ok {
+				t.Fatalf("%s lacks %q: %s", cause, part, text)
+			}
+		}
+	})
+}
+
+// atLevel sets the feature level of the cluster, and the highest that each node supports.
+func (h *hosting) atLevel(level core.FeatureLevel, supported ...core.FeatureLevel) *hosting {
+	for i := range h.nodes {
+		g := groupOf(&h.nodes[i])
+		g.FeatureLevel = level
+		for k, l := range supported {
+			g.Members[k].FeatureLevel = l
+		}
+	}
+	return h
+}
+
+// onDeadLearner returns a cluster whose machine m1 has the nodes 1, 2 and 4, which is dead.
+func onDeadLearner() *hosting {
+	h := withDeadLearners(1)
+	h.nodes[0].Status.Peers, h.Nodes[2].Replicas = nil, h.Nodes[2].Replicas[:1]
+	g := h.Directory.Groups[1]
+	g.Replicas, g.Holders = []core.NodeID{1, 2, 4}, []core.NodeID{1, 2, 4}
+	for id := range core.NodeID(2) {
+		m := &h.replica(1, id+1).Members[2]
+		m.ID, m.Alive = 4, false
+	}
+	return h
+}
+
+// stuckFor returns onDeadLearner with the leader's report that the replica cannot move.
+func stuckFor(cause string) *hosting {
+	h := onDeadLearner()
+	h.nodes[0].discovery().Silent = []core.SilentNode{{Node: 4, Replicas: 1,
+		Stuck: []core.StuckReplicas{{Cause: cause, Count: 1, Groups: []core.GroupID{11}}}}}
+	return h
+}
+
+// afterRemoval returns onDeadLearner after the removal of node 4.
+func afterRemoval() *hosting {
+	h := onDeadLearner()
+	g := groupOf(&h.nodes[0])
+	g.Members, h.Directory.Nodes, h.Nodes = g.Members[:3], h.Directory.Nodes[:3], h.Nodes[:3]
+	return h
+}
+
+func TestNewNodesOfAMoveHaveLostNoData(t *testing.T) {
+	growing := func() *hosting {
+		h := hostingOf(2)
+		g := h.changed(1, directory.Ready, time.Second)
+		g.From = []core.NodeID{3}
+		for id := range core.NodeID(3) {
+			h.replica(1, id+1).GroupStatus = core.GroupStatus{Group: g.ID, Name: g.Name, Role: "follower"}
+		}
+		return h
+	}
+	wantText(t, growing(), "machine_no_leader", "stop node 3, put back", "the data of node 3 is left",
+		"!stop node 1", "!stop node 2")
+	h := growing()
+	h.kill(3)
+	wantText(t, h, "machine_no_leader", "start node 3", "the removal of node 3", "!put back",
+		"!machine drop")
+}
+
+func TestDrainedNodeThatCouldTakeAReplicaIsNamed(t *testing.T) {
+	for cause, h := range map[string]*hosting{
+		"cannot_heal": stuckFor(core.StuckNoNode), "replica_fails": afterRemoval(),
+	} {
+		wantText(t, h, cause, "!--cancel")
+		h.Directory.Nodes[1].Draining, h.Directory.Nodes[2].Draining = true, true
+		wantText(t, h, cause, "node 3 is drained", "cluster drain 3 --cancel", "a new host", "!drain 2")
+	}
+}
+
+func TestRemovalIsNotAdvisedWithoutANodeForTheReplicas(t *testing.T) {
+	for _, cause := range []string{core.StuckNoNode, core.StuckNoRoom, core.StuckNoLibrary} {
+		wantText(t, stuckFor(cause), "down", "see cannot_heal", "!cluster remove")
+	}
+	wantText(t, stuckFor(core.StuckLevel), "down", "cluster remove 4")
+}
+
+func TestReplicaOfARemovedNodeNeedsRoom(t *testing.T) {
+	h := afterRemoval()
+	wantText(t, h, "replica_fails", "no other node has room", "a new host", "enough disk space")
+	h.changed(0, directory.Ready, time.Second) // the repair may wait for this move
+	wantText(t, h, "replica_fails", "ask why again", "!has room")
+}
+
+func TestOldLeaderHandsOverToANewVoter(t *testing.T) {
+	wantText(t, onDeadLearner().atLevel(7, 7, 7, 8), "down", "cluster transfer 3", "cluster remove 4")
+	for _, h := range []*hosting{
+		onDeadLearner().atLevel(7, 7, 7, 7), onDeadLearner().atLevel(7, 8, 8, 8),
+		onDeadLearner().atLevel(6, 7, 7, 8),
+	} {
+		wantText(t, h, "down", "cluster remove 4", "!transfer")
+	}
+}
+
+func TestDeadLearnersAreRemovedBeforeAnUpgrade(t *testing.T) {
+	h := withDeadLearners(2).atLevel(7, 8, 8, 8)
+	for _, n := range h.nodes {
+		n.Status.DiskID = 1
+	}
+	wantText(t, h, "not_upgraded", "cluster remove 4 5", "raft-client cluster upgrade")
+}
+
+func TestDropWaitsForDeadLearnersBelowLevel8(t *testing.T) {
+	at := func(level core.FeatureLevel) *hosting {
+		h := withDeadLearners(2).atLevel(level)
+		h.nodes[0].Status.Peers = nil
+		h.Directory.Groups[1].Removed = []directory.Removal{{Node: 4}, {Node: 5}}
+		return h
+	}
+	wantText(t, at(8), "learner_gone", "nothing depends")
+	h := at(7)
+	wantText(t, h, "learner_gone", "a drop of machine m1 would wait", "cluster remove 4 5",
+		"!nothing depends")
+	h.changed(1, directory.Dropped, time.Second).Settled = 1
+	wantText(t, h, "down", "the drop of machine m1 waits", "cluster remove 4", "cluster remove 5")
+}
