@@ -227,7 +227,7 @@ func newDrop(env connect.Env) *cli.Command {
 				return exit.Usagef("drop deletes all data of machine %s; add --confirm %[1]s", name)
 			}
 			return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
-				if err := to.DropMachine(ctx, name); err != nil {
+				if err := drop(ctx, o.Err, to, name); err != nil {
 					return nil, err
 				}
 				warnOfGrants(ctx, o, name)
