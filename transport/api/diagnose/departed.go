@@ -72,8 +72,8 @@ func (v *View) withoutDeparted() *View {
 var causeLearnerGone = declareCause(cause{
 	name: "learner_gone", severity: Warning, page: "docs/operate/nodes.md#healing",
 	meaning: "With `--discover`, a learner is silent and holds no replica, as after the " +
-		"replacement of its host. It holds up `cluster upgrade`, `log purge`, and below feature " +
-		"level 8 some drops.",
+		"replacement of its host. It holds up `cluster upgrade` and `log purge`, and until " +
+		"the upgrade some drops.",
 })
 
 // goneLearners reports all departed learners in one finding.

@@ -69,7 +69,8 @@ func (v *View) explainHealing(f *Finding, r *Replica) {
 // healingSuccessor returns a voter that would heal in place of a leader of version 0.7, or nil.
 func (v *View) healingSuccessor() *Replica {
 	canHeal := func(r *Replica) bool {
-		return r.Member != nil && max(r.Member.FeatureLevel, r.Member.NewestLevel) >= core.FeatureLevel8
+		const level = core.LevelExactDrops // a program that supports it also heals
+		return r.Member != nil && max(r.Member.FeatureLevel, r.Member.NewestLevel) >= level
 	}
 	if canHeal(v.Leader) || v.Leader.Group.FeatureLevel < core.LevelParallelMoves {
 		return nil
