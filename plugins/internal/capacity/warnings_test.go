@@ -69,7 +69,8 @@ func TestWarningsReachTheAlertsOnlyAsFindings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(string(rules), `tidelock_findings{severity="warning"}) > 0`) {
+	const warnings = `tidelock_findings{severity="warning", cause!="learner_gone"}) > 0`
+	if !strings.Contains(string(rules), warnings) {
 		t.Error("no alert passes on the warnings of the nodes")
 	}
 	own := regexp.MustCompile(`tidelock_(memory_(used|limit)|disk_(free|reserve))_bytes`)
