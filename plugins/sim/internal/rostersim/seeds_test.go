@@ -53,6 +53,12 @@ func TestSeeds(t *testing.T) {
 		failed, seconds, time.Since(began).Seconds(), &cases)
 }
 
+func TestAnswerThatArrivesWithTheExchangeDoesNotCount(t *testing.T) {
+	if v := run(9141553, nil).Violation; v != nil {
+		t.Error(v)
+	}
+}
+
 func TestSeedRepeatsItself(t *testing.T) {
 	if a, b := run(1, nil), run(1, nil); a.Trace != b.Trace || a.Scheduled != b.Scheduled {
 		t.Errorf("got trace %x of %d events, then %x of %d", a.Trace, a.Scheduled, b.Trace, b.Scheduled)
