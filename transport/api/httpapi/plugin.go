@@ -12,7 +12,7 @@ func init() {
 			Address: string(e.Listen), MaxRequestBytes: e.Clients.MaxRequestBytes, Log: e.Log,
 			Surveyor: api.NewSurveyor(e.Clients.StatusAt, e.Clients.Endpoints),
 			Guard:    e.Clients.Guard, Monitor: e.Clients.Monitor, Budget: e.Clients.Budget,
-			CheckSafety: e.Clients.CheckSafety,
+			safety: &safetySurveys{check: e.Clients.CheckSafety},
 		})
 		if err != nil {
 			return nil, err

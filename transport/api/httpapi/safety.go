@@ -28,7 +28,7 @@ var (
 func (x *exchange) safe() error {
 	checks, isSafe := x.server.readiness()
 	if isSafe {
-		err := x.server.safety.await(x.request.Context())
+		err := x.server.node.safety.await(x.request.Context())
 		checks, isSafe = x.server.readiness() // the node may have begun to stop meanwhile
 		tolerance := api.Check{Name: "tolerance", OK: err == nil}
 		if err != nil {
@@ -62,7 +62,7 @@ func safetyOperation(pattern string) object {
 // safetySurveys runs one survey at a time, which callers share. A caller joins the next survey and
 // never the one under way, in which a node may have answered before it was destroyed.
 type safetySurveys struct {
-	check func(context.Context) error // see Node.CheckSafety
+	check func(context.Context) error // plugins.Clients.CheckSafety
 
 	mu        sync.Mutex
 	next      *safetySurvey // it has callers, and has not begun; nil: none
@@ -76,7 +76,7 @@ type safetySurvey struct {
 
 // await returns the result of a survey that begins after the call.
 func (s *safetySurveys) await(ctx context.Context) error {
-	if s.check == nil {
+	if s == nil || s.check == nil {
 		return errNoSafetyCheck
 	}
 	ctx, cancel := context.WithTimeout(ctx, safetyPatience)

@@ -20,7 +20,8 @@ import (
 func safetyServer(
 	t *testing.T, check func(context.Context) error,
 ) (*Server, func(method string, status int, text string)) {
-	s, err := New(Config{}, Node{Log: slog.New(slog.DiscardHandler), CheckSafety: check})
+	node := Node{Log: slog.New(slog.DiscardHandler), safety: &safetySurveys{check: check}}
+	s, err := New(Config{}, node)
 	if err != nil {
 		t.Fatal(err)
 	}
