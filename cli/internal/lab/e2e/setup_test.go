@@ -62,7 +62,7 @@ func inNamespaces(t *testing.T) {
 	output, err := command.CombinedOutput()
 	if err != nil || !strings.Contains(string(output), "--- PASS: "+t.Name()) {
 		t.Errorf("%v\n%s", err, output)
-	} else {
+	} else if isFullSize() { // for the figures
 		t.Logf("%s", output)
 	}
 }
