@@ -55,7 +55,7 @@ type SilentNode struct {
 	MovesInMS int64 `json:"moves_in_ms"`
 
 	// Replicas counts the machines that have a replica on the node, or are to get one. Moving counts
-	// those of them that are in a move. The others are Stuck, or wait for their time or their turn.
+	// such machines that are in a move. The others are Stuck, or wait for their time or their turn.
 	Replicas int             `json:"replicas"`
 	Moving   int             `json:"moving,omitempty"`
 	Stuck    []StuckReplicas `json:"stuck,omitempty"` // by cause; empty while healing is off

@@ -84,7 +84,8 @@ func hasLost(n *Node, m core.MemberStatus) bool {
 		return !seen.Stranger && (seen.Node == m.ID || seen.Addr == m.Addr)
 	})
 	ago, ever := (&Replica{Node: n}).Heard(m.ID)
-	isHeard := m.Alive || ever && ago <= silence
+	wasHeardRecently := ever && ago <= silence
+	isHeard := m.Alive || wasHeardRecently
 	return m.Role == "learner" && !m.Outgoing && !isFound && !isHeard
 }
 

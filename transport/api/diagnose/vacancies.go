@@ -19,7 +19,8 @@ func (v *View) adviseToEndDrains(f *Finding, g *directory.Group, sparesZones boo
 			return n.Zone != "" && other.Zone == n.Zone && !other.Down
 		})
 		isFree := v.isMember(n.ID) && v.isSurveyed(n.ID) && !isHolder(g, n.ID)
-		if !n.Draining || !isFree || sparesZones && sharesZone {
+		isBarredByZone := sparesZones && sharesZone
+		if !n.Draining || !isFree || isBarredByZone {
 			continue
 		}
 		before := len(f.Remedies)

@@ -47,7 +47,8 @@ func splitMembers(
 	}
 	for _, m := range members {
 		n, isKnown := d.Node(m.ID)
-		answersLeader := m.Alive || isKnown && !n.Down
+		isListedUp := isKnown && !n.Down
+		answersLeader := m.Alive || isListedUp
 		isSilent := m.ID != self && slices.Contains(missing, m.ID) && !answersLeader
 		isIdle := m.Role == "learner" && !m.Outgoing && !slices.Contains(holders, m.ID)
 		if isSilent && isIdle {
