@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -98,7 +99,11 @@ func TestAFollowerIsAskedAboutTheOtherVoters(t *testing.T) {
 	if err := c.Node(asked%3 + 1).Close(); err != nil {
 		t.Fatal(err)
 	}
-	if code, out := ask(t, line, asked, c.Endpoints()); code != exit.Unhealthy {
+	// The leader notices the stop only with a later heartbeat.
+	for end := time.Now().Add(time.Minute); code != exit.Unhealthy && time.Now().Before(end); {
+		code, out = ask(t, line, asked, c.Endpoints())
+	}
+	if code != exit.Unhealthy {
 		t.Errorf("a voter is stopped: got %d\n%s", code, out)
 	}
 }
