@@ -118,6 +118,19 @@ func TestDialNodeVerifiesTheServer(t *testing.T) {
 	}
 }
 
+func TestDialNodeAcceptsItsOwnCertificateWithoutAnAuthority(t *testing.T) {
+	authority := ok(securetest.New(t.TempDir()))
+	own, other := ok(authority.Server(1)), ok(authority.Server(2))
+	own.CA, other.CA = "", ""
+	for server, want := range map[secure.Files]string{own: "user <", other: "unknown authority"} {
+		address := greeter(t, secure.API{Files: server})
+		got := answer(secure.API{Files: own}.DialNode(t.Context(), address, nil))
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", server.Cert, got, want)
+		}
+	}
+}
+
 func TestWatchWarnsDailyFrom30DaysAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const day = 24 * time.Hour

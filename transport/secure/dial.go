@@ -111,7 +111,8 @@ func (c clientConn) Close() error { return c.NetConn().Close() }
 
 // DialNode connects a node to the API of another, and presents the node's certificate. It accepts
 // a certificate for the host from the authorities of the system, of a.CA or of the files peerCAs,
-// and that of any node from peerCAs. In the mode Optional the other node may have no TLS yet.
+// and that of any node from peerCAs. The node's own certificate needs no authority, so nodes that
+// share one reach each other without a.CA. In the mode Optional the other node may have no TLS yet.
 func (a API) DialNode(ctx context.Context, address string, peerCAs []string) (net.Conn, error) {
 	own, err := a.credentials()
 	if err != nil {
@@ -122,6 +123,7 @@ func (a API) DialNode(ctx context.Context, address string, peerCAs []string) (ne
 		all = x509.NewCertPool()
 	}
 	addAuthorities(all, append([]string{a.CA}, peerCAs...))
+	all.AddCert(own.certificate.Leaf)
 	peers := x509.NewCertPool()
 	addAuthorities(peers, peerCAs)
 	host, _, _ := net.SplitHostPort(lookup.ServerName(ctx, address)) // dial reports an invalid address
