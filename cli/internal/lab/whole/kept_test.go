@@ -25,6 +25,9 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 		{"a copy resumes its calls beside its original", 1, "named:native,machine-restores"},
 		{"a disk is lost beside a stalled replica", 913, "small-disks,access,writes:native,fill:timer," +
 			"greedy-user:timer,cuts,delays,lost-disks,older-copies,machines,scripts"},
+		{"a needed disk is too small for the machine even when doubled", 20270102049,
+			"small-disks,access,zones,small-memory,fill:gRPC,ordered:batch,sign-ups,crashes,hangs,cuts," +
+				"damaged-files,replacements,moves,members"},
 		{"the log of a machine is damaged soon after its restore", 20270101027,
 			"scheduled-backups,zones,apis,functions:pipeline,backlog,crashes,hangs,cuts,delays," +
 				"broken-backups,lost-disks,damaged-files,older-copies,restarts,machines,scripts"},

@@ -90,6 +90,10 @@ func (w *World) mayStall(id core.NodeID, machine string, own core.GroupStatus) b
 	return int64(free) < needed+int64(h.Status().Disk.ReserveBytes)
 }
 
+// enlargements is how often a needed disk is doubled. The machine may fill disks of twice its size,
+// and the replica needs room for two copies beside its own files.
+const enlargements = 3
+
 // enlargeNeededDisks gives space to each replica that may stall, if another failure has left its
 // machine without a majority. It reports whether there was one. No work can end before, because
 // docs/operate/capacity.md counts a stall as a failure: "Writes go on, but the machine tolerates
@@ -125,7 +129,9 @@ func (w *World) enlargeNeededDisks() (found bool) {
 		}
 		for _, id := range stalled {
 			w.Note("machine %s has no majority without node %d, whose disk is enlarged", machine, id)
-			w.Host(id).Volume.Enlarge()
+			for range enlargements {
+				w.Host(id).Volume.Enlarge()
+			}
 			found = true
 		}
 	}
