@@ -26,7 +26,7 @@ func (o Options) initCommand(name string) *cli.Command {
 			"refuses unless at least three nodes wait, every address answers, and no node has\n" +
 			"data. It returns when the cluster serves clients.\n\n" +
 			"Never run it from a start script: nodes whose volumes are not mounted look like new\n" +
-			"ones.\n\n" +
+			"ones. To begin with a backup, run tidelock restore in its place.\n\n" +
 			"  " + name + " init --config tidelock.ini\n" +
 			"  " + name + " init --discover 127.0.0.1,127.0.0.2,127.0.0.3",
 		Flags: append(Flags(), program.OutputFlag(), &cli.DurationFlag{

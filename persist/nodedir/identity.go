@@ -42,8 +42,9 @@ type Identity struct {
 	// Earlier versions ignore it, and drop it when they write the file.
 	Removed bool `json:"removed,omitzero"`
 
-	// Forming records that the node belongs to a cluster that init has begun, and that has yet to
-	// commit three voters. Earlier versions ignore it, and drop it when they write the file.
+	// Forming records that the node belongs to a cluster that init or restore has begun, and that has
+	// yet to commit three voters. A recovery clears it. Earlier versions ignore it, and drop it when
+	// they write the file.
 	Forming bool `json:"forming,omitzero"`
 
 	// RestoredLevel is the feature level of the backup that the directory was made from.

@@ -28,9 +28,17 @@ var recoveryToken = regexp.MustCompile(`^recovery\.(\d{1,12})\.[A-Z2-7]{26,}$`)
 
 // WriteRecoveryToken writes a new token at a Unix time in nanoseconds, and returns its path.
 func WriteRecoveryToken(fsys vfs.FS, dir string, now int64) (string, error) {
-	path := filepath.Join(dir, RecoveryTokenName)
-	return path, vfs.WriteFile(fsys, path, fmt.Appendf(nil, "recovery.%d.%s\n", now/1e9, rand.Text()))
+	return filepath.Join(dir, RecoveryTokenName), RenewRecoveryToken(fsys, dir, rand.Text(), now)
 }
+
+// RenewRecoveryToken makes a token valid from a Unix time in nanoseconds on.
+func RenewRecoveryToken(fsys vfs.FS, dir, token string, now int64) error {
+	line := fmt.Appendf(nil, "recovery.%d.%s\n", now/1e9, RecoverySecret(token))
+	return vfs.WriteFile(fsys, filepath.Join(dir, RecoveryTokenName), line)
+}
+
+// RecoverySecret returns the part RANDOM of a token, which a renewal keeps.
+func RecoverySecret(token string) string { return token[strings.LastIndexByte(token, '.')+1:] }
 
 // ReadRecoveryToken returns the token that is valid at a Unix time in nanoseconds, or an empty
 // string if there is none.

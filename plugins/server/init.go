@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"strconv"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
@@ -24,6 +25,38 @@ var ErrClusterExists = discovery.ErrHasData
 // answers, and no node has data. Errors: *ConfigError, ErrClusterExists, that of ctx, and others
 // whose text says whether the cluster may still form.
 func Init(ctx context.Context, c Config) ([]core.DiscoveredNode, error) {
+	init, _, err := c.initConfig()
+	if err != nil {
+		return nil, err
+	}
+	members, err := discovery.Init(ctx, init)
+	if err != nil && ctx.Err() != nil && !errors.Is(err, ctx.Err()) {
+		err = errors.Join(err, ctx.Err())
+	}
+	return members, err
+}
+
+// Restore (not meant for users) founds a cluster from a backup, for the command tidelock restore.
+type Restore = discovery.Restore
+
+// OpenRestore (not meant for users) is the survey of Init for a Restore. c is the Config of the
+// node on this host, with Discovery.Names. It waits while a restore runs on any host, and tells
+// report so. timeout bounds each later wait for nodes. Errors: those of Init.
+func OpenRestore(
+	ctx context.Context, c Config, timeout time.Duration, report func(string),
+) (*Restore, error) {
+	init, path, err := c.initConfig()
+	if err != nil {
+		return nil, err
+	}
+	r, err := discovery.OpenRestore(ctx, discovery.RestoreConfig{
+		InitConfig: init, Path: path, Timeout: timeout, Report: report,
+	})
+	return r, asConfigError(err)
+}
+
+// initConfig returns the way to the nodes, and the data path.
+func (c Config) initConfig() (init discovery.InitConfig, path string, _ error) {
 	asksLocalNode := !c.discovers()
 	if asksLocalNode {
 		c.Discovery.Names = []string{net.JoinHostPort(defaults.Bind,
@@ -32,21 +65,14 @@ func Init(ctx context.Context, c Config) ([]core.DiscoveredNode, error) {
 	c.Routes, c.Webhooks, c.Backup = Routes{}, nil, nil // only a node needs them
 	c, err := c.complete()
 	if err != nil {
-		return nil, err
+		return init, "", err
 	}
-	network, err := c.discoveryNetwork()
-	if err != nil {
-		return nil, err
+	_, port, _ := net.SplitHostPort(c.Discovery.Listen)
+	host := cmp.Or(discovery.HostOf(core.Addr(c.Discovery.Listen)), defaults.Bind)
+	init.Cluster, init.Local = c.Cluster, net.JoinHostPort(host, port)
+	if !asksLocalNode {
+		init.Names = c.Discovery.Names
 	}
-	init := discovery.InitConfig{Network: network, Names: c.Discovery.Names, Cluster: c.Cluster}
-	if asksLocalNode {
-		_, port, _ := net.SplitHostPort(c.Discovery.Listen)
-		host := cmp.Or(discovery.HostOf(core.Addr(c.Discovery.Listen)), defaults.Bind)
-		init.Names, init.Local = nil, net.JoinHostPort(host, port)
-	}
-	members, err := discovery.Init(ctx, init)
-	if err != nil && ctx.Err() != nil && !errors.Is(err, ctx.Err()) {
-		err = errors.Join(err, ctx.Err())
-	}
-	return members, err
+	init.Network, err = c.discoveryNetwork()
+	return init, c.Dir, err
 }

@@ -23,12 +23,18 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
+// ErrSameName is returned by Restore if the new cluster needs another name than the old one.
+var ErrSameName = errors.New("datadir: the cluster has the name of the backup")
+
 // RestoreRequest describes a node of a new cluster whose state comes from a backup.
 type RestoreRequest struct {
 	File    string // the backup
 	Dir     string // the data directory; it must be empty
 	Cluster string // the name of the new cluster
 	Members core.Membership
+	// IsForming makes the node serve only once its cluster has three voters. The cluster may then
+	// keep its name, if the backup has a history.
+	IsForming bool
 	// ResetTime sets the time of the log back to the time of the backup, if it is ahead.
 	ResetTime bool
 	Meter     *progress.Meter
@@ -73,10 +79,10 @@ func Restore(r RestoreRequest) (Restored, error) {
 	case meta.Group != core.DefaultGroup && meta.Name == "":
 		return Restored{}, exit.Usagef("%s: it holds group %d, but a node starts with group %d", r.File,
 			meta.Group, core.DefaultGroup)
-	case meta.Cluster == core.ClusterIDOf(r.Cluster):
-		return Restored{}, exit.Usagef("--cluster is %q, the same as in the backup: choose another "+
-			"name, so that nodes of the old and the new cluster cannot connect to each other",
-			r.Cluster)
+	case meta.Cluster == core.ClusterIDOf(r.Cluster) && (!r.IsForming || meta.History.ID == 0):
+		return Restored{}, exit.Mark(exit.Usagef("--cluster is %q, the same as in the backup: choose "+
+			"another name, so that nodes of the old and the new cluster cannot connect to each other",
+			r.Cluster), ErrSameName)
 	}
 	done := Restored{Meta: meta.Snapshot, History: meta.History.ID, Of: meta.Name}
 	done.Level, done.Meta.Membership = meta.Snapshot.Membership.FeatureLevel(), r.Members
@@ -105,7 +111,7 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 	if err == nil {
 		owner := nodedir.NewIdentity(r.Env.Node, r.Cluster, r.Store)
 		owner.After = done.History // the first leader begins the new history
-		owner.RestoredLevel, owner.Machine = done.Level, r.Machine
+		owner.RestoredLevel, owner.Machine, owner.Forming = done.Level, r.Machine, r.IsForming
 		if done.History != 0 {
 			owner.RestoredIndex = done.Meta.Index
 		}

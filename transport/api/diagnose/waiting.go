@@ -202,7 +202,8 @@ func (v *View) adviseOnAllEmpty(f *Finding) {
 			count(foundingVoters-waiting, "more host")))
 	}
 	f.adviseIf(when(ifChosen, nil, "the data are lost, and there is a backup"),
-		do(actRestore, "restore one node by tidelock restore; the others join it"))
+		do(actRestore, "while the nodes wait, run tidelock restore with the backup on one host, with "+
+			"the --config or the flags of its node"))
 	f.adviseIf(when(ifNew, nil, "this is a new cluster, which has never had data"),
 		append(steps, run("raft-node init").saying("run this once, on any one host, with the --config "+
 			"or the flags of its node"))...)
@@ -277,8 +278,8 @@ func (v *View) isForming() bool {
 
 var causeForming = declareCause(cause{
 	name: "forming", severity: Error, page: "docs/operate/deploy.md",
-	meaning: "After `raft-node init`, the new cluster has yet to commit three voters, and serves " +
-		"nobody.",
+	meaning: "After `raft-node init` or `tidelock restore`, the new cluster has yet to commit three " +
+		"voters, and serves nobody.",
 })
 
 // forming detects a new cluster that does not serve yet.

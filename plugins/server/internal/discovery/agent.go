@@ -147,8 +147,7 @@ func (a *Agent) unlockPath() error {
 // hold makes a directory the node's own; nil: it has none. The caller holds mu, or is alone.
 func (a *Agent) hold(d *directory) {
 	a.holdings.current, a.isWaiting = d, d == nil
-	// A recovery or a restore begins another history, which needs no three voters.
-	a.isForming.Store(d != nil && d.Forming && d.After == 0)
+	a.isForming.Store(d != nil && d.isForming(a.config.FS))
 }
 
 // Close closes the port, and releases the data path.
@@ -198,9 +197,12 @@ func (a *Agent) answerDescribe(
 	_ context.Context, _ string, q describeRequest,
 ) (*description, error) {
 	a.mu.Lock()
-	a.look() // Init relies on this answer
+	isRestoring := a.isRestoring() // first, because a restore brings its data before it ends
+	a.look()                       // Init relies on this answer
 	a.mu.Unlock()
 	own := a.describe()
+	own.IsRestoring = isRestoring
+	own.HasRestore = nodedir.HasRestore(a.config.FS, DirOf(a.config.Path, 1))
 	if q.History != 0 && q.History == own.History && a.callers.add(q.Address) {
 		if m := a.member.Load(); m != nil {
 			m.surveySoon()

@@ -104,6 +104,16 @@ func readDirectory(c *Config, path string) (*directory, error) {
 	return nil, nil
 }
 
+// isForming reports whether the cluster of a directory serves only with three voters. A recovery
+// ends that, but one by version 0.7 has kept the mark.
+func (d *directory) isForming(fsys vfs.FS) bool {
+	if !d.Forming {
+		return false
+	}
+	_, err := fsys.Size(filepath.Join(d.path, nodedir.AuditName))
+	return d.After == 0 || err != nil
+}
+
 // write makes the identity of a directory durable.
 func (d *directory) write(fsys vfs.FS) error {
 	if err := fsys.MkdirAll(d.path); err != nil {

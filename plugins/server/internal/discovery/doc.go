@@ -21,5 +21,5 @@
 //     until it has read the path again.
 //
 // Package plugins/internal/roster makes the decisions of the leader. Read next: Open, Agent.Join,
-// Agent.Attend, then Init.
+// Agent.Attend, then Init and OpenRestore.
 package discovery

@@ -99,9 +99,27 @@ func (c InitConfig) search(ctx context.Context, client *client) (search, error) 
 	return from, nil
 }
 
-// chooseFounder returns the node that is to found a cluster. Each node has asked the addresses that
-// its own DNS gives, so what the nodes have seen counts too.
+// chooseFounder returns the node that is to found an empty cluster.
 func chooseFounder(s *survey, cluster string) (*node, error) {
+	founder, err := checkWaiting(s, cluster)
+	if n := s.restoring(); n != nil && err == nil {
+		return nil, fmt.Errorf("%w: tidelock restore runs on the host of the node at %s, and takes the "+
+			"place of init", ErrNotReady, n.Address)
+	}
+	return founder, err
+}
+
+// restoring returns the first node on whose host a restore runs, or nil.
+func (s *survey) restoring() *node {
+	if at := slices.IndexFunc(s.nodes, func(n *node) bool { return n.IsRestoring }); at >= 0 {
+		return s.nodes[at]
+	}
+	return nil
+}
+
+// checkWaiting returns the first node that may vote, if the nodes can form a cluster. Each node has
+// asked the addresses that its own DNS gives, so what the nodes have seen counts too.
+func checkWaiting(s *survey, cluster string) (*node, error) {
 	if err := checkNoData(s); err != nil {
 		return nil, err
 	}
@@ -133,6 +151,12 @@ func chooseFounder(s *survey, cluster string) (*node, error) {
 
 // checkNoData returns an ErrHasData if a node of a survey has data, or has seen one that has.
 func checkNoData(s *survey) error {
+	for _, n := range s.nodes {
+		if n.HasRestore {
+			return fmt.Errorf("%w: tidelock restore has founded it on the host of the node at %s. Only "+
+				"there does that command print OK, or continue if it was interrupted", ErrHasData, n.Address)
+		}
+	}
 	for _, n := range s.nodes {
 		holders := slices.DeleteFunc(slices.Clone(n.Seen), func(seen core.DiscoveredNode) bool {
 			return seen.Error != "" || seen.State == core.DiscoveryWaiting
@@ -184,8 +208,8 @@ func pathChanged(address string) error {
 // silence returns the error for an address that does not answer.
 func silence(asker string, failure core.DiscoveredNode) error {
 	if strings.Contains(failure.Error, "certificate") || strings.Contains(failure.Error, "TLS") {
-		return fmt.Errorf("%w: %s does not answer%s (%s). Give all nodes, and init, the same shared "+
-			"certificate and authority", ErrNotReady, failure.Address, asker, failure.Error)
+		return fmt.Errorf("%w: %s does not answer%s (%s). Give all nodes, and this command, the same "+
+			"shared certificate and authority", ErrNotReady, failure.Address, asker, failure.Error)
 	}
 	return fmt.Errorf("%w: %s does not answer%s (%s). A node there may have data, so start it, or "+
 		"take it out of --discover. If a running node advertises that address, correct its --advertise",
@@ -210,20 +234,14 @@ func awaitFormed(
 	var history core.HistoryID
 	for {
 		s := client.survey(ctx, from)
-		var members []core.DiscoveredNode
 		for _, n := range s.nodes {
 			if n.Address == founder.Address && !n.isWaiting() {
 				history = cmp.Or(history, n.History)
 			}
-			if n.isOf(from.cluster, history) {
-				members = append(members, n.DiscoveredNode)
-			}
 		}
+		members := s.membersOf(from.cluster, history)
 		isForming := func(n core.DiscoveredNode) bool { return n.State == core.DiscoveryForming }
 		if len(members) >= roster.MinVoters && !slices.ContainsFunc(members, isForming) {
-			slices.SortFunc(members, func(a, b core.DiscoveredNode) int {
-				return cmp.Compare(a.Node, b.Node)
-			})
 			return members, nil
 		}
 		select {
@@ -234,6 +252,17 @@ func awaitFormed(
 		case <-time.After(waitPeriod / 2):
 		}
 	}
+}
+
+// membersOf returns the nodes of a history, by id.
+func (s *survey) membersOf(cluster string, history core.HistoryID) (list []core.DiscoveredNode) {
+	for _, n := range s.nodes {
+		if n.isOf(cluster, history) {
+			list = append(list, n.DiscoveredNode)
+		}
+	}
+	slices.SortFunc(list, func(a, b core.DiscoveredNode) int { return cmp.Compare(a.Node, b.Node) })
+	return list
 }
 
 // answerFound makes this node the founder, if its own survey chooses it too.

@@ -215,6 +215,9 @@ func describeNoLeader(members []*node) string {
 }
 
 func describeNoCluster(s *survey, own *description) string {
+	if n := s.restoring(); n != nil {
+		return "tidelock restore reads a backup on the host of the node at " + n.Address
+	}
 	waiting, foreign := 1, ""
 	for _, n := range s.nodes {
 		if n.Cluster != own.Cluster {
@@ -232,7 +235,7 @@ func describeNoCluster(s *survey, own *description) string {
 		return text + "). Start the other nodes of its cluster"
 	}
 	return text + "). If the cluster has had data, check that the volumes are mounted at " + own.Dir +
-		"; if it is new, run raft-node init once"
+		"; if they are lost, run tidelock restore with a backup; if it is new, run raft-node init once"
 }
 
 // askForID sends join to a leader.

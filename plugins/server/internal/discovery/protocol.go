@@ -42,6 +42,10 @@ type description struct {
 	Leader  core.NodeID `json:"leader,omitempty"` // as far as it knows
 	// IsChanging says that the data path of a waiting node has changed, and is not in use yet.
 	IsChanging bool `json:"changing,omitempty"`
+	// IsRestoring says that a restore runs on its host, and HasRestore that one has founded the
+	// cluster there. Only the answer to describe has them.
+	IsRestoring bool `json:"restoring,omitempty"`
+	HasRestore  bool `json:"restored,omitempty"`
 
 	// After is the history that its own continues, after a restore or a recovery.
 	After core.HistoryID `json:"after,omitzero"`

@@ -133,8 +133,8 @@ func unauthenticated(message string) error {
 
 // isRecovery reports whether a client has sent the recovery token.
 func (b *batch) isRecovery(from *core.Credentials) bool {
-	return b.recovery != "" && from != nil &&
-		subtle.ConstantTimeCompare([]byte(from.Token), []byte(b.recovery)) == 1
+	return b.recovery != "" && from != nil && subtle.ConstantTimeCompare(
+		[]byte(nodedir.RecoverySecret(from.Token)), []byte(nodedir.RecoverySecret(b.recovery))) == 1
 }
 
 // recoveryToken returns the recovery token in the data directory, or an empty string.
