@@ -8,13 +8,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/cli/internal/files"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
-	"github.com/tidelock-raft/tidelock/cli/internal/program"
-	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -46,35 +42,6 @@ func checkUnused(ctx context.Context, to *client.Client, name string) error {
 	return err
 }
 
-// scratchBackup is a backup in a temporary file.
-type scratchBackup struct{ files.Scratch }
-
-// Close implements io.Closer.
-func (b scratchBackup) Close() error {
-	b.Scratch.Close()
-	return nil
-}
-
-// openMoment returns a backup of the state that a machine had at a moment.
-func openMoment(
-	ctx context.Context, s program.Streams, r source.Request, m source.Machine,
-) (_ io.ReadCloser, saved moment.Saved, _ error) {
-	scratch, err := files.NewScratch()
-	if err != nil {
-		return nil, saved, err
-	}
-	o := moment.Options{Meter: progress.New(s.Err), Warnings: s.Err}
-	saved, err = r.Save(ctx, scratch, m, o)
-	if err == nil {
-		_, err = scratch.Seek(0, io.SeekStart)
-	}
-	if err != nil {
-		scratch.Close()
-		return nil, saved, err
-	}
-	return scratchBackup{scratch}, saved, nil
-}
-
 // restoredAt is the result of a restore to a moment in JSON.
 type restoredAt struct {
 	created
@@ -96,40 +63,4 @@ func (r restoredAt) Text(w io.Writer) error {
 	_, err := quote.Fprintf(w, "OK machine=%s replicas=%s of=%s index=%d time=%s digest=%d\n",
 		r.Machine, joined(r.Replicas), r.Of, r.Index, r.Time, r.Digest)
 	return err
-}
-
-// openClusterAt lists the machines that a cluster had at a moment.
-func openClusterAt(
-	ctx context.Context, s program.Streams, r source.Request,
-) (clusterBackup, error) {
-	if r.Before != 0 {
-		return clusterBackup{}, exit.Usagef("restore --all needs --at, because each machine has " +
-			"its own indexes")
-	}
-	o := moment.Options{Meter: progress.New(s.Err), Warnings: s.Err}
-	saved, err := r.Save(ctx, io.Discard, source.Machine{}, o)
-	if err != nil {
-		return clusterBackup{}, err
-	}
-	if saved.Meta.Name != "" {
-		return clusterBackup{}, exit.Usagef("restore: these are the backups of machine %s; --all needs "+
-			"the URL that the nodes had in --backup", saved.Meta.Name)
-	}
-	b := clusterBackup{history: saved.Meta.History.ID, close: func() {}}
-	machines, err := r.Machines(ctx, s.Err, saved)
-	for _, g := range machines {
-		m, of := backupset.Machine{Name: g.Name, History: g.History.ID}, source.Machine{
-			Name: g.Name, Group: g.ID,
-		}
-		m.SetReplicas(g)
-		b.machines = append(b.machines, machineBackup{
-			Machine: m,
-			open: func(ctx context.Context) (io.ReadCloser, error) {
-				file, _, err := openMoment(ctx, s, r, of)
-				return file, err
-			},
-			goesOn: func(ctx context.Context, i core.Index) (bool, error) { return r.GoesOn(ctx, of, i) },
-		})
-	}
-	return b, err
 }

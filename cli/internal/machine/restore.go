@@ -23,6 +23,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -137,7 +138,10 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 		if at.IsZero() {
 			file, err = openBackup(ctx, o.Streams, &m, c.Args().Get(1), meter)
 		} else if err = checkUnused(ctx, to, m.Name); err == nil {
-			file, saved, err = openMoment(ctx, o.Streams, at, of)
+			var b *resolve.Backup
+			if b, err = resolve.Replay(ctx, o.Streams, at, of); err == nil {
+				file, saved = b, *b.Replayed
+			}
 		}
 		if err != nil {
 			return nil, backupurl.ExitError(err)
@@ -242,7 +246,7 @@ func openBackup(
 	set, err := backupset.Open(file, path)
 	switch {
 	case set != nil:
-		opened, err = openMember(ctx, set, m, file)
+		opened, err = openMember(set, m, file)
 	case err == nil && files.Size(file) > 0:
 		_, err = files.VerifyBackup(path, meter)
 	}
@@ -256,17 +260,17 @@ func openBackup(
 // openMember opens the machine with the name of m in a backup of a cluster. It gives m the
 // ancestors in the backup, and the number of replicas and the template unless it has its own.
 func openMember(
-	ctx context.Context, set *backupset.Set, m *client.RestoredMachine, file *os.File,
+	set *backupset.Set, m *client.RestoredMachine, file *os.File,
 ) (io.ReadCloser, error) {
-	for _, saved := range backupsIn(set) {
+	for _, saved := range set.Machines[1:] {
 		if saved.Name == m.Name {
 			m.Replicas, m.Like = cmp.Or(m.Replicas, saved.Replicas), cmp.Or(m.Like, saved.Like)
 			m.Ancestors = saved.Ancestors
-			member, err := saved.open(ctx)
+			_, err := set.Verify(saved, io.Discard)
 			return struct {
 				io.Reader
 				io.Closer
-			}{member, file}, err
+			}{set.Backup(saved), file}, err
 		}
 	}
 	return nil, exit.Usagef("restore: %s is a backup of a cluster without a machine %s; to restore "+

@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -74,16 +75,22 @@ func (r restoredAll) Text(w io.Writer) error {
 func (r *restorer) run(
 	ctx context.Context, path string, at source.Request,
 ) (connect.Result, error) {
-	b, err := openCluster(ctx, r.Streams, path, at)
+	history, err := r.survey(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer b.close()
-	if err := r.compare(ctx, b.history); err != nil {
+	b, err := resolve.Open(ctx, r.Streams, path, at, resolve.Options{OnlyNamed: true, Into: history})
+	if err != nil {
 		return nil, err
 	}
-	r.total, r.present = len(b.machines), []string{}
-	for i, m := range b.machines {
+	defer b.Close()
+	saved := b.Default.History
+	if r.isOriginal = history.ID == saved; !r.isOriginal && history.After != saved {
+		quote.Fprintf(r.Err, "warning: this cluster was not restored from that backup, so it lacks its "+
+			"users, grants and machine %s; see tidelock restore\n", core.DefaultMachine)
+	}
+	r.total, r.present = len(b.Machines), []string{}
+	for i, m := range b.Machines {
 		if err := r.add(ctx, m, i+1); err != nil {
 			return nil, err
 		}
@@ -99,12 +106,16 @@ func (r *restorer) run(
 		return nil, connect.Summarize(r.cause, fmt.Sprintf("%d of %d machines were not restored (%s)",
 			len(r.failed), r.total, datadir.Some(r.failed)))
 	}
+	if b.Doubt != nil {
+		return nil, fmt.Errorf("the %d known machines are restored, but others may have been created "+
+			"after the backup: %w", r.total, b.Doubt)
+	}
 	return result, nil
 }
 
 // add begins the restore of a machine, and waits until there is room for the next. An error ends
 // the command.
-func (r *restorer) add(ctx context.Context, m machineBackup, number int) error {
+func (r *restorer) add(ctx context.Context, m resolve.Machine, number int) error {
 	f, err := r.ensure(ctx, m)
 	switch {
 	case f != nil:
@@ -157,12 +168,11 @@ func (r *restorer) fail(ctx context.Context, name string, number int, err error)
 	return nil
 }
 
-// compare lists the machines of the cluster, and finds out how it is related to the one that was
-// saved.
-func (r *restorer) compare(ctx context.Context, saved core.HistoryID) error {
+// survey lists the machines of the cluster, and returns its history.
+func (r *restorer) survey(ctx context.Context) (none core.History, _ error) {
 	d, err := r.to.Machines(ctx) // it waits for a leader, who begins the history
 	if err != nil {
-		return err
+		return none, err
 	}
 	r.existing = map[string]*directory.Group{}
 	for _, g := range d.Groups {
@@ -172,23 +182,18 @@ func (r *restorer) compare(ctx context.Context, saved core.HistoryID) error {
 	}
 	s, err := r.OfCluster().Open()
 	if err != nil {
-		return err
+		return none, err
 	}
 	defer s.Close()
 	status, err := s.Status(ctx)
 	if err != nil {
-		return err
+		return none, err
 	}
-	history := cmp.Or(status.History, new(core.History))
-	if r.isOriginal = history.ID == saved; !r.isOriginal && history.After != saved {
-		quote.Fprintf(r.Err, "warning: this cluster was not restored from that backup, so it lacks its "+
-			"users, grants and machine %s; see tidelock restore\n", core.DefaultMachine)
-	}
-	return nil
+	return *cmp.Or(status.History, new(core.History)), nil
 }
 
 // ensure begins the restore of a machine. It returns nil if an earlier run has restored it.
-func (r *restorer) ensure(ctx context.Context, m machineBackup) (f *forming, err error) {
+func (r *restorer) ensure(ctx context.Context, m resolve.Machine) (f *forming, err error) {
 	g := r.existing[m.Name]
 	if g != nil && g.State != directory.Ready {
 		g, err = r.find(ctx, m.Name)
@@ -210,20 +215,18 @@ func (r *restorer) ensure(ctx context.Context, m machineBackup) (f *forming, err
 }
 
 // accept counts a machine of the cluster as restored, if it comes from the backup.
-func (r *restorer) accept(ctx context.Context, m machineBackup, g *directory.Group) error {
+func (r *restorer) accept(ctx context.Context, m resolve.Machine, g *directory.Group) error {
 	if m.History == 0 || g.History.After != m.History || m.Index != 0 && g.History.From != m.Index {
 		return &core.Failure{Code: directory.CodeExists, Message: fmt.Sprintf(
 			"a machine %s exists that does not come from this backup, and was left as it is", m.Name)}
 	}
-	if m.goesOn != nil {
-		switch isEarlier, err := m.goesOn(ctx, g.History.From); {
-		case err != nil:
-			return err
-		case isEarlier:
-			return &core.Failure{Code: directory.CodeExists, Message: fmt.Sprintf("machine %s was "+
-				"restored before, as of entry %d, and lacks later ones that are archived; to get them, "+
-				"drop it and repeat the command", m.Name, g.History.From)}
-		}
+	switch isEarlier, err := m.GoesOn(ctx, g.History.From); {
+	case err != nil:
+		return err
+	case isEarlier:
+		return &core.Failure{Code: directory.CodeExists, Message: fmt.Sprintf("machine %s was "+
+			"restored before, as of entry %d, and lacks later ones that are archived; to get them, "+
+			"drop it and repeat the command", m.Name, g.History.From)}
 	}
 	quote.Fprintf(r.Err, "machine %s was restored before\n", m.Name)
 	r.present = append(r.present, m.Name)
@@ -249,24 +252,20 @@ func (r *restorer) find(ctx context.Context, name string) (*directory.Group, err
 }
 
 // begin uploads the backup of a machine.
-func (r *restorer) begin(ctx context.Context, m machineBackup) (*forming, error) {
+func (r *restorer) begin(ctx context.Context, m resolve.Machine) (*forming, error) {
 	if r.isOriginal {
 		return nil, fmt.Errorf("it was dropped after the backup; to bring it back, replace --all by %s",
 			m.Name)
 	}
-	file, err := m.open(ctx)
+	file, err := m.Open(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	meta, whole, err := peek(file)
-	if err != nil {
-		return nil, err
-	}
 	meter := progress.New(r.Err)
 	defer meter.Clear()
-	meter.Step("uploading "+m.Name, m.Bytes, progress.Bytes)
-	counted := &io.LimitedReader{R: whole, N: math.MaxInt64} // scheduled backups have no m.Bytes
+	meter.Step("uploading "+m.Name, file.Bytes, progress.Bytes)
+	counted := &io.LimitedReader{R: file, N: math.MaxInt64} // scheduled backups have no Bytes
 	await, err := r.to.BeginRestore(ctx, client.RestoredMachine{
 		Name: m.Name, Like: m.Like, Replicas: min(m.Replicas, cmp.Or(r.maxReplicas, m.Replicas)),
 		Wanted: max(m.Replicas, m.Wanted), WantedLater: m.WantedLater, Ancestors: m.Ancestors,
@@ -275,5 +274,5 @@ func (r *restorer) begin(ctx context.Context, m machineBackup) (*forming, error)
 		return nil, err
 	}
 	isLarge := math.MaxInt64-counted.N > smallBackupBytes
-	return &forming{name: m.Name, meta: meta, isLarge: isLarge, await: await}, nil
+	return &forming{name: m.Name, meta: file.Meta, isLarge: isLarge, await: await}, nil
 }

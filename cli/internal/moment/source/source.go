@@ -24,6 +24,15 @@ type Source struct {
 // IsURL reports whether the source is the archive of scheduled backups.
 func (s Source) IsURL() bool { return strings.Contains(s.path, "://") }
 
+// Path returns the URL or the data directory. It is empty for a running cluster.
+func (s Source) Path() string { return s.path }
+
+// WithPath returns the request for the same moment of a URL or a data directory.
+func (r Request) WithPath(path string) Request {
+	r.Source = Source{path: path}
+	return r
+}
+
 // Cluster returns the options for the running cluster, or nil if the source is not one.
 func (s Source) Cluster() *connect.Options {
 	if s.path != "" {

@@ -1,0 +1,138 @@
+package resolve
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// openMoment lists the machines that a cluster had at a moment.
+func (o opener) openMoment(ctx context.Context, r source.Request) (_ *Cluster, err error) {
+	if o.OnlyNamed && r.Before != 0 {
+		return nil, exit.Usagef("restore --all needs --at, because each machine has its own indexes")
+	}
+	if r, err = r.Pin(ctx); err != nil {
+		return nil, err
+	}
+	c := &Cluster{Pin: Pin{At: r.At, Before: r.Before, IsLatest: r.IsLatest}}
+	if r.IsURL() {
+		c.Pin.Backup = r.Path()
+	}
+	saved, err := o.replayDefault(ctx, c, r)
+	if err == nil {
+		err = o.addNamed(ctx, c, r, saved)
+	}
+	if err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// replayDefault sets c.Default, whose state it keeps in a temporary file.
+func (o opener) replayDefault(
+	ctx context.Context, c *Cluster, r source.Request,
+) (saved moment.Saved, err error) {
+	if o.Pinned != nil && r.IsLatest { // the source may have gone on
+		r.Moment = moment.Moment{Before: o.Pinned.Index + 1}
+	}
+	if o.OnlyNamed {
+		saved, err = r.Save(ctx, io.Discard, source.Machine{}, reporting(o.Replay, o.Streams))
+		c.Default = machineOf(saved.Meta, nil)
+		if err == nil && saved.Meta.Name != "" {
+			err = exit.Usagef("restore: these are the backups of machine %s; --all needs the URL that "+
+				"the nodes had in --backup", saved.Meta.Name)
+		}
+		return saved, err
+	}
+	b, err := replay(ctx, r, source.Machine{}, reporting(o.Replay, o.Streams))
+	if err != nil {
+		return saved, err
+	}
+	c.close = func() { _ = b.Close() } // it cannot fail
+	c.Default = machineOf(b.Meta, func(context.Context) (*Backup, error) {
+		again := *b
+		file := io.NopCloser(io.NewSectionReader(b.Reader.(io.ReaderAt), 0, b.Bytes))
+		again.Reader, again.Closer = file, file
+		return &again, nil
+	})
+	c.Default.Bytes = b.Bytes
+	return *b.Replayed, nil
+}
+
+// addNamed adds the machines that belong to a state of the default machine.
+func (o opener) addNamed(
+	ctx context.Context, c *Cluster, r source.Request, saved moment.Saved,
+) error {
+	if r.Before != 0 && saved.IsLatest && r.IsURL() { // the others may have gone on for long
+		r.Moment = moment.Moment{IsLatest: true}
+	} else if r.Before != 0 { // each machine has its own indexes
+		r.Moment = moment.Moment{At: saved.Until}
+	}
+	c.Words = r.Words(r.Moment)
+	machines, err := r.Machines(ctx, o.Err, saved)
+	for _, g := range machines {
+		m := backupset.Machine{Name: g.Name, History: g.History.ID}
+		m.SetReplicas(g)
+		of := source.Machine{Name: g.Name, Group: g.ID}
+		c.Machines = append(c.Machines, Machine{
+			Machine: m,
+			open:    func(ctx context.Context) (*Backup, error) { return Replay(ctx, o.Streams, r, of) },
+			goesOn:  func(ctx context.Context, i core.Index) (bool, error) { return r.GoesOn(ctx, of, i) },
+		})
+	}
+	slices.SortFunc(c.Machines, func(a, b Machine) int { return strings.Compare(a.Name, b.Name) })
+	return err
+}
+
+// Replay returns a backup of the state that a Lua machine had at a moment.
+func Replay(
+	ctx context.Context, s program.Streams, r source.Request, m source.Machine,
+) (*Backup, error) {
+	return replay(ctx, r, m, reporting(moment.Options{}, s))
+}
+
+// reporting returns o with progress and warnings on s.Err.
+func reporting(o moment.Options, s program.Streams) moment.Options {
+	o.Meter, o.Warnings = progress.New(s.Err), s.Err
+	return o
+}
+
+// replay returns a backup in a temporary file.
+func replay(
+	ctx context.Context, r source.Request, m source.Machine, o moment.Options,
+) (*Backup, error) {
+	scratch, err := files.NewScratch()
+	if err != nil {
+		return nil, err
+	}
+	saved, err := r.Save(ctx, scratch, m, o)
+	if err != nil {
+		scratch.Close()
+		return nil, err
+	}
+	size := files.Size(scratch.File)
+	return &Backup{
+		Reader: io.NewSectionReader(scratch, 0, size), Closer: closer(scratch.Close), Meta: saved.Meta,
+		Bytes: size, Replayed: &saved,
+	}, nil
+}
+
+// closer is a function as an io.Closer.
+type closer func()
+
+// Close implements io.Closer.
+func (c closer) Close() error {
+	c()
+	return nil
+}
