@@ -25,7 +25,7 @@ func (d *Directory) AncestorsAfter(h core.HistoryID, saved []core.HistoryID) []c
 		return nil
 	}
 	past := saved[slices.Index(saved, h)+1:]
-	for _, g := range d.Groups {
+	for _, g := range slices.Concat(d.Groups, d.marks) {
 		line := g.Lineage()
 		if at := slices.Index(line, h); at >= 0 && len(line[at+1:]) > len(past) {
 			past = line[at+1:]

@@ -34,7 +34,7 @@ const (
 
 	OpReport  Op = "report"  // Group, Epoch, Replicas (the committed voters), Floor (of the group)
 	OpAdopt   Op = "adopt"   // Group, Epoch, Replicas: the group is ahead of a recovered directory
-	OpDeleted Op = "deleted" // Group, Node, Epoch (of the Removal)
+	OpDeleted Op = "deleted" // Group, Node, Epoch (of the Removal); see also Unmark
 
 	// OpContinue has Group, Epoch, Replicas and History: the group was given these members and that
 	// history while all nodes were stopped. It needs core.LevelContinued.
@@ -109,9 +109,9 @@ func (d *Directory) Apply(e *core.Entry) (*Directory, *core.Failure) {
 	if !d.IsEnabled() && c.Op != OpEnable {
 		return d, refusal(CodeNotFound, "the cluster has no other machine than %s", core.DefaultMachine)
 	}
-	next := *d
-	next.Index, next.Nodes, next.Groups = e.Index, slices.Clone(d.Nodes), slices.Clone(d.Groups)
-	if f := edits[c.Op](&next, &c, e); f != nil {
+	next := d.stored()
+	next.Index, next.Nodes = e.Index, slices.Clone(d.Nodes)
+	if f := edits[c.Op](next, &c, e); f != nil {
 		return d, f
 	}
 	return next.sealed(), nil
@@ -119,7 +119,7 @@ func (d *Directory) Apply(e *core.Entry) (*Directory, *core.Failure) {
 
 // WithFloor returns the directory after a change of access at an index that raises the floor.
 func (d *Directory) WithFloor(at core.Index, access bool) *Directory {
-	next := *d
+	next := d.stored()
 	next.Index, next.Floor, next.Access = max(d.Index, at), at, access
 	return next.sealed()
 }

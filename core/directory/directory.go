@@ -44,7 +44,19 @@ type Directory struct {
 	Planned  int       `json:"planned,omitempty"`  // initial number of moves in the last plan
 	Failures []Failure `json:"failures,omitempty"` // failed creations, oldest first
 
-	groupDigest uint64 // the XOR of the digests of the groups
+	// Unrestored lists, by name, the machines that the cluster had before it was restored and that
+	// are not Ready yet. A restore of all machines still owes exactly these: one that has left the
+	// list was restored, and perhaps dropped since, or was given up.
+	//
+	// Each has the state Unrestored, and the ID, History, Ancestors, Like, Wanted and WantedLater of
+	// the old group, so its data is in the backups of that History, which the old cluster made.
+	// Replicas has only its length. If a restore knew only the name, History is zero.
+	//
+	// Machines adds these groups to the ready ones. A node before 0.8 lists them as Dropped in Groups.
+	Unrestored []*Group `json:"unrestored,omitempty"`
+
+	marks       []*Group // ascending by ID; see unrestored.go
+	groupDigest uint64   // the XOR of the digests of the groups and the marks
 	digest      uint64
 	planText    planText
 }
@@ -66,6 +78,8 @@ const (
 	Creating State = "creating" // it admits no clients yet
 	Ready    State = "ready"
 	Dropped  State = "dropped" // its replicas are being deleted
+
+	Unrestored State = "unrestored" // only in Directory.Unrestored
 )
 
 // Group is a machine and its replicas. Lists of nodes are in ascending order.
@@ -207,9 +221,9 @@ func (d *Directory) Live(name string) *Group {
 
 // Only returns a directory with the Index of d, and its groups and failures of one name.
 func (d *Directory) Only(name string) *Directory {
+	isOther := func(g *Group) bool { return g.Name != name }
 	return &Directory{
-		Index:    d.Index,
-		Groups:   without(d.Groups, func(g *Group) bool { return g.Name != name }),
+		Index: d.Index, Groups: without(d.Groups, isOther), Unrestored: without(d.Unrestored, isOther),
 		Failures: without(d.Failures, func(f Failure) bool { return f.Name != name }),
 	}
 }

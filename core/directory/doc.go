@@ -16,5 +16,7 @@
 //     Removal.
 //  3. A node with a Removal gets no new replica of that group until it has reported the deletion.
 //
+// A restored cluster begins with the machines of the old one in Directory.Unrestored.
+//
 // Start with Directory and Group, then read change.go. Clients use Request.
 package directory

@@ -22,6 +22,7 @@ type head struct {
 // of their list, and then each group.
 func (d *Directory) Parts() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
+		d := d.stored()
 		more := yield(Encode(head{d, len(d.Groups)}))
 		for _, g := range d.Groups {
 			more = more && yield(Encode(g))
@@ -54,12 +55,6 @@ func Read(next func() []byte) (*Directory, error) {
 
 // Digest returns a digest of the directory, which is zero unless it is enabled.
 func (d *Directory) Digest() uint64 { return d.digest }
-
-// sealed computes the digest of a directory that is not shared yet.
-func (d *Directory) sealed() *Directory {
-	d.digest = d.headDigest() ^ d.groupDigest
-	return d
-}
 
 // planText is the JSON of a plan. The digest covers it after each change, and encoding a long plan
 // takes much longer than the rest of a change.

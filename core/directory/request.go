@@ -29,7 +29,8 @@ const (
 	Set Verb = "set"
 	// Create (Name, Replicas, MaxSize, Script, File) creates a machine, and returns its Group.
 	Create Verb = "create"
-	// Drop (Name) returns the Group that was dropped.
+	// Drop (Name) returns the Group that was dropped. It refuses a machine of Directory.Unrestored.
+	// With Unrestored, it gives up such a machine, and refuses all others.
 	Drop Verb = "drop"
 	// Provision (Name, Like, Key; Replicas, MaxSize) creates a machine with the running script of
 	// another, unless it exists. It returns an Outcome once the machine is ready, may be repeated, and
@@ -40,7 +41,8 @@ const (
 	Deprovision Verb = "deprovision"
 	// Upload (Stream, Offset, Data) stores a piece of a backup on the node that is asked.
 	Upload Verb = "upload"
-	// Restore (Name, Replicas, Wanted, Like, Stream) is Create with a backup uploaded to this node.
+	// Restore (Name, Replicas, Wanted, Like, Stream; ResetTime) is Create with a backup uploaded to
+	// this node.
 	Restore Verb = "restore"
 	// Recover (Name, Replicas; Plan, or Confirm and Destroyed) replaces a machine that has lost its
 	// majority by one with the state and the log of its most recent surviving replica, and returns a
@@ -76,6 +78,11 @@ type Request struct {
 
 	// Ancestors are those of the saved Group, for Restore. They need core.LevelTenants.
 	Ancestors []core.HistoryID `json:"ancestors,omitempty"`
+
+	// ResetTime makes Restore set the time of the log back to the time of the backup, if it is ahead.
+	// Nodes before 0.8 refuse it, and Unrestored, as unknown fields.
+	ResetTime  bool `json:"reset_time,omitempty"`
+	Unrestored bool `json:"unrestored,omitempty"` // see Drop
 
 	MaxSize *int64 `json:"max_size,omitempty"` // bytes, see CheckMaxSize; nil: unchanged
 
@@ -116,8 +123,13 @@ func DecodeRequest(src []byte) (r Request, err error) {
 			return Request{}, err
 		}
 	}
-	if r.Nodes != nil && r.Verb != Set {
+	switch {
+	case r.Nodes != nil && r.Verb != Set:
 		return Request{}, fmt.Errorf("the verb %.64q takes no nodes", r.Verb)
+	case r.ResetTime && r.Verb != Restore:
+		return Request{}, fmt.Errorf("the verb %.64q takes no reset_time", r.Verb)
+	case r.Unrestored && r.Verb != Drop:
+		return Request{}, fmt.Errorf("the verb %.64q takes no unrestored", r.Verb)
 	}
 	switch r.Verb {
 	case Set:

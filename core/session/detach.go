@@ -36,6 +36,15 @@ func (m *Machine) Detach(keepAccess bool) {
 	m.keys = newest
 }
 
+// Await lists machines as unrestored in a detached state of core.DefaultGroup, whose last entry has
+// an index. See directory.Awaiting.
+func (m *Machine) Await(at core.Index, machines []*directory.Group) {
+	if len(machines) > 0 {
+		policy := m.Access().Policy
+		m.directory.Store(directory.Awaiting(at, machines).WithFloor(policy.Index, policy.Enabled))
+	}
+}
+
 // Destination is the cluster in which a state from a backup becomes a group of the directory.
 type Destination struct {
 	History   core.History

@@ -17,7 +17,7 @@ import (
 // A backup of core.DefaultMachine lists the machines of its time, which may be a period ago. So the
 // nodes also record each creation and drop, in the folder "directory":
 //
-//	9f3c61d2a07be845-412-node2.json         the machine directory, with only its ready groups
+//	9f3c61d2a07be845-412-node2.json         the ready and the unrestored machines
 //	9f3c61d2a07be845-412-node2.json.sha256  as sha256sum prints it; without it a list does not count
 //
 // The name contains the history of the cluster, the index of the directory, and the node.

@@ -10,15 +10,20 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// UnrestoredName is the file with the names of the machines that the backup of a restored directory
-// has, and that the new cluster has not had yet, one on each line. It is only a reminder, which an
-// operator may edit or delete. Earlier versions ignore it.
+// UnrestoredName is the file with corrections to directory.Directory.Unrestored, one on each line:
+// the name of a machine that the restored cluster lacks too, or DroppedPrefix and the name of one
+// that it does not have to wait for. Versions before 0.8 list all unrestored machines only here,
+// and discard the other lines. An operator may edit or delete the file.
 const UnrestoredName = "unrestored.txt"
+
+// DroppedPrefix precedes the name of a machine that was dropped after the backup of the default
+// machine.
+const DroppedPrefix = "-"
 
 // maxUnrestoredFile is the maximum size of UnrestoredName, in bytes.
 const maxUnrestoredFile = 1 << 20
 
-// ReadUnrestored returns the names in UnrestoredName; none if the file is missing.
+// ReadUnrestored returns the lines of UnrestoredName; none if the file is missing.
 func ReadUnrestored(fsys vfs.FS, dir string) ([]string, error) {
 	path := filepath.Join(dir, UnrestoredName)
 	content, err := vfs.ReadFile(fsys, path, maxUnrestoredFile)

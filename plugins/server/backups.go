@@ -85,8 +85,8 @@ func (l replicaLog) Entries(
 	return l.parts.retained.Entries(dst, l.replica.ID(), lo, hi, maxBytes)
 }
 
-// machineLister returns a function that encodes the ready machines of the current directory. Its
-// result changes only with those machines and their numbers of replicas.
+// machineLister returns a function that encodes the ready and the unrestored machines of the
+// current directory. Its result changes only with those machines and their numbers of replicas.
 func machineLister(current func() *directory.Directory) func() (core.Index, []byte) {
 	var seen *directory.Directory
 	var listed directory.Directory
@@ -100,8 +100,10 @@ func machineLister(current func() *directory.Directory) func() (core.Index, []by
 				return g.State != directory.Ready
 			})
 			seen = d
-			if listed.Index == 0 || !slices.EqualFunc(ready, listed.Groups, isSame) {
-				listed = directory.Directory{Index: d.Index, Groups: ready}
+			isChanged := !slices.EqualFunc(ready, listed.Groups, isSame) ||
+				!slices.EqualFunc(d.Unrestored, listed.Unrestored, isSame)
+			if listed.Index == 0 || isChanged {
+				listed = directory.Directory{Index: d.Index, Groups: ready, Unrestored: d.Unrestored}
 				list = directory.Encode(&listed)
 			}
 		}

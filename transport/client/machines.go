@@ -43,7 +43,8 @@ type NewMachine struct {
 	Like     string // the template, for ProvisionMachine
 }
 
-// Machines returns the directory, with all changes that were acknowledged before.
+// Machines returns the directory, with all changes that were acknowledged before. In a restored
+// cluster, its field Unrestored lists the machines that still have to be restored.
 //
 // This method and the others for machines are about the cluster, whatever Config.Machine is. Each
 // of their requests may take Config.Timeout; ctx bounds the whole. Errors: *core.Failure with the
@@ -137,6 +138,10 @@ type RestoredMachine struct {
 	Replicas, Wanted int
 	WantedLater      bool
 	Ancestors        []core.HistoryID
+
+	// ResetTime sets the time of the machine's log back to the time at which the backup was made, if
+	// it is ahead. A node before 0.8 refuses the restore.
+	ResetTime bool
 }
 
 // BeginRestore is the first part of RestoreMachine: it returns once the cluster has the backup and
@@ -179,6 +184,7 @@ func (c *Client) BeginRestore(
 // restoreRequest returns the request for a restore, with the fields that the cluster knows.
 func (c *Client) restoreRequest(ctx context.Context, m RestoredMachine) (directory.Request, error) {
 	r := directory.Request{Verb: directory.Restore, Name: m.Name, Replicas: m.Replicas}
+	r.ResetTime = m.ResetTime
 	c.mu.Lock()
 	r.Stream = c.random.Uint64()>>11 | 1 // not zero, and exact in any decoder of JSON
 	c.mu.Unlock()

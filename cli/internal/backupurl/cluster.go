@@ -20,8 +20,10 @@ import (
 
 // Cluster lists the machines that belong to a scheduled backup of the default machine.
 type Cluster struct {
-	Meta     backup.Meta        // of that backup
-	Machines []*directory.Group // by name
+	Meta backup.Meta // of that backup
+	// Machines are by name. Those in the state directory.Unrestored were not restored yet in the
+	// cluster that made the backup. Their data is in the backups of an ancestor, under their History.
+	Machines []*directory.Group
 	Dropped  []*directory.Group // it lists them, but they were dropped later
 	// Doubt says why the later changes are unknown; nil: they were read, or none is recorded.
 	Doubt error
@@ -46,14 +48,14 @@ func ReadCluster(ctx context.Context, bucket archive.Bucket, name string) (c Clu
 func ClusterOf(
 	ctx context.Context, bucket archive.Bucket, meta backup.Meta, d *directory.Directory,
 ) (c Cluster, _ error) {
-	c.Meta, c.Machines = meta, backupset.Ready(d)
+	c.Meta, c.Machines = meta, d.Machines()
 	later, err := readList(ctx, bucket, meta.History.ID)
 	c.Doubt = err
 	if err == nil && later.Index > d.Index {
 		c.Dropped = slices.DeleteFunc(c.Machines, func(g *directory.Group) bool {
-			return later.Find(g.Name, directory.Ready) != nil
+			return later.Find(g.Name, directory.Ready) != nil || later.Awaited(g.Name) != nil
 		})
-		c.Machines = backupset.Ready(later)
+		c.Machines = later.Machines()
 	}
 	if err := StoreFailure(err); err != nil {
 		return c, err
@@ -125,10 +127,11 @@ func decodeList(data []byte) (*directory.Directory, error) {
 	if err := json.Unmarshal(data, d); err != nil {
 		return nil, err
 	}
-	if len(d.Groups) > directory.MaxGroups || slices.Contains(d.Groups, nil) {
+	all := slices.Concat(d.Groups, d.Unrestored)
+	if len(all) > directory.MaxGroups || slices.Contains(all, nil) {
 		return nil, fmt.Errorf("want at most %d groups, and none that is null", directory.MaxGroups)
 	}
-	for _, g := range d.Groups {
+	for _, g := range all {
 		if err := directory.CheckName(g.Name); err != nil {
 			return nil, err
 		}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -34,6 +33,9 @@ type RestoreRequest struct {
 	Meter     *progress.Meter
 	// Machines are the named machines that belong to the backup; nil: those that it lists.
 	Machines []string
+	// Groups describe those of Machines that the backup does not list, or that were replaced since.
+	// The new cluster records their histories; see directory.Directory.Unrestored.
+	Groups []*directory.Group
 
 	Store, Machine               string // names of plugins
 	StoreOptions, MachineOptions map[string]string
@@ -56,6 +58,8 @@ type Restored struct {
 	Of string
 	// Machines are those in the backup's machine directory, which the new cluster does not have.
 	Machines []string
+
+	notes []string // the lines of nodedir.UnrestoredName
 }
 
 // Restore creates the data directory of a node of a new cluster from a backup. It first reads the
@@ -100,7 +104,7 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 		return err
 	}
 	if err = r.write(m.fs, done); err == nil {
-		err = nodedir.WriteUnrestored(m.fs, r.Dir, r.unrestored(done))
+		err = nodedir.WriteUnrestored(m.fs, r.Dir, done.notes)
 	}
 	if err == nil {
 		owner := nodedir.NewIdentity(r.Env.Node, r.Cluster, r.Store)
@@ -116,14 +120,6 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 			nodedir.WriteUnrestored(m.fs, r.Dir, nil))
 	}
 	return err
-}
-
-// unrestored returns the machines that cluster why is to ask for.
-func (r *RestoreRequest) unrestored(done *Restored) []string {
-	if r.Machines != nil {
-		return r.Machines
-	}
-	return done.Machines
 }
 
 // write writes the snapshot, and then the log that begins after it.
@@ -169,7 +165,7 @@ func (r *RestoreRequest) copyBody(snapshots core.Snapshots, done *Restored) erro
 	}
 	state := bufio.NewReader(in)
 	head, _ := state.Peek(headBytes) // the next read returns its error
-	if r.ResetTime || done.Of != "" || session.HasDirectory(head) {
+	if r.ResetTime || done.Of != "" || session.HasDirectory(head) || len(r.Machines) > 0 {
 		err = r.copyChanged(out, state, done)
 	} else {
 		_, err = io.Copy(out, state)
@@ -189,8 +185,9 @@ func (r *RestoreRequest) copyBody(snapshots core.Snapshots, done *Restored) erro
 // headBytes is what session.HasDirectory needs.
 const headBytes = 8
 
-// copyChanged copies a state without its directory and its floor. With ResetTime, its sessions and
-// keys are then no later than the log: later ones would keep all that follow them from expiring.
+// copyChanged copies a state without its floor, and with its machines as unrestored. With
+// ResetTime, its sessions and keys are then no later than the log: later ones would keep all that
+// follow them from expiring.
 func (r *RestoreRequest) copyChanged(out io.Writer, in io.Reader, done *Restored) error {
 	inner, err := plugins.OpenMachine(r.Machine, r.Env, r.MachineOptions)
 	if err != nil {
@@ -203,13 +200,9 @@ func (r *RestoreRequest) copyChanged(out io.Writer, in io.Reader, done *Restored
 	if err != nil {
 		return closeAll(err, machine)
 	}
-	for _, g := range machine.Directory().Groups {
-		if g.State == directory.Ready {
-			done.Machines = append(done.Machines, g.Name)
-		}
-	}
-	slices.Sort(done.Machines)
+	awaited := r.awaited(machine.Directory(), done)
 	machine.Detach(done.Of == "")
+	machine.Await(done.Meta.Index, awaited)
 	if r.ResetTime {
 		machine.SetBack(done.Meta.Time)
 	}

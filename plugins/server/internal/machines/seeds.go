@@ -39,7 +39,7 @@ func (cr *creator) restoreMachine(ctx context.Context, a *asked) (any, error) {
 				return err
 			}
 			to := seeds.Target{
-				Group: g.ID, Key: key, Name: a.Name,
+				Group: g.ID, Key: key, Name: a.Name, ResetTime: a.ResetTime,
 				Level: cr.cluster.Group(core.DefaultGroup).FeatureLevel,
 			}
 			cluster := session.Destination{

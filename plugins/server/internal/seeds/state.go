@@ -28,6 +28,8 @@ type Target struct {
 	// For FromUpload.
 	Name  string            // of the machine
 	Level core.FeatureLevel // of the cluster
+
+	ResetTime bool // see directory.Request
 }
 
 // Peek returns the description of an upload, which is not verified yet, and its length. Both are
@@ -59,6 +61,10 @@ func (k *Keeper) FromUpload(
 		}
 		defer release()
 		if meta, err = readBackup(m, interruptible{k.checker(ctx), file}); err == nil {
+			if to.ResetTime {
+				meta.Snapshot.Time = min(meta.Snapshot.Time, meta.Taken)
+				m.SetBack(meta.Snapshot.Time)
+			}
 			lostKeys = m.DetachInto(cluster, meta.History.ID)
 			err = to.adopt(m, meta.Snapshot.Membership.FeatureLevel())
 		}
