@@ -87,6 +87,8 @@ const (
 	LevelExactDrops = FeatureLevel8 // a drop records which replicas may still form a majority
 
 	LevelSwaps = FeatureLevel8 // a new replica may join as a learner, which its leader promotes
+
+	LevelRegrowth = FeatureLevel8 // a recovered machine gets its replicas back by itself
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

@@ -61,7 +61,7 @@ type Change struct {
 	History core.History `json:"history,omitzero"`
 
 	// New has ID, Name, History, Replicas, Leader, Seed, Replaces, LostKeys, Wanted, WantedLater,
-	// Like, Key and Ancestors.
+	// Grows, Like, Key and Ancestors.
 	New   *Group `json:"new,omitempty"`
 	Moves []Move `json:"moves,omitempty"`
 	// Skip only removes the group's first move from the plan, because that move has become

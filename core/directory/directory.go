@@ -87,6 +87,9 @@ type Group struct {
 	// that has enough nodes. Both need core.LevelWanted.
 	Wanted      int  `json:"wanted_replicas,omitempty"`
 	WantedLater bool `json:"wanted_later,omitempty"`
+	// Grows means that a recovery has lowered the number of replicas, and the leader of
+	// core.DefaultGroup raises it to Wanted once there are enough nodes. It needs core.LevelRegrowth.
+	Grows bool `json:"grows,omitempty"`
 
 	// From holds the replicas from before an unsettled move. If the move is Cancelled, the leader
 	// reverts to them unless all of Replicas are already voters.

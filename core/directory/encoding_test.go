@@ -17,7 +17,7 @@ const golden = `{"index":9,"floor":8,"access":true,` +
 	`{"id":10,"name":"bank","state":"creating",` +
 	`"history":{"history":"0000000000000007","continues":"0000000000000006","from":5},` +
 	`"epoch":3,"settled":2,"changed_ns":77,"replicas":[1,2],"leader":2,` +
-	`"wanted_replicas":3,"wanted_later":true,"from":[1,3],` +
+	`"wanted_replicas":3,"wanted_later":true,"grows":true,"from":[1,3],` +
 	`"cancelled":true,"stalled":true,"small":true,"grew_from":[1],"voters_unknown":true,` +
 	`"holders":[1,2,3],"removed":[{"node":4,"epoch":2}],` +
 	`"seed":{"node":1,"disk":"0000000000000065","history":"0000000000000009","install":"AQI=",` +

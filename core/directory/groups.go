@@ -31,7 +31,8 @@ func (d *Directory) create(c *Change, e *core.Entry) *core.Failure {
 		ID: n.ID, Name: n.Name, State: Creating, History: n.History, Epoch: 1, Changed: e.Time,
 		Replicas: n.Replicas, Leader: n.Leader, Holders: union(n.Replicas, n.Seed.Node),
 		Seed: n.Seed, Replaces: n.Replaces, First: first, LostKeys: n.LostKeys, Ancestors: n.Ancestors,
-		Wanted: n.Wanted, WantedLater: n.WantedLater, Like: origin.Like, Key: origin.Key,
+		Wanted: n.Wanted, WantedLater: n.WantedLater, Grows: n.Grows,
+		Like: origin.Like, Key: origin.Key,
 	}
 	if f := d.checkNew(&g); f != nil {
 		return f
@@ -192,7 +193,7 @@ func (d *Directory) report(c *Change, e *core.Entry) *core.Failure {
 	g.Seed, g.Replaces, g.From, g.Cancelled, g.Stalled = nil, 0, nil, false, false
 	g.Small = false
 	if len(g.Replicas) >= g.Wanted {
-		g.Wanted, g.WantedLater = 0, false
+		g.Wanted, g.WantedLater, g.Grows = 0, false, false
 	}
 	if !slices.Contains(g.Replicas, g.Leader) {
 		g.Leader = g.Replicas[0]

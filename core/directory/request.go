@@ -44,7 +44,8 @@ const (
 	Restore Verb = "restore"
 	// Recover (Name, Replicas; Plan, or Confirm and Destroyed) replaces a machine that has lost its
 	// majority by one with the state and the log of its most recent surviving replica, and returns a
-	// Recovery.
+	// Recovery. With Stale, the node need not wait again for members that were silent in a recovery
+	// of the last 30 seconds, and are still down.
 	Recover Verb = "recover"
 
 	// Rebalance (Plan) and Drain (Node, Plan) start moves, and return the list of Move.

@@ -88,7 +88,7 @@ func accept(d *Directory, c *Change, _ *core.Entry) *core.Failure {
 	if c.Epoch != g.Epoch {
 		return refusal(CodeOutdated, "machine %s was placed again meanwhile", g.Name)
 	}
-	g.Wanted, g.WantedLater = 0, false
+	g.Wanted, g.WantedLater, g.Grows = 0, false, false
 	d.set(g)
 	return nil
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// machineAction recovers another machine than the default one. Only the flag names it, never the
-// environment or a context.
+// machineAction recovers another machine than the default one, or those of a pattern. Only the flag
+// names them, never the environment or a context.
 func machineAction(c *cli.Context, o connect.Options) error {
 	if c.NArg() > 0 || c.IsSet("survivors") || c.IsSet("held") || program.Said(c, "target") {
 		return exit.Usagef("recover: --on-machine takes no DIR, --survivors, --held or --target: the " +
@@ -37,30 +37,24 @@ func machineAction(c *cli.Context, o connect.Options) error {
 	if asked.Plan == (asked.Confirm != "") {
 		return errPlanFirst()
 	}
-	r := machineOutcome{Machine: asked.Name, Done: !asked.Plan}
+	if connect.IsPattern(asked.Name) {
+		o.Pattern, o.Target, asked.Name = asked.Name, "", ""
+		return recoverPattern(c.Context, o, asked)
+	}
+	var r directory.Recovery
 	err = o.WithDirectory(func(cluster *client.Client) (err error) {
 		plan := asked
 		plan.Plan, plan.Confirm = true, ""
-		if r.Recovery, err = cluster.RecoverMachine(c.Context, plan); err != nil {
+		if r, err = cluster.RecoverMachine(c.Context, plan); err != nil {
 			return err
 		}
 		if err := checkLost(c.Context, o.OfMachine(asked.Name), r.Lost); err != nil || asked.Plan {
 			return err
 		}
-		r.Recovery, err = cluster.RecoverMachine(c.Context, asked)
+		r, err = cluster.RecoverMachine(c.Context, asked)
 		return err
 	})
-	r.Loss = fmt.Sprintf("entries up to %d, on node %d, are kept", r.Last, r.Source)
-	if r.Commit < r.Last {
-		r.Loss += fmt.Sprintf("; those after %d are not known to be committed, but will be committed",
-			r.Commit)
-	}
-	r.Loss += "; any later entries that only the lost nodes acknowledged are lost"
-	if others := r.replaced(); len(others) > 0 {
-		r.Loss += fmt.Sprintf("; the replicas on nodes %s are deleted, with any entries that node %d "+
-			"lacks", list(others), r.Source)
-	}
-	return o.Print(r, err)
+	return o.Print(newMachineOutcome(asked.Name, r, !asked.Plan), err)
 }
 
 // checkLost returns an error if a lost node answers this client with data of the machine. The node
@@ -96,11 +90,24 @@ type machineOutcome struct {
 	Loss string `json:"loss"`
 }
 
+func newMachineOutcome(name string, recovery directory.Recovery, done bool) machineOutcome {
+	r := machineOutcome{Machine: name, Recovery: recovery, Done: done}
+	r.Loss = fmt.Sprintf("entries up to %d, on node %d, are kept", r.Last, r.Source)
+	if r.Commit < r.Last {
+		r.Loss += fmt.Sprintf("; those after %d are not known to be committed, but will be committed",
+			r.Commit)
+	}
+	r.Loss += "; any later entries that only the lost nodes acknowledged are lost"
+	if others := r.replaced(); len(others) > 0 {
+		r.Loss += fmt.Sprintf("; the replicas on nodes %s are deleted, with any entries that node %d "+
+			"lacks", list(others), r.Source)
+	}
+	return r
+}
+
 // replaced returns the survivors whose logs are not used.
 func (r machineOutcome) replaced() []core.NodeID {
-	return slices.DeleteFunc(slices.Clone(r.Survivors), func(id core.NodeID) bool {
-		return id == r.Source
-	})
+	return without(r.Survivors, []core.NodeID{r.Source})
 }
 
 // Text implements connect.Result.
@@ -125,16 +132,21 @@ func (r machineOutcome) Text(w io.Writer) error {
 	for i := range min(len(r.Lost), len(r.Signs)) {
 		quote.Fprintf(&b, "seen    node %d %s\n", r.Lost[i], r.Signs[i])
 	}
-	switch {
-	case r.Group != nil:
+	if r.Group != nil {
 		quote.Fprintf(&b, "OK recovered on nodes %s; if its script calls services: raft-client calls "+
 			"resume --on-machine %s\n", list(r.Group.Replicas), r.Machine)
-	case len(r.Lost) == 0:
-		quote.Fprintf(&b, "carry this out with --confirm %s instead of --plan\n", r.Confirm)
-	default:
-		quote.Fprintf(&b, "if the disks of the lost nodes are destroyed, carry this out with "+
-			"--destroyed %s --confirm %s instead of --plan\n", list(r.Lost), r.Confirm)
+	} else {
+		b.WriteString(confirmation(r.Lost, r.Confirm))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// confirmation returns the line that says how to carry out the plan for machines.
+func confirmation(lost []core.NodeID, code string) string {
+	if len(lost) == 0 {
+		return quote.Sprintf("carry this out with --confirm %s instead of --plan\n", code)
+	}
+	return quote.Sprintf("if the disks of the lost nodes are destroyed, carry this out with "+
+		"--destroyed %s --confirm %s instead of --plan\n", list(lost), code)
 }

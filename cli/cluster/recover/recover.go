@@ -1,7 +1,7 @@
 // Package recover (not meant for users) is the command that recovers a cluster after the permanent
 // loss of its quorum. It works offline, on the data directories of the remaining nodes. The running
-// cluster recovers machines other than the default: see machine.go. With --all, the command makes a
-// cluster of directories that were copied or moved: see all.go.
+// cluster recovers machines other than the default: see machine.go and pattern.go. With --all, the
+// command makes a cluster of directories that were copied or moved: see all.go.
 package recover
 
 import (
@@ -44,12 +44,14 @@ const description = "Use --survivors only if a majority and its disks are lost p
 	"another part of the network. Confirm with --destroyed that their disks are destroyed.\n\n" +
 	"With --on-machine and without DIR, it recovers a machine other than default in a\n" +
 	"running cluster, from the replica with the newest entry. The plan and the confirmation\n" +
-	"are the same.\n\n" +
+	"are the same. With a pattern, one plan covers all machines that match and have lost\n" +
+	"their majority. After an interrupt, repeat the command with the same code.\n\n" +
 	"With --all, it makes a cluster of directories that are snapshots of volumes, whose hosts\n" +
 	"have new addresses, or that are a copy for staging. Each machine continues with its\n" +
 	"newest log, under a new history. For directories on several hosts, save the output of\n" +
 	"--describe for each, and give all these files and the local directory on each host.\n\n" +
 	"  raft-client cluster recover --on-machine orders --plan\n" +
+	"  raft-client cluster recover --on-machine '*' --plan\n" +
 	"  tidelock recover data/node1 --survivors 1 --plan\n" +
 	"  tidelock recover data/node1 --survivors 1 --destroyed 2,3 --confirm 1f00ba42\n" +
 	"  tidelock recover data/node1 --survivors 1,3 --held 3=7.1204 --plan\n" +
@@ -71,7 +73,7 @@ func New(env connect.Env) *cli.Command {
 			&cli.StringFlag{Name: "destroyed", Usage: "all lost nodes, a `LIST` of ids: confirms that " +
 				"their disks are destroyed and that they will never start again"},
 			&cli.StringFlag{Name: args.OnMachine,
-				Usage: "recover the machine `NAME` in a running cluster"},
+				Usage: "recover the machine `NAME`, or those of a pattern, in a running cluster"},
 			&cli.IntFlag{Name: "replicas", DefaultText: "unchanged",
 				Usage: "with --on-machine, the new `NUMBER` of replicas"},
 			&cli.BoolFlag{Name: "all", Usage: "make a cluster of directories that were copied or moved"},
@@ -84,7 +86,13 @@ func New(env connect.Env) *cli.Command {
 			if c.Bool("all") {
 				return connect.Action(env, 1, 2*core.MaxMembers, allAction)(c)
 			}
-			name, err := connect.ParseMachine(c)
+			var err error
+			name := c.String(args.OnMachine)
+			if connect.IsPattern(name) {
+				err = connect.CheckPattern(name)
+			} else {
+				name, err = connect.ParseMachine(c)
+			}
 			if err != nil {
 				return err
 			}

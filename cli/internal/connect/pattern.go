@@ -15,7 +15,7 @@ import (
 
 // patternCommands lists the commands that take a pattern, for the error of the others.
 const patternCommands = "script push, check, rollback, upgrade and eval, query, export, " +
-	"machine set, and calls list, retry and resume"
+	"machine set, cluster recover, and calls list, retry and resume"
 
 // oneMachineFlags are the flags that name a node, an entry or a source of one machine.
 var oneMachineFlags = []string{"target", "at-least", "before", "from", "snapshot"}

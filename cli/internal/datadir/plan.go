@@ -192,8 +192,8 @@ func (v *recovery) commands() []string {
 	list = append(list, "with --discover, in place of the raft-node and cluster add lines: start the "+
 		"survivors with their usual command; empty nodes then join by themselves")
 	if slices.ContainsFunc(v.Recovery.Survivors, func(s Survivor) bool { return s.Machines != nil }) {
-		list = append(list, "raft-client cluster recover --on-machine NAME --plan, for each machine "+
-			"that has no leader; raft-client cluster why prints these commands")
+		list = append(list, "raft-client cluster recover --on-machine '*' --plan, for the "+
+			"machines that have lost their majority")
 	}
 	return append(list, "raft-client cluster status")
 }

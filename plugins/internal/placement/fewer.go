@@ -12,6 +12,10 @@ func LacksOne(g *directory.Group) bool {
 	return g.Wanted == len(g.Replicas)+1 && !g.WantedLater
 }
 
+// Grows reports whether a group gets further replicas by itself, once nodes can take them: it
+// LacksOne, or was recovered with fewer than it had.
+func Grows(g *directory.Group) bool { return LacksOne(g) || g.Grows && g.Wanted > len(g.Replicas) }
+
 // NewOrFewer is New, but leaves out one replica if only a node that is down, has not answered
 // or is nearly out of memory could take it. The majority of 2n replicas is that of 2n+1, so each
 // write is on as many nodes as with all replicas. That does not hold with two replicas fewer.

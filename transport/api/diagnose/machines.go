@@ -154,6 +154,7 @@ var causeMachineNoQuorum = declareCause(cause{
 // the replicas are missing.
 func machinesWithoutQuorum(v *View) []Finding {
 	f := newMerged(Error, causeMachineNoQuorum)
+	var all []shortage
 	for _, m := range v.machines {
 		away, text := m.lacksQuorum()
 		if away == nil || m.forked() != nil { // see forkedMachines
@@ -172,10 +173,9 @@ func machinesWithoutQuorum(v *View) []Finding {
 			}
 		}
 		f.add(m.group.Name, ids(away), "%s", text)
-		if len(f.Machines) <= maxAdvised {
-			newAdviser(v, &f.Finding).adviseOnMachine(m, away)
-		}
+		all = append(all, shortage{m, away})
 	}
+	newAdviser(v, &f.Finding).adviseOnMachines(all)
 	return f.end("no quorum: too few replicas of %s answer here", nil)
 }
 
@@ -227,15 +227,16 @@ func machinesWithoutLeader(v *View) []Finding {
 		to.add(m.group.Name, ids(m.answered()), "%s", strings.Join(states, ", "))
 	}
 	return slices.Concat(f.end("no leader for %s, although a majority answers", func(string) {
-		for _, name := range f.Machines[:min(len(f.Machines), maxAdvised)] {
+		var all []shortage
+		for _, name := range f.Machines {
 			m := v.machine(name)
 			if m.spare(m.counts) >= 0 {
 				f.adviseToAskAgain("in a second")
 			} else {
-				away := slices.DeleteFunc(slices.Clone(m.Voters), m.counts)
-				newAdviser(v, &f.Finding).adviseOnMachine(m, away)
+				all = append(all, shortage{m, slices.DeleteFunc(slices.Clone(m.Voters), m.counts)})
 			}
 		}
+		newAdviser(v, &f.Finding).adviseOnMachines(all)
 	}), empty.end("the replicas of %s that answer are empty: their data is lost, or on other nodes",
 		func(name string) {
 			m := v.machine(name)

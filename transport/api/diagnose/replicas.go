@@ -18,7 +18,7 @@ func fewReplicas(v *View) []Finding {
 	f, d := newMerged(Warning, causeFewReplicas), v.census.Directory
 	var grow, accept []Step
 	least := core.MaxMembers // the lowest wanted number
-	growsItself := false
+	growsItself, isRecovered := false, false
 	for _, m := range v.machines {
 		g := m.group
 		if len(g.Replicas) >= g.Wanted || g.WantedLater && v.undrained() < g.Wanted ||
@@ -28,6 +28,7 @@ func fewReplicas(v *View) []Finding {
 		f.add(g.Name, nil, "it has %s, on %s, and should have %d", count(len(g.Replicas), "replica"),
 			nodeNames(g.Replicas), g.Wanted)
 		least = min(least, g.Wanted)
+		isRecovered = isRecovered || g.Grows
 		if g.Wanted <= v.room() && len(grow) < maxAdvised {
 			grow = append(grow, setReplicas(g.Name, g.Wanted))
 		}
@@ -41,6 +42,9 @@ func fewReplicas(v *View) []Finding {
 		if growsItself {
 			f.saw("a machine that was created while a node was down gets its last replica by itself, " +
 				"once a node can take it")
+		}
+		if isRecovered {
+			f.saw("a recovered machine gets its replicas back by itself, once nodes can take them all")
 		}
 		switch {
 		case grow != nil:

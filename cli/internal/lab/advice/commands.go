@@ -112,7 +112,9 @@ func run(o *operator, step diagnose.Step) error {
 func plan(o *operator, step diagnose.Step) error {
 	line := append(paste(o, step), "--output", "json")
 	text, err := runPasted(o, line)
-	if err != nil {
+	// With a pattern, the last line has the code, also if other machines cannot be recovered.
+	text = text[strings.LastIndex(strings.TrimSpace(text), "\n{")+1:]
+	if err != nil && !strings.Contains(text, `"pattern":`) {
 		return err
 	}
 	var plan struct {

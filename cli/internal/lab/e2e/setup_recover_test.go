@@ -203,8 +203,30 @@ func machineLostMajorityJob(s *site) {
 	s.startWriting()
 	fresh := s.join()
 	h.await(fmt.Sprintf(`(?m)^%d +voter`, fresh.id), "raft-client cluster members")
-	h.run("raft-client machine set shop --replicas 3").ok()
 	h.run("raft-client cluster remove %d %d", s.founder.id, s.spare.id).ok()
-	h.await(`^NAME.*\nshop +ready.*\n$`, "raft-client machine list shop")
+	h.await(`^NAME.*\nshop +ready +\d+,\d+,\d+ .*\n$`, "raft-client machine list shop")
 	s.wantReplicas("shop", s.entrance, s.voter, fresh)
+}
+
+// tenantsLostMajorityJob destroys two replicas of several machines, and recovers all at once.
+func tenantsLostMajorityJob(s *site) {
+	s.stopWriting()
+	h := s.entrance
+	for _, name := range []string{"tenant-1", "tenant-2"} {
+		h.run("raft-client machine create %s --script kv", name).ok()
+		h.run("raft-client machine set %s --nodes %d,%d,%d", name, s.founder.id, s.spare.id, h.id).ok()
+	}
+	s.awaitReplica(s.voter)
+	for _, h := range []*computer{s.founder, s.spare} {
+		h.destroy()
+		s.forget(h)
+	}
+	s.names.set(clusterName, s.hosts...)
+	const recovery = "raft-client cluster recover --on-machine '*'"
+	h.await(`(?s)(replicas=1/3.*){3}`, "%s --plan", recovery) // two nodes are left
+	confirmation := h.await(`--destroyed \S+ --confirm \w+`, "%s --plan", recovery)
+	h.run("%s %s", recovery, confirmation).is(`(?m)^OK recovered=3`)
+	s.startWriting()
+	s.join()
+	h.await(`^NAME.*\n(\S+ +ready +\d+,\d+,\d+ .*\n){2}$`, "raft-client machine list 'tenant-*'")
 }

@@ -186,7 +186,7 @@ func (f *fleet) recover() bool {
 	f.change("recover", m.name)
 	f.endClients(m.name, true)
 	delete(f.Replicas, m.name)
-	f.Allow("few_replicas") // the machine keeps its one replica
+	f.Allow("few_replicas") // the machine has one replica, until it grows
 	m.replicas = 0
 	ids := holders(f.World, g)
 	contact, isReached := f.lose(ids[1:], ids[:1])

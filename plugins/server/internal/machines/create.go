@@ -236,6 +236,8 @@ func (cr *creator) setWanted(g *directory.Group, a *asked, d *directory.Director
 	wanted, isLater := a.Wanted, a.WantedLater
 	if old := d.Find(a.Name, directory.Ready); old != nil && a.Verb == directory.Recover {
 		wanted, isLater = old.WantedReplicas(), old.WantedLater
+		hasFewer := len(g.Replicas) < wanted && (old.Grows || len(g.Replicas) < len(old.Replicas))
+		g.Grows = hasFewer && cr.cluster.Group(core.DefaultGroup).FeatureLevel >= core.LevelRegrowth
 	} else if a.Replicas == 0 && wanted == 0 {
 		wanted, isLater = placement.DefaultReplicas(directory.MaxReplicas), true
 	}

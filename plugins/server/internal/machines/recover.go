@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -39,6 +40,8 @@ type recoverer struct {
 	seeds     *seeds.Keeper
 	inventory *inventory
 	creator   *creator
+
+	lastInquiry atomic.Pointer[inquiry]
 }
 
 func newRecoverer(c Config, in *inventory, cr *creator) *recoverer {
@@ -86,24 +89,18 @@ func (rc *recoverer) planRecovery(ctx context.Context, a *asked) (plan recovery,
 	if plan.old = rc.cluster.Directory().Find(a.Name, directory.Ready); plan.old == nil {
 		return plan, answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
 	}
-	var found map[core.NodeID]reached
-	var asking sync.WaitGroup
-	asking.Go(func() { found = rc.search(ctx, plan.old.Holders) }) // ends with searchTime
-	asking.Go(func() { a.facts = rc.inventory.facts(ctx) })        // ends with factsTime
-	reports := rc.gatherReports(ctx, plan.old.ID)
-	asking.Wait()
+	reports, in := rc.inquire(ctx, plan.old, a.Stale)
+	a.facts = in.facts
 	if ctx.Err() != nil { // nodes were not waited for
 		return plan, answer.Busy("timed out before all nodes were asked")
 	}
 	if plan.Recovery, plan.last, err = seeds.Plan(plan.old, reports); err != nil {
 		return plan, err
 	}
-	for _, r := range reports {
-		if r.Silent != "" {
-			plan.silent = append(plan.silent, r.Node)
-		}
+	for _, r := range in.silent {
+		plan.silent = append(plan.silent, r.Node)
 	}
-	if err := checkLost(&plan, found); err != nil {
+	if err := checkLost(&plan, in.found); err != nil {
 		return plan, err
 	}
 	a.Replicas, a.need.IsRebuilt = cmp.Or(a.Replicas, len(plan.old.Replicas)), true
@@ -118,14 +115,21 @@ func (rc *recoverer) planRecovery(ctx context.Context, a *asked) (plan recovery,
 	return plan, seeds.Confirmed(plan.Recovery, a.Request)
 }
 
-// gatherReports returns the reports of all members about a group, ascending.
-func (rc *recoverer) gatherReports(ctx context.Context, g core.GroupID) []seeds.Report {
+// gatherReports returns the reports of all members about a group, ascending. It does not ask
+// those whose reports are known.
+func (rc *recoverer) gatherReports(
+	ctx context.Context, g core.GroupID, known []seeds.Report,
+) []seeds.Report {
 	ctx, cancel := context.WithTimeout(ctx, reportTime)
 	defer cancel()
 	members := rc.cluster.Group(core.DefaultGroup).Members
 	reports := make([]seeds.Report, len(members))
 	var asking sync.WaitGroup
 	for i, m := range members {
+		if at := slices.IndexFunc(known, func(r seeds.Report) bool { return r.Node == m.ID }); at >= 0 {
+			reports[i] = known[at]
+			continue
+		}
 		asking.Go(func() { // ends with ctx
 			data, err := rc.relay.Call(ctx, m.ID, callReport, directory.Encode(g))
 			if err == nil {

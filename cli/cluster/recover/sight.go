@@ -1,0 +1,82 @@
+package recover
+
+import (
+	"context"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// sight is what one survey shows of all machines. It spares a request for each healthy one.
+type sight struct {
+	holders map[core.GroupID][]core.NodeID // the nodes whose replicas are open, and have entries
+	isLed   map[core.GroupID]bool
+	cutOff  []core.NodeID // the nodes that answer this client, but not the survey
+	room    int           // the number of nodes that can take a replica
+	level   core.FeatureLevel
+}
+
+// look surveys the cluster, and asks the nodes that this client reaches.
+func look(ctx context.Context, o connect.Options, cluster *client.Client) (sight, error) {
+	s := sight{holders: map[core.GroupID][]core.NodeID{}, isLed: map[core.GroupID]bool{}}
+	nodes, err := o.AskAll(ctx)
+	if err != nil {
+		return s, err
+	}
+	census, err := cluster.Survey(ctx)
+	if err != nil {
+		return s, err
+	}
+	isSurveyed := map[core.NodeID]bool{}
+	for _, h := range census.Nodes {
+		isSurveyed[h.Node] = h.Error == ""
+		if n, ok := census.Directory.Node(h.Node); ok && h.Error == "" && !n.Down && !n.Draining {
+			s.room++
+		}
+		for _, r := range h.Replicas {
+			if r.Error == "" && r.LastIndex > 0 {
+				s.holders[r.Group] = append(s.holders[r.Group], h.Node)
+				s.isLed[r.Group] = s.isLed[r.Group] || r.Role == "leader"
+			}
+		}
+	}
+	for _, n := range nodes {
+		switch {
+		case n.Status == nil:
+		case isSurveyed[n.ID]:
+			g, _ := n.Status.Group(core.DefaultGroup)
+			s.level = max(s.level, g.FeatureLevel)
+		default:
+			s.cutOff = append(s.cutOff, n.ID)
+		}
+	}
+	return s, nil
+}
+
+func (s sight) hasLeader(g *directory.Group) bool { return s.isLed[g.ID] }
+
+func (s sight) isCutOff(id core.NodeID) bool { return slices.Contains(s.cutOff, id) }
+
+// hasMajority reports whether most replicas of a group answer, or most of those before its move. A
+// leader alone proves nothing: it keeps its role for a moment after the loss of its majority.
+func (s sight) hasMajority(g *directory.Group) bool {
+	return slices.ContainsFunc([][]core.NodeID{g.Replicas, g.From}, func(all []core.NodeID) bool {
+		missing := without(all, s.holders[g.ID])
+		return 2*len(missing) < len(all)
+	})
+}
+
+// replicasFor returns the odd number of replicas that a group can have now.
+func (s sight) replicasFor(g *directory.Group) int {
+	return max(min(len(g.Replicas)|1, s.room)-1, 0) | 1
+}
+
+// without returns the nodes of all that are not in others.
+func without(all, others []core.NodeID) []core.NodeID {
+	return slices.DeleteFunc(slices.Clone(all), func(id core.NodeID) bool {
+		return slices.Contains(others, id)
+	})
+}

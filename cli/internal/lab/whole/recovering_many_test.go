@@ -1,0 +1,108 @@
+package whole
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// placeOn creates a machine on some nodes, and adds one to its sum.
+func (h hosting) placeOn(name string, nodes ...core.NodeID) {
+	h.CreateMachine(name, adder, len(nodes))
+	h.Check(h.Ask(1, directory.Request{Verb: directory.Set, Name: name, Nodes: nodes}, nil))
+	h.Settle()
+	h.add(1, name, 1)
+}
+
+func TestPatternRecoversTheMachinesThatHaveLostTheirMajority(t *testing.T) {
+	const tenants, command = 12, "cluster recover --replicas 1 --on-machine t-* "
+	withHosting(t, Options{Nodes: 5}, func(t *testing.T, h hosting) {
+		o := operator(h)
+		for i := range tenants {
+			h.placeOn(fmt.Sprint("t-", i), core.NodeID(1+i%3), 4, 5)
+		}
+		h.placeOn("t-healthy", 1, 2, 5)
+		h.placeOn("t-gone", 4)
+		h.placeOn("other", 1, 4, 5)
+		o.says("123", command+"--plan", "nothing has to be recovered")
+		h.Pass(time.Second)
+		h.Host(4).Kill()
+		h.Host(5).Kill()
+		h.Pass(20 * time.Second)
+		before := h.Directory()
+		why := o.run("123", "cluster why")
+		if strings.Count(why, "cluster recover") != 1 || !strings.Contains(why, "'*' --plan") {
+			t.Errorf("got %s\nwant one command for all machines", why)
+		}
+
+		plan := o.run("123", command+"--plan")
+		flags := regexp.MustCompile(`--destroyed 4,5 --confirm \w+`).FindString(plan)
+		if flags == "" || strings.Count(plan, " lost=4,5 replicas=1/3") != tenants ||
+			strings.Contains(plan, "t-healthy") || !strings.Contains(plan, "not recovered: t-gone;") {
+			t.Fatalf("got %s", plan)
+		}
+		o.says("123", command+strings.Replace(flags, "4,5", "4", 1), "--destroyed must name")
+		o.says("123", command+strings.Replace(flags, "4,5", "3,4,5", 1), "--destroyed must name")
+		o.says("123", "cluster recover --on-machine t-* "+flags, "does not match")
+		o.says("123", "cluster recover --replicas 1 --on-machine * "+flags, "does not match")
+		o.says("123", "cluster recover --replicas 1 --on-machine t-1* "+flags, "does not match")
+
+		must(h.recover(1, "t-3", h.plan(1, "t-3"))) // as an interrupted run has done
+		o.says("123", command+strings.Replace(flags, "4,5", "3,4,5", 1), "does not match")
+		begun := time.Now()
+		got := o.run("123", command+flags)
+		if !strings.Contains(got, "11 changed, 2 unchanged, 1 failed") || strings.Contains(got, "OK") {
+			t.Fatalf("got %s", got)
+		}
+		if took := time.Since(begun); took > 30*time.Second {
+			t.Errorf("took %v, want the dead nodes to be waited for only once on each node", took)
+		}
+		o.says("123", "cluster recover --on-machine t-1* --plan", "nothing has to be recovered")
+
+		h.Await("all replicas", func() error {
+			if at := slices.IndexFunc(h.Directory().Groups, func(g *directory.Group) bool {
+				return g.Wanted != 0 && g.State == directory.Ready
+			}); at >= 0 {
+				return fmt.Errorf("got %+v", h.Directory().Groups[at])
+			}
+			return nil
+		})
+		for i := range tenants {
+			h.add(1, fmt.Sprint("t-", i), 2)
+		}
+		for _, name := range []string{"t-healthy", "other"} {
+			if h.Directory().Find(name, directory.Ready).ID != before.Find(name, directory.Ready).ID {
+				t.Errorf("%s was recovered", name)
+			}
+		}
+	})
+}
+
+func TestPatternRefusesALostNodeThatRuns(t *testing.T) {
+	const command = "cluster recover --on-machine * "
+	withHosting(t, Options{Nodes: 5}, func(_ *testing.T, h hosting) {
+		o := operator(h)
+		h.placeOn("a", 1, 4, 5)
+		h.placeOn("b", 2, 4, 5)
+		h.Host(4).Kill()
+		h.Host(5).Kill()
+		h.Pass(20 * time.Second)
+		flags := regexp.MustCompile(`--destroyed \S+ --confirm \w+`).
+			FindString(o.run("123", command+"--plan"))
+		o.sever(4, 1, 2, 3)
+		h.Host(4).Start()
+		h.Pass(3 * time.Second)
+		o.says("1234", command+flags, "2 failed; 2 with not_lost")
+		h.Host(4).Kill()
+		h.Pass(time.Minute)
+		o.says("123", command+flags, "OK recovered=2")
+		o.says("123", command+flags, "OK recovered=0")
+		h.add(1, "b", 2)
+	})
+}
