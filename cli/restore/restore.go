@@ -59,6 +59,9 @@ func New(s program.Streams) *cli.Command {
 		Flags: append(slices.Concat(node.Flags(), source.Flags()), program.OutputFlag(), &cli.BoolFlag{
 			Name: "reset-time", DisableDefaultText: true,
 			Usage: "if the log's clock is ahead, reset it to the time of the backup",
+		}, &cli.BoolFlag{
+			Name: "plan", Aliases: []string{"dry-run"}, DisableDefaultText: true,
+			Usage: "only test the backup: load every machine, without a cluster",
 		}),
 		Action: func(c *cli.Context) error { return action(c, s) },
 	}
@@ -76,6 +79,9 @@ func action(c *cli.Context, s program.Streams) error {
 	config, err := node.Options{Streams: s}.Config(c)
 	if err != nil {
 		return err
+	}
+	if c.Bool("plan") {
+		return plan(c, local, config)
 	}
 	if config.ID == 0 && len(config.Discovery.Names) > 0 { // the others join it
 		if config, err = config.Complete(); err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"runtime"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
@@ -65,6 +66,15 @@ func (p *Player) Begin(base core.SnapshotMeta, open func() (io.ReadCloser, error
 		m.Resume(base.Time)
 	}
 	return nil
+}
+
+// Free is Close that frees the memory of the state at once. Nothing may read the state afterwards.
+func (p *Player) Free() error {
+	if p.lua != nil {
+		p.lua.Discard()
+	}
+	defer runtime.GC()
+	return p.Close()
 }
 
 // recording keeps the first error of a reader, other than io.EOF.

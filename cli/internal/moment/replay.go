@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"runtime"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -42,11 +41,7 @@ type Replay struct {
 // Close closes the machine, and frees its state at once: a restore goes on to load it again.
 func (r *Replay) Close() error {
 	defer r.stopTending()
-	if r.lua != nil {
-		r.lua.Discard()
-	}
-	defer runtime.GC()
-	return r.Player.Close()
+	return r.Free()
 }
 
 // Time returns the time of the state, which queries see: Moment.At, or that of the last entry.

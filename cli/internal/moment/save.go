@@ -20,6 +20,7 @@ type Saved struct {
 	Proof     core.Index           // where the digest was verified, from the state on; zero: nowhere
 	IsLatest  bool                 // the source has no later entry
 	Directory *directory.Directory // the other machines, if this is the default one
+	Bypassed  error                // why a newer span could not be read; nil: none has failed
 }
 
 // String returns the index, the time and the digest of the state.
@@ -42,7 +43,7 @@ func Save(ctx context.Context, w io.Writer, spans []Span, m Moment, o Options) (
 	defer r.Close() // nothing of it lasts
 	p, s := r.Player, r.span
 	saved := Saved{Meta: p.Describe(s.Meta), Digest: p.Digest(), Directory: p.Directory()}
-	saved.Until = time.Unix(0, s.Until)
+	saved.Until, saved.Bypassed = time.Unix(0, s.Until), r.failure
 	if r.moment.Before != 0 && p.At.Index < s.Last {
 		saved.Until = time.Unix(0, max(s.timeOf(p.At.Index+1, 0)-1, p.At.Time))
 	}

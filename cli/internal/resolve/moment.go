@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -87,6 +88,7 @@ func (o opener) addNamed(
 		of := source.Machine{Name: g.Name, Group: g.ID}
 		c.Machines = append(c.Machines, Machine{
 			Machine: m,
+			Changed: time.Unix(0, g.Changed),
 			open:    func(ctx context.Context) (*Backup, error) { return Replay(ctx, o.Streams, r, of) },
 			goesOn:  func(ctx context.Context, i core.Index) (bool, error) { return r.GoesOn(ctx, of, i) },
 		})

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
@@ -59,6 +60,8 @@ type Machine struct {
 	Lack error
 	// Path is a local file with exactly the backup, unverified; empty: there is none.
 	Path string
+	// Changed is when a named machine was created or last moved; zero: unknown.
+	Changed time.Time
 
 	open   func(context.Context) (*Backup, error)
 	goesOn func(context.Context, core.Index) (bool, error)

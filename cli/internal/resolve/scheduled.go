@@ -54,7 +54,7 @@ func (o opener) openScheduled(ctx context.Context, url string) (*Cluster, error)
 			}
 			return openLatest(ctx, o.Streams, schedule, g)
 		}
-		c.Machines = append(c.Machines, Machine{Machine: m, open: open})
+		c.Machines = append(c.Machines, Machine{Machine: m, Changed: time.Unix(0, g.Changed), open: open})
 	}
 	return c, nil
 }
