@@ -20,7 +20,7 @@ func runMoment(ctx context.Context, o Options, r source.Request) error {
 	case err != nil:
 		return node.ExitError(err)
 	case o.ResetTime:
-		return exit.Usagef("--reset-time needs a backup; restore a moment before the log went ahead")
+		return errResetsMoment()
 	case len(c.Peers) > 0 && (r.IsRelative || r.IsLatest && !r.IsURL()):
 		return exit.Usagef("all nodes must get the same state, but this --at would name another for " +
 			"each; use a time such as 2030-01-31T12:00:00Z, or --before INDEX")

@@ -1,9 +1,11 @@
-// Package restore (not meant for users) is the command that creates the data directory of a node of
-// a new cluster from a file that raft-client cluster snapshot save has written.
+// Package restore (not meant for users) is the command that begins a new cluster from a backup.
+// Beside waiting nodes it restores all machines (online.go). Otherwise it only creates the data
+// directory of one node.
 package restore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -43,22 +45,31 @@ type Options struct {
 func New(s program.Streams) *cli.Command {
 	return &cli.Command{
 		Name: "restore", Usage: "start a new cluster from a backup", ArgsUsage: "[FILE|URL|DIR|-]",
-		Description: "Creates the data directory of a new cluster's node from a file that raft-client\n" +
-			"cluster snapshot save has written. Give it the node's flags, a new name for the cluster,\n" +
-			"and an empty directory. With --discover, restore only one node: the others join it. With\n" +
-			"fixed ids, restore each node. A URL names one backup, or the location given to --backup,\n" +
-			"whose newest is used. With -, it reads standard input, which needs space in TMPDIR.\n\n" +
-			"It restores the machine default, with the users and their grants. For a file of save\n" +
-			"--all and for scheduled backups, it prints the command that restores all others.\n" +
-			"With --at or --before, it restores an earlier moment: from the running cluster of\n" +
-			"--from, from the data directory of a stopped node, or from the log archived at a URL.\n\n" +
-			"  tidelock restore monday.tar --cluster second --config tidelock.ini\n" +
-			"  tidelock restore s3://bucket/prefix --cluster second --id 1 --peers 2,3\n" +
-			"  tidelock restore --from 10.0.0.1:8101 --before 1207 --cluster second --id 1\n" +
-			"  zcat cluster.snap.gz | tidelock restore - --cluster second --id 1",
+		Description: "Takes the place of init: while the nodes wait with --discover, run it on one host,\n" +
+			"as the user of the node there and with its configuration. It restores every machine, with\n" +
+			"the users and their grants, and prints OK when all serve. If it is interrupted, repeat it\n" +
+			"on that host. The data path needs room for a copy of the backup.\n\n" +
+			"The source is a file of raft-client cluster snapshot save, - for standard input, or a URL:\n" +
+			"that of one backup, or the location given to --backup, whose newest state is used. With\n" +
+			"--at or --before, it restores an earlier moment: from the running cluster of --from, from\n" +
+			"the data directory of a stopped node, or from the log archived at a URL.\n\n" +
+			"With fixed ids, or if no node runs on this host, it only writes the machine default into\n" +
+			"an empty data directory, and prints the command that restores the others. The cluster then\n" +
+			"needs a new name. With fixed ids, restore each node.\n\n" +
+			"  tidelock restore s3://bucket/prefix --config tidelock.ini\n" +
+			"  zcat monday.tar.gz | tidelock restore - --config tidelock.ini\n" +
+			"  tidelock restore s3://bucket/prefix --plan\n" +
+			"  tidelock restore monday.tar --cluster second --id 1 --peers 2,3\n" +
+			"  tidelock restore --from 10.0.0.1:8101 --before 1207 --cluster second --id 1",
 		Flags: append(slices.Concat(node.Flags(), source.Flags()), program.OutputFlag(), &cli.BoolFlag{
 			Name: "reset-time", DisableDefaultText: true,
 			Usage: "if the log's clock is ahead, reset it to the time of the backup",
+		}, &cli.BoolFlag{
+			Name: "partial", DisableDefaultText: true,
+			Usage: "beside waiting nodes: go on although the backup lacks machines",
+		}, &cli.DurationFlag{
+			Name: "timeout", Value: defaultTimeout,
+			Usage: "beside waiting nodes: `TIME` to wait for the cluster to form, or to serve",
 		}, &cli.BoolFlag{
 			Name: "plan", Aliases: []string{"dry-run"}, DisableDefaultText: true,
 			Usage: "only test the backup: load every machine, without a cluster",
@@ -83,25 +94,48 @@ func action(c *cli.Context, s program.Streams) error {
 	if c.Bool("plan") {
 		return plan(c, local, config)
 	}
-	if config.ID == 0 && len(config.Discovery.Names) > 0 { // the others join it
-		if config, err = config.Complete(); err != nil {
-			return node.ExitError(err)
-		}
-		lock, err := lockDataPath(config.Dir)
-		if err != nil {
-			return err
-		}
-		defer lock.Close()
-		config.ID, config.Dir = 1, filepath.Join(config.Dir, "node1")
-	}
 	o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: local.JSON}
 	o.ResetTime = c.Bool("reset-time")
 	c.Context = backupurl.WarnOfRetries(c.Context, s.Err)
-	r, err := source.Parse(c, env, o.File, nil)
-	if err == nil {
-		err = runSource(c.Context, o, r)
+	if config.ID == 0 && len(config.Discovery.Names) > 0 {
+		return backupurl.ExitError(runInDataPath(c, env, o))
 	}
-	return backupurl.ExitError(err)
+	return backupurl.ExitError(runOffline(c, env, o))
+}
+
+// runInDataPath restores node 1 of a cluster with discovery, which the others join.
+func runInDataPath(c *cli.Context, env connect.Env, o Options) error {
+	complete, err := o.Config.Complete()
+	if err != nil {
+		return node.ExitError(err)
+	}
+	path := complete.Dir
+	if isOnline, err := hasNode(c.Context, path); err != nil {
+		return err
+	} else if isOnline {
+		return runOnline(c, env, o, complete)
+	}
+	lock, err := lockDataPath(path)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	o.Config = complete
+	o.ID, o.Dir = 1, filepath.Join(path, "node1")
+	if err = runOffline(c, env, o); errors.Is(err, datadir.ErrSameName) {
+		return exit.Usagef("no node waits on the data path %s: start the nodes on all hosts, and repeat "+
+			"the command. Without them, it restores only node 1, and %w", path, err)
+	}
+	return err
+}
+
+// runOffline writes the data directory of a node that does not run.
+func runOffline(c *cli.Context, env connect.Env, o Options) error {
+	r, err := source.Parse(c, env, o.File, nil)
+	if err != nil {
+		return err
+	}
+	return runSource(c.Context, o, r)
 }
 
 func runSource(ctx context.Context, o Options, r source.Request) error {
@@ -137,14 +171,9 @@ func run(o Options, rest others) error {
 	if c.Join {
 		return exit.Usagef("--join: restore starts a new cluster, so there is none to join")
 	}
-	r, err := datadir.Restore(datadir.RestoreRequest{
-		File: o.File, Dir: c.Dir, Cluster: c.Cluster, Members: c.Members(), ResetTime: o.ResetTime,
-		Store: c.Store.Name, StoreOptions: c.Store.Options, Meter: progress.New(o.Err),
-		Machine: c.Machine.Name, MachineOptions: c.Machine.Options, Machines: rest.all(),
-		Env: plugins.Env{
-			Node: c.ID, Cluster: core.ClusterIDOf(c.Cluster), Seed: c.Seed, Log: c.Log,
-		},
-	})
+	request := o.request(c)
+	request.Machines = rest.all()
+	r, err := datadir.Restore(request)
 	if err != nil {
 		return node.ExitError(err)
 	}
@@ -168,6 +197,18 @@ func run(o Options, rest others) error {
 		out.Members = append(out.Members, exit.Node(id))
 	}
 	return connect.PrintJSON(o.Out, out)
+}
+
+// request returns the request that writes o.File into the directory of a complete configuration.
+func (o Options) request(c server.Config) datadir.RestoreRequest {
+	return datadir.RestoreRequest{
+		File: o.File, Dir: c.Dir, Cluster: c.Cluster, Members: c.Members(), ResetTime: o.ResetTime,
+		Store: c.Store.Name, StoreOptions: c.Store.Options, Meter: progress.New(o.Err),
+		Machine: c.Machine.Name, MachineOptions: c.Machine.Options,
+		Env: plugins.Env{
+			Node: c.ID, Cluster: core.ClusterIDOf(c.Cluster), Seed: c.Seed, Log: c.Log,
+		},
+	}
 }
 
 // warnOfUsers says that the backup of another machine than the default one has no users, also
@@ -210,4 +251,9 @@ func (o Options) warn(r datadir.Restored) {
 		fmt.Fprintln(o.Err, "the backup has the format of version 0.1; when all nodes run: raft-client "+
 			"cluster upgrade")
 	}
+}
+
+// errResetsMoment returns the refusal of --reset-time for a replay.
+func errResetsMoment() error {
+	return exit.Usagef("--reset-time needs a backup; restore a moment before the log went ahead")
 }

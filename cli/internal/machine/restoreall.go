@@ -38,6 +38,7 @@ type restorer struct {
 	connect.Options
 	to          *client.Client
 	maxReplicas int  // zero: no limit
+	resetsTime  bool // see client.RestoredMachine.ResetTime
 	isOriginal  bool // the cluster is the one that was saved, in the same history
 
 	existing map[string]*directory.Group // the machines of the cluster at the start
@@ -89,26 +90,47 @@ func (r *restorer) run(
 		quote.Fprintf(r.Err, "warning: this cluster was not restored from that backup, so it lacks its "+
 			"users, grants and machine %s; see tidelock restore\n", core.DefaultMachine)
 	}
-	r.total, r.present = len(b.Machines), []string{}
-	for i, m := range b.Machines {
+	result, err := r.restore(ctx, b.Machines)
+	if err != nil {
+		return nil, err
+	}
+	if b.Doubt != nil {
+		return nil, fmt.Errorf("the %d known machines are restored, but others may have been created "+
+			"after the backup: %w", r.total, b.Doubt)
+	}
+	return result, nil
+}
+
+// RestoreAll is restore --all for machines that are known to belong to the cluster of a client. d
+// is its present directory. No machine gets more replicas than the cluster has nodes.
+func RestoreAll(
+	ctx context.Context, o connect.Options, to *client.Client, d *directory.Directory,
+	machines []resolve.Machine, nodes int, resetsTime bool,
+) error {
+	r := restorer{Options: o, to: to, maxReplicas: (nodes - 1) | 1, resetsTime: resetsTime}
+	r.note(d)
+	_, err := r.restore(ctx, machines)
+	return err
+}
+
+// restore is run for machines whose source is open.
+func (r *restorer) restore(ctx context.Context, machines []resolve.Machine) (restoredAll, error) {
+	r.total, r.present = len(machines), []string{}
+	for i, m := range machines {
 		if err := r.add(ctx, m, i+1); err != nil {
-			return nil, err
+			return restoredAll{}, err
 		}
 	}
 	if err := r.finish(ctx, 0); err != nil {
-		return nil, err
+		return restoredAll{}, err
 	}
 	result := restoredAll{createdAll(ctx, r.Options, r.to, r.restored), r.present}
 	if len(r.restored) > 0 {
 		fmt.Fprintln(r.Err, datadir.CallsNote)
 	}
 	if r.cause != nil {
-		return nil, connect.Summarize(r.cause, fmt.Sprintf("%d of %d machines were not restored (%s)",
+		return result, connect.Summarize(r.cause, fmt.Sprintf("%d of %d machines were not restored (%s)",
 			len(r.failed), r.total, datadir.Some(r.failed)))
-	}
-	if b.Doubt != nil {
-		return nil, fmt.Errorf("the %d known machines are restored, but others may have been created "+
-			"after the backup: %w", r.total, b.Doubt)
 	}
 	return result, nil
 }
@@ -174,12 +196,7 @@ func (r *restorer) survey(ctx context.Context) (none core.History, _ error) {
 	if err != nil {
 		return none, err
 	}
-	r.existing = map[string]*directory.Group{}
-	for _, g := range d.Groups {
-		if g.State == directory.Ready || g.State == directory.Creating && r.existing[g.Name] == nil {
-			r.existing[g.Name] = g
-		}
-	}
+	r.note(d)
 	s, err := r.OfCluster().Open()
 	if err != nil {
 		return none, err
@@ -190,6 +207,16 @@ func (r *restorer) survey(ctx context.Context) (none core.History, _ error) {
 		return none, err
 	}
 	return *cmp.Or(status.History, new(core.History)), nil
+}
+
+// note records the machines that exist.
+func (r *restorer) note(d *directory.Directory) {
+	r.existing = map[string]*directory.Group{}
+	for _, g := range d.Groups {
+		if g.State == directory.Ready || g.State == directory.Creating && r.existing[g.Name] == nil {
+			r.existing[g.Name] = g
+		}
+	}
 }
 
 // ensure begins the restore of a machine. It returns nil if an earlier run has restored it.
@@ -269,6 +296,7 @@ func (r *restorer) begin(ctx context.Context, m resolve.Machine) (*forming, erro
 	await, err := r.to.BeginRestore(ctx, client.RestoredMachine{
 		Name: m.Name, Like: m.Like, Replicas: min(m.Replicas, cmp.Or(r.maxReplicas, m.Replicas)),
 		Wanted: max(m.Replicas, m.Wanted), WantedLater: m.WantedLater, Ancestors: m.Ancestors,
+		ResetTime: r.resetsTime,
 	}, io.TeeReader(counted, meter))
 	if err != nil {
 		return nil, err
