@@ -179,8 +179,8 @@ type NodeStatus struct {
 	// Unconfirmed names machines whose only replica is on this node, while no other node has accepted
 	// its data directory since the start. It may be an older copy.
 	Unconfirmed []string `json:"unconfirmed,omitempty"`
-	// Unrestored names up to 64 machines of the backup that the node was restored from, which the
-	// cluster has not had since.
+	// Unrestored names up to 64 machines that the cluster had before it was restored, and still
+	// lacks. The machine directory has the whole list.
 	Unrestored []string `json:"unrestored,omitempty"`
 
 	API          string              `json:"api,omitempty"`  // the node's client address

@@ -46,6 +46,23 @@ func (d *Directory) Awaited(name string) *Group {
 	return nil
 }
 
+// WithUnrestored returns a directory for clients whose Unrestored also has the machines of which
+// only the names are known. It ignores names that are invalid, or those of ready machines.
+func (d *Directory) WithUnrestored(names []string) *Directory {
+	if len(names) == 0 {
+		return d
+	}
+	more := *d
+	more.Unrestored = slices.Clone(d.Unrestored)
+	for _, name := range names {
+		if CheckName(name) == nil && d.Awaited(name) == nil && d.Find(name, Ready) == nil {
+			more.Unrestored = append(more.Unrestored, &Group{Name: name, State: Unrestored})
+		}
+	}
+	slices.SortFunc(more.Unrestored, byName)
+	return &more
+}
+
 // Marked returns the names of the machines that have a mark: those of Unrestored, and restored ones
 // that still need Unmark. Otherwise they would be Unrestored again after a drop.
 func (d *Directory) Marked() (names []string) {

@@ -58,14 +58,14 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Libraries: p.libraries, RoomBytes: p.roomBytes,
 		ReplicaBytes: func(g core.GroupID) int64 { return p.cluster.Group(g).DiskBytes },
 		Memory:       p.keeper.MemoryStatus, ReplicaMemory: p.keeper.MemoryOf,
-		GrowthBytes: p.growthBytes, IsUnrestored: p.isUnrestored,
+		GrowthBytes: p.growthBytes, Unrestored: p.notes,
 		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt,
 	}, n)
 	below = route.NewRouter(route.Config{
 		Node: c.ID, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
 		Directory: p.machines.Answer, ChangeMembers: p.machines.ChangeMembers,
 		Transfer: p.machines.Transfer, ScriptIn: p.scriptIn, SubmitScript: p.machines.SubmitScript,
-		LeaderIfStalled: p.keeper.LeaderIfStalled,
+		LeaderIfStalled: p.keeper.LeaderIfStalled, IsUnrestored: p.isUnrestored,
 	})
 	if p.guard, err = guard.New(p.guardConfig(below)); err != nil {
 		return l, err

@@ -41,6 +41,9 @@ func (c Cluster) findMachine(arguments []byte) ([]byte, error) {
 		return nil, err
 	}
 	g := d.Live(asked.Name)
+	if g == nil && d.Awaited(asked.Name) != nil { // its id is not known yet
+		return nil, fmt.Errorf("%w: machine %s is not restored yet", core.ErrBusy, asked.Name)
+	}
 	if g == nil {
 		return nil, noMachineError("there is no machine " + asked.Name)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/transport/internal/ctxerr"
 )
@@ -248,6 +249,15 @@ func (c *Client) DropMachine(ctx context.Context, name string) error {
 	return unfinished(err, "machine %s is dropped, but %s", name, left)
 }
 
+// GiveUpMachine takes a machine off the list directory.Directory.Unrestored, so that the cluster no
+// longer waits for its restore, and its name is free. Errors: those of Machines.
+func (c *Client) GiveUpMachine(ctx context.Context, name string) error {
+	c, release := c.cluster()
+	defer release()
+	_, err := c.ask(ctx, "", directory.Request{Verb: directory.Drop, Name: name, Unrestored: true}, nil)
+	return err
+}
+
 // drop drops a machine in the directory, and returns its group.
 func (c *Client) drop(ctx context.Context, name string) (core.GroupID, error) {
 	d, err := c.named(ctx, name)
@@ -255,12 +265,12 @@ func (c *Client) drop(ctx context.Context, name string) (core.GroupID, error) {
 		return 0, err
 	}
 	before := d.Live(name)
-	if before != nil && before.Like != "" { // the role access.Provision may drop it
+	if before != nil && before.Like != "" && d.Awaited(name) == nil { // the role access.Provision may drop it
 		_, err := c.deprovision(ctx, before)
 		return before.ID, err
 	}
 	for _, g := range d.Groups {
-		if before == nil && g.Name == name && g.MayServe() {
+		if before == nil && d.Awaited(name) == nil && g.Name == name && g.MayServe() {
 			return g.ID, nil
 		}
 	}
@@ -394,6 +404,9 @@ func (c *Client) ask(
 	case errors.Is(err, ErrInvalid):
 		return reply, fmt.Errorf("%w: it runs an earlier version, which has only the machine %s", err,
 			core.DefaultMachine)
+	case (r.ResetTime || r.Unrestored) && isFailure(err) && isOfOlderNode(err.Error()):
+		return reply, failure(access.CodeNotUpgraded, "the node runs an earlier version, which lacks "+
+			"this option of machine %s (%v)", r.Verb, err)
 	case err != nil || result == nil:
 		return reply, err
 	}

@@ -42,7 +42,8 @@ func (c *Client) ProvisionMachine(
 
 // DeprovisionMachine is DropMachine for an application: a machine that does not exist is no error,
 // and the role access.Provision suffices. It reports whether it has dropped a machine. It drops
-// only the machine that has the name when the call begins, however late its requests arrive.
+// only the machine that has the name when the call begins, however late its requests arrive. A
+// machine that is not restored yet is a *core.Failure with directory.CodePending.
 func (c *Client) DeprovisionMachine(ctx context.Context, name string) (isDropped bool, _ error) {
 	if err := directory.CheckName(name); err != nil {
 		return false, failure(directory.CodeInvalid, "%v", err)
@@ -52,6 +53,9 @@ func (c *Client) DeprovisionMachine(ctx context.Context, name string) (isDropped
 	d, err := c.named(ctx, name)
 	if err != nil {
 		return false, err
+	}
+	if d.Awaited(name) != nil { // a request could not name its group
+		return false, failure(directory.CodePending, "machine %s is not restored yet", name)
 	}
 	if g := d.Live(name); g != nil {
 		return c.deprovision(ctx, g)

@@ -24,7 +24,10 @@ import (
 // maxRounds bounds how often the directory is read again for machines that are new.
 const maxRounds = 3
 
-var errReplaced = errors.New("it was replaced while it was saved")
+var (
+	errReplaced   = errors.New("it was replaced while it was saved")
+	errUnrestored = &core.Failure{Code: directory.CodePending, Message: "it is not restored yet"}
+)
 
 // savedAll is the result of save --all in JSON.
 type savedAll struct {
@@ -135,8 +138,11 @@ func (c *collector) manifest(
 	}
 	var cause error
 	var failed []string
-	for _, g := range backupset.Ready(now) {
+	for _, g := range now.Machines() {
 		r, isKnown := c.results[g.ID]
+		if !isKnown && (g.State == directory.Unrestored || before.Awaited(g.Name) != nil) {
+			r.err, isKnown = errUnrestored, true
+		}
 		switch r.SetReplicas(g); {
 		case isKnown && r.err == nil:
 			m.Machines = append(m.Machines, r.Machine)
@@ -220,7 +226,7 @@ func warnOfOthers(w io.Writer, path string) {
 		return
 	}
 	var names []string
-	for _, g := range backupset.Ready(d) {
+	for _, g := range d.Machines() {
 		names = append(names, g.Name)
 	}
 	if len(names) > 0 {

@@ -38,7 +38,9 @@ func newDescribe(env connect.Env) *cli.Command {
 }
 
 // The states of a machine, in the order in which find prefers them.
-var states = []string{"ready", "moving", "leaderless", "unknown", "creating", "dropping"}
+var states = []string{
+	"ready", "moving", "leaderless", "unknown", "creating", "unrestored", "dropping",
+}
 
 // machine is the result of describe in JSON, and an element of that of list.
 type machine struct {
@@ -244,6 +246,14 @@ func machinesOf(
 			return !answers[r.Node] && runs(r.Node) && isMember && !isRemoved
 		}))
 		all = append(all, m)
+	}
+	for _, g := range d.Unrestored {
+		if d.Live(g.Name) == nil {
+			all = append(all, machine{
+				Name: g.Name, State: string(g.State), Group: g.ID, History: g.History.ID, Like: g.Like,
+				Replicas: []core.NodeID{}, Nodes: []replica{},
+			})
+		}
 	}
 	slices.SortStableFunc(all, func(a, b machine) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name),

@@ -209,11 +209,15 @@ func newDrop(env connect.Env) *cli.Command {
 		Name: "drop", Usage: "delete a machine with its data", ArgsUsage: "NAME",
 		Description: "Deletes a machine on all nodes. This cannot be undone; its backups are kept.\n" +
 			"The command waits until a majority of the replicas is deleted. Nodes that are down delete\n" +
-			"theirs when they return.\n\n" +
+			"theirs when they return. It refuses a machine that a restored cluster still lacks;\n" +
+			"--unrestored gives up such a machine.\n\n" +
 			"  raft-client machine drop shop --confirm shop",
 		Flags: append(connect.DirectoryFlags(defaultWait), &cli.StringFlag{
 			Name:  "confirm",
 			Usage: "repeat the `NAME` of the machine to confirm; required",
+		}, &cli.BoolFlag{
+			Name: "unrestored", DisableDefaultText: true,
+			Usage: "stop waiting for the restore of the machine, and free its name",
 		}),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
 			name := c.Args().First()
@@ -227,7 +231,13 @@ func newDrop(env connect.Env) *cli.Command {
 				return exit.Usagef("drop deletes all data of machine %s; add --confirm %[1]s", name)
 			}
 			return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
-				if err := drop(ctx, o.Err, to, name); err != nil {
+				var err error
+				if c.Bool("unrestored") {
+					err = to.GiveUpMachine(ctx, name)
+				} else {
+					err = drop(ctx, o.Err, to, name)
+				}
+				if err != nil {
 					return nil, err
 				}
 				warnOfGrants(ctx, o, name)

@@ -29,9 +29,9 @@ func newList(env connect.Env) *cli.Command {
 		Name: "list", Usage: "list the machines", ArgsUsage: "[PATTERN]",
 		Description: "Prints a row for each machine, or for those that match all filters. PATTERN is\n" +
 			"a name, or its beginning and a *. STATE is creating, ready, moving, leaderless,\n" +
-			"dropping, or unknown if a running node that may lead it could not be asked. REPLICAS\n" +
-			"are the nodes on which it is placed. Nodes that are down, cut off or drained are\n" +
-			"listed below the table. On a terminal, a long list ends with the number of machines\n" +
+			"dropping, unrestored, or unknown if a running node that may lead it could not be asked.\n" +
+			"REPLICAS are the nodes on which it is placed. Nodes that are down, cut off or drained\n" +
+			"are listed below the table. On a terminal, a long list ends with the number of machines\n" +
 			"that run each version.\n\n" +
 			"  raft-client machine list\n" +
 			"  raft-client machine list 'tenant-*' --sort size --limit 10\n" +

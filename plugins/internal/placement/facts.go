@@ -37,8 +37,7 @@ type Offer struct {
 	// GrowthBytes is the part of RoomBytes without which its largest machine cannot grow.
 	GrowthBytes int64 `json:"growth_bytes,omitempty"`
 
-	// IsUnrestored says that the backup from which the node was restored has the machine that is to be
-	// created. Placement does not depend on it.
+	// IsUnrestored says that the node's nodedir.UnrestoredName has the machine that is to be created.
 	IsUnrestored bool `json:"unrestored,omitempty"`
 }
 

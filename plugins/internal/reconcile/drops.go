@@ -3,6 +3,7 @@ package reconcile
 import (
 	"slices"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
@@ -29,5 +30,23 @@ func (r *Reconciler) endDrops() {
 		if proposals++; proposals == maxStarts {
 			return
 		}
+	}
+}
+
+// unmark makes the leader of core.DefaultGroup remove the marks of the machines that the cluster no
+// longer waits for; see directory.Directory.Marked.
+func (r *Reconciler) unmark() {
+	d, proposals := r.directory, 0
+	for _, name := range d.Marked() {
+		wasDropped := r.config.WasDropped != nil && r.config.WasDropped(name)
+		if d.Awaited(name) != nil && !wasDropped {
+			continue
+		}
+		if s, _ := r.host.Status(core.DefaultGroup); s.Role != "leader" || proposals == maxStarts {
+			return
+		}
+		c, _ := d.Unmark(name)
+		r.change(task{kind: coordinating, group: c.Group}, c)
+		proposals++
 	}
 }

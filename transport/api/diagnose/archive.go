@@ -84,8 +84,8 @@ func notRestored(v *View) []Finding {
 	slices.Sort(missing)
 	f := finding(Warning, causeNotRestored, about, "the restored cluster lacks %s%s", atLeast,
 		machineNames(slices.Compact(missing)))
-	f.saw("tidelock restore restores only the machine %s", core.DefaultMachine)
+	f.saw("backups of this cluster lack them too, so keep those of the old cluster")
 	f.advise(do(actRestore, "run raft-client machine restore --all with the file or URL of the "+
-		"backup; to do without a machine, delete its line from unrestored.txt in each data directory"))
+		"backup; to do without a machine, run raft-client machine drop NAME --unrestored"))
 	return []Finding{f}
 }

@@ -128,8 +128,8 @@ func machinesAhead(v *View) []Finding {
 				do(actWait, "wait: once the clocks are right, the log will be in %s", catchUpTime(most)))
 			f.adviseIf(when(ifChosen, nil, "that takes too long, and the clocks are right"),
 				do(actFixClients, "stop the clients of the machine"),
-				do(actRestore, "restore its backup to a trial cluster by tidelock restore with "+
-					"--reset-time, save a backup there, and restore the machine from that one"))
+				do(actRestore, "save a backup of the machine, drop the machine, and restore it by "+
+					"machine restore with --reset-time"))
 		})
 }
 

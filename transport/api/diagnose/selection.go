@@ -44,7 +44,7 @@ var SelectionParameters = []string{
 
 // listedStates are the values of the parameter state.
 var listedStates = []string{
-	"leaderless", "unknown", "degraded", "creating", "moving", "dropping", "ready",
+	"leaderless", "unrestored", "unknown", "degraded", "creating", "moving", "dropping", "ready",
 }
 
 // orders has the values of the parameter sort. Each begins with what a reader looks for: the

@@ -19,8 +19,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/restore"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/persist/nodedir"
-	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/monitor"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	_ "github.com/tidelock-raft/tidelock/plugins/standard" // the plugins of raft-node
@@ -290,7 +288,7 @@ func (c *Cluster) Restore(ids []core.NodeID, file string, flags ...string) (said
 			c.Check(errors.New(out.String()))
 		}
 		if !c.missesMachines { // the operator does without the others, as cluster why advises
-			c.Check(nodedir.WriteUnrestored(vfs.OS(), h.Dir(), nil))
+			h.forgoMachines()
 		}
 		if said == "" {
 			said = out.String()

@@ -109,6 +109,12 @@ func noteOfDirectory(r *directory.Request) string {
 		if r.MaxSize != nil {
 			note += fmt.Sprint(" --max-size ", *r.MaxSize)
 		}
+		if r.ResetTime {
+			note += " --reset-time"
+		}
+		if r.Unrestored {
+			note += " --unrestored"
+		}
 		if r.Like != "" {
 			note += " (with the template " + r.Like + ")"
 		}

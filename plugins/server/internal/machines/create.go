@@ -11,7 +11,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
-	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
@@ -31,7 +30,7 @@ type creator struct {
 	language uint32
 	services map[string]*outbox.Service
 
-	isUnrestored func(machine string) bool
+	notes func() []string // see Config.Unrestored
 
 	cluster   *cluster.State
 	records   *records.Records
@@ -48,7 +47,7 @@ func newCreator(c Config, ed *editor, in *inventory, sc *scriptChecker) *creator
 	return &creator{
 		id: c.Node, log: c.Log, language: c.Language, services: c.Services,
 		cluster: c.Cluster, records: c.Records, seeds: c.Seeds, editor: ed, inventory: in, scripts: sc,
-		isUnrestored: c.IsUnrestored, placing: make(chan struct{}, 1),
+		notes: c.Unrestored, placing: make(chan struct{}, 1),
 	}
 }
 
@@ -82,16 +81,11 @@ func (cr *creator) begin(
 	if err == nil {
 		a.facts, err = cr.enable(ctx, a)
 	}
+	if err == nil {
+		err = cr.refuseUnrestored(a)
+	}
 	if err != nil {
 		return nil, err
-	}
-	// An empty machine would take the place of one that waits for its restore. With discovery, only
-	// one node knows of that.
-	for id, offer := range a.facts.Offers {
-		if offer.IsUnrestored && a.Verb == directory.Provision {
-			return nil, blocked(fmt.Sprintf("machine %s is not restored yet; run raft-client machine "+
-				"restore --all, or delete its line from %s of node %d", a.Name, nodedir.UnrestoredName, id))
-		}
 	}
 	g, err := cr.placeEmpty(ctx, a)
 	if err != nil {
@@ -250,11 +244,14 @@ func (cr *creator) setWanted(g *directory.Group, a *asked, d *directory.Director
 // dropMachine implements directory.Drop.
 func (cr *creator) dropMachine(ctx context.Context, a *asked) (any, error) {
 	g := cr.cluster.Directory().Live(a.Name)
-	if g == nil {
-		return nil, answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
+	switch {
+	case a.Unrestored:
+		return cr.giveUp(ctx, a)
+	case g == nil:
+		return nil, cmp.Or(cr.refuseUnrestored(a),
+			answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name))
 	}
-	drop := directory.Change{Op: directory.OpDrop, Group: g.ID}
-	if err := cr.editor.change(ctx, a, drop); err != nil {
+	if err := cr.editor.drop(ctx, a, g); err != nil {
 		return nil, err
 	}
 	dropped := *cmp.Or(cr.cluster.Directory().Group(g.ID), g)

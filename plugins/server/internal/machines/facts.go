@@ -66,7 +66,7 @@ type inventory struct {
 	memory        func() *core.MemoryStatus
 	replicaMemory func(core.GroupID) int64
 
-	isUnrestored func(machine string) bool
+	notes func() []string // see Config.Unrestored
 }
 
 func newInventory(c Config) *inventory {
@@ -74,7 +74,7 @@ func newInventory(c Config) *inventory {
 		cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay, seeds: c.Seeds,
 		services: c.Services, webhooks: c.Webhooks, libraries: c.Libraries,
 		roomBytes: c.RoomBytes, growthBytes: c.GrowthBytes, replicaBytes: c.ReplicaBytes,
-		memory: c.Memory, replicaMemory: c.ReplicaMemory, isUnrestored: c.IsUnrestored,
+		memory: c.Memory, replicaMemory: c.ReplicaMemory, notes: c.Unrestored,
 	}
 }
 
@@ -98,8 +98,9 @@ func (in *inventory) ownFacts(s scope) nodeFacts {
 	f := nodeFacts{Needs: map[core.GroupID]placement.Need{}, Offer: placement.Offer{
 		RoomBytes: in.roomBytes(), Services: slices.Sorted(maps.Keys(in.services)),
 		Libraries: in.libraries, Machines: map[string]access.Machines{},
-		Webhooks: in.webhooks, GrowthBytes: in.growthBytes(), IsUnrestored: in.isUnrestored(s.Machine),
-		Held: map[core.GroupID]placement.Share{core.DefaultGroup: in.shareOf(core.DefaultGroup)},
+		Webhooks: in.webhooks, GrowthBytes: in.growthBytes(),
+		IsUnrestored: slices.Contains(in.notes(), s.Machine),
+		Held:         map[core.GroupID]placement.Share{core.DefaultGroup: in.shareOf(core.DefaultGroup)},
 	}}
 	if m := in.memory(); m != nil {
 		f.Offer.MemoryLimit, f.Offer.MemoryUsed = m.LimitBytes, m.UsedBytes

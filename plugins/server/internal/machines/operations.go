@@ -40,8 +40,8 @@ type Config struct {
 	Memory        func() *core.MemoryStatus // of this node; it may return nil
 	ReplicaMemory func(core.GroupID) int64  // the memory that a replica of this node takes
 
-	// IsUnrestored reports whether the cluster lacks a machine of the backup that it began with.
-	IsUnrestored func(machine string) bool
+	// Unrestored returns the lines of the node's nodedir.UnrestoredName.
+	Unrestored func() []string
 
 	Store    core.Store
 	Records  *records.Records
@@ -61,6 +61,7 @@ type Operations struct {
 	cluster  *cluster.State
 	replicas *replicas.Set
 	relay    *relay.Relay
+	notes    func() []string // see Config.Unrestored
 
 	tasks     *tasks
 	verbs     map[directory.Verb]verb
@@ -80,7 +81,7 @@ func New(c Config, n *node.Node) *Operations {
 	cr := newCreator(c, ed, in, sc)
 	mv, rc := newMover(c, ed, in), newRecoverer(c, in, cr)
 	o := &Operations{
-		id: c.Node, cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay,
+		id: c.Node, cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay, notes: c.Unrestored,
 		tasks: newTasks(), inventory: in, scripts: sc, mover: mv, recoverer: rc,
 	}
 	pr := newProvisioner(o.tasks.ctx, c, ed, cr)
@@ -159,10 +160,11 @@ func (o *Operations) carryOut(ctx context.Context, r *core.Request) (any, error)
 }
 
 func (o *Operations) listMachines(_ context.Context, a *asked) (any, error) {
+	d := o.cluster.Directory().WithUnrestored(o.notes())
 	if a.Name != "" {
-		return o.cluster.Directory().Only(a.Name).WithoutScripts(), nil
+		d = d.Only(a.Name)
 	}
-	return o.cluster.Directory().WithoutScripts(), nil
+	return d.WithoutScripts(), nil
 }
 
 func (o *Operations) survey(ctx context.Context, a *asked) (any, error) {

@@ -215,6 +215,9 @@ func (p *provisioner) awaitReady(
 
 // deprovision implements directory.Deprovision.
 func (p *provisioner) deprovision(ctx context.Context, a *asked) (any, error) {
+	if err := p.creator.refuseUnrestored(a); err != nil {
+		return nil, err
+	}
 	isMeant := func(g *directory.Group) bool { return a.Group == 0 || g.Creation() == a.Group }
 	var outcome directory.Outcome
 	for !outcome.Changed { // a creation may begin again in another group meanwhile
@@ -262,7 +265,7 @@ func (p *provisioner) drop(ctx context.Context, a *asked, g *directory.Group) er
 	if g.Like != "" {
 		a.note += " (created with --like " + g.Like + ")"
 	}
-	err := p.editor.change(ctx, a, directory.Change{Op: directory.OpDrop, Group: g.ID})
+	err := p.editor.drop(ctx, a, g)
 	p.logAudit(a, err)
 	return err
 }

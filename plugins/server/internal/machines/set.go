@@ -31,6 +31,8 @@ func (mv *mover) setMachine(ctx context.Context, a *asked) (any, error) {
 	case g != nil:
 	case mv.cluster.Directory().Find(a.Name, directory.Creating) != nil:
 		return nil, answer.Refusal(directory.CodePending, "machine %s is being created", a.Name)
+	case mv.cluster.Directory().Awaited(a.Name) != nil:
+		return nil, answer.Refusal(directory.CodePending, "machine %s is not restored yet", a.Name)
 	default:
 		return nil, answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
 	}

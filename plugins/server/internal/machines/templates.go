@@ -112,6 +112,8 @@ func (ts *templates) find(name string) (core.GroupID, error) {
 	switch g := ts.cluster.Directory().Live(name); {
 	case name == core.DefaultMachine:
 		return core.DefaultGroup, nil
+	case g == nil && ts.cluster.Directory().Awaited(name) != nil:
+		return 0, blocked("the template " + name + " is not restored yet")
 	case g == nil:
 		return 0, answer.Refusal(directory.CodeNotFound, "there is no machine %s to use as a template",
 			name)

@@ -57,6 +57,9 @@ func (h *Host) OnMachine(ctx context.Context, name string) (core.MachineService,
 	if h.router.config.Cluster.Directory().Find(name, directory.Creating) != nil {
 		return nil, answer.Busy("machine " + name + " is being created")
 	}
+	if h.router.config.IsUnrestored(name) {
+		return nil, answer.Busy("machine " + name + " is not restored yet")
+	}
 	return nil, fmt.Errorf("%w: %s", core.ErrNoMachine, name)
 }
 

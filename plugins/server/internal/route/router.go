@@ -28,6 +28,8 @@ type Config struct {
 	// LeaderIfStalled returns the leader of a group whose replica is behind because the node cannot
 	// store, and else zero. It must not block.
 	LeaderIfStalled func(core.GroupID) core.NodeID
+	// IsUnrestored reports whether a machine waits for its restore.
+	IsUnrestored func(machine string) bool
 
 	Directory     func(core.Request) // answers a core.RequestDirectory
 	ChangeMembers func(core.Request) // answers a core.RequestChange; see isChecked
