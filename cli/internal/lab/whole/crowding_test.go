@@ -153,7 +153,7 @@ func TestFullClusterIsRestoredIntoAnEqualOne(t *testing.T) {
 		o.heap("bulk", 3, 80)
 		o.says("1", "cluster snapshot save DIR/all.tar --all", "OK")
 		ids := o.Running()
-		for _, isListed := range []bool{true, false} { // in the unrestored.txt of the nodes
+		for _, isListed := range []bool{true, false} { // as unrestored
 			for _, id := range ids {
 				o.Host(id).Stop()
 			}

@@ -44,19 +44,24 @@ func withFleet(t *testing.T, size int, adjust func(*server.Config), test func(*t
 		}
 	}}
 	Run(t, o, func(t *testing.T, c *Cluster) {
-		f := &fleet{Cluster: c}
-		f.web.Transport = &http.Transport{
-			DisableKeepAlives: true,
-			DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-				return f.Dial(ctx, address)
-			},
-		}
+		f := fleetOf(c)
 		f.Pass(5 * time.Second)
 		for id := range f.hosts {
 			f.wantReady(id, "")
 		}
 		test(t, f)
 	})
+}
+
+func fleetOf(c *Cluster) *fleet {
+	f := &fleet{Cluster: c}
+	f.web.Transport = &http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return f.Dial(ctx, address)
+		},
+	}
+	return f
 }
 
 func must[T any](v T, err error) T {

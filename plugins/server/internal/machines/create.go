@@ -248,7 +248,7 @@ func (cr *creator) dropMachine(ctx context.Context, a *asked) (any, error) {
 	case a.Unrestored:
 		return cr.giveUp(ctx, a)
 	case g == nil:
-		return nil, cmp.Or(cr.refuseUnrestored(a),
+		return nil, cmp.Or[error](cr.refuseUnrestored(a),
 			answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name))
 	}
 	if err := cr.editor.drop(ctx, a, g); err != nil {
