@@ -86,6 +86,7 @@ func notRestored(v *View) []Finding {
 		machineNames(slices.Compact(missing)))
 	f.saw("backups of this cluster lack them too, so keep those of the old cluster")
 	f.advise(do(actRestore, "run raft-client machine restore --all with the file or URL of the "+
-		"backup; to do without a machine, run raft-client machine drop NAME --unrestored"))
+		"backup; to do without a machine, run raft-client machine drop NAME --unrestored "+
+		"--confirm NAME"))
 	return []Finding{f}
 }

@@ -159,7 +159,7 @@ func TestBackupsChangeBetweenDefaultAndOtherMachines(t *testing.T) {
 			h.Host(1).Kill()
 			h.Restore([]core.NodeID{1}, path)
 			h.Host(1).Start()
-			if h.Directory().IsEnabled() {
+			if len(h.Directory().Groups) > 0 {
 				t.Errorf("got %s", directory.Encode(h.Directory()))
 			}
 		}

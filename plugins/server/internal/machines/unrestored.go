@@ -34,7 +34,8 @@ func (cr *creator) refuseUnrestored(a *asked) error {
 	var remedy string
 	switch {
 	case d.Awaited(a.Name) != nil:
-		remedy = fmt.Sprintf("give it up by raft-client machine drop %s --unrestored", a.Name)
+		remedy = fmt.Sprintf("give it up by raft-client machine drop %s --unrestored --confirm %[1]s",
+			a.Name)
 	case noted != 0 && d.Find(a.Name, directory.Ready) == nil:
 		remedy = fmt.Sprintf("delete its line from %s of node %d", nodedir.UnrestoredName, noted)
 	default:
