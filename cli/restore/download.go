@@ -1,84 +1,75 @@
 package restore
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
-	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
 	"github.com/tidelock-raft/tidelock/cli/node"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/archive"
-	"github.com/tidelock-raft/tidelock/persist/backup"
-	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
-// runURL is run for a File that is a URL. It copies the backup to a temporary file, unless it is in
-// a directory.
-func runURL(ctx context.Context, o Options) error {
-	if _, err := o.Config.Complete(); err != nil { // before a long download
+// runSource restores the default machine of any source offline, and names the others. It copies the
+// backup to a temporary file, unless that is a local file already.
+func runSource(ctx context.Context, o Options, r source.Request) error {
+	c, err := o.Config.Complete() // before a long download or replay
+	isFile := r.IsZero() && o.File != "-" && !strings.Contains(o.File, "://")
+	_, absent := os.Stat(o.File)
+	switch {
+	case err != nil:
+		return node.ExitError(err)
+	case isFile && absent != nil:
+		return run(o, others{}) // which reports it, after any invalid flag
+	case o.ResetTime && !r.IsZero():
+		return exit.Usagef("--reset-time needs a backup; restore a moment before the log went ahead")
+	case len(c.Peers) > 0 && (r.IsRelative || r.IsLatest && !r.IsURL()):
+		return exit.Usagef("all nodes must get the same state, but this --at would name another for " +
+			"each; use a time such as 2030-01-31T12:00:00Z, or --before INDEX")
+	}
+	saved, err := resolve.Open(ctx, o.Streams, o.File, r, resolve.Options{
+		Replay: moment.Options{Machine: c.Machine.Name, MachineOptions: c.Machine.Options},
+	})
+	if err != nil {
 		return node.ExitError(err)
 	}
-	schedule, name, err := backupurl.Parse(o.File, os.Getenv)
-	if err != nil {
-		return exit.Usagef("restore: %w", err)
+	defer saved.Close()
+	isChosen := strings.Contains(o.File, "://") && saved.Pin.Backup != saved.Pin.Source
+	if isChosen && r.IsZero() && len(c.Peers) > 0 {
+		quote.Fprintf(o.Err, "restore all nodes from %s\n", saved.Words)
 	}
-	bucket := schedule.Bucket
-	if name == "" {
-		if name, err = backupurl.Newest(ctx, bucket); err != nil {
-			return err
-		}
-		var advice string
-		if len(o.Discovery.Names) == 0 {
-			advice = "; restore all nodes from it"
-		}
-		quote.Fprintf(o.Err, "the newest backup is %s/%s%s\n", bucket, name, advice)
-	} else if _, err := backupurl.WarnOfLog(ctx, o.Err, bucket); err != nil {
-		return err
-	}
-	rest, err := o.scheduled(ctx, schedule, name)
-	if err != nil {
-		return err
-	}
-	if dir, ok := bucket.(archive.Dir); ok {
-		o.File = string(dir) + string(os.PathSeparator) + name
+	rest := othersOf(saved)
+	if saved.Default.Path != "" {
+		o.File = saved.Default.Path
 		return run(o, rest)
 	}
-	return withCopy(o, "downloading", func(w io.Writer) error {
-		_, err := archive.Fetch(ctx, bucket, name, w)
-		return err
-	}, func(o Options) error { return run(o, rest) })
-}
-
-// runInput is run for standard input. In the backup of one machine, it stops at the first damage.
-func runInput(ctx context.Context, o Options) error {
-	const name = "standard input"
-	if program.IsTerminal(o.In) {
-		return exit.Usagef("restore: standard input is a terminal; redirect it, and use docker run " +
-			"with -i and without -t, docker compose run with -T")
-	}
-	if _, err := o.Config.Complete(); err != nil { // before a long copy
+	b, err := saved.Default.Open(ctx)
+	if err != nil {
 		return node.ExitError(err)
 	}
-	return withCopy(o, "reading "+name, func(w io.Writer) error {
-		in := bufio.NewReader(o.Input())
-		if head, _ := in.Peek(backupset.HeadBytes); backupset.Begins(head) { // a later read fails too
-			_, err := io.Copy(w, in)
-			return err
-		}
-		body, err := backup.NewReader(io.TeeReader(in, w), name)
-		if err == nil {
-			_, err = io.Copy(io.Discard, body)
-		}
-		return node.ExitError(nodedir.Damaged(err, name))
-	}, func(o Options) error { return runFile(ctx, o, "-") })
+	defer b.Close()
+	if b.Replayed != nil {
+		quote.Fprintf(o.Err, "the state is that of %v\n", *b.Replayed)
+	}
+	if r.IsLatest && len(c.Peers) > 0 { // a time names the same entry for all nodes
+		quote.Fprintf(o.Err, "all nodes must print this entry; --before %d names it\n",
+			b.Meta.Snapshot.Index+1)
+	}
+	return withCopy(o, "copying", func(w io.Writer) error {
+		_, err := io.Copy(w, b)
+		return node.ExitError(errors.Join(err, b.Close()))
+	}, func(o Options) error {
+		saved.Close() // which frees its temporary files
+		return run(o, rest)
+	})
 }
 
 // withCopy calls use with a temporary file that has the backup which fetch writes. It shows the

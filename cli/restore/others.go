@@ -1,22 +1,15 @@
 package restore
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net"
-	"net/url"
-	"os"
-	"path/filepath"
 	"strconv"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
-	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/cli/node"
+	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
-	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
@@ -28,71 +21,25 @@ const defaultNodes = 3
 type others struct {
 	source string // the arguments of machine restore --all, quoted; empty: their place is unknown
 	names  []string
-	lacks  []string // those that were not saved
+	lacks  []string           // those that were not saved
+	groups []*directory.Group // those that the source describes
 }
 
-// runFile is run for a file of any kind. source names it for a later command; empty: o.File does.
-func runFile(ctx context.Context, o Options, source string) error {
-	file, err := os.Open(o.File)
-	if err != nil {
-		return run(o, others{}) // which reports it, after any invalid flag
+// othersOf returns the named machines of a source.
+func othersOf(c *resolve.Cluster) others {
+	if c.Words == "" {
+		return others{}
 	}
-	defer file.Close()
-	path, err := filepath.Abs(o.File)
-	if err != nil {
-		return err
-	}
-	if info, err := file.Stat(); err == nil && info.IsDir() {
-		location := url.URL{Scheme: "file", Path: filepath.ToSlash(path)}
-		return exit.Usagef("restore: %s is a directory; for scheduled backups, use %s; for the data "+
-			"directory of a stopped node, add --at or --before", o.File, quote.Shell(location.String()))
-	}
-	set, err := backupset.Open(file, o.File)
-	if err != nil {
-		return node.ExitError(err)
-	}
-	if set == nil {
-		var rest others
-		if _, err := os.Stat(path + ".sha256"); err == nil { // it may be a scheduled backup
-			dir := archive.Dir(filepath.Dir(path))
-			if _, err := os.Stat(filepath.Join(string(dir), "machines")); err == nil {
-				// A directory has no failures of a store.
-				rest, _ = o.scheduled(ctx, archive.Schedule{Bucket: dir}, filepath.Base(path))
-			}
+	rest := others{source: c.Words, lacks: c.Lacks()}
+	for _, m := range c.Machines {
+		if m.Lack == nil {
+			rest.names = append(rest.names, m.Name)
 		}
-		return run(o, rest)
+		if m.Group != nil {
+			rest.groups = append(rest.groups, m.Group)
+		}
 	}
-	if source == "" {
-		source = path
-	}
-	rest := others{source: quote.Shell(source)}
-	for _, m := range set.Machines[1:] {
-		rest.names = append(rest.names, m.Name)
-	}
-	for _, lack := range set.Lacks {
-		rest.lacks = append(rest.lacks, lack.Name)
-	}
-	return withCopy(o, "extracting", func(w io.Writer) error {
-		_, err := set.Verify(set.Machines[0], w)
-		return node.ExitError(err)
-	}, func(o Options) error { return run(o, rest) })
-}
-
-// scheduled returns the machines that belong to a scheduled backup.
-func (o Options) scheduled(ctx context.Context, s archive.Schedule, name string) (others, error) {
-	c, err := backupurl.ReadCluster(ctx, s.Bucket, name)
-	if err != nil {
-		return others{}, backupurl.StoreFailure(err) // the restore reads the file, and reports damage
-	}
-	if c.Doubt != nil {
-		quote.Fprintf(o.Err, "warning: machines that were created after the backup are unknown: %v\n",
-			c.Doubt)
-	}
-	rest := others{source: quote.Shell(backupurl.OfFile(s, name))}
-	for _, g := range c.Machines {
-		rest.names = append(rest.names, g.Name)
-	}
-	return rest, nil
+	return rest
 }
 
 // all returns the names of the machines, or nil if only the backup lists them.

@@ -3,12 +3,10 @@
 package restore
 
 import (
-	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -104,18 +102,6 @@ func action(c *cli.Context, s program.Streams) error {
 	return backupurl.ExitError(err)
 }
 
-func runSource(ctx context.Context, o Options, r source.Request) error {
-	switch {
-	case !r.IsZero():
-		return runMoment(ctx, o, r)
-	case o.File == "-":
-		return runInput(ctx, o)
-	case strings.Contains(o.File, "://"):
-		return runURL(ctx, o)
-	}
-	return runFile(ctx, o, "")
-}
-
 // outcome is the result in JSON.
 type outcome struct {
 	Node    string     `json:"node"`
@@ -141,6 +127,7 @@ func run(o Options, rest others) error {
 		File: o.File, Dir: c.Dir, Cluster: c.Cluster, Members: c.Members(), ResetTime: o.ResetTime,
 		Store: c.Store.Name, StoreOptions: c.Store.Options, Meter: progress.New(o.Err),
 		Machine: c.Machine.Name, MachineOptions: c.Machine.Options, Machines: rest.all(),
+		Groups: rest.groups,
 		Env: plugins.Env{
 			Node: c.ID, Cluster: core.ClusterIDOf(c.Cluster), Seed: c.Seed, Log: c.Log,
 		},

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,12 +14,14 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
+	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins"
@@ -36,10 +39,11 @@ type Inspect struct {
 
 func newInspect(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "inspect", Usage: "verify a backup and print its contents", ArgsUsage: "FILE",
+		Name: "inspect", Usage: "verify a backup and print its contents", ArgsUsage: "FILE|URL",
 		Description: "Verifies a whole file and prints its contents. If it is damaged, the command\n" +
 			"prints the offset, and the exit code is 4. It does not connect to the cluster.\n" +
-			"For a file of save --all, it lists the machines.\n\n" +
+			"For a file of save --all, it lists the machines. For the URL of scheduled backups, it\n" +
+			"reads the backup that a restore would begin with.\n\n" +
 			"  raft-client cluster snapshot inspect monday.snap\n" +
 			"  raft-client cluster snapshot inspect monday.snap --output json",
 		Flags: []cli.Flag{
@@ -49,7 +53,7 @@ func newInspect(env connect.Env) *cli.Command {
 		},
 		Action: connect.LocalAction(1, func(c *cli.Context, asJSON bool) error {
 			o := Inspect{env.Streams, c.Args().First(), c.String("machine"), asJSON}
-			return o.run()
+			return o.runSource(c.Context)
 		}),
 	}
 }
@@ -94,6 +98,29 @@ type content struct {
 	Collections  []scripting.Collection `json:"collections,omitempty"`
 }
 
+// runSource is run that first copies the backup at a URL to a temporary file.
+func (o Inspect) runSource(ctx context.Context) error {
+	if !strings.Contains(o.File, "://") {
+		return o.run()
+	}
+	ctx = backupurl.WarnOfRetries(ctx, o.Err)
+	found, err := backupurl.Locate(ctx, o.File, backupurl.Want{})
+	if err != nil {
+		return backupurl.ExitError(err)
+	}
+	file, err := os.CreateTemp("", "tidelock-*"+archive.Extension)
+	if err != nil {
+		return fmt.Errorf("make temporary file (see TMPDIR): %w", err)
+	}
+	defer os.Remove(file.Name())
+	_, err = archive.Fetch(ctx, found.Bucket, found.Name, file)
+	if err = errors.Join(err, file.Close()); err != nil {
+		return backupurl.ExitError(err)
+	}
+	o.File = file.Name()
+	return o.runMachine(backupurl.OfFile(found.Schedule, found.Name))
+}
+
 func (o Inspect) run() error {
 	file, err := os.Open(o.File)
 	if err != nil {
@@ -107,11 +134,11 @@ func (o Inspect) run() error {
 	case set != nil:
 		return o.runSet(set)
 	}
-	return o.runMachine()
+	return o.runMachine(o.File)
 }
 
-// runMachine is run for the backup of one machine.
-func (o Inspect) runMachine() error {
+// runMachine is run for the backup of one machine, which the output calls name.
+func (o Inspect) runMachine(name string) error {
 	meta, err := backup.Verify(o.File)
 	if err != nil {
 		return nodedir.Damaged(err, o.File)
@@ -122,7 +149,7 @@ func (o Inspect) runMachine() error {
 	}
 	at := meta.Snapshot
 	c := content{
-		File: o.File, FileBytes: info.Size(), Cluster: meta.Cluster, Node: exit.Node(meta.Node),
+		File: name, FileBytes: info.Size(), Cluster: meta.Cluster, Node: exit.Node(meta.Node),
 		History: meta.History,
 		Group:   meta.Group, Taken: clock(meta.Taken), Index: at.Index, Term: at.Term,
 		Time: clock(at.Time), Version: meta.Version, Machine: meta.Machine, Name: meta.Name,

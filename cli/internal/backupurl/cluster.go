@@ -6,12 +6,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/archive"
@@ -78,9 +80,13 @@ func (c *Cluster) addUnlisted(ctx context.Context, bucket archive.Bucket) error 
 		}
 		return nil
 	})
+	var isForeign map[core.HistoryID]bool
+	if err == nil && len(names) > 0 {
+		isForeign, err = c.foreignMachines(ctx, bucket)
+	}
 	for i := 0; err == nil && i < len(names); i++ {
 		var meta backup.Meta
-		meta, err = c.lastOf(ctx, Folder(bucket, names[i]))
+		meta, err = c.lastOf(ctx, Folder(bucket, names[i]), isForeign)
 		hasName := func(g *directory.Group) bool { return g.Name == names[i] }
 		k := slices.IndexFunc(c.Machines, hasName)
 		if meta.Name == names[i] && (k < 0 || c.Machines[k].History.ID != meta.History.ID) {
@@ -94,13 +100,53 @@ func (c *Cluster) addUnlisted(ctx context.Context, bucket archive.Bucket) error 
 	return err
 }
 
+// foreignMachines returns the histories of the machines that other clusters in the bucket have
+// listed. A restored cluster may have the name of the old one.
+func (c *Cluster) foreignMachines(
+	ctx context.Context, bucket archive.Bucket,
+) (map[core.HistoryID]bool, error) {
+	list, err := archive.List(ctx, bucket)
+	isForeign, isRead := map[core.HistoryID]bool{}, map[core.HistoryID]bool{c.Meta.History.ID: true}
+	for _, b := range list {
+		var history core.HistoryID
+		if history.UnmarshalText([]byte(b.History)) != nil || isRead[history] {
+			continue
+		}
+		isRead[history] = true
+		d, err := readList(ctx, bucket, history)
+		if StoreFailure(err) != nil {
+			return nil, err
+		} else if err == nil {
+			for _, g := range backupset.Ready(d) {
+				isForeign[g.History.ID] = true
+			}
+		}
+	}
+	return isForeign, err
+}
+
+// Owns reports whether a backup may be of the cluster. For a named machine that the cluster no
+// longer lists with that history, only the name of the cluster can tell.
+func (c Cluster) Owns(meta backup.Meta) bool {
+	if meta.Name == "" {
+		return meta.History.ID == c.Meta.History.ID && meta.Cluster == c.Meta.Cluster
+	}
+	if g := c.find(meta.Name); g != nil && g.History.ID == meta.History.ID {
+		return true
+	}
+	return meta.Cluster == c.Meta.Cluster
+}
+
 // lastOf describes the last backup in a folder that the cluster has made after its state, if any.
-func (c *Cluster) lastOf(ctx context.Context, folder archive.Bucket) (last backup.Meta, _ error) {
+func (c *Cluster) lastOf(
+	ctx context.Context, folder archive.Bucket, isForeign map[core.HistoryID]bool,
+) (last backup.Meta, _ error) {
 	list, _, err := archive.Newest(ctx, folder)
 	for i := 0; err == nil && i < len(list); i++ {
 		var meta backup.Meta
 		meta, err = ReadMeta(ctx, folder, list[i].Name)
-		if meta.Cluster == c.Meta.Cluster && meta.Taken > max(c.Meta.Taken, last.Taken) {
+		isOwn := meta.Cluster == c.Meta.Cluster && !isForeign[meta.History.ID]
+		if isOwn && meta.Taken > max(c.Meta.Taken, last.Taken) {
 			last = meta
 		}
 	}
@@ -146,32 +192,14 @@ func Folder(bucket archive.Bucket, machine string) archive.Bucket {
 
 func folderOf(machine string) string { return "machines/" + machine }
 
-// NewestOf returns the name of the newest verified backup of a machine in its Folder, or nothing.
-// Other machines of the same name do not count. It does not pass over a file that it cannot read.
-func NewestOf(ctx context.Context, folder archive.Bucket, g *directory.Group) (string, error) {
-	list, unreadable, err := archive.Newest(ctx, folder)
+// HasMachine reports whether the location of a URL has a backup of a named machine.
+func HasMachine(ctx context.Context, url, name string) (bool, error) {
+	s, _, err := Parse(url, os.Getenv)
 	if err != nil {
-		return "", err
+		return false, exit.Usagef("%w", err)
 	}
-	history := g.History.ID.String()
-	for name, err := range unreadable {
-		if strings.Contains(name, "-"+history+"-") {
-			return "", err
-		}
-	}
-	var own []archive.Backup
-	for _, b := range list {
-		if b.History == history {
-			own = append(own, b)
-		}
-	}
-	switch len(own) {
-	case 0:
-		return "", nil
-	case 1:
-		return own[0].Name, nil
-	}
-	return "", errUnclear(folder, own)
+	list, err := archive.List(ctx, Folder(s.Bucket, name))
+	return len(list) > 0, StoreFailure(err) // a user may have the right to read only one file
 }
 
 // OfFile returns the URL of a file at the location of a schedule that comes from Parse. It has the

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"path/filepath"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/persist/archive"
@@ -72,15 +73,19 @@ func WarnOfLog(ctx context.Context, w io.Writer, bucket archive.Bucket) (bool, e
 	return found, StoreFailure(err)
 }
 
-// RootOf returns the bucket of the default machine, if a schedule from Parse is that of the Folder
-// of a machine, and otherwise the bucket of the schedule.
-func RootOf(s archive.Schedule, machine string) archive.Bucket {
-	if machine == "" || !strings.HasSuffix(s.Bucket.String(), "/"+folderOf(machine)) {
-		return s.Bucket
+// RootOf returns the schedule of the default machine, if one from Parse is that of the Folder of a
+// machine, and otherwise s.
+func RootOf(s archive.Schedule, machine string) archive.Schedule {
+	if !isFolderOf(s.Bucket, machine) {
+		return s
 	}
 	root, _, err := Parse(OfFile(s, path.Join("..", "..")), os.Getenv)
 	if err != nil {
-		return s.Bucket
+		return s
 	}
-	return root.Bucket
+	return root
+}
+
+func isFolderOf(bucket archive.Bucket, machine string) bool {
+	return machine != "" && strings.HasSuffix(filepath.ToSlash(bucket.String()), "/"+folderOf(machine))
 }

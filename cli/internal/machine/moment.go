@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -18,18 +19,18 @@ import (
 )
 
 // parseOf reads --of.
-func parseOf(c *cli.Context, r source.Request) (source.Machine, error) {
-	switch name := c.String("of"); {
+func parseOf(c *cli.Context, r source.Request) (string, error) {
+	name := c.String("of")
+	switch {
 	case !c.IsSet("of"):
-	case r.IsZero():
-		return source.Machine{}, exit.Usagef("--of needs a moment: --at TIME or --before INDEX")
+	case r.IsZero() && c.NArg() < 2:
+		return "", exit.Usagef("--of needs a backup, or a moment: --at TIME or --before INDEX")
 	case name != core.DefaultMachine:
 		if err := directory.CheckName(name); err != nil {
-			return source.Machine{}, exit.Usagef("--of: %w", err)
+			return "", exit.Usagef("--of: %w", err)
 		}
-		return source.Machine{Name: name}, nil
 	}
-	return source.Machine{}, nil
+	return name, nil
 }
 
 // checkUnused refuses the name of an existing machine before a replay, which may take long.
@@ -64,3 +65,5 @@ func (r restoredAt) Text(w io.Writer) error {
 		r.Machine, joined(r.Replicas), r.Of, r.Index, r.Time, r.Digest)
 	return err
 }
+
+func clock(ns int64) string { return time.Unix(0, ns).UTC().Format(time.RFC3339) }

@@ -3,7 +3,6 @@ package resolve
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"net/url"
 	"os"
@@ -12,10 +11,10 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/files"
-	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/backup"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
 // openFile opens a file of any kind, or standard input.
@@ -32,13 +31,22 @@ func (o opener) openFile(ctx context.Context, path string) (*Cluster, error) {
 	if isScheduled(abs) {
 		return o.openScheduled(ctx, location)
 	}
-	file, closeFile, err := openSeekable(o.Streams, path)
+	in, err := openInput(o.Streams, path)
 	if err != nil {
 		return nil, err
 	}
-	name := path
+	if o.OnlyNamed && !in.isSet() {
+		_ = in.Close() // it was only read
+		return nil, exit.Usagef("restore: %s was not written by cluster snapshot save --all; for one "+
+			"machine, replace --all by its name, and for scheduled backups use their URL", path)
+	}
+	file, closeFile, err := in.seekable()
+	if err != nil {
+		return nil, err
+	}
+	name := in.name
 	if path == "-" {
-		name, abs = "standard input", path
+		abs = path
 	}
 	var c *Cluster
 	set, err := backupset.Open(file, name)
@@ -47,9 +55,6 @@ func (o opener) openFile(ctx context.Context, path string) (*Cluster, error) {
 	case set != nil:
 		c = clusterIn(set)
 		c.Words = quote.Shell(abs)
-	case o.OnlyNamed:
-		err = exit.Usagef("restore: %s was not written by cluster snapshot save --all; for one machine, "+
-			"replace --all by its name, and for scheduled backups use their URL", path)
 	default:
 		c, err = clusterOfOne(file, name)
 	}
@@ -66,37 +71,6 @@ func isScheduled(path string) bool {
 	_, errSum := os.Stat(path + ".sha256")
 	_, errMachines := os.Stat(filepath.Join(filepath.Dir(path), "machines"))
 	return errSum == nil && errMachines == nil && filepath.Ext(path) == ".snap"
-}
-
-// openSeekable opens a file. It copies standard input and other pipes to a temporary one.
-func openSeekable(s program.Streams, path string) (_ *os.File, closeFile func(), _ error) {
-	var in io.Reader
-	switch {
-	case path == "-" && program.IsTerminal(s.In):
-		return nil, nil, exit.Usagef("restore: standard input is a terminal; redirect it, and use " +
-			"docker run with -i and without -t, docker compose run with -T")
-	case path == "-":
-		in = s.Input()
-	default:
-		file, err := os.Open(path)
-		if err != nil {
-			return nil, nil, exit.Usagef("restore: %w", err)
-		}
-		if info, err := file.Stat(); err != nil || info.Mode()&os.ModeNamedPipe == 0 {
-			return file, func() { _ = file.Close() }, nil // it is only read
-		}
-		defer file.Close()
-		in = file
-	}
-	scratch, err := files.NewScratch()
-	if err != nil {
-		return nil, nil, err
-	}
-	if _, err := io.Copy(scratch, in); err != nil {
-		scratch.Close()
-		return nil, nil, fmt.Errorf("copy the backup to a temporary file (see TMPDIR): %w", err)
-	}
-	return scratch.File, scratch.Close, nil
 }
 
 // clusterIn returns the machines of a file of save --all.
@@ -123,7 +97,7 @@ func clusterOfOne(file *os.File, name string) (*Cluster, error) {
 	size := files.Size(file)
 	meta, d, err := backupset.ReadDirectory(io.NewSectionReader(file, 0, size), name)
 	if err != nil {
-		return nil, err
+		return nil, nodedir.Damaged(err, name)
 	}
 	c := &Cluster{Default: machineOf(meta, func(context.Context) (*Backup, error) {
 		return newBackup(io.NopCloser(io.NewSectionReader(file, 0, size)), name, size)
@@ -131,7 +105,7 @@ func clusterOfOne(file *os.File, name string) (*Cluster, error) {
 	if c.Default.Bytes = size; file.Name() == name {
 		c.Default.Path = name
 	}
-	for _, g := range backupset.Ready(d) {
+	for _, g := range d.Machines() {
 		c.Machines = append(c.Machines, lacking(g.Name, "cluster snapshot save has run without --all"))
 	}
 	return c, nil

@@ -3,18 +3,17 @@ package resolve
 import (
 	"context"
 	"io"
+	"os"
 	"slices"
-	"strings"
-	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
+	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/files"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
-	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // openMoment lists the machines that a cluster had at a moment.
@@ -22,7 +21,7 @@ func (o opener) openMoment(ctx context.Context, r source.Request) (_ *Cluster, e
 	if o.OnlyNamed && r.Before != 0 {
 		return nil, exit.Usagef("restore --all needs --at, because each machine has its own indexes")
 	}
-	if r, err = r.Pin(ctx); err != nil {
+	if r, err = r.Pin(ctx, o.Into); err != nil {
 		return nil, err
 	}
 	c := &Cluster{Pin: Pin{At: r.At, Before: r.Before, IsLatest: r.IsLatest}}
@@ -81,27 +80,26 @@ func (o opener) addNamed(
 		r.Moment = moment.Moment{At: saved.Until}
 	}
 	c.Words = r.Words(r.Moment)
-	machines, err := r.Machines(ctx, o.Err, saved)
-	for _, g := range machines {
-		m := backupset.Machine{Name: g.Name, History: g.History.ID}
-		m.SetReplicas(g)
-		of := source.Machine{Name: g.Name, Group: g.ID}
-		c.Machines = append(c.Machines, Machine{
-			Machine: m,
-			Changed: time.Unix(0, g.Changed),
-			open:    func(ctx context.Context) (*Backup, error) { return Replay(ctx, o.Streams, r, of) },
-			goesOn:  func(ctx context.Context, i core.Index) (bool, error) { return r.GoesOn(ctx, of, i) },
-		})
+	l := lister{opener: o, request: r, taken: saved.Meta.Taken}
+	if !r.IsURL() {
+		return l.addAll(ctx, c, saved.Directory.Machines())
 	}
-	slices.SortFunc(c.Machines, func(a, b Machine) int { return strings.Compare(a.Name, b.Name) })
-	return err
-}
-
-// Replay returns a backup of the state that a Lua machine had at a moment.
-func Replay(
-	ctx context.Context, s program.Streams, r source.Request, m source.Machine,
-) (*Backup, error) {
-	return replay(ctx, r, m, reporting(moment.Options{}, s))
+	schedule, _, err := backupurl.Parse(r.Path(), os.Getenv)
+	if err != nil {
+		return err
+	}
+	if l.bucket = schedule.Bucket; !r.IsLatest {
+		return l.addAll(ctx, c, saved.Directory.Machines())
+	}
+	// Some may have been created after the last archived entry of the default machine.
+	listed, err := backupurl.ClusterOf(ctx, l.bucket, saved.Meta, saved.Directory)
+	if err != nil {
+		return err
+	}
+	if c.Doubt = listed.Doubt; c.Doubt != nil {
+		quote.Fprintf(o.Err, "warning: later creations of machines may be unknown: %v\n", c.Doubt)
+	}
+	return l.addAll(ctx, c, slices.Concat(listed.Machines, listed.Dropped))
 }
 
 // reporting returns o with progress and warnings on s.Err.

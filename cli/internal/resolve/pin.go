@@ -84,7 +84,8 @@ func (p Pin) apply(asked Pin, r source.Request) (path string, _ source.Request, 
 // completePin adds what all sources have in common to c.Pin, and compares it with an earlier one.
 func (c *Cluster) completePin(asked Pin, earlier *Pin) error {
 	p := &c.Pin
-	p.Source, p.Asked, p.History, p.Index = asked.Source, asked.Asked, c.Default.History, c.Default.Index
+	p.Source, p.Asked = asked.Source, asked.Asked
+	p.History, p.Index = c.Default.History, c.Default.Index
 	if earlier == nil {
 		return nil
 	}

@@ -1,8 +1,8 @@
 // Package resolve takes a source of backups to the states of its machines. A source is a file of
 // cluster snapshot save, with or without --all, the URL of scheduled backups, or a log that reaches
-// back to a moment. The package only reads; package source chooses among the histories at a URL.
+// back to a moment. The package only reads; backupurl.Locate chooses among histories.
 //
-// Read next: file.go, scheduled.go, moment.go, pin.go.
+// Read next: file.go, scheduled.go, moment.go, named.go, pin.go, and one.go for one machine.
 package resolve
 
 import (
@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 )
 
@@ -62,6 +63,8 @@ type Machine struct {
 	Path string
 	// Changed is when a named machine was created or last moved; zero: unknown.
 	Changed time.Time
+	// Group describes a named machine that is not in a file.
+	Group *directory.Group
 
 	open   func(context.Context) (*Backup, error)
 	goesOn func(context.Context, core.Index) (bool, error)
@@ -129,6 +132,7 @@ func (c *Cluster) Lacks() (names []string) {
 func (c *Cluster) Close() {
 	if c.close != nil {
 		c.close()
+		c.close = nil
 	}
 }
 
@@ -148,6 +152,8 @@ func (m Machine) GoesOn(ctx context.Context, last core.Index) (bool, error) {
 	return m.goesOn(ctx, last)
 }
 
+func byName(a, b Machine) int { return strings.Compare(a.Name, b.Name) }
+
 // lacking returns a machine that the source lacks.
 func lacking(name, reason string) Machine {
 	return Machine{
@@ -163,5 +169,6 @@ func newBackup(file io.ReadCloser, name string, size int64) (*Backup, error) {
 		_ = file.Close() // it was only read
 		return nil, err
 	}
-	return &Backup{Reader: io.MultiReader(&head, file), Closer: file, Meta: r.Meta(), Bytes: size}, nil
+	whole := io.MultiReader(&head, file)
+	return &Backup{Reader: whole, Closer: file, Meta: r.Meta(), Bytes: size}, nil
 }

@@ -8,13 +8,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
-	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
@@ -45,18 +42,8 @@ func (o opener) openScheduled(ctx context.Context, url string) (*Cluster, error)
 	if dir, ok := schedule.Bucket.(archive.Dir); ok {
 		c.Default.Path = filepath.Join(string(dir), name)
 	}
-	for _, g := range listed.Machines {
-		m := backupset.Machine{Name: g.Name, History: g.History.ID}
-		m.SetReplicas(g)
-		open := func(ctx context.Context) (*Backup, error) {
-			if skipsLog {
-				return openNewest(ctx, schedule, g)
-			}
-			return openLatest(ctx, o.Streams, schedule, g)
-		}
-		c.Machines = append(c.Machines, Machine{Machine: m, Changed: time.Unix(0, g.Changed), open: open})
-	}
-	return c, nil
+	l := lister{o, source.Request{}.WithPath(url), skipsLog, schedule.Bucket, listed.Meta.Taken}
+	return c, l.addAll(ctx, c, listed.Machines)
 }
 
 // locate returns the backup at a URL, or the newest one below it. skipsLog reports that the URL
@@ -73,7 +60,9 @@ func (o opener) locate(
 	case name != "":
 		skipsLog, err = backupurl.WarnOfLog(ctx, o.Err, schedule.Bucket)
 	default:
-		if name, err = backupurl.Newest(ctx, schedule.Bucket); err == nil {
+		var found backupurl.Located
+		if found, err = backupurl.Locate(ctx, url, backupurl.Want{Into: o.Into}); err == nil {
+			name = found.Name
 			quote.Fprintf(o.Err, "the newest backup is %s/%s\n", schedule.Bucket, name)
 		}
 	}
@@ -151,36 +140,6 @@ func around(
 		}
 	}
 	return before, after, err
-}
-
-// openLatest is openNewest with the archived log of the machine. It may have one although the
-// default machine has none.
-func openLatest(
-	ctx context.Context, s program.Streams, schedule archive.Schedule, g *directory.Group,
-) (*Backup, error) {
-	switch hasLog, err := backupurl.HasLog(ctx, backupurl.Folder(schedule.Bucket, g.Name)); {
-	case err != nil:
-		return nil, err
-	case !hasLog:
-		return openNewest(ctx, schedule, g)
-	}
-	r := source.LatestAt(backupurl.OfFile(schedule, ""))
-	return Replay(ctx, s, r, source.Machine{Name: g.Name, Group: g.ID})
-}
-
-func openNewest(
-	ctx context.Context, s archive.Schedule, g *directory.Group,
-) (*Backup, error) {
-	folder := backupurl.Folder(s.Bucket, g.Name)
-	name, err := backupurl.NewestOf(ctx, folder, g)
-	if err == nil && name == "" {
-		err = fmt.Errorf("%s has no backup of it; those of an earlier machine of that name do not count",
-			folder)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return fetch(ctx, folder, name)
 }
 
 func clock(ns int64) string { return time.Unix(0, ns).UTC().Format(time.RFC3339) }

@@ -20,9 +20,9 @@ var backups = []Mutant{
 		New:  "err == nil && !d.IsEnabled() {",
 	}, {
 		Name: "backups: a restore takes an earlier machine of the same name",
-		File: "cli/internal/backupurl/cluster.go", Package: wholeNodes,
+		File: "cli/internal/backupurl/locate.go", Package: wholeNodes,
 		Test: "TestScheduledBackupsKnowOfLaterDropsAndCreations",
-		Old:  "if b.History == history {",
-		New:  "if b.Verified {",
+		Old:  "{ return !isOf(b.Name, history) })",
+		New:  "{ return !b.Verified })",
 	},
 }

@@ -1,13 +1,11 @@
 package source
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"slices"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -29,97 +27,41 @@ func hasArchivedLog(ctx context.Context, path string) (bool, error) {
 }
 
 // Pin returns a request for the same state whose URL, if it has one, names a backup. It stays valid
-// when the restored cluster adds its own backups to the location.
-func (r Request) Pin(ctx context.Context) (Request, error) {
+// when the restored cluster adds its own backups to the location. into is backupurl.Want.Into.
+func (r Request) Pin(ctx context.Context, into core.History) (Request, error) {
 	if !r.IsURL() {
 		return r, nil
 	}
-	a, err := r.locate(ctx, Machine{})
+	a, err := r.locate(ctx, backupurl.Want{Into: into})
 	if err == nil {
-		r.path = backupurl.OfFile(a.schedule, a.name)
+		r.path = backupurl.OfFile(a.Schedule, a.Name)
 	}
 	return r, err
 }
 
-// archived is a backup of a machine, which stands for its branch.
-type archived struct {
-	schedule archive.Schedule // of the URL
-	bucket   archive.Bucket   // has the backups of the machine
-	name     string
+// Locate is backupurl.Locate for a machine at the moment. The source must be a URL.
+func (r Request) Locate(ctx context.Context, m Machine) (backupurl.Located, error) {
+	return r.locate(ctx, backupurl.Want{Name: m.Name, History: m.History})
 }
 
-// locate returns the backup that the URL names, or else the newest. Among several histories or
-// branches, it takes the only one that covers the time of --at.
-func (r Request) locate(ctx context.Context, m Machine) (a archived, err error) {
-	if a.schedule, a.name, err = backupurl.Parse(r.path, os.Getenv); err != nil {
-		return a, exit.Usagef("%w", err)
+// locate refuses the latest state of a history if a later one has a log, and so has writes.
+func (r Request) locate(ctx context.Context, w backupurl.Want) (backupurl.Located, error) {
+	w.At, w.Before = r.At, r.Before
+	a, err := backupurl.Locate(ctx, r.path, w)
+	if err != nil || a.IsGiven || !r.IsLatest {
+		return a, err
 	}
-	a.bucket = a.schedule.Bucket
-	if a.name != "" && m.Name == "" {
-		return a, nil
+	newest, err := backupurl.ReadMeta(ctx, a.Bucket, a.Name)
+	if err != nil {
+		return a, err
 	}
-	var cluster backup.Meta // of the file that the URL names
-	if a.name != "" && m.Group == 0 {
-		if cluster, err = backupurl.ReadMeta(ctx, a.bucket, a.name); err != nil {
-			return a, err
-		}
-	}
-	if m.Name != "" {
-		a.bucket = backupurl.Folder(a.bucket, m.Name)
-	}
-	var left []archive.Backup
-	var failure error // of the store
-	a.name, err = backupurl.NewestAmong(ctx, a.bucket, func(list []archive.Backup) []archive.Backup {
-		left = slices.DeleteFunc(list, func(b archive.Backup) bool {
-			if failure != nil {
-				return false
-			}
-			meta, err := backupurl.ReadMeta(ctx, a.bucket, b.Name)
-			failure = backupurl.StoreFailure(err)
-			return err == nil && (m.Group != 0 && meta.Group != m.Group ||
-				cluster.Cluster != 0 && meta.Cluster != cluster.Cluster)
-		})
-		if failure == nil && len(left) > 1 && !r.At.IsZero() {
-			left, failure = coverers(ctx, a.bucket, left, r.At.UnixNano())
-		}
-		return left
-	})
-	if err = cmp.Or(failure, err); err == nil && r.IsLatest && m.Group == 0 && cluster.Cluster == 0 {
-		err = checkHistories(ctx, a.bucket, left[0])
-	}
-	return a, err
-}
-
-// checkHistories returns an error if a later history than that of the newest backup has a log.
-func checkHistories(ctx context.Context, bucket archive.Bucket, newest archive.Backup) error {
-	later, err := archive.LaterHistory(ctx, bucket, newest.LogTime)
+	later, err := archive.LaterHistory(ctx, a.Bucket, newest.Snapshot.Time)
 	if later == 0 {
-		return err
+		return a, err
 	}
-	return exit.Usagef("%s also has the log of history %v, which is later, but has no backup to "+
-		"begin with. To restore without its writes, add %s to the URL, and --at latest", bucket, later,
-		newest.Name)
-}
-
-// coverers returns the backups whose branches cover a time, or all if none does or that is unknown.
-func coverers(
-	ctx context.Context, bucket archive.Bucket, list []archive.Backup, at int64,
-) (found []archive.Backup, _ error) {
-	for _, b := range list {
-		c, err := archive.ReadCoverage(ctx, bucket, b.Name)
-		if err != nil {
-			return list, backupurl.StoreFailure(err)
-		}
-		if slices.ContainsFunc(c.Spans, func(s *archive.Span) bool {
-			return s.Backup.LogTime <= at && at <= s.LastTime
-		}) {
-			found = append(found, b)
-		}
-	}
-	if found == nil {
-		return list, nil
-	}
-	return found, nil
+	return a, exit.Usagef("%s also has the log of history %v, which is later, but has no backup to "+
+		"begin with. To restore without its writes, add %s to the URL, and --at latest", a.Bucket, later,
+		a.Name)
 }
 
 // openArchive returns the spans of a machine at the URL of scheduled backups.
@@ -129,20 +71,20 @@ func (r Request) openArchive(
 	if o.Warnings != nil {
 		ctx = backupurl.WarnOfRetries(ctx, o.Warnings)
 	}
-	a, err := r.locate(ctx, m)
+	a, err := r.Locate(ctx, m)
 	if err != nil {
 		return nil, err
 	}
-	c, err := archive.ReadCoverage(ctx, a.bucket, a.name)
+	c, err := archive.ReadCoverage(ctx, a.Bucket, a.Name)
 	if err != nil {
 		return nil, err
 	}
-	meta, err := backupurl.ReadMeta(ctx, a.bucket, c.Spans[0].Backup.Name)
+	meta, err := backupurl.ReadMeta(ctx, a.Bucket, c.Spans[0].Backup.Name)
 	if err != nil {
 		return nil, err
 	}
 	for _, s := range c.Spans {
-		span, err := a.spanOf(ctx, s)
+		span, err := spanOf(ctx, a, s)
 		if err := backupurl.StoreFailure(err); err != nil {
 			return nil, err
 		}
@@ -170,11 +112,11 @@ func (r Request) openArchive(
 	if r.At.IsZero() || at <= newest.Until || !c.HasLog || c.Unreachable != nil || c.Damage != nil {
 		return spans, nil
 	}
-	if ok, err := a.othersReach(ctx, meta, at); !ok {
+	if ok, err := othersReach(ctx, a.Schedule, meta, at); !ok {
 		return spans, err
 	}
 	ends := fmt.Sprintf("the archived log in %s ends at %s, before that of other machines",
-		a.bucket, moment.Format(newest.Until))
+		a.Bucket, moment.Format(newest.Until))
 	if !r.assumesIdle {
 		return nil, exit.Usagef("%v is not covered: %s. Either this machine was idle, or its later "+
 			"writes were not archived; add --%s to take its last state. Covered is %s", r.Moment, ends,
@@ -186,13 +128,13 @@ func (r Request) openArchive(
 }
 
 // spanOf converts a span of the archive.
-func (a archived) spanOf(ctx context.Context, s *archive.Span) (moment.Span, error) {
-	meta, err := backupurl.ReadMeta(ctx, a.bucket, s.Backup.Name)
+func spanOf(ctx context.Context, a backupurl.Located, s *archive.Span) (moment.Span, error) {
+	meta, err := backupurl.ReadMeta(ctx, a.Bucket, s.Backup.Name)
 	store := new(outage)
 	span := moment.Span{
 		Meta: meta, Last: s.Last, Until: s.LastTime, Outage: store.failure,
 		Body: func() (io.ReadCloser, error) {
-			body, err := backupurl.OpenBody(ctx, a.bucket, s.Backup.Name)
+			body, err := backupurl.OpenBody(ctx, a.Bucket, s.Backup.Name)
 			return watchedBody{body, store}, store.note(err)
 		},
 		Entries: func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error) {
@@ -209,26 +151,26 @@ func (a archived) spanOf(ctx context.Context, s *archive.Span) (moment.Span, err
 // othersReach reports whether any machine of the same cluster is archived up to a time. If none is,
 // nothing suggests that a machine was idle then, and not the archive down. A damaged file shows
 // nothing; only a failure of the store is an error.
-func (a archived) othersReach(ctx context.Context, of backup.Meta, at int64) (bool, error) {
-	root := backupurl.RootOf(a.schedule, of.Name)
-	roots, _, failure := archive.Newest(ctx, root)
+func othersReach(ctx context.Context, s archive.Schedule, of backup.Meta, at int64) (bool, error) {
+	root := backupurl.RootOf(s, of.Name)
+	roots, _, failure := archive.Newest(ctx, root.Bucket)
 	reaches := func(bucket archive.Bucket, name string) (bool, error) {
 		c, err := archive.ReadCoverage(ctx, bucket, name)
 		return err == nil && c.Spans[0].LastTime >= at, err
 	}
 	for _, b := range roots {
-		c, err := backupurl.ReadCluster(ctx, root, b.Name)
+		c, err := backupurl.ReadCluster(ctx, root.Bucket, b.Name)
 		var ok bool
-		if err == nil && c.Meta.Cluster == of.Cluster {
-			ok, err = reaches(root, b.Name)
+		if err == nil && c.Owns(of) {
+			ok, err = reaches(root.Bucket, b.Name)
 		} else {
 			c.Machines = nil
 		}
 		for i := 0; !ok && backupurl.StoreFailure(err) == nil && i < len(c.Machines); i++ {
-			var name string
-			folder := backupurl.Folder(root, c.Machines[i].Name)
-			if name, err = backupurl.NewestOf(ctx, folder, c.Machines[i]); name != "" {
-				ok, err = reaches(folder, name)
+			var l backupurl.Located
+			w := backupurl.Want{Name: c.Machines[i].Name, History: c.Machines[i].History.ID}
+			if l, err = backupurl.Locate(ctx, backupurl.OfFile(root, ""), w); err == nil {
+				ok, err = reaches(l.Bucket, l.Name)
 			}
 		}
 		if err = backupurl.StoreFailure(err); ok || err != nil {
@@ -236,4 +178,34 @@ func (a archived) othersReach(ctx context.Context, of backup.Meta, at int64) (bo
 		}
 	}
 	return false, backupurl.StoreFailure(failure)
+}
+
+// GoesOn reports whether an archive has entries of a machine after one, up to a time or the latest.
+// For another source it returns false.
+func (r Request) GoesOn(ctx context.Context, m Machine, last core.Index) (bool, error) {
+	if !r.IsURL() {
+		return false, nil
+	}
+	spans, release, err := r.open(ctx, m, moment.Options{})
+	if err != nil {
+		return false, err
+	}
+	defer release()
+	for _, s := range spans {
+		next := s.Meta.Snapshot.Time // of the first state of the span after last
+		if s.Last <= last {
+			continue
+		}
+		if !r.IsLatest && s.Meta.Snapshot.Index <= last {
+			entries, err := s.Entries(nil, last+1, last+2)
+			if err != nil {
+				return false, err
+			}
+			return entries[0].Time <= r.At.UnixNano(), nil
+		}
+		if r.IsLatest || next <= r.At.UnixNano() {
+			return true, nil
+		}
+	}
+	return false, nil
 }

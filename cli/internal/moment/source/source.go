@@ -2,16 +2,19 @@ package source
 
 import (
 	"context"
+	"errors"
 	"io"
 	"os"
 	"slices"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // Source is a place with snapshots and entries.
@@ -53,6 +56,27 @@ func (s Source) words() string {
 type Machine struct {
 	Name  string       // empty: the default one, or that of a URL
 	Group core.GroupID // zero: whichever has the name now
+	// History chooses among those at a URL; zero: backupurl.Locate does.
+	History core.HistoryID
+}
+
+// Has reports whether the source has a named machine. The cluster of the command itself is not
+// asked. If another one refuses to show the machine, it does not have it.
+func (r Request) Has(ctx context.Context, name string) (bool, error) {
+	if r.IsURL() {
+		return backupurl.HasMachine(ctx, r.path, name)
+	}
+	if r.path == "" && r.from == "" {
+		return false, nil
+	}
+	_, release, err := r.open(ctx, Machine{Name: name}, moment.Options{})
+	if err == nil {
+		release()
+	}
+	if errors.Is(err, client.ErrUnavailable) {
+		return false, err
+	}
+	return err == nil, ctx.Err()
 }
 
 // Save writes the state of a machine at the moment as a backup file; see moment.Save.

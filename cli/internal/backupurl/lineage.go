@@ -1,0 +1,248 @@
+package backupurl
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/persist/archive"
+)
+
+// maxAhead is how far a time in a bucket may be ahead of a clock. A later one says nothing about
+// when a cluster has run.
+const maxAhead = time.Minute
+
+// generation is a history that has backups in a bucket. A restore or a recovery begins another.
+type generation struct {
+	core.History
+	tips   []archive.Backup // the results of archive.Newest; several if it has gone back in time
+	oldest archive.Backup   // of its verified backups, without Index and LogTime
+	parent *generation      // the nearest ancestor in the bucket, or nil
+}
+
+// readGenerations groups the results of archive.Newest.
+func readGenerations(
+	ctx context.Context, bucket archive.Bucket, tips []archive.Backup,
+) (all []*generation, _ error) {
+	list, err := archive.List(ctx, bucket)
+	if err != nil {
+		return nil, err
+	}
+	byName := map[string]*generation{}
+	for _, tip := range tips {
+		if byName[tip.History] == nil {
+			meta, err := ReadMeta(ctx, bucket, tip.Name)
+			if err != nil {
+				return nil, err
+			}
+			g := &generation{History: meta.History, oldest: tip}
+			byName[tip.History], all = g, append(all, g)
+		}
+		byName[tip.History].tips = append(byName[tip.History].tips, tip)
+	}
+	for _, b := range list {
+		if g := byName[b.History]; g != nil && b.Verified && b.Time.Before(g.oldest.Time) {
+			g.oldest = b
+		}
+	}
+	slices.SortFunc(all, func(a, b *generation) int { return b.oldest.Time.Compare(a.oldest.Time) })
+	return all, nil
+}
+
+// begun returns the generations that have begun by the moment of w, or all if none has.
+func (w Want) begun(
+	ctx context.Context, bucket archive.Bucket, all []*generation,
+) (begun []*generation, _ error) {
+	for _, g := range all {
+		isLater := w.Before != 0 && g.After != 0 && w.Before-1 <= g.From
+		if !w.At.IsZero() {
+			meta, err := ReadMeta(ctx, bucket, g.oldest.Name) // a running node may have pruned it
+			if err := StoreFailure(err); err != nil {
+				return nil, err
+			}
+			isLater = w.At.Before(g.oldest.Time)
+			if err == nil {
+				isLater = w.At.UnixNano() < meta.Snapshot.Time
+			}
+		}
+		if !isLater {
+			begun = append(begun, g)
+		}
+	}
+	if begun == nil {
+		return all, nil
+	}
+	return begun, nil
+}
+
+// find returns the generation of the first of some histories that has one, or nil.
+func find(all []*generation, histories ...core.HistoryID) *generation {
+	for _, id := range histories {
+		i := slices.IndexFunc(all, func(g *generation) bool { return g.ID == id })
+		if id != 0 && i >= 0 {
+			return all[i]
+		}
+	}
+	return nil
+}
+
+// descendant returns the generation that descends from all others, which are sorted by the time at
+// which they began, the last first. The error is exit.ErrUsage for a fork or a stranger.
+func descendant(
+	ctx context.Context, bucket archive.Bucket, all []*generation,
+) (*generation, error) {
+	for i, g := range all {
+		if g.parent = find(all, g.After); g.parent == nil && g.After != 0 && i+1 < len(all) {
+			if ok, err := inheritsMachine(ctx, bucket, g, all[i+1]); err != nil {
+				return nil, err
+			} else if ok {
+				g.parent = all[i+1]
+			}
+		}
+	}
+	i := slices.IndexFunc(all, func(g *generation) bool { return len(g.line(len(all))) == len(all) })
+	if i < 0 {
+		return nil, errUnrelated(bucket, all)
+	}
+	line := all[i].line(len(all))
+	for k, old := range line[1:] {
+		if ok, err := old.outlives(ctx, bucket, line[k]); err != nil {
+			return nil, err
+		} else if ok {
+			return nil, errChoose(all, "%s has a fork: history %v went on after %v, which continues it, "+
+				"had begun", bucket, old.ID, line[k].ID)
+		}
+	}
+	return all[i], nil
+}
+
+// line returns g and its ancestors, or nil if these are more than limit, as in a cycle.
+func (g *generation) line(limit int) (line []*generation) {
+	for ; g != nil; g = g.parent {
+		if line = append(line, g); len(line) > limit {
+			return nil
+		}
+	}
+	return line
+}
+
+// inheritsMachine reports whether a cluster has a named machine of an older one, or a descendant of
+// that. This relates the two if the backups of the histories between them are gone.
+func inheritsMachine(ctx context.Context, bucket archive.Bucket, g, old *generation) (bool, error) {
+	if g.After == old.After || g.From <= old.From {
+		return false, nil
+	}
+	earlier, err := ReadCluster(ctx, bucket, old.tips[0].Name)
+	if err != nil {
+		return false, StoreFailure(err)
+	}
+	later, err := ReadCluster(ctx, bucket, g.tips[0].Name)
+	isOld := map[core.HistoryID]bool{}
+	for _, m := range earlier.Machines {
+		isOld[m.History.ID] = m.History.ID != 0 && m.State == directory.Ready
+	}
+	return slices.ContainsFunc(later.Machines, func(m *directory.Group) bool {
+		return slices.ContainsFunc(m.Lineage(), func(id core.HistoryID) bool { return isOld[id] })
+	}), StoreFailure(err)
+}
+
+// outlives reports whether g has made a backup, or archived an entry, after the oldest backup of a
+// later generation.
+func (g *generation) outlives(
+	ctx context.Context, bucket archive.Bucket, later *generation,
+) (bool, error) {
+	isSince := func(t time.Time) bool { return t.After(later.oldest.Time) && time.Until(t) < maxAhead }
+	for _, tip := range g.tips {
+		if isSince(tip.Time) {
+			return true, nil
+		}
+		c, err := archive.ReadCoverage(ctx, bucket, tip.Name)
+		if err != nil {
+			return false, err
+		}
+		isLogAhead := time.Unix(0, tip.LogTime).Sub(tip.Time) > maxAhead
+		if !isLogAhead && isSince(time.Unix(0, c.Spans[0].LastTime)) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// coverer returns the only generation that covers a time, unless another continues it; else nil.
+func coverer(
+	ctx context.Context, bucket archive.Bucket, all []*generation, at time.Time,
+) (*generation, error) {
+	found, err := coverers(ctx, bucket, tipsOf(all), at)
+	if err != nil || len(found) != 1 {
+		return nil, err
+	}
+	i := slices.IndexFunc(all, func(g *generation) bool { return slices.Contains(g.tips, found[0]) })
+	if slices.ContainsFunc(all, func(g *generation) bool { return g.parent == all[i] }) {
+		return nil, nil
+	}
+	return all[i], nil
+}
+
+// coverers returns the backups whose branches cover a time, or all if none does or that is unknown.
+func coverers(
+	ctx context.Context, bucket archive.Bucket, list []archive.Backup, at time.Time,
+) (found []archive.Backup, _ error) {
+	for _, b := range list {
+		c, err := archive.ReadCoverage(ctx, bucket, b.Name)
+		if err != nil {
+			return list, StoreFailure(err)
+		}
+		if slices.ContainsFunc(c.Spans, func(s *archive.Span) bool {
+			return s.Backup.LogTime <= at.UnixNano() && at.UnixNano() <= s.LastTime
+		}) {
+			found = append(found, b)
+		}
+	}
+	if found == nil {
+		return list, nil
+	}
+	return found, nil
+}
+
+func tipsOf(all []*generation) (tips []archive.Backup) {
+	for _, g := range all {
+		tips = append(tips, g.tips...)
+	}
+	return tips
+}
+
+// errUnrelated is the error for generations that form no line.
+func errUnrelated(bucket archive.Bucket, all []*generation) error {
+	for i, g := range all {
+		for _, other := range all[:i] {
+			if g.After != 0 && g.After == other.After {
+				return errChoose(all, "%s has a fork: the histories %v and %v both continue %v", bucket,
+					g.ID, other.ID, g.After)
+			}
+		}
+	}
+	return errChoose(all, "%s has backups of %d clusters or machines, and none is known to descend "+
+		"from all others", bucket, len(all))
+}
+
+// errChoose asks for a choice between generations.
+func errChoose(all []*generation, format string, args ...any) error {
+	return exit.Usagef("%s; add a file to the URL, and --at latest for an archived log, or move the "+
+		"files of the unwanted history away. The newest of each:\n  %s", fmt.Sprintf(format, args...),
+		choices(tipsOf(all)))
+}
+
+// choices returns a line for each backup.
+func choices(list []archive.Backup) string {
+	var lines []string
+	for _, b := range list {
+		lines = append(lines, fmt.Sprintf("%s (entry %d of %s)", b.Name, b.Index,
+			time.Unix(0, b.LogTime).UTC().Format(time.RFC3339)))
+	}
+	return strings.Join(lines, "\n  ")
+}

@@ -1,0 +1,208 @@
+package whole
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+)
+
+// location is a cluster of one node with the machine shop. It backs up to the same directory after
+// each restore.
+type location struct {
+	*fleet
+	o        operator
+	dir, url string
+}
+
+// withLocation runs a test with an archived log, and without one.
+func withLocation(t *testing.T, test func(t *testing.T, l location, hasLog bool)) {
+	for name, lag := range map[string]time.Duration{"log": time.Second, "no log": 0} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			withFleet(t, 1, func(c *server.Config) {
+				c.Backup = &archive.Schedule{Bucket: archive.Dir(dir), Every: 20 * time.Second, LogLag: lag}
+			}, func(t *testing.T, f *fleet) {
+				f.CreateMachine("shop", teller, 1)
+				f.missesMachines = true
+				test(t, location{f, operator{f.Cluster}, dir, "file://" + dir}, lag != 0)
+			})
+		})
+	}
+}
+
+// write stores a word in both machines, and waits for their backups.
+func (l location) write(word string) {
+	l.t.Helper()
+	l.put("k", "default-"+word)
+	l.o.says("1", "call put k shop-"+word+" --on-machine shop", "OK")
+	l.Pass(42 * time.Second)
+}
+
+// restore loses the node, and restores both machines.
+func (l location) restore(from string) {
+	l.t.Helper()
+	l.loseDisks([]core.NodeID{1}, from, "machine restore --all")
+	l.o.says("1", "machine restore --all "+l.url, "OK restored=1")
+}
+
+// want checks the word that the URL has for both machines.
+func (l location) want(moment, word string) {
+	l.t.Helper()
+	line := "query get k --from " + l.url + " --at " + moment
+	l.o.says("1", line, "default-"+word)
+	l.o.says("1", line+" --on-machine shop", "shop-"+word)
+}
+
+// newest returns the backup of the default machine that was made last.
+func (l location) newest() archive.Backup {
+	return must(archive.List(l.t.Context(), archive.Dir(l.dir)))[0]
+}
+
+// move moves the files of a history of the default machine from one directory to another.
+func (l location) move(history, from, to string) {
+	for _, folder := range []string{"", "log", "directory"} {
+		l.Check(os.MkdirAll(filepath.Join(to, folder), 0o700))
+		for _, path := range must(filepath.Glob(filepath.Join(from, folder, "*"+history+"*"))) {
+			l.Check(os.Rename(path, filepath.Join(to, folder, filepath.Base(path))))
+		}
+	}
+}
+
+func TestNameSelectsTheMachineOfABackup(t *testing.T) {
+	withLocation(t, func(t *testing.T, l location, _ bool) {
+		l.write("one")
+		l.o.says("1", "cluster snapshot save DIR/default.snap", "OK")
+		l.o.says("1", "cluster snapshot save DIR/all.tar --all", "OK")
+		at, file := time.Now().UTC().Format(time.RFC3339Nano), l.url+"/"+l.newest().Name
+		kept := t.TempDir()
+		l.Check(os.CopyFS(kept, os.DirFS(l.dir+"/machines")))
+		for _, c := range []struct{ words, says, row string }{
+			{l.url, "the backup is of machine shop", "shop-one"},
+			{file, "the backup is of machine shop", "shop-one"},
+			{l.url + "/machines/shop --of shop", "OK", "shop-one"},
+			{"DIR/all.tar", "OK", "shop-one"},
+			{l.url + " --of default", "the backup is of machine default", "default-one"},
+			{"DIR/all.tar --of default", "OK", "default-one"},
+			{"DIR/default.snap", "but not that of its machine shop", ""},
+			{"--at " + at, "but not that of its machine shop", ""},
+			{"DIR/default.snap --of shop", "--of is shop, but the backup is of machine default", ""},
+			{"DIR/default.snap --of default", "OK", "default-one"},
+		} {
+			l.o.run("1", "machine drop shop --confirm shop")
+			l.Settle()
+			l.Check(os.RemoveAll(l.dir + "/machines")) // which may have a backup of the last case
+			l.Check(os.CopyFS(l.dir+"/machines", os.DirFS(kept)))
+			l.o.says("1", "machine restore shop "+c.words, c.says)
+			if c.row != "" {
+				l.o.says("1", "query get k --on-machine shop", c.row)
+			}
+		}
+		l.o.says("1", "machine restore other "+l.url, "no machine other, so other gets the data of")
+		l.o.says("1", "machine restore third DIR/all.tar --of shop", "OK")
+		l.o.says("1", "query get k --on-machine third", "shop-one")
+	})
+}
+
+func TestURLLeadsToTheNewestDescendant(t *testing.T) {
+	withLocation(t, func(t *testing.T, l location, hasLog bool) {
+		var histories, times []string
+		for i := range 3 {
+			times = append(times, time.Now().Add(time.Second).UTC().Format(time.RFC3339Nano))
+			l.write(fmt.Sprint(i))
+			l.write(fmt.Sprint(i, "-late"))
+			l.want("latest", fmt.Sprint(i, "-late"))
+			histories = append(histories, l.newest().History)
+			l.restore(l.url)
+			l.o.says("1", "query get k --on-machine shop", fmt.Sprint("shop-", i, "-late"))
+		}
+		l.write("last")
+		l.o.says("1", "cluster snapshot inspect "+l.url, "which continues "+histories[2])
+		l.o.says("1", "machine restore --all "+l.url, "OK restored=0 present=1")
+		for i := 0; hasLog && i < len(times); i++ {
+			at := must(time.Parse(time.RFC3339Nano, times[i])).Add(30 * time.Second)
+			l.want(at.Format(time.RFC3339Nano), fmt.Sprint(i))
+		}
+		l.move(histories[1], l.dir, t.TempDir())
+		l.want("latest", "last")
+	})
+}
+
+func TestURLRefusesForks(t *testing.T) {
+	withLocation(t, func(t *testing.T, l location, _ bool) {
+		l.write("early")
+		early := l.newest()
+		l.write("late")
+		late := l.newest()
+		l.restore(l.url)
+		l.write("second")
+		second, latest := l.newest(), "query get k --at latest --from "+l.url
+
+		// The old cluster makes another backup.
+		again := filepath.Join(l.dir, time.Now().UTC().Format("20060102T150405.000Z")+
+			late.Name[strings.Index(late.Name, "-"):])
+		for _, extension := range []string{"", ".sha256"} {
+			l.Check(os.Link(filepath.Join(l.dir, late.Name)+extension, again+extension))
+		}
+		l.o.says("1", latest, "history "+late.History+" went on after "+second.History)
+		l.o.says("1", "machine restore --all "+l.url, "OK restored=0 present=1")
+		l.Check(os.Remove(again))
+		l.want("latest", "second")
+
+		l.restore(l.url + "/" + early.Name)
+		l.write("third")
+		l.o.says("1", latest, "both continue "+early.History)
+		l.move(second.History, l.dir, t.TempDir())
+		l.want("latest", "third")
+	})
+}
+
+func TestRestoreOfAnUnfinishedRestoreLosesNothing(t *testing.T) {
+	withLocation(t, func(t *testing.T, l location, _ bool) {
+		l.write("old")
+		l.loseDisks([]core.NodeID{1}, l.url, "(shop)")
+		l.put("k", "default-new")
+		l.Pass(42 * time.Second)
+		l.loseDisks([]core.NodeID{1}, l.url, "(shop)")
+		l.o.says("1", "cluster snapshot save DIR/default.snap", "OK")
+		l.o.says("1", "machine restore shop DIR/default.snap", "but not that of its machine shop")
+		l.o.says("1", "machine restore --all "+l.url, "had not restored machine shop yet")
+		l.o.says("1", "get k", "default-new")
+		l.o.says("1", "query get k --on-machine shop", "shop-old")
+	})
+}
+
+func TestMachineWithoutABackupSinceItsRestoreGetsTheStateBefore(t *testing.T) {
+	withLocation(t, func(t *testing.T, l location, _ bool) {
+		l.write("old")
+		folder, kept := filepath.Join(l.dir, "machines"), filepath.Join(t.TempDir(), "machines")
+		l.Check(os.CopyFS(kept, os.DirFS(folder)))
+		l.restore(l.url)
+		l.Pass(22 * time.Second)
+		l.Host(1).Kill()
+		l.Check(os.RemoveAll(folder))
+		l.Check(os.Rename(kept, folder))
+		l.loseDisks([]core.NodeID{1}, l.url, "(shop)")
+		l.o.says("1", "machine restore --all "+l.url, "shop has no backup since it was restored")
+		l.o.says("1", "query get k --on-machine shop", "shop-old")
+		l.o.says("1", "machine restore --all "+l.url, "OK restored=0 present=1")
+	})
+}
+
+func TestRestoreOfAllWithADamagedListIsNotOK(t *testing.T) {
+	withLocation(t, func(t *testing.T, l location, _ bool) {
+		l.write("old")
+		for _, path := range must(filepath.Glob(l.dir + "/directory/*.json")) {
+			l.Check(os.WriteFile(path, []byte("{}"), 0o600))
+		}
+		l.loseDisks([]core.NodeID{1}, l.url, "OK node=1")
+		l.o.says("1", "machine restore --all "+l.url, "others may have been created after the backup")
+		l.o.says("1", "query get k --on-machine shop", "shop-old")
+	})
+}

@@ -1,0 +1,129 @@
+package resolve
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
+	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/archive"
+)
+
+// firstBackupTime is how long after its restore or recovery a machine may be without a backup.
+const firstBackupTime = time.Minute
+
+// lister adds the named machines to a Cluster.
+type lister struct {
+	opener
+	// request has their source and their moment. Without a moment, the source is a URL, and
+	// skipsLog says whether its archived logs are left out.
+	request  source.Request
+	skipsLog bool
+	bucket   archive.Bucket // nil: the source is no URL
+	taken    int64          // the time of the state of the default machine
+}
+
+// addAll sets c.Machines, by name.
+func (l lister) addAll(ctx context.Context, c *Cluster, groups []*directory.Group) error {
+	for _, g := range groups {
+		m, err := l.machine(ctx, g)
+		if err != nil {
+			return err
+		}
+		c.Machines = append(c.Machines, m)
+	}
+	slices.SortFunc(c.Machines, byName)
+	return nil
+}
+
+// machine finds the history and the moment of a machine.
+func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error) {
+	r, of := l.request, source.Machine{Name: g.Name, Group: g.ID, History: g.History.ID}
+	isUnsaved, err := l.isUnsaved(ctx, g)
+	var warning string
+	switch {
+	case err != nil:
+		return Machine{}, err
+	case g.State == directory.Unrestored && (l.bucket == nil || g.History.ID == 0):
+		return lacking(g.Name, "the cluster had not restored it yet"), nil
+	case g.State == directory.Unrestored:
+		if !r.IsZero() {
+			r.Moment = moment.Moment{IsLatest: true}
+		}
+		warning = "warning: the cluster had not restored machine %s yet, so that gets its newest " +
+			"state from before the restore, of history %v\n"
+	case isUnsaved:
+		of.Group, of.History, r.Moment = 0, g.History.After, moment.Moment{IsLatest: true}
+		if goesOn, err := r.GoesOn(ctx, of, g.History.From); backupurl.StoreFailure(err) != nil {
+			return Machine{}, err
+		} else if goesOn {
+			r.Moment = moment.Moment{Before: g.History.From + 1}
+		}
+		ancestor := *g
+		ancestor.History, g = core.History{ID: of.History}, &ancestor
+		warning = "warning: machine %s has no backup since it was restored or recovered, so it gets " +
+			"its state from before that, of history %v\n"
+	}
+	m := Machine{
+		Machine: backupset.Machine{Name: g.Name, History: of.History}, Group: g,
+		Changed: time.Unix(0, g.Changed),
+	}
+	m.SetReplicas(g)
+	m.open = func(ctx context.Context) (*Backup, error) {
+		b, err := l.openNamed(ctx, r, of)
+		if err == nil && warning != "" {
+			quote.Fprintf(l.Err, warning, of.Name, of.History)
+		}
+		return b, err
+	}
+	if r.IsLatest || !r.At.IsZero() {
+		m.goesOn = func(ctx context.Context, i core.Index) (bool, error) { return r.GoesOn(ctx, of, i) }
+	}
+	return m, nil
+}
+
+// isUnsaved reports whether a machine was restored or recovered so late that a URL has nothing of
+// its history yet, but has backups of the one that it continues.
+func (l lister) isUnsaved(ctx context.Context, g *directory.Group) (bool, error) {
+	isNew := g.State == directory.Ready && time.Duration(l.taken-g.Changed) < firstBackupTime
+	if l.bucket == nil || g.History.After == 0 || !isNew {
+		return false, nil
+	}
+	folder := backupurl.Folder(l.bucket, g.Name)
+	list, err := archive.List(ctx, folder)
+	has := func(id core.HistoryID) bool {
+		return slices.ContainsFunc(list, func(b archive.Backup) bool { return b.History == id.String() })
+	}
+	if err != nil || has(g.History.ID) || !has(g.History.After) {
+		return false, backupurl.StoreFailure(err)
+	}
+	later, err := archive.LaterHistory(ctx, folder, g.Changed-int64(firstBackupTime))
+	return later == 0 && err == nil, backupurl.StoreFailure(err)
+}
+
+// openNamed returns the state of a machine. It may have an archived log although the default
+// machine has none.
+func (l lister) openNamed(
+	ctx context.Context, r source.Request, m source.Machine,
+) (*Backup, error) {
+	if r.IsZero() && !l.skipsLog {
+		var err error
+		if r.IsLatest, err = backupurl.HasLog(ctx, backupurl.Folder(l.bucket, m.Name)); err != nil {
+			return nil, err
+		}
+	}
+	if !r.IsZero() {
+		return replay(ctx, r, m, reporting(moment.Options{}, l.Streams))
+	}
+	found, err := r.Locate(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	return fetch(ctx, found.Bucket, found.Name)
+}

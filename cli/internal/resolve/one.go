@@ -1,0 +1,174 @@
+package resolve
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
+	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// Choice selects one machine of a source. The first of these rules applies:
+//
+//  1. Of names the machine.
+//  2. The file or the folder of a named machine has only that machine.
+//  3. The source has a machine Name.
+//  4. The default machine is taken, unless the source is a file of save --all, or lists a machine
+//     Name whose state it lacks.
+type Choice struct {
+	Name string // of the machine that gets the state
+	Of   string // empty: the user has not chosen
+}
+
+// One returns the state of one machine of a source; see Open for the arguments. listed is set only
+// for a file of save --all. A local file is verified first; a stream is verified by its reader.
+func One(
+	ctx context.Context, s program.Streams, path string, r source.Request, c Choice,
+) (b *Backup, listed backupset.Machine, err error) {
+	o := opener{Streams: s}
+	if r.IsZero() && !strings.Contains(path, "://") {
+		b, listed, err = o.oneOfFile(path, c)
+	} else if r.IsZero() {
+		b, err = o.oneOfSource(ctx, r.WithPath(path), c)
+	} else {
+		b, err = o.oneOfSource(ctx, r, c)
+	}
+	if err != nil {
+		return nil, listed, err
+	}
+	if err := c.check(b); err != nil {
+		_ = b.Close() // it was only read
+		return nil, listed, err
+	}
+	return b, listed, nil
+}
+
+// check refuses a backup of another machine than the one that the user means.
+func (c Choice) check(b *Backup) error {
+	got := cmp.Or(b.Meta.Name, core.DefaultMachine)
+	switch {
+	case c.Of != "" && c.Of != got:
+		return exit.Usagef("--of is %s, but the backup is of machine %s", c.Of, got)
+	case c.Of != "" || got != core.DefaultMachine:
+		return nil
+	}
+	d, err := b.directory()
+	if err != nil {
+		return err
+	}
+	if d.Find(c.Name, directory.Ready) != nil || d.Awaited(c.Name) != nil {
+		return exit.Usagef("the source has the state of machine %[1]s, but not that of its machine "+
+			"%[2]s; use a backup of %[2]s, or add --of %[1]s to give %[2]s the data of %[1]s", got, c.Name)
+	}
+	return nil
+}
+
+// directory returns the machines that a backup lists. The backup can still be read as a whole.
+func (b *Backup) directory() (*directory.Directory, error) {
+	if b.Replayed != nil {
+		return b.Replayed.Directory, nil
+	}
+	var head bytes.Buffer
+	_, d, err := backupset.ReadDirectory(io.TeeReader(b.Reader, &head), "the backup")
+	b.Reader = io.MultiReader(&head, b.Reader)
+	return d, err
+}
+
+// oneOfSource opens a machine of a URL, a data directory or a running cluster.
+func (o opener) oneOfSource(ctx context.Context, r source.Request, c Choice) (*Backup, error) {
+	var m source.Machine
+	if c.Of == "" {
+		if has, err := r.Has(ctx, c.Name); err != nil {
+			return nil, err
+		} else if has {
+			m.Name = c.Name
+		}
+	} else if c.Of != core.DefaultMachine {
+		m.Name = c.Of
+	}
+	if !r.IsZero() {
+		return replay(ctx, r, m, reporting(moment.Options{}, o.Streams))
+	}
+	found, err := r.Locate(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	if _, file, _ := backupurl.Parse(r.Path(), os.Getenv); file != "" { // Locate has accepted it
+		_, err = backupurl.WarnOfLog(ctx, o.Err, found.Bucket)
+	} else if r.IsLatest, err = backupurl.HasLog(ctx, found.Bucket); r.IsLatest {
+		return replay(ctx, r, m, reporting(moment.Options{}, o.Streams))
+	} else if err == nil {
+		quote.Fprintf(o.Err, "the newest backup is %s/%s\n", found.Bucket, found.Name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return fetch(ctx, found.Bucket, found.Name)
+}
+
+// oneOfFile opens a machine of a file or of standard input. Only a file of save --all is copied to
+// a temporary file.
+func (o opener) oneOfFile(path string, c Choice) (_ *Backup, none backupset.Machine, _ error) {
+	in, err := openInput(o.Streams, path)
+	if err != nil {
+		return nil, none, err
+	}
+	if !in.isSet() {
+		b, err := verified(in)
+		return b, none, err
+	}
+	file, closeFile, err := in.seekable()
+	if err != nil {
+		return nil, none, err
+	}
+	b, listed, err := member(file, in.name, c)
+	if err != nil {
+		closeFile()
+		return nil, none, err
+	}
+	b.Closer = closer(closeFile)
+	return b, listed, nil
+}
+
+// verified returns the backup of one machine, after a check of all of it if that is a regular file.
+func verified(in input) (*Backup, error) {
+	size := files.Size(in.file)
+	if size > 0 {
+		defer in.meter.Clear()
+		if _, err := files.VerifyBackup(in.name, in.meter); err != nil {
+			_ = in.Close() // it was only read
+			return nil, err
+		}
+	}
+	return newBackup(in, in.name, size)
+}
+
+// member opens a machine of a file of save --all.
+func member(file *os.File, name string, c Choice) (_ *Backup, none backupset.Machine, _ error) {
+	set, err := backupset.Read(file, files.Size(file), name)
+	if err != nil {
+		return nil, none, err
+	}
+	cluster, want := clusterIn(set), cmp.Or(c.Of, c.Name)
+	all := append(cluster.Machines, cluster.Default)
+	i := slices.IndexFunc(all, func(m Machine) bool { return m.Name == want })
+	if i < 0 {
+		return nil, none, exit.Usagef("restore: %s is a backup of a cluster without a machine %s; to "+
+			"restore one under another name, add --of with its name in the backup", name, want)
+	}
+	b, err := all[i].Open(context.Background()) // a file needs no context
+	return b, all[i].Machine, err
+}
