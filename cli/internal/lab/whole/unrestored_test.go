@@ -160,8 +160,9 @@ func TestBackupsNameUnrestoredMachines(t *testing.T) {
 		if len(listed) != 2 || listed[1].State != directory.Unrestored {
 			t.Fatalf("the scheduled backup lists %s, want b as unrestored", directory.Encode(listed))
 		}
-		if must(backupurl.NewestOf(h.t.Context(), backupurl.Folder(dir, "b"), listed[1])) == "" {
-			t.Error("the backup of b is gone")
+		want := backupurl.Want{Name: "b", History: listed[1].History.ID}
+		if _, err := backupurl.Locate(h.t.Context(), "file://"+string(dir), want); err != nil {
+			t.Errorf("the backup of b: %v", err)
 		}
 		o.says("123", "cluster snapshot save DIR/all.tar --all", "it would lack b;")
 		o.says("123", "cluster snapshot save DIR/all.tar --all --partial", "PARTIAL")
