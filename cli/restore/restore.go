@@ -3,12 +3,10 @@
 package restore
 
 import (
-	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -59,6 +57,9 @@ func New(s program.Streams) *cli.Command {
 		Flags: append(slices.Concat(node.Flags(), source.Flags()), program.OutputFlag(), &cli.BoolFlag{
 			Name: "reset-time", DisableDefaultText: true,
 			Usage: "if the log's clock is ahead, reset it to the time of the backup",
+		}, &cli.BoolFlag{
+			Name: "plan", Aliases: []string{"dry-run"}, DisableDefaultText: true,
+			Usage: "only test the backup: load every machine, without a cluster",
 		}),
 		Action: func(c *cli.Context) error { return action(c, s) },
 	}
@@ -76,6 +77,9 @@ func action(c *cli.Context, s program.Streams) error {
 	config, err := node.Options{Streams: s}.Config(c)
 	if err != nil {
 		return err
+	}
+	if c.Bool("plan") {
+		return plan(c, local, config)
 	}
 	if config.ID == 0 && len(config.Discovery.Names) > 0 { // the others join it
 		if config, err = config.Complete(); err != nil {
@@ -96,18 +100,6 @@ func action(c *cli.Context, s program.Streams) error {
 		err = runSource(c.Context, o, r)
 	}
 	return backupurl.ExitError(err)
-}
-
-func runSource(ctx context.Context, o Options, r source.Request) error {
-	switch {
-	case !r.IsZero():
-		return runMoment(ctx, o, r)
-	case o.File == "-":
-		return runInput(ctx, o)
-	case strings.Contains(o.File, "://"):
-		return runURL(ctx, o)
-	}
-	return runFile(ctx, o, "")
 }
 
 // outcome is the result in JSON.
@@ -135,6 +127,7 @@ func run(o Options, rest others) error {
 		File: o.File, Dir: c.Dir, Cluster: c.Cluster, Members: c.Members(), ResetTime: o.ResetTime,
 		Store: c.Store.Name, StoreOptions: c.Store.Options, Meter: progress.New(o.Err),
 		Machine: c.Machine.Name, MachineOptions: c.Machine.Options, Machines: rest.all(),
+		Groups: rest.groups,
 		Env: plugins.Env{
 			Node: c.ID, Cluster: core.ClusterIDOf(c.Cluster), Seed: c.Seed, Log: c.Log,
 		},
