@@ -4,13 +4,11 @@
 package restore
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -138,18 +136,6 @@ func runOffline(c *cli.Context, env connect.Env, o Options) error {
 	return runSource(c.Context, o, r)
 }
 
-func runSource(ctx context.Context, o Options, r source.Request) error {
-	switch {
-	case !r.IsZero():
-		return runMoment(ctx, o, r)
-	case o.File == "-":
-		return runInput(ctx, o)
-	case strings.Contains(o.File, "://"):
-		return runURL(ctx, o)
-	}
-	return runFile(ctx, o, "")
-}
-
 // outcome is the result in JSON.
 type outcome struct {
 	Node    string     `json:"node"`
@@ -172,7 +158,7 @@ func run(o Options, rest others) error {
 		return exit.Usagef("--join: restore starts a new cluster, so there is none to join")
 	}
 	request := o.request(c)
-	request.Machines = rest.all()
+	request.Machines, request.Groups = rest.all(), rest.groups
 	r, err := datadir.Restore(request)
 	if err != nil {
 		return node.ExitError(err)
