@@ -15,8 +15,12 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// parallelRecoveries is low, because a node builds only two states at a time.
-const parallelRecoveries = 8
+const (
+	// parallelRecoveries is low, because a node builds only two states at a time.
+	parallelRecoveries = 8
+	// planAttempts bounds the requests for a plan. One that times out would change the code of all.
+	planAttempts = 3
+)
 
 // batch recovers the machines of a pattern that have lost their majority. A node plans and recovers
 // each as it would for --on-machine NAME.
@@ -96,7 +100,8 @@ func (b *batch) planAll(ctx context.Context) []*fleet.Machine {
 			suspects = append(suspects, m)
 		}
 	}
-	step, first := fleet.Step{What: "planning", Parallel: fleet.ParallelReads}, min(1, len(suspects))
+	step := fleet.Step{What: "planning", Parallel: fleet.DefaultParallel}
+	first := min(1, len(suspects))
 	b.Run(ctx, step, suspects[:first], b.planOne)
 	b.asked.Stale = true
 	b.Run(ctx, step, suspects[first:], b.planOne)
@@ -112,9 +117,11 @@ func leaveAlone(m *fleet.Machine) {
 // planOne is the fleet.Work that asks for the plan of a machine.
 func (b *batch) planOne(ctx context.Context, m *fleet.Machine, o connect.Options) error {
 	replicas := cmp.Or(b.asked.Replicas, b.seen.replicasFor(m.Group))
-	r, err := b.cluster.RecoverMachine(ctx, directory.Request{
-		Name: m.Name, Replicas: replicas, Plan: true, Stale: b.asked.Stale,
-	})
+	asked := directory.Request{Name: m.Name, Replicas: replicas, Plan: true, Stale: b.asked.Stale}
+	r, err := b.cluster.RecoverMachine(ctx, asked)
+	for i := 1; i < planAttempts && errors.Is(err, client.ErrUnavailable); i++ {
+		r, err = b.cluster.RecoverMachine(ctx, asked)
+	}
 	if isNeedless(err) && b.seen.hasMajority(m.Group) { // it elects a leader
 		leaveAlone(m)
 		return nil
