@@ -30,7 +30,7 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 	case isFile && absent != nil:
 		return run(o, others{}) // which reports it, after any invalid flag
 	case o.ResetTime && !r.IsZero():
-		return exit.Usagef("--reset-time needs a backup; restore a moment before the log went ahead")
+		return errResetsMoment()
 	case len(c.Peers) > 0 && (r.IsRelative || r.IsLatest && !r.IsURL()):
 		return exit.Usagef("all nodes must get the same state, but this --at would name another for " +
 			"each; use a time such as 2030-01-31T12:00:00Z, or --before INDEX")

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,11 +36,11 @@ func (r online) stage(ctx context.Context, dir, temporary string) (err error) {
 		return err
 	}
 	defer c.Close()
+	if err := checkComplete(c); err != nil && !r.flags.Bool("partial") {
+		return errPartial(err)
+	}
 	if rec.Content = contentOf(c); c.Doubt != nil {
 		rec.Doubt = c.Doubt.Error()
-		if !r.flags.Bool("partial") {
-			return errPartial(fmt.Errorf("machines that were created late may be missing: %w", c.Doubt))
-		}
 	}
 	if len(c.Machines) > 0 {
 		if err := r.checkLogin(ctx); err != nil {
@@ -64,6 +65,25 @@ func (r online) stage(ctx context.Context, dir, temporary string) (err error) {
 	return errors.Join(rec.write(), vfs.OS().SyncDir(dir))
 }
 
+// checkComplete returns an error if the list of a source shows that machines may be missing.
+func checkComplete(c *resolve.Cluster) error {
+	for _, m := range c.Machines {
+		if m.Lack != nil {
+			return errLacks(c.Lacks(), len(c.Machines), m.Lack)
+		}
+	}
+	if c.Doubt != nil {
+		return fmt.Errorf("machines that were created late may be missing: %w", c.Doubt)
+	}
+	return nil
+}
+
+// errLacks names the machines that cannot be restored, and the reason of the first.
+func errLacks(names []string, total int, cause error) error {
+	return fmt.Errorf("%d of %d named machines cannot be restored (%s): %w", len(names), total,
+		datadir.Some(names), cause)
+}
+
 // errPartial returns the refusal of a source that lacks machines.
 func errPartial(err error) error {
 	return fmt.Errorf("%w. Nothing was changed: choose another backup or moment, or add --partial to "+
@@ -83,8 +103,7 @@ func (r online) copyNamed(
 	meter.Step("reading the machines", int64(len(machines)), progress.Machines)
 	for i, m := range machines {
 		meter.Set(int64(i))
-		path := copyIn(dir, i)
-		meta, err := copyBackup(ctx, m, path, nil)
+		meta, err := copyBackup(ctx, m, copyIn(dir, i), nil)
 		if err == nil {
 			m.History, m.Index, m.Bytes = meta.History.ID, meta.Snapshot.Index, meta.Snapshot.Size
 			rec.Machines = append(rec.Machines, copied{m.Machine, i})
@@ -98,11 +117,12 @@ func (r online) copyNamed(
 			return nil, fmt.Errorf("read machine %s: %w", m.Name, err)
 		}
 		meter.Clear()
+		if m.Group != nil {
+			groups = append(groups, m.Group)
+		}
 		quote.Fprintf(r.Err, "machine %s cannot be restored: %v\n", m.Name, err)
 		rec.Lacks = append(rec.Lacks, backupset.LackOf(m.Name, err))
-		if cause == nil {
-			cause = err
-		}
+		cause = cmp.Or(cause, err)
 	}
 	if cause == nil || r.flags.Bool("partial") {
 		return groups, nil
@@ -111,8 +131,7 @@ func (r online) copyNamed(
 	for _, lack := range rec.Lacks {
 		names = append(names, lack.Name)
 	}
-	return nil, errPartial(fmt.Errorf("%d of %d named machines cannot be restored (%s): %w",
-		len(names), len(machines), datadir.Some(names), cause))
+	return nil, errPartial(errLacks(names, len(machines), cause))
 }
 
 // copyBackup verifies the backup of a machine, and copies it to a file.

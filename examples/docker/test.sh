@@ -330,6 +330,12 @@ test_discovery() {
 	chmod 644 "$work/monday.tar"
 	quietly compose down --volumes --timeout 0
 	unset COMPOSE_PROFILES
+	quietly compose up -d
+	docker exec -i "$(container node1)" tidelock restore - <"$work/monday.tar" >/dev/null
+	prints '^world$' inside raft-client get hello --timeout 60s
+	pass "discovery: a backup is restored beside three waiting nodes"
+
+	quietly compose down --volumes --timeout 0
 	export TIDELOCK_CLUSTER=second
 	quietly compose run --rm -T -v "$work/monday.tar:/backup:ro" node1 restore /backup
 	quietly compose up -d

@@ -202,8 +202,8 @@ func (v *View) adviseOnAllEmpty(f *Finding) {
 			count(foundingVoters-waiting, "more host")))
 	}
 	f.adviseIf(when(ifChosen, nil, "the data are lost, and there is a backup"),
-		do(actRestore, "while the nodes wait, run tidelock restore with the backup on one host, with "+
-			"the --config or the flags of its node"))
+		do(actRestore, "run tidelock restore with it in place of init: on any one host, with the "+
+			"--config or the flags of its node"))
 	f.adviseIf(when(ifNew, nil, "this is a new cluster, which has never had data"),
 		append(steps, run("raft-node init").saying("run this once, on any one host, with the --config "+
 			"or the flags of its node"))...)

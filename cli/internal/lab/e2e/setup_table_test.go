@@ -26,6 +26,9 @@ var jobs = []job{
 	{name: "transport-pigeon", guide: "plugins", run: pigeonJob, example: "pigeon"},
 	{name: "store-sqlite", guide: "plugins", run: sqliteJob, example: "sqlitestore"},
 	{name: "store", guide: "plugins", run: storeJob},
+	{name: "restore", guide: "backups", run: restoreJob},
+	{name: "restore-repeated", guide: "backups", run: repeatedRestoreJob},
+	{name: "restore-offline", run: offlineRestoreJob},
 	{name: "name-server-down", guide: "deploy", run: nameServerJob},
 	{name: "host-off", guide: "deploy", run: badHostJob(hostIsOff)},
 	{name: "host-cut-off", guide: "deploy", run: badHostJob(hostIsCutOff)},
@@ -90,7 +93,6 @@ var (
 	aGroup       = coverage{reason: "only groups its subcommands"}
 	noCluster    = coverage{reason: "reaches no cluster"}
 	localCluster = coverage{reason: "has a local cluster of its own, with fixed ids"}
-	aRestore     = coverage{reason: "restores have no jobs yet"}
 	aDeploy      = coverage{reason: "deploys beyond a simple push have no jobs yet"}
 )
 
@@ -111,7 +113,7 @@ var commandJobs = map[string]coverage{
 	"calls answer":             {job: "calls"},
 	"calls drop":               {job: "calls"},
 	"calls list":               {job: "calls"},
-	"calls resume":             aRestore,
+	"calls resume":             {job: "restore"},
 	"calls retry":              {job: "calls"},
 	"certs":                    aGroup,
 	"certs client":             {job: "mutual-tls"},
@@ -192,7 +194,7 @@ var commandJobs = map[string]coverage{
 	"ready":                    {job: "deploy"},
 	"recover":                  {job: "lost-majority"},
 	"rejoin":                   {job: "older-copy"},
-	"restore":                  aRestore,
+	"restore":                  {job: "restore"},
 	"role":                     aGroup,
 	"role grant":               {job: "access"},
 	"role revoke":              {job: "access"},

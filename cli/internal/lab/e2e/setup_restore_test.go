@@ -1,0 +1,124 @@
+package e2e
+
+import (
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+)
+
+// The jobs of the section Restore of docs/operate/backups.md.
+
+// restoreLine begins a restore on a host, without the login that its other commands have.
+const restoreLine = "RAFT_TOKEN= tidelock restore --config " + configFile
+
+// restoreJob destroys all hosts, and restores the scheduled backups with one command.
+func restoreJob(s *site) {
+	const url = "file:///mnt/backups"
+	h := s.voter
+	h.run("raft-client machine create wallet --script wallet.lua").ok()
+	s.stopWriting()
+	h.run("%s call place 1 last", onShop).ok()
+	h.await(`"last"`, "raft-client export orders --from %s --on-machine shop --at latest", url)
+	h.await(`"hello"`, "raft-client export kv --from %s --at latest", url)
+	h.await(`OK machines=3`, "tidelock restore %s --plan", url)
+	s.destroyAll()
+	h.run("%s %s", restoreLine, url).exits(exit.Usage, `start the nodes on all hosts, and repeat`)
+	s.startAll()
+	h.run("%s %s", restoreLine, url).is(`^OK cluster=tidelock nodes=4 machines=3 `)
+	h.run("%s query order 1", onShop).is(`^last\n`)
+	h.run("raft-client calls list --on-machine wallet").is(`paused`)
+	h.run("raft-client calls resume --on-machine '*'").ok()
+	h.run("raft-client calls list --on-machine wallet").lacks(`paused`)
+
+	h.run("raft-client machine drop wallet --confirm wallet").ok()
+	h.run("%s %s --output json | jq -c .machines", restoreLine, url).is(`^\["default","shop"]\n`)
+	h.run("raft-client machine list").lacks(`wallet +(ready|unrestored)`)
+	h.run("ls /var/lib/tidelock/node1{,/restore}").lacks(`recovery-token|\d\.snap`)
+	s.resumeWriting()
+}
+
+// repeatedRestoreJob types the restore on all hosts at once, and kills the one that goes on, and
+// its node. It repeats the command after another node has become the leader.
+func repeatedRestoreJob(s *site) {
+	s.saveAll()
+	s.desk.run("%s call place 1 later", onShop).ok()
+	s.desk.run("raft-client cluster snapshot save /mnt/later.tar --all").ok()
+	s.desk.run("raft-client cluster snapshot save /mnt/default.snap").ok()
+	s.destroyAll()
+	s.startAll()
+	s.voter.run("%s /mnt/default.snap", restoreLine).exits(exit.Failed, `\(shop\).*Nothing was changed`)
+	commands := map[*computer]*Process{}
+	for _, h := range s.hosts {
+		commands[h] = h.background(restoreLine + " /mnt/monday.tar")
+	}
+	var first *computer
+	Eventually(s.t, "a restore that founds the cluster", func() bool {
+		for h, p := range commands {
+			if strings.Contains(p.Output(), "waiting for the cluster to form") {
+				first = h
+			}
+		}
+		return first != nil
+	})
+	commands[first].Kill(s.t)
+	for h, p := range commands {
+		if h != first && (p.Wait(s.t) != exit.Usage || !strings.Contains(p.Output(), first.name)) {
+			s.t.Errorf("%s: got %s, want a refusal that names %s", h.name, p.Output(), first.name)
+		}
+	}
+	first.node.Kill(s.t)
+	first.start()
+	s.awaitReadiness()
+	s.desk.await(`(?m)^OK leader=[234] `, "raft-client cluster transfer "+
+		`$(raft-client cluster members | awk '$1 > 1 && $2 == "voter" { id = $1 } END { print id }')`)
+	first.run("%s /mnt/later.tar", restoreLine).exits(exit.Usage, `another source or moment`)
+	first.run("%s - </mnt/monday.tar", restoreLine).is(`^OK cluster=tidelock nodes=4 machines=2 `)
+	s.resumeWriting()
+}
+
+// offlineRestoreJob takes the steps of version 0.7: one stopped node under a new name, and then the
+// named machines.
+func offlineRestoreJob(s *site) {
+	s.saveAll()
+	s.destroyAll()
+	s.voter.run("%s /mnt/monday.tar --cluster second", restoreLine).is(`^OK node=1 cluster=second `)
+	for _, h := range s.hosts {
+		h.flags = "--cluster second"
+	}
+	s.startAll()
+	s.awaitReadiness()
+	s.awaitHealth()
+	s.desk.run("raft-client machine restore --all /mnt/monday.tar").is(`^OK restored=1 present=0\n`)
+	s.resumeWriting()
+}
+
+// saveAll stops writing, and saves /mnt/monday.tar.
+func (s *site) saveAll() {
+	s.t.Helper()
+	s.stopWriting()
+	s.desk.run("raft-client cluster snapshot save /mnt/monday.tar --all").ok()
+}
+
+func (s *site) destroyAll() {
+	s.t.Helper()
+	for _, h := range s.hosts {
+		h.destroy()
+	}
+}
+
+func (s *site) startAll() {
+	s.t.Helper()
+	for _, h := range s.hosts {
+		h.start()
+	}
+	s.awaitLife()
+}
+
+// resumeWriting notes the ids of the nodes in a restored cluster, and goes on with the ledger.
+func (s *site) resumeWriting() {
+	s.t.Helper()
+	for _, h := range s.hosts {
+		h.identify()
+	}
+	s.startWriting()
+}
