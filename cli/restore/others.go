@@ -51,7 +51,7 @@ func (rest others) all() []string {
 }
 
 // print says how to restore the machines. listed are those that the restored backup lists.
-func (rest others) print(w io.Writer, c server.Config, listed []string) {
+func (rest others) print(w io.Writer, c server.Config, listed []string, resetsTime bool) {
 	if rest.source == "" && len(listed) > 0 {
 		quote.Fprintf(w, "the backup does not have the other machines (%s), as one of cluster snapshot "+
 			"save --all would; when all nodes run, for each: raft-client machine restore NAME FILE\n",
@@ -69,8 +69,12 @@ func (rest others) print(w io.Writer, c server.Config, listed []string) {
 	}
 	quote.Fprintf(w, "the other machines (%s) are not restored yet; when all nodes run, once%s:\n",
 		datadir.Some(rest.names), input)
+	flags := endpointFlag(c)
+	if resetsTime {
+		flags += " --reset-time"
+	}
 	fmt.Fprintf(w, "  raft-client machine restore --all %s --cluster %s%s\n", rest.source,
-		quote.Shell(c.Cluster), endpointFlag(c))
+		quote.Shell(c.Cluster), flags)
 }
 
 // endpointFlag returns the flag that leads raft-client to the node, or nothing if its defaults do.

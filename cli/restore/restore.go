@@ -137,7 +137,7 @@ func run(o Options, rest others) error {
 	}
 	o.warnOfUsers(r)
 	o.warnOfOtherHosts()
-	rest.print(o.Err, c, r.Machines)
+	rest.print(o.Err, c, r.Machines, o.ResetTime)
 	if !o.JSON {
 		o.warn(r)
 		_, err = quote.Fprintf(o.Out, "OK node=%d cluster=%s data=%s index=%d term=%d %v digest=%d\n",

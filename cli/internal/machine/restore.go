@@ -60,6 +60,9 @@ func newRestore(env connect.Env) *cli.Command {
 		}, &cli.StringFlag{
 			Name:  "like",
 			Usage: "record `TEMPLATE` as the machine's template, so that the role provision may drop it",
+		}, &cli.BoolFlag{
+			Name: "reset-time", DisableDefaultText: true,
+			Usage: "set a log time that is ahead back to the time of the backup",
 		}),
 		Action: func(c *cli.Context) error {
 			run, least, most := restoreOne, 2, 2
@@ -77,6 +80,9 @@ func newRestore(env connect.Env) *cli.Command {
 				r, err := source.Parse(c, env, path, &o)
 				if err != nil {
 					return backupurl.ExitError(err)
+				}
+				if c.Bool("reset-time") && !r.IsZero() {
+					return exit.Usagef("--reset-time needs a backup; restore a moment before the log went ahead")
 				}
 				return run(c, o, r)
 			})(c)
@@ -102,6 +108,7 @@ func restoreAll(c *cli.Context, o connect.Options, at source.Request) error {
 	}
 	return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
 		r := restorer{Options: o, to: to, maxReplicas: c.Int("replicas")}
+		r.resetsTime = c.Bool("reset-time")
 		result, err := r.run(ctx, c.Args().First(), at)
 		return result, backupurl.ExitError(err)
 	})
@@ -140,6 +147,7 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 		describe(o.Err, choice, file)
 		m := client.RestoredMachine{
 			Name: asked.Name, Like: asked.Like, Replicas: asked.Replicas, Ancestors: listed.Ancestors,
+			ResetTime: c.Bool("reset-time"),
 		}
 		isChosen := m.Replicas != 0 || wanted != 0
 		if listed.Name == m.Name {
@@ -166,7 +174,7 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 		warnOfKeys(o.Err, g.LostKeys)
 		warnOfTemplate(o.Err, g, m.Like)
 		quote.Fprintf(o.Err, "%s\n", datadir.CallsNote)
-		warnOfTime(o.Err, m.Name, meta)
+		warnOfTime(o.Err, m.Name, meta, m.ResetTime)
 		if !at.IsZero() {
 			return createdOf(ctx, o, to, g).at(*file.Replayed), nil
 		}
@@ -220,12 +228,12 @@ func warnOfTemplate(w io.Writer, g *directory.Group, like string) {
 	}
 }
 
-// warnOfTime reports a backup whose log was ahead of the clock. The machine keeps that time.
-func warnOfTime(w io.Writer, name string, meta backup.Meta) {
-	if ahead := time.Duration(meta.Snapshot.Time - meta.Taken); ahead > 2*core.MaxClockError {
+// warnOfTime reports a backup whose log was ahead of the clock, unless the restore has reset that.
+func warnOfTime(w io.Writer, name string, meta backup.Meta, isReset bool) {
+	ahead := time.Duration(meta.Snapshot.Time - meta.Taken)
+	if ahead > 2*core.MaxClockError && !isReset {
 		quote.Fprintf(w, "warning: the log of machine %s was %v ahead of the clock, and keeps its "+
-			"time. To set it back, restore the backup of that machine to a trial cluster by "+
-			"tidelock restore --reset-time, save a backup there, and restore the machine from that one\n",
+			"time. To set it back, drop the machine, and restore it again with --reset-time\n",
 			name, ahead.Round(time.Second))
 	}
 }

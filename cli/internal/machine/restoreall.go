@@ -38,6 +38,7 @@ type restorer struct {
 	connect.Options
 	to          *client.Client
 	maxReplicas int  // zero: no limit
+	resetsTime  bool // see client.RestoredMachine.ResetTime
 	isOriginal  bool // the cluster is the one that was saved, in the same history
 
 	existing map[string]*directory.Group // the machines of the cluster at the start
@@ -151,7 +152,7 @@ func (r *restorer) finish(ctx context.Context, left int) error {
 		quote.Fprintf(r.Err, "machine %s is restored as of %s, on nodes %s\n", f.name,
 			clock(f.meta.Taken), joined(g.Replicas))
 		warnOfKeys(r.Err, g.LostKeys)
-		warnOfTime(r.Err, f.name, f.meta)
+		warnOfTime(r.Err, f.name, f.meta, r.resetsTime)
 	}
 	return nil
 }
@@ -269,6 +270,7 @@ func (r *restorer) begin(ctx context.Context, m resolve.Machine) (*forming, erro
 	await, err := r.to.BeginRestore(ctx, client.RestoredMachine{
 		Name: m.Name, Like: m.Like, Replicas: min(m.Replicas, cmp.Or(r.maxReplicas, m.Replicas)),
 		Wanted: max(m.Replicas, m.Wanted), WantedLater: m.WantedLater, Ancestors: m.Ancestors,
+		ResetTime: r.resetsTime,
 	}, io.TeeReader(counted, meter))
 	if err != nil {
 		return nil, err

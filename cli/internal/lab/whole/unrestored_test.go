@@ -103,6 +103,9 @@ func TestUnrestoredMachineIsNeitherMissingNorFree(t *testing.T) {
 	withLostTenants(t, nil, func(h hosting, o operator) {
 		o.says("123", "cluster snapshot save DIR/all.tar --all", "OK")
 		h.restoreDefault(h.Dir+"/all.tar", 1, 2, 3)
+		if notes := must(nodedir.ReadUnrestored(vfs.OS(), h.Host(1).Dir())); len(notes) > 0 {
+			t.Errorf("the file has %v, which belong into the state", notes)
+		}
 		const waits = "machine a is not restored yet"
 		for _, line := range []string{
 			"machine drop a --confirm a", "machine create a --script kv", "machine set a --replicas 1",
@@ -172,6 +175,8 @@ func TestBackupsNameUnrestoredMachines(t *testing.T) {
 		if got := h.Directory().Awaited("b"); got.History != old.History {
 			t.Errorf("after a second restore: got %+v, want the history of %+v", got, old)
 		}
+		o.says("123", "machine restore b file://"+string(dir), "OK")
+		h.wantSum("b", 1)
 	})
 }
 
@@ -205,15 +210,44 @@ func TestRestoreSetsTheTimeOfAMachineBack(t *testing.T) {
 		})
 		o.says("123", "machine restore kept DIR/ahead.snap", "keeps its time")
 		got := o.run("123", "machine restore reset DIR/ahead.snap --reset-time")
-		if !strings.HasPrefix(got, "OK") {
+		if !strings.Contains(got, "OK") || strings.Contains(got, "keeps its time") {
 			t.Errorf("got %s, want OK without a warning", got)
 		}
+		o.says("123", "machine restore then --of a --before 9 --reset-time", "needs a backup")
 		for name, isAhead := range map[string]bool{"kept": true, "reset": false} {
 			h.add(1, name, 2)
-			meta := must(backup.NewReader(bytes.NewReader(h.backupOf(1, name)), name)).Meta()
-			if ahead := time.Duration(meta.Snapshot.Time - meta.Taken); isAhead != (ahead > time.Hour) {
+			if ahead := h.aheadOf(name); isAhead != (ahead > time.Hour) {
 				t.Errorf("the log of %s is %v ahead", name, ahead)
 			}
 		}
 	})
+}
+
+func TestRestoreOfAllSetsTheTimeOfEachMachineBack(t *testing.T) {
+	withLostTenants(t, nil, func(h hosting, o operator) {
+		for _, ahead := range []time.Duration{24 * time.Hour, 0} {
+			o.each(func(host *Host) { host.SetClock(ahead) }, 1, 2, 3)
+			h.Pass(5 * time.Second)
+			must(callOnce(h.limit(), h.machine(1, "a"), "add", 1))
+		}
+		o.says("123", "cluster snapshot save DIR/all.tar --all", "OK")
+		o.each((*Host).Kill, 1, 2, 3)
+		said := h.Restore([]core.NodeID{1, 2, 3}, h.Dir+"/all.tar", "--reset-time")
+		if !strings.Contains(said, " --reset-time\n") {
+			t.Errorf("got %s, want a command with --reset-time", said)
+		}
+		o.each((*Host).Start, 1, 2, 3)
+		h.Pass(5 * time.Second)
+		o.says("123", "machine restore --all DIR/all.tar --reset-time", "OK restored=2")
+		h.add(1, "a", 4)
+		if ahead := h.aheadOf("a"); ahead > time.Minute {
+			t.Errorf("the log is %v ahead", ahead)
+		}
+	})
+}
+
+// aheadOf returns how far the log of a machine is ahead of the clock.
+func (h hosting) aheadOf(name string) time.Duration {
+	meta := must(backup.NewReader(bytes.NewReader(h.backupOf(1, name)), name)).Meta()
+	return time.Duration(meta.Snapshot.Time - meta.Taken)
 }
