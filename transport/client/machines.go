@@ -254,7 +254,8 @@ func (c *Client) DropMachine(ctx context.Context, name string) error {
 func (c *Client) GiveUpMachine(ctx context.Context, name string) error {
 	c, release := c.cluster()
 	defer release()
-	_, err := c.ask(ctx, "", directory.Request{Verb: directory.Drop, Name: name, Unrestored: true}, nil)
+	r := directory.Request{Verb: directory.Drop, Name: name, Unrestored: true}
+	_, err := c.ask(ctx, "", r, nil)
 	return err
 }
 
@@ -265,12 +266,13 @@ func (c *Client) drop(ctx context.Context, name string) (core.GroupID, error) {
 		return 0, err
 	}
 	before := d.Live(name)
-	if before != nil && before.Like != "" && d.Awaited(name) == nil { // the role access.Provision may drop it
+	isAwaited := d.Awaited(name) != nil // Drop refuses that, or ends a restore that has begun
+	if before != nil && before.Like != "" && !isAwaited { // the role access.Provision may drop it
 		_, err := c.deprovision(ctx, before)
 		return before.ID, err
 	}
 	for _, g := range d.Groups {
-		if before == nil && d.Awaited(name) == nil && g.Name == name && g.MayServe() {
+		if before == nil && !isAwaited && g.Name == name && g.MayServe() {
 			return g.ID, nil
 		}
 	}

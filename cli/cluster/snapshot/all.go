@@ -26,7 +26,7 @@ const maxRounds = 3
 
 var (
 	errReplaced   = errors.New("it was replaced while it was saved")
-	errUnrestored = &core.Failure{Code: directory.CodePending, Message: "it is not restored yet"}
+	errUnrestored = errors.New("it is not restored yet")
 )
 
 // savedAll is the result of save --all in JSON.

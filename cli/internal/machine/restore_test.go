@@ -28,7 +28,7 @@ func TestRestoreWarnsOfALogThatIsAhead(t *testing.T) {
 		meta := backup.Meta{Taken: 1e18}
 		meta.Snapshot.Time = meta.Taken + int64(ahead)
 		var out strings.Builder
-		warnOfTime(&out, "m", meta)
+		warnOfTime(&out, "m", meta, false)
 		if got, _, _ := strings.Cut(out.String(), " of the clock"); got != want {
 			t.Errorf("%v: got %q, want %q", ahead, got, want)
 		}

@@ -54,7 +54,8 @@ func (cr *creator) giveUp(ctx context.Context, a *asked) (any, error) {
 	d := cr.cluster.Directory()
 	switch g := d.Awaited(a.Name); {
 	case d.Live(a.Name) != nil:
-		return nil, answer.Refusal(directory.CodeExists, "machine %s exists, or is being restored", a.Name)
+		return nil, answer.Refusal(directory.CodeExists, "machine %s exists, or is being restored",
+			a.Name)
 	case g != nil:
 		return g, cr.editor.unmark(ctx, a, a.Name)
 	}
