@@ -192,14 +192,23 @@ func Folder(bucket archive.Bucket, machine string) archive.Bucket {
 
 func folderOf(machine string) string { return "machines/" + machine }
 
-// HasMachine reports whether the location of a URL has a backup of a named machine.
+// HasMachine reports whether the location of a URL has a backup of a named machine, or lists it.
+// It passes over most errors, because a user may have the right to read only one file.
 func HasMachine(ctx context.Context, url, name string) (bool, error) {
 	s, _, err := Parse(url, os.Getenv)
 	if err != nil {
 		return false, exit.Usagef("%w", err)
 	}
 	list, err := archive.List(ctx, Folder(s.Bucket, name))
-	return len(list) > 0, StoreFailure(err) // a user may have the right to read only one file
+	if err != nil || len(list) > 0 {
+		return err == nil, StoreFailure(err)
+	}
+	var c Cluster
+	found, err := Locate(ctx, url, Want{})
+	if err == nil {
+		c, err = ReadCluster(ctx, s.Bucket, found.Name)
+	}
+	return c.find(name) != nil, StoreFailure(err)
 }
 
 // OfFile returns the URL of a file at the location of a schedule that comes from Parse. It has the

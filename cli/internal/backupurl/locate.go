@@ -24,7 +24,7 @@ type Want struct {
 	At      time.Time      // a history that began after this time does not count
 	Before  core.Index     // nor does one that has the entry before this one from its ancestor
 	// Into is the history of a cluster that gets the named machines. Locate prefers the history that
-	// it continues, and then its own.
+	// it continues.
 	Into core.History
 }
 
@@ -146,7 +146,7 @@ func (l Located) chooseHistory(
 	if err != nil {
 		return nil, err
 	}
-	g := find(all, w.Into.After, w.Into.ID)
+	g := find(all, w.Into.After)
 	if g == nil && file != "" {
 		g, err = l.listed(ctx, all, file, w)
 	}

@@ -78,8 +78,10 @@ func (o operator) runOn(out output, ids, line string) string {
 	root := &cli.Command{Name: "raft-client", Subcommands: append(users.New(env), cluster.New(env),
 		put.New(env), get.New(env), call.New(env), call.NewQuery(env), log.New(env), script.New(env),
 		status.New(env), outside.New(env), timers.New(env), machine.New(env))}
-	program.Run(o.t.Context(), env.Streams, root, strings.Fields("raft-client "+
-		strings.ReplaceAll(line, "DIR", o.Dir)+" --endpoints "+strings.Join(endpoints, ",")))
+	if line = strings.ReplaceAll(line, "DIR", o.Dir); ids != "" {
+		line += " --endpoints " + strings.Join(endpoints, ",")
+	}
+	program.Run(o.t.Context(), env.Streams, root, strings.Fields("raft-client "+line))
 	return out.String()
 }
 

@@ -1,13 +1,20 @@
 package whole
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/plugins/server"
@@ -56,8 +63,8 @@ func (l location) restore(from string) {
 func (l location) want(moment, word string) {
 	l.t.Helper()
 	line := "query get k --from " + l.url + " --at " + moment
-	l.o.says("1", line, "default-"+word)
-	l.o.says("1", line+" --on-machine shop", "shop-"+word)
+	l.o.says("", line, "default-"+word)
+	l.o.says("", line+" --on-machine shop", "shop-"+word)
 }
 
 // newest returns the backup of the default machine that was made last.
@@ -81,6 +88,7 @@ func TestNameSelectsTheMachineOfABackup(t *testing.T) {
 		l.o.says("1", "cluster snapshot save DIR/default.snap", "OK")
 		l.o.says("1", "cluster snapshot save DIR/all.tar --all", "OK")
 		at, file := time.Now().UTC().Format(time.RFC3339Nano), l.url+"/"+l.newest().Name
+		l.Pass(time.Second)
 		kept := t.TempDir()
 		l.Check(os.CopyFS(kept, os.DirFS(l.dir+"/machines")))
 		for _, c := range []struct{ words, says, row string }{
@@ -104,6 +112,13 @@ func TestNameSelectsTheMachineOfABackup(t *testing.T) {
 				l.o.says("1", "query get k --on-machine shop", c.row)
 			}
 		}
+		l.o.says("1", "machine create new --like shop", "OK")
+		l.Pass(time.Second) // for the list of machines
+		l.Check(os.RemoveAll(l.dir + "/machines/new"))
+		lacking := filepath.Join(t.TempDir(), "lacking")
+		l.Check(os.CopyFS(lacking, os.DirFS(l.dir)))
+		l.o.says("1", "machine drop new --confirm new", "OK")
+		l.o.says("1", "machine restore new file://"+lacking, "machines/new has no verified backup")
 		l.o.says("1", "machine restore other "+l.url, "no machine other, so other gets the data of")
 		l.o.says("1", "machine restore third DIR/all.tar --of shop", "OK")
 		l.o.says("1", "query get k --on-machine third", "shop-one")
@@ -123,7 +138,7 @@ func TestURLLeadsToTheNewestDescendant(t *testing.T) {
 			l.o.says("1", "query get k --on-machine shop", fmt.Sprint("shop-", i, "-late"))
 		}
 		l.write("last")
-		l.o.says("1", "cluster snapshot inspect "+l.url, "which continues "+histories[2])
+		l.o.says("", "cluster snapshot inspect "+l.url, "which continues "+histories[2])
 		l.o.says("1", "machine restore --all "+l.url, "OK restored=0 present=1")
 		for i := 0; hasLog && i < len(times); i++ {
 			at := must(time.Parse(time.RFC3339Nano, times[i])).Add(30 * time.Second)
@@ -150,16 +165,48 @@ func TestURLRefusesForks(t *testing.T) {
 		for _, extension := range []string{"", ".sha256"} {
 			l.Check(os.Link(filepath.Join(l.dir, late.Name)+extension, again+extension))
 		}
-		l.o.says("1", latest, "history "+late.History+" went on after "+second.History)
+		l.o.says("", latest, "history "+late.History+" went on after "+second.History)
 		l.o.says("1", "machine restore --all "+l.url, "OK restored=0 present=1")
 		l.Check(os.Remove(again))
 		l.want("latest", "second")
 
 		l.restore(l.url + "/" + early.Name)
 		l.write("third")
-		l.o.says("1", latest, "both continue "+early.History)
+		l.o.says("", latest, "both continue "+early.History)
 		l.move(second.History, l.dir, t.TempDir())
 		l.want("latest", "third")
+	})
+}
+
+func TestPinNamesTheSameStatesAfterARestore(t *testing.T) {
+	withLocation(t, func(t *testing.T, l location, hasLog bool) {
+		r, s := source.Request{}.WithPath(l.url), program.Streams{Err: io.Discard}
+		r.IsLatest = hasLog
+		states := func(pin *resolve.Pin) (all []core.SnapshotMeta, _ *resolve.Pin) {
+			c := must(resolve.Open(t.Context(), s, l.url, r, resolve.Options{Pinned: pin}))
+			defer c.Close()
+			for _, m := range append(c.Machines, c.Default) {
+				b := must(m.Open(t.Context()))
+				all = append(all, b.Meta.Snapshot)
+				l.Check(b.Close())
+			}
+			stored := new(resolve.Pin)
+			l.Check(json.Unmarshal(must(json.Marshal(c.Pin)), stored))
+			return all, stored
+		}
+		l.write("old")
+		l.Host(1).Kill()
+		want, pin := states(nil)
+		l.restore(l.url)
+		l.write("new")
+		if got, _ := states(pin); !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+		other := l.url + "/other"
+		_, err := resolve.Open(t.Context(), s, other, r.WithPath(other), resolve.Options{Pinned: pin})
+		if !errors.Is(err, resolve.ErrOtherSource) {
+			t.Errorf("another source: got %v, want %v", err, resolve.ErrOtherSource)
+		}
 	})
 }
 
