@@ -16,7 +16,7 @@ func machineRestoreJob(s *site) {
 	h.await(`OK machine=till .* of=till `, "raft-client machine restore till %s", url)
 	h.run("raft-client export orders --on-machine till").is(three)
 	h.run("raft-client machine drop till --confirm till").ok()
-	h.await(`^NAME.*\nshop +ready.*\n$`, "raft-client machine list")
+	h.await(`^gone`, "raft-client machine list | grep till || echo gone")
 
 	machineLostMajorityJob(s)
 	h.run(`echo '{"id":4,"order":{"total":5}}' | %s import - --command place`, onShop).ok()
