@@ -173,7 +173,7 @@ func (r *restorer) finish(ctx context.Context, left int) error {
 		quote.Fprintf(r.Err, "machine %s is restored as of %s, on nodes %s\n", f.name,
 			clock(f.meta.Taken), joined(g.Replicas))
 		warnOfKeys(r.Err, g.LostKeys)
-		warnOfTime(r.Err, f.name, f.meta)
+		warnOfTime(r.Err, f.name, f.meta, r.resetsTime)
 	}
 	return nil
 }
