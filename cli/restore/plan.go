@@ -108,7 +108,7 @@ func (t *backupTest) round(ctx context.Context, isFirst, isLast bool) (isUnsure 
 			plugin = t.replay
 		}
 		line, err := load(ctx, m, plugin, progress.New(s.Err))
-		isNew := time.Since(m.Changed).Abs() < firstBackupTime
+		isNew := m.Group != nil && time.Since(time.Unix(0, m.Group.Changed)).Abs() < firstBackupTime
 		switch {
 		case err != nil && endsTest(ctx, err):
 			return false, fmt.Errorf("machine %s: %w", m.Name, err)

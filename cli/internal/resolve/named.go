@@ -70,10 +70,7 @@ func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error
 		warning = "warning: machine %s has no backup since it was restored or recovered, so it gets " +
 			"its state from before that, of history %v\n"
 	}
-	m := Machine{
-		Machine: backupset.Machine{Name: g.Name, History: of.History}, Group: g,
-		Changed: time.Unix(0, g.Changed),
-	}
+	m := Machine{Machine: backupset.Machine{Name: g.Name, History: of.History}, Group: g}
 	m.SetReplicas(g)
 	m.open = func(ctx context.Context) (*Backup, error) {
 		b, err := l.openNamed(ctx, r, of)

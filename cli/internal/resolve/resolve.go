@@ -11,7 +11,6 @@ import (
 	"errors"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
@@ -61,8 +60,6 @@ type Machine struct {
 	Lack error
 	// Path is a local file with exactly the backup, unverified; empty: there is none.
 	Path string
-	// Changed is when a named machine was created or last moved; zero: unknown.
-	Changed time.Time
 	// Group describes a named machine that is not in a file.
 	Group *directory.Group
 

@@ -63,14 +63,9 @@ func TestPlanOfARestoreFindsDamageMissingMachinesAndGaps(t *testing.T) {
 		h.Pass(2 * time.Minute)
 		wantPlan(t, dir, 0, exit.OK, "OK machines=3", fmt.Sprint("digest=", digest))
 
-		flip := func(path string) error {
-			data := must(os.ReadFile(path))
-			data[len(data)*3/4] ^= 1
-			return os.WriteFile(path, data, 0o600)
-		}
 		flipAll := func(folder string) (err error) {
 			for _, path := range must(filepath.Glob(folder + "/*.json")) {
-				err = errors.Join(err, flip(path))
+				err = errors.Join(err, flipLateByte(path))
 			}
 			return err
 		}
@@ -79,11 +74,11 @@ func TestPlanOfARestoreFindsDamageMissingMachinesAndGaps(t *testing.T) {
 			spoil func(string) error
 			want  []string
 		}{
-			{"machines/a/*.snap", flip, []string{"a: FAILED", "b: index="}},
-			{"machines/a/log/*/*.log", flip, []string{"a: FAILED", "b: index="}},
+			{"machines/a/*.snap", flipLateByte, []string{"a: FAILED", "b: index="}},
+			{"machines/a/log/*/*.log", flipLateByte, []string{"a: FAILED", "b: index="}},
 			{"machines/a/log/*/*.log", os.Remove, []string{"a: FAILED", "gap", "b: index="}},
 			{"machines/a", os.RemoveAll, []string{"a: FAILED", "b: index="}},
-			{"*.snap", flip, []string{"checksum"}},
+			{"*.snap", flipLateByte, []string{"checksum"}},
 			{"directory", flipAll, []string{"machines may be missing"}},
 		} {
 			copied := t.TempDir()
@@ -96,6 +91,31 @@ func TestPlanOfARestoreFindsDamageMissingMachinesAndGaps(t *testing.T) {
 			wantPlan(t, copied, 0, exit.Corrupt, c.want...)
 		}
 	})
+}
+
+func TestPlanOfARestoreFailsForDamageThatARestoreBypasses(t *testing.T) {
+	dir := t.TempDir()
+	backups := func(c *server.Config) {
+		c.Backup = &archive.Schedule{Bucket: archive.Dir(dir), Every: time.Minute, LogLag: time.Second}
+	}
+	withHosting(t, Options{Nodes: 1, Adjust: backups}, func(t *testing.T, h hosting) {
+		h.CreateMachine("a", adder, 1)
+		for i := range 8 {
+			h.add(1, "a", i+1)
+			h.Pass(20 * time.Second)
+		}
+		h.Host(1).Kill()
+		files := must(filepath.Glob(dir + "/machines/a/*.snap"))
+		h.Check(flipLateByte(files[len(files)-1]))
+		wantPlan(t, dir, 0, exit.Corrupt, "a restore still works")
+	})
+}
+
+// flipLateByte changes a byte in the second half of a file.
+func flipLateByte(path string) error {
+	data := must(os.ReadFile(path))
+	data[len(data)*3/4] ^= 1
+	return os.WriteFile(path, data, 0o600)
 }
 
 func TestPlanOfARestorePassesWhileTheClusterWritesPrunesCreatesAndDrops(t *testing.T) {
