@@ -204,7 +204,7 @@ func machineLostMajorityJob(s *site) {
 	fresh := s.join()
 	h.await(fmt.Sprintf(`(?m)^%d +voter`, fresh.id), "raft-client cluster members")
 	h.run("raft-client cluster remove %d %d", s.founder.id, s.spare.id).ok()
-	h.await(`^NAME.*\nshop +ready +\d+,\d+,\d+ .*\n$`, "raft-client machine list shop")
+	h.await(`^NAME.*\nshop +ready +\d+ +\d+,\d+,\d+ .*\n$`, "raft-client machine list shop")
 	s.wantReplicas("shop", s.entrance, s.voter, fresh)
 }
 
@@ -228,5 +228,5 @@ func tenantsLostMajorityJob(s *site) {
 	h.run("%s %s", recovery, confirmation).is(`(?m)^OK recovered=3`)
 	s.startWriting()
 	s.join()
-	h.await(`^NAME.*\n(\S+ +ready +\d+,\d+,\d+ .*\n){2}$`, "raft-client machine list 'tenant-*'")
+	h.await(`^NAME.*\n(\S+ +ready +\d+ +\d+,\d+,\d+ .*\n){2}$`, "raft-client machine list 'tenant-*'")
 }
