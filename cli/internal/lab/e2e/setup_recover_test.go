@@ -227,6 +227,7 @@ func tenantsLostMajorityJob(s *site) {
 	confirmation := h.await(`--destroyed \S+ --confirm \w+`, "%s --plan", recovery)
 	h.run("%s %s", recovery, confirmation).is(`(?m)^OK recovered=3`)
 	s.startWriting()
-	s.join()
+	h.await(fmt.Sprintf(`(?m)^%d +voter`, s.join().id), "raft-client cluster members")
+	h.run("raft-client cluster remove %d %d", s.founder.id, s.spare.id).ok()
 	h.await(`^NAME.*\n(\S+ +ready +\d+ +\d+,\d+,\d+ .*\n){2}$`, "raft-client machine list 'tenant-*'")
 }
