@@ -69,8 +69,8 @@ func checkOwner(name string) error {
 		owner = u.Username
 	}
 	return exit.Usagef("%s belongs to the user %s, whose node could not use the files of this command; "+
-		"run it by sudo -u %s, and pass a file that this user cannot read as - <FILE", name, owner,
-		quote.Shell(owner))
+		"run it as that user, as by sudo -u %s. If that user cannot read the backup, use - <FILE", name,
+		owner, quote.Shell(owner))
 }
 
 // lockDataPath locks the data path of a node with discovery. It refuses one that has a node, which

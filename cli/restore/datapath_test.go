@@ -31,3 +31,15 @@ func TestDataPathOfAnotherNodeIsRefused(t *testing.T) {
 		t.Errorf("beside a member: got %v", err)
 	}
 }
+
+func TestRunningNodeIsFoundByItsLock(t *testing.T) {
+	path := t.TempDir()
+	lock, err := lockDataPath(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
+	if has, err := hasNode(t.Context(), path); !has || err != nil {
+		t.Errorf("got %v, %v", has, err)
+	}
+}

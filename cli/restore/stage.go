@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/garbage"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -162,6 +163,8 @@ func copyBackup(
 
 // writeFounder writes r.File into the directory of a record, and completes the record.
 func (r online) writeFounder(rec *record, groups []*directory.Group) error {
+	debug.FreeOSMemory()    // of the replays
+	defer garbage.Tend(1)() // the state is loaded twice
 	r.ID, r.Dir = 1, rec.dir
 	c, err := r.Config.Complete()
 	if err != nil {

@@ -31,7 +31,7 @@ func survivorAmong(
 ) string {
 	t.Helper()
 	dir := t.TempDir()
-	owner := nodedir.Identity{Format: 1, Node: node, Cluster: cluster, Store: "wal"}
+	owner := nodedir.Identity{Format: 1, Node: node, Cluster: cluster, Store: "wal", Forming: true}
 	if err := owner.Write(vfs.OS(), dir); err != nil {
 		t.Fatal(err)
 	}
@@ -229,6 +229,9 @@ func checkRecovered(t *testing.T, dir string, plan Recovery) {
 	members, rest, err := core.DecodeMembership(entries[4].Data)
 	if err != nil || len(rest) > 0 || membersText(members) != plan.After || entries[4].Time < 1<<62 {
 		t.Errorf("got %v, %v, time %d", members, err, entries[4].Time)
+	}
+	if owner, err := nodedir.ReadIdentity(vfs.OS(), dir); err != nil || owner.Forming {
+		t.Errorf("got %+v, %v, want a node that serves without three voters", owner, err)
 	}
 	told, err := os.ReadFile(filepath.Join(dir, nodedir.AuditName))
 	if err != nil || !strings.Contains(string(told), `"lost":[2,4,5]`) {

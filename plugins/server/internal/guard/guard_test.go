@@ -293,7 +293,14 @@ func TestNodeWithoutStateServesNoProfiles(t *testing.T) {
 			w.t.Fatal(err)
 		}
 		token, _ := os.ReadFile(path)
-		want(&core.Credentials{Token: strings.TrimSpace(string(token))}, "<nil>")
+		recovery := &core.Credentials{Token: strings.TrimSpace(string(token))}
+		want(recovery, "<nil>")
+		pass(nodedir.RecoveryTokenTime + time.Minute)
+		want(recovery, undecided)
+		if err := nodedir.RenewRecoveryToken(vfs.OS(), w.dir, recovery.Token, w.Wall()); err != nil {
+			w.t.Fatal(err)
+		}
+		want(recovery, "<nil>")
 		w.log, w.isCutOff = log, false
 		want(nil, "unauthenticated")
 	})
