@@ -68,9 +68,9 @@ func checkOwner(name string) error {
 	if u, err := user.LookupId(owner[1:]); err == nil {
 		owner = u.Username
 	}
-	return exit.Usagef("%s belongs to the user %s, whose node could not use the files of this command; "+
-		"run it as that user, as by sudo -u %s. If that user cannot read the backup, use - <FILE", name,
-		owner, quote.Shell(owner))
+	return exit.Usagef("%s belongs to the user %s, whose node could not use the files of this "+
+		"command; run it as that user, as by sudo -u %s. If that user cannot read the backup, use "+
+		"- <FILE", name, owner, quote.Shell(owner))
 }
 
 // lockDataPath locks the data path of a node with discovery. It refuses one that has a node, which

@@ -56,7 +56,8 @@ type online struct {
 // runOnline restores all machines. complete is o.Config.Complete().
 func runOnline(c *cli.Context, env connect.Env, o Options, complete server.Config) error {
 	ctx, r := c.Context, online{o, c, env, c.Duration("timeout")}
-	if r.Config = complete; r.timeout <= 0 {
+	r.Config = complete
+	if r.timeout <= 0 {
 		return exit.Usagef("--timeout must be positive, got %v", r.timeout)
 	}
 	founding, err := server.OpenRestore(ctx, o.Config, r.timeout, func(reason string) {
@@ -105,9 +106,9 @@ func (r online) run(ctx context.Context, founding *server.Restore) error {
 		quote.Fprintf(r.Err, "machine %s is restored as of %s; waiting for the cluster to form\n",
 			core.DefaultMachine, moment.Format(rec.Time))
 	} else {
-		quote.Fprintf(r.Err, "this restore has finished at %s, and nothing is restored again. To give up "+
-			"what was written since, stop all nodes, move their directories away, and start them first\n",
-			rec.Finished.Format(time.RFC3339))
+		quote.Fprintf(r.Err, "this restore has finished at %s, and nothing is restored again. To "+
+			"give up what was written since, stop all nodes, move their directories away, and start "+
+			"them first\n", rec.Finished.Format(time.RFC3339))
 	}
 	members, err := founding.AwaitFormed(ctx)
 	if err != nil {

@@ -43,17 +43,19 @@ type Options struct {
 func New(s program.Streams) *cli.Command {
 	return &cli.Command{
 		Name: "restore", Usage: "start a new cluster from a backup", ArgsUsage: "[FILE|URL|DIR|-]",
-		Description: "Takes the place of init: while the nodes wait with --discover, run it on one host,\n" +
-			"as the user of the node there and with its configuration. It restores every machine, with\n" +
-			"the users and their grants, and prints OK when all serve. If it is interrupted, repeat it\n" +
-			"on that host. The data path needs room for a copy of the backup.\n\n" +
-			"The source is a file of raft-client cluster snapshot save, - for standard input, or a URL:\n" +
-			"that of one backup, or the location given to --backup, whose newest state is used. With\n" +
-			"--at or --before, it restores an earlier moment: from the running cluster of --from, from\n" +
-			"the data directory of a stopped node, or from the log archived at a URL.\n\n" +
-			"With fixed ids, or if no node runs on this host, it only writes the machine default into\n" +
-			"an empty data directory, and prints the command that restores the others. The cluster then\n" +
-			"needs a new name. With fixed ids, restore each node.\n\n" +
+		Description: "Takes the place of init: while the nodes wait with --discover, run it on one\n" +
+			"host, as the user of the node there and with its configuration. It restores\n" +
+			"every machine, with the users and their grants, and prints OK when all serve.\n" +
+			"If it is interrupted, repeat it on that host. The data path needs room for a\n" +
+			"copy of the backup.\n\n" +
+			"The source is a file of raft-client cluster snapshot save, - for standard\n" +
+			"input, or a URL: that of one backup, or the location given to --backup, whose\n" +
+			"newest state is used. With --at or --before, it restores an earlier moment:\n" +
+			"from the running cluster of --from, from the data directory of a stopped node,\n" +
+			"or from the log archived at a URL.\n\n" +
+			"With fixed ids, or if no node runs on this host, it only writes the machine\n" +
+			"default into an empty data directory, and prints the command that restores the\n" +
+			"others. The cluster then needs a new name. With fixed ids, restore each node.\n\n" +
 			"  tidelock restore s3://bucket/prefix --config tidelock.ini\n" +
 			"  zcat monday.tar.gz | tidelock restore - --config tidelock.ini\n" +
 			"  tidelock restore s3://bucket/prefix --plan\n" +

@@ -40,7 +40,8 @@ func (r online) stage(ctx context.Context, dir, temporary string) (err error) {
 	if err := checkComplete(c); err != nil && !r.flags.Bool("partial") {
 		return errPartial(err)
 	}
-	if rec.Content = contentOf(c); c.Doubt != nil {
+	rec.Content = contentOf(c)
+	if c.Doubt != nil {
 		rec.Doubt = c.Doubt.Error()
 	}
 	if len(c.Machines) > 0 {

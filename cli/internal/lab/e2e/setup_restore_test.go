@@ -46,7 +46,8 @@ func repeatedRestoreJob(s *site) {
 	s.desk.run("raft-client cluster snapshot save /mnt/default.snap").ok()
 	s.destroyAll()
 	s.startAll()
-	s.voter.run("%s /mnt/default.snap", restoreLine).exits(exit.Failed, `\(shop\).*Nothing was changed`)
+	s.voter.run("%s /mnt/default.snap", restoreLine).
+		exits(exit.Failed, `\(shop\).*Nothing was changed`)
 	commands := map[*computer]*Process{}
 	for _, h := range s.hosts {
 		commands[h] = h.background(restoreLine + " /mnt/monday.tar")

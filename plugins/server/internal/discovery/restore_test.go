@@ -16,8 +16,8 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// waitingNodes returns the configurations of restores beside three nodes that have seen each other.
-func waitingNodes(t *testing.T) (configs []RestoreConfig) {
+// hostsOfWaitingNodes returns the configurations of restores beside three nodes that wait.
+func hostsOfWaitingNodes(t *testing.T) (configs []RestoreConfig) {
 	var agents []*Agent
 	var names []string
 	for i := range 3 {
@@ -53,7 +53,7 @@ func TestOneOfSeveralRestoresFoundsTheCluster(t *testing.T) {
 		return nil
 	}
 	var running sync.WaitGroup
-	for _, c := range waitingNodes(t) {
+	for _, c := range hostsOfWaitingNodes(t) {
 		running.Go(func() {
 			r, err := OpenRestore(t.Context(), c)
 			if err == nil {
@@ -77,7 +77,7 @@ func TestOneOfSeveralRestoresFoundsTheCluster(t *testing.T) {
 }
 
 func TestRestoreExcludesInitUntilItEnds(t *testing.T) {
-	c := waitingNodes(t)[1]
+	c := hostsOfWaitingNodes(t)[1]
 	r := must(OpenRestore(t.Context(), c))
 	choose := func() error {
 		_, err := chooseFounder(r.client.survey(t.Context(), r.from), c.Cluster)
@@ -98,7 +98,7 @@ func TestRestoreExcludesInitUntilItEnds(t *testing.T) {
 }
 
 func TestRestoreRefusesAnotherDataPath(t *testing.T) {
-	c := waitingNodes(t)[0]
+	c := hostsOfWaitingNodes(t)[0]
 	c.Path = t.TempDir()
 	if _, err := OpenRestore(t.Context(), c); !strings.Contains(fmt.Sprint(err), "does not see") {
 		t.Errorf("got %v", err)
