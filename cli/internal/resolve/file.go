@@ -102,7 +102,8 @@ func clusterOfOne(file *os.File, name string) (*Cluster, error) {
 	c := &Cluster{Default: machineOf(meta, func(context.Context) (*Backup, error) {
 		return newBackup(io.NopCloser(io.NewSectionReader(file, 0, size)), name, size)
 	})}
-	if c.Default.Bytes = size; file.Name() == name {
+	c.Default.Bytes = size
+	if file.Name() == name {
 		c.Default.Path = name
 	}
 	for _, g := range d.Machines() {
