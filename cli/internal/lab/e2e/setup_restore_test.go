@@ -15,7 +15,7 @@ const restoreLine = "RAFT_TOKEN= tidelock restore --config " + configFile
 func restoreJob(s *site) {
 	const url = "file:///mnt/backups"
 	h := s.voter
-	s.desk.run("raft-client machine create wallet --script wallet.lua").ok()
+	s.addWallet()
 	s.stopWriting()
 	h.run("%s call place 1 last", onShop).ok()
 	h.await(`"last"`, "raft-client export orders --from %s --on-machine shop --at latest", url)
