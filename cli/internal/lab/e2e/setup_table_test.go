@@ -53,6 +53,7 @@ var jobs = []job{
 	{name: "mutual-tls", guide: "tls", run: mutualTLSJob},
 	{name: "renewal", guide: "tls", run: renewalJob},
 	{name: "machine-restore", guide: "scheduled-backups", run: machineRestoreJob},
+	{name: "recovered-url", guide: "scheduled-backups", run: recoveredURLJob},
 	{name: "backup-outage", guide: "scheduled-backups", run: backupOutageJob},
 	{name: "scheduled-backups", guide: "scheduled-backups", run: scheduledBackupsJob},
 	{name: "backups", guide: "backups", run: backupsJob},
