@@ -56,13 +56,12 @@ func recoverPattern(ctx context.Context, o connect.Options, asked directory.Requ
 }
 
 // run plans for all machines. Only if the request confirms all plans, it carries them out.
-func (b *batch) run(ctx context.Context) (_ *batchOutcome, err error) {
-	if b.seen, err = look(ctx, b.Options, b.cluster); err != nil {
-		return nil, err
-	}
-	planned := b.planAll(ctx)
+func (b *batch) run(ctx context.Context) (*batchOutcome, error) {
+	planned, err := b.plan(ctx)
 	if ctx.Err() != nil {
 		return nil, nil // the Fleet reports the interrupt
+	} else if err != nil {
+		return nil, err
 	}
 	summary := b.summarize(planned)
 	if !b.asked.Plan {
@@ -85,11 +84,34 @@ func (b *batch) run(ctx context.Context) (_ *batchOutcome, err error) {
 	return summary, nil
 }
 
-// planAll returns the machines that need a recovery, and can have one. For the first plan, the node
-// waits for all members. The other plans rely on what it has found.
+// plan returns the machines that need a recovery, and can have one. It begins again if a node
+// contradicts the survey: the recoveries that an interrupted run has begun may end meanwhile.
+func (b *batch) plan(ctx context.Context) (planned []*fleet.Machine, err error) {
+	isContradicted := func(m *fleet.Machine) bool { return isNeedless(m.Err) }
+	for attempt := 1; ; attempt++ {
+		if b.seen, err = look(ctx, b.Options, b.cluster); err != nil {
+			return nil, err
+		}
+		planned = b.planAll(ctx)
+		if attempt == planAttempts || !slices.ContainsFunc(b.Machines, isContradicted) {
+			return planned, nil
+		}
+		for _, m := range b.Machines {
+			if m.Group.State == directory.Ready {
+				*m = fleet.Machine{Name: m.Name, Group: m.Group, State: fleet.Pending}
+			}
+		}
+		if _, err = b.Refresh(ctx, true); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// planAll is one attempt of plan. For the first machine, the node waits for all members. The other
+// plans rely on what it has found.
 func (b *batch) planAll(ctx context.Context) []*fleet.Machine {
 	var suspects []*fleet.Machine
-	b.plans = map[*fleet.Machine]*machinePlan{}
+	b.plans, b.asked.Stale = map[*fleet.Machine]*machinePlan{}, false
 	for _, m := range b.Machines {
 		b.plans[m] = new(machinePlan)
 		switch {

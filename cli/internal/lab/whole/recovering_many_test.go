@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -81,6 +82,26 @@ func TestPatternRecoversTheMachinesThatHaveLostTheirMajority(t *testing.T) {
 				t.Errorf("%s was recovered", name)
 			}
 		}
+	})
+}
+
+func TestPatternIsRepeatedWhileItsRecoveriesEnd(t *testing.T) {
+	const command = "cluster recover --on-machine * "
+	withHosting(t, Options{Nodes: 5}, func(_ *testing.T, h hosting) {
+		o := operator(h)
+		h.placeOn("a", 1, 4, 5)
+		h.placeOn("b", 2, 4, 5)
+		h.Host(4).Kill()
+		h.Host(5).Kill()
+		h.Pass(20 * time.Second)
+		flags := regexp.MustCompile(`--destroyed \S+ --confirm \w+`).
+			FindString(o.run("123", command+"--plan"))
+		flagsOfB := h.plan(2, "b")
+		var earlier sync.WaitGroup
+		defer earlier.Wait()
+		earlier.Go(func() { must(h.recover(2, "b", flagsOfB)) }) // it waits for the dead nodes twice
+		h.Pass(8 * time.Second)
+		o.says("123", command+flags, "OK recovered=1")
 	})
 }
 

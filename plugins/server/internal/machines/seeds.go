@@ -150,7 +150,12 @@ func (cr *creator) placeSeeded(
 		}
 	}
 	before := a.facts.Offers[cr.id]
-	a.facts = cr.factsBeside(ctx, g.ID)
+	if a.Verb == directory.Recover { // it is not refused for lack of room, so it waits for no rival
+		a.facts = cr.inventory.facts(ctx)
+		delete(a.facts.Needs, g.ID)
+	} else {
+		a.facts = cr.factsBeside(ctx, g.ID)
+	}
 	if err := cr.cluster.CatchUp(ctx); err != nil { // with the groups that others have placed
 		return err
 	}
