@@ -26,9 +26,10 @@ func restoreJob(s *site) {
 	s.startAll()
 	h.run("%s %s", restoreLine, url).is(`^OK cluster=tidelock nodes=4 machines=3 `)
 	h.run("%s query order 1", onShop).is(`^last\n`)
-	h.run("raft-client calls list --on-machine wallet").is(`paused`)
+	h.run("raft-client call transfer first shop 5 --on-machine wallet").ok()
+	h.await(`paused`, "raft-client calls list --on-machine wallet")
 	h.run("raft-client calls resume --on-machine '*'").ok()
-	h.run("raft-client calls list --on-machine wallet").lacks(`paused`)
+	h.await(`^200\n`, "raft-client query sent first --on-machine wallet")
 
 	h.run("raft-client machine drop wallet --confirm wallet").ok()
 	h.run("%s %s --output json | jq -c .machines", restoreLine, url).is(`^\["default","shop"]\n`)
