@@ -24,6 +24,25 @@ type History struct {
 	ID    HistoryID `json:"history,omitzero"`
 	After HistoryID `json:"continues,omitzero"` // zero: none
 	From  Index     `json:"from,omitzero"`      // the entries up to this index are from After
+
+	// Earlier is the history that After continues; zero: none, or unknown. Only the history of a
+	// cluster has it, and a backup does not record it.
+	Earlier HistoryID `json:"earlier,omitzero"`
+}
+
+// Next returns what is known of a history that continues h, before it has begun.
+func (h History) Next() History { return History{After: h.ID, Earlier: h.After} }
+
+// DescendsFrom reports whether one or two restores or recoveries have made h of another history.
+// h need not have begun.
+func (h History) DescendsFrom(id HistoryID) bool {
+	return id != 0 && (h.After == id || h.Earlier == id)
+}
+
+// IsRelatedTo reports whether one of two histories descends from the other, or both from a third.
+func (h History) IsRelatedTo(o History) bool {
+	return o.DescendsFrom(h.ID) || h.DescendsFrom(o.ID) || h.DescendsFrom(o.After) ||
+		h.DescendsFrom(o.Earlier)
 }
 
 // DecodeHistory decodes the history in the data of an EntryNoop. It returns the zero History for an

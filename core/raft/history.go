@@ -33,6 +33,7 @@ func (r *Raft) newHistoryData(withDisks bool) []byte {
 	}
 	return core.History{
 		ID: r.config.NewHistory, After: r.history.After, From: r.log.last.Index,
+		Earlier: r.history.Earlier,
 	}.Encode()
 }
 

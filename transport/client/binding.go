@@ -91,6 +91,13 @@ func (c *Client) isFinal(t *task, e *endpoint, err error) (bool, error) {
 	return true, missing
 }
 
+// isDeniedByDescendant reports whether an endpoint lacks the machine of the client, and belongs to
+// a cluster that was restored or recovered from the client's.
+func (b *endpoints) isDeniedByDescendant(e *endpoint) bool {
+	denial, ok := errors.AsType[*noMachineError](e.failure)
+	return ok && denial.origin.supersedes(b.own)
+}
+
 // decideMachine is the first choice of a client of a machine: of the cluster by most endpoints,
 // including those that deny the machine, and then of the history.
 func (b *endpoints) decideMachine(n *count, missing int, timeIsUp bool) bool {

@@ -12,8 +12,13 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
 )
 
-// answerTime is how long the choice of a cluster waits for endpoints that do not answer.
-const answerTime = time.Second
+const (
+	// answerTime is how long the choice of a cluster waits for endpoints that do not answer.
+	answerTime = time.Second
+	// minorityTime replaces it once they are too few for a majority. One of them may still have a
+	// history that descends from that of the others.
+	minorityTime = 250 * time.Millisecond
+)
 
 var (
 	// errUndecided is returned by pick before the client has chosen its cluster.
@@ -24,10 +29,10 @@ var (
 
 // clusterChoice is the cluster that a client belongs to, and the history of the cluster. Before its
 // first request the client asks all endpoints of its Config and chooses the one that most of them
-// name. Client.mu guards it.
+// name, but never a history over its descendant. Client.mu guards it.
 //
 // When an endpoint names a history that follows the client's, the client asks all endpoints
-// again. If most name it, the cluster was restored or recovered: the client adopts the history,
+// again. If that history prevails, the cluster was restored or recovered: the client adopts it,
 // opens new sessions, and fails one request with ErrRestored to tell its user.
 type clusterChoice struct {
 	machine  string // Config.Machine
@@ -60,10 +65,15 @@ func (b *endpoints) checkOrigin(e *endpoint, conn *conn) error {
 		return fmt.Errorf("%s: %w", e.address, errNoHistory)
 	case !own.Fits(is):
 		if is.follows(*own) {
-			b.isChosen = false // it may be the successor of the client's cluster
+			b.chooseAgain() // it may be the successor of the client's cluster
 		}
 		return stranger(e.address, is, *own)
+	case own.supersedes(is):
+		return stranger(e.address, is.host(), own.host())
 	case own.Machine != "":
+		if is.supersedes(*own) && is.Host.ID != 0 {
+			b.distrustConnections()
+		}
 		if is.follows(*own) {
 			own.Host = is.Host // a machine outlasts a recovery of the default one
 		}
@@ -73,6 +83,22 @@ func (b *endpoints) checkOrigin(e *endpoint, conn *conn) error {
 		return fmt.Errorf("%s: %w", e.address, errNoHistory)
 	}
 	return nil
+}
+
+// chooseAgain makes the next request ask all endpoints.
+func (b *endpoints) chooseAgain() {
+	b.isChosen = false
+	b.direct.Store(nil)
+}
+
+// distrustConnections has the origin of each connection checked again before its next use.
+func (b *endpoints) distrustConnections() {
+	b.direct.Store(nil)
+	for _, e := range b.byAddress {
+		if e.conn != nil {
+			e.conn.accepted = false
+		}
+	}
 }
 
 // admit returns an error if a task must not be sent to a connected endpoint.
@@ -216,7 +242,10 @@ func (c *Client) askAll(n *count, limit time.Duration) {
 		if c.endpoints.lacksOnlyOneFamily() {
 			left = min(left, familyTime-time.Since(n.began))
 		}
-		if c.endpoints.decide(n, left <= 0) {
+		patience := min(left, minorityTime-time.Since(n.began))
+		if patience > 0 && c.endpoints.awaitsVote() {
+			left = patience
+		} else if c.endpoints.decide(n, left <= 0) {
 			break
 		}
 		changed := make(chan struct{})
@@ -240,6 +269,13 @@ func (c *Client) askAll(n *count, limit time.Duration) {
 	close(n.done)
 }
 
+// awaitsVote reports whether an endpoint with a vote is being dialed.
+func (b *endpoints) awaitsVote() bool {
+	return slices.ContainsFunc(b.rotation, func(e *endpoint) bool {
+		return e.hasVote() && e.dialing != nil
+	})
+}
+
 // decide reports whether enough endpoints have answered, and chooses what most of them name.
 func (b *endpoints) decide(n *count, timeIsUp bool) bool {
 	var origins []Origin
@@ -254,6 +290,9 @@ func (b *endpoints) decide(n *count, timeIsUp bool) bool {
 			}
 		case e.dialing != nil:
 			missing++
+		case b.isDeniedByDescendant(e):
+			n.err = e.failure
+			return true
 		default:
 			n.err = e.failure
 		}
@@ -286,11 +325,7 @@ func (b *endpoints) decide(n *count, timeIsUp bool) bool {
 		if b.restored {
 			b.lastLoss = b.epoch
 		}
-		for _, e := range b.byAddress {
-			if e.conn != nil {
-				e.conn.accepted = false
-			}
-		}
+		b.distrustConnections()
 	}
 	n.err, b.isChosen = nil, true
 	b.adoptConnections()

@@ -368,6 +368,9 @@ func (c *Client) dial(e *endpoint, d *dialing) {
 		d.err = err
 		e.downUntil = time.Now().Add(avoidTime)
 		c.refreshNames(ageAfterFailure)
+		if c.endpoints.isDeniedByDescendant(e) {
+			c.endpoints.chooseAgain()
+		}
 	default:
 		d.conn, e.conn, e.downUntil = conn, conn, time.Time{}
 		e.node = conn.welcome.Node

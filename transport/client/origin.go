@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
@@ -42,12 +43,17 @@ func (o Origin) String() string {
 }
 
 // Fits reports whether two endpoints can belong together: they have the same history or, if one
-// knows none, the same cluster.
+// knows none, the same cluster, unless it is about to continue the history of the other.
 func (o Origin) Fits(p Origin) bool {
 	if o.History.ID != 0 && p.History.ID != 0 {
 		return o.History.ID == p.History.ID
 	}
-	return o.Cluster == p.Cluster
+	return o.Cluster == p.Cluster && !o.supersedes(p) && !p.supersedes(o)
+}
+
+// supersedes reports whether o's history descends from p's, or that of o's cluster does.
+func (o Origin) supersedes(p Origin) bool {
+	return o.History.DescendsFrom(p.History.ID) || o.Host.DescendsFrom(p.Host.ID)
 }
 
 // follows reports whether o can be the successor of p. If p has no history, any other origin can
@@ -62,16 +68,19 @@ func (o Origin) follows(p Origin) bool {
 // begins reports whether o is going to have a history that follows p's.
 func (o Origin) begins(p Origin) bool { return o.History.ID == 0 && o.replaces(p) }
 
-// replaces reports whether o's history continues p's, or the one that p's continues, as after a
-// second restore of a backup.
+// replaces reports whether o's history descends from p's, or from the one that p's continues, as
+// after a second restore of a backup.
 func (o Origin) replaces(p Origin) bool {
-	after := o.History.After
-	return after != 0 && (after == p.History.ID || after == p.History.After)
+	return o.History.DescendsFrom(p.History.ID) || o.History.DescendsFrom(p.History.After)
 }
 
 // Prevailing returns the origin of most endpoints, and by how many endpoints it leads; zero: there
-// is a tie.
+// is a tie. A history does not count if a restore or a recovery has made one of the others of it.
 func Prevailing(origins []Origin) (best Origin, lead int) {
+	all := origins
+	origins = slices.DeleteFunc(slices.Clone(all), func(o Origin) bool {
+		return slices.ContainsFunc(all, func(p Origin) bool { return p.supersedes(o) })
+	})
 	votes := func(o Origin) (n int) {
 		for _, p := range origins {
 			if o.Fits(p) {

@@ -186,12 +186,17 @@ func (p *allPlan) planGroup(id core.GroupID) (g groupPlan) {
 	}
 	if id == core.DefaultGroup {
 		p.before, g.history.After = before, p.former
+		for _, d := range p.Nodes {
+			if d.History == p.former && p.former != 0 {
+				g.history.Earlier = cmp.Or(g.history.Earlier, d.After)
+			}
+		}
 	} else {
 		// The directory may be newer than all replicas, but each of its placements has taken an entry.
 		g.members.Epoch = epoch + uint64(p.groups[0].Last.Index) + 1
 	}
 	if p.Copy != "" { // so that no client, gateway or backup takes it for the successor
-		g.history.After = 0
+		g.history.After, g.history.Earlier = 0, 0
 	}
 	return g
 }

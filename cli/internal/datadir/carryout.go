@@ -129,7 +129,7 @@ func (v *recovery) beginHistory(s *Survivor, audit []byte) error {
 	owner := s.owner
 	owner.Removed = false
 	if owner.History.ID != 0 { // zero: an earlier attempt has done it
-		owner.History = core.History{After: owner.History.ID}
+		owner.History = owner.History.Next()
 	}
 	if s != v.best {
 		owner.Disk, owner.Lost = nodedir.NewDisk(), true
@@ -163,9 +163,8 @@ func (v *recovery) newAudit(now time.Time) ([]byte, error) {
 		Lost: v.Lost, Last: v.best.Last, Before: v.Before, After: v.After,
 	}
 	if v.best.Dir != "" {
-		a.History = core.History{
-			ID: nodedir.NewHistory(), After: v.best.owner.History.ID, From: v.best.Last.Index,
-		}
+		a.History = v.best.owner.History.Next()
+		a.History.ID, a.History.From = nodedir.NewHistory(), v.best.Last.Index
 	}
 	audit, err := json.Marshal(a)
 	if err != nil {

@@ -34,6 +34,7 @@ type Description struct {
 	Node    core.NodeID    `json:"node"`
 	Cluster string         `json:"cluster"`
 	History core.HistoryID `json:"history,omitzero"`
+	After   core.HistoryID `json:"continues,omitzero"`
 	Logs    []logEnd       `json:"logs"` // ascending by group; the first is core.DefaultGroup
 
 	// Machines has the names of the machines that the default one lists, with or without a log here.
@@ -94,6 +95,7 @@ func (d *Data) describe(dir string) (Description, error) {
 	}
 	found := Description{
 		Format: descriptionFormat, Node: owner.Node, Cluster: owner.Cluster, History: owner.History.ID,
+		After: owner.After,
 	}
 	first := nodedir.Replica{Group: core.DefaultGroup, Name: core.DefaultMachine}
 	for _, r := range slices.Insert(replicas, 0, first) {

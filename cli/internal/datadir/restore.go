@@ -45,6 +45,7 @@ type Restored struct {
 	Meta    core.SnapshotMeta // with the members of the new cluster
 	Digest  uint64            // the state's digest; zero: the machine has none
 	History core.HistoryID    // the old cluster's history; zero: the backup has none
+	Earlier core.HistoryID    // the one that History continues; zero: none
 	Level   core.FeatureLevel // the old cluster's feature level
 	Ahead   time.Duration     // how far the log's time is ahead of the time of the backup
 	SetBack time.Duration     // how far ResetTime has moved the time of the log
@@ -80,6 +81,7 @@ func Restore(r RestoreRequest) (Restored, error) {
 	}
 	done := Restored{Meta: meta.Snapshot, History: meta.History.ID, Of: meta.Name}
 	done.Level, done.Meta.Membership = meta.Snapshot.Membership.FeatureLevel(), r.Members
+	done.Earlier = meta.History.After
 	if r.ResetTime {
 		done.SetBack = time.Duration(max(done.Meta.Time-meta.Taken, 0))
 		done.Meta.Time -= int64(done.SetBack)
@@ -107,7 +109,7 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 		owner.After = done.History // the first leader begins the new history
 		owner.RestoredLevel, owner.Machine = done.Level, r.Machine
 		if done.History != 0 {
-			owner.RestoredIndex = done.Meta.Index
+			owner.RestoredIndex, owner.Earlier = done.Meta.Index, done.Earlier
 		}
 		err = owner.Write(m.fs, r.Dir)
 	}

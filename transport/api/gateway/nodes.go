@@ -255,7 +255,7 @@ func (p *poller) mixed(v *view) error {
 // own does: a restore or a recovery was made again.
 func isSibling(s *core.NodeStatus, own core.History) bool {
 	_, isReady := api.Checks(*s, false)
-	return isReady && s.History != nil && own.After != 0 && s.History.After == own.After
+	return isReady && s.History != nil && s.History.DescendsFrom(own.After)
 }
 
 // unreached returns the status of a gateway that no node of its cluster answers. stranger is that

@@ -59,7 +59,7 @@ func (v *verifier) VerifyPeer(
 	peer core.NodeID, is core.PeerIdentity, ask func(core.Addr) (core.PeerIdentity, error),
 ) error {
 	own := v.Identity(peer)
-	if !own.SameHistory(is) {
+	if !own.SameHistory(is) || v.Records.History().DescendsFrom(is.History) {
 		v.stranger(peer, own, is, ask)
 		if isOriginal := own.After == 0; isOriginal && ask != nil && v.Claimed != nil {
 			v.Claimed(peer)
