@@ -96,8 +96,17 @@ type DiscoveredNode struct {
 	Learner bool      `json:"learner,omitempty"` // it is never promoted automatically
 	Leads   bool      `json:"leads,omitempty"`
 
+	// After and Earlier are those of its History.
+	After   HistoryID `json:"after,omitzero"`
+	Earlier HistoryID `json:"earlier,omitzero"`
+
 	// Stranger says that the node belongs to a separate cluster, to which only an outdated address has
 	// led. InPlaceOf is the member that had the address; zero: none. Only Seen has them.
 	Stranger  bool   `json:"stranger,omitempty"`
 	InPlaceOf NodeID `json:"in_place_of,omitempty"`
+}
+
+// Lineage returns the history of the node with its ancestors, but without From.
+func (n DiscoveredNode) Lineage() History {
+	return History{ID: n.History, After: n.After, Earlier: n.Earlier}
 }

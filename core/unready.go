@@ -14,4 +14,5 @@ const (
 	UnreadyNoScript     = "no_script"     // the machine has no script yet
 	UnreadyNoReplica    = "no_replica"    // the node relays, and no replica answers it
 	UnreadyForming      = "forming"       // a new cluster has yet to commit three voters
+	UnreadyOtherHistory = "other_history" // discovery finds a history that has taken its place
 )

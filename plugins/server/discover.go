@@ -184,11 +184,13 @@ func (p *parts) changeMembers(ctx context.Context, steps []core.ChangeStep) erro
 	return err
 }
 
-// isForming reports whether the node belongs to a new cluster that has yet to commit three voters.
-func (p *parts) isForming() bool { return p.config.agent != nil && p.config.agent.IsForming() }
-
-// formingReason says why a cluster that is forming serves no clients.
-const formingReason = "the cluster is forming, and serves once it has three voters"
+// refusal returns why discovery keeps the node from serving clients; empty: it does not.
+func (p *parts) refusal() (cause, reason string) {
+	if p.config.agent == nil {
+		return "", ""
+	}
+	return p.config.agent.Refusal()
+}
 
 // addDiscovery adds discovery to a status.
 func (p *parts) addDiscovery(s *core.NodeStatus) {
@@ -200,39 +202,40 @@ func (p *parts) addDiscovery(s *core.NodeStatus) {
 	if f := p.follower.Load(); f != nil {
 		s.Discovery.Silent = f.Silent()
 	}
-	for i := range s.Groups {
-		if g := &s.Groups[i]; s.Discovery.State == core.DiscoveryForming {
-			g.Unready, g.UnreadyCause = formingReason, core.UnreadyForming
+	if cause, reason := p.refusal(); cause != "" {
+		for i := range s.Groups {
+			s.Groups[i].UnreadyCause, s.Groups[i].Unready = cause, reason
 		}
 	}
 }
 
-// formingGate refuses requests while the cluster is forming. It lets an operator change the
-// members.
-type formingGate struct {
+// discoveryGate refuses requests while discovery has a reason. It lets an operator change the
+// members of a cluster that is forming.
+type discoveryGate struct {
 	core.Service
-	isForming func() bool
+	agent *discovery.Agent
 }
 
-// gated returns a service behind a formingGate, unless the cluster has formed.
+// gated returns a service behind a discoveryGate, if the node has discovery.
 func (p *parts) gated(s core.Service) core.Service {
-	if !p.isForming() {
+	if p.config.agent == nil {
 		return s
 	}
-	return formingGate{s, p.isForming}
+	return discoveryGate{s, p.config.agent}
 }
 
 // Submit implements core.Service.
-func (g formingGate) Submit(requests []core.Request) {
-	if !g.isForming() {
+func (g discoveryGate) Submit(requests []core.Request) {
+	cause, reason := g.agent.Refusal()
+	if cause == "" {
 		g.Service.Submit(requests)
 		return
 	}
 	for i := range requests {
-		if one := requests[i : i+1]; one[0].Kind == core.RequestChange {
+		if one := requests[i : i+1]; one[0].Kind == core.RequestChange && g.agent.IsForming() {
 			g.Service.Submit(one)
 		} else {
-			answer.All(one, fmt.Errorf("%s: %w", formingReason, &core.NotLeaderError{}))
+			answer.All(one, fmt.Errorf("%s: %w", reason, &core.NotLeaderError{}))
 		}
 	}
 }

@@ -59,7 +59,10 @@ func (p *parts) runWithLeaderCalls(
 	ctx context.Context, w *waiting, started func(core.Host, string),
 ) error {
 	p.leading = newLeaderCalls(ctx, &p.config, p.machineOf)
-	p.leading.mayCall = func() bool { return !p.isForming() }
+	p.leading.mayCall = func() bool {
+		cause, _ := p.refusal()
+		return cause == ""
+	}
 	defer p.leading.stop()
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()

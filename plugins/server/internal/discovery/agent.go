@@ -59,6 +59,7 @@ type Agent struct {
 	last      atomic.Pointer[survey] // never nil
 	member    atomic.Pointer[member] // nil: the node does not run
 	isForming atomic.Bool
+	refusal   atomic.Pointer[string] // see noteRivals; nil: no other history is in the way
 	redirects redirects
 	callers   callers
 
@@ -147,8 +148,7 @@ func (a *Agent) unlockPath() error {
 // hold makes a directory the node's own; nil: it has none. The caller holds mu, or is alone.
 func (a *Agent) hold(d *directory) {
 	a.holdings.current, a.isWaiting = d, d == nil
-	// A recovery or a restore begins another history, which needs no three voters.
-	a.isForming.Store(d != nil && d.Forming && d.After == 0)
+	a.isForming.Store(d != nil && d.Forming)
 }
 
 // Close closes the port, and releases the data path.
@@ -201,7 +201,8 @@ func (a *Agent) answerDescribe(
 	a.look() // Init relies on this answer
 	a.mu.Unlock()
 	own := a.describe()
-	if q.History != 0 && q.History == own.History && a.callers.add(q.Address) {
+	isOwn := q.History != 0 && q.History == own.History
+	if (isOwn || own.Lineage().DescendsFrom(q.History)) && a.callers.add(q.Address) {
 		if m := a.member.Load(); m != nil {
 			m.surveySoon()
 		}
@@ -222,7 +223,7 @@ func (a *Agent) describe() *description {
 	a.mu.Lock()
 	if own := a.holdings.current; own != nil {
 		d.Node, d.History, d.Disk, d.Dir = own.Node, own.History.ID, own.Disk, absolute(own.path)
-		d.After = own.History.After
+		d.After, d.Earlier, d.IsRestored = own.After, own.Earlier, own.RestoredLevel != 0
 	}
 	d.HasData = a.holdings.hasData()
 	if a.isWaiting {
@@ -250,6 +251,7 @@ func (a *Agent) survey(ctx context.Context) *survey {
 	s := a.client.survey(ctx, from)
 	if ctx.Err() == nil {
 		a.last.Store(s)
+		a.noteRivals(s)
 	}
 	return s
 }

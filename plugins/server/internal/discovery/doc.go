@@ -19,6 +19,7 @@
 //  5. No directory is deleted or replaced.
 //  6. A waiting node watches its data path. After a change, it neither joins nor founds a cluster
 //     until it has read the path again.
+//  7. A node serves no client while another history has taken the place of its own: see rivals.go.
 //
 // Package plugins/internal/roster makes the decisions of the leader. Read next: Open, Agent.Join,
 // Agent.Attend, then Init.

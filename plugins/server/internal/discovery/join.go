@@ -31,6 +31,10 @@ func (a *Agent) Resume(ctx context.Context) (Seat, bool, error) {
 		if err := a.retireIfRemoved(a.survey(ctx)); err != nil {
 			return Seat{}, false, err
 		}
+	} else if own.IsRestored {
+		if err := a.formIfContested(ctx); err != nil {
+			return Seat{}, false, err
+		}
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -160,6 +164,7 @@ func chooseLeader(s *survey, own *description) (leader *node, cause, reason stri
 	hasServed := slices.ContainsFunc(members, func(n *node) bool {
 		return n.State != core.DiscoveryForming
 	})
+	descendants := s.descendantsOf(members...)
 	switch {
 	case arriving >= 0 && !hasServed: // a new cluster must not get its voters beside that data
 		return nil, core.WaitsForLeader, fmt.Sprintf("data has appeared on the node at %s, which has "+
@@ -169,6 +174,9 @@ func chooseLeader(s *survey, own *description) (leader *node, cause, reason stri
 	case hasSeveralHistories(members, leader):
 		return nil, core.WaitsForHistory, "it joins no cluster while it sees several: " +
 			listHistories(members)
+	case len(descendants) > 0:
+		return nil, core.WaitsForHistory, "it joins no cluster that was restored or recovered as " +
+			"another: " + listHistories(slices.Concat(members, descendants))
 	case own.History != 0 && leader != nil && leader.History != own.History:
 		return nil, core.WaitsForHistory, fmt.Sprintf("%s belongs to history %v, but it sees %s. To "+
 			"join those nodes, move the directory away", own.Dir, own.History, listHistories(members))

@@ -149,7 +149,7 @@ func (m *member) keepSurveying(ctx context.Context) {
 func (m *member) describe(d *description) {
 	s := m.status.Load()
 	history := m.History()
-	d.History, d.After, d.Disk = history.ID, history.After, m.Disk
+	d.History, d.After, d.Earlier, d.Disk = history.ID, history.After, history.Earlier, m.Disk
 	d.Leader, d.Leads, d.Zones = s.Leader, s.Role == raft.Leader, *m.zones.Load()
 	for _, one := range s.Membership.Members {
 		d.Members = append(d.Members, Peer{one.ID, one.Addr})

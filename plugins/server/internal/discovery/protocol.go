@@ -43,8 +43,8 @@ type description struct {
 	// IsChanging says that the data path of a waiting node has changed, and is not in use yet.
 	IsChanging bool `json:"changing,omitempty"`
 
-	// After is the history that its own continues, after a restore or a recovery.
-	After core.HistoryID `json:"after,omitzero"`
+	// IsRestored says that its directory was made from a backup, which may have had no history.
+	IsRestored bool `json:"restored,omitempty"`
 
 	Members []Peer `json:"members,omitempty"`
 	// Retired has the ids of removed nodes. Only a leader sets it, while no change is under way.

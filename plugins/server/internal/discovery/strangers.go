@@ -38,7 +38,7 @@ func lineages(nodes []*node) (list []*lineage) {
 // continues reports whether a restore or a recovery has made a history of another.
 func (l *lineage) continues(other *lineage) bool {
 	return slices.ContainsFunc(l.nodes, func(n *node) bool {
-		return n.After != 0 && n.After == other.history
+		return n.Lineage().DescendsFrom(other.history)
 	})
 }
 
@@ -68,7 +68,9 @@ func (s *surveyor) markStrangers(nodes []*node) {
 // isStranger reports whether only an outdated address has led from home to another history. That is
 // the address of a member, or one that the names of home have kept for a removed member.
 func (s *surveyor) isStranger(other, home *lineage) bool {
-	if other.continues(home) || home.continues(other) || s.sharesNames(other) {
+	isKin := other.cluster == home.cluster && (other.continues(home) || home.continues(other))
+	hasReturned := home.continues(other) && slices.ContainsFunc(other.nodes, s.hasSameNames)
+	if isKin || hasReturned || s.sharesNames(other) {
 		return false
 	}
 	var named, namedElsewhere, inPlace, members int

@@ -27,6 +27,8 @@ type node struct {
 	via string // an address at which it has answered
 	// isReachable says that it has also answered at the address that it advertises.
 	isReachable bool
+	// isUnderName says that it has answered at an address of the names, and has the same names.
+	isUnderName bool
 }
 
 // search says where a survey begins, and which nodes it follows to further addresses.
@@ -162,7 +164,8 @@ func (s *surveyor) result() *survey {
 			continue
 		}
 		there := s.answers[a.Address].description
-		n := &node{a.description, address, there != nil && there.Process == a.Process}
+		n := &node{description: a.description, via: address}
+		n.isReachable, n.isUnderName = s.isAt(n, a.Address), s.isNamed(n) && s.hasSameNames(n)
 		r.nodes = append(r.nodes, n)
 		if there != nil && !n.isReachable {
 			fail(a.Address, "the node at "+address+" advertises this address, but another answers there")
