@@ -33,8 +33,9 @@ func (n *Node) isIn(state string) bool {
 // waits reports whether a node has no log, and waits for a cluster. It may have no id.
 func (n *Node) waits() bool { return n.isIn(core.DiscoveryWaiting) }
 
-// AskSeen adds the nodes of the same cluster name that the discovery of others has seen, if they
-// answer or refuse this client. A waiting node is in no membership, and knows none.
+// AskSeen adds the nodes of the same cluster name, or of a related history, that the discovery of
+// others has seen, if they answer or refuse this client. A waiting node is in no membership, and
+// knows none.
 func AskSeen(ctx context.Context, c Client, nodes []Node) []Node {
 	ctx, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
@@ -51,8 +52,8 @@ func seenCandidates(nodes []Node) (list []Node) {
 			isIt := func(n Node) bool {
 				return n.Endpoint == seen.API || n.discovery() != nil && isSame(n.discovery(), seen.Addr)
 			}
-			isOwn := seen.Cluster == d.Cluster && !seen.Stranger
-			if seen.API != "" && isOwn && !slices.ContainsFunc(nodes, isIt) &&
+			isOwn := seen.Cluster == d.Cluster || d.Lineage().IsRelatedTo(seen.Lineage())
+			if seen.API != "" && isOwn && !seen.Stranger && !slices.ContainsFunc(nodes, isIt) &&
 				!slices.ContainsFunc(list, isIt) {
 				list = append(list, Node{Endpoint: seen.API, ID: seen.Node})
 			}

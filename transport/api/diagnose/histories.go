@@ -10,8 +10,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// This file compares two histories that have met. Only the operator knows which has the data that
-// matter, so there are remedies for either, and none deletes a file.
+// This file compares two histories that have met. There are remedies for either, and none deletes
+// a file. Unless one descends from the other, only the operator knows which has the data that matter.
 
 // side is the nodes of one history, including those that refuse this client but name their history.
 type side struct {
@@ -70,8 +70,7 @@ func (s *side) ids() (list []core.NodeID) {
 // namesBeside names the nodes of a history. If another history has one of their ids too, it adds
 // their endpoints.
 func (s *side) namesBeside(other *side) string {
-	isInBoth := func(n *Node) bool { return slices.Contains(other.ids(), n.ID) }
-	if !slices.ContainsFunc(s.nodes, isInBoth) {
+	if !s.hasIDOf(other) {
 		return nodeNames(s.ids())
 	}
 	var list []string
@@ -81,16 +80,38 @@ func (s *side) namesBeside(other *side) string {
 	return strings.Join(list, ", ")
 }
 
-// continues reports whether a restore or a recovery has made a history of another.
-func (s *side) continues(o *side) bool { return s.told.History.After == o.history() }
+// lineage returns the history with its ancestors. A node that has joined may know only the id.
+func (s *side) lineage() core.History {
+	for _, n := range s.nodes {
+		if h := n.told().History; h.After != 0 {
+			return *h
+		}
+	}
+	return *s.told.History
+}
 
-// meets reports whether two histories claim the same place: one continues the other, or they have a
-// member in common.
+// continues reports whether restores or recoveries have made a history of another.
+func (s *side) continues(o *side) bool { return s.lineage().DescendsFrom(o.history()) }
+
+// hasIDOf reports whether a node that answers has the id of a node of another history.
+func (s *side) hasIDOf(o *side) bool {
+	return slices.ContainsFunc(s.nodes, func(n *Node) bool { return slices.Contains(o.ids(), n.ID) })
+}
+
+// meets reports whether two histories claim the same place: they are related, or have a member in
+// common.
 func (s *side) meets(o *side) bool {
-	return s.continues(o) || o.continues(s) || slices.ContainsFunc(s.Replicas, func(r *Replica) bool {
+	isRelated := s.lineage().IsRelatedTo(o.lineage())
+	return isRelated || slices.ContainsFunc(s.Replicas, func(r *Replica) bool {
 		same := o.find(r.ID)
 		return r.Member != nil && same != nil && same.Member != nil && same.Member.Addr == r.Member.Addr
 	})
+}
+
+// givesWay reports whether a history serves no clients because its discovery finds another.
+func (s *side) givesWay() bool {
+	g, _ := s.told.Group(core.DefaultGroup)
+	return g.UnreadyCause == core.UnreadyOtherHistory
 }
 
 // entries returns the length of the longest log that is known.
@@ -150,8 +171,14 @@ func (v *View) machinesOf(s *side) (names []string) {
 // clusterName returns the name of the cluster of a node, or the id if it reports none.
 func clusterName(s *core.NodeStatus) string { return cmp.Or(s.ClusterName, fmt.Sprint(s.Cluster)) }
 
-// twoHistories returns the finding about a history that the one of the view does not continue.
+// twoHistories returns the finding about another history than that of the view.
 func (v *View) twoHistories(own, other *side) Finding {
+	switch {
+	case own.continues(other):
+		return v.returned(other, own)
+	case other.continues(own):
+		return v.returned(own, other)
+	}
 	f := finding(Error, causeOtherHistory, nil, "two histories have met, and refuse each other's "+
 		"connections: one is on %s, the other on %s; they cannot be merged, so choose one",
 		own.namesBeside(other), other.namesBeside(own))
@@ -165,12 +192,21 @@ func (v *View) twoHistories(own, other *side) Finding {
 func (v *View) compare(f *Finding, own, other *side) {
 	f.saw("%s", v.describeSide(own, other))
 	f.saw("%s", v.describeSide(other, own))
+	for _, s := range []*side{own, other} {
+		if s.givesWay() {
+			f.saw("history %v serves no clients while it finds the other", s.history())
+		}
+	}
 }
 
 // adviseToKeepEither adds the remedies for both histories, first for one that could not be read, or
-// else for the longer log.
+// else for the one that serves, or else for the longer log.
 func (a adviser) adviseToKeepEither(one, other *side) {
-	if other.newest == nil || other.entries() > one.entries() {
+	isBetter := other.entries() > one.entries()
+	if one.givesWay() != other.givesWay() {
+		isBetter = one.givesWay()
+	}
+	if other.newest == nil || isBetter {
 		one, other = other, one
 	}
 	a.adviseToKeep(one, other)

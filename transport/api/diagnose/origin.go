@@ -13,16 +13,14 @@ import (
 func (v *View) origin() (home core.ClusterID, history core.HistoryID) {
 	clusters, histories := map[core.ClusterID]int{}, map[core.HistoryID]int{}
 	for _, n := range v.Nodes {
+		isContinued := slices.ContainsFunc(v.Nodes, func(o Node) bool {
+			return o.history() != 0 && o.Status.History.DescendsFrom(n.history())
+		})
 		if n.waits() {
 			home = cmp.Or(home, n.Status.Cluster) // unless a node has data
-		} else if n.Status != nil {
+		} else if n.Status != nil && !isContinued {
 			clusters[n.Status.Cluster]++
 			histories[n.history()]++
-		}
-	}
-	for _, n := range v.Nodes {
-		if n.history() != 0 {
-			delete(histories, n.Status.History.After)
 		}
 	}
 	most, long := 0, 0
@@ -95,8 +93,10 @@ func (v *View) metHistories(own, other *side) (list []Finding) {
 		f.saw("their --cluster differs: %s and %s", clusterName(own.told), clusterName(other.told))
 		return []Finding{f}
 	}
+	// After a recovery, an old node may hold a replica. A restored cluster gives its id out again.
+	isLeftOut := own.lineage().After == other.history() && !own.hasIDOf(other)
 	for _, n := range other.nodes {
-		if own.continues(other) && n.Status != nil { // the operator has chosen already
+		if isLeftOut && n.Status != nil { // the operator has chosen already
 			list = append(list, v.otherHistory(n))
 		}
 	}

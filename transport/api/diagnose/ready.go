@@ -17,6 +17,7 @@ var unreadyRemedies = map[string]func(f *Finding, id core.NodeID){
 	core.UnreadyReplaying:    awaitEntries,
 	core.UnreadyCatchingUp:   awaitEntries,
 	core.UnreadyForming:      awaitEntries,
+	core.UnreadyOtherHistory: awaitStart,
 	core.UnreadyBehind:       checkHost,
 	core.UnreadyLeaderSilent: checkHost,
 	core.UnreadyNoReplica:    checkHost,

@@ -108,6 +108,9 @@ func (v *View) Overview() Overview {
 	for i := range s.Nodes {
 		row := &s.Nodes[i]
 		row.Problems = causes(findings, row.Node)
+		if i < len(v.Replicas) && v.Replicas[i].Group != nil && v.foreign(row.Node) != nil {
+			row.Problems = slices.DeleteFunc(row.Problems, isOfStranger) // it only has the same id
+		}
 		if row.Role == core.DiscoveryWaiting && !slices.Contains(row.Problems, causeWaiting.name) {
 			row.Problems = []string{causeWaiting.name}
 		}
@@ -168,4 +171,9 @@ func causes(findings []Finding, id core.NodeID) []string {
 		}
 	}
 	return list
+}
+
+// isOfStranger reports whether a cause is about a node of another cluster or history.
+func isOfStranger(cause string) bool {
+	return cause == causeOtherHistory.name || cause == causeWrongCluster.name
 }

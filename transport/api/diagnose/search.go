@@ -143,7 +143,9 @@ func withRefusals(nodes, candidates, answers []Node) []Node {
 func membersAmong(candidates, answers []Node) (found []Node) {
 	for i, n := range answers {
 		if n.Err == nil && n.isMember(candidates[i].ID, &candidates[i]) &&
-			!slices.ContainsFunc(found, func(f Node) bool { return f.ID == n.ID }) {
+			!slices.ContainsFunc(found, func(f Node) bool {
+				return f.ID == n.ID && !differ(f.history(), n.history())
+			}) {
 			found = append(found, n)
 		}
 	}
@@ -202,7 +204,8 @@ func absent(
 	for i := range nodes {
 		for _, m := range members(&nodes[i]) {
 			if slices.ContainsFunc(nodes, func(n Node) bool {
-				return n.ID == m.ID && n.Status != nil && n.Status.Cluster == nodes[i].Status.Cluster
+				return n.ID == m.ID && n.Status != nil && n.Status.Cluster == nodes[i].Status.Cluster &&
+					!differ(n.history(), nodes[i].history())
 			}) || isSkipped(nodes, m.ID) {
 				continue
 			}
