@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -23,17 +22,26 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
+// ErrSameName is returned by Restore if the new cluster needs another name than the old one.
+var ErrSameName = errors.New("datadir: the cluster has the name of the backup")
+
 // RestoreRequest describes a node of a new cluster whose state comes from a backup.
 type RestoreRequest struct {
 	File    string // the backup
 	Dir     string // the data directory; it must be empty
 	Cluster string // the name of the new cluster
 	Members core.Membership
+	// IsForming makes the node serve only once its cluster has three voters. The cluster may then
+	// keep its name, if the backup has a history.
+	IsForming bool
 	// ResetTime sets the time of the log back to the time of the backup, if it is ahead.
 	ResetTime bool
 	Meter     *progress.Meter
 	// Machines are the named machines that belong to the backup; nil: those that it lists.
 	Machines []string
+	// Groups describe those of Machines that the backup does not list, or that were replaced since.
+	// The new cluster records their histories; see directory.Directory.Unrestored.
+	Groups []*directory.Group
 
 	Store, Machine               string // names of plugins
 	StoreOptions, MachineOptions map[string]string
@@ -57,6 +65,8 @@ type Restored struct {
 	Of string
 	// Machines are those in the backup's machine directory, which the new cluster does not have.
 	Machines []string
+
+	notes []string // the lines of nodedir.UnrestoredName
 }
 
 // Restore creates the data directory of a node of a new cluster from a backup. It first reads the
@@ -74,10 +84,10 @@ func Restore(r RestoreRequest) (Restored, error) {
 	case meta.Group != core.DefaultGroup && meta.Name == "":
 		return Restored{}, exit.Usagef("%s: it holds group %d, but a node starts with group %d", r.File,
 			meta.Group, core.DefaultGroup)
-	case meta.Cluster == core.ClusterIDOf(r.Cluster):
-		return Restored{}, exit.Usagef("--cluster is %q, the same as in the backup: choose another "+
-			"name, so that nodes of the old and the new cluster cannot connect to each other",
-			r.Cluster)
+	case meta.Cluster == core.ClusterIDOf(r.Cluster) && (!r.IsForming || meta.History.ID == 0):
+		return Restored{}, exit.Mark(exit.Usagef("--cluster is %q, the same as in the backup: choose "+
+			"another name, so that nodes of the old and the new cluster cannot connect to each other",
+			r.Cluster), ErrSameName)
 	}
 	done := Restored{Meta: meta.Snapshot, History: meta.History.ID, Of: meta.Name}
 	done.Level, done.Meta.Membership = meta.Snapshot.Membership.FeatureLevel(), r.Members
@@ -102,12 +112,12 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 		return err
 	}
 	if err = r.write(m.fs, done); err == nil {
-		err = nodedir.WriteUnrestored(m.fs, r.Dir, r.unrestored(done))
+		err = nodedir.WriteUnrestored(m.fs, r.Dir, done.notes)
 	}
 	if err == nil {
 		owner := nodedir.NewIdentity(r.Env.Node, r.Cluster, r.Store)
 		owner.After = done.History // the first leader begins the new history
-		owner.RestoredLevel, owner.Machine = done.Level, r.Machine
+		owner.RestoredLevel, owner.Machine, owner.Forming = done.Level, r.Machine, r.IsForming
 		if done.History != 0 {
 			owner.RestoredIndex, owner.Earlier = done.Meta.Index, done.Earlier
 		}
@@ -118,14 +128,6 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 			nodedir.WriteUnrestored(m.fs, r.Dir, nil))
 	}
 	return err
-}
-
-// unrestored returns the machines that cluster why is to ask for.
-func (r *RestoreRequest) unrestored(done *Restored) []string {
-	if r.Machines != nil {
-		return r.Machines
-	}
-	return done.Machines
 }
 
 // write writes the snapshot, and then the log that begins after it.
@@ -171,7 +173,7 @@ func (r *RestoreRequest) copyBody(snapshots core.Snapshots, done *Restored) erro
 	}
 	state := bufio.NewReader(in)
 	head, _ := state.Peek(headBytes) // the next read returns its error
-	if r.ResetTime || done.Of != "" || session.HasDirectory(head) {
+	if r.ResetTime || done.Of != "" || session.HasDirectory(head) || len(r.Machines) > 0 {
 		err = r.copyChanged(out, state, done)
 	} else {
 		_, err = io.Copy(out, state)
@@ -191,8 +193,9 @@ func (r *RestoreRequest) copyBody(snapshots core.Snapshots, done *Restored) erro
 // headBytes is what session.HasDirectory needs.
 const headBytes = 8
 
-// copyChanged copies a state without its directory and its floor. With ResetTime, its sessions and
-// keys are then no later than the log: later ones would keep all that follow them from expiring.
+// copyChanged copies a state without its floor, and with its machines as unrestored. With
+// ResetTime, its sessions and keys are then no later than the log: later ones would keep all that
+// follow them from expiring.
 func (r *RestoreRequest) copyChanged(out io.Writer, in io.Reader, done *Restored) error {
 	inner, err := plugins.OpenMachine(r.Machine, r.Env, r.MachineOptions)
 	if err != nil {
@@ -205,13 +208,9 @@ func (r *RestoreRequest) copyChanged(out io.Writer, in io.Reader, done *Restored
 	if err != nil {
 		return closeAll(err, machine)
 	}
-	for _, g := range machine.Directory().Groups {
-		if g.State == directory.Ready {
-			done.Machines = append(done.Machines, g.Name)
-		}
-	}
-	slices.Sort(done.Machines)
+	awaited := r.awaited(machine.Directory(), done)
 	machine.Detach(done.Of == "")
+	machine.Await(done.Meta.Index, awaited)
 	if r.ResetTime {
 		machine.SetBack(done.Meta.Time)
 	}

@@ -22,5 +22,5 @@
 //  7. A node serves no client while another history has taken the place of its own: see rivals.go.
 //
 // Package plugins/internal/roster makes the decisions of the leader. Read next: Open, Agent.Join,
-// Agent.Attend, then Init.
+// Agent.Attend, then Init and OpenRestore.
 package discovery
