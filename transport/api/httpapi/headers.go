@@ -27,6 +27,7 @@ var headers = []struct {
 	{api.KeyName, pageSends}, {"X-Request-Id", pageSends | pageReads},
 	{"Raft-Key-Age", pageSends}, {"Raft-Key-Since", pageSends},
 	{"Raft-History", pageSends | pageReads}, {"Raft-Continues", pageReads},
+	{"Raft-Earlier", pageReads},
 	{api.TraceName, pageSends},
 	{"Tracestate", pageSends}, {"Baggage", pageSends}, // tracing libraries send them with it
 

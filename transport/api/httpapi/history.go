@@ -8,8 +8,8 @@ import (
 
 // historyText is a history as the values of headers, which all responses share.
 type historyText struct {
-	of        core.History
-	id, after []string
+	of                 core.History
+	id, after, earlier []string
 }
 
 // stateHistory tells a client which cluster it has reached, also one without credentials. The id is
@@ -21,12 +21,17 @@ func (s *Server) stateHistory(w http.ResponseWriter) {
 	}
 	text := s.historyText.Load()
 	if text == nil || text.of != h {
-		text = &historyText{h, []string{h.ID.String()}, []string{h.After.String()}}
+		text = &historyText{
+			h, []string{h.ID.String()}, []string{h.After.String()}, []string{h.Earlier.String()},
+		}
 		s.historyText.Store(text)
 	}
 	w.Header()["Raft-History"] = text.id
 	if h.After != 0 {
 		w.Header()["Raft-Continues"] = text.after
+	}
+	if h.Earlier != 0 {
+		w.Header()["Raft-Earlier"] = text.earlier
 	}
 }
 

@@ -33,6 +33,7 @@ func TestRequestForAnotherHistoryIsRefused(t *testing.T) {
 		{core.History{ID: 1}, none, one, "", 421},
 		{core.History{ID: 1}, "nonsense", one, "", 421},
 		{core.History{ID: 2, After: 1}, one, two, one, 421},
+		{core.History{ID: 2, After: 1, Earlier: 3}, two, two, one, 200},
 	} {
 		s.history = func() core.History { return c.own }
 		w := deadlineRecorder{httptest.NewRecorder()}
@@ -42,7 +43,8 @@ func TestRequestForAnotherHistoryIsRefused(t *testing.T) {
 		s.http.Handler.ServeHTTP(w, r)
 		isRefused := strings.Contains(w.Body.String(), `"other_history"`)
 		if h := w.Header(); w.Code != c.status || isRefused != (c.status == 421) ||
-			h.Get("Raft-History") != c.id || h.Get("Raft-Continues") != c.after {
+			h.Get("Raft-History") != c.id || h.Get("Raft-Continues") != c.after ||
+			(h.Get("Raft-Earlier") != "") != (c.own.Earlier != 0) {
 			t.Errorf("%+v: got %d %s with %v", c, w.Code, w.Body, h)
 		}
 	}

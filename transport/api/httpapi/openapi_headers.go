@@ -23,6 +23,8 @@ func historyHeaders() object {
 	return object{
 		"Raft-History": object{"schema": id, "description": "The history of the cluster; zeros until " +
 			"it is known. A request that has this header with another value gets 421 other_history."},
+		"Raft-Earlier": object{"schema": id,
+			"description": "The history before that of Raft-Continues, if it is known."},
 		"Raft-Continues": object{"schema": id,
 			"description": "After a restore or a recovery, the history before."},
 	}

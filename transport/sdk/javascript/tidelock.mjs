@@ -882,6 +882,7 @@ var WaitClaim = class {
 
 // src/histories.ts
 var POLL_SECONDS = 1;
+var MINORITY_SECONDS = 0.25;
 var NO_HISTORY = { id: "0".repeat(16) };
 var Choice = class {
   /** all returns no nodes if requests go by fetch: an older node allows a page no such header. */
@@ -930,11 +931,17 @@ var Choice = class {
     return new Promise((resolve) => {
       const end = () => {
         clearTimeout(timer);
+        clearTimeout(early);
         stop();
         limit.abort();
         resolve(votes);
       };
       const [timer, stop] = [setTimeout(end, 1e3 * POLL_SECONDS), onAbort(this.closed, end)];
+      let isLate = false;
+      const early = setTimeout(() => {
+        isLate = true;
+        step();
+      }, 1e3 * MINORITY_SECONDS);
       const ask2 = async (node) => {
         asked.add(node);
         const own = new AbortController();
@@ -950,7 +957,8 @@ var Choice = class {
       const step = () => {
         const all = this.all();
         const given = all.map((node) => votes.get(node));
-        if (all.every((node) => done.has(node)) || isSettled(this.own ?? NO_HISTORY, given))
+        const isEnough = isLate && isSettled(this.own ?? NO_HISTORY, given);
+        if (isEnough || all.every((node) => done.has(node)))
           end();
         else
           for (const node of all)
@@ -973,11 +981,13 @@ var Choice = class {
       node.isDown = this.isStranger(node);
   }
 };
-var replaces = ({ after }, other) => Boolean(after) && (after === other.id || after === other.after);
+var descends = ({ after, earlier }, id) => Boolean(id) && (after === id || earlier === id);
+var replaces = (history, other) => descends(history, other.id) || descends(history, other.after);
 var isKnown = (vote) => vote !== void 0 && vote.id !== NO_HISTORY.id;
 var count = (votes, { id }) => votes.filter((vote) => vote?.id === id).length;
 function choose(own, votes, silent) {
-  const known = votes.filter(isKnown);
+  const stated = votes.filter(isKnown);
+  const known = stated.filter(({ id }) => ![own, ...stated].some((each) => descends(each, id)));
   const related = known.filter((history) => history.id === own.id || replaces(history, own));
   const ranked = related.length > 0 ? related : known;
   const [best] = ranked.sort((a, b) => count(votes, b) - count(votes, a));
@@ -986,8 +996,9 @@ function choose(own, votes, silent) {
   const [most, old] = [count(votes, best), votes.filter((vote) => !vote).length];
   if (ranked.some((other) => other.id !== best.id && count(votes, other) === most))
     return own;
+  const hasAncestor = stated.some(({ id }) => descends(best, id));
   if (own.id === NO_HISTORY.id)
-    return most >= old ? best : own;
+    return hasAncestor || most >= old ? best : own;
   return related.length > 0 || most > old + silent ? best : own;
 }
 function isSettled(own, votes) {
@@ -1581,8 +1592,9 @@ var Node = class {
       if (firstSeconds < seconds)
         hear();
       const id = incoming.headers.get("Raft-History");
+      const [after, earlier] = ["Raft-Continues", "Raft-Earlier"].map((name) => incoming.headers.get(name));
       if (id)
-        this.history = { id, after: incoming.headers.get("Raft-Continues") };
+        this.history = { id, after, earlier };
       else if (incoming.status < 500)
         this.history = void 0;
       const got = await read(replyOf(this.describe(machine), incoming, hear));

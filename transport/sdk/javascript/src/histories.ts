@@ -2,17 +2,20 @@
 //
 // Each response states the history of its node, and a node refuses a request for another history. A
 // new client names NO_HISTORY, so its first request is refused. After any such refusal, the client
-// asks all its nodes, and chooses.
+// asks all its nodes, and chooses. It never chooses a history over its descendant.
 
 import type { Node } from "./nodes.js";
 import { onAbort } from "./platform.js";
 
 const POLL_SECONDS = 1; // for which the choice waits for nodes that do not answer
+const MINORITY_SECONDS = 0.25; // the same, once they are too few for a majority
 
 export interface History {
   readonly id: string;
   /** The id of the one that it continues. */
   readonly after?: string | null;
+  /** The id of the one before that. */
+  readonly earlier?: string | null;
 }
 
 /** Is that of a node that has none yet, and of a client that has chosen none. */
@@ -72,11 +75,17 @@ export class Choice {
     return new Promise((resolve) => {
       const end = (): void => {
         clearTimeout(timer);
+        clearTimeout(early);
         stop();
         limit.abort();
         resolve(votes);
       };
       const [timer, stop] = [setTimeout(end, 1000 * POLL_SECONDS), onAbort(this.closed, end)];
+      let isLate = false;
+      const early = setTimeout(() => {
+        isLate = true;
+        step();
+      }, 1000 * MINORITY_SECONDS);
       const ask = async (node: Node): Promise<void> => {
         asked.add(node);
         // Node warns of a leak if a signal has many listeners.
@@ -91,7 +100,8 @@ export class Choice {
       const step = (): void => {
         const all = this.all(); // a lookup may add some
         const given = all.map((node) => votes.get(node));
-        if (all.every((node) => done.has(node)) || isSettled(this.own ?? NO_HISTORY, given)) end();
+        const isEnough = isLate && isSettled(this.own ?? NO_HISTORY, given);
+        if (isEnough || all.every((node) => done.has(node))) end();
         else for (const node of all) if (!asked.has(node)) void ask(node);
       };
       step();
@@ -110,9 +120,12 @@ export class Choice {
   }
 }
 
+const descends = ({ after, earlier }: History, id: string | null | undefined): boolean =>
+  Boolean(id) && (after === id || earlier === id);
+
 /** Reports whether a history continues another, or the same one, as after a second restore. */
-const replaces = ({ after }: History, other: History): boolean =>
-  Boolean(after) && (after === other.id || after === other.after);
+const replaces = (history: History, other: History): boolean =>
+  descends(history, other.id) || descends(history, other.after);
 
 const isKnown = (vote: Vote): vote is History => vote !== undefined && vote.id !== NO_HISTORY.id;
 
@@ -124,19 +137,21 @@ const count = (votes: readonly Vote[], { id }: History): number =>
  * answer that may have that history.
  */
 function choose(own: History, votes: readonly Vote[], silent: number): History {
-  const known = votes.filter(isKnown);
+  const stated = votes.filter(isKnown);
+  const known = stated.filter(({ id }) => ![own, ...stated].some((each) => descends(each, id)));
   const related = known.filter((history) => history.id === own.id || replaces(history, own));
   const ranked = related.length > 0 ? related : known;
   const [best] = ranked.sort((a, b) => count(votes, b) - count(votes, a));
   if (!best) return own;
   const [most, old] = [count(votes, best), votes.filter((vote) => !vote).length];
   if (ranked.some((other) => other.id !== best.id && count(votes, other) === most)) return own;
-  if (own.id === NO_HISTORY.id) return most >= old ? best : own;
+  const hasAncestor = stated.some(({ id }) => descends(best, id));
+  if (own.id === NO_HISTORY.id) return hasAncestor || most >= old ? best : own;
   // A separate cluster must have taken the place of most nodes. An outage does not suffice.
   return related.length > 0 || most > old + silent ? best : own;
 }
 
-/** Reports whether further answers cannot change the choice. votes has an item for each node. */
+/** Reports whether only a descendant can change the choice. votes has an item for each node. */
 function isSettled(own: History, votes: readonly Vote[]): boolean {
   const candidates = own.id === NO_HISTORY.id ? votes.filter(isKnown) : [own];
   return candidates.some((history) => 2 * count(votes, history) > votes.length);

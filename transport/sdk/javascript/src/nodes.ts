@@ -248,8 +248,10 @@ export class Node {
       const incoming = await response;
       if (firstSeconds < seconds) hear();
       const id = incoming.headers.get("Raft-History");
+      const [after, earlier] = ["Raft-Continues", "Raft-Earlier"].map((name) =>
+        incoming.headers.get(name));
       // With a status from 500 on, a proxy may have answered for a node that is down.
-      if (id) this.history = { id, after: incoming.headers.get("Raft-Continues") };
+      if (id) this.history = { id, after, earlier };
       else if (incoming.status < 500) this.history = undefined;
       const got = await read(replyOf(this.describe(machine), incoming, hear));
       if (got instanceof Problem && got.wrongUrl !== undefined) this.wrongAt = now();

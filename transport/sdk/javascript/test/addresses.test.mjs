@@ -161,7 +161,7 @@ function movable(node) {
   return host;
 }
 
-for (const [kind, stranger] of Object.entries({ other, locked, restored })) {
+for (const [kind, stranger] of Object.entries({ other, locked })) {
   for (const own of [good, old]) {
     test(`a new client takes the cluster of most addresses, not the ${kind} one`, async (t) => {
       const { url, name } = await nameOf(t, [stranger, own, own]);
@@ -172,7 +172,18 @@ for (const [kind, stranger] of Object.entries({ other, locked, restored })) {
   }
 }
 
-test("so does one with a list of URLs", async (t) => {
+test("a client never takes a history over its descendant", async (t) => {
+  const host = movable(restored);
+  const { url, name } = await nameOf(t, [good, host]);
+  const client = clientOf(t, url);
+  assert.equal(await client.call("add", [name]), 1);
+  host.move(good);
+  await assert.rejects(client.call("add", [name], { key: name, timeout: 0.5 }));
+  assert.equal(await countAt(t, env.TIDELOCK_URL, name), 0);
+  assert.equal(await countAt(t, env.TIDELOCK_RESTORED_URL, name), 1);
+});
+
+test("a new client with a list of URLs takes the cluster of most", async (t) => {
   const { url, name } = await nameOf(t, [good]);
   await clientOf(t, [env.TIDELOCK_OTHER_URL, env.TIDELOCK_URL, url]).call("add", [name]);
   assert.equal(await countAt(t, env.TIDELOCK_URL, name), 1);

@@ -3,6 +3,8 @@ export interface History {
     readonly id: string;
     /** The id of the one that it continues. */
     readonly after?: string | null;
+    /** The id of the one before that. */
+    readonly earlier?: string | null;
 }
 /** Is that of a node that has none yet, and of a client that has chosen none. */
 export declare const NO_HISTORY: History;

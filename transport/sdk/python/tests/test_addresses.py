@@ -137,11 +137,22 @@ class Clusters(Names):
             invoke("call", "add", [self.name])
 
         for own in open_url(), self.old:
-            for stranger in self.other, self.locked, self.restored:
+            for stranger in self.other, self.locked:
                 self.hosts(stranger, own, own)
                 self.each_client(check, URL, timeout=0)
         self.each_client(check, self.other, open_url(), self.proxy().url)
-        self.assertEqual((self.count_at(open_url()), self.count_at(self.other)), (14, 0))
+        self.assertEqual((self.count_at(open_url()), self.count_at(self.other)), (10, 0))
+
+    def test_but_never_one_over_its_descendant(self) -> None:
+        self.patch("tidelock._nodes.MINORITY_SECONDS", PATIENCE)
+        self.patch("tidelock._nodes.POLL_SECONDS", PATIENCE)
+        *_, restored = self.hosts(open_url(), open_url(), self.restored)
+        client = self.connect(URL)
+        self.assertEqual(client.call("add", [self.name]), 1)
+        restored.move(open_url())
+        with self.assertRaises(tidelock.Error):
+            client.call("add", [self.name], key=self.name, timeout=0.5)
+        self.assertEqual((self.count_at(open_url()), self.count_at(self.restored)), (0, 1))
 
     def test_so_do_named_machines_and_streams(self) -> None:
         for first in range(3):

@@ -2,7 +2,7 @@
 
 Each response states the history of its node, and a node refuses a request for another history. A
 new client names NO_HISTORY, so its first request is refused. After any such refusal, the client
-asks all its nodes, and chooses.
+asks all its nodes, and chooses. It never chooses a history over its descendant.
 """
 
 import collections
@@ -12,10 +12,14 @@ from typing import Dict, List, NamedTuple, Optional
 class History(NamedTuple):
     id: str
     after: Optional[str] = None  # the id of the one that it continues
+    earlier: Optional[str] = None  # the id of the one before that
+
+    def descends_from(self, other: Optional[str]) -> bool:
+        return other is not None and other in (self.after, self.earlier)
 
     def replaces(self, other: "History") -> bool:
         """Reports whether it continues the other, or the same one, as after a second restore."""
-        return self.after is not None and self.after in (other.id, other.after)
+        return self.descends_from(other.id) or self.descends_from(other.after)
 
 
 NO_HISTORY = History("0" * 16)  # of a node that has none yet, and of a client that has chosen none
@@ -27,7 +31,9 @@ def choose(own: History, answers: List[Optional[History]], silent: int) -> Histo
     An answer is None if the node is of version 0.7 or earlier, and states no history. silent counts
     the nodes without an answer that may have the history own.
     """
-    by_id: Dict[str, History] = {h.id: h for h in answers if h and h.id != NO_HISTORY.id}
+    known = [h for h in answers if h and h.id != NO_HISTORY.id]
+    by_id: Dict[str, History] = {h.id: h for h in known
+                                 if not any(each.descends_from(h.id) for each in [own, *known])}
     votes = collections.Counter(h.id for h in answers if h and h.id in by_id)
     related = [h for h in by_id.values() if h.id == own.id or h.replaces(own)]
     ranked = sorted(related or by_id.values(), key=lambda h: -votes[h.id])
@@ -35,12 +41,13 @@ def choose(own: History, answers: List[Optional[History]], silent: int) -> Histo
         return own
     best, old = ranked[0], answers.count(None)
     if own == NO_HISTORY:
-        return best if votes[best.id] >= old else own
+        has_ancestor = any(best.descends_from(h.id) for h in known)
+        return best if has_ancestor or votes[best.id] >= old else own
     # A separate cluster must have taken the place of most nodes. An outage does not suffice.
     return best if related or votes[best.id] > old + silent else own
 
 
 def is_settled(own: History, answers: List[Optional[History]], nodes: int) -> bool:
-    """Reports whether the answers of the remaining nodes cannot change the choice."""
+    """Reports whether only a descendant among the remaining nodes can change the choice."""
     ids = [h.id for h in answers if h and h.id != NO_HISTORY.id]
     return any(2 * ids.count(each) > nodes for each in (ids if own == NO_HISTORY else [own.id]))

@@ -200,7 +200,7 @@ class Link:
         self.patience.alarm, connections.heard_at = None, time.monotonic()
         header = self.response.headers.get
         if stated := header("Raft-History"):
-            connections.history = History(stated, header("Raft-Continues"))
+            connections.history = History(stated, header("Raft-Continues"), header("Raft-Earlier"))
         elif self.response.status < 500:  # else a proxy may have answered for a node that is down
             connections.history = None
         return self.response

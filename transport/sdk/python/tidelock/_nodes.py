@@ -28,6 +28,7 @@ KNOWN_NODE_SECONDS = 1
 MAX_PROBE_BYTES = 64 << 10
 RECHECK_SECONDS = 1  # between two probes of a node that is down
 POLL_SECONDS = 1  # for which the choice of a cluster waits for nodes that do not answer
+MINORITY_SECONDS = 0.25  # the same, once they are too few for a majority
 
 
 class DefaultTimeout(int):
@@ -274,17 +275,18 @@ class Nodes:
                 self.current = min(self._by_url[i], key=lambda node: node.is_down)
 
     async def _ask_all(self, poll: _Poll) -> None:
-        end = time.monotonic() + POLL_SECONDS
+        began = time.monotonic()
         try:
             with contextlib.suppress(InterruptedError):
-                while not self._is_complete(poll):
+                while not poll.done.issuperset(self.all):
                     poll.changed = Flag()
                     for node in set(self.all) - poll.asked:  # a lookup may add some
                         poll.asked.add(node)
                         interrupt = Interrupt()
                         self._loop.run(functools.partial(self._ask, node, poll, interrupt),
                                        interrupt)
-                    if not await Wait(poll.changed, end):
+                    seconds = MINORITY_SECONDS if self._is_settled(poll) else POLL_SECONDS
+                    if not await Wait(poll.changed, began + seconds):
                         break
                 self._conclude(poll)
         finally:
@@ -302,11 +304,10 @@ class Nodes:
         poll.done.add(node)
         poll.changed.set()
 
-    def _is_complete(self, poll: _Poll) -> bool:
+    def _is_settled(self, poll: _Poll) -> bool:
         nodes = self.all
         answers = [poll.answers[node] for node in nodes if node in poll.answers]
-        return poll.done.issuperset(nodes) or is_settled(self.history or NO_HISTORY, answers,
-                                                         len(nodes))
+        return is_settled(self.history or NO_HISTORY, answers, len(nodes))
 
     def _conclude(self, poll: _Poll) -> None:
         own, nodes = self.history or NO_HISTORY, self.all
