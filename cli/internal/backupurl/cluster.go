@@ -70,9 +70,13 @@ func ClusterOf(
 // addUnlisted stands in for a list that is missing or damaged. It adds the machines of the cluster
 // that were saved after the state of the default machine, in place of any of the same name.
 func (c *Cluster) addUnlisted(ctx context.Context, bucket archive.Bucket) error {
+	owner, err := c.Owner(ctx, bucket)
+	if err != nil {
+		return err
+	}
 	var names []string
 	all := bucket.(archive.Folders).Folder("machines").(archive.FolderLister)
-	err := all.ListFolders(ctx, func(name string) error {
+	err = all.ListFolders(ctx, func(name string) error {
 		if directory.CheckName(name) == nil {
 			names = append(names, name)
 		}
@@ -80,7 +84,7 @@ func (c *Cluster) addUnlisted(ctx context.Context, bucket archive.Bucket) error 
 	})
 	for i := 0; err == nil && i < len(names); i++ {
 		var meta backup.Meta
-		meta, err = c.lastOf(ctx, Folder(bucket, names[i]))
+		meta, err = owner.lastOf(ctx, Folder(bucket, names[i]))
 		hasName := func(g *directory.Group) bool { return g.Name == names[i] }
 		k := slices.IndexFunc(c.Machines, hasName)
 		if meta.Name == names[i] && (k < 0 || c.Machines[k].History.ID != meta.History.ID) {
@@ -95,12 +99,12 @@ func (c *Cluster) addUnlisted(ctx context.Context, bucket archive.Bucket) error 
 }
 
 // lastOf describes the last backup in a folder that the cluster has made after its state, if any.
-func (c *Cluster) lastOf(ctx context.Context, folder archive.Bucket) (last backup.Meta, _ error) {
+func (o Owner) lastOf(ctx context.Context, folder archive.Bucket) (last backup.Meta, _ error) {
 	list, _, err := archive.Newest(ctx, folder)
 	for i := 0; err == nil && i < len(list); i++ {
 		var meta backup.Meta
 		meta, err = ReadMeta(ctx, folder, list[i].Name)
-		if meta.Cluster == c.Meta.Cluster && meta.Taken > max(c.Meta.Taken, last.Taken) {
+		if o.HasMade(meta) && meta.Taken > max(o.of.Taken, last.Taken) {
 			last = meta
 		}
 	}

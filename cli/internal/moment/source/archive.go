@@ -58,9 +58,10 @@ func (r Request) locate(ctx context.Context, m Machine) (a archived, err error) 
 	if a.name != "" && m.Name == "" {
 		return a, nil
 	}
-	var cluster backup.Meta // of the file that the URL names
-	if a.name != "" && m.Group == 0 {
-		if cluster, err = backupurl.ReadMeta(ctx, a.bucket, a.name); err != nil {
+	var owner backupurl.Owner // of the file that the URL names
+	hasOwner := a.name != "" && m.Group == 0
+	if hasOwner {
+		if _, owner, err = readOwner(ctx, a.bucket, a.name); err != nil {
 			return a, err
 		}
 	}
@@ -76,18 +77,28 @@ func (r Request) locate(ctx context.Context, m Machine) (a archived, err error) 
 			}
 			meta, err := backupurl.ReadMeta(ctx, a.bucket, b.Name)
 			failure = backupurl.StoreFailure(err)
-			return err == nil && (m.Group != 0 && meta.Group != m.Group ||
-				cluster.Cluster != 0 && meta.Cluster != cluster.Cluster)
+			isOther := m.Group != 0 && meta.Group != m.Group || hasOwner && !owner.HasMade(meta)
+			return err == nil && isOther
 		})
 		if failure == nil && len(left) > 1 && !r.At.IsZero() {
 			left, failure = coverers(ctx, a.bucket, left, r.At.UnixNano())
 		}
 		return left
 	})
-	if err = cmp.Or(failure, err); err == nil && r.IsLatest && m.Group == 0 && cluster.Cluster == 0 {
+	if err = cmp.Or(failure, err); err == nil && r.IsLatest && m.Group == 0 && !hasOwner {
 		err = checkHistories(ctx, a.bucket, left[0])
 	}
 	return a, err
+}
+
+// readOwner returns the cluster of a backup of the default machine.
+func readOwner(
+	ctx context.Context, bucket archive.Bucket, name string,
+) (c backupurl.Cluster, o backupurl.Owner, err error) {
+	if c, err = backupurl.ReadCluster(ctx, bucket, name); err == nil {
+		o, err = c.Owner(ctx, bucket)
+	}
+	return c, o, err
 }
 
 // checkHistories returns an error if a later history than that of the newest backup has a log.
@@ -217,9 +228,9 @@ func (a archived) othersReach(ctx context.Context, of backup.Meta, at int64) (bo
 		return err == nil && c.Spans[0].LastTime >= at, err
 	}
 	for _, b := range roots {
-		c, err := backupurl.ReadCluster(ctx, root, b.Name)
+		c, owner, err := readOwner(ctx, root, b.Name)
 		var ok bool
-		if err == nil && c.Meta.Cluster == of.Cluster {
+		if err == nil && owner.HasMade(of) {
 			ok, err = reaches(root, b.Name)
 		} else {
 			c.Machines = nil
