@@ -42,3 +42,17 @@ func TestHistoryIsContinuedOnlyByItsSuccessor(t *testing.T) {
 		}
 	}
 }
+
+func TestHistoryKnowsTwoAncestors(t *testing.T) {
+	first, second := core.History{ID: 1}, core.History{ID: 2, After: 1}
+	third, sibling := second.Next(), core.History{ID: 4, After: 1}
+	if !third.DescendsFrom(1) || !third.DescendsFrom(2) || first.DescendsFrom(0) ||
+		sibling.DescendsFrom(2) {
+		t.Errorf("wrong descent among %+v, %+v, %+v and %+v", first, second, third, sibling)
+	}
+	for _, h := range []core.History{first, second, third} {
+		if !h.IsRelatedTo(sibling) || !sibling.IsRelatedTo(h) || h.IsRelatedTo(core.History{ID: 9}) {
+			t.Errorf("wrong relatives of %+v", h)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -79,7 +80,7 @@ func TestQueryForOneNodeTellsOfARestore(t *testing.T) {
 // TestClientStaysWithMostEndpoints checks that no request reaches an endpoint of another cluster if
 // two of three endpoints belong together. The seed determines the first endpoint.
 func TestClientStaysWithMostEndpoints(t *testing.T) {
-	for _, other := range []client.Origin{trial, namesake, restored} {
+	for _, other := range []client.Origin{trial, namesake} {
 		for seed := range uint64(6) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newNetwork()
@@ -110,6 +111,56 @@ func TestClientStaysWithMostEndpoints(t *testing.T) {
 	}
 }
 
+// TestDescendantPrevails gives the old history most endpoints, and the first answers.
+func TestDescendantPrevails(t *testing.T) {
+	sameName, twice := production, restored
+	sameName.History = restored.History
+	twice.History = core.History{ID: 0xe, After: 0xb, Earlier: 0xa}
+	for _, next := range []client.Origin{restored, sameName, twice} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNetwork()
+			nodes := n.places(t, production, production, production, next)
+			dial := func(ctx context.Context, address string) (net.Conn, error) {
+				if address == nodes[3].addr() {
+					<-time.After(100 * time.Millisecond)
+				}
+				return n.dial(ctx, address)
+			}
+			c := open(t, client.Config{Endpoints: nodes.addrs(), Dial: dial})
+			if _, err := c.Do(t.Context(), put("x")); err != nil || nodes[3].asked.Load() != 1 {
+				t.Errorf("%v has got %d requests: %v", next, nodes[3].asked.Load(), err)
+			}
+		})
+	}
+}
+
+// TestRunningClientLeavesItsLeaderForADescendant meets that by a request for a status.
+func TestRunningClientLeavesItsLeaderForADescendant(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork()
+		nodes := n.places(t, production, production, production)
+		c := open(t, client.Config{Endpoints: nodes.addrs(), Dial: n.dial, Seed: 1})
+		for range 3 {
+			if _, err := c.Do(t.Context(), put("a")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		at := slices.IndexFunc(nodes, func(n *node) bool { return n.asked.Load() == 0 })
+		_ = nodes[at].server.Close()
+		nodes[at] = n.place(t, at, restored)
+		synctest.Wait()
+		if _, err := c.Status(t.Context(), nodes[at].addr()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Do(t.Context(), put("b")); !errors.Is(err, client.ErrRestored) {
+			t.Errorf("got %v, want ErrRestored", err)
+		}
+		if _, err := c.Do(t.Context(), put("c")); err != nil || nodes[at].asked.Load() != 1 {
+			t.Errorf("the descendant has got %d requests: %v", nodes[at].asked.Load(), err)
+		}
+	})
+}
+
 func TestTieIsNotDecided(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
@@ -130,7 +181,7 @@ func TestTieIsNotDecided(t *testing.T) {
 // TestSilentEndpointsAreNotWaitedFor bounds the time of the first request if one of two or three
 // endpoints does not answer.
 func TestSilentEndpointsAreNotWaitedFor(t *testing.T) {
-	for size, most := range map[int]time.Duration{2: time.Second, 3: 0} {
+	for size, most := range map[int]time.Duration{2: time.Second, 3: time.Second / 4} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newNetwork()
 			nodes := n.places(t, production, production, production)[:size]

@@ -58,6 +58,16 @@ func apart(w []Node, others, third core.History) []Node {
 	return w
 }
 
+// seeing gives the nodes history 7, which continues 5. The discovery of the first finds a node.
+func seeing(w []Node, seen core.DiscoveredNode) []Node {
+	for i := range w {
+		w[i].Status.History = &core.History{ID: 7, After: 5}
+	}
+	seen.State, seen.Node, seen.API = core.DiscoveryMember, 2, "old:1"
+	w[0].Status.Discovery = &core.DiscoveryStatus{Seen: []core.DiscoveredNode{seen}}
+	return w
+}
+
 func TestEitherOfTwoHistoriesCanBeKept(t *testing.T) {
 	for name, s := range map[string]scenario{
 		"two empty nodes and an old one": {
@@ -98,7 +108,25 @@ func TestEitherOfTwoHistoriesCanBeKept(t *testing.T) {
 			func(w []Node) []Node {
 				w[2].Status.Cluster, w[0].Status.ClusterName = 8, "second"
 				return apart(w, core.History{ID: 7, After: 5}, core.History{ID: 5})
-			}, "error wrong_cluster", []string{"--survivors 3", "--cluster second"}, nil,
+			}, "error wrong_cluster",
+			[]string{"old hosts have returned", "stop node 3 permanently", "--survivors 3"}, nil,
+		},
+		"two old nodes and one after two restores": {
+			func(w []Node) []Node {
+				return apart(w, core.History{ID: 5}, core.History{ID: 9, After: 7, Earlier: 5})
+			}, "error no_quorum, error other_history",
+			[]string{"old hosts have returned", "stop node 1, node 2 permanently"}, nil,
+		},
+		"an old node that only discovery reaches": {
+			func(w []Node) []Node { return seeing(w, core.DiscoveredNode{History: 5}) },
+			"error other_history", []string{"old hosts have returned", "stop node 2 at old:1"}, nil,
+		},
+		"a descendant that only discovery reaches": {
+			func(w []Node) []Node { return seeing(w, core.DiscoveredNode{History: 9, After: 7}) },
+			"error other_history", []string{"are old hosts", "stop node 1"}, []string{"stop node 2 at old"},
+		},
+		"a separate cluster that only discovery reaches": {
+			func(w []Node) []Node { return seeing(w, core.DiscoveredNode{History: 9}) }, "", nil, nil,
 		},
 		"the old node refuses the client": {
 			func(w []Node) []Node {

@@ -55,9 +55,10 @@ var (
 	})
 	causeOtherHistory = declareCause(cause{
 		name: "other_history", severity: Error,
+		page:           "docs/operate/recover.md#two-histories",
 		excludesCopies: true,
-		meaning: "A node's log is of another history: from before a restore or recovery, or from " +
-			"another cluster.",
+		meaning: "A node's log is of another history: from before a restore or recovery, from a second " +
+			"restore, or from another cluster.",
 	})
 )
 

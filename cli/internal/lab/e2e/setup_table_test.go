@@ -41,6 +41,7 @@ var jobs = []job{
 	{name: "stranger", guide: "nodes", run: strangerJob},
 	{name: "lost-majority", guide: "recover", run: lostMajorityJob},
 	{name: "machine-lost-majority", guide: "recover", run: machineLostMajorityJob},
+	{name: "old-hosts-return", guide: "recover", run: oldHostsReturnJob},
 	{name: "copies", guide: "recover", run: copiesJob},
 	{name: "older-copy", guide: "recover", run: olderCopyJob},
 	{name: "damage", guide: "recover", run: damageJob},

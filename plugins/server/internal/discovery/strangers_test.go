@@ -128,3 +128,40 @@ func TestWaitingNodeDoesNotJoinAStrangerWhileItsClusterHasNoLeader(t *testing.T)
 		t.Errorf("got %s: %s", cause, reason)
 	}
 }
+
+// History 8 was restored from history 7, which runs on a, b and c, and looks for its nodes at db.
+func TestOnlyAClusterUnderItsOwnNameStopsAnAncestor(t *testing.T) {
+	for name, c := range map[string]struct {
+		hosts, names, db string // of history 8, and the hosts of db
+		after            core.HistoryID
+		stops            bool
+	}{
+		"a restore":                     {"x y z", "db", "a b c x y z", 7, true},
+		"the old hosts are not in DNS":  {"x y z", "db", "x y z", 7, true},
+		"a trial on one host":           {"x", "db", "a b c x", 7, false},
+		"a trial with another name":     {"x y z", "other", "a b c x y z", 7, false},
+		"another namespace, stale DNS":  {"c x y", "db", "a b c", 7, false},
+		"a copy with the original name": {"x y z", "db", "a b c x y z", 0, false},
+	} {
+		s := &site{nodes: map[string]*description{}, db: c.db}
+		s.run(7, "a b c", "db")
+		s.run(8, c.hosts, c.names)
+		for host := range strings.FieldsSeq(c.hosts) {
+			s.nodes[host].After = c.after
+		}
+		if reason := findRefusal(s.survey(t, "db", 7), s.nodes["a"]); (reason != "") != c.stops {
+			t.Errorf("%s: got the reason %q", name, reason)
+		}
+	}
+}
+
+// The founder has the id and the address of an old member, and has yet to begin its history.
+func TestWaitingNodeDoesNotJoinTheAncestorOfAFounder(t *testing.T) {
+	s := &site{nodes: map[string]*description{}, db: "a b c"}
+	s.run(7, "a b c", "db")
+	s.nodes["c"].History, s.nodes["c"].After, s.nodes["c"].Members = 0, 7, nil
+	_, cause, reason := chooseLeader(s.survey(t, "db", 0), waitingNodes(1).nodes[0].description)
+	if cause != core.WaitsForHistory {
+		t.Errorf("got %s: %s", cause, reason)
+	}
+}

@@ -1,0 +1,56 @@
+package e2e
+
+import (
+	"fmt"
+	"regexp"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+)
+
+// oldHostsReturnJob restores the cluster on new hosts, and then starts a majority of the old ones.
+func oldHostsReturnJob(s *site) {
+	s.stopWriting()
+	s.desk.run("raft-client cluster snapshot save monday.tar --all").ok()
+	old := []*computer{s.founder, s.entrance}
+	for _, h := range s.hosts {
+		h.node.Kill(s.t)
+	}
+	s.hosts = nil
+	s.names.set(clusterName)
+	for range 3 {
+		s.addHost()
+	}
+	for _, h := range s.hosts {
+		h.start()
+	}
+	s.awaitLife()
+	s.hosts[0].run(`tidelock restore "$DESK"/monday.tar --config %s`, configFile).is(`OK`)
+	for _, h := range s.hosts {
+		h.identify()
+	}
+	s.desk.run("raft-client put era new").ok()
+
+	for _, h := range old {
+		s.names.add(clusterName, h)
+		h.start()
+	}
+	for _, h := range old {
+		h.awaitProbe("livez")
+		s.desk.await(`restored or recovered without it`, "%s https://db.example.org:8101/readyz || true",
+			h.curl(8101))
+	}
+	remedy := `next  stop node 1 at \S*` + regexp.QuoteMeta(s.founder.ip)
+	for _, h := range []*computer{s.hosts[0], s.founder} {
+		at := fmt.Sprintf("--endpoints %s@%s:8101", clusterName, h.ip)
+		s.desk.await(`(?s)old hosts have returned.*`+remedy, "raft-client cluster why %s || true", at)
+		s.desk.run("raft-client cluster status %s", at).exits(exit.Unhealthy, `other_history`)
+	}
+	s.desk.run("raft-client get era").is(`^new\n`)
+
+	for _, h := range old {
+		h.stop()
+	}
+	s.names.set(clusterName, s.hosts...)
+	s.awaitHealth()
+	s.startWriting()
+}

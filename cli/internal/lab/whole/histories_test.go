@@ -1,0 +1,337 @@
+package whole
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// noticeTime is enough for all nodes to survey each other.
+const noticeTime = 12 * time.Second
+
+// estate is a site whose name leads to several histories. The rules of a Site forbid that, so
+// Site.Hosts is empty.
+type estate struct {
+	*Site
+	t       *testing.T
+	named   []*Host // in DNS
+	parsing sync.Mutex
+}
+
+// withEstate runs a test with a new cluster of three hosts.
+func withEstate(t *testing.T, test func(e *estate, first []*Host)) {
+	Run(t, Options{Script: teller}, func(t *testing.T, c *Cluster) {
+		c.Site = (&World{Cluster: c}).newSite(Discovery{})
+		e := &estate{Site: c.Site, t: t}
+		first := e.add(MinVoters)
+		e.run(first...)
+		wait, _ := e.Init(first[0], 0, Patience)
+		e.Check(wait())
+		test(e, first)
+	})
+}
+
+// add adds empty hosts to DNS.
+func (e *estate) add(n int) (hosts []*Host) {
+	for range n {
+		hosts = append(hosts, e.newHost())
+	}
+	e.publish(e.named, hosts)
+	return hosts
+}
+
+func (e *estate) publish(lists ...[]*Host) {
+	e.named = slices.Concat(lists...)
+	e.Names.publish(e.named)
+}
+
+// run starts hosts at the same instant, and lets them settle.
+func (e *estate) run(hosts ...*Host) {
+	var starting sync.WaitGroup
+	errs := make([]error, len(hosts))
+	for i, h := range hosts {
+		starting.Go(func() { errs[i] = h.TryStart() }) // ends within Patience
+	}
+	starting.Wait()
+	e.Check(errors.Join(errs...))
+	e.Pass(noticeTime)
+}
+
+func kill(hosts ...*Host) {
+	for _, h := range hosts {
+		h.Kill()
+	}
+}
+
+// lose saves a backup of a cluster, kills its hosts, and takes them out of DNS.
+func (e *estate) lose(hosts []*Host) (backup string) {
+	backup = e.save(hosts[0])
+	kill(hosts...)
+	e.publish()
+	return backup
+}
+
+func (e *estate) save(h *Host) string {
+	file := must(os.CreateTemp(e.Dir, "backup"))
+	defer file.Close()
+	e.Check(h.Backup(e.t.Context(), file))
+	return file.Name()
+}
+
+// restore restores a backup on hosts that are down: offline under a new name of the cluster, or
+// else as beside a waiting node.
+func (e *estate) restore(backup, newName string, hosts ...*Host) {
+	for _, h := range hosts {
+		name := e.name
+		if newName != "" {
+			name = newName
+		}
+		c := must(server.Config{ID: 1, Cluster: name, Listen: h.PeerAddr(), Dir: h.Path()}.Complete())
+		must(datadir.Restore(datadir.RestoreRequest{
+			File: backup, Dir: filepath.Join(h.Path(), "node1"), Cluster: name, Members: c.Members(),
+			IsForming: newName == "", Store: c.Store.Name, Machine: c.Machine.Name,
+			StoreOptions: map[string]string{"segment": SegmentBytes}, Meter: progress.New(os.Stderr),
+			Env: plugins.Env{Node: 1, Cluster: core.ClusterIDOf(name), Log: e.logger()},
+		}))
+	}
+}
+
+// runAs is run with another name of the cluster, unless that is empty.
+func (e *estate) runAs(name string, hosts ...*Host) {
+	before := e.name
+	if name != "" {
+		e.name = name
+	}
+	e.run(hosts...)
+	e.name = before
+}
+
+// writers returns the hosts that acknowledge a write, and checks that just those are ready.
+func (e *estate) writers(hosts ...*Host) []*Host {
+	e.t.Helper()
+	return slices.DeleteFunc(slices.Clone(hosts), func(h *Host) bool {
+		ctx, cancel := context.WithTimeout(e.t.Context(), time.Second)
+		defer cancel()
+		_, err := h.Call(ctx, "put", "probe", 1)
+		if g := h.Group(); (err == nil) != (g.Leader != 0 && g.Unready == "") {
+			e.t.Errorf("%v: a write gets %v, but the status has %q", h.IP, err, g.Unready)
+		}
+		return err != nil
+	})
+}
+
+func (e *estate) wantWriters(hosts []*Host, want int) {
+	e.t.Helper()
+	if got := e.writers(hosts...); len(got) != want {
+		e.t.Errorf("%v acknowledge writes, want %d of %v", addressesOf(got), want, addressesOf(hosts))
+	}
+}
+
+func apisOf(hosts []*Host) (list []string) {
+	for _, h := range hosts {
+		list = append(list, h.API)
+	}
+	return list
+}
+
+// wantReport checks cluster status and why at some hosts. Without texts, all must be well.
+func (e *estate) wantReport(at []*Host, texts ...string) {
+	e.t.Helper()
+	operator := rules.NewOperator(rules.Config{Dial: e.Dial, Parsing: &e.parsing}, rules.Truth{})
+	for _, command := range []string{"status", "why"} {
+		out, err := operator.Operate(e.t.Context(), "cluster", command, "--endpoints",
+			strings.Join(apisOf(at), ","))
+		e.t.Log(out)
+		isUnhealthy := err != nil && strings.Contains(err.Error(), "exit code 5")
+		if isUnhealthy != (texts != nil) || err != nil && !isUnhealthy {
+			e.t.Errorf("%s at %v: got %v, want %q", command, addressesOf(at), err, texts)
+		}
+		for i, ok := 0, true; command == "why" && i < len(texts); i++ {
+			if _, out, ok = strings.Cut(out, texts[i]); !ok {
+				e.t.Errorf("why at %v lacks %q, or has it too early", addressesOf(at), texts[i])
+			}
+		}
+	}
+}
+
+// connect returns a client of the name.
+func (e *estate) connect() *client.Client {
+	c := must(client.New(client.Config{
+		Endpoints: []string{fmt.Sprint(serviceName, ":", siteAPIPort)}, Dial: e.Dial,
+		Resolve: func(context.Context, string) ([]string, error) { return e.Names.resolve(0) },
+		Timeout: Patience,
+	}))
+	e.t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+// wantChoice checks that the write of a client reaches the history of a host.
+func (e *estate) wantChoice(c *client.Client, h *Host) {
+	e.t.Helper()
+	put := client.Request{Kind: core.RequestCommand, Data: must(scripting.EncodeCall("put", "k", 1))}
+	_, err := c.Do(e.t.Context(), put)
+	if errors.Is(err, client.ErrRestored) {
+		_, err = c.Do(e.t.Context(), put)
+	}
+	if got, _ := c.Origin(e.t.Context()); err != nil || got.History.ID != h.Status().History.ID {
+		e.t.Errorf("a write to %v gets %v, want history %v", got, err, h.Status().History.ID)
+	}
+}
+
+func TestOneRestoredFounderServesAtMost(t *testing.T) {
+	for name, start := range map[string]func(*estate, []*Host) (writers int){
+		"at once": func(e *estate, hosts []*Host) int {
+			e.runAs("second", hosts...)
+			return min(len(e.writers(hosts...)), 1)
+		},
+		"minutes apart": func(e *estate, hosts []*Host) int {
+			for _, h := range hosts {
+				e.runAs("second", h)
+				e.wantWriters(hosts[:1], 1)
+				e.Pass(time.Minute)
+			}
+			kill(hosts...)
+			e.runAs("second", hosts[1])
+			e.wantWriters(hosts[1:2], 0) // it has not forgotten the first
+			e.runAs("second", hosts[0], hosts[2])
+			e.wantWriters(hosts[:1], 1)
+			return 1
+		},
+		"before DNS has them": func(e *estate, hosts []*Host) int {
+			e.publish()
+			e.runAs("second", hosts...)
+			e.wantWriters(hosts, len(hosts))
+			e.publish(hosts)
+			e.Pass(noticeTime)
+			return 1
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withEstate(t, func(e *estate, old []*Host) {
+				backup := e.lose(old)
+				hosts := e.add(3)
+				e.restore(backup, "second", hosts...)
+				writers := start(e, hosts)
+				e.wantWriters(hosts, writers)
+				kill(hosts...)
+				e.runAs("second", hosts...)
+				e.wantWriters(hosts, writers)
+				kept := append(e.writers(hosts...), hosts[0])[0]
+				for _, h := range hosts {
+					e.wantReport([]*Host{h}, "error other_history", "you keep history")
+					if g := h.Group(); h != kept && !strings.Contains(g.Unready, "keep one of them") {
+						e.t.Errorf("%v says %q", h.IP, g.Unready)
+					}
+				}
+				others := slices.DeleteFunc(slices.Clone(hosts), func(h *Host) bool { return h == kept })
+				for _, h := range others {
+					h.Kill()
+					h.LoseDisk()
+				}
+				e.runAs("second", others...)
+				e.Pass(noticeTime)
+				e.wantWriters(hosts, len(hosts))
+				e.wantReport(hosts)
+			})
+		})
+	}
+}
+
+func TestOldHostsReturn(t *testing.T) {
+	for name, c := range map[string]struct {
+		names     []string // of the cluster after each restore; empty: as before
+		returning int
+		isInDNS   bool
+	}{
+		"one":                  {[]string{""}, 1, true},
+		"all":                  {[]string{""}, 3, true},
+		"outside of DNS":       {[]string{""}, 2, false},
+		"another name":         {[]string{"second"}, 3, true},
+		"another name, no DNS": {[]string{"second"}, 2, false},
+		"two restores":         {[]string{"", ""}, 3, true},
+		"two other names":      {[]string{"second", "third"}, 3, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withEstate(t, func(e *estate, old []*Host) {
+				earlier := e.connect()
+				e.wantChoice(earlier, old[0])
+				hosts := old
+				for _, name := range c.names {
+					backup := e.lose(hosts)
+					hosts = e.add(3)
+					e.restore(backup, name, hosts[0])
+					e.runAs(name, hosts...)
+				}
+				e.wantReport(hosts)
+				if old = old[:c.returning]; c.isInDNS {
+					e.publish(old, hosts)
+				}
+				e.run(old...)
+				e.wantWriters(old, 0)
+				e.wantWriters(hosts, len(hosts))
+				for _, at := range [][]*Host{old[:1], hosts[:1], slices.Concat(old, hosts)} {
+					e.wantReport(at, "old hosts have returned", "next  stop node 1 at "+old[0].API)
+				}
+				e.wantChoice(e.connect(), hosts[0])
+				e.wantChoice(earlier, hosts[0])
+				kill(old...)
+				e.publish(hosts)
+				e.Pass(noticeTime)
+				e.wantReport(hosts)
+			})
+		})
+	}
+}
+
+// TestLoneRestoreNeitherStopsNorLosesToTheOldCluster: it may be a trial, or the first of a cluster.
+func TestLoneRestoreNeitherStopsNorLosesToTheOldCluster(t *testing.T) {
+	withEstate(t, func(e *estate, old []*Host) {
+		backup, trial := e.save(old[0]), e.newHost()
+		e.restore(backup, "trial", trial)
+		e.runAs("trial", trial) // it has the names of the live cluster, but is not in DNS
+		e.wantReport(old)
+		e.wantChoice(e.connect(), old[0])
+
+		e.publish(old, []*Host{trial})
+		empty := e.add(1)[0]
+		e.Pass(noticeTime)
+		e.run(empty)
+		if d := empty.Status().Discovery; d.Cause != core.WaitsForHistory {
+			e.t.Errorf("an empty node is %s: %s", d.State, d.Reason)
+		}
+		kill(empty)
+		e.publish(old, []*Host{trial})
+		e.wantWriters(old, len(old))
+		e.wantReport(old, "old hosts have returned", "you keep history")
+		e.wantChoice(e.connect(), trial)
+	})
+}
+
+func TestRunningGatewayLeavesAHistoryForItsDescendant(t *testing.T) {
+	withEstate(t, func(e *estate, old []*Host) {
+		next := e.add(1)[0]
+		e.StartGateway(old[0].ID, old[1].ID, old[2].ID, next.ID)
+		e.Pass(noticeTime)
+		e.restore(e.save(old[0]), "second", next)
+		e.runAs("second", next)
+		c := must(client.New(client.Config{Endpoints: []string{GatewayAddr}, Dial: e.Dial}))
+		defer c.Close()
+		e.wantChoice(c, next)
+	})
+}
