@@ -217,7 +217,7 @@ func FuzzDescription(f *testing.F) {
 		if json.Unmarshal(data, d) != nil {
 			return
 		}
-		s.nodes = append(s.nodes, &node{d, "d:9000", true})
+		s.nodes = append(s.nodes, &node{description: d, via: "d:9000", isReachable: true})
 		if _, err := chooseFounder(s, "tidelock"); err == nil && d.HasData {
 			t.Error("a cluster is founded beside a node with data")
 		}
