@@ -209,8 +209,7 @@ func (p *parts) addDiscovery(s *core.NodeStatus) {
 	}
 }
 
-// discoveryGate refuses requests while discovery has a reason. It lets an operator change the
-// members of a cluster that is forming.
+// discoveryGate refuses requests while discovery has a reason.
 type discoveryGate struct {
 	core.Service
 	agent *discovery.Agent
@@ -232,10 +231,23 @@ func (g discoveryGate) Submit(requests []core.Request) {
 		return
 	}
 	for i := range requests {
-		if one := requests[i : i+1]; one[0].Kind == core.RequestChange && g.agent.IsForming() {
+		if one := requests[i : i+1]; g.admits(&one[0]) {
 			g.Service.Submit(one)
 		} else {
 			answer.All(one, fmt.Errorf("%s: %w", reason, &core.NotLeaderError{}))
 		}
 	}
+}
+
+// admits reports whether a request passes all the same. An operator may change the members of a
+// cluster that is forming, and may inspect and save what a history holds that has given way.
+func (g discoveryGate) admits(r *core.Request) bool {
+	switch {
+	case g.agent.IsForming():
+		return r.Kind == core.RequestChange
+	case r.Kind == core.RequestDirectory:
+		q, err := directory.DecodeRequest(r.Data)
+		return err == nil && (q.Verb == directory.List || q.Verb == directory.Survey)
+	}
+	return r.Kind == core.RequestBackup || r.Kind == core.RequestLog
 }

@@ -109,10 +109,9 @@ func (s *side) meets(o *side) bool {
 }
 
 // givesWay reports whether a history serves no clients because its discovery finds another.
-func (s *side) givesWay() bool {
-	g, _ := s.told.Group(core.DefaultGroup)
-	return g.UnreadyCause == core.UnreadyOtherHistory
-}
+func (s *side) givesWay() bool { return slices.ContainsFunc(s.answered(), (*Replica).givesWay) }
+
+func (r *Replica) givesWay() bool { return r.Group.UnreadyCause == core.UnreadyOtherHistory }
 
 // entries returns the length of the longest log that is known.
 func (s *side) entries() (n core.Index) {

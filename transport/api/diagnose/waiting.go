@@ -307,6 +307,8 @@ func forming(v *View) []Finding {
 			f.advise(askAgain("in a few seconds"))
 		}
 		v.adviseToFormAgain(&f, away)
+	case slices.ContainsFunc(v.answered(), (*Replica).givesWay): // no node would join
+		f.advise(seeOthers())
 	case lack > 0:
 		f.advise(do(actStartNew, "start the same raft-node --discover command on %s",
 			count(lack, "more host")))

@@ -150,13 +150,20 @@ func apisOf(hosts []*Host) (list []string) {
 	return list
 }
 
+// operate runs raft-client with some hosts as its endpoints; nil: the words name them.
+func (e *estate) operate(at []*Host, words ...string) (string, error) {
+	operator := rules.NewOperator(rules.Config{Dial: e.Dial, Parsing: &e.parsing}, rules.Truth{})
+	if at != nil {
+		words = append(words, "--endpoints", strings.Join(apisOf(at), ","))
+	}
+	return operator.Operate(e.t.Context(), words...)
+}
+
 // wantReport checks cluster status and why at some hosts. Without texts, all must be well.
 func (e *estate) wantReport(at []*Host, texts ...string) {
 	e.t.Helper()
-	operator := rules.NewOperator(rules.Config{Dial: e.Dial, Parsing: &e.parsing}, rules.Truth{})
 	for _, command := range []string{"status", "why"} {
-		out, err := operator.Operate(e.t.Context(), "cluster", command, "--endpoints",
-			strings.Join(apisOf(at), ","))
+		out, err := e.operate(at, "cluster", command)
 		e.t.Log(out)
 		isUnhealthy := err != nil && strings.Contains(err.Error(), "exit code 5")
 		if isUnhealthy != (texts != nil) || err != nil && !isUnhealthy {
@@ -299,9 +306,53 @@ func TestOldHostsReturn(t *testing.T) {
 	}
 }
 
+// TestOldMajorityReturnsAfterARecovery: the machine shop has one history on both sides.
+func TestOldMajorityReturnsAfterARecovery(t *testing.T) {
+	withEstate(t, func(e *estate, hosts []*Host) {
+		must(e.operate(hosts, "machine", "create", "shop", "--script", "kv"))
+		put := client.Request{Kind: core.RequestCommand, Data: must(scripting.EncodeCall("put", "k", 1))}
+		earlier := must(e.connect().On("shop"))
+		must(earlier.Do(e.t.Context(), put))
+		old, survivor, id := hosts[:2], hosts[2], hosts[2].Status().Node
+		kill(hosts...)
+		r := datadir.RecoverRequest{
+			Dirs:      []string{filepath.Join(survivor.Path(), fmt.Sprint("node", id))},
+			Survivors: []core.NodeID{id},
+		}
+		r.Confirm = must(datadir.Recover(r)).Confirm
+		must(datadir.Recover(r))
+		e.run(survivor)
+		_, _ = earlier.Do(e.t.Context(), put) // it meets the survivor, where shop has no majority
+		e.run(old...)
+		e.wantWriters(hosts, len(hosts))
+		for _, at := range [][]*Host{old[:1], {survivor}, hosts} {
+			e.wantReport(at, "error other_history", "recovered without this node",
+				"then stop node")
+		}
+		e.wantChoice(e.connect(), survivor)
+		for _, c := range []*client.Client{earlier, must(e.connect().On("shop"))} {
+			if _, err := c.Do(e.t.Context(), put); err == nil {
+				e.t.Error("the old hosts have taken a write to shop")
+			}
+		}
+		e.run(e.add(2)...) // they wait
+		kill(old...)
+		e.Pass(noticeTime)
+		e.run(old...)
+		e.wantWriters(old, 0)
+		from := fmt.Sprint(old[0].Status().Node)
+		e.wantReport(hosts, "save the newest copy of machine shop")
+		if _, err := e.operate(nil, "cluster", "snapshot", "save", filepath.Join(e.Dir, "shop.snap"),
+			"--on-machine", "shop", "--from", from, "--endpoints", from+"="+old[0].API); err != nil {
+			e.t.Errorf("an old node that serves no clients must still be saved: %v", err)
+		}
+	})
+}
+
 // TestLoneRestoreNeitherStopsNorLosesToTheOldCluster: it may be a trial, or the first of a cluster.
 func TestLoneRestoreNeitherStopsNorLosesToTheOldCluster(t *testing.T) {
 	withEstate(t, func(e *estate, old []*Host) {
+		must(e.operate(old, "machine", "create", "shop", "--script", "kv"))
 		backup, trial := e.save(old[0]), e.newHost()
 		e.restore(backup, "trial", trial)
 		e.runAs("trial", trial) // it has the names of the live cluster, but is not in DNS
@@ -320,6 +371,10 @@ func TestLoneRestoreNeitherStopsNorLosesToTheOldCluster(t *testing.T) {
 		e.wantWriters(old, len(old))
 		e.wantReport(old, "old hosts have returned", "you keep history")
 		e.wantChoice(e.connect(), trial)
+		get := client.Request{Kind: core.RequestQuery, Data: must(scripting.EncodeCall("get", "k"))}
+		if _, err := must(e.connect().On("shop")).Do(e.t.Context(), get); err == nil {
+			e.t.Error("the old hosts have answered for a machine that is not restored")
+		}
 	})
 }
 
