@@ -31,6 +31,15 @@ func (e *noMachineError) Error() string { return e.text }
 // Unwrap returns core.ErrNoMachine.
 func (e *noMachineError) Unwrap() error { return core.ErrNoMachine }
 
+// unsureError is the answer of a node that cannot serve the machine of the client now.
+type unsureError struct {
+	origin Origin
+	text   string
+}
+
+// Error has the reason of the node.
+func (e *unsureError) Error() string { return e.text }
+
 // tooOld is the error for a node that refuses wire.VersionMachine.
 func tooOld(address, machine string) error {
 	return &noMachineError{text: fmt.Sprintf("no machine %s: %s runs an earlier version, which has "+
@@ -62,8 +71,8 @@ func checkBinding(w wire.Welcome, o wire.Origin, machine string) error {
 	case o.Refusal == wire.NoChannel:
 		return errNoChannel
 	case o.Refusal != "":
-		return fmt.Errorf("the node cannot determine whether machine %s exists: %s",
-			cmp.Or(machine, core.DefaultMachine), o.Message)
+		return &unsureError{originOf(w, o), fmt.Sprintf("the node cannot determine whether machine %s "+
+			"exists: %s", cmp.Or(machine, core.DefaultMachine), o.Message)}
 	case o.Machine != machine || o.ID == 0 && machine != "":
 		return fmt.Errorf("%w: machine %.80q of history %v, want %s", ErrRefused, o.Machine, o.ID,
 			machine)
@@ -91,11 +100,24 @@ func (c *Client) isFinal(t *task, e *endpoint, err error) (bool, error) {
 	return true, missing
 }
 
-// isDeniedByDescendant reports whether an endpoint lacks the machine of the client, and belongs to
-// a cluster that was restored or recovered from the client's.
-func (b *endpoints) isDeniedByDescendant(e *endpoint) bool {
-	denial, ok := errors.AsType[*noMachineError](e.failure)
-	return ok && denial.origin.supersedes(b.own)
+// isRefusedAfter reports whether an endpoint cannot serve the machine of the client, and belongs to
+// a cluster that was restored or recovered from that of an origin.
+func (e *endpoint) isRefusedAfter(o Origin) bool {
+	if denial, ok := errors.AsType[*noMachineError](e.failure); ok {
+		return denial.origin.supersedes(o)
+	}
+	doubt, ok := errors.AsType[*unsureError](e.failure)
+	return ok && doubt.origin.supersedes(o)
+}
+
+// refusalAfter returns the failure of such an endpoint, or nil. The machine may not be restored yet.
+func (b *endpoints) refusalAfter(o Origin) error {
+	for _, e := range b.rotation {
+		if e.hasVote() && e.isRefusedAfter(o) {
+			return e.failure
+		}
+	}
+	return nil
 }
 
 // decideMachine is the first choice of a client of a machine: of the cluster by most endpoints,
@@ -132,6 +154,9 @@ func (b *endpoints) decideMachine(n *count, missing int, timeIsUp bool) bool {
 		return true
 	case lead == 0:
 		n.err = split(b.rotation)
+		return true
+	}
+	if n.err = b.refusalAfter(Origin{Host: host.History}); n.err != nil {
 		return true
 	}
 	for _, denial := range denials { // such a node is up to date

@@ -290,9 +290,6 @@ func (b *endpoints) decide(n *count, timeIsUp bool) bool {
 			}
 		case e.dialing != nil:
 			missing++
-		case b.isDeniedByDescendant(e):
-			n.err = e.failure
-			return true
 		default:
 			n.err = e.failure
 		}
@@ -327,7 +324,10 @@ func (b *endpoints) decide(n *count, timeIsUp bool) bool {
 		}
 		b.distrustConnections()
 	}
-	n.err, b.isChosen = nil, true
+	if n.err = b.refusalAfter(b.own); n.err != nil {
+		return true
+	}
+	b.isChosen = true
 	b.adoptConnections()
 	return true
 }

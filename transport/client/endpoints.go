@@ -368,7 +368,7 @@ func (c *Client) dial(e *endpoint, d *dialing) {
 		d.err = err
 		e.downUntil = time.Now().Add(avoidTime)
 		c.refreshNames(ageAfterFailure)
-		if c.endpoints.isDeniedByDescendant(e) {
+		if e.isRefusedAfter(c.endpoints.own) {
 			c.endpoints.chooseAgain()
 		}
 	default:

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"regexp"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -24,7 +23,7 @@ func oldHostsReturnJob(s *site) {
 		h.start()
 	}
 	s.awaitLife()
-	s.hosts[0].run(`tidelock restore "$DESK"/monday.tar --config %s`, configFile).is(`OK`)
+	s.hosts[0].run(`%s "$DESK"/monday.tar`, restoreLine).is(`^OK`)
 	for _, h := range s.hosts {
 		h.identify()
 	}
@@ -41,9 +40,9 @@ func oldHostsReturnJob(s *site) {
 	}
 	remedy := `next  stop node 1 at \S*` + regexp.QuoteMeta(s.founder.ip)
 	for _, h := range []*computer{s.hosts[0], s.founder} {
-		at := fmt.Sprintf("--endpoints %s@%s:8101", clusterName, h.ip)
-		s.desk.await(`(?s)old hosts have returned.*`+remedy, "raft-client cluster why %s || true", at)
-		s.desk.run("raft-client cluster status %s", at).exits(exit.Unhealthy, `other_history`)
+		ask := "RAFT_TOKEN=$TOKEN raft-client cluster %s --tls.ca certs/ca.pem --endpoints %s@%s:8101"
+		s.desk.await(`(?s)old hosts have returned.*`+remedy, ask+" || true", "why", clusterName, h.ip)
+		s.desk.run(ask, "status", clusterName, h.ip).exits(exit.Unhealthy, `other_history`)
 	}
 	s.desk.run("raft-client get era").is(`^new\n`)
 

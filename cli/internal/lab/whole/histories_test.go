@@ -353,6 +353,9 @@ func TestOldMajorityReturnsAfterARecovery(t *testing.T) {
 func TestLoneRestoreNeitherStopsNorLosesToTheOldCluster(t *testing.T) {
 	withEstate(t, func(e *estate, old []*Host) {
 		must(e.operate(old, "machine", "create", "shop", "--script", "kv"))
+		earlier := must(e.connect().On("shop"))
+		get := client.Request{Kind: core.RequestQuery, Data: must(scripting.EncodeCall("get", "k"))}
+		must(earlier.Do(e.t.Context(), get))
 		backup, trial := e.save(old[0]), e.newHost()
 		e.restore(backup, "trial", trial)
 		e.runAs("trial", trial) // it has the names of the live cluster, but is not in DNS
@@ -371,9 +374,17 @@ func TestLoneRestoreNeitherStopsNorLosesToTheOldCluster(t *testing.T) {
 		e.wantWriters(old, len(old))
 		e.wantReport(old, "old hosts have returned", "you keep history")
 		e.wantChoice(e.connect(), trial)
-		get := client.Request{Kind: core.RequestQuery, Data: must(scripting.EncodeCall("get", "k"))}
-		if _, err := must(e.connect().On("shop")).Do(e.t.Context(), get); err == nil {
-			e.t.Error("the old hosts have answered for a machine that is not restored")
+		for range 2 { // it looks up the name again
+			_, _ = earlier.Status(e.t.Context(), "")
+			e.Pass(time.Second)
+		}
+		for _, endpoint := range earlier.Endpoints() { // and meets the descendant
+			_, _ = earlier.Status(e.t.Context(), endpoint)
+		}
+		for i, c := range []*client.Client{must(e.connect().On("shop")), earlier} {
+			if _, err := c.Do(e.t.Context(), get); err == nil {
+				e.t.Errorf("client %d: the old hosts have answered for a machine that is not restored", i)
+			}
 		}
 	})
 }
