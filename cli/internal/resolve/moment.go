@@ -88,7 +88,8 @@ func (o opener) addNamed(
 	if err != nil {
 		return err
 	}
-	if l.bucket = schedule.Bucket; !r.IsLatest {
+	l.bucket = schedule.Bucket
+	if !r.IsLatest {
 		return l.addAll(ctx, c, saved.Directory.Machines())
 	}
 	// Some may have been created after the last archived entry of the default machine.

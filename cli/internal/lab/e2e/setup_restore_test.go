@@ -15,7 +15,7 @@ const restoreLine = "RAFT_TOKEN= tidelock restore --config " + configFile
 func restoreJob(s *site) {
 	const url = "file:///mnt/backups"
 	h := s.voter
-	h.run("raft-client machine create wallet --script wallet.lua").ok()
+	s.desk.run("raft-client machine create wallet --script wallet.lua").ok()
 	s.stopWriting()
 	h.run("%s call place 1 last", onShop).ok()
 	h.await(`"last"`, "raft-client export orders --from %s --on-machine shop --at latest", url)
@@ -46,7 +46,8 @@ func repeatedRestoreJob(s *site) {
 	s.desk.run("raft-client cluster snapshot save /mnt/default.snap").ok()
 	s.destroyAll()
 	s.startAll()
-	s.voter.run("%s /mnt/default.snap", restoreLine).exits(exit.Failed, `\(shop\).*Nothing was changed`)
+	s.voter.run("%s /mnt/default.snap", restoreLine).
+		exits(exit.Failed, `\(shop\).*Nothing was changed`)
 	commands := map[*computer]*Process{}
 	for _, h := range s.hosts {
 		commands[h] = h.background(restoreLine + " /mnt/monday.tar")
