@@ -47,8 +47,8 @@ type description struct {
 	IsRestoring bool `json:"restoring,omitempty"`
 	HasRestore  bool `json:"restored,omitempty"`
 
-	// After is the history that its own continues, after a restore or a recovery.
-	After core.HistoryID `json:"after,omitzero"`
+	// IsRestored says that its directory was made from a backup, which may have had no history.
+	IsRestored bool `json:"from_backup,omitempty"`
 
 	Members []Peer `json:"members,omitempty"`
 	// Retired has the ids of removed nodes. Only a leader sets it, while no change is under way.
