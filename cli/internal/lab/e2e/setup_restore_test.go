@@ -27,7 +27,7 @@ func restoreJob(s *site) {
 	h.run("%s %s", restoreLine, url).is(`^OK cluster=tidelock nodes=4 machines=3 `)
 	h.run("%s query order 1", onShop).is(`^last\n`)
 	h.run("raft-client call transfer first shop 5 --on-machine wallet").ok()
-	h.await(`paused`, "raft-client calls list --on-machine wallet")
+	h.await(`"paused":true`, "raft-client status --output json --on-machine wallet")
 	h.run("raft-client calls resume --on-machine '*'").ok()
 	h.await(`^200\n`, "raft-client query sent first --on-machine wallet")
 
