@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/transport/internal/ctxerr"
 )
@@ -43,7 +44,8 @@ type NewMachine struct {
 	Like     string // the template, for ProvisionMachine
 }
 
-// Machines returns the directory, with all changes that were acknowledged before.
+// Machines returns the directory, with all changes that were acknowledged before. In a restored
+// cluster, its field Unrestored lists the machines that still have to be restored.
 //
 // This method and the others for machines are about the cluster, whatever Config.Machine is. Each
 // of their requests may take Config.Timeout; ctx bounds the whole. Errors: *core.Failure with the
@@ -137,6 +139,10 @@ type RestoredMachine struct {
 	Replicas, Wanted int
 	WantedLater      bool
 	Ancestors        []core.HistoryID
+
+	// ResetTime sets the time of the machine's log back to the time at which the backup was made, if
+	// it is ahead. A node before 0.8 refuses the restore.
+	ResetTime bool
 }
 
 // BeginRestore is the first part of RestoreMachine: it returns once the cluster has the backup and
@@ -179,6 +185,7 @@ func (c *Client) BeginRestore(
 // restoreRequest returns the request for a restore, with the fields that the cluster knows.
 func (c *Client) restoreRequest(ctx context.Context, m RestoredMachine) (directory.Request, error) {
 	r := directory.Request{Verb: directory.Restore, Name: m.Name, Replicas: m.Replicas}
+	r.ResetTime = m.ResetTime
 	c.mu.Lock()
 	r.Stream = c.random.Uint64()>>11 | 1 // not zero, and exact in any decoder of JSON
 	c.mu.Unlock()
@@ -242,6 +249,16 @@ func (c *Client) DropMachine(ctx context.Context, name string) error {
 	return unfinished(err, "machine %s is dropped, but %s", name, left)
 }
 
+// GiveUpMachine takes a machine off the list directory.Directory.Unrestored, so that the cluster no
+// longer waits for its restore, and its name is free. Errors: those of Machines.
+func (c *Client) GiveUpMachine(ctx context.Context, name string) error {
+	c, release := c.cluster()
+	defer release()
+	r := directory.Request{Verb: directory.Drop, Name: name, Unrestored: true}
+	_, err := c.ask(ctx, "", r, nil)
+	return err
+}
+
 // drop drops a machine in the directory, and returns its group.
 func (c *Client) drop(ctx context.Context, name string) (core.GroupID, error) {
 	d, err := c.named(ctx, name)
@@ -249,12 +266,13 @@ func (c *Client) drop(ctx context.Context, name string) (core.GroupID, error) {
 		return 0, err
 	}
 	before := d.Live(name)
-	if before != nil && before.Like != "" { // the role access.Provision may drop it
+	isAwaited := d.Awaited(name) != nil // Drop refuses that, or ends a restore that has begun
+	if before != nil && before.Like != "" && !isAwaited { // the role access.Provision may drop it
 		_, err := c.deprovision(ctx, before)
 		return before.ID, err
 	}
 	for _, g := range d.Groups {
-		if before == nil && g.Name == name && g.MayServe() {
+		if before == nil && !isAwaited && g.Name == name && g.MayServe() {
 			return g.ID, nil
 		}
 	}
@@ -388,6 +406,9 @@ func (c *Client) ask(
 	case errors.Is(err, ErrInvalid):
 		return reply, fmt.Errorf("%w: it runs an earlier version, which has only the machine %s", err,
 			core.DefaultMachine)
+	case (r.ResetTime || r.Unrestored) && isFailure(err) && isOfOlderNode(err.Error()):
+		return reply, failure(access.CodeNotUpgraded, "the node runs an earlier version, which lacks "+
+			"this option of machine %s (%v)", r.Verb, err)
 	case err != nil || result == nil:
 		return reply, err
 	}

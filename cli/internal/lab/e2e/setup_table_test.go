@@ -26,6 +26,9 @@ var jobs = []job{
 	{name: "transport-pigeon", guide: "plugins", run: pigeonJob, example: "pigeon"},
 	{name: "store-sqlite", guide: "plugins", run: sqliteJob, example: "sqlitestore"},
 	{name: "store", guide: "plugins", run: storeJob},
+	{name: "restore", guide: "backups", run: restoreJob},
+	{name: "restore-repeated", guide: "backups", run: repeatedRestoreJob},
+	{name: "restore-offline", run: offlineRestoreJob},
 	{name: "name-server-down", guide: "deploy", run: nameServerJob},
 	{name: "host-off", guide: "deploy", run: badHostJob(hostIsOff)},
 	{name: "host-cut-off", guide: "deploy", run: badHostJob(hostIsCutOff)},
@@ -41,6 +44,8 @@ var jobs = []job{
 	{name: "stranger", guide: "nodes", run: strangerJob},
 	{name: "lost-majority", guide: "recover", run: lostMajorityJob},
 	{name: "machine-lost-majority", guide: "recover", run: machineLostMajorityJob},
+	{name: "old-hosts-return", guide: "recover", run: oldHostsReturnJob},
+	{name: "tenants-lost-majority", guide: "recover", run: tenantsLostMajorityJob},
 	{name: "copies", guide: "recover", run: copiesJob},
 	{name: "older-copy", guide: "recover", run: olderCopyJob},
 	{name: "damage", guide: "recover", run: damageJob},
@@ -48,6 +53,8 @@ var jobs = []job{
 	{name: "peer-tls", guide: "tls", run: peerTLSJob},
 	{name: "mutual-tls", guide: "tls", run: mutualTLSJob},
 	{name: "renewal", guide: "tls", run: renewalJob},
+	{name: "machine-restore", guide: "scheduled-backups", run: machineRestoreJob},
+	{name: "recovered-url", guide: "scheduled-backups", run: recoveredURLJob},
 	{name: "backup-outage", guide: "scheduled-backups", run: backupOutageJob},
 	{name: "scheduled-backups", guide: "scheduled-backups", run: scheduledBackupsJob},
 	{name: "backups", guide: "backups", run: backupsJob},
@@ -88,7 +95,6 @@ var (
 	aGroup       = coverage{reason: "only groups its subcommands"}
 	noCluster    = coverage{reason: "reaches no cluster"}
 	localCluster = coverage{reason: "has a local cluster of its own, with fixed ids"}
-	aRestore     = coverage{reason: "restores have no jobs yet"}
 	aDeploy      = coverage{reason: "deploys beyond a simple push have no jobs yet"}
 )
 
@@ -109,7 +115,7 @@ var commandJobs = map[string]coverage{
 	"calls answer":             {job: "calls"},
 	"calls drop":               {job: "calls"},
 	"calls list":               {job: "calls"},
-	"calls resume":             aRestore,
+	"calls resume":             {job: "restore"},
 	"calls retry":              {job: "calls"},
 	"certs":                    aGroup,
 	"certs client":             {job: "mutual-tls"},
@@ -128,7 +134,7 @@ var commandJobs = map[string]coverage{
 	"cluster members":          {job: "deploy"},
 	"cluster promote":          {job: "zones"},
 	"cluster rebalance":        {job: "machines"},
-	"cluster recover":          {job: "machine-lost-majority"},
+	"cluster recover":          {job: "tenants-lost-majority"},
 	"cluster remove":           {job: "grow-and-shrink"},
 	"cluster resync":           {job: "node-ids"},
 	"cluster snapshot":         aGroup,
@@ -170,7 +176,7 @@ var commandJobs = map[string]coverage{
 	"machine describe":         {job: "machines"},
 	"machine drop":             {job: "machines"},
 	"machine list":             {job: "machines"},
-	"machine restore":          aRestore,
+	"machine restore":          {job: "machine-restore"},
 	"machine set":              {job: "machines"},
 	"man":                      noCluster,
 	"migrate-store":            {job: "store"},
@@ -190,7 +196,7 @@ var commandJobs = map[string]coverage{
 	"ready":                    {job: "deploy"},
 	"recover":                  {job: "lost-majority"},
 	"rejoin":                   {job: "older-copy"},
-	"restore":                  aRestore,
+	"restore":                  {job: "restore"},
 	"role":                     aGroup,
 	"role grant":               {job: "access"},
 	"role revoke":              {job: "access"},

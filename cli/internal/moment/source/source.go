@@ -2,16 +2,19 @@ package source
 
 import (
 	"context"
+	"errors"
 	"io"
 	"os"
 	"slices"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // Source is a place with snapshots and entries.
@@ -23,6 +26,15 @@ type Source struct {
 
 // IsURL reports whether the source is the archive of scheduled backups.
 func (s Source) IsURL() bool { return strings.Contains(s.path, "://") }
+
+// Path returns the URL or the data directory. It is empty for a running cluster.
+func (s Source) Path() string { return s.path }
+
+// WithPath returns the request for the same moment of a URL or a data directory.
+func (r Request) WithPath(path string) Request {
+	r.Source = Source{path: path}
+	return r
+}
 
 // Cluster returns the options for the running cluster, or nil if the source is not one.
 func (s Source) Cluster() *connect.Options {
@@ -44,6 +56,27 @@ func (s Source) words() string {
 type Machine struct {
 	Name  string       // empty: the default one, or that of a URL
 	Group core.GroupID // zero: whichever has the name now
+	// History chooses among those at a URL; zero: backupurl.Locate does.
+	History core.HistoryID
+}
+
+// Has reports whether the source has a named machine. The cluster of the command itself is not
+// asked. If another one refuses to show the machine, it does not have it.
+func (r Request) Has(ctx context.Context, name string) (bool, error) {
+	if r.IsURL() {
+		return backupurl.HasMachine(ctx, r.path, name)
+	}
+	if r.path == "" && r.from == "" {
+		return false, nil
+	}
+	_, release, err := r.open(ctx, Machine{Name: name}, moment.Options{})
+	if err == nil {
+		release()
+	}
+	if errors.Is(err, client.ErrUnavailable) {
+		return false, err
+	}
+	return err == nil, ctx.Err()
 }
 
 // Save writes the state of a machine at the moment as a backup file; see moment.Save.
