@@ -203,11 +203,11 @@ func describe(w io.Writer, c resolve.Choice, b *resolve.Backup) {
 	if b.Replayed != nil && b.Replayed.Proof != 0 {
 		fmt.Fprintf(w, "the replay has the cluster's digest at entry %d\n", b.Replayed.Proof)
 	}
-	quote.Fprintf(w, "the backup is of machine %s\n", cmp.Or(b.Meta.Name, core.DefaultMachine))
 	if c.Of == "" && b.Meta.Name == "" {
 		quote.Fprintf(w, "the source has no machine %[1]s, so %[1]s gets the data of %[2]s; --of names "+
 			"another machine\n", c.Name, core.DefaultMachine)
 	}
+	quote.Fprintf(w, "the backup is of machine %s\n", cmp.Or(b.Meta.Name, core.DefaultMachine))
 }
 
 // warnOfKeys reports the idempotency keys that a restore has lost.
