@@ -110,7 +110,7 @@ func (e *endpoint) isRefusedAfter(o Origin) bool {
 	return ok && doubt.origin.supersedes(o)
 }
 
-// refusalAfter returns the failure of such an endpoint, or nil. The machine may not be restored yet.
+// refusalAfter returns the failure of such an endpoint, or nil.
 func (b *endpoints) refusalAfter(o Origin) error {
 	for _, e := range b.rotation {
 		if e.hasVote() && e.isRefusedAfter(o) {

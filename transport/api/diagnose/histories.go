@@ -11,7 +11,7 @@ import (
 )
 
 // This file compares two histories that have met. There are remedies for either, and none deletes
-// a file. Unless one descends from the other, only the operator knows which has the data that matter.
+// a file. Unless one descends from the other, only the operator knows which to keep.
 
 // side is the nodes of one history, including those that refuse this client but name their history.
 type side struct {

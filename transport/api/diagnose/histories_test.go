@@ -117,6 +117,22 @@ func TestEitherOfTwoHistoriesCanBeKept(t *testing.T) {
 			}, "error no_quorum, error other_history",
 			[]string{"old hosts have returned", "stop node 1, node 2 permanently"}, nil,
 		},
+		"the old node refuses the client": {
+			func(w []Node) []Node {
+				apart(w, core.History{ID: 7}, core.History{ID: 5})
+				w[2].public, w[2].Status = w[2].Status, nil
+				w[0].Status.Peers[1].Error = "the logs have different histories"
+				return w
+			}, "error denied, error other_history",
+			[]string{"access control refuses", "that of node 3", "a token of", "--join 1=h:1,2=h:2"}, nil,
+		},
+	} {
+		t.Run(name, s.check)
+	}
+}
+
+func TestRelatedHistoryIsAnErrorWithoutItsAnswer(t *testing.T) {
+	for name, s := range map[string]scenario{
 		"an old node that only discovery reaches": {
 			func(w []Node) []Node { return seeing(w, core.DiscoveredNode{History: 5}) },
 			"error other_history", []string{"old hosts have returned", "stop node 2 at old:1"}, nil,
@@ -127,15 +143,6 @@ func TestEitherOfTwoHistoriesCanBeKept(t *testing.T) {
 		},
 		"a separate cluster that only discovery reaches": {
 			func(w []Node) []Node { return seeing(w, core.DiscoveredNode{History: 9}) }, "", nil, nil,
-		},
-		"the old node refuses the client": {
-			func(w []Node) []Node {
-				apart(w, core.History{ID: 7}, core.History{ID: 5})
-				w[2].public, w[2].Status = w[2].Status, nil
-				w[0].Status.Peers[1].Error = "the logs have different histories"
-				return w
-			}, "error denied, error other_history",
-			[]string{"access control refuses", "that of node 3", "a token of", "--join 1=h:1,2=h:2"}, nil,
 		},
 	} {
 		t.Run(name, s.check)

@@ -286,7 +286,8 @@ func TestOldHostsReturn(t *testing.T) {
 					e.runAs(name, hosts...)
 				}
 				e.wantReport(hosts)
-				if old = old[:c.returning]; c.isInDNS {
+				old = old[:c.returning]
+				if c.isInDNS {
 					e.publish(old, hosts)
 				}
 				e.run(old...)
