@@ -38,7 +38,8 @@ func oldHostsReturnJob(s *site) {
 		s.desk.await(`restored or recovered without it`, "%s https://db.example.org:8101/readyz || true",
 			h.curl(8101))
 	}
-	remedy := `next  stop node 1 at \S*` + regexp.QuoteMeta(s.founder.ip)
+	address := s.founder.name + "|" + regexp.QuoteMeta(s.founder.ip)
+	remedy := `next  stop node 1 at \S*(` + address + "):"
 	for _, h := range []*computer{s.hosts[0], s.founder} {
 		ask := "RAFT_TOKEN=$TOKEN raft-client cluster %s --tls.ca certs/ca.pem --endpoints %s@%s:8101"
 		s.desk.await(`(?s)old hosts have returned.*`+remedy, ask+" || true", "why", clusterName, h.ip)

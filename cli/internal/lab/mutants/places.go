@@ -81,8 +81,8 @@ var records = []Mutant{
 	}, {
 		Name: "nodes of another history can connect",
 		File: "plugins/server/internal/peers/verify.go",
-		Old:  "\tif !own.SameHistory(is) {\n",
-		New:  "\tif !own.SameHistory(is) && peer == 0 {\n",
+		Old:  "!own.SameHistory(is) || v.Records.History().DescendsFrom(is.History) {",
+		New:  "!own.SameHistory(is) && peer == 0 {",
 		Test: "TestPeersAreVerified", Package: "plugins/server/internal/peers",
 	}, {
 		Name: "a node with an old copy of its data can connect",
