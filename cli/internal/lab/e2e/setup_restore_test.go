@@ -15,7 +15,7 @@ const restoreLine = "RAFT_TOKEN= tidelock restore --config " + configFile
 func restoreJob(s *site) {
 	const url = "file:///mnt/backups"
 	h := s.voter
-	h.run("raft-client machine create wallet --script wallet.lua").ok()
+	s.addWallet()
 	s.stopWriting()
 	h.run("%s call place 1 last", onShop).ok()
 	h.await(`"last"`, "raft-client export orders --from %s --on-machine shop --at latest", url)
@@ -26,9 +26,10 @@ func restoreJob(s *site) {
 	s.startAll()
 	h.run("%s %s", restoreLine, url).is(`^OK cluster=tidelock nodes=4 machines=3 `)
 	h.run("%s query order 1", onShop).is(`^last\n`)
-	h.run("raft-client calls list --on-machine wallet").is(`paused`)
+	h.run("raft-client call transfer first shop 5 --on-machine wallet").ok()
+	h.await(`paused`, "raft-client calls list --on-machine wallet")
 	h.run("raft-client calls resume --on-machine '*'").ok()
-	h.run("raft-client calls list --on-machine wallet").lacks(`paused`)
+	h.await(`^200\n`, "raft-client query sent first --on-machine wallet")
 
 	h.run("raft-client machine drop wallet --confirm wallet").ok()
 	h.run("%s %s --output json | jq -c .machines", restoreLine, url).is(`^\["default","shop"]\n`)
@@ -46,7 +47,8 @@ func repeatedRestoreJob(s *site) {
 	s.desk.run("raft-client cluster snapshot save /mnt/default.snap").ok()
 	s.destroyAll()
 	s.startAll()
-	s.voter.run("%s /mnt/default.snap", restoreLine).exits(exit.Failed, `\(shop\).*Nothing was changed`)
+	s.voter.run("%s /mnt/default.snap", restoreLine).
+		exits(exit.Failed, `\(shop\).*Nothing was changed`)
 	commands := map[*computer]*Process{}
 	for _, h := range s.hosts {
 		commands[h] = h.background(restoreLine + " /mnt/monday.tar")

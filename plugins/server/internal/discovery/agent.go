@@ -59,6 +59,7 @@ type Agent struct {
 	last      atomic.Pointer[survey] // never nil
 	member    atomic.Pointer[member] // nil: the node does not run
 	isForming atomic.Bool
+	refusal   atomic.Pointer[string] // see noteRivals; nil: no other history is in the way
 	redirects redirects
 	callers   callers
 
@@ -203,7 +204,8 @@ func (a *Agent) answerDescribe(
 	own := a.describe()
 	own.IsRestoring = isRestoring
 	own.HasRestore = nodedir.HasRestore(a.config.FS, DirOf(a.config.Path, 1))
-	if q.History != 0 && q.History == own.History && a.callers.add(q.Address) {
+	isOwn := q.History != 0 && q.History == own.History
+	if (isOwn || own.Lineage().DescendsFrom(q.History)) && a.callers.add(q.Address) {
 		if m := a.member.Load(); m != nil {
 			m.surveySoon()
 		}
@@ -224,7 +226,7 @@ func (a *Agent) describe() *description {
 	a.mu.Lock()
 	if own := a.holdings.current; own != nil {
 		d.Node, d.History, d.Disk, d.Dir = own.Node, own.History.ID, own.Disk, absolute(own.path)
-		d.After = own.History.After
+		d.After, d.Earlier, d.IsRestored = own.After, own.Earlier, own.RestoredLevel != 0
 	}
 	d.HasData = a.holdings.hasData()
 	if a.isWaiting {
@@ -252,6 +254,7 @@ func (a *Agent) survey(ctx context.Context) *survey {
 	s := a.client.survey(ctx, from)
 	if ctx.Err() == nil {
 		a.last.Store(s)
+		a.noteRivals(s)
 	}
 	return s
 }
