@@ -44,23 +44,15 @@ func New(s program.Streams) *cli.Command {
 	return &cli.Command{
 		Name: "restore", Usage: "start a new cluster from a backup", ArgsUsage: "[FILE|URL|DIR|-]",
 		Description: "Takes the place of init: while the nodes wait with --discover, run it on one\n" +
-			"host, as the user of the node there and with its configuration. It restores\n" +
-			"every machine, with the users and their grants, and prints OK when all serve.\n" +
-			"If it is interrupted, repeat it on that host. The data path needs room for a\n" +
-			"copy of the backup.\n\n" +
-			"The source is a file of raft-client cluster snapshot save, - for standard\n" +
-			"input, or a URL: that of one backup, or the location given to --backup, whose\n" +
-			"newest state is used. With --at or --before, it restores an earlier moment:\n" +
-			"from the running cluster of --from, from the data directory of a stopped node,\n" +
-			"or from the log archived at a URL.\n\n" +
-			"With fixed ids, or if no node runs on this host, it only writes the machine\n" +
-			"default into an empty data directory, and prints the command that restores the\n" +
-			"others. The cluster then needs a new name. With fixed ids, restore each node.\n\n" +
+			"host, as the user of its node. It restores every machine from a file, standard\n" +
+			"input or the URL of scheduled backups, and prints OK when all serve. If it is\n" +
+			"interrupted, repeat it. --at and --before choose an earlier moment.\n\n" +
+			"With fixed ids, or without a running node, it only writes the machine default\n" +
+			"into an empty data directory, and the cluster needs a new name.\n\n" +
 			"  tidelock restore s3://bucket/prefix --config tidelock.ini\n" +
 			"  zcat monday.tar.gz | tidelock restore - --config tidelock.ini\n" +
 			"  tidelock restore s3://bucket/prefix --plan\n" +
-			"  tidelock restore monday.tar --cluster second --id 1 --peers 2,3\n" +
-			"  tidelock restore --from 10.0.0.1:8101 --before 1207 --cluster second --id 1",
+			"  tidelock restore monday.tar --cluster second --id 1 --peers 2,3",
 		Flags: append(slices.Concat(node.Flags(), source.Flags()), program.OutputFlag(), &cli.BoolFlag{
 			Name: "reset-time", DisableDefaultText: true,
 			Usage: "if the log's clock is ahead, reset it to the time of the backup",

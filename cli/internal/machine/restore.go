@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
 	"github.com/tidelock-raft/tidelock/core"
@@ -28,6 +29,13 @@ import (
 const defaultReplicas = 3
 
 func newRestore(env connect.Env) *cli.Command {
+	recorded := program.Flags("directory", &cli.IntFlag{
+		Name: "wanted-replicas", DefaultText: "--replicas",
+		Usage: "odd `NUMBER` of replicas that cluster why is to ask for",
+	}, &cli.StringFlag{
+		Name:  "like",
+		Usage: "record `TEMPLATE` as the machine's template, so that the role provision may drop it",
+	})
 	return &cli.Command{
 		Name: "restore", Usage: "create a machine from a backup or an earlier moment",
 		ArgsUsage: "NAME [FILE]",
@@ -49,17 +57,11 @@ func newRestore(env connect.Env) *cli.Command {
 			"  raft-client machine restore shop-noon --of shop --at 2030-01-31T12:00:00Z\n" +
 			"  raft-client machine restore --all monday.tar\n" +
 			"  raft-client machine restore --all s3://bucket/prefix",
-		Flags: append(slices.Concat(connect.DirectoryFlags(0), source.Flags()), &cli.StringFlag{
+		Flags: append(slices.Concat(connect.DirectoryFlags(0), source.Flags(), recorded), &cli.StringFlag{
 			Name:  "of",
 			Usage: "`NAME` of the backed-up machine, if the new one has another",
 		}, replicasFlag(), &cli.BoolFlag{
 			Name: "all", Usage: "restore all machines of a backup of a cluster", DisableDefaultText: true,
-		}, &cli.IntFlag{
-			Name: "wanted-replicas", DefaultText: "--replicas",
-			Usage: "odd `NUMBER` of replicas that cluster why is to ask for",
-		}, &cli.StringFlag{
-			Name:  "like",
-			Usage: "record `TEMPLATE` as the machine's template, so that the role provision may drop it",
 		}, &cli.BoolFlag{
 			Name: "reset-time", DisableDefaultText: true,
 			Usage: "set a log time that is ahead back to the time of the backup",
