@@ -42,8 +42,7 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 		return node.ExitError(err)
 	}
 	defer saved.Close()
-	isChosen := strings.Contains(o.File, "://") && saved.Pin.Backup != saved.Pin.Source
-	if isChosen && r.IsZero() && len(c.Peers) > 0 {
+	if o.isLocation() && r.IsZero() && len(c.Peers) > 0 {
 		quote.Fprintf(o.Err, "restore all nodes from %s\n", saved.Words)
 	}
 	rest := othersOf(saved)
@@ -63,33 +62,26 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 		quote.Fprintf(o.Err, "all nodes must print this entry; --before %d names it\n",
 			b.Meta.Snapshot.Index+1)
 	}
-	return withCopy(o, "copying", func(w io.Writer) error {
-		_, err := io.Copy(w, b)
-		return node.ExitError(errors.Join(err, b.Close()))
-	}, func(o Options) error {
-		saved.Close() // which frees its temporary files
-		return run(o, rest)
-	})
-}
-
-// withCopy calls use with a temporary file that has the backup which fetch writes. It shows the
-// progress of a step, unless that is empty.
-func withCopy(o Options, step string, fetch func(io.Writer) error, use func(Options) error) error {
-	file, err := os.CreateTemp("", "tidelock-*"+archive.Extension)
-	if err != nil {
-		return fmt.Errorf("make temporary file (see TMPDIR): %w", err)
-	}
-	defer os.Remove(file.Name())
-	var meter *progress.Meter
-	if step != "" {
-		meter = progress.New(o.Err)
-	}
-	meter.Step(step, 0, progress.Bytes)
-	err = fetch(io.MultiWriter(file, meter))
-	meter.Clear()
-	if err = errors.Join(err, file.Close()); err != nil {
+	if o.File, err = copyToTemporary(b, progress.New(o.Err)); err != nil {
 		return err
 	}
-	o.File = file.Name()
-	return use(o)
+	defer os.Remove(o.File)
+	saved.Close() // which frees its temporary files
+	return run(o, rest)
+}
+
+// copyToTemporary closes a backup, and returns the name of a temporary file with its content.
+func copyToTemporary(b *resolve.Backup, meter *progress.Meter) (string, error) {
+	file, err := os.CreateTemp("", "tidelock-*"+archive.Extension)
+	if err != nil {
+		return "", fmt.Errorf("make temporary file (see TMPDIR): %w", err)
+	}
+	defer meter.Clear()
+	meter.Step("copying", b.Bytes, progress.Bytes)
+	_, err = io.Copy(io.MultiWriter(file, meter), b)
+	if err = errors.Join(err, b.Close(), file.Close()); err != nil {
+		_ = os.Remove(file.Name()) // it only takes space
+		return "", node.ExitError(err)
+	}
+	return file.Name(), nil
 }

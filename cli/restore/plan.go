@@ -25,12 +25,8 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
-const (
-	// firstBackupTime is how long a new machine may be without a backup.
-	firstBackupTime = time.Minute
-	// roundPause is the time between two rounds, and maxRounds bounds their number.
-	roundPause, maxRounds = 2 * time.Second, 40
-)
+// roundPause is the time between two rounds, and maxRounds bounds their number.
+const roundPause, maxRounds = 2 * time.Second, 40
 
 // backupTest is restore --plan. It loads the state of one machine after another, and keeps none.
 //
@@ -48,7 +44,7 @@ type backupTest struct {
 
 // plan runs the command with --plan. Of the configuration, it uses only the state machine's plugin.
 func plan(c *cli.Context, local connect.Options, config server.Config) error {
-	ctx := backupurl.WarnOfRetries(c.Context, local.Err)
+	ctx := backupurl.WithWarnings(c.Context, local.Err)
 	t := backupTest{
 		path: c.Args().First(), report: planReport{Options: local},
 		replay: moment.Options{Machine: config.Machine.Name, MachineOptions: config.Machine.Options},
@@ -108,7 +104,8 @@ func (t *backupTest) round(ctx context.Context, isFirst, isLast bool) (isUnsure 
 			plugin = t.replay
 		}
 		line, err := load(ctx, m, plugin, progress.New(s.Err))
-		isNew := m.Group != nil && time.Since(time.Unix(0, m.Group.Changed)).Abs() < firstBackupTime
+		isNew := m.Group != nil &&
+			time.Since(time.Unix(0, m.Group.Changed)).Abs() < resolve.FirstBackupTime
 		switch {
 		case err != nil && endsTest(ctx, err):
 			return false, fmt.Errorf("machine %s: %w", m.Name, err)

@@ -19,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
+	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/archive"
@@ -85,7 +86,7 @@ func (r *planReport) noteWait(machine string) {
 	if !r.hasWaited {
 		r.hasWaited = true
 		quote.Fprintf(r.Err, "machine %s is new; waiting up to %v for its first backup\n", machine,
-			firstBackupTime)
+			resolve.FirstBackupTime)
 	}
 }
 

@@ -153,9 +153,9 @@ func (r online) asked() (a asked, err error) {
 }
 
 // isLocation reports whether the source is a URL that names no single backup.
-func (r online) isLocation() bool {
-	_, name, err := backupurl.Parse(r.File, os.Getenv)
-	return err == nil && name == ""
+func (o Options) isLocation() bool {
+	_, name, err := backupurl.Parse(o.File, os.Getenv)
+	return isURL(o.File) && err == nil && name == ""
 }
 
 // contentOf returns a digest of the histories and indexes of the machines in a source.

@@ -96,7 +96,7 @@ func action(c *cli.Context, s program.Streams) error {
 	}
 	o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: local.JSON}
 	o.ResetTime = c.Bool("reset-time")
-	c.Context = backupurl.WarnOfRetries(c.Context, s.Err)
+	c.Context = backupurl.WithWarnings(c.Context, s.Err)
 	if config.ID == 0 && len(config.Discovery.Names) > 0 {
 		return backupurl.ExitError(runInDataPath(c, env, o))
 	}

@@ -103,7 +103,7 @@ func (o Inspect) runSource(ctx context.Context) error {
 	if !strings.Contains(o.File, "://") {
 		return o.run()
 	}
-	ctx = backupurl.WarnOfRetries(ctx, o.Err)
+	ctx = backupurl.WithWarnings(ctx, o.Err)
 	found, err := backupurl.Locate(ctx, o.File, backupurl.Want{})
 	if err != nil {
 		return backupurl.ExitError(err)

@@ -17,8 +17,8 @@ import (
 // warningPause is the least time between two warnings of retries.
 const warningPause = 5 * time.Second
 
-// WarnOfRetries returns a context in which a bucket prints to w that it repeats requests.
-func WarnOfRetries(ctx context.Context, w io.Writer) context.Context {
+// WithWarnings returns a context in which a bucket prints to w that it repeats requests.
+func WithWarnings(ctx context.Context, w io.Writer) context.Context {
 	var mu sync.Mutex
 	var last time.Time
 	return archive.OnRetry(ctx, func(failure error) {

@@ -76,7 +76,7 @@ func newRestore(env connect.Env) *cli.Command {
 				if c.Bool("all") {
 					path = c.Args().First()
 				}
-				c.Context = backupurl.WarnOfRetries(c.Context, o.Err)
+				c.Context = backupurl.WithWarnings(c.Context, o.Err)
 				r, err := source.Parse(c, env, path, &o)
 				if err != nil {
 					return backupurl.ExitError(err)

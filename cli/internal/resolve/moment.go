@@ -24,10 +24,7 @@ func (o opener) openMoment(ctx context.Context, r source.Request) (_ *Cluster, e
 	if r, err = r.Pin(ctx, o.Into); err != nil {
 		return nil, err
 	}
-	c := &Cluster{Pin: Pin{At: r.At, Before: r.Before, IsLatest: r.IsLatest}}
-	if r.IsURL() {
-		c.Pin.Backup = r.Path()
-	}
+	c := new(Cluster)
 	saved, err := o.replayDefault(ctx, c, r)
 	if err == nil {
 		err = o.addNamed(ctx, c, r, saved)
@@ -43,9 +40,6 @@ func (o opener) openMoment(ctx context.Context, r source.Request) (_ *Cluster, e
 func (o opener) replayDefault(
 	ctx context.Context, c *Cluster, r source.Request,
 ) (saved moment.Saved, err error) {
-	if o.Pinned != nil && r.IsLatest { // the source may have gone on
-		r.Moment = moment.Moment{Before: o.Pinned.Index + 1}
-	}
 	if o.OnlyNamed {
 		saved, err = r.Save(ctx, io.Discard, source.Machine{}, reporting(o.Replay, o.Streams))
 		c.Default = machineOf(saved.Meta, nil)

@@ -15,8 +15,9 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
-// firstBackupTime is how long after its restore or recovery a machine may be without a backup.
-const firstBackupTime = time.Minute
+// FirstBackupTime is how long after its creation, restore or recovery a machine may be without a
+// backup.
+const FirstBackupTime = time.Minute
 
 // lister adds the named machines to a Cluster.
 type lister struct {
@@ -88,7 +89,7 @@ func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error
 // isUnsaved reports whether a machine was restored or recovered so late that a URL has nothing of
 // its history yet, but has backups of the one that it continues.
 func (l lister) isUnsaved(ctx context.Context, g *directory.Group) (bool, error) {
-	isNew := g.State == directory.Ready && time.Duration(l.taken-g.Changed) < firstBackupTime
+	isNew := g.State == directory.Ready && time.Duration(l.taken-g.Changed) < FirstBackupTime
 	if l.bucket == nil || g.History.After == 0 || !isNew {
 		return false, nil
 	}
@@ -100,7 +101,7 @@ func (l lister) isUnsaved(ctx context.Context, g *directory.Group) (bool, error)
 	if err != nil || has(g.History.ID) || !has(g.History.After) {
 		return false, backupurl.StoreFailure(err)
 	}
-	later, err := archive.LaterHistory(ctx, folder, g.Changed-int64(firstBackupTime))
+	later, err := archive.LaterHistory(ctx, folder, g.Changed-int64(FirstBackupTime))
 	return later == 0 && err == nil, backupurl.StoreFailure(err)
 }
 

@@ -2,7 +2,7 @@
 // cluster snapshot save, with or without --all, the URL of scheduled backups, or a log that reaches
 // back to a moment. The package only reads; backupurl.Locate chooses among histories.
 //
-// Read next: file.go, scheduled.go, moment.go, named.go, pin.go, and one.go for one machine.
+// Read next: file.go, scheduled.go, moment.go, named.go, and one.go for one machine.
 package resolve
 
 import (
@@ -31,8 +31,6 @@ type Options struct {
 	// Into is the history of that cluster. Among the histories at a URL, Open takes the one that it
 	// continues; zero: the newest descendant.
 	Into core.History
-	// Pinned is Cluster.Pin of an earlier call, whose states Open returns again; nil: none.
-	Pinned *Pin
 }
 
 // Cluster is a backup of all machines.
@@ -47,7 +45,6 @@ type Cluster struct {
 	// Words are the arguments by which machine restore --all reads the same states, quoted for a
 	// shell; empty: the source is the file of one machine.
 	Words string
-	Pin   Pin
 
 	close func()
 }
@@ -77,36 +74,19 @@ type Backup struct {
 }
 
 // Open lists the machines of a source. path is the argument that names it, and r is the result of
-// source.Parse for that. Notes and progress go to s.Err. Errors: ErrOtherSource, exit.ErrUsage,
-// core.ErrCorrupt, and those of the source.
+// source.Parse for that. Notes and progress go to s.Err. Errors: exit.ErrUsage, core.ErrCorrupt,
+// and those of the source.
 func Open(
 	ctx context.Context, s program.Streams, path string, r source.Request, o Options,
-) (c *Cluster, err error) {
-	asked, err := pinOf(path, r)
-	if err != nil {
-		return nil, err
-	}
-	if o.Pinned != nil {
-		if path, r, err = o.Pinned.apply(asked, r); err != nil {
-			return nil, err
-		}
-	}
+) (*Cluster, error) {
 	switch op := (opener{s, o}); {
 	case !r.IsZero():
-		c, err = op.openMoment(ctx, r)
+		return op.openMoment(ctx, r)
 	case strings.Contains(path, "://"):
-		c, err = op.openScheduled(ctx, path)
+		return op.openScheduled(ctx, path)
 	default:
-		c, err = op.openFile(ctx, path)
+		return op.openFile(ctx, path)
 	}
-	if err != nil {
-		return nil, err
-	}
-	if err := c.completePin(asked, o.Pinned); err != nil {
-		c.Close()
-		return nil, err
-	}
-	return c, nil
 }
 
 // opener has the arguments that all sources need.

@@ -33,9 +33,7 @@ func (o opener) openScheduled(ctx context.Context, url string) (*Cluster, error)
 	if err := o.describe(ctx, schedule, name, listed); err != nil {
 		return nil, err
 	}
-	c := &Cluster{Doubt: listed.Doubt}
-	c.Pin = Pin{Backup: backupurl.OfFile(schedule, name), SkipsLog: skipsLog}
-	c.Words = quote.Shell(c.Pin.Backup)
+	c := &Cluster{Doubt: listed.Doubt, Words: quote.Shell(backupurl.OfFile(schedule, name))}
 	c.Default = machineOf(listed.Meta, func(ctx context.Context) (*Backup, error) {
 		return fetch(ctx, schedule.Bucket, name)
 	})
@@ -55,8 +53,6 @@ func (o opener) locate(
 	switch {
 	case err != nil:
 		err = exit.Usagef("restore: %w", err)
-	case o.Pinned != nil:
-		skipsLog = o.Pinned.SkipsLog
 	case name != "":
 		skipsLog, err = backupurl.WarnOfLog(ctx, o.Err, schedule.Bucket)
 	default:

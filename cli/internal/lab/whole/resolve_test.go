@@ -1,20 +1,13 @@
 package whole
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
-	"github.com/tidelock-raft/tidelock/cli/internal/program"
-	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/plugins/server"
@@ -175,38 +168,6 @@ func TestURLRefusesForks(t *testing.T) {
 		l.o.says("", latest, "both continue "+early.History)
 		l.move(second.History, l.dir, t.TempDir())
 		l.want("latest", "third")
-	})
-}
-
-func TestPinNamesTheSameStatesAfterARestore(t *testing.T) {
-	withLocation(t, func(t *testing.T, l location, hasLog bool) {
-		r, s := source.Request{}.WithPath(l.url), program.Streams{Err: io.Discard}
-		r.IsLatest = hasLog
-		states := func(pin *resolve.Pin) (all []core.SnapshotMeta, _ *resolve.Pin) {
-			c := must(resolve.Open(t.Context(), s, l.url, r, resolve.Options{Pinned: pin}))
-			defer c.Close()
-			for _, m := range append(c.Machines, c.Default) {
-				b := must(m.Open(t.Context()))
-				all = append(all, b.Meta.Snapshot)
-				l.Check(b.Close())
-			}
-			stored := new(resolve.Pin)
-			l.Check(json.Unmarshal(must(json.Marshal(c.Pin)), stored))
-			return all, stored
-		}
-		l.write("old")
-		l.Host(1).Kill()
-		want, pin := states(nil)
-		l.restore(l.url)
-		l.write("new")
-		if got, _ := states(pin); !reflect.DeepEqual(got, want) {
-			t.Errorf("got %+v, want %+v", got, want)
-		}
-		other := l.url + "/other"
-		_, err := resolve.Open(t.Context(), s, other, r.WithPath(other), resolve.Options{Pinned: pin})
-		if !errors.Is(err, resolve.ErrOtherSource) {
-			t.Errorf("another source: got %v, want %v", err, resolve.ErrOtherSource)
-		}
 	})
 }
 

@@ -69,7 +69,7 @@ func (r Request) openArchive(
 	ctx context.Context, m Machine, o moment.Options,
 ) (spans []moment.Span, _ error) {
 	if o.Warnings != nil {
-		ctx = backupurl.WarnOfRetries(ctx, o.Warnings)
+		ctx = backupurl.WithWarnings(ctx, o.Warnings)
 	}
 	a, err := r.Locate(ctx, m)
 	if err != nil {
