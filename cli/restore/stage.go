@@ -109,9 +109,11 @@ func (r online) copyNamed(
 		if err == nil {
 			m.History, m.Index, m.Bytes = meta.History.ID, meta.Snapshot.Index, meta.Snapshot.Size
 			rec.Machines = append(rec.Machines, copied{m.Machine, i})
+			meta.History.From = m.Index
 			groups = append(groups, &directory.Group{
 				ID: meta.Group, Name: m.Name, History: meta.History, Ancestors: m.Ancestors, Like: m.Like,
 				Replicas: make([]core.NodeID, m.Replicas), Wanted: m.Wanted, WantedLater: m.WantedLater,
+				State: directory.Unrestored,
 			})
 			continue
 		}

@@ -3,6 +3,7 @@ package backupurl
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"sync"
 	"time"
@@ -17,8 +18,12 @@ import (
 // warningPause is the least time between two warnings of retries.
 const warningPause = 5 * time.Second
 
-// WithWarnings returns a context in which a bucket prints to w that it repeats requests.
+// WithWarnings returns a context in which a bucket prints to w that it repeats requests, and Locate
+// prints which histories it passes over.
 func WithWarnings(ctx context.Context, w io.Writer) context.Context {
+	if ctx.Value(noticesKey{}) == nil {
+		ctx = context.WithValue(ctx, noticesKey{}, &notices{w: w})
+	}
 	var mu sync.Mutex
 	var last time.Time
 	return archive.OnRetry(ctx, func(failure error) {
@@ -30,6 +35,27 @@ func WithWarnings(ctx context.Context, w io.Writer) context.Context {
 			quote.Fprintf(w, "warning: %v; retrying\n", failure)
 		}
 	})
+}
+
+// notices is the value of noticesKey in a context.
+type notices struct {
+	w       io.Writer
+	printed sync.Map // of lines
+}
+
+type noticesKey struct{}
+
+// notify prints a line to the writer of WithWarnings, once: a command locates a backup many times.
+func notify(ctx context.Context, format string, args ...any) {
+	n, ok := ctx.Value(noticesKey{}).(*notices)
+	if !ok {
+		return
+	}
+	line := quote.Sprintf(format, args...)
+	if _, isPrinted := n.printed.LoadOrStore(line, true); !isPrinted {
+		progress.Interrupt(n.w)
+		fmt.Fprintln(n.w, line)
+	}
 }
 
 // StoreFailure returns err if the store cannot be used, and otherwise nil. Whoever passes over a

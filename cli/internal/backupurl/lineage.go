@@ -1,6 +1,7 @@
 package backupurl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -109,16 +110,65 @@ func descendant(
 	if i < 0 {
 		return nil, errUnrelated(bucket, all)
 	}
-	line := all[i].line(len(all))
-	for k, old := range line[1:] {
-		if ok, err := old.outlives(ctx, bucket, line[k]); err != nil {
-			return nil, err
-		} else if ok {
-			return nil, errChoose(all, "%s has a fork: history %v went on after %v, which continues it, "+
-				"had begun", bucket, old.ID, line[k].ID)
-		}
+	if err := checkEnded(ctx, bucket, all, all[i]); err != nil {
+		return nil, err
 	}
 	return all[i], nil
+}
+
+// successor returns the generation that began last, if each that is not its ancestor is a relative
+// that had ended before, as after a restore that was done again. It needs the parents that
+// descendant sets. The error is that of descendant.
+func successor(ctx context.Context, bucket archive.Bucket, all []*generation) (*generation, error) {
+	last := all[0]
+	line := last.line(len(all))
+	others := slices.DeleteFunc(slices.Clone(all), func(g *generation) bool {
+		return slices.Contains(line, g)
+	})
+	for _, g := range others {
+		own := g.line(len(all))
+		if line == nil || own == nil || slices.Contains(own, last) || origin(own) != origin(line) {
+			return nil, errUnrelated(bucket, all)
+		}
+	}
+	if err := checkEnded(ctx, bucket, all, last); err != nil {
+		return nil, err
+	}
+	for _, g := range others {
+		notify(ctx, "warning: history %v in %s is left out, because it ended before another restore "+
+			"or recovery; to take it, add %s to the URL, and --at latest for an archived log", g.ID,
+			bucket, g.tips[0].Name)
+	}
+	return last, nil
+}
+
+// origin returns the oldest known history of a result of generation.line.
+func origin(line []*generation) core.HistoryID {
+	first := line[len(line)-1]
+	return cmp.Or(first.After, first.ID)
+}
+
+// checkEnded refuses a fork: a generation that went on after its place was taken by chosen, or by
+// an ancestor of chosen.
+func checkEnded(
+	ctx context.Context, bucket archive.Bucket, all []*generation, chosen *generation,
+) error {
+	line, next := chosen.line(len(all)), chosen
+	for _, old := range all {
+		later := next // of line, the first that began after old
+		if k := slices.Index(line, old); k == 0 {
+			continue
+		} else if k > 0 {
+			later, next = line[k-1], old
+		}
+		if ok, err := old.outlives(ctx, bucket, later); err != nil {
+			return err
+		} else if ok {
+			return errChoose(all, "%s has a fork: history %v went on after %v had begun", bucket, old.ID,
+				later.ID)
+		}
+	}
+	return nil
 }
 
 // line returns g and its ancestors, or nil if these are more than limit, as in a cycle.
@@ -216,16 +266,8 @@ func tipsOf(all []*generation) (tips []archive.Backup) {
 	return tips
 }
 
-// errUnrelated is the error for generations that form no line.
+// errUnrelated is the error for generations that have no common ancestor.
 func errUnrelated(bucket archive.Bucket, all []*generation) error {
-	for i, g := range all {
-		for _, other := range all[:i] {
-			if g.After != 0 && g.After == other.After {
-				return errChoose(all, "%s has a fork: the histories %v and %v both continue %v", bucket,
-					g.ID, other.ID, g.After)
-			}
-		}
-	}
 	return errChoose(all, "%s has backups of %d clusters or machines, and none is known to descend "+
 		"from all others", bucket, len(all))
 }

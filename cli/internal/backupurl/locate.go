@@ -16,6 +16,9 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
+// recentTime is how long after a restore its user may still mean the history that it has replaced.
+const recentTime = 24 * time.Hour
+
 // Want describes the state for which Locate finds a backup. The zero value is the newest state of
 // the machine whose backups are at the URL.
 type Want struct {
@@ -38,8 +41,9 @@ type Located struct {
 }
 
 // Locate returns the backup that a URL names, or else the newest of the history that descends from
-// all others there. It does not choose at a fork or between strangers: the newer cluster may have
-// been started empty by mistake. Nor does it pass over an unreadable file, which may be the newest.
+// all others there, or has followed them. It does not choose between clusters that ran at the same
+// time, or between strangers: the newer one may have been started empty by mistake. Nor does it
+// pass over an unreadable file, which may be the newest.
 func Locate(ctx context.Context, url string, w Want) (l Located, err error) {
 	if l.Schedule, l.Name, err = Parse(url, os.Getenv); err != nil {
 		return l, exit.Usagef("%w", err)
@@ -153,16 +157,20 @@ func (l Located) chooseHistory(
 	if g == nil && err == nil {
 		g, err = descendant(ctx, l.Bucket, all)
 	}
-	if refusal := err; errors.Is(refusal, exit.ErrUsage) {
+	if errors.Is(err, exit.ErrUsage) {
 		if g, err = l.listed(ctx, all, file, w); g == nil && err == nil && !w.At.IsZero() {
 			g, err = coverer(ctx, l.Bucket, all, w.At)
 		}
 		if g == nil && err == nil {
-			err = refusal
+			g, err = successor(ctx, l.Bucket, all)
 		}
 	}
 	if err != nil {
 		return nil, err
+	}
+	if g.parent != nil && w.Name == "" && time.Since(g.oldest.Time) < recentTime {
+		notify(ctx, "the backups are those of a recent restore or recovery; for the state from before "+
+			"it, add %s to the URL, and --at latest for an archived log", g.parent.tips[0].Name)
 	}
 	return g.tips, nil
 }

@@ -40,7 +40,9 @@ type RestoreRequest struct {
 	// Machines are the named machines that belong to the backup; nil: those that it lists.
 	Machines []string
 	// Groups describe those of Machines that the backup does not list, or that were replaced since.
-	// The new cluster records their histories; see directory.Directory.Unrestored.
+	// The new cluster records their histories; see directory.Directory.Unrestored. For a group in the
+	// state directory.Unrestored, History.From is the last entry of the state that the restore has
+	// chosen, which a later restore then takes too; zero: the newest.
 	Groups []*directory.Group
 
 	Store, Machine               string // names of plugins

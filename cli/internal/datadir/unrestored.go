@@ -15,7 +15,7 @@ import (
 // Several members must get the same state, although only some hosts may see what lies beside the
 // backup. Their state therefore has the backup's own list, and their files have the later changes.
 func (r *RestoreRequest) awaited(saved *directory.Directory, done *Restored) []*directory.Group {
-	listed := saved.Machines()
+	listed := withoutStarts(saved.Machines())
 	for _, g := range listed {
 		done.Machines = append(done.Machines, g.Name)
 	}
@@ -37,7 +37,7 @@ func (r *RestoreRequest) newest(listed []*directory.Group) (groups []*directory.
 		return listed
 	}
 	known := map[string]*directory.Group{}
-	for _, g := range slices.Concat(listed, r.Groups) {
+	for _, g := range slices.Concat(listed, withoutStarts(r.Groups)) {
 		known[g.Name] = g
 	}
 	for _, name := range r.Machines {
@@ -46,6 +46,19 @@ func (r *RestoreRequest) newest(listed []*directory.Group) (groups []*directory.
 		groups = append(groups, &g)
 	}
 	return groups
+}
+
+// withoutStarts returns copies of groups in which only the unrestored ones have a History.From. In
+// the others it is the start of the history, and not a state that a restore has chosen.
+func withoutStarts(groups []*directory.Group) (copies []*directory.Group) {
+	for _, original := range groups {
+		g := *original
+		if g.State != directory.Unrestored {
+			g.History.From = 0
+		}
+		copies = append(copies, &g)
+	}
+	return copies
 }
 
 // missing returns the names of the groups that others lacks, each after a prefix.

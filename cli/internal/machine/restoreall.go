@@ -40,7 +40,12 @@ type restorer struct {
 	maxReplicas int  // zero: no limit
 	resetsTime  bool // see client.RestoredMachine.ResetTime
 	isOriginal  bool // the cluster is the one that was saved, in the same history
+	// hasAwaited says that the cluster began with the machines that the source's state of the default
+	// machine lists, as directory.Directory.Unrestored.
+	hasAwaited bool
+	source     string // resolve.Cluster.Words
 
+	initial  *directory.Directory        // at the start
 	existing map[string]*directory.Group // the machines of the cluster at the start
 	total    int                         // the number of machines in the backup
 	forming  []forming                   // oldest first
@@ -76,7 +81,7 @@ func (r restoredAll) Text(w io.Writer) error {
 func (r *restorer) run(
 	ctx context.Context, path string, at source.Request,
 ) (connect.Result, error) {
-	history, err := r.survey(ctx)
+	history, level, err := r.survey(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -86,6 +91,10 @@ func (r *restorer) run(
 	}
 	defer b.Close()
 	saved := b.Default.History
+	// Below this level, a version that records no unrestored machines may have restored the cluster.
+	hasList := level >= core.FeatureLevel8
+	r.hasAwaited = hasList && history.After == saved && b.Default.Index <= history.From
+	r.source = b.Words
 	if r.isOriginal = history.ID == saved; !r.isOriginal && history.After != saved {
 		quote.Fprintf(r.Err, "warning: this cluster was not restored from that backup, so it lacks its "+
 			"users, grants and machine %s; see tidelock restore\n", core.DefaultMachine)
@@ -190,28 +199,29 @@ func (r *restorer) fail(ctx context.Context, name string, number int, err error)
 	return nil
 }
 
-// survey lists the machines of the cluster, and returns its history.
-func (r *restorer) survey(ctx context.Context) (none core.History, _ error) {
+// survey lists the machines of the cluster, and returns its history and its feature level.
+func (r *restorer) survey(ctx context.Context) (none core.History, _ core.FeatureLevel, _ error) {
 	d, err := r.to.Machines(ctx) // it waits for a leader, who begins the history
 	if err != nil {
-		return none, err
+		return none, 0, err
 	}
 	r.note(d)
 	s, err := r.OfCluster().Open()
 	if err != nil {
-		return none, err
+		return none, 0, err
 	}
 	defer s.Close()
 	status, err := s.Status(ctx)
 	if err != nil {
-		return none, err
+		return none, 0, err
 	}
-	return *cmp.Or(status.History, new(core.History)), nil
+	g, _ := status.Group(core.DefaultGroup)
+	return *cmp.Or(status.History, new(core.History)), g.FeatureLevel, nil
 }
 
 // note records the machines that exist.
 func (r *restorer) note(d *directory.Directory) {
-	r.existing = map[string]*directory.Group{}
+	r.initial, r.existing = d, map[string]*directory.Group{}
 	for _, g := range d.Groups {
 		if g.State == directory.Ready || g.State == directory.Creating && r.existing[g.Name] == nil {
 			r.existing[g.Name] = g
@@ -253,11 +263,16 @@ func (r *restorer) accept(ctx context.Context, m resolve.Machine, g *directory.G
 	case isEarlier:
 		return &core.Failure{Code: directory.CodeExists, Message: fmt.Sprintf("machine %s was "+
 			"restored before, as of entry %d, and lacks later ones that are archived; to get them, "+
-			"drop it and repeat the command", m.Name, g.History.From)}
+			"drop it and run: %s", m.Name, g.History.From, r.commandFor(m))}
 	}
 	quote.Fprintf(r.Err, "machine %s was restored before\n", m.Name)
 	r.present = append(r.present, m.Name)
 	return nil
+}
+
+// commandFor returns the command that restores one machine of the source.
+func (r *restorer) commandFor(m resolve.Machine) string {
+	return fmt.Sprintf("raft-client machine restore %s %s", m.Name, r.source)
 }
 
 // find returns the machine with a name, or nil. It waits for the outcome of a creation.
@@ -280,9 +295,10 @@ func (r *restorer) find(ctx context.Context, name string) (*directory.Group, err
 
 // begin uploads the backup of a machine.
 func (r *restorer) begin(ctx context.Context, m resolve.Machine) (*forming, error) {
-	if r.isOriginal {
-		return nil, fmt.Errorf("it was dropped after the backup; to bring it back, replace --all by %s",
-			m.Name)
+	isGivenUp := r.hasAwaited && !m.IsLate && r.initial.Awaited(m.Name) == nil
+	if r.isOriginal || isGivenUp {
+		return nil, fmt.Errorf("it was dropped after the backup; to bring it back, run: %s",
+			r.commandFor(m))
 	}
 	file, err := m.Open(ctx)
 	if err != nil {

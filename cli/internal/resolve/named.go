@@ -53,18 +53,22 @@ func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error
 		return Machine{}, err
 	case g.State == directory.Unrestored && (l.bucket == nil || g.History.ID == 0):
 		return lacking(g.Name, "the cluster had not restored it yet"), nil
+	case g.State == directory.Unrestored && g.History.From != 0: // see datadir.RestoreRequest.Groups
+		if r.Moment, err = l.upTo(ctx, of, g.History.From); err != nil {
+			return Machine{}, err
+		}
+		warning = "warning: the cluster had not restored machine %s yet, so that gets the state that " +
+			"the restore had chosen, of history %v\n"
 	case g.State == directory.Unrestored:
 		if !r.IsZero() {
 			r.Moment = moment.Moment{IsLatest: true}
 		}
 		warning = "warning: the cluster had not restored machine %s yet, so that gets its newest " +
-			"state from before the restore, of history %v\n"
+			"state of history %v, even if the restore was to an earlier moment\n"
 	case isUnsaved:
-		of.Group, of.History, r.Moment = 0, g.History.After, moment.Moment{IsLatest: true}
-		if goesOn, err := r.GoesOn(ctx, of, g.History.From); backupurl.StoreFailure(err) != nil {
+		of.Group, of.History = 0, g.History.After
+		if r.Moment, err = l.upTo(ctx, of, g.History.From); err != nil {
 			return Machine{}, err
-		} else if goesOn {
-			r.Moment = moment.Moment{Before: g.History.From + 1}
 		}
 		ancestor := *g
 		ancestor.History, g = core.History{ID: of.History}, &ancestor
@@ -73,6 +77,7 @@ func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error
 	}
 	m := Machine{Machine: backupset.Machine{Name: g.Name, History: of.History}, Group: g}
 	m.SetReplicas(g)
+	m.IsLate = g.State == directory.Ready && (g.Changed == 0 || g.Changed > l.taken)
 	m.open = func(ctx context.Context) (*Backup, error) {
 		b, err := l.openNamed(ctx, r, of)
 		if err == nil && warning != "" {
@@ -84,6 +89,20 @@ func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error
 		m.goesOn = func(ctx context.Context, i core.Index) (bool, error) { return r.GoesOn(ctx, of, i) }
 	}
 	return m, nil
+}
+
+// upTo returns the moment just after an entry of a machine, or the latest if the URL has no later
+// entry. Machine.Open reports any error but that of the store.
+func (l lister) upTo(
+	ctx context.Context, of source.Machine, last core.Index,
+) (moment.Moment, error) {
+	r := l.request
+	r.Moment = moment.Moment{IsLatest: true}
+	goesOn, err := r.GoesOn(ctx, of, last)
+	if goesOn {
+		r.Moment = moment.Moment{Before: last + 1}
+	}
+	return r.Moment, backupurl.StoreFailure(err)
 }
 
 // isUnsaved reports whether a machine was restored or recovered so late that a URL has nothing of

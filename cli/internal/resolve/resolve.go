@@ -59,6 +59,8 @@ type Machine struct {
 	Path string
 	// Group describes a named machine that is not in a file.
 	Group *directory.Group
+	// IsLate says that the state of the default machine may be too old to list this one.
+	IsLate bool
 
 	open   func(context.Context) (*Backup, error)
 	goesOn func(context.Context, core.Index) (bool, error)

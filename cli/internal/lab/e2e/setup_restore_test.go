@@ -13,7 +13,7 @@ const restoreLine = "RAFT_TOKEN= tidelock restore --config " + configFile
 
 // restoreJob destroys all hosts, and restores the scheduled backups with one command.
 func restoreJob(s *site) {
-	const url = "file:///mnt/backups"
+	const url = backupURL
 	h := s.voter
 	s.addWallet()
 	s.stopWriting()
@@ -75,6 +75,43 @@ func repeatedRestoreJob(s *site) {
 		`$(raft-client cluster members | awk '$1 > 1 && $2 == "voter" { id = $1 } END { print id }')`)
 	first.run("%s /mnt/later.tar", restoreLine).exits(exit.Usage, `another source or moment`)
 	first.run("%s - </mnt/monday.tar", restoreLine).is(`^OK cluster=tidelock nodes=4 machines=2 `)
+	s.resumeWriting()
+}
+
+// restoreAgainJob restores an earlier moment, and loses the hosts before that has finished. The next
+// restore keeps the moment. The job then takes that for the wrong one, and begins again.
+func restoreAgainJob(s *site) {
+	h := s.voter
+	s.stopWriting()
+	h.placeOrders()
+	h.awaitArchived("shop", 3)
+	h.run("date -u +%%FT%%T.%%NZ >/mnt/moment").ok()
+	h.run(`echo '{"id":4,"order":{"total":5}}' | %s import - --command place`, onShop).ok()
+	h.run("raft-client put after moment").ok()
+	h.awaitArchived("shop", 4)
+	h.await(`"moment"`, "raft-client export kv --from %s --at latest", backupURL)
+	s.destroyAll()
+	h.run("ls /mnt/backups/*.snap.sha256 | tail -1 | sed 's/.sha256$//' >/mnt/old").ok()
+	s.startAll()
+	first := h.background(restoreLine + " " + backupURL + " --at $(cat /mnt/moment) --assume-idle")
+	Eventually(s.t, "a restore that founds the cluster", func() bool {
+		return strings.Contains(first.Output(), "waiting for the cluster to form")
+	})
+	first.Kill(s.t)
+	h.await(`which continues`, "raft-client cluster snapshot inspect %s", backupURL)
+
+	for _, next := range []struct {
+		source string
+		orders int
+	}{{backupURL, 3}, {"file://$(cat /mnt/old) --at latest", 4}} {
+		s.destroyAll()
+		s.startAll()
+		h.run("%s %s", restoreLine, next.source).is(`^OK cluster=tidelock `)
+		h.run("raft-client export orders --on-machine shop").is(orderRows(next.orders))
+	}
+	h.await(`(?s)is left out, because it ended.*OK machines=2`, "tidelock restore %s --plan 2>&1",
+		backupURL)
+	h.awaitArchived("shop", 4)
 	s.resumeWriting()
 }
 

@@ -28,6 +28,7 @@ var jobs = []job{
 	{name: "store", guide: "plugins", run: storeJob},
 	{name: "restore", guide: "backups", run: restoreJob},
 	{name: "restore-repeated", guide: "backups", run: repeatedRestoreJob},
+	{name: "restore-again", guide: "backups", run: restoreAgainJob},
 	{name: "restore-offline", run: offlineRestoreJob},
 	{name: "name-server-down", guide: "deploy", run: nameServerJob},
 	{name: "host-off", guide: "deploy", run: badHostJob(hostIsOff)},

@@ -187,6 +187,7 @@ func (l *savingLoad) loseAll(w *whole.World) *rules.ClusterRestore {
 	w.Unsettle("lose all disks, and restore " + r.From.File)
 	faults.End(w, "lose all disks", rules.Killed, w.IDs()...)
 	l.fleet.Stop()
+	w.AwaitMachines()
 	next := restoreCommand.FindStringSubmatch(w.Restore(w.IDs(), r.From.File))
 	w.Heal()
 	for _, id := range w.IDs() {

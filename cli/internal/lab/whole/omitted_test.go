@@ -44,6 +44,7 @@ func TestRestoreOfAllLeavesOutNoArchivedWrite(t *testing.T) {
 						h.Check(os.RemoveAll(path))
 					}
 				}
+				h.missesMachines = true
 				h.Restore([]core.NodeID{1}, url)
 				h.Check(os.MkdirAll(dir+"/log", 0o700))
 				h.Host(1).Start()
@@ -70,13 +71,16 @@ func TestRestoreOfAllDoesNotTakeAnEarlierStateAsDone(t *testing.T) {
 		h.Pass(2 * time.Second)
 		h.Host(1).Kill()
 		isFirst = false
+		h.missesMachines = true
 		h.Restore([]core.NodeID{1}, url)
 		h.Host(1).Start()
 		file := "file://" + must(filepath.Glob(dir + "/*.snap"))[0]
 		o.says("1", "machine restore --all "+file, "the writes in the archived log are left out")
-		o.says("1", "machine restore --all "+url, "lacks later ones that are archived")
+		one := "machine restore a " + file + " --at latest"
+		o.says("1", "machine restore --all "+url, "to get them, drop it and run: raft-client "+one)
 		h.drop("a")
-		o.says("1", "machine restore --all "+url, "OK restored=1")
+		o.says("1", one, "OK machine=a")
+		o.says("1", "machine restore --all "+url, "OK restored=0 present=1")
 		h.wantSum("a", 1)
 	})
 }

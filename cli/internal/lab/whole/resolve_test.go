@@ -2,15 +2,24 @@ package whole
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/plugins/server"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // location is a cluster of one node with the machine shop. It backs up to the same directory after
@@ -63,6 +72,16 @@ func (l location) want(moment, word string) {
 // newest returns the backup of the default machine that was made last.
 func (l location) newest() archive.Backup {
 	return must(archive.List(l.t.Context(), archive.Dir(l.dir)))[0]
+}
+
+// backUpAgain copies a backup, as if its cluster had made it now. It returns the path of the copy.
+func (l location) backUpAgain(b archive.Backup) string {
+	again := filepath.Join(l.dir, time.Now().UTC().Format("20060102T150405.000Z")+
+		b.Name[strings.Index(b.Name, "-"):])
+	for _, extension := range []string{"", ".sha256"} {
+		l.Check(os.Link(filepath.Join(l.dir, b.Name)+extension, again+extension))
+	}
+	return again
 }
 
 // move moves the files of a history of the default machine from one directory to another.
@@ -152,12 +171,7 @@ func TestURLRefusesForks(t *testing.T) {
 		l.write("second")
 		second, latest := l.newest(), "query get k --at latest --from "+l.url
 
-		// The old cluster makes another backup.
-		again := filepath.Join(l.dir, time.Now().UTC().Format("20060102T150405.000Z")+
-			late.Name[strings.Index(late.Name, "-"):])
-		for _, extension := range []string{"", ".sha256"} {
-			l.Check(os.Link(filepath.Join(l.dir, late.Name)+extension, again+extension))
-		}
+		again := l.backUpAgain(late)
 		l.o.says("", latest, "history "+late.History+" went on after "+second.History)
 		l.o.says("1", "machine restore --all "+l.url, "OK restored=0 present=1")
 		l.Check(os.Remove(again))
@@ -165,9 +179,109 @@ func TestURLRefusesForks(t *testing.T) {
 
 		l.restore(l.url + "/" + early.Name)
 		l.write("third")
-		l.o.says("", latest, "both continue "+early.History)
+		l.backUpAgain(second)
+		l.o.says("", latest, "history "+second.History+" went on after ")
 		l.move(second.History, l.dir, t.TempDir())
 		l.want("latest", "third")
+	})
+}
+
+func TestURLLeadsToTheRestoreThatWasDoneAgain(t *testing.T) {
+	withLocation(t, func(t *testing.T, l location, _ bool) {
+		l.write("old")
+		old := l.newest()
+		l.restore(l.url)
+		l.write("wrong")
+		wrong, latest := l.newest(), "query get k --at latest --from "+l.url
+		l.o.says("", latest, "for the state from before it, add "+old.Name)
+
+		l.restore(l.url + "/" + old.Name)
+		l.o.says("1", "query get k --on-machine shop", "shop-old")
+		for _, word := range []string{"right", "next"} {
+			l.write(word)
+			l.want("latest", word)
+			wantPlan(t, l.dir, 0, exit.OK, "OK machines=2", "history "+wrong.History+" in ")
+			l.restore(l.url)
+			l.o.says("1", "query get k --on-machine shop", "shop-"+word)
+		}
+	})
+}
+
+func TestIndexChoosesAmongGenerations(t *testing.T) {
+	withLocation(t, func(t *testing.T, l location, _ bool) {
+		var ends []core.Index
+		for i := range 3 {
+			l.write(fmt.Sprint(i))
+			ends = append(ends, l.Host(1).Group().AppliedIndex)
+			l.restore(l.url)
+		}
+		l.write("last")
+		for i, end := range ends {
+			l.o.says("", fmt.Sprint("query get k --from ", l.url, " --before ", end+1),
+				fmt.Sprint("default-", i))
+		}
+	})
+}
+
+func TestNameSelectsTheMachineOfANode(t *testing.T) {
+	withFleet(t, 1, nil, func(t *testing.T, f *fleet) {
+		f.CreateMachine("shop", teller, 1)
+		l := location{fleet: f, o: operator{f.Cluster}}
+		l.write("one")
+		l.Host(1).Kill()
+		stopped := filepath.Join(t.TempDir(), "node1")
+		l.Check(os.CopyFS(stopped, os.DirFS(l.Host(1).Dir())))
+		l.Host(1).Start()
+		l.Pass(5 * time.Second)
+		from := " --at latest --from " + l.Host(1).API
+		l.o.says("1", "machine restore other"+from, "no machine other, so other gets the data of")
+		choice := resolve.Choice{Name: "shop"}
+		l.wantChosen(choice, "shop")
+		l.o.says("1", "machine drop shop --confirm shop", "OK")
+		l.o.says("1", "machine restore shop "+stopped+" --at latest", "of=shop")
+		l.o.says("1", "query get k --on-machine shop", "shop-one")
+		l.o.says("1", "machine restore third "+stopped+" --at latest", "of=default")
+	})
+}
+
+// wantChosen checks which machine a choice takes from the running cluster, given as --from.
+func (l location) wantChosen(choice resolve.Choice, want string) {
+	l.t.Helper()
+	env := connect.Env{Connect: func(c client.Config) (connect.Client, error) {
+		c.Dial = l.Dial
+		return connect.Dial(c)
+	}}
+	env.Streams = program.Streams{Out: io.Discard, Err: io.Discard}
+	command := &cli.Command{Name: "one", Flags: source.Flags(), Action: func(c *cli.Context) error {
+		at := must(source.Parse(c, env, "", nil))
+		b, _, err := resolve.One(c.Context, env.Streams, "", at, choice)
+		if err != nil {
+			return err
+		}
+		if b.Meta.Name != want {
+			l.t.Errorf("got the machine %q, want %q", b.Meta.Name, want)
+		}
+		return b.Close()
+	}}
+	words := []string{"one", "--at", "latest", "--from", l.Host(1).API}
+	if code := program.Run(l.t.Context(), env.Streams, command, words); code != exit.OK {
+		l.t.Errorf("got the exit code %d", code)
+	}
+}
+
+func TestRestoreOfAllLeavesOutWhatWasDroppedOrGivenUp(t *testing.T) {
+	withLostTenants(t, nil, func(h hosting, o operator) {
+		o.says("123", "cluster snapshot save DIR/all.tar --all", "OK")
+		h.restoreDefault(h.Dir+"/all.tar", 1, 2, 3)
+		const all = "machine restore --all DIR/all.tar"
+		o.says("123", "machine drop a --unrestored --confirm a", "OK")
+		o.says("123", all, "1 of 2 machines were not restored (a)")
+		o.says("123", "machine drop b --confirm b", "OK")
+		o.says("123", all, "to bring it back, run: raft-client machine restore b "+h.Dir+"/all.tar")
+		if got := h.Directory().Machines(); len(got) > 0 {
+			t.Errorf("got %+v, want no machine", got[0])
+		}
+		o.says("123", "machine restore b DIR/all.tar", "OK")
 	})
 }
 

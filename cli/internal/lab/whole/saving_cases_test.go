@@ -21,6 +21,7 @@ func (f *fleet) loseDisks(ids []core.NodeID, backup, want string) {
 	for _, id := range f.Running() {
 		f.Host(id).Kill()
 	}
+	f.missesMachines = true
 	if said := f.Restore(ids, backup); !strings.Contains(said, want) {
 		f.t.Errorf("got %s\nwant %q", said, want)
 	}

@@ -10,6 +10,9 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
+// AwaitMachines makes Restore keep the list of the unrestored machines, for machine restore --all.
+func (c *Cluster) AwaitMachines() { c.missesMachines = true }
+
 // forgoMachines makes a restored node that does not run yet give up all unrestored machines.
 func (h *Host) forgoMachines() {
 	snapshots, err := snapfile.Open(vfs.OS(), nodedir.Snapshots(h.Dir()))
