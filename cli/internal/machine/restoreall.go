@@ -91,8 +91,8 @@ func (r *restorer) run(
 	}
 	defer b.Close()
 	saved := b.Default.History
-	// Below this level, a version that records no unrestored machines may have restored the cluster.
-	hasList := level >= core.FeatureLevel8
+	// A version that records no unrestored machines cannot have restored a backup of this level.
+	hasList := level >= core.LevelBackup9
 	r.hasAwaited = hasList && history.After == saved && b.Default.Index <= history.From
 	r.source = b.Words
 	if r.isOriginal = history.ID == saved; !r.isOriginal && history.After != saved {

@@ -78,8 +78,8 @@ func repeatedRestoreJob(s *site) {
 	s.resumeWriting()
 }
 
-// restoreAgainJob restores an earlier moment, and loses the hosts before that has finished. The next
-// restore keeps the moment. The job then takes that for the wrong one, and begins again.
+// restoreAgainJob restores an earlier moment, and loses the hosts before that has finished. The
+// next restore keeps the moment. The job then takes that for the wrong one, and begins again.
 func restoreAgainJob(s *site) {
 	h := s.voter
 	s.stopWriting()

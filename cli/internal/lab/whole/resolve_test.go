@@ -228,6 +228,7 @@ func TestNameSelectsTheMachineOfANode(t *testing.T) {
 		f.CreateMachine("shop", teller, 1)
 		l := location{fleet: f, o: operator{f.Cluster}}
 		l.write("one")
+		l.write("two") // whose entry stores the commit index of the first
 		l.Host(1).Kill()
 		stopped := filepath.Join(t.TempDir(), "node1")
 		l.Check(os.CopyFS(stopped, os.DirFS(l.Host(1).Dir())))
@@ -240,6 +241,7 @@ func TestNameSelectsTheMachineOfANode(t *testing.T) {
 		l.o.says("1", "machine drop shop --confirm shop", "OK")
 		l.o.says("1", "machine restore shop "+stopped+" --at latest", "of=shop")
 		l.o.says("1", "query get k --on-machine shop", "shop-one")
+		l.o.says("1", "machine restore fourth "+stopped+" --at latest --of shop", "are left out")
 		l.o.says("1", "machine restore third "+stopped+" --at latest", "of=default")
 	})
 }

@@ -123,7 +123,7 @@ func openRunning(
 
 // openStopped returns the spans of a data directory.
 func openStopped(
-	dir, machine string, o moment.Options,
+	dir, machine string, isLatest bool, o moment.Options,
 ) (spans []moment.Span, release func(), err error) {
 	data, err := datadir.Open(dir)
 	if err != nil {
@@ -137,10 +137,25 @@ func openStopped(
 		meta.History, err = datadir.HistoryOf(dir, meta.Group)
 	}
 	if err == nil {
-		spans, err = spansOf(data.Log(meta.Group, o.Warnings), meta, 0)
+		log := data.Log(meta.Group, o.Warnings)
+		if spans, err = spansOf(log, meta, 0); err == nil && isLatest && o.Warnings != nil {
+			err = warnOfTail(o.Warnings, dir, log, spans[len(spans)-1].Last)
+		}
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, data.Close())
 	}
 	return spans, func() { _ = data.Close() }, nil // it was only read
+}
+
+// warnOfTail reports the entries of a stopped node after the last that it knows to be committed. A
+// node acknowledges a write before it has stored the commit index.
+func warnOfTail(w io.Writer, dir string, log Log, committed core.Index) error {
+	state, _, err := log.State()
+	if err == nil && state.Last.Index > committed {
+		quote.Fprintf(w, "warning: the entries %d to %d are left out, because %s does not record them "+
+			"as committed. They may have been acknowledged; tidelock log replay --to-end applies them\n",
+			committed+1, state.Last.Index, dir)
+	}
+	return err
 }

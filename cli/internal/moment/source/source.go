@@ -121,5 +121,5 @@ func (r Request) open(
 		return nil, nil, exit.Usagef("%s is a backup of one moment; --at and --before need a running "+
 			"cluster, the URL of scheduled backups, or the data directory of a stopped node", s.path)
 	}
-	return openStopped(s.path, machine, o)
+	return openStopped(s.path, machine, r.IsLatest, o)
 }
