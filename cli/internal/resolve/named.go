@@ -15,8 +15,9 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
-// firstBackupTime is how long after its restore or recovery a machine may be without a backup.
-const firstBackupTime = time.Minute
+// FirstBackupTime is how long after its creation, restore or recovery a machine may be without a
+// backup.
+const FirstBackupTime = time.Minute
 
 // lister adds the named machines to a Cluster.
 type lister struct {
@@ -52,18 +53,22 @@ func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error
 		return Machine{}, err
 	case g.State == directory.Unrestored && (l.bucket == nil || g.History.ID == 0):
 		return lacking(g.Name, "the cluster had not restored it yet"), nil
+	case g.State == directory.Unrestored && g.History.From != 0: // see datadir.RestoreRequest.Groups
+		if r.Moment, err = l.upTo(ctx, of, g.History.From); err != nil {
+			return Machine{}, err
+		}
+		warning = "warning: the cluster had not restored machine %s yet, so that gets the state that " +
+			"the restore had chosen, of history %v\n"
 	case g.State == directory.Unrestored:
 		if !r.IsZero() {
 			r.Moment = moment.Moment{IsLatest: true}
 		}
 		warning = "warning: the cluster had not restored machine %s yet, so that gets its newest " +
-			"state from before the restore, of history %v\n"
+			"state of history %v, even if the restore was to an earlier moment\n"
 	case isUnsaved:
-		of.Group, of.History, r.Moment = 0, g.History.After, moment.Moment{IsLatest: true}
-		if goesOn, err := r.GoesOn(ctx, of, g.History.From); backupurl.StoreFailure(err) != nil {
+		of.Group, of.History = 0, g.History.After
+		if r.Moment, err = l.upTo(ctx, of, g.History.From); err != nil {
 			return Machine{}, err
-		} else if goesOn {
-			r.Moment = moment.Moment{Before: g.History.From + 1}
 		}
 		ancestor := *g
 		ancestor.History, g = core.History{ID: of.History}, &ancestor
@@ -72,6 +77,7 @@ func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error
 	}
 	m := Machine{Machine: backupset.Machine{Name: g.Name, History: of.History}, Group: g}
 	m.SetReplicas(g)
+	m.IsLate = g.State == directory.Ready && (g.Changed == 0 || g.Changed > l.taken)
 	m.open = func(ctx context.Context) (*Backup, error) {
 		b, err := l.openNamed(ctx, r, of)
 		if err == nil && warning != "" {
@@ -85,10 +91,24 @@ func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error
 	return m, nil
 }
 
+// upTo returns the moment just after an entry of a machine, or the latest if the URL has no later
+// entry. Machine.Open reports any error but that of the store.
+func (l lister) upTo(
+	ctx context.Context, of source.Machine, last core.Index,
+) (moment.Moment, error) {
+	r := l.request
+	r.Moment = moment.Moment{IsLatest: true}
+	goesOn, err := r.GoesOn(ctx, of, last)
+	if goesOn {
+		r.Moment = moment.Moment{Before: last + 1}
+	}
+	return r.Moment, backupurl.StoreFailure(err)
+}
+
 // isUnsaved reports whether a machine was restored or recovered so late that a URL has nothing of
 // its history yet, but has backups of the one that it continues.
 func (l lister) isUnsaved(ctx context.Context, g *directory.Group) (bool, error) {
-	isNew := g.State == directory.Ready && time.Duration(l.taken-g.Changed) < firstBackupTime
+	isNew := g.State == directory.Ready && time.Duration(l.taken-g.Changed) < FirstBackupTime
 	if l.bucket == nil || g.History.After == 0 || !isNew {
 		return false, nil
 	}
@@ -100,7 +120,7 @@ func (l lister) isUnsaved(ctx context.Context, g *directory.Group) (bool, error)
 	if err != nil || has(g.History.ID) || !has(g.History.After) {
 		return false, backupurl.StoreFailure(err)
 	}
-	later, err := archive.LaterHistory(ctx, folder, g.Changed-int64(firstBackupTime))
+	later, err := archive.LaterHistory(ctx, folder, g.Changed-int64(FirstBackupTime))
 	return later == 0 && err == nil, backupurl.StoreFailure(err)
 }
 
