@@ -163,12 +163,9 @@ func TestFullClusterIsRestoredIntoAnEqualOne(t *testing.T) {
 				o.Host(id).Start()
 			}
 			o.Pass(5 * time.Second)
-			if !isListed {
-				o.says("1", "machine restore bulk DIR/all.tar", "OK")
-				o.says("1", "machine restore shop DIR/all.tar", "OK")
-				continue
+			if isListed { // so the cluster is not empty
+				o.CreateMachine("locks", adder, 3)
 			}
-			o.CreateMachine("locks", adder, 3) // so the cluster is not empty
 			o.says("1", "machine restore --all DIR/all.tar", "OK restored=2")
 		}
 	})

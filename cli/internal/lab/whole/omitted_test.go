@@ -76,11 +76,9 @@ func TestRestoreOfAllDoesNotTakeAnEarlierStateAsDone(t *testing.T) {
 		h.Host(1).Start()
 		file := "file://" + must(filepath.Glob(dir + "/*.snap"))[0]
 		o.says("1", "machine restore --all "+file, "the writes in the archived log are left out")
-		one := "machine restore a " + file + " --at latest"
-		o.says("1", "machine restore --all "+url, "to get them, drop it and run: raft-client "+one)
+		o.says("1", "machine restore --all "+url, "lacks later ones that are archived")
 		h.drop("a")
-		o.says("1", one, "OK machine=a")
-		o.says("1", "machine restore --all "+url, "OK restored=0 present=1")
+		o.says("1", "machine restore --all "+url, "OK restored=1")
 		h.wantSum("a", 1)
 	})
 }

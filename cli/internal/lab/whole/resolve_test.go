@@ -271,19 +271,16 @@ func (l location) wantChosen(choice resolve.Choice, want string) {
 	}
 }
 
-func TestRestoreOfAllLeavesOutWhatWasDroppedOrGivenUp(t *testing.T) {
+func TestRestoreOfAllNamesWhatWasDroppedOrGivenUp(t *testing.T) {
 	withLostTenants(t, nil, func(h hosting, o operator) {
 		o.says("123", "cluster snapshot save DIR/all.tar --all", "OK")
 		h.restoreDefault(h.Dir+"/all.tar", 1, 2, 3)
 		const all = "machine restore --all DIR/all.tar"
 		o.says("123", "machine drop a --unrestored --confirm a", "OK")
-		o.says("123", all, "1 of 2 machines were not restored (a)")
+		o.says("123", all, "warning: machine a was dropped or given up")
 		o.says("123", "machine drop b --confirm b", "OK")
-		o.says("123", all, "to bring it back, run: raft-client machine restore b "+h.Dir+"/all.tar")
-		if got := h.Directory().Machines(); len(got) > 0 {
-			t.Errorf("got %+v, want no machine", got[0])
-		}
-		o.says("123", "machine restore b DIR/all.tar", "OK")
+		o.says("123", all, "warning: machine b was dropped or given up")
+		o.says("123", all, "OK restored=0 present=2")
 	})
 }
 
