@@ -205,7 +205,9 @@ func (a *Agent) answerDescribe(
 	own.IsRestoring = isRestoring
 	own.HasRestore = nodedir.HasRestore(a.config.FS, DirOf(a.config.Path, 1))
 	isOwn := q.History != 0 && q.History == own.History
-	if (isOwn || own.Lineage().DescendsFrom(q.History)) && a.callers.add(q.Address) {
+	isLeftBehind := own.Lineage().DescendsFrom(q.History) ||
+		own.Lineage().DescendsFrom(q.After) && q.History != 0
+	if (isOwn || isLeftBehind) && a.callers.add(q.Address) {
 		if m := a.member.Load(); m != nil {
 			m.surveySoon()
 		}
@@ -248,7 +250,7 @@ func (a *Agent) survey(ctx context.Context) *survey {
 	_, port, _ := net.SplitHostPort(a.config.Address)
 	from := search{names: a.config.Names, members: own.Members, port: port, cluster: own.Cluster}
 	if !own.isWaiting() {
-		from.own = describeRequest{own.History, own.Address}
+		from.own = describeRequest{own.History, own.After, own.Address}
 		from.callers = a.callers.recent()
 	}
 	s := a.client.survey(ctx, from)

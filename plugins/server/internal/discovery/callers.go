@@ -12,8 +12,9 @@ import (
 // callerTime is how long the address of a caller is asked after its last request.
 const callerTime = 2 * calmPeriod
 
-// callers are the addresses of the nodes of this history, or of an ancestor, that have asked for a
-// description. The zero value has none. Its methods may be called from several goroutines.
+// callers are the addresses of the nodes that have asked for a description, and have this history,
+// an ancestor, or another descendant of an ancestor. The zero value has none. Its methods may be
+// called from several goroutines.
 type callers struct {
 	mu   sync.Mutex
 	last map[string]time.Time

@@ -25,6 +25,7 @@ const (
 // it at an address that their names do not have.
 type describeRequest struct {
 	History core.HistoryID `json:"history,omitzero"`
+	After   core.HistoryID `json:"after,omitzero"`    // the history that History continues
 	Address string         `json:"address,omitempty"` // of its discovery port
 }
 

@@ -42,6 +42,13 @@ func (l *lineage) continues(other *lineage) bool {
 	})
 }
 
+// isSiblingOf reports whether another history was restored or recovered from an ancestor of l.
+func (l *lineage) isSiblingOf(other *lineage) bool {
+	return slices.ContainsFunc(other.nodes, func(n *node) bool {
+		return l.continues(&lineage{history: n.After})
+	})
+}
+
 // markStrangers sets Stranger and InPlaceOf for the nodes of separate clusters. A node with a log
 // judges them from its own history. A waiting node judges from any, unless the two histories are
 // strangers to each other.
@@ -69,7 +76,8 @@ func (s *surveyor) markStrangers(nodes []*node) {
 // the address of a member, or one that the names of home have kept for a removed member.
 func (s *surveyor) isStranger(other, home *lineage) bool {
 	isKin := other.cluster == home.cluster && (other.continues(home) || home.continues(other))
-	hasReturned := home.continues(other) && slices.ContainsFunc(other.nodes, s.hasSameNames)
+	isOld := home.continues(other) || other.cluster == home.cluster && home.isSiblingOf(other)
+	hasReturned := isOld && slices.ContainsFunc(other.nodes, s.hasSameNames)
 	if isKin || hasReturned || s.sharesNames(other) {
 		return false
 	}
