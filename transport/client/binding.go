@@ -34,6 +34,7 @@ func (e *noMachineError) Unwrap() error { return core.ErrNoMachine }
 // unsureError is the answer of a node that cannot serve the machine of the client now.
 type unsureError struct {
 	origin Origin
+	node   core.NodeID
 	text   string
 }
 
@@ -71,8 +72,8 @@ func checkBinding(w wire.Welcome, o wire.Origin, machine string) error {
 	case o.Refusal == wire.NoChannel:
 		return errNoChannel
 	case o.Refusal != "":
-		return &unsureError{originOf(w, o), fmt.Sprintf("the node cannot determine whether machine %s "+
-			"exists: %s", cmp.Or(machine, core.DefaultMachine), o.Message)}
+		return &unsureError{originOf(w, o), w.Node, fmt.Sprintf("the node cannot determine whether "+
+			"machine %s exists: %s", cmp.Or(machine, core.DefaultMachine), o.Message)}
 	case o.Machine != machine || o.ID == 0 && machine != "":
 		return fmt.Errorf("%w: machine %.80q of history %v, want %s", ErrRefused, o.Machine, o.ID,
 			machine)
@@ -100,20 +101,29 @@ func (c *Client) isFinal(t *task, e *endpoint, err error) (bool, error) {
 	return true, missing
 }
 
-// isRefusedAfter reports whether an endpoint cannot serve the machine of the client, and belongs to
-// a cluster that was restored or recovered from that of an origin.
-func (e *endpoint) isRefusedAfter(o Origin) bool {
+// refuser returns the node at an endpoint and its origin, if it cannot serve the client's machine.
+func (e *endpoint) refuser() (core.NodeID, Origin) {
 	if denial, ok := errors.AsType[*noMachineError](e.failure); ok {
-		return denial.origin.supersedes(o)
+		return denial.node, denial.origin
 	}
-	doubt, ok := errors.AsType[*unsureError](e.failure)
-	return ok && doubt.origin.supersedes(o)
+	if doubt, ok := errors.AsType[*unsureError](e.failure); ok {
+		return doubt.node, doubt.origin
+	}
+	return 0, Origin{}
 }
 
-// refusalAfter returns the failure of such an endpoint, or nil.
+// refusalAfter returns the failure of an endpoint that cannot serve the machine of the client, and
+// belongs to a cluster that was restored or recovered from that of an origin. As in Prevailing, a
+// single node under another cluster name does not count.
 func (b *endpoints) refusalAfter(o Origin) error {
+	var refusers []Origin
+	counted := voters{}
 	for _, e := range b.rotation {
-		if e.hasVote() && e.isRefusedAfter(o) {
+		node, is := e.refuser()
+		if !e.hasVote() || !is.supersedes(o) || !counted.add(e, node, is) {
+			continue
+		}
+		if refusers = append(refusers, is); is.Cluster == o.Cluster || !is.isAloneIn(refusers) {
 			return e.failure
 		}
 	}
@@ -156,7 +166,7 @@ func (b *endpoints) decideMachine(n *count, missing int, timeIsUp bool) bool {
 		n.err = split(b.rotation)
 		return true
 	}
-	if n.err = b.refusalAfter(Origin{Host: host.History}); n.err != nil {
+	if n.err = b.refusalAfter(Origin{Cluster: host.Cluster, Host: host.History}); n.err != nil {
 		return true
 	}
 	for _, denial := range denials { // such a node is up to date

@@ -29,7 +29,7 @@ var (
 
 // clusterChoice is the cluster that a client belongs to, and the history of the cluster. Before its
 // first request the client asks all endpoints of its Config and chooses the one that most of them
-// name, but never a history over its descendant. Client.mu guards it.
+// name; Prevailing has the rules for a history and its descendant. Client.mu guards it.
 //
 // When an endpoint names a history that follows the client's, the client asks all endpoints
 // again. If that history prevails, the cluster was restored or recovered: the client adopts it,
@@ -243,7 +243,7 @@ func (c *Client) askAll(n *count, limit time.Duration) {
 			left = min(left, familyTime-time.Since(n.began))
 		}
 		patience := min(left, minorityTime-time.Since(n.began))
-		if patience > 0 && c.endpoints.awaitsVote() {
+		if patience > 0 && slices.ContainsFunc(c.endpoints.rotation, c.awaitsVoteOf) {
 			left = patience
 		} else if c.endpoints.decide(n, left <= 0) {
 			break
@@ -257,6 +257,9 @@ func (c *Client) askAll(n *count, limit time.Duration) {
 		_ = wait(c.life, left, changed)
 		c.mu.Lock()
 	}
+	for _, e := range c.endpoints.rotation {
+		e.isLate = e.isLate || e.dialing != nil
+	}
 	c.endpoints.count = nil
 	if c.isClosing {
 		n.err = core.ErrClosed
@@ -269,11 +272,10 @@ func (c *Client) askAll(n *count, limit time.Duration) {
 	close(n.done)
 }
 
-// awaitsVote reports whether an endpoint with a vote is being dialed.
-func (b *endpoints) awaitsVote() bool {
-	return slices.ContainsFunc(b.rotation, func(e *endpoint) bool {
-		return e.hasVote() && e.dialing != nil
-	})
+// awaitsVoteOf reports whether an endpoint is worth minorityTime: it has a vote, is being dialed,
+// and has not failed an earlier choice or another view. The caller holds mu.
+func (c *Client) awaitsVoteOf(e *endpoint) bool {
+	return e.hasVote() && e.dialing != nil && !e.isLate && !(c.usesTrunks && c.trunks.isDown(e))
 }
 
 // decide reports whether enough endpoints have answered, and chooses what most of them name.
@@ -300,7 +302,7 @@ func (b *endpoints) decide(n *count, timeIsUp bool) bool {
 	}
 	if !isFirst {
 		origins = slices.DeleteFunc(origins, func(o Origin) bool {
-			return !o.Fits(b.own) && !o.follows(b.own)
+			return !o.Fits(b.own) && !o.follows(b.own) || b.own.supersedes(o)
 		})
 	}
 	best, lead := Prevailing(origins)
@@ -310,7 +312,7 @@ func (b *endpoints) decide(n *count, timeIsUp bool) bool {
 	switch {
 	case isFirst && len(origins) == 0:
 		return true
-	case isFirst && lead == 0:
+	case lead == 0 && (isFirst || isContested(withoutSuperseded(origins))):
 		n.err = split(b.rotation)
 		return true
 	case isFirst:
@@ -351,7 +353,7 @@ func (b *endpoints) adoptConnections() {
 	}
 }
 
-// split is the error for endpoints that belong to several clusters in equal numbers.
+// split is the error for endpoints that belong to several clusters, of which none prevails.
 func split(rotation []*endpoint) error {
 	var list []string
 	for _, e := range rotation {

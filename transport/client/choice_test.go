@@ -22,6 +22,7 @@ import (
 var (
 	production = client.Origin{Cluster: 7, Name: "production", History: core.History{ID: 0xa}}
 	restored   = client.Origin{Cluster: 8, Name: "new", History: core.History{ID: 0xb, After: 0xa}}
+	recovered  = client.Origin{Cluster: 7, Name: "production", History: restored.History}
 	trial      = client.Origin{Cluster: 9, Name: "trial", History: core.History{ID: 0xc}}
 	namesake   = client.Origin{Cluster: 7, Name: "production", History: core.History{ID: 0xd}}
 	beginning  = client.Origin{Cluster: 7, Name: "production"}
@@ -80,7 +81,7 @@ func TestQueryForOneNodeTellsOfARestore(t *testing.T) {
 // TestClientStaysWithMostEndpoints checks that no request reaches an endpoint of another cluster if
 // two of three endpoints belong together. The seed determines the first endpoint.
 func TestClientStaysWithMostEndpoints(t *testing.T) {
-	for _, other := range []client.Origin{trial, namesake} {
+	for _, other := range []client.Origin{trial, namesake, restored} {
 		for seed := range uint64(6) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newNetwork()
@@ -113,52 +114,110 @@ func TestClientStaysWithMostEndpoints(t *testing.T) {
 
 // TestDescendantPrevails gives the old history most endpoints, and the first answers.
 func TestDescendantPrevails(t *testing.T) {
-	sameName, twice := production, restored
-	sameName.History = restored.History
+	twice := restored
 	twice.History = core.History{ID: 0xe, After: 0xb, Earlier: 0xa}
-	for _, next := range []client.Origin{restored, sameName, twice} {
+	for _, next := range []client.Origin{restored, recovered, twice} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newNetwork()
-			nodes := n.places(t, production, production, production, next)
+			nodes := n.places(t, production, production, production, next, next)
 			dial := func(ctx context.Context, address string) (net.Conn, error) {
-				if address == nodes[3].addr() {
+				if slices.Contains(nodes[3:].addrs(), address) {
 					<-time.After(100 * time.Millisecond)
 				}
 				return n.dial(ctx, address)
 			}
 			c := open(t, client.Config{Endpoints: nodes.addrs(), Dial: dial})
-			if _, err := c.Do(t.Context(), put("x")); err != nil || nodes[3].asked.Load() != 1 {
-				t.Errorf("%v has got %d requests: %v", next, nodes[3].asked.Load(), err)
+			_, err := c.Do(t.Context(), put("x"))
+			if got := nodes[3].asked.Load() + nodes[4].asked.Load(); err != nil || got != 1 {
+				t.Errorf("%v has got %d requests: %v", next, got, err)
 			}
 		})
 	}
 }
 
-// TestRunningClientLeavesItsLeaderForADescendant meets that by a request for a status.
-func TestRunningClientLeavesItsLeaderForADescendant(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork()
-		nodes := n.places(t, production, production, production)
-		c := open(t, client.Config{Endpoints: nodes.addrs(), Dial: n.dial, Seed: 1})
-		for range 3 {
-			if _, err := c.Do(t.Context(), put("a")); err != nil {
-				t.Fatal(err)
+// TestRunningClientMeetsADescendant replaces nodes that the client does not use. A single one may
+// be a trial, so it gets no request.
+func TestRunningClientMeetsADescendant(t *testing.T) {
+	for name, c := range map[string]struct {
+		next     client.Origin
+		replaced int
+		want     error
+	}{
+		"two nodes":                   {restored, 2, client.ErrRestored},
+		"one node under another name": {restored, 1, nil},
+		"one node under its name":     {recovered, 1, client.ErrSplit},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newNetwork()
+				nodes := n.places(t, slices.Repeat([]client.Origin{production}, 5)...)
+				running := open(t, client.Config{Endpoints: nodes.addrs(), Dial: n.dial, Seed: 1})
+				for range 3 {
+					if _, err := running.Do(t.Context(), put("a")); err != nil {
+						t.Fatal(err)
+					}
+				}
+				var next cluster
+				for at, old := range nodes {
+					if old.asked.Load() == 0 && len(next) < c.replaced {
+						_ = old.server.Close()
+						next = append(next, n.place(t, at, c.next))
+					}
+				}
+				synctest.Wait()
+				if _, err := running.Status(t.Context(), next[0].addr()); err != nil {
+					t.Fatal(err)
+				}
+				if _, err := running.Do(t.Context(), put("b")); !errors.Is(err, c.want) {
+					t.Errorf("got %v, want %v", err, c.want)
+				}
+				fresh := open(t, client.Config{Endpoints: nodes.addrs(), Dial: n.dial})
+				for _, each := range []*client.Client{running, fresh} {
+					if _, err := each.Do(t.Context(), put("c")); (err != nil) != (c.want == client.ErrSplit) {
+						t.Errorf("got %v after %v", err, c.want)
+					}
+				}
+				got := next[0].asked.Load() + next[len(next)-1].asked.Load()
+				if (got == 2) != (c.replaced == 2) || got > 0 && c.replaced == 1 {
+					t.Errorf("the descendant has got %d requests", got)
+				}
+			})
+		})
+	}
+}
+
+// TestSilentEndpointIsAwaitedOnce makes the client choose again, by a node that may be a successor.
+func TestSilentEndpointIsAwaitedOnce(t *testing.T) {
+	for last, want := range map[string]time.Duration{"refuses": 0, "silent": 250 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNetwork()
+			nodes := n.places(t, production, production, production, production, restored)
+			dial := func(ctx context.Context, address string) (net.Conn, error) {
+				switch address {
+				case "silent":
+					<-ctx.Done()
+					return nil, ctx.Err()
+				case "refuses":
+					return nil, errors.New("connection refused")
+				}
+				return n.dial(ctx, address)
 			}
-		}
-		at := slices.IndexFunc(nodes, func(n *node) bool { return n.asked.Load() == 0 })
-		_ = nodes[at].server.Close()
-		nodes[at] = n.place(t, at, restored)
-		synctest.Wait()
-		if _, err := c.Status(t.Context(), nodes[at].addr()); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := c.Do(t.Context(), put("b")); !errors.Is(err, client.ErrRestored) {
-			t.Errorf("got %v, want ErrRestored", err)
-		}
-		if _, err := c.Do(t.Context(), put("c")); err != nil || nodes[at].asked.Load() != 1 {
-			t.Errorf("the descendant has got %d requests: %v", nodes[at].asked.Load(), err)
-		}
-	})
+			c := open(t, client.Config{Endpoints: append(nodes.addrs(), last), Dial: dial})
+			toTrial := put("x")
+			toTrial.Target = nodes[4].addr()
+			for range 3 {
+				began := time.Now()
+				if _, err := c.Do(t.Context(), put("x")); err != nil || time.Since(began) != want {
+					t.Errorf("%s: got %v after %v, want %v", last, err, time.Since(began), want)
+				}
+				if _, err := c.Do(t.Context(), toTrial); !errors.Is(err, client.ErrStranger) {
+					t.Errorf("got %v, want ErrStranger", err)
+				}
+				want = 0
+				<-time.After(time.Minute)
+			}
+		})
+	}
 }
 
 func TestTieIsNotDecided(t *testing.T) {

@@ -42,6 +42,7 @@ type endpoint struct {
 	downUntil  time.Time
 	failure    error     // why there is no connection
 	oldUntil   time.Time // until then, dial with version 1 of the protocol
+	isLate     bool      // a choice has ended without its answer, and it has not connected since
 }
 
 // dialing is an attempt to connect, with everyone who waits for it.
@@ -368,12 +369,12 @@ func (c *Client) dial(e *endpoint, d *dialing) {
 		d.err = err
 		e.downUntil = time.Now().Add(avoidTime)
 		c.refreshNames(ageAfterFailure)
-		if e.isRefusedAfter(c.endpoints.own) {
+		if c.endpoints.refusalAfter(c.endpoints.own) != nil {
 			c.endpoints.chooseAgain()
 		}
 	default:
 		d.conn, e.conn, e.downUntil = conn, conn, time.Time{}
-		e.node = conn.welcome.Node
+		e.node, e.isLate = conn.welcome.Node, false
 		conn.accepted = c.endpoints.isChosen && c.endpoints.checkOrigin(e, conn) == nil
 		c.endpoints.adopt(e)
 		if conn.trunk == nil {

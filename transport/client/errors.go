@@ -23,8 +23,8 @@ var (
 	// ErrStranger: the endpoint belongs to another cluster than the client, or to another history of
 	// it. No request was sent.
 	ErrStranger = errors.New("client: endpoint of another cluster")
-	// ErrSplit is an ErrUnavailable: equally many endpoints belong to different clusters. Set
-	// Config.Cluster.
+	// ErrSplit is an ErrUnavailable: the endpoints belong to different clusters, and none is
+	// Prevailing. Set Config.Cluster, or leave out the other endpoints.
 	ErrSplit = fmt.Errorf("%w: the endpoints belong to different clusters", ErrUnavailable)
 	// ErrRestored: the cluster was restored from a backup, or recovered, since the last request, or
 	// the machine of Config was replaced by another of its name. Earlier writes may be lost. This

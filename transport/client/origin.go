@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -75,12 +76,14 @@ func (o Origin) replaces(p Origin) bool {
 }
 
 // Prevailing returns the origin of most endpoints, and by how many endpoints it leads; zero: there
-// is a tie. A history does not count if a restore or a recovery has made one of the others of it.
+// is a tie. A history does not count if a restore or a recovery has made another of it, which two
+// endpoints name. A single one may be a trial at an outdated address. Under another cluster name,
+// it counts as any other cluster. Under the same name, it ties with any number of old endpoints.
 func Prevailing(origins []Origin) (best Origin, lead int) {
-	all := origins
-	origins = slices.DeleteFunc(slices.Clone(all), func(o Origin) bool {
-		return slices.ContainsFunc(all, func(p Origin) bool { return p.supersedes(o) })
-	})
+	origins = withoutSuperseded(origins)
+	if isContested(origins) {
+		return Origin{}, 0
+	}
 	votes := func(o Origin) (n int) {
 		for _, p := range origins {
 			if o.Fits(p) {
@@ -106,3 +109,36 @@ func Prevailing(origins []Origin) (best Origin, lead int) {
 	}
 	return best, lead
 }
+
+// withoutSuperseded returns the origins that count for Prevailing.
+func withoutSuperseded(all []Origin) []Origin {
+	return slices.DeleteFunc(slices.Clone(all), func(o Origin) bool {
+		return slices.ContainsFunc(all, func(p Origin) bool {
+			return p.supersedes(o) && (!p.lineage().DescendsFrom(o.lineage().ID) || !p.isAloneIn(all))
+		})
+	})
+}
+
+// isContested reports whether the result of withoutSuperseded has a history and its descendant
+// under one cluster name.
+func isContested(origins []Origin) bool {
+	return slices.ContainsFunc(origins, func(o Origin) bool {
+		return slices.ContainsFunc(origins, func(p Origin) bool {
+			return p.Cluster == o.Cluster && p.supersedes(o)
+		})
+	})
+}
+
+// isAloneIn reports whether no second one of some origins has the history of o's cluster.
+func (o Origin) isAloneIn(all []Origin) bool {
+	n := 0
+	for _, p := range all {
+		if p.Cluster == o.Cluster && p.lineage().ID == o.lineage().ID {
+			n++
+		}
+	}
+	return n < 2
+}
+
+// lineage returns the history of o's cluster.
+func (o Origin) lineage() core.History { return cmp.Or(o.Host, o.History) }

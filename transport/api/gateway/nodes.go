@@ -218,7 +218,7 @@ type voter struct {
 
 // mixed returns a client.ErrSplit if the endpoints belong to several running clusters, and the one
 // that the gateway has met first does not have most of them. Members that have lost their data do
-// not count, nor do nodes that were restored.
+// not count, nor do nodes that were restored, nor those that the gateway has left for them.
 func (p *poller) mixed(v *view) error {
 	own, _ := v.best.status.Group(core.DefaultGroup)
 	var origins []client.Origin
@@ -238,7 +238,8 @@ func (p *poller) mixed(v *view) error {
 		isMember := slices.ContainsFunc(own.Members, func(m core.MemberStatus) bool {
 			return m.ID == s.Node
 		})
-		if o := originOf(*s); o.Fits(p.origin) || !isMember && s.History.After == 0 {
+		isSeparate := !isMember && s.History.After == 0 && !p.origin.History.DescendsFrom(s.History.ID)
+		if o := originOf(*s); o.Fits(p.origin) || isSeparate {
 			origins, list = append(origins, o), append(list, fmt.Sprintf("%s belongs to %v", address, o))
 		}
 	}

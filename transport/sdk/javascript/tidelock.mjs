@@ -987,7 +987,8 @@ var isKnown = (vote) => vote !== void 0 && vote.id !== NO_HISTORY.id;
 var count = (votes, { id }) => votes.filter((vote) => vote?.id === id).length;
 function choose(own, votes, silent) {
   const stated = votes.filter(isKnown);
-  const known = stated.filter(({ id }) => ![own, ...stated].some((each) => descends(each, id)));
+  const trusted = [own, ...stated.filter((history) => count(votes, history) > 1)];
+  const known = stated.filter(({ id }) => !trusted.some((each) => descends(each, id)));
   const related = known.filter((history) => history.id === own.id || replaces(history, own));
   const ranked = related.length > 0 ? related : known;
   const [best] = ranked.sort((a, b) => count(votes, b) - count(votes, a));

@@ -2,7 +2,8 @@
 //
 // Each response states the history of its node, and a node refuses a request for another history. A
 // new client names NO_HISTORY, so its first request is refused. After any such refusal, the client
-// asks all its nodes, and chooses. It never chooses a history over its descendant.
+// asks all its nodes, and chooses. It never chooses a history over a descendant that two nodes
+// state. A single node may be a trial restore at an outdated address.
 
 import type { Node } from "./nodes.js";
 import { onAbort } from "./platform.js";
@@ -138,7 +139,8 @@ const count = (votes: readonly Vote[], { id }: History): number =>
  */
 function choose(own: History, votes: readonly Vote[], silent: number): History {
   const stated = votes.filter(isKnown);
-  const known = stated.filter(({ id }) => ![own, ...stated].some((each) => descends(each, id)));
+  const trusted = [own, ...stated.filter((history) => count(votes, history) > 1)];
+  const known = stated.filter(({ id }) => !trusted.some((each) => descends(each, id)));
   const related = known.filter((history) => history.id === own.id || replaces(history, own));
   const ranked = related.length > 0 ? related : known;
   const [best] = ranked.sort((a, b) => count(votes, b) - count(votes, a));

@@ -161,7 +161,7 @@ function movable(node) {
   return host;
 }
 
-for (const [kind, stranger] of Object.entries({ other, locked })) {
+for (const [kind, stranger] of Object.entries({ other, locked, restored })) {
   for (const own of [good, old]) {
     test(`a new client takes the cluster of most addresses, not the ${kind} one`, async (t) => {
       const { url, name } = await nameOf(t, [stranger, own, own]);
@@ -173,11 +173,11 @@ for (const [kind, stranger] of Object.entries({ other, locked })) {
 }
 
 test("a client never takes a history over its descendant", async (t) => {
-  const host = movable(restored);
-  const { url, name } = await nameOf(t, [good, host]);
+  const hosts = [movable(restored), movable(restored)];
+  const { url, name } = await nameOf(t, [good, good, ...hosts]);
   const client = clientOf(t, url);
   assert.equal(await client.call("add", [name]), 1);
-  host.move(good);
+  for (const host of hosts) host.move(good);
   await assert.rejects(client.call("add", [name], { key: name, timeout: 0.5 }));
   assert.equal(await countAt(t, env.TIDELOCK_URL, name), 0);
   assert.equal(await countAt(t, env.TIDELOCK_RESTORED_URL, name), 1);

@@ -137,19 +137,20 @@ class Clusters(Names):
             invoke("call", "add", [self.name])
 
         for own in open_url(), self.old:
-            for stranger in self.other, self.locked:
+            for stranger in self.other, self.locked, self.restored:
                 self.hosts(stranger, own, own)
                 self.each_client(check, URL, timeout=0)
         self.each_client(check, self.other, open_url(), self.proxy().url)
-        self.assertEqual((self.count_at(open_url()), self.count_at(self.other)), (10, 0))
+        self.assertEqual((self.count_at(open_url()), self.count_at(self.other)), (14, 0))
 
     def test_but_never_one_over_its_descendant(self) -> None:
         self.patch("tidelock._nodes.MINORITY_SECONDS", PATIENCE)
         self.patch("tidelock._nodes.POLL_SECONDS", PATIENCE)
-        *_, restored = self.hosts(open_url(), open_url(), self.restored)
+        hosts = self.hosts(open_url(), open_url(), open_url(), self.restored, self.restored)
         client = self.connect(URL)
         self.assertEqual(client.call("add", [self.name]), 1)
-        restored.move(open_url())
+        for restored in hosts[3:]:
+            restored.move(open_url())
         with self.assertRaises(tidelock.Error):
             client.call("add", [self.name], key=self.name, timeout=0.5)
         self.assertEqual((self.count_at(open_url()), self.count_at(self.restored)), (0, 1))

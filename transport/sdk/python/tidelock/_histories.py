@@ -2,7 +2,8 @@
 
 Each response states the history of its node, and a node refuses a request for another history. A
 new client names NO_HISTORY, so its first request is refused. After any such refusal, the client
-asks all its nodes, and chooses. It never chooses a history over its descendant.
+asks all its nodes, and chooses. It never chooses a history over a descendant that two nodes state.
+A single node may be a trial restore at an outdated address.
 """
 
 import collections
@@ -32,9 +33,10 @@ def choose(own: History, answers: List[Optional[History]], silent: int) -> Histo
     the nodes without an answer that may have the history own.
     """
     known = [h for h in answers if h and h.id != NO_HISTORY.id]
+    votes = collections.Counter(h.id for h in known)
+    trusted = [own, *(h for h in known if votes[h.id] > 1)]
     by_id: Dict[str, History] = {h.id: h for h in known
-                                 if not any(each.descends_from(h.id) for each in [own, *known])}
-    votes = collections.Counter(h.id for h in answers if h and h.id in by_id)
+                                 if not any(each.descends_from(h.id) for each in trusted)}
     related = [h for h in by_id.values() if h.id == own.id or h.replaces(own)]
     ranked = sorted(related or by_id.values(), key=lambda h: -votes[h.id])
     if not ranked or len(ranked) > 1 and votes[ranked[0].id] == votes[ranked[1].id]:
