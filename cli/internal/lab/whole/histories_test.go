@@ -307,6 +307,42 @@ func TestOldHostsReturn(t *testing.T) {
 	}
 }
 
+// TestBothOfTwoRestoresReportTheOther restores one backup again, after the first result has left DNS.
+func TestBothOfTwoRestoresReportTheOther(t *testing.T) {
+	for name, c := range map[string]struct{ wasDown, isInDNS bool }{
+		"it returns to DNS": {true, true}, "it returns": {true, false}, "it runs on": {false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withEstate(t, func(e *estate, old []*Host) {
+				backup := e.lose(old)
+				var first, second []*Host
+				for _, hosts := range []*[]*Host{&first, &second} {
+					if c.wasDown {
+						kill(first...)
+					}
+					e.publish()
+					*hosts = e.add(3)
+					e.restore(backup, "", (*hosts)[0])
+					e.run(*hosts...)
+				}
+				if c.isInDNS {
+					e.publish(first, second)
+				}
+				if c.wasDown {
+					e.run(first...)
+				}
+				e.Pass(noticeTime)
+				for _, hosts := range [][]*Host{first, second} {
+					e.wantWriters(hosts, len(hosts))
+					e.wantReport(hosts, "error other_history")
+					operator{e.Cluster}.answers(hosts[1].API+"/metrics", "",
+						`tidelock_findings{cause="other_history",severity="error"} 1`)
+				}
+			})
+		})
+	}
+}
+
 // TestOldMajorityReturnsAfterARecovery: the machine shop has one history on both sides.
 func TestOldMajorityReturnsAfterARecovery(t *testing.T) {
 	withEstate(t, func(e *estate, hosts []*Host) {
@@ -324,16 +360,20 @@ func TestOldMajorityReturnsAfterARecovery(t *testing.T) {
 		must(datadir.Recover(r))
 		e.run(survivor)
 		_, _ = earlier.Do(e.t.Context(), put) // it meets the survivor, where shop has no majority
+		e.StartGateway(old[0].ID, old[1].ID, survivor.ID)
+		e.Pass(noticeTime)
 		e.run(old...)
+		outside := must(client.New(client.Config{Endpoints: []string{GatewayAddr}, Dial: e.Dial}))
+		defer outside.Close()
+		e.wantChoice(outside, survivor) // the gateway has chosen already
 		e.wantWriters(hosts, len(hosts))
 		for _, at := range [][]*Host{old[:1], {survivor}, hosts} {
 			e.wantReport(at, "error other_history", "recovered without this node",
 				"then stop node")
 		}
-		e.wantChoice(e.connect(), survivor)
-		for _, c := range []*client.Client{earlier, must(e.connect().On("shop"))} {
+		for i, c := range []*client.Client{earlier, must(e.connect().On("shop")), e.connect()} {
 			if _, err := c.Do(e.t.Context(), put); err == nil {
-				e.t.Error("the old hosts have taken a write to shop")
+				e.t.Errorf("client %d: the old hosts have taken a write", i)
 			}
 		}
 		e.run(e.add(2)...) // they wait
@@ -350,8 +390,7 @@ func TestOldMajorityReturnsAfterARecovery(t *testing.T) {
 	})
 }
 
-// TestLoneRestoreNeitherStopsNorLosesToTheOldCluster: it may be a trial, or the first of a cluster.
-func TestLoneRestoreNeitherStopsNorLosesToTheOldCluster(t *testing.T) {
+func TestTrialTakesNoClientsFromItsCluster(t *testing.T) {
 	withEstate(t, func(e *estate, old []*Host) {
 		must(e.operate(old, "machine", "create", "shop", "--script", "kv"))
 		earlier := must(e.connect().On("shop"))
@@ -374,7 +413,7 @@ func TestLoneRestoreNeitherStopsNorLosesToTheOldCluster(t *testing.T) {
 		e.publish(old, []*Host{trial})
 		e.wantWriters(old, len(old))
 		e.wantReport(old, "old hosts have returned", "you keep history")
-		e.wantChoice(e.connect(), trial)
+		e.wantChoice(e.connect(), old[0])
 		for range 2 { // it looks up the name again
 			_, _ = earlier.Status(e.t.Context(), "")
 			e.Pass(time.Second)
@@ -383,8 +422,8 @@ func TestLoneRestoreNeitherStopsNorLosesToTheOldCluster(t *testing.T) {
 			_, _ = earlier.Status(e.t.Context(), endpoint)
 		}
 		for i, c := range []*client.Client{must(e.connect().On("shop")), earlier} {
-			if _, err := c.Do(e.t.Context(), get); err == nil {
-				e.t.Errorf("client %d: the old hosts have answered for a machine that is not restored", i)
+			if _, err := c.Do(e.t.Context(), get); err != nil {
+				e.t.Errorf("client %d: %v", i, err)
 			}
 		}
 	})
@@ -392,13 +431,14 @@ func TestLoneRestoreNeitherStopsNorLosesToTheOldCluster(t *testing.T) {
 
 func TestRunningGatewayLeavesAHistoryForItsDescendant(t *testing.T) {
 	withEstate(t, func(e *estate, old []*Host) {
-		next := e.add(1)[0]
-		e.StartGateway(old[0].ID, old[1].ID, old[2].ID, next.ID)
+		next := e.add(2)
+		e.StartGateway(old[0].ID, old[1].ID, old[2].ID, next[0].ID, next[1].ID)
 		e.Pass(noticeTime)
-		e.restore(e.save(old[0]), "second", next)
-		e.runAs("second", next)
+		e.restore(e.save(old[0]), "second", next[0])
+		e.publish(next)
+		e.runAs("second", slices.Concat(next, e.add(1))...)
 		c := must(client.New(client.Config{Endpoints: []string{GatewayAddr}, Dial: e.Dial}))
 		defer c.Close()
-		e.wantChoice(c, next)
+		e.wantChoice(c, next[0])
 	})
 }

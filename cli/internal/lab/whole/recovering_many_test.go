@@ -127,3 +127,22 @@ func TestPatternRefusesALostNodeThatRuns(t *testing.T) {
 		h.add(1, "b", 2)
 	})
 }
+
+func TestRecoveryOfAPatternAsksANodeThatHasReturned(t *testing.T) {
+	withHosting(t, Options{Nodes: 5}, func(t *testing.T, h hosting) {
+		h.placeOn("a", 1, 4, 5)
+		h.Host(4).Kill()
+		h.Host(5).Kill()
+		h.Pass(20 * time.Second)
+		var plan directory.Recovery
+		h.Check(h.Ask(1, directory.Request{Verb: directory.Recover, Name: "a", Plan: true}, &plan))
+		h.Host(4).Start()
+		h.Pass(time.Second)
+		err := h.Ask(1, directory.Request{
+			Verb: directory.Recover, Name: "a", Confirm: plan.Confirm, Destroyed: plan.Lost, Stale: true,
+		}, nil)
+		if err == nil || !strings.Contains(err.Error(), "nothing has to be recovered") {
+			t.Errorf("got %v, want a refusal", err)
+		}
+	})
+}
