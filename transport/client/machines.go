@@ -266,7 +266,8 @@ func (c *Client) drop(ctx context.Context, name string) (core.GroupID, error) {
 		return 0, err
 	}
 	before := d.Live(name)
-	isAwaited := d.Awaited(name) != nil                   // Drop refuses that, or ends a restore that has begun
+	// Drop refuses a machine that is not restored yet, or ends a restore that has begun.
+	isAwaited := d.Awaited(name) != nil
 	if before != nil && before.Like != "" && !isAwaited { // the role access.Provision may drop it
 		_, err := c.deprovision(ctx, before)
 		return before.ID, err

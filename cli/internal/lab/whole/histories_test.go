@@ -307,7 +307,7 @@ func TestOldHostsReturn(t *testing.T) {
 	}
 }
 
-// TestBothOfTwoRestoresReportTheOther restores one backup again, after the first result has left DNS.
+// TestBothOfTwoRestoresReportTheOther restores a backup again after the first has left DNS.
 func TestBothOfTwoRestoresReportTheOther(t *testing.T) {
 	for name, c := range map[string]struct{ wasDown, isInDNS bool }{
 		"it returns to DNS": {true, true}, "it returns": {true, false}, "it runs on": {false, false},
