@@ -102,7 +102,7 @@ func (r online) connection(credentials *core.Credentials) connect.Options {
 	}
 	o.Connect = func(c client.Config) (connect.Client, error) {
 		c.Credentials, c.Dial = credentials, func(ctx context.Context, _ string) (net.Conn, error) {
-			return dialNode(ctx, r.localAPI(), r.APITLS)
+			return r.dialNode(ctx, r.localAPI(), r.APITLS)
 		}
 		return r.env.Connect(c)
 	}
@@ -120,9 +120,9 @@ func (r online) localAPI() string {
 
 // dialNode connects to a node that has these files. Its certificate need not name the address, so
 // the certificate itself is compared. It is also that of the client, unless RAFT_TLS_CERT is set.
-func dialNode(ctx context.Context, address string, files secure.API) (net.Conn, error) {
+func (r online) dialNode(ctx context.Context, address string, files secure.API) (net.Conn, error) {
 	if files.Cert == "" {
-		return new(net.Dialer).DialContext(ctx, "tcp", address)
+		return r.dial(ctx, address)
 	}
 	own, err := files.KeyPair()
 	if err != nil {
@@ -146,9 +146,17 @@ func dialNode(ctx context.Context, address string, files secure.API) (net.Conn, 
 			return &pair, err
 		}
 	}
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	conn, err := r.dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}
 	return secure.Handshake(ctx, conn, address, config)
+}
+
+// dial connects to an address on the network of the nodes.
+func (r online) dial(ctx context.Context, address string) (net.Conn, error) {
+	if r.Discovery.Dial != nil {
+		return r.Discovery.Dial(ctx, address)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }

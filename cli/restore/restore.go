@@ -41,6 +41,11 @@ type Options struct {
 
 // New returns the command.
 func New(s program.Streams) *cli.Command {
+	return NewIn(connect.SystemEnv(s), func(*server.Config) {})
+}
+
+// NewIn is New for a program that has its own network, which adjust sets in Config.Discovery.
+func NewIn(env connect.Env, adjust func(*server.Config)) *cli.Command {
 	return &cli.Command{
 		Name: "restore", Usage: "start a new cluster from a backup", ArgsUsage: "[FILE|URL|DIR|-]",
 		Description: "Takes the place of init: while the nodes wait with --discover, run it on one\n" +
@@ -66,12 +71,12 @@ func New(s program.Streams) *cli.Command {
 			Name: "plan", Aliases: []string{"dry-run"}, DisableDefaultText: true,
 			Usage: "only test the backup: load every machine, without a cluster",
 		}),
-		Action: func(c *cli.Context) error { return action(c, s) },
+		Action: func(c *cli.Context) error { return action(c, env, adjust) },
 	}
 }
 
-func action(c *cli.Context, s program.Streams) error {
-	env, least := connect.SystemEnv(s), 1
+func action(c *cli.Context, env connect.Env, adjust func(*server.Config)) error {
+	s, least := env.Streams, 1
 	if c.IsSet("at") || c.IsSet("before") || c.IsSet("from") {
 		least = 0
 	}
@@ -83,6 +88,7 @@ func action(c *cli.Context, s program.Streams) error {
 	if err != nil {
 		return err
 	}
+	adjust(&config)
 	if c.Bool("plan") {
 		return plan(c, local, config)
 	}
