@@ -35,6 +35,7 @@ type archiver struct {
 	bucket   Bucket // has the backups of the machine
 	log      *slog.Logger
 	progress *progress
+	begun    chan<- struct{} // see archivers
 
 	cursor   cursor    // without a run if none can be continued
 	listedAt time.Time // when the cursor was read from the bucket; zero: it may be outdated
@@ -218,6 +219,10 @@ func (a *archiver) begin(
 	}
 	a.cursor, a.listedAt, a.term = cursor{run: r, end: r.origin}, time.Now(), g.Term
 	a.progress.wrote(a.cursor)
+	select {
+	case a.begun <- struct{}{}:
+	default:
+	}
 	return nil
 }
 

@@ -27,6 +27,8 @@ type Log interface {
 
 // archivers holds the archiver of each machine. Its methods may be called from several goroutines.
 type archivers struct {
+	begun chan struct{} // signals that a run has begun, which is of no use without a backup
+
 	mu      sync.Mutex
 	byGroup map[core.GroupID]*archiver
 }
@@ -103,7 +105,7 @@ func (s *Scheduler) tendLogs(held []Machine) (list []*archiver) {
 		if a == nil || a.Log != m.Log { // a repair replaces the replica
 			a = &archiver{
 				Machine: m, bucket: s.schedule.Bucket, log: s.log,
-				progress: &progress{lag: s.schedule.LogLag},
+				progress: &progress{lag: s.schedule.LogLag}, begun: s.archivers.begun,
 			}
 			if m.Group != core.DefaultGroup {
 				a.bucket, a.log = folderOf(a.bucket, m.Name), a.log.With("machine", m.Name)

@@ -73,6 +73,8 @@ func (s *Scheduler) RunMachines(ctx context.Context, held func() []Machine) {
 			return
 		case <-rounds:
 			s.tend(held())
+		case <-s.archivers.begun:
+			s.tend(held())
 		case <-ended:
 			running--
 		}

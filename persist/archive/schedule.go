@@ -107,7 +107,8 @@ type listing struct {
 func NewScheduler(s Schedule, log *slog.Logger) *Scheduler {
 	return &Scheduler{
 		schedule: s, log: log, report: newReport(s, log), listing: &listing{},
-		shared: &shared{}, group: core.DefaultGroup, archivers: &archivers{},
+		shared: &shared{}, group: core.DefaultGroup,
+		archivers: &archivers{begun: make(chan struct{}, 1)},
 	}
 }
 
