@@ -33,8 +33,9 @@ type rescue struct {
 	*disaster
 	agenda  []event
 	running map[*Host]*attempt
-	faults  int       // that have begun and not ended
-	calm    time.Time // when the last fault has ended
+	said    map[string]bool // the outputs that the story has
+	faults  int             // that have begun and not ended
+	calm    time.Time       // when the last fault has ended
 }
 
 // event is something that is to happen.
@@ -53,17 +54,20 @@ type attempt struct {
 
 // newRescue draws the hosts of the commands, their times, and the faults.
 func newRescue(d *disaster) *rescue {
-	r := &rescue{disaster: d, running: map[*Host]*attempt{}}
+	r := &rescue{disaster: d, running: map[*Host]*attempt{}, said: map[string]bool{}}
 	first, spread := d.Between(0, 3*time.Second), Pick(d.World, 1, 50*time.Millisecond, 3*time.Second)
 	typed := r.some(Pick(d.World, 1, 2, len(d.named)))
 	for _, h := range typed {
-		r.after(first+d.Between(0, spread), func() { r.launch(h) })
+		r.after(first+d.Between(0, spread), func() {
+			r.Note("restore on %v", h.IP)
+			r.launch(h)
+		})
 	}
 	for range d.Rand.IntN(4) {
 		strike := Pick(d.World, r.interrupt, r.crash, r.crash, r.restart, r.cut)
 		hosts := Pick(d.World, typed, typed[:1], r.some(1), r.some(2), d.named)
 		lasts := d.Between(0, Pick(d.World, time.Second, 15*time.Second))
-		at := first + d.Between(0, Pick(d.World, 200*time.Millisecond, 3*time.Second, 6*time.Second))
+		at := first + d.Between(0, Pick(d.World, 200*time.Millisecond, 3*time.Second, 14*time.Second))
 		r.after(at, func() { r.fault(strike(hosts), lasts) })
 	}
 	return r
@@ -156,7 +160,6 @@ func (r *rescue) checkServing() {
 
 // launch begins the command on a host.
 func (r *rescue) launch(h *Host) {
-	r.Note("restore on %v", h.IP)
 	process, own := r.Network.Start(h.IP), server.Config{ID: h.ID}
 	if r.Authority != nil {
 		r.Authority.Configure(&own)
@@ -193,8 +196,11 @@ func (r *rescue) collect() (isOK bool) {
 		}
 		code := <-a.done
 		delete(r.running, h)
-		r.Note("on %v, exit code %d: %s", h.IP, code,
-			strings.ReplaceAll(strings.TrimSpace(a.complaints.String()+a.out.String()), "\n", " | "))
+		if said := a.complaints.String() + a.out.String(); !r.said[said] {
+			r.said[said] = true
+			r.Note("on %v, exit code %d: %s", h.IP, code,
+				strings.ReplaceAll(strings.TrimSpace(said), "\n", " | "))
+		}
 		if (code == exit.OK) != strings.HasPrefix(a.out.String(), "OK ") {
 			r.t.Errorf("got the exit code %d with the output %q", code, &a.out)
 		}

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/plugins/server"
@@ -66,16 +67,37 @@ func TestRestoreBesideWaitingNodes(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			withDisaster(t, seed, func(d *disaster) {
 				d.work(d.Between(promisedLag, 2*promisedLag))
-				for range 2 {
+				for i := range 2 {
 					d.destroy()
 					d.begin(Pick(d.World, 3, 3, 4, 5))
 					newRescue(d).run()
 					d.checkRestored()
-					d.work(Pick(d.World, 0, d.Between(0, promisedLag), promisedLag+2*time.Second))
+					if i == 0 {
+						d.work(Pick(d.World, 0, d.Between(0, promisedLag), promisedLag+2*time.Second))
+					}
 				}
 			})
 		})
 	}
+}
+
+// TestLogOfANewMachineGetsItsBackupAtOnce: until then, a restore of the cluster refuses.
+func TestLogOfANewMachineGetsItsBackupAtOnce(t *testing.T) {
+	dir := archive.Dir(t.TempDir())
+	withHosting(t, Options{Nodes: 3, Adjust: func(c *server.Config) {
+		c.Backup = &archive.Schedule{Bucket: dir, Every: time.Hour, LogLag: promisedLag}
+	}}, func(t *testing.T, h hosting) {
+		h.CreateMachine("a", adder, 3)
+		folder := backupurl.Folder(dir, "a")
+		h.Await("archive", func() error {
+			_, err := os.Stat(string(dir) + "/machines/a/log")
+			return err
+		})
+		h.Pass(time.Second)
+		if list, _, err := archive.Newest(t.Context(), folder); len(list) == 0 {
+			t.Errorf("got no backup, and the error %v", err)
+		}
+	})
 }
 
 // withDisaster runs a test with a new cluster of three hosts.
@@ -196,7 +218,7 @@ func (d *disaster) acks() []ack {
 // destroy destroys all hosts, and takes them out of DNS. What the killed nodes still archive is
 // undone.
 func (d *disaster) destroy() {
-	synctest.Wait()
+	d.Await("save a first backup", d.checkBases)
 	lost, kept := time.Now(), d.bucket+".kept"
 	d.Note("all hosts are destroyed")
 	d.Check(os.CopyFS(kept, os.DirFS(d.bucket)))
@@ -209,6 +231,22 @@ func (d *disaster) destroy() {
 	for i := range d.acked {
 		d.acked[i].history = 0
 	}
+}
+
+// checkBases returns an error while a history has an archived log, but no backup yet. A restore
+// then refuses, and does not leave the writes in that log out.
+func (d *disaster) checkBases() error {
+	synctest.Wait()
+	for _, machine := range d.machines {
+		var bucket archive.Bucket = archive.Dir(d.bucket)
+		if machine != core.DefaultMachine {
+			bucket = backupurl.Folder(bucket, machine)
+		}
+		if history, err := archive.LaterHistory(d.t.Context(), bucket, 0); history != 0 || err != nil {
+			return errors.Join(err, fmt.Errorf("%s has no backup of history %v", bucket, history))
+		}
+	}
+	return nil
 }
 
 // wordsOf reads a machine through a host, with a token.
