@@ -24,5 +24,16 @@ var backups = []Mutant{
 		Test: "TestScheduledBackupsKnowOfLaterDropsAndCreations",
 		Old:  "{ return !isOf(b.Name, history) })",
 		New:  "{ return !b.Verified })",
+	}, {
+		Name: "backups: a restore beside waiting nodes prints OK without the named machines",
+		File: "cli/restore/online.go", Package: wholeNodes, Test: "TestRestoreBesideWaitingNodes",
+		Old: "d.Awaited(m.Name) != nil || !rec.IsListed",
+		New: "d.Awaited(m.Name) != nil && !rec.IsListed",
+	}, {
+		Name: "backups: restores on several hosts do not exclude each other",
+		File: "plugins/server/internal/discovery/restore.go", Package: wholeNodes,
+		Test: "TestRestoreBesideWaitingNodes",
+		Old:  "{ return n != own && n.IsRestoring })",
+		New:  "{ return false })",
 	},
 }
