@@ -35,5 +35,11 @@ var backups = []Mutant{
 		Test: "TestRestoreBesideWaitingNodes",
 		Old:  "{ return n != own && n.IsRestoring })",
 		New:  "{ return false })",
+	}, {
+		Name: "backups: the first backup of a machine waits for a round",
+		File: "persist/archive/machines.go", Package: wholeNodes,
+		Test: "TestLogOfANewMachineGetsItsBackupAtOnce",
+		Old:  "case <-s.archivers.begun:\n\t\t\ts.tend(held())",
+		New:  "case <-s.archivers.begun:",
 	},
 }

@@ -116,7 +116,8 @@ func (r *rescue) run() {
 	}
 	r.checkServing()
 	r.Await("end the other commands", func() error {
-		if r.collect(); len(r.running) > 0 {
+		r.collect()
+		if len(r.running) > 0 {
 			return fmt.Errorf("%d commands run", len(r.running))
 		}
 		return nil
@@ -260,7 +261,7 @@ func (r *rescue) revive(hosts []*Host) {
 	}
 }
 
-// cut cuts each of some hosts off from the first few others. The cure ends all cuts.
+// cut cuts each of some hosts off from one other, or from all. The cure ends all cuts.
 func (r *rescue) cut(hosts []*Host) (cure func()) {
 	others := r.some(Pick(r.World, 1, len(r.named)))
 	r.Note("the links between %v and %v are cut", addressesOf(hosts), addressesOf(others))
