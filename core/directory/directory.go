@@ -50,6 +50,7 @@ type Directory struct {
 	//
 	// Each has the state Unrestored, and the ID, History, Ancestors, Like, Wanted and WantedLater of
 	// the old group, so its data is in the backups of that History, which the old cluster made.
+	// History.From is the last entry of the state that the restore has chosen; zero: the newest.
 	// Replicas has only its length. If a restore knew only the name, History is zero.
 	//
 	// Machines adds these groups to the ready ones. A node before 0.8 lists them as Dropped in Groups.
