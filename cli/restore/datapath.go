@@ -92,8 +92,8 @@ func lockDataPath(path string) (io.Closer, error) {
 	}
 	for _, dir := range dirs {
 		if owner, err := nodedir.ReadIdentity(fsys, dir); err == nil && !owner.Removed {
-			return nil, exit.Usagef("%s holds node %d; stop that node, and move the directory out of the "+
-				"data path first", dir, owner.Node)
+			return nil, exit.Usagef("%s holds node %d. If its cluster is being restored, start that "+
+				"node. For a new restore, move the directory out of the data path first", dir, owner.Node)
 		}
 	}
 	lock, err := nodedir.LockFile(fsys, filepath.Join(path, nodedir.PathLockName))

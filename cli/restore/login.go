@@ -86,11 +86,11 @@ func (r online) checkLogin(ctx context.Context) error {
 			_, err = to.Status(ctx, r.localAPI())
 			return err == nil, nil
 		})
-		if err != nil {
+		if err != nil && ctx.Err() == nil {
 			return exit.Mark(fmt.Errorf("connect to the node on this host, which needs its [api.tls] here "+
 				"too: %w", err), client.ErrUnavailable)
 		}
-		return failure
+		return cmp.Or(failure, ctx.Err())
 	})
 }
 
