@@ -96,7 +96,7 @@ func (r *rescue) fault(cure func(), lasts time.Duration) {
 
 // run returns when a command has printed OK, the others have ended, and no fault is left.
 func (r *rescue) run() {
-	defer r.interrupt(r.named)
+	defer func() { r.interrupt(r.named) }() // which needs no cure
 	for began := time.Now(); !r.collect(); r.Pass(rescueStep) {
 		for i := 0; i < len(r.agenda); i++ {
 			if e := r.agenda[i]; !time.Now().Before(e.at) {
