@@ -224,6 +224,7 @@ func tenantsLostMajorityJob(s *site) {
 	s.names.set(clusterName, s.hosts...)
 	const recovery = "raft-client cluster recover --on-machine '*'"
 	h.await(`(?s)(replicas=1/3.*){3}`, "%s --plan", recovery) // two nodes are left
+	h.await(`cluster recover --on-machine '\*' --plan`, "raft-client cluster why || true")
 	confirmation := h.await(`--destroyed \S+ --confirm \w+`, "%s --plan", recovery)
 	h.run("%s %s", recovery, confirmation).is(`(?m)^OK recovered=3`)
 	s.startWriting()
