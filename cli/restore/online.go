@@ -70,7 +70,9 @@ func runOnline(c *cli.Context, env connect.Env, o Options, complete server.Confi
 	}
 	switch {
 	case errors.Is(err, server.ErrClusterExists):
-		return exit.Mark(err, exit.ErrUsage)
+		return exit.Usagef("%w. If that cluster is a mistake, as after an init, %s; then restore. If it "+
+			"has made scheduled backups, their URL without a file may now lead to it: restore --plan shows "+
+			"the choices", err, emptyNodes)
 	case errors.Is(err, context.DeadlineExceeded):
 		return exit.WithCode(err, exit.Unavailable)
 	}
@@ -107,8 +109,7 @@ func (r online) run(ctx context.Context, founding *server.Restore) error {
 			core.DefaultMachine, moment.Format(rec.Time))
 	} else {
 		quote.Fprintf(r.Err, "this restore has finished at %s, and nothing is restored again. To "+
-			"give up what was written since, stop all nodes, move their directories away, and start "+
-			"them first\n", rec.Finished.Format(time.RFC3339))
+			"give up what was written since, %s\n", rec.Finished.Format(time.RFC3339), rec.anew())
 	}
 	members, err := founding.AwaitFormed(ctx)
 	if err != nil {

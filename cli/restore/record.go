@@ -29,7 +29,8 @@ const maxRecord = 64 << 20
 // record is the content of nodedir.RestoreRecord.
 type record struct {
 	Asked   asked  `json:"asked"`
-	Content string `json:"content"` // see contentOf
+	Content string `json:"content"`       // see contentOf
+	URL     string `json:"url,omitempty"` // see resolve.Cluster
 
 	// These describe the default machine in the backup.
 	Index  core.Index `json:"index"`
@@ -192,6 +193,18 @@ func (r online) checkSameSource(ctx context.Context, dir string) error {
 		return nil
 	}
 	return exit.Usagef("this cluster was founded by the restore of another source or moment: got %v, "+
-		"want %s. To begin anew, stop all nodes, move their directories away, and start them again",
-		got, want)
+		"want %s. To begin anew, %s", got, want, rec.anew())
+}
+
+// emptyNodes says how to get rid of a cluster.
+const emptyNodes = "stop all nodes, move their directories away, and start them again"
+
+// anew says how to replace the restored cluster, whose backups continue those of the original.
+func (r *record) anew() string {
+	const trap = emptyNodes + ". If this cluster has made scheduled backups, their URL without a " +
+		"file now leads to this attempt. For the newest state of the original cluster"
+	if r.URL == "" {
+		return trap + ", add one of its backups to the URL, and --at latest; restore --plan names one"
+	}
+	return trap + ": " + backupurl.LatestOf(r.URL)
 }

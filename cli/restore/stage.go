@@ -40,7 +40,7 @@ func (r online) stage(ctx context.Context, dir, temporary string) (err error) {
 	if err := checkComplete(c); err != nil && !r.flags.Bool("partial") {
 		return errPartial(err)
 	}
-	rec.Content = contentOf(c)
+	rec.Content, rec.URL = contentOf(c), c.URL
 	if c.Doubt != nil {
 		rec.Doubt = c.Doubt.Error()
 	}

@@ -33,17 +33,24 @@ type Cluster struct {
 
 // ReadCluster returns the newest list of machines for the history of a backup in a bucket.
 func ReadCluster(ctx context.Context, bucket archive.Bucket, name string) (c Cluster, _ error) {
-	where := bucket.String() + "/" + name
-	file, err := bucket.Get(ctx, name)
-	if err != nil {
-		return c, fmt.Errorf("read %s: %w", where, err)
-	}
-	defer file.Close()
-	meta, d, err := backupset.ReadDirectory(file, where)
+	meta, d, err := readDirectory(ctx, bucket, name)
 	if err != nil {
 		return c, err
 	}
 	return ClusterOf(ctx, bucket, meta, d)
+}
+
+// readDirectory returns the description of a backup, and the machines that it lists.
+func readDirectory(
+	ctx context.Context, bucket archive.Bucket, name string,
+) (backup.Meta, *directory.Directory, error) {
+	where := bucket.String() + "/" + name
+	file, err := bucket.Get(ctx, name)
+	if err != nil {
+		return backup.Meta{}, nil, fmt.Errorf("read %s: %w", where, err)
+	}
+	defer file.Close()
+	return backupset.ReadDirectory(file, where)
 }
 
 // ClusterOf is ReadCluster for a state of the default machine, and its directory.

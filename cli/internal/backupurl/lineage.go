@@ -3,12 +3,11 @@ package backupurl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/archive"
@@ -18,18 +17,32 @@ import (
 // when a cluster has run.
 const maxAhead = time.Minute
 
+// errFork is matched by the refusal of generations that have run at the same time.
+var errFork = errors.New("a fork")
+
 // generation is a history that has backups in a bucket. A restore or a recovery begins another.
 type generation struct {
 	core.History
 	tips   []archive.Backup // the results of archive.Newest; several if it has gone back in time
 	oldest archive.Backup   // of its verified backups, without Index and LogTime
 	parent *generation      // the nearest ancestor in the bucket, or nil
+
+	machine string // empty: it is the default machine, and so a cluster
+	bucket  archive.Bucket
+	urlOf   func(file string) string
+
+	list     *directory.Directory // the result of machines, once that was called
+	surveyed []part               // and that of parts
 }
 
 // readGenerations groups the results of archive.Newest.
-func readGenerations(
-	ctx context.Context, bucket archive.Bucket, tips []archive.Backup,
+func (l Located) readGenerations(
+	ctx context.Context, tips []archive.Backup, w Want,
 ) (all []*generation, _ error) {
+	bucket, urlOf := l.Bucket, func(file string) string { return OfFile(l.Schedule, file) }
+	if bucket.String() != l.Schedule.Bucket.String() {
+		urlOf = func(file string) string { return OfMachine(l.Schedule, w.Name+"/"+file) }
+	}
 	list, err := archive.List(ctx, bucket)
 	if err != nil {
 		return nil, err
@@ -41,7 +54,9 @@ func readGenerations(
 			if err != nil {
 				return nil, err
 			}
-			g := &generation{History: meta.History, oldest: tip}
+			g := &generation{
+				History: meta.History, oldest: tip, machine: meta.Name, bucket: bucket, urlOf: urlOf,
+			}
 			byName[tip.History], all = g, append(all, g)
 		}
 		byName[tip.History].tips = append(byName[tip.History].tips, tip)
@@ -108,7 +123,7 @@ func descendant(
 	}
 	i := slices.IndexFunc(all, func(g *generation) bool { return len(g.line(len(all))) == len(all) })
 	if i < 0 {
-		return nil, errUnrelated(bucket, all)
+		return nil, errUnrelated(ctx, bucket, all)
 	}
 	if err := checkEnded(ctx, bucket, all, all[i]); err != nil {
 		return nil, err
@@ -128,7 +143,7 @@ func successor(ctx context.Context, bucket archive.Bucket, all []*generation) (*
 	for _, g := range others {
 		own := g.line(len(all))
 		if line == nil || own == nil || slices.Contains(own, last) || origin(own) != origin(line) {
-			return nil, errUnrelated(bucket, all)
+			return nil, errUnrelated(ctx, bucket, all)
 		}
 	}
 	if err := checkEnded(ctx, bucket, all, last); err != nil {
@@ -136,8 +151,7 @@ func successor(ctx context.Context, bucket archive.Bucket, all []*generation) (*
 	}
 	for _, g := range others {
 		notify(ctx, "warning: history %v in %s is left out, because it ended before another restore "+
-			"or recovery; to take it, add %s to the URL, and --at latest for an archived log", g.ID,
-			bucket, g.tips[0].Name)
+			"or recovery; to take it: %s", g.ID, bucket, g.command(g.tips[0]))
 	}
 	return last, nil
 }
@@ -161,11 +175,11 @@ func checkEnded(
 		} else if k > 0 {
 			later, next = line[k-1], old
 		}
-		if ok, err := old.outlives(ctx, bucket, later); err != nil {
+		if name, err := old.activeAfter(ctx, later.oldest.Time, later); err != nil {
 			return err
-		} else if ok {
-			return errChoose(all, "%s has a fork: history %v went on after %v had begun", bucket, old.ID,
-				later.ID)
+		} else if name != "" {
+			return errChoose(ctx, all, fmt.Errorf("%s has %w: history %v went on after %v had begun, in "+
+				"machine %s", bucket, errFork, old.ID, later.ID, name))
 		}
 	}
 	return nil
@@ -201,29 +215,8 @@ func inheritsMachine(ctx context.Context, bucket archive.Bucket, g, old *generat
 	}), StoreFailure(err)
 }
 
-// outlives reports whether g has made a backup, or archived an entry, after the oldest backup of a
-// later generation.
-func (g *generation) outlives(
-	ctx context.Context, bucket archive.Bucket, later *generation,
-) (bool, error) {
-	isSince := func(t time.Time) bool { return t.After(later.oldest.Time) && time.Until(t) < maxAhead }
-	for _, tip := range g.tips {
-		if isSince(tip.Time) {
-			return true, nil
-		}
-		c, err := archive.ReadCoverage(ctx, bucket, tip.Name)
-		if err != nil {
-			return false, err
-		}
-		isLogAhead := time.Unix(0, tip.LogTime).Sub(tip.Time) > maxAhead
-		if !isLogAhead && isSince(time.Unix(0, c.Spans[0].LastTime)) {
-			return true, nil
-		}
-	}
-	return false, nil
-}
-
-// coverer returns the only generation that covers a time, unless another continues it; else nil.
+// coverer returns the only generation that covers a time, unless another continues it or has
+// written later; else nil.
 func coverer(
 	ctx context.Context, bucket archive.Bucket, all []*generation, at time.Time,
 ) (*generation, error) {
@@ -232,8 +225,15 @@ func coverer(
 		return nil, err
 	}
 	i := slices.IndexFunc(all, func(g *generation) bool { return slices.Contains(g.tips, found[0]) })
-	if slices.ContainsFunc(all, func(g *generation) bool { return g.parent == all[i] }) {
-		return nil, nil
+	for _, g := range all {
+		if g.parent == all[i] {
+			return nil, nil
+		}
+		if g != all[i] && g.oldest.Time.Before(at) {
+			if name, err := g.activeAfter(ctx, at, all[i]); name != "" || err != nil {
+				return nil, err
+			}
+		}
 	}
 	return all[i], nil
 }
@@ -264,27 +264,4 @@ func tipsOf(all []*generation) (tips []archive.Backup) {
 		tips = append(tips, g.tips...)
 	}
 	return tips
-}
-
-// errUnrelated is the error for generations that have no common ancestor.
-func errUnrelated(bucket archive.Bucket, all []*generation) error {
-	return errChoose(all, "%s has backups of %d clusters or machines, and none is known to descend "+
-		"from all others", bucket, len(all))
-}
-
-// errChoose asks for a choice between generations.
-func errChoose(all []*generation, format string, args ...any) error {
-	return exit.Usagef("%s; add a file to the URL, and --at latest for an archived log, or move the "+
-		"files of the unwanted history away. The newest of each:\n  %s", fmt.Sprintf(format, args...),
-		choices(tipsOf(all)))
-}
-
-// choices returns a line for each backup.
-func choices(list []archive.Backup) string {
-	var lines []string
-	for _, b := range list {
-		lines = append(lines, fmt.Sprintf("%s (entry %d of %s)", b.Name, b.Index,
-			time.Unix(0, b.LogTime).UTC().Format(time.RFC3339)))
-	}
-	return strings.Join(lines, "\n  ")
 }

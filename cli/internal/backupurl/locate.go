@@ -16,9 +16,6 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
-// recentTime is how long after a restore its user may still mean the history that it has replaced.
-const recentTime = 24 * time.Hour
-
 // Want describes the state for which Locate finds a backup. The zero value is the newest state of
 // the machine whose backups are at the URL.
 type Want struct {
@@ -143,7 +140,7 @@ func readTips(
 func (l Located) chooseHistory(
 	ctx context.Context, tips []archive.Backup, file string, w Want,
 ) ([]archive.Backup, error) {
-	all, err := readGenerations(ctx, l.Bucket, tips)
+	all, err := l.readGenerations(ctx, tips, w)
 	if err == nil {
 		all, err = w.begun(ctx, l.Bucket, all)
 	}
@@ -155,6 +152,9 @@ func (l Located) chooseHistory(
 		g, err = l.listed(ctx, all, file, w)
 	}
 	if g == nil && err == nil {
+		if err := l.checkCluster(ctx, all[0].machine, file, w); err != nil {
+			return nil, err
+		}
 		g, err = descendant(ctx, l.Bucket, all)
 	}
 	if errors.Is(err, exit.ErrUsage) {
@@ -168,11 +168,24 @@ func (l Located) chooseHistory(
 	if err != nil {
 		return nil, err
 	}
-	if g.parent != nil && w.Name == "" && time.Since(g.oldest.Time) < recentTime {
-		notify(ctx, "the backups are those of a recent restore or recovery; for the state from before "+
-			"it, add %s to the URL, and --at latest for an archived log", g.parent.tips[0].Name)
+	if g.machine == "" {
+		err = warnOfRecent(ctx, g.line(len(all)))
 	}
-	return g.tips, nil
+	return g.tips, err
+}
+
+// checkCluster refuses to choose among the histories of a named machine if its cluster has forked.
+// The machine itself may have been idle on one side.
+func (l Located) checkCluster(ctx context.Context, machine, file string, w Want) error {
+	root := RootOf(l.Schedule, machine)
+	if file != "" || root.Bucket.String() == l.Bucket.String() {
+		return nil
+	}
+	_, err := Locate(ctx, OfFile(root, ""), Want{At: w.At})
+	if errors.Is(err, errFork) {
+		return err
+	}
+	return StoreFailure(err)
 }
 
 // listed returns the generation of a named machine that its cluster lists, or that of its nearest

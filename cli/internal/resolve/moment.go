@@ -82,7 +82,7 @@ func (o opener) addNamed(
 	if err != nil {
 		return err
 	}
-	l.bucket = schedule.Bucket
+	l.bucket, c.URL = schedule.Bucket, r.Path()
 	if !r.IsLatest {
 		return l.addAll(ctx, c, saved.Directory.Machines())
 	}

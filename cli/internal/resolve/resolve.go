@@ -45,6 +45,8 @@ type Cluster struct {
 	// Words are the arguments by which machine restore --all reads the same states, quoted for a
 	// shell; empty: the source is the file of one machine.
 	Words string
+	// URL names a scheduled backup of the history of Default; empty: the source is no URL.
+	URL string
 
 	close func()
 }

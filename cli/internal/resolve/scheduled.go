@@ -33,7 +33,8 @@ func (o opener) openScheduled(ctx context.Context, url string) (*Cluster, error)
 	if err := o.describe(ctx, schedule, name, listed); err != nil {
 		return nil, err
 	}
-	c := &Cluster{Doubt: listed.Doubt, Words: quote.Shell(backupurl.OfFile(schedule, name))}
+	c := &Cluster{Doubt: listed.Doubt, URL: backupurl.OfFile(schedule, name)}
+	c.Words = quote.Shell(c.URL)
 	c.Default = machineOf(listed.Meta, func(ctx context.Context) (*Backup, error) {
 		return fetch(ctx, schedule.Bucket, name)
 	})

@@ -193,7 +193,7 @@ func TestURLLeadsToTheRestoreThatWasDoneAgain(t *testing.T) {
 		l.restore(l.url)
 		l.write("wrong")
 		wrong, latest := l.newest(), "query get k --at latest --from "+l.url
-		l.o.says("", latest, "for the state from before it, add "+old.Name)
+		l.o.says("", latest, "from before it: tidelock restore "+l.url+"/"+old.Name)
 
 		l.restore(l.url + "/" + old.Name)
 		l.o.says("1", "query get k --on-machine shop", "shop-old")

@@ -1,0 +1,123 @@
+package whole
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+)
+
+// withRareBackups runs a test in which only the archived logs show who has written.
+func withRareBackups(t *testing.T, test func(t *testing.T, l location)) {
+	dir := t.TempDir()
+	withFleet(t, 1, func(c *server.Config) {
+		c.Backup = &archive.Schedule{Bucket: archive.Dir(dir), Every: time.Hour, LogLag: time.Second}
+	}, func(t *testing.T, f *fleet) {
+		f.CreateMachine("shop", teller, 1)
+		f.missesMachines = true
+		test(t, location{f, operator{f.Cluster}, dir, "file://" + dir})
+	})
+}
+
+// writeShop stores a word only in the named machine, and waits for its backup.
+func (l location) writeShop(word string) {
+	l.o.says("1", "call put k shop-"+word+" --on-machine shop", "OK")
+	l.Pass(42 * time.Second)
+}
+
+// addFiles gives the location the files of another directory that it lacks.
+func (l location) addFiles(from string) {
+	l.Check(fs.WalkDir(os.DirFS(from), ".", func(name string, d fs.DirEntry, err error) error {
+		to := filepath.Join(l.dir, name)
+		if _, missing := os.Stat(to); err != nil || missing == nil {
+			return err
+		}
+		if d.IsDir() {
+			return os.Mkdir(to, 0o700)
+		}
+		return os.Link(filepath.Join(from, name), to)
+	}))
+}
+
+func TestURLRefusesAForkInANamedMachine(t *testing.T) {
+	withRareBackups(t, func(t *testing.T, l location) {
+		l.CreateMachine("idle", teller, 1)
+		l.write("production")
+		production, h := l.newest(), l.Host(1)
+		h.Kill()
+		disk, name := filepath.Join(t.TempDir(), "disk"), l.name
+		l.Check(os.CopyFS(disk, os.DirFS(h.Dir())))
+		l.loseDisks([]core.NodeID{1}, l.url, "machine restore --all")
+		l.o.says("1", "machine restore --all "+l.url, "OK restored=2")
+		l.write("staging")
+		staging, before := l.newest(), filepath.Join(t.TempDir(), "before")
+		h.Kill()
+		l.Check(os.CopyFS(before, os.DirFS(l.dir)))
+
+		h.LoseDisk()
+		l.name = name
+		l.Check(os.CopyFS(h.Dir(), os.DirFS(disk)))
+		h.Start()
+		l.Pass(5 * time.Second)
+		l.writeShop("later")
+		h.Kill()
+		// The start has written to every machine, which a cluster that goes on does not.
+		for _, folder := range []string{"log", "machines/idle"} {
+			l.Check(os.RemoveAll(filepath.Join(l.dir, folder)))
+		}
+		l.addFiles(before)
+
+		named := l.url + "/" + production.Name
+		fork := "went on after " + staging.History + " had begun, in machine shop"
+		wantPlan(t, l.dir, 0, exit.Usage, fork, "history "+production.History+": machines=3 bytes=",
+			"tidelock restore "+named+" --at latest",
+			"tidelock restore "+l.url+"/"+staging.Name+" --at latest")
+		l.o.says("", "query get k --on-machine idle --at latest --from "+l.url, fork)
+		l.Restore([]core.NodeID{1}, named, "--at", "latest")
+		h.Start()
+		l.Pass(5 * time.Second)
+		l.o.says("1", "machine restore --all "+named+" --at latest", "OK restored=2")
+		l.o.says("1", "get k", "default-production")
+		l.o.says("1", "query get k --on-machine shop", "shop-later")
+	})
+}
+
+func TestURLWarnsOfWritesThatARestoreLeftOut(t *testing.T) {
+	withRareBackups(t, func(t *testing.T, l location) {
+		l.write("early")
+		original, at := l.newest(), time.Now().UTC().Format(time.RFC3339)
+		l.Pass(2 * time.Second)
+		first := time.Now().UTC().Format(time.RFC3339)
+		l.writeShop("late")
+		l.Host(1).Kill()
+		l.Restore([]core.NodeID{1}, l.url, "--at", at, "--assume-idle")
+		l.Host(1).Start()
+		l.Pass(5 * time.Second)
+		l.o.says("1", "machine restore --all "+l.url+" --assume-idle --at "+at, "OK restored=1")
+		for range 2 { // also after a restore of the mistake
+			l.Pass(42 * time.Second)
+			wantPlan(t, l.dir, 0, exit.OK, "LEFT OUT the writes from about "+first[:len(first)-2],
+				"(machines: shop)", "tidelock restore "+l.url+"/"+original.Name+" --at latest")
+			l.restore(l.url)
+		}
+	})
+}
+
+func TestURLGivesNoAlarmAfterACompleteRestore(t *testing.T) {
+	withLocation(t, func(t *testing.T, l location, _ bool) {
+		l.write("old")
+		l.restore(l.url)
+		l.write("new")
+		got := l.o.run("", "query get k --at latest --from "+l.url)
+		if !strings.Contains(got, "default-new") || strings.Contains(got, "LEFT OUT") {
+			t.Errorf("got %s", got)
+		}
+	})
+}
