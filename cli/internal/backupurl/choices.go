@@ -126,18 +126,23 @@ func (g *generation) leftOut(ctx context.Context) (o omission, _ error) {
 	if err = cmp.Or(err, failure); err != nil {
 		return o, err
 	}
-	taken := map[core.HistoryID]core.Index{g.After: g.From} // zero: all entries
+	byName := map[string]*directory.Group{}
 	for _, m := range own.Machines() {
-		if m.State == directory.Unrestored {
-			taken[m.History.ID] = m.History.From
-		} else {
-			taken[m.History.ID], taken[m.History.After] = 0, m.History.From
-		}
+		byName[m.Name] = m
 	}
 	for i, p := range parts {
-		from, isTaken := taken[p.History]
-		// Without a later change of the list, g has had the machine, and has dropped or replaced it.
-		if isTaken && from == 0 || !isTaken && (i == 0 || g.parent.list.Index <= g.From) {
+		var from core.Index // the last entry that g has
+		switch m := byName[p.name]; {
+		case i == 0:
+			from = g.From
+		case m == nil:
+		case m.State == directory.Ready && m.History.After == p.History,
+			m.State == directory.Unrestored && m.History.ID == p.History:
+			from = m.History.From
+		}
+		// g lacks a machine that was created later; any other it has kept, dropped or replaced.
+		isLate := i > 0 && byName[p.name] == nil && g.parent.list.Index > g.From
+		if from == 0 && !isLate {
 			continue
 		}
 		index, last := p.Index, p.LogTime

@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -107,6 +108,34 @@ func TestURLWarnsOfWritesThatARestoreLeftOut(t *testing.T) {
 				"(machines: shop)", "tidelock restore "+l.url+"/"+original.Name+" --at latest")
 			l.restore(l.url)
 		}
+	})
+}
+
+func TestURLGivesNoAlarmAfterARecovery(t *testing.T) {
+	dir := t.TempDir()
+	withHosting(t, Options{Nodes: 4, Adjust: func(c *server.Config) {
+		c.Backup = &archive.Schedule{Bucket: archive.Dir(dir), Every: time.Hour, LogLag: time.Second}
+	}}, func(t *testing.T, h hosting) {
+		survivors := h.CreateMachine("a", adder, 3).Replicas[:2]
+		h.Pass(20 * time.Second)
+		for _, id := range h.Running() {
+			h.Host(id).Kill()
+		}
+		start := h.recoverCluster(survivors...).Start
+		for _, id := range survivors {
+			if id != start {
+				h.Host(id).Peers, h.Host(id).Join = survivors, true
+			}
+			h.Host(id).Start()
+		}
+		h.Pass(20 * time.Second)
+		h.add(start, "a", 1)
+		h.Pass(5 * time.Second)
+		const hint = "those of a recent restore or recovery"
+		wantPlan(t, dir, 0, exit.OK, "OK machines=2", hint)
+		operator{h.Cluster}.says(fmt.Sprint(start), "machine drop a --confirm a", "OK")
+		h.Pass(5 * time.Second)
+		wantPlan(t, dir, 0, exit.OK, "OK machines=1", hint)
 	})
 }
 
