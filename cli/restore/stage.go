@@ -78,8 +78,8 @@ func (r online) warnOfLiveSource(rec *record, began time.Time) {
 	source, _, err := backupurl.Parse(rec.URL, os.Getenv)
 	isShared := err == nil && r.Backup != nil && r.Backup.Bucket.String() == source.Bucket.String()
 	if isShared && began.Sub(time.Unix(0, max(rec.Time, rec.newest))) < liveTime {
-		quote.Fprintf(r.Err, "warning: the original cluster has written within the last minute, and this "+
-			"one also backs up to %s. If the original still runs, stop it, or give this one another "+
+		quote.Fprintf(r.Err, "warning: the original cluster has written within the last minute, and "+
+			"this one also backs up to %s. If the original still runs, stop it, or give this one another "+
 			"backup URL, as for staging\n", source.Bucket)
 	}
 }

@@ -65,8 +65,8 @@ func errChoose(ctx context.Context, all []*generation, reason error) error {
 			fmt.Fprintf(&list, "\n    %s", g.command(tip))
 		}
 	}
-	return exit.Usagef("%w; add a file to the URL as below, or move the files of the unwanted history "+
-		"away. The choices:%s", reason, list.String())
+	return exit.Usagef("%w; add a file to the URL as below, or move the files of the unwanted "+
+		"history away. The choices:%s", reason, list.String())
 }
 
 // choices returns a line for each backup.
@@ -172,7 +172,8 @@ func (g *generation) leftOut(ctx context.Context) (o omission, _ error) {
 func (p part) timeAfter(ctx context.Context, i core.Index) (at int64, _ error) {
 	c, err := archive.ReadCoverage(ctx, p.Bucket, p.Backup.Name)
 	for _, s := range c.Spans {
-		if at = s.Backup.LogTime; s.Backup.Index > i {
+		at = s.Backup.LogTime
+		if s.Backup.Index > i {
 			continue
 		}
 		if i >= s.Last {
