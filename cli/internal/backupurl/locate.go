@@ -19,6 +19,10 @@ import (
 // recentTime is how long after a restore its user may still mean the history that it has replaced.
 const recentTime = 24 * time.Hour
 
+// ErrNoBackup is the error of Locate for a machine, or the wanted history, without a backup.
+// Located.Bucket is valid with it.
+var ErrNoBackup = errors.New("has no verified backup")
+
 // Want describes the state for which Locate finds a backup. The zero value is the newest state of
 // the machine whose backups are at the URL.
 type Want struct {
@@ -131,10 +135,10 @@ func readTips(
 			"and --at latest for an archived log. The newest that can be read:\n  %s", err,
 			len(unreadable), choices(list))
 	case len(list) == 0 && others > 0:
-		return nil, fmt.Errorf("%s has no backup of history %v; those of an earlier machine of that "+
-			"name do not count", bucket, history)
+		return nil, fmt.Errorf("%s %w of history %v, only of other histories", bucket, ErrNoBackup,
+			history)
 	case len(list) == 0:
-		return nil, fmt.Errorf("%s has no verified backup", bucket)
+		return nil, fmt.Errorf("%s %w", bucket, ErrNoBackup)
 	}
 	return list, nil
 }

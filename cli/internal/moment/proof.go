@@ -2,6 +2,8 @@ package moment
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -48,6 +50,29 @@ func (r *replay) prove(p *Player, s *Span) (core.Index, error) {
 		quote.Fprintf(w, "warning: %v\n", err)
 	}
 	return 0, nil
+}
+
+// Confirm returns an error unless the replay of a span has its last digest, and a script. It is for
+// a base that is no backup, but was rebuilt.
+func Confirm(ctx context.Context, s Span, o Options) error {
+	if len(s.Digests) == 0 {
+		return errors.New("the log has no digest to verify it with")
+	}
+	want := s.Digests[len(s.Digests)-1]
+	o.Warnings = nil
+	r, err := openWithin(ctx, []Span{s}, Moment{Before: want.Index + 1}, o, findHardLimit)
+	if err != nil {
+		return err
+	}
+	defer r.Close() // nothing of it lasts
+	if got := r.Digest(); got != want.Sum {
+		return fmt.Errorf("the replay has the digest %d after entry %d, but the cluster had %d", got,
+			want.Index, want.Sum)
+	}
+	if r.lua != nil && !r.lua.Ready() {
+		return errors.New("the log ends before the machine got its script")
+	}
+	return nil
 }
 
 // Unreplayable returns the error for a moment that damage keeps some spans from covering.

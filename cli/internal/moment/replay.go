@@ -193,6 +193,9 @@ func (r *replay) try(p *Player, s *Span) (isDone bool, _ error) {
 		s.Last = 0 // it covers nothing
 		return r.isFinal(s, err), err
 	}
+	if s.Convert != nil {
+		s.Convert(p.Machine)
+	}
 	last, meter := s.Last, r.options.Meter
 	if r.moment.Before != 0 {
 		last = r.moment.Before - 1

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 )
 
@@ -23,6 +24,8 @@ type Span struct {
 	Until int64
 	// Body opens the body of the base; nil: the base is the empty state.
 	Body func() (io.ReadCloser, error)
+	// Convert, unless it is nil, changes the state of Body into that of the base.
+	Convert func(*session.Machine)
 	// Entries appends at least the first of the entries lo … hi-1 to dst. Errors: core.ErrCorrupt
 	// for damage. It may be called with any lo in the span.
 	Entries func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error)

@@ -74,7 +74,7 @@ func (o opener) addNamed(
 		r.Moment = moment.Moment{At: saved.Until}
 	}
 	c.Words = r.Words(r.Moment)
-	l := lister{opener: o, request: r, taken: saved.Meta.Taken}
+	l := lister{opener: o, request: r, cluster: saved.Meta}
 	if !r.IsURL() {
 		return l.addAll(ctx, c, saved.Directory.Machines())
 	}

@@ -2,6 +2,8 @@ package resolve
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/persist/backup"
 )
 
 // FirstBackupTime is how long after its creation, restore or recovery a machine may be without a
@@ -27,7 +30,7 @@ type lister struct {
 	request  source.Request
 	skipsLog bool
 	bucket   archive.Bucket // nil: the source is no URL
-	taken    int64          // the time of the state of the default machine
+	cluster  backup.Meta    // of the state of the default machine
 }
 
 // addAll sets c.Machines, by name.
@@ -46,7 +49,9 @@ func (l lister) addAll(ctx context.Context, c *Cluster, groups []*directory.Grou
 // machine finds the history and the moment of a machine.
 func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error) {
 	r, of := l.request, source.Machine{Name: g.Name, Group: g.ID, History: g.History.ID}
+	of.Listing = &source.Listing{Group: g, Cluster: l.cluster}
 	isUnsaved, err := l.isUnsaved(ctx, g)
+	isJustCreated := l.isNew(g) && g.History.After == 0 && g.Epoch == 1
 	var warning string
 	switch {
 	case err != nil:
@@ -77,9 +82,13 @@ func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error
 	}
 	m := Machine{Machine: backupset.Machine{Name: g.Name, History: of.History}, Group: g}
 	m.SetReplicas(g)
-	m.IsLate = g.State == directory.Ready && (g.Changed == 0 || g.Changed > l.taken)
+	m.IsLate = g.State == directory.Ready && (g.Changed == 0 || g.Changed > l.cluster.Taken)
 	m.open = func(ctx context.Context) (*Backup, error) {
 		b, err := l.openNamed(ctx, r, of)
+		if errors.Is(err, backupurl.ErrNoBackup) && isJustCreated {
+			err = fmt.Errorf("%w: the machine was created at %s, and nothing of it was saved yet; a "+
+				"restore of the cluster without it needs --partial", err, clock(g.Changed))
+		}
 		if err == nil && warning != "" {
 			quote.Fprintf(l.Err, warning, of.Name, of.History)
 		}
@@ -105,23 +114,33 @@ func (l lister) upTo(
 	return r.Moment, backupurl.StoreFailure(err)
 }
 
+// isNew reports whether a machine may have begun so late that it has no backup yet.
+func (l lister) isNew(g *directory.Group) bool {
+	return g.State == directory.Ready && time.Duration(l.cluster.Taken-g.Changed) < FirstBackupTime
+}
+
 // isUnsaved reports whether a machine was restored or recovered so late that a URL has nothing of
-// its history yet, but has backups of the one that it continues.
+// its history yet, but has backups or the log of the one that it continues.
 func (l lister) isUnsaved(ctx context.Context, g *directory.Group) (bool, error) {
-	isNew := g.State == directory.Ready && time.Duration(l.taken-g.Changed) < FirstBackupTime
-	if l.bucket == nil || g.History.After == 0 || !isNew {
+	if l.bucket == nil || g.History.After == 0 || !l.isNew(g) {
 		return false, nil
 	}
 	folder := backupurl.Folder(l.bucket, g.Name)
 	list, err := archive.List(ctx, folder)
 	has := func(id core.HistoryID) bool {
-		return slices.ContainsFunc(list, func(b archive.Backup) bool { return b.History == id.String() })
+		return slices.ContainsFunc(list, func(b archive.Backup) bool {
+			return b.Verified && b.History == id.String()
+		})
 	}
-	if err != nil || has(g.History.ID) || !has(g.History.After) {
+	if err != nil || has(g.History.ID) {
+		return false, backupurl.StoreFailure(err)
+	}
+	if own, err := archive.ReadLog(ctx, folder, g.History.ID); err != nil || own.HasLog {
 		return false, backupurl.StoreFailure(err)
 	}
 	later, err := archive.LaterHistory(ctx, folder, g.Changed-int64(FirstBackupTime))
-	return later == 0 && err == nil, backupurl.StoreFailure(err)
+	hasAncestor := later == g.History.After || later == 0 && has(g.History.After)
+	return hasAncestor && err == nil, backupurl.StoreFailure(err)
 }
 
 // openNamed returns the state of a machine. It may have an archived log although the default

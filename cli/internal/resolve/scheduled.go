@@ -40,7 +40,7 @@ func (o opener) openScheduled(ctx context.Context, url string) (*Cluster, error)
 	if dir, ok := schedule.Bucket.(archive.Dir); ok {
 		c.Default.Path = filepath.Join(string(dir), name)
 	}
-	l := lister{o, source.Request{}.WithPath(url), skipsLog, schedule.Bucket, listed.Meta.Taken}
+	l := lister{o, source.Request{}.WithPath(url), skipsLog, schedule.Bucket, listed.Meta}
 	return c, l.addAll(ctx, c, listed.Machines)
 }
 

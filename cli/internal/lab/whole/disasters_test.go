@@ -81,7 +81,7 @@ func TestRestoreBesideWaitingNodes(t *testing.T) {
 	}
 }
 
-// TestLogOfANewMachineGetsItsBackupAtOnce: until then, a restore of the cluster refuses.
+// TestLogOfANewMachineGetsItsBackupAtOnce: until then, a restore depends on its ancestor.
 func TestLogOfANewMachineGetsItsBackupAtOnce(t *testing.T) {
 	dir := archive.Dir(t.TempDir())
 	withHosting(t, Options{Nodes: 3, Adjust: func(c *server.Config) {
@@ -218,7 +218,7 @@ func (d *disaster) acks() []ack {
 // destroy destroys all hosts, and takes them out of DNS. What the killed nodes still archive is
 // undone.
 func (d *disaster) destroy() {
-	d.Await("save a first backup", d.checkBases)
+	d.Await("save a first backup", d.checkBase)
 	lost, kept := time.Now(), d.bucket+".kept"
 	d.Note("all hosts are destroyed")
 	d.Check(os.CopyFS(kept, os.DirFS(d.bucket)))
@@ -227,26 +227,26 @@ func (d *disaster) destroy() {
 	d.dying.Wait()
 	d.writing.Wait()
 	d.Check(errors.Join(os.RemoveAll(d.bucket), os.Rename(kept, d.bucket)))
+	if d.Plan.Seed%2 == 1 { // as if no named machine had had time for a backup
+		for _, path := range must(filepath.Glob(d.bucket + "/machines/*/*.snap*")) {
+			d.Check(os.Remove(path))
+		}
+	}
 	d.acked = slices.DeleteFunc(d.acked, func(a ack) bool { return lost.Sub(a.at) <= promisedLag })
 	for i := range d.acked {
 		d.acked[i].history = 0
 	}
 }
 
-// checkBases returns an error while a history has an archived log, but no backup yet. A restore
-// then refuses, and does not leave the writes in that log out.
-func (d *disaster) checkBases() error {
+// checkBase returns an error while a history of the default machine has an archived log, but no
+// backup yet. A restore then refuses, and does not leave the writes in that log out.
+func (d *disaster) checkBase() error {
 	synctest.Wait()
-	for _, machine := range d.machines {
-		var bucket archive.Bucket = archive.Dir(d.bucket)
-		if machine != core.DefaultMachine {
-			bucket = backupurl.Folder(bucket, machine)
-		}
-		if history, err := archive.LaterHistory(d.t.Context(), bucket, 0); history != 0 || err != nil {
-			return errors.Join(err, fmt.Errorf("%s has no backup of history %v", bucket, history))
-		}
+	history, err := archive.LaterHistory(d.t.Context(), archive.Dir(d.bucket), 0)
+	if history != 0 {
+		return fmt.Errorf("%s has no backup of history %v", d.bucket, history)
 	}
-	return nil
+	return err
 }
 
 // wordsOf reads a machine through a host, with a token.

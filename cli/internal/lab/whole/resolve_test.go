@@ -316,6 +316,59 @@ func TestMachineWithoutABackupSinceItsRestoreGetsTheStateBefore(t *testing.T) {
 	})
 }
 
+// loseBackups stops the node, and deletes the backups of shop that a pattern of histories matches.
+func (l location) loseBackups(history string) {
+	l.Host(1).Kill()
+	for _, path := range must(filepath.Glob(l.dir + "/machines/shop/*-" + history + "-*.snap*")) {
+		l.Check(os.Remove(path))
+	}
+}
+
+// loseNewestBackups is loseBackups for the newest history.
+func (l location) loseNewestBackups() {
+	l.loseBackups(must(archive.List(l.t.Context(), archive.Dir(l.dir+"/machines/shop")))[0].History)
+}
+
+func TestMachineWithoutABackupIsRestoredFromItsLog(t *testing.T) {
+	for name, restores := range map[string]int{"created": 0, "restored": 1} {
+		t.Run(name, func(t *testing.T) {
+			withLocation(t, func(t *testing.T, l location, hasLog bool) {
+				l.o.says("1", "call put kept first --on-machine shop", "OK")
+				for range restores {
+					l.write("old")
+					l.restore(l.url)
+				}
+				if !hasLog {
+					l.Pass(22 * time.Second)
+					l.loseBackups("*")
+					want := []string{"needs --partial", "has no verified backup"}[restores]
+					wantPlan(t, l.dir, 0, exit.Code(4), want)
+					return
+				}
+				for _, word := range []string{"new", "newer"} { // whose ancestor has no backup either
+					l.write(word)
+					l.loseNewestBackups()
+					wantPlan(t, l.dir, 0, exit.OK, "OK machines=2")
+					l.restore(l.url)
+					l.o.says("1", "query get k --on-machine shop", "shop-"+word)
+					l.o.says("1", "query get kept --on-machine shop", "first")
+					l.o.says("1", "machine restore --all "+l.url, "OK restored=0 present=1")
+				}
+				l.write("last")
+				shop := l.dir + "/machines/shop"
+				last := must(archive.List(t.Context(), archive.Dir(shop)))[0].History
+				l.loseBackups("*")
+				for _, path := range must(filepath.Glob(shop + "/log/*")) {
+					if !strings.Contains(path, last) {
+						l.Check(os.RemoveAll(path))
+					}
+				}
+				wantPlan(t, l.dir, 0, exit.Code(4), "the state that it began with cannot be rebuilt")
+			})
+		})
+	}
+}
+
 func TestRestoreOfAllWithADamagedListIsNotOK(t *testing.T) {
 	withLocation(t, func(t *testing.T, l location, _ bool) {
 		l.write("old")

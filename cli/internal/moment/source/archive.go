@@ -72,27 +72,11 @@ func (r Request) openArchive(
 		ctx = backupurl.WithWarnings(ctx, o.Warnings)
 	}
 	a, err := r.Locate(ctx, m)
-	if err != nil {
-		return nil, err
-	}
-	c, err := archive.ReadCoverage(ctx, a.Bucket, a.Name)
-	if err != nil {
-		return nil, err
-	}
-	meta, err := backupurl.ReadMeta(ctx, a.Bucket, c.Spans[0].Backup.Name)
-	if err != nil {
-		return nil, err
-	}
-	for _, s := range c.Spans {
-		span, err := spanOf(ctx, a, s)
-		if err := backupurl.StoreFailure(err); err != nil {
-			return nil, err
-		}
-		if err != nil { // a running node may have pruned it
-			c.Damage = append(c.Damage, err)
-			continue
-		}
-		spans = append(spans, span)
+	var c archive.Coverage
+	if errors.Is(err, backupurl.ErrNoBackup) && m.Listing != nil && m.History != 0 {
+		spans, c, err = r.openUnsaved(ctx, a, m, o, err)
+	} else if err == nil {
+		spans, c, err = openSaved(ctx, a)
 	}
 	warn := func(format string, args ...any) {
 		if o.Warnings != nil {
@@ -102,8 +86,8 @@ func (r Request) openArchive(
 	for _, err := range c.Damage {
 		warn("warning: %v", err)
 	}
-	if len(spans) == 0 || spans[0].Meta.Snapshot.Index != meta.Snapshot.Index {
-		return nil, errors.Join(c.Damage...)
+	if err != nil {
+		return nil, err
 	}
 	if r.IsLatest && c.Unreachable != nil {
 		return nil, moment.Unreplayable(r.Moment, c.Unreachable, spans)
@@ -112,7 +96,7 @@ func (r Request) openArchive(
 	if r.At.IsZero() || at <= newest.Until || !c.HasLog || c.Unreachable != nil || c.Damage != nil {
 		return spans, nil
 	}
-	if ok, err := othersReach(ctx, a.Schedule, meta, at); !ok {
+	if ok, err := othersReach(ctx, a.Schedule, newest.Meta, at); !ok {
 		return spans, err
 	}
 	ends := fmt.Sprintf("the archived log in %s ends at %s, before that of other machines",
@@ -127,16 +111,37 @@ func (r Request) openArchive(
 	return spans, nil
 }
 
-// spanOf converts a span of the archive.
-func spanOf(ctx context.Context, a backupurl.Located, s *archive.Span) (moment.Span, error) {
-	meta, err := backupurl.ReadMeta(ctx, a.Bucket, s.Backup.Name)
-	store := new(outage)
-	span := moment.Span{
-		Meta: meta, Last: s.Last, Until: s.LastTime, Outage: store.failure,
-		Body: func() (io.ReadCloser, error) {
+// openSaved returns the spans of the branch of a backup, the newest first.
+func openSaved(
+	ctx context.Context, a backupurl.Located,
+) (spans []moment.Span, _ archive.Coverage, _ error) {
+	c, err := archive.ReadCoverage(ctx, a.Bucket, a.Name)
+	if err != nil {
+		return nil, c, err
+	}
+	for i, s := range c.Spans {
+		span, store := logSpan(ctx, s)
+		span.Body = func() (io.ReadCloser, error) {
 			body, err := backupurl.OpenBody(ctx, a.Bucket, s.Backup.Name)
 			return watchedBody{body, store}, store.note(err)
-		},
+		}
+		switch span.Meta, err = backupurl.ReadMeta(ctx, a.Bucket, s.Backup.Name); {
+		case err == nil:
+			spans = append(spans, span)
+		case i == 0 || backupurl.StoreFailure(err) != nil:
+			return nil, c, err
+		default: // a running node may have pruned it
+			c.Damage = append(c.Damage, err)
+		}
+	}
+	return spans, c, nil
+}
+
+// logSpan converts a span of the archive, without its base.
+func logSpan(ctx context.Context, s *archive.Span) (moment.Span, *outage) {
+	store := new(outage)
+	span := moment.Span{
+		Last: s.Last, Until: s.LastTime, Outage: store.failure,
 		Entries: func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error) {
 			dst, err := s.Entries(ctx, dst, lo, hi)
 			return dst, store.note(err)
@@ -145,7 +150,7 @@ func spanOf(ctx context.Context, a backupurl.Located, s *archive.Span) (moment.S
 	for i, sum := range s.Digests {
 		span.Digests = append(span.Digests, moment.Digest{Index: i, Sum: sum})
 	}
-	return span, err
+	return span, store
 }
 
 // othersReach reports whether any machine of the same cluster is archived up to a time. If none is,

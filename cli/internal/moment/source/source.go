@@ -58,6 +58,8 @@ type Machine struct {
 	Group core.GroupID // zero: whichever has the name now
 	// History chooses among those at a URL; zero: backupurl.Locate does.
 	History core.HistoryID
+	// Listing lets the log of that history be read without a backup; nil: it needs one.
+	Listing *Listing
 }
 
 // Has reports whether the source has a named machine. The cluster of the command itself is not
