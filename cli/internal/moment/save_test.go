@@ -73,6 +73,25 @@ func TestReplayWithAnotherDigestIsRefused(t *testing.T) {
 	}
 }
 
+func TestRebuiltBaseNeedsTheDigestAndAScript(t *testing.T) {
+	s := span(0, 30, 0)
+	end, err := Save(t.Context(), io.Discard, []Span{s}, Moment{IsLatest: true}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, digests := range map[string][]Digest{
+		"no digest":                           nil,
+		"after entry 30, but the cluster had": {{20, end.Digest}, {30, end.Digest + 1}},
+		"before the machine got its script":   {{30, end.Digest}},
+	} {
+		s.Digests = digests
+		err := Confirm(t.Context(), s, Options{})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
 func TestTimeNeedsAZone(t *testing.T) {
 	noon := time.Date(2030, 1, 31, 12, 0, 0, 0, time.UTC)
 	for text, isValid := range map[string]bool{

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -342,7 +343,7 @@ func TestMachineWithoutABackupIsRestoredFromItsLog(t *testing.T) {
 					l.Pass(22 * time.Second)
 					l.loseBackups("*")
 					want := []string{"needs --partial", "has no verified backup"}[restores]
-					wantPlan(t, l.dir, 0, exit.Code(4), want)
+					wantPlan(t, l.dir, 0, exit.Corrupt, want)
 					return
 				}
 				for _, word := range []string{"new", "newer"} { // whose ancestor has no backup either
@@ -363,10 +364,38 @@ func TestMachineWithoutABackupIsRestoredFromItsLog(t *testing.T) {
 						l.Check(os.RemoveAll(path))
 					}
 				}
-				wantPlan(t, l.dir, 0, exit.Code(4), "the state that it began with cannot be rebuilt")
+				wantPlan(t, l.dir, 0, exit.Corrupt, "the state that it began with cannot be rebuilt")
 			})
 		})
 	}
+}
+
+func TestRecoveredMachineWithoutABackupIsRestoredFromItsLog(t *testing.T) {
+	dir := t.TempDir()
+	withHosting(t, Options{Nodes: 5, Adjust: func(c *server.Config) {
+		c.Backup = &archive.Schedule{Bucket: archive.Dir(dir), Every: time.Hour, LogLag: time.Second}
+	}}, func(t *testing.T, h hosting) {
+		const command = "cluster recover --replicas 1 --on-machine shop "
+		o := operator(h)
+		h.placeOn("shop", 1, 4, 5)
+		h.Pass(2 * time.Second)
+		h.Host(4).Kill()
+		h.Host(5).Kill()
+		h.Pass(20 * time.Second)
+		plan := o.run("123", command+"--plan")
+		o.says("123", command+regexp.MustCompile(`--destroyed 4,5 --confirm \w+`).FindString(plan), "OK")
+		h.Pass(5 * time.Second)
+		h.add(1, "shop", 2)
+		h.Pass(5 * time.Second)
+		status := must(h.Host(1).Machine(t.Context(), "shop")).Status()
+		for _, id := range h.Running() {
+			h.Host(id).Kill()
+		}
+		for _, path := range must(filepath.Glob(fmt.Sprint(dir, "/*/shop/*", status.History.ID, "*"))) {
+			h.Check(os.Remove(path))
+		}
+		wantPlan(t, dir, 0, exit.OK, "OK machines=2", fmt.Sprint("digest=", status.Groups[0].Digest))
+	})
 }
 
 func TestRestoreOfAllWithADamagedListIsNotOK(t *testing.T) {
