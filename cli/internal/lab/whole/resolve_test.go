@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -313,6 +314,87 @@ func TestMachineWithoutABackupSinceItsRestoreGetsTheStateBefore(t *testing.T) {
 		l.o.says("1", "machine restore --all "+l.url, "shop has no backup since it was restored")
 		l.o.says("1", "query get k --on-machine shop", "shop-old")
 		l.o.says("1", "machine restore --all "+l.url, "OK restored=0 present=1")
+	})
+}
+
+// loseBackups stops the node, and deletes the backups of shop that a pattern of histories matches.
+func (l location) loseBackups(history string) {
+	l.Host(1).Kill()
+	for _, path := range must(filepath.Glob(l.dir + "/machines/shop/*-" + history + "-*.snap*")) {
+		l.Check(os.Remove(path))
+	}
+}
+
+// loseNewestBackups is loseBackups for the newest history.
+func (l location) loseNewestBackups() {
+	l.loseBackups(must(archive.List(l.t.Context(), archive.Dir(l.dir+"/machines/shop")))[0].History)
+}
+
+func TestMachineWithoutABackupIsRestoredFromItsLog(t *testing.T) {
+	for name, restores := range map[string]int{"created": 0, "restored": 1} {
+		t.Run(name, func(t *testing.T) {
+			withLocation(t, func(t *testing.T, l location, hasLog bool) {
+				l.o.says("1", "call put kept first --on-machine shop", "OK")
+				for range restores {
+					l.write("old")
+					l.restore(l.url)
+				}
+				if !hasLog {
+					l.Pass(22 * time.Second)
+					l.loseBackups("*")
+					want := []string{"needs --partial", "has no verified backup"}[restores]
+					wantPlan(t, l.dir, 0, exit.Corrupt, want)
+					return
+				}
+				for _, word := range []string{"new", "newer"} { // whose ancestor has no backup either
+					l.write(word)
+					l.loseNewestBackups()
+					wantPlan(t, l.dir, 0, exit.OK, "OK machines=2")
+					l.restore(l.url)
+					l.o.says("1", "query get k --on-machine shop", "shop-"+word)
+					l.o.says("1", "query get kept --on-machine shop", "first")
+					l.o.says("1", "machine restore --all "+l.url, "OK restored=0 present=1")
+				}
+				l.write("last")
+				shop := l.dir + "/machines/shop"
+				last := must(archive.List(t.Context(), archive.Dir(shop)))[0].History
+				l.loseBackups("*")
+				for _, path := range must(filepath.Glob(shop + "/log/*")) {
+					if !strings.Contains(path, last) {
+						l.Check(os.RemoveAll(path))
+					}
+				}
+				wantPlan(t, l.dir, 0, exit.Corrupt, "the state that it began with cannot be rebuilt")
+			})
+		})
+	}
+}
+
+func TestRecoveredMachineWithoutABackupIsRestoredFromItsLog(t *testing.T) {
+	dir := t.TempDir()
+	withHosting(t, Options{Nodes: 5, Adjust: func(c *server.Config) {
+		c.Backup = &archive.Schedule{Bucket: archive.Dir(dir), Every: time.Hour, LogLag: time.Second}
+	}}, func(t *testing.T, h hosting) {
+		const command = "cluster recover --replicas 1 --on-machine shop "
+		o := operator(h)
+		h.placeOn("shop", 1, 4, 5)
+		h.Pass(2 * time.Second)
+		h.Host(4).Kill()
+		h.Host(5).Kill()
+		h.Pass(20 * time.Second)
+		plan := o.run("123", command+"--plan")
+		o.says("123", command+regexp.MustCompile(`--destroyed 4,5 --confirm \w+`).FindString(plan), "OK")
+		h.Pass(5 * time.Second)
+		h.add(1, "shop", 2)
+		h.Pass(5 * time.Second)
+		status := must(h.Host(1).Machine(t.Context(), "shop")).Status()
+		for _, id := range h.Running() {
+			h.Host(id).Kill()
+		}
+		for _, path := range must(filepath.Glob(fmt.Sprint(dir, "/*/shop/*", status.History.ID, "*"))) {
+			h.Check(os.Remove(path))
+		}
+		wantPlan(t, dir, 0, exit.OK, "OK machines=2", fmt.Sprint("digest=", status.Groups[0].Digest))
 	})
 }
 
