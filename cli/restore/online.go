@@ -170,6 +170,9 @@ func (r online) restoreNamed(
 	})
 	nodes := max(len(d.Nodes), len(members))
 	if err := machine.RestoreAll(ctx, o, to, d, owed, nodes, r.ResetTime); err != nil {
+		if len(rec.Lacks) == 0 { // otherwise a repetition would fail again
+			fmt.Fprintln(r.Err, "when all nodes run, repeat the command: it continues the restore")
+		}
 		return nil, err
 	}
 	serving, silent, err := r.awaitServing(ctx, to, rec)
