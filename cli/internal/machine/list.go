@@ -37,9 +37,12 @@ func newDescribe(env connect.Env) *cli.Command {
 	}
 }
 
+// unrestored is the state of a machine that a restored cluster still lacks.
+const unrestored = string(directory.Unrestored)
+
 // The states of a machine, in the order in which find prefers them.
 var states = []string{
-	"ready", "moving", "leaderless", "unknown", "creating", "unrestored", "dropping",
+	"ready", "moving", "leaderless", "unknown", "creating", unrestored, "dropping",
 }
 
 // machine is the result of describe in JSON, and an element of that of list.

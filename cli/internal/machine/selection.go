@@ -29,7 +29,8 @@ func newList(env connect.Env) *cli.Command {
 		Name: "list", Usage: "list the machines", ArgsUsage: "[PATTERN]",
 		Description: "Prints a row for each machine, or for those that match all filters. PATTERN is\n" +
 			"a name, or its beginning and a *. STATE is creating, ready, moving, leaderless,\n" +
-			"dropping, unrestored, or unknown if a running node that may lead it could not be asked.\n" +
+			"dropping, or unknown if a running node that may lead it could not be asked.\n" +
+			"Only --state unrestored shows the machines that a restored cluster still lacks.\n" +
 			"REPLICAS are the nodes on which it is placed. Nodes that are down, cut off or drained\n" +
 			"are listed below the table. On a terminal, a long list ends with the number of machines\n" +
 			"that run each version.\n\n" +
@@ -44,13 +45,17 @@ func newList(env connect.Env) *cli.Command {
 				return err
 			}
 			all, _, err := read(c.Context, o)
+			states := strings.Split(c.String("state"), ",")
+			if !slices.Contains(states, unrestored) {
+				all = all.existing(o.Err)
+			}
 			l := all.selected(selection)
 			if o.JSON && err == nil {
 				return connect.PrintJSON(o.Out, l.shown)
 			}
 			l.hasSummary = c.Bool("summary") ||
 				!c.IsSet("summary") && len(l.matched) >= minSummarized && program.IsTerminal(o.Out)
-			l.hasSilent = slices.Contains(strings.Split(c.String("state"), ","), "degraded")
+			l.hasSilent = slices.Contains(states, "degraded")
 			return o.Print(l, err)
 		}),
 	}
@@ -114,6 +119,16 @@ type listing struct {
 	matched    []diagnose.Listed // shown, before the limit
 	hasSummary bool
 	hasSilent  bool // the table has a column for the replicas that do not answer
+}
+
+// existing leaves out the machines that are not restored yet, because scripts take each row for a
+// machine that exists. It writes their number to w.
+func (l list) existing(w io.Writer) list {
+	rest := slices.DeleteFunc(slices.Clone(l), func(m machine) bool { return m.State == unrestored })
+	if n := len(l) - len(rest); n > 0 {
+		fmt.Fprintf(w, "machines that are not restored yet: %d; --state unrestored lists them\n", n)
+	}
+	return rest
 }
 
 func (l list) selected(s diagnose.Selection) listing {
