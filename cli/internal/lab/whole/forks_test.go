@@ -133,7 +133,7 @@ func TestURLGivesNoAlarmAfterARecovery(t *testing.T) {
 		h.Pass(5 * time.Second)
 		const hint = "those of a recent restore or recovery"
 		wantPlan(t, dir, 0, exit.OK, "OK machines=2", hint)
-		operator{h.Cluster}.says(fmt.Sprint(start), "machine drop a --confirm a", "OK")
+		operator(h).says(fmt.Sprint(start), "machine drop a --confirm a", "OK")
 		h.Pass(5 * time.Second)
 		wantPlan(t, dir, 0, exit.OK, "OK machines=1", hint)
 	})
