@@ -47,7 +47,7 @@ func newList(env connect.Env) *cli.Command {
 			all, _, err := read(c.Context, o)
 			states := strings.Split(c.String("state"), ",")
 			if !slices.Contains(states, unrestored) {
-				all = all.existing(o.Err)
+				all = all.existing(o.Streams)
 			}
 			l := all.selected(selection)
 			if o.JSON && err == nil {
@@ -122,11 +122,11 @@ type listing struct {
 }
 
 // existing leaves out the machines that are not restored yet, because scripts take each row for a
-// machine that exists. It writes their number to w.
-func (l list) existing(w io.Writer) list {
+// machine that exists. On a terminal, it prints their number.
+func (l list) existing(s program.Streams) list {
 	rest := slices.DeleteFunc(slices.Clone(l), func(m machine) bool { return m.State == unrestored })
-	if n := len(l) - len(rest); n > 0 {
-		fmt.Fprintf(w, "machines that are not restored yet: %d; --state unrestored lists them\n", n)
+	if n := len(l) - len(rest); n > 0 && program.IsTerminal(s.Out) {
+		fmt.Fprintf(s.Err, "machines that are not restored yet: %d; --state unrestored lists them\n", n)
 	}
 	return rest
 }

@@ -115,7 +115,6 @@ func TestUnrestoredMachineIsNeitherMissingNorFree(t *testing.T) {
 		}
 		o.says("123", "machine create c --like a", "the template a is not restored yet")
 		o.says("123", "machine list --state unrestored", "b     unrestored")
-		o.says("123", "machine list", "--state unrestored lists them")
 		f := fleetOf(h.Cluster)
 		for _, r := range [][3]string{
 			{"GET", "/v1/machines/a/queries/sum"}, {"GET", "/v1/machines/a"},
