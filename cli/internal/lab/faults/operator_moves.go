@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
 // moves has the commands that give up no data. They act on the machines of all loads.
@@ -221,17 +222,16 @@ func (o *operator) drainToFullDisk() bool {
 }
 
 // fillIntoReserve lets another program leave a node less than its reserve, until Heal. The result
-// reports whether that is still so: the node may free some space.
+// reports whether that has been so ever since: the node may free space, which a move then takes.
 func (o *operator) fillIntoReserve(id core.NodeID) (isFull func() bool) {
 	h := o.Host(id)
 	o.change("another program fills the disk of node", id)
 	reserve := h.Disk.Size / 8
 	h.Volume.Fill(reserve * 3 / 8)
 	o.OnHeal(h.Disk.Release)
-	return func() bool {
-		free, _ := h.Volume.Space("")
-		return int64(free) < reserve*3/4 // the ballast, a quarter, counts as free too
-	}
+	// The retained log counts as free, and so does the ballast, which is a quarter of the reserve.
+	retained := h.Volume.UsedIn(nodedir.Retained(h.Dir()))
+	return func() bool { return h.Volume.MostFree()+retained < reserve*3/4 }
 }
 
 // move runs a command that begins moves, of one machine or, without a name, of any. If other moves

@@ -67,6 +67,7 @@ type Volume struct {
 	random *rand.Rand
 	files  map[string]*extent // by path
 	used   int64
+	least  int64 // the lowest value of used since Fill
 }
 
 // extent is the space of a file.
@@ -114,11 +115,31 @@ func (v *Volume) Used() int64 {
 	return v.used
 }
 
+// UsedIn returns the bytes of the node's files below a directory.
+func (v *Volume) UsedIn(dir string) (bytes int64) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for path, e := range v.files {
+		if strings.HasPrefix(path, dir+string(filepath.Separator)) {
+			bytes += e.bytes
+		}
+	}
+	return bytes
+}
+
 // Fill lets another program take the free space, but for some bytes.
 func (v *Volume) Fill(left int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.disk.outside.Add(max(v.free()-left, 0))
+	v.least = v.used
+}
+
+// MostFree returns the most bytes that have been free since Fill.
+func (v *Volume) MostFree() int64 {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.free() + v.used - v.least
 }
 
 // Enlarge doubles the size of the disk.
@@ -186,6 +207,7 @@ func (v *Volume) replace(path string, next *extent) {
 	if old := v.files[path]; old != nil {
 		v.noteLow()
 		v.used, old.isRemoved = v.used-old.bytes, true
+		v.least = min(v.least, v.used)
 	}
 	delete(v.files, path)
 	if next != nil {
@@ -256,6 +278,7 @@ func (f *sizedFile) grow(size int64) error {
 		return &fs.PathError{Op: "write", Path: f.path, Err: syscall.ENOSPC}
 	default:
 		v.used, f.extent.bytes = v.used+more, f.extent.bytes+more
+		v.least = min(v.least, v.used)
 	}
 	return nil
 }

@@ -28,6 +28,9 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 		{"a needed disk is too small for the machine even when doubled", 20270102049,
 			"small-disks,access,zones,small-memory,fill:gRPC,ordered:batch,sign-ups,crashes,hangs,cuts," +
 				"damaged-files,replacements,moves,members"},
+		{"a full node frees space, which a move takes", 20270102047,
+			"small-disks,access,grpc-peers,discovery,apis,ordered:batch,saving,cuts,clocks,full-disks," +
+				"empty-volumes,healing,moves"},
 		{"the log of a machine is damaged soon after its restore", 20270101027,
 			"scheduled-backups,zones,apis,functions:pipeline,backlog,crashes,hangs,cuts,delays," +
 				"broken-backups,lost-disks,damaged-files,older-copies,restarts,machines,scripts"},
