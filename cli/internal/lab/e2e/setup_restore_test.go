@@ -33,7 +33,7 @@ func restoreJob(s *site) {
 
 	h.run("raft-client machine drop wallet --confirm wallet").ok()
 	h.run("%s %s --output json | jq -c .machines", restoreLine, url).is(`^\["default","shop"]\n`)
-	h.run("raft-client machine list").lacks(`wallet +(ready|unrestored)`)
+	h.run("raft-client machine list --state ready,unrestored").lacks(`wallet +(ready|unrestored)`)
 	h.run("ls /var/lib/tidelock/node1{,/restore}").lacks(`recovery-token|\d\.snap`)
 	s.resumeWriting()
 }
