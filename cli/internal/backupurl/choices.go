@@ -92,11 +92,11 @@ func warnOfRecent(ctx context.Context, line []*generation) error {
 			return err
 		}
 		if command := g.parent.command(g.parent.tips[0]); lost.machines != nil {
-			notify(ctx, "warning: the backups are those of a restore or recovery of %s, which LEFT OUT %v. "+
+			notify(ctx, "warning: the backups continue a restore or recovery of %s, which left out %v. "+
 				"For the state with those writes, and without what was written since: %s",
 				clock(g.oldest.Time.UnixNano()), lost, command)
 		} else if i == 0 {
-			notify(ctx, "the backups are those of a recent restore or recovery; for the state from before "+
+			notify(ctx, "the backups continue a recent restore or recovery; for the state from before "+
 				"it: %s", command)
 		}
 	}

@@ -104,7 +104,7 @@ func TestURLWarnsOfWritesThatARestoreLeftOut(t *testing.T) {
 		l.o.says("1", "machine restore --all "+l.url+" --assume-idle --at "+at, "OK restored=1")
 		for range 2 { // also after a restore of the mistake
 			l.Pass(42 * time.Second)
-			wantPlan(t, l.dir, 0, exit.OK, "LEFT OUT the writes from about "+first[:len(first)-2],
+			wantPlan(t, l.dir, 0, exit.OK, "left out the writes from about "+first[:len(first)-2],
 				"(machines: shop)", "tidelock restore "+l.url+"/"+original.Name+" --at latest")
 			l.restore(l.url)
 		}
@@ -131,7 +131,7 @@ func TestURLGivesNoAlarmAfterARecovery(t *testing.T) {
 		h.Pass(20 * time.Second)
 		h.add(start, "a", 1)
 		h.Pass(5 * time.Second)
-		const hint = "those of a recent restore or recovery"
+		const hint = "continue a recent restore or recovery"
 		wantPlan(t, dir, 0, exit.OK, "OK machines=2", hint)
 		operator(h).says(fmt.Sprint(start), "machine drop a --confirm a", "OK")
 		h.Pass(5 * time.Second)
@@ -145,7 +145,7 @@ func TestURLGivesNoAlarmAfterACompleteRestore(t *testing.T) {
 		l.restore(l.url)
 		l.write("new")
 		got := l.o.run("", "query get k --at latest --from "+l.url)
-		if !strings.Contains(got, "default-new") || strings.Contains(got, "LEFT OUT") {
+		if !strings.Contains(got, "default-new") || strings.Contains(got, "which left out") {
 			t.Errorf("got %s", got)
 		}
 	})
