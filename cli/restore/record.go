@@ -179,7 +179,9 @@ func (r online) checkSameSource(ctx context.Context, dir string) error {
 	}
 	isSame, want := got == rec.Asked, rec.Asked.String()
 	info, err := os.Stat(r.File)
-	if isFile := r.File == "-" || err == nil && !info.IsDir(); isFile && got.Flags == rec.Asked.Flags {
+	isInput, isFile := r.File == "-", err == nil && !info.IsDir()
+	hasContent := isInput || isFile
+	if hasContent && got.Flags == rec.Asked.Flags {
 		c, err := r.open(ctx)
 		if err != nil {
 			return err

@@ -14,7 +14,10 @@ func LacksOne(g *directory.Group) bool {
 
 // Grows reports whether a group gets further replicas by itself, once nodes can take them: it
 // LacksOne, or was recovered with fewer than it had.
-func Grows(g *directory.Group) bool { return LacksOne(g) || g.Grows && g.Wanted > len(g.Replicas) }
+func Grows(g *directory.Group) bool {
+	wasRecoveredWithFewer := g.Grows && g.Wanted > len(g.Replicas)
+	return LacksOne(g) || wasRecoveredWithFewer
+}
 
 // NewOrFewer is New, but leaves out one replica if only a node that is down, has not answered
 // or is nearly out of memory could take it. The majority of 2n replicas is that of 2n+1, so each
