@@ -66,21 +66,6 @@ func (c *Client) named(ctx context.Context, name string) (*directory.Directory, 
 	return d, nil
 }
 
-// Survey returns the replicas of all nodes, and one node's copy of the directory. It needs no
-// leader.
-func (c *Client) Survey(ctx context.Context) (*directory.Census, error) {
-	c, release := c.cluster()
-	defer release()
-	census := &directory.Census{}
-	if _, err := c.ask(ctx, "", directory.Request{Verb: directory.Survey}, census); err != nil {
-		return nil, err
-	}
-	if census.Directory == nil {
-		census.Directory = new(directory.Directory)
-	}
-	return census, nil
-}
-
 // CreateMachine creates a machine and waits until it admits clients. Errors: those of Machines,
 // ErrUnfinished, and a *core.Failure with CodeCreationFailed.
 func (c *Client) CreateMachine(ctx context.Context, m NewMachine) (*directory.Group, error) {
