@@ -148,7 +148,7 @@ func (b *batch) planOne(ctx context.Context, m *fleet.Machine, o connect.Options
 		leaveAlone(m)
 		return nil
 	}
-	if err == nil && slices.ContainsFunc(r.Lost, b.seen.isCutOff) {
+	if err == nil && b.seen.mayHaveData(r.Lost, m.Group) {
 		err = checkLost(ctx, o, r.Lost)
 	}
 	if err != nil {

@@ -58,7 +58,13 @@ func look(ctx context.Context, o connect.Options, cluster *client.Client) (sight
 
 func (s sight) hasLeader(g *directory.Group) bool { return s.isLed[g.ID] }
 
-func (s sight) isCutOff(id core.NodeID) bool { return slices.Contains(s.cutOff, id) }
+// mayHaveData reports whether one of some nodes runs, and may have data of a group. The node that
+// makes a plan need not reach the same nodes as the node that has made the survey.
+func (s sight) mayHaveData(ids []core.NodeID, g *directory.Group) bool {
+	return slices.ContainsFunc(ids, func(id core.NodeID) bool {
+		return slices.Contains(s.cutOff, id) || slices.Contains(s.holders[g.ID], id)
+	})
+}
 
 // hasMajority reports whether most replicas of a group answer, or most of those before its move. A
 // leader alone proves nothing: it keeps its role for a moment after the loss of its majority.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // placeOn creates a machine on some nodes, and adds one to its sum.
@@ -125,6 +126,33 @@ func TestPatternRefusesALostNodeThatRuns(t *testing.T) {
 		o.says("123", command+flags, "OK recovered=2")
 		o.says("123", command+flags, "OK recovered=0")
 		h.add(1, "b", 2)
+	})
+}
+
+// A client chooses its first endpoint at random, so each request is repeated.
+func TestNodeThatIsCutOffDoesNotSpeakForTheOthers(t *testing.T) {
+	const repetitions, command = 10, "cluster recover --replicas 1 --on-machine * "
+	withHosting(t, Options{Nodes: 5}, func(t *testing.T, h hosting) {
+		o := operator(h)
+		h.placeOn("a", 1, 4, 5)
+		h.Host(4).Kill()
+		h.Host(5).Kill()
+		h.Pass(20 * time.Second)
+		flags := regexp.MustCompile(`--destroyed \S+ --confirm \w+`).
+			FindString(o.run("123", command+"--plan"))
+		o.sever(4, 1, 2, 3)
+		h.Host(4).Start()
+		h.Pass(3 * time.Second)
+		for range repetitions {
+			o.says("14", command+flags, "not_lost: ")
+			c := must(client.New(client.Config{
+				Endpoints: []string{h.Host(1).API, h.Host(4).API}, Dial: h.Dial,
+			}))
+			if nodes := must(c.Survey(t.Context())).Nodes; nodes[0].Error != "" {
+				t.Errorf("got %+v, want the survey of node 1", nodes)
+			}
+			h.Check(c.Close())
+		}
 	})
 }
 
