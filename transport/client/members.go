@@ -22,8 +22,7 @@ func (c *Client) followMembers(s *core.NodeStatus) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b := &c.endpoints
-	isOwn := b.isChosen && s.History != nil && s.History.ID == b.own.History.ID
-	if !isOwn || c.isClosing || len(g.Members) == 0 {
+	if !b.isOfOwnHistory(s) || c.isClosing || len(g.Members) == 0 {
 		return
 	}
 	if g.Leader != 0 {
@@ -44,6 +43,11 @@ func (c *Client) followMembers(s *core.NodeStatus) {
 			c.startDial(e)
 		}
 	}
+}
+
+// isOfOwnHistory reports whether a status is from the history that the client has chosen.
+func (b *endpoints) isOfOwnHistory(s *core.NodeStatus) bool {
+	return b.isChosen && s.History != nil && s.History.ID == b.own.History.ID
 }
 
 // searchMembers reads the status of the endpoints that have reported no leader to a task for a

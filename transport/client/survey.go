@@ -10,17 +10,21 @@ import (
 
 // Survey returns the replicas of all nodes, and one node's copy of the directory. It needs no
 // leader. A node that is cut off reports the others as silent, so if at most half of the nodes have
-// answered, Survey asks again at a node that knows a leader.
+// answered a node without a leader, Survey asks again at a node with one.
 func (c *Client) Survey(ctx context.Context) (*directory.Census, error) {
 	c, release := c.cluster()
 	defer release()
 	census, reply, err := c.surveyAt(ctx, "")
-	if err != nil || haveMostAnswered(census) {
+	if err != nil || len(census.Nodes) == 0 || 2*answersIn(census) > len(census.Nodes) {
 		return census, err
 	}
-	if endpoint := c.endpointWithLeader(ctx); endpoint != "" && endpoint != reply.Endpoint {
-		if better, _, err := c.surveyAt(ctx, endpoint); err == nil {
-			return better, nil
+	if c.endpointWithLeader(ctx, []string{reply.Endpoint}) != "" {
+		return census, nil
+	}
+	if endpoint := c.endpointWithLeader(ctx, c.Endpoints()); endpoint != "" {
+		second, _, err := c.surveyAt(ctx, endpoint)
+		if err == nil && answersIn(second) >= answersIn(census) {
+			return second, nil
 		}
 	}
 	return census, nil
@@ -39,28 +43,30 @@ func (c *Client) surveyAt(ctx context.Context, endpoint string) (*directory.Cens
 	return census, reply, nil
 }
 
-func haveMostAnswered(c *directory.Census) bool {
-	silent := 0
+// answersIn returns the number of nodes that have answered a survey.
+func answersIn(c *directory.Census) (n int) {
 	for _, h := range c.Nodes {
-		if h.Error != "" {
-			silent++
+		if h.Error == "" {
+			n++
 		}
 	}
-	return silent == 0 || 2*silent < len(c.Nodes)
+	return n
 }
 
-// endpointWithLeader returns the first endpoint that answers with a status which names a leader, or
-// nothing. It waits for at most Config.AttemptTimeout.
-func (c *Client) endpointWithLeader(ctx context.Context) (found string) {
+// endpointWithLeader returns the first of some endpoints to name a leader of the client's history,
+// or nothing. It waits for at most Config.AttemptTimeout.
+func (c *Client) endpointWithLeader(ctx context.Context, endpoints []string) (found string) {
 	ctx, cancel := context.WithTimeout(ctx, c.config.AttemptTimeout)
 	defer cancel()
-	var first sync.Once
 	var requests sync.WaitGroup
-	for _, endpoint := range c.Endpoints() {
+	for _, endpoint := range endpoints {
 		requests.Go(func() { // ends with ctx
 			status, _ := c.Status(ctx, endpoint) // a refusal comes with the leader
-			if g, _ := status.Group(core.DefaultGroup); g.Leader != 0 {
-				first.Do(func() { found = endpoint })
+			g, _ := status.Group(core.DefaultGroup)
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			if found == "" && g.Leader != 0 && c.endpoints.isOfOwnHistory(&status) {
+				found = endpoint
 				cancel()
 			}
 		})
