@@ -12,14 +12,25 @@ import (
 // joinPoll is the time between two looks at whether a joining node has the state.
 const joinPoll = time.Second
 
+// isJoining reports whether the node joins a cluster, and has no entry of its log yet. The caller
+// has not started the node.
+func (p *parts) isJoining() bool {
+	state, _ := p.store.State(core.DefaultGroup) // an error: the node has no log, or will not start
+	return p.config.Join && state.Last.Index == 0
+}
+
 // logRunning logs that the node is running, after a warning if its port is open to anyone. A node
 // that joins warns later, once it has the cluster's policy, unless stop is called before.
-func logRunning(c *Config, service core.Service, api *clients.Server) (stop func()) {
+func logRunning(c *Config, service core.Service, api *clients.Server, joins bool) (stop func()) {
 	stop = func() {}
 	switch {
 	case c.Insecure || service.Status().Access:
-	case c.Join:
-		stop = background.Go(func(ctx context.Context) { warnOnceJoined(ctx, service, api) })
+	case joins:
+		stop = background.Go(func(ctx context.Context) {
+			if joinsOpenCluster(ctx, service.Status) {
+				api.WarnIfExposed()
+			}
+		})
 	default:
 		api.WarnIfExposed()
 	}
@@ -28,21 +39,21 @@ func logRunning(c *Config, service core.Service, api *clients.Server) (stop func
 	return stop
 }
 
-// warnOnceJoined waits until the node is up to date, and warns if there is no access control.
-func warnOnceJoined(ctx context.Context, service core.Service, api *clients.Server) {
+// joinsOpenCluster waits until the node is up to date, and reports whether access control is off.
+// It returns false if ctx ends before.
+func joinsOpenCluster(ctx context.Context, status func() core.NodeStatus) bool {
 	for {
 		select {
 		case <-ctx.Done():
-			return
+			return false
 		case <-time.After(joinPoll):
 		}
-		g, _ := service.Status().Group(core.DefaultGroup)
-		if g.AppliedIndex == 0 || g.Leader == 0 || g.Unready != "" {
-			continue
+		if g, _ := status().Group(core.DefaultGroup); isUpToDate(g) {
+			return !status().Access // read again, so the policy is at least as new as the group
 		}
-		if !service.Status().Access { // read after the index, so the policy is at least as new
-			api.WarnIfExposed()
-		}
-		return
 	}
+}
+
+func isUpToDate(g core.GroupStatus) bool {
+	return g.AppliedIndex > 0 && g.Leader != 0 && g.Unready == ""
 }

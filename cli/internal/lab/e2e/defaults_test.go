@@ -93,7 +93,8 @@ func TestJoiningNodeWarnsOnlyOfAnOpenCluster(t *testing.T) {
 			o := c.Client(t, append([]string{"cluster", "status"}, login...)...)
 			return strings.HasPrefix(o.Out, "2 voters")
 		})
-		if p.Stop(t); strings.Contains(p.Output(), warning) {
+		p.Stop(t)
+		if strings.Contains(p.Output(), warning) {
 			t.Errorf("got a warning although access control is on: %s", p.Output())
 		}
 	}
