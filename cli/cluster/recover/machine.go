@@ -57,15 +57,23 @@ func machineAction(c *cli.Context, o connect.Options) error {
 	return o.Print(newMachineOutcome(asked.Name, r, !asked.Plan), err)
 }
 
-// checkLost returns an error if a lost node answers this client with data of the machine. The node
-// that makes the plan cannot see across a partition of the peer network, but the client may.
+// checkLost returns an error if a lost node answers this client, and may have data of the machine.
+// The node that makes the plan cannot see across a partition, but the client may.
 func checkLost(ctx context.Context, o connect.Options, lost []core.NodeID) error {
 	nodes, err := o.AskAll(ctx)
 	if err != nil {
 		return err
 	}
 	for _, n := range nodes {
-		if n.Status == nil || len(n.Status.Groups) != 1 || !slices.Contains(lost, n.ID) {
+		if !slices.Contains(lost, n.ID) {
+			continue
+		}
+		if n.HasRefused() { // it has missed the creation of the token
+			return &core.Failure{Code: "not_lost", Message: fmt.Sprintf("%s: node %d runs, refuses its "+
+				"status, and may have data of machine %s: repair the network, or stop the node "+
+				"permanently", n.Endpoint, n.ID, o.OnMachine)}
+		}
+		if n.Status == nil || len(n.Status.Groups) != 1 {
 			continue
 		}
 		switch g := n.Status.Groups[0]; {

@@ -89,12 +89,12 @@ func (b *batch) run(ctx context.Context) (*batchOutcome, error) {
 func (b *batch) plan(ctx context.Context) (planned []*fleet.Machine, err error) {
 	isContradicted := func(m *fleet.Machine) bool { return isNeedless(m.Err) }
 	for attempt := 1; ; attempt++ {
-		if b.seen, err = look(ctx, b.Options, b.cluster); err != nil {
+		if b.seen, err = look(ctx, b.cluster); err != nil {
 			return nil, err
 		}
 		planned = b.planAll(ctx)
 		if attempt == planAttempts || !slices.ContainsFunc(b.Machines, isContradicted) {
-			return planned, nil
+			return b.withoutNotLost(ctx, planned)
 		}
 		for _, m := range b.Machines {
 			if m.Group.State == directory.Ready {
@@ -127,7 +127,33 @@ func (b *batch) planAll(ctx context.Context) []*fleet.Machine {
 	b.Run(ctx, step, suspects[:first], b.planOne)
 	b.asked.Stale = true
 	b.Run(ctx, step, suspects[first:], b.planOne)
-	return slices.DeleteFunc(suspects, func(m *fleet.Machine) bool { return m.State != fleet.OK })
+	return slices.DeleteFunc(suspects, hasNoPlan)
+}
+
+func hasNoPlan(m *fleet.Machine) bool { return m.State != fleet.OK }
+
+// withoutNotLost fails the machines for which a lost node answers, and returns the others. It asks
+// after all plans are made, because a node may start meanwhile.
+func (b *batch) withoutNotLost(
+	ctx context.Context, planned []*fleet.Machine,
+) ([]*fleet.Machine, error) {
+	if err := b.seen.askNodes(ctx, b.Options); err != nil {
+		return nil, err
+	}
+	doubtful := slices.DeleteFunc(slices.Clone(planned), func(m *fleet.Machine) bool {
+		return !b.seen.mayHaveData(b.plans[m].Lost, m.Group)
+	})
+	b.Run(ctx, fleet.Step{What: "checking", Parallel: fleet.DefaultParallel}, doubtful, b.checkOne)
+	return slices.DeleteFunc(planned, hasNoPlan), nil
+}
+
+// checkOne is the fleet.Work that withdraws the plan of a machine if checkLost refuses it.
+func (b *batch) checkOne(ctx context.Context, m *fleet.Machine, o connect.Options) error {
+	err := checkLost(ctx, o, b.plans[m].Lost)
+	if err != nil {
+		*b.plans[m], m.Result, m.Text = machinePlan{}, nil, ""
+	}
+	return err
 }
 
 // leaveAlone records that a machine needs no recovery. It gets no line of text.
@@ -137,7 +163,7 @@ func leaveAlone(m *fleet.Machine) {
 }
 
 // planOne is the fleet.Work that asks for the plan of a machine.
-func (b *batch) planOne(ctx context.Context, m *fleet.Machine, o connect.Options) error {
+func (b *batch) planOne(ctx context.Context, m *fleet.Machine, _ connect.Options) error {
 	replicas := cmp.Or(b.asked.Replicas, b.seen.replicasFor(m.Group))
 	asked := directory.Request{Name: m.Name, Replicas: replicas, Plan: true, Stale: b.asked.Stale}
 	r, err := b.cluster.RecoverMachine(ctx, asked)
@@ -147,9 +173,6 @@ func (b *batch) planOne(ctx context.Context, m *fleet.Machine, o connect.Options
 	if isNeedless(err) && b.seen.hasMajority(m.Group) { // it elects a leader
 		leaveAlone(m)
 		return nil
-	}
-	if err == nil && b.seen.mayHaveData(r.Lost, m.Group) {
-		err = checkLost(ctx, o, r.Lost)
 	}
 	if err != nil {
 		return err

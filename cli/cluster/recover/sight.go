@@ -12,27 +12,28 @@ import (
 
 // sight is what one survey shows of all machines. It spares a request for each healthy one.
 type sight struct {
-	holders map[core.GroupID][]core.NodeID // the nodes whose replicas are open, and have entries
-	isLed   map[core.GroupID]bool
-	cutOff  []core.NodeID // the nodes that answer this client, but not the survey
-	room    int           // the number of nodes that can take a replica
-	level   core.FeatureLevel
+	holders    map[core.GroupID][]core.NodeID // the nodes whose replicas are open, and have entries
+	isLed      map[core.GroupID]bool
+	isSurveyed map[core.NodeID]bool
+	room       int // the number of nodes that can take a replica
+
+	// Set by askNodes.
+	cutOff []core.NodeID // the nodes that answer this client, but not the survey
+	level  core.FeatureLevel
 }
 
-// look surveys the cluster, and asks the nodes that this client reaches.
-func look(ctx context.Context, o connect.Options, cluster *client.Client) (sight, error) {
-	s := sight{holders: map[core.GroupID][]core.NodeID{}, isLed: map[core.GroupID]bool{}}
-	nodes, err := o.AskAll(ctx)
-	if err != nil {
-		return s, err
+// look surveys the cluster.
+func look(ctx context.Context, cluster *client.Client) (sight, error) {
+	s := sight{
+		holders: map[core.GroupID][]core.NodeID{}, isLed: map[core.GroupID]bool{},
+		isSurveyed: map[core.NodeID]bool{},
 	}
 	census, err := cluster.Survey(ctx)
 	if err != nil {
 		return s, err
 	}
-	isSurveyed := map[core.NodeID]bool{}
 	for _, h := range census.Nodes {
-		isSurveyed[h.Node] = h.Error == ""
+		s.isSurveyed[h.Node] = h.Error == ""
 		if n, ok := census.Directory.Node(h.Node); ok && h.Error == "" && !n.Down && !n.Draining {
 			s.room++
 		}
@@ -43,17 +44,22 @@ func look(ctx context.Context, o connect.Options, cluster *client.Client) (sight
 			}
 		}
 	}
+	return s, nil
+}
+
+// askNodes adds the answers of the nodes that this client reaches now.
+func (s *sight) askNodes(ctx context.Context, o connect.Options) error {
+	nodes, err := o.AskAll(ctx)
 	for _, n := range nodes {
 		switch {
-		case n.Status == nil:
-		case isSurveyed[n.ID]:
+		case n.Status != nil && s.isSurveyed[n.ID]:
 			g, _ := n.Status.Group(core.DefaultGroup)
 			s.level = max(s.level, g.FeatureLevel)
-		default:
+		case n.Status != nil, n.HasRefused():
 			s.cutOff = append(s.cutOff, n.ID)
 		}
 	}
-	return s, nil
+	return err
 }
 
 func (s sight) hasLeader(g *directory.Group) bool { return s.isLed[g.ID] }

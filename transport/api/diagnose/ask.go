@@ -65,6 +65,9 @@ func (n *Node) ask(ctx context.Context, c Client) {
 	n.Skew = time.Unix(0, status.Time).Sub(began.Add(n.Doubt).Round(0))
 }
 
+// HasRefused reports whether the node runs, and has given only the public part of its status.
+func (n *Node) HasRefused() bool { return n.public != nil }
+
 // Reachable returns nil if a node has answered, else the error of one.
 func Reachable(nodes []Node) (err error) {
 	for i := range nodes {

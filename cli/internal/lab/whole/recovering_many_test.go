@@ -156,6 +156,40 @@ func TestNodeThatIsCutOffDoesNotSpeakForTheOthers(t *testing.T) {
 	})
 }
 
+func TestPatternRefusesALostNodeThatStartsDuringThePlan(t *testing.T) {
+	withHosting(t, Options{Nodes: 5}, func(_ *testing.T, h hosting) {
+		o := operator(h)
+		h.placeOn("a", 1, 4, 5)
+		h.Host(4).Kill()
+		h.Host(5).Kill()
+		h.Pass(20 * time.Second)
+		o.sever(4, 1, 2, 3)
+		var planning sync.WaitGroup
+		defer planning.Wait()
+		planning.Go(func() { o.says("1234", "cluster recover --on-machine * --plan", "not_lost: ") })
+		h.Pass(time.Second)
+		h.Host(4).Start()
+	})
+}
+
+func TestRecoveryRefusesALostNodeThatLacksTheToken(t *testing.T) {
+	withFleet(t, 5, nil, func(_ *testing.T, f *fleet) {
+		hosting{f.Cluster}.placeOn("a", 1, 4, 5)
+		y := guarded(f)
+		y.Pass(time.Second)
+		y.Host(4).Kill()
+		y.Host(5).Kill()
+		y.Pass(20 * time.Second)
+		y.addUser("ann", "--role admin")
+		operator{y.Cluster}.sever(4, 1, 2, 3)
+		y.Host(4).Start()
+		y.Pass(3 * time.Second)
+		for _, machines := range []string{"a", "*"} {
+			y.says("ann", "1234", "cluster recover --plan --on-machine "+machines, "refuses its status")
+		}
+	})
+}
+
 func TestRecoveryOfAPatternAsksANodeThatHasReturned(t *testing.T) {
 	withHosting(t, Options{Nodes: 5}, func(t *testing.T, h hosting) {
 		h.placeOn("a", 1, 4, 5)
