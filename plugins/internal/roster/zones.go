@@ -51,12 +51,15 @@ func choose(v View, before, staying, spares []core.NodeID, n int) (chosen []core
 	return chosen
 }
 
-// ofUnknownZone returns the silent ones of some members that have no known zone. Nodes learn zones
-// from those that run, so a zone is forgotten once all others have restarted.
+// ofUnknownZone returns those of some members that have no known zone, and are silent or have
+// returned since the last survey. Nodes learn zones from those that run, so a zone is forgotten
+// once all others have restarted.
 func ofUnknownZone(v View, members []core.NodeID) (ids []core.NodeID) {
 	for i := range v.Raft.Peers {
 		p := &v.Raft.Peers[i]
-		if !p.Active && p.ID != v.Raft.ID && v.Zones[p.ID] == "" && slices.Contains(members, p.ID) {
+		_, isFound := v.Found[p.ID]
+		isSurveyed := p.Active && isFound
+		if !isSurveyed && p.ID != v.Raft.ID && v.Zones[p.ID] == "" && slices.Contains(members, p.ID) {
 			ids = append(ids, p.ID)
 		}
 	}
