@@ -53,9 +53,15 @@ func TestSeeds(t *testing.T) {
 		failed, seconds, time.Since(began).Seconds(), &cases)
 }
 
-func TestAnswerThatArrivesWithTheExchangeDoesNotCount(t *testing.T) {
-	if v := run(9141553, nil).Violation; v != nil {
-		t.Error(v)
+func TestSeedsOfKnownCauses(t *testing.T) {
+	for _, seed := range []uint64{
+		9141553,  // an answer that arrives with the exchange does not count
+		81060188, // a voter of unknown zone returned between two surveys
+		81060373, // a delayed answer of an earlier term does not count
+	} {
+		if v := run(seed, nil).Violation; v != nil {
+			t.Errorf("seed %d: %v", seed, v)
+		}
 	}
 }
 
