@@ -110,8 +110,18 @@ func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
 
 // turnsBack reports whether a cancelled move returns to where it began. Once all new replicas vote,
 // it does so only if none of the old ones was removed, and going on would weaken the group.
+// After a recovery an old one may lack a vote; the move goes on if only the way back is blocked.
 func (r *Reconciler) turnsBack(g *directory.Group, s *core.GroupStatus) bool {
 	voting := voters(s)
+	isBlocked := func(target []core.NodeID) bool {
+		return slices.ContainsFunc(except(target, voting), func(id core.NodeID) bool {
+			n, isMember := r.directory.Node(id)
+			return !isMember || n.Down
+		})
+	}
+	if isBlocked(g.From) && !isBlocked(g.Replicas) {
+		return false
+	}
 	weakens := len(g.From) > len(g.Replicas) || len(r.weak(s, except(g.Replicas, g.From))) > 0
 	return len(except(g.Replicas, voting)) > 0 ||
 		g.From != nil && len(except(g.From, voting)) == 0 && weakens
