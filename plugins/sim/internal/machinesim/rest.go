@@ -47,7 +47,10 @@ func (w *world) rest() {
 		return
 	}
 	for _, g := range w.truth.Groups {
-		w.checkServes(g)
+		if !w.checkServes(g) {
+			w.rest()
+			return
+		}
 	}
 }
 
@@ -183,35 +186,46 @@ func (h *host) unrest() error {
 	return nil
 }
 
-// checkServes checks that a machine takes a write, and that each replica has all writes once.
-func (w *world) checkServes(g *directory.Group) {
+// checkServes checks that a machine takes a write, and that each replica has all writes once. It
+// returns false if a delayed change of the directory has placed the machine again meanwhile.
+func (w *world) checkServes(g *directory.Group) bool {
 	l := w.ledger(g.ID)
 	for _, id := range g.Replicas {
 		if h := w.host(id); !h.isGone {
 			known := len(l.acknowledged)
-			items := w.insist(h, g.ID, false)
+			items := w.insist(h, g, false)
+			if w.isPlacedAgain(g) {
+				return false
+			}
 			l.checkItems(items, known)
 			l.checkWhole(items)
-			w.insist(h, g.ID, true)
+			w.insist(h, g, true)
 		}
 	}
+	return !w.isPlacedAgain(g)
 }
 
-// insist sends writes or reads until one is carried out, and returns its result.
-func (w *world) insist(h *host, g core.GroupID, isWrite bool) []byte {
+func (w *world) isPlacedAgain(g *directory.Group) bool {
+	now := w.truth.Group(g.ID)
+	return now != nil && now.Epoch != g.Epoch
+}
+
+// insist sends writes or reads until one is carried out, and returns its result. It stops if
+// the group is placed again.
+func (w *world) insist(h *host, g *directory.Group, isWrite bool) []byte {
 	var reply core.Reply
 	isAsking, isDone := false, false
 	if !w.Until(restLimit, func() bool {
 		if !isAsking && !isDone {
 			isAsking = true
-			r, _ := w.newRequest(g, access.Stamp{User: access.NodeUser}, isWrite)
+			r, _ := w.newRequest(g.ID, access.Stamp{User: access.NodeUser}, isWrite)
 			h.process.Submit(r, func(got core.Reply) {
 				reply, isAsking, isDone = got, false, succeeded(got)
 			})
 		}
-		return isDone
+		return isDone || w.isPlacedAgain(g)
 	}) {
-		w.Fail(ruleRest, "group %d does not serve at node %d: %+v", g, h.id, reply)
+		w.Fail(ruleRest, "group %d does not serve at node %d: %+v", g.ID, h.id, reply)
 	}
 	return reply.Result.Value
 }

@@ -68,8 +68,10 @@ func TestSeeds(t *testing.T) {
 
 func TestSeedsOfKnownCauses(t *testing.T) {
 	for _, seed := range []uint64{
-		9131027, // a removed node that still runs keeps a dropped machine serving, as it may
-		9131296, // after a recovery, a move waited for a dead node that was not known to be new
+		9131027,  // a removed node that still runs keeps a dropped machine serving, as it may
+		9131296,  // after a recovery, a move waited for a dead node that was not known to be new
+		81060326, // a delayed move began after the cluster had come to rest
+		81060417, // after a recovery, a cancelled move waited for a dead node that had no vote
 	} {
 		if v := run(seed, nil).Violation; v != nil {
 			t.Errorf("seed %d: %v", seed, v)
