@@ -22,6 +22,17 @@ func (h hosting) placeOn(name string, nodes ...core.NodeID) {
 	h.add(1, name, 1)
 }
 
+// loseNodes kills some nodes, and waits until the others take them for down.
+func (h hosting) loseNodes(ids ...core.NodeID) {
+	for _, id := range ids {
+		h.Host(id).Kill()
+	}
+	h.Pass(20 * time.Second)
+}
+
+// confirmingFlags matches the flags that carry out the plan of a recovery.
+var confirmingFlags = regexp.MustCompile(`--destroyed \S+ --confirm \w+`)
+
 func TestPatternRecoversTheMachinesThatHaveLostTheirMajority(t *testing.T) {
 	const tenants, command = 12, "cluster recover --replicas 1 --on-machine t-* "
 	withHosting(t, Options{Nodes: 5}, func(t *testing.T, h hosting) {
@@ -34,9 +45,7 @@ func TestPatternRecoversTheMachinesThatHaveLostTheirMajority(t *testing.T) {
 		h.placeOn("other", 1, 4, 5)
 		o.says("123", command+"--plan", "nothing has to be recovered")
 		h.Pass(time.Second)
-		h.Host(4).Kill()
-		h.Host(5).Kill()
-		h.Pass(20 * time.Second)
+		h.loseNodes(4, 5)
 		before := h.Directory()
 		why := o.run("123", "cluster why")
 		if strings.Count(why, "cluster recover") != 1 || !strings.Contains(why, "'*' --plan") {
@@ -92,11 +101,8 @@ func TestPatternIsRepeatedWhileItsRecoveriesEnd(t *testing.T) {
 		o := operator(h)
 		h.placeOn("a", 1, 4, 5)
 		h.placeOn("b", 2, 4, 5)
-		h.Host(4).Kill()
-		h.Host(5).Kill()
-		h.Pass(20 * time.Second)
-		flags := regexp.MustCompile(`--destroyed \S+ --confirm \w+`).
-			FindString(o.run("123", command+"--plan"))
+		h.loseNodes(4, 5)
+		flags := confirmingFlags.FindString(o.run("123", command+"--plan"))
 		flagsOfB := h.plan(2, "b")
 		var earlier sync.WaitGroup
 		defer earlier.Wait()
@@ -112,11 +118,8 @@ func TestPatternRefusesALostNodeThatRuns(t *testing.T) {
 		o := operator(h)
 		h.placeOn("a", 1, 4, 5)
 		h.placeOn("b", 2, 4, 5)
-		h.Host(4).Kill()
-		h.Host(5).Kill()
-		h.Pass(20 * time.Second)
-		flags := regexp.MustCompile(`--destroyed \S+ --confirm \w+`).
-			FindString(o.run("123", command+"--plan"))
+		h.loseNodes(4, 5)
+		flags := confirmingFlags.FindString(o.run("123", command+"--plan"))
 		o.sever(4, 1, 2, 3)
 		h.Host(4).Start()
 		h.Pass(3 * time.Second)
@@ -135,11 +138,8 @@ func TestNodeThatIsCutOffDoesNotSpeakForTheOthers(t *testing.T) {
 	withHosting(t, Options{Nodes: 5}, func(t *testing.T, h hosting) {
 		o := operator(h)
 		h.placeOn("a", 1, 4, 5)
-		h.Host(4).Kill()
-		h.Host(5).Kill()
-		h.Pass(20 * time.Second)
-		flags := regexp.MustCompile(`--destroyed \S+ --confirm \w+`).
-			FindString(o.run("123", command+"--plan"))
+		h.loseNodes(4, 5)
+		flags := confirmingFlags.FindString(o.run("123", command+"--plan"))
 		o.sever(4, 1, 2, 3)
 		h.Host(4).Start()
 		h.Pass(3 * time.Second)
@@ -160,9 +160,7 @@ func TestPatternRefusesALostNodeThatStartsDuringThePlan(t *testing.T) {
 	withHosting(t, Options{Nodes: 5}, func(_ *testing.T, h hosting) {
 		o := operator(h)
 		h.placeOn("a", 1, 4, 5)
-		h.Host(4).Kill()
-		h.Host(5).Kill()
-		h.Pass(20 * time.Second)
+		h.loseNodes(4, 5)
 		o.sever(4, 1, 2, 3)
 		var planning sync.WaitGroup
 		defer planning.Wait()
@@ -177,9 +175,7 @@ func TestRecoveryRefusesALostNodeThatLacksTheToken(t *testing.T) {
 		hosting{f.Cluster}.placeOn("a", 1, 4, 5)
 		y := guarded(f)
 		y.Pass(time.Second)
-		y.Host(4).Kill()
-		y.Host(5).Kill()
-		y.Pass(20 * time.Second)
+		hosting{f.Cluster}.loseNodes(4, 5)
 		y.addUser("ann", "--role admin")
 		operator{y.Cluster}.sever(4, 1, 2, 3)
 		y.Host(4).Start()
@@ -193,9 +189,7 @@ func TestRecoveryRefusesALostNodeThatLacksTheToken(t *testing.T) {
 func TestRecoveryOfAPatternAsksANodeThatHasReturned(t *testing.T) {
 	withHosting(t, Options{Nodes: 5}, func(t *testing.T, h hosting) {
 		h.placeOn("a", 1, 4, 5)
-		h.Host(4).Kill()
-		h.Host(5).Kill()
-		h.Pass(20 * time.Second)
+		h.loseNodes(4, 5)
 		var plan directory.Recovery
 		h.Check(h.Ask(1, directory.Request{Verb: directory.Recover, Name: "a", Plan: true}, &plan))
 		h.Host(4).Start()
