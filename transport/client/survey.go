@@ -9,8 +9,8 @@ import (
 )
 
 // Survey returns the replicas of all nodes, and one node's copy of the directory. It needs no
-// leader. A node that is cut off reports the others as silent, so if at most half of the nodes have
-// answered a node without a leader, Survey asks again at a node with one.
+// leader. A node that is cut off reports the others as silent, so Survey asks again at a node with
+// a leader if the first node knows no leader, and has reached at most half of the nodes.
 func (c *Client) Survey(ctx context.Context) (*directory.Census, error) {
 	c, release := c.cluster()
 	defer release()

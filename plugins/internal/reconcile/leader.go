@@ -110,7 +110,8 @@ func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
 
 // turnsBack reports whether a cancelled move returns to where it began. Once all new replicas vote,
 // it does so only if none of the old ones was removed, and going on would weaken the group.
-// After a recovery an old one may lack a vote; the move goes on if only the way back is blocked.
+// After a recovery, an old replica may lack a vote. If its node is down or removed, the move goes
+// on, unless a new replica is blocked likewise.
 func (r *Reconciler) turnsBack(g *directory.Group, s *core.GroupStatus) bool {
 	voting := voters(s)
 	isBlocked := func(target []core.NodeID) bool {

@@ -51,9 +51,9 @@ func choose(v View, before, staying, spares []core.NodeID, n int) (chosen []core
 	return chosen
 }
 
-// ofUnknownZone returns those of some members that have no known zone, and are silent or have
-// returned since the last survey. Nodes learn zones from those that run, so a zone is forgotten
-// once all others have restarted.
+// ofUnknownZone returns the members that have no known zone, and are silent or have returned since
+// the last survey. Nodes learn zones from running nodes, so the zone of a silent member is
+// forgotten once all others have restarted.
 func ofUnknownZone(v View, members []core.NodeID) (ids []core.NodeID) {
 	for i := range v.Raft.Peers {
 		p := &v.Raft.Peers[i]

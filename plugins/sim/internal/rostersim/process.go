@@ -84,7 +84,7 @@ func isMembership(e core.Entry) bool { return e.Kind == core.EntryMembership }
 
 func (p *process) receive(messages []core.Message) {
 	m, now := &messages[0], p.w.Now()
-	if m.Kind == core.MsgAppendReply && m.Term >= p.term { // Raft ignores those of earlier terms
+	if m.Kind == core.MsgAppendReply && m.Term >= p.term { // Raft ignores replies of earlier terms
 		a := p.heard[m.From]
 		if a.first == 0 {
 			a.first = now
