@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -37,6 +38,7 @@ type Cluster struct {
 	Backups []Backup
 
 	machine func(client.Request) (client.Reply, error) // see Running; replaces Answer
+	script  *scripting.Machine                         // answers for machine
 
 	mu     sync.Mutex
 	Config client.Config // passed to the last Connect

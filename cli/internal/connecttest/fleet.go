@@ -69,6 +69,20 @@ func (f *Fleet) Set(name string, state directory.State) {
 	}
 }
 
+// Machine returns the state machine of a name, for reads, snapshots and restores between requests.
+func (f *Fleet) Machine(name string) *scripting.Machine {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.machines[name].script
+}
+
+// Apply applies a command to a machine. Around and Calls do not see it.
+func (f *Fleet) Apply(name string, command []byte) error {
+	_, err := fleetClient{f, name}.answer(context.Background(),
+		client.Request{Kind: core.RequestCommand, Data: command})
+	return err
+}
+
 // Calls returns the first words of the requests of the last Run to a machine, such as "@push" or
 // "status"; for the empty name, of those to the cluster.
 func (f *Fleet) Calls(machine string) string {

@@ -23,7 +23,7 @@ func runningIn(t *testing.T, src scripting.Source, language uint32) *Cluster {
 	}
 	t.Cleanup(func() { _ = m.Close() })
 	last := core.Entry{Kind: core.EntryCommand}
-	return &Cluster{machine: func(r client.Request) (client.Reply, error) {
+	return &Cluster{script: m, machine: func(r client.Request) (client.Reply, error) {
 		var result core.Result
 		if r.Kind == core.RequestQuery {
 			result = m.Query(r.Data)

@@ -1,0 +1,385 @@
+package script
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// step does one thing that an operator or the cluster does.
+func (w *world) step() {
+	draw(w, []func(){
+		w.release, w.release, w.release, w.release, w.release, w.release, w.repeatPush, w.pushHarm,
+		w.rollBack, w.rollBack, w.signUp, w.signUp, w.backUp, w.restore, w.restore, w.convert,
+	})()
+}
+
+// head returns the newest release that runs. The next one builds on it.
+func (w *world) head() (head *release) {
+	for _, name := range w.machines("*") {
+		if r := w.runs(name); head == nil || r.version > head.version {
+			head = r
+		}
+	}
+	return head
+}
+
+// target draws where a release goes. A push by name knows only the machine and its template, so
+// the operator uses it only if one of these shows all that has come before.
+func (w *world) target(r *release) string {
+	name := draw(w, w.machines("*"))
+	isCurrent := func(name string) bool { return w.runs(name) == r.parent }
+	if w.oneIn(3) && w.runs(name) != r &&
+		(isCurrent(name) || isCurrent(w.template) || w.runs(w.template) == r) {
+		return name
+	}
+	return allTenants
+}
+
+func wayTo(target string) string {
+	if target == allTenants {
+		return "by pattern"
+	}
+	return "by name"
+}
+
+func (w *world) release() {
+	head := w.head()
+	r := head.next(head.version+draw(w, []int{1, 1, 1, 5}), draw(w, goodKinds), w.oneIn(4), w.oneIn(2))
+	w.tell("release %v", r)
+	w.deploy(r, w.target(r), draw(w, []int{0, 0, 0, 1, 2, 3}))
+}
+
+func (w *world) repeatPush() { w.deploy(w.head(), w.target(w.head()), 0) }
+
+func (w *world) pushHarm() {
+	head := w.head()
+	r := head.next(head.version+1, draw(w, harmfulKinds), false, true)
+	target := w.target(r)
+	if !slices.ContainsFunc(w.machines(target), func(m string) bool { return len(w.amounts[m]) > 0 }) {
+		return
+	}
+	w.tell("release %v", r)
+	if w.run(0, "script", "push", w.file(r), "--on-machine", target).Code == exit.OK {
+		w.fail("%v is installed", r)
+	}
+	if w.head() != head {
+		w.fail("%v is refused, and has reached a machine", r)
+	}
+	w.events["harmful push refused"]++
+}
+
+var skipWarning = regexp.MustCompile(`(?m)^warning: .*(skip|has not run)`)
+
+// deploy pushes a right release, and follows the advice. cutAt is that of run.
+func (w *world) deploy(r *release, target string, cutAt int) {
+	words := []string{"script", "push", w.file(r), "--on-machine", target}
+	if w.oneIn(2) {
+		words = append(words, "--wait")
+	}
+	for range 2 * maxTenants {
+		maySkip, jumps := w.gaps(r, target)
+		if maySkip || w.oneIn(8) {
+			plan := w.run(0, append(words[:5:5], "--plan")...)
+			if maySkip && skipWarning.MatchString(plan.Err) {
+				w.events["skip warned of"]++
+				w.catchUp(r, target)
+				continue
+			}
+		}
+		got := w.run(cutAt, words...)
+		advice := advised(got)
+		switch {
+		case !maySkip && (len(advice) > 0 || skipWarning.MatchString(got.Err)):
+			w.fail("false alarm: no machine skips anything on its way to %v", r)
+		case got.Code == exit.OK:
+			w.deployed(r, target, jumps)
+			return
+		case len(advice) > 0:
+			w.events["skip refused "+wayTo(target)]++
+			w.follow(got, advice)
+		case strings.Contains(got.Out+got.Err, "wait until script show lists no conversion"):
+			w.finishConversions()
+		case cutAt > 0 && got.Code != exit.Refused:
+			w.events["interrupted push"]++
+			return
+		case !w.dropStrays(r):
+			w.fail("%v is refused, without advice", r)
+		}
+	}
+	w.fail("the advice does not lead to %v", r)
+}
+
+// deployed checks a push that has succeeded, and takes it to a template that it has left out.
+func (w *world) deployed(r *release, target string, jumps bool) {
+	for _, name := range w.machines(target) {
+		if w.runs(name) != r {
+			w.fail("the push has succeeded, but %s runs %v", name, w.runs(name))
+		}
+	}
+	w.events["push "+wayTo(target)]++
+	if jumps {
+		w.events["skip covered"]++
+	}
+	if target == allTenants && w.runs(w.template) != r && !w.oneIn(4) {
+		w.catchUp(r, w.template)
+		w.pushNext(r, w.template)
+	}
+}
+
+// gaps reports whether a push of r may have a reason to speak of a skipped version, and whether a
+// machine would jump over a conversion or a migration.
+func (w *world) gaps(r *release, target string) (maySkip, jumps bool) {
+	for _, name := range w.machines(target) {
+		from := w.runs(name)
+		missed, isAncestor := r.since(from)
+		if from == r {
+			continue
+		}
+		rewrites := slices.ContainsFunc(missed[:len(missed)-1], (*release).rewrites)
+		isOnRecord := slices.ContainsFunc(append(w.machines(target), w.template), func(m string) bool {
+			kept := w.kept(m)
+			return w.runs(m).version >= r.parent.version && kept[len(kept)-1].version <= from.version &&
+				(m == w.template || w.runs(w.template).version <= from.version)
+		})
+		jumps = jumps || rewrites
+		maySkip = maySkip || !isAncestor || rewrites && !r.carries || !isOnRecord
+	}
+	return maySkip, jumps
+}
+
+func (w *world) follow(got connecttest.Outcome, advice []string) {
+	if strings.Contains(got.Out+got.Err, "lists no conversion") {
+		w.finishConversions()
+	}
+	for _, line := range advice {
+		w.must(shell(line, func(words ...string) connecttest.Outcome {
+			w.events["advised command"]++
+			return w.run(0, words...)
+		}))
+	}
+}
+
+// catchUp heeds a warning: it pushes each release before r that a machine has missed.
+func (w *world) catchUp(r *release, target string) {
+	w.dropStrays(r)
+	for _, name := range w.machines(target) {
+		missed, _ := r.parent.since(w.runs(name))
+		if w.runs(name) == r {
+			continue
+		}
+		for _, m := range missed {
+			w.pushNext(m, name)
+		}
+	}
+}
+
+// pushNext pushes a release to a machine that runs its parent.
+func (w *world) pushNext(r *release, machine string) {
+	for w.work(machine) {
+	}
+	if w.run(0, "script", "push", w.file(r), "--on-machine", machine).Code != exit.OK {
+		w.fail("%s refuses %v, which follows the one that it runs", machine, r)
+	}
+}
+
+// dropStrays deletes the tenants that run no ancestor of r, and reports whether there were any.
+func (w *world) dropStrays(r *release) (found bool) {
+	for _, name := range w.tenants() {
+		if _, ok := r.since(w.runs(name)); !ok {
+			w.drop(name)
+			found = true
+		}
+	}
+	return found
+}
+
+// rollBack takes all machines, or one tenant, back by one or two releases.
+func (w *world) rollBack() {
+	target, from := allTenants, w.head()
+	if w.oneIn(3) {
+		target = draw(w, w.tenants())
+		from = w.runs(target)
+	}
+	to := from.parent
+	if to == nil {
+		return
+	}
+	if to.parent != nil && w.oneIn(4) {
+		to = to.parent
+	}
+	words := []string{"script", "rollback", "--to", fmt.Sprint(to.version), "--on-machine", target}
+	if kept := w.kept(w.machines(target)[0]); target != allTenants && w.oneIn(2) &&
+		len(kept) > 1 && kept[1] == to {
+		words = slices.Delete(words, 2, 4)
+	}
+	if w.oneIn(4) {
+		w.run(0, append(slices.Clone(words), "--plan")...)
+	}
+	before := map[string][]*release{}
+	for _, name := range w.machines("*") {
+		before[name] = w.kept(name)
+	}
+	if w.oneIn(4) && target == allTenants && w.run(1+w.rand.IntN(3), words...).Code != exit.OK {
+		w.events["interrupted rollback"]++
+	}
+	got := w.run(0, words...)
+	for _, name := range w.machines(target) {
+		w.judgeRollback(name, to, got, before[name], before[w.template])
+	}
+	if got.Code != exit.OK {
+		return
+	}
+	w.events["rollback "+wayTo(target)]++
+	if target == allTenants && w.runs(w.template).version > to.version { // as its warning says
+		w.run(0, append(words[:5:5], w.template)...)
+	}
+}
+
+// judgeRollback checks where a machine stands after a rollback. own and ofTemplate are the releases
+// that it and the template had kept before.
+func (w *world) judgeRollback(
+	name string, to *release, got connecttest.Outcome, own, ofTemplate []*release,
+) {
+	isOld := func(r *release) bool { return r.version <= to.version }
+	from, now := own[0], w.runs(name)
+	switch at := slices.Index(ofTemplate, own[len(own)-1]); {
+	case isOld(from):
+		if now != from {
+			w.fail("the rollback has taken %s from %v to %v", name, from, now)
+		}
+	case isOld(now):
+		undone, _ := from.since(now)
+		for _, r := range undone {
+			w.events[map[string]string{
+				"plain": "rollback of a plain version", "optional": "rollback of a new field",
+				"required": "rollback of a new field", "retype": "rollback of a type",
+				"unit": "rollback with a function", "scale": "rollback with a function",
+			}[r.kind]]++
+		}
+		if !slices.Contains(own, now) {
+			w.events["rollback of a new tenant"]++
+		}
+	case got.Code == exit.OK:
+		w.fail("the rollback has succeeded, but %s runs %v", name, now)
+	case strings.Contains(got.Out+got.Err, "do not fit") && slices.ContainsFunc(now.lineage(),
+		func(r *release) bool { return r.tag != now.tag }):
+		w.events["rollback refused"]++
+	case slices.ContainsFunc(own, isOld):
+		w.fail("%s has kept the script, and does not go back from %v", name, now)
+	case at >= 0 && slices.ContainsFunc(ofTemplate[at:], isOld):
+		w.fail("%s has signed up on %v, and does not go back with its template", name, own[len(own)-1])
+	default:
+		w.events["rollback without history"]++
+	}
+}
+
+// signUp creates a tenant with the script of the template and no history, as a node does.
+func (w *world) signUp() {
+	if len(w.tenants()) >= maxTenants {
+		w.dropOne()
+	}
+	w.signUps++
+	name := fmt.Sprint("t-", w.signUps)
+	w.tell("%s signs up on %v", name, w.runs(w.template))
+	w.Add(w.t, name, w.template, w.runs(w.template).source, directory.Ready)
+	w.amounts[name] = map[string]int{}
+	for _, key := range []string{"a", "b", "c"}[:draw(w, []int{0, 1, 3, 3, 3})] {
+		w.amounts[name][key] = 1 + w.rand.IntN(50)
+		w.call(name, "put", key, w.amounts[name][key])
+	}
+	w.events["sign-up"]++
+}
+
+// isWitness reports whether a tenant runs a release that the template has not seen. If it were
+// lost, no push could know of the releases between.
+func (w *world) isWitness(name string) bool {
+	return w.runs(name).version > w.runs(w.template).version
+}
+
+func (w *world) dropOne() {
+	if name := draw(w, w.tenants()); !w.isWitness(name) {
+		w.drop(name)
+	}
+}
+
+func (w *world) drop(name string) {
+	w.tell("%s is dropped", name)
+	w.Set(name, directory.Dropped)
+	delete(w.amounts, name)
+	if len(w.tenants()) == 0 {
+		w.signUp()
+	}
+}
+
+// backup is a tenant at an earlier time.
+type backup struct {
+	name     string
+	release  *release
+	amounts  map[string]int
+	snapshot []byte
+}
+
+func (w *world) backUp() {
+	name := draw(w, w.tenants())
+	snapshot, err := w.Machine(name).Snapshot()
+	w.must(err)
+	defer snapshot.Release()
+	var data bytes.Buffer
+	_, err = snapshot.WriteTo(&data)
+	w.must(err)
+	w.tell("%s is backed up on %v", name, w.runs(name))
+	w.backups = append(w.backups, backup{name, w.runs(name), maps.Clone(w.amounts[name]), data.Bytes()})
+}
+
+// restore brings a tenant back from a backup. The release of that may have been rolled back since.
+func (w *world) restore() {
+	b, head := draw(w, w.backups), w.head()
+	_, isAncestor := head.since(b.release)
+	if w.amounts[b.name] != nil && w.isWitness(b.name) ||
+		!isAncestor && (w.runs(w.template) != head || b.release.version >= head.version) {
+		return
+	}
+	w.tell("%s is restored on %v", b.name, b.release)
+	w.Add(w.t, b.name, w.template, b.release.source, directory.Ready)
+	w.must(w.Machine(b.name).Restore(bytes.NewReader(b.snapshot)))
+	w.amounts[b.name] = maps.Clone(b.amounts)
+	w.events["restore"]++
+	w.check()
+	switch {
+	case !isAncestor:
+		w.events["restore of a version that was rolled back"]++
+		w.deploy(head, draw(w, []string{b.name, allTenants}), 0)
+		if w.amounts[b.name] != nil { // no function rollback of the model knows its history
+			w.drop(b.name)
+		}
+	case w.oneIn(2):
+		w.repeatPush()
+	}
+}
+
+// convert lets each machine do one step of its conversions.
+func (w *world) convert() {
+	for _, name := range w.machines("*") {
+		if w.work(name) {
+			w.tell("%s has converted some rows", name)
+			w.events["conversion half done"]++
+		}
+	}
+	w.check()
+}
+
+func (w *world) finishConversions() {
+	w.tell("all conversions end")
+	for _, name := range w.machines("*") {
+		for w.work(name) {
+		}
+	}
+}
