@@ -16,7 +16,7 @@ const (
 	FeatureLevel5 FeatureLevel = 5 // version 0.5: language 9
 	FeatureLevel6 FeatureLevel = 6 // version 0.6: language 10
 	FeatureLevel7 FeatureLevel = 7 // version 0.7: language 11
-	FeatureLevel8 FeatureLevel = 8 // version 0.8
+	FeatureLevel8 FeatureLevel = 8 // version 0.8: language 12
 
 	newestLevel = FeatureLevel8
 )
@@ -89,6 +89,8 @@ const (
 	LevelSwaps = FeatureLevel8 // a new replica may join as a learner, which its leader promotes
 
 	LevelRegrowth = FeatureLevel8 // a recovered machine gets its replicas back by itself
+
+	LevelLanguage12 = FeatureLevel8 // scripts may run in version 12 of the language
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

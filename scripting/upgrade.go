@@ -19,6 +19,8 @@ func LanguageOf(g core.GroupStatus) uint32 {
 // languageAt returns the newest version of the language that a feature level allows.
 func languageAt(level core.FeatureLevel) uint32 {
 	switch {
+	case level >= core.LevelLanguage12:
+		return 12
 	case level >= core.LevelLanguage11:
 		return 11
 	case level >= core.LevelLanguage10:

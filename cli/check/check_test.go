@@ -46,7 +46,7 @@ func TestCheck(t *testing.T) {
 		{[]string{"testdata/allow.lua", "--language=5"}, exit.Refused, "testdata/allow.lua:1: the " +
 			"returned table has a field 'allow'; there are name, version, commands, queries, limits, " +
 			"invariant, migrate and rollback\n", ""},
-		{[]string{"a", "--language=0"}, exit.Usage, "", "--language must be from 5 to 11, got 0"},
+		{[]string{"a", "--language=0"}, exit.Usage, "", "--language must be from 5 to 12, got 0"},
 		{nil, exit.Usage, "", "check: wrong number of arguments: got 0, want SCRIPT"},
 		{[]string{"a", "b"}, exit.Usage, "", "check: wrong number of arguments: got 2"},
 		{[]string{"a", "--output", "xml"}, exit.Usage, "", "--output must be table or json, got \"xml\""},

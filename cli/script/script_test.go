@@ -120,7 +120,7 @@ func TestScriptCommands(t *testing.T) {
 			"@script @rollback", connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_history","message":"why"}` + "\n"}},
 		{"upgrade", []string{"upgrade"}, nil, "@script @upgrade", connecttest.Outcome{
-			Out: "OK version=2 hash=22ff index=9 language=11\n"}},
+			Out: "OK version=2 hash=22ff index=9 language=12\n"}},
 		{"plan of an upgrade", []string{"upgrade", "--plan"}, nil, "@script @upgrade(plan)",
 			connecttest.Outcome{Out: report}},
 		{"bad script", []string{"push", bad}, nil, "", connecttest.Outcome{Code: exit.Refused,

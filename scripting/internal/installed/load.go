@@ -15,7 +15,7 @@ import (
 // The versions of the language that this program runs.
 const (
 	OldestLanguage = sandbox.Version
-	NewestLanguage = 11
+	NewestLanguage = 12
 )
 
 // canonical is the file name of a script whose name is not known yet.
