@@ -10,7 +10,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -18,8 +17,8 @@ import (
 
 func forceFlag() cli.Flag {
 	return &cli.BoolFlag{
-		Name: "force", Usage: "let the built-in kv or redis replace another script of that name; with " +
-			"a pattern, also replace scripts of other names on machines without rows",
+		Name: "force", Usage: "let the built-in kv or redis replace another script of that name, " +
+			"and FILE a script of another name on a template or with a pattern",
 	}
 }
 
@@ -67,18 +66,16 @@ func usesNewerNames(src scripting.Source, language uint32) error {
 	return nil
 }
 
-// load returns the functions of a script, or why it cannot run in a version of the language.
-func (s session) load(
-	ctx context.Context, src scripting.Source, language uint32,
-) ([]string, error) {
-	functions, err := functionsOf(src, language)
+// load returns the outline of a script, or why it cannot run in a version of the language.
+func (s session) load(ctx context.Context, src scripting.Source, language uint32) (outline, error) {
+	declared, err := outlineOf(src, language)
 	if err == nil {
 		err = usesNewerNames(src, language)
 	}
 	if err != nil {
-		return nil, s.notLoaded(ctx, src, language, err)
+		return outline{}, s.notLoaded(ctx, src, language, err)
 	}
-	return functions, nil
+	return declared, nil
 }
 
 // notLoaded returns the error for a script that cannot run in the language of the cluster.
@@ -92,34 +89,24 @@ func (s session) notLoaded(
 	return exit.Mark(why, exit.ErrRefused)
 }
 
-// checkSuccession returns an error if the running script has the name of the built-in machine src,
-// and is no version of it. It would lose its functions. If src runs already, it prints that.
-func (s session) checkSuccession(
-	ctx context.Context, o connect.Options, src scripting.Source, language uint32,
-) (isDone bool, err error) {
-	hash, err := s.replaced(ctx, src, language)
+// checkSuccession returns an error if the running script has the name of the built-in machine that
+// replaces it, and is no earlier version of it. It would lose its functions.
+func (c *change) checkSuccession(ctx context.Context, running answer) error {
+	hash, err := c.replaced(ctx, c.src, c.language)
 	if err != nil {
-		return false, err
+		return err
 	}
-	if _, ok := scripting.Successor(hash); ok {
-		return false, nil // the cluster judges one of another name
+	_, isEarlier := scripting.Successor(hash)
+	switch {
+	case isEarlier, running != nil && fmt.Sprint(running["name"], ".lua") != c.src.Name:
+		return nil // the cluster judges one of another name
+	case hash == sha256.Sum256(c.src.Text): // only a user who may read the script learns that
+		_, err := c.running(ctx)
+		return err
 	}
-	data, err := scripting.EncodeScript()
-	running, err := s.query(ctx, data, err)
-	if err == nil && fmt.Sprint(running["name"], ".lua") != src.Name {
-		return false, nil // likewise
-	}
-	if hash != sha256.Sum256(src.Text) {
-		return false, &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf(
-			"the running script is not an earlier version of the built-in %s; if it has that name, --force "+
-				"replaces it",
-			strings.TrimSuffix(src.Name, ".lua"))}}
-	}
-	if err != nil {
-		return false, err
-	}
-	fmt.Fprintln(o.Err, "nothing to do: the newest version is already running")
-	return true, printInstalled(o, summaryOf(running))
+	return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the running script "+
+		"is not an earlier version of the built-in %s; if it has that name, --force replaces it",
+		strings.TrimSuffix(c.src.Name, ".lua"))}}
 }
 
 // withRemedy adds what to do to the refusal of another name, and to that of a version if the

@@ -43,7 +43,7 @@ func TestPushJudgesTheMisfitsOfAllPages(t *testing.T) {
 			return others(call)
 		}
 		got := cluster.Run(t, New, "", "script", "push", script(t, string(scripting.Default().Text)))
-		if got.Code != c.code || names(cluster) != "@trial @trial"+c.calls ||
+		if got.Code != c.code || names(cluster) != "@script @trial @trial"+c.calls ||
 			!strings.Contains(got.Err+got.Out, c.message) || c.message == "" && got.Err != "" {
 			t.Errorf("%s: got %+v by %s", name, got, names(cluster))
 		}

@@ -1,7 +1,6 @@
 package script
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -102,73 +101,39 @@ func push(c *cli.Context, o PushOptions) error {
 	if err != nil {
 		return exit.Mark(err, exit.ErrUsage)
 	}
-	if o.Pattern != "" {
-		return pushAll(c.Context, o, r, src, c.Bool("force"))
-	}
-	return pushSource(c.Context, o, src, isBuiltIn(o.File, src) && !c.Bool("force"))
+	p := &pushing{src: src, isBuiltIn: isBuiltIn(o.File, src), forces: c.Bool("force")}
+	return p.run(c.Context, o, r)
 }
 
 // Push does what script push does, for a script that is already read. It reports its errors.
 func Push(ctx context.Context, o PushOptions, src scripting.Source) error {
-	return pushSource(ctx, o, src, false)
+	return (&pushing{src: src}).run(ctx, o, &rollout{manner: mannerOf(o.Options)})
 }
 
-// pushSource is Push. With succeeds, src is a built-in machine and replaces only its own versions.
-func pushSource(ctx context.Context, o PushOptions, src scripting.Source, succeeds bool) error {
-	o.NoSession = o.NoSession || o.Plan // a session would change the state
-	return withSession(o.Options, func(s session) error {
-		language, err := s.language(ctx)
-		if err != nil {
-			return err
-		}
-		language = min(language, cmp.Or(o.Language, language))
-		functions, err := s.load(ctx, src, language)
-		if err != nil {
-			return err
-		}
-		if succeeds {
-			if isDone, err := s.checkSuccession(ctx, o.Options, src, language); isDone || err != nil {
-				return err
-			}
-		}
-		c := change{session: s, src: src, language: language, options: o.Options}
-		c.warnOfSource()
-		if o.Plan {
-			report, err := c.plan(ctx)
-			if err != nil {
-				return &refusal{s.withRemedy(ctx, src, err)}
-			}
-			addNotRun(o.Options, report, functions)
-			return printReport(o.Options, c.withNotes(report))
-		}
-		installed, err := c.push(ctx)
-		if err != nil {
-			return &refusal{s.withRemedy(ctx, src, err)}
-		}
-		if c.converts > 0 && o.Wait {
-			if err := c.awaitConversionsFor(ctx, o.waitLimit); err != nil {
-				return err
-			}
-		} else if c.converts > 0 {
-			fmt.Fprintf(o.Err, "rows to convert in the background: %d; raft-client script show prints "+
-				"the progress\n", c.converts)
-		}
-		return printInstalled(o.Options, c.withNotes(installed))
-	})
+// outline is what a script declares. It is zero if only the cluster can load the script.
+type outline struct {
+	name      string
+	functions []string // see addNotRun
 }
 
-// functionsOf loads a script, and returns its functions. It leaves a zone that this program lacks
-// to the cluster, which may have newer rules.
-func functionsOf(src scripting.Source, language uint32) ([]string, error) {
+// outlineOf loads a script. It leaves a zone that this program lacks to the cluster, which may have
+// newer rules.
+func outlineOf(src scripting.Source, language uint32) (outline, error) {
 	machine, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
 	if errors.Is(err, zoneinfo.ErrUnknownZone) {
-		return nil, nil
+		return outline{}, nil
 	}
 	if err != nil {
-		return nil, err
+		return outline{}, err
 	}
-	functions := machine.Functions()
-	return functions, machine.Close()
+	declared := outline{name: machine.Name(), functions: machine.Functions()}
+	return declared, machine.Close()
+}
+
+// functionsOf returns the functions of outlineOf.
+func functionsOf(src scripting.Source, language uint32) ([]string, error) {
+	declared, err := outlineOf(src, language)
+	return declared.functions, err
 }
 
 // plan returns the report of a push that changes nothing.

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
@@ -17,35 +19,33 @@ import (
 // pushing is the operation of a push. Everything that depends only on the source is computed once.
 type pushing struct {
 	src       scripting.Source
-	hash      string
-	language  uint32   // of the cluster, so that all machines get the same
-	functions []string // see addNotRun; nil unless the command only plans
-	checked   string   // see change
 	isBuiltIn bool
 	forces    bool
-	nodes     func() ([]diagnose.Node, error) // of the cluster, asked at most once
+
+	// Set by run:
+	outline
+	rollout  *rollout
+	hash     string
+	language uint32                          // of the cluster, so that all machines get the same
+	checked  string                          // see change
+	nodes    func() ([]diagnose.Node, error) // of the cluster, asked at most once
 }
 
-// pushAll pushes a file to the machines that match the pattern or, with Plan, tries it.
-func pushAll(
-	ctx context.Context, o PushOptions, r *rollout, src scripting.Source, force bool,
-) error {
+// run pushes the source to the machines of o or, with Plan, tries it.
+func (p *pushing) run(ctx context.Context, o PushOptions, r *rollout) error {
 	r.isPlan, r.waits, r.waitLimit = o.Plan, o.Wait, o.waitLimit
 	r.command = "raft-client script push " + quote.Path(o.File)
+	p.rollout, p.hash = r, hashOf(p.src)
+	p.nodes = fleet.Once(func() ([]diagnose.Node, error) { return o.AskAll(ctx) })
 	return r.run(ctx, o.Options, func(cluster session) (_ operation, err error) {
-		p := &pushing{src: src, hash: hashOf(src), isBuiltIn: isBuiltIn(o.File, src), forces: force}
-		p.nodes = fleet.Once(func() ([]diagnose.Node, error) { return o.AskAll(ctx) })
 		if p.language, err = cluster.language(ctx); err != nil {
 			return nil, err
 		}
-		functions, err := cluster.load(ctx, src, p.language)
-		if err != nil {
+		p.language = min(p.language, cmp.Or(o.Language, p.language))
+		if p.outline, err = cluster.load(ctx, p.src, p.language); err != nil {
 			return nil, err
 		}
-		if o.Plan {
-			p.functions = functions
-		}
-		c := change{src: src, options: o.Options}
+		c := change{src: p.src, options: o.Options}
 		c.warnOfSource()
 		p.checked = c.checked
 		return p, nil
@@ -55,41 +55,88 @@ func pushAll(
 // hashOf returns the hash of a source as a machine reports it.
 func hashOf(src scripting.Source) string { return fmt.Sprintf("%x", sha256.Sum256(src.Text)) }
 
-func (p *pushing) isDone(running answer) bool { return running["hash"] == p.hash }
+func (p *pushing) isDone(running answer) bool {
+	return running["hash"] == p.hash && (p.rollout.isRepeatable || p.isBuiltIn && !p.forces)
+}
+
+func (p *pushing) nothingToDo(answer) string { return "the newest version is already running" }
+
+func (p *pushing) check(ctx context.Context, c *change, m *fleet.Machine, running answer) error {
+	c.src, c.language, c.checked = p.src, p.language, p.checked
+	if p.isBuiltIn && !p.forces {
+		if err := c.checkSuccession(ctx, running); err != nil {
+			return err
+		}
+	}
+	return p.checkName(ctx, c, m, running)
+}
+
+// checkName refuses to replace a script of another name where that is likely a mistake. The cluster
+// allows it on a machine that has stored no row, which is true of every template.
+func (p *pushing) checkName(
+	ctx context.Context, c *change, m *fleet.Machine, running answer,
+) error {
+	if p.forces || running["name"] == p.name || m.Name == "" {
+		return nil
+	}
+	what := "the machine"
+	if !p.rollout.keepsNames {
+		d, err := p.rollout.directory()
+		switch {
+		case core.IsDenied(err) && running == nil: // nothing suggests another name
+			return nil
+		case core.IsDenied(err):
+			c.note("this user may not list the machines, so the push cannot tell whether it gives a " +
+				"template a script of another name")
+			return nil
+		case err != nil:
+			return err
+		case !slices.ContainsFunc(d.Groups, func(g *directory.Group) bool {
+			return g.Like == m.Name && g.State != directory.Dropped
+		}):
+			return nil
+		case running == nil:
+			c.note("this user may not read the script of the template, so the push cannot compare the " +
+				"names of the scripts")
+			return nil
+		}
+		what = "other machines are created like this one, which"
+	}
+	report, err := c.tryPush(ctx, p.src, p.language) // the cluster's refusal comes first
+	if err != nil || report["name"] == running["name"] {
+		return p.refused(ctx, c, err)
+	}
+	return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("%s runs %v, not %v; "+
+		"as it has stored no row, --force replaces that script", what, running["name"], report["name"])}}
+}
 
 func (p *pushing) plan(
 	ctx context.Context, c *change, m *fleet.Machine, running answer,
 ) (answer, error) {
-	c.src, c.language, c.checked = p.src, p.language, p.checked
-	c.checkServices = func(services []string) error { return p.checkServices(c.options, m, services) }
-	c.keepsBuilds = slices.ContainsFunc(running.list("builds"), func(b answer) bool {
-		return b["target"] == p.hash // a push of this source was killed
-	})
-	if p.isBuiltIn && !p.forces {
-		if _, err := c.checkSuccession(ctx, c.options, p.src, p.language); err != nil {
-			return nil, err
-		}
+	if m.Group != nil {
+		c.checkServices = func(names []string) error { return p.checkServices(c.options, m, names) }
 	}
+	c.keepsBuilds = p.rollout.isRepeatable && slices.ContainsFunc(running.list("builds"),
+		func(b answer) bool { return b["target"] == p.hash }) // a push of this source was killed
 	report, err := c.plan(ctx)
-	if err != nil {
-		return nil, &refusal{err}
+	if err == nil && p.rollout.isPlan {
+		addNotRun(c.options, report, slices.Clone(p.functions))
 	}
-	if report["name"] != running["name"] && !p.forces { // a pattern that is too wide
-		return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the machine "+
-			"runs %v, not %v; as it has stored no row, --force replaces that script", running["name"],
-			report["name"])}}
-	}
-	addNotRun(c.options, report, slices.Clone(p.functions))
-	return report, nil
+	return report, p.refused(ctx, c, err)
 }
 
 func (p *pushing) apply(ctx context.Context, c *change) (answer, error) {
-	c.src, c.language, c.isPlanned = p.src, p.language, true
+	c.src, c.language = p.src, p.language
 	installed, err := c.push(ctx)
-	if err != nil {
-		return nil, &refusal{err}
+	return installed, p.refused(ctx, c, err)
+}
+
+// refused returns the error of a plan or a push, if any, as a refusal with its remedy.
+func (p *pushing) refused(ctx context.Context, c *change, err error) error {
+	if err == nil {
+		return nil
 	}
-	return installed, nil
+	return &refusal{c.withRemedy(ctx, p.src, err)}
 }
 
 func (p *pushing) undo() (flag, field string) { return "--to", "version" }

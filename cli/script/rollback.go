@@ -36,29 +36,15 @@ func rollback(c *cli.Context, o connect.Options) error {
 	if err != nil {
 		return err
 	}
-	switch target, err := parseTarget(c); {
-	case err != nil:
+	target, err := parseTarget(c)
+	if err != nil {
 		return err
-	case target != nil && o.Pattern != "":
-		return target.onAll(c.Context, o, r)
-	case target != nil:
-		return target.onOne(c.Context, o)
-	case o.Pattern != "":
+	}
+	if target.flags == "" && o.Pattern != "" {
 		return exit.Usagef("with a pattern, rollback needs --to VERSION, so that no machine goes back " +
 			"too far; raft-client machine list shows the versions")
 	}
-	return withSession(o, func(s session) error {
-		running, err := s.running(c.Context)
-		if err != nil {
-			return err
-		}
-		back := change{session: s, options: o}
-		installed, err := back.rollback(c.Context, running, c.Bool("skip-function"))
-		if err != nil {
-			return err
-		}
-		return printInstalled(o, back.withNotes(installed))
-	})
+	return target.run(c.Context, o, r)
 }
 
 // rollback replaces the running script by the previous one. skips leaves out its function rollback.

@@ -39,7 +39,7 @@ func targetFlags() []cli.Flag {
 	}}
 }
 
-// parseTarget reads targetFlags. It returns nil if there is no target.
+// parseTarget reads targetFlags. Without a target, the rollback goes back one script.
 func parseTarget(c *cli.Context) (*rollingBack, error) {
 	b := &rollingBack{version: math.MaxInt64, language: math.MaxInt64, skips: c.Bool("skip-function")}
 	for i, limit := range []*int64{&b.version, &b.language} {
@@ -52,48 +52,35 @@ func parseTarget(c *cli.Context) (*rollingBack, error) {
 		}
 		b.flags += fmt.Sprintf(" --%s %d", flag, *limit)
 	}
-	if b.flags == "" {
-		return nil, nil
-	}
 	return b, nil
 }
 
-// onAll rolls back the machines that match the pattern.
-func (b *rollingBack) onAll(ctx context.Context, o connect.Options, r *rollout) error {
-	r.isRollback, r.skipsChecks, r.command = true, true, "raft-client script rollback"+b.flags
+// run rolls back the machines of o.
+func (b *rollingBack) run(ctx context.Context, o connect.Options, r *rollout) error {
+	r.isRollback, r.needsScript, r.command = true, true, "raft-client script rollback"+b.flags
 	r.isOfOne = b.version != math.MaxInt64
 	return r.run(ctx, o, func(session) (operation, error) { return b, nil })
 }
 
-// onOne rolls back the machine of o.
-func (b *rollingBack) onOne(ctx context.Context, o connect.Options) error {
-	return withSession(o, func(s session) error {
-		running, err := s.running(ctx)
-		if err != nil {
-			return err
-		}
-		if b.isDone(running) {
-			fmt.Fprintf(o.Err, "nothing to do: version %d is running\n", running.number("version"))
-			return printInstalled(o, summaryOf(running))
-		}
-		c := &change{session: s, options: o}
-		installed, err := b.apply(ctx, c)
-		if err != nil {
-			return err
-		}
-		return printInstalled(o, c.withNotes(installed))
-	})
-}
-
 func (b *rollingBack) isDone(running answer) bool {
-	return running.number("version") <= b.version && running.number("language") <= b.language
+	return b.flags != "" && running.number("version") <= b.version &&
+		running.number("language") <= b.language
 }
 
-func (b *rollingBack) plan(
-	_ context.Context, _ *change, _ *fleet.Machine, running answer,
-) (answer, error) {
+func (b *rollingBack) nothingToDo(running answer) string {
+	return fmt.Sprintf("version %d is running", running.number("version"))
+}
+
+func (b *rollingBack) check(_ context.Context, _ *change, _ *fleet.Machine, running answer) error {
 	b.newest.add(running.number("version"))
-	return nil, b.checkHistory(running)
+	if b.flags == "" {
+		return nil
+	}
+	return b.checkHistory(running)
+}
+
+func (b *rollingBack) plan(context.Context, *change, *fleet.Machine, answer) (answer, error) {
+	return nil, nil
 }
 
 // lacksHistory reports whether a machine has failed because it has no script to go back to.
@@ -152,6 +139,9 @@ func (b *rollingBack) apply(ctx context.Context, c *change) (installed answer, e
 		running, err := c.running(ctx)
 		if err != nil {
 			return nil, err
+		}
+		if b.flags == "" {
+			return c.rollback(ctx, running, b.skips)
 		}
 		if b.isDone(running) { // by somebody else
 			return summaryOf(running), nil

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -29,14 +31,19 @@ const (
 )
 
 // operation is what a rollout does to each machine. Its methods are called concurrently. running is
-// the answer to scripting.EncodeScript.
+// the answer to scripting.EncodeScript, or nil; see manner.needsScript.
 type operation interface {
 	// isDone reports whether a machine needs no change.
 	isDone(running answer) bool
-	// plan returns the report of the change, and changes nothing.
+	// check returns an error if the machine must not get the change. It comes before plan and apply,
+	// whether the machine is named or matches a pattern, and does not run migrate.
+	check(ctx context.Context, c *change, m *fleet.Machine, running answer) error
+	// plan returns the report of the change, and changes nothing. c has passed check.
 	plan(ctx context.Context, c *change, m *fleet.Machine, running answer) (answer, error)
 	// apply makes the change, and returns the script that is installed.
 	apply(ctx context.Context, c *change) (answer, error)
+	// nothingToDo says why a machine that is named needs no change.
+	nothingToDo(running answer) string
 }
 
 // undoable is an operation that a rollback undoes.
@@ -45,7 +52,29 @@ type undoable interface {
 	undo() (flag, field string)
 }
 
-// rollout changes the scripts of the machines that match a pattern:
+// manner is what differs between a change by name and one by pattern, apart from the form of the
+// output. Programs depend on these rights and exit codes. The zero value is the manner by name.
+type manner struct {
+	plansFirst     bool // a plan precedes the change, so migrate runs twice
+	repeatsPlans   bool // a plan whose answer is lost is made again
+	needsScript    bool // a user who may not read the script is refused; otherwise running is nil
+	needsInvariant bool // an invariant that fails for any reason is an error, and not a warning
+	isRepeatable   bool // a machine that has the change is unchanged; otherwise it may refuse
+	keepsNames     bool // every machine keeps the name of its script; otherwise only a template
+}
+
+func mannerOf(o connect.Options) manner {
+	if o.Pattern == "" {
+		return manner{}
+	}
+	return manner{
+		plansFirst: true, repeatsPlans: true, needsScript: true, needsInvariant: true,
+		isRepeatable: true, keepsNames: true,
+	}
+}
+
+// rollout is the driver of every push, upgrade and rollback. It calls examine for each machine, and
+// then install. For the machines that match a pattern:
 //
 //  1. It plans on all machines that need the change, and ends if a plan fails.
 //  2. It checks the first machines of an earlier run. It changes a few, waits, and checks them.
@@ -57,7 +86,9 @@ type undoable interface {
 // listing after step 3 has every machine that was created with the old script of these templates.
 type rollout struct {
 	operation
-	fleet *fleet.Fleet
+	manner
+	fleet     *fleet.Fleet                         // nil for a machine that is named
+	directory func() (*directory.Directory, error) // of the cluster; the user may lack the right
 
 	parallel    int
 	observe     time.Duration
@@ -85,7 +116,7 @@ func rolloutFlags() []cli.Flag {
 func skipChecksFlag() cli.Flag {
 	return &cli.BoolFlag{
 		Name: "skip-checks", DisableDefaultText: true,
-		Usage: "with a pattern, only warn if the invariant or the check of a machine fails",
+		Usage: "only warn if the invariant or another check of a machine fails",
 	}
 }
 
@@ -93,7 +124,7 @@ func skipChecksFlag() cli.Flag {
 func parseRollout(c *cli.Context, o connect.Options) (r *rollout, err error) {
 	r = &rollout{
 		observe: c.Duration("observe"), skipsChecks: c.Bool("skip-checks"),
-		flags: connect.HintSuffix(c, o),
+		flags: connect.HintSuffix(c, o), manner: mannerOf(o),
 	}
 	if r.parallel, err = fleet.Parallel(c, o, fleet.DefaultParallel); err != nil {
 		return nil, err
@@ -101,15 +132,19 @@ func parseRollout(c *cli.Context, o connect.Options) (r *rollout, err error) {
 	if r.observe < 0 {
 		return nil, exit.Usagef("--observe must not be negative, got %v", r.observe)
 	}
-	return r, fleet.NeedsPattern(c, o, "observe", "skip-checks")
+	return r, fleet.NeedsPattern(c, o, "observe")
 }
 
 // run carries out the rollout, and reports its errors. begin returns the operation.
 func (r *rollout) run(
 	ctx context.Context, o connect.Options, begin func(cluster session) (operation, error),
 ) error {
+	if o.Pattern == "" {
+		return r.runByName(ctx, o, begin)
+	}
 	err := fleet.With(ctx, o, true, func(f *fleet.Fleet) error {
 		r.fleet = f
+		r.directory = func() (*directory.Directory, error) { return f.Directory, nil }
 		err := inSession(f.Options, func(s session) (err error) {
 			r.operation, err = begin(s)
 			return err
@@ -124,6 +159,102 @@ func (r *rollout) run(
 		r.advise(o)
 	}
 	return err
+}
+
+// runByName is run for the machine of o.
+func (r *rollout) runByName(
+	ctx context.Context, o connect.Options, begin func(cluster session) (operation, error),
+) error {
+	o.NoSession = o.NoSession || r.isPlan // a session would change the state
+	r.directory = fleet.Once(func() (*directory.Directory, error) { return fleet.List(ctx, o) })
+	return withSession(o, func(s session) (err error) {
+		if r.operation, err = begin(s); err != nil {
+			return err
+		}
+		c, m := r.newChange(s, o), &fleet.Machine{Name: o.OnMachine}
+		result, err := r.examine(ctx, c, m)
+		switch {
+		case err != nil:
+			return err
+		case m.State == fleet.OK:
+			return printReport(o, c.withNotes(result))
+		case m.State == fleet.Unchanged:
+			fmt.Fprintln(o.Err, "nothing to do:", r.nothingToDo(result))
+			return r.printInstalled(o, summaryOf(result))
+		}
+		if result, err = r.install(ctx, c, m); err != nil {
+			return err
+		}
+		if c.converts > 0 && r.waits {
+			if err := c.awaitConversionsFor(ctx, r.waitLimit); err != nil {
+				return err
+			}
+		} else if c.converts > 0 {
+			fmt.Fprintf(o.Err, "rows to convert in the background: %d; raft-client script show prints "+
+				"the progress\n", c.converts)
+		}
+		return r.printInstalled(o, c.withNotes(result))
+	})
+}
+
+func (r *rollout) printInstalled(o connect.Options, installed answer) error {
+	if u, ok := r.operation.(*upgrading); ok {
+		return printUpgraded(o, installed, uint32(cmp.Or(installed.number("language"), int64(u.goal))))
+	}
+	return printInstalled(o, installed)
+}
+
+// newChange returns the change of the machine of o.
+func (r *rollout) newChange(s session, o connect.Options) *change {
+	return &change{session: s, options: o, skipsChecks: r.skipsChecks}
+}
+
+// examine checks the change of a machine and, if the rollout plans, tries it. It leaves the machine
+// in one of these states:
+//
+//   - Unchanged, if it needs no change. The result is the running script.
+//   - OK, if the rollout only plans. The result is the report.
+//   - Pending, if it may get the change.
+func (r *rollout) examine(ctx context.Context, c *change, m *fleet.Machine) (answer, error) {
+	running, err := c.running(ctx)
+	if _, isAnswer := errors.AsType[*core.Failure](err); err != nil &&
+		(r.needsScript || !isAnswer && !core.IsDenied(err)) {
+		return nil, err
+	}
+	record(m, fleet.Pending, running)
+	r.addReplaced(running)
+	if r.isDone(running) {
+		m.State = fleet.Unchanged
+		return running, nil
+	}
+	if err := r.check(ctx, c, m, running); err != nil || !r.isPlan && !r.plansFirst {
+		return nil, err
+	}
+	report, err := r.planAgain(ctx, c, m, running)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.invariantError(c.options, report); err != nil && !r.skipsChecks {
+		return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: err.Error() +
+			"; correct the rows, or add --skip-checks"}}
+	} else if err != nil {
+		quote.Fprintf(c.options.Err, "warning: %v\n", err)
+	}
+	if r.isPlan {
+		m.State = fleet.OK
+	}
+	return report, nil
+}
+
+// install changes a machine that examine has left Pending, and returns the script that it runs.
+func (r *rollout) install(ctx context.Context, c *change, m *fleet.Machine) (answer, error) {
+	c.isPlanned = r.plansFirst && !r.isRollback
+	installed, err := r.apply(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	record(m, fleet.Changed, installed)
+	return installed, r.judge(ctx, m, c.options, r.invariantError(c.options, installed))
 }
 
 // changeAll changes the machines of the fleet, and then those that were created meanwhile.
@@ -239,35 +370,22 @@ func (r *rollout) changeFirst(ctx context.Context, first []*fleet.Machine, hasMo
 	return ok
 }
 
-// planOne leaves a machine Pending if it needs the change and its plan succeeds.
+// planOne is examine for a machine of the fleet.
 func (r *rollout) planOne(ctx context.Context, m *fleet.Machine, o connect.Options) error {
 	o.NoSession, o.JSON = true, false // a session would change the state; notes become warnings
 	return withExitCode(inSession(o, func(s session) error {
-		running, err := s.running(ctx)
-		if err != nil {
-			return err
+		result, err := r.examine(ctx, r.newChange(s, o), m)
+		switch {
+		case err != nil && m.Result != nil:
+			return r.unlessDone(ctx, r.newChange(s, o), m, err)
+		case m.State == fleet.Unchanged:
+			return r.found(ctx, r.newChange(s, o), m, fleet.Unchanged, result)
+		case m.State == fleet.OK:
+			m.Result = result
+			m.Text = quote.Sprintf("from=%v version=%v hash=%.12v steps=%v memory=%v", result["from"],
+				result["version"], result["hash"], result["steps"], result["memory"])
 		}
-		record(m, fleet.Pending, running)
-		r.addReplaced(running)
-		if r.isDone(running) {
-			return r.found(ctx, &change{session: s, options: o}, m, fleet.Unchanged, running)
-		}
-		report, err := r.planAgain(ctx, s, o, m, running)
-		if err != nil {
-			return r.unlessDone(ctx, &change{session: s, options: o}, m, err)
-		}
-		if err := invariantError(o, report); err != nil && !r.skipsChecks {
-			return &refusal{&core.Failure{Code: scripting.Refused, Message: err.Error() +
-				"; correct the rows, or add --skip-checks"}}
-		} else if err != nil {
-			quote.Fprintf(o.Err, "warning: %v\n", err)
-		}
-		if r.isPlan {
-			m.State, m.Result = fleet.OK, report
-			m.Text = quote.Sprintf("from=%v version=%v hash=%.12v steps=%v memory=%v", report["from"],
-				report["version"], report["hash"], report["steps"], report["memory"])
-		}
-		return nil
+		return err
 	}))
 }
 
@@ -284,28 +402,29 @@ func (r *rollout) addReplaced(running answer) {
 
 // planAgain repeats a plan whose answer is lost, because a client without a session does not.
 func (r *rollout) planAgain(
-	ctx context.Context, s session, o connect.Options, m *fleet.Machine, running answer,
+	ctx context.Context, c *change, m *fleet.Machine, running answer,
 ) (report answer, err error) {
+	checked := *c
 	for range maxPlans {
-		report, err = r.plan(ctx, &change{session: s, options: o}, m, running)
-		if !errors.Is(err, core.ErrUnknownOutcome) {
+		*c = checked
+		report, err = r.plan(ctx, c, m, running)
+		if !r.repeatsPlans || !errors.Is(err, core.ErrUnknownOutcome) {
 			return report, err
 		}
 	}
 	return nil, exit.Mark(fmt.Errorf("the plan has no answer: %s", err.Error()), client.ErrUnavailable)
 }
 
-// applyOne changes a machine.
+// applyOne is install for a machine of the fleet.
 func (r *rollout) applyOne(ctx context.Context, m *fleet.Machine, o connect.Options) error {
 	o.JSON = false
 	return withExitCode(inSession(o, func(s session) error {
-		c := &change{session: s, options: o}
-		installed, err := r.apply(ctx, c)
-		if err != nil {
+		c := r.newChange(s, o)
+		installed, err := r.install(ctx, c, m)
+		switch {
+		case installed == nil:
 			return r.unlessDone(ctx, c, m, err)
-		}
-		record(m, fleet.Changed, installed)
-		if err := r.judge(ctx, m, o, invariantError(o, installed)); err != nil || c.converts == 0 {
+		case err != nil || c.converts == 0:
 			return err
 		}
 		return r.awaitConversions(ctx, m, c)
@@ -351,7 +470,7 @@ func (r *rollout) awaitConversions(ctx context.Context, m *fleet.Machine, c *cha
 
 // judge is unhealthy for the error of a check, which may be only a warning.
 func (r *rollout) judge(ctx context.Context, m *fleet.Machine, o connect.Options, err error) error {
-	if err != nil && ctx.Err() == nil && r.skipsChecks {
+	if err != nil && ctx.Err() == nil && (r.skipsChecks || r.isRollback) {
 		quote.Fprintf(o.Err, "warning: %v\n", err)
 		return nil
 	}
@@ -403,7 +522,8 @@ func (r *rollout) advise(o connect.Options) {
 		fmt.Fprintln(o.Err, "no machine was changed")
 		return
 	case r.isRollback && lacksOnlyHistory(r.fleet):
-	case r.fleet.Count(fleet.Unhealthy) > 0 && r.fleet.Count(fleet.Pending) > 0 && !r.skipsChecks:
+	case r.fleet.Count(fleet.Unhealthy) > 0 && r.fleet.Count(fleet.Pending) > 0 && !r.skipsChecks &&
+		!r.isRollback:
 		fmt.Fprintln(o.Err, "to continue, mend the unhealthy machines and repeat the command, or add "+
 			"--skip-checks")
 	default:
@@ -430,8 +550,9 @@ func record(m *fleet.Machine, s fleet.State, script answer) {
 
 // invariantError returns an error if a report says that the invariant fails. It warns of an
 // invariant that is too costly to check.
-func invariantError(o connect.Options, report answer) error {
+func (r *rollout) invariantError(o connect.Options, report answer) error {
 	switch outcome, _ := report["invariant"].(string); {
+	case !r.needsInvariant: // the output has the outcome
 	case strings.HasPrefix(outcome, "fails"):
 		return errors.New("the invariant " + outcome)
 	case outcome != "" && outcome != "holds":

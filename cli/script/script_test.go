@@ -71,7 +71,7 @@ func script(t *testing.T, text string) string {
 func TestScriptCommands(t *testing.T) {
 	good, bad := script(t, string(scripting.Default().Text)), script(t, "return {\n")
 	const (
-		ok, plan = "OK version=2 hash=22ff index=9\n", "@trial @push(plan)"
+		ok, plan = "OK version=2 hash=22ff index=9\n", "@script @trial @push(plan)"
 		report   = "OK kv from=1 version=2 hash=22ff steps=12 memory=345\n" +
 			"COLLECTION  BEFORE  AFTER\n" +
 			"kv          3       3\n" +
@@ -97,29 +97,29 @@ func TestScriptCommands(t *testing.T) {
 		{"nothing to show", []string{"show"}, map[string]*core.Failure{"@script": failure("no_script")},
 			"@script", connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_script","message":"why"}` + "\n"}},
-		{"check", []string{"check", good}, nil, "@trial @push(plan)", connecttest.Outcome{Out: report}},
+		{"check", []string{"check", good}, nil, "@script @trial @push(plan)", connecttest.Outcome{Out: report}},
 		{"plan", []string{"push", good, "--plan"}, nil, plan, connecttest.Outcome{Out: report}},
-		{"check as json", []string{"check", good, "--output", "json"}, nil, "@trial @push(plan)",
+		{"check as json", []string{"check", good, "--output", "json"}, nil, "@script @trial @push(plan)",
 			connecttest.Outcome{Out: `{"after":{"kv":3,"n":1},"before":{"kv":3,"old":1},"from":1,` +
 				`"hash":"22ff","hidden":{"old":1},"index":8,"memory":345,"name":"kv","replaces":"` + hash1 +
 				`","steps":12,"version":2}` + "\n"}},
-		{"push", []string{"push", good}, nil, "@trial @push", connecttest.Outcome{Out: ok}},
-		{"push as json", []string{"push", "--output", "json", good}, nil, "@trial @push",
+		{"push", []string{"push", good}, nil, "@script @trial @push", connecttest.Outcome{Out: ok}},
+		{"push as json", []string{"push", "--output", "json", good}, nil, "@script @trial @push",
 			connecttest.Outcome{Out: `{"hash":"22ff","index":9,"name":"kv","version":2}` + "\n"}},
 		{"migrate fails in a plan", []string{"check", good},
-			map[string]*core.Failure{"@push(plan)": failure("mine")}, "@trial @push(plan)",
+			map[string]*core.Failure{"@push(plan)": failure("mine")}, "@script @trial @push(plan)",
 			connecttest.Outcome{Code: exit.Refused, Out: `{"error":"mine","message":"why"}` + "\n"}},
 		{"migrate fails", []string{"push", good},
-			map[string]*core.Failure{"@push": failure("limit")}, "@trial @push",
+			map[string]*core.Failure{"@push": failure("limit")}, "@script @trial @push",
 			connecttest.Outcome{Code: exit.Refused, Out: `{"error":"limit","message":"why"}` + "\n"}},
 		{"somebody else was first", []string{"push", good},
-			map[string]*core.Failure{"@push": failure("outdated")}, "@trial @push",
+			map[string]*core.Failure{"@push": failure("outdated")}, "@script @trial @push",
 			connecttest.Outcome{Code: exit.Failed, Out: `{"error":"outdated","message":"why"}` + "\n"}},
-		{"rollback", []string{"rollback"}, nil, "@script @rollback", connecttest.Outcome{Out: ok}},
+		{"rollback", []string{"rollback"}, nil, "@script @script @rollback", connecttest.Outcome{Out: ok}},
 		{"no history", []string{"rollback"}, map[string]*core.Failure{"@rollback": failure("no_history")},
-			"@script @rollback", connecttest.Outcome{Code: exit.Failed,
+			"@script @script @rollback", connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_history","message":"why"}` + "\n"}},
-		{"upgrade", []string{"upgrade"}, nil, "@script @upgrade", connecttest.Outcome{
+		{"upgrade", []string{"upgrade"}, nil, "@script @script @upgrade", connecttest.Outcome{
 			Out: "OK version=2 hash=22ff index=9 language=12\n"}},
 		{"plan of an upgrade", []string{"upgrade", "--plan"}, nil, "@script @upgrade(plan)",
 			connecttest.Outcome{Out: report}},
@@ -169,7 +169,7 @@ func TestPushWaitsForTheFirstLeader(t *testing.T) {
 		return answer(call)
 	}
 	got := c.Run(t, New, "", "script", "push", script(t, string(scripting.Default().Text)))
-	if got.Code != exit.OK || names(c) != "@script @trial @push" {
+	if got.Code != exit.OK || names(c) != "@script @script @trial @push" {
 		t.Errorf("got %+v by %s", got, names(c))
 	}
 }
@@ -228,7 +228,7 @@ func nameOf(call string) string {
 }
 
 func TestPlanIsARehearsalUntilClusterUpgrade(t *testing.T) {
-	for earlier, want := range map[bool]string{false: "@trial @push(plan)", true: "@rehearse"} {
+	for earlier, want := range map[bool]string{false: "@script @trial @push(plan)", true: "@script @rehearse"} {
 		cluster := cluster(nil, earlier)
 		got := cluster.Run(t, New, "", "script", "check", script(t, string(scripting.Default().Text)))
 		if got.Code != exit.OK || names(cluster) != want || !cluster.Config.NoSession {
@@ -267,7 +267,7 @@ func TestLossesArePrintedJustBeforeTheEntry(t *testing.T) {
 func TestPushNeedsNoRightToReadTheScript(t *testing.T) {
 	cluster := cluster(map[string]*core.Failure{"@script": {Code: core.CodeForbidden}}, false)
 	got := cluster.Run(t, New, "", "script", "push", script(t, string(scripting.Default().Text)))
-	if want := "@trial @push"; got.Code != exit.OK || names(cluster) != want {
+	if want := "@script @trial @push"; got.Code != exit.OK || names(cluster) != want {
 		t.Errorf("got %+v by %s, want %s", got, names(cluster), want)
 	}
 }

@@ -31,6 +31,8 @@ type change struct {
 	language uint32
 	options  connect.Options // progress is written to Err
 
+	skipsChecks bool // --skip-checks: a check that fails only warns
+
 	// For a rollout:
 	isPlanned     bool                          // a plan has checked the services, and has warned
 	keepsBuilds   bool                          // a plan continues the builds, and leaves them

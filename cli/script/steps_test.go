@@ -49,7 +49,7 @@ func TestPushTriesAllPagesAndWaitsForBuilds(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				file := script(t, string(scripting.Default().Text))
 				got := cluster.Run(t, New, "", "script", "push", file, c.flag)
-				if got.Code != c.code || names(cluster) != c.calls ||
+				if got.Code != c.code || names(cluster) != "@script "+c.calls ||
 					name == "push" && !strings.HasPrefix(got.Err, "rows to convert in the background: 7;") {
 					t.Errorf("got %+v by %s, want %d by %s", got, names(cluster), c.code, c.calls)
 				}

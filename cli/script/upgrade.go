@@ -34,71 +34,13 @@ func upgradeCommand(env connect.Env) *cli.Command {
 			"  raft-client script upgrade",
 		Flags: append(append(connect.MachineFlags(), planFlag()), rolloutFlags()...),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
-			o := UpgradeOptions{common, c.Bool("plan")}
 			r, err := parseRollout(c, common)
-			switch {
-			case err != nil:
-				return err
-			case o.Pattern != "":
-				return upgradeAll(c.Context, o, r)
-			}
-			return upgrade(c.Context, o)
-		}),
-	}
-}
-
-// upgrade makes the cluster run its script in the newest version of the language or, with Plan,
-// tries that.
-func upgrade(ctx context.Context, o UpgradeOptions) error {
-	o.NoSession = o.NoSession || o.Plan // a session would change the state
-	return withSession(o.Options, func(s session) error {
-		data, err := scripting.EncodeScript()
-		running, err := s.query(ctx, data, err)
-		if err != nil {
-			return err
-		}
-		from, err := running.hash("hash")
-		if err != nil {
-			return err
-		}
-		language, err := s.language(ctx)
-		if err != nil {
-			return err
-		}
-		src := sourceOf(running)
-		switch fmt.Sprint(running["language"]) {
-		case fmt.Sprint(scripting.NewestLanguage):
-			fmt.Fprintln(o.Err, "nothing to do: the script already runs in the newest version")
-			return printUpgraded(o.Options, running, scripting.NewestLanguage)
-		case fmt.Sprint(language):
-			return &refusal{s.upgradeFirst(ctx)}
-		}
-		if language == scripting.OldestLanguage {
-			return &refusal{s.upgradeFirst(ctx)}
-		}
-		if !o.JSON { // the JSON names the language
-			warnOfOlderLanguage(o.Err, language)
-		}
-		c := change{session: s, src: src, language: language, options: o.Options}
-		c.warnOfSource()
-		if err := c.warnOfLosses(ctx); err != nil {
-			return err
-		}
-		if o.Plan {
-			data, err = scripting.EncodeUpgradePlan(language)
-			report, err := s.try(ctx, src, language, data, err)
 			if err != nil {
 				return err
 			}
-			return printReport(o.Options, c.withNotes(report))
-		}
-		data, err = scripting.EncodeUpgrade(from, language)
-		installed, err := s.command(ctx, data, err)
-		if err != nil {
-			return &refusal{err}
-		}
-		return printUpgraded(o.Options, c.withNotes(installed), language)
-	})
+			return upgrade(c.Context, UpgradeOptions{common, c.Bool("plan")}, r)
+		}),
+	}
 }
 
 // sourceOf returns the source of the running script.

@@ -12,39 +12,56 @@ import (
 // upgrading is the operation of an upgrade. The machines may run different scripts.
 type upgrading struct {
 	language uint32 // the newest that the cluster has
+	goal     uint32 // a machine that has it needs no change
+	isWarned bool   // of a language that is not the newest
 
 	mu       sync.Mutex
 	warnings map[any]string // of the source, by its hash
 }
 
-// upgradeAll upgrades the machines that match the pattern or, with Plan, tries that.
-func upgradeAll(ctx context.Context, o UpgradeOptions, r *rollout) error {
-	r.isPlan = o.Plan
+// upgrade makes the machines of o run their scripts in the newest version of the language or, with
+// Plan, tries that.
+func upgrade(ctx context.Context, o UpgradeOptions, r *rollout) error {
+	r.isPlan, r.needsScript = o.Plan, true
 	return r.run(ctx, o.Options, func(cluster session) (operation, error) {
 		language, err := cluster.language(ctx)
 		if err != nil {
 			return nil, err
 		}
+		u := &upgrading{language: language, goal: scripting.NewestLanguage, warnings: map[any]string{}}
+		if !r.isRepeatable {
+			return u, nil
+		}
 		if language == scripting.OldestLanguage {
 			return nil, withExitCode(&refusal{cluster.upgradeFirst(ctx)})
 		}
 		warnOfOlderLanguage(o.Err, language)
-		return &upgrading{language: language, warnings: map[any]string{}}, nil
+		u.goal, u.isWarned = language, true
+		return u, nil
 	})
 }
 
 func (u *upgrading) isDone(running answer) bool {
-	return running.number("language") >= int64(u.language)
+	return running.number("language") >= int64(u.goal)
 }
 
-func (u *upgrading) plan(
-	ctx context.Context, c *change, _ *fleet.Machine, running answer,
-) (answer, error) {
+func (u *upgrading) nothingToDo(answer) string {
+	return "the script already runs in the newest version"
+}
+
+func (u *upgrading) check(ctx context.Context, c *change, _ *fleet.Machine, running answer) error {
+	if u.language == scripting.OldestLanguage || running.number("language") == int64(u.language) {
+		return &refusal{c.upgradeFirst(ctx)}
+	}
+	if !u.isWarned && !c.options.JSON { // the JSON names the language
+		warnOfOlderLanguage(c.options.Err, u.language)
+	}
 	c.src, c.language = sourceOf(running), u.language
 	u.warnOfSource(c, running["hash"])
-	if err := c.warnOfLosses(ctx); err != nil {
-		return nil, err
-	}
+	return c.warnOfLosses(ctx)
+}
+
+func (u *upgrading) plan(ctx context.Context, c *change, _ *fleet.Machine, _ answer) (answer, error) {
 	data, err := scripting.EncodeUpgradePlan(u.language)
 	return c.try(ctx, c.src, u.language, data, err)
 }

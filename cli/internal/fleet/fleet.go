@@ -38,6 +38,8 @@ type Fleet struct {
 	Options connect.Options
 	// Machines are those that Refresh has found, in natural order.
 	Machines []*Machine
+	// Directory is the one that Refresh has read last.
+	Directory *directory.Directory
 
 	clients   *clients
 	templates map[string]bool // the machines that others were created like
@@ -112,7 +114,7 @@ func (f *Fleet) Refresh(ctx context.Context, awaits bool) (added []*Machine, err
 	for _, m := range f.Machines {
 		byName[m.Name] = m
 	}
-	f.templates = map[string]bool{}
+	f.Directory, f.templates = d, map[string]bool{}
 	for _, g := range d.Groups {
 		f.templates[g.Like] = true
 		m := byName[g.Name]
@@ -160,6 +162,13 @@ func (f *Fleet) awaitCreations(
 			return nil, nil, err
 		}
 	}
+}
+
+// List reads the directory of the cluster of o.
+func List(ctx context.Context, o connect.Options) (*directory.Directory, error) {
+	f := &Fleet{Options: o, clients: newClients(o.OfCluster().Connect)}
+	defer f.clients.close()
+	return f.list(ctx)
 }
 
 // list reads the directory.
