@@ -163,6 +163,10 @@ sim-roster: ## simulate joins, promotions and exchanges of voters with faults: S
 	cd plugins/sim/internal/rostersim && $(GOTEST) -timeout 60m -v -run 'TestSeeds$$' -args \
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
+sim-deploys: ## push, roll back and restore tenants against a model of their rows: SEED=first SEEDS=number
+	cd cli/script && $(GOTEST) -timeout 60m -v -run '^TestDeploysAgainstAModel$$' -args \
+		-deploys.first $(or $(SEED),1) -deploys.seeds $(or $(SEEDS),200)
+
 whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number WITH=parts WITHOUT=parts ONLY=parts LOG=1
 	cd cli/internal/lab/whole && $(GOTEST) -timeout 180m -run '^TestSeeds$$' -args \
 		-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),100) -whole.with '$(WITH)' \

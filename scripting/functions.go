@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/lint"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
 
@@ -35,6 +36,15 @@ func (m *Machine) Functions() (paths []string) {
 		paths = append(paths, "rollback")
 	}
 	return paths
+}
+
+// Rewrite is a function by which a version changes the data of earlier ones. Its Name is migrate
+// or convert.MAP. Its methods Includes and Covers compare its text with that of another version.
+type Rewrite = lint.Rewrite
+
+// Rewrites returns the script's functions of convert, and then its migrate.
+func (m *Machine) Rewrites() []Rewrite {
+	return lint.Rewrites(lint.Subject{Script: m.writer, Text: m.installed.Load().Text})
 }
 
 // OnOwnCall has f called with the name of each command that a timer or an answer calls, on the

@@ -262,6 +262,7 @@ func (w *world) run(cutAt int, words ...string) connecttest.Outcome {
 func advised(got connecttest.Outcome) (lines []string) {
 	for line := range strings.Lines(got.Out + got.Err) {
 		_, commands, ok := strings.Cut(strings.TrimSpace(line), "first run: ")
+		commands = strings.TrimSuffix(commands, `"}`) // of an error in JSON
 		if ok && !slices.Contains(lines, commands) {
 			lines = append(lines, commands)
 		}

@@ -113,7 +113,9 @@ func Push(ctx context.Context, o PushOptions, src scripting.Source) error {
 // outline is what a script declares. It is zero if only the cluster can load the script.
 type outline struct {
 	name      string
+	version   int64
 	functions []string // see addNotRun
+	rewrites  []scripting.Rewrite
 }
 
 // outlineOf loads a script. It leaves a zone that this program lacks to the cluster, which may have
@@ -126,7 +128,10 @@ func outlineOf(src scripting.Source, language uint32) (outline, error) {
 	if err != nil {
 		return outline{}, err
 	}
-	declared := outline{name: machine.Name(), functions: machine.Functions()}
+	declared := outline{
+		name: machine.Name(), version: int64(machine.Version()), functions: machine.Functions(),
+		rewrites: machine.Rewrites(),
+	}
 	return declared, machine.Close()
 }
 

@@ -29,6 +29,7 @@ type pushing struct {
 	language uint32                          // of the cluster, so that all machines get the same
 	checked  string                          // see change
 	nodes    func() ([]diagnose.Node, error) // of the cluster, asked at most once
+	archive  *archive
 }
 
 // run pushes the source to the machines of o or, with Plan, tries it.
@@ -37,6 +38,7 @@ func (p *pushing) run(ctx context.Context, o PushOptions, r *rollout) error {
 	r.command = "raft-client script push " + quote.Path(o.File)
 	p.rollout, p.hash = r, hashOf(p.src)
 	p.nodes = fleet.Once(func() ([]diagnose.Node, error) { return o.AskAll(ctx) })
+	p.archive = newArchive(o.Options, r)
 	return r.run(ctx, o.Options, func(cluster session) (_ operation, err error) {
 		if p.language, err = cluster.language(ctx); err != nil {
 			return nil, err
@@ -68,7 +70,10 @@ func (p *pushing) check(ctx context.Context, c *change, m *fleet.Machine, runnin
 			return err
 		}
 	}
-	return p.checkName(ctx, c, m, running)
+	if err := p.checkName(ctx, c, m, running); err != nil {
+		return err
+	}
+	return p.checkSkips(ctx, c, m, running)
 }
 
 // checkName refuses to replace a script of another name where that is likely a mistake. The cluster

@@ -2,6 +2,7 @@ package script
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"text/tabwriter"
@@ -9,7 +10,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -18,6 +21,8 @@ import (
 type ShowOptions struct {
 	connect.Options
 	Source bool // print only the source
+
+	version int64 // whose source to print; zero: the running one
 }
 
 func showCommand(env connect.Env) *cli.Command {
@@ -29,12 +34,23 @@ func showCommand(env connect.Env) *cli.Command {
 			"being built, maps whose rows are being converted, and any newer version of a built-in\n" +
 			"machine.\n\n" +
 			"  raft-client script show\n" +
-			"  raft-client script show --source > running.lua",
+			"  raft-client script show --source > running.lua\n" +
+			"  raft-client script show --source --version 2 > earlier.lua",
 		Flags: append(connect.QueryFlags(), &cli.BoolFlag{
 			Name: "source", EnvVars: []string{"RAFT_SOURCE"}, Usage: "print only the source of the script",
+		}, &cli.Int64Flag{
+			Name: "version", DefaultText: "the running one",
+			Usage: "with --source, the `VERSION` to print, which may be an earlier one",
 		}),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
-			return show(c.Context, ShowOptions{common, c.Bool("source")})
+			o := ShowOptions{common, c.Bool("source"), c.Int64("version")}
+			switch {
+			case c.IsSet("version") && !o.Source:
+				return exit.Usagef("--version needs --source")
+			case c.IsSet("version") && o.version < 1:
+				return exit.Usagef("--version must be positive, got %d", o.version)
+			}
+			return show(c.Context, o)
 		}),
 	}
 }
@@ -48,6 +64,11 @@ func show(ctx context.Context, o ShowOptions) error {
 		}
 		source, _ := running["source"].(string)
 		delete(running, "source")
+		if o.version != 0 && o.version != running.number("version") {
+			if source, err = s.earlierSource(ctx, running, o.version); err != nil {
+				return err
+			}
+		}
 		if version, ok := newerVersion(running); ok {
 			running["available"] = version
 		}
@@ -60,6 +81,33 @@ func show(ctx context.Context, o ShowOptions) error {
 		}
 		return printScript(o.Advice(o.Out), running)
 	})
+}
+
+// earlierSource returns the source of a version in the history of the running script.
+func (s session) earlierSource(ctx context.Context, running answer, version int64) (string, error) {
+	for _, past := range running.list("history") {
+		if past.number("version") == version {
+			return s.sourceOf(ctx, past)
+		}
+	}
+	return "", &core.Failure{Code: scripting.NoHistory, Message: fmt.Sprintf("the machine has not "+
+		"kept version %d; without --source, this command lists the versions", version)}
+}
+
+// sourceOf returns the source of a script in the history.
+func (s session) sourceOf(ctx context.Context, past answer) (string, error) {
+	hash, err := past.hash("hash")
+	if err != nil {
+		return "", err
+	}
+	data, err := scripting.EncodeKeptSource(hash)
+	kept, err := s.query(ctx, data, err)
+	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == scripting.BadArguments {
+		err = &core.Failure{Code: f.Code, Message: "nodes of release 0.7 and earlier show only the " +
+			"source that runs"}
+	}
+	source, _ := kept["source"].(string)
+	return source, err
 }
 
 func printScript(w io.Writer, running answer) error {

@@ -1,0 +1,178 @@
+package script
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// keptScript is a script that a machine runs, or has in its history.
+type keptScript struct {
+	machine    string
+	name, hash string
+	version    int64
+	isRunning  bool
+}
+
+// history is the scripts of a machine, the running one first. Its versions descend.
+type history []keptScript
+
+// historyOf reads the answer to scripting.EncodeScript. It leaves out upgrades of the language.
+func historyOf(machine string, running answer) (h history) {
+	name, _ := running["name"].(string)
+	for i, s := range append([]answer{running}, running.list("history")...) {
+		if hash, _ := s["hash"].(string); !h.has(hash) {
+			h = append(h, keptScript{machine, name, hash, s.number("version"), i == 0})
+		}
+	}
+	return h
+}
+
+func (h history) has(hash string) bool {
+	return slices.ContainsFunc(h, func(k keptScript) bool { return k.hash == hash })
+}
+
+// passes reports whether h has gone from below the version of k to that or a higher one without k.
+func (h history) passes(k keptScript) bool {
+	return len(h) > 0 && h[0].version >= k.version && h[len(h)-1].version < k.version &&
+		!h.has(k.hash)
+}
+
+// archive reads the scripts of other machines for a rollout. It asks for each history once, and
+// reads and loads each distinct source once. Its methods may be called concurrently.
+type archive struct {
+	rollout *rollout
+	options connect.Options
+
+	histories memo[history]             // by machine
+	matched   memo[[]history]           // one value
+	rewrites  memo[[]scripting.Rewrite] // by hash
+}
+
+func newArchive(o connect.Options, r *rollout) *archive { return &archive{rollout: r, options: o} }
+
+// ask calls do for a machine, which may be the default one.
+func (a *archive) ask(machine string, do func(session) error) error {
+	o := a.options.OfCluster()
+	if f := a.rollout.fleet; f != nil {
+		o = f.Options // its clients share connections
+	}
+	if o.NoSession = true; machine != core.DefaultMachine {
+		o = o.OfMachine(machine)
+	}
+	return inSession(o, do)
+}
+
+// historyOf returns the history of a machine, which is empty if there is no such machine.
+func (a *archive) historyOf(ctx context.Context, machine string) (history, error) {
+	return a.histories.get(machine, func() (h history, _ error) {
+		err := a.ask(machine, func(s session) error {
+			running, err := s.running(ctx)
+			if err == nil {
+				h = historyOf(machine, running)
+			}
+			return err
+		})
+		if errors.Is(err, core.ErrNoMachine) {
+			err = nil
+		}
+		return h, err
+	})
+}
+
+// ofMatched returns the distinct histories of the machines that match the pattern, if there is one.
+// A machine that does not answer fails its own check.
+func (a *archive) ofMatched(ctx context.Context) []history {
+	if a.rollout.fleet == nil {
+		return nil
+	}
+	all, _ := a.matched.get("", func() ([]history, error) {
+		machines := a.rollout.fleet.Machines
+		all, slots := make([]history, len(machines)), make(chan struct{}, a.rollout.parallel)
+		var readers sync.WaitGroup
+		for i, m := range machines {
+			slots <- struct{}{}
+			readers.Go(func() { // ends with its request
+				all[i], _ = a.historyOf(ctx, m.Name)
+				<-slots
+			})
+		}
+		readers.Wait()
+		return distinct(all), nil
+	})
+	return all
+}
+
+// distinct leaves out empty histories, and those that have the scripts of an earlier one.
+func distinct(all []history) []history {
+	seen := map[string]bool{"": true}
+	return slices.DeleteFunc(all, func(h history) bool {
+		key := ""
+		for _, k := range h {
+			key += k.hash
+		}
+		isSeen := seen[key]
+		seen[key] = true
+		return isSeen
+	})
+}
+
+// rewritesOf returns the functions convert and migrate of a script.
+func (a *archive) rewritesOf(ctx context.Context, k keptScript) ([]scripting.Rewrite, error) {
+	return a.rewrites.get(k.hash, func() ([]scripting.Rewrite, error) {
+		var source string
+		var kept answer
+		err := a.ask(k.machine, func(s session) error {
+			running, err := s.running(ctx)
+			if err != nil || running["hash"] == k.hash {
+				kept = running
+				source, _ = running["source"].(string)
+				return err
+			}
+			kept = answer{"hash": k.hash}
+			for _, past := range running.list("history") {
+				if past["hash"] == k.hash {
+					maps.Copy(kept, past)
+				}
+			}
+			source, err = s.sourceOf(ctx, kept)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		m, err := scripting.New(scripting.Source{Name: k.name + ".lua", Text: []byte(source)},
+			scripting.Config{Readers: 1, Language: uint32(kept.number("language"))})
+		if err != nil {
+			return nil, err
+		}
+		defer m.Close()
+		return m.Rewrites(), nil
+	})
+}
+
+// memo is fleet.Once for each key.
+type memo[T any] struct {
+	mu    sync.Mutex
+	byKey map[string]func() (T, error)
+}
+
+func (m *memo[T]) get(key string, ask func() (T, error)) (T, error) {
+	m.mu.Lock()
+	if m.byKey == nil {
+		m.byKey = map[string]func() (T, error){}
+	}
+	if m.byKey[key] == nil {
+		m.byKey[key] = fleet.Once(ask)
+	}
+	once := m.byKey[key]
+	m.mu.Unlock()
+	return once()
+}

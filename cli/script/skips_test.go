@@ -1,0 +1,185 @@
+package script
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+const (
+	doubling  = `convert = { rows = function(n) return n * 2 end },`
+	tripling  = `convert = { rows = function(n) return n * 3 end },`
+	migration = `migrate = function(from) if from < 2 then rows:set("a", 2) end end,`
+)
+
+// newLaggard returns the template model, which has run the sources in turn, and its tenant t-1,
+// which runs own.
+func newLaggard(t *testing.T, own string, sources ...string) tenants {
+	t.Chdir(t.TempDir())
+	f := newTenants(t, 0)
+	f.Add(t, "model", "", sources[0], directory.Ready)
+	f.Add(t, "t-1", "model", own, directory.Ready)
+	for _, source := range sources[1:] {
+		f.mustRun("script", "push", script(t, source), "--on-machine=model")
+	}
+	return f
+}
+
+func (f tenants) runWords(words ...string) connecttest.Outcome {
+	return f.Run(f.t.Context(), New, words...)
+}
+
+func (f tenants) mustRun(words ...string) {
+	f.t.Helper()
+	if got := f.runWords(words...); got.Code != exit.OK {
+		f.t.Fatal(got)
+	}
+}
+
+func TestPushNoticesASkippedVersion(t *testing.T) {
+	v1, plain := app(1, ""), app(20, "")
+	long := []string{v1}
+	for version := 2; version < 4+scripting.MaxPast; version++ {
+		long = append(long, app(version, ""))
+	}
+	for name, c := range map[string]struct {
+		own, next        string
+		template         []string
+		refusal, warning string
+	}{
+		"convert": {v1, plain, []string{v1, app(2, doubling), app(3, "")},
+			"would skip convert.rows of version 2;", ""},
+		"two versions": {v1, plain, []string{v1, app(2, migration), app(3, ""), app(7, doubling)},
+			"would skip migrate of version 2, convert.rows of version 7;", ""},
+		"migrate for a later step": {v1, app(20, strings.Replace(migration, "< 2", "< 20", 1)),
+			[]string{v1, app(2, migration)}, "would skip migrate of version 2;", ""},
+		"covered":      {v1, app(20, doubling+migration), []string{v1, app(2, doubling+migration)}, "", ""},
+		"numbers jump": {v1, plain, []string{v1, app(10, "")}, "", ""},
+		"left in":      {app(2, doubling), plain, []string{app(2, doubling), app(3, doubling)}, "", ""},
+		"another convert": {v1, app(20, tripling), []string{v1, app(2, doubling)},
+			"", "convert.rows of version 20 must also do what convert.rows of version 2 does"},
+		"short history": {v1, plain, long, "", "the history of model begins with version 3"},
+		"rolled back elsewhere": {app(2, doubling), plain, []string{v1, app(3, "")},
+			"", "needs script rollback --to 1"},
+		"number used again": {app(2, ""), app(3, ""), []string{v1, app(2, doubling)},
+			"", "a version 2 that model has not run"},
+	} {
+		for _, target := range []string{"t-1", "t-*"} {
+			t.Run(name+" on "+target, func(t *testing.T) {
+				f := newLaggard(t, c.own, c.template...)
+				push := []string{"script", "push", script(t, c.next), "--on-machine", target}
+				var got connecttest.Outcome
+				for _, flag := range []string{"--plan", "--wait"} {
+					got = f.runWords(append(push, flag)...)
+					isNoticed := strings.Contains(got.Out, "skip") || skipWarning.MatchString(got.Err)
+					if (got.Code == exit.Refused) != (c.refusal != "") ||
+						isNoticed != (c.refusal+c.warning != "") ||
+						!strings.Contains(got.Out, c.refusal) || !strings.Contains(got.Err, c.warning) {
+						t.Fatalf("%s: got %v, want %q and %q", flag, got, c.refusal, c.warning)
+					}
+				}
+				if c.refusal == "" {
+					return
+				}
+				wantText(t, f.runWords(append(push, "--plan", "--skip-checks")...).Err, "machine skips", 1)
+				if err := shell(advised(got)[0], f.runWords); err != nil {
+					t.Fatal(err)
+				}
+				f.mustRun(push...)
+			})
+		}
+	}
+}
+
+func TestVersionThatWasRolledBackEverywhereIsNotSkipped(t *testing.T) {
+	f := newLaggard(t, app(1, ""), app(1, ""), app(2, doubling))
+	f.mustRun("script", "rollback", "--on-machine=model")
+	got := f.push(t.Context(), app(3, ""))
+	f.want(got, exit.OK, "changed:3")
+	wantText(t, got.Err, "skip", 0)
+}
+
+func TestUnfinishedPushGetsOneAdviceAndFewReads(t *testing.T) {
+	const n = 30
+	t.Chdir(t.TempDir())
+	f := newTenants(t, n)
+	f.mustRun("script", "push", script(t, app(2, doubling)), "--on-machine=t-7")
+	var reads atomic.Int64
+	f.Around = func(_, call string, do func() error) error {
+		if call == "@script" {
+			reads.Add(1)
+		}
+		return do()
+	}
+	push := []string{"script", "push", script(t, app(3, "")), "--on-machine=t-*"}
+	got := f.runWords(push...)
+	if most := int64(3*n + 2); reads.Load() > most { // the check, the history, and after the refusal
+		t.Errorf("got %d reads of scripts, want at most %d", reads.Load(), most)
+	}
+	advice := advised(got)
+	if len(advice) != 1 {
+		t.Fatalf("got %v, want the same advice for all", got)
+	}
+	err := shell(advice[0], func(words ...string) connecttest.Outcome {
+		if words[1] == "push" {
+			words = append(words, "--observe=0s")
+		}
+		return f.runWords(words...)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.mustRun(append(push, "--observe=0s")...)
+}
+
+func TestPushWarnsOfAHistoryThatItCannotRead(t *testing.T) {
+	for _, answered := range []int{0, 2} { // the second is a node that shows no earlier source
+		f := newLaggard(t, app(1, ""), app(1, ""), app(2, doubling), app(3, ""))
+		left := answered
+		f.at("model", "@script", func(do func() error) error {
+			switch left--; {
+			case left == -1 && answered == 0:
+				return client.ErrUnavailable
+			case left == -1:
+				return &core.Failure{Code: scripting.BadArguments}
+			}
+			return do()
+		})
+		got := f.runWords("script", "push", script(t, app(4, "")), "--on-machine=t-1", "--plan")
+		wantText(t, got.Err, "could not be read", 1)
+	}
+}
+
+func TestShowPrintsTheSourceOfAnEarlierVersion(t *testing.T) {
+	f := newLaggard(t, app(1, ""), app(1, ""))
+	for name, text := range map[string]string{
+		"two.lua": `local util = require("util") ` + app(2, ""), "util.lua": "return {}",
+	} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	f.mustRun("script", "push", "two.lua", "--on-machine=model")
+	f.mustRun("script", "push", script(t, app(3, "")), "--on-machine=model")
+	err := shell("raft-client script show --source --version 2 --on-machine model > kept.lua && "+
+		"raft-client script push kept.lua --on-machine t-1", f.runWords)
+	if err != nil {
+		t.Fatal(err)
+	}
+	running, _ := f.Machine("t-1").Running()
+	wantText(t, f.runWords("script", "show", "--on-machine=model").Out, fmt.Sprintf("%x", running.Hash), 1)
+	got := f.runWords("script", "show", "--source", "--version=9", "--on-machine=model")
+	wantText(t, got.Out, "has not kept version 9", 1)
+	if got := f.runWords("script", "show", "--version=2"); got.Code != exit.Usage {
+		t.Errorf("--version without --source: got %v", got)
+	}
+}
