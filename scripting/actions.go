@@ -131,8 +131,14 @@ func noteVerb(name string, a *arguments) string {
 }
 
 func noteSource(name string, a *arguments) string {
-	verb := noteVerb(name, a)
-	src, _ := a.source()
+	verb, isEarlier := noteVerb(name, a), bringsEarlier(name, *a)
+	src, language := a.source()
+	switch {
+	case isEarlier && language&planMark != 0:
+		verb = "script rollback --plan to"
+	case isEarlier:
+		verb = "script rollback, which adds to the history"
+	}
 	hash := sha256.Sum256(src.Text)
 	return fmt.Sprintf("%s %s sha256:%x", verb, src.Name, hash[:6])
 }

@@ -220,7 +220,7 @@ func convertToStore(
 	if failure != nil || !c.IsChecked || val == p.Val {
 		return val, steps, failure
 	}
-	checking, misfit := s.CheckRow(number, val)
+	checking, misfit := s.CheckConverted(number, p.Val, val)
 	if misfit != nil {
 		failure = script.Failed(Error, misfit.In("the row that convert."+c.Name+" returns")).Failure
 	}

@@ -191,18 +191,27 @@ func (m *Machine) rollback(e *core.Entry, a *arguments) (core.Result, error) {
 	if err != nil {
 		return core.Result{}, err
 	}
-	if m.writer.Has(script.Rollback) && next.Version != running.Version && !skips {
-		m.writer.Group = m.group
-		bound, restore := m.boundMigration(m.writer)
-		r := bound.call(m.writer, e, m.space, m.effects, script.Rollback, next.Version)
-		restore()
-		if r.Failure != nil {
+	if callsRollback(m.writer, s) && !skips {
+		if r := m.callRollback(e, m.writer, s.Version); r.Failure != nil {
 			m.space.Rollback(0)
 			m.effects.Rollback(0)
 			return r, m.reloadBroken(e.Index)
 		}
 	}
 	return m.replaceScript(e, next, s, running.Previous[1:], nil)
+}
+
+// callsRollback reports whether a rollback from s to earlier calls the function rollback.
+func callsRollback(s, earlier *script.Script) bool {
+	return s.Has(script.Rollback) && s.Version != earlier.Version
+}
+
+// callRollback calls the function rollback of s. The caller commits or rolls back.
+func (m *Machine) callRollback(e *core.Entry, s *script.Script, to int) core.Result {
+	s.Group = m.group
+	bound, restore := m.boundMigration(s)
+	defer restore()
+	return bound.call(s, e, m.space, m.effects, script.Rollback, to)
 }
 
 // AllowSameVersion lets a push replace the script by one of the same version, without migrate. It
@@ -221,6 +230,9 @@ func reply(v any) core.Result {
 
 // script answers the query @script.
 func (v *view) script(a *arguments) core.Result {
+	if a.left == 1 {
+		return v.keptSource(a)
+	}
 	failure := a.end()
 	switch {
 	case failure != nil:

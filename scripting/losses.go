@@ -10,7 +10,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
-	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/lint"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -20,14 +19,13 @@ import (
 // without changing the result of a push. The running text stands for an upgrade of its language.
 func (v *view) losses(a *arguments) core.Result {
 	src, language := a.source()
-	switch failure := a.end(); {
-	case failure != nil:
+	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}
-	case !installed.KnowsLanguage(language):
-		return script.Failed(Refused, installed.LanguageError(language).Error())
 	}
-	links := installed.LocalLinks(v.installed.Open)
-	target, next, failure := v.installed.LoadTarget(src.Name, src.Text, language, links, v.isUnused)
+	target, next, failure := v.loadTarget(src, language)
+	if _, isEarlier := earlierLanguage(language); isEarlier {
+		src = Source{}
+	}
 	if failure != nil && bytes.Equal(src.Text, v.installed.Text) && len(src.Text) > 0 {
 		target, next, failure = v.installed.LoadUpgraded(language)
 	}

@@ -110,6 +110,8 @@ type trial struct {
 
 	check func() *core.Failure // if set, it may refuse the migrated state
 	bound migrationBound
+
+	back *wayBack // nil unless next is an earlier version
 }
 
 // run migrates a state to the next script, rolls back, and returns the report that EncodeRehearse
@@ -123,8 +125,16 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 			before[name] = n
 		}
 	}
+	old := t.old
+	if t.back != nil {
+		defer t.back.undo()
+		if failure := t.back.approach(e, t); failure != nil {
+			return core.Result{Failure: failure}
+		}
+		old = t.back.last
+	}
 	// Any seed gives migrate a key, and one that is not the key of the running script.
-	undo, failure := takeState(t.s, e, t.old, space, fx, make([]byte, len(Seed{})), t.bound)
+	undo, failure := takeState(t.s, e, old, space, fx, make([]byte, len(Seed{})), t.bound)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
@@ -134,7 +144,7 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 			return core.Result{Failure: failure}
 		}
 	}
-	if failure := checkSmallMaps(t.s, space.Live()); failure != nil {
+	if failure := t.checkRows(space.Live()); failure != nil {
 		return core.Result{Failure: failure}
 	}
 	declared := t.s.Names()
@@ -163,5 +173,6 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 	if t.s.Rules.ChecksInvariant && t.s.Has(script.Invariant) {
 		answer["invariant"] = outcomeOf(invariantOf(t.s, space.Live()))
 	}
+	t.back.report(answer)
 	return reply(answer)
 }

@@ -25,7 +25,8 @@ func (m *Machine) replaceScript(
 	undo, failure := takeState(s, e, m.writer, m.space, m.effects, seed, bound)
 	if failure == nil {
 		failure = m.exceedsUnder(s, room)
-		if failure == nil && !isRollback(s, m.writer) {
+		undoesUpgrade := m.writer.Rules.KeptFields && !s.Rules.KeptFields
+		if failure == nil && !isRollback(s, m.writer) && !undoesUpgrade {
 			failure = checkSmallMaps(s, m.space.Live())
 		}
 		if failure != nil {
@@ -69,6 +70,7 @@ func takeState(
 	seed []byte, bound migrationBound,
 ) (undo func(), _ *core.Failure) {
 	had := space.Names()
+	s.Succeed(other, false)
 	if s.IsFirst {
 		forgetValues(other, space)
 		had, other = nil, installed.Blank(OldestLanguage)

@@ -29,6 +29,9 @@ func (m *Machine) applyReserved(e *core.Entry, o *opened) (core.Result, error) {
 	if p, ok := openPlan(name, *a); ok {
 		return m.plan(e, new(p)), nil
 	}
+	if bringsEarlier(name, *a) {
+		return m.applyEarlier(e, a)
+	}
 	if c := commandOf(o.Name); c != nil && c.isEnabled(m) {
 		return c.run(m, e, a)
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -51,11 +50,8 @@ func (v *view) tryRows(a *arguments) core.Result {
 		return core.Result{Failure: failure}
 	case err != nil:
 		return script.Failed(BadArguments, "the cursor is not one that a page has returned")
-	case !installed.KnowsLanguage(language):
-		return script.Failed(Refused, installed.LanguageError(language).Error())
 	}
-	links := installed.LocalLinks(v.installed.Open)
-	_, s, failure := v.installed.LoadTarget(src.Name, src.Text, language, links, v.isUnused)
+	_, s, failure := v.loadTarget(src, language)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
@@ -70,6 +66,7 @@ func (v *view) tryRows(a *arguments) core.Result {
 	}
 	if len(src.Text) > 0 {
 		t := rowTrial{s: s, v: v.v, of: v.s, maxSteps: trialSteps}
+		t.begin(language, answer)
 		if failure := t.tryPage(name, string(from), answer); failure != nil {
 			return core.Result{Failure: failure}
 		}
@@ -93,6 +90,8 @@ type rowTrial struct {
 	of       *script.Script // the version that v is arranged for
 	maxSteps int64
 
+	isRollback bool // s is an earlier version
+
 	converted, read int
 	steps           int64
 	next            string // the cursor, once maxSteps are used up
@@ -112,7 +111,7 @@ func (t *rowTrial) tryPage(name, from string, answer map[string]any) *core.Failu
 	toConvert, toRead, hasTypes, names := 0, 0, false, t.v.Names()
 	for i, c := range t.s.Collections {
 		number := slices.Index(names, c.Name)
-		if !c.Converts && !t.hasType(i) || number < 0 {
+		if (!c.Converts || t.isRollback) && !t.hasType(i) || number < 0 {
 			continue
 		}
 		toRead, hasTypes = toRead+t.v.Len(number), hasTypes || t.hasType(i)
@@ -166,7 +165,7 @@ func (t *rowTrial) try(inScript, inView int, from string) *core.Failure {
 			if t.hasType(inScript) {
 				t.steps += trialRowSteps
 				if !t.isDeleted(deleted, p.Key) {
-					t.check(inScript, p.Key, val)
+					t.check(inScript, p, val)
 				}
 			}
 		}
@@ -184,7 +183,8 @@ func (t *rowTrial) isDeleted(deleted int, key string) (is bool) {
 // convert returns a row as the new version will read it.
 func (t *rowTrial) convert(number int, p state.Pair) (string, *core.Failure) {
 	c := &t.s.Collections[number]
-	if !c.Converts || t.of == t.s && t.s.IsWritten(t.v, number, p.Key) { // by migrate
+	if !c.Converts || t.of == t.s && t.s.IsWritten(t.v, number, p.Key) || // by migrate
+		t.isRollback && !t.isAhead(number, p.Key) {
 		return p.Val, nil
 	}
 	val, f := t.s.Convert(number, p)
@@ -197,8 +197,8 @@ func (t *rowTrial) convert(number int, p state.Pair) (string, *core.Failure) {
 }
 
 // check counts a row that lacks its type.
-func (t *rowTrial) check(number int, key, val string) {
-	steps, misfit := t.s.CheckRow(number, val)
+func (t *rowTrial) check(number int, stored state.Pair, val string) {
+	steps, misfit := t.s.CheckRow(number, stored.Val, val)
 	t.steps += int64(steps)
 	if misfit == nil {
 		return
@@ -208,7 +208,7 @@ func (t *rowTrial) check(number int, key, val string) {
 	}
 	m := t.misfits[len(t.misfits)-1]
 	if m.count++; m.count <= maxNamedMisfits {
-		m.first = append(m.first, misfit.In(t.nameRow(&t.s.Collections[number], key)))
+		m.first = append(m.first, misfit.In(t.nameRow(&t.s.Collections[number], stored.Key)))
 	}
 }
 
@@ -239,6 +239,16 @@ func (t *rowTrial) listMisfits() (list []any) {
 // type. Commands wait meanwhile, so it reads the smallest maps first, and stops after
 // entryTrialSteps. It sets Fitting of the script. Only a trial reads all rows, but before migrate.
 func checkSmallMaps(s *script.Script, v *state.View) *core.Failure {
+	t := rowTrial{s: s, v: v, of: s, maxSteps: entryTrialSteps}
+	if failure := t.trySmallMaps(); failure != nil || t.misfits == nil {
+		return failure
+	}
+	return script.Failed(Refused, t.describeMisfits()+"; correct them with convert").Failure
+}
+
+// trySmallMaps tries the checked maps for checkSmallMaps, up to the first with misfits.
+func (t *rowTrial) trySmallMaps() *core.Failure {
+	s, v := t.s, t.v
 	var checked []int
 	for number, c := range s.Collections {
 		if c.IsChecked {
@@ -246,7 +256,6 @@ func checkSmallMaps(s *script.Script, v *state.View) *core.Failure {
 		}
 	}
 	slices.SortStableFunc(checked, func(a, b int) int { return cmp.Compare(v.Len(a), v.Len(b)) })
-	t := rowTrial{s: s, v: v, of: s, maxSteps: entryTrialSteps}
 	for _, number := range checked {
 		if int64(v.Len(number))*trialRowSteps > t.maxSteps-t.steps {
 			break
@@ -255,10 +264,7 @@ func checkSmallMaps(s *script.Script, v *state.View) *core.Failure {
 		if failure := t.try(number, number, ""); failure != nil {
 			return failure
 		}
-		if t.misfits != nil {
-			return t.refusal()
-		}
-		if t.next != "" {
+		if t.misfits != nil || t.next != "" {
 			break
 		}
 		s.Fitting = append(s.Fitting, s.Collections[number].Name)
@@ -266,13 +272,12 @@ func checkSmallMaps(s *script.Script, v *state.View) *core.Failure {
 	return nil
 }
 
-// refusal describes the first misfits of a trial.
-func (t *rowTrial) refusal() *core.Failure {
+// describeMisfits describes the first misfits of a trial.
+func (t *rowTrial) describeMisfits() string {
 	m, count := t.misfits[0], fmt.Sprint(t.misfits[0].count)
 	if t.next != "" {
 		count = "at least " + count
 	}
-	return script.Failed(Refused, fmt.Sprintf("rows of '%s' that do not fit their type: %s; %s; "+
-		"correct them with convert", t.s.Collections[m.number].Name, count,
-		strings.Join(m.first, "; "))).Failure
+	return fmt.Sprintf("rows of '%s' that do not fit their type: %s; %s",
+		t.s.Collections[m.number].Name, count, strings.Join(m.first, "; "))
 }

@@ -74,6 +74,9 @@ func Needs(command []byte) (language uint32) {
 	if ok && a.problem != "" {
 		return 0 // it will be refused
 	}
+	if _, isEarlier := earlierLanguage(language &^ planMark); isEarlier && name == pushCommand {
+		return earlierNeeds
+	}
 	language, _ = planned(name, language)
 	return language
 }

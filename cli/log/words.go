@@ -30,7 +30,7 @@ var reservedWords = map[string]func(a arguments) string{
 	callsName:       requestWords,
 
 	reserved.Install: func(a arguments) string { return "installation of " + a.text(0) },
-	reserved.Push:    func(a arguments) string { return a.plan(2) + "push of " + a.text(0) },
+	reserved.Push:    pushWords,
 	reserved.Upgrade: func(a arguments) string {
 		return a.plan(0) + "upgrade of the script's language"
 	},
@@ -46,6 +46,17 @@ var reservedWords = map[string]func(a arguments) string{
 }
 
 func fixed(words string) func(arguments) string { return func(arguments) string { return words } }
+
+func pushWords(a arguments) string {
+	const earlierMark = 1 << 17 // see scripting.EncodeHistory
+	switch language, _ := a.at(2).(int64); {
+	case language&earlierMark == 0:
+		return a.plan(2) + "push of " + a.text(0)
+	case a.plan(2) != "":
+		return "planned rollback of the script"
+	}
+	return "addition of an earlier version to the script's history"
+}
 
 func answerWords(id, status string) string { return "answer " + status + " to " + id }
 
@@ -126,7 +137,7 @@ func (a arguments) text(i int) string {
 // plan returns the words that precede those of a plan, if the argument with the language marks one.
 func (a arguments) plan(i int) string {
 	const planMark = 1 << 16 // see scripting.EncodePlan
-	if language, _ := a.at(i).(int64); language >= planMark {
+	if language, _ := a.at(i).(int64); language&planMark != 0 {
 		return "planned "
 	}
 	return ""

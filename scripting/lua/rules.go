@@ -163,12 +163,17 @@ type Rules struct {
 	// in the declared types of results. Otherwise the option refuses the script, and such a type is
 	// any.
 	RowTypes bool
+
+	// KeptFields lets a write to a checked collection have the undeclared fields of the row that it
+	// replaces, and of the rows that the call has read. Otherwise a row that a later version has given
+	// a new field cannot be updated after a rollback.
+	KeptFields bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
 func RulesOf(version uint32) Rules {
 	since7, since8, since9, since10 := version >= 7, version >= 8, version >= 9, version >= 10
-	since11 := version >= 11
+	since11, since12 := version >= 11, version >= 12
 	return Rules{
 		WholeLists:    since7,
 		FrozenModules: since7,
@@ -212,6 +217,8 @@ func RulesOf(version uint32) Rules {
 
 		KeptNulls: since11,
 		RowTypes:  since11,
+
+		KeptFields: since12,
 	}
 }
 

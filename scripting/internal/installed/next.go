@@ -3,6 +3,7 @@ package installed
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -70,6 +71,65 @@ func (i *Script) LoadPrevious() (*Script, *script.Script, error) {
 		return nil, nil, fmt.Errorf("load the script of index %d anew: %w", before.Index, err)
 	}
 	return next, s, nil
+}
+
+// LoadEarlier loads a script that a rollback from later may return to. It need not be in a history.
+func (i *Script) LoadEarlier(
+	text []byte, language uint32, k *Links, later int,
+) (*Script, *script.Script, *core.Failure) {
+	if i.program == nil {
+		return nil, nil, script.NotInstalled().Failure
+	}
+	earlier, s, err := Load(canonical, text, language, i.readers, k)
+	switch {
+	case err != nil:
+		return nil, nil, script.Failed(Refused, err.Error()).Failure
+	case earlier.Name != i.Name || earlier.Version > later:
+		return nil, nil, script.Failed(Refused, fmt.Sprintf("%s v%d does not come before %s v%d",
+			earlier.Name, earlier.Version, i.Name, later)).Failure
+	}
+	return earlier, s, nil
+}
+
+// WithOldest returns a copy of i whose history ends with one more script, whose Index is zero. It
+// fails if that is not of a lower version than all others, or exceeds the limits of the history.
+func (i *Script) WithOldest(oldest *Script) (*Script, *core.Failure) {
+	past, size := append(slices.Clone(i.Previous), oldest.asPast()), 0
+	for _, e := range past {
+		size += len(e.Text)
+	}
+	switch {
+	case oldest.Version >= i.OldestVersion():
+		return nil, script.Failed(Outdated, fmt.Sprintf("the history reaches back to version %d already",
+			i.OldestVersion())).Failure
+	case len(past) > MaxPast || size > MaxPastBytes:
+		return nil, script.Failed(NoHistory, fmt.Sprintf("the history has no room for version %d; go "+
+			"back to version %d first", oldest.Version, i.OldestVersion())).Failure
+	}
+	same := &Script{
+		Identity: i.Identity, Text: i.Text, Services: i.Services, Routes: i.Routes, Draws: i.Draws,
+		Links: i.Links, program: i.program, types: i.types, results: i.results, rows: i.rows,
+		readers: i.readers,
+	}
+	return same.InstallAt(i.Index, past), nil
+}
+
+// OldestVersion returns the version at the end of the history, or else the running one.
+func (i *Script) OldestVersion() int {
+	if n := len(i.Previous); n > 0 {
+		return i.Previous[n-1].Version
+	}
+	return i.Version
+}
+
+// KeptText returns the text of the script with this hash, if it runs or is in the history.
+func (i *Script) KeptText(hash [sha256.Size]byte) (text []byte, ok bool) {
+	for _, e := range append([]Past{i.asPast()}, i.Previous...) {
+		if sha256.Sum256(e.Text) == hash {
+			return e.Text, true
+		}
+	}
+	return nil, false
 }
 
 // LoadUpgraded loads the same script in a newer version of the language.

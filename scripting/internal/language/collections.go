@@ -193,6 +193,7 @@ func (s *interpreter) stored(f *lua.Frame, number int, val string) lua.Value {
 		return lua.Value{}
 	}
 	f.Charge(storedSteps(val), storedBytes)
+	s.noteRead(number, val)
 	r := value.NewReader(script.Raw(val))
 	if x, ok := r.Number(); ok {
 		return lua.Number(x)
@@ -231,7 +232,7 @@ func (s *interpreter) write(f *lua.Frame, number int, key, val []byte) {
 		}
 		return
 	}
-	s.checkRow(f, number, val)
+	s.checkRow(f, number, key, val)
 	s.noteRowLoss(f, number, key)
 	s.Space.Set(number, key, val)
 	s.markWritten(f, number, key)

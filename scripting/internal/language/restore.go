@@ -10,6 +10,7 @@ import (
 // restore implements script.Script.Restore.
 func (s *interpreter) restore(r script.Restored) *core.Failure {
 	s.written, s.lost = 0, nil
+	s.kept.reset()
 	_, err := s.vm.Call(lua.FromNative(func(f *lua.Frame, _ []lua.Value) []lua.Value {
 		s.within, s.row = nil, ""
 		if r.Owner != "" {

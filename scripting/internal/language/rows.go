@@ -87,7 +87,7 @@ func (s *interpreter) rename(f *lua.Frame, args []lua.Value) []lua.Value {
 		return f.Give(lua.Bool(ok))
 	}
 	val = s.current(f, number, script.Text(a), val) // b may be behind the cursor of a conversion
-	s.checkRow(f, number, script.Raw(val))
+	s.checkRow(f, number, a, script.Raw(val))
 	s.chargeWrite(f, number, a, "")
 	s.chargeWrite(f, number, b, val)
 	s.RemoveRow(s.Space, s.View, number, b)

@@ -196,6 +196,8 @@ func (l *rowList) add(f *lua.Frame, number int, p state.Pair) {
 	if l.page == nil || !l.page.add(p) {
 		l.page = nil
 		s.appendRow(f, l.value().Table(), number, p, l.values)
+	} else {
+		s.noteRead(number, p.Val)
 	}
 }
 

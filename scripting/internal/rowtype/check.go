@@ -12,13 +12,20 @@ import (
 const (
 	skippedBytes = 16
 	soughtBytes  = 256
+
+	foundSteps = 8 // for an undeclared field that Kept.Add finds
 )
 
 // Check reads one value. It returns the steps that it has taken, and why the value does not have
 // the type, or nil. It gives up after more than limit steps, because a recursive union can take
 // exponential time; the Misfit then says so. Check does not allocate for a value that fits.
 func (t *Type) Check(r *value.Reader, limit int) (steps int, _ *Misfit) {
-	c := checker{r: *r, limit: limit}
+	return t.CheckKeeping(r, limit, nil)
+}
+
+// CheckKeeping is Check for a value that may have some undeclared fields. kept may be nil.
+func (t *Type) CheckKeeping(r *value.Reader, limit int, kept *Kept) (steps int, _ *Misfit) {
+	c := checker{r: *r, limit: limit, kept: kept}
 	if c.fits(t, 0) && c.steps <= limit {
 		*r = c.r
 		return c.steps, nil
@@ -26,7 +33,7 @@ func (t *Type) Check(r *value.Reader, limit int) (steps int, _ *Misfit) {
 	if c.steps > limit {
 		return c.steps, tooCostly(limit)
 	}
-	again := checker{r: *r, limit: limit, explains: true}
+	again := checker{r: *r, limit: limit, kept: kept, explains: true}
 	again.fits(t, 0)
 	m, steps := again.cause.misfit()
 	return 2*c.steps + steps, m
@@ -36,6 +43,11 @@ func (t *Type) Check(r *value.Reader, limit int) (steps int, _ *Misfit) {
 type checker struct {
 	r            value.Reader
 	steps, limit int
+	kept         *Kept // may be nil
+
+	collects   bool         // the pass is that of Kept.Add
+	isChoosing bool         // it is within an alternative of a union, which a mismatch rules out
+	found      []undeclared // what it has collected
 
 	explains bool
 	cause    cause // of the last mismatch, if it explains
@@ -54,12 +66,19 @@ func (c *checker) fits(t *Type, depth int) bool {
 	case token.Kind < value.Array:
 		return c.admits(t, token) || c.refuse(cause{fault: wrongType, want: t, got: token})
 	case t.admits&allTables != 0:
-		c.r = start
-		err := c.r.Skip()
-		c.steps += (c.r.Pos() - start.Pos()) / skippedBytes
-		return err == nil || c.refuse(cause{fault: unreadable})
+		return c.skip(start)
+	case c.collects && len(t.tables) > 1:
+		return c.collectFromUnion(t, token, depth)
 	}
 	return c.fitsTable(t, token, depth)
+}
+
+// skip reads the value at start, whatever it is.
+func (c *checker) skip(start value.Reader) bool {
+	c.r = start
+	err := c.r.Skip()
+	c.steps += (c.r.Pos() - start.Pos()) / skippedBytes
+	return err == nil || c.refuse(cause{fault: unreadable})
 }
 
 func (c *checker) next() (value.Token, bool) {
@@ -139,10 +158,16 @@ func (c *checker) fitsContents(t *table, head value.Token, depth int) bool {
 			key, _ = c.next() // after an error it is nil, which no table admits
 		}
 		part, isField := c.partFor(t, key, i)
-		if part == nil {
+		start, goesOn := c.r, c.collects && !c.isChoosing
+		switch {
+		case part == nil && !c.keeps(t, key) && !goesOn:
 			return c.refuse(cause{fault: unknownKey, got: key})
-		}
-		if !c.fits(part, depth+1) {
+		case part != nil && c.fits(part, depth+1):
+		case part == nil || goesOn:
+			if c.steps++; c.steps > c.limit || !c.skip(start) {
+				return false
+			}
+		default:
 			if c.explains {
 				c.cause.path = append(c.cause.path, key)
 			}

@@ -62,6 +62,7 @@ type Script struct {
 	// RowTypes has the declared type of the rows of each of Collections, or nil for a collection or
 	// for all of them. Interpreters share it.
 	RowTypes []*rowtype.Type
+	leniency []leniency // by collection; see Succeed
 
 	View    *state.View    // for reading
 	Space   *state.Space   // for writing; nil for a query
@@ -272,16 +273,6 @@ func (s *Script) RowType(number int) *rowtype.Type {
 		return nil
 	}
 	return s.RowTypes[number]
-}
-
-// CheckRow checks a row against its declared type within the limit of steps of a call, but outside
-// of one. It returns the steps, and a nil Misfit for a row that fits or has no type.
-func (s *Script) CheckRow(number int, val string) (steps int, _ *rowtype.Misfit) {
-	t, r := s.RowType(number), value.NewReader(Raw(val))
-	if t == nil {
-		return 0, nil
-	}
-	return t.Check(&r, int(s.Limits().Steps))
 }
 
 // IsName reports whether s is a valid name of a script, a command, a query or a collection.

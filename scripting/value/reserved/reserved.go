@@ -169,7 +169,7 @@ const (
 	Rollback = "@rollback" // command: hash of the running script; true skips its function
 	Upgrade  = "@upgrade"  // command: language, hash of the running script
 	Prepare  = "@prepare"  // command: file, text, hash of the running script; no text: a rollback
-	Script   = "@script"   // query without arguments
+	Script   = "@script"   // query: nothing, or the hash of a script whose source it has kept
 	Rehearse = "@rehearse" // query: file, text, language
 
 	// Losses is the query @losses(file, text, language); no text stands for a rollback. It answers
