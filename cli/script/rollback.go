@@ -18,15 +18,19 @@ func rollbackCommand(env connect.Env) *cli.Command {
 		Description: "Replaces the running script with the previous version. The data does not\n" +
 			"change. If the running script has a function rollback, it is called first, so that it\n" +
 			"can convert the data for the previous version. Indexes that only the previous version\n" +
-			"has are built beforehand, and any row conversion stops.\n\n" +
+			"has are built beforehand, and any row conversion stops. A rollback is refused if rows\n" +
+			"would not fit the checked types of that version, or if it would break the invariant.\n\n" +
+			"A machine that was created with the running version gets the earlier ones from its\n" +
+			"template, or from a machine that the pattern matches.\n\n" +
 			"With a pattern, --to or --to-language is required. Machines that are not above that\n" +
 			"version stay as they are, and a failure does not stop the others.\n\n" +
+			"  raft-client script rollback --plan\n" +
 			"  raft-client script rollback\n" +
 			"  raft-client script rollback --to 3 --on-machine 'tenant-*'",
 		Flags: append(append(connect.MachineFlags(), targetFlags()...), &cli.BoolFlag{
 			Name: "skip-function", EnvVars: []string{"RAFT_SKIP_FUNCTION"},
 			Usage: "do not call the function rollback, for example because it fails",
-		}, fleet.ParallelFlag()),
+		}, planFlag(), skipChecksFlag(), fleet.ParallelFlag()),
 		Action: connect.Action(env, 0, 0, rollback),
 	}
 }
@@ -36,7 +40,7 @@ func rollback(c *cli.Context, o connect.Options) error {
 	if err != nil {
 		return err
 	}
-	target, err := parseTarget(c)
+	target, err := parseTarget(c, r)
 	if err != nil {
 		return err
 	}
@@ -44,11 +48,15 @@ func rollback(c *cli.Context, o connect.Options) error {
 		return exit.Usagef("with a pattern, rollback needs --to VERSION, so that no machine goes back " +
 			"too far; raft-client machine list shows the versions")
 	}
-	return target.run(c.Context, o, r)
+	r.isPlan = c.Bool("plan")
+	return target.run(c.Context, o)
 }
 
 // rollback replaces the running script by the previous one. skips leaves out its function rollback.
-func (c *change) rollback(ctx context.Context, running answer, skips bool) (answer, error) {
+// verify may refuse it, after the indexes are built.
+func (c *change) rollback(
+	ctx context.Context, running answer, skips bool, verify func() error,
+) (answer, error) {
 	from, err := running.hash("hash")
 	if err != nil {
 		return nil, err
@@ -63,7 +71,12 @@ func (c *change) rollback(ctx context.Context, running answer, skips bool) (answ
 	}
 	switch c.language = uint32(running.number("language")); {
 	case c.language >= stepsLanguage:
-		return c.run(ctx, false, last)
+		return c.run(ctx, false, func() (answer, error) {
+			if err := verify(); err != nil {
+				return nil, err
+			}
+			return last()
+		})
 	case skips:
 		return nil, &core.Failure{Code: scripting.Refused, Message: "--skip-function needs a script in " +
 			"version 7 of the language; push a version with the old source instead"}

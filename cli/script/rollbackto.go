@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -26,7 +26,18 @@ type rollingBack struct {
 	skips             bool   // the function rollback
 	flags             string // that name the target
 
-	newest highest // of the versions that the plans have found
+	rollout   *rollout
+	kept      *keptScripts
+	languages struct { // the newest version of the cluster, once it is known
+		lock   fleet.Lock
+		newest uint32
+	}
+}
+
+// way is the scripts that a rollback installs one after the other.
+type way struct {
+	scripts []answer
+	own     int // how many of them the machine has in its history
 }
 
 func targetFlags() []cli.Flag {
@@ -40,8 +51,9 @@ func targetFlags() []cli.Flag {
 }
 
 // parseTarget reads targetFlags. Without a target, the rollback goes back one script.
-func parseTarget(c *cli.Context) (*rollingBack, error) {
+func parseTarget(c *cli.Context, r *rollout) (*rollingBack, error) {
 	b := &rollingBack{version: math.MaxInt64, language: math.MaxInt64, skips: c.Bool("skip-function")}
+	b.rollout, b.kept, b.languages.lock = r, newKeptScripts(), fleet.NewLock()
 	for i, limit := range []*int64{&b.version, &b.language} {
 		flag := targetFlags()[i].Names()[0]
 		if !c.IsSet(flag) {
@@ -56,7 +68,8 @@ func parseTarget(c *cli.Context) (*rollingBack, error) {
 }
 
 // run rolls back the machines of o.
-func (b *rollingBack) run(ctx context.Context, o connect.Options, r *rollout) error {
+func (b *rollingBack) run(ctx context.Context, o connect.Options) error {
+	r := b.rollout
 	r.isRollback, r.needsScript, r.command = true, true, "raft-client script rollback"+b.flags
 	r.isOfOne = b.version != math.MaxInt64
 	return r.run(ctx, o, func(session) (operation, error) { return b, nil })
@@ -71,16 +84,52 @@ func (b *rollingBack) nothingToDo(running answer) string {
 	return fmt.Sprintf("version %d is running", running.number("version"))
 }
 
-func (b *rollingBack) check(_ context.Context, _ *change, _ *fleet.Machine, running answer) error {
-	b.newest.add(running.number("version"))
-	if b.flags == "" {
-		return nil
+// hasEarlier reports whether the cluster has earlierLanguage.
+func (b *rollingBack) hasEarlier(ctx context.Context, s session) (_ bool, err error) {
+	defer b.languages.lock.Hold()()
+	if b.languages.newest == 0 {
+		b.languages.newest, err = s.language(ctx)
 	}
-	return b.checkHistory(running)
+	return b.languages.newest >= earlierLanguage, err
 }
 
-func (b *rollingBack) plan(context.Context, *change, *fleet.Machine, answer) (answer, error) {
-	return nil, nil
+// check finds the way back and, unless the command only plans, completes the machine's history.
+func (b *rollingBack) check(
+	ctx context.Context, c *change, m *fleet.Machine, running answer,
+) error {
+	if b.flags == "" && m.Name == "" { // it has no template, and refuses by itself
+		return nil
+	}
+	if b.rollout.fleet != nil { // a machine that is created later may need its scripts
+		can, err := b.hasEarlier(ctx, c.session)
+		if can {
+			err = b.kept.remember(ctx, c.session, m.Name, running)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	w, err := b.findWay(ctx, c, m, running)
+	if err != nil || b.rollout.isPlan || w.own == len(w.scripts) {
+		return err
+	}
+	return b.extendHistory(ctx, c, running, w.scripts[w.own:])
+}
+
+func (b *rollingBack) plan(
+	ctx context.Context, c *change, m *fleet.Machine, running answer,
+) (answer, error) {
+	if !b.rollout.isPlan { // a failure stops no other machine, so apply verifies
+		return nil, nil
+	}
+	if can, err := b.hasEarlier(ctx, c.session); !can {
+		return nil, cmp.Or(err, error(&refusal{errNoPlans}))
+	}
+	w, err := b.findWay(ctx, c, m, running)
+	if err != nil {
+		return nil, err
+	}
+	return b.planWay(ctx, c, running, w)
 }
 
 // lacksHistory reports whether a machine has failed because it has no script to go back to.
@@ -97,34 +146,85 @@ func lacksOnlyHistory(f *fleet.Fleet) bool {
 		})
 }
 
-// adviseOnHistory says what to do about the machines that have no script to go back to. They
-// refuse a lower version, and a push never lowers the version of the language.
-func (b *rollingBack) adviseOnHistory(o connect.Options, r *rollout) {
-	switch {
-	case !slices.ContainsFunc(r.fleet.Machines, lacksHistory):
-	case b.version == math.MaxInt64:
+// adviseOnHistory says what becomes of the machines that have no earlier language to go back to.
+func (b *rollingBack) adviseOnHistory(o connect.Options) {
+	if b.version == math.MaxInt64 && slices.ContainsFunc(b.matched(), lacksHistory) {
 		fmt.Fprintln(o.Err, "the machines with no_history keep their version of the language")
-	default:
-		fmt.Fprintf(o.Err, "the machines with no_history cannot go back; to run the earlier source on "+
-			"all, set its version to %d, and run: raft-client script push FILE --on-machine %s%s\n",
-			b.newest.get()+1, quote.Shell(o.Pattern), r.flags)
 	}
 }
 
-// checkHistory returns an error unless a machine has kept a script that meets the target. A
-// push also changes the language, but only the target for the version may undo a push.
-func (b *rollingBack) checkHistory(running answer) error {
-	scripts := append([]answer{running}, running.list("history")...)
-	at := slices.IndexFunc(scripts, b.isDone)
-	if at < 0 {
-		message := "the machine has kept no script for" + b.flags
-		if version := running.number("version"); version > b.version {
-			message += fmt.Sprintf("; push the earlier source with a version above %d", version)
+// findWay returns the way to the target. It borrows the scripts that the history of m lacks, unless
+// m is nil.
+func (b *rollingBack) findWay(
+	ctx context.Context, c *change, m *fleet.Machine, running answer,
+) (way, error) {
+	scripts := scriptsOf(running)
+	own := len(scripts) - 1
+	for {
+		at := slices.IndexFunc(scripts, b.isDone)
+		if b.flags == "" && len(scripts) > 1 {
+			at = 1
 		}
-		return &core.Failure{Code: scripting.NoHistory, Message: message}
+		if at > 0 {
+			return way{scripts[1 : at+1], min(own, at)}, b.checkPushes(scripts[:at+1])
+		}
+		earlier, err := b.findEarlier(ctx, c, m, scripts)
+		if err != nil {
+			return way{}, err
+		}
+		scripts = append(scripts, earlier)
 	}
+}
+
+// findEarlier returns the script before those of a machine, or why there is none. Pushing the
+// earlier source is no way back, because that does not call the function rollback.
+func (b *rollingBack) findEarlier(
+	ctx context.Context, c *change, m *fleet.Machine, scripts []answer,
+) (answer, error) {
+	oldest := scripts[len(scripts)-1]
+	version := oldest.number("version")
+	none := func(advice string) error {
+		message := "the machine has kept no script for" + b.flags
+		if b.flags == "" {
+			message = fmt.Sprintf("nothing is kept from before %v v%d sha256:%.12v", oldest["name"],
+				version, oldest["hash"])
+		}
+		return &core.Failure{Code: scripting.NoHistory, Message: message + advice}
+	}
+	if m == nil || version <= 1 || b.flags != "" && version <= b.version {
+		return nil, none("")
+	}
+	const forward = "a new version whose migrate or convert gives the data its earlier form"
+	switch can, err := b.hasEarlier(ctx, c.session); {
+	case err != nil:
+		return nil, err
+	case !can:
+		return nil, none("; after raft-client cluster upgrade, it can take one from its template")
+	case len(scripts) > scripting.MaxPast:
+		return nil, none(fmt.Sprintf("; go back to version %d first", version))
+	}
+	template, err := b.templateOf(m)
+	if err != nil {
+		return nil, err
+	}
+	switch earlier, err := b.borrow(ctx, c, template, scripts[0]["name"], oldest); {
+	case earlier != nil || err != nil:
+		return earlier, err
+	case template == "":
+		return nil, none("; use a pattern that also matches a machine with the earlier versions, or " +
+			"push " + forward)
+	}
+	return nil, none(fmt.Sprintf("; its template %s does not show what came before version %d; if "+
+		"the template has gone back, push each version up to %[2]d to it again, in order, and repeat "+
+		"this command; otherwise push %s", template, version, forward))
+}
+
+// checkPushes returns an error if a way undoes a push for the sake of the language. A push also
+// changes the language, but only the target for the version may undo a push.
+func (b *rollingBack) checkPushes(scripts []answer) error {
+	at := len(scripts) - 1
 	for i, s := range scripts[:at] {
-		if s["hash"] != scripts[i+1]["hash"] && s.number("version") <= b.version {
+		if b.flags != "" && s["hash"] != scripts[i+1]["hash"] && s.number("version") <= b.version {
 			return &core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("--to-language %d would "+
 				"also undo the push of version %d; to do that, use --to %d", b.language, s.number("version"),
 				scripts[at].number("version"))}
@@ -133,24 +233,27 @@ func (b *rollingBack) checkHistory(running answer) error {
 	return nil
 }
 
-// apply goes back one script at a time. Each step names the script that it replaces.
+// apply verifies the whole way, and goes back one script at a time. Each step names the script that
+// it replaces.
 func (b *rollingBack) apply(ctx context.Context, c *change) (installed answer, err error) {
-	for range scripting.MaxPast + 1 {
+	for step := range scripting.MaxPast + 1 {
 		running, err := c.running(ctx)
 		if err != nil {
 			return nil, err
 		}
-		if b.flags == "" {
-			return c.rollback(ctx, running, b.skips)
-		}
 		if b.isDone(running) { // by somebody else
 			return summaryOf(running), nil
 		}
-		if err := b.checkHistory(running); err != nil {
+		w, err := b.findWay(ctx, c, nil, running)
+		if err != nil && b.flags != "" {
 			return nil, err
 		}
-		installed, err = c.rollback(ctx, running, b.skips)
-		if err != nil || b.isDone(running.list("history")[0]) {
+		verify := func() error { return nil }
+		if step == 0 && w.scripts != nil {
+			verify = b.verifier(ctx, c, running, w)
+		}
+		installed, err = c.rollback(ctx, running, b.skips, verify)
+		if err != nil || len(w.scripts) <= 1 {
 			return installed, err
 		}
 	}

@@ -234,7 +234,7 @@ func (r *rollout) examine(ctx context.Context, c *change, m *fleet.Machine) (ans
 	if err != nil {
 		return nil, err
 	}
-	if err := r.invariantError(c.options, report); err != nil && !r.skipsChecks {
+	if err := r.invariantError(c.options, report); err != nil && !r.skipsChecks && !r.isRollback {
 		return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: err.Error() +
 			"; correct the rows, or add --skip-checks"}}
 	} else if err != nil {
@@ -515,7 +515,7 @@ func (r *rollout) warnOfTemplates(ctx context.Context) {
 func (r *rollout) advise(o connect.Options) {
 	changed := r.fleet.Count(fleet.Changed, fleet.Unhealthy, fleet.Unknown)
 	if b, ok := r.operation.(*rollingBack); ok {
-		defer b.adviseOnHistory(o, r)
+		defer b.adviseOnHistory(o)
 	}
 	switch {
 	case changed == 0:

@@ -344,25 +344,23 @@ func TestRollbackByPatternIsRepeatable(t *testing.T) {
 func TestRollbackByPatternGoesOnAfterAFailure(t *testing.T) {
 	f := newTenants(t, 2)
 	f.push(t.Context(), app(2, ""))
-	f.push(t.Context(), app(3, ""))
 	f.Add(t, "t-1", "", app(3, ""), directory.Ready)
 	f.want(f.rollback(t.Context(), "--to=1"), exit.Failed, "failed:3:no_history changed:1")
 }
 
-func TestRollbackWithoutHistoryAdvisesAPush(t *testing.T) {
+func TestRollbackWithoutHistoryAdvisesNoRepetition(t *testing.T) {
 	f := newTenants(t, 2)
 	f.push(t.Context(), app(2, ""))
-	f.Add(t, "t-3", "", app(2, ""), directory.Ready)
+	f.Add(t, "t-3", "", app(3, ""), directory.Ready)
 	f.at("t-2", "@rollback", func(func() error) error { return client.ErrUnavailable })
 	wantText(t, f.rollback(t.Context(), "--to=1").Err, "repeat the command", 1)
 	f.Around = nil
 	for _, second := range []string{"changed:1", "unchanged:1"} {
 		got := f.rollback(t.Context(), "--to=1")
-		f.want(got, exit.Failed, "unchanged:1 "+second+" failed:2:no_history")
+		f.want(got, exit.Failed, "unchanged:1 "+second+" failed:3:no_history")
 		wantText(t, got.Err, "repeat the command", 0)
-		wantText(t, got.Err, "version to 3, and run: raft-client script push FILE --on-machine 't-*'", 1)
+		wantText(t, got.Out, "a new version whose migrate or convert gives the data its earlier form", 1)
 	}
-	f.want(f.push(t.Context(), app(3, "")), exit.OK, "changed:3 changed:3 changed:3")
 
 	got := f.rollback(t.Context(), "--to-language=9")
 	wantText(t, got.Err, "keep their version of the language", 1)

@@ -1,0 +1,151 @@
+package script
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// earlierLanguage is the first version of the language whose nodes can plan a rollback, and add a
+// script to a history.
+const earlierLanguage = 12
+
+// verify refuses a rollback along a way if it would leave rows that do not fit the last version, or
+// break its invariant. Rows need not fit the versions in between. It returns the report of a plan,
+// which may be nil unless the command only plans.
+func (b *rollingBack) verify(
+	ctx context.Context, c *change, way []scripting.Earlier,
+) (report answer, err error) {
+	target := way[len(way)-1]
+	trial := c.towards(target)
+	tried, err := trial.tryRows(ctx)
+	trial.meter.Clear()
+	if err != nil {
+		return nil, err
+	}
+	mends := tried["mends"] == true || len(way) > 1
+	if b.rollout.isPlan || len(way) > 1 || tried["invariant"] == true ||
+		tried["all"] != nil && (mends || trial.misfits != nil) {
+		data, err := scripting.EncodeRollbackPlan(way, b.skips)
+		if report, err = c.command(ctx, data, err); errors.Is(err, core.ErrUnknownOutcome) &&
+			!b.rollout.isPlan { // nothing has changed either way
+			return nil, exit.Mark(fmt.Errorf("the plan has no answer: %s", err.Error()),
+				client.ErrUnavailable)
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	problems := problemsOf(c, report, trial.misfits, mends && !b.skips)
+	if problems == nil {
+		return report, nil
+	}
+	message := fmt.Sprintf("version %v cannot run on this data: %s", report["version"],
+		strings.Join(problems, "; "))
+	if c.skipsChecks {
+		c.note(message)
+		return report, nil
+	}
+	return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: message + "; correct the " +
+		"rows by commands or by the convert of a new version, or add --skip-checks to go back anyway"}}
+}
+
+// towards returns a change whose queries are about a rollback to a version.
+func (c *change) towards(target scripting.Earlier) *change {
+	return &change{
+		session: c.session, options: c.options, src: target.Source, language: target.Mark(),
+		meter: progress.New(c.options.Err),
+	}
+}
+
+// problemsOf returns what speaks against a rollback, and warns of the rest. The plan decides about
+// the maps that it has read. For the others, found has the misfits before any function rollback.
+func problemsOf(c *change, report answer, found []*misfits, mends bool) (problems []string) {
+	checked, _ := report["checked"].(string)
+	planned, _ := report["misfit"].(string)
+	for _, m := range found {
+		text, isPlanned := m.String(), strings.HasPrefix(planned, "rows of '"+m.collection+"'")
+		if mends {
+			text = "before the function rollback, " + text
+		}
+		switch {
+		case !m.isChecked:
+			c.note(text)
+		case slices.Contains(strings.Fields(checked), m.collection), isPlanned && mends:
+		case isPlanned: // the trial has counted all rows
+			planned = text
+		case mends && planned == "":
+			problems = append(problems, text+"; the map is too large to be read again after it")
+		case !mends:
+			problems = append(problems, text)
+		}
+	}
+	if planned != "" {
+		problems = slices.Insert(problems, 0, planned)
+	}
+	outcome, _ := report["invariant"].(string)
+	if strings.HasPrefix(outcome, "fails") && report["broken"] != true {
+		problems = append(problems, "the invariant "+outcome)
+	}
+	delete(report, "misfit")
+	delete(report, "broken")
+	return problems
+}
+
+// errNoPlans is the error of --plan in a cluster that may have nodes of earlier releases.
+var errNoPlans = &core.Failure{Code: scripting.Refused, Message: "rollback --plan needs feature " +
+	"level 8; run raft-client cluster upgrade first"}
+
+// planWay returns the report of a rollback that changes nothing.
+func (b *rollingBack) planWay(
+	ctx context.Context, c *change, running answer, w way,
+) (report answer, err error) {
+	sources, err := b.kept.sourcesOf(ctx, c.session, running, w.scripts)
+	if err != nil {
+		return nil, err
+	}
+	verify := func() (answer, error) { return b.verify(ctx, c, sources) }
+	c.language = uint32(running.number("language"))
+	hasBuilds := w.own > 0 && c.language >= stepsLanguage
+	if hasBuilds {
+		report, err = c.run(ctx, true, verify)
+	} else {
+		report, err = verify()
+	}
+	if err != nil || hasBuilds && len(sources) == 1 { // run has warned
+		return report, err
+	}
+	all := c.towards(sources[len(sources)-1])
+	err = all.warnOfLosses(ctx)
+	c.notes = append(c.notes, all.notes...)
+	return report, err
+}
+
+// verifier returns what precedes the first entry of a rollback.
+func (b *rollingBack) verifier(
+	ctx context.Context, c *change, running answer, w way,
+) func() error {
+	return func() error {
+		if can, err := b.hasEarlier(ctx, c.session); err != nil {
+			return err
+		} else if !can {
+			if source, _ := running["source"].(string); strings.Contains(source, "checked") {
+				c.note("the rows are not compared with the types of the earlier version until " +
+					"raft-client cluster upgrade has run")
+			}
+			return nil
+		}
+		sources, err := b.kept.sourcesOf(ctx, c.session, running, w.scripts)
+		if err == nil {
+			_, err = b.verify(ctx, c, sources)
+		}
+		return err
+	}
+}
