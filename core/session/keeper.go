@@ -42,12 +42,6 @@ type load struct {
 	isFilling            bool // its idle sessions may exceed idleLimits
 }
 
-// claimant has one share of the keys of a node: a user, or a machine without access control.
-type claimant struct {
-	user    string
-	machine *Machine
-}
-
 // NewKeeper returns a Keeper that allows the keys of all machines maxBytes, and their sessions too.
 func NewKeeper(maxBytes int) *Keeper {
 	return &Keeper{
@@ -127,7 +121,7 @@ func (k *Keeper) KeysStatus(m *Machine, now int64) *core.KeysStatus {
 		s.MaxBytes = m.most.keyBytes
 	}
 	if isNear(k.keyBytes, k.maxBytes) && own.bytes > 0 {
-		if _, all := k.held(claimant{machine: m}, now); isNear(all, k.maxBytes) &&
+		if all := k.held(claimant{machine: m}, now).all; isNear(all, k.maxBytes) &&
 			own.bytes >= all/len(k.loads)/2 {
 			s.NodeBytes, s.MaxNodeBytes, s.LacksDisk = all, k.maxBytes, k.maxBytes < k.configured
 		}
@@ -229,12 +223,10 @@ func (m *Machine) keyIn(
 	return name, stamp.User, ok
 }
 
-// secondsUntilRoom returns after how many seconds the node has room for another key of a user.
+// secondsUntilRoom returns after how many seconds the node has room for another key of a user in a
+// machine.
 func (k *Keeper) secondsUntilRoom(in *Machine, user string, now int64) int {
-	who := claimant{user: user}
-	if user == "" {
-		who.machine = in
-	}
+	who := claimant{user, in}
 	if age := now - k.waitsSince; age < 0 || age >= 1e9 {
 		clear(k.waits)
 		k.waitsSince = now
@@ -242,16 +234,16 @@ func (k *Keeper) secondsUntilRoom(in *Machine, user string, now int64) int {
 	if k.waits[who] != 0 {
 		return k.waits[who]
 	}
-	if own, all := k.held(who, now); access.IsWithinShare(own, all, k.maxBytes) {
+	if k.held(who, now).isWithinShare(k.maxBytes) {
 		return 0
 	}
-	heaviest, newest := k.heaviest()
+	heaviest, newest := k.heaviest(user)
 	hasRoom := func(then int64) bool {
-		own, all := k.held(who, then)
+		h := k.held(who, then)
 		if who != heaviest {
-			all -= k.excess(heaviest, newest, then)
+			h.all -= k.excess(heaviest, newest, then)
 		}
-		return access.IsWithinShare(own, all, k.maxBytes)
+		return h.isWithinShare(k.maxBytes)
 	}
 	if !hasRoom(now) {
 		k.waits[who] = secondsUntil(now, hasRoom)

@@ -70,8 +70,18 @@ var tables = []Mutant{
 	}, {
 		Name: "tables: a share that has shrunk counts as excess", File: "core/session/excess.go",
 		Test: "TestKeysWithinTheirShareCountAgainstTheLimitOfANode", Package: "core/session",
-		Old: "all - own - (allSince - ownSince)",
-		New: "all - own - 0*(allSince-ownSince)",
+		Old: "h.all - bytes - (since.all - ownSince)",
+		New: "h.all - bytes - 0*(since.all-ownSince)",
+	}, {
+		Name: "tables: one tenant takes the keys of its user", File: "core/session/claimant.go",
+		Test: "TestBusyTenantsLeaveKeysToOtherTenantsOfTheirUser", Package: "core/session",
+		Old: "h.elsewhere/elsewhereDivisor",
+		New: "h.elsewhere",
+	}, {
+		Name: "tables: each machine gives a user a full share", File: "core/session/claimant.go",
+		Test: "TestUserWithManyMachinesLeavesKeysToOtherUsers", Package: "core/session",
+		Old: "h.elsewhere/elsewhereDivisor",
+		New: "0",
 	}, {
 		Name: "tables: sessions have no limit on a node", File: "core/session/keeper.go",
 		Test: "TestLeaderClosesTheSessionsOfWhoeverHoldsMost", Package: "core/session",

@@ -104,7 +104,8 @@
 //     A snapshot stores neither the accounts nor the rule. The accounts follow from the contents
 //     of the tables, and the rule from the feature level of the last applied membership. The
 //     leader enforces two things before it proposes (session.Keeper): limits that depend on the
-//     node, and the shares of keys and sessions below feature level 4.
+//     node, and the shares of keys and sessions below feature level 4. Of the keys of a node, a
+//     user has a share in each machine, against which its keys in other machines count 1/16.
 //  24. Users have shares of the queues and buffers that requests fill. There is one rule,
 //     core.ExceedsShare: a user may hold limit/512, or 6 × (7/8 × limit − used). So a user who is
 //     alone gets 3/4, and whoever holds most is refused first. A request counts until it is
