@@ -35,7 +35,7 @@ func isLong(query []byte) bool {
 		return false
 	}
 	name := calls.Name(query)
-	return string(name) == names.Eval || string(name) == names.Filter
+	return string(name) == names.Eval || string(name) == names.Filter || string(name) == names.Invariant
 }
 
 // eval answers names.Eval.

@@ -27,7 +27,8 @@ const (
 )
 
 // EncodePlan makes the command that tries a push of a script in a version of the language, from 7
-// on, and changes nothing. Its result is that of EncodeRehearse. All nodes need that version.
+// on, and changes nothing. Its result is that of EncodeRehearse. All nodes need that version. From
+// version 12 on, if migrate has run, the result also has writes: reserved.Writes, as in JSON.
 func EncodePlan(src Source, language uint32) ([]byte, error) {
 	return EncodePushIn(src, [sha256.Size]byte{}, planMark+language)
 }
@@ -162,6 +163,10 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 	}
 	if t.s.Rules.ChecksInvariant && t.s.Has(script.Invariant) {
 		answer["invariant"] = outcomeOf(invariantOf(t.s, space.Live()))
+	}
+	if t.next.Language >= writesLanguage && migrates(t.s, t.old) {
+		m := migration{s: t.s, space: space, maxRows: planRows, maxSteps: entryTrialSteps}
+		answer["writes"] = listWrites(m.writes())
 	}
 	return reply(answer)
 }

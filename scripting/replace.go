@@ -68,6 +68,27 @@ func takeState(
 	s *script.Script, e *core.Entry, other *script.Script, space *state.Space, fx *effects.Store,
 	seed []byte, bound migrationBound,
 ) (undo func(), _ *core.Failure) {
+	undo, failure := arrangeState(s, e, other, space, seed, bound)
+	if failure != nil || !migrates(s, other) {
+		return undo, failure
+	}
+	if failure := migrate(s, e, space, fx, other.Version, bound); failure != nil {
+		undo()
+		return nil, failure
+	}
+	return undo, nil
+}
+
+// migrates reports whether migrate runs when s replaces the script other.
+func migrates(s, other *script.Script) bool {
+	return s.Has(script.Migrate) && !s.IsFirst && other.Version != 0 && other.Version < s.Version
+}
+
+// arrangeState is takeState without migrate.
+func arrangeState(
+	s *script.Script, e *core.Entry, other *script.Script, space *state.Space, seed []byte,
+	bound migrationBound,
+) (undo func(), _ *core.Failure) {
 	had := space.Names()
 	if s.IsFirst {
 		forgetValues(other, space)
@@ -119,13 +140,6 @@ func takeState(
 		undo()
 		return nil, failure
 	}
-	if !s.Has(script.Migrate) || other.Version == 0 || other.Version >= s.Version {
-		return undo, nil
-	}
-	if failure := migrate(s, e, space, fx, other.Version, bound); failure != nil {
-		undo()
-		return nil, failure
-	}
 	return undo, nil
 }
 
@@ -137,7 +151,7 @@ func migrate(
 ) *core.Failure {
 	mark := space.Mark()
 	r := bound.call(s, e, space, fx, script.Migrate, from)
-	s.Migration = s.Used()
+	s.Migration, s.MigrationMark = s.Used(), mark
 	if r.Failure != nil || !s.Rules.ChecksInvariant || space.Mark() == mark {
 		return r.Failure
 	}

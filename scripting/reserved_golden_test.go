@@ -79,6 +79,7 @@ func samplesFor(t *testing.T, running scripting.Source) (all []sample) {
 	add("@filter", `[["value","contains","x"]]`, 0, "rows", "", "", 10)
 	add("@fire with an argument", 1)
 	add("@install", next.Name, next.Text, 6)
+	add("@invariant", next.Name, next.Text, 6)
 	add("@logs", "")
 	add("@losses", next.Name, next.Text, 6)
 	add("@outdated", "")

@@ -1,6 +1,8 @@
 package scripting
 
 import (
+	"math"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
@@ -9,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Tap returns what package replay needs of a machine. It is not meant for other programs.
@@ -34,6 +37,44 @@ func (t tapped) Language() uint32 {
 }
 
 func (t tapped) Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Failure) {
+	space, f := t.migrate(s, e)
+	if f == nil {
+		space.Commit()
+	}
+	return space, f
+}
+
+func (t tapped) Preview(s *script.Script, e *core.Entry) (all names.Writes, _ *core.Failure) {
+	view := t.m.space.View()
+	defer view.Release()
+	s.TimeZones.Trial = view
+	rows := rowTrial{s: s, v: view, of: t.m.writer, maxSteps: math.MaxInt64}
+	if f := rows.tryPage("", "", map[string]any{}); f != nil {
+		return nil, f
+	}
+	all, s.TimeZones.Trial = *rows.writes, nil
+	if migrates(s, t.m.writer) {
+		space, f := t.migrate(s, e)
+		if f != nil {
+			return all, f
+		}
+		m := migration{s: s, space: space, maxRows: math.MaxInt, maxSteps: math.MaxInt64}
+		all.Add(m.writes()...)
+		space.Memory().Discard()
+	}
+	old, err := t.m.installed.Load().NewUnrecorded()
+	if err != nil {
+		return all, script.Failed(Error, err.Error()).Failure
+	}
+	c := invariantCheck{s: s, old: old, v: view, last: e, isAbandoned: func() bool { return false }}
+	if verdict, why := c.run(); verdict == names.InvariantBreaks {
+		return all, script.Failed(Refused, why).Failure
+	}
+	return all, nil
+}
+
+// migrate is Migrate without the commit.
+func (t tapped) migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Failure) {
 	m := t.m
 	var seed []byte // a new key would change every token
 	if !script.HasRandomKey(m.live) {
@@ -49,7 +90,6 @@ func (t tapped) Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Fa
 	if _, f := takeState(s, e, m.writer, space, m.effects, seed, migrationBound{}); f != nil {
 		return nil, f
 	}
-	space.Commit()
 	return space, nil
 }
 

@@ -9,9 +9,11 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/rowdiff"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // trialSteps bounds the steps of the interpreter in one page of a trial.
@@ -37,6 +39,9 @@ const (
 // for both tasks, and migrates, which says whether migrate may yet change the rows. If rows of the
 // page do not fit, it has misfits: a list of maps of collection, checked, count, and first,
 // which describes up to three of these rows.
+//
+// From release 0.8 on, if the new version has convert, the map has writes (reserved.Writes of the
+// page, as in JSON) and invariant (whether the version has one; see reserved.Invariant).
 func EncodeTrial(src Source, language uint32, cursor string) ([]byte, error) {
 	return EncodeCall(trialQuery, src.Name, string(src.Text), language, cursor)
 }
@@ -97,6 +102,7 @@ type rowTrial struct {
 	steps           int64
 	next            string // the cursor, once maxSteps are used up
 	misfits         []*misfits
+	writes          *names.Writes // of convert; nil: they are not counted
 }
 
 // misfits are the rows of a collection that lack its declared type.
@@ -109,9 +115,10 @@ type misfits struct {
 // tryPage tries the rows from a key of a map on, or from the beginning if its name is empty. It
 // adds the outcome to the answer of a trial.
 func (t *rowTrial) tryPage(name, from string, answer map[string]any) *core.Failure {
-	toConvert, toRead, hasTypes, names := 0, 0, false, t.v.Names()
+	toConvert, toRead, hasTypes, stored := 0, 0, false, t.v.Names()
+	t.writes = new(names.Writes)
 	for i, c := range t.s.Collections {
-		number := slices.Index(names, c.Name)
+		number := slices.Index(stored, c.Name)
 		if !c.Converts && !t.hasType(i) || number < 0 {
 			continue
 		}
@@ -127,6 +134,9 @@ func (t *rowTrial) tryPage(name, from string, answer map[string]any) *core.Failu
 		}
 	}
 	answer["rows"], answer["total"] = t.converted, toConvert
+	if t.s.Convert != nil {
+		answer["writes"], answer["invariant"] = listWrites(*t.writes), t.s.Has(script.Invariant)
+	}
 	if hasTypes {
 		answer["read"], answer["all"], answer["migrates"] = t.read, toRead, t.s.Has(script.Migrate)
 	}
@@ -147,9 +157,10 @@ func (t *rowTrial) hasType(number int) bool {
 // the script and another in the view.
 func (t *rowTrial) try(inScript, inView int, from string) *core.Failure {
 	c := &t.s.Collections[inScript]
-	deleted := -1 // the companion with the deleted owners, whose inner rows remain for a while
-	if c.Of > 0 {
-		deleted = slices.Index(t.v.Names(), t.s.Collections[c.Of-1].Name+script.DeletedRows)
+	deleted, counter := deletedOwners(t.s, t.v, inScript), rowdiff.New("convert", c.Name)
+	counts := c.Converts && t.writes != nil
+	if counts {
+		defer func() { t.writes.Add(counter.Writes()) }()
 	}
 	for page := []state.Pair(nil); from != state.BehindRank; {
 		page, from = rowsOfStep(page[:0], t.v, inView, from)
@@ -163,22 +174,19 @@ func (t *rowTrial) try(inScript, inView int, from string) *core.Failure {
 				return failure
 			}
 			t.read++
+			isDeleted := isOwnerDeleted(t.v, deleted, p.Key)
+			if counts && !isDeleted {
+				counter.Row(p.Val, val)
+			}
 			if t.hasType(inScript) {
 				t.steps += trialRowSteps
-				if !t.isDeleted(deleted, p.Key) {
+				if !isDeleted {
 					t.check(inScript, p.Key, val)
 				}
 			}
 		}
 	}
 	return nil
-}
-
-func (t *rowTrial) isDeleted(deleted int, key string) (is bool) {
-	if deleted >= 0 && state.IsWithin(key) {
-		_, is = t.v.Get(deleted, state.StringKey(nil, script.RowPrefix(key)))
-	}
-	return is
 }
 
 // convert returns a row as the new version will read it.

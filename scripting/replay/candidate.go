@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
+	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -47,11 +48,27 @@ func newCandidate(m tap.Machine, src scripting.Source, e *core.Entry) (*candidat
 	if f != nil {
 		return nil, f
 	}
+	convertLaterRows(s, real, space)
 	realSpace, fx := m.State()
 	c := &candidate{side: side{s, space, fx, new(journal.Reader)}, script: next}
 	c.newHeaders = map[string]bool{}
 	c.mirror = newMirror(realSpace, real, space, s)
 	return c, nil
+}
+
+// convertLaterRows begins the conversions that a push leaves out because the map is empty. The real
+// script goes on writing rows of the old form, which the candidate has to read in its own.
+func convertLaterRows(s, real *script.Script, space *state.Space) {
+	for _, c := range s.Companions {
+		number := real.Number(s.Collections[c.Of].Name)
+		if c.What != script.Converting || number < 0 || space.Live().Len(c.At) > 0 {
+			continue
+		}
+		if s.Version > real.Version || !real.Collections[number].Converts { // else it runs already
+			space.Set(c.At, s.Single, script.Conversion{}.Encode())
+		}
+	}
+	space.Commit()
 }
 
 // try runs a call that the real script is about to run, and undoes it. It calls inspect before

@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // maxGroups is the number of groups of a Report. Further calls of a function are in one group
@@ -41,6 +42,11 @@ type Report struct {
 	// OldForm has, by map, the first entry in which it has written a row that its own convert would
 	// change. No conversion reaches such a row.
 	OldForm map[string]core.Index `json:"old_form,omitempty"`
+
+	// Writes is what its convert and migrate would do to the rows after the last entry.
+	Writes reserved.Writes `json:"writes,omitempty"`
+	// Refusal says why a push after the last entry would be refused because of these functions.
+	Refusal string `json:"refusal,omitempty"`
 }
 
 // Group is the calls of a function that differ in the same fields.
@@ -140,7 +146,23 @@ func (c *Comparison) End(next *core.Entry) (Report, error) {
 	r.NotRun = append(r.NotRun, functions...)
 	slices.Sort(r.NotRun)
 	r.NewHeaders = slices.Sorted(maps.Keys(c.candidate.newHeaders))
-	return r, nil
+	err := c.preview(&r, next)
+	return r, err
+}
+
+// preview sets Writes and Refusal. A push would find the rows of the end of the period, so those of
+// the candidate are of no use.
+func (c *Comparison) preview(r *Report, next *core.Entry) error {
+	c.candidate.space.Memory().Discard()
+	s, err := c.candidate.script.NewInterpreter()
+	if c.candidate = nil; err != nil {
+		return err
+	}
+	var f *core.Failure
+	if r.Writes, f = c.machine.Preview(s, next); f != nil {
+		r.Refusal = f.Message
+	}
+	return nil
 }
 
 // comparing is the listener of a Comparison.
@@ -175,7 +197,7 @@ func (c *Comparison) findOldForms(index core.Index) {
 		if val == row.Before.Value || c.report.OldForm[row.Collection] != 0 {
 			continue
 		}
-		if next, f := convert(c.candidate.s, row.Row, val); f != nil || next == val {
+		if next, f := convert(c.candidate.s, row.Row, val); f != nil || next == val || c.tried.isMoved(row) {
 			continue
 		}
 		if c.report.OldForm == nil {

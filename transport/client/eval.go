@@ -11,13 +11,17 @@ const (
 	// evaluation begins the query @eval, which may run for half a minute. It is not sent to the next
 	// node merely because it takes long.
 	evaluation = "\x92\xa5@eval"
+	// invariantCheck begins the query @invariant, which counts as an evaluation.
+	invariantCheck = "\x94\xaa@invariant"
 	// evaluationTime bounds a forwarded evaluation whose client has named no deadline.
 	evaluationTime = time.Minute
 	// leavePause is the time between two checks that the client of a forwarded evaluation still waits.
 	leavePause = 100 * time.Millisecond
 )
 
-func isEvaluation(query []byte) bool { return bytes.HasPrefix(query, []byte(evaluation)) }
+func isEvaluation(query []byte) bool {
+	return bytes.HasPrefix(query, []byte(evaluation)) || bytes.HasPrefix(query, []byte(invariantCheck))
+}
 
 // watch returns a context that is cancelled soon after the client of d has left, and the function
 // that replaces done. Other requests notice that between their attempts.

@@ -91,6 +91,8 @@ type Script struct {
 	last    []byte // the previous result; read-only
 	room    []byte // free memory for small results; see keep
 
+	MigrationMark int // the position of the first write of migrate in the journal
+
 	Migration Usage // what migrate has used, if it has run
 	migrated  migrated
 	Fitting   []string // the checked maps whose rows its push has all checked
@@ -118,6 +120,8 @@ type Script struct {
 	MaxResult int
 	// Limit sets the limits of the interpreter from its next Reset on.
 	Limit func(Usage)
+	// LimitHeld is lua.VM.LimitHeld. It is nil in version 5 of the language.
+	LimitHeld func()
 }
 
 // Interpreter runs a script of one version of the language.

@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // UnusedIndex is beyond every log. The ids that Machine.Migrate makes have it, so that they are not
@@ -57,6 +58,9 @@ type Machine interface {
 	Language() uint32
 	// Migrate returns a copy of the rows as a push in an entry would leave them to the script s.
 	Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Failure)
+	// Preview returns what a push of the script s in an entry would write, and why it would be
+	// refused, if so. s is of no use afterwards.
+	Preview(s *script.Script, e *core.Entry) (reserved.Writes, *core.Failure)
 	// Invariant runs the invariant on the rows as they are, and words its outcome as a push does.
 	Invariant() string
 	// SizeCheck returns a function that reports whether the writes since exceed the size limit.
