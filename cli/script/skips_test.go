@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	doubling  = `convert = { rows = function(n) return n * 2 end },`
-	tripling  = `convert = { rows = function(n) return n * 3 end },`
+	atLeast2  = `convert = { rows = function(n) return math.max(n, 2) end },`
+	atLeast3  = `convert = { rows = function(n) return math.max(n, 3) end },`
 	migration = `migrate = function(from) if from < 2 then rows:set("a", 2) end end,`
 )
 
@@ -56,21 +56,21 @@ func TestPushNoticesASkippedVersion(t *testing.T) {
 		template         []string
 		refusal, warning string
 	}{
-		"convert": {v1, plain, []string{v1, app(2, doubling), app(3, "")},
+		"convert": {v1, plain, []string{v1, app(2, atLeast2), app(3, "")},
 			"would skip convert.rows of version 2;", ""},
-		"two versions": {v1, plain, []string{v1, app(2, migration), app(3, ""), app(7, doubling)},
+		"two versions": {v1, plain, []string{v1, app(2, migration), app(3, ""), app(7, atLeast2)},
 			"would skip migrate of version 2, convert.rows of version 7;", ""},
 		"migrate for a later step": {v1, app(20, strings.Replace(migration, "< 2", "< 20", 1)),
 			[]string{v1, app(2, migration)}, "would skip migrate of version 2;", ""},
-		"covered":      {v1, app(20, doubling+migration), []string{v1, app(2, doubling+migration)}, "", ""},
+		"covered":      {v1, app(20, atLeast2+migration), []string{v1, app(2, atLeast2+migration)}, "", ""},
 		"numbers jump": {v1, plain, []string{v1, app(10, "")}, "", ""},
-		"left in":      {app(2, doubling), plain, []string{app(2, doubling), app(3, doubling)}, "", ""},
-		"another convert": {v1, app(20, tripling), []string{v1, app(2, doubling)},
+		"left in":      {app(2, atLeast2), plain, []string{app(2, atLeast2), app(3, atLeast2)}, "", ""},
+		"another convert": {v1, app(20, atLeast3), []string{v1, app(2, atLeast2)},
 			"", "convert.rows of version 20 must also do what convert.rows of version 2 does"},
 		"short history": {v1, plain, long, "", "the history of model begins with version 3"},
-		"rolled back elsewhere": {app(2, doubling), plain, []string{v1, app(3, "")},
+		"rolled back elsewhere": {app(2, atLeast2), plain, []string{v1, app(3, "")},
 			"", "needs script rollback --to 1"},
-		"number used again": {app(2, ""), app(3, ""), []string{v1, app(2, doubling)},
+		"number used again": {app(2, ""), app(3, ""), []string{v1, app(2, atLeast2)},
 			"", "a version 2 that model has not run"},
 	} {
 		for _, target := range []string{"t-1", "t-*"} {
@@ -101,7 +101,7 @@ func TestPushNoticesASkippedVersion(t *testing.T) {
 }
 
 func TestVersionThatWasRolledBackEverywhereIsNotSkipped(t *testing.T) {
-	f := newLaggard(t, app(1, ""), app(1, ""), app(2, doubling))
+	f := newLaggard(t, app(1, ""), app(1, ""), app(2, atLeast2))
 	f.mustRun("script", "rollback", "--on-machine=model")
 	got := f.push(t.Context(), app(3, ""))
 	f.want(got, exit.OK, "changed:3")
@@ -112,7 +112,7 @@ func TestUnfinishedPushGetsOneAdviceAndFewReads(t *testing.T) {
 	const n = 30
 	t.Chdir(t.TempDir())
 	f := newTenants(t, n)
-	f.mustRun("script", "push", script(t, app(2, doubling)), "--on-machine=t-7")
+	f.mustRun("script", "push", script(t, app(2, atLeast2)), "--on-machine=t-7")
 	var reads atomic.Int64
 	f.Around = func(_, call string, do func() error) error {
 		if call == "@script" {
@@ -143,7 +143,7 @@ func TestUnfinishedPushGetsOneAdviceAndFewReads(t *testing.T) {
 
 func TestPushWarnsOfAHistoryThatItCannotRead(t *testing.T) {
 	for _, answered := range []int{0, 2} { // the second is a node that shows no earlier source
-		f := newLaggard(t, app(1, ""), app(1, ""), app(2, doubling), app(3, ""))
+		f := newLaggard(t, app(1, ""), app(1, ""), app(2, atLeast2), app(3, ""))
 		left := answered
 		f.at("model", "@script", func(do func() error) error {
 			switch left--; {
