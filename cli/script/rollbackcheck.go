@@ -18,6 +18,10 @@ import (
 // script to a history.
 const earlierLanguage = 12
 
+// needsEarlier ends the messages about a cluster that is not known to have that version.
+const needsEarlier = "needs feature level 8, which raft-client cluster upgrade sets, and the right " +
+	"cluster:status"
+
 // verify refuses a rollback along a way if it would leave rows that do not fit the last version, or
 // break its invariant. Rows need not fit the versions in between. It returns the report of a plan,
 // which may be nil unless the command only plans.
@@ -100,8 +104,7 @@ func problemsOf(c *change, report answer, found []*misfits, mends bool) (problem
 }
 
 // errNoPlans is the error of --plan in a cluster that may have nodes of earlier releases.
-var errNoPlans = &core.Failure{Code: scripting.Refused, Message: "rollback --plan needs feature " +
-	"level 8; run raft-client cluster upgrade first"}
+var errNoPlans = &core.Failure{Code: scripting.Refused, Message: "--plan " + needsEarlier}
 
 // planWay returns the report of a rollback that changes nothing.
 func (b *rollingBack) planWay(
@@ -133,12 +136,11 @@ func (b *rollingBack) verifier(
 	ctx context.Context, c *change, running answer, w way,
 ) func() error {
 	return func() error {
-		if can, err := b.hasEarlier(ctx, c.session); err != nil {
+		if can, err := b.hasEarlier(ctx, c.session, running); err != nil {
 			return err
 		} else if !can {
 			if source, _ := running["source"].(string); strings.Contains(source, "checked") {
-				c.note("the rows are not compared with the types of the earlier version until " +
-					"raft-client cluster upgrade has run")
+				c.note("the rows are not compared with the earlier version's types; that " + needsEarlier)
 			}
 			return nil
 		}

@@ -153,8 +153,8 @@ func (b *rollingBack) borrow(
 ) (found answer, err error) {
 	var ofTemplate []answer
 	if template != "" {
-		if ofTemplate, err = b.kept.historyOf(ctx, c, template); err != nil {
-			return nil, unreadTemplate(template, err)
+		if ofTemplate, err = b.kept.historyOf(ctx, c, template); err != nil && !core.IsDenied(err) {
+			return nil, fmt.Errorf("read the earlier versions from the template %s: %w", template, err)
 		}
 	}
 	if found = predecessor(ofTemplate, oldest); found != nil {
@@ -172,15 +172,12 @@ func (b *rollingBack) borrow(
 			found = s
 		}
 	}
-	return found, ctx.Err()
-}
-
-func unreadTemplate(template string, err error) error {
-	if !core.IsDenied(err) {
-		return fmt.Errorf("read the earlier versions from the template %s: %w", template, err)
+	if found == nil && err != nil {
+		return nil, &core.Failure{Code: scripting.NoHistory, Message: fmt.Sprintf("the machine has kept "+
+			"no earlier version, and its template %s cannot be read: %s", template,
+			exit.BodyOf(err).Message)}
 	}
-	return &core.Failure{Code: scripting.NoHistory, Message: fmt.Sprintf("the machine has kept no "+
-		"earlier version, and its template %s cannot be read: %s", template, exit.BodyOf(err).Message)}
+	return found, ctx.Err()
 }
 
 func (b *rollingBack) matched() []*fleet.Machine {

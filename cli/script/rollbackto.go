@@ -84,13 +84,21 @@ func (b *rollingBack) nothingToDo(running answer) string {
 	return fmt.Sprintf("version %d is running", running.number("version"))
 }
 
-// hasEarlier reports whether the cluster has earlierLanguage.
-func (b *rollingBack) hasEarlier(ctx context.Context, s session) (_ bool, err error) {
+// hasEarlier reports whether the cluster is known to have earlierLanguage. A rollback does not need
+// the right to read the status.
+func (b *rollingBack) hasEarlier(ctx context.Context, s session, running answer) (bool, error) {
+	if running.number("language") >= earlierLanguage {
+		return true, nil
+	}
 	defer b.languages.lock.Hold()()
 	if b.languages.newest == 0 {
-		b.languages.newest, err = s.language(ctx)
+		newest, err := s.language(ctx)
+		if err != nil && !core.IsDenied(err) {
+			return false, err
+		}
+		b.languages.newest = newest
 	}
-	return b.languages.newest >= earlierLanguage, err
+	return b.languages.newest >= earlierLanguage, nil
 }
 
 // check finds the way back and, unless the command only plans, completes the machine's history.
@@ -101,7 +109,7 @@ func (b *rollingBack) check(
 		return nil
 	}
 	if b.rollout.fleet != nil { // a machine that is created later may need its scripts
-		can, err := b.hasEarlier(ctx, c.session)
+		can, err := b.hasEarlier(ctx, c.session, running)
 		if can {
 			err = b.kept.remember(ctx, c.session, m.Name, running)
 		}
@@ -122,7 +130,7 @@ func (b *rollingBack) plan(
 	if !b.rollout.isPlan { // a failure stops no other machine, so apply verifies
 		return nil, nil
 	}
-	if can, err := b.hasEarlier(ctx, c.session); !can {
+	if can, err := b.hasEarlier(ctx, c.session, running); !can {
 		return nil, cmp.Or(err, error(&refusal{errNoPlans}))
 	}
 	w, err := b.findWay(ctx, c, m, running)
@@ -195,11 +203,11 @@ func (b *rollingBack) findEarlier(
 		return nil, none("")
 	}
 	const forward = "a new version whose migrate or convert gives the data its earlier form"
-	switch can, err := b.hasEarlier(ctx, c.session); {
+	switch can, err := b.hasEarlier(ctx, c.session, scripts[0]); {
 	case err != nil:
 		return nil, err
 	case !can:
-		return nil, none("; after raft-client cluster upgrade, it can take one from its template")
+		return nil, none("; to take one from another machine " + needsEarlier)
 	case len(scripts) > scripting.MaxPast:
 		return nil, none(fmt.Sprintf("; go back to version %d first", version))
 	}

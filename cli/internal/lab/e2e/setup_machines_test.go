@@ -86,6 +86,39 @@ func tenantsJob(s *site) {
 	d.run("raft-client machine list 'tenant-*'").lacks(`tenant-1`)
 }
 
+// rollbackJob takes back a push from tenants, of which two have signed up after it. The user has
+// only the rights that a deploy needs.
+func rollbackJob(s *site) {
+	d := s.desk
+	const write = `printf '%%s\n' '---@type tidelock.Map<%s>' ` +
+		`'local prices = state.map("prices", { checked = true })' ` +
+		`'return { name = "prices", version = %d, %s' ` +
+		`'commands = { set = function(item, euros) prices:set(item, %s) end },' ` +
+		`'queries = { get = function(item) return prices:get(item) end } }' >prices.lua`
+	d.run(write, "integer", 1, "", "euros").ok()
+	d.run("raft-client machine create tenant-template --script prices.lua").ok()
+	d.run("raft-client machine create tenant-1 --like tenant-template").ok()
+	d.run(write, "{ cents: integer }", 2, "rollback = function() for item, p in prices:pairs() do "+
+		"prices:set(item, p.cents / 100) end end,", "{ cents = euros * 100 }").ok()
+	d.run("raft-client script push prices.lua --on-machine 'tenant-*'").ok()
+	for _, name := range []string{"tenant-1", "tenant-2", "tenant-3"} {
+		d.run("raft-client machine create %s --like tenant-template", name).ok()
+		d.run("raft-client call set tea 30 --on-machine %s", name).ok()
+	}
+	d.run("raft-client user add deploy --no-password").ok()
+	d.run("raft-client role grant deploy admin --on-machine 'tenant-*'").ok()
+	d.run("raft-client role grant deploy read --on cluster:status").ok()
+	rollback := fmt.Sprintf("RAFT_TOKEN=%s raft-client script rollback",
+		d.run("raft-client token create deploy").ok())
+
+	d.run("%s --skip-function --on-machine tenant-1", rollback).exits(exit.Refused, `do not fit`)
+	d.run("%s --to 1 --plan --on-machine 'tenant-*'", rollback).is(`(?s)(ok +from=2 version=1.*){4}`)
+	d.run("%s --on-machine tenant-3", rollback).is(`^OK version=1`)
+	d.run("%s --to 1 --on-machine 'tenant-*'", rollback).is(`(?s)(changed +version=1.*){4}`)
+	s.restartAll(same(""))
+	d.run("raft-client query get tea --on-machine 'tenant-*'").is(`^(tenant-\d +30\n){3}`)
+}
+
 // timeZonesJob installs newer zone rules in all machines, and then creates one like another.
 func timeZonesJob(s *site) {
 	h := s.entrance
