@@ -165,7 +165,7 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 		answer["invariant"] = outcomeOf(invariantOf(t.s, space.Live()))
 	}
 	if t.next.Language >= writesLanguage && migrates(t.s, t.old) {
-		m := migration{s: t.s, space: space, maxRows: planRows, maxSteps: entryTrialSteps}
+		m := migrateCount{s: t.s, space: space, maxRows: planRows, maxSteps: entryTrialSteps}
 		answer["writes"] = listWrites(m.writes())
 	}
 	return reply(answer)

@@ -58,7 +58,7 @@ func (t tapped) Preview(s *script.Script, e *core.Entry) (all names.Writes, _ *c
 		if f != nil {
 			return all, f
 		}
-		m := migration{s: s, space: space, maxRows: math.MaxInt, maxSteps: math.MaxInt64}
+		m := migrateCount{s: s, space: space, maxRows: math.MaxInt, maxSteps: math.MaxInt64}
 		all.Add(m.writes()...)
 		space.Memory().Discard()
 	}

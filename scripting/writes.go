@@ -17,8 +17,8 @@ const (
 	planRows       = 50_000 // that a plan compares, in each collection
 )
 
-// migration counts the writes of migrate, which are in the journal of a space.
-type migration struct {
+// migrateCount counts the writes of migrate, which are in the journal of a space.
+type migrateCount struct {
 	s     *script.Script
 	space *state.Space
 
@@ -35,7 +35,7 @@ type migrated struct {
 }
 
 // writes compares the rows that migrate has written with those that it has got.
-func (m *migration) writes() (all names.Writes) {
+func (m *migrateCount) writes() (all names.Writes) {
 	m.counted = map[string]*migrated{}
 	s, live := m.s, m.space.Live()
 	s.Entry, s.Space, s.View = nil, nil, live
@@ -63,7 +63,7 @@ func (m *migration) writes() (all names.Writes) {
 }
 
 // countOwned counts the rows of a deleted owner, which are still stored.
-func (m *migration) countOwned(gone state.Write) {
+func (m *migrateCount) countOwned(gone state.Write) {
 	owners := m.s.Number(strings.TrimSuffix(gone.Collection, script.DeletedRows))
 	prefix, _, _ := state.SplitKey(gone.Key)
 	for number, c := range m.s.Collections {
@@ -79,7 +79,7 @@ func (m *migration) countOwned(gone state.Write) {
 
 // count counts a row by its former value, unless it has been counted. It returns false if the
 // collection has reached maxRows.
-func (m *migration) count(number int, was state.Pair) bool {
+func (m *migrateCount) count(number int, was state.Pair) bool {
 	declared := &m.s.Collections[number]
 	c := m.counted[declared.Name]
 	if c == nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/scripting/zoneinfo"
 )
 
@@ -61,7 +62,8 @@ func pushCommand(env connect.Env) *cli.Command {
 			"types, and new indexes are built, while the current script keeps running. FILE may be\n" +
 			"kv or redis: the newest version of that built-in machine.\n\n" +
 			"With --plan it pushes the script in an entry that always rolls back, and prints the\n" +
-			"steps and memory of migrate and the size of each collection before and after.\n\n" +
+			"steps and memory of migrate, the size of each collection before and after, and the\n" +
+			"rows and fields that convert and migrate change.\n\n" +
 			"With --replay it pushes nothing. It runs the recent calls again in this process, in the\n" +
 			"new script and each on the real state, and exits with 1 if any would end differently.\n" +
 			"SOURCE may then be the data directory of a stopped node, or the URL of scheduled backups.\n\n" +
@@ -235,7 +237,10 @@ func printReport(o connect.Options, a answer) error {
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		quote.Fprintf(table, "%s\t%s\t%s\n", name, count(before, name), countAfter(after, hidden, name))
 	}
-	return table.Flush()
+	err := table.Flush()
+	writes, _ := a["writes"].(reserved.Writes)
+	printWrites(o.Out, writes)
+	return err
 }
 
 // counts returns the number of items of each collection.

@@ -121,6 +121,7 @@ func (p *pushing) plan(
 	report, err := c.plan(ctx)
 	if err == nil && p.rollout.isPlan {
 		addNotRun(c.options, report, slices.Clone(p.functions))
+		err = c.addWrites(report)
 	}
 	return report, p.refused(ctx, c, err)
 }

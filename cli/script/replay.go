@@ -75,10 +75,15 @@ func replayAction(env connect.Env, c *cli.Context) (err error) {
 	if exit.Of(err) == exit.Usage {
 		return err
 	}
-	if err := o.Print(r, err); err != nil || r.Differ == 0 {
+	switch err := o.Print(r, err); {
+	case err != nil:
 		return err
+	case r.Differ > 0:
+		return exit.Reported(errors.New("calls differ"))
+	case r.Refusal != "":
+		return exit.Reported(r.refusal())
 	}
-	return exit.Reported(errors.New("calls differ"))
+	return nil
 }
 
 // replayed is the result of push --replay.
@@ -90,6 +95,11 @@ type replayed struct {
 	IsShort bool `json:"short,omitempty"`
 
 	options replayOptions
+}
+
+// refusal returns Report.Refusal as an error.
+func (r *replayed) refusal() error {
+	return exit.WithCode(&core.Failure{Code: scripting.Refused, Message: r.Refusal}, exit.Refused)
 }
 
 // checkLoads returns an error if a script loads in neither the newest nor the oldest language.
@@ -186,6 +196,7 @@ func (r *replayed) Text(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s. Nothing was pushed.\n", r.counts())
 	r.writeGroups(&b)
+	printWrites(&b, r.Writes)
 	for _, note := range r.notes() {
 		quote.Fprintf(&b, "%s\n", note)
 	}
@@ -241,6 +252,7 @@ func (r *replayed) notes() []string {
 		notes = append(notes, fmt.Sprintf("warning: the new script still writes rows that convert.%s "+
 			"would change, as in entry %d. They would not be converted.", name, r.OldForm[name]))
 	}
+	add(r.Refusal != "", "warning: a push would be refused: "+r.Refusal)
 	add(len(r.NewHeaders) > 0,
 		"The log lacks these headers, so no route got them: "+strings.Join(r.NewHeaders, ", ")+".")
 	add(len(r.NotRun) > 0, "Never ran: "+strings.Join(r.NotRun, ", ")+".")

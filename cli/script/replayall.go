@@ -16,6 +16,8 @@ import (
 // replayAll compares the calls of each machine that matches the pattern and does not run src.
 func replayAll(ctx context.Context, all replayOptions, src scripting.Source, parallel int) error {
 	hash := hashOf(src)
+	var total totalWrites
+	defer total.print(all.Options)
 	work := func(ctx context.Context, m *fleet.Machine, o connect.Options) error {
 		var running answer
 		if err := inSession(o, func(s session) (err error) {
@@ -35,6 +37,7 @@ func replayAll(ctx context.Context, all replayOptions, src scripting.Source, par
 		if err != nil {
 			return err
 		}
+		total.add(r.Writes)
 		return r.record(m)
 	}
 	return fleet.With(ctx, all.Options, false, func(f *fleet.Fleet) error {
@@ -51,6 +54,9 @@ func (r *replayed) record(m *fleet.Machine) error {
 		quote.Fprintf(r.options.Err, "%s\n", note)
 	}
 	m.Result = r
+	if r.Differ == 0 && r.Refusal != "" {
+		return r.refusal()
+	}
 	if r.Differ == 0 {
 		m.State, m.Text = fleet.OK, fmt.Sprintf("%s, since %s", r.counts(), r.Since)
 		return nil

@@ -19,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -103,6 +104,8 @@ type rollout struct {
 
 	isChecked bool    // the first machines have passed their check
 	replaced  highest // of the values that undo the change of each machine; see undoable
+
+	planned totalWrites // of the plans, if the rollout only plans
 }
 
 // rolloutFlags are the flags of the commands that change scripts step by step.
@@ -155,6 +158,7 @@ func (r *rollout) run(
 		defer r.warnOfTemplates(ctx)
 		return r.changeAll(ctx)
 	})
+	r.planned.print(o)
 	if err != nil && r.operation != nil && !r.isPlan {
 		r.advise(o)
 	}
@@ -242,6 +246,8 @@ func (r *rollout) examine(ctx context.Context, c *change, m *fleet.Machine) (ans
 	}
 	if r.isPlan {
 		m.State = fleet.OK
+		writes, _ := report["writes"].(reserved.Writes)
+		r.planned.add(writes)
 	}
 	return report, nil
 }

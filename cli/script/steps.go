@@ -40,6 +40,7 @@ type change struct {
 
 	from       [sha256.Size]byte // the hash of the running script
 	converts   int64             // the number of rows to convert
+	conversion conversion
 	misfits    []*misfits
 	isPrepared bool // builds may exist
 	meter      *progress.Meter
@@ -70,6 +71,9 @@ func (c *change) run(
 	migrates := tried["migrates"] == true
 	if err == nil && !migrates { // otherwise it needs a plan, which needs the builds
 		err = c.judgeMisfits(ctx, false)
+	}
+	if err == nil {
+		err = c.guardInvariant(ctx, tried)
 	}
 	switch {
 	case err != nil:
@@ -117,6 +121,9 @@ func (c *change) tryRows(ctx context.Context) (page answer, err error) {
 			}
 		}
 		c.converts += page.number("rows")
+		if err := c.conversion.add(page); err != nil {
+			return nil, err
+		}
 		c.addMisfits(page)
 		read += page.number("read")
 		if page["all"] != nil {

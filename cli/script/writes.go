@@ -1,0 +1,189 @@
+package script
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/eval"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// writesLanguage is the first version of the language whose plans report the writes of migrate.
+const writesLanguage = 12
+
+// conversion is what the pages of a trial say about the functions of convert.
+type conversion struct {
+	writes    reserved.Writes
+	uncounted int64 // rows that a node of a release up to 0.7 has tried
+}
+
+// add adds a page of a trial.
+func (c *conversion) add(page answer) error {
+	if page["writes"] == nil {
+		c.uncounted += page.number("rows")
+	}
+	writes, err := page.writes()
+	c.writes.Add(writes...)
+	return err
+}
+
+// changesRows reports whether convert may change a row.
+func (c *conversion) changesRows() bool {
+	for _, w := range c.writes {
+		if w.Changed > 0 {
+			return true
+		}
+	}
+	return c.uncounted > 0
+}
+
+// writes returns the field of that name.
+func (a answer) writes() (w reserved.Writes, err error) {
+	text, err := json.Marshal(a["writes"])
+	if err == nil {
+		err = json.Unmarshal(text, &w)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("decode the writes in the reply: %w", err)
+	}
+	return w, nil
+}
+
+// guardInvariant refuses a push whose convert breaks an invariant that holds, and warns if it
+// cannot tell. tried is the last page of the trial.
+func (c *change) guardInvariant(ctx context.Context, tried answer) error {
+	has, isKnown := tried["invariant"].(bool)
+	if !isKnown {
+		has = bytes.Contains(c.src.Text, []byte("invariant"))
+	}
+	if !has || !c.conversion.changesRows() || c.skipsChecks || c.isPlanned {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, max(eval.Patience, c.options.Timeout))
+	defer cancel()
+	data, err := scripting.EncodeCall(reserved.Invariant, c.src.Name, string(c.src.Text), c.language)
+	checked, err := c.query(ctx, data, err)
+	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == scripting.UnknownQuery {
+		checked, err = answer{
+			"verdict": reserved.InvariantUnchecked, "why": "the node is of a release up to 0.7",
+		}, nil
+	}
+	switch checked["verdict"] {
+	case reserved.InvariantBreaks:
+		return &core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("%v; nothing has changed; "+
+			"correct convert, or add --skip-checks", checked["why"])}
+	case reserved.InvariantUnchecked:
+		quote.Fprintf(c.options.Err, "warning: a convert that breaks the invariant is not refused, as "+
+			"the invariant cannot be checked first: %v\n", checked["why"])
+	}
+	return err
+}
+
+// addWrites adds the writes of convert to the report of a plan, which has those of migrate, and
+// warns of what it lacks.
+func (c *change) addWrites(report answer) error {
+	writes, err := report.writes()
+	if report["writes"] == nil && c.language < writesLanguage && report.number("steps") > 0 {
+		c.note("the plan does not show what migrate writes until raft-client cluster upgrade has run; " +
+			"--replay shows it")
+	}
+	if c.conversion.uncounted > 0 {
+		c.note("the plan does not show what convert does to the rows that a node of a release up to " +
+			"0.7 has tried; --replay shows it")
+	}
+	for _, w := range c.conversion.writes {
+		w.IsSample = c.conversion.uncounted > 0
+		writes.Add(w)
+	}
+	if delete(report, "writes"); len(writes) > 0 {
+		report["writes"] = writes
+	}
+	return err
+}
+
+// totalWrites is the sum of the writes on several machines. They may be added concurrently.
+type totalWrites struct {
+	mu       sync.Mutex
+	writes   reserved.Writes
+	machines int64
+}
+
+func (t *totalWrites) add(w reserved.Writes) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.writes.Add(w...)
+	t.machines++
+}
+
+// print prints the sum, unless the output is JSON, which has the writes of each machine.
+func (t *totalWrites) print(o connect.Options) {
+	if len(t.writes) > 0 && !o.JSON {
+		fmt.Fprintf(o.Out, "sum over %s:\n", countOf(t.machines, "machine"))
+		printWrites(o.Out, t.writes)
+	}
+}
+
+// printWrites prints a line for each collection, and below it one for each field.
+func printWrites(out io.Writer, writes reserved.Writes) {
+	for _, w := range writes {
+		rows := func(n int64) string { return countOf(n, "row") }
+		if w.By == "convert" {
+			rows = func(n int64) string { return grouped(n) + " of " + countOf(w.Rows, "row") }
+		}
+		text := phrases(w.Added, w.Changed, w.Deleted, "deleted",
+			func(verb string, n int64) string { return rows(n) + " " + verb })
+		if text == "" {
+			text = rows(0) + " changed"
+		}
+		if w.IsSample {
+			text += fmt.Sprintf(" (a sample of %s)", countOf(w.Rows, "row"))
+		}
+		quote.Fprintf(out, "%s %s: %s\n", w.By, w.Collection, text)
+		for _, f := range w.Fields {
+			quote.Fprintf(out, "  %s: %s\n", f.Field, phrases(f.Added, f.Changed, f.Removed, "removed",
+				func(verb string, n int64) string { return verb + " in " + countOf(n, "row") }))
+		}
+		if f := w.Others; f != (reserved.FieldWrites{}) {
+			fmt.Fprintf(out, "  other fields: %s\n", phrases(f.Added, f.Changed, f.Removed, "removed",
+				func(verb string, n int64) string { return verb + " " + countOf(n, "time") }))
+		}
+	}
+}
+
+// phrases joins a phrase for each of three numbers that is not zero.
+func phrases(added, changed, gone int64, verb string, phrase func(string, int64) string) string {
+	var all []string
+	for i, n := range []int64{added, changed, gone} {
+		if n > 0 {
+			all = append(all, phrase([]string{"added", "changed", verb}[i], n))
+		}
+	}
+	return strings.Join(all, ", ")
+}
+
+// countOf returns a text such as "1 row" or "3,000 rows".
+func countOf(n int64, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return grouped(n) + " " + noun
+}
+
+// grouped formats a number with commas between the thousands.
+func grouped(n int64) string {
+	if n < 1000 {
+		return strconv.FormatInt(n, 10)
+	}
+	return fmt.Sprintf("%s,%03d", grouped(n/1000), n%1000)
+}
