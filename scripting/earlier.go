@@ -288,7 +288,7 @@ func (t *trial) checkRows(v *state.View) *core.Failure {
 }
 
 // report adds to the report of a plan.
-func (w *wayBack) report(answer map[string]any, m *migration) {
+func (w *wayBack) report(answer map[string]any, m *migrateCount) {
 	if m.isRollback = true; w.isMended {
 		answer["writes"] = listWrites(m.writes())
 	}

@@ -174,7 +174,7 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 	if t.s.Rules.ChecksInvariant && t.s.Has(script.Invariant) {
 		answer["invariant"] = outcomeOf(invariantOf(t.s, space.Live()))
 	}
-	m := migration{s: t.s, space: space, maxRows: planRows, maxSteps: entryTrialSteps}
+	m := migrateCount{s: t.s, space: space, maxRows: planRows, maxSteps: entryTrialSteps}
 	if t.back != nil {
 		t.back.report(answer, &m)
 	} else if t.next.Language >= writesLanguage && migrates(t.s, t.old) {
