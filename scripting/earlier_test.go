@@ -109,11 +109,21 @@ func TestPushAfterARollbackAcceptsWhatThatHasLeft(t *testing.T) {
 			t.Errorf("%v: the trial answers %s", c, got)
 		}
 		l.want(l.pushNewest(src), c.want)
-		l.expect(`["put","top",{"at":1,"name":"a"}]`, "null")
+		l.expect(`["put","top",{"at":1,"name":"z"}]`, "null", `["get","top"]`,
+			`{"at":1,"name":"z"}`)
 		if l.finish(); len(l.StoppedConversions()) > 0 {
 			t.Errorf("%v: the conversion has stopped", c)
 		}
 	}
+}
+
+func TestRowThatDoesNotFitKeepsItsFieldsWhenItIsCorrected(t *testing.T) {
+	l := installedIn(t, desk(1, "", ""), 12)
+	l.want(l.pushNewest(desk(2, "", `rollback = function()
+		patrons:set("a", { loans = { 5, { book = {}, due = 1 } }, name = { 1 }, tag = 1 }) end,`)), "{")
+	l.want(rollbackOf(t, l.Machine), "{")
+	l.expect(`["update","a"]`, "error: ",
+		`["put","a",{"loans":[{"book":"x","due":1}],"name":"A","tag":1}]`, "null")
 }
 
 func TestPushThatRemovesADeclaredFieldIsRefused(t *testing.T) {

@@ -109,7 +109,7 @@ func TestRollbackIsRefusedIfRowsWouldNotFit(t *testing.T) {
 func TestRollbackCountsTheRowsOfAMapThatNoPlanReads(t *testing.T) {
 	const fill = `migrate = function() local row = {} for i = 1, 500 do row[i] = i end
 		row[501] = "x" for i = 1, 3000 do rows:set(i, row) end end, limits = { steps = 50000000,
-		memory = 200000000 },`
+		bytes = 200000000 },`
 	f := tenants{new(connecttest.Fleet), t}
 	f.Add(t, "t-1", "", typedApp(1, "integer[]", ""), directory.Ready)
 	f.must(f.push(t.Context(), typedApp(2, "any", fill)))
@@ -182,7 +182,7 @@ func TestNewTenantGoesBackAfterAnInterruption(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	f.at("t-2", "@rollback", func(do func() error) error { interrupt(); return do() })
 	f.want(f.rollback(ctx, "--to=1"), exit.Unavailable,
-		"changed:1 changed:1 unknown:unknown_outcome pending:3")
+		"changed:1 changed:1 pending:3 pending:3 cancelled")
 	f.Around = nil
 	f.must(f.rollback(t.Context(), "--to=1"))
 	f.wantBack("t-0", "t-1", "t-2", "t-3")
@@ -215,7 +215,7 @@ func TestTenantAfterItsTemplateHasGoneBack(t *testing.T) {
 
 func TestMatchedMachineThatHasSkippedAVersionIsNotFollowed(t *testing.T) {
 	f := tenants{new(connecttest.Fleet), t}
-	f.Add(t, "t-1", "", strings.Replace(prices[1], "migrate", "invariant", 1), directory.Ready)
+	f.signUp("t-1", "", 1)
 	f.signUp("t-2", "", 1)
 	f.must(f.on("t-2", "push", script(t, prices[2])))
 	f.must(f.push(t.Context(), prices[3], "--skip-checks"))

@@ -137,7 +137,11 @@ func (b *rollingBack) plan(
 	if err != nil {
 		return nil, err
 	}
-	return b.planWay(ctx, c, running, w)
+	report, err := b.planWay(ctx, c, running, w)
+	if err == nil && report["writes"] != nil {
+		report["writes"], err = report.writes()
+	}
+	return report, err
 }
 
 // lacksHistory reports whether a machine has failed because it has no script to go back to.
