@@ -58,9 +58,9 @@ func EncodeHistory(e Earlier, from [sha256.Size]byte) ([]byte, error) {
 
 // EncodeRollbackPlan makes the command that tries rollbacks to one or more versions, newest first,
 // and changes nothing. skips leaves out their functions rollback. The result is that of
-// EncodeRehearse, with the steps and memory of these functions. It has misfit, if rows of a checked
-// map lack the last version's type, and broken, if the running script's invariant fails already.
-// All nodes need version 12 of the language.
+// EncodeRehearse, with the steps, memory and writes of these functions. It has misfit,
+// if rows of a checked map lack the last version's type, and broken, if the running script's
+// invariant fails already. All nodes need version 12 of the language.
 func EncodeRollbackPlan(way []Earlier, skips bool) ([]byte, error) {
 	if len(way) == 0 {
 		return nil, &core.Failure{Code: NoHistory, Message: "a rollback needs an earlier version"}
@@ -287,10 +287,10 @@ func (t *trial) checkRows(v *state.View) *core.Failure {
 	return failure
 }
 
-// report adds to the report of a plan. w may be nil.
-func (w *wayBack) report(answer map[string]any) {
-	if w == nil {
-		return
+// report adds to the report of a plan.
+func (w *wayBack) report(answer map[string]any, m *migrateCount) {
+	if m.isRollback = true; w.isMended {
+		answer["writes"] = listWrites(m.writes())
 	}
 	answer["steps"], answer["memory"] = w.used.Steps, w.used.Bytes
 	if w.misfit != "" {

@@ -174,9 +174,10 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 	if t.s.Rules.ChecksInvariant && t.s.Has(script.Invariant) {
 		answer["invariant"] = outcomeOf(invariantOf(t.s, space.Live()))
 	}
-	t.back.report(answer)
-	if t.next.Language >= writesLanguage && migrates(t.s, t.old) {
-		m := migration{s: t.s, space: space, maxRows: planRows, maxSteps: entryTrialSteps}
+	m := migrateCount{s: t.s, space: space, maxRows: planRows, maxSteps: entryTrialSteps}
+	if t.back != nil {
+		t.back.report(answer, &m)
+	} else if t.next.Language >= writesLanguage && migrates(t.s, t.old) {
 		answer["writes"] = listWrites(m.writes())
 	}
 	return reply(answer)

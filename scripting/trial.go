@@ -133,7 +133,7 @@ func (t *rowTrial) tryPage(name, from string, answer map[string]any) *core.Failu
 		}
 	}
 	answer["rows"], answer["total"] = t.converted, toConvert
-	if t.s.Convert != nil {
+	if t.s.Convert != nil && !t.isRollback {
 		answer["writes"], answer["invariant"] = listWrites(*t.writes), t.s.Has(script.Invariant)
 	}
 	if hasTypes {
@@ -157,7 +157,7 @@ func (t *rowTrial) hasType(number int) bool {
 func (t *rowTrial) try(inScript, inView int, from string) *core.Failure {
 	c := &t.s.Collections[inScript]
 	deleted, counter := deletedOwners(t.s, t.v, inScript), rowdiff.New("convert", c.Name)
-	counts := c.Converts && t.writes != nil
+	counts := c.Converts && t.writes != nil && !t.isRollback
 	if counts {
 		defer func() { t.writes.Add(counter.Writes()) }()
 	}
