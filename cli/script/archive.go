@@ -64,7 +64,7 @@ func (a *archive) ask(machine string, do func(session) error) error {
 	if f := a.rollout.fleet; f != nil {
 		o = f.Options // its clients share connections
 	}
-	if o.NoSession = true; machine != core.DefaultMachine {
+	if o.NoSession = true; machine != "" && machine != core.DefaultMachine {
 		o = o.OfMachine(machine)
 	}
 	return inSession(o, do)

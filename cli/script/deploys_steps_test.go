@@ -17,7 +17,7 @@ import (
 func (w *world) step() {
 	draw(w, []func(){
 		w.release, w.release, w.release, w.release, w.release, w.release, w.repeatPush, w.pushHarm,
-		w.rollBack, w.rollBack, w.signUp, w.signUp, w.backUp, w.restore, w.restore, w.convert,
+		w.rollBack, w.rollBack, w.rollBack, w.signUp, w.signUp, w.restore, w.restore, w.restore,
 	})()
 }
 
@@ -36,7 +36,7 @@ func (w *world) head() (head *release) {
 func (w *world) target(r *release) string {
 	name := draw(w, w.machines("*"))
 	isCurrent := func(name string) bool { return w.runs(name) == r.parent }
-	if w.oneIn(3) && w.runs(name) != r &&
+	if w.oneIn(2) && w.runs(name) != r &&
 		(isCurrent(name) || isCurrent(w.template) || w.runs(w.template) == r) {
 		return name
 	}
@@ -54,7 +54,7 @@ func (w *world) release() {
 	head := w.head()
 	r := head.next(head.version+draw(w, []int{1, 1, 1, 5}), draw(w, goodKinds), w.oneIn(4), w.oneIn(2))
 	w.tell("release %v", r)
-	w.deploy(r, w.target(r), draw(w, []int{0, 0, 0, 1, 2, 3}))
+	w.deploy(r, w.target(r), draw(w, []int{0, 0, 0, 0, 2, 3}))
 }
 
 func (w *world) repeatPush() { w.deploy(w.head(), w.target(w.head()), 0) }
@@ -81,13 +81,18 @@ var skipWarning = regexp.MustCompile(`(?m)^warning: .*(skip|has not run)`)
 // deploy pushes a right release, and follows the advice. cutAt is that of run.
 func (w *world) deploy(r *release, target string, cutAt int) {
 	words := []string{"script", "push", w.file(r), "--on-machine", target}
-	if w.oneIn(2) {
+	if w.oneIn(3) {
 		words = append(words, "--wait")
 	}
 	for range 2 * maxTenants {
 		maySkip, jumps := w.gaps(r, target)
-		if maySkip || w.oneIn(8) {
+		isWorking := func(name string) bool { return w.Machine(name).IsWorking() }
+		if maySkip || r.convert != "" && slices.ContainsFunc(w.machines(target), isWorking) ||
+			w.oneIn(10) {
 			plan := w.run(0, append(words[:5:5], "--plan")...)
+			if strings.Contains(plan.Err, "has not finished") && !r.carries {
+				w.finishConversions()
+			}
 			if maySkip && skipWarning.MatchString(plan.Err) {
 				w.events["skip warned of"]++
 				w.catchUp(r, target)
@@ -105,7 +110,8 @@ func (w *world) deploy(r *release, target string, cutAt int) {
 		case len(advice) > 0:
 			w.events["skip refused "+wayTo(target)]++
 			w.follow(got, advice)
-		case strings.Contains(got.Out+got.Err, "wait until script show lists no conversion"):
+		case strings.Contains(got.Out+got.Err, "lists no conversion"):
+			w.events["push refused during a conversion"]++
 			w.finishConversions()
 		case cutAt > 0 && got.Code != exit.Refused:
 			w.events["interrupted push"]++
@@ -127,6 +133,12 @@ func (w *world) deployed(r *release, target string, jumps bool) {
 	w.events["push "+wayTo(target)]++
 	if jumps {
 		w.events["skip covered"]++
+	}
+	if w.oneIn(2) {
+		w.convert()
+	}
+	if w.oneIn(3) {
+		w.backUp()
 	}
 	if target == allTenants && w.runs(w.template) != r && !w.oneIn(4) {
 		w.catchUp(r, w.template)
@@ -342,6 +354,9 @@ func (w *world) backUp() {
 // restore brings a tenant back from a backup. The release of that may have been rolled back since.
 func (w *world) restore() {
 	b, head := draw(w, w.backups), w.head()
+	if w.oneIn(3) {
+		b = w.backups[len(w.backups)-1]
+	}
 	_, isAncestor := head.since(b.release)
 	if w.amounts[b.name] != nil && w.isWitness(b.name) ||
 		!isAncestor && (w.runs(w.template) != head || b.release.version >= head.version) {
@@ -360,8 +375,12 @@ func (w *world) restore() {
 		if w.amounts[b.name] != nil { // no function rollback of the model knows its history
 			w.drop(b.name)
 		}
-	case w.oneIn(2):
-		w.repeatPush()
+	case !w.oneIn(3):
+		target := allTenants
+		if w.runs(w.template) == head && b.release != head && !w.oneIn(3) {
+			target = b.name
+		}
+		w.deploy(head, target, 0)
 	}
 }
 

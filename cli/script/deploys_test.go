@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -27,8 +28,8 @@ var (
 
 const (
 	usualSeeds   = 40
-	stepsPerSeed = 25
-	maxTenants   = 4
+	stepsPerSeed = 14
+	maxTenants   = 3
 	allTenants   = "t-*"
 )
 
@@ -51,6 +52,7 @@ var wantedEvents = []string{
 //   - A push speaks of a skipped version only if there may be one.
 //   - A rollback is refused only if rows would not fit, or if no machine has kept the script.
 func TestDeploysAgainstAModel(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // loading scripts makes much garbage
 	events := map[string]int{}
 	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -71,7 +71,12 @@ func (c *change) judgeMisfits(ctx context.Context, migrates bool) error {
 	if refusals == nil {
 		return nil
 	}
-	return &core.Failure{
-		Code: scripting.Refused, Message: strings.Join(refusals, "; ") + "; correct them with convert",
+	remedy := "; correct them with convert"
+	if slices.ContainsFunc(c.misfits, func(m *misfits) bool {
+		return slices.Contains(c.converting, m.collection)
+	}) {
+		remedy = "; the running version is still converting rows, so " + awaitAdvice + ", or correct " +
+			"them with convert"
 	}
+	return &core.Failure{Code: scripting.Refused, Message: strings.Join(refusals, "; ") + remedy}
 }

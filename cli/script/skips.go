@@ -16,6 +16,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
+const awaitAdvice = "wait until script show lists no conversion"
+
 // jump is the push of a new version to one machine, seen against the histories of its template and
 // of the machines that match the pattern. A rollback takes a version out of a history, so one that
 // all machines have rolled back is in none.
@@ -40,11 +42,28 @@ type missed struct {
 func (p *pushing) checkSkips(
 	ctx context.Context, c *change, m *fleet.Machine, running answer,
 ) error {
+	for _, one := range running.list("conversions") {
+		if one["failure"] == nil { // waiting would not help otherwise
+			c.converting = append(c.converting, fmt.Sprint(one["collection"]))
+		}
+	}
 	j := jump{pushing: p, c: c, own: historyOf(m.Name, running)}
 	isKnown := running != nil && p.name != ""
-	if m.Name == "" || p.isBuiltIn || isKnown && (j.own[0].name != p.name || j.from() >= p.version) {
+	if p.isBuiltIn || isKnown && (j.own[0].name != p.name || j.from() >= p.version) {
 		return nil
 	}
+	if m.Name != "" {
+		if err := j.checkVersions(ctx, m, isKnown); err != nil {
+			return err
+		}
+	}
+	return j.checkUnfinished(ctx)
+}
+
+// checkVersions judges the versions that the machine leaves out. isKnown says that this client has
+// read the running script and has loaded the new one.
+func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool) error {
+	p := j.pushing
 	hasGap := !isKnown || p.version > j.from()+1
 	like, err := p.templateOf(m)
 	if like != "" && isKnown {
@@ -74,7 +93,27 @@ func (p *pushing) checkSkips(
 	})
 	j.warnOfFork(ctx)
 	j.warnOfShortHistory()
-	return j.judge(j.missed(ctx), len(running.list("conversions")) > 0)
+	return j.judge(j.missed(ctx))
+}
+
+// checkUnfinished refuses a convert that would take over an unfinished conversion, and does not do
+// its work. The machine itself refuses a version without convert, and warns of any other.
+func (j *jump) checkUnfinished(ctx context.Context) error {
+	for _, next := range j.rewrites {
+		name, converts := strings.CutPrefix(next.Name, "convert.")
+		if !converts || !slices.Contains(j.c.converting, name) || j.c.skipsChecks {
+			continue
+		}
+		running, _ := j.archive.rewritesOf(ctx, j.own[0]) // the machine's warning remains
+		for _, r := range running {
+			if covers, isKnown := next.Covers(r, 0, 0, 0); r.Name == next.Name && isKnown && !covers {
+				return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the rows of "+
+					"'%s' are not all converted yet, and the rest would skip %s of version %d; %s, or add "+
+					"--skip-checks", name, r.Name, j.from(), awaitAdvice)}}
+			}
+		}
+	}
+	return nil
 }
 
 // templateOf returns the name of the machine that m was created like, or an empty string.
@@ -232,7 +271,7 @@ func (j *jump) lacking(later []scripting.Rewrite, s missed) (names, doubtful []s
 }
 
 // judge refuses the jump if the new version lacks the work of a missed one.
-func (j *jump) judge(all []missed, isConverting bool) error {
+func (j *jump) judge(all []missed) error {
 	var lacks, doubts []string
 	for _, s := range all {
 		names, doubtful := j.lacking(j.rewrites, s)
@@ -246,8 +285,8 @@ func (j *jump) judge(all []missed, isConverting bool) error {
 	}
 	if len(lacks) > 0 && !j.c.skipsChecks {
 		when := ""
-		if isConverting {
-			when = "wait until script show lists no conversion, and "
+		if len(j.c.converting) > 0 {
+			when = awaitAdvice + ", and "
 		}
 		return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the machine would "+
 			"skip %s; add --skip-checks if its rows need none of that, or else %sfirst run: %s",

@@ -42,7 +42,8 @@ type change struct {
 	converts   int64             // the number of rows to convert
 	conversion conversion
 	misfits    []*misfits
-	isPrepared bool // builds may exist
+	converting []string // the maps whose conversion by the running script goes on
+	isPrepared bool     // builds may exist
 	meter      *progress.Meter
 	notes      []any  // see withNotes
 	checked    string // what warnOfSource has printed
