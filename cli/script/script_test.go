@@ -255,6 +255,10 @@ func TestLossesArePrintedJustBeforeTheEntry(t *testing.T) {
 					return map[string]any{"warnings": []any{"a timer is lost"}}, nil
 				}
 				got := cluster.Run(t, New, "", append([]string{"script"}, words...)...)
+				if earlier && words[0] == "check" {
+					want += "warning: the plan does not show what migrate writes until raft-client cluster " +
+						"upgrade has run; --replay shows it\n"
+				}
 				if got.Code != exit.OK || got.Err != want ||
 					nameOf(cluster.Calls[len(cluster.Calls)-2]) != "@losses" {
 					t.Errorf("%s: got %+v by %s", words[0], got, names(cluster))
