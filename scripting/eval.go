@@ -34,8 +34,8 @@ func isLong(query []byte) bool {
 	if !mayBeReserved(query) {
 		return false
 	}
-	name := calls.Name(query)
-	return string(name) == names.Eval || string(name) == names.Filter || string(name) == names.Invariant
+	name := script.Text(calls.Name(query))
+	return name == names.Eval || name == names.Filter || name == names.Invariant
 }
 
 // eval answers names.Eval.

@@ -3,6 +3,7 @@ package scripting
 import (
 	"fmt"
 	"runtime"
+	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -72,7 +73,10 @@ func (c *invariantCheck) run() (verdict, why string) {
 	}
 	space.Commit()
 	f := c.call(c.s, space.Live())
-	mayMend := f != nil && migrates(c.s, c.old) && c.mayWrite(space.Live())
+	var mayMend, writesRow bool
+	if f != nil && migrates(c.s, c.old) {
+		mayMend, writesRow = c.firstEffect(space.Live())
+	}
 	isBroken := f != nil && c.doubt == "" && c.hasHeld(space)
 	switch {
 	case c.doubt != "":
@@ -81,9 +85,9 @@ func (c *invariantCheck) run() (verdict, why string) {
 		return "", ""
 	case !mayMend:
 		return names.InvariantBreaks, "the invariant fails after convert: " + f.Message
-	case c.isLarge:
+	case c.isLarge || !writesRow:
 		return names.InvariantUnchecked, "it fails between convert and migrate (" + f.Message +
-			"), and after migrate it may exceed the limits of a call"
+			"); after migrate it counts only if that writes a row, and within the limits of a call"
 	}
 	return "", "" // the entry checks it after migrate
 }
@@ -126,15 +130,18 @@ func (c *invariantCheck) call(s *script.Script, v *state.View) *core.Failure {
 	return f
 }
 
-// mayWrite reports whether migrate has anything to do. It is called as a query, so it ends before
-// its first effect.
-func (c *invariantCheck) mayWrite(v *state.View) bool {
+// firstEffect reports whether migrate has anything to do, and whether it begins by writing a row.
+// It calls the function as a query, which ends before its first effect.
+func (c *invariantCheck) firstEffect(v *state.View) (has, isWrite bool) {
 	s := c.s
 	s.Entry, s.Space, s.View, s.Poll = nil, nil, v, script.Poll{}
 	s.Reset()
 	from := value.NewReader(value.AppendNumber(nil, float64(c.old.Version)))
 	r := s.Invoke(script.Migrate, "migrate", &script.Call{R: from, Arguments: 1})
-	return r.Failure != nil || s.Poll.NeedsEntry
+	if r.Failure == nil {
+		return s.Poll.NeedsEntry, false
+	}
+	return true, strings.Contains(r.Failure.Message, "must not write")
 }
 
 // hasHeld reports whether convert is the cause of the failure of the new invariant: that or the

@@ -109,6 +109,8 @@ func TestConvertThatBreaksAnInvariantIsFound(t *testing.T) {
 		"large, harmless":      {owes, owes + adds + small, none},
 		"large, in a late row": {owes, owes + convert("row.owes = 299 - key") + small, breaks},
 		"large, with migrate":  {owes, owes + negates + small + mends, `{"verdict":"unchecked"`},
+		"migrate may write nothing": {
+			owes, owes + negates + "migrate = function() emit('t', 1) end", `{"verdict":"unchecked"`},
 		"too much memory": {
 			"", adds + `invariant = function() return ("x"):rep(1e9) end`, `{"verdict":"unchecked"`},
 	} {

@@ -106,7 +106,8 @@ func (c *change) addWrites(report answer) error {
 		w.IsSample = c.conversion.uncounted > 0
 		writes.Add(w)
 	}
-	if delete(report, "writes"); len(writes) > 0 {
+	delete(report, "writes")
+	if len(writes) > 0 {
 		report["writes"] = writes
 	}
 	return err

@@ -46,7 +46,8 @@ func TestPlanSumsThePagesAndSaysWhatItLacks(t *testing.T) {
 	for earlierPages, want := range []string{
 		"reach\nconvert kv: 3,000 of 3,200 rows changed\n  phone: removed in 3,000 rows\n" +
 			"  other fields: added 2 times\n",
-		"changed (a sample of 1,600 rows)\n  phone: removed in 1,500 rows\n  other fields: added 1 time\n",
+		"changed (a sample of 1,600 rows)\n  phone: removed in 1,500 rows\n" +
+			"  other fields: added 1 time\n",
 		"kept out of reach\n",
 	} {
 		cluster := convertingCluster(earlierPages, map[string]any{"why": ""})

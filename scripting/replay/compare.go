@@ -155,7 +155,8 @@ func (c *Comparison) End(next *core.Entry) (Report, error) {
 func (c *Comparison) preview(r *Report, next *core.Entry) error {
 	c.candidate.space.Memory().Discard()
 	s, err := c.candidate.script.NewInterpreter()
-	if c.candidate = nil; err != nil {
+	c.candidate = nil
+	if err != nil {
 		return err
 	}
 	var f *core.Failure
@@ -197,7 +198,8 @@ func (c *Comparison) findOldForms(index core.Index) {
 		if val == row.Before.Value || c.report.OldForm[row.Collection] != 0 {
 			continue
 		}
-		if next, f := convert(c.candidate.s, row.Row, val); f != nil || next == val || c.tried.isMoved(row) {
+		next, f := convert(c.candidate.s, row.Row, val)
+		if f != nil || next == val || c.tried.isMoved(row) {
 			continue
 		}
 		if c.report.OldForm == nil {

@@ -40,7 +40,8 @@ func (p *tape) renaming(version int, statement, more string) scripting.Source {
 	return p.edited(`phone = "1"`, `mobile = "1"`, ").phone", ").mobile", "days = 1", "hours = 24",
 		").days", ").hours / 24", "version = 1,", fmt.Sprintf(`version = %d, convert = {
   patrons = function(p) %s return p end,
-  loans = function(x) return { hours = x.hours or x.days * 24 } end }, %s`, version, statement, more))
+  loans = function(x) return { hours = x.hours or x.days * 24 } end }, %s`,
+		version, statement, more))
 }
 
 const renames = "p.mobile, p.phone = p.mobile or p.phone, nil"

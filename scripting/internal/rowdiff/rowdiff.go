@@ -99,7 +99,8 @@ func (c *Counter) compareTables(a, b table, depth int) bool {
 			continue
 		}
 		c.path = appendKey(c.path, key)
-		if found++; c.compareFields(was, now, depth) {
+		found++
+		if c.compareFields(was, now, depth) {
 			named++
 		}
 		c.path = c.path[:parent]

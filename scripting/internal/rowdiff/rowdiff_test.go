@@ -74,7 +74,8 @@ func TestDataAsNamesHidesNoCommonField(t *testing.T) {
 		w := sumOf(pages...)
 		var phone, all int64
 		for _, f := range append(w.Fields, w.Others) {
-			if all += f.Removed; f.Field == "phone" {
+			all += f.Removed
+			if f.Field == "phone" {
 				phone = f.Removed
 			} else if f.Field == "by" {
 				all += f.Changed
