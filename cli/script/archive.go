@@ -3,13 +3,13 @@ package script
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"sync"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -18,6 +18,7 @@ type keptScript struct {
 	machine    string
 	name, hash string
 	version    int64
+	language   uint32
 	isRunning  bool
 }
 
@@ -27,9 +28,11 @@ type history []keptScript
 // historyOf reads the answer to scripting.EncodeScript. It leaves out upgrades of the language.
 func historyOf(machine string, running answer) (h history) {
 	name, _ := running["name"].(string)
-	for i, s := range append([]answer{running}, running.list("history")...) {
+	for i, s := range scriptsOf(running) {
 		if hash, _ := s["hash"].(string); !h.has(hash) {
-			h = append(h, keptScript{machine, name, hash, s.number("version"), i == 0})
+			h = append(h, keptScript{
+				machine, name, hash, s.number("version"), uint32(s.number("language")), i == 0,
+			})
 		}
 	}
 	return h
@@ -128,34 +131,43 @@ func distinct(all []history) []history {
 func (a *archive) rewritesOf(ctx context.Context, k keptScript) ([]scripting.Rewrite, error) {
 	return a.rewrites.get(k.hash, func() ([]scripting.Rewrite, error) {
 		var source string
-		var kept answer
-		err := a.ask(k.machine, func(s session) error {
-			running, err := s.running(ctx)
-			if err != nil || running["hash"] == k.hash {
-				kept = running
-				source, _ = running["source"].(string)
-				return err
-			}
-			kept = answer{"hash": k.hash}
-			for _, past := range running.list("history") {
-				if past["hash"] == k.hash {
-					maps.Copy(kept, past)
+		err := a.ask(k.machine, func(s session) (err error) {
+			if k.isRunning { // nodes of all releases answer this
+				running, err := s.running(ctx)
+				if source, _ = running["source"].(string); err != nil || running["hash"] == k.hash {
+					return err
 				}
 			}
-			source, err = s.sourceOf(ctx, kept)
+			source, err = s.sourceOf(ctx, answer{"hash": k.hash})
 			return err
 		})
 		if err != nil {
 			return nil, err
 		}
 		m, err := scripting.New(scripting.Source{Name: k.name + ".lua", Text: []byte(source)},
-			scripting.Config{Readers: 1, Language: uint32(kept.number("language"))})
+			scripting.Config{Readers: 1, Language: k.language})
 		if err != nil {
 			return nil, err
 		}
 		defer m.Close()
 		return m.Rewrites(), nil
 	})
+}
+
+// templateOf returns the name of the machine that m was created like, or an empty string.
+func (r *rollout) templateOf(m *fleet.Machine) (string, error) {
+	g := m.Group
+	if g == nil && m.Name != "" && m.Name != core.DefaultMachine {
+		d, err := r.directory()
+		if err != nil {
+			return "", err
+		}
+		g = d.Find(m.Name, directory.Ready)
+	}
+	if g == nil {
+		return "", nil
+	}
+	return g.Like, nil
 }
 
 // memo is fleet.Once for each key.

@@ -10,7 +10,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -71,16 +70,10 @@ func (k *keptScripts) source(ctx context.Context, s session, script answer) ([]b
 	if ok {
 		return text, nil
 	}
-	hash, err := script.hash("hash")
+	source, err := s.sourceOf(ctx, script)
 	if err != nil {
 		return nil, err
 	}
-	data, err := scripting.EncodeKeptSource(hash)
-	kept, err := s.query(ctx, data, err)
-	if err != nil {
-		return nil, err
-	}
-	source, _ := kept["source"].(string)
 	defer k.lock.Hold()()
 	k.sources[script["hash"]] = []byte(source)
 	return k.sources[script["hash"]], nil
@@ -185,27 +178,6 @@ func (b *rollingBack) matched() []*fleet.Machine {
 		return nil
 	}
 	return b.rollout.fleet.Machines
-}
-
-// templateOf returns the name of the machine that another was created like, or "".
-func (b *rollingBack) templateOf(m *fleet.Machine) (string, error) {
-	if m.Group != nil {
-		return m.Group.Like, nil
-	}
-	if m.Name == "" || m.Name == core.DefaultMachine {
-		return "", nil
-	}
-	d, err := b.rollout.directory()
-	if core.IsDenied(err) {
-		return "", &core.Failure{Code: scripting.NoHistory, Message: "the machine has kept no earlier " +
-			"version, and its template cannot be looked up: " + exit.BodyOf(err).Message}
-	} else if err != nil {
-		return "", err
-	}
-	if g := d.Find(m.Name, directory.Ready); g != nil {
-		return g.Like, nil
-	}
-	return "", nil
 }
 
 // extendHistory adds scripts to the history of a machine.

@@ -215,8 +215,11 @@ func (b *rollingBack) findEarlier(
 	case len(scripts) > scripting.MaxPast:
 		return nil, none(fmt.Sprintf("; go back to version %d first", version))
 	}
-	template, err := b.templateOf(m)
-	if err != nil {
+	template, err := b.rollout.templateOf(m)
+	if core.IsDenied(err) {
+		return nil, &core.Failure{Code: scripting.NoHistory, Message: "the machine has kept no earlier " +
+			"version, and its template cannot be looked up: " + exit.BodyOf(err).Message}
+	} else if err != nil {
 		return nil, err
 	}
 	switch earlier, err := b.borrow(ctx, c, template, scripts[0]["name"], oldest); {

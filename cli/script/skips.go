@@ -11,7 +11,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -63,11 +62,10 @@ func (p *pushing) checkSkips(
 // checkVersions judges the versions that the machine leaves out. isKnown says that this client has
 // read the running script and has loaded the new one.
 func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool) error {
-	p := j.pushing
-	hasGap := !isKnown || p.version > j.from()+1
-	like, err := p.templateOf(m)
+	hasGap := !isKnown || j.version > j.from()+1
+	like, err := j.rollout.templateOf(m)
 	if like != "" && isKnown {
-		j.template, err = p.archive.historyOf(ctx, like)
+		j.template, err = j.archive.historyOf(ctx, like)
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -82,14 +80,14 @@ func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool
 	if !isKnown {
 		return nil
 	}
-	if len(j.template) > 0 && j.template[0].name != p.name {
+	if len(j.template) > 0 && j.template[0].name != j.name {
 		j.template = nil
 	}
 	if hasGap || j.template.passes(j.own[0]) {
-		j.matched = p.archive.ofMatched(ctx)
+		j.matched = j.archive.ofMatched(ctx)
 	}
 	j.others = slices.DeleteFunc(append([]history{j.template}, j.matched...), func(h history) bool {
-		return len(h) == 0 || h[0].name != p.name
+		return len(h) == 0 || h[0].name != j.name
 	})
 	j.warnOfFork(ctx)
 	j.warnOfShortHistory()
@@ -114,21 +112,6 @@ func (j *jump) checkUnfinished(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// templateOf returns the name of the machine that m was created like, or an empty string.
-func (p *pushing) templateOf(m *fleet.Machine) (string, error) {
-	g := m.Group
-	if g == nil {
-		d, err := p.rollout.directory()
-		if err != nil {
-			return "", err
-		}
-		if g = d.Find(m.Name, directory.Ready); g == nil {
-			return "", nil
-		}
-	}
-	return g.Like, nil
 }
 
 func (j *jump) from() int64 { return j.own[0].version }

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -26,6 +27,12 @@ const (
 func newLaggard(t *testing.T, own string, sources ...string) tenants {
 	t.Chdir(t.TempDir())
 	f := newTenants(t, 0)
+	f.Around = func(machine, call string, do func() error) error {
+		if call == "@progress" { // the leader goes on with the conversion
+			return errors.Join(f.Apply(machine, scripting.Fire()), do())
+		}
+		return do()
+	}
 	f.Add(t, "model", "", sources[0], directory.Ready)
 	f.Add(t, "t-1", "model", own, directory.Ready)
 	for _, source := range sources[1:] {
@@ -100,6 +107,24 @@ func TestPushNoticesASkippedVersion(t *testing.T) {
 	}
 }
 
+func TestConvertTakesOverNoUnfinishedConversionOfOtherFields(t *testing.T) {
+	setting := func(version int, field string) string {
+		return script(t, app(version, `convert = { rows = function(o) o.`+field+` = 1 return o end }`))
+	}
+	for _, target := range []string{"t-1", "t-*"} {
+		f := newLaggard(t, app(1, ""), app(1, ""))
+		f.mustRun("script", "push", script(t, app(2, `migrate = function() rows:set(1, {n = 1}) end`)),
+			"--on-machine", target)
+		f.mustRun("script", "push", setting(3, "a"), "--on-machine", target)
+		push := []string{"script", "push", setting(4, "b"), "--on-machine", target}
+		wantText(t, f.runWords(push...).Out, "the rest would skip convert.rows of version 3", 1)
+		if err := f.Apply("t-1", scripting.Fire()); err != nil {
+			t.Fatal(err)
+		}
+		f.mustRun(push...)
+	}
+}
+
 func TestVersionThatWasRolledBackEverywhereIsNotSkipped(t *testing.T) {
 	f := newLaggard(t, app(1, ""), app(1, ""), app(2, atLeast2))
 	f.mustRun("script", "rollback", "--on-machine=model")
@@ -142,7 +167,7 @@ func TestUnfinishedPushGetsOneAdviceAndFewReads(t *testing.T) {
 }
 
 func TestPushWarnsOfAHistoryThatItCannotRead(t *testing.T) {
-	for _, answered := range []int{0, 2} { // the second is a node that shows no earlier source
+	for _, answered := range []int{0, 1} { // the second is a node that shows no earlier source
 		f := newLaggard(t, app(1, ""), app(1, ""), app(2, atLeast2), app(3, ""))
 		left := answered
 		f.at("model", "@script", func(do func() error) error {
