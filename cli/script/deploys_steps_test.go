@@ -95,7 +95,9 @@ func (w *world) deploy(r *release, target string, cutAt int) {
 			}
 			if maySkip && skipWarning.MatchString(plan.Err) {
 				w.events["skip warned of"]++
-				w.catchUp(r, target)
+				if w.catchUp(r, target); len(w.machines(target)) == 0 {
+					return
+				}
 				continue
 			}
 		}
@@ -116,7 +118,7 @@ func (w *world) deploy(r *release, target string, cutAt int) {
 		case cutAt > 0 && got.Code != exit.Refused:
 			w.events["interrupted push"]++
 			return
-		case !w.dropStrays(r):
+		default:
 			w.fail("%v is refused, without advice", r)
 		}
 	}
@@ -202,15 +204,13 @@ func (w *world) pushNext(r *release, machine string) {
 	}
 }
 
-// dropStrays deletes the tenants that run no ancestor of r, and reports whether there were any.
-func (w *world) dropStrays(r *release) (found bool) {
+// dropStrays deletes the tenants that run no ancestor of r.
+func (w *world) dropStrays(r *release) {
 	for _, name := range w.tenants() {
 		if _, ok := r.since(w.runs(name)); !ok {
 			w.drop(name)
-			found = true
 		}
 	}
-	return found
 }
 
 // rollBack takes all machines, or one tenant, back by one or two releases.

@@ -151,30 +151,35 @@ func (j *jump) warnOfFork(ctx context.Context) {
 	if !j.isAbandoned(j.own[0]) {
 		return
 	}
-	var parted []keptScript
-	common := int64(0)
-	for _, k := range j.own {
-		if !j.template.passes(k) {
-			break
-		}
-		parted = append(parted, k)
+	at := slices.IndexFunc(j.own, func(k keptScript) bool { return !j.template.passes(k) })
+	if at < 0 {
+		at = len(j.own)
 	}
-	for _, k := range j.template {
-		if j.own.has(k.hash) || k.version < parted[len(parted)-1].version {
-			common = k.version
-			break
-		}
-		if k.version <= j.from() {
-			parted = append(parted, k)
-		}
-	}
-	if slices.ContainsFunc(parted, func(k keptScript) bool {
-		return len(without(j.rewritesOf(ctx, k), j.rewrites)) > 0
-	}) {
+	own, ofTemplate := j.own[:at], slices.Clone(j.template)
+	common := slices.IndexFunc(j.template, func(k keptScript) bool {
+		return k.version < own[at-1].version
+	})
+	ofTemplate = slices.DeleteFunc(ofTemplate[:common], func(k keptScript) bool {
+		return k.version > j.from()
+	})
+	if j.differs(ctx, own, j.template) || j.differs(ctx, ofTemplate, j.own) {
 		j.warn("the machine runs a version %d that %s has not run, and their rows may differ in form; "+
 			"if that version was rolled back, the machine needs script rollback --to %d before this push",
-			j.from(), j.template[0].machine, common)
+			j.from(), j.template[0].machine, j.template[common].version)
 	}
+}
+
+// differs reports whether scripts have a convert or migrate that is neither in the new version nor
+// in one of other.
+func (j *jump) differs(ctx context.Context, scripts, other history) bool {
+	var left []scripting.Rewrite
+	for _, k := range scripts {
+		left = append(left, without(j.rewritesOf(ctx, k), j.rewrites)...)
+	}
+	for i := 0; i < len(other) && len(left) > 0; i++ {
+		left = without(left, j.rewritesOf(ctx, other[i]))
+	}
+	return len(left) > 0
 }
 
 // known returns the scripts of the other machines above the running version, by ascending version.

@@ -77,6 +77,7 @@ func TestPushNoticesASkippedVersion(t *testing.T) {
 		"short history": {v1, plain, long, "", "the history of model begins with version 3"},
 		"rolled back elsewhere": {app(2, atLeast2), plain, []string{v1, app(3, "")},
 			"", "needs script rollback --to 1"},
+		"template has jumped": {app(2, atLeast2), plain, []string{v1, app(3, atLeast2)}, "", ""},
 		"number used again": {app(2, ""), app(3, ""), []string{v1, app(2, atLeast2)},
 			"", "a version 2 that model has not run"},
 	} {
