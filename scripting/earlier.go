@@ -289,7 +289,8 @@ func (t *trial) checkRows(v *state.View) *core.Failure {
 
 // report adds to the report of a plan.
 func (w *wayBack) report(answer map[string]any, m *migrateCount) {
-	if m.isRollback = true; w.isMended {
+	if w.isMended {
+		m.isRollback = true
 		answer["writes"] = listWrites(m.writes())
 	}
 	answer["steps"], answer["memory"] = w.used.Steps, w.used.Bytes

@@ -111,7 +111,8 @@ func TestPushAfterARollbackAcceptsWhatThatHasLeft(t *testing.T) {
 		l.want(l.pushNewest(src), c.want)
 		l.expect(`["put","top",{"at":1,"name":"z"}]`, "null", `["get","top"]`,
 			`{"at":1,"name":"z"}`)
-		if l.finish(); len(l.StoppedConversions()) > 0 {
+		l.finish()
+		if len(l.StoppedConversions()) > 0 {
 			t.Errorf("%v: the conversion has stopped", c)
 		}
 	}
@@ -144,7 +145,7 @@ func TestPlanOfARollbackLeavesNoTrace(t *testing.T) {
 	l := installedIn(t, desk(3, withAt, mends), 12)
 	l.expect(`["put","a",`+patron+`]`, "null")
 	bare := Source{Name: "desk.lua", Text: []byte(`local m, v = state.map("m", { order = "n" }),
-		state.value("v", 1) return { name = "desk", version = 2, commands = {},
+		state.value("v", 1) return { name = "desk", version = 2, commands = { c = function() end },
 		rollback = function() m:set(1, { n = 1 }) end }`)}
 	first := Earlier{Source: desk(1, "", ""), Language: 11}
 	for _, c := range []struct {
@@ -152,7 +153,7 @@ func TestPlanOfARollbackLeavesNoTrace(t *testing.T) {
 		skips bool
 		want  string
 	}{
-		{[]Earlier{first}, false, `"function":"rollback"`},
+		{[]Earlier{first}, false, `"by":"rollback"`},
 		{[]Earlier{first}, true, `"misfit":"rows of 'patrons' that do not fit their type: 1; `},
 		{[]Earlier{{Source: bare, Language: 12}, first}, false, `"hidden":{"m":1,"v":1}`},
 		{[]Earlier{first, {Source: bare, Language: 12}}, false, "desk v2 does not come before desk v1"},

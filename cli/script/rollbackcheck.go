@@ -19,8 +19,8 @@ import (
 const earlierLanguage = 12
 
 // needsEarlier ends the messages about a cluster that is not known to have that version.
-const needsEarlier = "needs feature level 8, which raft-client cluster upgrade sets, and the right " +
-	"cluster:status"
+const needsEarlier = "needs feature level 8, which raft-client cluster upgrade sets, and the " +
+	"right cluster:status"
 
 // verify refuses a rollback along a way if it would leave rows that do not fit the last version, or
 // break its invariant. Rows need not fit the versions in between. It returns the report of a plan,
@@ -102,9 +102,6 @@ func problemsOf(c *change, report answer, found []*misfits, mends bool) (problem
 	delete(report, "broken")
 	return problems
 }
-
-// errNoPlans is the error of --plan in a cluster that may have nodes of earlier releases.
-var errNoPlans = &core.Failure{Code: scripting.Refused, Message: "--plan " + needsEarlier}
 
 // planWay returns the report of a rollback that changes nothing.
 func (b *rollingBack) planWay(

@@ -1,7 +1,6 @@
 package script
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -130,8 +129,10 @@ func (b *rollingBack) plan(
 	if !b.rollout.isPlan { // a failure stops no other machine, so apply verifies
 		return nil, nil
 	}
-	if can, err := b.hasEarlier(ctx, c.session, running); !can {
-		return nil, cmp.Or(err, error(&refusal{errNoPlans}))
+	if can, err := b.hasEarlier(ctx, c.session, running); err != nil {
+		return nil, err
+	} else if !can {
+		return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: "--plan " + needsEarlier}}
 	}
 	w, err := b.findWay(ctx, c, m, running)
 	if err != nil {

@@ -24,7 +24,8 @@ type readRow struct {
 
 // reset prepares for the next call.
 func (k *keptFields) reset() {
-	if clear(k.read); cap(k.read) > maxIdleReads {
+	clear(k.read)
+	if cap(k.read) > maxIdleReads {
 		k.read = nil
 	}
 	k.Kept, k.read = rowtype.Kept{}, k.read[:0]

@@ -18,7 +18,7 @@ type leniency struct {
 //   - after a rollback, unless the other script lacks a field of s and no function rollback has
 //     mended the rows. The undeclared field may then be that field under a new name.
 func (s *Script) Succeed(other *Script, isMended bool) {
-	if s.leniency = nil; !s.Rules.KeptFields || s.RowTypes == nil {
+	if !s.Rules.KeptFields || s.RowTypes == nil {
 		return
 	}
 	s.leniency = make([]leniency, len(s.Collections))
@@ -26,7 +26,8 @@ func (s *Script) Succeed(other *Script, isMended bool) {
 		l, t := &s.leniency[number], s.RowType(number)
 		var was *rowtype.Type
 		if i := other.Number(c.Name); i >= 0 {
-			if was = other.RowType(i); other.Collections[i].IsChecked {
+			was = other.RowType(i)
+			if other.Collections[i].IsChecked {
 				l.under = was
 			}
 		}
@@ -64,7 +65,8 @@ func (s *Script) checkRow(number int, stored, val string, l leniency) (int, *row
 	if misfit == nil || l.all || l.under == nil {
 		return steps, misfit
 	}
-	if steps += kept.Add(l.under, Raw(stored), limit); kept.Len() == 0 {
+	steps += kept.Add(l.under, Raw(stored), limit)
+	if kept.Len() == 0 {
 		return steps, misfit
 	}
 	again, misfit := t.CheckKeeping(&r, limit, &kept)
