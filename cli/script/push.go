@@ -19,7 +19,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/scripting/zoneinfo"
 )
 
@@ -238,8 +237,7 @@ func printReport(o connect.Options, a answer) error {
 		quote.Fprintf(table, "%s\t%s\t%s\n", name, count(before, name), countAfter(after, hidden, name))
 	}
 	err := table.Flush()
-	writes, _ := a["writes"].(reserved.Writes)
-	printWrites(o.Out, writes)
+	printWrites(o.Out, a.planned())
 	return err
 }
 

@@ -19,7 +19,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -246,8 +245,7 @@ func (r *rollout) examine(ctx context.Context, c *change, m *fleet.Machine) (ans
 	}
 	if r.isPlan {
 		m.State = fleet.OK
-		writes, _ := report["writes"].(reserved.Writes)
-		r.planned.add(writes)
+		r.planned.add(report.planned())
 	}
 	return report, nil
 }

@@ -113,6 +113,12 @@ func (c *change) addWrites(report answer) error {
 	return err
 }
 
+// planned returns the writes that addWrites has put into a report.
+func (a answer) planned() reserved.Writes {
+	w, _ := a["writes"].(reserved.Writes)
+	return w
+}
+
 // totalWrites is the sum of the writes on several machines. They may be added concurrently.
 type totalWrites struct {
 	mu       sync.Mutex
