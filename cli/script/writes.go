@@ -106,10 +106,17 @@ func (c *change) addWrites(report answer) error {
 		w.IsSample = c.conversion.uncounted > 0
 		writes.Add(w)
 	}
-	if delete(report, "writes"); len(writes) > 0 {
+	delete(report, "writes")
+	if len(writes) > 0 {
 		report["writes"] = writes
 	}
 	return err
+}
+
+// planned returns the writes that addWrites has put into a report.
+func (a answer) planned() reserved.Writes {
+	w, _ := a["writes"].(reserved.Writes)
+	return w
 }
 
 // totalWrites is the sum of the writes on several machines. They may be added concurrently.
