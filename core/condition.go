@@ -212,6 +212,28 @@ type CrashingFunction struct {
 	Until   int64  `json:"until_ns"` // the Unix time at which the crashes are too old to count
 }
 
+// ScriptCalls has the calls that a replica has run, by the script that ran them.
+type ScriptCalls struct {
+	Installed Index           `json:"installed_index"` // the entry of the running script
+	Functions []FunctionCalls `json:"functions,omitempty"`
+}
+
+// FunctionCalls counts the calls to a function that the running script has.
+type FunctionCalls struct {
+	Name    string    `json:"name"`
+	Kind    string    `json:"kind"`             // as in CrashingFunction
+	Now     CallCount `json:"now,omitzero"`     // in the running script
+	Earlier CallCount `json:"earlier,omitzero"` // in the script that it has replaced
+	// Periods is the number of the last six periods of 10 s that have a call of Now.
+	Periods int `json:"periods,omitempty"`
+}
+
+// CallCount counts calls, and those that have ended in an error of the script or at a limit.
+type CallCount struct {
+	Calls   uint64 `json:"calls"`
+	Crashes uint64 `json:"crashes,omitempty"`
+}
+
 // TimerStatus describes the timers of a script that have failed.
 type TimerStatus struct {
 	Held int `json:"held,omitempty"`

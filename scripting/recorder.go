@@ -38,6 +38,10 @@ func (r Recorder) Functions() []FunctionStatistics { return r.r.Functions() }
 // Crashing returns the functions that keep crashing, those with the most crashes first.
 func (r Recorder) Crashing() []core.CrashingFunction { return r.r.Crashing() }
 
+// Calls returns the calls of the running script and of the one before, for the 32 functions with
+// the most crashes and calls.
+func (r Recorder) Calls() *core.ScriptCalls { return r.r.Calls() }
+
 // Part returns what this replica, on a node and in a history, adds to the answer to the query
 // @stats or @logs; and the last entry that it covers. Errors: a *core.Failure for a wrong argument.
 func (r Recorder) Part(

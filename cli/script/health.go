@@ -1,77 +1,126 @@
 package script
 
 import (
-	"context"
+	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
-// health is what the replicas of a machine report about its script.
+// function names a function of a script, and how it is called.
+type function struct{ kind, name string }
+
+func (f function) String() string { return fmt.Sprintf("the %s %s", f.kind, f.name) }
+
+// health is what the replicas of a machine report about its newest script.
 type health struct {
-	crashing   []string // such as "the command place"
+	installed  core.Index // the entry that has installed that script; zero: unknown
+	label      string     // core.GroupStatus.Machine
+	ageMS      int64
+	calls      map[function]core.FunctionCalls
+	uncounted  []core.NodeID // the replicas that count no calls, being of a release before 0.8
+	crashing   []function
 	stopped    []string // the maps whose conversion has stopped
 	heldTimers int
 	lostTimers uint64
 }
 
-// healthOf asks all nodes, because a query crashes only on the replica that runs it.
-func healthOf(ctx context.Context, o connect.Options) (h health, err error) {
-	nodes, err := o.AskAll(ctx)
-	if err != nil {
-		return h, err
-	}
-	for _, n := range nodes {
-		if n.Status == nil {
-			continue
+// healthsOf returns the health of each machine of which a replica has answered. It leaves out the
+// replicas that lag behind a change of the script.
+func healthsOf(census *directory.Census) map[core.GroupID]*health {
+	all := map[core.GroupID]*health{}
+	for _, node := range census.Nodes {
+		for _, r := range node.Replicas {
+			installed := r.Installed
+			if r.Calls != nil {
+				installed = r.Calls.Installed
+			}
+			h := all[r.Group]
+			switch {
+			case r.Error != "" || r.Role == "removed" || h != nil && installed < h.installed:
+				continue
+			case h == nil || installed > h.installed:
+				h = &health{installed: installed, label: r.Machine, calls: map[function]core.FunctionCalls{}}
+				all[r.Group] = h
+			}
+			h.add(node.Node, &r)
 		}
-		for _, f := range n.Status.Crashing {
-			h.crashing = append(h.crashing, fmt.Sprintf("the %s %s", f.Kind, f.Name))
-		}
-		h.stopped = append(h.stopped, n.Status.StoppedConversions...)
-		h.heldTimers = max(h.heldTimers, n.Status.Timers.Held)
-		h.lostTimers = max(h.lostTimers, n.Status.Timers.Lost)
 	}
-	return h, diagnose.Reachable(nodes)
+	return all
 }
 
-// check returns an error unless a machine has a leader, runs the script that was installed, and has
-// no problem that it did not have before.
-func check(ctx context.Context, o connect.Options, installed answer, before health) error {
-	err := inSession(o, func(s session) error {
-		running, err := s.running(ctx) // a linearizable read needs a leader and a majority
-		if err == nil && running["hash"] != installed["hash"] {
-			return fmt.Errorf("somebody has installed version %v meanwhile", running["version"])
+// add adds the report of a replica.
+func (h *health) add(node core.NodeID, r *directory.Replica) {
+	for _, f := range r.Crashing {
+		h.crashing = append(h.crashing, function{f.Kind, f.Name})
+	}
+	h.stopped, h.ageMS = append(h.stopped, r.StoppedConversions...), max(h.ageMS, r.ScriptAgeMS)
+	h.heldTimers, h.lostTimers = max(h.heldTimers, r.Timers.Held), max(h.lostTimers, r.Timers.Lost)
+	if r.Calls == nil {
+		h.uncounted = append(h.uncounted, node)
+		return
+	}
+	for _, c := range r.Calls.Functions {
+		f := function{c.Kind, c.Name}
+		combine := longer // every replica runs the calls in the log
+		if c.Kind == "query" {
+			combine = sum
 		}
-		return err
-	})
-	if err != nil {
-		return err
+		c.Now, c.Earlier = combine(h.calls[f].Now, c.Now), combine(h.calls[f].Earlier, c.Earlier)
+		c.Periods = max(c.Periods, h.calls[f].Periods)
+		h.calls[f] = c
 	}
-	now, err := healthOf(ctx, o)
-	if err != nil {
-		return err
-	}
-	return now.worseThan(before, connect.MachineSuffix(o))
 }
 
-// worseThan returns the first problem that is new. suffix ends the commands that it advises.
-func (h health) worseThan(before health, suffix string) error {
-	for _, function := range h.crashing {
-		if !slices.Contains(before.crashing, function) {
-			return fmt.Errorf("%s keeps crashing; see raft-client script logs%s", function, suffix)
+func sum(a, b core.CallCount) core.CallCount {
+	return core.CallCount{Calls: a.Calls + b.Calls, Crashes: a.Crashes + b.Crashes}
+}
+
+func longer(a, b core.CallCount) core.CallCount {
+	if a.Calls >= b.Calls {
+		return a
+	}
+	return b
+}
+
+// traffic says how well a machine would try a new version: by the recent periods in which each of
+// its functions was called, and then by its calls. Calls that crash already would show nothing.
+func (h *health) traffic() (periods int, calls uint64) {
+	for _, c := range h.calls {
+		if c.Now.Crashes < c.Now.Calls {
+			periods, calls = periods+c.Periods, calls+c.Now.Calls-c.Now.Crashes
+		}
+	}
+	return periods, calls
+}
+
+// hasProblem reports whether worseThan may find a problem.
+func (h *health) hasProblem() bool {
+	return len(h.crashing)+len(h.stopped)+h.heldTimers > 0 || h.lostTimers > 0
+}
+
+// worseThan returns the first problem that is new, and what to look at. It leaves functions that
+// have crashed before the change to their shares.
+func (h *health) worseThan(before *health, shares shares) (look string, _ error) {
+	for _, f := range h.crashing {
+		if !slices.Contains(before.crashing, f) && !shares[f].hasCrashedBefore() {
+			return "script logs", fmt.Errorf("%v keeps crashing", f)
 		}
 	}
 	for _, name := range h.stopped {
 		if !slices.Contains(before.stopped, name) {
-			return fmt.Errorf("the conversion of %s has stopped; see raft-client script show%s", name,
-				suffix)
+			return "script show", fmt.Errorf("the conversion of %s has stopped", name)
+		}
+	}
+	for f, c := range h.calls {
+		if f.kind == "timer" && c.Now.Crashes > 0 && shares[f].hasCrashedBefore() {
+			return "", nil
 		}
 	}
 	if h.heldTimers > before.heldTimers || h.lostTimers > before.lostTimers {
-		return fmt.Errorf("timers have failed; see raft-client timers list%s", suffix)
+		return "timers list", errors.New("timers have failed")
 	}
-	return nil
+	return "", nil
 }

@@ -44,7 +44,8 @@ func checkCommand(env connect.Env) *cli.Command {
 			"node tests the script on a copy of the state instead.\n\n" +
 			"  raft-client script check shop.lua\n" +
 			"  raft-client script check shop.lua --on-machine 'tenant-*'",
-		Flags: append(connect.MachineFlags(), forceFlag(), fleet.ParallelFlag(), skipChecksFlag()),
+		Flags: append(connect.MachineFlags(), forceFlag(), fleet.ParallelFlag(), skipChecksFlag(),
+			fleet.ExceptFlag()),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			o := PushOptions{Options: common, File: c.Args().First(), Plan: true}
 			return push(c, o)
@@ -65,8 +66,8 @@ func pushCommand(env connect.Env) *cli.Command {
 			"With --replay it pushes nothing. It runs the recent calls again in this process, in the\n" +
 			"new script and each on the real state, and exits with 1 if any would end differently.\n" +
 			"SOURCE may then be the data directory of a stopped node, or the URL of scheduled backups.\n\n" +
-			"With a pattern, it plans on all machines that match, pushes to a few, checks them, and\n" +
-			"goes on until a machine fails. It skips machines that run FILE, so it can be repeated.\n\n" +
+			"With a pattern, it plans on all machines that match, and pushes in growing waves until one\n" +
+			"fails or crashes more often. It skips machines that run FILE, so it can be repeated.\n\n" +
 			"  raft-client script push kv\n" +
 			"  raft-client script push shop.lua\n" +
 			"  raft-client script push shop.lua --on-machine 'tenant-*'\n" +

@@ -76,14 +76,14 @@ func (p *pushing) check(ctx context.Context, c *change, m *fleet.Machine, runnin
 func (p *pushing) checkName(
 	ctx context.Context, c *change, m *fleet.Machine, running answer,
 ) error {
-	if p.forces || running["name"] == p.name || m.Name == "" {
+	if p.forces || running["name"] == p.name {
 		return nil
 	}
 	what := "the machine"
 	if !p.rollout.keepsNames {
 		d, err := p.rollout.directory()
 		switch {
-		case core.IsDenied(err) && running == nil: // nothing suggests another name
+		case err != nil && running == nil: // nothing suggests another name
 			return nil
 		case core.IsDenied(err):
 			c.note("this user may not list the machines, so the push cannot tell whether it gives a " +
@@ -92,7 +92,7 @@ func (p *pushing) checkName(
 		case err != nil:
 			return err
 		case !slices.ContainsFunc(d.Groups, func(g *directory.Group) bool {
-			return g.Like == m.Name && g.State != directory.Dropped
+			return g.Like == cmp.Or(m.Name, core.DefaultMachine) && g.State != directory.Dropped
 		}):
 			return nil
 		case running == nil:
@@ -103,8 +103,11 @@ func (p *pushing) checkName(
 		what = "other machines are created like this one, which"
 	}
 	report, err := c.tryPush(ctx, p.src, p.language) // the cluster's refusal comes first
-	if err != nil || report["name"] == running["name"] {
+	if err != nil && p.name != "" {
 		return p.refused(ctx, c, err)
+	}
+	if err != nil || report["name"] == running["name"] { // only the cluster can load the script
+		return nil
 	}
 	return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("%s runs %v, not %v; "+
 		"as it has stored no row, --force replaces that script", what, running["name"], report["name"])}}

@@ -26,7 +26,7 @@ func rollbackCommand(env connect.Env) *cli.Command {
 		Flags: append(append(connect.MachineFlags(), targetFlags()...), &cli.BoolFlag{
 			Name: "skip-function", EnvVars: []string{"RAFT_SKIP_FUNCTION"},
 			Usage: "do not call the function rollback, for example because it fails",
-		}, fleet.ParallelFlag()),
+		}, fleet.ParallelFlag(), fleet.ExceptFlag()),
 		Action: connect.Action(env, 0, 0, rollback),
 	}
 }

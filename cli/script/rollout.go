@@ -23,11 +23,9 @@ import (
 )
 
 const (
-	firstMachines  = 3               // are changed and checked before the others
-	defaultObserve = 2 * time.Second // between their change and their check
-	maxRechecked   = 16              // unchanged machines; more have got past an earlier check
-	maxRounds      = 10              // of changing the machines that were created meanwhile
-	maxPlans       = 3               // attempts at a plan whose answer is lost
+	maxRounds  = 10 // of changing the machines that were created meanwhile
+	maxLeftOut = 10 // machines that advice names
+	maxPlans   = 3  // attempts at a plan whose answer is lost
 )
 
 // operation is what a rollout does to each machine. Its methods are called concurrently. running is
@@ -77,32 +75,33 @@ func mannerOf(o connect.Options) manner {
 // then install. For the machines that match a pattern:
 //
 //  1. It plans on all machines that need the change, and ends if a plan fails.
-//  2. It checks the first machines of an earlier run. It changes a few, waits, and checks them.
-//  3. It changes the templates, so that further machines are created with the new script.
-//  4. It changes the others.
-//  5. It lists the machines again, and repeats with the new ones until none needs the change.
+//  2. It checks the machines that an earlier run has changed.
+//  3. It changes the others in waves, and checks all changed machines after each; see waves.go. The
+//     last wave has the templates, so that further machines are created with the new script.
+//  4. It lists the machines again, and repeats with the new ones until none needs the change.
 //
 // A node compares a new machine with its template after the creation is in the directory. So a
 // listing after step 3 has every machine that was created with the old script of these templates.
 type rollout struct {
 	operation
 	manner
+	watch
 	fleet     *fleet.Fleet                         // nil for a machine that is named
 	directory func() (*directory.Directory, error) // of the cluster; the user may lack the right
 
 	parallel    int
 	observe     time.Duration
+	except      []string // names and patterns of machines to leave out
 	isPlan      bool
 	skipsChecks bool // failed checks are warnings
-	isRollback  bool // there are no first machines, and a failure does not stop the others
+	isRollback  bool // there are no waves, and a failure does not stop the others
 	isOfOne     bool // the machines to change must run scripts of one name
 	waits       bool // for conversions
 	waitLimit   time.Duration
 	command     string // the command line for one machine, without flags; empty: see warnOfTemplates
 	flags       string // by which advised commands reach the cluster
 
-	isChecked bool    // the first machines have passed their check
-	replaced  highest // of the values that undo the change of each machine; see undoable
+	replaced highest // of the values that undo the change of each machine; see undoable
 }
 
 // rolloutFlags are the flags of the commands that change scripts step by step.
@@ -110,7 +109,7 @@ func rolloutFlags() []cli.Flag {
 	return []cli.Flag{fleet.ParallelFlag(), &cli.DurationFlag{
 		Name: "observe", Value: defaultObserve,
 		Usage: "with a pattern, the `TIME` for which the first machines run before they are checked",
-	}, skipChecksFlag()}
+	}, skipChecksFlag(), fleet.ExceptFlag()}
 }
 
 func skipChecksFlag() cli.Flag {
@@ -129,6 +128,9 @@ func parseRollout(c *cli.Context, o connect.Options) (r *rollout, err error) {
 	if r.parallel, err = fleet.Parallel(c, o, fleet.DefaultParallel); err != nil {
 		return nil, err
 	}
+	if r.except, err = fleet.Except(c, o); err != nil {
+		return nil, err
+	}
 	if r.observe < 0 {
 		return nil, exit.Usagef("--observe must not be negative, got %v", r.observe)
 	}
@@ -145,6 +147,9 @@ func (r *rollout) run(
 	err := fleet.With(ctx, o, true, func(f *fleet.Fleet) error {
 		r.fleet = f
 		r.directory = func() (*directory.Directory, error) { return f.Directory, nil }
+		if err := f.LeaveOut(r.except); err != nil {
+			return err
+		}
 		err := inSession(f.Options, func(s session) (err error) {
 			r.operation, err = begin(s)
 			return err
@@ -153,7 +158,10 @@ func (r *rollout) run(
 			return err
 		}
 		defer r.warnOfTemplates(ctx)
-		return r.changeAll(ctx)
+		if err = r.changeAll(ctx); err == nil && ctx.Err() == nil && len(r.failing()) == 0 {
+			r.warnOfGaps()
+		}
+		return err
 	})
 	if err != nil && r.operation != nil && !r.isPlan {
 		r.advise(o)
@@ -274,8 +282,13 @@ func (r *rollout) changeAll(ctx context.Context) (err error) {
 		if err := r.checkNames(todo); err != nil {
 			return err
 		}
-		if round == 0 && len(todo) > 0 && !r.recheck(ctx) || !r.change(ctx, todo) {
-			return nil
+		if round == 0 && !r.isRollback {
+			if ok, err := r.watchEarlier(ctx, todo); !ok {
+				return err
+			}
+		}
+		if ok, err := r.change(ctx, todo); !ok {
+			return err
 		}
 		if machines, err = r.fleet.Refresh(ctx, true); err != nil {
 			return fmt.Errorf("list the machines that were created meanwhile: %w", err)
@@ -300,74 +313,24 @@ func (r *rollout) checkNames(todo []*fleet.Machine) error {
 	return nil
 }
 
-// recheck checks the machines that have the change already, if they are few enough to be the first
-// ones of an earlier run. Otherwise each repetition after a failed check would change a few more.
-// Their earlier problems are not known, so every problem counts.
-func (r *rollout) recheck(ctx context.Context) bool {
-	earlier := inState(r.fleet.Machines, fleet.Unchanged)
-	if r.isRollback || len(earlier) == 0 || len(earlier) > maxRechecked {
-		return true
-	}
-	return r.fleet.Run(ctx, fleet.Step{What: "checking the first", Parallel: r.parallel}, earlier,
-		func(ctx context.Context, m *fleet.Machine, o connect.Options) error {
-			running, _ := m.Result.(answer)
-			return r.judge(ctx, m, o, check(ctx, o, running, health{}))
-		})
-}
-
 // mayGoOn reports whether the next step may follow one that has succeeded or not.
 func (r *rollout) mayGoOn(ctx context.Context, ok bool) bool {
 	return ok || r.isRollback && ctx.Err() == nil
 }
 
 // change changes machines whose plans have succeeded, and reports whether the rollout may go on.
-func (r *rollout) change(ctx context.Context, todo []*fleet.Machine) bool {
+func (r *rollout) change(ctx context.Context, todo []*fleet.Machine) (ok bool, err error) {
 	others := slices.DeleteFunc(slices.Clone(todo), r.fleet.IsTemplate)
 	templates := slices.DeleteFunc(todo, func(m *fleet.Machine) bool { return !r.fleet.IsTemplate(m) })
-	for !r.isChecked && !r.isRollback && len(others) > 0 { // again if the first ones were dropped
-		first := others[:min(firstMachines, (len(others)+1)/2)]
-		others = others[len(first):]
-		if !r.changeFirst(ctx, first, len(others)+len(templates) > 0) {
-			return false
-		}
+	if !r.isRollback {
+		return r.changeInWaves(ctx, templates, others)
 	}
-	step := fleet.Step{What: "changing the templates", Parallel: r.parallel, Stops: !r.isRollback}
+	step := fleet.Step{What: "changing the templates", Parallel: r.parallel}
 	if !r.mayGoOn(ctx, r.fleet.Run(ctx, step, templates, r.applyOne)) {
-		return false
+		return false, nil
 	}
 	step.What = "changing"
-	return r.mayGoOn(ctx, r.fleet.Run(ctx, step, others, r.applyOne))
-}
-
-// changeFirst changes the first machines and checks them, after a wait if others follow.
-func (r *rollout) changeFirst(ctx context.Context, first []*fleet.Machine, hasMore bool) bool {
-	step := fleet.Step{What: "changing the first", Parallel: r.parallel, Stops: true}
-	before := make([]health, len(first))
-	if !r.fleet.Run(ctx, step, first,
-		func(ctx context.Context, m *fleet.Machine, o connect.Options) (err error) {
-			if before[slices.Index(first, m)], err = healthOf(ctx, o); err != nil {
-				return err
-			}
-			return r.applyOne(ctx, m, o)
-		}) {
-		return false
-	}
-	if hasMore && fleet.Pause(ctx, r.observe) != nil {
-		return false
-	}
-	step.What, step.Stops = "checking the first", false
-	ok := r.fleet.Run(ctx, step, first,
-		func(ctx context.Context, m *fleet.Machine, o connect.Options) error {
-			if m.State == fleet.Dropped {
-				return nil
-			}
-			installed, _ := m.Result.(answer)
-			return r.judge(ctx, m, o, check(ctx, o, installed, before[slices.Index(first, m)]))
-		})
-	r.isChecked = slices.ContainsFunc(first, func(m *fleet.Machine) bool {
-		return m.State != fleet.Dropped
-	})
-	return ok
+	return r.mayGoOn(ctx, r.fleet.Run(ctx, step, others, r.applyOne)), nil
 }
 
 // planOne is examine for a machine of the fleet.
@@ -517,13 +480,14 @@ func (r *rollout) advise(o connect.Options) {
 	if b, ok := r.operation.(*rollingBack); ok {
 		defer b.adviseOnHistory(o, r)
 	}
+	defer r.adviseOnFailing(o)
 	switch {
 	case changed == 0:
 		fmt.Fprintln(o.Err, "no machine was changed")
 		return
 	case r.isRollback && lacksOnlyHistory(r.fleet):
-	case r.fleet.Count(fleet.Unhealthy) > 0 && r.fleet.Count(fleet.Pending) > 0 && !r.skipsChecks &&
-		!r.isRollback:
+	case r.fleet.Count(fleet.Pending, fleet.Failed, fleet.Unknown) == 0 && len(r.failing()) > 0:
+	case r.fleet.Count(fleet.Unhealthy) > 0 && !r.skipsChecks && !r.isRollback:
 		fmt.Fprintln(o.Err, "to continue, mend the unhealthy machines and repeat the command, or add "+
 			"--skip-checks")
 	default:
@@ -531,9 +495,33 @@ func (r *rollout) advise(o connect.Options) {
 	}
 	if u, ok := r.operation.(undoable); ok && r.replaced.get() > 0 {
 		flag, _ := u.undo()
-		fmt.Fprintf(o.Err, "to go back, run: raft-client script rollback %s %d --on-machine %s%s\n", flag,
-			r.replaced.get(), quote.Shell(o.Pattern), r.flags)
+		fmt.Fprintf(o.Err, "to go back, run: raft-client script rollback %s %d --on-machine %s%s%s\n",
+			flag, r.replaced.get(), quote.Shell(o.Pattern), fleet.ExceptSuffix(r.except), r.flags)
 	}
+}
+
+// adviseOnFailing says how to go on without the machines that have failed, if they are exceptions.
+func (r *rollout) adviseOnFailing(o connect.Options) {
+	failing := r.failing()
+	tried := len(r.fleet.Machines)
+	if r.fleet.Count(fleet.Unhealthy) > 0 {
+		tried -= r.fleet.Count(fleet.Pending)
+	}
+	if n := len(failing); n > 0 && n <= maxLeftOut && (n == 1 || 2*n < tried) &&
+		r.fleet.Count(fleet.Pending) > 0 {
+		fmt.Fprintf(o.Err, "to leave out what has failed, repeat the command with:%s\n",
+			fleet.ExceptSuffix(failing))
+	}
+}
+
+// failing returns the names of the machines that have an error.
+func (r *rollout) failing() (names []string) {
+	for _, m := range r.fleet.Machines {
+		if m.Err != nil {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // record sets the state of a machine, and the script that it runs.

@@ -119,7 +119,7 @@ func TestInterruptedPushIsRepeated(t *testing.T) {
 
 	f.want(f.push(t.Context(), app(2, "")), exit.OK,
 		"unchanged:2 unchanged:2 unchanged:2 unchanged:2 changed:2 changed:2")
-	if got := f.Calls("t-4"); got != "@script @script status" { // it is only checked
+	if got := f.Calls("t-4"); got != "@script" {
 		t.Errorf("a machine that runs the source got %s", got)
 	}
 }
@@ -146,58 +146,13 @@ func TestCostOfAPushForOneMachineIsConstant(t *testing.T) {
 		t.Fatal(got)
 	}
 	for machine, want := range map[string]string{
-		"":     "directory status directory",
+		"":     "directory status" + strings.Repeat(" survey", 5) + " directory", // waves of 3, 6, 27, 4,
 		"t-40": "@script @trial @losses @push(plan) @trial @push",
 	} {
 		if got := f.Calls(machine); got != want {
 			t.Errorf("requests to %q: got %s, want %s", machine, got, want)
 		}
 	}
-}
-
-func TestPushStopsIfAFirstMachineHasANewProblem(t *testing.T) {
-	for name, add := range map[string]func(*core.NodeStatus){
-		"crashing":    func(s *core.NodeStatus) { s.Crashing = []core.CrashingFunction{{Name: "put"}} },
-		"timers have": func(s *core.NodeStatus) { s.Timers.Held = 1 },
-		"conversion":  func(s *core.NodeStatus) { s.StoppedConversions = []string{"rows"} },
-	} {
-		f := newTenants(t, 4)
-		f.Adjust = func(machine string, s *core.NodeStatus) { // t-1 has had it before
-			if machine == "t-1" || machine == "t-2" && strings.Contains(f.Calls(machine), "@push ") {
-				add(s)
-			}
-		}
-		got := f.push(t.Context(), app(2, ""))
-		f.want(got, exit.Unhealthy, "changed:2 unhealthy:2:unhealthy pending:1 pending:1")
-		wantText(t, got.Out, name, 1)
-	}
-}
-
-func TestRepetitionAfterAFailedCheckChangesNoFurtherMachine(t *testing.T) {
-	f := newTenants(t, 4)
-	isPushed := false
-	f.at("t-2", "@push", func(do func() error) error { isPushed = true; return do() })
-	f.Adjust = func(machine string, s *core.NodeStatus) {
-		if machine == "t-2" && isPushed {
-			s.Crashing = []core.CrashingFunction{{Name: "put"}}
-		}
-	}
-	f.want(f.push(t.Context(), app(2, "")), exit.Unhealthy,
-		"changed:2 unhealthy:2:unhealthy pending:1 pending:1")
-	got := f.push(t.Context(), app(2, ""))
-	f.want(got, exit.Unhealthy, "unchanged:2 unhealthy:2:unhealthy pending:1 pending:1")
-	wantText(t, got.Err, "--skip-checks", 1)
-	f.want(f.push(t.Context(), app(2, ""), "--skip-checks"), exit.OK,
-		"unchanged:2 unchanged:2 changed:2 changed:2")
-}
-
-func TestProblemOfOneAmongManyUnchangedMachinesStopsNoPush(t *testing.T) {
-	f := newTenants(t, maxRechecked+1)
-	f.push(t.Context(), app(2, ""))
-	f.Add(t, "t-99", "", app(1, ""), directory.Ready)
-	f.Adjust = func(_ string, s *core.NodeStatus) { s.Timers.Held = 1 }
-	f.want(f.push(t.Context(), app(2, "")), exit.OK,
-		strings.Repeat("unchanged:2 ", maxRechecked+1)+"changed:2")
 }
 
 func TestAdvisedRollbackCoversTheMachinesOfAnEarlierRun(t *testing.T) {

@@ -52,7 +52,7 @@ func cluster(fail map[string]*core.Failure, earlier bool) *connecttest.Cluster {
 			return map[string]any{"replaces": hash1, "language": 8}, nil
 		case "@push", "@rollback", "@upgrade":
 			return installed, nil
-		case "change": // only planned
+		case "change", "directory": // only planned or listed
 			return json.RawMessage("{}"), nil
 		}
 		return nil, fmt.Errorf("unexpected call %s", call)
@@ -97,7 +97,7 @@ func TestScriptCommands(t *testing.T) {
 		{"nothing to show", []string{"show"}, map[string]*core.Failure{"@script": failure("no_script")},
 			"@script", connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_script","message":"why"}` + "\n"}},
-		{"check", []string{"check", good}, nil, "@script @trial @push(plan)", connecttest.Outcome{Out: report}},
+		{"check", []string{"check", good}, nil, plan, connecttest.Outcome{Out: report}},
 		{"plan", []string{"push", good, "--plan"}, nil, plan, connecttest.Outcome{Out: report}},
 		{"check as json", []string{"check", good, "--output", "json"}, nil, "@script @trial @push(plan)",
 			connecttest.Outcome{Out: `{"after":{"kv":3,"n":1},"before":{"kv":3,"old":1},"from":1,` +
@@ -115,7 +115,8 @@ func TestScriptCommands(t *testing.T) {
 		{"somebody else was first", []string{"push", good},
 			map[string]*core.Failure{"@push": failure("outdated")}, "@script @trial @push",
 			connecttest.Outcome{Code: exit.Failed, Out: `{"error":"outdated","message":"why"}` + "\n"}},
-		{"rollback", []string{"rollback"}, nil, "@script @script @rollback", connecttest.Outcome{Out: ok}},
+		{"rollback", []string{"rollback"}, nil, "@script @script @rollback",
+			connecttest.Outcome{Out: ok}},
 		{"no history", []string{"rollback"}, map[string]*core.Failure{"@rollback": failure("no_history")},
 			"@script @script @rollback", connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_history","message":"why"}` + "\n"}},
@@ -207,11 +208,12 @@ func TestUpgradeOfAMachineAsksTheClusterWhetherItCanUpgrade(t *testing.T) {
 	}
 }
 
-// names returns the names of the calls that the cluster has received, other than @losses.
+// names returns the names of the calls that the cluster has received, other than @losses and
+// listings.
 func names(c *connecttest.Cluster) string {
 	var names []string
 	for _, call := range c.Calls {
-		if name := nameOf(call); name != "@losses" {
+		if name := nameOf(call); name != "@losses" && name != "directory" {
 			names = append(names, name)
 		}
 	}
@@ -228,7 +230,9 @@ func nameOf(call string) string {
 }
 
 func TestPlanIsARehearsalUntilClusterUpgrade(t *testing.T) {
-	for earlier, want := range map[bool]string{false: "@script @trial @push(plan)", true: "@script @rehearse"} {
+	for earlier, want := range map[bool]string{
+		false: "@script @trial @push(plan)", true: "@script @rehearse",
+	} {
 		cluster := cluster(nil, earlier)
 		got := cluster.Run(t, New, "", "script", "check", script(t, string(scripting.Default().Text)))
 		if got.Code != exit.OK || names(cluster) != want || !cluster.Config.NoSession {
@@ -289,7 +293,7 @@ func TestRefusalOfAVersionHasARemedyIfTheDefaultMachineRuns(t *testing.T) {
 			c := cluster(nil, false)
 			c.Answer = func(call string) (any, error) {
 				if nameOf(call) == "@script" {
-					return map[string]any{"hash": hash}, nil
+					return map[string]any{"name": "kv", "hash": hash}, nil
 				}
 				return nil, &core.Failure{Code: scripting.Version, Message: "why"}
 			}

@@ -61,7 +61,9 @@ func (u *upgrading) check(ctx context.Context, c *change, _ *fleet.Machine, runn
 	return c.warnOfLosses(ctx)
 }
 
-func (u *upgrading) plan(ctx context.Context, c *change, _ *fleet.Machine, _ answer) (answer, error) {
+func (u *upgrading) plan(
+	ctx context.Context, c *change, _ *fleet.Machine, _ answer,
+) (answer, error) {
 	data, err := scripting.EncodeUpgradePlan(u.language)
 	return c.try(ctx, c.src, u.language, data, err)
 }

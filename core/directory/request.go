@@ -201,6 +201,9 @@ type Replica struct {
 	// 0.7 report none.
 	ScriptAgeMS int64 `json:"script_age_ms,omitempty"`
 
+	// Calls is nil for a machine in Go. Versions before 0.8 report none.
+	Calls *core.ScriptCalls `json:"calls,omitempty"`
+
 	// Replaced is the damage of an earlier replica, if that was deleted in the last 10 minutes.
 	Replaced string `json:"replaced,omitempty"`
 }

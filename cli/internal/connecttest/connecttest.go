@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -36,7 +37,8 @@ type Cluster struct {
 	// Backups[n] is the result of the n-th call of Backup; the last one is also that of later calls.
 	Backups []Backup
 
-	machine func(client.Request) (client.Reply, error) // see Running; replaces Answer
+	machine  func(client.Request) (client.Reply, error) // see Running; replaces Answer
+	recorder scripting.Recorder                         // of that machine
 
 	mu     sync.Mutex
 	Config client.Config // passed to the last Connect

@@ -2,6 +2,7 @@ package connecttest
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"strings"
 	"sync"
@@ -24,6 +25,8 @@ type Fleet struct {
 	Around func(machine, call string, do func() error) error
 	// Adjust, if set, may change the status of a machine.
 	Adjust func(machine string, s *core.NodeStatus)
+	// AdjustReplica, if set, may change what a survey says about a machine.
+	AdjustReplica func(r *directory.Replica)
 
 	mu       sync.Mutex
 	groups   []*directory.Group
@@ -108,8 +111,11 @@ func (c fleetClient) record(call string) {
 // Do implements connect.Client.
 func (c fleetClient) Do(ctx context.Context, r client.Request) (reply client.Reply, err error) {
 	call, _, _ := strings.Cut(strings.TrimPrefix(Call(r), "query "), " ")
-	if strings.Contains(Call(r), ",6554") { // the language of a plan has 1<<16 added
+	if strings.Contains(Call(r), fmt.Sprint(",", 1<<16+scripting.NewestLanguage)) { // marks a plan
 		call += "(plan)"
+	}
+	if isSurvey(r) {
+		call = "survey"
 	}
 	if err := ctx.Err(); err != nil {
 		return reply, err
@@ -134,12 +140,47 @@ func (c fleetClient) answer(ctx context.Context, r client.Request) (client.Reply
 	machine, list := c.machines[c.machine], directory.Encode(directory.Directory{Groups: c.groups})
 	c.mu.Unlock()
 	switch {
+	case isSurvey(r):
+		return client.Reply{Value: directory.Encode(c.census())}, nil
 	case r.Kind == core.RequestDirectory:
 		return client.Reply{Value: list}, nil
 	case machine == nil:
 		return client.Reply{}, core.ErrNoMachine
 	}
 	return machine.Do(ctx, r)
+}
+
+func isSurvey(r client.Request) bool {
+	q, err := directory.DecodeRequest(r.Data)
+	return r.Kind == core.RequestDirectory && err == nil && q.Verb == directory.Survey
+}
+
+// census returns the answer to a survey.
+func (f *Fleet) census() directory.Census {
+	node := directory.Holding{Node: 1}
+	f.mu.Lock()
+	for _, g := range f.groups {
+		if g.State == directory.Ready {
+			r := directory.Replica{Calls: f.machines[g.Name].recorder.Calls()}
+			r.Group, r.Name, r.Installed = g.ID, g.Name, r.Calls.Installed
+			node.Replicas = append(node.Replicas, r)
+		}
+	}
+	f.mu.Unlock()
+	for i := 0; f.AdjustReplica != nil && i < len(node.Replicas); i++ {
+		f.AdjustReplica(&node.Replicas[i])
+	}
+	return directory.Census{Nodes: []directory.Holding{node}}
+}
+
+// Call runs a command of a machine, as a client that is not under test. It returns its failure.
+func (f *Fleet) Call(machine, command string, args ...any) error {
+	data, err := scripting.EncodeCall(command, args...)
+	if err == nil {
+		_, err = fleetClient{f, machine}.answer(context.Background(),
+			client.Request{Kind: core.RequestCommand, Data: data})
+	}
+	return err
 }
 
 // Status implements connect.Client.

@@ -2,6 +2,7 @@ package connecttest
 
 import (
 	"testing"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -22,8 +23,9 @@ func runningIn(t *testing.T, src scripting.Source, language uint32) *Cluster {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = m.Close() })
+	m.Recorder().Tick(time.Unix(0, 0))
 	last := core.Entry{Kind: core.EntryCommand}
-	return &Cluster{machine: func(r client.Request) (client.Reply, error) {
+	return &Cluster{recorder: m.Recorder(), machine: func(r client.Request) (client.Reply, error) {
 		var result core.Result
 		if r.Kind == core.RequestQuery {
 			result = m.Query(r.Data)

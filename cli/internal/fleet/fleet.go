@@ -28,6 +28,7 @@ import (
 
 const (
 	creationWait = time.Minute            // bounds the wait for machines that are being created
+	surveyTime   = 10 * time.Second       // the least timeout of a survey
 	creationPoll = 200 * time.Millisecond // between two reads of the directory meanwhile
 )
 
@@ -41,6 +42,7 @@ type Fleet struct {
 	// Directory is the one that Refresh has read last.
 	Directory *directory.Directory
 
+	except    []string // see LeaveOut
 	clients   *clients
 	templates map[string]bool // the machines that others were created like
 	meter     *progress.Meter
@@ -79,9 +81,10 @@ func With(ctx context.Context, o connect.Options, awaits bool, do func(*Fleet) e
 	return f.finish(ctx, err)
 }
 
-// Matches reports whether the pattern matches the name of a machine.
+// Matches reports whether the pattern matches the name of a machine that is not left out.
 func (f *Fleet) Matches(name string) bool {
-	return name != core.DefaultMachine && access.Machines{f.Options.Pattern}.Has(name)
+	return name != core.DefaultMachine && access.Machines{f.Options.Pattern}.Has(name) &&
+		(len(f.except) == 0 || !access.Machines(f.except).Has(name))
 }
 
 // IsTemplate reports whether any machine was created like m.
@@ -173,26 +176,39 @@ func List(ctx context.Context, o connect.Options) (*directory.Directory, error) 
 
 // list reads the directory.
 func (f *Fleet) list(ctx context.Context) (*directory.Directory, error) {
-	o, d := f.Options, new(directory.Directory)
+	d := new(directory.Directory)
+	err := f.ask(ctx, directory.List, f.Options.Timeout, d)
+	if errors.Is(err, client.ErrInvalid) { // the node is of a release that has only one machine
+		return d, nil
+	}
+	return d, err
+}
+
+// Survey returns the status of all replicas of all machines. It costs one request to each node.
+func (f *Fleet) Survey(ctx context.Context) (*directory.Census, error) {
+	census := new(directory.Census)
+	return census, f.ask(ctx, directory.Survey, max(f.Options.Timeout, surveyTime), census)
+}
+
+// ask sends a request to the directory, and decodes the reply.
+func (f *Fleet) ask(ctx context.Context, v directory.Verb, timeout time.Duration, into any) error {
+	o := f.Options
 	c, err := f.clients.shared(client.Config{
-		Endpoints: o.Addresses(), Timeout: o.Timeout, Cluster: o.Cluster,
+		Endpoints: o.Addresses(), Timeout: timeout, Cluster: o.Cluster,
 	})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	reply, err := c.Do(ctx, client.Request{
-		Kind: core.RequestDirectory, Data: directory.Encode(directory.Request{Verb: directory.List}),
+		Kind: core.RequestDirectory, Data: directory.Encode(directory.Request{Verb: v}),
 	})
-	switch {
-	case errors.Is(err, client.ErrInvalid): // the node is of a release that has only one machine
-		return d, nil
-	case err != nil:
-		return nil, err
+	if err != nil {
+		return err
 	}
-	if err := json.Unmarshal(reply.Value, d); err != nil {
-		return nil, fmt.Errorf("decode the list of machines from %s: %w", reply.Endpoint, err)
+	if err := json.Unmarshal(reply.Value, into); err != nil {
+		return fmt.Errorf("decode the list of machines from %s: %w", reply.Endpoint, err)
 	}
-	return d, nil
+	return nil
 }
 
 // isDropped reports whether the drop of a machine explains an error. A request that meets a drop

@@ -150,10 +150,14 @@ func (f *Fleet) printWarnings(machines []*Machine) {
 		m.warned = len(m.warnings)
 	}
 	for _, w := range distinct {
-		where := names[w][0]
-		if more := len(names[w]) - 1; more > 0 {
-			where += fmt.Sprintf(" and %d more", more)
-		}
-		fmt.Fprintf(f.Options.Err, "%s (on %s)\n", quote.Lines(w), where)
+		fmt.Fprintf(f.Options.Err, "%s (on %s)\n", quote.Lines(w), Some(names[w]))
 	}
+}
+
+// Some returns the first of several names, and the number of the others.
+func Some(names []string) string {
+	if len(names) == 1 {
+		return names[0]
+	}
+	return fmt.Sprintf("%s and %d more", names[0], len(names)-1)
 }

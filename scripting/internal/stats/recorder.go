@@ -17,7 +17,7 @@ const maxCodes = 8
 //
 // Invariants:
 //  1. The rows of logged kinds count each call in the entries after from, up to through, once.
-//  2. health only has calls of the script that the entry at installed has installed.
+//  2. Apart from earlier, health only has calls of the script of the entry at installed.
 type Recorder struct {
 	began     time.Time
 	now       atomic.Int64 // the time of day at the last Tick, in Unix nanoseconds
@@ -82,7 +82,7 @@ func (r *Recorder) Install(s Script, index core.Index) {
 	}
 	r.installed, r.installedAt = index, time.Now()
 	maps.DeleteFunc(r.rows, func(k key, w *row) bool {
-		w.health = health{}
+		w.health = w.health.next(r.timeOf(k.kind, r.now.Load()))
 		return k.name != Other && !s.Declares(k.kind, k.name)
 	})
 }

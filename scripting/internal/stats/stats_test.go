@@ -55,3 +55,23 @@ func FuzzCursor(f *testing.F) {
 		}
 	})
 }
+
+func TestNextScriptIsComparedWithTheWorseOfAllAndRecentCalls(t *testing.T) {
+	const hour = int64(time.Hour)
+	for crashAt, want := range map[int64]core.CallCount{
+		0: {Calls: 110, Crashes: 1}, hour: {Calls: 10, Crashes: 1},
+	} {
+		var h health
+		h.called(&tally{calls: 100}, 0)
+		if crashAt == 0 {
+			h.crashed(crashAt)
+		}
+		h.called(&tally{calls: 10}, hour)
+		if crashAt != 0 {
+			h.crashed(crashAt)
+		}
+		if got := h.next(hour); got != (health{earlier: want}) {
+			t.Errorf("a crash at %d: got %+v, want only the earlier calls %+v", crashAt, got, want)
+		}
+	}
+}

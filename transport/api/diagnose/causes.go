@@ -18,6 +18,9 @@ type cause struct {
 	// to the findings of machineRules. If it is nil, each machine has its own finding.
 	mergeKey func(*Finding) string
 
+	// isOfScript means that only the findings of machines that run one script are merged.
+	isOfScript bool
+
 	// takesPattern means that the advised commands take a pattern, which a merged finding gives them.
 	takesPattern bool
 	// isTransient means that an election, a move or a creation may give the cause for a moment,

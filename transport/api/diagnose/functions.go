@@ -10,7 +10,7 @@ import (
 
 var causeFunctionCrashes = declareCause(cause{
 	name: "function_crashes", severity: Warning, page: "docs/operate/monitor.md#functions",
-	scope:   ofMachine,
+	scope: ofMachine, mergeKey: byText, isOfScript: true,
 	meaning: "A function of the script keeps crashing.",
 })
 

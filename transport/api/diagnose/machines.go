@@ -367,10 +367,14 @@ func notSurveyed(v *View) []Finding {
 
 // byMachine applies machineRules, and merges the findings that have a common cause.
 func (v *View) byMachine() (list []Finding) {
-	at := map[string]int{}
+	at, scripts := map[string]int{}, map[string]ScriptID{}
 	for _, m := range v.machines {
 		for _, f := range m.apply(machineRules) {
 			key := f.mergeKey(m.group.Name)
+			scripts[m.group.Name] = v.scriptOf(m).script
+			if f.cause().isOfScript {
+				key += scripts[m.group.Name].label()
+			}
 			if _, ok := at[key]; !ok {
 				at[key], list = len(list), append(list, f)
 			}
@@ -390,6 +394,7 @@ func (v *View) byMachine() (list []Finding) {
 			f.onMachine(f.Machines[0])
 		}
 	}
+	v.adviseByPattern(list, scripts)
 	return list
 }
 

@@ -86,6 +86,34 @@ func tenantsJob(s *site) {
 	d.run("raft-client machine list 'tenant-*'").lacks(`tenant-1`)
 }
 
+// rolloutJob checks and pushes a version that crashes, as a user with rights on the tenants.
+func rolloutJob(s *site) {
+	d := s.desk
+	write := func(name string, version int, body string) {
+		d.run(`echo 'return { name = "%s", version = %d, queries = { get = function() %s end } }' `+
+			">app.lua", name, version, body).ok()
+	}
+	write("app", 1, "return 1")
+	d.run("raft-client machine create tenant-template --script app.lua").ok()
+	d.run("for n in 1 2 3; do raft-client machine create tenant-$n --like tenant-template; done").ok()
+	d.run("raft-client query get --on-machine tenant-3").ok()
+	d.run("raft-client user add deploy --role admin --on-machine 'tenant-*' --no-password").ok()
+	d.run("raft-client role grant deploy read --on cluster:status").ok()
+	d.run("raft-client token create deploy >deploy.token").ok()
+	const deploy = "raft-client script %s --token-file deploy.token --on-machine %s"
+
+	write("other", 2, "return 1")
+	d.run(deploy, "check app.lua", "tenant-template").exits(exit.Refused, `--force`)
+	write("app", 2, `error("broken")`)
+	d.run(deploy, "check app.lua", "'tenant-*'").is(`(?s)(ok +from=1 version=2.*){4}`)
+	d.run(deploy, "cancel", "tenant-1").is(`^OK builds=0`)
+	d.run(deploy, "push app.lua", "tenant-3").is(`^OK version=2`)
+	d.run("for n in 1 2 3 4 5 6; do raft-client query get --on-machine tenant-3; done; true").ok()
+	d.run(deploy, "push app.lua", "'tenant-*'").
+		exits(exit.Unhealthy, `tenant-3 +unhealthy .* in 6 of 6 calls`)
+	d.run(deploy, "push app.lua --except tenant-3", "'tenant-*'").is(`(?s)(changed +version=2.*){3}`)
+}
+
 // timeZonesJob installs newer zone rules in all machines, and then creates one like another.
 func timeZonesJob(s *site) {
 	h := s.entrance

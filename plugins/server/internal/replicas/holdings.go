@@ -75,6 +75,7 @@ func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Rep
 		HasPublicCommands: status.HasPublicCommands,
 		TimeZones:         status.TimeZones,
 		ScriptAgeMS:       r.scriptAge().Milliseconds(),
+		Calls:             r.scriptCalls(),
 	}
 }
 
@@ -84,6 +85,14 @@ func (r *Replica) scriptAge() time.Duration {
 		return m.Recorder().ScriptAge()
 	}
 	return 0
+}
+
+// scriptCalls returns directory.Replica.Calls of an open replica.
+func (r *Replica) scriptCalls() *core.ScriptCalls {
+	if m, ok := r.made.(*scripting.Machine); ok {
+		return m.Recorder().Calls()
+	}
+	return nil
 }
 
 // lastTerm returns directory.Replica.LastTerm.

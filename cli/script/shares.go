@@ -1,0 +1,108 @@
+package script
+
+import (
+	"math"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+const (
+	// fleetWeight is the number of a machine's own earlier calls that count as much as the mean share
+	// of all machines.
+	fleetWeight = 10
+	// leastRise is the smallest rise of a share that counts.
+	leastRise = 0.001
+
+	// Values of share.evidence. Chance alone reaches a value e with a probability of about exp(-e).
+	suspiciousEvidence = 3
+	clearEvidence      = 9
+)
+
+// share compares the crashes of a function on the changed machines with those before the change.
+type share struct {
+	now      core.CallCount
+	expected float64 // the crashes among these calls, if each machine had kept its earlier share
+	support  float64 // the number of earlier calls that expected rests on
+}
+
+// shares has the share of each function that was called after the change.
+type shares map[function]share
+
+// sharesOf sums up the changed machines. Each is compared with its own past, so that a tenant whose
+// calls have always crashed is not blamed on the change. A short past is filled up with the mean of
+// all machines, which include those that still wait for the change.
+func sharesOf(changed, waiting []*health) shares {
+	type past struct{ machines, shares, calls float64 }
+	pasts := map[function]past{}
+	addPast := func(f function, c core.CallCount) {
+		if p := pasts[f]; c.Calls > 0 {
+			pasts[f] = past{p.machines + 1, p.shares + ratio(c), p.calls + float64(c.Calls)}
+		}
+	}
+	for _, h := range changed {
+		for f, c := range h.calls {
+			addPast(f, c.Earlier)
+		}
+	}
+	for _, h := range waiting {
+		for f, c := range h.calls {
+			addPast(f, c.Now)
+		}
+	}
+	all := shares{}
+	for _, h := range changed {
+		for f, c := range h.calls {
+			if c.Now.Calls == 0 {
+				continue
+			}
+			s, p, weight := all[f], pasts[f], float64(c.Earlier.Calls)+fleetWeight
+			filled := (float64(c.Earlier.Crashes) + fleetWeight*p.shares/max(p.machines, 1)) / weight
+			s.now, s.support = sum(s.now, c.Now), min(s.support+weight, p.calls)
+			s.expected += float64(c.Now.Calls) * max(filled, ratio(c.Earlier))
+			all[f] = s
+		}
+	}
+	return all
+}
+
+// ratio returns the share of the calls that have crashed.
+func ratio(c core.CallCount) float64 { return min(1, float64(c.Crashes)/max(float64(c.Calls), 1)) }
+
+func (s share) earlier() float64 { return s.expected / max(float64(s.now.Calls), 1) }
+
+func (s share) hasCrashedBefore() bool { return s.expected > 0 }
+
+// tolerated returns the highest share that is no fault of the change, however many calls show it:
+// twice the crashes or half the successes. Real traffic varies more than chance explains.
+func (s share) tolerated() float64 { return min(2*s.earlier(), (1+s.earlier())/2) + leastRise }
+
+// evidence returns the log-likelihood ratio of a G-test: whether the calls now have a higher share
+// than support calls with the tolerated one.
+func (s share) evidence() float64 {
+	n, now, tolerated := float64(s.now.Calls), ratio(s.now), s.tolerated()
+	if now <= tolerated || s.support == 0 {
+		return 0
+	}
+	common := (n*now + s.support*tolerated) / (n + s.support)
+	return n*divergence(now, common) + s.support*divergence(tolerated, common)
+}
+
+// divergence returns the Kullback-Leibler divergence of two probabilities, for p > 0 and 0 < q < 1.
+func divergence(p, q float64) float64 {
+	d := p * math.Log(p/q)
+	if p < 1 {
+		d += (1 - p) * math.Log((1-p)/(1-q))
+	}
+	return d
+}
+
+// isSuspicious reports whether the share has risen enough to wait for more calls.
+func (s share) isSuspicious() bool {
+	return s.evidence() >= suspiciousEvidence || ratio(s.now) == 1 && s.tolerated() < 1
+}
+
+// hasRisen reports whether the share clearly exceeds the earlier one. If no more calls are awaited,
+// it is enough that all calls crash and no earlier one did.
+func (s share) hasRisen(isFinal bool) bool {
+	return s.evidence() >= clearEvidence || isFinal && ratio(s.now) == 1 && !s.hasCrashedBefore()
+}
