@@ -176,9 +176,7 @@ func (w *world) kept(machine string) []*release {
 }
 
 func (w *world) call(machine, command string, args ...any) {
-	data, err := scripting.EncodeCall(command, args...)
-	w.must(err)
-	if err := w.Apply(machine, data); err != nil {
+	if err := w.Call(machine, command, args...); err != nil {
 		w.fail("the command %s fails on %s, which runs %v: %v", command, machine, w.runs(machine), err)
 	}
 }

@@ -29,7 +29,7 @@ func newLaggard(t *testing.T, own string, sources ...string) tenants {
 	f := newTenants(t, 0)
 	f.Around = func(machine, call string, do func() error) error {
 		if call == "@progress" { // the leader goes on with the conversion
-			return errors.Join(f.Apply(machine, scripting.Fire()), do())
+			return errors.Join(f.Call(machine, "@fire"), do())
 		}
 		return do()
 	}
@@ -119,7 +119,7 @@ func TestConvertTakesOverNoUnfinishedConversionOfOtherFields(t *testing.T) {
 		f.mustRun("script", "push", setting(3, "a"), "--on-machine", target)
 		push := []string{"script", "push", setting(4, "b"), "--on-machine", target}
 		wantText(t, f.runWords(push...).Out, "the rest would skip convert.rows of version 3", 1)
-		if err := f.Apply("t-1", scripting.Fire()); err != nil {
+		if err := f.Call("t-1", "@fire"); err != nil {
 			t.Fatal(err)
 		}
 		f.mustRun(push...)
