@@ -90,8 +90,8 @@ func tenantsJob(s *site) {
 func rolloutJob(s *site) {
 	d := s.desk
 	write := func(name string, version int, body string) {
-		d.run(`echo 'return { name = "%s", version = %d, queries = { get = function() %s end } }' `+
-			">app.lua", name, version, body).ok()
+		d.run(`echo 'return { name = "%s", version = %d, commands = { put = function() end }, `+
+			`queries = { get = function() %s end } }' >app.lua`, name, version, body).ok()
 	}
 	write("app", 1, "return 1")
 	d.run("raft-client machine create tenant-template --script app.lua").ok()
