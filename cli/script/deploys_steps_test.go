@@ -17,7 +17,7 @@ import (
 func (w *world) step() {
 	draw(w, []func(){
 		w.release, w.release, w.release, w.release, w.release, w.release, w.repeatPush, w.pushHarm,
-		w.rollBack, w.rollBack, w.rollBack, w.signUp, w.signUp, w.restore, w.restore, w.restore,
+		w.rollBack, w.rollBack, w.rollBack, w.signUp, w.signUp, w.restore, w.restore, w.withdraw,
 	})()
 }
 
@@ -351,12 +351,20 @@ func (w *world) backUp() {
 	w.backups = append(w.backups, backup{name, w.runs(name), maps.Clone(w.amounts[name]), data.Bytes()})
 }
 
-// restore brings a tenant back from a backup. The release of that may have been rolled back since.
-func (w *world) restore() {
-	b, head := draw(w, w.backups), w.head()
-	if w.oneIn(3) {
-		b = w.backups[len(w.backups)-1]
-	}
+func (w *world) restore() { w.restoreFrom(draw(w, w.backups)) }
+
+// withdraw restores a backup after a rollback and the next release.
+func (w *world) withdraw() {
+	w.backUp()
+	b := w.backups[len(w.backups)-1]
+	w.rollBack()
+	w.release()
+	w.restoreFrom(b)
+}
+
+// restoreFrom brings a tenant back. The release of the backup may have been rolled back since.
+func (w *world) restoreFrom(b backup) {
+	head := w.head()
 	_, isAncestor := head.since(b.release)
 	if w.amounts[b.name] != nil && w.isWitness(b.name) ||
 		!isAncestor && (w.runs(w.template) != head || b.release.version >= head.version) {

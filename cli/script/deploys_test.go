@@ -28,7 +28,7 @@ var (
 
 const (
 	usualSeeds   = 40
-	stepsPerSeed = 14
+	stepsPerSeed = 13
 	maxTenants   = 3
 	allTenants   = "t-*"
 )

@@ -306,7 +306,7 @@ func (j *jump) commands(way []missed) string {
 	flags := strings.TrimPrefix(j.rollout.flags, connect.MachineSuffix(j.archive.options))
 	target := j.own[0].machine
 	if j.isWayOfAll(way) {
-		target = quote.Shell(j.archive.options.Pattern)
+		target = quote.Shell(j.archive.options.Pattern) + fleet.ExceptSuffix(j.rollout.except)
 	}
 	var commands []string
 	for _, s := range way {

@@ -30,7 +30,8 @@ func runningIn(t *testing.T, src scripting.Source, language uint32) *Cluster {
 		if r.Kind == core.RequestQuery {
 			result = m.Query(r.Data)
 		} else {
-			last.Index, last.Data = last.Index+1, r.Data
+			running, _ := m.Running() // after a restore, its index is higher
+			last.Index, last.Data = max(last.Index, running.Index)+1, r.Data
 			results, err := m.Apply(nil, []core.Entry{last})
 			if err != nil {
 				return client.Reply{}, err
