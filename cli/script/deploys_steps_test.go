@@ -85,6 +85,9 @@ func (w *world) deploy(r *release, target string, cutAt int) {
 		words = append(words, "--wait")
 	}
 	for range 2 * maxTenants {
+		if len(w.machines(target)) == 0 { // a stray was deleted
+			return
+		}
 		maySkip, jumps := w.gaps(r, target)
 		isWorking := func(name string) bool { return w.Machine(name).IsWorking() }
 		if maySkip || r.convert != "" && slices.ContainsFunc(w.machines(target), isWorking) ||
@@ -95,9 +98,7 @@ func (w *world) deploy(r *release, target string, cutAt int) {
 			}
 			if maySkip && skipWarning.MatchString(plan.Err) {
 				w.events["skip warned of"]++
-				if w.catchUp(r, target); len(w.machines(target)) == 0 {
-					return
-				}
+				w.catchUp(r, target)
 				continue
 			}
 		}
@@ -118,7 +119,7 @@ func (w *world) deploy(r *release, target string, cutAt int) {
 		case cutAt > 0 && got.Code != exit.Refused:
 			w.events["interrupted push"]++
 			return
-		default:
+		case !strings.Contains(got.Out, "do not fit") || !w.takeStraysBack(r):
 			w.fail("%v is refused, without advice", r)
 		}
 	}
@@ -183,7 +184,7 @@ func (w *world) follow(got connecttest.Outcome, advice []string) {
 
 // catchUp heeds a warning: it pushes each release before r that a machine has missed.
 func (w *world) catchUp(r *release, target string) {
-	w.dropStrays(r)
+	w.takeStraysBack(r)
 	for _, name := range w.machines(target) {
 		missed, _ := r.parent.since(w.runs(name))
 		if w.runs(name) == r {
@@ -204,13 +205,24 @@ func (w *world) pushNext(r *release, machine string) {
 	}
 }
 
-// dropStrays deletes the tenants that run no ancestor of r.
-func (w *world) dropStrays(r *release) {
+// takeStraysBack rolls back the tenants that run no ancestor of r, or deletes them if that fails.
+// It reports whether there were any.
+func (w *world) takeStraysBack(r *release) (found bool) {
 	for _, name := range w.tenants() {
-		if _, ok := r.since(w.runs(name)); !ok {
+		common := w.runs(name)
+		for !slices.Contains(r.lineage(), common) {
+			common = common.parent
+		}
+		if common == w.runs(name) {
+			continue
+		}
+		found = true
+		to := fmt.Sprint(common.version)
+		if w.run(0, "script", "rollback", "--to", to, "--on-machine", name).Code != exit.OK {
 			w.drop(name)
 		}
 	}
+	return found
 }
 
 // rollBack takes all machines, or one tenant, back by one or two releases.

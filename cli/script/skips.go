@@ -277,8 +277,8 @@ func (j *jump) judge(all []missed) error {
 			when = awaitAdvice + ", and "
 		}
 		return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the machine would "+
-			"skip %s; add --skip-checks if its rows need none of that, or else %sfirst run: %s",
-			strings.Join(lacks, ", "), when, j.commands(j.way(all)))}}
+			"skip %s; if that was a mistake, roll it back where it runs, or add --skip-checks; "+
+			"otherwise %sfirst run: %s", strings.Join(lacks, ", "), when, j.commands(j.way(all)))}}
 	}
 	if len(lacks) > 0 {
 		j.warn("the machine skips %s", strings.Join(lacks, ", "))

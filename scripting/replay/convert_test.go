@@ -41,7 +41,7 @@ func (p *tape) renaming(version int, statement, more string) scripting.Source {
 		").days", ").hours / 24", "version = 1,", fmt.Sprintf(`version = %d, convert = {
   patrons = function(p) %s return p end,
   loans = function(x) return { hours = x.hours or x.days * 24 } end }, %s`,
-		version, statement, more))
+			version, statement, more))
 }
 
 const renames = "p.mobile, p.phone = p.mobile or p.phone, nil"
