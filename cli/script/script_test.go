@@ -68,11 +68,14 @@ func script(t *testing.T, text string) string {
 	return path
 }
 
+// The calls of a plan and of a rollback.
+const planCalls, rollbackCalls = "@script @trial @push(plan)", "@script @script @rollback"
+
 func TestScriptCommands(t *testing.T) {
 	good, bad := script(t, string(scripting.Default().Text)), script(t, "return {\n")
 	const (
-		ok, plan = "OK version=2 hash=22ff index=9\n", "@script @trial @push(plan)"
-		report   = "OK kv from=1 version=2 hash=22ff steps=12 memory=345\n" +
+		ok     = "OK version=2 hash=22ff index=9\n"
+		report = "OK kv from=1 version=2 hash=22ff steps=12 memory=345\n" +
 			"COLLECTION  BEFORE  AFTER\n" +
 			"kv          3       3\n" +
 			"n           -       1\n" +
@@ -97,9 +100,9 @@ func TestScriptCommands(t *testing.T) {
 		{"nothing to show", []string{"show"}, map[string]*core.Failure{"@script": failure("no_script")},
 			"@script", connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_script","message":"why"}` + "\n"}},
-		{"check", []string{"check", good}, nil, plan, connecttest.Outcome{Out: report}},
-		{"plan", []string{"push", good, "--plan"}, nil, plan, connecttest.Outcome{Out: report}},
-		{"check as json", []string{"check", good, "--output", "json"}, nil, "@script @trial @push(plan)",
+		{"check", []string{"check", good}, nil, planCalls, connecttest.Outcome{Out: report}},
+		{"plan", []string{"push", good, "--plan"}, nil, planCalls, connecttest.Outcome{Out: report}},
+		{"check as json", []string{"check", good, "--output", "json"}, nil, planCalls,
 			connecttest.Outcome{Out: `{"after":{"kv":3,"n":1},"before":{"kv":3,"old":1},"from":1,` +
 				`"hash":"22ff","hidden":{"old":1},"index":8,"memory":345,"name":"kv","replaces":"` + hash1 +
 				`","steps":12,"version":2}` + "\n"}},
@@ -115,10 +118,9 @@ func TestScriptCommands(t *testing.T) {
 		{"somebody else was first", []string{"push", good},
 			map[string]*core.Failure{"@push": failure("outdated")}, "@script @trial @push",
 			connecttest.Outcome{Code: exit.Failed, Out: `{"error":"outdated","message":"why"}` + "\n"}},
-		{"rollback", []string{"rollback"}, nil, "@script @script @rollback",
-			connecttest.Outcome{Out: ok}},
+		{"rollback", []string{"rollback"}, nil, rollbackCalls, connecttest.Outcome{Out: ok}},
 		{"no history", []string{"rollback"}, map[string]*core.Failure{"@rollback": failure("no_history")},
-			"@script @script @rollback", connecttest.Outcome{Code: exit.Failed,
+			rollbackCalls, connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_history","message":"why"}` + "\n"}},
 		{"upgrade", []string{"upgrade"}, nil, "@script @script @upgrade", connecttest.Outcome{
 			Out: "OK version=2 hash=22ff index=9 language=12\n"}},

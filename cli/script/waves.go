@@ -214,10 +214,15 @@ func (r *rollout) hasTraffic() bool {
 	})
 }
 
-// lacksCalls reports whether a function that was in steady use has not run in the new version.
+// lacksCalls reports whether a function that was in steady use has not run in the new version, or
+// the nodes cannot tell.
 func (r *rollout) lacksCalls() bool {
 	for _, m := range r.watched {
-		for f := range r.changedHealthOf(m).calls { // it has none that the new version lacks
+		h := r.changedHealthOf(m)
+		if len(h.calls) == 0 && len(h.uncounted) > 0 {
+			return true
+		}
+		for f := range h.calls { // it has none that the new version lacks
 			if r.before[m].calls[f].Periods >= steadyPeriods && r.shares[f].now.Calls == 0 {
 				return true
 			}

@@ -3,6 +3,7 @@ package script
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -168,6 +169,20 @@ func TestPushBesideNodesThatCountNoCallsSaysSo(t *testing.T) {
 	f.wantReached(got, exit.OK, 4)
 	wantText(t, got.Err, "counts no calls by version", 1)
 	wantText(t, got.Err, "no call has tried", 0)
+}
+
+func TestPushBesideNodesThatCountNoCallsWaitsForTheirVerdict(t *testing.T) {
+	withTraffic(t, 20, "", everyTenant, time.Second, func(f tenants) {
+		f.AdjustReplica = func(r *directory.Replica) {
+			if slices.ContainsFunc(r.Calls.Functions, func(c core.FunctionCalls) bool {
+				return c.Now.Crashes >= 5
+			}) {
+				problems["crashing"](r)
+			}
+			r.Calls = nil
+		}
+		f.wantReached(f.deploy(shop(2, alwaysCrashes)), exit.Unhealthy, 3)
+	})
 }
 
 func TestPushStopsIfItCannotCheck(t *testing.T) {

@@ -16,7 +16,7 @@ var functions = []Mutant{
 	}, {
 		Name: "functions: crashes outlast a push",
 		File: "scripting/internal/stats/recorder.go", Parts: "statistics", Rule: "functions",
-		Old: "\t\tw.health = health{}\n",
+		Old: "\t\tw.health = w.health.next(r.timeOf(k.kind, r.now.Load()))\n",
 		New: "",
 	}, {
 		Name: "functions: each replica's copy of a line is shown",
