@@ -250,7 +250,7 @@ func TestConversionStopsAtARowThatDoesNotFit(t *testing.T) {
 		return o end },`)), "{")
 	l.finish()
 	data, err := EncodeProgress()
-	const want = `the row that convert.orders returns must not have the key \"stauts\"`
+	const want = `the row that convert.orders returns must have the key \"status\"`
 	if got := shown1(t, l.Query(must(t, data, err))); !strings.Contains(got, want) {
 		t.Errorf("got %s, want %s", got, want)
 	}
