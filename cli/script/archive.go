@@ -67,7 +67,8 @@ func (a *archive) ask(machine string, do func(session) error) error {
 	if f := a.rollout.fleet; f != nil {
 		o = f.Options // its clients share connections
 	}
-	if o.NoSession = true; machine != "" && machine != core.DefaultMachine {
+	o.NoSession = true
+	if machine != "" && machine != core.DefaultMachine {
 		o = o.OfMachine(machine)
 	}
 	return inSession(o, do)
@@ -134,7 +135,8 @@ func (a *archive) rewritesOf(ctx context.Context, k keptScript) ([]scripting.Rew
 		err := a.ask(k.machine, func(s session) (err error) {
 			if k.isRunning { // nodes of all releases answer this
 				running, err := s.running(ctx)
-				if source, _ = running["source"].(string); err != nil || running["hash"] == k.hash {
+				source, _ = running["source"].(string)
+				if err != nil || running["hash"] == k.hash {
 					return err
 				}
 			}

@@ -360,7 +360,8 @@ func (w *world) backUp() {
 	_, err = snapshot.WriteTo(&data)
 	w.must(err)
 	w.tell("%s is backed up on %v", name, w.runs(name))
-	w.backups = append(w.backups, backup{name, w.runs(name), maps.Clone(w.amounts[name]), data.Bytes()})
+	amounts := maps.Clone(w.amounts[name])
+	w.backups = append(w.backups, backup{name, w.runs(name), amounts, data.Bytes()})
 }
 
 func (w *world) restore() { w.restoreFrom(draw(w, w.backups)) }

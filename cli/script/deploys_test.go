@@ -238,7 +238,8 @@ func (w *world) run(cutAt int, words ...string) connecttest.Outcome {
 		case call == "@push" || call == "@rollback":
 			if cutAt--; cutAt == 0 {
 				interrupt()
-				if isGone = isKill; !isLate {
+				isGone = isKill
+				if !isLate {
 					return ctx.Err()
 				}
 			}

@@ -69,9 +69,11 @@ func TestPushNoticesASkippedVersion(t *testing.T) {
 			"would skip migrate of version 2, convert.rows of version 7;", ""},
 		"migrate for a later step": {v1, app(20, strings.Replace(migration, "< 2", "< 20", 1)),
 			[]string{v1, app(2, migration)}, "would skip migrate of version 2;", ""},
-		"covered":      {v1, app(20, atLeast2+migration), []string{v1, app(2, atLeast2+migration)}, "", ""},
+		"covered": {v1, app(20, atLeast2+migration), []string{v1, app(2, atLeast2+migration)},
+			"", ""},
 		"numbers jump": {v1, plain, []string{v1, app(10, "")}, "", ""},
-		"left in":      {app(2, atLeast2), plain, []string{app(2, atLeast2), app(3, atLeast2)}, "", ""},
+		"left in": {app(2, atLeast2), plain, []string{app(2, atLeast2), app(3, atLeast2)},
+			"", ""},
 		"another convert": {v1, app(20, atLeast3), []string{v1, app(2, atLeast2)},
 			"", "convert.rows of version 20 must also do what convert.rows of version 2 does"},
 		"short history": {v1, plain, long, "", "the history of model begins with version 3"},
@@ -202,7 +204,8 @@ func TestShowPrintsTheSourceOfAnEarlierVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	running, _ := f.Machine("t-1").Running()
-	wantText(t, f.runWords("script", "show", "--on-machine=model").Out, fmt.Sprintf("%x", running.Hash), 1)
+	shown := f.runWords("script", "show", "--on-machine=model").Out
+	wantText(t, shown, fmt.Sprintf("%x", running.Hash), 1)
 	got := f.runWords("script", "show", "--source", "--version=9", "--on-machine=model")
 	wantText(t, got.Out, "has not kept version 9", 1)
 	if got := f.runWords("script", "show", "--version=2"); got.Code != exit.Usage {
