@@ -24,6 +24,7 @@ const (
 	recorded8  = "testdata/language8/"
 	recorded9  = "testdata/language9/"
 	recorded10 = "testdata/language10/"
+	recorded11 = "testdata/language11/"
 )
 
 // ranCall is a line that tidelock run prints.
@@ -102,6 +103,8 @@ func TestVersion9RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded9
 
 func TestVersion10RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded10, 10) }
 
+func TestVersion11RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded11, 11) }
+
 func wantRecorded(t *testing.T, dir string, version uint32) {
 	got, want := runRecorded(t, dir, version, ""), recordedLines(t, dir+"results.jsonl")
 	if !slices.Equal(got, want) {
@@ -156,7 +159,7 @@ func TestRecordedLogDependsOnEverySwitch(t *testing.T) {
 		}
 	}
 	dirs := map[uint32]string{
-		Language: recorded6, 7: recorded7, 8: recorded8, 9: recorded9, 10: recorded10,
+		Language: recorded6, 7: recorded7, 8: recorded8, 9: recorded9, 10: recorded10, 11: recorded11,
 	}
 	for old := uint32(Language); old < NewestLanguage; old++ {
 		before, after := reflect.ValueOf(lua.RulesOf(old)), reflect.ValueOf(lua.RulesOf(old+1))
