@@ -53,7 +53,24 @@ func (t tapped) Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Fa
 	return space, nil
 }
 
-func (t tapped) Invariant() string { return outcomeOf(t.m.Invariant()) }
+// spareCalls is how many calls' steps tapped.Invariant may take in a state without rows.
+const spareCalls = 1000
+
+func (t tapped) Invariant() string {
+	s, calls := t.m.writer, int64(spareCalls)
+	for number := range s.Collections {
+		calls += int64(t.m.live.Len(number))
+	}
+	entry, space, view, caller, limits := s.Entry, s.Space, s.View, s.Caller, s.Limits()
+	defer func() {
+		s.Entry, s.Space, s.View, s.Caller = entry, space, view, caller
+		s.Limit(limits)
+	}()
+	const unlimited = 1 << 55 // leaves room for the multiples that the interpreter computes
+	s.Caller = script.Caller{}
+	s.Limit(script.Usage{Steps: min(calls, unlimited/limits.Steps) * limits.Steps, Bytes: unlimited})
+	return outcomeOf(t.m.Invariant())
+}
 
 func (t tapped) SizeCheck() func() *core.Failure {
 	room := t.m.room()

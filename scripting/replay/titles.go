@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -15,6 +16,9 @@ import (
 type Part struct {
 	Kind  Kind
 	Title string // outside calls, the kind in words
+
+	// Push is the entry that has begun a Conversion. Reads of later states come out converted.
+	Push core.Index
 
 	// Request is an encoded call with its arguments by position, and Keys yields the collection and
 	// the key of each row that it has written. They are nil outside calls.
@@ -56,9 +60,21 @@ func (n *naming) EndCall(call *tap.Call, r core.Result) {
 func (n *naming) Commit(cause string) {
 	if space, _ := n.machine.State(); space.Mark() > 0 {
 		if p, ok := partOutsideCalls(cause); ok {
+			if running, _ := n.machine.Running(); p.Kind == Conversion {
+				p.Push = pushOf(running)
+			}
 			n.f(p)
 		}
 	}
+}
+
+// pushOf returns the entry that has installed the version of a script, before any upgrades of it.
+func pushOf(s *installed.Script) core.Index {
+	index := s.Index
+	for i := 0; i < len(s.Previous) && s.Previous[i].Version == s.Version; i++ {
+		index = s.Previous[i].Index
+	}
+	return index
 }
 
 func titleOf(call *tap.Call) string {

@@ -1,9 +1,10 @@
 package replay
 
 import (
-	"cmp"
 	"fmt"
+	"hash/maphash"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -11,17 +12,18 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// Selection names the calls that an undo takes back.
+// Selection names the calls that an undo takes back. A push or a rollback counts as a call of @push
+// or @rollback, and a step of a conversion as one of @convert. A push selects its conversion too.
 type Selection struct {
 	From, To core.Index // both included
 	Command  string     // only calls of this function; empty: all
 	User     string     // only calls of this user; empty: all
 	Keep     []string   // collections that stay as they are
+	Force    bool       // the undo may break the invariant
 }
 
 // String returns the name by which a repeated undo knows its own entries.
@@ -39,6 +41,32 @@ func (s Selection) String() string {
 	return name
 }
 
+// selectionOf is the inverse of Selection.String. For another text, the result selects nothing.
+func selectionOf(name string) (s Selection) {
+	rest, user, _ := strings.Cut(name, " --by ")
+	rest, command, _ := strings.Cut(rest, " --command ")
+	first, last, isRange := strings.Cut(rest, "-")
+	if !isRange {
+		last = first
+	}
+	from, _ := strconv.ParseUint(first, 10, 64) // the comparison below finds an error
+	to, _ := strconv.ParseUint(last, 10, 64)
+	s = Selection{From: core.Index(from), To: core.Index(to), Command: command, User: user}
+	if s.String() != name {
+		return Selection{}
+	}
+	return s
+}
+
+func (s *Selection) selects(w *writer) bool {
+	has := func(index core.Index, function string) bool {
+		return index != 0 && s.From <= index && index <= s.To &&
+			(s.Command == "" || s.Command == function)
+	}
+	return w.kind != Expiry && w.kind != "" && (s.User == "" || s.User == w.user) &&
+		(has(w.index, w.function) || has(w.push, w.function) || has(w.push, reserved.Push))
+}
+
 // keptByKV are the collections of the built-in kv that are never undone. A fencing token must not
 // be given out twice, and a lock must not return to an owner that has lost it.
 var keptByKV = []string{"locks", "tokens", "since"}
@@ -51,23 +79,35 @@ type Undo struct {
 	selection Selection
 	running   *installed.Script
 	script    *script.Script // of running
+	previous  *script.Script // that ran before it; nil: none has since Selection.From
+	pusher    string         // the user who has installed it, if that was played
 	entry     core.Entry     // the last one, without its data
+	executing func() (_ core.Index, function, user string)
 
-	targets     map[journal.Row]*target
-	ordered     []*target                    // as they were found
-	touches     map[journal.Touch]laterTouch // all by which a target may conflict
-	collections map[string]bool              // of the targets
-	clock       uint64                       // counts the calls and commits
+	targets map[journal.Row]*target
+	ordered []*target                // as they were found
+	trails  map[journal.Touch]*trail // all by which a target may conflict
+	inner   int                      // see maxInner
+	seed    maphash.Seed             // see sumOf
+	clock   uint64                   // counts the events
 
-	unchecked []*target // found during a conversion; checkForm runs the script, so it waits for Next
-
-	pending []func() // what the calls since the last commit have done; a transaction may fail
+	pending []*event // since the last commit; a transaction may fail
 	seen    position // up to which the journal has been read
+
+	// These wait for the end of their entry, when the script may run and a new one is known.
+	migrations []*event
+	converted  []*event  // calls of others, with the rows that they have found unconverted
+	unchecked  []*target // found during a conversion; see checkForm
 
 	report  Plan                 // the parts that are counted while entries are played
 	calls   map[caller]int       // the selected ones that have written
+	wholes  []whole              // those of them that have changed several rows
 	kept    map[journal.Row]bool // rows that they have changed, and that stay
-	refusal error
+	omitted []Omission           // of rows that are no targets
+	isCut   bool                 // the last step in the log is that of another undo
+
+	invariant invariant
+	lastStale *staleness // see untilRollback
 
 	queue    []*target // see Guard
 	step     []*target // guarded
@@ -76,37 +116,45 @@ type Undo struct {
 	entryRows, stepRows int // the most rows of an atomic undo, and of a step of another
 }
 
-// target is a row that a selected call has changed.
+// target is a row that a selected write has changed.
 type target struct {
-	undo.Row                  // with its content before the first selected call
+	journal.Row
+	start                     // the first such write
+	*trail                    // of its Value
 	conflicts []journal.Touch // all that may apply; see undo.Conflicts
-	found     uint64          // Undo.clock then
+	inner     map[*trail]bool // the rows within it that others have written since
 
-	isSame     bool // the selected calls have left it as it was
-	exists     bool // after them
-	isRestored bool
-	restoredAt uint64 // Undo.clock then
-	isLapsed   bool   // it is restored by a deletion, as its earlier content had expired
-	obstacle   string // why it cannot be written; empty: it can
-	attempts   int
+	// A row that a change of the script has changed first is omitted unless the running script can
+	// take it. byCall then replaces start, if a selected call has changed the row too.
+	isOmitted bool
+	byCall    *start
+
+	obstacle string // why it cannot be written; empty: it can
+	attempts int
 }
 
-// laterTouch is the last write by another call that has touched something.
-type laterTouch struct {
-	clock    uint64
-	index    core.Index
-	isExpiry bool
+// start is a selected write, and the content to which a row returns.
+type start struct {
+	journal.Content
+	by      *writer
+	sum     uint64     // of Content; see Undo.sumOf
+	before  core.Index // an export before this entry has Content
+	version int        // of the script for which Content is made
+	stale   *staleness // nil: the running script can take Content
 }
 
-// caller is a function and who has called it.
-type caller struct{ function, user string }
+// whole is the rows that a selected call has changed.
+type whole struct {
+	targets   []*target
+	hasOthers bool // that stay
+}
 
 // NewUndo returns the undo of some calls, for a machine in the state before the first.
 func NewUndo(m *scripting.Machine, s Selection) *Undo {
 	u := &Undo{
-		selection: s, targets: map[journal.Row]*target{}, touches: map[journal.Touch]laterTouch{},
-		collections: map[string]bool{}, calls: map[caller]int{}, kept: map[journal.Row]bool{},
-		entryRows: undo.MaxRows, stepRows: stepRows,
+		selection: s, targets: map[journal.Row]*target{}, trails: map[journal.Touch]*trail{},
+		calls: map[caller]int{}, kept: map[journal.Row]bool{}, seed: maphash.MakeSeed(),
+		executing: m.Executing, entryRows: undo.MaxRows, stepRows: stepRows,
 	}
 	u.machine = m.Tap()
 	u.running, u.script = u.machine.Running()
@@ -120,121 +168,58 @@ func (u *Undo) Next(e *core.Entry) {
 	u.entry = core.Entry{Position: e.Position, Time: max(e.Time, u.entry.Time)}
 }
 
-// undoing is the listener of an Undo.
-type undoing struct{ *Undo }
-
-func (u undoing) BeginCall(*tap.Call) {
-	u.readTouches("")
-	u.began = u.seen
-}
-
-func (u undoing) EndCall(call *tap.Call, r core.Result) {
-	real := u.real()
-	if r.Failure != nil {
+// addSelected adds the targets of a selected event.
+func (u *Undo) addSelected(e *event) {
+	if e.isEmpty() {
 		return
 	}
+	u.calls[caller{cut(e.by.function), e.by.user}]++
+	u.report.Events += len(e.Events)
+	u.report.Requests += len(e.requests)
+	u.report.Timers += len(e.Timers)
+	u.report.Cancelled += len(e.Cancelled)
+	var w whole
+	for _, c := range e.rows {
+		if c.Before == c.After {
+			continue
+		}
+		if t := u.addTarget(e.by, c); t != nil {
+			w.targets = append(w.targets, t)
+		} else if u.kept[c.Row] {
+			w.hasOthers = true
+		}
+	}
+	if n := len(w.targets); e.by.kind != Conversion && (n > 1 || n == 1 && w.hasOthers) {
+		u.wholes = append(u.wholes, w)
+	}
+}
+
+// addTarget returns the target of a row that a selected write has changed, or nil if the row stays.
+func (u *Undo) addTarget(by *writer, c journal.Change) *target {
+	t := u.targets[c.Row]
+	s, number := u.declaring(c.Collection)
 	switch {
-	case u.isSelected(call, real.s.Caller.User):
-		w, from := real.since(u.began), caller{functionOf(call), real.s.Caller.User}
-		u.pending = append(u.pending, func() { u.addCall(from, w) })
-	case call.Undo != nil && call.Undo.Name == u.selection.String():
-		u.noteRestored(call.Undo.Rows, true)
-		u.report.First, u.report.Last = cmp.Or(u.report.First, call.Entry.Index), call.Entry.Index
-	case call.Undo != nil: // it may have taken this undo back
-		u.noteRestored(call.Undo.Rows, false)
-		u.readTouches("")
+	case t != nil && (!t.isOmitted || t.byCall != nil || !by.isCall()):
+		return t
+	case t != nil:
+		t.byCall = new(u.startOf(by, c))
+	case number < 0:
+		return nil
+	case u.isKept(s, c.Collection):
+		u.kept[c.Row] = true
+		return nil
+	case by.kind == Migration && c.Before.Value == "" && u.previous.Number(c.Collection) < 0:
+		u.omitted = omit(u.omitted, Omission{Collection: c.Collection, Reason: isNew})
+		return nil
 	default:
-		u.readTouches("")
+		t = &target{Row: c.Row, start: u.startOf(by, c), isOmitted: !by.isCall()}
+		u.targets[c.Row], u.ordered = t, append(u.ordered, t)
 	}
-	u.seen = real.position()
-}
-
-func (u undoing) Abort() { u.pending, u.seen = u.pending[:0], position{} }
-
-func (u undoing) Commit(cause string) {
-	u.readTouches(cause)
-	for _, do := range u.pending {
-		u.clock++
-		do()
+	u.follow(s, t, by)
+	if by.isCall() && isUnconverted(u.real(), c.Collection) {
+		u.unchecked = append(u.unchecked, t)
 	}
-	clear(u.pending)
-	u.pending, u.seen = u.pending[:0], position{}
-}
-
-func (u *Undo) isSelected(call *tap.Call, user string) bool {
-	s, index := u.selection, call.Entry.Index
-	return s.From <= index && index <= s.To && (s.User == "" || s.User == user) &&
-		(s.Command == "" || s.Command == script.Text(call.Name))
-}
-
-func (u *Undo) noteRestored(rows []undo.Row, isRestored bool) {
-	for _, r := range rows {
-		if t := u.targets[r.Row]; t != nil {
-			t.isRestored = isRestored // a step is in no transaction
-			t.restoredAt = u.clock
-			t.isLapsed = r.Value == "" && t.Value != ""
-		}
-	}
-}
-
-// readTouches notes the writes that have not been read yet as those of another call. cause is that
-// of a commit, or empty.
-func (u *Undo) readTouches(cause string) {
-	real, index := u.real(), u.entry.Index
-	var touched []journal.Touch
-	if len(u.targets)+len(u.pending) > 0 {
-		u.journal.Touches(real.space, u.seen.rows, u.seen.misses, real.s.Owners, func(t journal.Touch) {
-			// The targets of a transaction are not known before its commit.
-			if _, ok := u.touches[t]; ok || len(u.pending) > 0 {
-				t.Owner, t.Key = strings.Clone(t.Owner), strings.Clone(t.Key)
-				touched = append(touched, t)
-			}
-			if changesScript(cause) {
-				u.checkMigration(t.Collection, index)
-			} else if cause == script.Converting {
-				u.checkConverted(real.s, t)
-			}
-		})
-	}
-	u.seen = real.position()
-	if touched == nil {
-		return
-	}
-	u.pending = append(u.pending, func() {
-		for _, t := range touched {
-			if _, ok := u.touches[t]; ok {
-				u.touches[t] = laterTouch{u.clock, index, cause == reserved.Expiry}
-			}
-		}
-	})
-}
-
-// addCall adds what a selected call has written.
-func (u *Undo) addCall(from caller, w writes) {
-	if w.isEmpty() {
-		return
-	}
-	u.calls[from]++
-	u.report.Events += len(w.Events)
-	u.report.Requests += len(w.requests)
-	u.report.Timers += len(w.Timers)
-	u.report.Cancelled += len(w.Cancelled)
-	real := u.real()
-	for _, c := range w.rows {
-		t := u.targets[c.Row]
-		switch {
-		case t != nil:
-		case c.Before == c.After:
-			continue
-		case u.isKept(real.s, c.Collection):
-			u.kept[c.Row] = true
-			continue
-		default:
-			t = u.addTarget(real, c)
-		}
-		t.exists = c.After.Value != ""
-		t.isSame = t.Content == c.After && u.laterWrite(t) == 0
-	}
+	return t
 }
 
 func (u *Undo) isKept(s *script.Script, collection string) bool {
@@ -245,45 +230,34 @@ func (u *Undo) isKept(s *script.Script, collection string) bool {
 		s.Name == "kv" && slices.Contains(keptByKV, collection)
 }
 
-func (u *Undo) addTarget(real side, c journal.Change) *target {
-	t := &target{Row: undo.Row{Row: c.Row, Content: c.Before}, found: u.clock}
-	u.follow(real.s, t)
-	if isUnconverted(real, c.Collection) {
-		u.unchecked = append(u.unchecked, t)
-	}
-	u.targets[c.Row], u.ordered, u.collections[c.Collection] = t, append(u.ordered, t), true
-	return t
-}
-
-// follow makes readTouches note the conflicts of a row. An owner whose time passes is deleted, so
+// follow watches the conflicts of a row after a write. An owner whose time passes is deleted, so
 // it gets those of a deletion too.
-func (u *Undo) follow(s *script.Script, t *target) {
-	t.conflicts = undo.Conflicts(s, &undo.Row{Row: t.Row.Row})
+func (u *Undo) follow(s *script.Script, t *target, since *writer) {
+	t.conflicts = undo.Conflicts(s, &undo.Row{Row: t.Row})
 	for _, touch := range t.conflicts {
-		if _, ok := u.touches[touch]; !ok {
-			u.touches[touch] = laterTouch{}
-		}
+		u.watch(touch, since)
 	}
+	t.trail = u.trails[t.conflicts[0]]
 }
 
-// laterWrite returns an entry that has written a row since the first selected call did, or zero.
-func (u *Undo) laterWrite(t *target) (index core.Index) {
-	for _, touch := range t.conflicts {
-		if later := u.touches[touch]; later.clock > t.found &&
-			(touch.Aspect != journal.Inner || u.wanted(t).Value == "") {
-			index = cmp.Or(index, later.index)
-		}
-	}
-	return index
+// isSame reports whether the selected writes that stand have left the row as it was.
+func (t *target) isSame() bool {
+	return t.selected == nil || t.selected.clock < t.by.clock || t.left == t.sum && !t.isMixed
 }
+
+// counts reports whether the row is in the counts of a plan.
+func (t *target) counts() bool { return !t.isOmitted && !t.isSame() }
+
+// isOpen reports whether the row counts, and is not restored.
+func (t *target) isOpen() bool { return t.counts() && t.restored == nil }
 
 // wanted returns what a row is to become: its earlier content, unless that, or its owner's, would
 // have expired by now.
 func (u *Undo) wanted(t *target) undo.Row {
 	if u.hasExpired(t) {
-		return undo.Row{Row: t.Row.Row}
+		return undo.Row{Row: t.Row}
 	}
-	return t.Row
+	return undo.Row{Row: t.Row, Content: t.Content}
 }
 
 func (u *Undo) hasExpired(t *target) bool {
@@ -294,5 +268,5 @@ func (u *Undo) hasExpired(t *target) bool {
 		return false
 	}
 	owner := u.targets[t.conflicts[1].Row]
-	return owner != nil && !owner.isSame && u.hasExpired(owner) && !u.isChanged(owner)
+	return owner != nil && owner.counts() && u.hasExpired(owner) && !u.isChanged(owner)
 }

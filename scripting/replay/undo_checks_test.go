@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -43,7 +44,7 @@ func (w *undoWorld) step(s Selection, data []byte) core.Result {
 	w.guard = undoGuard{}
 	if succeeds {
 		w.checkStep(s, a, rows)
-		a.undo = s.String()
+		a.undoes = s
 		w.add(a, w.last()+1, "@undo", w.user)
 	}
 	result := w.apply(data)
@@ -98,6 +99,7 @@ func (w *undoWorld) restore(rows []undoWrite) (a *undoAct, succeeds bool) {
 	a, succeeds = newUndoAct(w.state), true
 	for _, r := range rows {
 		_, hasOwner := a.after[r.ownerKey()]
+		a.listed[r.undoKey] = true
 		switch {
 		case r.name == "items" && !hasOwner:
 			succeeds = succeeds && r.deletes
@@ -125,7 +127,8 @@ func (w *undoWorld) checkStep(s Selection, a *undoAct, rows []undoWrite) {
 		}
 		for name, isMet := range map[string]bool{
 			"expired": r.undoCell != f.want, "inner row": r.owner != "",
-			"undo of an undo": s.Command == "@undo",
+			"undo of an undo": s.Command == "@undo", "cancelled write": f.isFreed,
+			"row of " + w.acts[w.first(s, r.undoKey)].function: true,
 		} {
 			if isMet {
 				w.seen[name]++
@@ -187,6 +190,7 @@ func (w *undoWorld) checkStopped(s Selection, since int) {
 // checkDone demands that each row is restored or, with skips, counted as changed for a reason.
 func (w *undoWorld) checkDone(s Selection, since int, skips bool, p Plan) {
 	w.seen["done"]++
+	w.checkPartial(s, p.Partial)
 	left := 0
 	for k := range w.targets(s) {
 		f := w.fate(s, k, false)
@@ -208,5 +212,58 @@ func (w *undoWorld) checkDone(s Selection, since int, skips bool, p Plan) {
 	}
 	if p.Left() > 0 || p.Changed < left {
 		w.t.Fatalf("got %+v, want no row left and at least %d changed", p.Counts, left)
+	}
+}
+
+// checkPartial compares the number of the calls that an undo has undone in part. The model does not
+// follow what stays with an owner, so a call with inner rows may count or not.
+func (w *undoWorld) checkPartial(s Selection, got int) {
+	least, most := 0, 0
+	for _, a := range w.acts {
+		if !a.isIn(s) || a.push != 0 {
+			continue
+		}
+		var goes, stays, isUnsure bool
+		rows := maps.Clone(a.before)
+		maps.Copy(rows, a.after)
+		for k := range rows {
+			switch f := w.fate(s, k, false); {
+			case !a.changes(k):
+			case isKeptBy(s, k):
+				stays = true
+			case k.name == "items", !f.isRestored && f.want == f.left:
+				isUnsure = true
+			default:
+				goes, stays = goes || f.isRestored, stays || !f.isRestored
+			}
+		}
+		if goes && stays {
+			least++
+			w.seen["partial call"]++
+		}
+		if goes && stays || isUnsure {
+			most++
+		}
+	}
+	if got < least || got > most {
+		w.t.Fatalf("got %d calls that are undone in part, want %d to %d", got, least, most)
+	}
+}
+
+// checkInvariant judges an undo that has ended, if nothing else has changed rows since its plan.
+func (w *undoWorld) checkInvariant(s Selection, since int, planned, now Plan) {
+	acts := w.acts[since:]
+	if w.fields == "" || len(acts) == 0 || planned.Expired != now.Lapsed ||
+		slices.ContainsFunc(acts, func(a *undoAct) bool { return !a.isStepOf(s) }) {
+		return
+	}
+	held, holds := acts[0].before.holds(), w.state.holds()
+	if (now.Invariant == "holds") != holds || held && !holds && !s.Force ||
+		planned.Restored == 0 && planned.Breaks != (held && !holds) {
+		w.t.Fatalf("got %q, breaks: %v; the invariant has held: %v, and holds: %v", now.Invariant,
+			planned.Breaks, held, holds)
+	}
+	if planned.Breaks {
+		w.seen["forced"]++
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -58,6 +59,20 @@ return { name = "model", version = 1, limits = { steps = 50000 },
   end },
 }`
 
+// undoVersion returns undoScript in another version, with further fields.
+func undoVersion(version int, fields string) string {
+	fields = fmt.Sprint("version = ", version, ", ", fields)
+	return strings.Replace(undoScript, "version = 1,", fields, 1)
+}
+
+// undoInvariant is undoState.holds. It takes more than the steps of a call.
+const undoInvariant = `invariant = function()
+  local sum = count:get()
+  for _, n in kv:pairs() do sum = sum + n end
+  for _ = 1, 60000 do end
+  return sum % 4 ~= 3
+end,`
+
 // undoKey names a row of the model.
 type undoKey struct{ name, owner, key string }
 
@@ -101,17 +116,20 @@ type undoOp struct {
 // undoAct is what a call, a step of an undo or the passing of time has done.
 type undoAct struct {
 	index          core.Index
-	function, user string // no function: rows have expired
-	undo           string // the selection of a step
+	function, user string     // no function: rows have expired
+	undoes         Selection  // by a step
+	push           core.Index // that has begun a conversion
 	before, after  undoState
 
 	written map[undoKey]bool // also with an equal result
 	lives   map[undoKey]bool // owners that it has created or deleted
+	listed  map[undoKey]bool // the rows of a step
 }
 
 func newUndoAct(from undoState) *undoAct {
 	return &undoAct{
 		before: from, after: maps.Clone(from), written: map[undoKey]bool{}, lives: map[undoKey]bool{},
+		listed: map[undoKey]bool{},
 	}
 }
 
@@ -207,37 +225,96 @@ func (m *undoModel) pass(index core.Index, now int64) {
 }
 
 func (a *undoAct) isIn(s Selection) bool {
-	return a.function != "" && s.From <= a.index && a.index <= s.To &&
+	isInRange := func(index core.Index) bool { return s.From <= index && index <= s.To }
+	return a.function != "" && (isInRange(a.index) || a.push != 0 && isInRange(a.push)) &&
 		(s.Command == "" || s.Command == a.function) && (s.User == "" || s.User == a.user)
+}
+
+func (a *undoAct) changes(k undoKey) bool { return a.before[k] != a.after[k] }
+
+func (a *undoAct) isStepOf(s Selection) bool {
+	return a.function == "@undo" && a.undoes.String() == s.String()
+}
+
+// first returns the position of the first act that a selection has, and that changes a row, or -1.
+func (m *undoModel) first(s Selection, k undoKey) int {
+	return slices.IndexFunc(m.acts, func(a *undoAct) bool { return a.isIn(s) && a.changes(k) })
+}
+
+// standing returns the acts from a position on that have written a row, and that no undo but s has
+// taken back. A step takes the row back to the moment before an act that it undoes.
+func (m *undoModel) standing(s Selection, k undoKey, from int) (acts []*undoAct) {
+	before := map[int][]*undoAct{}
+	for i := from; i < len(m.acts); i++ {
+		a := m.acts[i]
+		before[i] = acts
+		isUndone := func(b *undoAct) bool {
+			return b.isIn(a.undoes) && b.changes(k) && b.before[k] == a.after[k]
+		}
+		if at := slices.IndexFunc(m.acts[from:i], isUndone); a.listed[k] && !a.isStepOf(s) && at >= 0 {
+			acts = before[from+at]
+			if !a.isIn(s) {
+				continue
+			}
+		}
+		if a.written[k] || a.changes(k) || a.listed[k] {
+			acts = append(slices.Clip(acts), a)
+		}
+	}
+	return acts
 }
 
 // undoFate is what the history says of a row and a selection.
 type undoFate struct {
 	isTarget   bool     // a selected call has changed it
-	want, left undoCell // before the first of those, and after the last
-	isBlocked  bool     // another has written it since
+	want, left undoCell // before the first of those, and after the last that stands
+	isBlocked  bool     // another has written it since, and that stands
 	isRestored bool
+	isFreed    bool // another has written it since, and that is taken back
 }
 
 // fate follows a row through the history. deletes says that the undo would delete it.
 func (m *undoModel) fate(s Selection, k undoKey, deletes bool) (f undoFate) {
-	for _, a := range m.acts {
-		switch {
-		case a.isIn(s):
-			if a.before[k] != a.after[k] {
-				if !f.isTarget {
-					f.isTarget, f.want = true, a.before[k]
-				}
-				f.left = a.after[k]
-			}
-		case a.undo == s.String():
-			f.isRestored = f.isRestored || a.written[k] || f.isTarget && k.name == "items" &&
-				a.lives[k.ownerKey()] && a.after[k.ownerKey()] == undoCell{}
-		case a.blocks(k, deletes):
-			f.isBlocked = f.isTarget
+	at := m.first(s, k)
+	if at < 0 {
+		return f
+	}
+	f = undoFate{isTarget: true, want: m.acts[at].before[k], left: m.acts[at].before[k]}
+	isOther := func(a *undoAct) bool { return !a.isIn(s) && !a.isStepOf(s) }
+	for _, a := range m.standing(s, k, at) {
+		if a.isIn(s) && a.changes(k) {
+			f.left = a.after[k]
+		}
+		f.isRestored = f.isRestored || a.isStepOf(s) && a.listed[k]
+		f.isBlocked = f.isBlocked || isOther(a)
+	}
+	if k.name == "items" {
+		for _, a := range m.standing(s, k.ownerKey(), at) {
+			f.isBlocked = f.isBlocked || isOther(a) && a.lives[k.ownerKey()]
+			f.isRestored = f.isRestored || a.isStepOf(s) && a.after[k.ownerKey()] == undoCell{}
 		}
 	}
+	for _, key := range []string{"1", "2", "3", "4"} {
+		if deletes && k.name == "users" {
+			inner := m.standing(s, undoKey{"items", k.key, key}, at)
+			f.isBlocked = f.isBlocked || slices.ContainsFunc(inner, isOther)
+		}
+	}
+	f.isFreed = !f.isBlocked && slices.ContainsFunc(m.acts[at:], func(a *undoAct) bool {
+		return isOther(a) && a.blocks(k, deletes)
+	})
 	return f
+}
+
+// holds is the invariant of undoScript. Its commands do not keep it.
+func (s undoState) holds() bool {
+	sum := s[undoKey{name: "count"}].n
+	for k, c := range s {
+		if k.name == "kv" {
+			sum += c.n
+		}
+	}
+	return sum%4 != 3
 }
 
 // targets returns the rows that the selected calls have changed.

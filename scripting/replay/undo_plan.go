@@ -17,7 +17,7 @@ type Plan struct {
 	Calls       []Calls      `json:"calls"` // the selected ones that have written, the most first
 	Collections []Collection `json:"collections"`
 	Counts                   // of all collections
-	Conflicts   []Conflict   `json:"conflicts"` // the first of the rows that count as Changed
+	Conflicts   []Conflict   `json:"conflicts"` // the rows that count as Changed
 	Values      []Value      `json:"values"`
 
 	Lapsed int `json:"lapsed"` // the part of Restored that had expired, and was deleted
@@ -27,13 +27,19 @@ type Plan struct {
 	// Stranded counts the new rows that are deleted although a row that their call has deleted is
 	// left out. If the call has moved data, that is in neither row afterwards.
 	Stranded int `json:"stranded,omitempty"`
+	// Partial counts the calls of which some rows go back, while others are changed or kept.
+	Partial int `json:"partial,omitempty"`
 
 	Invariant string `json:"invariant,omitempty"` // its outcome afterwards; empty: there is none
-	Steps     int    `json:"steps"`               // 1: the undo is atomic
+	// Breaks: the invariant has held, and would not afterwards. The undo needs Selection.Force.
+	Breaks bool `json:"breaks_invariant,omitempty"`
+	Steps  int  `json:"steps"` // 1: the undo is atomic
 
 	// The first and the last entry that have restored rows; zero: none.
 	First core.Index `json:"first,omitempty"`
 	Last  core.Index `json:"last,omitempty"`
+	// Resumed is the first of those after a step of another undo; zero: none lies between them.
+	Resumed core.Index `json:"resumed,omitempty"`
 
 	// What cannot be undone.
 	Events    int          `json:"events"`
@@ -41,6 +47,27 @@ type Plan struct {
 	Timers    int          `json:"timers"`
 	Cancelled int          `json:"cancelled_timers"`
 	Pushes    []core.Index `json:"pushes,omitempty"` // changes of the script within the range
+	Omitted   []Omission   `json:"omitted,omitempty"`
+}
+
+// Omission is rows that the range has changed outside calls, and that the undo cannot restore.
+type Omission struct {
+	Collection string     `json:"collection"`
+	Rows       int        `json:"rows"`
+	Reason     string     `json:"reason"`
+	Before     core.Index `json:"before,omitempty"` // the state before this entry has them; zero: none
+}
+
+// omit adds a row to a list of omissions.
+func omit(all []Omission, o Omission) []Omission {
+	i := slices.IndexFunc(all, func(x Omission) bool {
+		return x.Collection == o.Collection && x.Reason == o.Reason
+	})
+	if i < 0 {
+		i, all = len(all), append(all, o)
+	}
+	all[i].Rows, all[i].Before = all[i].Rows+1, min(all[i].Before, o.Before)
+	return all
 }
 
 // Calls counts the calls of a function by a user.
@@ -89,19 +116,21 @@ type Value struct {
 func (u *Undo) Plan(now int64) (Plan, error) {
 	defer func(logged int64) { u.entry.Time = logged }(u.entry.Time)
 	u.entry.Time = max(u.entry.Time, now)
+	u.followScript()
+	u.admit()
 	if err := u.check(u.ordered); err != nil {
 		return Plan{}, err
 	}
-	invariant, err := u.try()
-	if err != nil {
+	if err := u.try(); err != nil {
 		return Plan{}, err
 	}
 	p := u.Progress()
-	p.Invariant, p.Steps = invariant, len(u.divide(u.queue))
+	p.Steps, p.Breaks = len(u.divide(u.queue)), len(u.queue) > 0 && u.breaksInvariant()
+	u.invariant.isBroken = p.Breaks
 	return p, nil
 }
 
-// Progress returns the plan without what only a trial shows.
+// Progress returns the plan without Steps and Breaks, and with the invariant of the last trial.
 func (u *Undo) Progress() Plan {
 	p, counts := u.report, map[string]*Counts{}
 	p.Calls, p.Collections, p.Conflicts, p.Values = []Calls{}, []Collection{}, []Conflict{}, []Value{}
@@ -113,18 +142,28 @@ func (u *Undo) Progress() Plan {
 	for row := range u.kept {
 		count(row.Collection, func(c *Counts) *int { return &c.Kept })
 	}
+	p.Omitted = slices.Clone(u.omitted)
+	isUndone := map[string]bool{} // the functions that have changed a row first
 	for _, t := range u.ordered {
-		if !t.isSame {
+		if t.counts() {
 			count(t.Collection, func(c *Counts) *int { return u.counterOf(t, c) })
 			u.describe(t, &p)
+			isUndone[t.by.function] = true
+		} else if !t.isSame() {
+			p.Omitted = omit(p.Omitted, Omission{t.Collection, 0, u.unfit(t), t.before})
 		}
 	}
-	p.Stranded = u.countStranded()
+	p.Stranded, p.Partial, p.Invariant = u.countStranded(), u.countPartial(), u.invariant.afterwards
+	if p.Resumed <= p.First || p.Restored == 0 {
+		p.Resumed = 0
+	}
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
 		p.Collections = append(p.Collections, Collection{name, *counts[name]})
 	}
 	for from, n := range u.calls {
-		p.Calls = append(p.Calls, Calls{from.function, from.user, n})
+		if _, isPart := partOutsideCalls(from.function); !isPart || isUndone[from.function] {
+			p.Calls = append(p.Calls, Calls{from.function, from.user, n})
+		}
 	}
 	slices.SortFunc(p.Calls, func(a, b Calls) int {
 		return cmp.Or(b.Calls-a.Calls, cmp.Compare(a.Function, b.Function), cmp.Compare(a.User, b.User))
@@ -135,12 +174,12 @@ func (u *Undo) Progress() Plan {
 // HasRestored reports whether the undo has written a state.value.
 func (u *Undo) HasRestored(v Value) bool {
 	t := u.targets[journal.Row{Collection: v.Name, Key: script.Text(u.script.Single)}]
-	return t != nil && t.isRestored
+	return t != nil && t.restored != nil
 }
 
 func (u *Undo) counterOf(t *target, c *Counts) *int {
 	switch {
-	case t.isRestored:
+	case t.restored != nil:
 		return &c.Restored
 	case u.isChanged(t):
 		return &c.Changed
@@ -153,14 +192,25 @@ func (u *Undo) counterOf(t *target, c *Counts) *int {
 }
 
 func (u *Undo) countStranded() (n int) {
-	isPartial := map[uint64]bool{} // by target.found, which stands for a call
+	isPartial := map[*writer]bool{}
 	for _, t := range u.ordered {
-		if !t.isSame && !t.isRestored && t.Value != "" && !t.exists && u.isChanged(t) {
-			isPartial[t.found] = true
+		if t.Value != "" && t.left == 0 && u.isSkipped(t) {
+			isPartial[t.by] = true
 		}
 	}
 	for _, t := range u.ordered {
-		if isPartial[t.found] && t.Value == "" && (t.isRestored || u.isLeft(t)) {
+		if isPartial[t.by] && t.Value == "" && t.counts() && !u.isSkipped(t) {
+			n++
+		}
+	}
+	return n
+}
+
+func (u *Undo) countPartial() (n int) {
+	stays := func(t *target) bool { return t.isOmitted && !t.isSame() || u.isSkipped(t) }
+	for _, w := range u.wholes {
+		if (w.hasOthers || slices.ContainsFunc(w.targets, stays)) &&
+			slices.ContainsFunc(w.targets, func(t *target) bool { return !stays(t) }) {
 			n++
 		}
 	}
@@ -168,7 +218,7 @@ func (u *Undo) countStranded() (n int) {
 }
 
 func (u *Undo) isChanged(t *target) bool {
-	return t.obstacle != "" || u.laterWrite(t) != 0 || u.staysWithItsOwner(t)
+	return t.obstacle != "" || u.laterWrite(t) != nil || u.staysWithItsOwner(t)
 }
 
 // staysWithItsOwner reports whether a new row is within a new row that the undo leaves out. A
@@ -178,27 +228,30 @@ func (u *Undo) staysWithItsOwner(t *target) bool {
 		return false
 	}
 	owner := u.targets[t.conflicts[1].Row]
-	return owner != nil && owner.Value == "" && !owner.isSame && !owner.isRestored &&
-		u.isChanged(owner)
+	return owner != nil && owner.Value == "" && u.isSkipped(owner)
 }
 
 // isLeft reports whether the undo has yet to write a row.
-func (u *Undo) isLeft(t *target) bool { return !t.isSame && !t.isRestored && !u.isChanged(t) }
+func (u *Undo) isLeft(t *target) bool { return t.isOpen() && !u.isChanged(t) }
 
-// describe adds a row to the conflicts or the values of a plan, if it belongs there.
+// isSkipped reports whether the undo has to leave out a row.
+func (u *Undo) isSkipped(t *target) bool { return t.isOpen() && u.isChanged(t) }
+
+// describe adds a row to the parts of a plan in which it belongs, apart from Counts.
 func (u *Undo) describe(t *target, p *Plan) {
 	real := u.real()
-	if later := u.touches[t.conflicts[0]]; t.isRestored && later.clock > t.restoredAt {
-		p.Rewritten, p.RewrittenAt = p.Rewritten+1, max(p.RewrittenAt, later.index)
-	}
 	switch number := real.s.Number(t.Collection); {
-	case t.isRestored && t.isLapsed:
-		p.Lapsed++
-	case t.isRestored:
-	case u.isChanged(t):
-		if len(p.Conflicts) < maxListed {
-			p.Conflicts = append(p.Conflicts, u.conflictOf(t))
+	case t.restored != nil:
+		index := t.restored.index
+		p.First, p.Last = min(cmp.Or(p.First, index), index), max(p.Last, index)
+		if later := t.laterThan(t.restored.clock); later != nil {
+			p.Rewritten, p.RewrittenAt = p.Rewritten+1, max(p.RewrittenAt, later.index)
 		}
+		if t.given == 0 && t.Value != "" {
+			p.Lapsed++
+		}
+	case u.isChanged(t):
+		p.Conflicts = append(p.Conflicts, u.conflictOf(t))
 	case number >= 0 && real.s.Collections[number].Single:
 		now, _ := real.space.Live().Get(number, script.Raw(t.Key))
 		p.Values = append(p.Values, Value{t.Collection, show(decode(now)), show(decode(t.Value))})
@@ -206,20 +259,26 @@ func (u *Undo) describe(t *target, p *Plan) {
 }
 
 func (u *Undo) conflictOf(t *target) Conflict {
-	c := Conflict{Row: undo.Show(t.Row.Row), Index: u.laterWrite(t), Reason: t.obstacle}
-	switch {
-	case c.Index == 0 && c.Reason == "":
-		c.Reason = "it stays with " + undo.Show(t.conflicts[1].Row)
-	case c.Index == 0:
-	case u.touches[t.conflicts[0]].clock > t.found && u.touches[t.conflicts[0]].isExpiry:
-		c.Reason = fmt.Sprintf("it has expired at entry %d", c.Index)
-	case u.touches[t.conflicts[0]].clock > t.found:
-		c.Reason = fmt.Sprintf("entry %d has written it", c.Index)
-	case t.conflicts[1].Aspect == journal.Inner:
-		c.Reason = fmt.Sprintf("entry %d has written a row within it", c.Index)
-	default:
+	c, w := Conflict{Row: undo.Show(t.Row), Reason: t.obstacle}, u.laterWrite(t)
+	if w == nil {
+		if c.Reason == "" {
+			c.Reason = "it stays with " + undo.Show(t.conflicts[1].Row)
+		}
+		return c
+	}
+	switch c.Index = w.index; {
+	case t.Owner != "" && w == u.trails[t.conflicts[1]].later:
 		owner := undo.Show(t.conflicts[1].Row)
 		c.Reason = fmt.Sprintf("entry %d has created or deleted %s", c.Index, owner)
+	case w == t.later && w.kind == Expiry:
+		c.Reason = fmt.Sprintf("it has expired at entry %d", c.Index)
+	case w == t.later:
+		c.Reason = fmt.Sprintf("entry %d has written it", c.Index)
+	default:
+		for tr := range t.inner {
+			c.Index = max(c.Index, tr.later.index)
+		}
+		c.Reason = fmt.Sprintf("entry %d has written a row within it", c.Index)
 	}
 	return c
 }

@@ -221,7 +221,9 @@ func TestUndoPlanSaysWhatGoesBackAndWhatStays(t *testing.T) {
 	r := newUndoRig(t, undoShop(1, "", `invariant = function() assert(last:get() > 0, "none") end,`),
 		scripting.NewestLanguage)
 	r.user = "ann"
-	run := r.begin(undoOf(r.call("order", "tea")))
+	s := undoOf(r.call("order", "tea"))
+	s.Force = true
+	run := r.begin(s)
 	p, err := run.plan()
 	got := fmt.Sprint(p.Calls, p.Values, p.Events, p.Timers, p.Steps, err)
 	if want := "[{order ann 1}] [{last 1 0}] 1 1 1 <nil>"; got != want {

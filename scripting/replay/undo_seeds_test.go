@@ -1,11 +1,14 @@
 package replay
 
 import (
+	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -29,6 +32,7 @@ type undoWorld struct {
 	replica *scripting.Machine
 	applied core.Index // by the replica
 
+	fields  string   // of each version of the script
 	timer   []undoOp // of the timer that waits; nil: none
 	guard   undoGuard
 	earlier []Selection
@@ -43,6 +47,8 @@ func TestUndoAgainstAModel(t *testing.T) {
 	for _, name := range []string{
 		"done", "done in steps", "stopped", "interrupted", "repeated", "undo of an undo", "skipped",
 		"clash", "expired", "inner row", "touched under the guard", "restored under the guard",
+		"cancelled write", "partial call", "breaks the invariant", "forced", "row of @push",
+		"row of @convert", "row of @rollback",
 	} {
 		if seen[name] == 0 && *undoSeeds >= 100 {
 			t.Errorf("no seed has met the case %q", name)
@@ -52,9 +58,11 @@ func TestUndoAgainstAModel(t *testing.T) {
 
 func runUndoSeed(t *testing.T, seed uint64, seen map[string]int) {
 	w := &undoWorld{
-		undoRig: newUndoRig(t, undoScript, scripting.NewestLanguage), seen: seen,
-		rand: rand.New(rand.NewPCG(seed, 1)), undoModel: undoModel{state: undoState{{name: "count"}: {}}},
+		seen: seen, rand: rand.New(rand.NewPCG(seed, 1)),
+		undoModel: undoModel{state: undoState{{name: "count"}: {}}},
 	}
+	w.fields = undoPick(w, "", undoInvariant)
+	w.undoRig = newUndoRig(t, undoVersion(1, w.fields), scripting.NewestLanguage)
 	w.replica = w.newMachine()
 	defer func() {
 		for i := 0; t.Failed() && i < len(w.story); i++ {
@@ -64,9 +72,77 @@ func runUndoSeed(t *testing.T, seed uint64, seen map[string]int) {
 	w.write(12)
 	for range 12 {
 		w.write(w.rand.IntN(7))
-		w.undo()
+		switch kind := w.rand.IntN(10); {
+		case kind == 0 && w.timer == nil:
+			w.deploy()
+		case kind <= 2:
+			w.unwind()
+		default:
+			w.undo(w.selection())
+		}
 	}
 }
+
+// unwind undoes the last entries one by one, the latest first. It may take an undo back, and repeat
+// it.
+func (w *undoWorld) unwind() {
+	for _, a := range slices.Backward(w.acts[max(0, len(w.acts)-2-w.rand.IntN(4)):]) {
+		s, before := undoOf(a.index), w.last()
+		if w.undo(s); w.last() > before && w.rand.IntN(4) == 0 {
+			w.undo(Selection{From: before + 1, To: w.last(), Command: "@undo"})
+			w.undo(s)
+		}
+	}
+}
+
+// deploy pushes a version that destroys rows of kv, rolls it back, and undoes that.
+func (w *undoWorld) deploy() {
+	const destroy = `function() kv:delete("1") kv:set("2", 4) end,`
+	function, first := undoPick(w, "@push", "@convert", "@rollback"), w.source
+	destroyed := func(a *undoAct) {
+		a.delete(undoKey{"kv", "", "1"})
+		a.set(undoKey{"kv", "", "2"}, undoCell{n: 4})
+	}
+	change := func(name string, command []byte, do func(*undoAct)) core.Index {
+		w.user = "ann"
+		if a := newUndoAct(w.state); name == function {
+			do(a)
+			w.add(a, w.last()+1, name, w.user)
+		}
+		w.note("%d: %s, of which %s writes", w.last()+1, name, function)
+		return w.succeed(command)
+	}
+	w.source.Text = []byte(undoVersion(2, map[string]string{
+		"@push": "migrate = " + destroy, "@rollback": "rollback = " + destroy,
+		"@convert": `convert = { kv = function(n) return math.min(n, 11) end },`,
+	}[function]))
+	s := undoOf(change("@push", w.encoded(scripting.EncodePushIn(w.source, sha256.Sum256(first.Text),
+		scripting.NewestLanguage)), destroyed))
+	change("@convert", scripting.Fire(), func(a *undoAct) {
+		for k, c := range maps.Clone(a.after) {
+			if a.push = s.From; k.name == "kv" && c.n > 11 {
+				a.set(k, undoCell{11, c.expires})
+			}
+		}
+	})
+	if p, err := w.begin(s).plan(); err != nil || p.Left() > 0 ||
+		(len(w.targets(s)) > 0) != slices.ContainsFunc(p.Omitted, isUntilRollback) {
+		w.t.Fatalf("before the rollback: got %+v, %v, want that the rows are omitted", p, err)
+	}
+	if function != "@rollback" { // which the rows of these calls would miss
+		w.write(w.rand.IntN(3))
+	}
+	w.next()
+	last := change("@rollback", w.encoded(scripting.EncodeRollback(sha256.Sum256(w.source.Text))),
+		destroyed)
+	if w.source = first; function == "@rollback" || w.rand.IntN(2) == 0 {
+		s.To = last
+	}
+	w.write(w.rand.IntN(2))
+	w.undo(s)
+}
+
+func isUntilRollback(o Omission) bool { return strings.HasSuffix(o.Reason, "is not rolled back") }
 
 func (w *undoWorld) note(format string, args ...any) {
 	w.story = append(w.story, fmt.Sprintf(format, args...))
@@ -225,8 +301,9 @@ func (w *undoWorld) selection() Selection {
 }
 
 // undo runs an undo among other writes, again if it is interrupted.
-func (w *undoWorld) undo() {
-	s, skips := w.selection(), w.rand.IntN(3) > 0
+func (w *undoWorld) undo(s Selection) {
+	skips := w.rand.IntN(3) > 0
+	s.Force = w.rand.IntN(2) == 0
 	w.earlier = append(w.earlier, s)
 	w.now += undoPick[int64](w, 0, 0, 4000) // so that earlier contents expire
 	for !w.attempt(s, skips) {
@@ -263,7 +340,10 @@ func (w *undoWorld) attempt(s Selection, skips bool) bool {
 	switch {
 	case errors.Is(err, ErrChanged):
 		w.checkStopped(s, since)
+	case errors.Is(err, ErrInvariant) && !s.Force && w.fields != "":
+		w.seen["breaks the invariant"]++
 	case isDone:
+		w.checkInvariant(s, since, p, c.Progress())
 		w.checkDone(s, since, skips, c.Progress())
 		if p.Steps > 1 {
 			w.seen["done in steps"]++

@@ -38,7 +38,7 @@ func EndGuard() []byte { return undo.EncodeGuard(nil) }
 
 // Guard returns the first command of the next step, or nil if no row is left. It is called after
 // Plan. The caller sends the command, plays the log up to the index that it returns, and calls
-// Restore. Errors: *RefusalError.
+// Restore. Errors: ErrInvariant, *RefusalError.
 func (u *Undo) Guard() ([]byte, error) {
 	u.followScript()
 	u.queue = slices.DeleteFunc(u.queue, func(t *target) bool { return !u.isLeft(t) })
@@ -47,7 +47,7 @@ func (u *Undo) Guard() ([]byte, error) {
 		u.isAtomic = u.fitsOneEntry(u.queue)
 	}
 	if len(u.queue) == 0 {
-		return nil, nil
+		return nil, u.recheckInvariant(false)
 	}
 	u.step = slices.Clone(u.queue[:u.stepLength(u.queue)])
 	if err := u.check(u.step); err != nil {
@@ -56,17 +56,25 @@ func (u *Undo) Guard() ([]byte, error) {
 	var touches []journal.Touch
 	for _, t := range u.step {
 		if t.attempts++; t.attempts > maxAttempts {
-			return nil, fmt.Errorf("%s was not restored in %d attempts; another undo may be running",
-				undo.Show(t.Row.Row), maxAttempts)
+			return nil, u.givenUp(t)
 		}
 		touches = append(touches, t.conflicts...)
 	}
 	return undo.EncodeGuard(touches), nil
 }
 
+func (u *Undo) givenUp(t *target) error {
+	cause := "another undo may be running"
+	if u.keepsInvariant() {
+		cause += ", or others write its rows faster than the invariant is checked; --force does not " +
+			"wait for that"
+	}
+	return fmt.Errorf("%s was not restored in %d attempts; %s", undo.Show(t.Row), maxAttempts, cause)
+}
+
 // Restore returns the second command of the step whose guard is the entry with this index. The
 // caller sends it, and plays the log up to its entry. With skips, the step leaves out the rows that
-// have changed. Errors: ErrChanged, *RefusalError.
+// have changed. Errors: ErrChanged, ErrInvariant, *RefusalError.
 func (u *Undo) Restore(guard core.Index, skips bool) (_ []byte, err error) {
 	if u.entry.Index < guard {
 		return nil, fmt.Errorf("the log is played up to entry %d, want %d", u.entry.Index, guard)
@@ -80,15 +88,18 @@ func (u *Undo) Restore(guard core.Index, skips bool) (_ []byte, err error) {
 	if !skips && u.HasChanged() {
 		return nil, ErrChanged
 	}
+	isFirst := u.isAtomic && len(u.step) > 0 && u.step[0].attempts == 1
+	if err := u.recheckInvariant(isFirst); err != nil {
+		return nil, err
+	}
+	skips = skips && !u.keepsInvariant() // else the nodes would write rows that were not tried
 	step := undo.Step{Name: u.selection.String(), Guard: guard, Skips: skips, Rows: u.rowsOf(u.step)}
 	return step.Encode(), nil
 }
 
 // HasChanged reports whether a row that is not restored has changed.
 func (u *Undo) HasChanged() bool {
-	return slices.ContainsFunc(u.ordered, func(t *target) bool {
-		return !t.isSame && !t.isRestored && u.isChanged(t)
-	})
+	return slices.ContainsFunc(u.ordered, u.isSkipped)
 }
 
 // sortedLeft returns the rows that are left, so that each can be written after those before it.
@@ -98,7 +109,7 @@ func (u *Undo) sortedLeft(targets []*target) []*target {
 	rank := func(t *target) (n int) {
 		switch {
 		case u.wanted(t).Value == "":
-		case t.exists:
+		case t.left != 0:
 			n = 1
 		default:
 			n = 2
@@ -147,7 +158,7 @@ func (u *Undo) stepLength(queue []*target) int {
 // fitting returns how many of the first rows of a queue are within some limits.
 func fitting(queue []*target, rows, bytes int) int {
 	for i, t := range queue {
-		if bytes -= t.Size(); i == rows || bytes < 0 {
+		if bytes -= (&undo.Row{Row: t.Row, Content: t.Content}).Size(); i == rows || bytes < 0 {
 			return i
 		}
 	}

@@ -12,13 +12,13 @@ import (
 // before, which may make others fail.
 const maxTrials = 16
 
-// try sets the queue to the rows that can be written, and returns the outcome of the invariant.
-func (u *Undo) try() (invariant string, err error) {
+// try sets the queue to the rows that can be written.
+func (u *Undo) try() (err error) {
 	for _, t := range u.ordered {
 		t.obstacle = ""
 	}
 	if u.queue, err = u.writable(u.ordered); err != nil {
-		return "", err
+		return err
 	}
 	return u.trySteps()
 }
@@ -71,23 +71,23 @@ func (u *Undo) keptWithin(x side, t *target) string {
 }
 
 // trySteps is the last trial, in the steps that the undo takes.
-func (u *Undo) trySteps() (invariant string, err error) {
+func (u *Undo) trySteps() (err error) {
 	u.inTrial(func(x side) {
 		exceeds := u.machine.SizeCheck()
 		for _, step := range u.divide(u.queue) {
 			for i, f := range undo.Write(x.s, u.rowsOf(step)) {
 				err = &RefusalError{step[i].Collection, fmt.Sprintf("the rows do not fit one entry, and "+
-					"cannot be restored in steps: %s: %s", undo.Show(step[i].Row.Row), f.Message)}
+					"cannot be restored in steps: %s: %s", undo.Show(step[i].Row), f.Message)}
 				return
 			}
 		}
 		if f := exceeds(); f != nil {
 			err = f
-		} else if x.s.Has(script.Invariant) {
-			invariant = u.machine.Invariant()
+		} else {
+			u.checkAfterwards()
 		}
 	})
-	return invariant, err
+	return err
 }
 
 // inTrial calls f as a command of the next entry, and rolls back.

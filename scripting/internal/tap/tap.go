@@ -57,7 +57,8 @@ type Machine interface {
 	Language() uint32
 	// Migrate returns a copy of the rows as a push in an entry would leave them to the script s.
 	Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Failure)
-	// Invariant runs the invariant on the rows as they are, and words its outcome as a push does.
+	// Invariant runs the invariant on the rows as they are, and words its outcome as a push does. It
+	// may take the steps of a call for each row, and any memory. It may be called in BeginCall.
 	Invariant() string
 	// SizeCheck returns a function that reports whether the writes since exceed the size limit.
 	SizeCheck() func() *core.Failure
