@@ -2,6 +2,7 @@ package log
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,7 +10,9 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -32,66 +35,98 @@ type finding struct {
 
 // search records the last writes of a key.
 type search struct {
-	options Options
-	player  *player // of the earliest part of the log so far
-	to      core.Index
-	found   []finding
-	row     *exactRow // nil: any key that is printed as the argument
+	options  Options
+	log      *source.Log
+	from, to core.Index // the snapshot of the earliest part of the log so far, and the last entry
+	found    []finding
+	row      *exactRow // nil: any key that is printed as the argument
 
 	hasCollection bool // some script has declared Options.Collection
 }
 
-func blame(o Options, h source.Log) error {
-	d := &search{options: o}
-	if err := d.run(h); err != nil {
+func blame(ctx context.Context, o Options, log *source.Log) error {
+	d := &search{options: o, log: log}
+	if err := d.run(ctx); err != nil {
 		return err
 	}
-	return d.report()
+	return d.report(ctx)
 }
 
 // run replays the log from its newest snapshot. While it has found no write, or a key that was
-// written before, it continues with the part between that snapshot and the one before it.
-func (d *search) run(h source.Log) error {
-	for o := d.options; ; {
-		if err := d.replay(o, h); err != nil {
-			return err
-		}
-		p := d.player
-		d.to = max(d.to, p.to)
-		isEarlier := func(f finding) bool { return f.Entry == nil }
-		if len(d.found) > 0 && !slices.ContainsFunc(d.found, isEarlier) {
-			return nil
-		}
-		isBefore := func(r core.LogRange) bool {
-			return r.Snapshot.Index < p.from.Index && p.from.Index <= r.Last
-		}
-		if !slices.ContainsFunc(p.ranges, isBefore) {
-			return nil
-		}
-		o.To, o.skipsBase = p.from.Index, true
-	}
-}
-
-// replay adds the findings of one part of the log, unless a later part has written their keys.
-func (d *search) replay(o Options, h source.Log) error {
-	p, err := newPlayer(o, h, false)
+// written before, it continues with the part between that snapshot and the one before it. It holds
+// one state at a time.
+func (d *search) run(ctx context.Context) error {
+	d.to = cmp.Or(d.options.To, moment.Last(d.log.Spans))
+	part, err := chooseSpan(d.options, d.log, d.to)
 	if err != nil {
 		return err
 	}
-	defer p.machine.Close()
-	machine, ok := p.machine.Inner().(*scripting.Machine)
-	if !ok {
-		return exit.Usagef("machine %s does not report which keys a command writes", p.plugin)
+	options, err := d.options.replaying(d.log)
+	if err != nil {
+		return err
 	}
-	d.player = p
+	options.Meter = progress.New(d.options.Err)
+	defer options.Meter.Clear()
+	for isNewest, ok := true, true; ok; isNewest = false {
+		if err := d.replay(ctx, part, options, isNewest); err != nil {
+			return err
+		}
+		if d.from == 0 || len(d.found) > 0 && !d.hasEarlier() {
+			break
+		}
+		part, ok = spanOf(d.log.Spans, d.from-1, d.from)
+	}
+	return nil
+}
+
+// hasEarlier reports whether some key was written before the entries that were searched.
+func (d *search) hasEarlier() bool {
+	return slices.ContainsFunc(d.found, func(f finding) bool { return f.Entry == nil })
+}
+
+// further returns a clause that says how to search the entries before those that were searched. It
+// is empty if no way is known.
+func (d *search) further() string {
+	if d.from == 0 {
+		return ""
+	}
+	if advice := d.options.again.inArchive(d.log); advice != "" {
+		return advice
+	}
+	for _, r := range slices.Backward(intervalsOf(d.log.Spans, 0)) {
+		if r.last < d.from {
+			return fmt.Sprintf("; the log has a gap, and log blame --to %d searches before it", r.last)
+		}
+	}
+	if h := d.log.Spans[0].Meta.History; h.After != 0 && h.From > 0 && d.options.Source.IsURL() {
+		return fmt.Sprintf("; the machine was restored or recovered, and log blame --to %d searches "+
+			"before that", h.From)
+	}
+	return ""
+}
+
+// replay adds the findings of one part of the log, unless a later part has written their keys.
+func (d *search) replay(
+	ctx context.Context, part moment.Span, options moment.Options, isNewest bool,
+) error {
+	p, err := moment.Open(ctx, d.log.Spans, part.Base(), options)
+	if err != nil {
+		return err
+	}
+	defer p.Close() // nothing of it lasts
+	machine, ok := p.Inner().(*scripting.Machine)
+	if !ok {
+		return exit.Usagef("machine %s does not report which keys a command writes", options.Machine)
+	}
+	d.from = p.At.Index
 	note := func(f finding) {
-		if known := d.of(f.Collection, f.Key); known.Entry == nil || known.Entry.Index <= p.to {
+		if known := d.of(f.Collection, f.Key); known.Entry == nil || known.Entry.Index <= part.Last {
 			*known = f
 		}
 	}
 	machine.Each(func(collection string, key any) {
 		if d.matches(collection, key) {
-			note(finding{Collection: collection, Key: key, Snapshot: p.from.Index})
+			note(finding{Collection: collection, Key: key, Snapshot: d.from})
 		}
 	})
 	parts := writers{matches: d.matches, calls: map[rowKey]writer{}}
@@ -110,21 +145,22 @@ func (d *search) replay(o Options, h source.Log) error {
 			}
 		}
 	})
-	err = each(p.log, p.from.Index+1, p.to, func(e *core.Entry) error {
+	options.Meter.Step("searching", int64(part.Last-d.from), progress.Entries)
+	err = p.PlayTo(part.Last, func(e *core.Entry) error {
 		parts.beginEntry()
-		return p.machine.Play(e)
+		return p.Play(e)
 	})
 	if err != nil {
 		return err
 	}
 	for _, c := range machine.Collections() {
-		d.hasCollection = d.hasCollection || c.Name == o.Collection
+		d.hasCollection = d.hasCollection || c.Name == d.options.Collection
 	}
-	if _, ok := machine.Running(); !ok && !o.skipsBase { // a running node does not name its machine
+	if _, ok := machine.Running(); !ok && isNewest { // a running node does not name its machine
 		return &core.Failure{Code: "not_found", Message: fmt.Sprintf(
-			"no script is installed up to entry %d; only a Lua machine reports which keys it writes", p.to)}
+			"no script is installed up to entry %d; only a Lua machine reports which keys it writes", d.to)}
 	}
-	if d.row != nil && d.hasCollection && !o.skipsBase {
+	if d.row != nil && d.hasCollection && isNewest {
 		return d.row.findOwners(machine)
 	}
 	return nil
@@ -155,28 +191,31 @@ func (d *search) of(collection string, key any) *finding {
 }
 
 // report prints the findings. It reads their entries again for the commands.
-func (d *search) report() error {
+func (d *search) report(ctx context.Context) error {
 	if name := d.options.Collection; len(d.found) == 0 && name != "" && !d.hasCollection {
 		return &core.Failure{Code: "not_found", Message: "the script has no collection " + name}
 	}
 	if len(d.found) == 0 {
 		return &core.Failure{Code: "not_found", Message: fmt.Sprintf(
-			"no collection has or had the key %s from entry %d to %d", d.options.Args[0],
-			d.player.from.Index+1, d.to)}
+			"no collection has or had the key %s from entry %d to %d%s", d.options.Args[0],
+			d.from+1, d.to, d.further())}
+	}
+	if d.hasEarlier() {
+		if further := d.further(); further != "" {
+			quote.Fprintf(d.options.Err, "note: the search has ended at entry %d%s\n", d.from+1, further)
+		}
 	}
 	for i := range d.found {
 		r := d.found[i].Entry
 		if r == nil {
 			continue
 		}
-		err := each(d.player.log, r.Index, r.Index, func(e *core.Entry) error {
-			*r = rowOf(e, d.player.state.Hard.Commit)
-			d.found[i].WrittenBy = d.found[i].writer.within(r)
-			return nil
-		})
+		e, err := d.log.Entry(ctx, r.Index)
 		if err != nil {
 			return err
 		}
+		*r = rowOf(&e, d.log.Committed)
+		d.found[i].WrittenBy = d.found[i].writer.within(r)
 	}
 	slices.SortFunc(d.found, func(a, b finding) int {
 		return strings.Compare(a.Collection, b.Collection)

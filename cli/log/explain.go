@@ -30,6 +30,7 @@ type explainOptions struct {
 	index  core.Index
 	script string // the file of another script; empty: none
 	limit  int
+	again  again
 }
 
 func newExplain(env connect.Env) *cli.Command {
@@ -56,7 +57,7 @@ func newExplain(env connect.Env) *cli.Command {
 				Usage: "`KEY` of the row; 7 is an integer, '\"7\"' and seven are strings"},
 			&cli.StringFlag{Name: "owner", Usage: "`KEY` of the row that owns it, in a map within rows"}),
 		Action: func(c *cli.Context) (err error) {
-			o := explainOptions{script: c.String("script"), limit: c.Int("limit")}
+			o := explainOptions{script: c.String("script"), limit: c.Int("limit"), again: againOf(c)}
 			if o.limit < 1 || o.limit > maxLimit {
 				return exit.Usagef("--limit must be from 1 to %d, got %d", maxLimit, o.limit)
 			}
@@ -92,7 +93,9 @@ func report(o connect.Options, err error) error {
 // Explain does what log explain does, on a running cluster. script may be empty. It does not print
 // its errors.
 func Explain(ctx context.Context, o connect.Options, index core.Index, script string) error {
-	return explain(ctx, explainOptions{o, source.OfCluster(o), index, script, rerun.DefaultLimit})
+	return explain(ctx, explainOptions{
+		o, source.OfCluster(o), index, script, rerun.DefaultLimit, nil,
+	})
 }
 
 // explained is the result of explain in JSON.
@@ -117,19 +120,22 @@ func explain(ctx context.Context, o explainOptions) error {
 		options.Script, replaying.Copies = &src, 2
 	}
 	request := source.Request{Source: o.source, Moment: moment.Moment{Before: o.index}}
-	spans, release, err := request.Spans(ctx, source.Machine{Name: o.OnMachine}, replaying)
+	log, err := request.Open(ctx, source.Machine{Name: o.OnMachine}, replaying)
 	if err != nil {
 		return err
 	}
-	defer release()
-	e, err := entryAt(ctx, spans, o.index)
+	defer log.Close()
+	if err := checkRetained(log, o.index, o.again); err != nil {
+		return err
+	}
+	e, err := log.Entry(ctx, o.index)
 	if err != nil {
 		return err
 	}
 	x := explained{Entry: rowOf(&e, e.Index), isOther: o.script != ""}
 	x.Calls = []rerun.Call{}
 	if x.Entry.request != nil {
-		r, err := moment.Open(ctx, spans, request.Moment, replaying)
+		r, err := moment.Open(ctx, log.Spans, request.Moment, replaying)
 		if err != nil {
 			return err
 		}
@@ -142,38 +148,18 @@ func explain(ctx context.Context, o explainOptions) error {
 	return o.Print(&x, nil)
 }
 
-// entryAt reads an entry that some spans have.
-func entryAt(ctx context.Context, spans []moment.Span, index core.Index) (core.Entry, error) {
-	if err := checkRetained(spans, index); err != nil {
-		return core.Entry{}, err
+// checkRetained returns an error of usage unless a log has an entry and the state before it.
+func checkRetained(log *source.Log, index core.Index, again again) error {
+	if _, ok := spanOf(log.Spans, index-1, index); ok {
+		return nil
 	}
-	for e, err := range moment.Entries(ctx, spans, index, index) {
-		if err != nil {
-			return core.Entry{}, err
-		}
-		return *e, nil
+	if index > log.Committed {
+		return exit.Usagef("there is no entry %d; the last committed one is %d", index, log.Committed)
 	}
-	return core.Entry{}, fmt.Errorf("the log lacks entry %d", index)
-}
-
-// checkRetained returns an error of usage unless some spans have an entry and the state before it.
-func checkRetained(spans []moment.Span, index core.Index) error {
-	ranges := make([]core.LogRange, len(spans))
-	for i, s := range spans {
-		if s.Meta.Snapshot.Index < index && index <= s.Last {
-			return nil
-		}
-		ranges[i] = core.LogRange{Snapshot: s.Meta.Snapshot, Last: s.Last}
-	}
-	if last := moment.Last(spans); index > last {
-		return exit.Usagef("there is no entry %d; the last committed one is %d", index, last)
-	}
-	slices.SortFunc(ranges, func(a, b core.LogRange) int {
-		return cmp.Compare(a.Snapshot.Index, b.Snapshot.Index)
-	})
-	all := slices.DeleteFunc(intervalsOf(ranges, 1), func(r interval) bool { return r.first > r.last })
-	return exit.Usagef("entry %d is not retained; the entries that can run again are %s", index,
-		cmp.Or(listIntervals(all), "none"))
+	isEmpty := func(r interval) bool { return r.first > r.last }
+	all := slices.DeleteFunc(intervalsOf(log.Spans, 1), isEmpty)
+	return exit.Usagef("entry %d is not retained; the entries that can run again are %s%s", index,
+		cmp.Or(listIntervals(all), "none"), again.inArchive(log))
 }
 
 // run plays the entry on the state before it.

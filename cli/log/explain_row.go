@@ -2,6 +2,7 @@ package log
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 
 	"github.com/urfave/cli/v2"
@@ -42,21 +43,17 @@ func (o *explainOptions) findEntry(env connect.Env, c *cli.Context) (err error) 
 	if o.source, err = source.Of(c, env, dir, &o.Options); err != nil {
 		return err
 	}
-	find := func(options Options, h source.Log) (err error) {
-		o.index, err = row.lastWrite(options, h)
+	if dir != "" && program.Said(c, "target") {
+		return exit.Usagef("--target is for running nodes, not for %s", dir)
+	}
+	options := Options{
+		Options: o.Options, Source: o.source, Collection: row.collection, again: o.again,
+	}
+	find := func(ctx context.Context, options Options, log *source.Log) (err error) {
+		o.index, err = row.lastWrite(ctx, options, log)
 		return err
 	}
-	options := Options{Options: o.Options, Dir: dir, Collection: row.collection}
-	switch {
-	case c.IsSet("from") || o.source.IsURL():
-		return exit.Usagef("--collection needs the running cluster or a data directory; for --from " +
-			"and backups, give the index of an entry")
-	case dir != "" && program.Said(c, "target"):
-		return exit.Usagef("--target is for running nodes, not for %s", dir)
-	case dir != "":
-		return report(o.Options, readStopped(options, find))
-	}
-	return readRunning(c.Context, options, find)
+	return report(o.Options, options.read(c.Context, find))
 }
 
 func rowInFlags(c *cli.Context) (r *exactRow, err error) {
@@ -87,9 +84,9 @@ func parseKey(flag, word string) (key any, _ error) {
 }
 
 // lastWrite returns the index of the last entry that wrote or deleted the row.
-func (r *exactRow) lastWrite(o Options, h source.Log) (core.Index, error) {
-	d := &search{options: o, row: r}
-	if err := d.run(h); err != nil {
+func (r *exactRow) lastWrite(ctx context.Context, o Options, log *source.Log) (core.Index, error) {
+	d := &search{options: o, log: log, row: r}
+	if err := d.run(ctx); err != nil {
 		return 0, err
 	}
 	index := r.moves[r.owners]
@@ -104,8 +101,8 @@ func (r *exactRow) lastWrite(o Options, h source.Log) (core.Index, error) {
 			Message: "the script has no collection " + r.collection}
 	}
 	return 0, &core.Failure{Code: "not_found", Message: fmt.Sprintf("no entry from %d to %d has "+
-		"written this row of %s, and the log has no earlier ones", d.player.from.Index+1, d.to,
-		r.collection)}
+		"written this row of %s, and the log has no earlier ones%s", d.from+1, d.to, r.collection,
+		d.further())}
 }
 
 // observe notes a write that moves rows to the owner, and reports whether the write has that owner.

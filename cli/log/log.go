@@ -1,32 +1,30 @@
 // Package log (not meant for users) is the group of commands that read the replicated log of a
-// running or stopped node: they print it, replay it in memory, find the entry that wrote a key,
-// explain an entry, and undo it.
+// running or stopped node, or the archived log: they print it, replay it in memory, find the entry
+// that wrote a key, explain an entry, and undo it.
 package log
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
 // Options are the options of the commands.
 type Options struct {
 	connect.Options
-	Dir      string   // empty: the log of a running node
-	Args     []string // the arguments after DIR
+	Source   source.Source
+	Args     []string // the arguments after SOURCE
 	From, To core.Index
 	Last     uint64   // for show, the number of final entries; zero: all
 	Machine  struct { // the plugin
@@ -36,9 +34,9 @@ type Options struct {
 	Query      string // for replay
 	Collection string // for blame
 
-	suffix    string    // for show: see connect.HintSuffix
-	since     time.Time // for show: the time of the first entry; zero: any
-	skipsBase bool      // for blame and show: begin before a snapshot at To
+	suffix string    // for show: see connect.HintSuffix
+	since  time.Time // for show: the time of the first entry; zero: any
+	again  again
 
 	save  string // for replay: the backup file to write; empty: none
 	eval  string // for replay: the argument of eval.Source; empty: none
@@ -49,20 +47,22 @@ type Options struct {
 
 // New returns the group.
 func New(env connect.Env) *cli.Command {
-	const where = "DIR is the data directory of a stopped node, with any store, or a copy of a\n" +
-		"running node's directory. The command does not change it.\n\n"
-	const live = "Without DIR, it reads the log of the leader, or of the node named by --target. " +
-		where
+	const where = "SOURCE is the data directory of a stopped node, with any store, a copy of a\n" +
+		"running node's directory, or the URL of scheduled backups that archive the log.\n" +
+		"The command does not change it.\n\n"
+	const live = "SOURCE is the URL of scheduled backups that archive the log, or the data\n" +
+		"directory of a stopped node. Without it, the command reads the log of the leader,\n" +
+		"or of the node named by --target.\n\n"
 	machine := []cli.Flag{
 		&cli.StringFlag{Name: "machine", EnvVars: []string{"RAFT_MACHINE"},
 			Usage:       "`PLUGIN` that the node replicates",
-			DefaultText: "that of DIR, else " + defaults.Machine},
+			DefaultText: "that of a directory, else " + defaults.Machine},
 	}
 	to := &cli.Uint64Flag{Name: "to", Usage: "last `INDEX`",
 		DefaultText: "the last one; for replay, the last one known to be committed"}
 	return &cli.Command{
 		Name: "log", Usage: "read the replicated log of a node",
-		Description: "Reads the replicated log of a running or stopped node.\n\n" +
+		Description: "Reads the replicated log of a running or stopped node, or the archived log.\n\n" +
 			"  raft-client log show --last 20\n" +
 			"  raft-client log blame x --target 2\n" +
 			"  raft-client log explain 1090\n" +
@@ -71,12 +71,13 @@ func New(env connect.Env) *cli.Command {
 			"  tidelock log replay data/node1 --to 120 --query get x",
 		Subcommands: []*cli.Command{
 			{
-				Name: "show", Usage: "print entries", ArgsUsage: "[DIR]",
+				Name: "show", Usage: "print entries", ArgsUsage: "[SOURCE]",
 				Description: "Prints the entries of the log with their commands and clients. To name\n" +
 					"the functions of timers and answers, it replays the log if that takes little time\n" +
 					"and memory.\n" + live +
 					"  raft-client log show --last 20\n" +
 					"  raft-client log show --since 10m\n" +
+					"  raft-client log show s3://bucket/prefix --since 1d\n" +
 					"  tidelock log show data/node1 --from 100 --to 120 --output json",
 				Flags: flags(
 					&cli.Uint64Flag{Name: "from", Usage: "first `INDEX`", DefaultText: "the first one"},
@@ -88,7 +89,7 @@ func New(env connect.Env) *cli.Command {
 			},
 			{
 				Name: "replay", Usage: "replay the log in memory, up to an index",
-				ArgsUsage: "DIR [ARGUMENT...]",
+				ArgsUsage: "SOURCE [ARGUMENT...]",
 				Description: "Restores the state after an entry, from the newest earlier snapshot and\n" +
 					"the entries after it. Prints the collections of the state and its digest, or the\n" +
 					"result of a query or of --eval.\n" + where +
@@ -98,12 +99,13 @@ func New(env connect.Env) *cli.Command {
 				Action: action(env, 1, connect.Any, replay),
 			},
 			{
-				Name: "blame", Usage: "find the entry that last wrote a key", ArgsUsage: "[DIR] KEY",
+				Name: "blame", Usage: "find the entry that last wrote a key", ArgsUsage: "[SOURCE] KEY",
 				Description: "Replays the log in memory and prints the last entry that wrote a key, for\n" +
 					"each collection that had it: index, term, time, client and call. It begins with\n" +
-					"the newest snapshot, and goes back through the retained ones until it finds a write.\n" +
+					"the newest snapshot, and goes back through the earlier ones until it finds a write.\n" +
 					live +
 					"  raft-client log blame x\n" +
+					"  raft-client log blame s3://bucket/prefix x --on-machine shop\n" +
 					"  tidelock log blame data/node1 alice --collection accounts --to 120",
 				Flags: flags(append(machine, to, &cli.StringFlag{Name: "collection",
 					Usage: "search only the collection `NAME`", DefaultText: "all"})...),
@@ -121,7 +123,7 @@ func replayFlags() []cli.Flag {
 	return []cli.Flag{
 		program.OutputFlag(),
 		&cli.StringFlag{Name: "query",
-			Usage: "run this `QUERY` of the machine; its arguments follow DIR"},
+			Usage: "run this `QUERY` of the machine; its arguments follow SOURCE"},
 		&cli.StringFlag{Name: "eval",
 			Usage: "run this `LUA` or FILE.lua on the state, as script eval does"},
 		&cli.StringFlag{Name: "save", Usage: "write a named machine's state to the backup `FILE`"},
@@ -134,8 +136,11 @@ func replayFlags() []cli.Flag {
 
 func flags(own ...cli.Flag) []cli.Flag { return append(connect.MachineFlags(), own...) }
 
+// command is a command that reads a log as it is stored.
+type command func(context.Context, Options, *source.Log) error
+
 // action checks the shared options, opens the log, and runs a command on it.
-func action(env connect.Env, least, most int, run func(Options, source.Log) error) cli.ActionFunc {
+func action(env connect.Env, least, most int, run command) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		parse, local := connect.Parse, most == connect.Any || c.NArg() == most
 		if local {
@@ -152,9 +157,11 @@ func action(env connect.Env, least, most int, run func(Options, source.Log) erro
 			salvage: c.Bool("salvage"), eval: c.String("eval"),
 		}
 		o.Machine.Name, o.suffix = c.String("machine"), connect.HintSuffix(c, common)
+		var path string
 		if local {
-			o.Dir, o.Args = o.Args[0], o.Args[1:]
+			path, o.Args = o.Args[0], o.Args[1:]
 		}
+		o.Source, o.again = source.OfPath(path, common), againOf(c)
 		if c.IsSet("since") {
 			if o.since, _, err = moment.ParseTime(c.String("since"), time.Now()); err != nil {
 				return exit.Usagef("--since: %w", err)
@@ -163,8 +170,14 @@ func action(env connect.Env, least, most int, run func(Options, source.Log) erro
 		switch {
 		case c.IsSet("since") && (o.From > 0 || o.Last > 0):
 			return exit.Usagef("--since, --from and --last all set the first entry; use only one of them")
+		case local && path == "":
+			return exit.Usagef("%s: the source is empty", c.Command.Name)
+		case o.Source.IsURL() && program.Said(c, "target"):
+			return exit.Usagef("--target is for running nodes, not for the archived log")
 		case local && program.Said(c, "target"):
-			return exit.Usagef("--target is for running nodes, but %s is a directory", o.Dir)
+			return exit.Usagef("--target is for running nodes, but %s is a directory", path)
+		case o.Source.IsURL() && (o.salvage || o.toEnd):
+			return exit.Usagef("--salvage and --to-end are for a data directory")
 		case c.Command.Name == "replay" && o.Query == "" && len(o.Args) > 0:
 			return exit.Usagef("log replay: arguments need --query")
 		case o.eval != "" && o.Query != "":
@@ -176,48 +189,39 @@ func action(env connect.Env, least, most int, run func(Options, source.Log) erro
 		case o.Last > 0 && o.From > 0:
 			return exit.Usagef("--from and --last both set the first entry; use only one of them")
 		case local:
-			return readStopped(o, run)
+			return o.read(c.Context, run)
 		}
-		return readRunning(c.Context, o, run)
+		return report(o.Options, o.read(c.Context, run))
 	}
 }
 
-// readStopped runs a command on a data directory.
-func readStopped(o Options, run func(Options, source.Log) error) error {
-	data, err := openStopped(o)
-	if err != nil {
-		return o.withSalvage(err)
+// read runs a command on the log of the source. If that has several histories, --to or --from
+// chooses one.
+func (o Options) read(ctx context.Context, run command) error {
+	r := source.Request{Source: o.Source, AsStored: true, Salvages: o.salvage}
+	if named := cmp.Or(o.To, o.From); named > 0 {
+		r.Before = named + 1
 	}
-	if flipped := datadir.FindFlippedBit(o.Dir); flipped != nil {
-		quote.Fprintf(o.Err, "warning: %v\n", flipped)
-	}
-	err = run(o, data)
-	if closing := data.Close(); err == nil && closing != nil {
-		return fmt.Errorf("close the copy: %w", closing)
-	}
-	return o.withSalvage(err)
-}
-
-// readRunning runs a command on a running node.
-func readRunning(ctx context.Context, o Options, run func(Options, source.Log) error) error {
-	session, err := o.Open()
-	if err != nil {
-		return o.Report(err, 0)
-	}
-	defer session.Close()
-	log, err := session.Log(ctx)
+	log, err := r.Open(ctx, source.Machine{Name: o.OnMachine}, moment.Options{Warnings: o.Err})
 	if err == nil {
-		err = run(o, log)
+		err = run(ctx, o, log)
+		log.Close()
 	}
-	if err != nil && exit.Of(err) != exit.Usage {
-		err = o.Report(err, 0)
-	}
-	return err
+	return r.WithSalvage(err, o.OnMachine)
 }
 
-// stopped is the log of a stopped node.
-type stopped struct {
-	*datadir.Data
-	datadir.Log
-	group core.GroupID
+// again returns the line of the running command for a source. The zero value knows no line.
+type again func(source string) string
+
+func againOf(c *cli.Context) again {
+	return func(url string) string { return source.Again(c, url) }
+}
+
+// inArchive returns a clause with the same command for the archived log, if the log is that of a
+// running cluster which has one.
+func (a again) inArchive(log *source.Log) string {
+	if a == nil {
+		return ""
+	}
+	return log.Advise(a)
 }

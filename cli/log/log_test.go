@@ -206,7 +206,7 @@ func TestCommandsTellWhatTheLogHolds(t *testing.T) {
 		{whole, "log show DIR --last 1", exit.OK, "COMMAND 8 1 2023"},
 		{whole, "log show DIR --last 1 --from 2", exit.Usage, "use only one"},
 		{whole, "log show DIR --target 2", exit.Usage, "DIR is a directory"},
-		{whole, "log show DIR x", exit.Usage, "show: wrong number of arguments: got 2, want [DIR]"},
+		{whole, "log show DIR x", exit.Usage, "show: wrong number of arguments: got 2, want [SOURCE]"},
 		{whole, "log show DIR/wal", exit.Usage, "DIR/wal is not the data directory of a node"},
 		{whole, "log show DIR --output xml", exit.Usage, `--output must be table or json, got "xml"`},
 
@@ -233,7 +233,7 @@ func TestCommandsTellWhatTheLogHolds(t *testing.T) {
 		{cut, "log blame DIR y --output json", exit.OK, `{"collection":"kv","key":"y","snapshot":5}`},
 		{whole, "log blame DIR q", exit.Failed, "no collection has or had the key q from entry 1 to 8"},
 		{whole, "log blame DIR x --collection other", exit.Failed, "not_found"},
-		{whole, "log blame", exit.Usage, "blame: wrong number of arguments: got 0, want [DIR] KEY"},
+		{whole, "log blame", exit.Usage, "blame: wrong number of arguments: got 0, want [SOURCE] KEY"},
 	} {
 		code, out := run(c.dir, c.line)
 		if code != c.code || !strings.Contains(collapse(out), c.want) {

@@ -2,6 +2,7 @@ package log
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/garbage"
@@ -41,11 +43,11 @@ var (
 // namer names the functions of timers and answers, which only the state knows. It begins to replay
 // the log at the first entry that needs it, and gives up at its limits or after any error.
 type namer struct {
+	ctx     context.Context
 	options Options
-	log     source.Log
-	ranges  []core.LogRange
+	log     *source.Log
 
-	player  *player // nil: no replay is under way
+	replay  *moment.Replay // nil: no replay is under way
 	machine *scripting.Machine
 	room    int64         // bytes that the state may take; zero: not known yet
 	spent   time.Duration // before began
@@ -78,7 +80,7 @@ func needsState(request []byte) bool {
 func (n *namer) name(e *core.Entry, r *row) {
 	isNeeded := needsState(r.request)
 	n.rows++
-	if !isNeeded && n.player == nil {
+	if !isNeeded && n.replay == nil {
 		return
 	}
 	n.began, n.isFire = time.Now(), nameOf(r.request) == fireName
@@ -102,11 +104,12 @@ func (n *namer) play(e *core.Entry, isNeeded bool) error {
 	if n.failure != nil {
 		return n.failure
 	}
-	if n.player == nil {
-		if err := n.checkBase(e.Index); err != nil { // a later entry may have a better one
+	if n.replay == nil {
+		span, err := n.chooseBase(e.Index)
+		if err != nil { // a later entry may have a better one
 			return err
 		}
-		n.failure = n.begin(e.Index)
+		n.failure = n.begin(span)
 	}
 	if n.failure == nil {
 		n.calls, n.before, n.after = callList{}, "", ""
@@ -121,38 +124,43 @@ func (n *namer) play(e *core.Entry, isNeeded bool) error {
 	return n.failure
 }
 
-// checkBase returns why the snapshot before an entry is of no use, without reading it.
-func (n *namer) checkBase(index core.Index) error {
+// chooseBase returns the span up to an entry, or why its snapshot is of no use, without reading it.
+func (n *namer) chooseBase(index core.Index) (_ moment.Span, err error) {
 	if n.room == 0 {
 		free := min(garbage.FindTightestLimit().Available(), debug.SetMemoryLimit(-1))
 		n.room = max(min(maxNamingMemory, free/4), 1)
 	}
-	base, ok := baseOf(n.ranges, index, true)
-	switch {
+	span, ok := spanOf(n.log.Spans, index-1, index)
+	switch base := span.Meta.Snapshot; {
 	case !ok:
-		return errNoBase
+		err = errNoBase
 	case base.Size > n.room/memoryPerSnapshot:
-		return errLargeState
+		err = errLargeState
 	case index-base.Index > maxLeadIn:
-		return errSlowReplay
+		err = errSlowReplay
 	}
-	return nil
+	return span, err
 }
 
-// begin computes the state before an entry.
-func (n *namer) begin(index core.Index) (err error) {
-	o := n.options
-	o.To, o.skipsBase = index, true
-	if o.Machine.Name, err = machineOf(o, n.log); err != nil {
+// begin computes the state before the last entry of a span.
+func (n *namer) begin(span moment.Span) error {
+	options, err := n.options.replaying(n.log)
+	if err != nil {
 		return errNotLua // this program lacks the plugin
 	}
-	if n.player, err = newPlayer(o, checkedLog{n.log, n.checkTime}, false); err != nil {
+	if open := span.Body; open != nil {
+		span.Body = func() (io.ReadCloser, error) {
+			body, err := open()
+			return checkedBody{body, n.checkTime}, err
+		}
+	}
+	if n.replay, err = moment.Open(n.ctx, []moment.Span{span}, span.Base(), options); err != nil {
 		return err
 	}
-	if n.machine, _ = n.player.machine.Inner().(*scripting.Machine); n.machine == nil {
+	if n.machine, _ = n.replay.Inner().(*scripting.Machine); n.machine == nil {
 		return errNotLua
 	}
-	if err = each(n.log, n.player.from.Index+1, index-1, n.playWithin); err != nil {
+	if err = n.replay.PlayTo(span.Last-1, n.playWithin); err != nil {
 		return err
 	}
 	if !n.machine.Ready() { // a running node does not name its machine
@@ -169,7 +177,7 @@ func (n *namer) playWithin(e *core.Entry) error {
 	if err := n.checkTime(); err != nil {
 		return err
 	}
-	return n.player.machine.Play(e)
+	return n.replay.Play(e)
 }
 
 func (n *namer) checkTime() error {
@@ -195,10 +203,10 @@ func (n *namer) add(p rerun.Part) {
 
 // stop frees the state.
 func (n *namer) stop() {
-	if n.player != nil {
-		_ = n.player.machine.Close() // nothing of it lasts
+	if n.replay != nil {
+		_ = n.replay.Close() // nothing of it lasts
 	}
-	n.player, n.machine = nil, nil
+	n.replay, n.machine = nil, nil
 }
 
 // close frees the state, and prints a line if some entries have got no names.
@@ -215,8 +223,8 @@ func (n *namer) close() {
 		why = fmt.Errorf("the replay has failed (%w)", why)
 	}
 	command := "raft-client log explain"
-	if o.Dir != "" {
-		command = "tidelock log explain " + quote.Path(o.Dir)
+	if path := o.Source.Path(); path != "" {
+		command = "tidelock log explain " + quote.Path(path)
 	}
 	quote.Fprintf(o.Err, "note: the functions of timers and answers are missing from %s, as %v; try "+
 		"%s %d%s\n", countedEntries(n.unnamed), why, command, n.first, o.suffix)
@@ -229,18 +237,7 @@ func countedEntries(n int) string {
 	return fmt.Sprint(n, " entries")
 }
 
-// checkedLog is a log whose snapshots can be read until check fails.
-type checkedLog struct {
-	source.Log
-	check func() error
-}
-
-// Body implements source.Log.
-func (l checkedLog) Body(m core.SnapshotMeta) (io.ReadCloser, error) {
-	body, err := l.Log.Body(m)
-	return checkedBody{body, l.check}, err
-}
-
+// checkedBody is a snapshot that can be read until check fails.
 type checkedBody struct {
 	io.ReadCloser
 	check func() error

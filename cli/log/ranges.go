@@ -2,6 +2,7 @@ package log
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"sort"
@@ -11,18 +12,22 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // interval is the indexes from first to last, both included.
 type interval struct{ first, last core.Index }
 
-// intervalsOf joins the ranges that overlap. Each begins so many entries after its snapshot.
-func intervalsOf(ranges []core.LogRange, after core.Index) (all []interval) {
-	for _, r := range ranges {
-		if n := len(all); n > 0 && r.Snapshot.Index <= all[n-1].last {
-			all[n-1].last = max(all[n-1].last, r.Last)
+// intervalsOf joins the spans that overlap, ascending. Each begins so many entries after its
+// snapshot.
+func intervalsOf(spans []moment.Span, after core.Index) (all []interval) {
+	for _, s := range slices.SortedFunc(slices.Values(spans), func(a, b moment.Span) int {
+		return cmp.Compare(a.Meta.Snapshot.Index, b.Meta.Snapshot.Index)
+	}) {
+		if n, base := len(all), s.Meta.Snapshot.Index; n > 0 && base <= all[n-1].last {
+			all[n-1].last = max(all[n-1].last, s.Last)
 		} else {
-			all = append(all, interval{r.Snapshot.Index + after, r.Last})
+			all = append(all, interval{base + after, s.Last})
 		}
 	}
 	return all
@@ -38,12 +43,10 @@ func listIntervals(all []interval) string {
 
 // chooseEntries returns the first and the last entry that show prints, which are of one interval:
 // that of --from or --to, or else the newest.
-func chooseEntries(
-	o Options, log source.Log, st core.State, retained []core.LogRange,
-) (lo, hi core.Index, err error) {
-	all := intervalsOf(source.Ranges(st, retained, st.Last.Index), 1)
+func chooseEntries(ctx context.Context, o Options, log *source.Log) (lo, hi core.Index, err error) {
+	all := intervalsOf(log.Spans, 1)
 	newest := &all[len(all)-1]
-	newest.first = min(newest.first, st.Start.Index+1) // the store has some before its snapshot
+	newest.first = min(newest.first, log.First()) // the store has some before its snapshot
 	named := cmp.Or(o.From, o.To)
 	i := slices.IndexFunc(all, func(r interval) bool { return r.first <= named && named <= r.last })
 	r := *newest
@@ -51,32 +54,40 @@ func chooseEntries(
 		r = all[i]
 	}
 	if o.From > 0 && i < 0 || o.To > r.last {
-		return 0, 0, exit.Usagef("the log has entries %s; earlier ones are in the snapshot",
-			listIntervals(all))
+		advice := ""
+		if named < newest.first {
+			advice = o.again.inArchive(log)
+		}
+		return 0, 0, exit.Usagef("the log has entries %s; earlier ones are in the snapshot%s",
+			listIntervals(all), advice)
+	}
+	if i < 0 && o.To > 0 {
+		quote.Fprintf(o.Err, "warning: the log has entries %s%s\n", listIntervals(all),
+			o.again.inArchive(log))
 	}
 	lo, hi = max(o.From, r.first), cmp.Or(o.To, r.last)
 	if n := core.Index(o.Last); n > 0 && n < hi {
 		lo = max(lo, hi-n+1)
 	}
 	if !o.since.IsZero() && lo <= hi {
-		lo, err = firstSince(o, log, lo, hi)
+		lo, err = firstSince(ctx, o, log, lo, hi)
 	}
 	return lo, hi, err
 }
 
 // firstSince returns the first entry from lo to hi that is not before --since, or hi+1.
-func firstSince(o Options, log source.Log, lo, hi core.Index) (_ core.Index, err error) {
+func firstSince(
+	ctx context.Context, o Options, log *source.Log, lo, hi core.Index,
+) (_ core.Index, err error) {
 	var found int64 // the time of the result
 	n := sort.Search(int(hi-lo+1), func(n int) bool {
-		i := lo + core.Index(n)
-		err = cmp.Or(err, each(log, i, i, func(e *core.Entry) error {
-			found = e.Time
-			return nil
-		}))
+		e, failure := log.Entry(ctx, lo+core.Index(n))
+		found, err = e.Time, cmp.Or(err, failure)
 		return found >= o.since.UnixNano()
 	})
 	if n == 0 && lo > 1 && err == nil {
-		fmt.Fprintf(o.Err, "warning: the log reaches back only to %s\n", moment.Format(found))
+		quote.Fprintf(o.Err, "warning: the log reaches back only to %s%s\n", moment.Format(found),
+			o.again.inArchive(log))
 	}
 	return lo + core.Index(n), err
 }

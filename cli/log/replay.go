@@ -2,10 +2,9 @@ package log
 
 import (
 	"cmp"
-	"errors"
+	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -23,122 +22,54 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-// player replays a log on its own machine.
-type player struct {
-	log     source.Log
-	machine *moment.Player
-	plugin  string // the plugin name of machine
-	state   core.State
-	ranges  []core.LogRange   // from which the node can replay
-	from    core.SnapshotMeta // the snapshot before the first entry
-	to      core.Index
-
-	description func() (core.Description, error)
-
-	committed core.Index // the commit index known to the node
-	missing   string     // with --salvage, what the damage has cost; empty: nothing
+// chooseSpan returns the span with the newest snapshot whose entries reach an index, up to there.
+func chooseSpan(o Options, log *source.Log, to core.Index) (moment.Span, error) {
+	if last := moment.Last(log.Spans); to > last {
+		return moment.Span{}, exit.Usagef("--to %d: the log ends at %d", to, last)
+	}
+	if s, ok := spanOf(log.Spans, to, to); ok {
+		return s, nil
+	}
+	if len(log.Spans) == 1 {
+		return moment.Span{}, exit.Usagef("--to %d: the log begins at %d, and its snapshot is at %d%s",
+			to, log.First(), log.Spans[0].Meta.Snapshot.Index, o.again.inArchive(log))
+	}
+	return moment.Span{}, exit.Usagef("--to %d: the log retains the states after the entries %s%s",
+		to, listIntervals(intervalsOf(log.Spans, 0)), o.again.inArchive(log))
 }
 
-// newPlayer returns a player whose machine has the state of the snapshot, if that is not after
-// --to. The caller closes the machine. The default of --to is the end of the log or, with
-// onlyCommitted, the last entry known to be committed.
-func newPlayer(o Options, h source.Log, onlyCommitted bool) (*player, error) {
-	p := &player{log: h}
-	var retained []core.LogRange
-	var err error
-	if p.state, retained, err = h.State(); err != nil {
-		return nil, fmt.Errorf("read state: %w", err)
-	}
-	p.committed = max(p.state.Hard.Commit, p.state.Snapshot.Index)
-	if p.to = o.To; p.to == 0 && onlyCommitted {
-		p.to = p.committed
-	} else if p.to == 0 {
-		p.to = p.state.Last.Index
-	}
-	p.ranges = source.Ranges(p.state, retained, p.state.Last.Index)
-	if err := p.chooseBase(o); err != nil {
-		return nil, err
-	}
-	if o.salvage {
-		p.keepIntact(h.(stopped)) // replay reads no running node
-	}
-	if p.plugin, err = machineOf(o, h); err != nil {
-		return nil, err
-	}
-	group, err := h.Group()
-	if err != nil {
-		return nil, fmt.Errorf("read the group: %w", err)
-	}
-	if p.machine, err = moment.NewPlayer(p.plugin, o.Machine.Options, group); err != nil {
-		return nil, err
-	}
-	p.description = func() (d core.Description, _ error) {
-		if m, ok := p.machine.Inner().(core.Describer); ok {
-			d = m.Describe()
-		}
-		return d, nil
-	}
-	var body func() (io.ReadCloser, error)
-	if p.from.Size > 0 {
-		body = func() (io.ReadCloser, error) { return h.Body(p.from) }
-	}
-	if err := p.machine.Begin(p.from, body); err != nil {
-		return nil, errors.Join(err, p.machine.Close())
-	}
-	return p, nil
-}
-
-// chooseBase sets from to the newest snapshot whose entries reach to.
-func (p *player) chooseBase(o Options) error {
-	if p.to > p.state.Last.Index {
-		return exit.Usagef("--to %d: the log ends at %d", p.to, p.state.Last.Index)
-	}
-	var ok bool
-	if p.from, ok = baseOf(p.ranges, p.to, o.skipsBase); ok {
-		return nil
-	}
-	if len(p.ranges) == 1 {
-		return exit.Usagef("--to %d: the log begins at %d, and its snapshot is at %d", p.to,
-			p.state.Start.Index+1, p.state.Snapshot.Index)
-	}
-	return exit.Usagef("--to %d: the node retains the states after the entries %s", p.to,
-		listIntervals(intervalsOf(p.ranges, 0)))
-}
-
-// baseOf returns the newest snapshot whose entries reach an index. With isEarlier, that is not the
-// snapshot at the index.
-func baseOf(ranges []core.LogRange, to core.Index, isEarlier bool) (_ core.SnapshotMeta, ok bool) {
-	for _, r := range slices.Backward(ranges) {
-		if i := r.Snapshot.Index; (i < to || i == to && !isEarlier) && to <= r.Last {
-			return r.Snapshot, true
+// spanOf returns the span with the newest snapshot up to base whose entries reach to, up to there.
+func spanOf(spans []moment.Span, base, to core.Index) (newest moment.Span, ok bool) {
+	for _, s := range spans {
+		i := s.Meta.Snapshot.Index
+		if i <= base && to <= s.Last && (!ok || i >= newest.Meta.Snapshot.Index) {
+			newest, ok = s, true
 		}
 	}
-	return core.SnapshotMeta{}, false
+	newest.Last = to
+	return newest, ok
 }
 
-// machineOf returns the plugin that is to replay a log. Another machine than that of a directory
+// replaying returns the options for a replay of a log. Another machine than that of a directory
 // would show a state that no node had.
-func machineOf(o Options, h source.Log) (string, error) {
-	if o.OnMachine != "" { // always a script, whatever --machine the nodes have
-		return defaults.Machine, nil
+func (o Options) replaying(log *source.Log) (moment.Options, error) {
+	r := moment.Options{MachineOptions: o.Machine.Options, Warnings: o.Err, MaySwap: true}
+	r.Machine = cmp.Or(log.Plugin, o.Machine.Name, defaults.Machine)
+	switch dir := o.Source.Path(); {
+	case o.OnMachine != "": // always a script, whatever --machine the nodes have
+		r.Machine = defaults.Machine
+	case log.Plugin == "":
+	case o.Machine.Name != "" && o.Machine.Name != log.Plugin:
+		return r, exit.Usagef("the data of %s belong to machine %s, but --machine is %s", dir,
+			log.Plugin, o.Machine.Name)
+	default:
+		if err := plugins.Validate(plugins.Machine, log.Plugin, o.Machine.Options); err != nil {
+			return r, fmt.Errorf("the data of %s belong to machine %s; use the program of its nodes: %w",
+				dir, log.Plugin, err)
+		}
 	}
-	dir, ok := h.(stopped)
-	if !ok || dir.Machine == "" {
-		return cmp.Or(o.Machine.Name, defaults.Machine), nil
-	}
-	if o.Machine.Name != "" && o.Machine.Name != dir.Machine {
-		return "", exit.Usagef("the data of %s belong to machine %s, but --machine is %s", o.Dir,
-			dir.Machine, o.Machine.Name)
-	}
-	if err := plugins.Validate(plugins.Machine, dir.Machine, o.Machine.Options); err != nil {
-		return "", fmt.Errorf("the data of %s belong to machine %s; use the program of its nodes: %w",
-			o.Dir, dir.Machine, err)
-	}
-	return dir.Machine, nil
+	return r, nil
 }
-
-// play applies the entries after the snapshot.
-func (p *player) play() error { return each(p.log, p.from.Index+1, p.to, p.machine.Play) }
 
 // played is the result of replay in JSON.
 type played struct {
@@ -152,49 +83,91 @@ type played struct {
 	Missing     string                 `json:"missing,omitempty"` // with --salvage
 }
 
-func replay(o Options, h source.Log) error {
+// replayed is the state that replay prints.
+type replayed struct {
+	*moment.Replay
+	lost []scripting.LostKeys
+}
+
+func replay(ctx context.Context, o Options, log *source.Log) error {
 	if err := checkSave(o); err != nil {
 		return err
 	}
-	source, err := eval.Source(o.Options, o.eval)
+	lua, err := eval.Source(o.Options, o.eval)
 	if err != nil {
 		return err
 	}
-	p, err := newPlayer(o, h, !o.toEnd && !o.salvage)
+	to, last := log.Committed, moment.Last(log.Spans)
+	if o.toEnd || o.salvage {
+		to = last
+	}
+	span, err := chooseSpan(o, log, cmp.Or(o.To, to))
 	if err != nil {
 		return err
 	}
-	defer p.machine.Close()
-	var lost []scripting.LostKeys
-	if lua, ok := p.machine.Inner().(*scripting.Machine); ok {
-		lua.OnLostKeys(func(l scripting.LostKeys) { lost = append(lost, l) })
+	spans, missing := log.Spans, ""
+	if o.salvage {
+		span, missing = log.Intact(span)
+		spans = []moment.Span{span}
 	}
-	if err := p.play(); err != nil {
+	p, err := o.replayAndSave(ctx, log, spans, span)
+	if err != nil {
 		return err
 	}
-	if o.save != "" {
-		if err := p.save(o); err != nil {
-			return fmt.Errorf("save the state: %w", err)
-		}
+	defer p.Close() // nothing of it lasts
+	if missing != "" {
+		quote.Fprintf(o.Err, "warning: the state lacks %s\n", missing)
 	}
-	if p.missing != "" {
-		quote.Fprintf(o.Err, "warning: the state lacks %s\n", p.missing)
-	}
-	p.warnOfLeftOut(o)
+	o.warnOfLeftOut(span.Last, last)
 	if o.Query != "" {
 		return p.ask(o)
 	}
 	if o.eval != "" {
-		return eval.RunOn(p.machine, o.Options, source)
+		return eval.RunOn(p.Player, o.Options, lua)
 	}
-	r := played{
-		Index: p.to, Committed: p.to <= p.committed, Digest: p.machine.Digest(),
-		Sessions: p.machine.Len(), LostKeys: lost, Missing: p.missing,
+	isCommitted := span.Last <= log.Committed
+	return p.print(o, played{Index: span.Last, Committed: isCommitted, Missing: missing})
+}
+
+// replayAndSave returns the state at the end of a span, which is a part of spans, and carries out
+// --save.
+func (o Options) replayAndSave(
+	ctx context.Context, log *source.Log, spans []moment.Span, span moment.Span,
+) (*replayed, error) {
+	options, err := o.replaying(log)
+	if err != nil {
+		return nil, err
 	}
-	if named, ok := p.machine.Inner().(fmt.Stringer); ok {
+	p := new(replayed)
+	if p.Replay, err = moment.Open(ctx, spans, span.Base(), options); err != nil {
+		return nil, err
+	}
+	if lua, ok := p.Inner().(*scripting.Machine); ok {
+		lua.OnLostKeys(func(l scripting.LostKeys) { p.lost = append(p.lost, l) })
+	}
+	if err = p.PlayTo(span.Last, p.Play); err == nil && o.save != "" {
+		if err = p.save(o, span.Meta); err != nil {
+			err = fmt.Errorf("save the state: %w", err)
+		}
+	}
+	if err == nil && p.At.Index == span.Last {
+		return p, nil
+	}
+	_ = p.Close() // nothing of it lasts
+	if err != nil {
+		return nil, err
+	}
+	o.save = "" // the verification has gone on to a later digest
+	return o.replayAndSave(ctx, log, spans, span)
+}
+
+// print completes r with what the state says, and prints it.
+func (p *replayed) print(o Options, r played) error {
+	r.Digest, r.Sessions, r.LostKeys = p.Digest(), p.Len(), p.lost
+	if named, ok := p.Inner().(fmt.Stringer); ok {
 		r.Machine = named.String()
 	}
-	if lua, ok := p.machine.Inner().(*scripting.Machine); ok {
+	if lua, ok := p.Inner().(*scripting.Machine); ok {
 		r.Collections = lua.Collections()
 	}
 	if o.JSON {
@@ -209,16 +182,16 @@ func replay(o Options, h source.Log) error {
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	return printLostKeys(o.Out, lost)
+	return printLostKeys(o.Out, p.lost)
 }
 
 // warnOfLeftOut counts the entries after the last one that was known to be committed.
-func (p *player) warnOfLeftOut(o Options) {
+func (o Options) warnOfLeftOut(to, last core.Index) {
 	// Programs of earlier releases compare both streams of a replay that saves nothing.
 	isRead := o.save != "" || program.IsTerminal(o.Err)
-	if skipped := p.state.Last.Index - p.to; skipped > 0 && isRead && o.To == 0 && !o.salvage {
+	if skipped := last - to; skipped > 0 && isRead && o.To == 0 && !o.salvage {
 		fmt.Fprintf(o.Err, "warning: entries after %d are left out, since the log does not show that "+
-			"they were committed: %d. They may be acknowledged writes; --to-end includes them\n", p.to,
+			"they were committed: %d. They may be acknowledged writes; --to-end includes them\n", to,
 			skipped)
 	}
 }
@@ -236,18 +209,25 @@ func printLostKeys(w io.Writer, lost []scripting.LostKeys) error {
 }
 
 // ask runs the query and prints its result.
-func (p *player) ask(o Options) error {
+func (p *replayed) ask(o Options) error {
 	return calls.Try(o.Err, connect.Query(o.Query), o.Args, p.description,
 		func(c connect.Call) error { return p.query(o, c) })
 }
 
-func (p *player) query(o Options, c connect.Call) error {
+func (p *replayed) description() (d core.Description, _ error) {
+	if m, ok := p.Inner().(core.Describer); ok {
+		d = m.Describe()
+	}
+	return d, nil
+}
+
+func (p *replayed) query(o Options, c connect.Call) error {
 	d, _ := p.description() // a machine without one gets the plain form
 	request, err := scripting.EncodeCallIn(d.Language, c.Name, c.Args...)
 	if err != nil {
 		return exit.Mark(err, exit.ErrUsage)
 	}
-	r := p.machine.Query(request)
+	r := p.Query(request)
 	if r.Failure != nil {
 		return r.Failure
 	}

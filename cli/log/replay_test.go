@@ -19,9 +19,8 @@ func TestSavingWarnsOfEntriesThatAreLeftOut(t *testing.T) {
 		{Options{}, 7, false},
 	} {
 		var said strings.Builder
-		p := player{to: c.to}
-		c.o.Err, p.state.Last.Index = &said, 9
-		p.warnOfLeftOut(c.o)
+		c.o.Err = &said
+		c.o.warnOfLeftOut(c.to, 9)
 		if strings.Contains(said.String(), "committed: 2.") != c.warns || !c.warns && said.Len() > 0 {
 			t.Errorf("%+v: got %q", c, &said)
 		}

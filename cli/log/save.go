@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -34,19 +35,22 @@ func checkSave(o Options) error {
 	return err
 }
 
-// save writes the state after play to a backup file.
-func (p *player) save(o Options) error {
-	dir := p.log.(stopped) // replay reads no running node
-	history, err := datadir.HistoryOf(o.Dir, dir.group)
-	if err != nil {
-		return err
+// save writes the state to a backup file, if the replay is verified. of describes the machine.
+func (p *replayed) save(o Options, of backup.Meta) (err error) {
+	if dir := o.Source.Path(); !o.Source.IsURL() { // the log is read even without its history
+		if of.History, err = datadir.HistoryOf(dir, of.Group); err != nil {
+			return err
+		}
 	}
-	if p.machine.At.Index == 0 {
-		return fmt.Errorf("%s has no entry of machine %s", o.Dir, o.machineName())
+	if p.At.Index == 0 {
+		return fmt.Errorf("%s has no entry of machine %s", o.Source.Path(),
+			cmp.Or(o.OnMachine, core.DefaultMachine))
 	}
-	meta := p.machine.Describe(backup.Meta{
-		Cluster: core.ClusterIDOf(dir.Cluster), Node: dir.Node, Group: dir.group, Name: o.OnMachine,
-		Taken: time.Now().UnixNano(), History: history,
+	of.Taken = time.Now().UnixNano()
+	return files.Replace(o.save, func(to io.Writer) error {
+		if err := p.WriteBackup(to, p.Describe(of)); err != nil {
+			return err
+		}
+		return p.Verify(nil)
 	})
-	return files.Replace(o.save, func(to io.Writer) error { return p.machine.WriteBackup(to, meta) })
 }

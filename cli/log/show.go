@@ -2,9 +2,11 @@ package log
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -21,9 +23,9 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// each calls f with the entries lo to hi, both included.
-func each(h source.Log, lo, hi core.Index, f func(e *core.Entry) error) error {
-	for e, err := range core.EachEntry(lo, hi+1, h.Entries) {
+// each calls f with some entries.
+func each(entries iter.Seq2[*core.Entry, error], f func(e *core.Entry) error) error {
+	for e, err := range entries {
 		if err == nil {
 			err = f(e)
 		}
@@ -232,28 +234,25 @@ func shorten(s string) string {
 // tableRows is the number of rows that are buffered to align their columns.
 const tableRows = 1000
 
-func show(o Options, h source.Log) error {
-	st, retained, err := h.State()
-	if err != nil {
-		return fmt.Errorf("read state: %w", err)
-	}
-	lo, hi, err := chooseEntries(o, h, st, retained)
+func show(ctx context.Context, o Options, log *source.Log) error {
+	lo, hi, err := chooseEntries(ctx, o, log)
 	if err != nil {
 		return err
 	}
-	n := namer{options: o, log: h, ranges: source.Ranges(st, retained, st.Last.Index)}
+	n := namer{ctx: ctx, options: o, log: log}
 	defer n.close()
 	read := func(e *core.Entry) row {
-		r := rowOf(e, st.Hard.Commit)
+		r := rowOf(e, log.Committed)
 		n.name(e, &r)
 		return r
 	}
+	entries := log.Entries(ctx, lo, hi)
 	if o.JSON {
-		return each(h, lo, hi, func(e *core.Entry) error { return connect.PrintJSON(o.Out, read(e)) })
+		return each(entries, func(e *core.Entry) error { return connect.PrintJSON(o.Out, read(e)) })
 	}
 	table := tabwriter.NewWriter(o.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "INDEX\tTERM\tTIME\tKIND\tCOMMITTED\tCLIENT\tCOMMAND")
-	err = each(h, lo, hi, func(e *core.Entry) error {
+	err = each(entries, func(e *core.Entry) error {
 		r := read(e)
 		_, err := quote.Fprintf(table, "%d\t%d\t%s\t%s\t%s\t%s\t%s\n", r.Index, r.Term, r.Time, r.Kind,
 			known(r.Committed), r.client(), r.text())

@@ -31,18 +31,23 @@ type undoOptions struct {
 	selection      rerun.Selection
 	confirm, skips bool
 	suffix         string // see connect.HintSuffix
+	source         source.Source
+	again          again
 }
 
 func newUndo(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "undo", Usage: "give the rows that entries have changed their earlier values",
-		ArgsUsage: "INDEX|FIRST-LAST",
+		ArgsUsage: "[SOURCE] INDEX|FIRST-LAST",
 		Description: "Replays the log in this process to find the rows that an entry or a range has\n" +
 			"changed, and prints a plan. With --confirm it writes their earlier values, beside the\n" +
 			"writes of other clients. It never overwrites a later write. If it is interrupted,\n" +
-			"repeat it. Events, outgoing requests and timers are not undone.\n\n" +
+			"repeat it. Events, outgoing requests and timers are not undone.\n" +
+			"SOURCE has the entries that the cluster no longer retains: the URL of scheduled\n" +
+			"backups that archive the log, or the data directory of a stopped node.\n\n" +
 			"  raft-client log undo 1090\n" +
 			"  raft-client log undo 1090 --confirm\n" +
+			"  raft-client log undo s3://bucket/prefix 1090 --confirm\n" +
 			"  raft-client log undo 1090-1400 --command del_prefix --by ann --skip-changed --confirm",
 		Flags: flags(
 			&cli.GenericFlag{Name: "command", DefaultText: "all", Value: new(once),
@@ -54,9 +59,13 @@ func newUndo(env connect.Env) *cli.Command {
 			&cli.BoolFlag{Name: "skip-changed", DisableDefaultText: true,
 				Usage: "leave out the rows that were written since, and restore the others"},
 			&cli.BoolFlag{Name: "confirm", DisableDefaultText: true, Usage: "carry out the plan"}),
-		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) (err error) {
+		Action: connect.Action(env, 1, 2, func(c *cli.Context, common connect.Options) (err error) {
 			o := undoOptions{Options: common, confirm: c.Bool("confirm"), skips: c.Bool("skip-changed")}
 			o.suffix = connect.HintSuffix(c, common)
+			o.source, o.again = source.OfCluster(common), againOf(c)
+			if c.NArg() == 2 {
+				o.source = source.OfPath(c.Args().First(), common)
+			}
 			if o.selection, err = parseSelection(c); err != nil {
 				return err
 			}
@@ -85,7 +94,7 @@ func (o *once) String() string { return o.text }
 
 func parseSelection(c *cli.Context) (s rerun.Selection, err error) {
 	s.Command, s.User, s.Keep = c.String("command"), c.String("by"), c.StringSlice("keep")
-	first, last, isRange := strings.Cut(c.Args().First(), "-")
+	first, last, isRange := strings.Cut(c.Args().Get(c.NArg()-1), "-")
 	if !isRange {
 		last = first
 	}
@@ -126,16 +135,12 @@ func undo(ctx context.Context, o undoOptions) (err error) {
 		return u.withRemedy(err)
 	}
 	options := moment.Options{Meter: u.meter, Warnings: o.Err}
-	request := source.Request{Source: source.OfCluster(o.Options)}
-	spans, release, err := request.Spans(ctx, source.Machine{Name: o.OnMachine}, options)
+	log, err := u.openLog(ctx, options)
 	if err != nil {
-		return err
+		return u.withRemedy(err)
 	}
-	defer release()
-	s := o.selection
-	if err := cmp.Or(checkRetained(spans, s.From), checkRetained(spans, s.To)); err != nil {
-		return err
-	}
+	defer log.Close()
+	s, spans := o.selection, log.Spans
 	before := moment.Moment{Before: max(s.From, 2)}
 	if u.replay, err = moment.Open(ctx, spans, before, options); err != nil {
 		return err
@@ -184,7 +189,7 @@ func (u *undoing) withRemedy(err error) error {
 	}
 	return &core.Failure{Code: codeRefused, Message: fmt.Sprintf("cannot undo: %s. This saves the "+
 		"earlier rows: raft-client export %s old.jsonl --before %d%s", refusal.Reason,
-		quote.Shell(cmp.Or(refusal.Collection, "COLLECTION")), u.selection.From, u.suffix)}
+		quote.Shell(cmp.Or(refusal.Collection, "COLLECTION")), u.selection.From, u.pastSuffix())}
 }
 
 // plan plays the log from the first selected entry to its end.
@@ -196,14 +201,11 @@ func (u *undoing) plan(ctx context.Context, spans []moment.Span) (rerun.Plan, er
 	u.undo = rerun.NewUndo(m, u.selection)
 	first, last := u.replay.At.Index+1, moment.Last(spans)
 	u.meter.Step("looking for later writes", int64(last-first+1), progress.Entries)
-	for e, err := range moment.Entries(ctx, spans, first, last) {
-		if err == nil {
-			err = u.play(e)
-		}
-		if err != nil {
-			return rerun.Plan{}, err
-		}
-		u.meter.Add(1)
+	if err := u.replay.PlayTo(last, u.play); err != nil {
+		return rerun.Plan{}, err
+	}
+	if err := u.replay.Verify(u.play); err != nil {
+		return rerun.Plan{}, err
 	}
 	if err := u.catchUp(ctx, 0); err != nil { // so that the first guard need not wait for them
 		return rerun.Plan{}, err
@@ -231,14 +233,14 @@ func (u *undoing) nothingToUndo(plan rerun.Plan) error {
 		message += "; raft-client script rollback takes back a push"
 	} else if s.Command != "" || s.User != "" {
 		message += fmt.Sprintf("; this lists the functions and the users: raft-client log show "+
-			"--from %d --to %d%s", s.From, s.To, u.suffix)
+			"--from %d --to %d%s%s", s.From, s.To, u.source.Suffix(), u.suffix)
 	} else if s.From == s.To {
-		message += fmt.Sprint("; see raft-client log explain ", s.From, u.suffix)
+		message += fmt.Sprint("; see raft-client log explain ", s.From, u.pastSuffix())
 	}
 	return &core.Failure{Code: "not_found", Message: message}
 }
 
 func (u *undoing) play(e *core.Entry) error {
 	u.undo.Next(e)
-	return cmp.Or(u.replay.Play(e), u.replay.CheckMemory())
+	return u.replay.Play(e)
 }

@@ -136,7 +136,8 @@ func (u *undoing) readLog(ctx context.Context, index core.Index) (isFinal bool, 
 	if index == 0 {
 		index = committed
 	}
-	err = each(u.log, u.replay.At.Index+1, index, func(e *core.Entry) error {
+	entries := core.EachEntry(u.replay.At.Index+1, index+1, u.log.Entries)
+	err = each(entries, func(e *core.Entry) error {
 		err := u.play(e)
 		isFinal = err != nil
 		return err
@@ -155,7 +156,7 @@ func (u *undoing) stopped(now rerun.Plan, err error) error {
 		c, remedy := now.Conflicts[0], "--skip-changed restores the others"
 		if now.Left() == 0 {
 			remedy = fmt.Sprintf("This prints the earlier rows: raft-client export %s --before %d%s",
-				quote.Shell(now.Collections[0].Name), u.selection.From, u.suffix)
+				quote.Shell(now.Collections[0].Name), u.selection.From, u.pastSuffix())
 		}
 		return &core.Failure{Code: codeChanged, Message: fmt.Sprintf("%s changed since; %s: %s. %s. %s",
 			counted(now.Changed, "row"), c.Row, c.Reason, state, remedy)}

@@ -12,9 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/logtest"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -153,9 +154,9 @@ func TestShowNamesEntriesThatAreNotKnownToBeCommitted(t *testing.T) {
 }
 
 func TestNamerKeepsItsLimits(t *testing.T) {
-	data := must(datadir.Open(busyShop(t).Dir(logtest.Layout{})))
-	defer data.Close()
-	h := stopped{Data: data, Log: data.Log(core.DefaultGroup, nil), group: core.DefaultGroup}
+	request := source.Request{AsStored: true}.WithPath(busyShop(t).Dir(logtest.Layout{}))
+	log := must(request.Open(t.Context(), source.Machine{}, moment.Options{}))
+	defer log.Close()
 	for _, c := range []struct {
 		index core.Index
 		n     namer
@@ -167,9 +168,9 @@ func TestNamerKeepsItsLimits(t *testing.T) {
 		{maxLeadIn + 1, namer{}, errSlowReplay},
 	} {
 		e := core.Entry{Position: core.Position{Index: c.index}, Kind: core.EntryCommand}
-		e.Data, c.n.log, c.n.ranges = scripting.Fire(), h, []core.LogRange{{Last: c.index}}
+		e.Data, c.n.ctx, c.n.log, log.Spans[0].Last = scripting.Fire(), t.Context(), log, c.index
 		c.n.name(&e, new(rowOf(&e, 0)))
-		if c.n.why != c.want || (c.n.player == nil) != (c.want != nil) {
+		if c.n.why != c.want || (c.n.replay == nil) != (c.want != nil) {
 			t.Errorf("got %v, want %v, and a state only without an error", c.n.why, c.want)
 		}
 		c.n.stop()

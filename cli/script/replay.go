@@ -107,11 +107,12 @@ func compare(ctx context.Context, o replayOptions, src scripting.Source) (*repla
 	options := moment.Options{Meter: progress.New(o.Err), Warnings: o.Err, Copies: 2}
 	defer options.Meter.Clear()
 	request := source.Request{Source: o.source, Moment: moment.Moment{IsLatest: true}}
-	spans, release, err := request.Spans(ctx, source.Machine{Name: o.OnMachine}, options)
+	log, err := request.Open(ctx, source.Machine{Name: o.OnMachine}, options)
 	if err != nil {
 		return nil, err
 	}
-	defer release()
+	defer log.Close()
+	spans := log.Spans
 	out := &replayed{To: moment.Last(spans), options: o}
 	start, err := out.start(ctx, spans, o.period)
 	if err != nil {
@@ -128,16 +129,17 @@ func compare(ctx context.Context, o replayOptions, src scripting.Source) (*repla
 	}
 	c := replay.Compare(m, src)
 	options.Meter.Step("comparing", int64(out.To-r.At.Index), progress.Entries)
-	for e, err := range moment.Entries(ctx, spans, r.At.Index+1, out.To) {
-		if err != nil {
-			return nil, err
-		}
+	play := func(e *core.Entry) error {
 		c.Next(e)
-		if err := cmp.Or(r.Play(e), r.CheckMemory()); err != nil {
-			return nil, err
-		}
-		options.Meter.Add(1)
+		return r.Play(e)
 	}
+	if err := r.PlayTo(out.To, play); err != nil {
+		return nil, err
+	}
+	if err := r.Verify(play); err != nil {
+		return nil, err
+	}
+	out.To = r.At.Index
 	next := core.Entry{Position: core.Position{Term: r.At.Term, Index: out.To + 1}, Time: r.At.Time}
 	out.Report, err = c.End(&next)
 	out.Since, out.IsShort = moment.Format(out.Report.Since), out.IsShort && out.Push == 0

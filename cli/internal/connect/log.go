@@ -49,6 +49,8 @@ func (s *Session) warnOfNoLeader(status core.NodeStatus) {
 type NodeLog struct {
 	*Log
 	Status core.NodeStatus
+	// Refresh returns the status that the node has now.
+	Refresh func() (core.NodeStatus, error)
 }
 
 // Logs returns the logs of all replicas of the leader's history that answer, the leader's first.
@@ -58,15 +60,20 @@ func (s *Session) Logs(ctx context.Context) ([]NodeLog, error) {
 		return nil, err
 	}
 	s.warnOfNoLeader(best)
-	logs := []NodeLog{{s.logAt(ctx, endpoint), best}}
+	logs := []NodeLog{s.nodeLog(ctx, endpoint, best)}
 	for _, n := range diagnose.Search(ctx, s.client, s.askEndpoints(ctx)) {
 		if g := n.Group(); n.Err == nil && g != nil && g.Replica == 0 && !n.IsGateway() &&
 			n.Status.Node != best.Node && n.Status.Cluster == best.Cluster &&
 			originOf(*n.Status).History.ID == originOf(best).History.ID {
-			logs = append(logs, NodeLog{s.logAt(ctx, n.Endpoint), *n.Status})
+			logs = append(logs, s.nodeLog(ctx, n.Endpoint, *n.Status))
 		}
 	}
 	return logs, nil
+}
+
+func (s *Session) nodeLog(ctx context.Context, endpoint string, status core.NodeStatus) NodeLog {
+	refresh := func() (core.NodeStatus, error) { return s.client.Status(ctx, endpoint) }
+	return NodeLog{s.logAt(ctx, endpoint), status, refresh}
 }
 
 func (s *Session) logAt(ctx context.Context, endpoint string) *Log {

@@ -12,10 +12,9 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/garbage"
-	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
-// ErrMemory is returned by Open, Save and Replay.CheckMemory if the process lacks the memory for a
+// ErrMemory is returned by Open, Save and Replay.Play if the process lacks the memory for a
 // state. No other span would help.
 var ErrMemory = errors.New("moment: the process lacks memory")
 
@@ -55,20 +54,15 @@ func (r Report) leastAt(m Moment) int64 {
 	return least
 }
 
-// CheckMemory returns ErrMemory if the process is about to outgrow its memory. It is cheap enough
-// to be called after every entry. After an error it always returns that error.
-func (r *Replay) CheckMemory() error { return r.memory.check() }
-
 // checkNeed refuses a span before it is loaded if its snapshot, or the state at the moment, cannot
 // fit. If only the present state may not, it warns once; the replay then shows what is so.
 func (r *replay) checkNeed(s *Span) error {
 	err := r.checkCopies(max(s.Meta.Snapshot.Size, s.Report.leastAt(r.moment)))
-	w, limit := r.options.Warnings, r.memory.limit
-	if err == nil && w != nil && !r.hasWarned && s.Report.Size > limit.usable()/r.copies() {
+	limit := r.memory.limit
+	if err == nil && !r.hasWarned && s.Report.Size > limit.usable()/r.copies() {
 		r.hasWarned = true
-		r.options.Meter.Clear()
-		quote.Fprintf(w, "warning: the replay may need about %d MiB of memory, by the present size of "+
-			"the machine, and this process may use %v\n", s.Report.Size*r.copies()>>20, limit)
+		r.warn("the replay may need about %d MiB of memory, by the present size of the machine, and "+
+			"this process may use %v", s.Report.Size*r.copies()>>20, limit)
 	}
 	return err
 }

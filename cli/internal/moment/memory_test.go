@@ -70,7 +70,7 @@ func BenchmarkCheckMemory(b *testing.B) {
 	r := Replay{replay: replay{memory: newGauge(findLimit)}}
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := r.CheckMemory(); err != nil {
+		if err := r.memory.check(); err != nil {
 			b.Fatal(err)
 		}
 	}

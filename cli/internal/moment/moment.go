@@ -1,9 +1,9 @@
 // Package moment computes the state of a machine at an earlier moment, from a snapshot and the
-// entries after it, and writes it as a backup. Where these come from is not its concern: a source
-// describes what it has as a list of Span.
+// entries after it, compares it with the digests of its source, and writes it as a backup. Where
+// these come from is not its concern: a source describes what it has as a list of Span.
 //
-// Read next: player.go, replay.go, memory.go, save.go, and package source for the flags and
-// the sources.
+// Read next: player.go, replay.go, proof.go, memory.go, save.go, and package source for the flags
+// and the sources.
 package moment
 
 import (
@@ -21,6 +21,8 @@ type Moment struct {
 	At       time.Time  // the state after the last entry whose time is not later
 	Before   core.Index // the state after the entry before this one
 	IsLatest bool       // the newest state that the source has
+
+	isBase bool // of a span; see Span.Base
 }
 
 // Latest is the text of a Moment with IsLatest.

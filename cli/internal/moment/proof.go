@@ -7,49 +7,152 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
-	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
 )
+
+// maxPresent bounds how often Verify asks running replicas for a digest. Each may stop before its
+// entries are read.
+const maxPresent = 3
+
+// ErrDiffers is returned by Replay.Verify and Save for a replay that does not have the digest of
+// its source.
+var ErrDiffers = errors.New("moment: the replay differs from its source")
 
 // Digest is the digest that a replica had after an entry.
 type Digest struct {
 	Index core.Index
 	Sum   uint64
+	// Kind says what a digest of a data directory covers. Zero: the whole machine, as in a status.
+	Kind engine.DigestKind
 }
 
-// prove compares the state of a player with the next digest of its span, and replays up to there.
-// It returns the index of that digest, or zero if there is none or it cannot be reached.
-//
-// A difference is an error for a script, whose log fixes its state. Another machine may have
-// changed its digest since.
-func (r *replay) prove(p *Player, s *Span) (core.Index, error) {
-	i, _ := slices.BinarySearchFunc(s.Digests, p.At.Index, func(d Digest, at core.Index) int {
-		return cmp.Compare(d.Index, at)
-	})
-	if i == len(s.Digests) || s.Digests[i].Index > s.Last {
-		return 0, nil
+// proof compares a replay with the digests that it passes.
+type proof struct {
+	digests []Digest   // after the state, ascending
+	matched core.Index // the last entry after which the digests were equal
+	last    core.Index // the last entry after which they were compared
+	differs error      // the first difference that counts
+	isFinal bool       // differs cannot be due to an allowed change of the program
+	isOpen  bool       // the replay has reached its moment
+}
+
+// newProof returns a proof with the digests of some spans from an index on.
+func newProof(spans []Span, from core.Index) (p proof) {
+	for _, s := range spans {
+		p.digests = append(p.digests, s.Digests...)
 	}
-	want := s.Digests[i]
-	for e, err := range core.EachEntry(p.At.Index+1, want.Index+1, s.Entries) {
-		if err != nil || p.Play(e) != nil || cmp.Or(r.ctx.Err(), r.memory.check()) != nil {
-			return 0, r.ctx.Err() // that is after the moment
+	p.digests = slices.DeleteFunc(p.digests, func(d Digest) bool { return d.Index < from })
+	slices.SortStableFunc(p.digests, func(a, b Digest) int { return cmp.Compare(a.Index, b.Index) })
+	return p
+}
+
+// compare compares the state of a player with the digest of its index, if there is one. Up to the
+// moment, a match cancels an earlier difference: the replica that has given that digest may have
+// been repaired since. After the moment it does not, because a wrong row may have been deleted.
+//
+// A difference is final for a script, whose log fixes its state. Another machine may have changed
+// its digest since, unless the kind of the digest rules that out.
+func (p *proof) compare(at *Player) {
+	for ; len(p.digests) > 0 && p.digests[0].Index <= at.At.Index; p.digests = p.digests[1:] {
+		want := p.digests[0]
+		got := at.digestOf(want.Kind)
+		if want.Index < at.At.Index || got == 0 {
+			continue
+		}
+		if p.last = want.Index; !p.isOpen {
+			p.differs = nil
+		}
+		if got == want.Sum {
+			p.matched = want.Index
+		} else if p.differs == nil {
+			p.differs = exit.Mark(fmt.Errorf("the replay has the digest %d after entry %d, but the "+
+				"cluster had %d; use the program and the libraries of its nodes", got, want.Index,
+				want.Sum), ErrDiffers)
+			p.isFinal = want.Kind == engine.DigestState || at.lua != nil && want.Kind != engine.DigestOwn
 		}
 	}
-	got := p.Digest()
-	if got == want.Sum {
-		return want.Index, nil
+}
+
+// failure returns the difference if it is final.
+func (p *proof) failure() error {
+	if !p.isFinal {
+		return nil
 	}
-	err := fmt.Errorf("the replay has the digest %d after entry %d, but the cluster had %d; use the "+
-		"program and the libraries of its nodes", got, want.Index, want.Sum)
-	if _, isScript := p.Inner().(*scripting.Machine); isScript {
-		return 0, err
+	return p.differs
+}
+
+// digestOf returns a digest of the state; zero: the machine has none.
+func (p *Player) digestOf(kind engine.DigestKind) uint64 {
+	inner := session.ContractOf(p.Inner()).Digester
+	if inner != nil && (kind == engine.DigestOwn || kind == engine.DigestState) {
+		return inner.Digest()
 	}
-	if w := r.options.Warnings; w != nil {
-		r.options.Meter.Clear()
-		quote.Fprintf(w, "warning: %v\n", err)
+	return p.Digest()
+}
+
+// Verify returns ErrDiffers unless the replay has the digests of its source: those that it has
+// passed, and the next one from its state on. Whatever writes, or gives a verdict, from a replay
+// calls it first. If there is no such digest, or it cannot be reached, Verify prints a warning.
+//
+// It plays the entries up to that digest, so the state may be a later one afterwards. A caller that
+// goes on with that state passes a function that calls Play, and Verify returns its errors. Others
+// pass nil.
+func (r *Replay) Verify(play func(*core.Entry) error) error {
+	defer r.options.Meter.Clear()
+	r.isVerified = true
+	at, p := r.At.Index, &r.proof
+	why := errors.New("the source has none")
+	var stopped error // by play
+	step := func(e *core.Entry) error {
+		if play == nil {
+			return r.Play(e)
+		}
+		stopped = play(e)
+		return stopped
 	}
-	return 0, nil
+	isPending := func() bool {
+		return p.last < at && p.failure() == nil && stopped == nil && !r.isBroken
+	}
+	if isPending() && len(p.digests) > 0 {
+		why = r.playToDigest(r.spans, step)
+	}
+	for n := 0; n < maxPresent && isPending() && r.span.Present != nil && r.Digest() != 0; n++ {
+		present, ok := r.span.Present(r.At.Index)
+		if !ok {
+			break
+		}
+		p.digests = present.Digests
+		p.compare(r.Player)
+		if isPending() {
+			why = r.playToDigest(append([]Span{present}, r.spans...), step)
+		}
+	}
+	if err := cmp.Or(p.failure(), stopped, r.ctx.Err()); err != nil {
+		return err
+	}
+	if p.differs != nil {
+		r.warn("%v", p.differs)
+	} else if unproven := max(p.last, r.span.Meta.Snapshot.Index); unproven < at {
+		r.warn("the replay of machine %s is not compared with a digest from entry %d on: %v",
+			cmp.Or(r.span.Meta.Name, core.DefaultMachine), unproven+1,
+			cmp.Or(why, errors.New("the machine has none")))
+	}
+	return nil
+}
+
+// playToDigest plays the entries up to the next digest.
+func (r *Replay) playToDigest(spans []Span, play func(*core.Entry) error) error {
+	last := r.proof.digests[0].Index
+	if reach := Reach(spans, r.At.Index); reach < last {
+		return fmt.Errorf("the log lacks entry %d, and the next digest is that of entry %d", reach+1,
+			last)
+	}
+	r.options.Meter.Step("verifying the replay", int64(last-r.At.Index), progress.Entries)
+	return r.playEach(spans, last, play)
 }
 
 // Confirm returns an error unless the replay of a span has its last digest, and a script. It is for
@@ -59,8 +162,8 @@ func Confirm(ctx context.Context, s Span, o Options) error {
 		return errors.New("the log has no digest to verify it with")
 	}
 	want := s.Digests[len(s.Digests)-1]
-	o.Warnings = nil
-	r, err := openWithin(ctx, []Span{s}, Moment{Before: want.Index + 1}, o, findHardLimit)
+	o.Warnings, o.MaySwap = nil, true
+	r, err := Open(ctx, []Span{s}, Moment{Before: want.Index + 1}, o)
 	if err != nil {
 		return err
 	}

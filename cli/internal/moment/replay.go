@@ -23,11 +23,16 @@ type Options struct {
 	Machine        string // the plugin
 	MachineOptions map[string]string
 	Meter          *progress.Meter
-	Warnings       io.Writer // gets a line for each span that could not be read
+	Warnings       io.Writer // gets a line for each unreadable span, and for a missing digest
 
 	// Copies is the number of machines of this size that the caller holds at once. Zero means one.
 	Copies int
+	// MaySwap limits the memory only by what the process cannot exceed, as a rescue needs.
+	MaySwap bool
 }
+
+// ErrNotCovered is returned by Open and Save for a moment that no span has.
+var ErrNotCovered = errors.New("moment: the moment is not covered")
 
 // Replay is a machine in the state of a moment, with the entries after it. Close closes the
 // machine.
@@ -36,10 +41,42 @@ type Replay struct {
 	replay
 	span        *Span // from which the state is
 	stopTending func()
+	isVerified  bool // Verify was called
+	isBroken    bool // Play has failed
 }
 
-// Close closes the machine, and frees its state at once: a restore goes on to load it again.
+// Play applies the next entry, and notes for Verify whether the state has the digest of the source.
+// It returns ErrMemory if the process is about to outgrow its memory.
+func (r *Replay) Play(e *core.Entry) error {
+	err := r.play(r.Player, e)
+	r.isBroken = r.isBroken || err != nil
+	return err
+}
+
+// PlayTo passes the entries after the state, up to last, to a function that calls Play.
+func (r *Replay) PlayTo(last core.Index, play func(*core.Entry) error) error {
+	return r.playEach(r.spans, last, play)
+}
+
+func (r *Replay) playEach(spans []Span, last core.Index, play func(*core.Entry) error) error {
+	for e, err := range Entries(r.ctx, spans, r.At.Index+1, last) {
+		if err == nil {
+			err = play(e)
+		}
+		if err != nil {
+			return err
+		}
+		r.options.Meter.Add(1)
+	}
+	return nil
+}
+
+// Close closes the machine, and frees its state at once: a restore goes on to load it again. If the
+// replay was only read, it warns of a digest that has differed on the way.
 func (r *Replay) Close() error {
+	if err := r.proof.failure(); err != nil && !r.isVerified && r.lua != nil && r.lua.Ready() {
+		r.warn("%v", err)
+	}
 	defer r.stopTending()
 	return r.Free()
 }
@@ -62,6 +99,7 @@ type replay struct {
 	unread  []core.Index // entries that some span has failed to read
 	failure error        // the first
 
+	proof     proof
 	memory    *gauge
 	hasWarned bool // of the memory
 }
@@ -73,13 +111,10 @@ type replay struct {
 // It returns ErrMemory for a state that does not fit, if possible before it loads anything. Until
 // Close, the process has as little garbage as a node.
 func Open(ctx context.Context, spans []Span, m Moment, o Options) (*Replay, error) {
-	return openWithin(ctx, spans, m, o, findLimit)
-}
-
-// openWithin is Open with the limit of memory that find returns.
-func openWithin(
-	ctx context.Context, spans []Span, m Moment, o Options, find func() limit,
-) (*Replay, error) {
+	find := findLimit
+	if o.MaySwap {
+		find = findHardLimit
+	}
 	defer o.Meter.Clear()
 	stop := garbage.Tend(1)
 	r, err := open(ctx, spans, m, o, newGauge(find))
@@ -96,9 +131,7 @@ func openWithin(
 
 func open(ctx context.Context, spans []Span, m Moment, o Options, memory *gauge) (*Replay, error) {
 	r := replay{ctx: ctx, options: o, moment: m, spans: slices.Clone(spans), memory: memory}
-	slices.SortStableFunc(r.spans, func(a, b Span) int {
-		return cmp.Compare(b.Meta.Snapshot.Index, a.Meta.Snapshot.Index)
-	})
+	slices.SortStableFunc(r.spans, func(a, b Span) int { return byBase(b, a) })
 	if m.IsLatest { // never an earlier state in its place
 		r.moment = Moment{Before: Last(spans) + 1}
 	}
@@ -117,6 +150,7 @@ func open(ctx context.Context, spans []Span, m Moment, o Options, memory *gauge)
 		}
 		isDone, err := r.try(p, s)
 		if err == nil {
+			r.proof.isOpen = true
 			return &Replay{Player: p, replay: r, span: s}, nil
 		}
 		_ = p.Close() // nothing of it lasts
@@ -130,7 +164,11 @@ func open(ctx context.Context, spans []Span, m Moment, o Options, memory *gauge)
 		}
 	}
 	if r.failure == nil {
-		return nil, exit.Usagef("%v is not covered; covered is %s", m, Covered(r.spans))
+		return nil, exit.Mark(exit.Usagef("%v is not covered; covered is %s", m, Covered(r.spans)),
+			ErrNotCovered)
+	}
+	if m.isBase { // no flag has named it
+		return nil, r.failure
 	}
 	if f, ok := errors.AsType[*core.Failure](r.failure); ok { // only its message would be printed
 		r.failure = errors.New(f.Message)
@@ -147,17 +185,20 @@ func Last(spans []Span) (last core.Index) {
 }
 
 // Entries returns the entries lo to hi, both included. Each comes from any span that can read it.
-// The sequence ends after an error.
+// The span that has read last is asked first, because another may be of a node that is down. The
+// sequence ends after an error.
 func Entries(
 	ctx context.Context, spans []Span, lo, hi core.Index,
 ) iter.Seq2[*core.Entry, error] {
+	spans = slices.Clone(spans)
 	read := func(dst []core.Entry, lo, hi core.Index) (_ []core.Entry, failure error) {
-		for _, s := range spans {
-			if lo <= s.Meta.Snapshot.Index || lo > s.Last {
+		for i, s := range spans {
+			if lo <= s.Meta.Snapshot.Index || lo > s.end() {
 				continue
 			}
-			entries, err := s.Entries(dst, lo, min(hi, s.Last+1))
+			entries, err := s.Entries(dst, lo, min(hi, s.end()+1))
 			if err == nil && ctx.Err() == nil {
+				spans[0], spans[i] = s, spans[0]
 				return entries, nil
 			}
 			if final := cmp.Or(ctx.Err(), s.outage()); final != nil || core.IsDenied(err) {
@@ -196,6 +237,8 @@ func (r *replay) try(p *Player, s *Span) (isDone bool, _ error) {
 	if s.Convert != nil {
 		s.Convert(p.Machine)
 	}
+	r.proof = newProof(r.spans, p.At.Index)
+	r.proof.compare(p)
 	last, meter := s.Last, r.options.Meter
 	if r.moment.Before != 0 {
 		last = r.moment.Before - 1
@@ -210,7 +253,7 @@ func (r *replay) try(p *Player, s *Span) (isDone bool, _ error) {
 		if r.moment.Before == 0 && e.Time > r.moment.At.UnixNano() {
 			break
 		}
-		if err := cmp.Or(p.Play(e), r.ctx.Err(), r.memory.check()); err != nil {
+		if err := r.play(p, e); err != nil {
 			return true, err
 		}
 		meter.Add(1)
@@ -220,6 +263,14 @@ func (r *replay) try(p *Player, s *Span) (isDone bool, _ error) {
 	}
 	held, _, past, _ := p.lua.MemoryUse()
 	return true, r.checkCopies(held - past)
+}
+
+func (r *replay) play(p *Player, e *core.Entry) error {
+	if err := p.Play(e); err != nil {
+		return err
+	}
+	r.proof.compare(p)
+	return cmp.Or(r.ctx.Err(), r.memory.check())
 }
 
 // metered returns Span.Body, with a step of the meter and checks of the memory.
@@ -243,9 +294,15 @@ func (r *replay) isFinal(s *Span, err error) bool {
 		return true
 	}
 	r.failure = cmp.Or(r.failure, err)
-	if w := r.options.Warnings; w != nil {
-		r.options.Meter.Clear()
-		quote.Fprintf(w, "warning: %v; looking for another copy\n", err)
+	if len(r.spans) > 1 || !r.moment.isBase {
+		r.warn("%v; looking for another copy", err)
 	}
 	return false
+}
+
+func (r *replay) warn(format string, args ...any) {
+	if w := r.options.Warnings; w != nil {
+		r.options.Meter.Clear()
+		quote.Fprintf(w, "warning: "+format+"\n", args...)
+	}
 }

@@ -34,9 +34,10 @@ func (s Saved) String() string {
 }
 
 // Save writes the state at a moment to w as a backup file; see Open. It writes nothing before it
-// has the state.
+// has the state. It verifies the replay afterwards, so w must be discarded after an error.
 func Save(ctx context.Context, w io.Writer, spans []Span, m Moment, o Options) (Saved, error) {
-	r, err := openWithin(ctx, spans, m, o, findHardLimit)
+	o.MaySwap = true
+	r, err := Open(ctx, spans, m, o)
 	if err != nil {
 		return Saved{}, err
 	}
@@ -50,7 +51,10 @@ func Save(ctx context.Context, w io.Writer, spans []Span, m Moment, o Options) (
 	saved.Meta.Taken = min(p.At.Time, time.Now().UnixNano())
 	saved.IsLatest = Last(r.spans) <= p.At.Index
 	if err = p.WriteBackup(w, saved.Meta); err == nil {
-		saved.Proof, err = r.prove(p, s)
+		err = r.Verify(nil)
+	}
+	if r.proof.differs == nil && r.proof.matched >= saved.Meta.Snapshot.Index {
+		saved.Proof = r.proof.matched
 	}
 	return saved, err
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
 	_ "github.com/tidelock-raft/tidelock/plugins/minimal"
 )
 
@@ -56,20 +57,71 @@ func TestSaveGivesTheMomentOrTheCoveredRanges(t *testing.T) {
 	}
 }
 
-func TestReplayWithAnotherDigestIsRefused(t *testing.T) {
-	s, at := span(0, 30, 0), Moment{Before: 11}
-	end, err := Save(t.Context(), io.Discard, []Span{s}, Moment{IsLatest: true}, Options{})
+// The moment is the state after entry 10. Entry 25 is damaged.
+func TestReplayIsComparedWithTheDigestsAroundItsMoment(t *testing.T) {
+	whole := []Span{span(0, 30, 0)}
+	end, err := Save(t.Context(), io.Discard, whole, Moment{IsLatest: true}, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Digests = []Digest{{5, end.Digest + 1}, {20, end.Digest}}
-	if got, err := Save(t.Context(), io.Discard, []Span{s}, at, Options{}); got.Proof != 20 {
-		t.Errorf("the same digest: got %v, %v, want a proof at entry 20", got, err)
+	same := func(i core.Index) Digest { return Digest{Index: i, Sum: end.Digest} }
+	other := func(i core.Index) Digest { return Digest{Index: i, Sum: end.Digest + 1} }
+	for _, c := range []struct {
+		digests []Digest
+		present Digest // of a running replica
+		proof   core.Index
+		want    string // of the error, or else of the warning
+		differs bool
+	}{
+		{digests: []Digest{same(5), same(20), other(22)}, proof: 20},
+		{digests: []Digest{same(10), other(20)}, proof: 10},
+		{digests: []Digest{other(3), same(5), same(20)}, proof: 20},
+		{digests: []Digest{other(5), same(20)}, want: "after entry 5, but the", differs: true},
+		{digests: []Digest{same(5), other(20)}, want: "after entry 20, but the", differs: true},
+		{want: "not compared with a digest from entry 1 on: the source has none"},
+		{digests: []Digest{same(5)}, want: "not compared with a digest from entry 6 on"},
+		{digests: []Digest{other(28)}, want: "from entry 1 on: read entries from 25"},
+		{digests: []Digest{other(35)}, want: "the log lacks entry 31"},
+		{digests: []Digest{same(5)}, present: same(40), proof: 40},
+		{digests: []Digest{same(28)}, present: same(40), proof: 40},
+		{present: other(10), want: "after entry 10, but the", differs: true},
+		{digests: []Digest{{20, 1, engine.DigestState}}, want: "after entry 20", differs: true},
+		{digests: []Digest{{20, 1, engine.DigestOwn}}, want: "warning: the replay has the digest"},
+	} {
+		s := span(0, 30, 25)
+		if s.Digests = c.digests; c.present.Sum != 0 {
+			s.Present = func(after core.Index) (Span, bool) {
+				rest := span(after, c.present.Index, 0)
+				rest.Digests = []Digest{c.present}
+				return rest, true
+			}
+		}
+		var said strings.Builder
+		o := Options{Warnings: &said}
+		got, err := Save(t.Context(), io.Discard, []Span{s}, Moment{Before: 11}, o)
+		if err != nil {
+			said.WriteString(err.Error())
+		}
+		if got.Proof != c.proof || errors.Is(err, ErrDiffers) != c.differs || err != nil && !c.differs ||
+			!strings.Contains(said.String(), c.want) || c.want == "" && said.Len() > 0 {
+			t.Errorf("%+v: got a proof at %d, %q", c, got.Proof, &said)
+		}
 	}
-	s.Digests[1].Sum++
-	_, err = Save(t.Context(), io.Discard, []Span{s}, at, Options{})
-	if err == nil || !strings.Contains(err.Error(), "after entry 20, but the cluster had") {
-		t.Errorf("another digest: got %v, want a refusal", err)
+}
+
+func TestOnlyVerifyFailsForADifference(t *testing.T) {
+	s := span(0, 30, 0)
+	s.Digests = []Digest{{Index: 20, Sum: 1}}
+	r, err := Open(t.Context(), []Span{s}, Moment{Before: 11}, Options{})
+	if err != nil || r.At.Index != 10 {
+		t.Fatalf("got %v, want the state after entry 10", err)
+	}
+	defer r.Close()
+	if err := r.PlayTo(30, r.Play); err != nil {
+		t.Errorf("reading past the digest: %v", err)
+	}
+	if err := r.Verify(nil); !errors.Is(err, ErrDiffers) {
+		t.Errorf("got %v, want the difference that was passed", err)
 	}
 }
 
@@ -81,8 +133,8 @@ func TestRebuiltBaseNeedsTheDigestAndAScript(t *testing.T) {
 	}
 	for want, digests := range map[string][]Digest{
 		"no digest":                           nil,
-		"after entry 30, but the cluster had": {{20, end.Digest}, {30, end.Digest + 1}},
-		"before the machine got its script":   {{30, end.Digest}},
+		"after entry 30, but the cluster had": {{20, end.Digest, 0}, {30, end.Digest + 1, 0}},
+		"before the machine got its script":   {{30, end.Digest, 0}},
 	} {
 		s.Digests = digests
 		err := Confirm(t.Context(), s, Options{})

@@ -29,13 +29,28 @@ type Span struct {
 	// Entries appends at least the first of the entries lo … hi-1 to dst. Errors: core.ErrCorrupt
 	// for damage. It may be called with any lo in the span.
 	Entries func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error)
-	// Digests are those that are known of states in the span, ascending.
+	// Digests are some that are known of states of the history, ascending. Entries also reads up to
+	// one with a Kind: a stopped node may have applied more entries than it records as committed.
 	Digests []Digest
+	// Present, unless it is nil, returns the entries that a running replica has applied after an
+	// index, with the digest after them. The result has no base. ok is false if no replica has both.
+	Present func(after core.Index) (_ Span, ok bool)
 	// Outage, unless it is nil, returns the error with which the source has failed to answer, or nil.
 	// That is no damage, so neither another span nor an earlier moment would help.
 	Outage func() error
 	// Report is set if a running replica has the span.
 	Report Report
+}
+
+// Base returns the moment of the base, which may be the empty state.
+func (s *Span) Base() Moment { return Moment{Before: s.Meta.Snapshot.Index + 1, isBase: true} }
+
+// end returns the last entry that Entries reads.
+func (s *Span) end() core.Index {
+	if n := len(s.Digests); n > 0 && s.Digests[n-1].Kind != 0 {
+		return max(s.Last, s.Digests[n-1].Index)
+	}
+	return s.Last
 }
 
 func (s *Span) outage() error {
@@ -48,7 +63,7 @@ func (s *Span) outage() error {
 // covers reports whether the state at a moment other than the latest is in the span.
 func (s *Span) covers(m Moment) bool {
 	if m.Before != 0 {
-		return max(s.Meta.Snapshot.Index, 1) < m.Before && m.Before-1 <= s.Last
+		return s.Meta.Snapshot.Index < m.Before && m.Before-1 <= s.Last && (m.Before > 1 || m.isBase)
 	}
 	return s.Last > 0 && m.At.UnixNano() <= s.Until && s.since() <= m.At.UnixNano()
 }
@@ -78,6 +93,18 @@ func (s *Span) endBefore(i core.Index) {
 	}
 }
 
+// Reach returns the last entry that follows an index in some spans without a gap, or that index.
+func Reach(spans []Span, from core.Index) core.Index {
+	for _, s := range slices.SortedFunc(slices.Values(spans), byBase) {
+		if s.Meta.Snapshot.Index <= from {
+			from = max(from, s.end())
+		}
+	}
+	return from
+}
+
+func byBase(a, b Span) int { return cmp.Compare(a.Meta.Snapshot.Index, b.Meta.Snapshot.Index) }
+
 // maxListed bounds the ranges in a message, of which the newest are listed.
 const maxListed = 8
 
@@ -88,9 +115,7 @@ func Covered(spans []Span) string {
 		since, until int64
 	}
 	var all []covered
-	for _, s := range slices.SortedFunc(slices.Values(spans), func(a, b Span) int {
-		return cmp.Compare(a.Meta.Snapshot.Index, b.Meta.Snapshot.Index)
-	}) {
+	for _, s := range slices.SortedFunc(slices.Values(spans), byBase) {
 		first := max(s.Meta.Snapshot.Index, 1)
 		if n := len(all); n > 0 && first <= all[n-1].last {
 			all[n-1].last, all[n-1].until = max(all[n-1].last, s.Last), max(all[n-1].until, s.Until)

@@ -88,10 +88,11 @@ func (r Request) Query(ctx context.Context, run func(connect.Options) error) err
 	if r.IsZero() {
 		return run(o)
 	}
-	replay, err := r.open(ctx)
+	replay, release, err := r.open(ctx)
 	if err != nil {
 		return o.Report(err, 0)
 	}
+	release()
 	defer replay.Close() // nothing of it lasts
 	user, err := r.user(ctx)
 	if err != nil {
@@ -102,14 +103,15 @@ func (r Request) Query(ctx context.Context, run func(connect.Options) error) err
 }
 
 // Export calls read with the stream that a node would have sent of a collection at the moment; see
-// reserved.ReadExport.
+// reserved.ReadExport. It verifies the replay first.
 func (r Request) Export(
 	ctx context.Context, asked core.BackupRequest, read func(io.Reader) error,
 ) error {
-	replay, err := r.open(ctx)
+	replay, release, err := r.open(ctx)
 	if err != nil {
 		return err
 	}
+	defer release()
 	defer replay.Close() // nothing of it lasts
 	state, err := replay.Inner().Snapshot()
 	if err != nil {
@@ -118,6 +120,9 @@ func (r Request) Export(
 	defer state.Release()
 	at := replay.At
 	at.Time = replay.Time()
+	if err := replay.Verify(nil); err != nil {
+		return err
+	}
 	in, out := io.Pipe()
 	ended := make(chan struct{})
 	go func() { // ends at the latest when in is closed
@@ -137,24 +142,26 @@ type exporter interface {
 	Export(w io.Writer, at core.SnapshotMeta, r core.BackupRequest) error
 }
 
-// open returns the state at the moment. Its machine is a scripting.Machine.
-func (r Request) open(ctx context.Context) (*moment.Replay, error) {
+// open returns the state at the moment, whose machine is a scripting.Machine. release closes its
+// source.
+func (r Request) open(ctx context.Context) (_ *moment.Replay, release func(), _ error) {
 	o := moment.Options{Meter: progress.New(r.options.Err), Warnings: r.options.Err}
-	spans, release, err := r.Spans(ctx, source.Machine{Name: r.options.OnMachine}, o)
+	log, err := r.Open(ctx, source.Machine{Name: r.options.OnMachine}, o)
 	if err != nil {
-		return nil, r.withRights(err)
+		return nil, nil, r.withRights(err)
 	}
-	defer release()
-	replay, err := moment.Open(ctx, spans, r.Moment, o)
+	replay, err := moment.Open(ctx, log.Spans, r.Moment, o)
 	if err != nil {
-		return nil, r.withRights(err)
+		defer log.Close()
+		return nil, nil, r.withRights(log.WithArchive(err))
 	}
 	if m, ok := replay.Inner().(*scripting.Machine); !ok || !m.Ready() {
+		defer log.Close()
 		_ = replay.Close() // nothing of it lasts
-		return nil, exit.Usagef("%v: the machine had no script then; only the past of a Lua machine "+
-			"can be read", r.Moment)
+		return nil, nil, exit.Usagef("%v: the machine had no script then; only the past of a Lua "+
+			"machine can be read", r.Moment)
 	}
-	return replay, nil
+	return replay, log.Close, nil
 }
 
 // withRights prefixes a refusal by access control with the rights that a replay needs.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
@@ -64,8 +65,19 @@ func (r Request) locate(ctx context.Context, w backupurl.Want) (backupurl.Locate
 		a.Name)
 }
 
-// openArchive returns the spans of a machine at the URL of scheduled backups.
-func (r Request) openArchive(
+// openArchive returns the log of a machine at the URL of scheduled backups.
+func (r Request) openArchive(ctx context.Context, m Machine, o moment.Options) (*Log, error) {
+	ctx, cancel := context.WithCancel(ctx) // which ends the reading ahead
+	spans, err := r.archivedSpans(ctx, m, o)
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	return &Log{Spans: spans, Committed: moment.Last(spans), close: cancel}, nil
+}
+
+// archivedSpans returns the spans of openArchive, the newest first.
+func (r Request) archivedSpans(
 	ctx context.Context, m Machine, o moment.Options,
 ) (spans []moment.Span, _ error) {
 	if o.Warnings != nil {
@@ -91,6 +103,13 @@ func (r Request) openArchive(
 	}
 	if r.IsLatest && c.Unreachable != nil {
 		return nil, moment.Unreplayable(r.Moment, c.Unreachable, spans)
+	}
+	if r.AsStored && !c.HasLog {
+		return nil, exit.Usagef("%s has backups, but no archived log; that needs log=on in the URL of "+
+			"--backup", a.Bucket)
+	}
+	if r.AsStored && c.Unreachable != nil {
+		warn("warning: the newest entries are left out: %v", c.Unreachable)
 	}
 	newest, at := &spans[0], r.At.UnixNano()
 	if r.At.IsZero() || at <= newest.Until || !c.HasLog || c.Unreachable != nil || c.Damage != nil {
@@ -119,15 +138,16 @@ func openSaved(
 	if err != nil {
 		return nil, c, err
 	}
+	reading, until := new(pieces), core.Index(math.MaxUint64)
 	for i, s := range c.Spans {
-		span, store := logSpan(ctx, s)
+		span, store := logSpan(ctx, s, reading, until)
 		span.Body = func() (io.ReadCloser, error) {
 			body, err := backupurl.OpenBody(ctx, a.Bucket, s.Backup.Name)
 			return watchedBody{body, store}, store.note(err)
 		}
 		switch span.Meta, err = backupurl.ReadMeta(ctx, a.Bucket, s.Backup.Name); {
 		case err == nil:
-			spans = append(spans, span)
+			spans, until = append(spans, span), s.Backup.Index
 		case i == 0 || backupurl.StoreFailure(err) != nil:
 			return nil, c, err
 		default: // a running node may have pruned it
@@ -137,17 +157,37 @@ func openSaved(
 	return spans, c, nil
 }
 
-// logSpan converts a span of the archive, without its base.
-func logSpan(ctx context.Context, s *archive.Span) (moment.Span, *outage) {
+// pieces reads the entries of the spans of an archive. A span keeps the pieces that it has read
+// ahead, so pieces reads from a copy, and keeps only the last one.
+type pieces struct {
+	of   *archive.Span
+	copy archive.Span
+}
+
+func (p *pieces) span(s *archive.Span) *archive.Span {
+	if p.of != s {
+		p.of, p.copy = s, *s
+	}
+	return &p.copy
+}
+
+// logSpan converts a span of the archive, without its base. It takes the digests up to an entry,
+// because a newer span has the later ones.
+func logSpan(
+	ctx context.Context, s *archive.Span, reading *pieces, until core.Index,
+) (moment.Span, *outage) {
 	store := new(outage)
 	span := moment.Span{
 		Last: s.Last, Until: s.LastTime, Outage: store.failure,
 		Entries: func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error) {
-			dst, err := s.Entries(ctx, dst, lo, hi)
+			dst, err := reading.span(s).Entries(ctx, dst, lo, hi)
 			return dst, store.note(err)
 		},
 	}
 	for i, sum := range s.Digests {
+		if i > until {
+			break
+		}
 		span.Digests = append(span.Digests, moment.Digest{Index: i, Sum: sum})
 	}
 	return span, store
@@ -191,12 +231,13 @@ func (r Request) GoesOn(ctx context.Context, m Machine, last core.Index) (bool, 
 	if !r.IsURL() {
 		return false, nil
 	}
-	spans, release, err := r.open(ctx, m, moment.Options{})
+	m.Group = 0
+	log, err := r.Open(ctx, m, moment.Options{})
 	if err != nil {
 		return false, err
 	}
-	defer release()
-	for _, s := range spans {
+	defer log.Close()
+	for _, s := range log.Spans {
 		next := s.Meta.Snapshot.Time // of the first state of the span after last
 		if s.Last <= last {
 			continue

@@ -1,6 +1,9 @@
 // Package source has the flags by which the commands that replay name a moment, and opens the
 // sources that reach back to one: a running cluster, the data directory of a stopped node, and the
 // archive of scheduled backups.
+//
+// Read next: source.go and log.go; nodes.go, stopped.go and archive.go for the three sources; and
+// join.go for a log that reaches up to the present.
 package source
 
 import (
@@ -52,6 +55,12 @@ type Request struct {
 	Source
 	moment.Moment
 	IsRelative bool // the moment depends on when the command runs
+
+	// AsStored asks for the log as one node stores it, with the entries that are not known to be
+	// committed, and whatever plugin its machine has. That node is --target, or else the leader.
+	AsStored bool
+	// Salvages accepts a data directory in which the machine is damaged. It needs AsStored.
+	Salvages bool
 
 	assumesIdle bool
 }

@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -71,9 +69,9 @@ func (r Request) Has(ctx context.Context, name string) (bool, error) {
 	if r.path == "" && r.from == "" {
 		return false, nil
 	}
-	_, release, err := r.open(ctx, Machine{Name: name}, moment.Options{})
+	log, err := r.Open(ctx, Machine{Name: name}, moment.Options{})
 	if err == nil {
-		release()
+		log.Close()
 	}
 	if errors.Is(err, client.ErrUnavailable) {
 		return false, err
@@ -85,43 +83,31 @@ func (r Request) Has(ctx context.Context, name string) (bool, error) {
 func (r Request) Save(
 	ctx context.Context, w io.Writer, m Machine, o moment.Options,
 ) (moment.Saved, error) {
-	spans, release, err := r.Spans(ctx, m, o)
+	log, err := r.Open(ctx, m, o)
 	if err != nil {
 		return moment.Saved{}, err
 	}
-	defer release()
-	return moment.Save(ctx, w, spans, r.Moment, o)
+	defer log.Close()
+	saved, err := moment.Save(ctx, w, log.Spans, r.Moment, o)
+	return saved, log.WithArchive(err)
 }
 
-// Spans returns the spans of a machine, which can be read until release is called.
-func (r Request) Spans(
-	ctx context.Context, m Machine, o moment.Options,
-) (_ []moment.Span, release func(), _ error) {
-	spans, release, err := r.open(ctx, m, o)
+// Open returns the log of a machine. Every command that reads a log gets it here.
+func (r Request) Open(ctx context.Context, m Machine, o moment.Options) (log *Log, err error) {
+	switch {
+	case r.path == "" && r.AsStored:
+		log, err = openNode(ctx, *r.cluster, m.Name)
+	case r.path == "":
+		log, err = openRunning(ctx, *r.cluster, m.Name)
+	case r.IsURL():
+		log, err = r.openArchive(ctx, m, o)
+	default:
+		log, err = r.openStopped(m.Name, o)
+	}
+	if err != nil {
+		return nil, err
+	}
 	isOther := func(s moment.Span) bool { return m.Group != 0 && s.Meta.Group != m.Group }
-	return slices.DeleteFunc(spans, isOther), release, err
-}
-
-// open is Spans for all groups that have had the name of the machine.
-func (r Request) open(
-	ctx context.Context, m Machine, o moment.Options,
-) (_ []moment.Span, release func(), _ error) {
-	s, machine := r.Source, m.Name
-	if s.path == "" {
-		return openRunning(ctx, *s.cluster, machine)
-	}
-	if s.IsURL() {
-		ctx, cancel := context.WithCancel(ctx) // which ends the reading ahead
-		spans, err := r.openArchive(ctx, m, o)
-		if err != nil {
-			cancel()
-			return nil, nil, err
-		}
-		return spans, cancel, nil
-	}
-	if info, err := os.Stat(s.path); s.path == "-" || err == nil && !info.IsDir() {
-		return nil, nil, exit.Usagef("%s is a backup of one moment; --at and --before need a running "+
-			"cluster, the URL of scheduled backups, or the data directory of a stopped node", s.path)
-	}
-	return openStopped(s.path, machine, r.IsLatest, o)
+	log.Spans = slices.DeleteFunc(log.Spans, isOther)
+	return log, nil
 }

@@ -68,7 +68,7 @@ func (r Request) unsavedSpan(
 	if start > h.From+1 {
 		return moment.Span{}, fmt.Errorf("the log lacks the entries %d to %d", h.From+1, start)
 	}
-	s, _ := logSpan(ctx, log)
+	s, _ := logSpan(ctx, log, new(pieces), log.Last)
 	conversions := []func(*session.Machine){nil}
 	if h.After != 0 {
 		if err := r.inherit(ctx, &s, m, h, start, o); err != nil {
@@ -100,12 +100,12 @@ func (r Request) inherit(
 ) error {
 	m.Group, m.History = 0, h.After
 	r.Moment = moment.Moment{Before: h.From + 1}
-	spans, release, err := r.Spans(ctx, m, o)
+	ancestor, err := r.Open(ctx, m, o)
 	if err != nil {
 		return err
 	}
-	defer release()
-	if last := moment.Last(spans); start <= last && last < h.From {
+	defer ancestor.Close()
+	if last := ancestor.Committed; start <= last && last < h.From {
 		r.Before = last + 1
 	}
 	scratch, err := files.NewScratch()
@@ -113,7 +113,7 @@ func (r Request) inherit(
 		return err
 	}
 	context.AfterFunc(ctx, scratch.Close)
-	saved, err := moment.Save(ctx, scratch, spans, r.Moment, o)
+	saved, err := moment.Save(ctx, scratch, ancestor.Spans, r.Moment, o)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,133 @@
+package source
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/backup"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
+)
+
+// stoppedNode is the log of a machine in a data directory.
+type stoppedNode struct {
+	*datadir.Data
+	datadir.Log
+	group core.GroupID
+}
+
+// openStopped returns the log of a machine in a data directory.
+func (r Request) openStopped(machine string, o moment.Options) (*Log, error) {
+	if info, err := os.Stat(r.path); !r.AsStored && (r.path == "-" || err == nil && !info.IsDir()) {
+		return nil, exit.Usagef("%s is a backup of one moment; --at and --before need a running "+
+			"cluster, the URL of scheduled backups, or the data directory of a stopped node", r.path)
+	}
+	warnings := cmp.Or(o.Warnings, io.Discard)
+	node, err := openWith(datadir.Open, r.path, machine, warnings)
+	if r.AsStored && errors.Is(err, core.ErrCorrupt) {
+		node, err = r.openDamaged(machine, err, warnings)
+	}
+	if err != nil {
+		return nil, err
+	}
+	log, err := r.readStopped(node, machine, o.Machine, warnings)
+	if err != nil {
+		return nil, errors.Join(err, node.Close())
+	}
+	log.Plugin, log.stopped = node.Machine, node
+	log.close = func() { _ = node.Close() } // it was only read
+	if d, ok := node.digest(r.path, log.Spans); ok {
+		log.Spans[len(log.Spans)-1].Digests = []moment.Digest{d}
+	}
+	return log, nil
+}
+
+// readStopped returns the spans of a data directory.
+func (r Request) readStopped(
+	node *stoppedNode, machine, plugin string, warnings io.Writer,
+) (_ *Log, err error) {
+	meta := backup.Meta{Cluster: core.ClusterIDOf(node.Cluster), Node: node.Node, Name: machine}
+	meta.History, err = datadir.HistoryOf(r.path, node.group)
+	if r.AsStored { // which reads what it can
+		if flipped := datadir.FindFlippedBit(r.path); flipped != nil {
+			quote.Fprintf(warnings, "warning: %v\n", flipped)
+		}
+		return storedLog(node, meta)
+	}
+	plugin = cmp.Or(plugin, defaults.Machine)
+	if machine == "" && cmp.Or(node.Machine, plugin) != plugin {
+		err = exit.Usagef("the data of %s belong to machine %s, not %s", r.path, node.Machine, plugin)
+	}
+	if err != nil {
+		return nil, err
+	}
+	spans, err := spansOf(node, meta, 0)
+	if err == nil && r.IsLatest {
+		err = warnOfTail(warnings, r.path, node, moment.Last(spans))
+	}
+	return &Log{Spans: spans, Committed: moment.Last(spans)}, err
+}
+
+// openWith opens the log of a machine, whose state must not be damaged.
+func openWith(
+	open func(string) (*datadir.Data, error), dir, machine string, warnings io.Writer,
+) (*stoppedNode, error) {
+	data, err := open(dir)
+	if err != nil {
+		return nil, err
+	}
+	group, err := datadir.GroupOf(dir, machine)
+	if err == nil {
+		_, err = data.Store.State(group)
+	}
+	if errors.Is(err, core.ErrNoGroup) && data.Losses == nil { // readState reports it
+		err = nil
+	}
+	if err != nil {
+		return nil, errors.Join(err, data.Close())
+	}
+	return &stoppedNode{data, data.Log(group, warnings), group}, nil
+}
+
+// digest returns the digest that the node has kept for its next start. It counts only for the same
+// history and the same entry, because another version may have changed the directory since.
+func (n *stoppedNode) digest(dir string, spans []moment.Span) (_ moment.Digest, ok bool) {
+	list, _ := nodedir.ReadDigests(vfs.OS(), dir) // without any, moment.Replay.Verify warns
+	i := slices.IndexFunc(list, func(d nodedir.Digest) bool { return d.Group == n.group })
+	newest := spans[len(spans)-1].Meta
+	if i < 0 || list[i].Sum == 0 || list[i].Kind == 0 || list[i].History != newest.History.ID {
+		return moment.Digest{}, false
+	}
+	d, at, time := list[i], newest.Snapshot.Position, newest.Snapshot.Time
+	if d.Index != at.Index {
+		entries, err := n.Entries(nil, d.Index, d.Index+1)
+		if err != nil {
+			return moment.Digest{}, false
+		}
+		at, time = entries[0].Position, entries[0].Time
+	}
+	ok = at.Term == d.Term && time == d.Time
+	return moment.Digest{Index: d.Index, Sum: d.Sum, Kind: engine.DigestKind(d.Kind)}, ok
+}
+
+// warnOfTail reports the entries of a stopped node after the last that it knows to be committed. A
+// node acknowledges a write before it has stored the commit index.
+func warnOfTail(w io.Writer, dir string, log store, committed core.Index) error {
+	state, _, err := log.State()
+	if err == nil && state.Last.Index > committed {
+		quote.Fprintf(w, "warning: the entries %d to %d are left out, because %s does not record them "+
+			"as committed. They may have been acknowledged; tidelock log replay --to-end applies them\n",
+			committed+1, state.Last.Index, dir)
+	}
+	return err
+}
