@@ -17,7 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// maxShown is the number of rows, timers or events that a command shows.
+// maxShown is the number of rows, timers or events that a table shows. JSON has all.
 const maxShown = 50
 
 // inspect makes a reserved query.
@@ -76,24 +76,31 @@ func (s *shell) showState(ctx context.Context, args []string) error {
 		}
 		return s.show(listOf(all), "", "name", "rows")
 	}
-	page, err := s.inspect(ctx, reserved.Rows, args[0], strings.Join(args[1:], ""), "", maxShown)
-	if err != nil {
-		return err
-	}
-	var rows []any
-	fields, owners, note := []string{"key", "value"}, listOf(fieldOf(page, "owners")), ""
-	for i, row := range listOf(fieldOf(page, "rows")) {
-		pair := append(listOf(row), nil, nil)
-		record := map[string]any{"key": pair[0], "value": pair[1]}
-		if i < len(owners) {
-			record["owner"], fields = owners[i], []string{"owner", "key", "value"}
+	fields := []string{"key", "value"}
+	for cursor := any(""); cursor != nil; {
+		page, err := s.inspect(ctx, reserved.Rows, args[0], strings.Join(args[1:], ""), cursor, maxShown)
+		if err != nil {
+			return err
 		}
-		rows = append(rows, record)
+		var rows []any
+		owners, note := listOf(fieldOf(page, "owners")), ""
+		for i, row := range listOf(fieldOf(page, "rows")) {
+			pair := append(listOf(row), nil, nil)
+			record := map[string]any{"key": pair[0], "value": pair[1]}
+			if i < len(owners) {
+				record["owner"], fields = owners[i], []string{"owner", "key", "value"}
+			}
+			rows = append(rows, record)
+		}
+		if cursor = fieldOf(page, "next"); cursor != nil {
+			note = fmt.Sprintf("these are the first %d rows; raft-client export %s prints all", len(rows),
+				quote.Shell(args[0]))
+		}
+		if err := s.show(rows, note, fields...); err != nil || !s.JSON {
+			return err
+		}
 	}
-	if fieldOf(page, "next") != nil {
-		note = fmt.Sprintf("these are the first %d rows", len(rows))
-	}
-	return s.show(rows, note, fields...)
+	return nil
 }
 
 // eval is script eval. Standard input belongs to the prompt.
@@ -110,6 +117,12 @@ func (s *shell) eval(ctx context.Context, args []string) error {
 
 // showTimers lists the held timers, those that fire next, and the skipped times of schedules.
 func (s *shell) showTimers(ctx context.Context, _ []string) error {
+	if s.JSON {
+		if err := s.showAllTimers(ctx, "held", "held"); err != nil {
+			return err
+		}
+		return s.showAllTimers(ctx, "pending", "timers")
+	}
 	page, err := s.inspect(ctx, reserved.Timers, maxShown)
 	if err != nil {
 		return err
@@ -117,14 +130,15 @@ func (s *shell) showTimers(ctx context.Context, _ []string) error {
 	held, _ := fieldOf(page, "held_count").(int64)
 	timers, note := append(listOf(fieldOf(page, "held")), listOf(fieldOf(page, "timers"))...), ""
 	if count, _ := fieldOf(page, "count").(int64); count+held > int64(len(timers)) {
-		note = fmt.Sprintf("these are the first %d of %d timers", len(timers), count+held)
+		note = fmt.Sprintf("these are the first %d of %d timers; raft-client timers list prints all",
+			len(timers), count+held)
 	}
 	for _, k := range listOf(fieldOf(page, "skipped")) {
 		note += fmt.Sprintf("\nskipped %v: %v", fieldOf(k, "command"), fieldOf(k, "message"))
 	}
 	for _, t := range timers {
 		due, _ := fieldOf(t, "due").(int64)
-		if fields, ok := t.(map[string]any); ok && !s.JSON {
+		if fields, ok := t.(map[string]any); ok {
 			fields["due"] = time.UnixMilli(due).UTC().Format(time.RFC3339)
 			fields["in"] = time.UnixMilli(due).Sub(s.now()).Round(time.Second).String()
 			if code, isHeld := fields["code"]; isHeld {
@@ -133,6 +147,21 @@ func (s *shell) showTimers(ctx context.Context, _ []string) error {
 		}
 	}
 	return s.show(timers, strings.TrimSpace(note), "due", "in", "id", "call")
+}
+
+// showAllTimers prints in JSON the timers of a kind, which the answers have in a field.
+func (s *shell) showAllTimers(ctx context.Context, kind, field string) error {
+	for after := any(""); ; {
+		page, err := s.inspect(ctx, reserved.Timers, maxShown, kind, after)
+		timers := listOf(fieldOf(page, field))
+		if err != nil || len(timers) == 0 {
+			return err
+		}
+		if err := s.show(timers, ""); err != nil {
+			return err
+		}
+		after = fieldOf(timers[len(timers)-1], "id")
+	}
 }
 
 // maxEventPages bounds the search for the newest events, as others may be emitted meanwhile.
@@ -156,11 +185,14 @@ func (s *shell) showEvents(ctx context.Context, args []string) error {
 			break
 		}
 		events, count = append(events, found...), count+len(found)
-		events = events[max(0, len(events)-maxShown):]
+		if !s.JSON {
+			events = events[max(0, len(events)-maxShown):]
+		}
 	}
 	note := ""
 	if count > len(events) {
-		note = fmt.Sprintf("these are the last %d of %d events", len(events), count)
+		note = fmt.Sprintf("these are the last %d of %d events; with --output json, all are printed",
+			len(events), count)
 	}
 	return s.show(events, note, "index", "topic", "value")
 }

@@ -29,6 +29,8 @@ type finding struct {
 	Snapshot   core.Index `json:"snapshot,omitempty"` // without Entry: an upper bound of the index
 	// WrittenBy is the part of Entry that wrote the key; empty: Entry says it.
 	WrittenBy string `json:"written_by,omitempty"`
+	// Push has begun the conversion that wrote the key. The earlier value is in the state before it.
+	Push core.Index `json:"push,omitempty"`
 
 	writer *writer // nil without Entry
 }
@@ -215,7 +217,7 @@ func (d *search) report(ctx context.Context) error {
 			return err
 		}
 		*r = rowOf(&e, d.log.Committed)
-		d.found[i].WrittenBy = d.found[i].writer.within(r)
+		d.found[i].WrittenBy, d.found[i].Push = d.found[i].writer.within(r), d.found[i].writer.push
 	}
 	slices.SortFunc(d.found, func(a, b finding) int {
 		return strings.Compare(a.Collection, b.Collection)
@@ -249,5 +251,20 @@ func (d *search) table() error {
 			f.Entry.Term, f.Entry.Time, known(f.Entry.Committed), f.Entry.client(),
 			cmp.Or(f.WrittenBy, f.Entry.text()))
 	}
-	return table.Flush()
+	if err := table.Flush(); err != nil {
+		return err
+	}
+	o := d.options
+	for _, f := range d.found {
+		if f.Push == 0 {
+			continue
+		}
+		_, err := quote.Fprintf(o.Out, "before push %d is the value that was converted: raft-client "+
+			"export %s --before %d%s\n", f.Push, quote.Shell(f.Collection), f.Push,
+			pastSuffix(o.Source, o.Options, o.suffix))
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 
@@ -29,7 +30,7 @@ type explainOptions struct {
 	source source.Source
 	index  core.Index
 	script string // the file of another script; empty: none
-	limit  int
+	limit  int    // zero: the default
 	again  again
 }
 
@@ -51,7 +52,8 @@ func newExplain(env connect.Env) *cli.Command {
 			&cli.StringFlag{Name: "script", DefaultText: "the one that ran",
 				Usage: "run the calls in the script of this `FILE`, and show what differs"},
 			&cli.IntFlag{Name: "limit", Value: rerun.DefaultLimit,
-				Usage: "print at most this `NUMBER` of lines, and count the rest"},
+				DefaultText: fmt.Sprint(rerun.DefaultLimit, "; in JSON, all"),
+				Usage:       "print at most this `NUMBER` of lines, and count the rest"},
 			&cli.StringFlag{Name: "collection", Usage: "`NAME` of the collection that has the row"},
 			&cli.StringFlag{Name: "key", DefaultText: "that of a state.value",
 				Usage: "`KEY` of the row; 7 is an integer, '\"7\"' and seven are strings"},
@@ -68,6 +70,9 @@ func newExplain(env connect.Env) *cli.Command {
 			}
 			if err != nil {
 				return err
+			}
+			if !c.IsSet("limit") {
+				o.limit = 0
 			}
 			return report(o.Options, explain(c.Context, o))
 		},
@@ -93,9 +98,7 @@ func report(o connect.Options, err error) error {
 // Explain does what log explain does, on a running cluster. script may be empty. It does not print
 // its errors.
 func Explain(ctx context.Context, o connect.Options, index core.Index, script string) error {
-	return explain(ctx, explainOptions{
-		o, source.OfCluster(o), index, script, rerun.DefaultLimit, nil,
-	})
+	return explain(ctx, explainOptions{o, source.OfCluster(o), index, script, 0, nil})
 }
 
 // explained is the result of explain in JSON.
@@ -111,6 +114,9 @@ type explained struct {
 
 func explain(ctx context.Context, o explainOptions) error {
 	options := rerun.Options{Limit: o.limit}
+	if o.JSON && o.limit == 0 {
+		options.Limit = math.MaxInt / 2
+	}
 	replaying := moment.Options{Meter: progress.New(o.Err), Warnings: o.Err}
 	if o.script != "" {
 		src, err := scripting.ReadSource(o.script)

@@ -111,6 +111,18 @@ func TestLongTraceIsCutWithACount(t *testing.T) {
 	}
 }
 
+func TestExplanationInJSONIsCutOnlyByLimit(t *testing.T) {
+	l := logtest.New(t, shopScript())
+	line := fmt.Sprint("log explain DIR --output json ", l.Call("fill", 1000))
+	dir := l.Dir(logtest.Layout{})
+	for flag, want := range map[string]int{"": 1000, " --limit 200": 200} {
+		_, out := run(dir, line+flag)
+		if got := strings.Count(out, `"collection":"stock"`); got != want {
+			t.Errorf("%s: got %d rows, want %d", line+flag, got, want)
+		}
+	}
+}
+
 func TestTextOfUsersForgesNoLine(t *testing.T) {
 	for _, text := range []string{
 		"a\nforged\x1b[2J\u009b\u202e", "\rforged\t\xff\u2028forged", strings.Repeat("é\nforged", 100),

@@ -133,4 +133,7 @@ func printCall(w io.Writer, c *rerun.Call) {
 	for _, d := range c.Differences {
 		quote.Fprintf(w, "  differs: %s\n", d)
 	}
+	if n := c.OmittedDifferences; n > 0 {
+		fmt.Fprintf(w, "  ... and %s; --limit shows more\n", counted(n, "more difference"))
+	}
 }

@@ -34,7 +34,7 @@ type Options struct {
 	Query      string // for replay
 	Collection string // for blame
 
-	suffix string    // for show: see connect.HintSuffix
+	suffix string    // see connect.HintSuffix
 	since  time.Time // for show: the time of the first entry; zero: any
 	again  again
 

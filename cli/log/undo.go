@@ -42,7 +42,8 @@ func newUndo(env connect.Env) *cli.Command {
 		Description: "Replays the log in this process to find the rows that an entry or a range has\n" +
 			"changed, and prints a plan. With --confirm it writes their earlier values, beside the\n" +
 			"writes of other clients. It never overwrites a later write. If it is interrupted,\n" +
-			"repeat it. Events, outgoing requests and timers are not undone.\n" +
+			"repeat it. Events, outgoing requests and timers are not undone. The rows that a\n" +
+			"push has migrated or converted come back after script rollback.\n" +
 			"SOURCE has the entries that the cluster no longer retains: the URL of scheduled\n" +
 			"backups that archive the log, or the data directory of a stopped node.\n\n" +
 			"  raft-client log undo 1090\n" +
@@ -58,6 +59,8 @@ func newUndo(env connect.Env) *cli.Command {
 				Usage: "leave this `COLLECTION` as it is, such as a counter; repeatable"},
 			&cli.BoolFlag{Name: "skip-changed", DisableDefaultText: true,
 				Usage: "leave out the rows that were written since, and restore the others"},
+			&cli.BoolFlag{Name: "force", DisableDefaultText: true,
+				Usage: "undo even if that breaks the invariant of the script"},
 			&cli.BoolFlag{Name: "confirm", DisableDefaultText: true, Usage: "carry out the plan"}),
 		Action: connect.Action(env, 1, 2, func(c *cli.Context, common connect.Options) (err error) {
 			o := undoOptions{Options: common, confirm: c.Bool("confirm"), skips: c.Bool("skip-changed")}
@@ -94,6 +97,7 @@ func (o *once) String() string { return o.text }
 
 func parseSelection(c *cli.Context) (s rerun.Selection, err error) {
 	s.Command, s.User, s.Keep = c.String("command"), c.String("by"), c.StringSlice("keep")
+	s.Force = c.Bool("force")
 	first, last, isRange := strings.Cut(c.Args().Get(c.NArg()-1), "-")
 	if !isRange {
 		last = first
@@ -119,7 +123,8 @@ type undoing struct {
 	meter   *progress.Meter
 	replay  *moment.Replay
 	undo    *rerun.Undo
-	log     *connect.Log // that catchUp has read last; nil: none
+	spans   []moment.Span // from which the replay has begun
+	log     *connect.Log  // that catchUp has read last; nil: none
 
 	isUnsure bool // a step may have written rows beyond the entries that were played
 }
@@ -140,18 +145,18 @@ func undo(ctx context.Context, o undoOptions) (err error) {
 		return u.withRemedy(err)
 	}
 	defer log.Close()
-	s, spans := o.selection, log.Spans
-	before := moment.Moment{Before: max(s.From, 2)}
-	if u.replay, err = moment.Open(ctx, spans, before, options); err != nil {
+	u.spans = log.Spans
+	before := moment.Moment{Before: max(o.selection.From, 2)}
+	if u.replay, err = moment.Open(ctx, u.spans, before, options); err != nil {
 		return err
 	}
 	defer u.replay.Close() // nothing of it lasts
-	plan, err := u.plan(ctx, spans)
+	plan, err := u.plan(ctx)
 	if err != nil {
 		return u.withRemedy(err)
 	}
 	if !o.confirm {
-		return o.Print(&undoPlan{plan, o}, nil)
+		return o.Print(&undoPlan{plan, u}, nil)
 	}
 	return u.carryOut(ctx, plan)
 }
@@ -187,19 +192,44 @@ func (u *undoing) withRemedy(err error) error {
 	if !ok {
 		return err
 	}
-	return &core.Failure{Code: codeRefused, Message: fmt.Sprintf("cannot undo: %s. This saves the "+
-		"earlier rows: raft-client export %s old.jsonl --before %d%s", refusal.Reason,
-		quote.Shell(cmp.Or(refusal.Collection, "COLLECTION")), u.selection.From, u.pastSuffix())}
+	message := fmt.Sprintf("cannot undo: %s. %s", refusal.Reason, u.export(refusal.Collection, 0))
+	return &core.Failure{Code: codeRefused, Message: message}
+}
+
+// export returns a sentence with the command that saves the earlier rows of a collection. Unless
+// before names an entry, they are those to which the undo would return.
+func (u *undoing) export(name string, before core.Index) string {
+	first := u.selection.From
+	if u.undo != nil {
+		name, first = u.undo.Earlier(name)
+	}
+	before, name = max(cmp.Or(before, first), 2), cmp.Or(name, "COLLECTION")
+	command := fmt.Sprintf("raft-client export %s %s --before %d", quote.Shell(name),
+		quote.Path(fmt.Sprintf("%s-before-%d.jsonl", name, before)), before)
+	if _, ok := spanOf(u.spans, before-1, before); !ok && before < u.selection.From {
+		return fmt.Sprintf("This log lacks the push in entry %d. With the URL of an archive that has it, "+
+			"this saves the earlier rows: %s --from URL%s", before, command, connect.MachineSuffix(u.Options))
+	}
+	return "This saves the earlier rows: " + command + u.pastSuffix()
+}
+
+// omitted returns a sentence about rows that the undo leaves out.
+func (u *undoing) omitted(o rerun.Omission) string {
+	text := fmt.Sprintf("%s of %s: %s", counted(o.Rows, "row"), o.Collection, o.Reason)
+	if o.Before != 0 {
+		text += ". " + u.export(o.Collection, o.Before)
+	}
+	return text
 }
 
 // plan plays the log from the first selected entry to its end.
-func (u *undoing) plan(ctx context.Context, spans []moment.Span) (rerun.Plan, error) {
+func (u *undoing) plan(ctx context.Context) (rerun.Plan, error) {
 	m, ok := u.replay.Inner().(*scripting.Machine)
 	if !ok {
 		return rerun.Plan{}, errNoScript
 	}
 	u.undo = rerun.NewUndo(m, u.selection)
-	first, last := u.replay.At.Index+1, moment.Last(spans)
+	first, last := u.replay.At.Index+1, moment.Last(u.spans)
 	u.meter.Step("looking for later writes", int64(last-first+1), progress.Entries)
 	if err := u.replay.PlayTo(last, u.play); err != nil {
 		return rerun.Plan{}, err
@@ -226,9 +256,22 @@ func (u *undoing) plan(ctx context.Context, spans []moment.Span) (rerun.Plan, er
 	return plan, err
 }
 
+// nothingToUndo returns the error for a plan without rows.
 func (u *undoing) nothingToUndo(plan rerun.Plan) error {
+	if len(plan.Omitted) > 0 {
+		var parts []string
+		for _, o := range plan.Omitted {
+			parts = append(parts, u.omitted(o))
+		}
+		return &core.Failure{Code: codeRefused, Message: "cannot undo " + strings.Join(parts, " ; ")}
+	}
 	s := u.selection
-	message := fmt.Sprintf("nothing to undo: no call in %s has left a row changed", s)
+	message := fmt.Sprintf("no call in %s has left a row changed", s)
+	if len(plan.Calls) > 0 {
+		message += ", or another undo has taken it back"
+	} else if s.Command == "" && s.User == "" && len(plan.Pushes) == 0 {
+		message = "nothing to undo: " + message
+	}
 	if len(plan.Pushes) > 0 {
 		message += "; raft-client script rollback takes back a push"
 	} else if s.Command != "" || s.User != "" {

@@ -57,14 +57,17 @@ func (o undoOptions) checkGap(log *source.Log) error {
 	return &rerun.RefusalError{Reason: reason}
 }
 
-// pastSuffix is suffix for a command that reads the past of the source, which it takes in --from.
-func (o undoOptions) pastSuffix() string {
-	path := o.source.Path()
+func (o undoOptions) pastSuffix() string { return pastSuffix(o.source, o.Options, o.suffix) }
+
+// pastSuffix is connect.HintSuffix for a command that reads the past of a source, which it takes in
+// --from.
+func pastSuffix(s source.Source, o connect.Options, suffix string) string {
+	path := s.Path()
 	if path == "" {
-		return o.suffix
+		return suffix
 	}
 	if !strings.Contains(path, "/") { // which tells a directory from a context
 		path = "./" + path
 	}
-	return " --from " + quote.Shell(path) + connect.MachineSuffix(o.Options)
+	return " --from " + quote.Shell(path) + connect.MachineSuffix(o)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
 	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -32,6 +31,9 @@ func (u *undoing) carryOut(ctx context.Context, plan rerun.Plan) error {
 	if plan.Changed > 0 && !u.skips { // Progress goes by the time of the log, and may have no conflict
 		return u.stopped(plan, rerun.ErrChanged)
 	}
+	if plan.Breaks && !u.selection.Force {
+		return u.stopped(plan, rerun.ErrInvariant)
+	}
 	var err error
 	u.meter.Step("restoring", int64(plan.Left()), progress.Rows)
 	for isDone := false; err == nil && !isDone; {
@@ -42,14 +44,14 @@ func (u *undoing) carryOut(ctx context.Context, plan rerun.Plan) error {
 		err = rerun.ErrChanged
 	}
 	now := u.undo.Progress()
-	now.Invariant, now.Steps = plan.Invariant, plan.Steps
+	now.Steps, now.Breaks = plan.Steps, plan.Breaks
 	now.Values = slices.DeleteFunc(plan.Values, func(v rerun.Value) bool {
 		return !u.undo.HasRestored(v)
 	})
 	if err != nil {
 		return u.stopped(now, cmp.Or(ctx.Err(), u.withRemedy(err)))
 	}
-	return u.Print(&undone{now, plan.Restored, u.undoOptions}, nil)
+	return u.Print(&undone{now, plan.Restored, u}, nil)
 }
 
 // step guards the next rows and restores them.
@@ -155,11 +157,14 @@ func (u *undoing) stopped(now rerun.Plan, err error) error {
 	if errors.Is(err, rerun.ErrChanged) {
 		c, remedy := now.Conflicts[0], "--skip-changed restores the others"
 		if now.Left() == 0 {
-			remedy = fmt.Sprintf("This prints the earlier rows: raft-client export %s --before %d%s",
-				quote.Shell(now.Collections[0].Name), u.selection.From, u.pastSuffix())
+			isChanged := func(c rerun.Collection) bool { return c.Changed > 0 }
+			remedy = u.export(now.Collections[slices.IndexFunc(now.Collections, isChanged)].Name, 0)
 		}
 		return &core.Failure{Code: codeChanged, Message: fmt.Sprintf("%s changed since; %s: %s. %s. %s",
 			counted(now.Changed, "row"), c.Row, c.Reason, state, remedy)}
+	}
+	if errors.Is(err, rerun.ErrInvariant) {
+		return u.refusedForInvariant(now, state)
 	}
 	if core.IsDenied(err) {
 		return connect.Summarize(err, "an undo is for admins. "+state)
@@ -173,4 +178,17 @@ func (u *undoing) stopped(now rerun.Plan, err error) error {
 		message += ". The same command goes on from there"
 	}
 	return exit.WithCode(&core.Failure{Code: body.Error, Message: message}, exit.Of(err))
+}
+
+// refusedForInvariant returns the error of an undo that would leave the invariant broken.
+func (u *undoing) refusedForInvariant(now rerun.Plan, state string) error {
+	message := "the undo would break the invariant, which afterwards " + now.Invariant
+	if now.Partial > 0 {
+		message += fmt.Sprintf("; %s would be undone in part", counted(now.Partial, "call"))
+	}
+	message += fmt.Sprintf(". %s. Undo the later calls first, or add --force", state)
+	if now.Restored > 0 {
+		message += "; " + u.takeBack(now)
+	}
+	return &core.Failure{Code: codeRefused, Message: message}
 }

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -10,13 +11,17 @@ import (
 	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
 )
 
-// maxCallers is the number of functions and users that a plan lists.
-const maxCallers = 10
+// The text of a plan lists so many functions and users, and so many changed rows. JSON has all.
+const (
+	maxCallers   = 10
+	maxConflicts = 8
+	listsAll     = "--output json lists all"
+)
 
 // undoPlan is the result of undo without --confirm.
 type undoPlan struct {
 	rerun.Plan
-	options undoOptions
+	run *undoing
 }
 
 // Text implements connect.Result.
@@ -30,7 +35,7 @@ func (p *undoPlan) Text(w io.Writer) error {
 		b.WriteByte('\n')
 	}
 	if n := len(p.Calls) - maxCallers; n > 0 {
-		fmt.Fprintf(&b, "... and those of %d more functions and users\n", n)
+		fmt.Fprintf(&b, "... and those of %d more functions and users; %s\n", n, listsAll)
 	}
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "COLLECTION\tRESTORE\tDELETE\tCHANGED SINCE\tDONE\tKEPT")
@@ -49,7 +54,7 @@ func (p *undoPlan) Text(w io.Writer) error {
 	if p.Invariant != "" {
 		quote.Fprintf(&b, "afterwards, the invariant %s\n", p.Invariant)
 	}
-	printNotUndone(&b, p.Plan)
+	p.run.printNotUndone(&b, p.Plan)
 	fmt.Fprintln(&b, p.advice())
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -60,14 +65,17 @@ func (p *undoPlan) advice() string {
 	if p.Steps > 1 {
 		how = fmt.Sprintf("in %d steps", p.Steps)
 	}
-	switch {
-	case p.Left() == 0:
+	if p.Left() == 0 {
 		return "No row is left to restore."
-	case p.Changed > 0 && !p.options.skips:
-		return fmt.Sprintf("Nothing was changed. --skip-changed --confirm writes the other %s, %s.",
-			counted(p.Left(), "row"), how)
 	}
-	return fmt.Sprintf("Nothing was changed. --confirm writes %s, %s.", counted(p.Left(), "row"), how)
+	flags, rows := "--confirm", counted(p.Left(), "row")
+	if p.Breaks && !p.run.selection.Force {
+		flags, how = "--force "+flags, how+", and breaks the invariant"
+	}
+	if p.Changed > 0 && !p.run.skips {
+		flags, rows = "--skip-changed "+flags, "the other "+rows
+	}
+	return fmt.Sprintf("Nothing was changed. %s writes %s, %s.", flags, rows, how)
 }
 
 func printExpired(w io.Writer, n int) {
@@ -78,6 +86,9 @@ func printExpired(w io.Writer, n int) {
 }
 
 func printWarnings(w io.Writer, p rerun.Plan) {
+	if p.Partial > 0 {
+		fmt.Fprintf(w, "undone only in part: %s\n", counted(p.Partial, "call"))
+	}
 	if p.Stranded > 0 {
 		fmt.Fprintf(w, "warning: the undo deletes %s, but not all that the same calls have deleted "+
 			"comes back; data that they have moved is then in neither place\n",
@@ -90,15 +101,15 @@ func printWarnings(w io.Writer, p rerun.Plan) {
 }
 
 func printConflicts(w io.Writer, p rerun.Plan, label string) {
-	for _, c := range p.Conflicts {
+	for _, c := range p.Conflicts[:min(len(p.Conflicts), maxConflicts)] {
 		quote.Fprintf(w, "%s: %s: %s\n", label, c.Row, c.Reason)
 	}
-	if n := p.Changed - len(p.Conflicts); n > 0 {
-		fmt.Fprintf(w, "%s: %s\n", label, counted(n, "more row"))
+	if n := len(p.Conflicts) - maxConflicts; n > 0 {
+		fmt.Fprintf(w, "%s: %s; %s\n", label, counted(n, "more row"), listsAll)
 	}
 }
 
-func printNotUndone(w io.Writer, p rerun.Plan) {
+func (u *undoing) printNotUndone(w io.Writer, p rerun.Plan) {
 	var parts []string
 	for _, part := range []struct {
 		n    int
@@ -114,13 +125,16 @@ func printNotUndone(w io.Writer, p rerun.Plan) {
 	if parts != nil {
 		fmt.Fprintf(w, "cannot be undone: %s\n", strings.Join(parts, ", "))
 	}
+	for _, o := range p.Omitted {
+		quote.Fprintf(w, "cannot be undone: %s\n", u.omitted(o))
+	}
 }
 
 // undone is the result of undo with --confirm.
 type undone struct {
 	rerun.Plan
 	Earlier int `json:"earlier"` // the part of Restored that an earlier run has written
-	options undoOptions
+	run     *undoing
 }
 
 // Text implements connect.Result.
@@ -135,18 +149,26 @@ func (p *undone) Text(w io.Writer) error {
 	if p.Invariant != "" && p.Invariant != "holds" {
 		quote.Fprintf(&b, "warning: the invariant %s\n", p.Invariant)
 	}
-	printNotUndone(&b, p.Plan)
+	p.run.printNotUndone(&b, p.Plan)
 	if p.Earlier > 0 {
 		fmt.Fprintf(&b, "an earlier run had restored %s\n", counted(p.Earlier, "row"))
 	}
 	if p.Restored > 0 {
-		own := rerun.Selection{From: p.First, To: p.Last}
-		if p.First != p.Last {
-			own.Command = "@undo"
-		}
-		fmt.Fprintf(&b, "to take this back: raft-client log undo %s%s\n", own, p.options.suffix)
+		fmt.Fprintln(&b, p.run.takeBack(p.Plan))
 	}
 	fmt.Fprintf(&b, "OK restored=%d skipped=%d kept=%d\n", p.Restored, p.Changed, p.Kept)
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// takeBack names the command that undoes the steps of the undo, and none of another undo.
+func (u *undoing) takeBack(p rerun.Plan) string {
+	own, what := rerun.Selection{From: cmp.Or(p.Resumed, p.First), To: p.Last}, "this"
+	if own.From != own.To {
+		own.Command = "@undo"
+	}
+	if p.Resumed != 0 {
+		what = "the steps since the last other undo"
+	}
+	return fmt.Sprintf("to take %s back: raft-client log undo %s%s", what, own, u.suffix)
 }

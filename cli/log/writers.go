@@ -1,20 +1,22 @@
 package log
 
 import (
+	"github.com/tidelock-raft/tidelock/core"
 	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
 )
 
 // writer is the part of an entry that has written a row. The zero value is an unknown one.
 type writer struct {
 	kind rerun.Kind
-	call string // empty outside calls
+	call string     // empty outside calls
+	push core.Index // see rerun.Part.Push
 }
 
 func writerOf(p rerun.Part) writer {
 	if p.Kind != rerun.Command && p.Kind != rerun.Timer && p.Kind != rerun.Answer {
-		return writer{kind: p.Kind} // the arguments of a route are not shown
+		return writer{kind: p.Kind, push: p.Push} // the arguments of a route are not shown
 	}
-	return writer{p.Kind, callWords(p.Request, hiddenArguments(p.Kind))}
+	return writer{p.Kind, callWords(p.Request, hiddenArguments(p.Kind)), p.Push}
 }
 
 // hiddenArguments returns how many of its first arguments a call is shown without. The first of an

@@ -185,7 +185,7 @@ func (f *failure) describe(b *strings.Builder) {
 	history := f.History
 	b.WriteString("  history:\n")
 	if more := len(history) - maxListed; more > 0 {
-		fmt.Fprintf(b, "    … %d earlier operations\n", more)
+		fmt.Fprintf(b, "    … %d earlier operations; --output json lists all\n", more)
 		history = history[more:]
 	}
 	for _, line := range history {

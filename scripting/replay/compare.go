@@ -49,7 +49,7 @@ type Group struct {
 	Fields   []string     `json:"fields"`
 	Calls    int          `json:"calls"`
 	Index    core.Index   `json:"index"`   // the entry of the first call
-	Example  []Difference `json:"example"` // the first differences of that call
+	Example  []Difference `json:"example"` // the differences of that call
 }
 
 // Summary returns the fields as one text.
@@ -210,7 +210,7 @@ func (c *Comparison) add(index core.Index, function string, differences []Differ
 		key, fields = function, []string{}
 	}
 	if c.groups[key] == nil {
-		example := slices.Clone(differences[:min(len(differences), maxListed)])
+		example := slices.Clone(differences)
 		c.groups[key] = &Group{Function: function, Fields: fields, Index: index, Example: example}
 	}
 	c.groups[key].Calls++

@@ -106,7 +106,8 @@ func (x *explaining) EndCall(call *tap.Call, r core.Result) {
 	if len(differences) > 0 {
 		x.Differ++
 	}
-	x.current.Differences = differences[:min(len(differences), x.limit)]
+	n := min(len(differences), x.limit)
+	x.current.Differences, x.current.OmittedDifferences = differences[:n], len(differences)-n
 	x.add(x.current)
 }
 
@@ -176,8 +177,9 @@ func (x *explaining) addPart(p Part) {
 		x.Calls = append(x.Calls, Call{Kind: p.Kind, Title: p.Title, Lines: []Line{}, Rows: []Row{}})
 	}
 	c := &x.Calls[len(x.Calls)-1]
-	if n := max(maxListed-len(c.Lines), 0); p.Kind == Expiry && len(w.rows) > n {
-		// The entry's own call comes after them, and needs the room.
+	// The entry's own call comes after them, and needs room. A higher limit adds to their share.
+	share := maxListed + max(x.limit-DefaultLimit, 0)
+	if n := max(share-len(c.Lines), 0); p.Kind == Expiry && len(w.rows) > n {
 		c.OmittedLines, c.OmittedRows = c.OmittedLines+len(w.rows)-n, c.OmittedRows+len(w.rows)-n
 		w.rows = w.rows[:n]
 	}

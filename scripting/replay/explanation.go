@@ -68,7 +68,8 @@ type Call struct {
 	Bytes   int64  `json:"bytes,omitempty"`
 	Hottest []Cost `json:"hottest,omitempty"` // for a call of many steps
 
-	Differences []Difference `json:"differences,omitempty"` // from the real call
+	Differences        []Difference `json:"differences,omitempty"` // from the real call
+	OmittedDifferences int          `json:"omitted_differences,omitempty"`
 }
 
 // Line is a read, a write or another effect.

@@ -2,7 +2,6 @@ package replay
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -73,7 +72,7 @@ func (u *Undo) recheckInvariant(isStrict bool) error {
 		v.isBroken = u.breaksInvariant()
 	}
 	if v.isBroken {
-		return fmt.Errorf("%w, which %s", ErrInvariant, v.afterwards)
+		return ErrInvariant
 	}
 	return nil
 }

@@ -151,6 +151,9 @@ func (a *undoAct) set(k undoKey, c undoCell) {
 }
 
 func (a *undoAct) delete(k undoKey) {
+	maps.DeleteFunc(a.written, func(x undoKey, _ bool) bool {
+		return x.name == "items" && x.ownerKey() == k
+	})
 	a.written[k], a.lives[k] = true, true
 	maps.DeleteFunc(a.after, func(x undoKey, _ undoCell) bool {
 		return x == k || x.name == "items" && x.ownerKey() == k
@@ -158,13 +161,18 @@ func (a *undoAct) delete(k undoKey) {
 }
 
 func (a *undoAct) rename(from, to undoKey) {
-	was := maps.Clone(a.after)
+	was, written := maps.Clone(a.after), maps.Clone(a.written)
 	a.delete(to)
 	a.delete(from)
 	a.set(to, was[from])
 	for k, c := range was {
 		if k.name == "items" && k.ownerKey() == from {
 			a.after[undoKey{k.name, to.key, k.key}] = c
+		}
+	}
+	for k := range written {
+		if k.name == "items" && k.ownerKey() == from {
+			a.written[undoKey{k.name, to.key, k.key}] = true
 		}
 	}
 }

@@ -150,7 +150,8 @@ func (u *Undo) Progress() Plan {
 			u.describe(t, &p)
 			isUndone[t.by.function] = true
 		} else if !t.isSame() {
-			p.Omitted = omit(p.Omitted, Omission{t.Collection, 0, u.unfit(t), t.before})
+			reason := cmp.Or(u.unfit(t), "the script has changed since the plan; repeat the undo")
+			p.Omitted = omit(p.Omitted, Omission{t.Collection, 0, reason, t.before})
 		}
 	}
 	p.Stranded, p.Partial, p.Invariant = u.countStranded(), u.countPartial(), u.invariant.afterwards

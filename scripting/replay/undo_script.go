@@ -43,21 +43,15 @@ func (u *Undo) HasCollection(name string) bool {
 	return u.real().s.Number(name) >= 0
 }
 
-// Export returns the collection to export, and the entry before which, to get the earlier contents
-// of the rows of a collection. An empty name stands for that of the first row, if there is one.
-func (u *Undo) Export(name string) (collection string, before core.Index) {
+// Earlier returns the entry before which a collection has the contents to which the undo would
+// return its rows. An empty name stands for that of the first row, if there is one.
+func (u *Undo) Earlier(name string) (collection string, before core.Index) {
 	for _, t := range u.ordered {
-		if name = cmp.Or(name, t.Collection); t.Collection == name && !t.isSame() {
-			collection, before = t.Collection, min(cmp.Or(before, t.before), t.before)
-			if t.Owner != "" {
-				collection = t.conflicts[1].Collection
-			}
+		if name = cmp.Or(name, t.Collection); t.Collection == name && t.counts() {
+			before = min(cmp.Or(before, t.before), t.before)
 		}
 	}
-	if s, number := u.declaring(name); number >= 0 && s.Collections[number].Of > 0 {
-		name = s.Collections[s.Collections[number].Of-1].Name
-	}
-	return cmp.Or(collection, name), cmp.Or(before, u.selection.From)
+	return name, cmp.Or(before, u.selection.From)
 }
 
 // declaring returns the running script or else the one before, with the number of a collection in
@@ -144,6 +138,9 @@ func (u *Undo) check(targets []*target) error {
 			continue
 		}
 		if reason := u.unfit(t); reason != "" {
+			if u.script.Number(t.Collection) < 0 {
+				reason += "; --keep " + t.Collection + " leaves it out"
+			}
 			return &RefusalError{t.Collection, undo.Show(t.Row) + " cannot be restored: " + reason}
 		}
 	}

@@ -241,7 +241,8 @@ func listed(zones []any) string {
 		names = append(names, fmt.Sprint(name))
 	}
 	if len(zones) > maxShown {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(zones)-maxShown)
+		return fmt.Sprintf("%s and %d more; --output json lists all", strings.Join(names, ", "),
+			len(zones)-maxShown)
 	}
 	return strings.Join(names, ", ")
 }

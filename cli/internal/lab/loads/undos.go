@@ -260,10 +260,11 @@ func (l *undoLoad) isOver(o *undoOrder, isFirst bool, out string, err error) boo
 			holds("undos in steps", said.Restored == 0 || said.First > o.to)
 		}
 		if o.of != nil {
-			holds("undos of undos", got.Restored+got.Changed == l.tally(o.of).Restored)
+			holds("undos of undos", got.Restored+got.Changed == o.rows)
 		}
 		if said.Restored > 0 {
 			l.previous = &undoOrder{from: said.First, to: said.Last, command: "@undo", of: o}
+			l.previous.rows = got.Restored
 		}
 	case said.Error == "changed":
 		isNothing := strings.Contains(said.Message, "Nothing was restored")

@@ -65,6 +65,7 @@ type undoOrder struct {
 	from, to int64
 	command  string
 	of       *undoOrder // the undo that it takes back; nil: it selects calls
+	rows     int        // that of has restored
 	skips    bool
 }
 
@@ -113,9 +114,35 @@ type rowFate struct {
 	isTarget, isChanged, isRestored bool
 }
 
+// standing returns the writes of a row, without those that other undos than o have taken back after
+// its first selected one, and without the writes of these undos.
+func (m *undoModel) standing(o *undoOrder, key int64) (writes []rowWrite) {
+	all := m.writes[key]
+	first := slices.IndexFunc(all, func(w rowWrite) bool {
+		return o.selects(w) && w.before != w.after
+	})
+	if first < 0 {
+		return nil
+	}
+	var before [][]rowWrite
+	for i, w := range all[first:] {
+		before = append(before, writes)
+		isUndone := func(x rowWrite) bool {
+			return w.undo != nil && w.undo != o && w.undo.selects(x) && x.before != x.after &&
+				x.before == w.after
+		}
+		if at := slices.IndexFunc(all[first:first+i], isUndone); at >= 0 {
+			writes = before[at]
+		} else {
+			writes = append(slices.Clip(writes), w)
+		}
+	}
+	return writes
+}
+
 func (m *undoModel) fate(o *undoOrder, key int64) (f rowFate) {
 	hasBegun := false
-	for _, w := range m.writes[key] {
+	for _, w := range m.standing(o, key) {
 		switch {
 		case o.selects(w):
 			if !hasBegun && w.before != w.after {
