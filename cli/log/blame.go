@@ -198,7 +198,7 @@ func (d *search) report(ctx context.Context) error {
 	if len(d.found) == 0 {
 		return &core.Failure{Code: "not_found", Message: fmt.Sprintf(
 			"no collection has or had the key %s from entry %d to %d%s", d.options.Args[0],
-			d.from+1, d.to, d.further())}
+			min(d.from+1, d.to), d.to, d.further())}
 	}
 	if d.hasEarlier() {
 		if further := d.further(); further != "" {

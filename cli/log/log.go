@@ -45,14 +45,18 @@ type Options struct {
 	salvage bool // for replay: end before the first entry that is damaged
 }
 
-// New returns the group.
-func New(env connect.Env) *cli.Command {
-	const where = "SOURCE is the data directory of a stopped node, with any store, a copy of a\n" +
+const (
+	// aboutReplayed is the paragraph on SOURCE of replay, and aboutSource that of show and blame.
+	aboutReplayed = "SOURCE is the data directory of a stopped node, with any store, a copy of a\n" +
 		"running node's directory, or the URL of scheduled backups that archive the log.\n" +
 		"The command does not change it.\n\n"
-	const live = "SOURCE is the URL of scheduled backups that archive the log, or the data\n" +
+	aboutSource = "SOURCE is the URL of scheduled backups that archive the log, or the data\n" +
 		"directory of a stopped node. Without it, the command reads the log of the leader,\n" +
 		"or of the node named by --target.\n\n"
+)
+
+// New returns the group.
+func New(env connect.Env) *cli.Command {
 	machine := []cli.Flag{
 		&cli.StringFlag{Name: "machine", EnvVars: []string{"RAFT_MACHINE"},
 			Usage:       "`PLUGIN` that the node replicates",
@@ -74,7 +78,7 @@ func New(env connect.Env) *cli.Command {
 				Name: "show", Usage: "print entries", ArgsUsage: "[SOURCE]",
 				Description: "Prints the entries of the log with their commands and clients. To name\n" +
 					"the functions of timers and answers, it replays the log if that takes little time\n" +
-					"and memory.\n" + live +
+					"and memory.\n" + aboutSource +
 					"  raft-client log show --last 20\n" +
 					"  raft-client log show --since 10m\n" +
 					"  raft-client log show s3://bucket/prefix --since 1d\n" +
@@ -92,7 +96,7 @@ func New(env connect.Env) *cli.Command {
 				ArgsUsage: "SOURCE [ARGUMENT...]",
 				Description: "Restores the state after an entry, from the newest earlier snapshot and\n" +
 					"the entries after it. Prints the collections of the state and its digest, or the\n" +
-					"result of a query or of --eval.\n" + where +
+					"result of a query or of --eval.\n" + aboutReplayed +
 					"  tidelock log replay data/node1\n" +
 					"  tidelock log replay data/node1 --to 120 --query get x",
 				Flags:  slices.Concat(machine, []cli.Flag{connect.MachineFlag(), to}, replayFlags()),
@@ -103,7 +107,7 @@ func New(env connect.Env) *cli.Command {
 				Description: "Replays the log in memory and prints the last entry that wrote a key, for\n" +
 					"each collection that had it: index, term, time, client and call. It begins with\n" +
 					"the newest snapshot, and goes back through the earlier ones until it finds a write.\n" +
-					live +
+					aboutSource +
 					"  raft-client log blame x\n" +
 					"  raft-client log blame s3://bucket/prefix x --on-machine shop\n" +
 					"  tidelock log blame data/node1 alice --collection accounts --to 120",

@@ -10,7 +10,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/session"
 )
 
@@ -27,8 +26,17 @@ type Digest struct {
 	Index core.Index
 	Sum   uint64
 	// Kind says what a digest of a data directory covers. Zero: the whole machine, as in a status.
-	Kind engine.DigestKind
+	Kind DigestKind
 }
+
+// DigestKind is nodedir.Digest.Kind. Any other than these covers the whole machine.
+type DigestKind uint8
+
+// The kinds of digest that leave out the sessions, the keys, the users and the directory.
+const (
+	DigestOwn   DigestKind = 1 // a new version of the program may change it
+	DigestState DigestKind = 2 // no allowed change of the program does
+)
 
 // proof compares a replay with the digests that it passes.
 type proof struct {
@@ -63,7 +71,8 @@ func (p *proof) compare(at *Player) {
 		if want.Index < at.At.Index || got == 0 {
 			continue
 		}
-		if p.last = want.Index; !p.isOpen {
+		p.last = want.Index
+		if !p.isOpen {
 			p.differs = nil
 		}
 		if got == want.Sum {
@@ -72,7 +81,7 @@ func (p *proof) compare(at *Player) {
 			p.differs = exit.Mark(fmt.Errorf("the replay has the digest %d after entry %d, but the "+
 				"cluster had %d; use the program and the libraries of its nodes", got, want.Index,
 				want.Sum), ErrDiffers)
-			p.isFinal = want.Kind == engine.DigestState || at.lua != nil && want.Kind != engine.DigestOwn
+			p.isFinal = want.Kind == DigestState || at.lua != nil && want.Kind != DigestOwn
 		}
 	}
 }
@@ -86,9 +95,9 @@ func (p *proof) failure() error {
 }
 
 // digestOf returns a digest of the state; zero: the machine has none.
-func (p *Player) digestOf(kind engine.DigestKind) uint64 {
+func (p *Player) digestOf(kind DigestKind) uint64 {
 	inner := session.ContractOf(p.Inner()).Digester
-	if inner != nil && (kind == engine.DigestOwn || kind == engine.DigestState) {
+	if inner != nil && (kind == DigestOwn || kind == DigestState) {
 		return inner.Digest()
 	}
 	return p.Digest()

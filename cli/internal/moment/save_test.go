@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/engine"
 	_ "github.com/tidelock-raft/tidelock/plugins/minimal"
 )
 
@@ -85,11 +84,12 @@ func TestReplayIsComparedWithTheDigestsAroundItsMoment(t *testing.T) {
 		{digests: []Digest{same(5)}, present: same(40), proof: 40},
 		{digests: []Digest{same(28)}, present: same(40), proof: 40},
 		{present: other(10), want: "after entry 10, but the", differs: true},
-		{digests: []Digest{{20, 1, engine.DigestState}}, want: "after entry 20", differs: true},
-		{digests: []Digest{{20, 1, engine.DigestOwn}}, want: "warning: the replay has the digest"},
+		{digests: []Digest{{20, 1, DigestState}}, want: "after entry 20", differs: true},
+		{digests: []Digest{{20, 1, DigestOwn}}, want: "warning: the replay has the digest"},
 	} {
 		s := span(0, 30, 25)
-		if s.Digests = c.digests; c.present.Sum != 0 {
+		s.Digests = c.digests
+		if c.present.Sum != 0 {
 			s.Present = func(after core.Index) (Span, bool) {
 				rest := span(after, c.present.Index, 0)
 				rest.Digests = []Digest{c.present}

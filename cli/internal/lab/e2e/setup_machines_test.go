@@ -156,6 +156,31 @@ func undoJob(s *site) {
 	h.run("raft-client status --on-machine shop | tail -1").is(`retained|back|log`)
 }
 
+// archivedUndoJob undoes a deletion that only the archived log has. The purge stands for the
+// passing of --history.
+func archivedUndoJob(s *site) {
+	h := s.entrance
+	h.placeOrders()
+	h.awaitArchived("shop", 3)
+	entry := h.run("%s call cancel 2", onShop).find(`index=(\d+)`)
+	h.run("%s log purge --confirm", onShop).ok()
+	h.run("%s log blame %s 2 --collection orders", onShop, backupURL).is(`\(deleted\) +` + entry + ` `)
+	h.run("%s log undo %s %s", onShop, backupURL, entry).is(`Nothing was changed`)
+	h.run("%s log undo %s %s --confirm", onShop, backupURL, entry).is(`OK restored=[1-9]`)
+	h.run("%s query order 2", onShop).is(`"total":12`)
+
+	for line, want := range map[string]string{
+		"blame 2 --collection orders --to " + entry: `\(deleted\) +` + entry + ` `,
+		"show --from " + entry:                      `(?m)^` + entry + ` .*cancel 2`,
+		"explain " + entry:                          `cancel`,
+		"undo " + entry:                             `^undo 1 call of cancel`,
+	} {
+		advised := h.run("raft-client log %s --on-machine shop 2>&1 || true", line).
+			find(`further back: (.*)`)
+		h.run("%s", advised).is(want)
+	}
+}
+
 // purgeJob removes a deleted value from the disks of all hosts.
 func purgeJob(s *site) {
 	h := s.entrance

@@ -73,6 +73,7 @@ var jobs = []job{
 	{name: "time-zones", guide: "tenants", run: timeZonesJob},
 	{name: "capacity", guide: "capacity", run: capacityJob},
 	{name: "explore", guide: "explore", run: exploreJob},
+	{name: "undo-archived", guide: "undo", run: archivedUndoJob},
 	{name: "undo", guide: "undo", run: undoJob},
 	{name: "purge", guide: "undo", run: purgeJob},
 	{name: "monitor", guide: "monitor", run: monitorJob},

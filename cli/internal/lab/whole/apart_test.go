@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/cluster"
 	"github.com/tidelock-raft/tidelock/cli/get"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/export"
 	"github.com/tidelock-raft/tidelock/cli/internal/machine"
 	"github.com/tidelock-raft/tidelock/cli/internal/outside"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
@@ -64,6 +65,13 @@ type output interface {
 
 // runOn is run with a given output.
 func (o operator) runOn(out output, ids, line string) string {
+	return o.runWith(out, ids, line, func(c connect.Client) connect.Client { return c })
+}
+
+// runWith is runOn with clients that wrap may replace.
+func (o operator) runWith(
+	out output, ids, line string, wrap func(connect.Client) connect.Client,
+) string {
 	var endpoints []string
 	for _, digit := range ids {
 		endpoints = append(endpoints, fmt.Sprintf("%c=%s", digit, o.Host(core.NodeID(digit-'0')).API))
@@ -72,12 +80,13 @@ func (o operator) runOn(out output, ids, line string) string {
 		Streams: program.Streams{In: strings.NewReader(""), Out: out, Err: out},
 		Connect: func(c client.Config) (connect.Client, error) {
 			c.Dial = o.Dial
-			return connect.Dial(c)
+			dialed, err := connect.Dial(c)
+			return wrap(dialed), err
 		},
 	}
 	root := &cli.Command{Name: "raft-client", Subcommands: append(users.New(env), cluster.New(env),
 		put.New(env), get.New(env), call.New(env), call.NewQuery(env), log.New(env), script.New(env),
-		status.New(env), outside.New(env), timers.New(env), machine.New(env))}
+		status.New(env), outside.New(env), timers.New(env), machine.New(env), export.New(env))}
 	line = strings.ReplaceAll(line, "DIR", o.Dir)
 	if ids != "" {
 		line += " --endpoints " + strings.Join(endpoints, ",")

@@ -23,9 +23,10 @@ type Log struct {
 	// Plugin is the machine that a data directory records for its node; empty: none is recorded.
 	Plugin string
 
-	store   store                     // of Request.AsStored; nil: the log is of another request, or an archive
-	state   core.State                // of store
-	stopped *stoppedNode              // nil: the source is no data directory
+	store   store        // of Request.AsStored; nil: of another request, or an archive
+	state   core.State   // of store
+	stopped *stoppedNode // nil: the source is no data directory
+
 	backups func() *core.BackupStatus // of a running cluster; nil: the source is none
 	close   func()
 }

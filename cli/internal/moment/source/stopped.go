@@ -11,7 +11,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -117,7 +116,7 @@ func (n *stoppedNode) digest(dir string, spans []moment.Span) (_ moment.Digest, 
 		at, time = entries[0].Position, entries[0].Time
 	}
 	ok = at.Term == d.Term && time == d.Time
-	return moment.Digest{Index: d.Index, Sum: d.Sum, Kind: engine.DigestKind(d.Kind)}, ok
+	return moment.Digest{Index: d.Index, Sum: d.Sum, Kind: moment.DigestKind(d.Kind)}, ok
 }
 
 // warnOfTail reports the entries of a stopped node after the last that it knows to be committed. A
