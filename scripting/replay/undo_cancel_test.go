@@ -127,7 +127,8 @@ func TestUndoMakesNoMoney(t *testing.T) {
 					run.entryRows, run.stepRows = 1, 1
 				}
 				p, err := run.finish(true)
-				if !errors.Is(err, ErrInvariant) || p.Partial != 1 || (p.Restored > 0) != (moment > 2) ||
+				if !errors.Is(err, ErrInvariant) || p.Partial != 1 ||
+					(p.Restored > 0) != (isInSteps && moment > 1) ||
 					!strings.Contains(p.Invariant, "the sum is 5") {
 					t.Errorf("got %+v, %v, want a refusal", p, err)
 				}
