@@ -207,8 +207,9 @@ func (u *undoing) export(name string, before core.Index) string {
 	command := fmt.Sprintf("raft-client export %s %s --before %d", quote.Shell(name),
 		quote.Path(fmt.Sprintf("%s-before-%d.jsonl", name, before)), before)
 	if _, ok := spanOf(u.spans, before-1, before); !ok && before < u.selection.From {
-		return fmt.Sprintf("This log lacks the push in entry %d. With the URL of an archive that has it, "+
-			"this saves the earlier rows: %s --from URL%s", before, command, connect.MachineSuffix(u.Options))
+		return fmt.Sprintf("This log lacks the push in entry %d. With the URL of an archive that has "+
+			"it, this saves the earlier rows: %s --from URL%s", before, command,
+			connect.MachineSuffix(u.Options))
 	}
 	return "This saves the earlier rows: " + command + u.pastSuffix()
 }

@@ -123,7 +123,8 @@ func TestUndoMakesNoMoney(t *testing.T) {
 				}
 				write(false)
 				run := r.begin(s)
-				if run.pause = write; isInSteps {
+				run.pause = write
+				if isInSteps {
 					run.entryRows, run.stepRows = 1, 1
 				}
 				p, err := run.finish(true)

@@ -91,8 +91,9 @@ func (u *Undo) admit() {
 		switch {
 		case !t.isOmitted:
 		case u.unfit(t) == "":
-			if t.isOmitted = false; t.restored != nil && t.byCall != nil && t.given == t.byCall.sum &&
-				t.given != t.sum && !u.hasExpired(t) { // an earlier run has undone only the calls
+			t.isOmitted = false
+			if t.restored != nil && t.byCall != nil && t.given == t.byCall.sum && t.given != t.sum &&
+				!u.hasExpired(t) { // an earlier run has undone only the calls
 				t.restored, t.left = nil, t.given
 			}
 		case t.byCall != nil:
@@ -156,7 +157,8 @@ func (u *Undo) followScript() {
 	}
 	for _, t := range u.unchecked {
 		st := cmp.Or(t.byCall, &t.start)
-		if u.checkForm(t, st); st.stale != nil && u.selection.selects(new(u.conversion())) {
+		u.checkForm(t, st)
+		if st.stale != nil && u.selection.selects(new(u.conversion())) {
 			st.before = pushOf(u.running)
 		}
 	}

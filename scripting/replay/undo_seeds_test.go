@@ -88,7 +88,8 @@ func runUndoSeed(t *testing.T, seed uint64, seen map[string]int) {
 func (w *undoWorld) unwind() {
 	for _, a := range slices.Backward(w.acts[max(0, len(w.acts)-2-w.rand.IntN(4)):]) {
 		s, before := undoOf(a.index), w.last()
-		if w.undo(s); w.last() > before && w.rand.IntN(4) == 0 {
+		w.undo(s)
+		if w.last() > before && w.rand.IntN(4) == 0 {
 			w.undo(Selection{From: before + 1, To: w.last(), Command: "@undo"})
 			w.undo(s)
 		}
@@ -119,8 +120,9 @@ func (w *undoWorld) deploy() {
 	s := undoOf(change("@push", w.encoded(scripting.EncodePushIn(w.source, sha256.Sum256(first.Text),
 		scripting.NewestLanguage)), destroyed))
 	change("@convert", scripting.Fire(), func(a *undoAct) {
+		a.push = s.From
 		for k, c := range maps.Clone(a.after) {
-			if a.push = s.From; k.name == "kv" && c.n > 11 {
+			if k.name == "kv" && c.n > 11 {
 				a.set(k, undoCell{11, c.expires})
 			}
 		}
@@ -135,7 +137,8 @@ func (w *undoWorld) deploy() {
 	w.next()
 	last := change("@rollback", w.encoded(scripting.EncodeRollback(sha256.Sum256(w.source.Text))),
 		destroyed)
-	if w.source = first; function == "@rollback" || w.rand.IntN(2) == 0 {
+	w.source = first
+	if function == "@rollback" || w.rand.IntN(2) == 0 {
 		s.To = last
 	}
 	w.write(w.rand.IntN(2))
