@@ -16,7 +16,7 @@ return { name = "shop", version = 1, commands = { fill = function()
 end } }`)
 	for output, counts := range map[string]map[string]int{
 		"json": {`"key":`: 120, `"due":`: 120, `"topic":`: 120},
-		"text": {"export rows prints all": 1, "timers list prints all": 1, "all are printed": 1},
+		"table": {"export rows prints all": 1, "timers list prints all": 1, "all are printed": 1},
 	} {
 		var out strings.Builder
 		in := strings.NewReader("fill\nstate rows\ntimers\nevents\n")
