@@ -270,8 +270,6 @@ func (u *undoing) nothingToUndo(plan rerun.Plan) error {
 	message := fmt.Sprintf("no call in %s has left a row changed", s)
 	if len(plan.Calls) > 0 {
 		message += ", or another undo has taken it back"
-	} else if s.Command == "" && s.User == "" && len(plan.Pushes) == 0 {
-		message = "nothing to undo: " + message
 	}
 	if len(plan.Pushes) > 0 {
 		message += "; raft-client script rollback takes back a push"
