@@ -41,7 +41,7 @@ const (
 // proof compares a replay with the digests that it passes.
 type proof struct {
 	digests []Digest   // after the state, ascending
-	matched core.Index // the last entry after which the digests were equal
+	matched Digest     // the last one that was equal
 	last    core.Index // the last entry after which they were compared
 	differs error      // the first difference that counts
 	isFinal bool       // differs cannot be due to an allowed change of the program
@@ -76,7 +76,7 @@ func (p *proof) compare(at *Player) {
 			p.differs = nil
 		}
 		if got == want.Sum {
-			p.matched = want.Index
+			p.matched = want
 		} else if p.differs == nil {
 			p.differs = exit.Mark(fmt.Errorf("the replay has the digest %d after entry %d, but the "+
 				"cluster had %d; use the program and the libraries of its nodes", got, want.Index,
@@ -114,6 +114,8 @@ func (r *Replay) Verify(play func(*core.Entry) error) error {
 	defer r.options.Meter.Clear()
 	r.isVerified = true
 	at, p := r.At.Index, &r.proof
+	// Entries that change nothing, such as the first of a new leader, need no later digest.
+	isKnown := p.matched.Sum != 0 && r.digestOf(p.matched.Kind) == p.matched.Sum
 	why := errors.New("the source has none")
 	var stopped error // by play
 	step := func(e *core.Entry) error {
@@ -145,7 +147,7 @@ func (r *Replay) Verify(play func(*core.Entry) error) error {
 	}
 	if p.differs != nil {
 		r.warn("%v", p.differs)
-	} else if unproven := max(p.last, r.span.Meta.Snapshot.Index); unproven < at {
+	} else if unproven := max(p.last, r.span.Meta.Snapshot.Index); unproven < at && !isKnown {
 		r.warn("the replay of machine %s is not compared with a digest from entry %d on: %v",
 			cmp.Or(r.span.Meta.Name, core.DefaultMachine), unproven+1,
 			cmp.Or(why, errors.New("the machine has none")))

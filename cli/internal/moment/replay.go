@@ -193,10 +193,10 @@ func Entries(
 	spans = slices.Clone(spans)
 	read := func(dst []core.Entry, lo, hi core.Index) (_ []core.Entry, failure error) {
 		for i, s := range spans {
-			if lo <= s.Meta.Snapshot.Index || lo > s.end() {
+			if lo <= s.Meta.Snapshot.Index || lo > s.Last {
 				continue
 			}
-			entries, err := s.Entries(dst, lo, min(hi, s.end()+1))
+			entries, err := s.Entries(dst, lo, min(hi, s.Last+1))
 			if err == nil && ctx.Err() == nil {
 				spans[0], spans[i] = s, spans[0]
 				return entries, nil

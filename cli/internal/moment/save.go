@@ -53,8 +53,8 @@ func Save(ctx context.Context, w io.Writer, spans []Span, m Moment, o Options) (
 	if err = p.WriteBackup(w, saved.Meta); err == nil {
 		err = r.Verify(nil)
 	}
-	if r.proof.differs == nil && r.proof.matched >= saved.Meta.Snapshot.Index {
-		saved.Proof = r.proof.matched
+	if r.proof.differs == nil && r.proof.matched.Index >= saved.Meta.Snapshot.Index {
+		saved.Proof = r.proof.matched.Index
 	}
 	return saved, err
 }

@@ -78,7 +78,7 @@ func TestReplayIsComparedWithTheDigestsAroundItsMoment(t *testing.T) {
 		{digests: []Digest{other(5), same(20)}, want: "after entry 5, but the", differs: true},
 		{digests: []Digest{same(5), other(20)}, want: "after entry 20, but the", differs: true},
 		{want: "not compared with a digest from entry 1 on: the source has none"},
-		{digests: []Digest{same(5)}, want: "not compared with a digest from entry 6 on"},
+		{digests: []Digest{same(5)}}, // the later entries change nothing
 		{digests: []Digest{other(28)}, want: "from entry 1 on: read entries from 25"},
 		{digests: []Digest{other(35)}, want: "the log lacks entry 31"},
 		{digests: []Digest{same(5)}, present: same(40), proof: 40},

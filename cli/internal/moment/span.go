@@ -29,8 +29,7 @@ type Span struct {
 	// Entries appends at least the first of the entries lo … hi-1 to dst. Errors: core.ErrCorrupt
 	// for damage. It may be called with any lo in the span.
 	Entries func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error)
-	// Digests are some that are known of states of the history, ascending. Entries also reads up to
-	// one with a Kind: a stopped node may have applied more entries than it records as committed.
+	// Digests are some that are known of states of the history, also outside the span, ascending.
 	Digests []Digest
 	// Present, unless it is nil, returns the entries that a running replica has applied after an
 	// index, with the digest after them. The result has no base. ok is false if no replica has both.
@@ -44,14 +43,6 @@ type Span struct {
 
 // Base returns the moment of the base, which may be the empty state.
 func (s *Span) Base() Moment { return Moment{Before: s.Meta.Snapshot.Index + 1, isBase: true} }
-
-// end returns the last entry that Entries reads.
-func (s *Span) end() core.Index {
-	if n := len(s.Digests); n > 0 && s.Digests[n-1].Kind != 0 {
-		return max(s.Last, s.Digests[n-1].Index)
-	}
-	return s.Last
-}
 
 func (s *Span) outage() error {
 	if s.Outage == nil {
@@ -97,7 +88,7 @@ func (s *Span) endBefore(i core.Index) {
 func Reach(spans []Span, from core.Index) core.Index {
 	for _, s := range slices.SortedFunc(slices.Values(spans), byBase) {
 		if s.Meta.Snapshot.Index <= from {
-			from = max(from, s.end())
+			from = max(from, s.Last)
 		}
 	}
 	return from

@@ -46,9 +46,26 @@ func (r Request) openStopped(machine string, o moment.Options) (*Log, error) {
 	log.Plugin, log.stopped = node.Machine, node
 	log.close = func() { _ = node.Close() } // it was only read
 	if d, ok := node.digest(r.path, log.Spans); ok {
-		log.Spans[len(log.Spans)-1].Digests = []moment.Digest{d}
+		if !r.AsStored && d.Index > log.Committed {
+			log.commit(d.Index, d.Time)
+		}
+		kept := moment.Digest{Index: d.Index, Sum: d.Sum, Kind: moment.DigestKind(d.Kind)}
+		log.Spans[len(log.Spans)-1].Digests = []moment.Digest{kept}
+	}
+	if !r.AsStored && r.IsLatest {
+		warnOfTail(warnings, r.path, node, log.Committed)
 	}
 	return log, nil
+}
+
+// commit extends the log to an entry that its node has applied, but not recorded as committed.
+func (l *Log) commit(index core.Index, time int64) {
+	for i := range l.Spans {
+		if s := &l.Spans[i]; s.Last == l.Committed {
+			s.Last, s.Until = index, max(s.Until, time)
+		}
+	}
+	l.Committed = index
 }
 
 // readStopped returns the spans of a data directory.
@@ -71,9 +88,6 @@ func (r Request) readStopped(
 		return nil, err
 	}
 	spans, err := spansOf(node, meta, 0)
-	if err == nil && r.IsLatest {
-		err = warnOfTail(warnings, r.path, node, moment.Last(spans))
-	}
 	return &Log{Spans: spans, Committed: moment.Last(spans)}, err
 }
 
@@ -100,33 +114,31 @@ func openWith(
 
 // digest returns the digest that the node has kept for its next start. It counts only for the same
 // history and the same entry, because another version may have changed the directory since.
-func (n *stoppedNode) digest(dir string, spans []moment.Span) (_ moment.Digest, ok bool) {
+func (n *stoppedNode) digest(dir string, spans []moment.Span) (_ nodedir.Digest, ok bool) {
 	list, _ := nodedir.ReadDigests(vfs.OS(), dir) // without any, moment.Replay.Verify warns
 	i := slices.IndexFunc(list, func(d nodedir.Digest) bool { return d.Group == n.group })
 	newest := spans[len(spans)-1].Meta
 	if i < 0 || list[i].Sum == 0 || list[i].Kind == 0 || list[i].History != newest.History.ID {
-		return moment.Digest{}, false
+		return nodedir.Digest{}, false
 	}
 	d, at, time := list[i], newest.Snapshot.Position, newest.Snapshot.Time
 	if d.Index != at.Index {
 		entries, err := n.Entries(nil, d.Index, d.Index+1)
 		if err != nil {
-			return moment.Digest{}, false
+			return d, false
 		}
 		at, time = entries[0].Position, entries[0].Time
 	}
-	ok = at.Term == d.Term && time == d.Time
-	return moment.Digest{Index: d.Index, Sum: d.Sum, Kind: moment.DigestKind(d.Kind)}, ok
+	return d, at.Term == d.Term && time == d.Time
 }
 
 // warnOfTail reports the entries of a stopped node after the last that it knows to be committed. A
 // node acknowledges a write before it has stored the commit index.
-func warnOfTail(w io.Writer, dir string, log store, committed core.Index) error {
+func warnOfTail(w io.Writer, dir string, log store, committed core.Index) {
 	state, _, err := log.State()
 	if err == nil && state.Last.Index > committed {
 		quote.Fprintf(w, "warning: the entries %d to %d are left out, because %s does not record them "+
 			"as committed. They may have been acknowledged; tidelock log replay --to-end applies them\n",
 			committed+1, state.Last.Index, dir)
 	}
-	return err
 }
