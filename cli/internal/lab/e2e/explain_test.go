@@ -58,7 +58,8 @@ var explainHint = regexp.MustCompile(`raft-client log explain .*`)
 func wantMistake(t *testing.T, words string, calls, differ int) {
 	t.Helper()
 	out := paste(t, "raft-client script push "+words+" --replay 1h; test $? = 1")
-	if !strings.HasPrefix(out, fmt.Sprintf("%d calls ran again; %d differ", calls, differ)) {
+	// A warning comes first if a node has stopped before it learned of its last commit.
+	if !strings.Contains("\n"+out, fmt.Sprintf("\n%d calls ran again; %d differ", calls, differ)) {
 		t.Fatalf("%s: want %d calls of which %d differ", words, calls, differ)
 	}
 	out = paste(t, explainHint.FindString(out))
