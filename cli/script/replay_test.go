@@ -71,6 +71,7 @@ $`).FindStringSubmatch(out)
 	}
 
 	code, out = replayTill(t, dir, "> 100", ">= 100", "--replay 1h --output json")
+	_, out, _ = strings.Cut(out, "\n") // the warning
 	var r replayed
 	if err := json.Unmarshal([]byte(out), &r); err != nil || code != exit.Failed || r.Calls != 30 ||
 		r.Differ != 3 || r.To != 32 || len(r.Groups) != 1 || r.Groups[0].Index != 12 {
