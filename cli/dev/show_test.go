@@ -15,7 +15,7 @@ return { name = "shop", version = 1, commands = { fill = function()
   for i = 1, 120 do rows:set(i, 1) emit("set", i) timer.at(ctx.time() + 1e9, "fill") end
 end } }`)
 	for output, counts := range map[string]map[string]int{
-		"json": {`"key":`: 120, `"due":`: 120, `"topic":`: 120},
+		"json":  {`"key":`: 120, `"due":`: 120, `"topic":`: 120},
 		"table": {"export rows prints all": 1, "timers list prints all": 1, "all are printed": 1},
 	} {
 		var out strings.Builder
