@@ -53,7 +53,8 @@ func replayTill(t *testing.T, dir, old, text, flags string) (exit.Code, string) 
 func TestReplayReportsTheCallsThatDiffer(t *testing.T) {
 	dir := till(t).Dir(logtest.Layout{Snapshot: 20})
 	code, out := replayTill(t, dir, "> 100", ">= 100", "--replay 1h")
-	want := regexp.MustCompile(`^30 calls ran again; 3 differ. Nothing was pushed.
+	want := regexp.MustCompile(`^warning: the replay .* is not compared with a digest .*
+30 calls ran again; 3 differ. Nothing was pushed.
   3  sell  sales.large
      sales\[10\].large: false -> true
      (raft-client log explain \S+ 12 --script \S+)
@@ -70,6 +71,7 @@ $`).FindStringSubmatch(out)
 	}
 
 	code, out = replayTill(t, dir, "> 100", ">= 100", "--replay 1h --output json")
+	_, out, _ = strings.Cut(out, "\n") // the warning
 	var r replayed
 	if err := json.Unmarshal([]byte(out), &r); err != nil || code != exit.Failed || r.Calls != 30 ||
 		r.Differ != 3 || r.To != 32 || len(r.Groups) != 1 || r.Groups[0].Index != 12 {
