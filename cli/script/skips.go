@@ -89,9 +89,10 @@ func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool
 	j.others = slices.DeleteFunc(append([]history{j.template}, j.matched...), func(h history) bool {
 		return len(h) == 0 || h[0].name != j.name
 	})
-	j.warnOfFork(ctx)
 	j.warnOfShortHistory()
-	return j.judge(j.missed(ctx))
+	err = j.judge(j.missed(ctx))
+	j.warnOfFork(ctx, err != nil)
+	return err
 }
 
 // checkUnfinished refuses a convert that would take over an unfinished conversion, and does not do
@@ -146,8 +147,9 @@ func without(rewrites, ofScript []scripting.Rewrite) []scripting.Rewrite {
 }
 
 // warnOfFork warns if the machine and its template have parted, and either has changed the form of
-// its data since. That follows the restore of a version that was rolled back after the backup.
-func (j *jump) warnOfFork(ctx context.Context) {
+// its data since. That follows the restore of a version that was rolled back after the backup. A
+// machine that is refused gets the warning in any case, since the advised pushes may depend on it.
+func (j *jump) warnOfFork(ctx context.Context, isRefused bool) {
 	if !j.isAbandoned(j.own[0]) {
 		return
 	}
@@ -162,24 +164,38 @@ func (j *jump) warnOfFork(ctx context.Context) {
 	ofTemplate = slices.DeleteFunc(ofTemplate[:common], func(k keptScript) bool {
 		return k.version > j.from()
 	})
-	if j.differs(ctx, own, j.template) || j.differs(ctx, ofTemplate, j.own) {
+	base := int(j.template[common].version)
+	covers := func(later, r scripting.Rewrite, k keptScript) bool {
+		covers, _ := later.Covers(r, base, base, int(k.version))
+		return covers
+	}
+	includes := func(later, r scripting.Rewrite, _ keptScript) bool { return later.Includes(r) }
+	if isRefused || j.differs(ctx, own, j.template, covers) ||
+		j.differs(ctx, ofTemplate, j.own, includes) {
 		j.warn("the machine runs a version %d that %s has not run, and their rows may differ in form; "+
 			"if that version was rolled back, the machine needs script rollback --to %d before this push",
-			j.from(), j.template[0].machine, j.template[common].version)
+			j.from(), j.template[0].machine, base)
 	}
 }
 
-// differs reports whether scripts have a convert or migrate that is neither in the new version nor
-// in one of other.
-func (j *jump) differs(ctx context.Context, scripts, other history) bool {
-	var left []scripting.Rewrite
+// differs reports whether scripts have a convert or migrate that no function of the new version or
+// of other matches.
+func (j *jump) differs(
+	ctx context.Context, scripts, other history,
+	matches func(later, r scripting.Rewrite, of keptScript) bool,
+) bool {
 	for _, k := range scripts {
-		left = append(left, without(j.rewritesOf(ctx, k), j.rewrites)...)
+		for _, r := range j.rewritesOf(ctx, k) {
+			isMatch := func(later scripting.Rewrite) bool { return matches(later, r, k) }
+			hasMatch := func(x keptScript) bool {
+				return slices.ContainsFunc(j.rewritesOf(ctx, x), isMatch)
+			}
+			if !slices.ContainsFunc(j.rewrites, isMatch) && !slices.ContainsFunc(other, hasMatch) {
+				return true
+			}
+		}
 	}
-	for i := 0; i < len(other) && len(left) > 0; i++ {
-		left = without(left, j.rewritesOf(ctx, other[i]))
-	}
-	return len(left) > 0
+	return false
 }
 
 // known returns the scripts of the other machines above the running version, by ascending version.

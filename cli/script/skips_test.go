@@ -80,6 +80,10 @@ func TestPushNoticesASkippedVersion(t *testing.T) {
 		"rolled back elsewhere": {app(2, atLeast2), plain, []string{v1, app(3, "")},
 			"", "needs script rollback --to 1"},
 		"template has jumped": {app(2, atLeast2), plain, []string{v1, app(3, atLeast2)}, "", ""},
+		"template has jumped by from": {app(2, `migrate = function() rows:set("b", 1) end`), plain,
+			[]string{v1, app(3, migration)}, "would skip migrate of version 3;", "that model has not run"},
+		"template has come by from": {app(2, `migrate = function() rows:set("b", 1) end`),
+			app(3, migration), []string{v1, app(3, migration)}, "", ""},
 		"number used again": {app(2, ""), app(3, ""), []string{v1, app(2, atLeast2)},
 			"", "a version 2 that model has not run"},
 	} {
