@@ -32,7 +32,7 @@ type jump struct {
 // missed is a version that a jump leaves out.
 type missed struct {
 	keptScript
-	rewrites []scripting.Rewrite // without those that the running script has too
+	rewrites []scripting.Rewrite // without those left in from the running script
 	before   int64               // see scripting.Rewrite.Covers
 }
 
@@ -236,8 +236,11 @@ func (j *jump) missed(ctx context.Context) (all []missed) {
 			break
 		}
 		rewrites := j.rewritesOf(ctx, k)
-		if len(rewrites) > 0 {
-			rewrites = without(rewrites, j.rewritesOf(ctx, j.own[0]))
+		if len(rewrites) > 0 && len(all) == 0 { // functions that were left in have nothing to do
+			rewrites = slices.DeleteFunc(slices.Clone(rewrites), func(r scripting.Rewrite) bool {
+				isSame := func(own scripting.Rewrite) bool { return own.Includes(r) && r.Includes(own) }
+				return slices.ContainsFunc(j.rewritesOf(ctx, j.own[0]), isSame)
+			})
 		}
 		switch {
 		case len(rewrites) == 0:
