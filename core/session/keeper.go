@@ -238,9 +238,11 @@ func (k *Keeper) secondsUntilRoom(in *Machine, user string, now int64) int {
 		return 0
 	}
 	heaviest, newest := k.heaviest(user)
+	// An excess only falls with time, and each call of excess visits all machines twice.
+	hasExcess := who != heaviest && k.excess(heaviest, newest, now) > 0
 	hasRoom := func(then int64) bool {
 		h := k.held(who, then)
-		if who != heaviest {
+		if hasExcess {
 			h.all -= k.excess(heaviest, newest, then)
 		}
 		return h.isWithinShare(k.maxBytes)
