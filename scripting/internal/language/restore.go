@@ -22,6 +22,7 @@ func (s *interpreter) restore(r script.Restored) *core.Failure {
 			s.enter(f, inner[0].Object().Value.(*within))
 		}
 		key := []byte(s.row + r.Key)
+		s.noteRead(r.Number, r.Value) // it was stored, with any fields that a rollback has left
 		s.write(f, r.Number, key, script.Raw(r.Value))
 		if times, ok := s.Companion(r.Number, script.ExpiryTimes); ok && r.Value != "" {
 			var expiry []byte
