@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/garbage"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -61,10 +60,12 @@ func (c *invariantCheck) run() (verdict, why string) {
 	if !c.s.Has(script.Invariant) || c.s.Convert == nil {
 		return "", ""
 	}
-	if !garbage.HasRoom(2 * c.copyBytes()) { // commands need room meanwhile
+	c.end = time.Now().Add(evalTime)
+	bytes := c.copyBytes()
+	if !stateCopies.reserve(bytes, func() bool { return c.isLate() || c.isAbandoned() }) {
 		return names.InvariantUnchecked, "the node has no memory for a copy of the state"
 	}
-	c.end = time.Now().Add(evalTime)
+	defer stateCopies.release(bytes)
 	space := c.v.Copy()
 	defer space.Memory().Discard()
 	seed := make([]byte, len(Seed{}))
@@ -92,6 +93,8 @@ func (c *invariantCheck) run() (verdict, why string) {
 	return "", "" // the entry checks it after migrate
 }
 
+func (c *invariantCheck) isLate() bool { return !time.Now().Before(c.end) }
+
 // copyBytes estimates the memory of a copy of the state.
 func (c *invariantCheck) copyBytes() (n int) {
 	for number, name := range c.v.Names() {
@@ -117,7 +120,7 @@ func (c *invariantCheck) call(s *script.Script, v *state.View) *core.Failure {
 	isLate := false
 	s.Watch(func() bool {
 		runtime.Gosched() // commands and other queries go first
-		isLate = !time.Now().Before(c.end)
+		isLate = c.isLate()
 		return isLate || c.isAbandoned()
 	})
 	f := invariantOf(s, v)
