@@ -21,8 +21,9 @@ import (
 //	                                                                  plans a rollback to it
 //	@trial and @losses                                                 are about that rollback
 //
-// Like plans, and for the same reason, these commands have no names of their own; see planMark.
-// Needs reports earlierNeeds for them, whatever language the scripts have.
+// These commands have no names of their own; see planMark. To earlier releases they name an unknown
+// language, which Admit refuses. Needs reports earlierNeeds for them, whatever language the scripts
+// have, so that no leader proposes one beside these releases.
 const (
 	earlierMark  = 1 << 17
 	earlierNeeds = 12
@@ -59,8 +60,8 @@ func EncodeHistory(e Earlier, from [sha256.Size]byte) ([]byte, error) {
 // EncodeRollbackPlan makes the command that tries rollbacks to one or more versions, newest first,
 // and changes nothing. skips leaves out their functions rollback. The result is that of
 // EncodeRehearse, with the steps, memory and writes of these functions. It has misfit,
-// if rows of a checked map lack the last version's type, and broken, if the running script's
-// invariant fails already. All nodes need version 12 of the language.
+// if rows of a checked map lack the last version's type, and broken, if that version has an
+// invariant and the running script's fails already. All nodes need version 12 of the language.
 func EncodeRollbackPlan(way []Earlier, skips bool) ([]byte, error) {
 	if len(way) == 0 {
 		return nil, &core.Failure{Code: NoHistory, Message: "a rollback needs an earlier version"}
@@ -163,25 +164,42 @@ func (v *view) keptSource(a *arguments) core.Result {
 	return reply(map[string]any{"source": text})
 }
 
-// loadTarget loads the script that a query is about: a new version, an earlier one, or without a
-// text the previous one.
+// loadTarget loads the script that a query is about; see the function of that name.
 func (v *view) loadTarget(
 	src Source, argument uint32,
 ) (*installed.Script, *script.Script, *core.Failure) {
-	links := installed.LocalLinks(v.installed.Open)
+	return loadTarget(v.installed, src, argument, installed.LocalLinks(v.installed.Open), v.isUnused)
+}
+
+// loadTarget loads a new version of the running script, an earlier one, or without a text the
+// previous one. argument is a version of the language, or Earlier.Mark.
+func loadTarget(
+	running *installed.Script, src Source, argument uint32, k *installed.Links, isUnused func() bool,
+) (*installed.Script, *script.Script, *core.Failure) {
 	if language, ok := earlierLanguage(argument); ok {
-		return v.installed.LoadEarlier(src.Text, language, links, v.installed.Version)
+		return running.LoadEarlier(src.Text, language, k, running.Version)
 	}
 	if !installed.KnowsLanguage(argument) {
 		return nil, nil, script.Failed(Refused, installed.LanguageError(argument).Error()).Failure
 	}
-	return v.installed.LoadTarget(src.Name, src.Text, argument, links, v.isUnused)
+	return running.LoadTarget(src.Name, src.Text, argument, k, isUnused)
 }
 
-// begin prepares the trial of a query with this argument language.
+// target reads the script of a @push of any form, and returns the arguments of loadTarget for it.
+func (a *arguments) target() (src Source, argument uint32) {
+	src, argument = a.source()
+	if _, ok := earlierLanguage(argument &^ planMark); ok {
+		return src, argument &^ planMark
+	}
+	argument, _ = planned(pushCommand, argument)
+	return src, argument
+}
+
+// begin prepares the trial of a query with this argument language. A trial sees the rows before any
+// function rollback, so it does not take them as mended.
 func (t *rowTrial) begin(argument uint32, answer map[string]any) {
 	_, t.isRollback = earlierLanguage(argument)
-	t.s.Succeed(t.of, callsRollback(t.of, t.s))
+	t.s.Succeed(t.of, false)
 	if t.isRollback {
 		answer["mends"] = callsRollback(t.of, t.s)
 		answer["invariant"] = t.s.Rules.ChecksInvariant && t.s.Has(script.Invariant)
@@ -244,8 +262,10 @@ func (m *Machine) planRollback(e *core.Entry, target Earlier, a *arguments) core
 // approach does all that the rollbacks do, up to the last function rollback. The caller calls undo.
 func (w *wayBack) approach(e *core.Entry, t *trial) *core.Failure {
 	space := w.m.space
-	f := invariantOf(t.old, space.Live())
-	w.isBroken = f != nil && f.Code != Limit
+	if t.s.Has(script.Invariant) { // else there is nothing to compare, and commands wait meanwhile
+		f := invariantOf(t.old, space.Live())
+		w.isBroken = f != nil && f.Code != Limit
+	}
 	for _, s := range append(w.between, t.s) {
 		if callsRollback(w.last, s) && !w.skips {
 			if r := w.m.callRollback(e, w.last, s.Version); r.Failure != nil {

@@ -3,6 +3,7 @@ package scripting
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -217,4 +218,46 @@ func TestAddedScriptHasItsRandomKeyAndLibraries(t *testing.T) {
 	l.restart()
 	l.want(rollbackOf(t, l.Machine), "{")
 	l.expect(`["run"]`, "1")
+}
+
+func TestPlanOfARollbackNamesItsServicesAndWebhooks(t *testing.T) {
+	l := installedIn(t, raffle(2, false), 12)
+	e := Earlier{Language: 12, Source: Source{Name: "raffle.lua", Text: []byte(`
+		local mail = service("mail")
+		return { name = "raffle", version = 1, commands = { c = function() end },
+		  routes = { ["POST /paid"] = { webhook = "pay", run = function() end } } }`)}}
+	plan, err := EncodeRollbackPlan([]Earlier{e}, false)
+	for _, command := range [][]byte{must(t, plan, err), l.historyOf(e)} {
+		if got := l.ServicesAfter(command); !slices.Equal(got, []string{"mail"}) {
+			t.Errorf("got the services %q, want mail", got)
+		}
+		query, _ := TrialOfWebhooks(command)
+		if got := shown1(t, l.Query(query)); !strings.Contains(got, `"webhooks":"pay"`) {
+			t.Errorf("got %s, want the webhook pay", got)
+		}
+	}
+}
+
+// Only the trial reads a large map, and the function rollback may be skipped or leave that map out.
+func TestTrialOfARollbackFindsAReplacedFieldBeforeTheFunction(t *testing.T) {
+	l := installedIn(t, desk(2, withAt, "rollback = function() end,"), 12)
+	l.expect(`["put","a",`+patron+`]`, "null")
+	for fields, hasMisfits := range map[string]bool{"": false, "---@field since? integer": true} {
+		e := Earlier{Source: desk(1, fields, ""), Language: 12}
+		data, err := EncodeTrial(e.Source, e.Mark(), "")
+		if got := shown1(t, l.Query(must(t, data, err))); strings.Contains(got, "misfits") != hasMisfits {
+			t.Errorf("%q: the trial answers %s", fields, got)
+		}
+	}
+}
+
+func TestPlanOfARollbackRunsTheInvariantOnlyToCompareIt(t *testing.T) {
+	const fails = "invariant = function() return false end,"
+	l := installedIn(t, desk(2, "", fails), 12)
+	for fields, isBroken := range map[string]bool{"": false, fails: true} {
+		data, err := EncodeRollbackPlan([]Earlier{{Source: desk(1, "", fields), Language: 12}}, false)
+		if got := l.do(must(t, data, err)); strings.Contains(got, `"broken":true`) != isBroken {
+			t.Errorf("%q: the plan answers %s", fields, got)
+		}
+	}
 }

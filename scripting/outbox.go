@@ -65,9 +65,9 @@ func (m *Machine) Outbox() (Outbox, bool) {
 	return Outbox{}, false
 }
 
-// ServicesAfter returns the services of the script that a push, its plan or a rollback would
-// install. It returns nil for other commands, and for those that will fail. It loads that script,
-// and may be called from any goroutine.
+// ServicesAfter returns the services of the script that a push, a rollback or their plan would
+// install, or that EncodeHistory brings. It returns nil for other commands, and for those that will
+// fail. It loads that script, and may be called from any goroutine.
 func (m *Machine) ServicesAfter(command []byte) []string {
 	if next := installedAfter(m.installed.Load(), command); next != nil {
 		return next.Services
@@ -85,12 +85,9 @@ func installedAfter(running *installed.Script, command []byte) *installed.Script
 	if linkCommand(running, command, a) != nil {
 		return nil
 	}
-	var src Source
-	var language uint32
+	src, language := Source{}, uint32(NewestLanguage)
 	if name == pushCommand {
-		src, language = a.source()
-		language, _ = planned(name, language)
-		if !installed.KnowsLanguage(language) || !bytes.Contains(src.Text, []byte("service")) {
+		if src, language = a.target(); !bytes.Contains(src.Text, []byte("service")) {
 			return nil
 		}
 	}
@@ -98,7 +95,7 @@ func installedAfter(running *installed.Script, command []byte) *installed.Script
 		return nil
 	}
 	mayBeUnused := func() bool { return true } // only the goroutine that applies can tell
-	next, _, failure := running.LoadTarget(src.Name, src.Text, language, a.links, mayBeUnused)
+	next, _, failure := loadTarget(running, src, language, a.links, mayBeUnused)
 	if failure != nil {
 		return nil
 	}

@@ -40,8 +40,7 @@ func TrialOfWebhooks(command []byte) (query []byte, from [sha256.Size]byte) {
 	src, language := Source{}, uint32(NewestLanguage)
 	switch name {
 	case pushCommand:
-		src, language = a.source()
-		language, _ = planned(name, language)
+		src, language = a.target()
 		from = a.hash()
 	case prepareCommand:
 		src, from = a.file(), a.hash()

@@ -99,12 +99,12 @@ func (i *Script) WithOldest(oldest *Script) (*Script, *core.Failure) {
 		size += len(e.Text)
 	}
 	switch {
-	case oldest.Version >= i.OldestVersion():
+	case oldest.Version >= i.oldestVersion():
 		return nil, script.Failed(Outdated, fmt.Sprintf("the history reaches back to version %d already",
-			i.OldestVersion())).Failure
+			i.oldestVersion())).Failure
 	case len(past) > MaxPast || size > MaxPastBytes:
 		return nil, script.Failed(NoHistory, fmt.Sprintf("the history has no room for version %d; go "+
-			"back to version %d first", oldest.Version, i.OldestVersion())).Failure
+			"back to version %d first", oldest.Version, i.oldestVersion())).Failure
 	}
 	same := &Script{
 		Identity: i.Identity, Text: i.Text, Services: i.Services, Routes: i.Routes, Draws: i.Draws,
@@ -114,8 +114,8 @@ func (i *Script) WithOldest(oldest *Script) (*Script, *core.Failure) {
 	return same.InstallAt(i.Index, past), nil
 }
 
-// OldestVersion returns the version at the end of the history, or else the running one.
-func (i *Script) OldestVersion() int {
+// oldestVersion returns the version at the end of the history, or else the running one.
+func (i *Script) oldestVersion() int {
 	if n := len(i.Previous); n > 0 {
 		return i.Previous[n-1].Version
 	}
