@@ -11,7 +11,7 @@ import (
 // copyPause is the time between two checks of a copy that waits for others.
 const copyPause = 20 * time.Millisecond
 
-// stateCopies is for all machines of the process, because a push by pattern checks many at once.
+// stateCopies is for all machines, as there is one heap. A push by pattern checks many at once.
 var stateCopies = copies{hasRoom: garbage.HasRoom}
 
 // copies has the memory that is promised to copies of states. The runtime does not know of it
