@@ -65,8 +65,8 @@ var tables = []Mutant{
 	}, {
 		Name: "tables: keys on their way take the reserve", File: "core/session/keeper.go",
 		Test: "TestKeysThatWereOnTheirWayLeaveTheReserveToOthers", Package: "core/session",
-		Old: "if who != heaviest {",
-		New: "if who == heaviest {",
+		Old: "hasExcess := who != heaviest &&",
+		New: "hasExcess := who == heaviest &&",
 	}, {
 		Name: "tables: a share that has shrunk counts as excess", File: "core/session/excess.go",
 		Test: "TestKeysWithinTheirShareCountAgainstTheLimitOfANode", Package: "core/session",
