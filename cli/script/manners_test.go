@@ -7,9 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // deployCase is a command on the machine t-1, which runs app(1, "") and has no rows.
@@ -153,4 +157,17 @@ func TestPushByNameRunsMigrateOnce(t *testing.T) {
 	if calls := f.Calls("t-1"); got.Code != exit.OK || strings.Count(calls, "@push") != 1 {
 		t.Errorf("got %+v by %s", got, calls)
 	}
+}
+
+func TestExportedPushTakesAPattern(t *testing.T) {
+	f := newTenants(t, 1)
+	src := scripting.Source{Name: "app.lua", Text: []byte(app(2, ""))}
+	got := f.Run(t.Context(), func(env connect.Env) *cli.Command {
+		return &cli.Command{Name: "push", Flags: connect.MachineFlags(),
+			Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
+				o.Pattern = "t-*"
+				return Push(c.Context, PushOptions{Options: o}, src)
+			})}
+	}, "push", "--output=json")
+	f.want(got, exit.OK, "changed:2")
 }

@@ -109,7 +109,10 @@ func push(c *cli.Context, o PushOptions) error {
 
 // Push does what script push does, for a script that is already read. It reports its errors.
 func Push(ctx context.Context, o PushOptions, src scripting.Source) error {
-	return (&pushing{src: src}).run(ctx, o, &rollout{manner: mannerOf(o.Options)})
+	r := &rollout{
+		manner: mannerOf(o.Options), parallel: fleet.DefaultParallel, observe: defaultObserve,
+	}
+	return (&pushing{src: src}).run(ctx, o, r)
 }
 
 // outline is what a script declares. It is zero if only the cluster can load the script.
