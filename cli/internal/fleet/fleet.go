@@ -176,8 +176,12 @@ func List(ctx context.Context, o connect.Options) (*directory.Directory, error) 
 
 // list reads the directory.
 func (f *Fleet) list(ctx context.Context) (*directory.Directory, error) {
+	c, err := f.cluster(f.Options.Timeout)
+	if err != nil {
+		return nil, err
+	}
 	d := new(directory.Directory)
-	err := f.ask(ctx, directory.List, f.Options.Timeout, d)
+	err = ask(ctx, c, directory.List, d)
 	if errors.Is(err, client.ErrInvalid) { // the node is of a release that has only one machine
 		return d, nil
 	}
@@ -186,19 +190,27 @@ func (f *Fleet) list(ctx context.Context) (*directory.Directory, error) {
 
 // Survey returns the status of all replicas of all machines. It costs one request to each node.
 func (f *Fleet) Survey(ctx context.Context) (*directory.Census, error) {
+	c, err := f.cluster(max(f.Options.Timeout, surveyTime))
+	if err != nil {
+		return nil, err
+	}
+	if cluster, ok := c.(*client.Client); ok { // it passes over a node that is cut off
+		return cluster.Survey(ctx)
+	}
 	census := new(directory.Census)
-	return census, f.ask(ctx, directory.Survey, max(f.Options.Timeout, surveyTime), census)
+	return census, ask(ctx, c, directory.Survey, census)
+}
+
+// cluster returns a client for the directory.
+func (f *Fleet) cluster(timeout time.Duration) (connect.Client, error) {
+	o := f.Options
+	return f.clients.shared(client.Config{
+		Endpoints: o.Addresses(), Timeout: timeout, Cluster: o.Cluster,
+	})
 }
 
 // ask sends a request to the directory, and decodes the reply.
-func (f *Fleet) ask(ctx context.Context, v directory.Verb, timeout time.Duration, into any) error {
-	o := f.Options
-	c, err := f.clients.shared(client.Config{
-		Endpoints: o.Addresses(), Timeout: timeout, Cluster: o.Cluster,
-	})
-	if err != nil {
-		return err
-	}
+func ask(ctx context.Context, c connect.Client, v directory.Verb, into any) error {
 	reply, err := c.Do(ctx, client.Request{
 		Kind: core.RequestDirectory, Data: directory.Encode(directory.Request{Verb: v}),
 	})
