@@ -360,7 +360,7 @@ func (r *rollout) planOne(ctx context.Context, m *fleet.Machine, o connect.Optio
 // run. Without the latter, the advised rollback could take that machine back too far.
 func (r *rollout) addReplaced(running answer) {
 	u, ok := r.operation.(undoable)
-	scripts := append([]answer{running}, running.list("history")...)
+	scripts := scriptsOf(running)
 	if at := slices.IndexFunc(scripts, func(s answer) bool { return !r.isDone(s) }); ok && at >= 0 {
 		_, field := u.undo()
 		r.replaced.add(scripts[at].number(field))

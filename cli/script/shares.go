@@ -77,10 +77,14 @@ func (s share) hasCrashedBefore() bool { return s.expected > 0 }
 func (s share) tolerated() float64 { return min(2*s.earlier(), (1+s.earlier())/2) + leastRise }
 
 // evidence returns the log-likelihood ratio of a G-test: whether the calls now have a higher share
-// than support calls with the tolerated one.
+// than support calls with the tolerated one. A function that is not known to have crashed, such as
+// a new one, counts as having had at least fleetWeight calls.
 func (s share) evidence() float64 {
 	n, now, tolerated := float64(s.now.Calls), ratio(s.now), s.tolerated()
-	if now <= tolerated || s.support == 0 {
+	if !s.hasCrashedBefore() {
+		s.support = max(s.support, fleetWeight)
+	}
+	if now <= tolerated {
 		return 0
 	}
 	common := (n*now + s.support*tolerated) / (n + s.support)

@@ -52,7 +52,7 @@ func TestVerdictOnAShare(t *testing.T) {
 	}{
 		"one crash":            {[2]uint64{1e6, 0}, [2]uint64{}, [2]uint64{1, 1}, true, false},
 		"a short past":         {[2]uint64{9, 0}, [2]uint64{}, [2]uint64{6, 6}, true, true},
-		"no past":              {[2]uint64{}, [2]uint64{}, [2]uint64{6, 6}, true, false},
+		"no past":              {[2]uint64{}, [2]uint64{}, [2]uint64{6, 6}, true, true},
 		"the past of another":  {[2]uint64{}, [2]uint64{100, 0}, [2]uint64{6, 6}, true, true},
 		"another has crashed":  {[2]uint64{}, [2]uint64{100, 50}, [2]uint64{100, 60}, false, false},
 		"a slight rise":        {[2]uint64{1e6, 1e4}, [2]uint64{}, [2]uint64{1e6, 15e3}, false, false},

@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 const (
@@ -68,7 +70,11 @@ func (r *rollout) changeInWaves(
 		if err != nil || isFirst && !r.fleet.Run(ctx, r.checking(), wave, r.checkAnswers) {
 			return false, nil
 		}
-		if ok, err := r.checkWatched(ctx, isFirst); !ok {
+		awaits := func() bool { // the first two waves are the last chance to stop at a few machines
+			return isFirst && r.lacksCalls() ||
+				!isFirst && changed <= firstMachines && len(others) > 0 && !r.isTried && r.wasCalled()
+		}
+		if ok, err := r.checkWatched(ctx, awaits); !ok {
 			return false, err
 		}
 	}
@@ -141,12 +147,12 @@ func (r *rollout) watchEarlier(ctx context.Context, todo []*fleet.Machine) (ok b
 			r.before[m] = new(health)
 		}
 	}
-	return r.checkWatched(ctx, false)
+	return r.checkWatched(ctx, func() bool { return false })
 }
 
-// checkWatched checks all machines that have the change. It waits for more calls while a share is
-// suspicious and, with awaitsCalls, while a function that is in steady use has not been called.
-func (r *rollout) checkWatched(ctx context.Context, awaitsCalls bool) (ok bool, err error) {
+// checkWatched checks all machines that have the change. It looks again while a share is
+// suspicious, most machines are silent, or awaitsCalls says so.
+func (r *rollout) checkWatched(ctx context.Context, awaitsCalls func() bool) (ok bool, err error) {
 	for looks := 1; ; looks++ {
 		if err := r.survey(ctx); err != nil {
 			return false, err
@@ -156,7 +162,14 @@ func (r *rollout) checkWatched(ctx context.Context, awaitsCalls bool) (ok bool, 
 			return r.report(ctx, problems), nil
 		}
 		isSuspicious := slices.ContainsFunc(slices.Collect(maps.Values(r.shares)), share.isSuspicious)
-		if isFinal || r.skipsChecks || !isSuspicious && !(awaitsCalls && r.lacksCalls()) {
+		silent := r.silent()
+		switch isUnchecked := 2*len(silent) > len(r.watched); {
+		case r.skipsChecks:
+			return true, nil
+		case isFinal && isUnchecked:
+			return false, exit.Mark(fmt.Errorf("check the machines: no replica of %s has reported on the "+
+				"new version", fleet.Some(silent)), client.ErrUnavailable)
+		case isFinal || !isSuspicious && !isUnchecked && !awaitsCalls():
 			return true, nil
 		}
 		if fleet.Pause(ctx, min(r.observe, defaultObserve)) != nil {
@@ -200,6 +213,16 @@ func (r *rollout) changedHealthOf(m *fleet.Machine) *health {
 	return new(health)
 }
 
+// silent returns the names of the watched machines of which no replica has reported the change.
+func (r *rollout) silent() (names []string) {
+	for _, m := range r.watched {
+		if r.changedHealthOf(m).calls == nil && m.State != fleet.Dropped {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
 // installedAt returns the entry that has made the change of a machine.
 func installedAt(m *fleet.Machine) core.Index {
 	installed, _ := m.Result.(answer)
@@ -208,9 +231,16 @@ func installedAt(m *fleet.Machine) core.Index {
 
 // hasTraffic reports whether a watched machine may be called soon.
 func (r *rollout) hasTraffic() bool {
-	return r.isTried || slices.ContainsFunc(r.watched, func(m *fleet.Machine) bool {
+	return r.isTried || r.wasCalled() || slices.ContainsFunc(r.watched, func(m *fleet.Machine) bool {
+		return len(r.before[m].uncounted) > 0
+	})
+}
+
+// wasCalled reports whether a watched machine was called in the minute before its change.
+func (r *rollout) wasCalled() bool {
+	return slices.ContainsFunc(r.watched, func(m *fleet.Machine) bool {
 		periods, _ := r.before[m].traffic()
-		return periods > 0 || len(r.before[m].uncounted) > 0
+		return periods > 0
 	})
 }
 
@@ -301,15 +331,10 @@ func (r *rollout) warnOfGaps() {
 	}
 	o := r.fleet.Options
 	var uncounted []core.NodeID
-	var silent []string
 	for _, m := range r.watched {
-		h := r.changedHealthOf(m)
-		uncounted = append(uncounted, h.uncounted...)
-		if h.calls == nil && m.State != fleet.Dropped {
-			silent = append(silent, m.Name)
-		}
+		uncounted = append(uncounted, r.changedHealthOf(m).uncounted...)
 	}
-	if len(silent) > 0 {
+	if silent := r.silent(); len(silent) > 0 {
 		fmt.Fprintf(o.Err, "warning: no replica has reported on the new version (on %s)\n",
 			fleet.Some(silent))
 	}
@@ -323,10 +348,15 @@ func (r *rollout) warnOfGaps() {
 	}
 	var doubts []string
 	for f, s := range r.shares {
-		if s.isSuspicious() && !s.hasRisen(true) {
+		switch {
+		case s.hasRisen(true): // --skip-checks has warned
+		case s.isSuspicious():
 			doubts = append(doubts, quote.Sprintf("warning: %v has crashed in %d of %d calls, and in "+
 				"%.3g%% before; these calls are too few to tell\n",
 				f, s.now.Crashes, s.now.Calls, 100*s.earlier()))
+		case ratio(s.now) == 1:
+			doubts = append(doubts, quote.Sprintf("warning: %v has crashed in all %d calls, as in the "+
+				"previous version\n", f, s.now.Calls))
 		}
 	}
 	slices.Sort(doubts)

@@ -92,6 +92,7 @@ func TestPushStopsIfTheShareOfCrashesRises(t *testing.T) {
 		"always":          {"", alwaysCrashes, everyTenant, time.Second, exit.Unhealthy, 3},
 		"one busy tenant": {"", alwaysCrashes, lastOne, time.Second, exit.Unhealthy, 1},
 		"few calls":       {"", alwaysCrashes, lastOne, 7 * time.Second, exit.Unhealthy, 1},
+		"rare calls":      {"", alwaysCrashes, everyTenant, 14 * time.Second, exit.Unhealthy, 9},
 		"refusals":        {"", `fail("closed", "today")`, everyTenant, time.Second, exit.OK, n + 1},
 		"now and then": {sometimesCrashes, sometimesCrashes, everyTenant, time.Second,
 			exit.OK, n + 1},
@@ -124,6 +125,56 @@ func TestPushWaitsForTheCallOfAFunctionInSteadyUse(t *testing.T) {
 		}
 		f.wantReached(f.deploy(shop(2, alwaysCrashes)), exit.Unhealthy, 3)
 	})
+}
+
+func TestPushStopsIfANewFunctionCrashesInMostCalls(t *testing.T) {
+	source := strings.Replace(app(2, ""), "put =", "pay = function(ok) assert(ok) end, put =", 1)
+	for successes, want := range map[int]struct {
+		code    exit.Code
+		reached int
+	}{1: {exit.Unhealthy, 3}, 8: {exit.OK, 12}} {
+		f := newTenants(t, 12)
+		f.Around = func(machine, call string, do func() error) error {
+			err := do()
+			for i := 0; call == "@push" && i < 9; i++ { // too few for the verdict of one machine
+				_ = f.Call(machine, "pay", i < successes) // the push judges the failures
+			}
+			return err
+		}
+		f.wantReached(f.push(t.Context(), source), want.code, want.reached)
+	}
+}
+
+func TestPushSaysThatAFunctionStillCrashesInAllCalls(t *testing.T) {
+	withTraffic(t, 20, "", func(i int) bool { return i == 1 }, time.Second, func(f tenants) {
+		f.wantReached(f.deploy(shop(2, alwaysCrashes)), exit.Unhealthy, 1)
+		got := f.deploy(shop(3, alwaysCrashes))
+		wantText(f.t, got.Err, "warning: the command put has crashed in all", 1)
+	})
+}
+
+func TestPushStopsIfNoReplicaReports(t *testing.T) {
+	for silent, want := range map[string]string{
+		"t-":  "changed:2 changed:2 pending:1 pending:1 unavailable",
+		"t-1": "changed:2 changed:2 changed:2 changed:2",
+	} {
+		f := newTenants(t, 4)
+		f.AdjustReplica = func(r *directory.Replica) {
+			if strings.HasPrefix(r.Name, silent) {
+				r.Error = "it is closed"
+			}
+		}
+		got := f.push(t.Context(), app(2, ""))
+		if silent == "t-" {
+			f.want(got, exit.Unavailable, want)
+			f.want(f.push(t.Context(), app(2, "")), exit.Unavailable,
+				"unchanged:2 unchanged:2 pending:1 pending:1 unavailable")
+			got = f.push(t.Context(), app(2, ""), "--skip-checks")
+			want = "unchanged:2 unchanged:2 changed:2 changed:2"
+		}
+		f.want(got, exit.OK, want)
+		wantText(t, got.Err, "no replica has reported", 1)
+	}
 }
 
 func TestPushSaysThatNoCallHasTriedIt(t *testing.T) {
