@@ -212,7 +212,8 @@ func (b *rollingBack) findEarlier(
 	case err != nil:
 		return nil, err
 	case !can:
-		return nil, none("; to take one from another machine " + needsEarlier)
+		return nil, none("; to take one from another machine " + needsEarlier + "; otherwise push " +
+			forward)
 	case len(scripts) > scripting.MaxPast:
 		return nil, none(fmt.Sprintf("; go back to version %d first", version))
 	}
