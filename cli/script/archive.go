@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
 // keptScript is a script that a machine runs, or has in its history.
@@ -112,6 +113,38 @@ func (a *archive) ofMatched(ctx context.Context) []history {
 		return distinct(all), nil
 	})
 	return all
+}
+
+// ofTenants returns the histories of machines that were created like a template, one for each
+// script above a version that they run. A user who may not list the machines gets none.
+func (a *archive) ofTenants(ctx context.Context, template string, above int64) ([]history, error) {
+	d, err := a.rollout.directory()
+	isTenant := func(g *directory.Group) bool {
+		return g.Like == template && g.State == directory.Ready
+	}
+	if err != nil || !slices.ContainsFunc(d.Groups, isTenant) {
+		return nil, nil // templateOf has this error too
+	}
+	census, err := fleet.Survey(ctx, a.options)
+	if err != nil {
+		return nil, err
+	}
+	var all []history
+	healths, isRead := healthsOf(census), map[string]bool{}
+	for _, g := range d.Groups {
+		h := healths[g.ID]
+		if !isTenant(g) || h == nil || isRead[h.label] ||
+			int64(diagnose.ParseScriptID(h.label).Version) <= above {
+			continue
+		}
+		isRead[h.label] = true
+		one, err := a.historyOf(ctx, g.Name)
+		if err != nil {
+			return all, err
+		}
+		all = append(all, one)
+	}
+	return all, nil
 }
 
 // distinct leaves out empty histories, and those that have the scripts of an earlier one.

@@ -25,7 +25,7 @@ type jump struct {
 	c        *change
 	own      history
 	template history   // empty: there is none, or it runs another script
-	matched  []history // read only if they can matter
+	matched  []history // read only if they can matter; by name, those of other tenants
 	others   []history // of the template and the matched machines that run this script
 }
 
@@ -85,6 +85,13 @@ func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool
 	}
 	if hasGap || j.template.passes(j.own[0]) {
 		j.matched = j.archive.ofMatched(ctx)
+	}
+	isBehind := len(j.template) == 0 || j.template[0].version < j.version-1
+	if hasGap && isBehind && j.rollout.fleet == nil { // a push reaches the template last
+		if j.matched, err = j.archive.ofTenants(ctx, cmp.Or(like, m.Name), j.from()); err != nil {
+			j.warn("the other tenants could not be read (%s), so the machine may skip a conversion or "+
+				"migration", exit.BodyOf(err).Message)
+		}
 	}
 	j.others = slices.DeleteFunc(append([]history{j.template}, j.matched...), func(h history) bool {
 		return len(h) == 0 || h[0].name != j.name

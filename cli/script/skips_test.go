@@ -34,10 +34,10 @@ func newLaggard(t *testing.T, own string, sources ...string) tenants {
 		return do()
 	}
 	f.Add(t, "model", "", sources[0], directory.Ready)
-	f.Add(t, "t-1", "model", own, directory.Ready)
 	for _, source := range sources[1:] {
 		f.mustRun("script", "push", script(t, source), "--on-machine=model")
 	}
+	f.Add(t, "t-1", "model", own, directory.Ready)
 	return f
 }
 
@@ -210,5 +210,21 @@ func TestShowPrintsTheSourceOfAnEarlierVersion(t *testing.T) {
 	wantText(t, got.Out, "has not kept version 9", 1)
 	if got := f.runWords("script", "show", "--version=2"); got.Code != exit.Usage {
 		t.Errorf("--version without --source: got %v", got)
+	}
+}
+
+// The template gets a version last, so after an unfinished push only other tenants show it.
+func TestPushByNameNoticesTheVersionOfOtherTenants(t *testing.T) {
+	for _, target := range []string{"t-1", "model"} {
+		f := newLaggard(t, app(1, ""), app(1, ""))
+		f.Add(t, "t-2", "model", app(1, ""), directory.Ready)
+		f.mustRun("script", "push", script(t, app(2, atLeast2)), "--on-machine=t-2")
+		push := []string{"script", "push", script(t, app(3, "")), "--on-machine", target}
+		got := f.runWords(push...)
+		if !strings.Contains(got.Out, "would skip convert.rows of version 2;") {
+			t.Fatalf("%s: got %v", target, got)
+		}
+		f.check(shell(advised(got)[0], f.runWords))
+		f.mustRun(push...)
 	}
 }

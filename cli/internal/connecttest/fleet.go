@@ -170,6 +170,7 @@ func (f *Fleet) census() directory.Census {
 		if g.State == directory.Ready {
 			r := directory.Replica{Calls: f.machines[g.Name].script.Recorder().Calls()}
 			r.Group, r.Name, r.Installed = g.ID, g.Name, r.Calls.Installed
+			r.Machine = f.machines[g.Name].script.String()
 			node.Replicas = append(node.Replicas, r)
 		}
 	}

@@ -174,6 +174,13 @@ func List(ctx context.Context, o connect.Options) (*directory.Directory, error) 
 	return f.list(ctx)
 }
 
+// Survey is Fleet.Survey for the cluster of o.
+func Survey(ctx context.Context, o connect.Options) (*directory.Census, error) {
+	f := &Fleet{Options: o, clients: newClients(o.OfCluster().Connect)}
+	defer f.clients.close()
+	return f.Survey(ctx)
+}
+
 // list reads the directory.
 func (f *Fleet) list(ctx context.Context) (*directory.Directory, error) {
 	c, err := f.cluster(f.Options.Timeout)
