@@ -17,6 +17,10 @@ import (
 // entries are read.
 const maxPresent = 3
 
+// maxReadAhead bounds the entries that Verify plays with Options.IsRead. The next digest of a
+// running cluster is that of the present, which may be an hour of busy log away.
+const maxReadAhead = 100_000
+
 // ErrDiffers is returned by Replay.Verify and Save for a replay that does not have the digest of
 // its source.
 var ErrDiffers = errors.New("moment: the replay differs from its source")
@@ -158,6 +162,10 @@ func (r *Replay) Verify(play func(*core.Entry) error) error {
 // playToDigest plays the entries up to the next digest.
 func (r *Replay) playToDigest(spans []Span, play func(*core.Entry) error) error {
 	last := r.proof.digests[0].Index
+	if ahead := last - r.At.Index; r.options.IsRead && ahead > maxReadAhead {
+		return fmt.Errorf("the next one is %d entries after the moment, and a read replays at most %d",
+			ahead, maxReadAhead)
+	}
 	if reach := Reach(spans, r.At.Index); reach < last {
 		return fmt.Errorf("the log lacks entry %d, and the next digest is that of entry %d", reach+1,
 			last)

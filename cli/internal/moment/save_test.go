@@ -125,6 +125,25 @@ func TestOnlyVerifyFailsForADifference(t *testing.T) {
 	}
 }
 
+func TestReadIsVerifiedOnlyWithANearDigest(t *testing.T) {
+	for _, ahead := range []core.Index{maxReadAhead, maxReadAhead + 1} {
+		s := span(0, 10+ahead, 0)
+		s.Digests = []Digest{{Index: s.Last, Sum: 1}}
+		var said strings.Builder
+		r, err := Open(t.Context(), []Span{s}, Moment{Before: 11}, Options{Warnings: &said, IsRead: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = r.Verify(nil)
+		isFar := ahead > maxReadAhead
+		if errors.Is(err, ErrDiffers) == isFar || (r.At.Index == 10) != isFar ||
+			strings.Contains(said.String(), "not compared with a digest") != isFar {
+			t.Errorf("%d ahead: got %v at entry %d, %q", ahead, err, r.At.Index, &said)
+		}
+		_ = r.Close() // nothing of it lasts
+	}
+}
+
 func TestRebuiltBaseNeedsTheDigestAndAScript(t *testing.T) {
 	s := span(0, 30, 0)
 	end, err := Save(t.Context(), io.Discard, []Span{s}, Moment{IsLatest: true}, Options{})

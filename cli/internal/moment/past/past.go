@@ -145,7 +145,7 @@ type exporter interface {
 // open returns the state at the moment, whose machine is a scripting.Machine. release closes its
 // source.
 func (r Request) open(ctx context.Context) (_ *moment.Replay, release func(), _ error) {
-	o := moment.Options{Meter: progress.New(r.options.Err), Warnings: r.options.Err}
+	o := moment.Options{Meter: progress.New(r.options.Err), Warnings: r.options.Err, IsRead: true}
 	log, err := r.Open(ctx, source.Machine{Name: r.options.OnMachine}, o)
 	if err != nil {
 		return nil, nil, r.withRights(err)
