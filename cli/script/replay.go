@@ -218,15 +218,21 @@ func (r *replayed) counts() string {
 	return fmt.Sprintf("%d %s ran again; %d %s", r.Calls, calls, r.Differ, verb)
 }
 
+// maxGroups is the number of groups in the text of a report. JSON has all.
+const maxGroups = 100
+
 // writeGroups describes the calls that differ.
 func (r *replayed) writeGroups(b *strings.Builder) {
 	o, width := r.options, len(fmt.Sprint(r.Differ))
-	for _, g := range r.Groups {
+	for _, g := range r.Groups[:min(len(r.Groups), maxGroups)] {
 		indent := strings.Repeat(" ", width+4)
 		quote.Fprintf(b, "  %s  %s  %s\n", fmt.Sprintf("%*d", width, g.Calls), g.Function, g.Summary())
 		quote.Fprintf(b, "%s%s\n", indent, g.Example[0])
 		quote.Fprintf(o.Advice(b), "%sraft-client log explain%s %d --script %s%s\n", indent,
 			o.source.Suffix(), g.Index, quote.Path(o.file), o.suffix)
+	}
+	if n := len(r.Groups) - maxGroups; n > 0 {
+		fmt.Fprintf(b, "  ... and %d more; --output json lists all groups\n", n)
 	}
 }
 

@@ -79,6 +79,26 @@ $`).FindStringSubmatch(out)
 	}
 }
 
+func TestReplayCutsItsGroupsOnlyInText(t *testing.T) {
+	l := till(t)
+	for i := range maxGroups + 2 {
+		l.Call("sell", 100+i, 1)
+	}
+	dir := l.Dir(logtest.Layout{})
+	const old, text = "cents = cents,", `cents = cents, ["f" .. id] = id >= 100 or nil,`
+	_, out := replayTill(t, dir, old, text, "--replay 1h --output json")
+	_, out, _ = strings.Cut(out, "\n") // the warning
+	var r replayed
+	if err := json.Unmarshal([]byte(out), &r); err != nil || len(r.Groups) != maxGroups+2 {
+		t.Errorf("got %d groups, %v, want %d", len(r.Groups), err, maxGroups+2)
+	}
+	_, out = replayTill(t, dir, old, text, "--replay 1h")
+	if strings.Count(out, "log explain") != maxGroups ||
+		!strings.Contains(out, "... and 2 more; --output json lists all groups\n") {
+		t.Errorf("got %s", out)
+	}
+}
+
 func TestReplayHasAnExitCodeForADeployJob(t *testing.T) {
 	l := till(t)
 	whole, cut := l.Dir(logtest.Layout{}), l.Dir(logtest.Layout{Snapshot: 20, Compact: 20})

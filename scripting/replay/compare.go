@@ -14,10 +14,6 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// maxGroups is the number of groups of a Report. Further calls of a function are in one group
-// without fields.
-const maxGroups = 100
-
 // Report is the result of a Comparison.
 type Report struct {
 	From    core.Index `json:"from"` // the first entry whose calls were compared; zero: none
@@ -59,7 +55,7 @@ type Group struct {
 }
 
 // Summary returns the fields as one text.
-func (g *Group) Summary() string { return cmp.Or(list(g.Fields), "other fields") }
+func (g *Group) Summary() string { return list(g.Fields) }
 
 // Comparison runs the calls of a machine in another script too. It begins again whenever the
 // running script changes, so it reports the calls since the last push.
@@ -230,9 +226,6 @@ func (c *Comparison) add(index core.Index, function string, differences []Differ
 	slices.Sort(fields)
 	fields = slices.Compact(fields)
 	key := function + "\x00" + strings.Join(fields, "\x00")
-	if c.groups[key] == nil && len(c.groups) >= maxGroups {
-		key, fields = function, []string{}
-	}
 	if c.groups[key] == nil {
 		example := slices.Clone(differences)
 		c.groups[key] = &Group{Function: function, Fields: fields, Index: index, Example: example}
