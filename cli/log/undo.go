@@ -141,6 +141,9 @@ func undo(ctx context.Context, o undoOptions) (err error) {
 	}
 	options := moment.Options{Meter: u.meter, Warnings: o.Err}
 	log, err := u.openLog(ctx, options)
+	if _, isRefused := errors.AsType[*rerun.RefusalError](err); isRefused {
+		u.findRows(ctx)
+	}
 	if err != nil {
 		return u.withRemedy(err)
 	}

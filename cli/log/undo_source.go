@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
 	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
 )
 
@@ -55,6 +56,27 @@ func (o undoOptions) checkGap(log *source.Log) error {
 		return exit.Usagef("%s%s", reason, advice)
 	}
 	return &rerun.RefusalError{Reason: reason}
+}
+
+// findRows plays only the selected entries, so that the refusal of a log can name their collection.
+// If that fails, the refusal has a placeholder.
+func (u *undoing) findRows(ctx context.Context) {
+	before := moment.Moment{Before: max(u.selection.From, 2)}
+	options := moment.Options{Meter: u.meter}
+	request := source.Request{Source: u.source, Moment: before}
+	log, err := request.Open(ctx, source.Machine{Name: u.OnMachine}, options)
+	if err != nil {
+		return
+	}
+	defer log.Close()
+	if u.replay, err = moment.Open(ctx, log.Spans, before, options); err != nil {
+		return
+	}
+	defer u.replay.Close() // nothing of it lasts
+	if m, ok := u.replay.Inner().(*scripting.Machine); ok {
+		u.spans, u.undo = log.Spans, rerun.NewUndo(m, u.selection)
+		_ = u.replay.PlayTo(u.selection.To, u.play) // the entries before a gap will do
+	}
 }
 
 func (o undoOptions) pastSuffix() string { return pastSuffix(o.source, o.Options, o.suffix) }

@@ -97,12 +97,14 @@ func TestUndoRefusesAnArchiveThatDoesNotLeadToThePresent(t *testing.T) {
 		o.says("123", "log purge --confirm", "OK")
 		line := "log undo " + url + ".old " + wrong + " --confirm"
 		o.says("123", line, "the log has a gap")
-		o.says("123", line, "--before "+wrong+" --from "+url+".old")
+		export := "export kv kv-before-" + wrong + ".jsonl --before " + wrong + " --from "
+		o.says("123", line, export+url+".old")
 		o.says("123", "log undo "+url+" "+wrong+" --confirm", "1 row changed since")
 
 		f.loseDisks([]core.NodeID{1, 2, 3}, url, "OK")
 		for _, from := range []string{url, url + ".old"} {
 			o.says("123", "log undo "+from+" "+wrong+" --confirm", "was restored or recovered after entry")
+			o.says("123", "log undo "+from+" "+wrong, export+from)
 		}
 		to := o.find("log blame "+url+" k", `log blame --to (\d+) searches before that`)
 		o.says("", "log blame "+url+" k --to "+to, "put k later")
