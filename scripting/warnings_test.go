@@ -236,7 +236,9 @@ return { name = "x", version = 1,
 		"version = 1", "version = 2", "/in/", "/hook/").Replace(text)
 	src := Source{Name: "x.lua", Text: []byte(next)}
 	w.apply(EncodePushIn(src, w.installed.Load().Hash, NewestLanguage))
-	for _, want := range []string{"has convert.m", "has migrate and no rollback", "[moved-webhook]"} {
+	for _, want := range []string{
+		"has convert.m", "log undo PUSH", "has migrate and no rollback", "[moved-webhook]",
+	} {
 		if got := w.losses(""); !strings.Contains(got, want) {
 			t.Errorf("a rollback: got %s, want %s", got, want)
 		}

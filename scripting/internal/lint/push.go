@@ -61,7 +61,8 @@ func OfRollback(rows Rows, running, next Subject) (warnings []string) {
 	for _, m := range running.Collections {
 		if m.Converts && c.count(m.Name) > 0 && next.Number(m.Name) >= 0 {
 			warnings = append(warnings, fmt.Sprintf("version %d has convert.%s, and its rows stay in the "+
-				"new form; if version %d cannot read that, push a version that converts them back",
+				"new form; if version %d cannot read that, push a version that converts them back, or "+
+				"after the rollback run raft-client log undo PUSH, where log blame of a row names the push",
 				running.Version, m.Name, next.Version))
 		}
 	}
