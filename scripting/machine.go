@@ -243,6 +243,20 @@ func (m *Machine) Running() (Identity, bool) {
 	return now.Identity, now.Exists()
 }
 
+// Previous returns the version of the script that a rollback returns to, or zero. upgradedFrom is
+// its version of the language if nothing else differs, and otherwise zero.
+func (m *Machine) Previous() (version int, upgradedFrom uint32) {
+	now := m.installed.Load()
+	if len(now.Previous) == 0 {
+		return 0, 0
+	}
+	before := &now.Previous[0]
+	if before.Language < now.Language && string(before.Text) == string(now.Text) {
+		return before.Version, before.Language
+	}
+	return before.Version, 0
+}
+
 // Local returns the script that the Machine was made with, whichever runs.
 func (m *Machine) Local() Source { return m.local }
 
