@@ -178,9 +178,9 @@ func (r *rollout) checkWatched(ctx context.Context, awaitsCalls func() bool) (ok
 	}
 }
 
-// survey asks all nodes about all their replicas in one request, and sums up the watched machines.
+// survey asks all nodes about the machines, and sums up the watched machines.
 func (r *rollout) survey(ctx context.Context) error {
-	census, err := r.fleet.Survey(ctx)
+	census, err := r.fleet.SurveyCalls(ctx)
 	if err != nil && r.skipsChecks && ctx.Err() == nil {
 		quote.Fprintf(r.fleet.Options.Err, "warning: the machines are not checked: %v\n", err)
 		return nil

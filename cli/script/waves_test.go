@@ -310,3 +310,9 @@ func TestHealthCountsEachCallOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestPushWatchesMoreMachinesThanOneSurveyHas(t *testing.T) {
+	const n = directory.MaxCallsOf + 5
+	withTraffic(t, n, "", func(tenant int) bool { return tenant > n-3 }, time.Second,
+		func(f tenants) { f.wantReached(f.deploy(shop(2, alwaysCrashes)), exit.Unhealthy, 3) })
+}

@@ -17,6 +17,7 @@ const (
 	// that.
 	List Verb = "list"
 	// Survey returns a Census. It needs no leader. With Stale, it covers only the node that is asked.
+	// With CallsOf, it has only the replicas of these groups, with Replica.Calls, and no Directory.
 	Survey Verb = "survey"
 
 	// Lagging returns a Lag for each machine below the feature level of the cluster, by name. The
@@ -60,6 +61,10 @@ const (
 	Relief Verb = "relief"
 )
 
+// MaxCallsOf is the most groups of Request.CallsOf. Their calls fit into a reply, even if each has
+// MaxReplicas and all the functions that a replica reports.
+const MaxCallsOf = 64
+
 // Request is the data of a core.RequestDirectory, in JSON. Replies are in JSON too.
 type Request struct {
 	Verb     Verb        `json:"verb"`
@@ -84,6 +89,8 @@ type Request struct {
 	// Nodes before 0.8 refuse it, and Unrestored, as unknown fields.
 	ResetTime  bool `json:"reset_time,omitempty"`
 	Unrestored bool `json:"unrestored,omitempty"` // see Drop
+
+	CallsOf []core.GroupID `json:"calls_of,omitempty"` // see Survey; nodes before 0.8 refuse it
 
 	MaxSize *int64 `json:"max_size,omitempty"` // bytes, see CheckMaxSize; nil: unchanged
 
@@ -131,6 +138,10 @@ func DecodeRequest(src []byte) (r Request, err error) {
 		return Request{}, fmt.Errorf("the verb %.64q takes no reset_time", r.Verb)
 	case r.Unrestored && r.Verb != Drop:
 		return Request{}, fmt.Errorf("the verb %.64q takes no unrestored", r.Verb)
+	case r.CallsOf != nil && r.Verb != Survey:
+		return Request{}, fmt.Errorf("the verb %.64q takes no calls_of", r.Verb)
+	case len(r.CallsOf) > MaxCallsOf:
+		return Request{}, fmt.Errorf("calls_of has %d groups, at most %d", len(r.CallsOf), MaxCallsOf)
 	}
 	switch r.Verb {
 	case Set:
@@ -201,7 +212,12 @@ type Replica struct {
 	// 0.7 report none.
 	ScriptAgeMS int64 `json:"script_age_ms,omitempty"`
 
-	// Calls is nil for a machine in Go. Versions before 0.8 report none.
+	// PreviousVersion is that of the script that a rollback returns to. UpgradedFrom is its version
+	// of the language, if nothing else differs. Zero: none, or the node is of a version before 0.8.
+	PreviousVersion int    `json:"previous_version,omitempty"`
+	UpgradedFrom    uint32 `json:"upgraded_from,omitempty"`
+
+	// Calls is set only for Request.CallsOf, and not for a machine in Go.
 	Calls *core.ScriptCalls `json:"calls,omitempty"`
 
 	// Replaced is the damage of an earlier replica, if that was deleted in the last 10 minutes.

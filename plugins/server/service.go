@@ -6,7 +6,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
-	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
@@ -113,7 +112,7 @@ func (p *parts) guardConfig(below core.Service) guard.Config {
 func (p *parts) relayConfig() relay.Config {
 	return relay.Config{
 		Node: p.config.ID, Log: p.config.Log, Silence: p.config.Election, Directory: p.cluster.Directory,
-		Holding: func() []directory.Replica { return p.replicas.Holding().Replicas },
+		Holding: p.replicas.Report,
 		Address: p.cluster.MemberAddr,
 		Answer: func(ctx context.Context, from core.NodeID, kind uint8, data []byte) ([]byte, error) {
 			return p.machines.AnswerCall(ctx, from, kind, data) // which needs the relay

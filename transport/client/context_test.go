@@ -41,6 +41,9 @@ var entryPoints = map[string]func(context.Context, *client.Client) error{
 		return err
 	},
 	"Survey": func(ctx context.Context, c *client.Client) error { return errorOf(c.Survey(ctx)) },
+	"SurveyCalls": func(ctx context.Context, c *client.Client) error {
+		return errorOf(c.SurveyCalls(ctx, []core.GroupID{2}))
+	},
 	"CreateMachine": func(ctx context.Context, c *client.Client) error {
 		return errorOf(c.CreateMachine(ctx, client.NewMachine{Name: "new"}))
 	},

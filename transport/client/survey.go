@@ -12,9 +12,15 @@ import (
 // leader. A node that is cut off reports the others as silent, so Survey asks again at a node with
 // a leader if the first node knows no leader, and has reached at most half of the nodes.
 func (c *Client) Survey(ctx context.Context) (*directory.Census, error) {
+	return c.SurveyCalls(ctx, nil)
+}
+
+// SurveyCalls is Survey with directory.Request.CallsOf. If the node that is asked runs a version
+// before 0.8, it returns what Survey does: all replicas and the directory, but no calls.
+func (c *Client) SurveyCalls(ctx context.Context, of []core.GroupID) (*directory.Census, error) {
 	c, release := c.cluster()
 	defer release()
-	census, reply, err := c.surveyAt(ctx, "")
+	census, reply, err := c.surveyAt(ctx, "", of)
 	if err != nil || len(census.Nodes) == 0 || 2*answersIn(census) > len(census.Nodes) {
 		return census, err
 	}
@@ -22,7 +28,7 @@ func (c *Client) Survey(ctx context.Context) (*directory.Census, error) {
 		return census, nil
 	}
 	if endpoint := c.endpointWithLeader(ctx, c.Endpoints()); endpoint != "" {
-		second, _, err := c.surveyAt(ctx, endpoint)
+		second, _, err := c.surveyAt(ctx, endpoint, of)
 		if err == nil && answersIn(second) >= answersIn(census) {
 			return second, nil
 		}
@@ -31,9 +37,15 @@ func (c *Client) Survey(ctx context.Context) (*directory.Census, error) {
 }
 
 // surveyAt requests the survey of the node at an endpoint, or of any node if endpoint is empty.
-func (c *Client) surveyAt(ctx context.Context, endpoint string) (*directory.Census, Reply, error) {
+func (c *Client) surveyAt(
+	ctx context.Context, endpoint string, callsOf []core.GroupID,
+) (*directory.Census, Reply, error) {
 	census := &directory.Census{}
-	reply, err := c.ask(ctx, endpoint, directory.Request{Verb: directory.Survey}, census)
+	r := directory.Request{Verb: directory.Survey, CallsOf: callsOf}
+	reply, err := c.ask(ctx, endpoint, r, census)
+	if len(callsOf) > 0 && isFailure(err) && isOfOlderNode(err.Error()) {
+		return c.surveyAt(ctx, endpoint, nil)
+	}
 	if err != nil {
 		return nil, reply, err
 	}

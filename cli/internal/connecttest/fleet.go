@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -148,7 +149,8 @@ func (c fleetClient) answer(ctx context.Context, r client.Request) (client.Reply
 	c.mu.Unlock()
 	switch {
 	case isSurvey(r):
-		return client.Reply{Value: directory.Encode(c.census())}, nil
+		q, _ := directory.DecodeRequest(r.Data) // isSurvey has checked it
+		return client.Reply{Value: directory.Encode(c.census(q.CallsOf))}, nil
 	case r.Kind == core.RequestDirectory:
 		return client.Reply{Value: list}, nil
 	case machine == nil:
@@ -163,11 +165,11 @@ func isSurvey(r client.Request) bool {
 }
 
 // census returns the answer to a survey.
-func (f *Fleet) census() directory.Census {
+func (f *Fleet) census(callsOf []core.GroupID) directory.Census {
 	node := directory.Holding{Node: 1}
 	f.mu.Lock()
 	for _, g := range f.groups {
-		if g.State == directory.Ready {
+		if g.State == directory.Ready && (callsOf == nil || slices.Contains(callsOf, g.ID)) {
 			r := directory.Replica{Calls: f.machines[g.Name].script.Recorder().Calls()}
 			r.Group, r.Name, r.Installed = g.ID, g.Name, r.Calls.Installed
 			r.Machine = f.machines[g.Name].script.String()
@@ -177,6 +179,9 @@ func (f *Fleet) census() directory.Census {
 	f.mu.Unlock()
 	for i := 0; f.AdjustReplica != nil && i < len(node.Replicas); i++ {
 		f.AdjustReplica(&node.Replicas[i])
+	}
+	for i := 0; callsOf == nil && i < len(node.Replicas); i++ {
+		node.Replicas[i].Calls = nil
 	}
 	return directory.Census{Nodes: []directory.Holding{node}}
 }

@@ -174,13 +174,6 @@ func List(ctx context.Context, o connect.Options) (*directory.Directory, error) 
 	return f.list(ctx)
 }
 
-// Survey is Fleet.Survey for the cluster of o.
-func Survey(ctx context.Context, o connect.Options) (*directory.Census, error) {
-	f := &Fleet{Options: o, clients: newClients(o.OfCluster().Connect)}
-	defer f.clients.close()
-	return f.Survey(ctx)
-}
-
 // list reads the directory.
 func (f *Fleet) list(ctx context.Context) (*directory.Directory, error) {
 	c, err := f.cluster(f.Options.Timeout)
@@ -188,24 +181,11 @@ func (f *Fleet) list(ctx context.Context) (*directory.Directory, error) {
 		return nil, err
 	}
 	d := new(directory.Directory)
-	err = ask(ctx, c, directory.List, d)
+	err = ask(ctx, c, directory.Request{Verb: directory.List}, d)
 	if errors.Is(err, client.ErrInvalid) { // the node is of a release that has only one machine
 		return d, nil
 	}
 	return d, err
-}
-
-// Survey returns the status of all replicas of all machines. It costs one request to each node.
-func (f *Fleet) Survey(ctx context.Context) (*directory.Census, error) {
-	c, err := f.cluster(max(f.Options.Timeout, surveyTime))
-	if err != nil {
-		return nil, err
-	}
-	if cluster, ok := c.(*client.Client); ok { // it passes over a node that is cut off
-		return cluster.Survey(ctx)
-	}
-	census := new(directory.Census)
-	return census, ask(ctx, c, directory.Survey, census)
 }
 
 // cluster returns a client for the directory.
@@ -217,9 +197,9 @@ func (f *Fleet) cluster(timeout time.Duration) (connect.Client, error) {
 }
 
 // ask sends a request to the directory, and decodes the reply.
-func ask(ctx context.Context, c connect.Client, v directory.Verb, into any) error {
+func ask(ctx context.Context, c connect.Client, r directory.Request, into any) error {
 	reply, err := c.Do(ctx, client.Request{
-		Kind: core.RequestDirectory, Data: directory.Encode(directory.Request{Verb: v}),
+		Kind: core.RequestDirectory, Data: directory.Encode(r),
 	})
 	if err != nil {
 		return err

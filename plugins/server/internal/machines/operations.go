@@ -168,11 +168,11 @@ func (o *Operations) listMachines(_ context.Context, a *asked) (any, error) {
 }
 
 func (o *Operations) survey(ctx context.Context, a *asked) (any, error) {
-	if a.Stale {
-		return o.relay.Survey(ctx, []core.NodeID{o.id}), nil
+	present, dead := []core.NodeID{o.id}, []core.NodeID(nil)
+	if !a.Stale {
+		present, dead = o.cluster.SplitMembers()
 	}
-	present, dead := o.cluster.SplitMembers()
-	census := o.relay.Survey(ctx, present)
+	census := o.relay.Survey(ctx, present, a.CallsOf...)
 	if census.Directory.IsEnabled() {
 		for _, id := range dead {
 			census.Nodes = append(census.Nodes, relay.Silent(id))
@@ -181,5 +181,8 @@ func (o *Operations) survey(ctx context.Context, a *asked) (any, error) {
 	slices.SortFunc(census.Nodes, func(a, b directory.Holding) int {
 		return cmp.Compare(a.Node, b.Node)
 	})
+	if len(a.CallsOf) > 0 {
+		census.Directory = nil
+	}
 	return census, nil
 }

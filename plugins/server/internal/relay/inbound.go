@@ -2,7 +2,6 @@ package relay
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -193,7 +192,7 @@ func (r *Relay) work(ctx context.Context, from core.NodeID, o op, q *core.Reques
 	case o == opStatus:
 		return r.localStatus(q.Group)
 	case o == opHolding:
-		reply.Result.Value, reply.Err = json.Marshal(r.config.Holding())
+		reply.Result.Value, reply.Err = r.report(q.Data)
 	case o == opDetour:
 		return r.passOn(ctx, q.Data)
 	case o == opCall && r.config.Answer != nil:

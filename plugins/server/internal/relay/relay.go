@@ -43,8 +43,8 @@ type Config struct {
 	DefaultLeader func() core.NodeID
 	// Ping returns once the event loop of the node has run, or has ended. Nil: it never hangs.
 	Ping func()
-	// Holding returns the replicas of this node, for a Survey.
-	Holding func() []directory.Replica
+	// Holding returns the replicas of this node, for a Survey with these groups.
+	Holding func(callsOf []core.GroupID) []directory.Replica
 	// Answer serves a Call, in its own goroutine. It must return when ctx ends. Nil: calls are
 	// refused.
 	Answer func(ctx context.Context, from core.NodeID, kind uint8, data []byte) ([]byte, error)

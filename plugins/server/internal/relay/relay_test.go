@@ -392,7 +392,13 @@ func TestSurveyPassesACutLinkAndADeadNode(t *testing.T) {
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
-		for _, body := range []string{"", "0", "x", "9"} {
+		got = w.relay(asker).Survey(context.Background(), []core.NodeID{2, 3}, 7).Nodes
+		for _, h := range got {
+			if len(h.Replicas) != 1 || h.Replicas[0].Group != 7 {
+				t.Errorf("got %+v, want only the group that was asked for", h)
+			}
+		}
+		for _, body := range []string{"", "0", "x", "9", "2 x"} {
 			if reply := w.relay(asker).passOn(context.Background(), []byte(body)); reply.Err == nil {
 				t.Errorf("detour to %q: got %+v, want an error", body, reply)
 			}

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,8 +24,10 @@ const (
 
 // Survey asks the members for their replicas, and waits for them until ctx ends, or a little longer
 // than Config.Silence. It sends nothing unless the directory is enabled: nodes of earlier versions
-// do not know the messages.
-func (r *Relay) Survey(ctx context.Context, members []core.NodeID) directory.Census {
+// do not know the messages. callsOf is that of directory.Request.
+func (r *Relay) Survey(
+	ctx context.Context, members []core.NodeID, callsOf ...core.GroupID,
+) directory.Census {
 	d := r.config.Directory()
 	census := directory.Census{Directory: d.WithoutScripts(), Nodes: []directory.Holding{}}
 	if !d.IsEnabled() {
@@ -37,7 +40,7 @@ func (r *Relay) Survey(ctx context.Context, members []core.NodeID) directory.Cen
 	for i, node := range slices.Sorted(slices.Values(members)) {
 		others := r.others(node, members)
 		d := detours{others[:min(len(others), maxDetours)], detourTime}
-		asking.Go(func() { census.Nodes[i] = r.holding(ctx, node, d) }) // ends with ctx
+		asking.Go(func() { census.Nodes[i] = r.holding(ctx, node, d, callsOf) }) // ends with ctx
 	}
 	asking.Wait()
 	return census
@@ -81,7 +84,7 @@ func (r *Relay) surveyTime() time.Duration { return r.config.Silence + minSilenc
 func (r *Relay) Search(
 	ctx context.Context, node core.NodeID, members []core.NodeID,
 ) directory.Holding {
-	return r.holding(ctx, node, detours{through: r.others(node, members)})
+	return r.holding(ctx, node, detours{through: r.others(node, members)}, nil)
 }
 
 // detours are the members through which a node is asked, and when.
@@ -97,12 +100,18 @@ func (r *Relay) others(node core.NodeID, members []core.NodeID) []core.NodeID {
 	})
 }
 
-func (r *Relay) holding(ctx context.Context, node core.NodeID, d detours) directory.Holding {
+func (r *Relay) holding(
+	ctx context.Context, node core.NodeID, d detours, callsOf []core.GroupID,
+) directory.Holding {
 	if node == r.config.Node {
-		return directory.Holding{Node: node, Replicas: r.config.Holding()}
+		return directory.Holding{Node: node, Replicas: r.config.Holding(callsOf)}
 	}
 	h := directory.Holding{Node: node}
-	value, err := valueOf(r.reach(ctx, node, d))
+	var body []byte
+	if len(callsOf) > 0 {
+		body = directory.Encode(callsOf)
+	}
+	value, err := valueOf(r.reach(ctx, node, d, body))
 	if err == nil {
 		err = json.Unmarshal(value, &h.Replicas)
 	}
@@ -112,7 +121,19 @@ func (r *Relay) holding(ctx context.Context, node core.NodeID, d detours) direct
 	case err != nil:
 		return directory.Holding{Node: node, Error: err.Error()}
 	}
+	h.Replicas = slices.DeleteFunc(h.Replicas, func(one directory.Replica) bool {
+		return body != nil && !slices.Contains(callsOf, one.Group) // 0.7 reports all
+	})
 	return h
+}
+
+// report answers an opHolding.
+func (r *Relay) report(body []byte) ([]byte, error) {
+	var callsOf []core.GroupID
+	if len(body) > 0 && json.Unmarshal(body, &callsOf) != nil || len(callsOf) > directory.MaxCallsOf {
+		return nil, fmt.Errorf("malformed list of groups %.32q", body)
+	}
+	return json.Marshal(r.config.Holding(callsOf))
 }
 
 // Silent returns what a survey has of a node that does not answer.
@@ -122,7 +143,7 @@ func Silent(node core.NodeID) directory.Holding {
 
 // reach returns the reply of a node to opHolding. If that is late or an error, reach also asks
 // through other members, as only the link may be cut. If all fail, it returns the direct reply.
-func (r *Relay) reach(ctx context.Context, node core.NodeID, d detours) core.Reply {
+func (r *Relay) reach(ctx context.Context, node core.NodeID, d detours, body []byte) core.Reply {
 	var asking sync.WaitGroup
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -137,17 +158,24 @@ func (r *Relay) reach(ctx context.Context, node core.NodeID, d detours) core.Rep
 		return reply
 	}
 	asking.Go(func() { // ends with ctx
-		direct = ask(&call{op: opHolding, target: node})
+		direct = ask(&call{op: opHolding, target: node, Request: core.Request{Data: body}})
 		close(ended)
 	})
 	select {
 	case <-ended:
 	case <-time.After(d.after):
 	}
-	q := core.Request{Data: strconv.AppendUint(nil, uint64(node), 10)}
+	plain := core.Request{Data: strconv.AppendUint(nil, uint64(node), 10)}
+	full := core.Request{Data: fmt.Appendf(nil, "%d %s", node, body)}
+	detour := func(via core.NodeID) {
+		if body == nil || ask(&call{op: opDetour, target: via, Request: full}).Err != nil &&
+			ctx.Err() == nil {
+			ask(&call{op: opDetour, target: via, Request: plain})
+		}
+	}
 	for _, via := range d.through {
 		if ctx.Err() == nil {
-			asking.Go(func() { ask(&call{op: opDetour, target: via, Request: q}) }) // ends with ctx
+			asking.Go(func() { detour(via) }) // ends with ctx
 		}
 	}
 	asking.Wait()
@@ -157,11 +185,14 @@ func (r *Relay) reach(ctx context.Context, node core.NodeID, d detours) core.Rep
 	return direct
 }
 
-// passOn answers an opDetour.
+// passOn answers an opDetour. Its body is the id of a node in decimal. A space and the body of the
+// opHolding may follow, which 0.7 refuses.
 func (r *Relay) passOn(ctx context.Context, body []byte) core.Reply {
-	node, err := strconv.ParseUint(string(body), 10, 64)
+	id, rest, _ := bytes.Cut(body, []byte(" "))
+	node, err := strconv.ParseUint(string(id), 10, 64)
 	if err != nil || node == 0 {
 		return core.Reply{Err: fmt.Errorf("malformed node id %.32q", body)}
 	}
-	return r.await(ctx, &call{op: opHolding, target: core.NodeID(node)})
+	q := core.Request{Data: rest}
+	return r.await(ctx, &call{op: opHolding, target: core.NodeID(node), Request: q})
 }

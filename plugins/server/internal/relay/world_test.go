@@ -83,8 +83,14 @@ func (w *world) restart(id core.NodeID) {
 			}
 			return replica{w, id}
 		},
-		Holding: func() []directory.Replica { return []directory.Replica{{Error: string(addrOf(id))}} },
-		Answer:  answer,
+		Holding: func(callsOf []core.GroupID) []directory.Replica {
+			list := []directory.Replica{{Error: string(addrOf(id))}} // like 0.7, whatever is asked
+			for _, g := range callsOf {
+				list = append(list, directory.Replica{GroupStatus: core.GroupStatus{Group: g}})
+			}
+			return list
+		},
+		Answer: answer,
 		Ping: func() {
 			if resumed := locked(w, func() chan struct{} { return w.hangs[id] }); resumed != nil {
 				<-resumed

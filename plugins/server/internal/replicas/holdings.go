@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -16,6 +15,10 @@ const notOpenYet = "it is not open yet"
 
 // Holding returns the status of all replicas but that of core.DefaultGroup.
 func (s *Set) Holding() directory.Holding {
+	return s.holding(func(core.GroupID) bool { return true })
+}
+
+func (s *Set) holding(isWanted func(core.GroupID) bool) directory.Holding {
 	h := directory.Holding{Node: s.config.Node}
 	listed := s.config.Records.Replicas()
 	open := map[core.GroupID]core.GroupStatus{}
@@ -25,10 +28,13 @@ func (s *Set) Holding() directory.Holding {
 		}
 	}
 	for _, record := range listed {
-		h.Replicas = append(h.Replicas, s.describe(record, open[record.Group]))
+		if isWanted(record.Group) {
+			h.Replicas = append(h.Replicas, s.describe(record, open[record.Group]))
+		}
 	}
 	for _, g := range s.strays {
-		if s.others.get(g) == nil && !s.lacksLog(g) { // it may have been opened and deleted since
+		// It may have been opened and deleted since.
+		if isWanted(g) && s.others.get(g) == nil && !s.lacksLog(g) {
 			h.Replicas = append(h.Replicas, directory.Replica{
 				GroupStatus: core.GroupStatus{Group: g}, Error: nodedir.ReplicasName + " lacks it",
 			})
@@ -38,6 +44,21 @@ func (s *Set) Holding() directory.Holding {
 		return cmp.Compare(a.Group, b.Group)
 	})
 	return h
+}
+
+// Report returns the replicas for a survey: those of Holding or, for directory.Request.CallsOf,
+// those of some groups with their calls.
+func (s *Set) Report(callsOf []core.GroupID) []directory.Replica {
+	if len(callsOf) == 0 {
+		return s.Holding().Replicas
+	}
+	list := s.holding(func(g core.GroupID) bool { return slices.Contains(callsOf, g) }).Replicas
+	for i := range list {
+		if r := s.others.get(list[i].Group); r != nil && list[i].Error == "" && r.isOpen.Load() {
+			list[i].Calls = r.scriptCalls()
+		}
+	}
+	return list
 }
 
 func (s *Set) lacksLog(g core.GroupID) bool {
@@ -66,7 +87,7 @@ func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Rep
 	status := core.NodeStatus{Groups: []core.GroupStatus{g}}
 	r.AddStatus(&status)
 	s.config.AddSpace(&status.Groups[0])
-	return directory.Replica{
+	described := directory.Replica{
 		GroupStatus: status.Groups[0], LongCommands: status.LongCommands, Services: status.Services,
 		WaitingConversions: status.WaitingConversions,
 		StoppedConversions: status.StoppedConversions, Backup: s.config.BackupStatus(r.id),
@@ -74,17 +95,12 @@ func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Rep
 		Timers: status.Timers, ScriptWebhooks: status.ScriptWebhooks, HasRoutes: status.HasRoutes,
 		HasPublicCommands: status.HasPublicCommands,
 		TimeZones:         status.TimeZones,
-		ScriptAgeMS:       r.scriptAge().Milliseconds(),
-		Calls:             r.scriptCalls(),
 	}
-}
-
-// scriptAge returns how long an open replica has run its script, or zero.
-func (r *Replica) scriptAge() time.Duration {
 	if m, ok := r.made.(*scripting.Machine); ok {
-		return m.Recorder().ScriptAge()
+		described.ScriptAgeMS = m.Recorder().ScriptAge().Milliseconds()
+		described.PreviousVersion, described.UpgradedFrom = m.Previous()
 	}
-	return 0
+	return described
 }
 
 // scriptCalls returns directory.Replica.Calls of an open replica.
