@@ -36,7 +36,7 @@ func crashingFunctions(v *View) (list []Finding) {
 		f.saw("%d of its last %d calls have ended in an error or at a limit", c.Crashes, c.Calls)
 		f.advise(look("raft-client script logs %s --errors", c.Name).saying("see the errors"),
 			do(actFixScript, "push a version that corrects them, or refuses such calls with fail"))
-		f.adviseIf(when(ifChosen, nil, "the last push has caused this"),
+		f.adviseIf(when(ifChosen, nil, "the last push or upgrade of the script has caused this"),
 			run("raft-client script rollback"))
 		list = append(list, f)
 	}

@@ -19,9 +19,12 @@ func (v *View) adviseByPattern(findings []Finding, scripts map[string]ScriptID) 
 		k := faultOf(&findings[i])
 		machines[k] = append(machines[k], findings[i].Machines...)
 	}
-	patterns := map[fault]string{}
+	patterns, targets := map[fault]string{}, map[fault][]string{}
 	for k, names := range machines {
 		patterns[k] = v.patternOfScript(slices.Compact(names), k.script)
+		if patterns[k] != "" {
+			targets[k] = v.rollbackTarget(names, patterns[k], k.script)
+		}
 	}
 	for i := range findings {
 		k := faultOf(&findings[i])
@@ -33,8 +36,8 @@ func (v *View) adviseByPattern(findings []Finding, scripts map[string]ScriptID) 
 			case len(c) != 5 || c[1] != "script": // the last two words name the machine
 			case c[2] == "upgrade":
 				return append(c[:4], patterns[k])
-			case c[2] == "rollback" && k.script.Version > 1:
-				return append(c[:3], "--to", strconv.Itoa(k.script.Version-1), "--on-machine", patterns[k])
+			case c[2] == "rollback" && targets[k] != nil:
+				return slices.Concat(c[:3], targets[k], []string{"--on-machine", patterns[k]})
 			}
 			return c
 		})
@@ -59,4 +62,38 @@ func (v *View) patternOfScript(names []string, script ScriptID) string {
 		}
 	}
 	return pattern
+}
+
+// rollbackTarget returns the flag and the value by which a rollback undoes the last change of some
+// machines that run a script. If none of them tells that change, as after a sign-up, the others of
+// the pattern do. It returns nil if the change is unknown, or is not the same for all.
+func (v *View) rollbackTarget(names []string, pattern string, script ScriptID) []string {
+	var own, others []string
+	prefix := strings.TrimSuffix(pattern, "*")
+	for _, m := range v.machinesFrom(prefix) {
+		if !strings.HasPrefix(m.group.Name, prefix) {
+			break
+		}
+		s, target := v.scriptOf(m), ""
+		switch {
+		case s.script != script || s.previous == 0:
+			continue
+		case s.upgradedFrom != 0:
+			target = "--to-language " + strconv.Itoa(int(s.upgradedFrom))
+		case s.previous < script.Version:
+			target = "--to " + strconv.Itoa(script.Version-1)
+		}
+		if slices.Contains(names, s.name) {
+			own = append(own, target)
+		} else {
+			others = append(others, target)
+		}
+	}
+	if own == nil {
+		own = others
+	}
+	if own = slices.Compact(own); len(own) != 1 || own[0] == "" {
+		return nil
+	}
+	return strings.Fields(own[0])
 }

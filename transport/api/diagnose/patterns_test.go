@@ -10,9 +10,16 @@ import (
 )
 
 func TestOneCommandIsAdvisedForManyMachinesWithOneFault(t *testing.T) {
-	crashes := func(r *directory.Replica) {
-		r.Crashing = []core.CrashingFunction{{Name: "get", Kind: "query", Calls: 5, Crashes: 5}}
+	// after returns crashes after a change that is a previous version and a language, by machine.
+	after := func(changes ...[2]int) func(*directory.Replica) {
+		return func(r *directory.Replica) {
+			r.Crashing = []core.CrashingFunction{{Name: "get", Kind: "query", Calls: 5, Crashes: 5}}
+			c := changes[int(r.Group)%len(changes)]
+			r.PreviousVersion, r.UpgradedFrom = c[0], uint32(c[1])
+		}
 	}
+	push, upgrade, unknown := [2]int{1, 0}, [2]int{2, 11}, [2]int{}
+	crashes, byName := after(push), "rollback --on-machine t-1"
 	losesTimers := func(r *directory.Replica) { r.Timers.Lost = 1 }
 	for name, c := range map[string]struct {
 		fault    func(*directory.Replica)
@@ -26,6 +33,12 @@ func TestOneCommandIsAdvisedForManyMachinesWithOneFault(t *testing.T) {
 		"one machine":     {crashes, 1, shop1, 1, "rollback --on-machine t-1"},
 		"another script":  {crashes, 3, "kv v4 sha256:44", 1, "rollback --on-machine t-1"},
 		"a later version": {crashes, 3, "shop v3 sha256:33", 1, "rollback --on-machine t-1"},
+		"an upgrade": {after(upgrade, unknown), 3, shop1, 1,
+			"rollback --to-language 11 --on-machine t-*"},
+		"a push and a sign-up": {after(push, unknown), 3, shop1, 1, "rollback --to 1 --on-machine t-*"},
+		"different changes":    {after(push, upgrade), 3, shop1, 1, byName},
+		"the same version":     {after([2]int{2, 0}), 3, shop1, 1, byName},
+		"nodes of 0.7":         {after(unknown), 3, shop1, 1, byName},
 		"two faulty scripts": {crashes, 4, shop1, 2,
 			"rollback --to 1 --on-machine t-*; rollback --on-machine t-4"},
 	} {

@@ -33,6 +33,9 @@ type scripted struct {
 	name, like string
 	script     ScriptID
 	age        time.Duration // it has run the script at least this long
+
+	previous     int // directory.Replica.PreviousVersion
+	upgradedFrom uint32
 }
 
 // differentVersions detects fleets in which a push has not reached all machines.
@@ -62,8 +65,11 @@ func (v *View) scriptOf(m *machine) scripted {
 	s.script = ParseScriptID(newest.Machine)
 	for _, r := range m.answered() {
 		if r.Group.Machine == newest.Machine && r.Group.Installed == newest.Installed {
-			ms := v.surveyed[replicaID{m.group.ID, r.ID}].ScriptAgeMS
-			s.age = max(s.age, time.Duration(ms)*time.Millisecond)
+			one := v.surveyed[replicaID{m.group.ID, r.ID}]
+			s.age = max(s.age, time.Duration(one.ScriptAgeMS)*time.Millisecond)
+			if one.PreviousVersion != 0 {
+				s.previous, s.upgradedFrom = one.PreviousVersion, one.UpgradedFrom
+			}
 		}
 	}
 	return s
