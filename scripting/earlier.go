@@ -2,6 +2,7 @@ package scripting
 
 import (
 	"crypto/sha256"
+	"math"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -20,6 +21,8 @@ import (
 //	@push(file, text, earlierMark + planMark + language, hash, skips, [text, language, ...])
 //	                                                                  plans a rollback to it
 //	@trial and @losses                                                 are about that rollback
+//	@trial(file, text, earlierMark + language, cursor, text, language, mended)
+//	                                                                  follows that rollback
 //
 // These commands have no names of their own; see planMark. To earlier releases they name an unknown
 // language, which Admit refuses. Needs reports earlierNeeds for them, whatever language the scripts
@@ -82,6 +85,14 @@ func EncodeRollbackPlan(way []Earlier, skips bool) ([]byte, error) {
 		return nil, err
 	}
 	return names.WithLibraries(command, libraries), nil
+}
+
+// EncodeTrialAfter is EncodeTrial after a rollback to e from the version replaced. It judges the
+// rows as the plan of that rollback does; isMended says that a function rollback has run. It fails
+// with Outdated unless e runs. All nodes need version 12 of the language.
+func EncodeTrialAfter(e, replaced Earlier, isMended bool, cursor string) ([]byte, error) {
+	return EncodeCall(trialQuery, e.Name, e.Text, e.Mark(), cursor, replaced.Text, replaced.Language,
+		isMended)
 }
 
 // earlierLanguage undoes Earlier.Mark.
@@ -204,6 +215,22 @@ func (t *rowTrial) begin(argument uint32, answer map[string]any) {
 		answer["mends"] = callsRollback(t.of, t.s)
 		answer["invariant"] = t.s.Rules.ChecksInvariant && t.s.Has(script.Invariant)
 	}
+}
+
+// follow prepares the trial of EncodeTrialAfter, which has begun.
+func (t *rowTrial) follow(
+	running *installed.Script, target, replaced Earlier, isMended bool,
+) *core.Failure {
+	if running.Hash != sha256.Sum256(target.Text) || running.Language != target.Language {
+		return script.Failed(Outdated, running.Label+" runs").Failure
+	}
+	links := installed.LocalLinks(running.Open)
+	_, s, failure := running.LoadEarlier(replaced.Text, replaced.Language, links, math.MaxInt)
+	if failure == nil {
+		t.of = t.s
+		t.s.Succeed(s, isMended)
+	}
+	return failure
 }
 
 // isAhead reports whether a conversion that a rollback has resumed will yet change a row.

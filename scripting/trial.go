@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/rowdiff"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -50,6 +51,13 @@ func (v *view) tryRows(a *arguments) core.Result {
 	src, language := a.source()
 	name, cursor, _ := strings.Cut(a.text(state.MaxName+4*value.MaxKey), ":")
 	from, err := hex.DecodeString(cursor)
+	var replaced Earlier
+	isMended := false
+	earlier, isRollback := earlierLanguage(language)
+	if isRollback && a.left > 0 { // see EncodeTrialAfter
+		replaced.Text, replaced.Language = []byte(a.text(bundle.MaxSource)), a.whole()
+		isMended = a.next(value.Bool).Bool
+	}
 	switch failure := a.end(); {
 	case failure != nil:
 		return core.Result{Failure: failure}
@@ -72,7 +80,13 @@ func (v *view) tryRows(a *arguments) core.Result {
 	if len(src.Text) > 0 {
 		t := rowTrial{s: s, v: v.v, of: v.s, maxSteps: trialSteps}
 		t.begin(language, answer)
-		if failure := t.tryPage(name, string(from), answer); failure != nil {
+		if replaced.Text != nil {
+			failure = t.follow(v.installed, Earlier{Source: src, Language: earlier}, replaced, isMended)
+		}
+		if failure == nil {
+			failure = t.tryPage(name, string(from), answer)
+		}
+		if failure != nil {
 			return core.Result{Failure: failure}
 		}
 	}

@@ -47,6 +47,10 @@ func (b *rollingBack) verify(
 			return nil, err
 		}
 	}
+	if tried["all"] != nil {
+		c.recheck = &recheck{target: target, isMended: tried["mends"] == true && !b.skips ||
+			report.number("steps") > 0}
+	}
 	problems := problemsOf(c, report, trial.misfits, mends && !b.skips)
 	if problems == nil {
 		return report, nil
@@ -59,6 +63,41 @@ func (b *rollingBack) verify(
 	}
 	return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: message + "; correct the " +
 		"rows by commands or by the convert of a new version, or add --skip-checks to go back anyway"}}
+}
+
+// recheck is the check of the rows after a rollback. Commands go on between verify and the switch,
+// and an entry cannot read a large map.
+type recheck struct {
+	target   scripting.Earlier
+	isMended bool // a function rollback runs on the way
+}
+
+// checkAgain warns of the rows that do not fit after a rollback from a script.
+func (c *change) checkAgain(ctx context.Context, from answer) error {
+	replaced := scripting.Earlier{Source: sourceOf(from), Language: uint32(from.number("language"))}
+	trial := c.towards(c.recheck.target)
+	defer trial.meter.Clear()
+	var read int64
+	for cursor, more := "", true; more; {
+		data, err := scripting.EncodeTrialAfter(c.recheck.target, replaced, c.recheck.isMended, cursor)
+		page, err := c.query(ctx, data, err)
+		if err != nil {
+			return err
+		}
+		trial.addMisfits(page)
+		read += page.number("read")
+		trial.meter.Step("checking rows again", page.number("all"), progress.Rows)
+		trial.meter.Set(read)
+		cursor, more = page["next"].(string)
+	}
+	trial.meter.Clear()
+	for _, m := range trial.misfits {
+		if m.isChecked {
+			c.note("after the rollback, " + m.String() + "; correct the rows by commands or by the " +
+				"convert of a new version")
+		}
+	}
+	return nil
 }
 
 // towards returns a change whose queries are about a rollback to a version.

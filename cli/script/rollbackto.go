@@ -250,13 +250,35 @@ func (b *rollingBack) checkPushes(scripts []answer) error {
 	return nil
 }
 
-// apply verifies the whole way, and goes back one script at a time. Each step names the script that
-// it replaces.
-func (b *rollingBack) apply(ctx context.Context, c *change) (installed answer, err error) {
+// apply goes back, and then checks the rows again. It also does so if the answer is lost, because
+// the rollback may turn out to be done.
+func (b *rollingBack) apply(ctx context.Context, c *change) (answer, error) {
+	from, err := c.running(ctx)
+	if err != nil {
+		return nil, err
+	}
+	installed, err := b.goBack(ctx, c, from)
+	if c.recheck == nil || err != nil && !errors.Is(err, core.ErrUnknownOutcome) {
+		return installed, err
+	}
+	if err := c.checkAgain(ctx, from); err != nil {
+		c.note(fmt.Sprintf("the rows that were written during the rollback were not checked (%s); "+
+			"script push --plan of this script with a higher version counts those that do not fit",
+			exit.BodyOf(err).Message))
+	}
+	return installed, err
+}
+
+// goBack verifies the whole way, and goes back one script at a time. Each step names the script
+// that it replaces.
+func (b *rollingBack) goBack(
+	ctx context.Context, c *change, running answer,
+) (installed answer, err error) {
 	for step := range scripting.MaxPast + 1 {
-		running, err := c.running(ctx)
-		if err != nil {
-			return nil, err
+		if step > 0 {
+			if running, err = c.running(ctx); err != nil {
+				return nil, err
+			}
 		}
 		if b.isDone(running) { // by somebody else
 			return summaryOf(running), nil

@@ -45,8 +45,9 @@ type change struct {
 	converting []string // the maps whose conversion by the running script goes on
 	isPrepared bool     // builds may exist
 	meter      *progress.Meter
-	notes      []any  // see withNotes
-	checked    string // what warnOfSource has printed
+	recheck    *recheck // of a rollback that verify has passed; nil: there are no typed rows
+	notes      []any    // see withNotes
+	checked    string   // what warnOfSource has printed
 }
 
 // run tries the conversions on all rows, has the new indexes built, and calls last. If that fails,
