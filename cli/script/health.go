@@ -86,10 +86,13 @@ func longer(a, b core.CallCount) core.CallCount {
 }
 
 // traffic says how well a machine would try a new version: by the recent periods in which each of
-// its functions was called, and then by its calls. Calls that crash already would show nothing.
-func (h *health) traffic() (periods int, calls uint64) {
+// its functions was called, and then by its calls. Calls that crash already would show nothing,
+// unless the new version is to mend them.
+func (h *health) traffic(isToMend bool) (periods int, calls uint64) {
 	for _, c := range h.calls {
-		if c.Now.Crashes < c.Now.Calls {
+		if isToMend {
+			periods, calls = periods+c.Periods, calls+c.Now.Calls
+		} else if c.Now.Crashes < c.Now.Calls {
 			periods, calls = periods+c.Periods, calls+c.Now.Calls-c.Now.Crashes
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -101,7 +100,7 @@ type rollout struct {
 	command     string // the command line for one machine, without flags; empty: see warnOfTemplates
 	flags       string // by which advised commands reach the cluster
 
-	replaced highest // of the values that undo the change of each machine; see undoable
+	origins origins
 
 	planned totalWrites // of the plans, if the rollout only plans
 }
@@ -233,7 +232,7 @@ func (r *rollout) examine(ctx context.Context, c *change, m *fleet.Machine) (ans
 		return nil, err
 	}
 	record(m, fleet.Pending, running)
-	r.addReplaced(running)
+	r.addOrigin(m, running)
 	if r.isDone(running) {
 		m.State = fleet.Unchanged
 		return running, nil
@@ -354,17 +353,6 @@ func (r *rollout) planOne(ctx context.Context, m *fleet.Machine, o connect.Optio
 		}
 		return err
 	}))
-}
-
-// addReplaced adds the script that the change replaces on a machine, or has replaced in an earlier
-// run. Without the latter, the advised rollback could take that machine back too far.
-func (r *rollout) addReplaced(running answer) {
-	u, ok := r.operation.(undoable)
-	scripts := scriptsOf(running)
-	if at := slices.IndexFunc(scripts, func(s answer) bool { return !r.isDone(s) }); ok && at >= 0 {
-		_, field := u.undo()
-		r.replaced.add(scripts[at].number(field))
-	}
 }
 
 // planAgain repeats a plan whose answer is lost, because a client without a session does not.
@@ -497,11 +485,7 @@ func (r *rollout) advise(o connect.Options) {
 	default:
 		fmt.Fprintln(o.Err, "to continue, repeat the command")
 	}
-	if u, ok := r.operation.(undoable); ok && r.replaced.get() > 0 {
-		flag, _ := u.undo()
-		fmt.Fprintf(o.Err, "to go back, run: raft-client script rollback %s %d --on-machine %s%s%s\n",
-			flag, r.replaced.get(), quote.Shell(o.Pattern), fleet.ExceptSuffix(r.except), r.flags)
-	}
+	r.adviseOnGoingBack(o)
 }
 
 // adviseOnFailing says how to go on without the machines that have failed, if they are exceptions.
@@ -566,22 +550,4 @@ func withExitCode(err error) error {
 		return exit.WithCode(err, exit.Refused)
 	}
 	return err
-}
-
-// highest is the highest of the numbers that several goroutines have added.
-type highest struct {
-	mu sync.Mutex
-	n  int64
-}
-
-func (h *highest) add(n int64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.n = max(h.n, n)
-}
-
-func (h *highest) get() int64 {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.n
 }

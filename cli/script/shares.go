@@ -16,6 +16,10 @@ const (
 	// Values of share.evidence. Chance alone reaches a value e with a probability of about exp(-e).
 	suspiciousEvidence = 3
 	clearEvidence      = 9
+
+	// leastOutage is the number of calls that an outage needs while more are awaited. Fewer may be
+	// one bad request that a client repeats.
+	leastOutage = 5
 )
 
 // share compares the crashes of a function on the changed machines with those before the change.
@@ -23,6 +27,20 @@ type share struct {
 	now      core.CallCount
 	expected float64 // the crashes among these calls, if each machine had kept its earlier share
 	support  float64 // the number of earlier calls that expected rests on
+
+	outages map[int]outage // by the index of the changed machine
+}
+
+// outage is the share of one machine on which all calls have crashed, where chance does not explain
+// that. The sum would hide it among the calls of the other machines.
+type outage struct {
+	share
+	// surprise is -log of the number of machines on which chance would crash so many calls in a row.
+	surprise float64
+}
+
+func (o outage) isClear(isFinal bool) bool {
+	return o.surprise >= clearEvidence && (isFinal || o.now.Calls >= leastOutage)
 }
 
 // shares has the share of each function that was called after the change.
@@ -49,20 +67,49 @@ func sharesOf(changed, waiting []*health) shares {
 			addPast(f, c.Now)
 		}
 	}
-	all := shares{}
-	for _, h := range changed {
+	all, parts := shares{}, map[function]map[int]share{}
+	for i, h := range changed {
 		for f, c := range h.calls {
 			if c.Now.Calls == 0 {
 				continue
 			}
 			s, p, weight := all[f], pasts[f], float64(c.Earlier.Calls)+fleetWeight
 			filled := (float64(c.Earlier.Crashes) + fleetWeight*p.shares/max(p.machines, 1)) / weight
+			own := share{now: c.Now, expected: float64(c.Now.Calls) * max(filled, ratio(c.Earlier))}
 			s.now, s.support = sum(s.now, c.Now), min(s.support+weight, p.calls)
-			s.expected += float64(c.Now.Calls) * max(filled, ratio(c.Earlier))
-			all[f] = s
+			s.expected += own.expected
+			if parts[f] == nil {
+				parts[f] = map[int]share{}
+			}
+			all[f], parts[f][i] = s, own
 		}
 	}
+	for f, s := range all {
+		s.outages = s.outagesIn(parts[f])
+		all[f] = s
+	}
 	return all
+}
+
+// outagesIn returns the outages among the machines that s sums up. The chance of a crash is a
+// machine's earlier share or, if that is higher, the share of all other calls before and now. One
+// crash is added to those, because few calls cannot show that crashes are rare.
+func (s share) outagesIn(parts map[int]share) map[int]outage {
+	outages := map[int]outage{}
+	for i, own := range parts {
+		if ratio(own.now) < 1 {
+			continue
+		}
+		n := float64(own.now.Calls)
+		crashes := float64(s.now.Crashes) - n + s.support*s.earlier()
+		others := (crashes + 1) / (float64(s.now.Calls) - n + s.support + 1)
+		chance := tolerated(max(own.earlier(), others))
+		surprise := -n*math.Log(chance) - math.Log(float64(len(parts)))
+		if surprise > 0 || crashes == 0 {
+			outages[i] = outage{own, surprise}
+		}
+	}
+	return outages
 }
 
 // ratio returns the share of the calls that have crashed.
@@ -74,13 +121,13 @@ func (s share) hasCrashedBefore() bool { return s.expected > 0 }
 
 // tolerated returns the highest share that is no fault of the change, however many calls show it:
 // twice the crashes or half the successes. Real traffic varies more than chance explains.
-func (s share) tolerated() float64 { return min(2*s.earlier(), (1+s.earlier())/2) + leastRise }
+func tolerated(earlier float64) float64 { return min(2*earlier, (1+earlier)/2) + leastRise }
 
 // evidence returns the log-likelihood ratio of a G-test: whether the calls now have a higher share
 // than support calls with the tolerated one. A function that is not known to have crashed, such as
 // a new one, counts as having had at least fleetWeight calls.
 func (s share) evidence() float64 {
-	n, now, tolerated := float64(s.now.Calls), ratio(s.now), s.tolerated()
+	n, now, tolerated := float64(s.now.Calls), ratio(s.now), tolerated(s.earlier())
 	if !s.hasCrashedBefore() {
 		s.support = max(s.support, fleetWeight)
 	}
@@ -102,7 +149,7 @@ func divergence(p, q float64) float64 {
 
 // isSuspicious reports whether the share has risen enough to wait for more calls.
 func (s share) isSuspicious() bool {
-	return s.evidence() >= suspiciousEvidence || ratio(s.now) == 1 && s.tolerated() < 1
+	return s.evidence() >= suspiciousEvidence || ratio(s.now) == 1 && tolerated(s.earlier()) < 1
 }
 
 // hasRisen reports whether the share clearly exceeds the earlier one. If no more calls are awaited,

@@ -37,10 +37,48 @@ func TestUnchangedShareDoesNotRise(t *testing.T) {
 					Earlier: h.calls[f].Earlier, Now: sum(h.calls[f].Now, draw(rate)),
 				}
 			}
-			if s := sharesOf(all[:changed], all[changed:])[f]; s.hasRisen(true) {
+			s := sharesOf(all[:changed], all[changed:])[f]
+			if s.hasRisen(true) {
 				t.Fatalf("seed %d: %+v has risen above %v", seed, s, chance)
 			}
+			for _, o := range s.outages {
+				if o.isClear(true) {
+					t.Fatalf("seed %d: %+v is an outage at %v", seed, o, chance)
+				}
+			}
 		}
+	}
+}
+
+// TestChanceIsNoOutage looks at 1,000 machines with few calls each, which crash as often as before.
+func TestChanceIsNoOutage(t *testing.T) {
+	f, waits := function{"command", "f"}, 0
+	const seeds = 300
+	for seed := range uint64(seeds) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		chance := []float64{0.002, 0.02, 0.1, 0.5, 0.9}[seed%5]
+		draw := func() (c core.CallCount) {
+			for range random.IntN(2 + int(seed%7)) {
+				if c.Calls++; random.Float64() < chance {
+					c.Crashes++
+				}
+			}
+			return c
+		}
+		all := make([]*health, 1000)
+		for i := range all {
+			all[i] = &health{calls: map[function]core.FunctionCalls{f: {Now: draw(), Earlier: draw()}}}
+		}
+		s := sharesOf(all, nil)[f]
+		for _, o := range s.outages {
+			if o.isClear(true) {
+				t.Fatalf("seed %d: %+v is an outage at %v", seed, o, chance)
+			}
+		}
+		waits += min(len(s.outages), 1)
+	}
+	if waits > seeds/10 {
+		t.Errorf("%d of %d pushes would wait for more calls", waits, seeds)
 	}
 }
 

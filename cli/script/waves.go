@@ -37,9 +37,14 @@ type watch struct {
 	watched    []*fleet.Machine           // they have the change
 	before     map[*fleet.Machine]*health // of the watched machines
 	earlier    int                        // the number of those that an earlier run has changed
+	awaited    int                        // the number of those for whose calls a check has waited all it may
 	shares     shares                     // of the watched machines
 	isTried    bool                       // a call has run on one of them
 	isReported map[*fleet.Machine]bool    // a problem of it is printed
+
+	// ahead has the machines that an unfinished push has changed, and their calls in the version of
+	// the baseline, as far as these are known.
+	ahead map[*fleet.Machine]map[function]core.FunctionCalls
 }
 
 // changeInWaves changes machines, and reports whether the rollout may go on. The templates begin
@@ -82,23 +87,28 @@ func (r *rollout) changeInWaves(
 }
 
 // nextWave moves the machines with the most traffic to the front, and returns those to change now.
+// Those that an unfinished push has changed come first, so that a failed fix harms no further one.
 func (r *rollout) nextWave(todo []*fleet.Machine, changed int) []*fleet.Machine {
 	type traffic struct {
+		rank    int // 0: idle, 1: busy, 2: busy and ahead
 		periods int
 		calls   uint64
 	}
-	of, busy := map[*fleet.Machine]traffic{}, 0
+	of, busy, ahead := map[*fleet.Machine]traffic{}, 0, 0
 	for _, m := range todo {
-		if periods, calls := r.healthOf(m).traffic(); calls > 0 {
-			of[m], busy = traffic{periods, calls}, busy+1
+		if periods, calls := r.healthOf(m).traffic(r.isAhead(m)); calls > 0 && r.isAhead(m) {
+			of[m], ahead = traffic{2, periods, calls}, ahead+1
+		} else if calls > 0 {
+			of[m], busy = traffic{1, periods, calls}, busy+1
 		}
 	}
 	slices.SortStableFunc(todo, func(a, b *fleet.Machine) int {
-		return cmp.Or(cmp.Compare(of[b].periods, of[a].periods), cmp.Compare(of[b].calls, of[a].calls))
+		return cmp.Or(cmp.Compare(of[b].rank, of[a].rank), cmp.Compare(of[b].periods, of[a].periods),
+			cmp.Compare(of[b].calls, of[a].calls))
 	})
 	size := (waveGrowth - 1) * changed
 	if changed == 0 {
-		size = min(firstMachines, (len(todo)+1)/2, cmp.Or(busy, firstMachines))
+		size = min(firstMachines, (len(todo)+1)/2, cmp.Or(ahead, busy, firstMachines))
 	} else if changed <= firstMachines {
 		size = 2 * firstMachines
 	}
@@ -122,6 +132,7 @@ func (r *rollout) watchEarlier(ctx context.Context, todo []*fleet.Machine) (ok b
 	if err := r.survey(ctx); err != nil {
 		return false, err
 	}
+	r.findAhead()
 	r.before, r.isReported = map[*fleet.Machine]*health{}, map[*fleet.Machine]bool{}
 	r.watched = inState(r.fleet.Machines, fleet.Unchanged)
 	r.watched = slices.DeleteFunc(r.watched, func(m *fleet.Machine) bool {
@@ -158,10 +169,12 @@ func (r *rollout) checkWatched(ctx context.Context, awaitsCalls func() bool) (ok
 			return false, err
 		}
 		isFinal := looks == maxLooks || r.observe == 0
+		if isFinal {
+			r.awaited = len(r.watched)
+		}
 		if problems := r.problems(isFinal); len(problems) > 0 {
 			return r.report(ctx, problems), nil
 		}
-		isSuspicious := slices.ContainsFunc(slices.Collect(maps.Values(r.shares)), share.isSuspicious)
 		silent := r.silent()
 		switch isUnchecked := 2*len(silent) > len(r.watched); {
 		case r.skipsChecks:
@@ -169,13 +182,25 @@ func (r *rollout) checkWatched(ctx context.Context, awaitsCalls func() bool) (ok
 		case isFinal && isUnchecked:
 			return false, exit.Mark(fmt.Errorf("check the machines: no replica of %s has reported on the "+
 				"new version", fleet.Some(silent)), client.ErrUnavailable)
-		case isFinal || !isSuspicious && !isUnchecked && !awaitsCalls():
+		case isFinal || !r.isSuspicious() && !isUnchecked && !awaitsCalls():
 			return true, nil
 		}
 		if fleet.Pause(ctx, min(r.observe, defaultObserve)) != nil {
 			return false, nil
 		}
 	}
+}
+
+// isSuspicious reports whether more calls may show a fault. A quiet machine delays only one wave.
+func (r *rollout) isSuspicious() bool {
+	for _, s := range r.shares {
+		for i := range s.outages {
+			if i >= r.awaited {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(slices.Collect(maps.Values(r.shares)), share.isSuspicious)
 }
 
 // survey asks all nodes about all their replicas in one request, and sums up the watched machines.
@@ -193,7 +218,11 @@ func (r *rollout) survey(ctx context.Context) error {
 		changed = append(changed, r.changedHealthOf(m))
 	}
 	for _, m := range inState(r.fleet.Machines, fleet.Pending) {
-		waiting = append(waiting, r.healthOf(m))
+		if r.isAhead(m) {
+			waiting = append(waiting, &health{calls: r.ahead[m]})
+		} else {
+			waiting = append(waiting, r.healthOf(m))
+		}
 	}
 	r.shares = sharesOf(changed, waiting)
 	r.isTried = r.isTried || len(r.shares) > 0
@@ -208,7 +237,7 @@ func (r *rollout) healthOf(m *fleet.Machine) *health {
 // changedHealthOf is healthOf, but zero unless a replica has applied the change.
 func (r *rollout) changedHealthOf(m *fleet.Machine) *health {
 	if h := r.healthOf(m); h.installed == 0 || h.installed >= installedAt(m) {
-		return h
+		return r.againstBaseline(m, h)
 	}
 	return new(health)
 }
@@ -239,7 +268,7 @@ func (r *rollout) hasTraffic() bool {
 // wasCalled reports whether a watched machine was called in the minute before its change.
 func (r *rollout) wasCalled() bool {
 	return slices.ContainsFunc(r.watched, func(m *fleet.Machine) bool {
-		periods, _ := r.before[m].traffic()
+		periods, _ := r.before[m].traffic(r.isAhead(m))
 		return periods > 0
 	})
 }
@@ -264,19 +293,25 @@ func (r *rollout) lacksCalls() bool {
 // problems returns the first problem of each watched machine that has one.
 func (r *rollout) problems(isFinal bool) map[*fleet.Machine]error {
 	problems := map[*fleet.Machine]error{}
-	risen := slices.SortedFunc(maps.Keys(r.shares), func(a, b function) int {
+	functions := slices.SortedFunc(maps.Keys(r.shares), func(a, b function) int {
 		return cmp.Compare(a.String(), b.String())
 	})
-	risen = slices.DeleteFunc(risen, func(f function) bool { return !r.shares[f].hasRisen(isFinal) })
-	for _, m := range r.watched {
-		h := r.changedHealthOf(m)
-		look, err := h.worseThan(r.before[m], r.shares)
-		if at := slices.IndexFunc(risen, func(f function) bool {
-			return ratio(h.calls[f].Now) > ratio(h.calls[f].Earlier)
-		}); at >= 0 {
-			s := r.shares[risen[at]]
-			look, err = "script logs", fmt.Errorf("%v keeps crashing: in %d of %d calls on the changed "+
-				"machines, and in %.3g%% before", risen[at], s.now.Crashes, s.now.Calls, 100*s.earlier())
+	for i, m := range r.watched {
+		h, before := r.changedHealthOf(m), *r.before[m]
+		if r.isAhead(m) {
+			before.crashing = nil
+		}
+		look, err := h.worseThan(&before, r.shares)
+		for _, f := range functions {
+			s, where := r.shares[f], "the changed machines"
+			if o, ok := s.outages[i]; ok && !s.hasRisen(isFinal) && o.isClear(i < r.awaited) {
+				s, where = o.share, "this machine"
+			} else if !s.hasRisen(isFinal) || ratio(h.calls[f].Now) <= ratio(h.calls[f].Earlier) {
+				continue
+			}
+			look, err = "script logs", fmt.Errorf("%v keeps crashing: in %d of %d calls on %s, and in "+
+				"%.3g%% before", f, s.now.Crashes, s.now.Calls, where, 100*s.earlier())
+			break
 		}
 		if h.installed > installedAt(m) {
 			look, err = "script show", fmt.Errorf("somebody has installed version %d meanwhile",
@@ -357,6 +392,17 @@ func (r *rollout) warnOfGaps() {
 		case ratio(s.now) == 1:
 			doubts = append(doubts, quote.Sprintf("warning: %v has crashed in all %d calls, as in the "+
 				"previous version\n", f, s.now.Calls))
+		default:
+			var names []string
+			for _, i := range slices.Sorted(maps.Keys(s.outages)) {
+				if !r.isReported[r.watched[i]] {
+					names = append(names, r.watched[i].Name)
+				}
+			}
+			if len(names) > 0 {
+				doubts = append(doubts, quote.Sprintf("warning: %v has crashed in all calls on %s; these "+
+					"calls are too few to tell\n", f, fleet.Some(names)))
+			}
 		}
 	}
 	slices.Sort(doubts)

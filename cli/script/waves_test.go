@@ -147,7 +147,7 @@ func TestPushStopsIfANewFunctionCrashesInMostCalls(t *testing.T) {
 
 func TestPushSaysThatAFunctionStillCrashesInAllCalls(t *testing.T) {
 	withTraffic(t, 20, "", func(i int) bool { return i == 1 }, time.Second, func(f tenants) {
-		f.wantReached(f.deploy(shop(2, alwaysCrashes)), exit.Unhealthy, 1)
+		f.wantReached(f.deploy(shop(2, alwaysCrashes), "--skip-checks"), exit.OK, 21)
 		got := f.deploy(shop(3, alwaysCrashes))
 		wantText(f.t, got.Err, "warning: the command put has crashed in all", 1)
 	})
