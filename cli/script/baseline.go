@@ -57,7 +57,8 @@ func (r *rollout) baseline() (base, highest int64) {
 	for _, o := range r.origins.of {
 		all = append(all, o.replaced)
 	}
-	if slices.Sort(all); len(all) == 0 {
+	slices.Sort(all)
+	if len(all) == 0 {
 		return 0, 0
 	}
 	base, highest = all[(len(all)-1)/4], all[len(all)-1]

@@ -119,7 +119,8 @@ func TestAdviceSaysThatTheReplacedVersionCrashedToo(t *testing.T) {
 	f := newTenants(t, 4)
 	f.must(f.push(t.Context(), app(2, "")))
 	f.AdjustReplica = func(r *directory.Replica) {
-		if problems["crashing"](r); strings.Contains(r.Machine, " v3 ") {
+		problems["crashing"](r)
+		if strings.Contains(r.Machine, " v3 ") {
 			problems["conversion"](r)
 		}
 	}

@@ -160,7 +160,9 @@ func TestAdvisedRollbackCoversTheMachinesOfAnEarlierRun(t *testing.T) {
 	f.Add(t, "t-1", "", app(2, ""), directory.Ready)
 	for _, failing := range []string{"t-2", "t-3"} {
 		f.at(failing, "@push", func(func() error) error { return client.ErrUnavailable })
-		wantText(t, f.push(t.Context(), app(3, "")).Err, "script rollback --to 2 ", 1)
+		got := f.push(t.Context(), app(3, ""))
+		wantText(t, got.Err, "script rollback --to 1 ", 1)
+		wantText(t, got.Err, "if that version works, use --to 2\n", 1)
 	}
 }
 

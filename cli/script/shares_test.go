@@ -59,7 +59,8 @@ func TestChanceIsNoOutage(t *testing.T) {
 		chance := []float64{0.002, 0.02, 0.1, 0.5, 0.9}[seed%5]
 		draw := func() (c core.CallCount) {
 			for range random.IntN(2 + int(seed%7)) {
-				if c.Calls++; random.Float64() < chance {
+				c.Calls++
+				if random.Float64() < chance {
 					c.Crashes++
 				}
 			}

@@ -37,7 +37,7 @@ type watch struct {
 	watched    []*fleet.Machine           // they have the change
 	before     map[*fleet.Machine]*health // of the watched machines
 	earlier    int                        // the number of those that an earlier run has changed
-	awaited    int                        // the number of those for whose calls a check has waited all it may
+	awaited    int                        // the number of those that had the longest wait for calls
 	shares     shares                     // of the watched machines
 	isTried    bool                       // a call has run on one of them
 	isReported map[*fleet.Machine]bool    // a problem of it is printed
