@@ -112,6 +112,7 @@ type Undo struct {
 	queue    []*target // see Guard
 	step     []*target // guarded
 	isAtomic bool      // the queue of the plan fits one entry
+	pieces   pieces
 
 	entryRows, stepRows int // the most rows of an atomic undo, and of a step of another
 }

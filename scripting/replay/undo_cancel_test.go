@@ -3,6 +3,7 @@ package replay
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -161,5 +162,59 @@ func TestUndoGoesAheadIfTheInvariantFailsAlready(t *testing.T) {
 	r.call("mint", 1)
 	if p := r.mustUndo(undoOf(r.call("mint", 2)), false); p.Restored != 1 {
 		t.Errorf("got %+v", p)
+	}
+}
+
+// undoPhones has an invariant that depends on the balances, and not on the phones.
+const undoPhones = `local accounts = state.map("accounts")
+local function add(i, n) local a = accounts:get(i) a.sum = a.sum + n accounts:set(i, a) end
+return { name = "bank", version = 1,
+  commands = {
+    open = function(n) for i = 1, n do accounts:set(i, { sum = 0, phone = i }) end end,
+    wipe = function(lo, hi)
+      for i = lo, hi do accounts:set(i, { sum = accounts:get(i).sum }) end
+    end,
+    move = function(from, to, n) add(from, -n) add(to, n) end,
+  },
+  invariant = function()
+    local sum = 0
+    for _, a in accounts:pairs() do sum = sum + a.sum end
+    assert(sum == 0, "the sum is " .. sum)
+  end,
+}`
+
+// Before each command of the undo, a client writes one more of its rows.
+func TestUndoEndsUnderSteadyWritesAndKeepsTheInvariant(t *testing.T) {
+	const rows = 400
+	for seed := range uint64(40) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		r := newUndoRig(t, undoPhones, scripting.NewestLanguage)
+		r.call("open", rows+3)
+		cut := 1 + random.IntN(rows-1)
+		s := Selection{From: r.call("wipe", 1, cut)}
+		r.call("move", rows+1, rows+2, 5)
+		s.To = r.call("wipe", cut+1, rows)
+		run, commands := r.begin(s), 0
+		if seed%4 >= 2 {
+			run.entryRows, run.stepRows = 300, 300
+		}
+		splitAt := int(seed%2) * (1 + random.IntN(8)) // the command before which the transfer is split
+		isSplit := false
+		run.pause = func(bool) bool {
+			if commands++; commands == splitAt {
+				r.call("move", rows+2, rows+3, 1)
+				isSplit = true
+			}
+			r.call("move", 1+random.IntN(rows), rows+3, 1)
+			return true
+		}
+		p, err := run.finish(true)
+		if err != nil && (!isSplit || !errors.Is(err, ErrInvariant)) ||
+			err == nil && (p.Left() > 0 || p.Changed > commands+1) {
+			t.Errorf("seed %d: got %+v, %v", seed, p.Counts, err)
+		}
+		if got := r.node.Tap().Invariant(); got != "holds" && (err == nil || seed%4 < 2) {
+			t.Errorf("seed %d: the invariant %s", seed, got)
+		}
 	}
 }

@@ -89,10 +89,19 @@ func (u *Undo) Restore(guard core.Index, skips bool) (_ []byte, err error) {
 		return nil, ErrChanged
 	}
 	isFirst := u.isAtomic && len(u.step) > 0 && u.step[0].attempts == 1
-	if err := u.recheckInvariant(isFirst); err != nil {
-		return nil, err
+	u.resizePieces()
+	piece := u.piece()
+	if piece == nil || !u.isAtomic { // after whole steps, the invariant may fail for the time being
+		if err := u.recheckInvariant(isFirst); err != nil {
+			return nil, err
+		}
 	}
-	skips = skips && !u.keepsInvariant() // else the nodes would write rows that were not tried
+	if piece != nil {
+		u.step = piece
+	}
+	if skips && u.keepsInvariant() { // the nodes must not write a set of rows that was not tried
+		skips, u.pieces.sent = false, u.step
+	}
 	step := undo.Step{Name: u.selection.String(), Guard: guard, Skips: skips, Rows: u.rowsOf(u.step)}
 	return step.Encode(), nil
 }
