@@ -15,6 +15,9 @@ import (
 type Coverage struct {
 	Spans  []*Span // the newest first; not empty
 	HasLog bool    // the history has an archived log
+	// Ahead is the number of the first spans whose backups the log has not reached yet, as it is
+	// uploaded some seconds late. The next span has the end of the log.
+	Ahead int
 
 	// Unreachable says why archived entries after the newest span cannot be restored; nil: there
 	// are none.
@@ -78,6 +81,7 @@ func ReadCoverage(ctx context.Context, bucket Bucket, name string) (c Coverage, 
 	}
 	branch, _ := branchOf(list, tip.point())
 	c.Spans, c.HasLog = spansOf(branch, chains), len(chains) > 0
+	c.Ahead = countAhead(c.Spans, chains)
 	c.Unreachable = unreachable(c.Spans[0], list, chains, incomplete)
 	for _, b := range damaged {
 		c.Damage = append(c.Damage, unreadable[b.Name])
@@ -146,6 +150,20 @@ func spansOf(branch []Backup, chains []chain) (spans []*Span) {
 		}
 	}
 	return spans
+}
+
+// countAhead returns Coverage.Ahead. If any entry is archived after the end of the newest span with
+// a log, those between them are a gap.
+func countAhead(spans []*Span, chains []chain) int {
+	n := slices.IndexFunc(spans, func(s *Span) bool { return s.run != nil })
+	if n <= 0 || spans[n].run.lostEnd != nil {
+		return 0
+	}
+	end := point{spans[n].Last, spans[n].LastTime}
+	if slices.ContainsFunc(chains, func(c chain) bool { return c.end().compare(end) > 0 }) {
+		return 0
+	}
+	return n
 }
 
 // longestWith returns the chain that has an entry and ends last.
