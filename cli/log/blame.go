@@ -3,7 +3,9 @@ package log
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -70,7 +72,13 @@ func (d *search) run(ctx context.Context) error {
 	options.Meter = progress.New(d.options.Err)
 	defer options.Meter.Clear()
 	for isNewest, ok := true, true; ok; isNewest = false {
-		if err := d.replay(ctx, part, options, isNewest); err != nil {
+		later := d.mark()
+		err := d.replay(ctx, part, options, isNewest)
+		if errors.Is(err, moment.ErrTrimmed) && !isNewest { // and so is every earlier part
+			d.reset(later)
+			break
+		}
+		if err != nil {
 			return err
 		}
 		if d.from == 0 || len(d.found) > 0 && !d.hasEarlier() {
@@ -79,6 +87,29 @@ func (d *search) run(ctx context.Context) error {
 		part, ok = spanOf(d.log.Spans, d.from-1, d.from)
 	}
 	return nil
+}
+
+// mark is what a search has found in some whole parts of the log.
+type mark struct {
+	from  core.Index
+	found []finding
+	moves map[string]core.Index
+}
+
+func (d *search) mark() mark {
+	m := mark{from: d.from, found: slices.Clone(d.found)}
+	if d.row != nil {
+		m.moves = maps.Clone(d.row.moves)
+	}
+	return m
+}
+
+// reset forgets the findings since a mark. Those of half a part need not be the last writes.
+func (d *search) reset(m mark) {
+	d.from, d.found = m.from, m.found
+	if d.row != nil {
+		d.row.moves = m.moves
+	}
 }
 
 // hasEarlier reports whether some key was written before the entries that were searched.

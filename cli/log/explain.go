@@ -113,6 +113,10 @@ type explained struct {
 }
 
 func explain(ctx context.Context, o explainOptions) error {
+	return source.Retry(func() error { return explainOnce(ctx, o) })
+}
+
+func explainOnce(ctx context.Context, o explainOptions) error {
 	options := rerun.Options{Limit: o.limit}
 	if o.JSON && o.limit == 0 {
 		options.Limit = math.MaxInt / 2
@@ -125,7 +129,7 @@ func explain(ctx context.Context, o explainOptions) error {
 		}
 		options.Script, replaying.Copies = &src, 2
 	}
-	request := source.Request{Source: o.source, Moment: moment.Moment{Before: o.index}}
+	request := source.Request{Source: o.source, Moment: moment.Moment{Before: o.index}, NeedsEntries: true}
 	log, err := request.Open(ctx, source.Machine{Name: o.OnMachine}, replaying)
 	if err != nil {
 		return err
@@ -164,8 +168,12 @@ func checkRetained(log *source.Log, index core.Index, again again) error {
 	}
 	isEmpty := func(r interval) bool { return r.first > r.last }
 	all := slices.DeleteFunc(intervalsOf(log.Spans, 1), isEmpty)
-	return exit.Usagef("entry %d is not retained; the entries that can run again are %s%s", index,
-		cmp.Or(listIntervals(all), "none"), again.inArchive(log))
+	gap := moment.GapAt(log.Spans, index)
+	if gap != "" {
+		gap = ", as " + gap
+	}
+	return exit.Usagef("entry %d is not retained%s; the entries that can run again are %s%s", index,
+		gap, cmp.Or(listIntervals(all), "none"), again.inArchive(log))
 }
 
 // run plays the entry on the state before it.

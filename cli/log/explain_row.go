@@ -85,6 +85,7 @@ func parseKey(flag, word string) (key any, _ error) {
 
 // lastWrite returns the index of the last entry that wrote or deleted the row.
 func (r *exactRow) lastWrite(ctx context.Context, o Options, log *source.Log) (core.Index, error) {
+	clear(r.moves) // of an earlier attempt
 	d := &search{options: o, log: log, row: r}
 	if err := d.run(ctx); err != nil {
 		return 0, err

@@ -42,7 +42,8 @@ type Options struct {
 	eval  string // for replay: the argument of eval.Source; empty: none
 	toEnd bool   // for replay: include the entries that are not known to be committed
 
-	salvage bool // for replay: end before the first entry that is damaged
+	salvage  bool // for replay: end before the first entry that is damaged
+	isReplay bool
 }
 
 const (
@@ -158,7 +159,7 @@ func action(env connect.Env, least, most int, run command) cli.ActionFunc {
 			Options: common, From: core.Index(c.Uint64("from")), To: core.Index(c.Uint64("to")),
 			Last: c.Uint64("last"), Query: c.String("query"), Collection: c.String("collection"),
 			Args: c.Args().Slice(), save: c.String("save"), toEnd: c.Bool("to-end"),
-			salvage: c.Bool("salvage"), eval: c.String("eval"),
+			salvage: c.Bool("salvage"), eval: c.String("eval"), isReplay: c.Command.Name == "replay",
 		}
 		o.Machine.Name, o.suffix = c.String("machine"), connect.HintSuffix(c, common)
 		var path string
@@ -182,7 +183,7 @@ func action(env connect.Env, least, most int, run command) cli.ActionFunc {
 			return exit.Usagef("--target is for running nodes, but %s is a directory", path)
 		case o.Source.IsURL() && (o.salvage || o.toEnd):
 			return exit.Usagef("--salvage and --to-end are for a data directory")
-		case c.Command.Name == "replay" && o.Query == "" && len(o.Args) > 0:
+		case o.isReplay && o.Query == "" && len(o.Args) > 0:
 			return exit.Usagef("log replay: arguments need --query")
 		case o.eval != "" && o.Query != "":
 			return exit.Usagef("--eval and --query both ask the state; use only one of them")
@@ -203,14 +204,18 @@ func action(env connect.Env, least, most int, run command) cli.ActionFunc {
 // chooses one.
 func (o Options) read(ctx context.Context, run command) error {
 	r := source.Request{Source: o.Source, AsStored: true, Salvages: o.salvage}
+	r.NeedsEntries = !o.isReplay
 	if named := cmp.Or(o.To, o.From); named > 0 {
 		r.Before = named + 1
 	}
-	log, err := r.Open(ctx, source.Machine{Name: o.OnMachine}, moment.Options{Warnings: o.Err})
-	if err == nil {
-		err = run(ctx, o, log)
-		log.Close()
-	}
+	err := source.Retry(func() error {
+		log, err := r.Open(ctx, source.Machine{Name: o.OnMachine}, moment.Options{Warnings: o.Err})
+		if err != nil {
+			return err
+		}
+		defer log.Close()
+		return run(ctx, o, log)
+	})
 	return r.WithSalvage(err, o.OnMachine)
 }
 

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -234,13 +236,18 @@ func shorten(s string) string {
 // tableRows is the number of rows that are buffered to align their columns.
 const tableRows = 1000
 
-func show(ctx context.Context, o Options, log *source.Log) error {
+func show(ctx context.Context, o Options, log *source.Log) (err error) {
 	lo, hi, err := chooseEntries(ctx, o, log)
 	if err != nil {
 		return err
 	}
 	n := namer{ctx: ctx, options: o, log: log}
 	defer n.close()
+	defer func() {
+		if errors.Is(err, moment.ErrTrimmed) && n.rows > 0 { // source.Retry would print them again
+			err = exit.Usagef("%v", err)
+		}
+	}()
 	read := func(e *core.Entry) row {
 		r := rowOf(e, log.Committed)
 		n.name(e, &r)
@@ -261,5 +268,8 @@ func show(ctx context.Context, o Options, log *source.Log) error {
 		}
 		return err
 	})
+	if errors.Is(err, moment.ErrTrimmed) && n.rows == 0 {
+		return err // without the heading
+	}
 	return errors.Join(err, table.Flush())
 }

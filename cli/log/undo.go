@@ -72,7 +72,8 @@ func newUndo(env connect.Env) *cli.Command {
 			if o.selection, err = parseSelection(c); err != nil {
 				return err
 			}
-			return report(o.Options, undo(c.Context, o))
+			// The error of a step is never moment.ErrTrimmed; see stopped.
+			return report(o.Options, source.Retry(func() error { return undo(c.Context, o) }))
 		}),
 	}
 }
@@ -123,9 +124,11 @@ type undoing struct {
 	meter   *progress.Meter
 	replay  *moment.Replay
 	undo    *rerun.Undo
+	opened  *source.Log
 	spans   []moment.Span // from which the replay has begun
 	log     *connect.Log  // that catchUp has read last; nil: none
 
+	steps    int  // that this run has written
 	isUnsure bool // a step may have written rows beyond the entries that were played
 }
 
@@ -148,7 +151,7 @@ func undo(ctx context.Context, o undoOptions) (err error) {
 		return u.withRemedy(err)
 	}
 	defer log.Close()
-	u.spans = log.Spans
+	u.opened, u.spans = log, log.Spans
 	before := moment.Moment{Before: max(o.selection.From, 2)}
 	if u.replay, err = moment.Open(ctx, u.spans, before, options); err != nil {
 		return err
@@ -273,6 +276,10 @@ func (u *undoing) nothingToUndo(plan rerun.Plan) error {
 	message := fmt.Sprintf("no call in %s has left a row changed", s)
 	if len(plan.Calls) > 0 {
 		message += ", or another undo has taken it back"
+	}
+	if h := u.spans[0].Meta.History; h.After != 0 && len(plan.Calls) == 0 && s.From > h.From {
+		message += fmt.Sprintf("; the machine was restored or recovered after entry %d, and has other "+
+			"entries since", h.From)
 	}
 	if len(plan.Pushes) > 0 {
 		message += "; raft-client script rollback takes back a push"

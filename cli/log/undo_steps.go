@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
 	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
@@ -44,7 +45,7 @@ func (u *undoing) carryOut(ctx context.Context, plan rerun.Plan) error {
 		err = rerun.ErrChanged
 	}
 	now := u.undo.Progress()
-	now.Steps, now.Breaks = plan.Steps, plan.Breaks
+	now.Steps, now.Breaks = max(plan.Steps, u.steps), plan.Breaks
 	now.Values = slices.DeleteFunc(plan.Values, func(v rerun.Value) bool {
 		return !u.undo.HasRestored(v)
 	})
@@ -81,6 +82,7 @@ func (u *undoing) step(ctx context.Context) (isDone bool, _ error) {
 		u.isUnsure = !isRefused
 		return false, err
 	}
+	u.steps++
 	u.meter.Add(rows)
 	err = u.catchUp(ctx, reply.Index)
 	u.isUnsure = err != nil
@@ -119,7 +121,8 @@ func (u *undoing) catchUp(ctx context.Context, index core.Index) error {
 	}
 }
 
-// readLog is one attempt of catchUp. isFinal is true for an error of the machine.
+// readLog is one attempt of catchUp. isFinal is true for an error that another
+// attempt would have too.
 func (u *undoing) readLog(ctx context.Context, index core.Index) (isFinal bool, err error) {
 	if u.log == nil {
 		if u.log, err = u.session.Log(ctx); err != nil {
@@ -138,13 +141,13 @@ func (u *undoing) readLog(ctx context.Context, index core.Index) (isFinal bool, 
 	if index == 0 {
 		index = committed
 	}
-	entries := core.EachEntry(u.replay.At.Index+1, index+1, u.log.Entries)
+	entries := core.EachEntry(u.replay.At.Index+1, index+1, u.opened.Follow(u.log))
 	err = each(entries, func(e *core.Entry) error {
 		err := u.play(e)
 		isFinal = err != nil
 		return err
 	})
-	return isFinal, err
+	return isFinal || errors.Is(err, moment.ErrTrimmed), err
 }
 
 // stopped returns the error of an undo that has not ended, with how far it has come.

@@ -38,3 +38,13 @@ func TestUndoStopsAtAConflictThatOnlyThePlanSees(t *testing.T) {
 		t.Errorf("got %v, want %q", err, want)
 	}
 }
+
+func TestExpiredRowIsNotCountedAsRestored(t *testing.T) {
+	var out strings.Builder
+	result := undone{run: new(undoing)}
+	result.Restored, result.Lapsed = 2, 1
+	const want = "OK restored=1 skipped=0 kept=0 expired=1\n"
+	if err := result.Text(&out); err != nil || !strings.HasSuffix(out.String(), want) {
+		t.Errorf("got %q, %v, want %q", &out, err, want)
+	}
+}

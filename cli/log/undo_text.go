@@ -156,7 +156,11 @@ func (p *undone) Text(w io.Writer) error {
 	if p.Restored > 0 {
 		fmt.Fprintln(&b, p.run.takeBack(p.Plan))
 	}
-	fmt.Fprintf(&b, "OK restored=%d skipped=%d kept=%d\n", p.Restored, p.Changed, p.Kept)
+	fmt.Fprintf(&b, "OK restored=%d skipped=%d kept=%d", p.Restored-p.Lapsed, p.Changed, p.Kept)
+	if p.Lapsed > 0 {
+		fmt.Fprintf(&b, " expired=%d", p.Lapsed)
+	}
+	b.WriteByte('\n')
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -93,6 +93,8 @@ type replayed struct {
 	Since string     `json:"since"` // the time of the first
 	// IsShort: the log does not reach as far back as was asked.
 	IsShort bool `json:"short,omitempty"`
+	// Gap describes the gap in the log that is the reason for IsShort; empty: the log begins there.
+	Gap string `json:"gap,omitempty"`
 
 	options replayOptions
 }
@@ -113,10 +115,20 @@ func checkLoads(src scripting.Source) error {
 }
 
 // compare runs the calls of a period in the real script and in src.
-func compare(ctx context.Context, o replayOptions, src scripting.Source) (*replayed, error) {
+func compare(ctx context.Context, o replayOptions, src scripting.Source) (r *replayed, err error) {
+	err = source.Retry(func() (err error) {
+		r, err = compareOnce(ctx, o, src)
+		return err
+	})
+	return r, err
+}
+
+func compareOnce(ctx context.Context, o replayOptions, src scripting.Source) (*replayed, error) {
 	options := moment.Options{Meter: progress.New(o.Err), Warnings: o.Err, Copies: 2}
 	defer options.Meter.Clear()
-	request := source.Request{Source: o.source, Moment: moment.Moment{IsLatest: true}}
+	request := source.Request{
+		Source: o.source, Moment: moment.Moment{IsLatest: true}, NeedsEntries: true,
+	}
 	log, err := request.Open(ctx, source.Machine{Name: o.OnMachine}, options)
 	if err != nil {
 		return nil, err
@@ -153,6 +165,9 @@ func compare(ctx context.Context, o replayOptions, src scripting.Source) (*repla
 	next := core.Entry{Position: core.Position{Term: r.At.Term, Index: out.To + 1}, Time: r.At.Time}
 	out.Report, err = c.End(&next)
 	out.Since, out.IsShort = moment.Format(out.Report.Since), out.IsShort && out.Push == 0
+	if out.IsShort {
+		out.Gap = moment.GapAt(spans, start.Before-1)
+	}
 	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code != scripting.NoScript {
 		message := fmt.Sprintf("%s (on the state before entry %d, where the replay begins)", f.Message,
 			out.From)
@@ -247,6 +262,8 @@ func (r *replayed) notes() []string {
 		notes[0] += ", when the running script had converted its rows"
 	case r.Push != 0:
 		notes[0] += fmt.Sprintf(", after entry %d has installed the running script", r.Push)
+	case r.Gap != "":
+		notes = append(notes, "warning: the earlier calls were not compared, as "+r.Gap+".")
 	case r.IsShort:
 		notes[0] += "; the log reaches back no further"
 	}

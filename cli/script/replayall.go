@@ -79,6 +79,8 @@ func (r *replayed) gaps() (notes []string) {
 		notes = append(notes, less+"only the time since the running script has converted its rows.")
 	case r.Push != 0:
 		notes = append(notes, less+"only the time since the running script was installed.")
+	case r.Gap != "":
+		notes = append(notes, less+"the log has a gap.")
 	case r.IsShort:
 		notes = append(notes, less+"the log reaches back no further.")
 	}

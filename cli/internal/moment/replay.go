@@ -36,6 +36,10 @@ type Options struct {
 // ErrNotCovered is returned by Open and Save for a moment that no span has.
 var ErrNotCovered = errors.New("moment: the moment is not covered")
 
+// ErrTrimmed is returned by a Span for a snapshot or an entry that its node has removed since the
+// span was made.
+var ErrTrimmed = errors.New("moment: the history was removed while it was read")
+
 // Replay is a machine in the state of a moment, with the entries after it. Close closes the
 // machine.
 type Replay struct {
@@ -169,7 +173,7 @@ func open(ctx context.Context, spans []Span, m Moment, o Options, memory *gauge)
 		return nil, exit.Mark(exit.Usagef("%v is not covered; covered is %s", m, Covered(r.spans)),
 			ErrNotCovered)
 	}
-	if m.isBase { // no flag has named it
+	if m.isBase || errors.Is(r.failure, ErrTrimmed) { // no flag has named it, or the spans are old
 		return nil, r.failure
 	}
 	if f, ok := errors.AsType[*core.Failure](r.failure); ok { // only its message would be printed
@@ -296,7 +300,7 @@ func (r *replay) isFinal(s *Span, err error) bool {
 		return true
 	}
 	r.failure = cmp.Or(r.failure, err)
-	if len(r.spans) > 1 || !r.moment.isBase {
+	if (len(r.spans) > 1 || !r.moment.isBase) && !errors.Is(err, ErrTrimmed) {
 		r.warn("%v; looking for another copy", err)
 	}
 	return false

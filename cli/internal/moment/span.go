@@ -94,6 +94,26 @@ func Reach(spans []Span, from core.Index) core.Index {
 	return from
 }
 
+// GapAt describes the gap between two spans in which an entry is. It is empty if there is none.
+func GapAt(spans []Span, index core.Index) string {
+	var before, after core.Index // the last entry before the gap, and the base after it
+	for _, s := range spans {
+		switch base := s.Meta.Snapshot.Index; {
+		case s.Last < index:
+			before = max(before, s.Last)
+		case base < index:
+			return ""
+		default:
+			after = min(cmp.Or(after, base), base)
+		}
+	}
+	if before == 0 || after == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the log has a gap from entry %d up to the snapshot at entry %d", before+1,
+		after)
+}
+
 func byBase(a, b Span) int { return cmp.Compare(a.Meta.Snapshot.Index, b.Meta.Snapshot.Index) }
 
 // maxListed bounds the ranges in a message, of which the newest are listed.

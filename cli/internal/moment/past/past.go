@@ -144,7 +144,15 @@ type exporter interface {
 
 // open returns the state at the moment, whose machine is a scripting.Machine. release closes its
 // source.
-func (r Request) open(ctx context.Context) (_ *moment.Replay, release func(), _ error) {
+func (r Request) open(ctx context.Context) (replay *moment.Replay, release func(), err error) {
+	err = source.Retry(func() (err error) {
+		replay, release, err = r.openOnce(ctx)
+		return err
+	})
+	return replay, release, err
+}
+
+func (r Request) openOnce(ctx context.Context) (_ *moment.Replay, release func(), _ error) {
 	o := moment.Options{Meter: progress.New(r.options.Err), Warnings: r.options.Err, IsRead: true}
 	log, err := r.Open(ctx, source.Machine{Name: r.options.OnMachine}, o)
 	if err != nil {

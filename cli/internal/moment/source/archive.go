@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -108,8 +109,11 @@ func (r Request) archivedSpans(
 		return nil, exit.Usagef("%s has backups, but no archived log; that needs log=on in the URL of "+
 			"--backup", a.Bucket)
 	}
-	if r.AsStored && c.Unreachable != nil {
+	if (r.AsStored || r.NeedsEntries) && c.Unreachable != nil {
 		warn("warning: the newest entries are left out: %v", c.Unreachable)
+	}
+	if r.NeedsEntries && c.Ahead > 0 {
+		return r.withoutAhead(spans, c.Spans[c.Ahead], warn), nil
 	}
 	newest, at := &spans[0], r.At.UnixNano()
 	if r.At.IsZero() || at <= newest.Until || !c.HasLog || c.Unreachable != nil || c.Damage != nil {
@@ -128,6 +132,19 @@ func (r Request) archivedSpans(
 	warn("warning: %s; this one is taken to have been idle", ends)
 	newest.Until = at
 	return spans, nil
+}
+
+// withoutAhead removes the backups after the span that has the end of the log. It warns of them,
+// unless the request names an earlier entry.
+func (r Request) withoutAhead(
+	spans []moment.Span, end *archive.Span, warn func(string, ...any),
+) []moment.Span {
+	n := slices.IndexFunc(spans, func(s moment.Span) bool { return s.Meta.Snapshot.Index <= end.Last })
+	if r.Before == 0 || r.Before > end.Last {
+		warn("warning: the archived log ends at entry %d of %s, and has not reached the newest backup, "+
+			"at entry %d, yet", end.Last, moment.Format(end.LastTime), spans[0].Last)
+	}
+	return spans[max(n, 0):]
 }
 
 // openSaved returns the spans of the branch of a backup, the newest first.

@@ -59,6 +59,9 @@ type Request struct {
 	// AsStored asks for the log as one node stores it, with the entries that are not known to be
 	// committed, and whatever plugin its machine has. That node is --target, or else the leader.
 	AsStored bool
+	// NeedsEntries says that the caller reads calls, and not only a state. The log of an archive then
+	// ends with its last entry, even if a backup is later.
+	NeedsEntries bool
 	// Salvages accepts a data directory in which the machine is damaged. It needs AsStored.
 	Salvages bool
 

@@ -30,12 +30,7 @@ func (r Request) OpenToPresent(
 	if err != nil || r.path == "" {
 		return present, err
 	}
-	m.History = present.Spans[0].Meta.History.ID
-	earlier, err := r.Open(ctx, m, o)
-	if errors.Is(err, backupurl.ErrNoBackup) { // checkSame says whose backups are there
-		m.History = 0
-		earlier, err = r.Open(ctx, m, o)
-	}
+	earlier, err := r.openEarlier(ctx, m, present.Spans[0].Meta.History, o)
 	if err != nil {
 		present.Close()
 		return nil, err
@@ -57,6 +52,27 @@ func (r Request) OpenToPresent(
 		}
 	}
 	return joined, nil
+}
+
+// openEarlier returns the log of a history in the source. If other commands would find the entry
+// Request.Before in an ancestor, or the history has no backup, it returns the log that they would
+// read, and checkSame says whose it is.
+func (r Request) openEarlier(
+	ctx context.Context, m Machine, h core.History, o moment.Options,
+) (*Log, error) {
+	if h.After != 0 && r.IsURL() {
+		if log, err := r.Open(ctx, m, moment.Options{}); err == nil { // the next Open reports errors
+			if h.DescendsFrom(log.Spans[0].Meta.History.ID) && r.Before <= log.Committed {
+				return log, nil
+			}
+			log.Close()
+		}
+	}
+	log, err := r.Open(ctx, Machine{Name: m.Name, History: h.ID}, o)
+	if errors.Is(err, backupurl.ErrNoBackup) {
+		return r.Open(ctx, m, o)
+	}
+	return log, err
 }
 
 // checkSame returns an error unless the source and the cluster have one history of one machine, in

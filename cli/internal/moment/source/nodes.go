@@ -118,19 +118,19 @@ func openNode(ctx context.Context, o connect.Options, machine string) (log *Log,
 	if err != nil {
 		return nil, err
 	}
+	adviser := &Log{backups: func() *core.BackupStatus {
+		status, _ := session.Status(ctx) // a user may lack the right
+		return status.Backup
+	}}
 	from, err := session.Log(ctx)
 	if err == nil {
-		log, err = storedLog(from, backup.Meta{Name: machine})
+		log, err = storedLog(trimming{from, adviser}, backup.Meta{Name: machine})
 	}
 	if err != nil {
 		session.Close()
 		return nil, err
 	}
-	log.close = session.Close
-	log.backups = func() *core.BackupStatus {
-		status, _ := session.Status(ctx) // a user may lack the right
-		return status.Backup
-	}
+	log.close, log.backups = session.Close, adviser.backups
 	return log, nil
 }
 
@@ -147,7 +147,10 @@ func openRunning(ctx context.Context, o connect.Options, machine string) (*Log, 
 		logs = logs[:min(len(logs), 1)]
 	}
 	var spans []moment.Span
-	present := replicas{ctx, logs, o.Timeout}.present
+	all := &Log{
+		backups: func() *core.BackupStatus { return logs[0].Status.Backup }, close: session.Close,
+	}
+	present := replicas{ctx, logs, o.Timeout, all}.present
 	for n, log := range logs {
 		s := log.Status
 		meta := backup.Meta{Cluster: s.Cluster, Node: s.Node, Name: machine, History: historyIn(s)}
@@ -159,7 +162,7 @@ func openRunning(ctx context.Context, o connect.Options, machine string) (*Log, 
 		if g.Unready == "" && g.CommitIndex == g.LastIndex {
 			idleAt = g.LogTime
 		}
-		own, err := spansOf(log, meta, idleAt)
+		own, err := spansOf(trimming{log, all}, meta, idleAt)
 		for i := range own {
 			own[i].Report = moment.Report{Index: g.AppliedIndex, Time: g.AppliedTime, Size: g.Size}
 			own[i].Present = present
@@ -176,8 +179,6 @@ func openRunning(ctx context.Context, o connect.Options, machine string) (*Log, 
 		session.Close()
 		return nil, failure
 	}
-	backups := func() *core.BackupStatus { return logs[0].Status.Backup }
-	return &Log{
-		Spans: spans, Committed: moment.Last(spans), backups: backups, close: session.Close,
-	}, nil
+	all.Spans, all.Committed = spans, moment.Last(spans)
+	return all, nil
 }

@@ -24,6 +24,7 @@ type replicas struct {
 	ctx     context.Context
 	logs    []connect.NodeLog
 	timeout time.Duration
+	of      *Log
 }
 
 // present implements moment.Span.Present. It waits until some replica has applied the entry.
@@ -42,7 +43,8 @@ func (r replicas) present(after core.Index) (moment.Span, bool) {
 			case d.Sum == 0:
 				blanks[i]++
 			case d.Index >= after:
-				s := moment.Span{Last: d.Index, Entries: log.Entries, Digests: []moment.Digest{d}}
+				s := moment.Span{Last: d.Index, Digests: []moment.Digest{d}}
+				s.Entries = r.of.Follow(log.Log)
 				s.Meta.Snapshot.Index = after
 				return s, true
 			}

@@ -82,14 +82,17 @@ func (r Request) Has(ctx context.Context, name string) (bool, error) {
 // Save writes the state of a machine at the moment as a backup file; see moment.Save.
 func (r Request) Save(
 	ctx context.Context, w io.Writer, m Machine, o moment.Options,
-) (moment.Saved, error) {
-	log, err := r.Open(ctx, m, o)
-	if err != nil {
-		return moment.Saved{}, err
-	}
-	defer log.Close()
-	saved, err := moment.Save(ctx, w, log.Spans, r.Moment, o)
-	return saved, log.WithArchive(err)
+) (saved moment.Saved, err error) {
+	err = Retry(func() error {
+		log, err := r.Open(ctx, m, o)
+		if err != nil {
+			return err
+		}
+		defer log.Close()
+		saved, err = moment.Save(ctx, w, log.Spans, r.Moment, o)
+		return log.WithArchive(err)
+	})
+	return saved, err
 }
 
 // Open returns the log of a machine. Every command that reads a log gets it here.
