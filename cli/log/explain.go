@@ -129,7 +129,8 @@ func explainOnce(ctx context.Context, o explainOptions) error {
 		}
 		options.Script, replaying.Copies = &src, 2
 	}
-	request := source.Request{Source: o.source, Moment: moment.Moment{Before: o.index}, NeedsEntries: true}
+	request := source.Request{Source: o.source, NeedsEntries: true}
+	request.Before = o.index
 	log, err := request.Open(ctx, source.Machine{Name: o.OnMachine}, replaying)
 	if err != nil {
 		return err

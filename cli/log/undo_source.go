@@ -20,7 +20,8 @@ import (
 // them may have written a row that the undo would overwrite.
 func (o undoOptions) openLog(ctx context.Context, options moment.Options) (*source.Log, error) {
 	s := o.selection
-	request := source.Request{Source: o.source, Moment: moment.Moment{Before: s.From}, NeedsEntries: true}
+	request := source.Request{Source: o.source, NeedsEntries: true}
+	request.Before = s.From
 	log, err := request.OpenToPresent(ctx, o.Options, options)
 	if errors.Is(err, source.ErrNotJoined) {
 		return nil, &rerun.RefusalError{Reason: err.Error()}

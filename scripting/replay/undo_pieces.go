@@ -26,7 +26,8 @@ type pieces struct {
 func (u *Undo) resizePieces() {
 	p, hits, isWritten := &u.pieces, 0, false
 	for _, t := range p.sent {
-		if isWritten = isWritten || t.restored != nil; u.isSkipped(t) {
+		isWritten = isWritten || t.restored != nil
+		if u.isSkipped(t) {
 			hits++
 		}
 	}
@@ -34,7 +35,8 @@ func (u *Undo) resizePieces() {
 	if isWritten {
 		rows = min(2*rows, undo.MaxRows)
 	} else if hits > 0 {
-		if p.misses++; p.misses >= maxMisses {
+		p.misses++
+		if p.misses >= maxMisses {
 			rows = max(len(p.sent)/(hits+1), 1)
 		}
 	}
