@@ -236,7 +236,7 @@ func TestPushOverUnfinishedConversionWarns(t *testing.T) {
 	without := Source{Name: "m.lua", Text: fmt.Appendf(nil,
 		`return {name = %q, version = 3, commands = {f = function() end}}`, l.installed.Load().Name)}
 	for want, src := range map[string]Source{
-		"must also do what the running one does": third, "so its conversion stops": without,
+		"that the running one has not converted": third, "so its conversion stops": without,
 	} {
 		l.wantAnswer(want, "@losses", src.Name, string(src.Text), NewestLanguage)
 	}

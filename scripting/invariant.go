@@ -76,7 +76,7 @@ func (c *invariantCheck) run() (verdict, why string) {
 	f := c.call(c.s, space.Live())
 	var mayMend, writesRow bool
 	if f != nil && migrates(c.s, c.old) {
-		mayMend, writesRow = c.firstEffect(space.Live())
+		mayMend, writesRow = firstEffect(c.s, space.Live(), c.old.Version)
 	}
 	isBroken := f != nil && c.doubt == "" && c.hasHeld(space)
 	switch {
@@ -135,11 +135,10 @@ func (c *invariantCheck) call(s *script.Script, v *state.View) *core.Failure {
 
 // firstEffect reports whether migrate has anything to do, and whether it begins by writing a row.
 // It calls the function as a query, which ends before its first effect.
-func (c *invariantCheck) firstEffect(v *state.View) (has, isWrite bool) {
-	s := c.s
+func firstEffect(s *script.Script, v *state.View, version int) (has, isWrite bool) {
 	s.Entry, s.Space, s.View, s.Poll = nil, nil, v, script.Poll{}
 	s.Reset()
-	from := value.NewReader(value.AppendNumber(nil, float64(c.old.Version)))
+	from := value.NewReader(value.AppendNumber(nil, float64(version)))
 	r := s.Invoke(script.Migrate, "migrate", &script.Call{R: from, Arguments: 1})
 	if r.Failure == nil {
 		return s.Poll.NeedsEntry, false

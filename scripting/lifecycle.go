@@ -191,14 +191,21 @@ func (m *Machine) rollback(e *core.Entry, a *arguments) (core.Result, error) {
 	if err != nil {
 		return core.Result{}, err
 	}
+	isLeft := false
 	if callsRollback(m.writer, s) && !skips {
 		if r := m.callRollback(e, m.writer, s.Version); r.Failure != nil {
 			m.space.Rollback(0)
 			m.effects.Rollback(0)
 			return r, m.reloadBroken(e.Index)
 		}
+	} else if isLeft, err = staysMigrated(running, m.space.Live(), s.Version); err != nil {
+		return core.Result{}, err
 	}
-	return m.replaceScript(e, next, s, running.Previous[1:], nil)
+	r, err := m.replaceScript(e, next, s, running.Previous[1:], nil)
+	if isLeft && err == nil && r.Failure == nil {
+		m.recordMigrated(running.Version)
+	}
+	return r, err
 }
 
 // callsRollback reports whether a rollback from s to earlier calls the function rollback.

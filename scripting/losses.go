@@ -46,8 +46,8 @@ func (v *view) losses(a *arguments) core.Result {
 		warnings = append(warnings, w)
 	}
 	answer := map[string]any{"warnings": warnings}
-	for _, w := range append(v.notesOn(lint.Subject{Script: next, Text: target.Text}, src),
-		v.endedExports(target.Language)...) {
+	for _, w := range slices.Concat(v.notesOn(lint.Subject{Script: next, Text: target.Text}, src),
+		v.endedExports(target.Language), v.repeatedMigrations(next)) {
 		notes, _ := answer["notes"].([]any)
 		answer["notes"] = append(notes, w)
 	}
@@ -191,7 +191,8 @@ func (v *view) unfinishedConversions(next *script.Script) (warnings []string) {
 				c.Name))
 		case next.Collections[number].Converts:
 			warnings = append(warnings, fmt.Sprintf("the conversion of '%s' has not finished, so "+
-				"convert.%[1]s of version %d must also do what the running one does", c.Name, next.Version))
+				"convert.%[1]s of version %d must also handle the rows that the running one has not "+
+				"converted", c.Name, next.Version))
 		}
 	}
 	return warnings

@@ -62,7 +62,8 @@ func readEmptiedMark(in *bufio.Reader) bool {
 func isEmpty(s *script.Script, rows, timers *state.View) bool {
 	for i, name := range rows.Names() {
 		switch {
-		case i < len(s.Collections), name == script.RandomName, name == script.ZonesName:
+		case i < len(s.Collections), name == script.RandomName, name == script.ZonesName,
+			name == migratedName:
 		case name == script.OutboxName:
 			if len(script.Outbox{View: rows, At: i}.Loads()) > 0 {
 				return false
