@@ -55,14 +55,22 @@ func OfRollback(rows Rows, running, next Subject) (warnings []string) {
 	if running.Has(script.Migrate) && !running.Has(script.Rollback) &&
 		next.Version < running.Version {
 		warnings = append(warnings, fmt.Sprintf("version %d has migrate and no rollback, so the data "+
-			"stays migrated; the migrate of the next push gets from = %d, and must not do that work again",
+			"stays migrated; a second push of it gets from = %d, and runs its migrate on that data again. "+
+			"Unless that recomputes its result, first take back the earlier push with log undo",
 			running.Version, next.Version))
 	}
+	var mended []string
+	unless := ""
+	if running.Has(script.Rollback) && next.Version < running.Version {
+		mended = rollbackOf(running).collections
+		unless = " unless the function rollback converts them"
+	}
 	for _, m := range running.Collections {
-		if m.Converts && c.count(m.Name) > 0 && next.Number(m.Name) >= 0 {
+		if m.Converts && c.count(m.Name) > 0 && next.Number(m.Name) >= 0 &&
+			!slices.Contains(mended, m.Name) {
 			warnings = append(warnings, fmt.Sprintf("version %d has convert.%s, and its rows stay in the "+
-				"new form; if version %d cannot read that, push a version that converts them back",
-				running.Version, m.Name, next.Version))
+				"new form%s; if version %d cannot read that, push a version that converts them back",
+				running.Version, m.Name, unless, next.Version))
 		}
 	}
 	return warnings

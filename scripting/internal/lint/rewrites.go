@@ -23,6 +23,8 @@ type Rewrite struct {
 	texts      []string // its string literals and names of fields
 	assigned   []string // the fields that it assigns
 
+	collections []string // those that it uses, as far as the text tells
+
 	tests      []func(from float64) bool // the comparisons of its first parameter with numbers
 	isComputed bool                      // that parameter may have other uses
 }
@@ -30,16 +32,7 @@ type Rewrite struct {
 // Rewrites returns the functions of convert of a script, and then its migrate.
 func Rewrites(s Subject) (all []Rewrite) {
 	c, vm := newChecker(s, ""), language.Inspect(s.Script)
-	add := func(name string, value func() lua.Value) {
-		r := Rewrite{Name: name, isComputed: true}
-		if vm != nil {
-			if o, ok := vm.OriginOf(value()); ok {
-				t := c.treeOf(o.Module + ".lua")
-				r.read(t, t.numbered[o.Number])
-			}
-		}
-		all = append(all, r)
-	}
+	add := func(name string, value func() lua.Value) { all = append(all, c.rewrite(vm, name, value)) }
 	for _, m := range s.Collections {
 		if m.Converts {
 			add("convert."+m.Name, func() lua.Value {
@@ -51,6 +44,25 @@ func Rewrites(s Subject) (all []Rewrite) {
 		add("migrate", func() lua.Value { return vm.Function(script.Migrate, "") })
 	}
 	return all
+}
+
+// rollbackOf returns the function rollback of a script that has one.
+func rollbackOf(s Subject) Rewrite {
+	vm := language.Inspect(s.Script)
+	value := func() lua.Value { return vm.Function(script.Rollback, "") }
+	return newChecker(s, "").rewrite(vm, "rollback", value)
+}
+
+// rewrite reads a function, unless vm is nil.
+func (c *checker) rewrite(vm *language.Inspection, name string, value func() lua.Value) Rewrite {
+	r := Rewrite{Name: name, isComputed: true}
+	if vm != nil {
+		if o, ok := vm.OriginOf(value()); ok {
+			t := c.treeOf(o.Module + ".lua")
+			r.read(t, t.numbered[o.Number])
+		}
+	}
+	return r
 }
 
 // Includes reports whether r has all the statements of other.
@@ -126,6 +138,10 @@ func (r *Rewrite) expand(t *tree, root, scope any, seen map[*variable]bool) []st
 			words = append(words, r.expand(t, v.value, v.value, seen)...)
 		case !t.declaresCollection(v.value):
 			r.isClosed = false
+		default:
+			if args := v.value.(*ast.FuncCallExpr).Args; len(args) > 0 {
+				r.collections = append(r.collections, textOf(args[0]))
+			}
 		}
 	}
 	return words
