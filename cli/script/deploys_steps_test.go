@@ -132,6 +132,9 @@ func (w *world) deployed(r *release, target string, jumps bool) {
 		if w.runs(name) != r {
 			w.fail("the push has succeeded, but %s runs %v", name, w.runs(name))
 		}
+		if kept := w.kept(name); r.kind == "scale" && len(w.amounts[name]) > 0 && len(kept) > 1 {
+			w.migrateTwice(r, name)
+		}
 	}
 	w.events["push "+wayTo(target)]++
 	if jumps {
@@ -147,6 +150,26 @@ func (w *world) deployed(r *release, target string, jumps bool) {
 		w.catchUp(r, w.template)
 		w.pushNext(r, w.template)
 	}
+}
+
+const stayedMigrated = "the data has stayed migrated"
+
+// migrateTwice rolls a machine back without the function rollback, and pushes r again. That spoils
+// the amounts, so it works on a copy.
+func (w *world) migrateTwice(r *release, name string) {
+	w.Add(w.t, "copy", "", r.source, directory.Ready)
+	defer w.Set("copy", directory.Dropped)
+	w.must(w.Machine("copy").Restore(bytes.NewReader(w.snapshot(name))))
+	w.Around = nil
+	run := func(words ...string) connecttest.Outcome {
+		words = append(append([]string{"script"}, words...), "--skip-checks", "--on-machine=copy")
+		return w.Run(w.t.Context(), New, words...)
+	}
+	run("rollback", "--skip-function")
+	if got := run("push", w.file(r)); !strings.Contains(got.Err, stayedMigrated) {
+		w.fail("%s migrates twice to %v, without a warning: %+v", name, r, got)
+	}
+	w.events["repeated migrate"]++
 }
 
 // gaps reports whether a push of r may have a reason to speak of a skipped version, and whether a
@@ -351,17 +374,21 @@ type backup struct {
 	snapshot []byte
 }
 
-func (w *world) backUp() {
-	name := draw(w, w.tenants())
+func (w *world) snapshot(name string) []byte {
 	snapshot, err := w.Machine(name).Snapshot()
 	w.must(err)
 	defer snapshot.Release()
 	var data bytes.Buffer
 	_, err = snapshot.WriteTo(&data)
 	w.must(err)
+	return data.Bytes()
+}
+
+func (w *world) backUp() {
+	name := draw(w, w.tenants())
 	w.tell("%s is backed up on %v", name, w.runs(name))
 	amounts := maps.Clone(w.amounts[name])
-	w.backups = append(w.backups, backup{name, w.runs(name), amounts, data.Bytes()})
+	w.backups = append(w.backups, backup{name, w.runs(name), amounts, w.snapshot(name)})
 }
 
 func (w *world) restore() { w.restoreFrom(draw(w, w.backups)) }

@@ -39,7 +39,7 @@ var wantedEvents = []string{
 	"skip refused by name", "skip refused by pattern", "skip warned of", "skip covered",
 	"advised command", "rollback by name", "rollback by pattern", "interrupted rollback",
 	"rollback with a function", "rollback of a new field", "rollback of a new tenant",
-	"rollback refused", "sign-up", "restore", "conversion half done",
+	"rollback refused", "sign-up", "restore", "conversion half done", "repeated migrate",
 }
 
 // TestDeploysAgainstAModel lets an operator push, roll back, sign tenants up and restore them, in
@@ -50,6 +50,7 @@ var wantedEvents = []string{
 //   - A harmful version is refused. A right one is installed, at the latest after the commands
 //     that its refusal advises.
 //   - A push speaks of a skipped version only if there may be one.
+//   - A push warns of a migrate that would run twice, and of no other.
 //   - A rollback is refused only if rows would not fit, or if no machine has kept the script.
 func TestDeploysAgainstAModel(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // loading scripts makes much garbage
@@ -254,6 +255,9 @@ func (w *world) run(cutAt int, words ...string) connecttest.Outcome {
 		if w.state(false) != scripts || w.worked == worked && w.state(true) != rows {
 			w.fail("a plan or refusal has changed a machine: got %s, want %s", w.state(true), rows)
 		}
+	}
+	if strings.Contains(got.Err, stayedMigrated) {
+		w.fail("false alarm: each rollback has taken its migration back")
 	}
 	w.check()
 	return got
