@@ -2,6 +2,9 @@ package script
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -75,6 +78,9 @@ func (c *change) rollback(
 			if err := verify(); err != nil {
 				return nil, err
 			}
+			if skips {
+				c.warnOfSkippedFunction(running)
+			}
 			return last()
 		})
 	case skips:
@@ -85,4 +91,31 @@ func (c *change) rollback(
 		return nil, err
 	}
 	return last()
+}
+
+// warnOfSkippedFunction says what the function rollback would have prevented. The machine's own
+// warnings assume that it is called.
+func (c *change) warnOfSkippedFunction(running answer) {
+	if source, _ := running["source"].(string); strings.Contains(source, "rollback") {
+		c.note(fmt.Sprintf("without the function rollback, the data stays as version %d has converted "+
+			"or migrated it; a second push of it runs its migrate on that data again",
+			running.number("version")))
+	}
+}
+
+// functionFailure returns the failure of a function rollback in err, or nil.
+func functionFailure(err error) *core.Failure {
+	if f, ok := errors.AsType[*core.Failure](err); ok && strings.HasPrefix(f.Message, "rollback: ") {
+		return f
+	}
+	return nil
+}
+
+// withWayBack adds to the failure of a function rollback how to go back without it.
+func withWayBack(err error) error {
+	if f := functionFailure(err); f != nil {
+		f.Message += "; push a new version whose convert gives the rows their earlier form, or add " +
+			"--skip-function to go back with the rows as they are"
+	}
+	return err
 }

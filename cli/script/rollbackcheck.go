@@ -19,8 +19,8 @@ import (
 const earlierLanguage = 12
 
 // needsEarlier ends the messages about a cluster that is not known to have that version.
-const needsEarlier = "needs feature level 8, which raft-client cluster upgrade sets, and the " +
-	"right cluster:status"
+const needsEarlier = "needs the right cluster:status and feature level 8: run release 0.8 or " +
+	"later on all nodes, and then raft-client cluster upgrade"
 
 // verify refuses a rollback along a way if it would leave rows that do not fit the last version, or
 // break its invariant. Rows need not fit the versions in between. It returns the report of a plan,
@@ -137,7 +137,10 @@ func (b *rollingBack) verifier(
 			return err
 		} else if !can {
 			if source, _ := running["source"].(string); strings.Contains(source, "checked") {
-				c.note("the rows are not compared with the earlier version's types; that " + needsEarlier)
+				c.note(fmt.Sprintf("the rows are not compared with the earlier version's types, so commands "+
+					"can fail on rows that have fields of version %d; if they do, push that version again. "+
+					"The comparison %s. After that, script upgrade lets commands keep the fields that were "+
+					"added", running.number("version"), needsEarlier))
 			}
 			return nil
 		}

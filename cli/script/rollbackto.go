@@ -142,7 +142,7 @@ func (b *rollingBack) plan(
 	if err == nil && report["writes"] != nil {
 		report["writes"], err = report.writes()
 	}
-	return report, err
+	return report, withWayBack(err)
 }
 
 // lacksHistory reports whether a machine has failed because it has no script to go back to.
@@ -151,11 +151,18 @@ func lacksHistory(m *fleet.Machine) bool {
 	return ok && f.Code == scripting.NoHistory
 }
 
-// lacksOnlyHistory reports whether a repetition of a rollback would change nothing.
-func lacksOnlyHistory(f *fleet.Fleet) bool {
-	return slices.ContainsFunc(f.Machines, lacksHistory) &&
+// failsAgain reports whether a repetition would fail on a machine as its rollback has. The error
+// then has its own advice.
+func failsAgain(m *fleet.Machine) bool {
+	f, ok := errors.AsType[*core.Failure](m.Err)
+	return ok && f.Code == scripting.Refused || lacksHistory(m) || functionFailure(m.Err) != nil
+}
+
+// isRepeatedInVain reports whether a repetition of a rollback would change nothing.
+func isRepeatedInVain(f *fleet.Fleet) bool {
+	return slices.ContainsFunc(f.Machines, failsAgain) &&
 		!slices.ContainsFunc(f.Machines, func(m *fleet.Machine) bool {
-			return m.State == fleet.Pending || m.Err != nil && !lacksHistory(m)
+			return m.State == fleet.Pending || m.Err != nil && !failsAgain(m)
 		})
 }
 
@@ -271,7 +278,7 @@ func (b *rollingBack) apply(ctx context.Context, c *change) (installed answer, e
 		}
 		installed, err = c.rollback(ctx, running, b.skips, verify)
 		if err != nil || len(w.scripts) <= 1 {
-			return installed, err
+			return installed, withWayBack(err)
 		}
 	}
 	return nil, &core.Failure{Code: scripting.Outdated, Message: "scripts were pushed meanwhile"}

@@ -489,7 +489,7 @@ func (r *rollout) advise(o connect.Options) {
 	case changed == 0:
 		fmt.Fprintln(o.Err, "no machine was changed")
 		return
-	case r.isRollback && lacksOnlyHistory(r.fleet):
+	case r.isRollback && isRepeatedInVain(r.fleet):
 	case r.fleet.Count(fleet.Pending, fleet.Failed, fleet.Unknown) == 0 && len(r.failing()) > 0:
 	case r.fleet.Count(fleet.Unhealthy) > 0 && !r.skipsChecks && !r.isRollback:
 		fmt.Fprintln(o.Err, "to continue, mend the unhealthy machines and repeat the command, or add "+

@@ -294,7 +294,7 @@ func (j *jump) judge(all []missed) error {
 		}
 		for _, name := range doubtful {
 			doubts = append(doubts, fmt.Sprintf("the machine skips version %d, so %s of version %d must "+
-				"also do what %[2]s of version %[1]d does", s.version, name, j.version))
+				"also handle data on which %[2]s of version %[1]d has not run", s.version, name, j.version))
 		}
 	}
 	if len(lacks) > 0 && !j.c.skipsChecks {

@@ -75,7 +75,7 @@ func TestPushNoticesASkippedVersion(t *testing.T) {
 		"left in": {app(2, atLeast2), plain, []string{app(2, atLeast2), app(3, atLeast2)},
 			"", ""},
 		"another convert": {v1, app(20, atLeast3), []string{v1, app(2, atLeast2)},
-			"", "convert.rows of version 20 must also do what convert.rows of version 2 does"},
+			"", "version 20 must also handle data on which convert.rows of version 2 has not run"},
 		"short history": {v1, plain, long, "", "the history of model begins with version 3"},
 		"rolled back elsewhere": {app(2, atLeast2), plain, []string{v1, app(3, "")},
 			"", "needs script rollback --to 1"},

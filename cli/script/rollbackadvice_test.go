@@ -1,0 +1,115 @@
+package script
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+func TestPushWarnsOfAMigrationThatARollbackHasLeft(t *testing.T) {
+	const (
+		each    = "for k, n in rows:pairs() do rows:set(k, n * 100) end"
+		scales  = "migrate = function(from) if from < 2 then " + each + " end end,"
+		idle    = "migrate = function(from) if from < 1 then " + each + " end end,"
+		undoes  = "rollback = function() rows:set('a', 5) end,"
+		warning = "version 2 was rolled back, and the data has stayed migrated"
+	)
+	for name, c := range map[string]struct {
+		first, flag string
+		version     int
+		second      string
+		want        int
+	}{
+		"same file":            {scales, "", 2, scales, 1},
+		"later version":        {scales, "", 7, scales, 1},
+		"function is left out": {scales + undoes, "--skip-function", 2, scales + undoes, 1},
+		"taken back":           {scales + undoes, "", 2, scales + undoes, 0},
+		"first had no work":    {idle, "", 2, scales, 0},
+		"second has no work":   {scales, "", 3, idle, 0},
+		"second has none":      {scales, "", 3, "", 0},
+	} {
+		for _, target := range []string{"t-1", "t-*"} {
+			t.Run(name+" on "+target, func(t *testing.T) {
+				f := tenants{new(connecttest.Fleet), t}
+				f.AddIn(t, "t-1", typedApp(1, "integer", ""), 12)
+				f.must(f.calls("t-1", "put", "a", "5"))
+				f.must(f.push(t.Context(), typedApp(2, "integer", c.first)))
+				back := f.on(target, strings.Fields("rollback --to=1 "+c.flag)...)
+				f.must(back)
+				if c.want > 0 {
+					wantText(t, back.Err, "runs its migrate on that data again", 1)
+				}
+				file := script(t, typedApp(c.version, "integer", c.second))
+				for _, flag := range []string{"--plan", "--wait"} {
+					got := f.on(target, "push", file, flag)
+					f.must(got)
+					wantText(t, got.Err, warning, c.want)
+				}
+				wantText(t, f.push(t.Context(), typedApp(8, "integer", "migrate = function() "+each+
+					" end,")).Err, warning, 0)
+			})
+		}
+	}
+}
+
+func TestRollbackOfAConversionWarnsUnlessItsFunctionUsesTheMap(t *testing.T) {
+	const converts = "convert = { rows = function(n) return n end },"
+	for _, c := range []struct{ function, flag, want string }{
+		{"", "", "stay in the new form;"},
+		{"rollback = function() end,", "", "stay in the new form unless"},
+		{"rollback = function() rows:set('a', 5) end,", "", ""},
+		{"rollback = function() rows:set('a', 5) end,", "--skip-function", "stays as version 2 has"},
+	} {
+		f := tenants{new(connecttest.Fleet), t}
+		f.AddIn(t, "t-1", typedApp(1, "integer", ""), 12)
+		f.must(f.calls("t-1", "put", "a", "5"))
+		f.must(f.push(t.Context(), typedApp(2, "integer", converts+c.function)))
+		got := f.on("t-1", strings.Fields("rollback "+c.flag)...)
+		if f.must(got); !strings.Contains(got.Err, c.want) || c.want == "" && got.Err != "" {
+			t.Errorf("%+v: got %q", c, got.Err)
+		}
+	}
+}
+
+func TestRollbackWhoseFunctionFailsAdvisesNoRepetition(t *testing.T) {
+	const endless = "rollback = function() while rows:len() > 0 do end end,"
+	f := tenants{new(connecttest.Fleet), t}
+	f.AddIn(t, "t-1", typedApp(1, "integer", ""), 12)
+	f.AddIn(t, "t-2", typedApp(1, "integer", ""), 12)
+	f.must(f.push(t.Context(), typedApp(2, "integer", endless)))
+	f.must(f.calls("t-2", "put", "a", "5"))
+	for _, target := range []string{"t-2", "t-*"} {
+		for _, flags := range []string{"--plan", ""} {
+			got := f.on(target, strings.Fields("rollback --to=1 "+flags)...)
+			if got.Code == exit.OK {
+				t.Fatalf("got %+v", got)
+			}
+			wantText(t, got.Out+got.Err, "their earlier form, or add --skip-function", 1)
+			wantText(t, got.Err, "repeat the command", 0)
+		}
+	}
+	f.must(f.rollback(t.Context(), "--to=1", "--skip-function"))
+}
+
+func TestAdviceOfAnUncheckedRollbackMendsTheCommands(t *testing.T) {
+	f := tenants{new(connecttest.Fleet), t}
+	f.Adjust = func(_ string, s *core.NodeStatus) { s.Groups[0].FeatureLevel = core.FeatureLevel7 }
+	f.AddIn(t, "t-1", typedApp(1, "{ n?: integer }", ""), 11)
+	f.must(f.push(t.Context(), typedApp(2, "{ n?: integer, at?: integer }", "")))
+	f.must(f.calls("t-1", "put", "a", `{"at":1}`))
+	got := f.on("t-1", "rollback")
+	f.must(got)
+	wantText(t, got.Err, "commands can fail on rows that have fields of version 2", 1)
+	wantText(t, got.Err, "on all nodes, and then raft-client cluster upgrade", 1)
+	wantText(t, f.calls("t-1", "touch", "a").Out, "must not have the key", 1)
+	f.must(f.push(t.Context(), typedApp(2, "{ n?: integer, at?: integer }", "")))
+	f.must(f.calls("t-1", "touch", "a"))
+
+	f.must(f.on("t-1", "rollback"))
+	f.Adjust = nil
+	f.must(f.on("t-1", "upgrade"))
+	f.must(f.calls("t-1", "touch", "a"))
+}
