@@ -10,7 +10,7 @@ import (
 func TestRollbackRecordsAMigrationFromVersion12(t *testing.T) {
 	const text = `local m = state.map("m")
 return { name = "x", version = %d, commands = { put = function(k) m:set(k, 5) end },
-  migrate = function(from) if from < 2 then for k, n in m:pairs() do m:set(k, n * 100) end end end }`
+  migrate = function(v) if v < 2 then for k, n in m:pairs() do m:set(k, n * 100) end end end }`
 	second := Source{Name: "x.lua", Text: fmt.Appendf(nil, text, 2)}
 	for language, want := range map[uint32]bool{11: false, 12: true} {
 		w := newWarned(t, language, fmt.Sprintf(text, 1))

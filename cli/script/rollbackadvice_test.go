@@ -68,7 +68,8 @@ func TestRollbackOfAConversionWarnsUnlessItsFunctionUsesTheMap(t *testing.T) {
 		f.must(f.calls("t-1", "put", "a", "5"))
 		f.must(f.push(t.Context(), typedApp(2, "integer", converts+c.function)))
 		got := f.on("t-1", strings.Fields("rollback "+c.flag)...)
-		if f.must(got); !strings.Contains(got.Err, c.want) || c.want == "" && got.Err != "" {
+		f.must(got)
+		if !strings.Contains(got.Err, c.want) || c.want == "" && got.Err != "" {
 			t.Errorf("%+v: got %q", c, got.Err)
 		}
 	}
