@@ -131,7 +131,7 @@ func (d *search) further() string {
 			return fmt.Sprintf("; the log has a gap, and log blame --to %d searches before it", r.last)
 		}
 	}
-	if h := d.log.Spans[0].Meta.History; h.After != 0 && h.From > 0 && d.options.Source.IsURL() {
+	if h := d.log.Spans[0].Meta.History; h.After != 0 && h.From > 0 && d.options.source.IsURL() {
 		return fmt.Sprintf("; the machine was restored or recovered, and log blame --to %d searches "+
 			"before that", h.From)
 	}
@@ -292,7 +292,7 @@ func (d *search) table() error {
 		}
 		_, err := quote.Fprintf(o.Out, "before push %d is the value that was converted: raft-client "+
 			"export %s --before %d%s\n", f.Push, quote.Shell(f.Collection), f.Push,
-			pastSuffix(o.Source, o.Options, o.suffix))
+			pastSuffix(o.source, o.Options, o.suffix))
 		if err != nil {
 			return err
 		}

@@ -47,7 +47,7 @@ func (o *explainOptions) findEntry(env connect.Env, c *cli.Context) (err error) 
 		return exit.Usagef("--target is for running nodes, not for %s", dir)
 	}
 	options := Options{
-		Options: o.Options, Source: o.source, Collection: row.collection, again: o.again,
+		Options: o.Options, source: o.source, Collection: row.collection, again: o.again,
 	}
 	find := func(ctx context.Context, options Options, log *source.Log) (err error) {
 		o.index, err = row.lastWrite(ctx, options, log)

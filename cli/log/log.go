@@ -23,7 +23,7 @@ import (
 // Options are the options of the commands.
 type Options struct {
 	connect.Options
-	Source   source.Source
+	Dir      string   // SOURCE, which may also be a URL; empty: the log of a running node
 	Args     []string // the arguments after SOURCE
 	From, To core.Index
 	Last     uint64   // for show, the number of final entries; zero: all
@@ -34,6 +34,7 @@ type Options struct {
 	Query      string // for replay
 	Collection string // for blame
 
+	source source.Source
 	suffix string    // see connect.HintSuffix
 	since  time.Time // for show: the time of the first entry; zero: any
 	again  again
@@ -162,11 +163,10 @@ func action(env connect.Env, least, most int, run command) cli.ActionFunc {
 			salvage: c.Bool("salvage"), eval: c.String("eval"), isReplay: c.Command.Name == "replay",
 		}
 		o.Machine.Name, o.suffix = c.String("machine"), connect.HintSuffix(c, common)
-		var path string
 		if local {
-			path, o.Args = o.Args[0], o.Args[1:]
+			o.Dir, o.Args = o.Args[0], o.Args[1:]
 		}
-		o.Source, o.again = source.OfPath(path, common), againOf(c)
+		o.source, o.again = source.OfPath(o.Dir, common), againOf(c)
 		if c.IsSet("since") {
 			if o.since, _, err = moment.ParseTime(c.String("since"), time.Now()); err != nil {
 				return exit.Usagef("--since: %w", err)
@@ -175,13 +175,13 @@ func action(env connect.Env, least, most int, run command) cli.ActionFunc {
 		switch {
 		case c.IsSet("since") && (o.From > 0 || o.Last > 0):
 			return exit.Usagef("--since, --from and --last all set the first entry; use only one of them")
-		case local && path == "":
+		case local && o.Dir == "":
 			return exit.Usagef("%s: the source is empty", c.Command.Name)
-		case o.Source.IsURL() && program.Said(c, "target"):
+		case o.source.IsURL() && program.Said(c, "target"):
 			return exit.Usagef("--target is for running nodes, not for the archived log")
 		case local && program.Said(c, "target"):
-			return exit.Usagef("--target is for running nodes, but %s is a directory", path)
-		case o.Source.IsURL() && (o.salvage || o.toEnd):
+			return exit.Usagef("--target is for running nodes, but %s is a directory", o.Dir)
+		case o.source.IsURL() && (o.salvage || o.toEnd):
 			return exit.Usagef("--salvage and --to-end are for a data directory")
 		case o.isReplay && o.Query == "" && len(o.Args) > 0:
 			return exit.Usagef("log replay: arguments need --query")
@@ -203,7 +203,7 @@ func action(env connect.Env, least, most int, run command) cli.ActionFunc {
 // read runs a command on the log of the source. If that has several histories, --to or --from
 // chooses one.
 func (o Options) read(ctx context.Context, run command) error {
-	r := source.Request{Source: o.Source, AsStored: true, Salvages: o.salvage}
+	r := source.Request{Source: o.source, AsStored: true, Salvages: o.salvage}
 	r.NeedsEntries = !o.isReplay
 	if named := cmp.Or(o.To, o.From); named > 0 {
 		r.Before = named + 1

@@ -223,7 +223,7 @@ func (n *namer) close() {
 		why = fmt.Errorf("the replay has failed (%w)", why)
 	}
 	command := "raft-client log explain"
-	if path := o.Source.Path(); path != "" {
+	if path := o.source.Path(); path != "" {
 		command = "tidelock log explain " + quote.Path(path)
 	}
 	quote.Fprintf(o.Err, "note: the functions of timers and answers are missing from %s, as %v; try "+

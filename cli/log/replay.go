@@ -55,7 +55,7 @@ func spanOf(spans []moment.Span, base, to core.Index) (newest moment.Span, ok bo
 func (o Options) replaying(log *source.Log) (moment.Options, error) {
 	r := moment.Options{MachineOptions: o.Machine.Options, Warnings: o.Err, MaySwap: true}
 	r.Machine = cmp.Or(log.Plugin, o.Machine.Name, defaults.Machine)
-	switch dir := o.Source.Path(); {
+	switch dir := o.source.Path(); {
 	case o.OnMachine != "": // always a script, whatever --machine the nodes have
 		r.Machine = defaults.Machine
 	case log.Plugin == "":

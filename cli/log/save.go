@@ -37,13 +37,13 @@ func checkSave(o Options) error {
 
 // save writes the state to a backup file, if the replay is verified. of describes the machine.
 func (p *replayed) save(o Options, of backup.Meta) (err error) {
-	if dir := o.Source.Path(); !o.Source.IsURL() { // the log is read even without its history
+	if dir := o.source.Path(); !o.source.IsURL() { // the log is read even without its history
 		if of.History, err = datadir.HistoryOf(dir, of.Group); err != nil {
 			return err
 		}
 	}
 	if p.At.Index == 0 {
-		return fmt.Errorf("%s has no entry of machine %s", o.Source.Path(),
+		return fmt.Errorf("%s has no entry of machine %s", o.source.Path(),
 			cmp.Or(o.OnMachine, core.DefaultMachine))
 	}
 	of.Taken = time.Now().UnixNano()
