@@ -46,7 +46,9 @@ func declaredNames(t *testing.T) (found []string) {
 }
 
 func TestEveryReservedNameHasARow(t *testing.T) {
-	noCalls := []string{names.Expiry, names.Withdraw, buildsName, failuresTopic, OtherCommands}
+	noCalls := []string{
+		names.Expiry, names.Withdraw, buildsName, migratedName, failuresTopic, OtherCommands,
+	}
 	declared := declaredNames(t)
 	for _, name := range declared {
 		if _, ok := reservedCalls[name]; ok == slices.Contains(noCalls, name) {
