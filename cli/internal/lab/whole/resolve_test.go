@@ -19,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -229,7 +230,7 @@ func TestNameSelectsTheMachineOfANode(t *testing.T) {
 		f.CreateMachine("shop", teller, 1)
 		l := location{fleet: f, o: operator{f.Cluster}}
 		l.write("one")
-		l.write("two") // whose entry stores the commit index of the first
+		l.write("two") // whose entry stores the commit index of the first; only a digest covers both
 		l.Host(1).Kill()
 		stopped := filepath.Join(t.TempDir(), "node1")
 		l.Check(os.CopyFS(stopped, os.DirFS(l.Host(1).Dir())))
@@ -241,8 +242,10 @@ func TestNameSelectsTheMachineOfANode(t *testing.T) {
 		l.wantChosen(choice, "shop")
 		l.o.says("1", "machine drop shop --confirm shop", "OK")
 		l.o.says("1", "machine restore shop "+stopped+" --at latest", "of=shop")
-		l.o.says("1", "query get k --on-machine shop", "shop-one")
+		l.o.says("1", "query get k --on-machine shop", "shop-two")
+		l.Check(os.Remove(filepath.Join(stopped, nodedir.DigestsName)))
 		l.o.says("1", "machine restore fourth "+stopped+" --at latest --of shop", "are left out")
+		l.o.says("1", "query get k --on-machine fourth", "shop-one")
 		l.o.says("1", "machine restore third "+stopped+" --at latest", "of=default")
 	})
 }
