@@ -99,7 +99,6 @@ var (
 	aGroup       = coverage{reason: "only groups its subcommands"}
 	noCluster    = coverage{reason: "reaches no cluster"}
 	localCluster = coverage{reason: "has a local cluster of its own, with fixed ids"}
-	aDeploy      = coverage{reason: "deploys beyond a simple push have no jobs yet"}
 )
 
 // commandJobs has a row for each command of tidelock. Those of raft-client and raft-node are among
