@@ -36,8 +36,9 @@ func (b *rollingBack) verify(
 		return nil, err
 	}
 	mends := tried["mends"] == true || len(way) > 1
-	if b.rollout.isPlan || len(way) > 1 || tried["invariant"] == true ||
-		tried["all"] != nil && (mends || trial.misfits != nil) {
+	hasTypes := tried["all"] != nil
+	mayMisfit := hasTypes && (mends || trial.misfits != nil)
+	if b.rollout.isPlan || len(way) > 1 || tried["invariant"] == true || mayMisfit {
 		data, err := scripting.EncodeRollbackPlan(way, b.skips)
 		if report, err = c.command(ctx, data, err); errors.Is(err, core.ErrUnknownOutcome) &&
 			!b.rollout.isPlan { // nothing has changed either way
@@ -47,9 +48,9 @@ func (b *rollingBack) verify(
 			return nil, err
 		}
 	}
-	if tried["all"] != nil {
-		c.recheck = &recheck{target: target, isMended: tried["mends"] == true && !b.skips ||
-			report.number("steps") > 0}
+	if hasTypes {
+		callsFunction := tried["mends"] == true && !b.skips
+		c.recheck = &recheck{target: target, isMended: callsFunction || report.number("steps") > 0}
 	}
 	problems := problemsOf(c, report, trial.misfits, mends && !b.skips)
 	if problems == nil {

@@ -211,7 +211,8 @@ func (b *rollingBack) findEarlier(
 		}
 		return &core.Failure{Code: scripting.NoHistory, Message: message + advice}
 	}
-	if m == nil || version <= 1 || b.flags != "" && version <= b.version {
+	lacksOnlyLanguage := b.flags != "" && version <= b.version
+	if m == nil || version <= 1 || lacksOnlyLanguage {
 		return nil, none("")
 	}
 	const forward = "a new version whose migrate or convert gives the data its earlier form"
@@ -265,7 +266,8 @@ func (b *rollingBack) apply(ctx context.Context, c *change) (answer, error) {
 		return nil, err
 	}
 	installed, err := b.goBack(ctx, c, from)
-	if c.recheck == nil || err != nil && !errors.Is(err, core.ErrUnknownOutcome) {
+	mayBeDone := err == nil || errors.Is(err, core.ErrUnknownOutcome)
+	if c.recheck == nil || !mayBeDone {
 		return installed, err
 	}
 	if err := c.checkAgain(ctx, from); err != nil {

@@ -85,7 +85,8 @@ func (p *proof) compare(at *Player) {
 			p.differs = exit.Mark(fmt.Errorf("the replay has the digest %d after entry %d, but the "+
 				"cluster had %d; use the program and the libraries of its nodes", got, want.Index,
 				want.Sum), ErrDiffers)
-			p.isFinal = want.Kind == DigestState || at.lua != nil && want.Kind != DigestOwn
+			isFixedByLog := at.lua != nil && want.Kind != DigestOwn
+			p.isFinal = want.Kind == DigestState || isFixedByLog
 		}
 	}
 }

@@ -65,7 +65,7 @@ type undoOrder struct {
 	from, to int64
 	command  string
 	of       *undoOrder // the undo that it takes back; nil: it selects calls
-	rows     int        // that of has restored
+	rows     int        // the number of rows that the undo in the field of has restored
 	skips    bool
 }
 

@@ -80,11 +80,13 @@ func (r Request) openEarlier(
 func (r Request) checkSame(got, want backup.Meta) error {
 	machine, h := cmp.Or(want.Name, core.DefaultMachine), want.History
 	isOther := got.History.ID != h.ID
+	isAncestor := isOther && h.DescendsFrom(got.History.ID)
+	precedesRestore := h.After != 0 && r.Before <= h.From
 	switch {
 	case got.Name != want.Name:
 		return exit.Usagef("%s has the log of machine %s, not of %s; name the machine with "+
 			"--on-machine", r.path, cmp.Or(got.Name, core.DefaultMachine), machine)
-	case isOther && h.DescendsFrom(got.History.ID) || h.After != 0 && r.Before <= h.From:
+	case isAncestor || precedesRestore:
 		return exit.Mark(fmt.Errorf("machine %s was restored or recovered after entry %d, and the "+
 			"earlier log in %s does not lead up to the present", machine, h.From, r.path), ErrNotJoined)
 	case isOther || got.Cluster != want.Cluster ||
@@ -107,7 +109,8 @@ func (r Request) checkSeam(ctx context.Context, earlier, present *Log) error {
 	if err != nil || got.term == 0 || want.term == 0 {
 		return err
 	}
-	if got.term != want.term || got.time != want.time && got.time != 0 && want.time != 0 {
+	hasOtherTime := got.time != 0 && want.time != 0 && got.time != want.time
+	if got.term != want.term || hasOtherTime {
 		return exit.Mark(fmt.Errorf("%s has another entry %d than the cluster, which has gone back in "+
 			"time, or of which a copy has run", r.path, index), ErrNotJoined)
 	}
