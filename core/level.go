@@ -91,6 +91,8 @@ const (
 	LevelRegrowth = FeatureLevel8 // a recovered machine gets its replicas back by itself
 
 	LevelLanguage12 = FeatureLevel8 // scripts may run in version 12 of the language
+
+	LevelKeptSessions = FeatureLevel8 // a leader tells whether a closed session has had a command
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

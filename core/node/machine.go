@@ -68,6 +68,7 @@ type machine struct {
 func newMachine(h *Handler, g core.GroupID, sm core.StateMachine) *machine {
 	m := &machine{handler: h, group: g, sm: session.Wrap(sm), contract: session.ContractOf(sm)}
 	m.sm.Shrink(max(1, h.config.ShrinkTables))
+	m.sm.RememberClosed(h.config.Clock)
 	m.leadership = leadership{group: g, since: h.config.Clock.Now()}
 	m.expireAt = h.config.Clock.Now() + expireEvery
 	m.reader = m.contract.Reader

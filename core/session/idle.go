@@ -5,8 +5,8 @@ package session
 // be busy. So a Keeper closes idle sessions before that. It needs no feature level for it.
 
 // idleLimits says what the sessions that have been unused for a time may hold together, of the
-// number of sessions and of the bytes of replies. The first time is well above the one for which
-// the HTTP API tells its clients to trust a session; the second is for a flood.
+// number of sessions and of the bytes of replies. The first time is well above idle_ms of the HTTP
+// API, for which clients trust a session without UnappliedFor; the second is for a flood.
 var idleLimits = [...]struct {
 	age     int64 // in nanoseconds
 	eighths int

@@ -16,7 +16,7 @@ import (
 // the command.
 const (
 	// CodeExpired: the session does not exist or has expired. An earlier entry may have applied the
-	// command.
+	// command; see UnappliedFor.
 	CodeExpired = "session_expired"
 	// CodeDone: the client has confirmed the result of the command with Header.Done.
 	CodeDone = "session_done"
@@ -238,7 +238,7 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, from sender) ([]core
 	s := m.table.byID[h.Session]
 	switch {
 	case s == nil || !m.mayOwn(user, core.Index(s.id)) || !m.table.claim(s, from.owner()):
-		return append(dst, failure(CodeExpired, "no such session, or not any more")), nil
+		return append(dst, m.table.expired(&h, user)), nil
 	case h.Op == OpClose:
 		m.table.forget(s)
 		return append(dst, core.Result{}), nil

@@ -231,6 +231,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	if err := m.inner.Restore(in); err != nil {
 		return err
 	}
+	t.closed = newClosedSessions(m.table.closed.clock) // the snapshot may hide further ones
 	m.table = t
 	m.keysMu.Lock()
 	m.keys = keys

@@ -40,6 +40,7 @@ type table struct {
 	bytes          int
 	digest         uint64
 	large          largeResults
+	closed         closedSessions
 }
 
 // session is the session of one client.
@@ -138,6 +139,7 @@ func (t *table) forget(s *session) {
 	t.digest ^= s.digest()
 	t.unlink(s)
 	delete(t.byID, s.id)
+	t.closed.add(s)
 }
 
 // subtract removes a reply from the totals.
