@@ -63,7 +63,7 @@ type identity access.Identity
 
 func printIdentity(c *cli.Context, o connect.Options) error {
 	who, err := o.Identity(c.Context)
-	who.Born = 0 // not part of the output
+	who.Born, who.ClaimNames = 0, nil // not part of the output
 	return o.Print(identity(who), err)
 }
 

@@ -27,6 +27,9 @@ type Identity struct {
 	// Born is Policy.Born of the user, if the Request has Current. When it changes, the user's
 	// earlier sessions and idempotency keys no longer count.
 	Born core.Index `json:"born,omitempty"`
+	// ClaimNames has the claims in which two tokens must be equal to stand for the same end user
+	// with the same ctx.claims(). Nodes before 0.8 leave it empty.
+	ClaimNames []string `json:"claim_names,omitempty"`
 }
 
 // Summary is a User without hashes. Its JSON form is stable.

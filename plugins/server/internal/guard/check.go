@@ -319,6 +319,9 @@ func (b *batch) read(c *call, r access.Request) {
 		if u := c.policy.Account(c.user); u != nil {
 			identity.Grants = u.Grants
 		}
+		if c.claims != "" {
+			identity.ClaimNames = b.who.claimNames
+		}
 		if r.Current && c.policy.Enabled {
 			identity.Born = c.policy.Born(c.user)
 		}

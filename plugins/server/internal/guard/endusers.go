@@ -38,7 +38,7 @@ func (b *batch) endUser(c *call) (identity, error) {
 	}
 	return identity{
 		account: u, name: who.Name, claims: who.Claims, naming: who.Naming,
-		templates: g.templatesOf(b.policy),
+		templates: g.templatesOf(b.policy), claimNames: who.ClaimNames,
 	}, nil
 }
 

@@ -21,6 +21,8 @@ type identity struct {
 
 	naming    access.Claims // all claims of an end user that can name a machine
 	templates *templates    // nil unless it is an end user
+
+	claimNames []string // see access.Identity
 }
 
 func (who *identity) may(a core.Action) bool {

@@ -64,6 +64,8 @@ type issuer struct {
 	client *http.Client
 	keys   atomic.Pointer[keySet] // never nil
 
+	claimNames []string // see Identity
+
 	wake, waiting chan struct{} // isWanted was set: for keepFresh, and for limitWaits
 
 	mu       sync.Mutex
@@ -94,7 +96,26 @@ func New(configs map[string]Config, clock core.Clock, log *slog.Logger) (*Set, e
 		}
 		s.issuers = append(s.issuers, i)
 	}
+	for _, i := range s.issuers {
+		i.claimNames = s.claimNamesOf(i)
+	}
 	return s, nil
+}
+
+// claimNamesOf returns Identity.ClaimNames for the tokens of an issuer.
+func (s *Set) claimNamesOf(i *issuer) []string {
+	names := append([]string{"iss", "sub"}, i.Claims...)
+	for _, other := range s.issuers {
+		if other == i || other.URL != i.URL {
+			continue
+		}
+		names = append(names, "aud") // find chooses between the two
+		if i.AcceptClientID || other.AcceptClientID {
+			names = append(names, "client_id")
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 func newIssuer(name string, c Config) (*issuer, error) {

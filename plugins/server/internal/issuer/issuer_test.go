@@ -286,3 +286,19 @@ func TestConfigurationIsChecked(t *testing.T) {
 		}
 	}
 }
+
+func TestAudienceIsPartOfAnIdentityIfItChoosesTheIssuer(t *testing.T) {
+	s, err := New(map[string]Config{
+		"a": {URL: "https://one.example", Audience: "a", Claims: []string{"tenant", "sub"}},
+		"b": {URL: "https://two.example", Audience: "b"},
+		"c": {URL: "https://two.example", Audience: "c", AcceptClientID: true},
+	}, clock{}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []string{"iss sub tenant", "aud client_id iss sub", "aud client_id iss sub"} {
+		if got := strings.Join(s.issuers[i].claimNames, " "); got != want {
+			t.Errorf("issuer %s: got %s, want %s", s.issuers[i].name, got, want)
+		}
+	}
+}

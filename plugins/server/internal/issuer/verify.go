@@ -59,6 +59,8 @@ type Identity struct {
 	Claims string // those of Config.Claims that the token has, a JSON object
 
 	Naming access.Claims // all claims that can name a machine in a grant; shared, and not modified
+
+	ClaimNames []string // the claims from which the first three fields follow; likewise
 }
 
 // verified is a token with a valid signature.
@@ -136,7 +138,7 @@ func (s *Set) verify(token string) (*verified, error) {
 	if !v.keys.verify(signed) {
 		return nil, s.doubt(i, token, header.KeyID, v.keys)
 	}
-	v.Issuer, v.Name = i.name, i.name+":"+claims.Subject
+	v.Issuer, v.Name, v.ClaimNames = i.name, i.name+":"+claims.Subject, i.claimNames
 	v.Claims, v.Naming, err = i.keep(payload)
 	return v, err
 }
