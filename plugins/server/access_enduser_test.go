@@ -295,3 +295,22 @@ func TestEndUsersMayNotNameAReservedTopic(t *testing.T) {
 			"403 ", "user app:ann may not watch the topic @timer")
 	}
 }
+
+func TestNodesAndGatewaysNameTheClaimsOfAnIdentity(t *testing.T) {
+	n := startIssuing(t, endUserScript)
+	for address, id := range map[string]string{n.Addr(): "1", n.gateway(""): ""} {
+		for token, want := range map[string]string{
+			n.token("sub", "ann"): `200 {"claims":["iss","sub","tenant"]}`,
+			n.token("exp", 1):     "401 ",
+			n.tokens["write"]:     `200 {"claims":[]}`,
+		} {
+			r := n.request(address, "GET /v1/identity", bearer(token)...)
+			wantBody(t, r, want)
+			if got := r.Header.Get("Raft-Node"); got != id {
+				t.Errorf("got node %q, want %q", got, id)
+			}
+		}
+		wantBody(t, n.request(address, "POST /v1/sessions", bearer(n.token("sub", "ann"))...),
+			`"idle_ms":10000,`, `"keep_ms":3500000`)
+	}
+}

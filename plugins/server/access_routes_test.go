@@ -60,6 +60,7 @@ var routeRoles = []struct {
 	{"GET /v1/watch", readers, ""},
 	{"GET /v1/watch/{topic...}", readers, "/v1/watch/paid"},
 	{"GET /v1/watch-keys/{prefix...}", readers, "/v1/watch-keys/x"},
+	{"GET /v1/identity", users, ""},
 	{"POST /v1/stream-cookie", users, ""},
 	{"DELETE /v1/stream-cookie", everybody, ""},
 	{"POST /v1/eval", readers, `/v1/eval {"source":"1"}`},

@@ -35,6 +35,7 @@ var Rules = map[string]Rule{
 	"GET /v1/watch":                  deferred(access.Topic, ""),
 	"GET /v1/watch/{topic...}":       deferred(access.Topic, ""),
 	"GET /v1/watch-keys/{prefix...}": deferred(access.Keys, ""),
+	"GET /v1/identity":               deferred(access.Cluster, access.Describe),
 	"POST /v1/stream-cookie":         operation(access.Describe),
 	"DELETE /v1/stream-cookie":       {},
 	"GET /v1/state":                  deferred(access.Cluster, "state"),

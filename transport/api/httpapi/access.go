@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"encoding/json"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"net/url"
@@ -93,6 +95,28 @@ func (x *exchange) explainAnonymous(refusal error) error {
 		return refusal
 	}
 	return f
+}
+
+// identity names the claims in which a new token must equal the token of the request to be its
+// renewal. It asks the service, because a gateway does not know the issuers.
+func (x *exchange) identity() error {
+	if err := x.only(); err != nil {
+		return err
+	}
+	check := access.Request{Check: new(access.Operation(access.Describe))}
+	reply, err := x.do(core.RequestAccess, access.Encode(check))
+	if err != nil {
+		return err
+	}
+	var who access.Identity
+	if err := json.Unmarshal(reply.Result.Value, &who); err != nil {
+		return fmt.Errorf("decode the identity: %w", err)
+	}
+	if access.IsEndUser(who.User) && who.ClaimNames == nil {
+		return problem(http.StatusNotImplemented, "no_identity",
+			"the claims of an identity are known only to nodes of version 0.8 or later")
+	}
+	return x.sendJSON(http.StatusOK, object{"claims": append([]string{}, who.ClaimNames...)})
 }
 
 // setCookie turns the token of an end user into a cookie, for the EventSource of browsers, which

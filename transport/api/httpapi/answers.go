@@ -26,6 +26,8 @@ type answers struct {
 	text    []byte // the lines that wait
 	counted int    // of them, in hold
 
+	leader core.NodeID // of the last call that has needed one
+
 	hasBegun  bool
 	hasFailed bool // the client does not read
 	// A client without valid credentials gets one refusal for the whole request, as it would for a
@@ -37,6 +39,9 @@ type answers struct {
 // add adds the line for a result.
 func (a *answers) add(r *result, l *line) {
 	a.text = strconv.AppendInt(append(a.text, `{"call":`...), int64(r.call), 10)
+	if r.index != 0 && l.needsLeader() {
+		a.leader = r.leader
+	}
 	if r.err == nil {
 		r.err = a.addValue(r, l)
 	}
@@ -90,6 +95,7 @@ func (a *answers) flush() {
 	}
 	if !a.hasBegun {
 		a.hasBegun = true
+		a.stateLeader(a.leader)
 		a.beginParts(linesType)
 	}
 	a.hasFailed = a.hasFailed || a.sendParts(a.text) != nil
@@ -105,6 +111,7 @@ func (a *answers) finish() error {
 	case a.hasBegun:
 		a.flush()
 	default:
+		a.stateLeader(a.leader)
 		a.sendAs(http.StatusOK, linesType, a.text)
 	}
 	return nil

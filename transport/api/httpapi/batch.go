@@ -28,7 +28,7 @@ type batch struct {
 	*exchange
 	lines    []line
 	header   session.Header // of its commands, without Sequence; zero: it has no session
-	isOld    bool           // the session is of another history
+	expired  *core.Failure  // for its commands, if the session is of another history
 	deadline time.Time
 	ctx      context.Context // ends with the handler
 	running  sync.WaitGroup  // the calls that are carried out alone
@@ -54,6 +54,9 @@ func (x *exchange) batch() error {
 	defer b.running.Wait()
 	defer cancel()
 	if err := b.readSession(); err != nil {
+		return err
+	}
+	if err := b.dropForeignIndexes(); err != nil {
 		return err
 	}
 	b.inbox.open(len(b.lines), x.hold.Sibling())
@@ -98,7 +101,9 @@ func (b *batch) readSession() error {
 	ctx, cancel := context.WithDeadline(b.ctx, b.deadline)
 	defer cancel()
 	isHere, err := b.isInHistory(ctx, s)
-	b.isOld = !isHere
+	if err == nil && !isHere {
+		b.expired, err = b.expiredByHistory(ctx)
+	}
 	return err
 }
 
@@ -135,9 +140,8 @@ func (b *batch) submit() {
 	requests, from := make([]core.Request, 0, len(b.lines)), core.CredentialsOf(b.ctx)
 	for i := range b.lines {
 		l := &b.lines[i]
-		if l.number != 0 && b.isOld {
-			b.inbox.put(result{call: i, err: &core.Failure{Code: session.CodeExpired,
-				Message: "the session is from before a restore or a recovery, or of another machine"}})
+		if l.number != 0 && b.expired != nil {
+			b.inbox.put(result{call: i, err: b.expired})
 			continue
 		}
 		r, ok := b.requestOf(l)
@@ -299,7 +303,7 @@ func (x *exchange) doAlone(l *line, first *result) (r result) {
 		r = *first
 	} else {
 		reply, err := x.doLine(l)
-		r = result{value: reply.Result.Value, index: reply.Index, err: err}
+		r = resultOf(reply, err)
 	}
 	if failureOf(r.err) == nil {
 		r.err = x.machine.Guarded(x.request.Context(), "POST /v1/batch", func() error { return r.err })
@@ -348,11 +352,13 @@ func (x *exchange) await(l *line) (isDue bool, err error) {
 func (x *exchange) withdraw(l *line, refusal result) result {
 	reply, err := x.options.Do(x.counted(x.request.Context()), x.machine.Service, core.RequestSession,
 		withHeader(x.form.header, []byte(reserved.Withdrawal)))
-	r := result{value: reply.Result.Value, index: reply.Index, err: err}
+	r := resultOf(reply, err)
 	switch {
 	case r.isRecorded(l) && isWithdrawal(err):
 		refusal.index, refusal.isWithdrawn = r.index, true
 	case err == nil || r.isRecorded(l) || outcomeOf(err).Carried == api.Yes || r.isEarly(l):
+		return r
+	case session.UnappliedFor(failureOf(err)) > 0: // the client gets the refusal in a new session
 		return r
 	}
 	return refusal

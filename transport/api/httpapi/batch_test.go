@@ -44,6 +44,7 @@ type answer struct {
 	Error, Outcome, Event, ID   string
 	Waits                       bool
 	WaitMS                      int `json:"wait_ms"`
+	UnappliedMS                 int `json:"unapplied_ms"`
 }
 
 func (a answer) String() string {

@@ -51,6 +51,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, handle func(*exch
 		_ = x.control.SetReadDeadline(time.Now().Add(api.StallTime))
 	}
 	s.stateHistory(w)
+	s.stateNode(w)
 	x.hold.Budget = s.node.Budget
 	defer x.hold.Release()
 	err := x.admit()

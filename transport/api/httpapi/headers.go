@@ -27,7 +27,8 @@ var headers = []struct {
 	{api.KeyName, pageSends}, {"X-Request-Id", pageSends | pageReads},
 	{"Raft-Key-Age", pageSends}, {"Raft-Key-Since", pageSends},
 	{"Raft-History", pageSends | pageReads}, {"Raft-Continues", pageReads},
-	{"Raft-Earlier", pageReads},
+	{"Raft-Earlier", pageReads}, {"Raft-Machine-History", pageSends | pageReads},
+	{"Raft-Node", pageReads}, {"Raft-Leader", pageReads},
 	{api.TraceName, pageSends},
 	{"Tracestate", pageSends}, {"Baggage", pageSends}, // tracing libraries send them with it
 

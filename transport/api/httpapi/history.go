@@ -1,9 +1,12 @@
 package httpapi
 
 import (
+	"errors"
 	"net/http"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // historyText is a history as the values of headers, which all responses share.
@@ -46,4 +49,46 @@ func (x *exchange) checkHistory() error {
 	x.hasUnread = x.request.ContentLength < 0 || x.request.ContentLength > partBytes
 	return problem(http.StatusMisdirectedRequest, "other_history", "the node has history %s, but the "+
 		"request is for %.16s; check that all addresses of the client lead to one cluster", is, want)
+}
+
+// stateMachineHistory tells a client to which history of a named machine its indexes and sessions
+// belong. A branch has no response of its own.
+func (x *exchange) stateMachineHistory() {
+	if x.w != nil && x.machine.Name != "" {
+		x.w.Header().Set("Raft-Machine-History", x.history().String())
+	}
+}
+
+// hideMachineHistory takes that statement back if an error says that the history has ended, or that
+// the client must not learn whether the machine exists.
+func (x *exchange) hideMachineHistory(err error) {
+	if x.w == nil || err == nil {
+		return
+	}
+	if core.IsDenied(err) || errors.Is(err, core.ErrNoMachine) || errors.Is(err, client.ErrRestored) {
+		x.w.Header().Del("Raft-Machine-History")
+	}
+}
+
+// dropForeignIndexes makes the queries with at_least linearizable if the client has its indexes
+// from another history of the machine. This history may never reach them, and a linearizable query
+// sees every write that the client can know of.
+func (b *batch) dropForeignIndexes() error {
+	text := b.request.Header.Get("Raft-Machine-History")
+	if text == "" {
+		return nil
+	}
+	var known core.HistoryID
+	if known.UnmarshalText([]byte(text)) != nil {
+		return api.Malformed("Raft-Machine-History must have 16 hexadecimal digits, got %.40q", text)
+	}
+	if known == b.history() {
+		return nil
+	}
+	for i := range b.lines {
+		if o := &b.lines[i].options; o.AtLeast != 0 {
+			o.Level, o.AtLeast = core.Linearizable, 0
+		}
+	}
+	return nil
 }

@@ -46,7 +46,8 @@ func (in *inbox) expect(r *core.Request) { in.expected[r.Token] = expectation{r.
 
 // Replied implements core.Caller.
 func (in *inbox) Replied(token uint64, reply core.Reply) {
-	r := result{call: int(token), value: reply.Result.Value, index: reply.Index, err: reply.Err}
+	r := resultOf(reply, reply.Err)
+	r.call = int(token)
 	if f := reply.Result.Failure; f != nil && r.err == nil {
 		r.err = f
 	}

@@ -79,7 +79,10 @@ func (r route) onMachine(x *exchange) (err error) {
 	}
 	defer x.machine.Release()
 	x.hold.ChargeToMachine(cmp.Or(x.machine.Name, core.DefaultMachine))
-	return x.machine.Guarded(ctx, r.pattern, func() error { return r.handle(x) })
+	x.stateMachineHistory()
+	err = x.machine.Guarded(ctx, r.pattern, func() error { return r.handle(x) })
+	x.hideMachineHistory(err)
+	return err
 }
 
 // listMachines answers with the machines that the parameters select.

@@ -145,6 +145,12 @@ func accessOf(pattern string) object {
 	switch {
 	case strings.HasPrefix(pattern, "GET /v1/watch"):
 		return object{"security": streamSecurity()}
+	case pattern == "GET /v1/identity":
+		names := object{"type": "array", "items": object{"type": "string"}}
+		return object{
+			"summary":   "Names the claims of a JSON Web Token that make up its identity.",
+			"responses": responses(objectSchema(object{"claims": names}, "claims")),
+		}
 	case pattern == "POST /v1/stream-cookie":
 		return object{
 			"summary":  "Turns the JSON Web Token of an end user into a cookie that streams accept.",

@@ -14,15 +14,15 @@ func manyCallsOperation(pattern string) object {
 			"summary": "Opens a session, in which the commands of batches are applied once.",
 			"requestBody": object{
 				"content": inJSON(objectSchema(object{"replaces": text, "ordered": flag}))},
-			"responses": responses(objectSchema(
-				object{"session": text, "idle_ms": number, "window": number, "ordered": flag},
-				"session", "idle_ms", "window")),
+			"responses": responses(objectSchema(object{
+				"session": text, "idle_ms": number, "keep_ms": number, "window": number, "ordered": flag,
+			}, "session", "idle_ms", "window")),
 		}
 	case "DELETE /v1/sessions/{session}":
 		return object{"summary": "Closes a session, and drops its results."}
 	case "POST /v1/batch":
 		answer := object{"call": number, "value": object{}, "index": number, "wait_ms": number,
-			"waits":   object{"type": "boolean"},
+			"waits": object{"type": "boolean"}, "unapplied_ms": number,
 			"outcome": object{"enum": []string{refused, declined, applied, unknown}}}
 		maps.Copy(answer, failure)
 		return linesOperation("Carries out the call on each line, and answers each on a line.",

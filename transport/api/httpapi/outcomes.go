@@ -33,13 +33,18 @@ var unrecorded = map[string]bool{
 
 // result is the end of a call of a batch.
 type result struct {
-	call  int
-	value []byte
-	index core.Index // zero: the call did not reach the machine
-	err   error
+	call   int
+	value  []byte
+	index  core.Index  // zero: the call did not reach the machine
+	leader core.NodeID // zero: unknown
+	err    error
 
 	isWithdrawn bool // reserved.Withdraw has taken the place of the command
 	isFinal     bool // nothing is left to try
+}
+
+func resultOf(reply core.Reply, err error) result {
+	return result{value: reply.Result.Value, index: reply.Index, leader: reply.Leader, err: err}
 }
 
 func failureOf(err error) *core.Failure {
@@ -105,6 +110,9 @@ func (r *result) appendFailure(dst []byte, l *line) []byte {
 			}
 		case f.Code == session.CodeExpired || f.Code == session.CodeDone:
 			err = problem(http.StatusGone, f.Code, "%s", f.Message)
+			if unapplied := session.UnappliedFor(f); unapplied > 0 {
+				dst = appendNumber(dst, "unapplied_ms", uint64(unapplied.Milliseconds()))
+			}
 		case isWithdrawal(f):
 			err = &core.Failure{Code: "withdrawn", Message: "an earlier copy of the command was refused"}
 		case l.mayWait:

@@ -26,6 +26,7 @@ func table() []route {
 		{"GET /v1/watch", (*exchange).watch},
 		{"GET /v1/watch/{topic...}", (*exchange).watch},
 		{"GET /v1/watch-keys/{prefix...}", (*exchange).watchKeys},
+		{"GET /v1/identity", (*exchange).identity},
 		{"POST /v1/stream-cookie", (*exchange).setCookie},
 		{"DELETE /v1/stream-cookie", (*exchange).deleteCookie},
 		{"GET /v1/state", inspect(reserved.Collections)},

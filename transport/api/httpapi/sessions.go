@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -26,6 +27,11 @@ const (
 	// command that finds its session gone has an unknown outcome, so that is below the time for which
 	// session.Keeper spares an idle one.
 	sessionIdleTime = 10 * time.Second
+	// sessionKeepTime replaces sessionIdleTime for a client that acts on unapplied_ms. It is a little
+	// below the time after which the session would surely be gone.
+	sessionKeepTime = session.IdleTime - 100*time.Second
+	// levelPause is the time between two looks at the feature level, while that is too low.
+	levelPause = time.Second
 	// historyTime is how long a request waits for a node or a gateway to learn its history.
 	historyTime, historyPause = 2 * time.Second, 20 * time.Millisecond
 	// maxOpenBytes bounds the body of a request that opens a session.
@@ -110,11 +116,35 @@ func (x *exchange) openSession() error {
 	}
 	text := fmt.Appendf(nil, `{"session":"%v","idle_ms":%d,"window":%d`, s,
 		sessionIdleTime.Milliseconds(), session.MaxWindow)
+	if x.server.keepsSessions() {
+		text = appendNumber(text, "keep_ms", uint64(sessionKeepTime.Milliseconds()))
+	}
 	if wantsOrder {
 		text = strconv.AppendBool(appendName(text, "ordered"), isOrdered)
 	}
+	x.stateLeader(reply.Leader)
 	x.send(http.StatusOK, append(text, "}\n"...))
 	return nil
+}
+
+// sessionLevel caches the result of Server.keepsSessions.
+type sessionLevel struct {
+	mu        sync.Mutex
+	isReached bool
+	checked   time.Time
+}
+
+// keepsSessions reports whether every node that can lead a machine states session.UnappliedFor.
+func (s *Server) keepsSessions() bool {
+	l := &s.sessionLevel
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.isReached && time.Since(l.checked) >= levelPause {
+		status, _ := s.pulse.Status(s.service) // after an error it has no groups
+		l.isReached = len(status.Groups) > 0 && status.Groups[0].FeatureLevel >= core.LevelKeptSessions
+		l.checked = time.Now()
+	}
+	return l.isReached
 }
 
 // open proposes the entry that opens a session, and reports whether that can keep an order. The
@@ -201,6 +231,22 @@ func (x *exchange) isInHistory(ctx context.Context, s sessionName) (bool, error)
 		return false, fmt.Errorf("%w: the history is not known yet", client.ErrUnavailable)
 	}
 	return history == s.history, nil
+}
+
+// expiredByHistory returns the failure of the commands in a session of another history. A recovery
+// may have taken over a copy of such a command, but only one that is older than the replicas of
+// this history. The leader states the age of its replica for a session that has never existed.
+func (x *exchange) expiredByHistory(ctx context.Context) (*core.Failure, error) {
+	const reason = "the session is from before a restore or a recovery, or of another machine"
+	_, err := x.options.Do(ctx, x.machine.Service, core.RequestSession,
+		closing(sessionName{id: session.MaxNumber}))
+	switch f := failureOf(err); {
+	case session.UnappliedFor(f) > 0:
+		return &core.Failure{Code: f.Code, Message: reason + ": " + f.Message}, nil
+	case err != nil && outcomeOf(err).HTTP >= http.StatusInternalServerError && f == nil:
+		return nil, fmt.Errorf("%w: check the session: %v", client.ErrUnavailable, err)
+	}
+	return &core.Failure{Code: session.CodeExpired, Message: reason}, nil
 }
 
 // awaitHistory is history after an answer of the leader, which may be ahead of this node.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -84,6 +85,7 @@ func (h *Host) newMachine(src scripting.Source) *machine {
 	defer h.mu.Unlock()
 	h.created++
 	sessions := session.Wrap(m)
+	sessions.RememberClosed(clock{})
 	if h.Level != 0 {
 		sessions.SetLevel(h.Level)
 	}
@@ -92,6 +94,15 @@ func (h *Host) newMachine(src scripting.Source) *machine {
 		dropped: make(chan struct{}),
 	}
 }
+
+// clock is a core.Clock that follows the virtual time of a test.
+type clock struct{}
+
+// Now implements core.Clock.
+func (c clock) Now() core.Instant { return core.Instant(c.Wall()) }
+
+// Wall implements core.Clock.
+func (clock) Wall() int64 { return time.Now().UnixNano() }
 
 // machine is a core.MachineService. Queries that wait when it is dropped get no answer, so only
 // Dropped can end a stream.
