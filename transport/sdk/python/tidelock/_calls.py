@@ -1,5 +1,6 @@
 """The course of a call: its deadline, its wait, and when it is repeated."""
 
+import dataclasses
 import os
 import re
 import time
@@ -10,11 +11,12 @@ from ._digest import digest_of
 from ._dispatch import Dispatcher
 from ._errors import Error, Refused
 from ._hub import Hub
+from ._identities import Identities, Verdict
 from ._lanes import Attempt
 from ._machines import Machine
 from ._nodes import DefaultTimeout, Nodes, Settings
-from ._outcomes import Answer, Problem, Result, UnknownKeys, user_changed
-from ._runtime import Runtime
+from ._outcomes import Answer, Problem, Result, UnknownKeys, of_preparation, user_changed
+from ._runtime import Runtime, Signal
 from ._sessions import DROP_KEY, OWN_KEY, SESSION_KEY, ticket_in
 from ._values import Args, encode_args
 from ._wire import Call
@@ -30,15 +32,19 @@ SLOW_TOKEN_SHARE = 0.1  # of the time that a command has left; see Calls._token_
 
 class Calls:
     def __init__(self, settings: Settings, nodes: Nodes, dispatcher: Dispatcher, hub: Hub,
-                 runtime: Runtime) -> None:
+                 identities: Identities, runtime: Runtime) -> None:
         self._settings, self._nodes, self._runtime = settings, nodes, runtime
-        self._dispatcher, self._hub = dispatcher, hub
+        self._dispatcher, self._hub, self._identities = dispatcher, hub, identities
         self._unknown_keys = UnknownKeys()
         self._waiting: Set[Call] = set()
 
     async def query(self, machine: Machine, name: str, args: Args, options: Dict[str, Any],
-                    timeout: Optional[float]) -> Any:
+                    timeout: Optional[float], pager: Optional[tokens.Caller] = None) -> Any:
+        """pager is shared by the queries of a loop over pages."""
         call = self._new_call(machine, "query", name, args, options, timeout)
+        if pager:
+            pager.turn_page()
+            call.caller = pager
         answer = await self._repeat(call)
         if isinstance(answer, Problem):
             raise _error(call, answer)
@@ -54,7 +60,7 @@ class Calls:
         try:
             return await self._carry_out(call, key, wait or 0)
         except BaseException as error:
-            self._unknown_keys.note(machine.name, call.key, error)
+            self._note_failure(call, error)
             raise
 
     async def create(self, machine: Machine, body: Dict[str, Any], key: object,
@@ -86,7 +92,8 @@ class Calls:
             call.deadline, call.may_repeat = find.deadline, find.may_repeat
             call.is_flexible = find.is_flexible
             call.caller, call.key = find.caller, f"{DROP_KEY}{machine_id}"
-            call.may_be_applied = key is not None
+            if key is not None:
+                call.may_be_applied, call.given_key = True, call.key
             await self._change(call)
         self._dispatcher.forget(machine, True)
         return machine_id is not None
@@ -99,9 +106,14 @@ class Calls:
                 raise _error(call, answer)
             return answer.value is True
         except BaseException as error:
-            self._unknown_keys.note(call.machine.name, call.key, error)
+            self._note_failure(call, error)
             self._dispatcher.forget(call.machine, False)
             raise
+
+    def _note_failure(self, call: Call, error: BaseException) -> None:
+        self._unknown_keys.note(call.machine.name, call.key, error)
+        if not isinstance(error, Refused):
+            self._identities.bind(call, _ticket_key(call) or call.key)
 
     def _new_call(self, machine: Machine, kind: str, name: str, args: Args,
                   options: Dict[str, Any], timeout: Optional[float]) -> Call:
@@ -122,7 +134,7 @@ class Calls:
     def _set_key(self, call: Call, key: str) -> None:
         if not re.fullmatch("[!-~]{1,255}", key):
             raise ValueError(f"a key is 1 to 255 ASCII characters without spaces, got {key!r}")
-        call.ticket = ticket_in(key)
+        call.ticket, call.given_key = ticket_in(key), key
         if key.startswith(SESSION_KEY) and key != _ticket_key(call):
             raise Refused("key_reused", "the key is that of another command or other arguments, "
                           "which may have been applied; repeat that call as it was", key)
@@ -214,7 +226,7 @@ class Calls:
 
     async def _repeat(self, call: Call) -> Answer:
         """Makes attempts until one decides, or no further one can."""
-        began, may_renew = time.monotonic(), callable(self._settings.token)
+        began, may_renew = time.monotonic(), True
         failures = mistakes = skipped = 0
         earlier: Optional[Problem] = None
         while True:
@@ -222,6 +234,8 @@ class Calls:
             if call.is_decided_by(answer):
                 if isinstance(answer, Problem) and answer.code == "withdrawn":
                     answer = call.obstacle or answer
+                if call.given_key and call.key:
+                    self._identities.release(call)
                 self._dispatcher.settle(call)
                 return answer
             assert isinstance(answer, Problem)
@@ -232,7 +246,7 @@ class Calls:
             if problem.is_late or problem.is_mistake and self._nodes.are_all_mistaken(began):
                 break
             pause = problem.pause(failures)
-            if problem.status == 401 and may_renew:
+            if problem.status == 401 and may_renew and self._may_have_new_token(call):
                 may_renew, pause = False, 0
             elif (problem.lacks_route or problem.is_rerouted or _shrink(call, problem)
                   or problem.is_mistake and mistakes < len(self._nodes.all)):
@@ -259,31 +273,71 @@ class Calls:
             self._dispatcher.settle(call)
             raise
 
+    def _may_have_new_token(self, call: Call) -> bool:
+        """Reports whether the token is a function, or was set since a node has rejected it."""
+        settings, rejected = self._settings, (call.command or call).caller.rejected
+        return callable(settings.token) or tokens.ask(settings) != rejected
+
     async def _attempt(self, call: Call) -> Answer:
-        attempt, whole = None, call.command or call
+        whole = call.command or call
         try:
-            token = await self._token_for(call)
+            token = offered = await self._token_for(call)
             if isinstance(token, Problem):
                 return token
-            if not whole.caller.admit(token, whole.may_apply_twice()):
-                return user_changed()
-            if call.owner is not None and not tokens.is_same_user(call.owner, token):
-                token = call.owner
+            if whole.caller.token is None and whole.given_key is None and call is whole:
+                whole.caller.token = token
+            elif isinstance(token := await self._admit(call, token), Problem):
+                return token
             signal = self._runtime.signal()
-            attempt = Attempt(call, token, signal.set)
+            answer = await self._submit(Attempt(call, token, signal.set), signal)
+        except BaseException:  # cancelled or interrupted: nobody gets a key to repeat it with
+            self._dispatcher.settle(call)
+            raise
+        if isinstance(answer, Problem) and 401 in (answer.status, answer.proxy_status):
+            whole.caller.rejected, whole.kept_token = token, None
+            if token != offered and token == whole.caller.token:  # _admit ends the next attempt
+                return dataclasses.replace(answer, is_rerouted=True)
+        return answer
+
+    async def _submit(self, attempt: Attempt, signal: Signal) -> Answer:
+        try:
             self._dispatcher.submit(attempt, self._runtime.may_block)
             if attempt.answer is None:
                 await signal.wait()
-        except BaseException:  # cancelled or interrupted: nobody gets a key to repeat it with
-            if attempt:
-                self._dispatcher.abandon(attempt)
-            self._dispatcher.settle(call)
+        except BaseException:
+            self._dispatcher.abandon(attempt)
             raise
-        answer = attempt.answer
-        assert answer is not None
-        if isinstance(answer, Problem) and 401 in (answer.status, answer.proxy_status):
-            whole.caller.rejected, whole.kept_token = attempt.token, None
-        return answer
+        assert attempt.answer is not None
+        return attempt.answer
+
+    async def _admit(self, call: Call, token: tokens.Secret) -> Union[tokens.Secret, Problem]:
+        """Returns a token of the call's first identity: the caller's present one, if possible."""
+        whole = call.command or call
+        caller = whole.caller
+        if caller.token is None:
+            caller.token = self._identities.owner(whole, token) or token
+        verdict = await self._compare(call, caller.token, token)
+        if isinstance(verdict, Problem):
+            return verdict
+        if verdict is Verdict.SAME or caller.takes_as_renewal(token, whole.may_apply_twice()):
+            caller.token = token
+        elif verdict is Verdict.OTHER or caller.token == caller.rejected:
+            return user_changed()
+        if call.owner is None:
+            return caller.token
+        is_owner = await self._compare(call, call.owner, caller.token) is Verdict.SAME
+        return caller.token if is_owner else call.owner
+
+    async def _compare(self, call: Call, old: tokens.Secret,
+                       new: tokens.Secret) -> Union[Verdict, Problem]:
+        question = None
+        while not (verdict := self._identities.compare(old, new, question)):
+            signal = self._runtime.signal()
+            question = self._identities.question(call.machine, new, call.deadline, signal.set)
+            _part_of(call, question.call)
+            if isinstance(answer := await self._submit(question, signal), Problem):
+                return of_preparation(answer)
+        return verdict
 
     async def _token_for(self, call: Call) -> Union[tokens.Secret, Problem]:
         """Returns the token for an attempt.

@@ -16,7 +16,7 @@ from ._machines import Machine, checked_machine
 from ._nodes import DEFAULT_TIMEOUT, Settings, base_url, checked_name
 from ._runtime import Asyncio, Blocking, Runtime, run_blocking
 from ._streams import AsyncStream, Change, Event, Lost, Reader, StatusCallback, Stream
-from ._tokens import Token
+from ._tokens import Caller, Token
 from ._values import Args, Encode, encode_args
 from ._wire import duration
 
@@ -190,6 +190,11 @@ class _Base:
         engine = self._open_target()[0]
         return await engine.calls.drop(engine.machines.get(name), key, timeout)
 
+    async def _page(self, name: str, args: Args, read: Optional[ReadLevel],
+                    timeout: Optional[float], pager: Caller) -> Any:
+        engine, machine = self._open_target()
+        return await engine.calls.query(machine, name, args, _options(read), timeout, pager)
+
     def _read(self, engine: Engine, s: Subscription, on_status: Optional[StatusCallback]) -> Reader:
         reader = Reader(engine, s, on_status, self)
         if self._view:
@@ -244,8 +249,9 @@ class Client(_Base):
               read: Optional[ReadLevel] = None, timeout: Optional[float] = None) -> Iterator[Any]:
         """Yields the results of a query, passing the field cursor of each as the next after."""
         following: Optional[Mapping[str, object]] = args or {}
+        pager = Caller()
         while following is not None:
-            page = self.query(name, following, read=read, timeout=timeout)
+            page = run_blocking(self._page(name, following, read, timeout, pager))
             following = _next_page(following, page, cursor, after)
             yield page
 
@@ -320,8 +326,9 @@ class AsyncClient(_Base):
                     timeout: Optional[float] = None) -> AsyncIterator[Any]:
         """See Client.pages."""
         following: Optional[Mapping[str, object]] = args or {}
+        pager = Caller()
         while following is not None:
-            page = await self.query(name, following, read=read, timeout=timeout)
+            page = await self._page(name, following, read, timeout, pager)
             following = _next_page(following, page, cursor, after)
             yield page
 

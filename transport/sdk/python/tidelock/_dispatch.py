@@ -196,6 +196,8 @@ class Dispatcher:
                 self._nodes.leave(flight.node, lane.machine)
             self._answer(flight, [(sent[position], answer) for position, answer in answers])
 
+        if lane.identifies:
+            return await exchange.identify(board, deliver)
         if lane.locates:
             return await exchange.locate(board, deliver, lane.is_single)
         if lane.is_single:
@@ -205,7 +207,7 @@ class Dispatcher:
         if lane.needs_session:
             problem = await self._number(flight, exchange)
             if problem:
-                return outcomes.of_opening(problem)
+                return outcomes.of_preparation(problem)
         return await exchange.batch(board_batch, deliver, flight.is_held)
 
     async def _number(self, flight: Flight, exchange: Exchange) -> Optional[Problem]:

@@ -5,6 +5,7 @@ import os
 from ._calls import Calls
 from ._dispatch import Dispatcher
 from ._hub import Hub
+from ._identities import Identities
 from ._jobs import Loop
 from ._machines import Machines
 from ._nodes import Nodes, Settings
@@ -19,7 +20,9 @@ class Engine:
         self.machines = Machines(self.nodes.current.path)
         self.dispatcher = Dispatcher(settings, self.nodes, self.loop)
         self.hub = Hub(settings, self.nodes, self.loop)
-        self.calls = Calls(settings, self.nodes, self.dispatcher, self.hub, runtime)
+        self.identities = Identities()
+        self.calls = Calls(settings, self.nodes, self.dispatcher, self.hub, self.identities,
+                           runtime)
 
     def close(self) -> None:
         """Ends calls and streams, and closes sessions and connections."""

@@ -54,6 +54,7 @@ class Subscription:
         self.lost_from = 0  # a command has gone ahead of its position, from this index on
         self.unread: Deque[Tuple[Message, int]] = collections.deque()  # with their sizes
         self.unread_bytes = 0
+        self.before_unread = after  # the position from which a node would send unread again
         self.group: Optional[_Group] = None
         self.is_served = False  # it has had a message since it was attached
         self.problem: Optional[Problem] = None  # why it was detached
@@ -144,12 +145,27 @@ class Hub:
         with self._lock:
             self._detach(s, None)
 
+    def rewind(self, s: Subscription, is_anew: bool) -> None:
+        """Detaches a stream, and drops its unread items, which its next request asks for again.
+
+        With is_anew, a query gives its result even if the state has not changed.
+        """
+        with self._lock:
+            self._detach(s, None)
+            if is_anew and s.kind == "follow":
+                s.after = None
+            elif s.unread:
+                s.after = s.before_unread
+            s.unread.clear()
+            s.unread_bytes = 0
+
     def take(self, s: Subscription) -> Union[Message, Problem, None]:
         """Returns what is next for the reader. s.wake is called after each change."""
         with self._lock:
             if s.unread:
                 message, size = s.unread.popleft()
                 s.unread_bytes -= size
+                s.before_unread = message["id"]
                 return message
             problem, s.problem = s.problem, None
             return problem
@@ -386,6 +402,8 @@ class Hub:
                     self._leave(c.node, s)
                 self._detach(s, dataclasses.replace(problem, jitter=c.jitter))
                 return
+            if not s.unread:
+                s.before_unread = s.after
             if s.after is None and s.kind != "follow":
                 self._begin(s, message["id"])
             s.after, s.is_served = message["id"], True

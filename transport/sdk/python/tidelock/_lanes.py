@@ -60,7 +60,7 @@ class Lane:
         self.account = "" if self.manages else call.machine.name
         self.is_capped = self.manages or not call.machine.is_own  # by MAX_MACHINE_FLIGHTS
         self.needs_session = call.is_command and call.key is None and call.ticket is None
-        self.locates = call.kind == "locate"
+        self.locates, self.identifies = call.kind == "locate", call.kind == "identify"
         self.waits = call.kind == "await" or is_single and call.wait_until is not None
         self.queue: Deque[Attempt] = collections.deque()
         self.flights: List[Flight] = []
@@ -201,7 +201,7 @@ class Lanes:
             group, is_single = call, True
         elif is_single and call.wait_until is not None:
             group = call  # such a node needs a connection for each waiting command
-        elif call.kind in ("await", "locate"):
+        elif call.kind in ("await", "locate", "identify"):
             group = call.kind
         name = (call.machine, attempt.token, group, is_single)
         lane = self._lanes.get(name)

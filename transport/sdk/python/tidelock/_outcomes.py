@@ -191,8 +191,8 @@ def of_batch(problem: Problem, calls: int) -> Problem:
     return dataclasses.replace(problem, outcome=outcome, calls=calls)
 
 
-def of_opening(problem: Problem) -> Problem:
-    """Is the problem of the commands for which no session could be opened."""
+def of_preparation(problem: Problem) -> Problem:
+    """Is the problem of calls for which no session could be opened, or no identity checked."""
     return dataclasses.replace(problem, outcome=Outcome.UNSENT)
 
 

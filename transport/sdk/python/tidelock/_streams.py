@@ -12,7 +12,9 @@ from ._calls import checked_timeout
 from ._engine import Engine
 from ._errors import Error, Refused
 from ._hub import Message, Subscription
-from ._outcomes import Problem, of_line
+from ._identities import Verdict
+from ._lanes import Attempt
+from ._outcomes import Problem, of_line, of_streams
 from ._runtime import run_blocking
 
 T = TypeVar("T")
@@ -59,8 +61,8 @@ class Lost:
 class Reader:
     """Takes the items of a stream, and connects it again after each failure.
 
-    A stream belongs to the user for whom it is made. At each read, and whenever it wakes up, the
-    reader asks for the token again, and ends the stream if that is of another user. While the
+    A stream belongs to the identity for which it is made. At each read, and whenever it wakes up,
+    the reader asks for the token again, and ends the stream if the identity has changed. While the
     token function raises, the stream goes on with its last token, until a node rejects that.
     """
 
@@ -76,6 +78,8 @@ class Reader:
         self._source = engine.settings.token  # what has given the last token
         self._tokenless = 0.0  # the seconds of waiting for a valid token
         self._prepared: Optional[Tuple[Any]] = None  # the next item
+        self._question: Optional[Attempt] = None  # about the identity of a new token
+        self._attached_with: Optional[tokens.Secret] = None  # the token of the unread items
         self._asking = _find_user(engine, subscription)
         if subscription.kind != "follow" and subscription.after is None:
             subscription.machine.unplaced[subscription] = None
@@ -120,7 +124,7 @@ class Reader:
                 raise TimeoutError(f"the stream has had no item for {timeout} seconds")
             if now < self._retry_at:
                 await signal.wait(min(self._retry_at, deadline) - now)
-            elif is_asking or s.group is not None and not s.unread:
+            elif is_asking or self._awaits_node():
                 await signal.wait(None if timeout is None else deadline - now)
                 if is_asking and s.token is None:
                     self._tokenless += time.monotonic() - now
@@ -139,8 +143,14 @@ class Reader:
             self._prepared = await self._advance(math.inf)
         if self._prepared:
             return None
-        is_waiting = s.group is not None and not s.unread and time.monotonic() >= self._retry_at
+        is_waiting = self._awaits_node() and time.monotonic() >= self._retry_at
         return math.inf if is_waiting else self._retry_at
+
+    def _awaits_node(self) -> bool:
+        """Reports whether the next step needs an answer, which will wake the reader."""
+        if self._question:
+            return self._question.answer is None
+        return self._subscription.group is not None and not self._subscription.unread
 
     def _refuse_fork(self) -> None:
         if self._engine.pid != os.getpid():
@@ -182,9 +192,8 @@ class Reader:
         engine, s = self._engine, self._subscription
         token = await self._ask(deadline)
         if isinstance(token, tokens.Secret):
-            if s.token is not None and not tokens.is_same_user(s.token, token):
-                self.close()
-                raise Refused("user_changed", "the token is no longer that of the stream's user")
+            if not await self._admit(token, deadline):
+                return None
             s.token, self._source = token, engine.settings.token
         if token is None or self._is_closed:
             return None
@@ -201,8 +210,50 @@ class Reader:
         if taken is not None:
             self._recover(taken)
         elif s.group is None and not s.unread and not s.problem:
+            self._attached_with = token
             engine.hub.attach(s, token)
         return None
+
+    async def _admit(self, token: tokens.Secret, deadline: float) -> bool:
+        """Reports whether the stream may go on with a token now. It raises if it never may."""
+        s, attached = self._subscription, self._attached_with
+        old = s.token if attached is None else attached
+        if old is None or old == token:
+            self._question = None
+            return True
+        verdict = self._engine.identities.compare(old, token, self._question)
+        if verdict is None:
+            self._inquire(token)
+            return False
+        self._question = None
+        if verdict is Verdict.OTHER:
+            self.close()
+            raise Refused("user_changed", "the token is no longer that of the stream's user")
+        # Any claim may decide which machines a token opens. But a stream would never get an item if
+        # it began again for a claim that is new in each token, such as a nonce.
+        if attached and (changed := tokens.changed_claims(attached, token)):
+            following = await self._ask(deadline)
+            if isinstance(following, tokens.Secret) and following.user == token.user:
+                changed -= tokens.changed_claims(token, following)
+            if changed:
+                self._attached_with = None
+                self._engine.hub.rewind(s, verdict is Verdict.UNTOLD)
+        return True
+
+    def _inquire(self, token: tokens.Secret) -> None:
+        """Asks a node about a token in the background, or deals with the failure of that."""
+        engine, s, question = self._engine, self._subscription, self._question
+        answer = question.answer if question else None
+        if isinstance(answer, Problem):
+            self._question = None
+            if question and answer.status == 401:
+                s.refused = question.token
+            self._recover(of_streams(answer))
+        elif question is None or answer is not None:
+            deadline = time.monotonic() + _patience(engine)
+            self._question = engine.identities.question(s.machine, token, deadline,
+                                                        lambda: s.wake())
+            engine.dispatcher.submit(self._question, False)
 
     def _recover(self, problem: Problem) -> None:
         """Plans the next attempt, or raises the problem that ends the stream."""
@@ -219,6 +270,8 @@ class Reader:
         if problem.status == 401 and callable(self._engine.settings.token):
             may_pass = self._was_served or not self._has_renewed  # the next token may be late
             self._has_renewed = True
+        elif problem.status == 401:  # the token may have been set since
+            may_pass = tokens.ask(self._engine.settings) != self._subscription.refused
         is_of_token = problem.status == 401 or problem.code == "no_token"
         is_locked_out = is_of_token and self._tokenless >= _patience(self._engine)
         # Without on_status, the reader would never learn why it gets nothing.

@@ -1,21 +1,34 @@
 """Tokens: how the client gets them, keeps them out of tracebacks, and tells their users apart."""
 
 import base64
+import functools
 import inspect
 import json
 import re
-from typing import Any, Awaitable, Callable, Hashable, Optional, Protocol, Union
+from typing import Any, Awaitable, Callable, Dict, FrozenSet, Hashable, Optional, Protocol, Union
 
 from ._outcomes import Problem, no_token
 from ._runtime import Runtime
 
 Token = Union[str, Callable[[], Union[Optional[str], Awaitable[Optional[str]]]], None]
 
+MAX_PARSED_TOKENS = 1024
+
 _VALID = re.compile("[!-~]*")
+_RENEWED_CLAIMS = "iat", "exp", "nbf", "jti"
 
 
 class Secret(str):
-    """A text that is not printed among the variables of a traceback."""
+    """A text that is not printed among the variables of a traceback.
+
+    The attributes say what a token claims. Only a node can tell whether the token is valid.
+    """
+
+    user: Hashable = None  # a token that names no user is a user of its own
+    is_named = False
+    issuer: Hashable = None  # the claims by which a node chooses the configuration for a token
+    # The names and values of a JSON Web Token, without nulls and _RENEWED_CLAIMS.
+    claims: FrozenSet[Any] = frozenset()
 
     def __repr__(self) -> str:
         return "<secret>"
@@ -64,45 +77,64 @@ def drop(asked: Awaitable[Optional[str]]) -> None:
 def _checked(token: object) -> Union[Secret, Problem]:
     if not token:
         return _NOBODY
-    if isinstance(token, str) and _VALID.fullmatch(token.strip()):
-        return Secret(token.strip())
-    return no_token("the token has spaces or is not ASCII text", True)
+    parsed = _parse(token.strip()) if isinstance(token, str) else None
+    if parsed is None:
+        return no_token("the token has spaces or is not ASCII text", True)
+    return parsed
 
 
 class Caller:
-    """Keeps a call with the user of its first token. The cluster keeps the keys of users apart."""
+    """Keeps a call with the identity of its first token, under which the cluster keeps its key."""
 
-    def __init__(self) -> None:
-        self._token: Optional[Secret] = None
-        self.rejected: Optional[Secret] = None  # the last token that was answered with 401
+    token: Optional[Secret] = None  # the last one of that identity
+    rejected: Optional[Secret] = None  # the last token that was answered with 401
 
-    def admit(self, token: Secret, may_apply_twice: bool) -> bool:
-        """Reports whether the call may be sent with a token.
+    def takes_as_renewal(self, token: Secret, may_apply_twice: bool) -> bool:
+        """Reports whether a token that seems to be another user's may replace a rejected one.
 
-        One that replaces a rejected token counts as its renewal if either names no user, and if
-        another user could not apply the call again.
+        One of the two must name no user, and another user must be unable to apply the call again.
         """
-        last = self._token
-        if last is not None and not is_same_user(last, token):
-            are_named = _user_of(token) != token and _user_of(last) != last
-            if last != self.rejected or not token or are_named or may_apply_twice:
-                return False
-        self._token = token
-        return True
+        last = self.token
+        if last is None or last != self.rejected or not token:
+            return False
+        return not (last.is_named and token.is_named) and not may_apply_twice
+
+    def turn_page(self) -> None:
+        """Begins the next query of a loop. A token that names no user may change between pages."""
+        if self.token is not None and not self.token.is_named:
+            self.token = None
 
 
-def is_same_user(a: Secret, b: Secret) -> bool:
-    """Reports whether two tokens claim one user. Only a node can tell whether they are valid."""
-    return a == b or _user_of(a) == _user_of(b)
+def changed_claims(a: Secret, b: Secret) -> FrozenSet[str]:
+    """Returns the names of the claims in which two tokens differ, beyond a renewal."""
+    return frozenset(name for name, _ in a.claims ^ b.claims)
 
 
-def _user_of(token: Secret) -> Hashable:
-    """Reads tl.USER.RANDOM and JSON Web Tokens. Any other token, or none, is a user of its own."""
+@functools.lru_cache(MAX_PARSED_TOKENS)
+def _parse(text: str) -> Optional[Secret]:
+    """Reads tl.USER.RANDOM, the tokens of tidelock.testing, and JSON Web Tokens."""
+    token = text = Secret(text)
+    if not _VALID.fullmatch(token):
+        return None
+    token.user = Secret(token) or None
     if token.startswith("tl.") and token.count(".") >= 2:
-        return "user", token[3:token.rindex(".")]
+        token.user, token.is_named = ("user", token[3:token.rindex(".")]), True
+    elif token.endswith(".tidelock-dev"):
+        token.is_named = True
+    elif "sub" in (claims := _claims_of(token)):
+        token.user, token.is_named = ("end user", claims.get("iss"), claims["sub"]), True
+        token.issuer = claims.get("iss"), claims.get("aud"), claims.get("client_id")
+        token.claims = frozenset(claims.items())
+    return token
+
+
+def _claims_of(token: Secret) -> Dict[str, str]:
+    """Returns each value as a text, since to Python, 1, 1.0 and true are equal."""
     try:
         _, payload, _ = token.split(".")
-        claims = json.loads(base64.urlsafe_b64decode(payload + "=="))
-        return "end user", str(claims.get("iss")), str(claims["sub"])
-    except (ValueError, KeyError, AttributeError, RecursionError):
-        return token
+        claims = json.loads(base64.urlsafe_b64decode(payload + "=="),
+                            parse_float=lambda digits: {"@number": digits})
+        return {name: json.dumps(value, sort_keys=True) for name, value in claims.items()
+                if value is not None and name not in _RENEWED_CLAIMS}
+    except (ValueError, AttributeError, RecursionError):
+        return {}

@@ -32,6 +32,7 @@ class Call(Fate):
 
     await waits for a command to be worth sending again. locate asks for the position at which a
     watch would begin now; its name is the kind of that watch, and its options are the watch's line.
+    identify asks which claims of a token make up its identity.
 
     The kind manage is a request about the machine itself. Its name is the method of HTTP, its args
     are the body, and its options the parameters of the URL.
@@ -47,6 +48,7 @@ class Call(Fate):
         self.is_flexible = False  # the caller has not given the deadline, so extend moves it
         self.may_repeat = True
         self.caller = Caller()
+        self.given_key: Optional[str] = None  # as the caller has passed it
         self.kept_token: Optional[Secret] = None  # see Calls._token_for
         self.command: Optional[Call] = None  # the one that an await or a locate is a part of
         self.owner: Optional[Secret] = None  # a token of its user, who may not be the caller
@@ -160,6 +162,21 @@ class Exchange:
                     return _of_managing(await problem_of(link, self._url), self.node)
                 answer = decode(await link.read_all(MAX_ERROR_BYTES))
                 deliver([(0, Result(answer[_MANAGED[call.name]], 0))])
+        return None
+
+    async def identify(self, board: Board, deliver: Deliver) -> Optional[Problem]:
+        """Delivers the names of the claims of an identity, or None if the node cannot tell."""
+        with self._link() as link:
+            await link.connect()
+            calls, names = board(), None
+            status = (await link.send(Request("GET", "/v1/identity", None, self._headers))).status
+            if status == 200:
+                names = frozenset(decode(await link.read_all(MAX_ERROR_BYTES))["claims"])
+            else:
+                problem = await problem_of(link, self._url)
+                if problem.is_mistake or status not in (403, 404, 405, 501):
+                    return problem
+            deliver([(i, Result(names, 0)) for i in range(len(calls))])
         return None
 
     async def locate(self, board: Board, deliver: Deliver, is_single: bool) -> Optional[Problem]:
