@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import http.client
 import math
 import os
 import threading
@@ -12,6 +13,7 @@ from . import _outcomes as outcomes
 from ._http import NoAnswer
 from ._jobs import Flag, Interrupt, Loop, Task, Wait, run_here
 from ._lanes import Attempt, Flight, Lanes, extend_deadlines
+from ._leaders import Leaders
 from ._machines import Machine
 from ._nodes import Node, Nodes, Settings
 from ._outcomes import Answer, Problem, Result
@@ -44,6 +46,7 @@ class Dispatcher:
         self._settings, self._nodes, self._loop = settings, nodes, loop
         self._lock = threading.Lock()
         self._lanes = Lanes(nodes, loop, self._launch, self._locked)
+        self._leaders = Leaders(nodes, loop)
         # A session takes new commands only at the node that has opened it: another may be too old.
         self._sessions: Dict[_Owner, Session] = {}
         self._openings: Dict[_Owner, _Opening] = {}
@@ -114,7 +117,8 @@ class Dispatcher:
         for a in attempts:
             problem = outcomes.cancelled(a.is_sent)
             if is_late:
-                node = a.flight.node if a.flight else self._nodes.of(a.call.machine)
+                node = (a.flight.node if a.flight
+                        else self._nodes.for_call(a.call.machine, a.call.is_local))
                 problem = outcomes.late(node.describe(a.call.machine.path), a.is_sent)
             a.answer = a.answer or problem
             a.wake()
@@ -194,7 +198,7 @@ class Dispatcher:
         def deliver(answers: List[Tuple[int, Answer]]) -> None:
             if any(isinstance(a, Problem) and a.is_transient() for _, a in answers):
                 self._nodes.leave(flight.node, lane.machine)
-            self._answer(flight, [(sent[position], answer) for position, answer in answers])
+            self._answer(flight, exchange, [(sent[i], answer) for i, answer in answers])
 
         if lane.identifies:
             return await exchange.identify(board, deliver)
@@ -244,7 +248,7 @@ class Dispatcher:
         except NoAnswer as error:
             # If only the callers of this flight have left, another flight opens the session.
             is_interrupted = isinstance(error.__cause__, InterruptedError)
-            if not is_interrupted or owner[1] is not self._nodes.of(machine):
+            if not is_interrupted or owner[1] is not self._nodes.for_call(machine, False):
                 opened = dataclasses.replace(outcomes.lost(error), is_rerouted=is_interrupted)
         finally:
             with self._lock:
@@ -273,13 +277,18 @@ class Dispatcher:
         elif problem.lacks_route and attempts[0].call.ticket:
             node.mark_old()
             problem = outcomes.of_stranded(problem)
+        is_detour = not flight.lane.is_local and node is not self._nodes.of(machine)
         self._nodes.note(node, problem, machine)
+        # A leader that takes no connection must not cost a call its only attempt.
+        if is_detour and not is_sent and node is machine.shunned and node.is_down:
+            problem = dataclasses.replace(problem, is_rerouted=True)
         for attempt in attempts:
             is_skipped = is_sent and not attempt.is_sent  # its deadline had come
             attempt.answer = outcomes.late(url, False) if is_skipped else problem
             attempt.wake()
 
-    def _answer(self, flight: Flight, answers: List[Tuple[Attempt, Answer]]) -> None:
+    def _answer(self, flight: Flight, exchange: Exchange,
+                answers: List[Tuple[Attempt, Answer]]) -> None:
         with self._lock:
             failed = [attempt for attempt, answer in answers if not outcomes.is_progress(answer)]
             if len(failed) < len(answers):
@@ -294,8 +303,16 @@ class Dispatcher:
                     touched = attempt.call.ticket or touched
             if touched:
                 touched.session.touch()
+            if exchange.response and len(failed) < len(answers) and not flight.lane.is_local:
+                self._follow(flight.lane.machine, flight.node, exchange.response)
         for attempt, _ in answers:
             attempt.wake()
+
+    def _follow(self, machine: Machine, node: Node, response: http.client.HTTPResponse) -> None:
+        if leader_id := response.getheader("raft-leader"):
+            self._leaders.follow(machine, node, leader_id)
+        elif node is machine.shunned:
+            machine.shunned = None
 
 
 def _mark_sent(flight: Flight, sent: List[Attempt]) -> List[Call]:

@@ -21,6 +21,7 @@ T = TypeVar("T")
 
 MAX_IDLE = 16  # connections to one node
 IDLE_SECONDS = 50  # less than the minute after which many proxies drop a connection
+SHARED_SECONDS = 60  # for which an address counts as a balancer after another node has answered
 
 # The last three are what reading the page of a proxy raises.
 _FAILURES = (OSError, http.client.HTTPException, ValueError, LookupError, TypeError)
@@ -121,7 +122,9 @@ class Connections:
     def __init__(self, route: Route, address: Optional[Address]) -> None:
         self.route = route
         self.address = address  # None until the first lookup, and behind a proxy
-        self.heard_at = 0.0  # when the last response began
+        self.heard_at = -math.inf  # when the last response began
+        self.node_id: Optional[str] = None  # None: a gateway, or a node of version 0.7 or earlier
+        self.shared_until = -math.inf
         self.history: Optional[History] = None  # as the node has last stated it
         self.unreached_at = -math.inf  # when the address has last failed to take a connection
         self.active: Set[Interrupt] = set()  # those of the requests under way
@@ -132,6 +135,18 @@ class Connections:
     def describe(self, url: str) -> str:
         """Returns a URL for a message, with the address if the URL has a name."""
         return f"{url} at {self.address[4][0]}" if self.address and self.route.host.is_name else url
+
+    def note(self, response: http.client.HTTPResponse) -> None:
+        """Records what a response says about the node."""
+        self.heard_at, header = time.monotonic(), response.getheader
+        stated, node_id = header("raft-history"), header("raft-node")
+        if not stated and response.status >= 500:
+            return  # a proxy may have answered for a node that is down
+        ancestors = header("raft-continues"), header("raft-earlier")
+        self.history = History(stated, *ancestors) if stated else None
+        if node_id and self.node_id not in (None, node_id):
+            self.shared_until = self.heard_at + SHARED_SECONDS
+        self.node_id = node_id
 
     def close(self) -> None:
         with self._lock:
@@ -197,12 +212,8 @@ class Link:
         data = _written(request, connections.route.prefix, connections.route.headers)
         self._is_sent, self._is_free = True, False
         await self._exchange(request.method, data)
-        self.patience.alarm, connections.heard_at = None, time.monotonic()
-        header = self.response.headers.get
-        if stated := header("Raft-History"):
-            connections.history = History(stated, header("Raft-Continues"), header("Raft-Earlier"))
-        elif self.response.status < 500:  # else a proxy may have answered for a node that is down
-            connections.history = None
+        self.patience.alarm = None
+        connections.note(self.response)
         return self.response
 
     async def prepare_next(self, limit: int) -> None:

@@ -56,6 +56,7 @@ class Lane:
     def __init__(self, name: Hashable, call: Call, is_single: bool) -> None:
         self.name, self.is_single = name, is_single  # single: for a node without batches
         self.machine, self.manages = call.machine, call.kind == "manage"
+        self.is_local = call.is_local
         # Its flights count for this name. One machine creates and drops all others.
         self.account = "" if self.manages else call.machine.name
         self.is_capped = self.manages or not call.machine.is_own  # by MAX_MACHINE_FLIGHTS
@@ -144,7 +145,8 @@ class Lanes:
         """Takes the queue only now, as it has grown while the job began."""
         if flight not in flight.lane.flights:
             return  # repair has replaced it
-        flight.attempts, flight.node = flight.lane.take(), self._nodes.of(flight.lane.machine)
+        flight.attempts = flight.lane.take()
+        flight.node = self._nodes.for_call(flight.lane.machine, flight.lane.is_local)
         flight.has_boarded = flight.is_launched = True
         flight.is_full = bool(flight.lane.queue)
         for attempt in flight.attempts:
@@ -193,7 +195,7 @@ class Lanes:
 
     def _lane_of(self, attempt: Attempt) -> Lane:
         call = attempt.call
-        is_single = not call.ticket and self._nodes.of(call.machine).is_old()
+        is_single = not call.ticket and self._nodes.for_call(call.machine, call.is_local).is_old()
         group: Hashable = call.is_command and call.key is None  # it needs a session
         if call.ticket:
             group = call.ticket.session
@@ -203,7 +205,7 @@ class Lanes:
             group = call  # such a node needs a connection for each waiting command
         elif call.kind in ("await", "locate", "identify"):
             group = call.kind
-        name = (call.machine, attempt.token, group, is_single)
+        name = (call.machine, attempt.token, group, is_single, call.is_local)
         lane = self._lanes.get(name)
         if lane is None:
             lane = self._lanes[name] = Lane(name, call, is_single)
@@ -266,7 +268,7 @@ class Lanes:
                 del self._behind[lane.account]
 
     def _add_flight(self, lane: Lane, is_held: bool) -> Flight:
-        flight = Flight(lane, self._nodes.of(lane.machine), is_held)
+        flight = Flight(lane, self._nodes.for_call(lane.machine, lane.is_local), is_held)
         lane.flights.append(flight)
         if not is_held:
             self._counts[lane.account] = self._counts.get(lane.account, 0) + 1

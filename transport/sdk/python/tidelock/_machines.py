@@ -1,21 +1,35 @@
 """What a client remembers of each machine that it calls."""
 
 import collections
+import math
 import re
 import threading
+import time
 import urllib.parse
 import weakref
 import zlib
-from typing import Any, Dict
+from typing import TYPE_CHECKING, Any, Dict, Optional
+
+if TYPE_CHECKING:
+    from ._nodes import Node
 
 DEFAULT = "default"
 MAX_MACHINES = 4096  # that are remembered although no view, call or stream uses them
+MIN_SHUN_SECONDS, MAX_SHUN_SECONDS = 1, 120  # for which calls avoid a leader that has failed them
+SHUN_GROWTH = 4  # with each failure in a row
 
 _NAME = re.compile("[a-z][a-z0-9_-]{0,62}")
 
 
 class Machine:
     """A machine. The client's own is the one that the client was made for."""
+
+    leader: Optional["Node"] = None  # None: its calls go to the node of Nodes.of
+    leader_id = ""  # as a follower has last named it
+    shunned: Optional["Node"] = None  # the last leader that has failed, until it gives a result
+    shunned_until = -math.inf
+    _shun_seconds = 0
+    skips = 0  # the nodes that its stale and bounded reads have left
 
     def __init__(self, name: str, path: str, is_own: bool) -> None:
         self.name, self.path, self.is_own = name, path, is_own
@@ -24,6 +38,13 @@ class Machine:
         # The subscriptions of the watches that have no position yet, the oldest first. A finalizer
         # may remove one.
         self.unplaced: Dict[Any, None] = {}
+
+    def shun(self, leader: "Node") -> None:
+        """Stops following a leader at which a request has failed."""
+        longer = min(SHUN_GROWTH * self._shun_seconds, MAX_SHUN_SECONDS)
+        self._shun_seconds = longer if leader is self.shunned else MIN_SHUN_SECONDS
+        self.leader, self.shunned = None, leader
+        self.shunned_until = time.monotonic() + self._shun_seconds
 
 
 class Machines:

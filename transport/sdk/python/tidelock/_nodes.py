@@ -60,7 +60,8 @@ class Node:
         self.left_at = self.mistaken_at = self._old_until = self._unmixed_until = 0.0
         self._unnamed_until = 0.0
         self.is_down = False  # it has failed to answer, and has not answered a probe since
-        self.recheck_at = 0.0
+        self.recheck_at = self.identify_at = 0.0  # the earliest times of the next probes
+        self.is_followed = False  # calls have moved to it as a leader
         self.mistake = ""  # the message of the last one
         self.probes: Dict[Node, Interrupt] = {}  # those that run because this node is quiet
 
@@ -137,7 +138,8 @@ class Nodes:
 
     The client's own machine stays with the current node until that fails, or is silent while
     another answers. Other machines are spread over the nodes that are not down. A node that gives
-    no answer is down for all machines; an error that it reports moves only that machine.
+    no answer is down for all machines; an error that it reports moves only that machine. Calls
+    leave that node for the leader of their machine, once Leaders has found it.
 
     Each address of a name is a node. Until its first lookup, a URL has one node, which then takes
     the first address. A URL behind a proxy stays one node.
@@ -162,12 +164,23 @@ class Nodes:
         self._poll: Optional[_Poll] = None  # the one that runs
 
     def of(self, machine: Machine) -> Node:
-        """Returns the node for the next request of a machine."""
+        """Returns the node for the streams of a machine, and for its calls without a leader."""
         if machine.is_own:
             return self.current
         nodes, usable = self.all, self.usable()
         home = nodes[machine.place % len(nodes)]
         return home if home in usable else usable[machine.place // len(nodes) % len(usable)]
+
+    def for_call(self, machine: Machine, is_local: bool) -> Node:
+        """Returns the node for a call. is_local says that any node answers the call by itself."""
+        if not is_local:
+            leader = machine.leader
+            if leader and not leader.is_down and not leader.is_gone:
+                return leader
+        elif not machine.is_own and len(self.roots) > 1:
+            usable = self.usable()
+            return usable[machine.skips % len(usable)]
+        return self.of(machine)
 
     def has_others(self, node: Node) -> bool:
         """Reports whether there is another node, or a lookup may be about to find one."""
@@ -243,9 +256,13 @@ class Nodes:
     def leave(self, node: Node, machine: Machine) -> None:
         """Moves a machine to another node, unless another failure has done so."""
         node.connections.route.host.doubt()
+        if machine.leader is node:
+            machine.shun(node)
         if machine.is_own:
             self._advance(node)
             return
+        if self.for_call(machine, True) is node:
+            machine.skips += 1
         for _ in self.all:
             if self.of(machine) is node:
                 machine.place += 1
@@ -319,9 +336,9 @@ class Nodes:
             for connections in silent:  # such as the other family of localhost: it does not count
                 connections.history = connections.history or NO_HISTORY
         for node in heard:
-            node.is_down = self._is_stranger(node)
+            node.is_down = self.is_stranger(node)
 
-    def _is_stranger(self, node: Node) -> bool:
+    def is_stranger(self, node: Node) -> bool:
         """Reports whether a node that has just answered would refuse the client's requests."""
         own, its = self.history, node.connections.history
         return own is not None and its is not None and its.id != own.id and self.all != [node]
@@ -332,7 +349,11 @@ class Nodes:
         if len(self.all) > 1 and not node.is_down:
             node.is_down, node.left_at = True, time.monotonic()
             node.recheck_at = node.left_at + RECHECK_SECONDS
-        return self._advance(node, successor) or self._is_spread or node.is_gone
+        return self._advance(node, successor) or self._may_serve(node)
+
+    def _may_serve(self, node: Node) -> bool:
+        """Reports whether a node may have requests although it is not the current one."""
+        return self._is_spread or node.is_gone or node.is_followed
 
     def _advance(self, node: Node, successor: Optional[Node] = None) -> bool:
         """Replaces the current node, by default with the next, if that is still this one."""
@@ -353,7 +374,7 @@ class Nodes:
 
     def _doubt(self, quiet: Node, since: float, lead: float) -> None:
         with self._lock:
-            is_used = quiet is self.current or self._is_spread or quiet.is_gone
+            is_used = quiet is self.current or self._may_serve(quiet)
             if not is_used or quiet.connections.heard_at > since:
                 return
             try:
@@ -374,7 +395,7 @@ class Nodes:
                 await Wait(Flag(), time.monotonic() + delay)
                 if quiet.connections.heard_at > since:
                     return
-                if not await self._lives(node, quiet.probes[node]):
+                if not await self.lives(node, quiet.probes[node]):
                     return
                 for interrupt in quiet.probes.copy().values():
                     interrupt.set()
@@ -393,14 +414,14 @@ class Nodes:
 
         async def recheck() -> None:
             with contextlib.suppress(NoAnswer):
-                await self._lives(node, interrupt)
+                await self.lives(node, interrupt)
             node.recheck_at = time.monotonic() + RECHECK_SECONDS
 
         node.recheck_at = time.monotonic() + self._settings.attempt + RECHECK_SECONDS
         with contextlib.suppress(RuntimeError):  # in atexit, no thread can start
             self._loop.run(recheck, interrupt)
 
-    async def _lives(self, node: Node, interrupt: Interrupt) -> bool:
+    async def lives(self, node: Node, interrupt: Interrupt) -> bool:
         node.connections.route.host.refresh()
         # A client that only has streams would keep an idle connection to each node.
         headers = {"Connection": "close"} if self._is_spread else {}
@@ -409,7 +430,7 @@ class Nodes:
             await link.connect()
             response = await link.send(Request("GET", "/livez", None, headers))
             await link.read_all(MAX_PROBE_BYTES)
-            is_usable = response.status < 500 and not self._is_stranger(node)
+            is_usable = response.status < 500 and not self.is_stranger(node)
             node.is_down &= not is_usable
             return is_usable
 

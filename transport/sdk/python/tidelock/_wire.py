@@ -1,6 +1,7 @@
 """The requests for calls: sessions and batches, and the single calls of version 0.5."""
 
 import dataclasses
+import http.client
 import math
 import os
 import time
@@ -43,6 +44,7 @@ class Call(Fate):
         super().__init__(kind == "command" or kind == "manage" and name != "GET")
         self.machine, self.kind, self.name, self.args = machine, kind, name, args
         self.options = options  # further members of its line
+        self.is_local = options.get("read") in ("stale", "bounded")  # it needs no leader
         self._head = b'{"%s":%s,"args":' % (kind.encode(), dump(checked_name(name)))
         self.deadline = math.inf  # monotonic
         self.is_flexible = False  # the caller has not given the deadline, so extend moves it
@@ -95,12 +97,14 @@ class Exchange:
         self.node, self.deadline, self._path = node, deadline, path
         self._nodes, self._attempt, self._interrupt = nodes, attempt, interrupt
         self._headers = headers_for(token, attempt)
+        self.response: Optional[http.client.HTTPResponse] = None  # to the last batch or opening
 
     async def open_session(self, replaces: Optional[Session]) -> Union[Session, Problem]:
         body = dump({"replaces": replaces.name}) if replaces else b""
         with self._link() as link:
             await link.connect()
-            if (await link.send(self._request("POST", "/sessions", body))).status != 200:
+            self.response = await link.send(self._request("POST", "/sessions", body))
+            if self.response.status != 200:
                 return await problem_of(link, self._url)
             opened = decode(await link.read_all(MAX_ERROR_BYTES))
             return Session(opened["session"], opened["idle_ms"] / 1000, opened["window"])
@@ -122,7 +126,7 @@ class Exchange:
                 return None
             if may_hold:
                 _hold(link, max(call.wait() for call in calls))
-            response = await link.send(self._request("POST", "/batch", body))
+            response = self.response = await link.send(self._request("POST", "/batch", body))
             content_type = response.headers.get("Content-Type", "")
             if response.status != 200 or not content_type.startswith("application/x-ndjson"):
                 return outcomes.of_batch(await problem_of(link, self._url), len(calls))
