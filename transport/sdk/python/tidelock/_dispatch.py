@@ -10,11 +10,12 @@ import time
 from typing import Dict, List, Optional, Sequence, Tuple, Union
 
 from . import _outcomes as outcomes
+from ._histories import NO_HISTORY
 from ._http import NoAnswer
 from ._jobs import Flag, Interrupt, Loop, Task, Wait, run_here
 from ._lanes import Attempt, Flight, Lanes, extend_deadlines
 from ._leaders import Leaders
-from ._machines import Machine
+from ._machines import DEFAULT, Machine
 from ._nodes import Node, Nodes, Settings
 from ._outcomes import Answer, Problem, Result
 from ._sessions import OWN_KEY, Session
@@ -84,12 +85,7 @@ class Dispatcher:
     def forget(self, machine: Machine, is_gone: bool) -> None:
         """Leaves the sessions of a machine that may have been replaced, and its index if it is."""
         with self._lock:
-            for owner in [owner for owner in self._sessions if owner[2] == machine.path]:
-                self._sessions[owner].doubt()  # the opening of the next one closes it
-                if is_gone:
-                    del self._sessions[owner]
-            if is_gone:
-                machine.index = 0
+            self._forget(machine, is_gone)
 
     def close(self) -> None:
         """Ends all attempts, and lets the cluster drop the last results of sessions at once."""
@@ -107,6 +103,14 @@ class Dispatcher:
                 exchange = Exchange(self._nodes, node, path, token, CLOSE_SECONDS, deadline,
                                     interrupt)
                 run_here(exchange.close_session(session), interrupt)
+
+    def _forget(self, machine: Machine, is_gone: bool) -> None:
+        for owner in [owner for owner in self._sessions if owner[2] == machine.path]:
+            self._sessions[owner].doubt()  # the opening of the next one closes it
+            if is_gone:
+                del self._sessions[owner]
+        if is_gone:
+            machine.reset()
 
     def _locked(self, task: Task) -> None:
         with self._lock:
@@ -159,7 +163,12 @@ class Dispatcher:
                 with self._lock:
                     self._lanes.board(flight)
             if flight.attempts:
-                problem = await self._send(flight, self._exchange_for(flight))
+                exchange = self._exchange_for(flight)
+                problem = await self._send(flight, exchange)
+                if problem and not flight.lane.manages:
+                    with self._lock:
+                        self._learn(flight.attempts[0].call, problem, flight.node,
+                                    exchange.response, exchange.sent_at)
         except NoAnswer as error:
             problem = outcomes.lost(error)
         finally:
@@ -254,6 +263,8 @@ class Dispatcher:
             with self._lock:
                 del self._openings[owner]
                 if isinstance(opened, Session):
+                    history = opened.name.partition(".")[2]  # older nodes state it only here
+                    self._note_history(machine, history, exchange.sent_at, True)
                     self._sessions[owner] = opened
                     if len(self._sessions) > MAX_SESSIONS:
                         del self._sessions[next(iter(self._sessions))]  # it is left to expire
@@ -294,25 +305,53 @@ class Dispatcher:
             if len(failed) < len(answers):
                 self._lanes.note_answer(flight)
             extend_deadlines(failed, flight.answered_at)
-            touched = None
+            newest: Optional[Tuple[Call, Result]] = None  # it stands for all results
+            origin = flight.node, exchange.response, exchange.sent_at
+            for attempt, answer in answers:
+                if isinstance(answer, Problem):
+                    self._learn(attempt.call, answer, *origin)
+                elif newest is None or answer.index > newest[1].index:
+                    newest = attempt.call, answer
+            if newest:
+                self._learn(*newest, *origin)
             for attempt, answer in answers:
                 attempt.answer = attempt.answer or answer
-                if isinstance(answer, Result):
-                    machine = attempt.call.machine
-                    machine.index = max(machine.index, answer.index)
-                    touched = attempt.call.ticket or touched
-            if touched:
-                touched.session.touch()
-            if exchange.response and len(failed) < len(answers) and not flight.lane.is_local:
-                self._follow(flight.lane.machine, flight.node, exchange.response)
         for attempt, _ in answers:
             attempt.wake()
 
-    def _follow(self, machine: Machine, node: Node, response: http.client.HTTPResponse) -> None:
-        if leader_id := response.getheader("raft-leader"):
+    def _learn(self, call: Call, answer: Answer, node: Node,
+               response: Optional[http.client.HTTPResponse], sent_at: float) -> None:
+        """Records what an answer says about the history, index, session and leader of a machine."""
+        machine, history, leader_id = call.machine, None, None
+        if response and response.status != 421:  # else the node is of another cluster
+            header = response.getheader
+            history = header("raft-history" if machine.name == DEFAULT else "raft-machine-history")
+            leader_id = header("raft-leader")
+        if isinstance(answer, Result):
+            if self._note_history(machine, history, sent_at, not call.is_local):
+                machine.index = max(machine.index, answer.index)
+            if call.ticket:
+                call.ticket.session.touch()
+            if node is machine.shunned and not call.is_local:
+                machine.shunned = None
+        elif self._note_history(machine, history, sent_at, False):
+            if (answer.status, answer.code) == (404, "no_machine"):
+                self._forget(machine, True)
+        if leader_id and outcomes.is_progress(answer):
             self._leaders.follow(machine, node, leader_id)
-        elif node is machine.shunned:
-            machine.shunned = None
+
+    def _note_history(self, machine: Machine, history: Optional[str], sent_at: float,
+                      is_of_leader: bool) -> bool:
+        """Forgets a machine whose history has changed. It reports whether the answer is current."""
+        if history == NO_HISTORY.id:
+            history = None
+        if machine.is_outdated(history, sent_at, is_of_leader):
+            return False
+        if history and history != machine.history:
+            if machine.history:
+                self._forget(machine, True)
+            machine.history = history
+        return True
 
 
 def _mark_sent(flight: Flight, sent: List[Attempt]) -> List[Call]:

@@ -205,7 +205,7 @@ class Lanes:
             group = call  # such a node needs a connection for each waiting command
         elif call.kind in ("await", "locate", "identify"):
             group = call.kind
-        name = (call.machine, attempt.token, group, is_single, call.is_local)
+        name = (call.machine, attempt.token, group, is_single, call.is_local, call.history)
         lane = self._lanes.get(name)
         if lane is None:
             lane = self._lanes[name] = Lane(name, call, is_single)

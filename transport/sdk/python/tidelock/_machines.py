@@ -17,6 +17,7 @@ DEFAULT = "default"
 MAX_MACHINES = 4096  # that are remembered although no view, call or stream uses them
 MIN_SHUN_SECONDS, MAX_SHUN_SECONDS = 1, 120  # for which calls avoid a leader that has failed them
 SHUN_GROWTH = 4  # with each failure in a row
+LAG_SECONDS = 60  # for which a node may still answer stale reads from a machine that was replaced
 
 _NAME = re.compile("[a-z][a-z0-9_-]{0,62}")
 
@@ -31,6 +32,12 @@ class Machine:
     _shun_seconds = 0
     skips = 0  # the nodes that its stale and bounded reads have left
 
+    # The lock of the Dispatcher guards these and index.
+    history: Optional[str] = None  # of index; it changes when the machine is restored or replaced
+    _former: Optional[str] = None  # the history before
+    _former_index = 0
+    _reset_at = -math.inf
+
     def __init__(self, name: str, path: str, is_own: bool) -> None:
         self.name, self.path, self.is_own = name, path, is_own
         self.index = 0  # the highest of a result
@@ -38,6 +45,24 @@ class Machine:
         # The subscriptions of the watches that have no position yet, the oldest first. A finalizer
         # may remove one.
         self.unplaced: Dict[Any, None] = {}
+
+    def reset(self) -> None:
+        """Forgets the index, as the machine is gone."""
+        if self.history:
+            self._former, self._former_index = self.history, self.index
+        self.index, self.history, self._reset_at = 0, None, time.monotonic()
+
+    def is_outdated(self, history: Optional[str], sent_at: float, is_of_leader: bool) -> bool:
+        """Reports whether an answer, which may state a history, may be from before a reset."""
+        if history is not None and history == self.history:
+            return False
+        is_former = history is not None and history == self._former
+        lag = LAG_SECONDS if is_former and not is_of_leader else 0
+        return sent_at < self._reset_at + lag
+
+    def history_of(self, index: int) -> Optional[str]:
+        """Returns the history that an at_least is from. A wrong one only makes the read slower."""
+        return self._former if self.index < index <= self._former_index else self.history
 
     def shun(self, leader: "Node") -> None:
         """Stops following a leader at which a request has failed."""

@@ -45,6 +45,7 @@ class Call(Fate):
         self.machine, self.kind, self.name, self.args = machine, kind, name, args
         self.options = options  # further members of its line
         self.is_local = options.get("read") in ("stale", "bounded")  # it needs no leader
+        self.history = machine.history_of(options["at_least"]) if "at_least" in options else None
         self._head = b'{"%s":%s,"args":' % (kind.encode(), dump(checked_name(name)))
         self.deadline = math.inf  # monotonic
         self.is_flexible = False  # the caller has not given the deadline, so extend moves it
@@ -98,6 +99,7 @@ class Exchange:
         self._nodes, self._attempt, self._interrupt = nodes, attempt, interrupt
         self._headers = headers_for(token, attempt)
         self.response: Optional[http.client.HTTPResponse] = None  # to the last batch or opening
+        self.sent_at = time.monotonic()  # no later than its last request
 
     async def open_session(self, replaces: Optional[Session]) -> Union[Session, Problem]:
         body = dump({"replaces": replaces.name}) if replaces else b""
@@ -126,6 +128,8 @@ class Exchange:
                 return None
             if may_hold:
                 _hold(link, max(call.wait() for call in calls))
+            if history := calls[0].history:
+                self._headers["Raft-Machine-History"] = history
             response = self.response = await link.send(self._request("POST", "/batch", body))
             content_type = response.headers.get("Content-Type", "")
             if response.status != 200 or not content_type.startswith("application/x-ndjson"):
@@ -213,6 +217,7 @@ class Exchange:
         return self.node.describe(self._path)
 
     def _link(self) -> Link:
+        self.response, self.sent_at = None, time.monotonic()
         patience = Patience(self._attempt + 1, self.deadline)
         return self._nodes.link(self.node, patience, self._interrupt)
 
