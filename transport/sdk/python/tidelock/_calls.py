@@ -27,6 +27,7 @@ HASTY_SECONDS = 0.25  # a shorter round of a waiting command delays the next
 POLLS_PER_SECOND = 500  # of all waiting commands that have no request of their own
 MIN_POLL_SECONDS, MAX_POLL_SECONDS = 0.05, 2
 MAX_LOCATIONS = 3  # tries for the position of watches, after which a command goes ahead
+MAX_RENUMBERINGS = 3  # of a command whose sessions are gone
 SLOW_TOKEN_SHARE = 0.1  # of the time that a command has left; see Calls._token_for
 
 
@@ -227,7 +228,7 @@ class Calls:
     async def _repeat(self, call: Call) -> Answer:
         """Makes attempts until one decides, or no further one can."""
         began, may_renew = time.monotonic(), True
-        failures = mistakes = skipped = 0
+        failures = mistakes = skipped = renumberings = 0
         earlier: Optional[Problem] = None
         while True:
             answer = await self._attempt(call)
@@ -239,7 +240,8 @@ class Calls:
                 self._dispatcher.settle(call)
                 return answer
             assert isinstance(answer, Problem)
-            problem = call.note(answer)
+            is_undone = call.is_undone_by(answer)
+            problem = answer if is_undone else call.note(answer)
             if not call.may_be_applied:
                 self._dispatcher.settle(call)  # so it is free to go to a node of any version
             mistakes += problem.is_mistake
@@ -251,6 +253,8 @@ class Calls:
             elif (problem.lacks_route or problem.is_rerouted or _shrink(call, problem)
                   or problem.is_mistake and mistakes < len(self._nodes.all)):
                 pause = 0
+            elif is_undone and renumberings < MAX_RENUMBERINGS:
+                renumberings, pause = renumberings + 1, 0
             elif skipped < problem.other_addresses:  # one attempt may dial all of a name
                 skipped, pause = skipped + 1, 0
             elif call.may_repeat and _may_pass(call, problem):
@@ -261,8 +265,6 @@ class Calls:
                 break
             await self._pause(call, pause)
         call.give_up(problem)
-        if call.ticket:
-            call.ticket.session.is_retired = True
         reason = earlier if earlier and problem.is_late else problem  # it says more
         return self._nodes.explain(reason, began)
 

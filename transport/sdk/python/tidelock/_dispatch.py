@@ -7,7 +7,7 @@ import math
 import os
 import threading
 import time
-from typing import Dict, List, Optional, Sequence, Tuple, Union
+from typing import Dict, Hashable, List, Optional, Sequence, Tuple, Union
 
 from . import _outcomes as outcomes
 from ._histories import NO_HISTORY
@@ -22,14 +22,23 @@ from ._sessions import OWN_KEY, Session
 from ._tokens import Secret
 from ._wire import Call, Exchange, batch_body
 
-MAX_SESSIONS = 4096  # one for each token, node and machine
+MAX_SESSIONS = 4096  # see _owner
 CLOSE_SECONDS = 1  # for closing all sessions
 MIN_ATTEMPT_SECONDS = 1  # down to which an attempt is shortened to leave time for another node
 # One timer serves all deadlines, as one for each call would cost more than the call.
 MIN_SWEEP_SECONDS = 0.01
 MAX_SWEEP_SECONDS = 5
 
-_Owner = Tuple[Secret, Node, str]  # with the path of the machine
+_Owner = Tuple[Hashable, Hashable, str]  # who may use a session, where, and the path of its machine
+
+
+@dataclasses.dataclass
+class _Use:
+    """A session, with the token and the node of its last command."""
+
+    session: Session
+    token: Secret
+    node: Node
 
 
 class _Opening:
@@ -48,8 +57,7 @@ class Dispatcher:
         self._lock = threading.Lock()
         self._lanes = Lanes(nodes, loop, self._launch, self._locked)
         self._leaders = Leaders(nodes, loop)
-        # A session takes new commands only at the node that has opened it: another may be too old.
-        self._sessions: Dict[_Owner, Session] = {}
+        self._sessions: Dict[_Owner, _Use] = {}
         self._openings: Dict[_Owner, _Opening] = {}
         self._sweep_at = math.inf
         self._is_closed = False
@@ -92,21 +100,21 @@ class Dispatcher:
         with self._lock:
             self._is_closed = True
             sessions, self._sessions = self._sessions, {}
-            unneeded = {owner: s for owner, s in sessions.items()
-                        if s.is_unneeded() and not owner[1].is_gone}
+            unneeded = [(owner[2], use) for owner, use in sessions.items()
+                        if use.session.is_unneeded() and not use.node.is_gone]
             self._end(list(self._lanes.open_attempts()), False)
             for flight in self._lanes.flights():
                 flight.interrupt.set()
         deadline, interrupt = time.monotonic() + CLOSE_SECONDS, Interrupt()
         with contextlib.suppress(NoAnswer):  # a session that stays open expires
-            for (token, node, path), session in unneeded.items():
-                exchange = Exchange(self._nodes, node, path, token, CLOSE_SECONDS, deadline,
+            for path, use in unneeded:
+                exchange = Exchange(self._nodes, use.node, path, use.token, CLOSE_SECONDS, deadline,
                                     interrupt)
-                run_here(exchange.close_session(session), interrupt)
+                run_here(exchange.close_session(use.session), interrupt)
 
     def _forget(self, machine: Machine, is_gone: bool) -> None:
         for owner in [owner for owner in self._sessions if owner[2] == machine.path]:
-            self._sessions[owner].doubt()  # the opening of the next one closes it
+            self._sessions[owner].session.doubt()  # the opening of the next one closes it
             if is_gone:
                 del self._sessions[owner]
         if is_gone:
@@ -225,22 +233,19 @@ class Dispatcher:
 
     async def _number(self, flight: Flight, exchange: Exchange) -> Optional[Problem]:
         """Gives each command a ticket, in a session that it opens if necessary."""
-        machine = flight.lane.machine
-        owner = flight.attempts[0].token, flight.node, machine.path
+        machine, token, node = flight.lane.machine, exchange.token, flight.node
+        owner = token, node, machine.path  # another token must not get the refusal of this one
         while not flight.interrupt.is_set and time.monotonic() < exchange.deadline:
             with self._lock:
-                session = self._sessions.get(owner)
-                if session and session.has_room(len(flight.attempts)):
-                    for attempt in flight.attempts:
-                        if attempt.answer is None:
-                            attempt.call.ticket = session.number()
+                calls = [attempt.call for attempt in flight.attempts if attempt.answer is None]
+                if self._give_tickets(calls, token, node, machine):
                     return None
                 opening, own = self._openings.get(owner), _Opening()
                 if opening is None:
                     opening = self._openings[owner] = own
-                    self._sessions.pop(owner, None)
+                    old = self._sessions.pop(_owner(token, node, machine), None)
             if opening is own:
-                await self._open(owner, machine, exchange, session, own)
+                await self._open(owner, machine, exchange, old.session if old else None, own)
             else:
                 with contextlib.suppress(InterruptedError):
                     await Wait(opening.ended, exchange.deadline)
@@ -248,6 +253,16 @@ class Dispatcher:
                 return opening.problem
         url = flight.node.describe(machine.path)
         return outcomes.lost(NoAnswer(f"{url}: no session was opened", False))
+
+    def _give_tickets(self, calls: List[Call], token: Secret, node: Node, machine: Machine) -> bool:
+        """Numbers commands if a session has room for them, and reports that."""
+        use = self._sessions.get(_owner(token, node, machine))
+        if use is None or not use.session.has_room(len(calls)):
+            return False
+        for call in calls:
+            call.ticket = use.session.number(token != use.token)
+        use.token, use.node = token, node
+        return True
 
     async def _open(self, owner: _Owner, machine: Machine, exchange: Exchange,
                     old: Optional[Session], opening: _Opening) -> None:
@@ -265,7 +280,8 @@ class Dispatcher:
                 if isinstance(opened, Session):
                     history = opened.name.partition(".")[2]  # older nodes state it only here
                     self._note_history(machine, history, exchange.sent_at, True)
-                    self._sessions[owner] = opened
+                    token, node = exchange.token, exchange.node
+                    self._sessions[_owner(token, node, machine)] = _Use(opened, token, node)
                     if len(self._sessions) > MAX_SESSIONS:
                         del self._sessions[next(iter(self._sessions))]  # it is left to expire
                 else:
@@ -352,6 +368,14 @@ class Dispatcher:
                 self._forget(machine, True)
             machine.history = history
         return True
+
+
+def _owner(token: Secret, node: Node, machine: Machine) -> _Owner:
+    """A session serves the renewals of its token, at all nodes that state the same history.
+
+    A node that states none has its own sessions, as it may be too old for those of another.
+    """
+    return token.claims or token, node.connections.history or node, machine.path
 
 
 def _mark_sent(flight: Flight, sent: List[Attempt]) -> List[Call]:

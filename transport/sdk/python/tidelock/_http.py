@@ -158,7 +158,7 @@ class Connections:
         with self._lock:
             if self._is_closed or len(self._idle) >= MAX_IDLE:
                 return False
-            self._idle.append((sock, time.monotonic()))
+            self._idle.append((sock, time.time()))  # this clock runs while the host sleeps
             return True
 
     def take(self) -> Optional[socket.socket]:
@@ -168,7 +168,7 @@ class Connections:
                 if not self._idle:
                     return None
                 sock, since = self._idle.pop()
-            if time.monotonic() - since < IDLE_SECONDS and not is_ready(sock, False, 0):
+            if 0 <= time.time() - since < IDLE_SECONDS and not is_ready(sock, False, 0):
                 return sock
             sock.close()
 

@@ -9,6 +9,9 @@ may send a request twice, or replace its answer, so:
 4. A refusal of a retry says nothing about the earlier attempt.
 5. After `declined` and `unknown`, it is safe to send the command again with the same key or seq.
 6. With a key, that holds only for KEY_SECONDS. The cluster would take a forgotten key as a new one.
+7. `session_expired` may state a time in which no copy was applied. A younger command is unsent.
+8. A command that resumes a session finds out what an opening would have: that its token, right or
+   machine is gone. As with a key, it is Refused if a node has declined each attempt for good.
 
 The functions give the outcome of one attempt, and Fate that of a call with all its attempts.
 """
@@ -25,7 +28,7 @@ from typing import Any, Dict, Optional, Tuple, Union
 
 from ._errors import Error, Refused, Unknown
 from ._http import NoAnswer
-from ._sessions import DROP_KEY, OWN_KEY, Ticket
+from ._sessions import DROP_KEY, OWN_KEY, Ticket, seconds_since
 
 MAX_BACKOFF_SECONDS = 2
 MAX_UNKNOWN_KEYS = 4096
@@ -72,6 +75,7 @@ class Problem:
     other_addresses: int = 0  # if this one has taken no connection, or is of another cluster
     is_late: bool = False  # the deadline of the call has ended the attempt
     is_token_late: bool = False  # the token function has timed out, and may be another user's
+    unapplied: float = 0  # the seconds of rule 7
     calls: int = 1  # in the request that has failed
     jitter: float = dataclasses.field(default_factory=lambda: random.uniform(0.5, 1))
 
@@ -143,7 +147,8 @@ def of_line(line: Dict[str, Any]) -> Problem:
     outcome = {o.value: o for o in Outcome}.get(line.get("outcome", ""), Outcome.UNKNOWN)
     wait = (line.get("wait_ms") or math.inf) / 1000 if line.get("waits") else None
     return Problem(str(line["error"]), line.get("message", ""), outcome, line.get("status", 0),
-                   line.get("retry_after_ms", 0) / 1000, wait)
+                   line.get("retry_after_ms", 0) / 1000, wait,
+                   unapplied=line.get("unapplied_ms", 0) / 1000)
 
 
 def of_response(response: http.client.HTTPResponse, body: Any, url: str) -> Problem:
@@ -215,6 +220,7 @@ class Fate:
         self.key: Optional[str] = None
         self.ticket: Optional[Ticket] = None
         self.may_be_applied = False
+        self._is_turned_away = True  # rule 8 holds for all attempts so far
         self._was_put_off = False  # a node was busy, and another may have had a copy from a proxy
         # When the first attempt that may have been applied was sent, or else the last one. It has
         # both clocks, as the monotonic one may stop while the host sleeps.
@@ -242,10 +248,22 @@ class Fate:
         self._was_put_off = False
         return True
 
+    def is_undone_by(self, problem: Problem) -> bool:
+        """Reports whether the command needs a new session, and records that (rule 7)."""
+        ticket = self.ticket
+        if not ticket or not ticket.issued or problem.code != "session_expired":
+            return False
+        ticket.session.is_retired = True
+        if seconds_since(ticket.issued) >= problem.unapplied:
+            return False
+        self.may_be_applied = self._was_put_off = False
+        return True
+
     def note(self, problem: Problem) -> Problem:
         """Records an attempt that has decided nothing, and returns the problem to act on."""
         if not self.is_command or problem.outcome is Outcome.UNSENT:
             return problem
+        self._is_turned_away &= problem.outcome is Outcome.DECLINED and not problem.is_transient()
         if self.ticket or problem.outcome in (Outcome.UNKNOWN, Outcome.APPLIED):
             self.may_be_applied = True  # a later `declined` does not take that back (rule 4)
         if problem.outcome is Outcome.DECLINED and problem.is_transient():
@@ -260,6 +278,10 @@ class Fate:
 
     def give_up(self, last: Problem) -> None:
         """Records that no further attempt follows."""
+        if self.ticket:
+            self.ticket.session.is_retired = True
+            if self.ticket.resumes and self._is_turned_away:
+                self.may_be_applied, self.ticket = False, None
         if self._was_put_off and (last.is_transient() or last.outcome is Outcome.UNSENT):
             self.may_be_applied = True
 

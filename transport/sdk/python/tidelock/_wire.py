@@ -95,7 +95,7 @@ class Exchange:
     def __init__(self, nodes: Nodes, node: Node, path: str, token: Secret, attempt: float,
                  deadline: float, interrupt: Interrupt) -> None:
         """path is that of the machine."""
-        self.node, self.deadline, self._path = node, deadline, path
+        self.node, self.token, self.deadline, self._path = node, token, deadline, path
         self._nodes, self._attempt, self._interrupt = nodes, attempt, interrupt
         self._headers = headers_for(token, attempt)
         self.response: Optional[http.client.HTTPResponse] = None  # to the last batch or opening
@@ -109,7 +109,8 @@ class Exchange:
             if self.response.status != 200:
                 return await problem_of(link, self._url)
             opened = decode(await link.read_all(MAX_ERROR_BYTES))
-            return Session(opened["session"], opened["idle_ms"] / 1000, opened["window"])
+            keep = opened.get("keep_ms", 0) / 1000 if self.node.connections.history else 0
+            return Session(opened["session"], opened["idle_ms"] / 1000, opened["window"], keep)
 
     async def close_session(self, session: Session) -> None:
         with Link(self.node.connections, Patience(self._attempt, self.deadline),
