@@ -13,6 +13,7 @@ from ._errors import Error, Refused
 from ._hub import Hub
 from ._identities import Identities, Verdict
 from ._lanes import Attempt
+from ._lone import Lone
 from ._machines import Machine
 from ._nodes import DefaultTimeout, Nodes, Settings
 from ._outcomes import Answer, Problem, Result, UnknownKeys, of_preparation, user_changed
@@ -36,6 +37,7 @@ class Calls:
                  identities: Identities, runtime: Runtime) -> None:
         self._settings, self._nodes, self._runtime = settings, nodes, runtime
         self._dispatcher, self._hub, self._identities = dispatcher, hub, identities
+        self._lone = Lone(nodes, dispatcher, runtime)
         self._unknown_keys = UnknownKeys()
         self._waiting: Set[Call] = set()
 
@@ -290,8 +292,10 @@ class Calls:
                 whole.caller.token = token
             elif isinstance(token := await self._admit(call, token), Problem):
                 return token
-            signal = self._runtime.signal()
-            answer = await self._submit(Attempt(call, token, signal.set), signal)
+            answer = await self._lone.send(call, token)
+            if not isinstance(answer, (Result, Problem)):
+                signal = self._runtime.signal()
+                answer = await self._submit(Attempt(call, token, signal.set, answer), signal)
         except BaseException:  # cancelled or interrupted: nobody gets a key to repeat it with
             self._dispatcher.settle(call)
             raise

@@ -25,6 +25,7 @@ C = TypeVar("C", bound="_Base")
 
 ReadLevel = Literal["linearizable", "lease", "bounded", "stale"]
 
+_READ_LEVELS = get_args(ReadLevel)
 _TIMES = "attempt", "timeout", "silence"
 
 
@@ -376,8 +377,8 @@ def _options(read: Optional[ReadLevel], max_stale: Optional[float] = None,
              at_least: Optional[int] = None) -> Dict[str, Any]:
     options: Dict[str, Any] = {}
     if read is not None:
-        if read not in get_args(ReadLevel):
-            raise ValueError(f"read must be one of {get_args(ReadLevel)}, got {read!r}")
+        if read not in _READ_LEVELS:
+            raise ValueError(f"read must be one of {_READ_LEVELS}, got {read!r}")
         options["read"] = read
     if max_stale is not None:
         options["max_stale"] = duration(max_stale)

@@ -2,7 +2,6 @@
 
 import contextlib
 import dataclasses
-import http.client
 import math
 import os
 import threading
@@ -10,13 +9,14 @@ import time
 from typing import Dict, Hashable, List, Optional, Sequence, Tuple, Union
 
 from . import _outcomes as outcomes
+from ._heads import Response
 from ._histories import NO_HISTORY
 from ._http import NoAnswer
 from ._jobs import Flag, Interrupt, Loop, Task, Wait, run_here
 from ._lanes import Attempt, Flight, Lanes, extend_deadlines
 from ._leaders import Leaders
 from ._machines import DEFAULT, Machine
-from ._nodes import Node, Nodes, Settings
+from ._nodes import Node, Nodes
 from ._outcomes import Answer, Problem, Result
 from ._sessions import OWN_KEY, Session
 from ._tokens import Secret
@@ -24,7 +24,6 @@ from ._wire import Call, Exchange, batch_body
 
 MAX_SESSIONS = 4096  # see _owner
 CLOSE_SECONDS = 1  # for closing all sessions
-MIN_ATTEMPT_SECONDS = 1  # down to which an attempt is shortened to leave time for another node
 # One timer serves all deadlines, as one for each call would cost more than the call.
 MIN_SWEEP_SECONDS = 0.01
 MAX_SWEEP_SECONDS = 5
@@ -52,8 +51,8 @@ class _Opening:
 class Dispatcher:
     """Sends attempts to their machines' nodes. One lock guards lanes, sessions and answers."""
 
-    def __init__(self, settings: Settings, nodes: Nodes, loop: Loop) -> None:
-        self._settings, self._nodes, self._loop = settings, nodes, loop
+    def __init__(self, nodes: Nodes, loop: Loop) -> None:
+        self._nodes, self._loop = nodes, loop
         self._lock = threading.Lock()
         self._lanes = Lanes(nodes, loop, self._launch, self._locked)
         self._leaders = Leaders(nodes, loop)
@@ -66,7 +65,9 @@ class Dispatcher:
         """Begins an attempt. If it is alone and may block, it runs on the caller's thread."""
         with self._lock:
             if self._is_closed:
-                attempt.answer = outcomes.cancelled(False)
+                attempt.answer = outcomes.cancelled(attempt.is_sent)
+                if attempt.begun:
+                    attempt.begun.sock.close()
                 return
             flight = self._lanes.add(attempt, may_block)
             if flight is None:
@@ -76,6 +77,23 @@ class Dispatcher:
         run_here(self._fly(flight), flight.interrupt)
         if attempt.answer is None:  # it has joined another flight
             self._locked(lambda: self._plan_sweep(attempt.call.deadline))
+
+    def is_idle(self) -> bool:
+        """Reports whether a call would find no others to share a request with."""
+        return not self._is_closed and self._lanes.is_idle()
+
+    def prepare(self, command: Call, token: Secret, node: Node) -> bool:
+        """Reports whether a lone command may be sent now. It gets a ticket if it needs one."""
+        if command.key is not None or command.ticket:
+            return command.admit()
+        with self._lock:
+            return self._give_tickets([command], token, node, command.machine)
+
+    def learn(self, call: Call, answer: Answer, node: Node, response: Response,
+              sent_at: float) -> None:
+        """Records the answer to a lone call."""
+        with self._lock:
+            self._learn(call, answer, node, response, sent_at)
 
     def abandon(self, attempt: Attempt) -> None:
         """Ends an attempt whose caller has left."""
@@ -190,14 +208,10 @@ class Dispatcher:
                 self._lanes.land(flight)
 
     def _exchange_for(self, flight: Flight) -> Exchange:
-        """A node gets no more time than its callers have, and if possible only half of that."""
         deadline = max([attempt.call.deadline for attempt in flight.attempts])
-        left = max(0.001, deadline - time.monotonic())
-        if self._nodes.has_others(flight.node) and left > MIN_ATTEMPT_SECONDS:
-            left = max(left / 2, MIN_ATTEMPT_SECONDS)
+        seconds = self._nodes.time_for(flight.node, deadline - time.monotonic())
         return Exchange(self._nodes, flight.node, flight.lane.machine.path,
-                        flight.attempts[0].token, min(self._settings.attempt, left), deadline,
-                        flight.interrupt)
+                        flight.attempts[0].token, seconds, deadline, flight.interrupt)
 
     async def _send(self, flight: Flight, exchange: Exchange) -> Optional[Problem]:
         """Returns the problem of the attempts that it has not answered."""
@@ -229,7 +243,7 @@ class Dispatcher:
             problem = await self._number(flight, exchange)
             if problem:
                 return outcomes.of_preparation(problem)
-        return await exchange.batch(board_batch, deliver, flight.is_held)
+        return await exchange.batch(board_batch, deliver, flight.is_held, sent[0].begun)
 
     async def _number(self, flight: Flight, exchange: Exchange) -> Optional[Problem]:
         """Gives each command a ticket, in a session that it opens if necessary."""
@@ -329,14 +343,14 @@ class Dispatcher:
                 elif newest is None or answer.index > newest[1].index:
                     newest = attempt.call, answer
             if newest:
-                self._learn(*newest, *origin)
+                self._learn(newest[0], newest[1], *origin)
             for attempt, answer in answers:
                 attempt.answer = attempt.answer or answer
         for attempt, _ in answers:
             attempt.wake()
 
     def _learn(self, call: Call, answer: Answer, node: Node,
-               response: Optional[http.client.HTTPResponse], sent_at: float) -> None:
+               response: Optional[Response], sent_at: float) -> None:
         """Records what an answer says about the history, index, session and leader of a machine."""
         machine, history, leader_id = call.machine, None, None
         if response and response.status != 421:  # else the node is of another cluster
@@ -385,7 +399,7 @@ def _mark_sent(flight: Flight, sent: List[Attempt]) -> List[Call]:
     for attempt in sent:
         if flight.lane.is_single and flight.lane.needs_session:
             attempt.call.key = f"{OWN_KEY}key:{os.urandom(16).hex()}"
-        if attempt.call.admit():
+        if attempt.begun or attempt.call.admit():
             attempt.is_sent = True
         else:
             attempt.answer = outcomes.key_forgotten()

@@ -18,7 +18,7 @@ class Engine:
         self.loop = Loop()
         self.nodes = Nodes(settings, self.loop)
         self.machines = Machines(self.nodes.current.path)
-        self.dispatcher = Dispatcher(settings, self.nodes, self.loop)
+        self.dispatcher = Dispatcher(self.nodes, self.loop)
         self.hub = Hub(settings, self.nodes, self.loop)
         self.identities = Identities()
         self.calls = Calls(settings, self.nodes, self.dispatcher, self.hub, self.identities,

@@ -1,6 +1,7 @@
 """HTTP connections to one node, which are kept between requests."""
 
 import base64
+import functools
 import http.client
 import math
 import re
@@ -10,8 +11,10 @@ import threading
 import time
 import urllib.parse
 import urllib.request
-from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple, TypeVar, cast
+from typing import (Any, Callable, Dict, Generic, List, NamedTuple, Optional, Set, Tuple, TypeVar,
+                    cast)
 
+from ._heads import Head, Response, split
 from ._histories import History
 from ._hosts import Host
 from ._jobs import Interrupt, is_ready, shut_down
@@ -51,6 +54,15 @@ class Request(NamedTuple):
     path: str
     body: Optional[bytes]
     headers: Dict[str, str]
+
+
+class Begun(Generic[T]):
+    """A request to a node that was begun without a Link, at a monotonic time."""
+
+    received = b""
+
+    def __init__(self, node: T, sock: socket.socket, unsent: memoryview, at: float) -> None:
+        self.node, self.sock, self.unsent, self.at = node, sock, unsent, at
 
 
 class _Short(Exception):
@@ -115,6 +127,11 @@ class Route:
             self.prefix = f"http://{self.url.netloc}{self.prefix}"
             self.headers.update(_login(self.proxy))
 
+    @functools.cached_property
+    def lines(self) -> str:
+        """The headers of all requests. A host's name that cannot be encoded raises ValueError."""
+        return _lines({**self.headers, "Host": _ascii(self.url.netloc)})
+
 
 class Connections:
     """The connections to one address of a URL. TLS and the header Host still have its name."""
@@ -131,13 +148,25 @@ class Connections:
         self._lock = threading.Lock()
         self._idle: List[Tuple[socket.socket, float]] = []
         self._is_closed = False
+        self._noted: Optional[Head] = None  # of the last response, if it was a usual one
 
     def describe(self, url: str) -> str:
         """Returns a URL for a message, with the address if the URL has a name."""
         return f"{url} at {self.address[4][0]}" if self.address and self.route.host.is_name else url
 
-    def note(self, response: http.client.HTTPResponse) -> None:
+    def confirm(self, head: Head) -> bool:
+        """Is note, unless the node states another history than before. It then returns False."""
+        if head is self._noted:
+            self.heard_at = time.monotonic()
+        elif head.getheader("raft-history") == (self.history and self.history.id):
+            self.note(head)
+        else:
+            return False
+        return True
+
+    def note(self, response: Response) -> None:
         """Records what a response says about the node."""
+        self._noted = response if isinstance(response, Head) else None
         self.heard_at, header = time.monotonic(), response.getheader
         stated, node_id = header("raft-history"), header("raft-node")
         if not stated and response.status >= 500:
@@ -176,7 +205,8 @@ class Connections:
 class Link:
     """A connection for one request of a job. Within its with block, all failures are NoAnswer."""
 
-    response: http.client.HTTPResponse
+    response: Response
+    _begun: Optional[Begun[Any]] = None
 
     def __init__(self, connections: Connections, patience: Patience, interrupt: Interrupt) -> None:
         self._connections, self.patience, self._interrupt = connections, patience, interrupt
@@ -206,12 +236,17 @@ class Link:
             await self._dial()
         self._is_free = True
 
-    async def send(self, request: Request) -> http.client.HTTPResponse:
+    def adopt(self, begun: Begun[Any]) -> None:
+        """Is connect for a request that is under way. The next send only finishes it."""
+        self._sock, self._begun, self._is_sent = begun.sock, begun, True
+
+    async def send(self, request: Request) -> Response:
         """Writes a request after connect, and returns the response for its status and headers."""
-        connections = self._connections
-        data = _written(request, connections.route.prefix, connections.route.headers)
+        connections, route = self._connections, self._connections.route
+        begun, self._begun = self._begun, None
+        data = begun.unsent if begun else _written(request, route.prefix, route.lines)
         self._is_sent, self._is_free = True, False
-        await self._exchange(request.method, data)
+        await self._exchange(request, data, begun.received if begun else b"")
         self.patience.alarm = None
         connections.note(self.response)
         return self.response
@@ -227,6 +262,9 @@ class Link:
     async def read(self) -> bytes:
         """Returns the next part of the body, or none at its end."""
         response = self.response
+        if isinstance(response, Head):
+            self._is_free = True
+            return self._received.read1(len(self._received.data) - self._received.at)
         part = b"" if response.length == 0 else await self._parse(response.read1, READ_BYTES)
         self._is_free = not part and not response.will_close
         return part
@@ -255,15 +293,21 @@ class Link:
             self._sock, server_hostname=route.url.hostname, do_handshake_on_connect=False)
         await shake_hands(secure, self.patience)
 
-    async def _exchange(self, method: str, data: memoryview) -> None:
+    async def _exchange(self, request: Request, data: memoryview, first: bytes = b"") -> None:
         assert self._sock
         try:
-            await send(self._sock, data, self.patience)
+            if data:
+                await send(self._sock, data, self.patience)
         except (BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
             pass  # the server may have answered, as with 413
-        self._received = _Received()
-        self._received.add(await receive(self._sock, self.patience))
-        self.response = http.client.HTTPResponse(cast(Any, self._received), method=method)
+        received = self._received = _Received()
+        received.add(first or await receive(self._sock, self.patience))
+        if request_id := request.headers.get("X-Request-Id"):
+            head, body = split(received.data, request_id)
+            if head and head.length == len(body):
+                self.response, received.data = head, body
+                return
+        self.response = http.client.HTTPResponse(cast(Any, received), method=request.method)
         await self._parse(self.response.begin)
 
     async def _parse(self, step: Callable[..., T], *args: object) -> T:
@@ -282,7 +326,7 @@ class Link:
         host, port = _address(self._connections.route.url)
         target = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
         request = Request("CONNECT", target, None, _login(proxy))
-        await self._exchange("CONNECT", _written(request, "", {"Host": target}))
+        await self._exchange(request, _written(request, "", _lines({"Host": _ascii(target)})))
         if self.response.status != 200:
             self._lacks_login = self.response.status == 407
             raise OSError(f"the proxy has answered {self.response.status} to CONNECT")
@@ -304,16 +348,21 @@ class Link:
         return not self._is_sent and (is_unusable or _BAD_PROTOCOL.search(reason) is not None)
 
 
-def _written(request: Request, prefix: str, common: Dict[str, str]) -> memoryview:
+def _written(request: Request, prefix: str, common: str) -> memoryview:
     """Returns head and body, to be written at once. A traceback does not print a view's token."""
-    headers = {**common, **request.headers}
-    if not headers["Host"].isascii():
-        headers["Host"] = headers["Host"].encode("idna").decode()
+    lines = common + _lines(request.headers)
     if request.body is not None:
-        headers["Content-Length"] = str(len(request.body))
-    lines = "".join([f"{name}: {value}\r\n" for name, value in headers.items()])
+        lines += f"Content-Length: {len(request.body)}\r\n"
     head = f"{request.method} {prefix}{request.path} HTTP/1.1\r\n{lines}\r\n"
     return memoryview(head.encode() + (request.body or b""))
+
+
+def _lines(headers: Dict[str, str]) -> str:
+    return "".join([f"{name}: {value}\r\n" for name, value in headers.items()])
+
+
+def _ascii(host: str) -> str:
+    return host if host.isascii() else host.encode("idna").decode()
 
 
 def _address(url: urllib.parse.SplitResult) -> Tuple[str, int]:

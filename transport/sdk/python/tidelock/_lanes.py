@@ -5,6 +5,7 @@ import sys
 import time
 from typing import Callable, Deque, Dict, Hashable, Iterable, Iterator, List, Optional
 
+from ._http import Begun
 from ._jobs import Interrupt, Loop, Task
 from ._nodes import Node, Nodes
 from ._outcomes import Answer
@@ -29,12 +30,13 @@ MERGE_SECONDS = 0.1  # between two such changes of a lane
 class Attempt:
     """One sending of a call. wake is called, on any thread, once it has its answer."""
 
-    def __init__(self, call: Call, token: Secret, wake: Task) -> None:
-        self.call, self.token, self.wake = call, token, wake
+    def __init__(self, call: Call, token: Secret, wake: Task,
+                 begun: Optional[Begun[Node]] = None) -> None:
+        self.call, self.token, self.wake, self.begun = call, token, wake, begun
         self.answer: Optional[Answer] = None
         self.lane: Optional[Lane] = None
         self.flight: Optional[Flight] = None
-        self.is_sent = False
+        self.is_sent = begun is not None
         # The start of its time behind other calls for which the deadline has not been extended.
         self.queued_at = time.monotonic()
 
@@ -118,6 +120,14 @@ class Lanes:
     def add(self, attempt: Attempt, may_block: bool) -> Optional[Flight]:
         """Queues an attempt. If it is alone and may block, it gets a flight for the caller."""
         lane = attempt.lane = self._lane_of(attempt)
+        if attempt.begun:
+            flight = attempt.flight = self._add_flight(lane, False)
+            flight.attempts, flight.has_boarded, flight.node = [attempt], True, attempt.begun.node
+            if may_block:
+                return flight
+            self._launch(flight)
+            flight.is_launched = True
+            return None
         is_alone = lane.is_single or not (lane.flights or self._is_crowded and not lane.waits)
         if may_block and (is_alone and not lane.queue or sys.is_finalizing()):
             is_held = self._may_hold(lane)
@@ -130,6 +140,9 @@ class Lanes:
         if len(lane.queue) == 1 or lane.is_single:  # else a flight or a timer is on its way
             self._pump(lane)
         return None
+
+    def is_idle(self) -> bool:
+        return not self._prompt and not self._is_crowded
 
     def repair(self, attempt: Attempt) -> None:
         """Does what the caller's thread has left undone, as after a KeyboardInterrupt."""
@@ -195,7 +208,8 @@ class Lanes:
 
     def _lane_of(self, attempt: Attempt) -> Lane:
         call = attempt.call
-        is_single = not call.ticket and self._nodes.for_call(call.machine, call.is_local).is_old()
+        needs_batch = call.ticket or attempt.begun
+        is_single = not needs_batch and self._nodes.for_call(call.machine, call.is_local).is_old()
         group: Hashable = call.is_command and call.key is None  # it needs a session
         if call.ticket:
             group = call.ticket.session

@@ -3,7 +3,6 @@
 import contextlib
 import dataclasses
 import functools
-import http.client
 import re
 import ssl
 import threading
@@ -11,6 +10,7 @@ import time
 import urllib.parse
 from typing import Callable, Dict, Iterable, List, Optional, Set
 
+from ._heads import Response
 from ._histories import NO_HISTORY, History, choose, is_settled
 from ._http import Connections, Link, NoAnswer, Request, Route
 from ._jobs import Flag, Interrupt, Loop, Wait
@@ -25,6 +25,7 @@ OLD_SECONDS = 60  # after which a node without batches is asked for them again
 # others. A node that has answered before gets more time, as leaving it ends all its requests.
 NEW_NODE_SECONDS = 0.15
 KNOWN_NODE_SECONDS = 1
+MIN_ATTEMPT_SECONDS = 1  # down to which an attempt is shortened to leave time for another node
 MAX_PROBE_BYTES = 64 << 10
 RECHECK_SECONDS = 1  # between two probes of a node that is down
 POLL_SECONDS = 1  # for which the choice of a cluster waits for nodes that do not answer
@@ -109,16 +110,16 @@ class _ClusterLink(Link):
         super().__init__(node.connections, patience, interrupt)
         self._nodes, self._node = nodes, node
 
-    async def send(self, request: Request) -> http.client.HTTPResponse:
+    async def send(self, request: Request) -> Response:
         nodes, node = self._nodes, self._node
-        if nodes.all == [node]:
+        wanted = nodes.wanted_history(node)
+        if wanted is None:
             response = await super().send(request)
             if nodes.all == [node]:  # the name may get further addresses
                 nodes.history = node.connections.history or nodes.history
             return response
-        wanted = (nodes.history or NO_HISTORY).id
         response = await self._send_for(wanted, request)
-        stated = response.headers.get("Raft-History", wanted)
+        stated = response.getheader("raft-history") or wanted
         if response.status != 421 or stated == wanted:
             return response
         if not nodes.history or nodes.history.id != stated:
@@ -128,7 +129,7 @@ class _ClusterLink(Link):
         await self.prepare_next(MAX_PROBE_BYTES)
         return await self._send_for(stated, request)
 
-    async def _send_for(self, history: str, request: Request) -> http.client.HTTPResponse:
+    async def _send_for(self, history: str, request: Request) -> Response:
         headers = {**request.headers, "Raft-History": history}
         return await super().send(request._replace(headers=headers))
 
@@ -181,6 +182,19 @@ class Nodes:
             usable = self.usable()
             return usable[machine.skips % len(usable)]
         return self.of(machine)
+
+    def time_for(self, node: Node, left: float) -> float:
+        """A node gets no more seconds than its callers have left, and if possible only half."""
+        attempt = self._settings.attempt
+        if left >= 2 * attempt:
+            return attempt
+        if self.has_others(node) and left > MIN_ATTEMPT_SECONDS:
+            left = max(left / 2, MIN_ATTEMPT_SECONDS)
+        return min(attempt, max(0.001, left))
+
+    def wanted_history(self, node: Node) -> Optional[str]:
+        """Returns the history that a request names, or None if the client has no other node."""
+        return None if self.all == [node] else (self.history or NO_HISTORY).id
 
     def has_others(self, node: Node) -> bool:
         """Reports whether there is another node, or a lookup may be about to find one."""
@@ -316,7 +330,7 @@ class Nodes:
         with contextlib.suppress(NoAnswer), Link(node.connections, patience, interrupt) as link:
             await link.connect()
             response = await link.send(Request("GET", "/livez", None, {"Connection": "close"}))
-            if response.status == 200 or "Raft-History" in response.headers:
+            if response.status == 200 or response.getheader("raft-history"):
                 poll.answers[node] = node.connections.history
         poll.done.add(node)
         poll.changed.set()

@@ -18,7 +18,6 @@ The functions give the outcome of one attempt, and Fate that of a call with all 
 
 import dataclasses
 import enum
-import http.client
 import math
 import random
 import re
@@ -27,6 +26,7 @@ import time
 from typing import Any, Dict, Optional, Tuple, Union
 
 from ._errors import Error, Refused, Unknown
+from ._heads import Response
 from ._http import NoAnswer
 from ._sessions import DROP_KEY, OWN_KEY, Ticket, seconds_since
 
@@ -151,14 +151,14 @@ def of_line(line: Dict[str, Any]) -> Problem:
                    unapplied=line.get("unapplied_ms", 0) / 1000)
 
 
-def of_response(response: http.client.HTTPResponse, body: Any, url: str) -> Problem:
+def of_response(response: Response, body: Any, url: str) -> Problem:
     """Reads a response that is not the expected one. body is its JSON, or None.
 
     Proxies answer in JSON too, also after they have passed the request on. So the outcome is
     unknown unless the response has the body and the headers that a node gives to an error (rule 3).
     """
-    status, header = response.status, response.headers.get
-    after = header("Retry-After", "")
+    status, header = response.status, response.getheader
+    after = header("retry-after") or ""
     retry_after = int(after) if re.fullmatch("[0-9]{1,9}", after) else 0
     if status == 413 and not (_is_error(body, status) and body["error"] == "too_large"):
         return Problem("too_large", f"{url}: the request is too large for a proxy; raise its "
@@ -169,9 +169,9 @@ def of_response(response: http.client.HTTPResponse, body: Any, url: str) -> Prob
                        retry_after, proxy_status=status, lacks_route=status in (404, 405),
                        is_mistake=status == 407)
     code = body["error"]
-    is_proven = bool(header("X-Request-Id") and "no-store" in header("Cache-Control", "")
-                     and not header("Raft-Index")
-                     and (status != 401 or "tidelock" in header("WWW-Authenticate", "")))
+    is_proven = bool(header("x-request-id") and "no-store" in (header("cache-control") or "")
+                     and not header("raft-index")
+                     and (status != 401 or "tidelock" in (header("www-authenticate") or "")))
     outcome = Outcome.REFUSED if status == 422 else Outcome.DECLINED
     if not is_proven or status == 500 or body.get("outcome") == "unknown":
         outcome = Outcome.UNKNOWN
@@ -215,16 +215,15 @@ def of_streams(problem: Problem) -> Problem:
 class Fate:
     """What the attempts of a call have shown so far."""
 
-    def __init__(self, is_command: bool) -> None:
-        self.is_command = is_command  # nothing else changes the state, or raises Unknown
-        self.key: Optional[str] = None
-        self.ticket: Optional[Ticket] = None
-        self.may_be_applied = False
-        self._is_turned_away = True  # rule 8 holds for all attempts so far
-        self._was_put_off = False  # a node was busy, and another may have had a copy from a proxy
-        # When the first attempt that may have been applied was sent, or else the last one. It has
-        # both clocks, as the monotonic one may stop while the host sleeps.
-        self._sent: Optional[Tuple[float, float]] = None
+    is_command: bool  # nothing else changes the state, or raises Unknown
+    key: Optional[str] = None
+    ticket: Optional[Ticket] = None
+    may_be_applied = False
+    _is_turned_away = True  # rule 8 holds for all attempts so far
+    _was_put_off = False  # a node was busy, and another may have had a copy from a proxy
+    # When the first attempt that may have been applied was sent, or else the last one. It has
+    # both clocks, as the monotonic one may stop while the host sleeps.
+    _sent: Optional[Tuple[float, float]] = None
 
     def admit(self) -> bool:
         """Reports whether an attempt may be sent now, and records that (rule 6)."""

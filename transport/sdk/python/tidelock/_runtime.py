@@ -7,10 +7,11 @@ never suspend, so run_blocking needs no event loop.
 import asyncio
 import collections
 import contextlib
+import socket
 import threading
 from typing import Any, Awaitable, Coroutine, Deque, Optional, Protocol, TypeVar, cast
 
-from ._jobs import MAX_SLEEP_SECONDS, seconds_until
+from ._jobs import MAX_SLEEP_SECONDS, is_ready, seconds_until
 
 T = TypeVar("T")
 
@@ -34,6 +35,9 @@ class Runtime(Protocol):
     async def resolve(self, token: Awaitable[T], deadline: float) -> T:
         """Returns the result of an async token function, or raises TimeoutError."""
 
+    async def is_readable(self, sock: socket.socket, until: float) -> bool:
+        """Reports whether a socket has become readable before a monotonic time."""
+
 
 class Blocking:
     may_block = True
@@ -43,6 +47,9 @@ class Blocking:
 
     async def resolve(self, token: Awaitable[T], deadline: float) -> T:
         raise AssertionError("a thread cannot await")
+
+    async def is_readable(self, sock: socket.socket, until: float) -> bool:
+        return is_ready(sock, False, seconds_until(until))
 
 
 def run_blocking(rules: Coroutine[Any, Any, T]) -> T:
@@ -96,6 +103,24 @@ class Asyncio:
             raise TimeoutError("the token function has not returned in time") from None
         finally:
             timer.cancel()
+
+    async def is_readable(self, sock: socket.socket, until: float) -> bool:
+        def end(has_come: bool) -> None:
+            if not future.done():
+                future.set_result(has_come)
+
+        loop, descriptor = asyncio.get_running_loop(), sock.fileno()
+        future: "asyncio.Future[bool]" = loop.create_future()
+        try:
+            loop.add_reader(descriptor, end, True)
+        except NotImplementedError:  # on Windows, the background thread has to wait
+            return False
+        timer = loop.call_later(seconds_until(until), end, False)
+        try:
+            return await future
+        finally:
+            timer.cancel()
+            loop.remove_reader(descriptor)
 
 
 class _Waker:

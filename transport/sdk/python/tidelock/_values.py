@@ -28,6 +28,7 @@ _MILLISECOND = datetime.timedelta(milliseconds=1)
 _PLAIN = (type(None), str, int, float, bytes, bytearray, memoryview, list, tuple, dict, Mapping)
 
 _dump = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=(",", ":")).encode
+_load, _load_tagged = json.JSONDecoder(), json.JSONDecoder(object_hook=lambda t: _untagged(t))
 
 
 class _Unfit(Exception):
@@ -64,9 +65,13 @@ def dump(plain: object) -> bytes:
 def decode(text: bytes) -> Any:
     """Returns the value of JSON that a node has written, or raises ValueError."""
     try:
-        return json.loads(text, object_hook=_untagged) if b'"@' in text else json.loads(text)
+        source = text.strip().decode("utf-8", "surrogatepass")
+        value, end = (_load_tagged if '"@' in source else _load).raw_decode(source)
     except (TypeError, RecursionError) as error:
         raise ValueError(f"not the JSON of a value: {error}") from error
+    if end < len(source):
+        raise ValueError(f"the JSON ends after {end} of {len(source)} characters")
+    return value
 
 
 def _has_names(table: object) -> bool:

@@ -1,7 +1,7 @@
 """The requests for calls: sessions and batches, and the single calls of version 0.5."""
 
 import dataclasses
-import http.client
+import functools
 import math
 import os
 import time
@@ -9,7 +9,8 @@ import urllib.parse
 from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple, Union
 
 from . import _outcomes as outcomes
-from ._http import Link, Request
+from ._heads import Response
+from ._http import Begun, Link, Request
 from ._jobs import Interrupt
 from ._machines import Machine
 from ._nodes import Node, Nodes, checked_name, segment
@@ -24,6 +25,7 @@ Deliver = Callable[[List[Tuple[int, Answer]]], None]  # takes answers with their
 
 MAX_LINE_BYTES = 256 << 20  # the JSON of the largest result
 MAX_ERROR_BYTES = 1 << 20
+MAX_NAMES = 1024  # of functions and sessions whose JSON is remembered
 
 _MANAGED = {"PUT": "created", "GET": "id", "DELETE": "dropped"}  # the member with the result
 
@@ -39,26 +41,27 @@ class Call(Fate):
     are the body, and its options the parameters of the URL.
     """
 
+    deadline = math.inf  # monotonic
+    is_flexible = False  # the caller has not given the deadline, so extend moves it
+    may_repeat = True
+    given_key: Optional[str] = None  # as the caller has passed it
+    kept_token: Optional[Secret] = None  # see Calls._token_for
+    command: Optional["Call"] = None  # the one that an await or a locate is a part of
+    owner: Optional[Secret] = None  # a token of its user, who may not be the caller
+    wait_until: Optional[float] = None  # None: it does not wait
+    max_batch = math.inf  # the most calls that may be in its request
+    # Why it cannot be sent. A withdrawal then uses up its ticket, or gets its first result.
+    obstacle: Optional[Problem] = None
+
     def __init__(self, machine: Machine, kind: str, name: str, args: bytes,
                  options: Dict[str, Any]) -> None:
-        super().__init__(kind == "command" or kind == "manage" and name != "GET")
+        self.is_command = kind == "command" or kind == "manage" and name != "GET"
         self.machine, self.kind, self.name, self.args = machine, kind, name, args
         self.options = options  # further members of its line
         self.is_local = options.get("read") in ("stale", "bounded")  # it needs no leader
         self.history = machine.history_of(options["at_least"]) if "at_least" in options else None
-        self._head = b'{"%s":%s,"args":' % (kind.encode(), dump(checked_name(name)))
-        self.deadline = math.inf  # monotonic
-        self.is_flexible = False  # the caller has not given the deadline, so extend moves it
-        self.may_repeat = True
+        self._head = _opening(kind, checked_name(name))
         self.caller = Caller()
-        self.given_key: Optional[str] = None  # as the caller has passed it
-        self.kept_token: Optional[Secret] = None  # see Calls._token_for
-        self.command: Optional[Call] = None  # the one that an await or a locate is a part of
-        self.owner: Optional[Secret] = None  # a token of its user, who may not be the caller
-        self.wait_until: Optional[float] = None  # None: it does not wait
-        self.max_batch = math.inf  # the most calls that may be in its request
-        # Why it cannot be sent. A withdrawal then uses up its ticket, or gets its first result.
-        self.obstacle: Optional[Problem] = None
 
     def wait(self) -> float:
         """Returns the seconds that are left of its wait."""
@@ -82,7 +85,8 @@ class Call(Fate):
         if self.key is not None:
             members["key"] = self.key
         seq = b',"seq":%d' % self.ticket.seq if self.ticket else b""
-        return self._head + self.args + seq + (b"," + dump(members)[1:] if members else b"}")
+        end = b"," + dump(members)[1:] if members else b"}"
+        return b'%s,"args":%s%s%s' % (self._head, self.args, seq, end)
 
 
 class Exchange:
@@ -98,7 +102,7 @@ class Exchange:
         self.node, self.token, self.deadline, self._path = node, token, deadline, path
         self._nodes, self._attempt, self._interrupt = nodes, attempt, interrupt
         self._headers = headers_for(token, attempt)
-        self.response: Optional[http.client.HTTPResponse] = None  # to the last batch or opening
+        self.response: Optional[Response] = None  # to the last batch or opening
         self.sent_at = time.monotonic()  # no later than its last request
 
     async def open_session(self, replaces: Optional[Session]) -> Union[Session, Problem]:
@@ -120,10 +124,14 @@ class Exchange:
             await link.read_all(MAX_ERROR_BYTES)
 
     async def batch(self, board: Callable[[], Tuple[Sequence[Call], bytes]], deliver: Deliver,
-                    may_hold: bool) -> Optional[Problem]:
+                    may_hold: bool, begun: Optional[Begun[Node]]) -> Optional[Problem]:
         """board also returns the body."""
         with self._link() as link:
-            await link.connect()
+            if begun:
+                link.adopt(begun)
+                self.sent_at = begun.at
+            else:
+                await link.connect()
             calls, body = board()
             if not calls:
                 return None
@@ -132,13 +140,13 @@ class Exchange:
             if history := calls[0].history:
                 self._headers["Raft-Machine-History"] = history
             response = self.response = await link.send(self._request("POST", "/batch", body))
-            content_type = response.headers.get("Content-Type", "")
+            content_type = response.getheader("content-type") or ""
             if response.status != 200 or not content_type.startswith("application/x-ndjson"):
                 return outcomes.of_batch(await problem_of(link, self._url), len(calls))
             lines = Lines()
             while part := await link.read():
                 answers = decode(b"[%s]" % b",".join(filter(None, lines.add(part))))
-                deliver([(line["call"], _answer_in(line)) for line in answers])
+                deliver([(line["call"], answer_in(line)) for line in answers])
         return None
 
     async def single(self, board: Board, deliver: Deliver) -> Optional[Problem]:
@@ -255,8 +263,14 @@ def batch_body(calls: Sequence[Call], may_hold: bool) -> bytes:
     lines = [call.line(may_hold) for call in calls]
     if calls and calls[0].ticket:
         session = calls[0].ticket.session
-        lines.insert(0, dump({"session": session.name, "done": session.done}))
+        lines.insert(0, b'%s,"done":%d}' % (_opening("session", session.name), session.done))
     return b"\n".join(lines)
+
+
+@functools.lru_cache(MAX_NAMES)
+def _opening(kind: str, name: str) -> bytes:
+    """Returns a line up to the end of its first member."""
+    return dump({kind: name})[:-1]
 
 
 def headers_for(token: Secret, attempt: float) -> Dict[str, str]:
@@ -287,7 +301,7 @@ async def problem_of(link: Link, url: str) -> Problem:
     return outcomes.of_response(link.response, body, url)
 
 
-def _answer_in(line: Dict[str, Any]) -> Answer:
+def answer_in(line: Dict[str, Any]) -> Answer:
     if "error" in line:
         return outcomes.of_line(line)
     return Result(line["value"], int(line.get("index", 0)))
@@ -334,8 +348,8 @@ class Events:
 
 
 def is_stream(link: Link) -> bool:
-    response = link.response
-    return response.status == 200 and response.headers.get_content_type() == "text/event-stream"
+    content_type = (link.response.getheader("content-type") or "").lower()
+    return link.response.status == 200 and content_type.startswith("text/event-stream")
 
 
 def message_of(fields: Dict[bytes, bytes], request: Request, is_single: bool) -> Dict[str, Any]:

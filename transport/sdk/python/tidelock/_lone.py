@@ -1,0 +1,102 @@
+"""The short path of a call that has its client to itself: one write, and one complete answer.
+
+It needs no lane, flight or job, and with asyncio no other thread. It handles no failure: unless the
+usual answer comes soon, the Dispatcher takes over the connection with all that has arrived.
+"""
+
+import math
+import random
+import time
+from typing import Optional, Union
+
+from . import _heads as heads
+from ._dispatch import Dispatcher
+from ._http import Begun
+from ._nodes import Node, Nodes
+from ._outcomes import Answer, is_progress
+from ._runtime import Runtime
+from ._sockets import READ_BYTES
+from ._tokens import Secret
+from ._values import decode
+from ._wire import Call, answer_in, batch_body
+
+LONE_SECONDS = 0.05  # of waiting, during which closing the client does not end the call
+MAX_LONE_BYTES = 256 << 10  # of the arguments, and of the answer
+
+
+class Lone:
+    def __init__(self, nodes: Nodes, dispatcher: Dispatcher, runtime: Runtime) -> None:
+        self._nodes, self._dispatcher, self._runtime = nodes, dispatcher, runtime
+        self._random = random.Random()  # for the ids of requests, without a system call
+        self._is_taken = False  # it needs no lock: two lone calls only miss a common batch
+
+    async def send(self, call: Call, token: Secret) -> Union[Answer, Begun[Node], None]:
+        """Returns the answer, a request for the Dispatcher to finish, or None if none was sent."""
+        if self._is_taken or not self._dispatcher.is_idle():
+            return None
+        node, now = self._nodes.for_call(call.machine, call.is_local), time.monotonic()
+        is_plain = call.kind in ("query", "command") and len(call.args) <= MAX_LONE_BYTES
+        if not is_plain or now >= call.deadline or node.is_old():
+            return None
+        connections = node.connections
+        connections.route.host.refresh()
+        sock = connections.take()
+        if sock is None:
+            return None
+        try:
+            self._is_taken = True
+            answer = None
+            if not call.is_command or self._dispatcher.prepare(call, token, node):
+                request_id = "%016x" % self._random.getrandbits(64)
+                request = self._request(call, token, node, request_id, now)
+                begun = Begun(node, sock, request, now)
+                answer = await self._exchange(call, begun, request_id)
+                if answer is None:
+                    return begun
+        except BaseException:
+            sock.close()
+            raise
+        finally:
+            self._is_taken = False
+        if not connections.keep(sock):
+            sock.close()
+        return answer
+
+    def _request(self, call: Call, token: Secret, node: Node, request_id: str,
+                 now: float) -> memoryview:
+        """Returns the bytes that Exchange.batch would send."""
+        route, body = node.connections.route, batch_body((call,), False)
+        timeout = math.ceil(1000 * self._nodes.time_for(node, call.deadline - now))
+        histories = f"Raft-Machine-History: {call.history}\r\n" if call.history else ""
+        if wanted := self._nodes.wanted_history(node):
+            histories += f"Raft-History: {wanted}\r\n"
+        return memoryview((
+            f"POST {route.prefix}{call.machine.path}/batch HTTP/1.1\r\n{route.lines}"
+            f"Raft-Timeout: {timeout}ms\r\nX-Request-Id: {request_id}\r\n"
+            + ("Authorization: Bearer " + token + "\r\n" if token else "")
+            + f"{histories}Content-Length: {len(body)}\r\n\r\n").encode() + body)
+
+    async def _exchange(self, call: Call, begun: Begun[Node], request_id: str) -> Optional[Answer]:
+        sock, connections = begun.sock, begun.node.connections
+        until = min(begun.at + LONE_SECONDS, call.deadline)
+        try:
+            begun.unsent = begun.unsent[sock.send(begun.unsent):]
+            while True:
+                if begun.unsent or not await self._runtime.is_readable(sock, until):
+                    return None
+                begun.received += (part := sock.recv(READ_BYTES))
+                head, body = heads.split(begun.received, request_id)
+                if not part or not head or not len(body) <= head.length <= MAX_LONE_BYTES:
+                    return None
+                if len(body) == head.length:
+                    break
+            line = decode(body)
+            answer = answer_in(line)
+            if line["call"] != 0 or body[-1:] != b"\n" or not is_progress(answer):
+                return None
+        except (OSError, ValueError, LookupError, TypeError):
+            return None  # the Dispatcher meets the same fault, and reports it
+        if not connections.confirm(head):
+            return None
+        self._dispatcher.learn(call, answer, begun.node, head, begun.at)
+        return answer
