@@ -274,7 +274,7 @@ class Dispatcher:
         if use is None or not use.session.has_room(len(calls)):
             return False
         for call in calls:
-            call.ticket = use.session.number(token != use.token)
+            call.ticket = use.session.number(token)
         use.token, use.node = token, node
         return True
 
@@ -295,6 +295,7 @@ class Dispatcher:
                     history = opened.name.partition(".")[2]  # older nodes state it only here
                     self._note_history(machine, history, exchange.sent_at, True)
                     token, node = exchange.token, exchange.node
+                    opened.touch(token)
                     self._sessions[_owner(token, node, machine)] = _Use(opened, token, node)
                     if len(self._sessions) > MAX_SESSIONS:
                         del self._sessions[next(iter(self._sessions))]  # it is left to expire
@@ -361,7 +362,7 @@ class Dispatcher:
             if self._note_history(machine, history, sent_at, not call.is_local):
                 machine.index = max(machine.index, answer.index)
             if call.ticket:
-                call.ticket.session.touch()
+                call.ticket.session.touch(call.caller.token)
             if node is machine.shunned and not call.is_local:
                 machine.shunned = None
         elif self._note_history(machine, history, sent_at, False):

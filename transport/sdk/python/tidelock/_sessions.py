@@ -27,10 +27,11 @@ class Session:
         self.done = self._last = 0
         self._settled: Set[int] = set()
         self.is_retired = False  # it keeps the result of a command that ended as Unknown
-        self.touch()
+        self.touch(None)
 
-    def touch(self) -> None:
-        """Records that the cluster has just had the session."""
+    def touch(self, token: Optional[str]) -> None:
+        """Records that the cluster has just had the session, and has accepted a token for it."""
+        self._token = token
         self._seen = time.monotonic(), time.time()
 
     def doubt(self) -> None:
@@ -46,11 +47,11 @@ class Session:
         """Reports whether nobody will ask for one of its results."""
         return self.done == self._last and not self.is_retired
 
-    def number(self, is_new_token: bool) -> "Ticket":
+    def number(self, token: str) -> "Ticket":
         now, seen = (time.monotonic(), time.time()), self._seen
         has_paused = now[0] - seen[0] >= self._idle or now[1] - seen[1] >= self._idle
         self._last += 1
-        return Ticket(self, self._last, now, has_paused or is_new_token)
+        return Ticket(self, self._last, now, has_paused or token != self._token)
 
     def settle(self, seq: int) -> None:
         """Lets the cluster drop the result of a command."""
@@ -67,7 +68,7 @@ class Ticket(NamedTuple):
     session: Session
     seq: int
     issued: Optional[Instant] = None  # None: it is from the key of an Unknown
-    resumes: bool = False  # it follows a pause, or is the first with a renewed token
+    resumes: bool = False  # it follows a pause, or has a token that is yet to be accepted
 
     def key(self, digest: str) -> str:
         """The cluster does not compare the commands of a ticket, so its key has their digest."""
