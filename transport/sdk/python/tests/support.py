@@ -15,6 +15,7 @@ import unittest
 import urllib.parse
 import uuid
 from typing import Any, Callable, Iterator, List, Optional
+from unittest import mock
 
 import tidelock
 
@@ -105,6 +106,11 @@ def _end(sock: socket.socket) -> None:
 class Case(unittest.TestCase):
     def setUp(self) -> None:
         self.name = uuid.uuid4().hex
+
+    def patch(self, name: str, value: object) -> None:
+        patcher = mock.patch(name, value)
+        patcher.start()
+        self.addCleanup(patcher.stop)
 
     def connect(self, *urls: str, **options: Any) -> tidelock.Client:
         options.setdefault("timeout", PATIENCE)

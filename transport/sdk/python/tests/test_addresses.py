@@ -51,11 +51,6 @@ class Names(Both):
 
         self.patch("socket.getaddrinfo", look_up)
 
-    def patch(self, name: str, value: object) -> None:
-        patcher = mock.patch(name, value)
-        patcher.start()
-        self.addCleanup(patcher.stop)
-
     def bad_hosts(self) -> Dict[str, int]:
         return {"off": self.unreachable(), "refusing": REFUSING,
                 "hanging": port_of(self.silent().url),
