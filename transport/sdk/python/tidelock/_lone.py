@@ -92,7 +92,8 @@ class Lone:
                     break
             line = decode(body)
             answer = answer_in(line)
-            if line["call"] != 0 or body[-1:] != b"\n" or not is_progress(answer):
+            is_one_line = body.find(b"\n") == len(body) - 1
+            if not is_one_line or line["call"] != 0 or not is_progress(answer):
                 return None
         except (OSError, ValueError, LookupError, TypeError):
             return None  # the Dispatcher meets the same fault, and reports it
