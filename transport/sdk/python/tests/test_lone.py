@@ -12,7 +12,7 @@ from typing import Any, List, Tuple
 from unittest import mock
 
 import tidelock
-from support import PATIENCE, TOKENS, URL, Case, open_url
+from support import PATIENCE, TOKENS, URL, Case, eventually, open_url
 from tidelock import _heads
 
 ID = "0123456789abcdef"
@@ -111,6 +111,7 @@ class Lone(Case):
                 return await result if asyncio.iscoroutine(result) else result
 
             await done(client.call("add", [self.name]))
+            eventually(client._engine().dispatcher.is_idle)
             with mock.patch("tidelock._dispatch.Dispatcher.submit", side_effect=AssertionError):
                 count = await done(client.call("add", [self.name]))
                 self.assertEqual(await done(client.query("count", {"name": self.name})), count)

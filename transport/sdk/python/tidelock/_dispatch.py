@@ -9,7 +9,7 @@ import time
 from typing import Dict, Hashable, List, Optional, Sequence, Tuple, Union
 
 from . import _outcomes as outcomes
-from ._heads import Response
+from ._heads import Head, Response
 from ._histories import NO_HISTORY
 from ._http import NoAnswer
 from ._jobs import Flag, Interrupt, Loop, Task, Wait, run_here
@@ -206,6 +206,8 @@ class Dispatcher:
                     extend_deadlines(unanswered, flight.answered_at)
                     self._fail(unanswered, flight, problem)
                 self._lanes.land(flight)
+            if flight.on_landing:
+                flight.on_landing()
 
     def _exchange_for(self, flight: Flight) -> Exchange:
         deadline = max([attempt.call.deadline for attempt in flight.attempts])
@@ -347,6 +349,9 @@ class Dispatcher:
                 self._learn(newest[0], newest[1], *origin)
             for attempt, answer in answers:
                 attempt.answer = attempt.answer or answer
+        if len(flight.attempts) == 1 and answers and isinstance(exchange.response, Head):
+            flight.on_landing = answers[0][0].wake  # so the caller's next call is a lone one
+            return
         for attempt, _ in answers:
             attempt.wake()
 

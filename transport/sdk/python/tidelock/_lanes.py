@@ -92,6 +92,7 @@ class Flight:
         self.lane, self.node, self.is_held = lane, node, is_held
         self.began, self.interrupt = time.monotonic(), Interrupt()
         self.attempts: List[Attempt] = []
+        self.on_landing: Optional[Task] = None
         self.has_boarded = self.is_full = False
         self.is_launched = False  # on the background thread; else it is the caller's to run
         self.answered_at = 0.0  # of the last answer in it, or in an earlier flight of its lane
