@@ -1,5 +1,6 @@
 """Calls follow the leader of each machine. See tenants.py."""
 
+import concurrent.futures
 import functools
 import socket
 import uuid
@@ -73,3 +74,38 @@ class Leaders(Tenants):
         client = self.connect(*URLS[1:], stranger.url, token=TOKENS["ann"])
         self.assertEqual([client.call("add", [self.name]) for _ in range(20)], list(range(1, 21)))
         self.assertEqual(stranger.seen(b"POST"), 0)
+
+    def test_a_silent_leader_holds_up_one_call(self) -> None:
+        self.lead("default", 3)
+        self.proxies[2].meddle = lambda data, sock: True
+        self.client.attempt = PATIENCE
+        with mock.patch("tidelock._nodes.KNOWN_NODE_SECONDS", 0.5), self.takes(0, PATIENCE / 3):
+            self.assertIn(3, self.nodes_of(self.client.call, "add"))
+        self.client._engine().machines.own.shunned_until = 0
+        for _ in range(20):
+            self.assertNotIn(3, self.nodes_of(self.client.call, "add"))
+
+    def test_an_address_of_several_nodes_is_not_taken_for_the_leader(self) -> None:
+        self.patch("tidelock._http.SHARED_SECONDS", 10 * PATIENCE)
+        self.lead("default", 3)
+        self.proxies[0].move(URLS[1])
+        self.client.query("user", read="stale")
+        self.lead("default", 2)
+
+    def test_commands_keep_their_order_while_leaders_move(self) -> None:
+        def move() -> None:
+            for node in "123123":
+                for machine in machines:
+                    operate("cluster", "transfer", node, "--on-machine", machine)
+
+        def write(machine: str) -> None:
+            name, count = uuid.uuid4().hex, 0
+            while not moving.done():
+                count += 1
+                self.assertEqual(self.client.on(machine).call("add", [name]), count)
+
+        machines = ["default", "tenant-0"]
+        with concurrent.futures.ThreadPoolExecutor(5) as pool:
+            moving = pool.submit(move)
+            list(pool.map(write, machines * 2))
+            moving.result()
