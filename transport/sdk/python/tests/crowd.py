@@ -4,6 +4,7 @@ cli/internal/lab/e2e/sdk_crowd_test.go runs it, and describes its output.
 """
 
 import asyncio
+import contextlib
 import contextvars
 import os
 import sys
@@ -37,6 +38,13 @@ class User:
         got = await self.stream.next(PATIENCE)
         assert got == f"{self.name} {count}" and self.outages.empty(), (self.name, got)
 
+    async def reconnect(self) -> None:
+        """A stream that has had its item, and then lost a shared request, connects when read."""
+        token.set(self.secret)
+        while not self.stream.online:
+            with contextlib.suppress(TimeoutError):
+                await self.stream.next(0.05)
+
 
 def files() -> int:
     return len(os.listdir("/proc/self/fd"))
@@ -48,6 +56,7 @@ async def main(secrets: List[str]) -> None:
         before = files()
         *others, revoked = users = [User(client, secret) for secret in secrets]
         await asyncio.gather(*(user.expect(0) for user in users))
+        await asyncio.gather(*(user.reconnect() for user in users))
         print(files() - before, flush=True)
         token.set(revoked.secret)
         reading: "asyncio.Future[Any]" = asyncio.ensure_future(revoked.stream.next())
