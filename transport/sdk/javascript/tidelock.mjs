@@ -380,6 +380,45 @@ function ticketIn(key) {
   return name ? { session: new Session(name), seq: Number(seq) } : void 0;
 }
 
+// src/users.ts
+var RENEWED_CLAIMS = ["iat", "exp", "nbf", "jti"];
+var STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+function userOf(token) {
+  if (/^tl\..*\./.test(token))
+    return token.slice(0, token.lastIndexOf(".") + 1);
+  const [, claims, ...rest] = token.split(".");
+  if (!claims || rest.length !== 1)
+    return token;
+  try {
+    const { iss, sub } = JSON.parse(bytesOf(claims));
+    return typeof sub === "string" ? `jwt ${JSON.stringify([iss, sub])}` : token;
+  } catch {
+    return token;
+  }
+}
+function loginOf(token) {
+  if (!hasClaims(token))
+    return userOf(token);
+  return JSON.stringify([...claimsOf(token)].filter(([name]) => !RENEWED_CLAIMS.includes(name)));
+}
+var hasClaims = (token) => userOf(token).startsWith("jwt ");
+function valuesOf(token, names) {
+  const claims = claimsOf(token);
+  return JSON.stringify(names.map((name) => claims.get(name)));
+}
+function claimsOf(token) {
+  const bytes = Uint8Array.from(bytesOf(token.split(".")[1] ?? ""), (c) => c.charCodeAt(0));
+  const text = new TextDecoder().decode(bytes).replace(STRING_OR_NUMBER, (found) => found.startsWith('"') ? `"s${found.slice(1)}` : `"n${found}"`);
+  const claims = Object.entries(JSON.parse(text, sorted));
+  return new Map(claims.filter(([, v]) => v !== null).map(([name, v]) => [name.slice(1), v]));
+}
+function sorted(_, value) {
+  if (typeof value !== "object" || value === null || Array.isArray(value))
+    return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1));
+}
+var bytesOf = (base64url) => atob(base64url.replace(/-/g, "+").replace(/_/g, "/"));
+
 // src/outcomes.ts
 var MAX_UNKNOWN_KEYS = 4096;
 var KEY_SECONDS = 3450;
@@ -417,10 +456,15 @@ var Outcomes = class {
   constructor() {
     /** The machines and keys of the last commands that ended as Unknown, the oldest first. */
     this.unknownKeys = /* @__PURE__ */ new Set();
+    /** The tokens of those commands, by nameOf. */
+    this.unknownTokens = /* @__PURE__ */ new Map();
   }
   /** A repetition of an Unknown may have been applied before its first attempt. */
   noteKey(call, key) {
     call.mayBeApplied = key.startsWith(OWN_KEY) || this.unknownKeys.has(`${call.machine.name} ${key}`);
+    if (!call.mayBeApplied)
+      return;
+    call.caller.earlier = (user) => this.unknownTokens.get(nameOf(call, key, user));
   }
   /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */
   errorOf(call, problem, signal) {
@@ -430,9 +474,16 @@ var Outcomes = class {
     if (call.key !== void 0)
       this.unknownKeys.add(`${call.machine.name} ${call.key}`);
     trim(this.unknownKeys, MAX_UNKNOWN_KEYS);
+    const { token } = call.caller;
+    if (key && token)
+      this.unknownTokens.set(nameOf(call, key, userOf(token)), token);
+    trim(this.unknownTokens, MAX_UNKNOWN_KEYS);
     return new Unknown(problem, key);
   }
 };
+function nameOf({ machine, kind, name, args }, key, user) {
+  return `${machine.name} ${key} ${kind === "command" ? digestOf(name, args) : name} ${user}`;
+}
 function isRefusal(call, problem) {
   const mayDiffer = problem.error === "key_reused" || problem.status === 413;
   return problem.outcome === "refused" && !(mayDiffer && call.mayBeApplied);
@@ -585,6 +636,48 @@ function errorIn(text, status) {
   } catch {
     return void 0;
   }
+}
+
+// src/caller.ts
+var Caller = class {
+  /** A loop over pages goes on when one token that names no user replaces another. */
+  constructor(isOfPages = false) {
+    this.isOfPages = isOfPages;
+    /** It has admitted a token that may be another user's. */
+    this.mayHaveChanged = false;
+  }
+  /** Records that a token was answered with 401. */
+  reject(token) {
+    this.rejected = token;
+  }
+  /** Returns the token for an attempt: the offered one, or else the last one. */
+  admit(offered, mayApplyTwice2, identities) {
+    const last = this.token ?? (this.token = this.earlier?.(userOf(offered)) ?? offered);
+    if (offered === last)
+      return offered;
+    if (!mayApplyTwice2 && this.mayReplace(last, offered)) {
+      this.mayHaveChanged = true;
+      return this.token = offered;
+    }
+    return identities.compare(last, offered).then((likeness) => {
+      if (likeness instanceof Problem)
+        return likeness;
+      if (likeness === "same")
+        return this.token = offered;
+      return likeness === "unknown" && last !== this.rejected ? last : userChanged("call");
+    });
+  }
+  /** A token counts as the renewal of a rejected one if either names no user. */
+  mayReplace(last, offered) {
+    const unnamed = [last, offered].filter((token) => userOf(token) === token).length;
+    if (!offered || unnamed === 0)
+      return false;
+    return last === this.rejected || this.isOfPages && unnamed === 2;
+  }
+};
+function userChanged(what) {
+  const message = `the user of the ${what} has logged out, or the token has another identity`;
+  return new Problem("user_changed", message, "unsent", 400);
 }
 
 // src/limit.ts
@@ -1772,42 +1865,6 @@ function headersFor(token, attempt, reading = {}) {
   return headers;
 }
 
-// src/users.ts
-function userOf(token) {
-  if (/^tl\..*\./.test(token))
-    return token.slice(0, token.lastIndexOf(".") + 1);
-  const [, claims, ...rest] = token.split(".");
-  if (!claims || rest.length !== 1)
-    return token;
-  try {
-    const text = atob(claims.replace(/-/g, "+").replace(/_/g, "/"));
-    const { iss, sub } = JSON.parse(text);
-    return typeof sub === "string" ? `jwt ${JSON.stringify([iss, sub])}` : token;
-  } catch {
-    return token;
-  }
-}
-var Caller = class {
-  /** Records that a token was answered with 401. */
-  reject(token) {
-    this.rejected = token;
-  }
-  /**
-   * Reports whether the call may be sent with a token. One that replaces a rejected token counts as
-   * its renewal if either names no user, and if another user could not apply the call again.
-   */
-  admit(token, mayApplyTwice2) {
-    const last = this.token ?? token;
-    if (token !== last && userOf(token) !== userOf(last)) {
-      const areNamed = userOf(token) !== token && userOf(last) !== last;
-      if (last !== this.rejected || !token || areNamed || mayApplyTwice2)
-        return false;
-    }
-    this.token = token;
-    return true;
-  }
-};
-
 // src/wire.ts
 var MANAGED = { PUT: "created", GET: "id", DELETE: "dropped" };
 var Call = class {
@@ -1976,8 +2033,10 @@ var Calls = class {
     this.outcomes = new Outcomes();
     this.limits = new Limits(closed);
   }
-  async query(machine, name, args, options, reading) {
+  async query(machine, name, args, options, reading, caller) {
     const call = new Call(machine, "query", name, checkedArgs(args), reading);
+    if (caller)
+      call.caller = caller;
     const limit = this.limitOf(options, 0);
     try {
       const answer2 = await this.repeat(call, limit);
@@ -2051,8 +2110,9 @@ var Calls = class {
       if (id !== void 0) {
         const call = new Call(machine, "manage", "DELETE", id);
         call.key = DROP_KEY + id;
-        call.mayBeApplied = key !== void 0;
         call.caller = find.caller;
+        if (key !== void 0)
+          this.outcomes.noteKey(call, key);
         await this.change(call, limit);
       }
       this.dispatcher.forget(machine, true);
@@ -2122,8 +2182,11 @@ var Calls = class {
           await limit.race(held);
         if (token instanceof Promise)
           token = await limit.race(token) ?? withoutToken(limit);
-        if (typeof token === "string" && !whole.caller.admit(token, mayApplyTwice(whole))) {
-          token = userChanged();
+        const offered = token;
+        if (typeof token === "string") {
+          token = whole.caller.admit(token, mayApplyTwice(whole), this.tokens.identities);
+          if (token instanceof Promise)
+            token = await limit.race(token) ?? limit.problem("unsent");
         }
         const got = token instanceof Problem ? token : await this.dispatcher.attempt(call, token, limit);
         if (!(got instanceof Problem)) {
@@ -2135,20 +2198,22 @@ var Calls = class {
         if (isRefusal(call, got))
           return noteRefusal(call, got);
         const problem = noteAttempt(call, got);
-        const mayRenew = typeof this.settings.token === "function";
-        retries ?? (retries = new Retries(mayRenew, this.dispatcher.nodes, limit.began));
-        const pause = limit.isReached ? void 0 : retries.pauseAfter(call, problem);
+        if (got.rejectsToken && typeof token === "string" && token !== offered)
+          continue;
+        const mayRenew = this.tokens.mayDifferFrom(offered);
+        retries ?? (retries = new Retries(this.dispatcher.nodes, limit.began));
+        const pause = limit.isReached ? void 0 : retries.pauseAfter(call, problem, mayRenew);
         if (pause === void 0 || pause > 0 && now() + pause > limit.deadline) {
           noteLastAttempt(call, problem);
           const reason = limit.isTimedOut ? retries.last ?? problem : problem;
           return this.dispatcher.nodes.explain(reason, limit.began);
         }
         const mayKeep = pause === 0 && !got.rejectsToken;
-        kept = mayKeep && typeof token === "string" ? token : void 0;
+        kept = mayKeep && typeof offered === "string" ? offered : void 0;
         if (pause === 0)
           continue;
         const paused = limit.sleep(pause);
-        if (got === token && !got.isTokenLate)
+        if (got === offered && !got.isTokenLate)
           this.dispatcher.lacksToken(call, limit.interrupt);
         await paused;
       }
@@ -2171,8 +2236,7 @@ var Calls = class {
   }
 };
 var Retries = class {
-  constructor(mayRenew, nodes, began) {
-    this.mayRenew = mayRenew;
+  constructor(nodes, began) {
     this.nodes = nodes;
     this.began = began;
     this.failures = 0;
@@ -2181,9 +2245,10 @@ var Retries = class {
     this.blocks = 0;
     /** The addresses that have taken no connection since the last pause. */
     this.skipped = 0;
+    this.hasRenewed = false;
   }
   /** Returns the seconds until the next attempt, or undefined if that would be in vain. */
-  pauseAfter(call, problem) {
+  pauseAfter(call, problem, mayRenew) {
     if (problem.isEarly) {
       call.timesEarly++;
       return 0;
@@ -2199,8 +2264,8 @@ var Retries = class {
       if (!call.ticket)
         return void 0;
     }
-    if (problem.status === 401 && this.mayRenew) {
-      this.mayRenew = false;
+    if (problem.status === 401 && mayRenew && !this.hasRenewed) {
+      this.hasRenewed = true;
       return 0;
     }
     if (this.skipped < problem.otherAddresses) {
@@ -2229,10 +2294,6 @@ function withoutToken(limit) {
   if (!limit.isTimedOut)
     return problem;
   return problem.with({ error: "no_token", message: `${problem.message}, without a token` });
-}
-function userChanged() {
-  const message = "the user of the call has logged out, or the token is another user's";
-  return new Problem("user_changed", message, "unsent", 400);
 }
 function waitOf(options) {
   if (options === void 0)
@@ -3148,6 +3209,8 @@ var Subscription = class {
   }
   /** Records a message, whose text has a length. */
   put(message, length) {
+    if (!this.hasUnread)
+      this.readUpTo = this.after;
     if (this.lostFrom !== void 0) {
       const to = parseInt(message.id) - 1;
       this.unread.push({ ...message, event: "lost", from: Math.min(this.lostFrom, to), to });
@@ -3170,11 +3233,25 @@ var Subscription = class {
       this.taken = this.unread.splice(0).reverse();
       this.unreadLength = 0;
     }
-    return this.taken.pop();
+    const message = this.taken.pop();
+    this.readUpTo = message?.id;
+    return message;
+  }
+  /** Drops the unread messages, and lets the next request begin before them. */
+  rewind() {
+    const { readUpTo } = this;
+    const first = this.take();
+    if (!first)
+      return;
+    this.drop();
+    this.after = readUpTo;
+    if (!readUpTo && this.kind !== "follow")
+      this.lostFrom = first.from ?? parseInt(first.id);
   }
   drop() {
     this.unread = [];
     this.taken = [];
+    this.unreadLength = 0;
   }
   line(token, isNamed) {
     const machine = isNamed ? this.machine.name : void 0;
@@ -3193,7 +3270,7 @@ var Hub = class {
     return this.nodes.areAllWrong(since);
   }
   attach(s, token) {
-    const owner = isBrowser ? userOf(token) : token;
+    const owner = isBrowser ? loginOf(token) : token;
     const isNamed = !isBrowser && !s.machine.isOwn && this.namingNodes().length > 0;
     const group = isNamed ? this.findNamed(s, owner) : this.find(s, owner);
     if (group.machine?.name !== s.machine.name)
@@ -3514,6 +3591,90 @@ function single(fields, text, request) {
   return { ...isOfWatch ? { value: data } : data, stream: 0, id, event };
 }
 
+// src/identities.ts
+var FRESH_SECONDS2 = 10;
+var MAX_ISSUERS = 256;
+var WITHOUT_ROUTE = [403, 404, 405, 501];
+var Identities = class {
+  constructor(settings, nodes, machine, closed) {
+    this.settings = settings;
+    this.nodes = nodes;
+    this.machine = machine;
+    this.closed = closed;
+    /** By issuerOf. */
+    this.answers = /* @__PURE__ */ new Map();
+    /** By token, because the rejection of one token says nothing about another. */
+    this.questions = /* @__PURE__ */ new Map();
+  }
+  /** Makes at most one attempt to ask a node, with the next token. */
+  async compare(first, next) {
+    const likeness = byText(first, next);
+    if (likeness)
+      return likeness;
+    const names = await this.namesFor(next);
+    return names instanceof Problem ? names : byNames(first, next, names);
+  }
+  /** Is compare by the last answer, however old. That suffices to keep showing a value. */
+  guess(first, next) {
+    return byText(first, next) ?? byNames(first, next, this.answers.get(issuerOf(next))?.names);
+  }
+  /** Gets an answer for guess in the background, unless there is one. */
+  prepare(token) {
+    if (hasClaims(token) && !this.answers.has(issuerOf(token)))
+      void this.namesFor(token);
+  }
+  namesFor(token) {
+    const known = this.answers.get(issuerOf(token));
+    if (known && now() - known.time < FRESH_SECONDS2)
+      return known.names;
+    if (!this.questions.has(token)) {
+      this.questions.set(token, this.ask(token).finally(() => this.questions.delete(token)));
+    }
+    return this.questions.get(token);
+  }
+  async ask(token) {
+    const [node, limit] = [this.nodes.of(this.machine), new AbortController()];
+    const { attempt } = this.settings;
+    const headers = headersFor(token, attempt);
+    const request = { method: "GET", machine: "", path: "/identity", headers };
+    const stop = onAbort(this.closed, () => limit.abort());
+    const got = await node.send({ ...request, seconds: attempt + 1 }, limit.signal, namesIn);
+    stop();
+    if (got instanceof Problem) {
+      if (got.isTransient || got.wrongUrl !== void 0)
+        this.nodes.leave(node, this.machine, got);
+      return got.with({ outcome: "unsent" });
+    }
+    this.answers.set(issuerOf(token), { names: got, time: now() });
+    trim(this.answers, MAX_ISSUERS);
+    return got;
+  }
+};
+var issuerOf = (token) => valuesOf(token, ["iss", "aud", "client_id"]);
+function byText(first, next) {
+  if (first === next)
+    return "same";
+  if (userOf(first) !== userOf(next))
+    return "other";
+  return loginOf(first) === loginOf(next) ? "same" : void 0;
+}
+function byNames(first, next, names) {
+  if (!names)
+    return "unknown";
+  return valuesOf(first, names) === valuesOf(next, names) ? "same" : "other";
+}
+async function namesIn(reply) {
+  if (reply.status !== 200) {
+    const problem = await problemOf(reply);
+    const lacksRoute2 = WITHOUT_ROUTE.includes(reply.status) && problem.wrongUrl === void 0;
+    return lacksRoute2 ? void 0 : problem;
+  }
+  const { claims } = JSON.parse(await reply.text());
+  if (!Array.isArray(claims))
+    throw new Error("the answer is not from a node");
+  return claims.map(String);
+}
+
 // src/starts.ts
 var MAX_STARTING = 1024;
 var Starts = class {
@@ -3595,6 +3756,149 @@ var Starts = class {
   }
 };
 
+// src/tokens.ts
+var POLL_SECONDS2 = 0.5;
+var UNCACHED_POLL_SECONDS = 5;
+var parse = (token) => ({ token, user: userOf(token), login: loginOf(token) });
+var Tokens = class {
+  constructor(settings, identities, source) {
+    this.settings = settings;
+    this.identities = identities;
+    /** The client has one user at a time. On a server, a token function may give each caller's. */
+    this.isOfPage = isBrowser;
+    /** How often the source has been set. */
+    this.version = 0;
+    /** The token function has last answered without waiting for anything. */
+    this.isCached = true;
+    this.listeners = /* @__PURE__ */ new Set();
+    this.source = source;
+  }
+  get source() {
+    return this.given;
+  }
+  set source(source) {
+    this.given = source;
+    this.version++;
+    this.pending = this.present = void 0;
+    if (typeof source !== "function")
+      this.note(checked2(source));
+    else if (!this.isOfPage)
+      this.last = void 0;
+    else if (this.listeners.size > 0)
+      void this.current(void 0);
+    this.announce();
+  }
+  /** Reports whether the next token may be another than an earlier result of current. */
+  mayDifferFrom(token) {
+    return typeof this.given === "function" || checked2(this.given) !== token;
+  }
+  /** The seconds for which the client waits for a token. */
+  get patience() {
+    return Math.max(this.settings.timeout, this.settings.attempt);
+  }
+  /**
+   * Runs where the caller does, so on a server a token function may read the user from its context.
+   * The calls of a page share one that is under way.
+   */
+  current(signal) {
+    const { given } = this;
+    if (typeof given !== "function")
+      return checked2(given);
+    const asked = this.isOfPage ? this.pending ?? this.askForPage(given) : ask(given, this.patience);
+    if (!signal || !(asked instanceof Promise))
+      return asked;
+    return new Promise((resolve) => {
+      const stop = onAbort(signal, () => resolve(""));
+      void asked.then(resolve).then(stop);
+    });
+  }
+  /** Brings the user of a page up to date, unless that takes time. */
+  refresh() {
+    const asked = this.isOfPage && this.isCached && this.current(void 0);
+    if (!(asked instanceof Promise))
+      return void 0;
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve);
+      void asked.then(resolve).then(() => clearTimeout(timer));
+    });
+  }
+  /** Calls a function soon after the user may have changed, until the result is called. */
+  listen(listener) {
+    this.listeners.add(listener);
+    this.planPoll();
+    return () => {
+      this.listeners.delete(listener);
+      this.planPoll();
+    };
+  }
+  planPoll() {
+    if (!this.isOfPage || this.listeners.size === 0) {
+      clearTimeout(this.poll);
+      this.poll = void 0;
+      return;
+    }
+    this.poll ?? (this.poll = setTimeout(() => {
+      this.poll = void 0;
+      void this.current(void 0);
+      this.planPoll();
+    }, 1e3 * (this.isCached ? POLL_SECONDS2 : UNCACHED_POLL_SECONDS)));
+  }
+  askForPage(source) {
+    const asked = ask(source, this.patience);
+    if (!(asked instanceof Promise)) {
+      this.isCached = true;
+      return this.note(asked);
+    }
+    let isCached = true;
+    const timer = setTimeout(() => this.isCached = isCached = false);
+    const pending = asked.then((token) => {
+      clearTimeout(timer);
+      if (this.pending !== pending)
+        return token;
+      this.pending = void 0;
+      this.isCached = isCached;
+      return this.note(token);
+    });
+    return this.pending = pending;
+  }
+  /** Records the token of the whole client. A function that fails says nothing about the user. */
+  note(token) {
+    if (token instanceof Problem)
+      return token;
+    const before = this.last;
+    this.last = this.present = token === before?.token ? before : parse(token);
+    if (this.last.login !== before?.login)
+      this.announce();
+    return token;
+  }
+  /** Calls the listeners, but not at once, because React may be rendering. */
+  announce() {
+    void Promise.resolve().then(() => [...this.listeners].forEach((each) => each()));
+  }
+};
+function ask(source, seconds) {
+  const failed = (error) => new Problem("no_token", String(error), "unsent");
+  try {
+    const token = source();
+    if (typeof token !== "object" || token === null)
+      return checked2(token);
+    let timer;
+    return new Promise((resolve) => {
+      const late = () => failed(`no token after ${seconds} s`).with({ isTokenLate: true });
+      timer = setTimeout(() => resolve(late()), delayOf(seconds));
+      void Promise.resolve(token).then(checked2, failed).then(resolve);
+    }).finally(() => clearTimeout(timer));
+  } catch (error) {
+    return failed(error);
+  }
+}
+function checked2(token) {
+  const text = typeof token === "string" ? token.trim() : token ?? "";
+  if (typeof text === "string" && /^[!-~]*$/.test(text))
+    return text;
+  return new Problem("no_token", "the token has spaces or is not ASCII text", "unsent", 400);
+}
+
 // src/feed.ts
 var UNREAD_SECONDS = 1;
 var isDetour = (problem) => problem.lacksRoute || problem.hasMoved;
@@ -3635,6 +3939,9 @@ var Feed = class {
     this.ended = new AbortController();
     this.forReaders = new Changes();
     this.forRun = new Changes();
+    /** Tokens.version, when it has last asked for a token, and when it has asked for own. */
+    this.askedVersion = 0;
+    this.ownVersion = 0;
     /** How long a reader has waited for a valid token. */
     this.tokenSeconds = 0;
     this.isRead = false;
@@ -3659,6 +3966,10 @@ var Feed = class {
   }
   get isEnded() {
     return this.ended.signal.aborted;
+  }
+  /** Whether the reader may take a message. */
+  get hasItem() {
+    return this.s.hasUnread && !this.isInDoubt;
   }
   /** Records that the stream has a reader, and checks it. */
   beginReading() {
@@ -3697,12 +4008,23 @@ var Feed = class {
   }
   /** Ends the stream if its signal, its client or its user says so. */
   check() {
+    const user = this.source.tokens.present?.user;
+    const isOtherUser = user !== void 0 && this.own !== void 0 && user !== this.own.user;
     if (this.signal?.aborted)
       this.end({ error: this.signal.reason });
     else if (this.source.closed.some((signal) => signal.aborted))
       this.end();
-    else
-      this.admit(this.source.tokens.user);
+    else if (isOtherUser)
+      this.end({ error: new Refused(userChanged("stream")) });
+    else if (this.isInDoubt)
+      this.wake();
+  }
+  /** Whether the client may have a token that the stream has yet to admit. */
+  get isInDoubt() {
+    if (!this.own)
+      return false;
+    const { version, present = this.own } = this.source.tokens;
+    return version !== this.ownVersion || present.login !== this.own.login;
   }
   get isWanted() {
     return this.forReaders.isAwaited || this.source.starts.isAwaited(this);
@@ -3754,7 +4076,7 @@ var Feed = class {
         await this.connect(token);
       if (s.problem && !isDetour(s.problem) && !this.maySkip(s.problem))
         this.unreadUntil = 0;
-      if (!isWanted && this.user === void 0)
+      if (!isWanted && !this.own)
         s.problem = void 0;
     }
   }
@@ -3762,41 +4084,70 @@ var Feed = class {
    * A stream that is made before any login belongs to the user at its first read. While the token
    * function fails, the stream goes on with its last token.
    */
-  async token() {
+  async token(known) {
     const { isRead } = this;
     const { tokens } = this.source;
-    const [began, source] = [now(), tokens.source];
-    const token = await tokens.current(this.ended.signal);
+    const [began, { source, version }] = [now(), tokens];
+    this.askedVersion = version;
+    let token = known ?? await tokens.current(this.ended.signal);
     if (token instanceof Problem) {
       const { last } = this;
-      if (token.isTransient && last && last.source === tokens.source)
-        return last.token;
-      if (this.isRead)
-        this.tokenSeconds += token.isTokenLate ? tokens.patience : now() - began;
-      return token;
+      if (!token.isTransient || !last || last.source !== tokens.source) {
+        if (this.isRead)
+          this.tokenSeconds += token.isTokenLate ? tokens.patience : now() - began;
+        return token;
+      }
+      token = last.token;
     }
     this.lacksToken = false;
-    if (token || isRead)
-      this.user ?? (this.user = userOf(token));
-    this.admit(userOf(token));
-    if (this.user !== void 0)
-      this.last = { token, source };
+    if (!token && !isRead && !this.own)
+      return token;
+    const next = parse(token);
+    if (this.own && next.login !== this.own.login) {
+      const problem = await this.changeLogin(this.own.token, token);
+      if (problem)
+        return problem;
+    }
+    [this.own, this.ownVersion, this.last] = [next, version, { token, source }];
+    if (this.hasItem)
+      this.announce();
     return token;
   }
-  admit(user) {
-    if (user === void 0 || this.user === void 0 || user === this.user)
-      return;
-    const message = "the user of the stream has logged out, or the token is another user's";
-    this.end({ error: new Refused({ error: "user_changed", message }) });
+  /** Stops using a token. Resolves to why the stream cannot go on with the next one. */
+  async changeLogin(last, next) {
+    this.source.hub.detach(this.s);
+    this.last = void 0;
+    const likeness = await this.source.tokens.identities.compare(last, next);
+    if (likeness === "other")
+      this.end({ error: new Refused(userChanged("stream")) });
+    if (likeness === "unknown")
+      this.s.rewind();
+    return likeness instanceof Problem ? likeness : void 0;
+  }
+  /** Moves an attached stream from a token to the client's present one, and resolves to that. */
+  async review(token) {
+    const { s, source: { hub, tokens } } = this;
+    const next = await this.token(this.own && tokens.present?.token);
+    if (next === token || this.isEnded)
+      return token;
+    hub.detach(s);
+    if (next instanceof Problem) {
+      s.problem ?? (s.problem = next);
+      return token;
+    }
+    if (s.problem?.rejectsToken)
+      s.problem = void 0;
+    if (!s.problem)
+      hub.attach(s, next);
+    return next;
   }
   /** Resolves when the subscription is detached again. */
   async connect(token) {
     const { s, source } = this;
     source.hub.attach(s, token);
     while (s.group) {
-      if (this.isRead && this.user === void 0) {
-        if (await this.token() !== token)
-          source.hub.detach(s);
+      if (this.isInDoubt || this.isRead && !this.own) {
+        token = await this.review(token);
         continue;
       }
       const seconds = this.isRead || this.isWanted ? Infinity : this.unreadUntil - now();
@@ -3813,7 +4164,9 @@ var Feed = class {
   /** Waits for the next attempt, or ends the stream. */
   async recover(problem) {
     this.s.problem = void 0;
-    if (isDetour(problem))
+    const { source, version } = this.source.tokens;
+    const isReplaced = typeof source !== "function" && this.askedVersion !== version;
+    if (isDetour(problem) || problem.rejectsToken && isReplaced)
       return;
     if (this.maySkip(problem))
       return void this.skipped++;
@@ -3823,7 +4176,7 @@ var Feed = class {
       const hasOthers = !this.source.hub.areAllWrong(this.servedAt);
       mayPass = hasOthers || mayPass && this.wasServed;
     }
-    if (problem.status === 401 && typeof this.source.tokens.source === "function") {
+    if (problem.status === 401 && typeof source === "function") {
       mayPass = this.wasServed || !this.hasRenewed;
       this.hasRenewed = true;
     }
@@ -3923,7 +4276,7 @@ var Reader = class {
     try {
       if (!feed.isEnded)
         this.report();
-      const message = s.take();
+      const message = feed.hasItem ? s.take() : void 0;
       if (message?.event === "refused")
         throw new Refused(message);
       if (message)
@@ -3938,7 +4291,7 @@ var Reader = class {
     return feed.isEnded ? { done: true, value: void 0 } : void 0;
   }
   report() {
-    const isOnline = this.feed.isOnline || this.s.hasUnread;
+    const isOnline = this.feed.isOnline || this.feed.hasItem;
     const error = isOnline ? void 0 : this.feed.outage;
     const hasNewCause = this.feed.isLockedOut && error?.code !== this.reported?.code;
     if (isOnline === this.reported?.isOnline && !hasNewCause || !(isOnline || error))
@@ -3966,139 +4319,6 @@ function itemOf(kind, { id, event, value, from, to }) {
   return { kind: "event", id, value: null, ...value };
 }
 
-// src/tokens.ts
-var POLL_SECONDS2 = 0.5;
-var UNCACHED_POLL_SECONDS = 5;
-var Tokens = class {
-  constructor(settings, source) {
-    this.settings = settings;
-    /** The client has one user at a time. On a server, a token function may give each caller's. */
-    this.isOfPage = isBrowser;
-    /** The token function has last answered without waiting for anything. */
-    this.isCached = true;
-    this.listeners = /* @__PURE__ */ new Set();
-    this.source = source;
-  }
-  get source() {
-    return this.given;
-  }
-  set source(source) {
-    const isNew = source !== this.given;
-    this.given = source;
-    if (isNew)
-      this.pending = void 0;
-    if (typeof source !== "function")
-      this.note(checked2(source));
-    else if (!this.isOfPage)
-      this.user = this.last = void 0;
-    else if (isNew && this.listeners.size > 0)
-      void this.current(void 0);
-  }
-  /** The seconds for which the client waits for a token. */
-  get patience() {
-    return Math.max(this.settings.timeout, this.settings.attempt);
-  }
-  /**
-   * Runs where the caller does, so on a server a token function may read the user from its context.
-   * The calls of a page share one that is under way.
-   */
-  current(signal) {
-    const { given } = this;
-    if (typeof given !== "function")
-      return checked2(given);
-    const asked = this.isOfPage ? this.pending ?? this.askForPage(given) : ask(given, this.patience);
-    if (!signal || !(asked instanceof Promise))
-      return asked;
-    return new Promise((resolve) => {
-      const stop = onAbort(signal, () => resolve(""));
-      void asked.then(resolve).then(stop);
-    });
-  }
-  /** Brings the user of a page up to date, unless that takes time. */
-  refresh() {
-    const asked = this.isOfPage && this.isCached && this.current(void 0);
-    if (!(asked instanceof Promise))
-      return void 0;
-    return new Promise((resolve) => {
-      const timer = setTimeout(resolve);
-      void asked.then(resolve).then(() => clearTimeout(timer));
-    });
-  }
-  /** Calls a function soon after the user may have changed, until the result is called. */
-  listen(listener) {
-    this.listeners.add(listener);
-    this.planPoll();
-    return () => {
-      this.listeners.delete(listener);
-      this.planPoll();
-    };
-  }
-  planPoll() {
-    if (!this.isOfPage || this.listeners.size === 0) {
-      clearTimeout(this.poll);
-      this.poll = void 0;
-      return;
-    }
-    this.poll ?? (this.poll = setTimeout(() => {
-      this.poll = void 0;
-      void this.current(void 0);
-      this.planPoll();
-    }, 1e3 * (this.isCached ? POLL_SECONDS2 : UNCACHED_POLL_SECONDS)));
-  }
-  askForPage(source) {
-    const asked = ask(source, this.patience);
-    if (!(asked instanceof Promise)) {
-      this.isCached = true;
-      return this.note(asked);
-    }
-    let isCached = true;
-    const timer = setTimeout(() => this.isCached = isCached = false);
-    const pending = asked.then((token) => {
-      clearTimeout(timer);
-      if (this.pending !== pending)
-        return token;
-      this.pending = void 0;
-      this.isCached = isCached;
-      return this.note(token);
-    });
-    return this.pending = pending;
-  }
-  /** Records the token of the whole client. A function that fails says nothing about the user. */
-  note(token) {
-    if (token instanceof Problem || token === this.last)
-      return token;
-    const before = this.user;
-    this.last = token;
-    this.user = userOf(token);
-    const isNews = this.user !== before || typeof this.given !== "function";
-    if (isNews)
-      void Promise.resolve().then(() => [...this.listeners].forEach((each) => each()));
-    return token;
-  }
-};
-function ask(source, seconds) {
-  const failed = (error) => new Problem("no_token", String(error), "unsent");
-  try {
-    const token = source();
-    if (typeof token !== "object" || token === null)
-      return checked2(token);
-    let timer;
-    return new Promise((resolve) => {
-      const late = () => failed(`no token after ${seconds} s`).with({ isTokenLate: true });
-      timer = setTimeout(() => resolve(late()), delayOf(seconds));
-      void Promise.resolve(token).then(checked2, failed).then(resolve);
-    }).finally(() => clearTimeout(timer));
-  } catch (error) {
-    return failed(error);
-  }
-}
-function checked2(token) {
-  const text = typeof token === "string" ? token.trim() : token ?? "";
-  if (typeof text === "string" && /^[!-~]*$/.test(text))
-    return text;
-  return new Problem("no_token", "the token has spaces or is not ASCII text", "unsent", 400);
-}
-
 // src/client.ts
 var DEFAULT_TIMEOUT_SECONDS = 20;
 var READ_LEVELS = ["linearizable", "lease", "bounded", "stale"];
@@ -4109,6 +4329,7 @@ var FOLLOW_OPTIONS = ["read", "signal", "onStatus"];
 var WATCH_OPTIONS = ["after", "signal", "onStatus"];
 var DROP_OPTIONS = ["key", "timeout", "signal"];
 var CREATE_OPTIONS = ["like", "maxSize", "replicas", ...DROP_OPTIONS];
+var CALLER = Symbol("caller");
 var SHARED = {};
 for (const name of ["token", "attempt", "timeout", "silence"]) {
   SHARED[name] = {
@@ -4139,7 +4360,8 @@ var Client = class {
     defineTimeout(this, options.timeout);
     this.silence = checkedSeconds("silence", options.silence ?? 15);
     const nodes = new Nodes(this.roots, options.fetch, this.closed.signal);
-    const tokens = this.tokens = new Tokens(this, options.token);
+    const identities = new Identities(this, nodes, this.machine, this.closed.signal);
+    const tokens = this.tokens = new Tokens(this, identities, options.token);
     this.dispatcher = new Dispatcher(this, nodes);
     const claim = new WaitClaim();
     this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal, this.starts, claim);
@@ -4150,7 +4372,7 @@ var Client = class {
       }
     }
   }
-  /** A new one ends the streams, unless it is of the same user. */
+  /** A new one ends the streams, unless it has the same identity. */
   get token() {
     return this.tokens.source;
   }
@@ -4186,12 +4408,14 @@ var Client = class {
       checkOptions("query", options, QUERY_OPTIONS);
     const reading = options ? readingOf(options) : void 0;
     this.checkOpen();
-    return await this.calls.query(this.machine, name, args, options, reading);
+    const caller = options?.[CALLER];
+    return await this.calls.query(this.machine, name, args, options, reading, caller);
   }
   /** Yields the results of a query, and passes the field `cursor` of each as the next `after`. */
   async *pages(name, args = {}, options = {}) {
     checkOptions("pages", options, PAGE_OPTIONS);
-    const { cursor = "cursor", after = "after", ...ofQuery } = options;
+    const { cursor = "cursor", after = "after", ...rest } = options;
+    const ofQuery = { ...rest, [CALLER]: new Caller(true) };
     if (Array.isArray(args))
       throw new TypeError("pages takes its arguments by name");
     for (let next = { ...args }; ; ) {

@@ -207,10 +207,13 @@ var Store = class {
       tokens.isOfPage = true;
       this.onChange = onChange;
       this.follow(MIN_RETRY_SECONDS);
-      this.user = tokens.user;
+      this.token = tokens.last?.token;
       const unlisten = tokens.listen(() => {
-        if (tokens.user !== this.user || this.state.error)
+        const token = tokens.last?.token;
+        const isAssigned = token !== this.token && typeof tokens.source !== "function";
+        if (!this.hasSameIdentity() || this.state.error && isAssigned)
           this.beginAgain();
+        this.token = token;
       });
       return () => {
         unlisten();
@@ -224,8 +227,15 @@ var Store = class {
         return LOADING;
       const { tokens } = this.client;
       void tokens.refresh();
-      return tokens.user === this.user ? this.state : LOADING;
+      return this.hasSameIdentity() ? this.state : LOADING;
     };
+  }
+  /** A render cannot wait for the nodes. The stream asks them, and ends if the guess was wrong. */
+  hasSameIdentity() {
+    const { last, identities } = this.client.tokens;
+    if (!last || this.token === void 0)
+      return last?.token === this.token;
+    return identities.guess(this.token, last.token) === "same";
   }
   stop() {
     clearTimeout(this.retry);
@@ -235,7 +245,7 @@ var Store = class {
   }
   beginAgain() {
     this.stop();
-    this.user = this.client.tokens.user;
+    this.token = this.client.tokens.last?.token;
     this.retry = setTimeout(() => this.follow(MIN_RETRY_SECONDS), 1e3 * this.changeSeconds);
     this.changeSeconds = Math.min(2 * this.changeSeconds, MAX_RETRY_SECONDS);
     this.set(LOADING);
@@ -244,6 +254,8 @@ var Store = class {
     const onStatus = (online, error) => {
       const { state } = this;
       this.planLockout(error);
+      if (online && this.token)
+        this.client.tokens.identities.prepare(this.token);
       if (!state.error && state.offline === online)
         this.set({ ...state, offline: !online });
     };

@@ -1,6 +1,7 @@
 // The course of a call: its attempts, its pauses, and its waiting.
 
 import { type Answer, Problem } from "./answers.js";
+import type { Caller } from "./caller.js";
 import { digestOf } from "./digest.js";
 import type { Dispatcher } from "./dispatch.js";
 import { Refused } from "./errors.js";
@@ -48,8 +49,10 @@ export class Calls {
     args: Args,
     options?: QueryOptions,
     reading?: Reading,
+    caller?: Caller,
   ): Promise<unknown> {
     const call = new Call(machine, "query", name, checkedArgs(args), reading);
+    if (caller) call.caller = caller;
     const limit = this.limitOf(options, 0);
     try {
       const answer = await this.repeat(call, limit);
@@ -127,8 +130,8 @@ export class Calls {
       if (id !== undefined) {
         const call = new Call(machine, "manage", "DELETE", id);
         call.key = DROP_KEY + id;
-        call.mayBeApplied = key !== undefined;
         call.caller = find.caller;
+        if (key !== undefined) this.outcomes.noteKey(call, key);
         await this.change(call, limit);
       }
       this.dispatcher.forget(machine, true);
@@ -201,8 +204,10 @@ export class Calls {
           limit.isReached ? limit.problem("unsent") : kept ?? this.tokens.current(undefined);
         if (held) await limit.race(held); // for the watches that must have its events
         if (token instanceof Promise) token = (await limit.race(token)) ?? withoutToken(limit);
-        if (typeof token === "string" && !whole.caller.admit(token, mayApplyTwice(whole))) {
-          token = userChanged();
+        const offered = token;
+        if (typeof token === "string") {
+          token = whole.caller.admit(token, mayApplyTwice(whole), this.tokens.identities);
+          if (token instanceof Promise) token = (await limit.race(token)) ?? limit.problem("unsent");
         }
         const got =
           token instanceof Problem ? token : await this.dispatcher.attempt(call, token, limit);
@@ -213,19 +218,21 @@ export class Calls {
         if (got.rejectsToken && typeof token === "string") whole.caller.reject(token);
         if (isRefusal(call, got)) return noteRefusal(call, got);
         const problem = noteAttempt(call, got);
-        const mayRenew = typeof this.settings.token === "function";
-        retries ??= new Retries(mayRenew, this.dispatcher.nodes, limit.began);
-        const pause = limit.isReached ? undefined : retries.pauseAfter(call, problem);
+        // The last token has stood in for the offered one, and cannot do so any longer.
+        if (got.rejectsToken && typeof token === "string" && token !== offered) continue;
+        const mayRenew = this.tokens.mayDifferFrom(offered);
+        retries ??= new Retries(this.dispatcher.nodes, limit.began);
+        const pause = limit.isReached ? undefined : retries.pauseAfter(call, problem, mayRenew);
         if (pause === undefined || (pause > 0 && now() + pause > limit.deadline)) {
           noteLastAttempt(call, problem);
           const reason = limit.isTimedOut ? retries.last ?? problem : problem;
           return this.dispatcher.nodes.explain(reason, limit.began);
         }
         const mayKeep = pause === 0 && !got.rejectsToken;
-        kept = mayKeep && typeof token === "string" ? token : undefined;
+        kept = mayKeep && typeof offered === "string" ? offered : undefined;
         if (pause === 0) continue;
         const paused = limit.sleep(pause);
-        if (got === token && !got.isTokenLate) this.dispatcher.lacksToken(call, limit.interrupt);
+        if (got === offered && !got.isTokenLate) this.dispatcher.lacksToken(call, limit.interrupt);
         await paused;
       }
     } finally {
@@ -259,15 +266,12 @@ class Retries {
   private blocks = 0;
   /** The addresses that have taken no connection since the last pause. */
   private skipped = 0;
+  private hasRenewed = false;
 
-  constructor(
-    private mayRenew: boolean,
-    private readonly nodes: Nodes,
-    private readonly began: number,
-  ) {}
+  constructor(private readonly nodes: Nodes, private readonly began: number) {}
 
   /** Returns the seconds until the next attempt, or undefined if that would be in vain. */
-  pauseAfter(call: Call, problem: Problem): number | undefined {
+  pauseAfter(call: Call, problem: Problem, mayRenew: boolean): number | undefined {
     if (problem.isEarly) {
       call.timesEarly++;
       return 0;
@@ -280,8 +284,8 @@ class Retries {
       if (shrink(call, problem)) return 0;
       if (!call.ticket) return undefined;
     }
-    if (problem.status === 401 && this.mayRenew) {
-      this.mayRenew = false;
+    if (problem.status === 401 && mayRenew && !this.hasRenewed) {
+      this.hasRenewed = true;
       return 0;
     }
     if (this.skipped < problem.otherAddresses) {
@@ -308,11 +312,6 @@ function withoutToken(limit: Limit): Problem {
   const problem = limit.problem("unsent");
   if (!limit.isTimedOut) return problem;
   return problem.with({ error: "no_token", message: `${problem.message}, without a token` });
-}
-
-function userChanged(): Problem {
-  const message = "the user of the call has logged out, or the token is another user's";
-  return new Problem("user_changed", message, "unsent", 400);
 }
 
 function waitOf(options: CallOptions | undefined): number {

@@ -1,7 +1,9 @@
+import { Caller } from "./caller.js";
 import { Calls } from "./calls.js";
 import { Dispatcher } from "./dispatch.js";
 import { Refused } from "./errors.js";
 import { Hub, Subscription } from "./hub.js";
+import { Identities } from "./identities.js";
 import { type Machine, Machines, checkedMachine } from "./machines.js";
 import { Nodes, type Reading, baseUrl, checkedName, duration, segment } from "./nodes.js";
 import type { Args, CallOptions, ClientOptions, FollowOptions, PageOptions } from "./options.js";
@@ -25,6 +27,10 @@ const FOLLOW_OPTIONS = ["read", "signal", "onStatus"];
 const WATCH_OPTIONS = ["after", "signal", "onStatus"];
 const DROP_OPTIONS = ["key", "timeout", "signal"];
 const CREATE_OPTIONS = ["like", "maxSize", "replicas", ...DROP_OPTIONS];
+
+// The option by which pages gives all its queries one identity. A subclass may override query.
+const CALLER = Symbol("caller");
+type OfPage = QueryOptions & { [CALLER]?: Caller };
 
 // A view inherits from its client. Setting one of these there would do nothing, or affect all.
 const SHARED: PropertyDescriptorMap = {};
@@ -78,7 +84,8 @@ export class Client {
     defineTimeout(this, options.timeout);
     this.silence = checkedSeconds("silence", options.silence ?? 15);
     const nodes = new Nodes(this.roots, options.fetch, this.closed.signal);
-    const tokens = (this.tokens = new Tokens(this, options.token));
+    const identities = new Identities(this, nodes, this.machine, this.closed.signal);
+    const tokens = (this.tokens = new Tokens(this, identities, options.token));
     this.dispatcher = new Dispatcher(this, nodes);
     const claim = new WaitClaim();
     this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal, this.starts, claim);
@@ -91,7 +98,7 @@ export class Client {
     }
   }
 
-  /** A new one ends the streams, unless it is of the same user. */
+  /** A new one ends the streams, unless it has the same identity. */
   get token(): Token | undefined {
     return this.tokens.source;
   }
@@ -130,7 +137,8 @@ export class Client {
     if (options) checkOptions("query", options, QUERY_OPTIONS);
     const reading = options ? readingOf(options) : undefined;
     this.checkOpen();
-    return (await this.calls.query(this.machine, name, args, options, reading)) as T;
+    const caller = (options as OfPage | undefined)?.[CALLER];
+    return (await this.calls.query(this.machine, name, args, options, reading, caller)) as T;
   }
 
   /** Yields the results of a query, and passes the field `cursor` of each as the next `after`. */
@@ -140,7 +148,8 @@ export class Client {
     options: PageOptions = {},
   ): AsyncGenerator<T, void, undefined> {
     checkOptions("pages", options, PAGE_OPTIONS);
-    const { cursor = "cursor", after = "after", ...ofQuery } = options;
+    const { cursor = "cursor", after = "after", ...rest } = options;
+    const ofQuery: OfPage = { ...rest, [CALLER]: new Caller(true) };
     if (Array.isArray(args)) throw new TypeError("pages takes its arguments by name");
     for (let next: Record<string, unknown> = { ...args }; ; ) {
       const page = await this.query<Record<string, unknown> | null>(name, next, ofQuery);

@@ -1,13 +1,13 @@
-// The rules by which a stream begins, goes on after a failure, and stays with its user.
+// The rules by which a stream begins, goes on after a failure, and stays with its identity.
 
 import { Problem } from "./answers.js";
+import { userChanged } from "./caller.js";
 import { Refused } from "./errors.js";
 import type { Hub, Subscription } from "./hub.js";
 import type { Token } from "./options.js";
 import { now, onAbort, sleep } from "./platform.js";
 import type { Starting, Starts } from "./starts.js";
-import type { Tokens } from "./tokens.js";
-import { userOf } from "./users.js";
+import { type Parsed, type Tokens, parse } from "./tokens.js";
 
 // A new watch stays connected for this long without a reader. Then only its position is kept.
 const UNREAD_SECONDS = 1;
@@ -66,7 +66,11 @@ export class Feed implements Starting {
   private readonly ended = new AbortController();
   private readonly forReaders = new Changes();
   private readonly forRun = new Changes();
-  private user: string | undefined;
+  /** The last token that it has admitted. */
+  private own: Parsed | undefined;
+  /** Tokens.version, when it has last asked for a token, and when it has asked for own. */
+  private askedVersion = 0;
+  private ownVersion = 0;
   /** The last token of its user and what gave that, until a node rejects the token. */
   private last: { readonly token: string; readonly source: Token | undefined } | undefined;
   /** How long a reader has waited for a valid token. */
@@ -105,6 +109,11 @@ export class Feed implements Starting {
 
   get isEnded(): boolean {
     return this.ended.signal.aborted;
+  }
+
+  /** Whether the reader may take a message. */
+  get hasItem(): boolean {
+    return this.s.hasUnread && !this.isInDoubt;
   }
 
   /** Records that the stream has a reader, and checks it. */
@@ -149,9 +158,19 @@ export class Feed implements Starting {
 
   /** Ends the stream if its signal, its client or its user says so. */
   private check(): void {
+    const user = this.source.tokens.present?.user;
+    const isOtherUser = user !== undefined && this.own !== undefined && user !== this.own.user;
     if (this.signal?.aborted) this.end({ error: this.signal.reason });
     else if (this.source.closed.some((signal) => signal.aborted)) this.end();
-    else this.admit(this.source.tokens.user);
+    else if (isOtherUser) this.end({ error: new Refused(userChanged("stream")) });
+    else if (this.isInDoubt) this.wake();
+  }
+
+  /** Whether the client may have a token that the stream has yet to admit. */
+  private get isInDoubt(): boolean {
+    if (!this.own) return false;
+    const { version, present = this.own } = this.source.tokens;
+    return version !== this.ownVersion || present.login !== this.own.login;
   }
 
   private get isWanted(): boolean {
@@ -202,7 +221,7 @@ export class Feed implements Starting {
       if (token instanceof Problem) s.problem = token;
       else if (!this.isEnded) await this.connect(token);
       if (s.problem && !isDetour(s.problem) && !this.maySkip(s.problem)) this.unreadUntil = 0;
-      if (!isWanted && this.user === undefined) s.problem = undefined; // a login may have followed
+      if (!isWanted && !this.own) s.problem = undefined; // a login may have followed
     }
   }
 
@@ -210,28 +229,56 @@ export class Feed implements Starting {
    * A stream that is made before any login belongs to the user at its first read. While the token
    * function fails, the stream goes on with its last token.
    */
-  private async token(): Promise<string | Problem> {
+  private async token(known?: string): Promise<string | Problem> {
     const { isRead } = this;
     const { tokens } = this.source;
-    const [began, source] = [now(), tokens.source];
-    const token = await tokens.current(this.ended.signal);
+    const [began, { source, version }] = [now(), tokens];
+    this.askedVersion = version;
+    let token = known ?? (await tokens.current(this.ended.signal));
     if (token instanceof Problem) {
       const { last } = this;
-      if (token.isTransient && last && last.source === tokens.source) return last.token;
-      if (this.isRead) this.tokenSeconds += token.isTokenLate ? tokens.patience : now() - began;
-      return token;
+      if (!token.isTransient || !last || last.source !== tokens.source) {
+        if (this.isRead) this.tokenSeconds += token.isTokenLate ? tokens.patience : now() - began;
+        return token;
+      }
+      token = last.token;
     }
     this.lacksToken = false;
-    if (token || isRead) this.user ??= userOf(token);
-    this.admit(userOf(token));
-    if (this.user !== undefined) this.last = { token, source };
+    if (!token && !isRead && !this.own) return token;
+    const next = parse(token);
+    if (this.own && next.login !== this.own.login) {
+      const problem = await this.changeLogin(this.own.token, token);
+      if (problem) return problem;
+    }
+    [this.own, this.ownVersion, this.last] = [next, version, { token, source }];
+    if (this.hasItem) this.announce();
     return token;
   }
 
-  private admit(user: string | undefined): void {
-    if (user === undefined || this.user === undefined || user === this.user) return;
-    const message = "the user of the stream has logged out, or the token is another user's";
-    this.end({ error: new Refused({ error: "user_changed", message }) });
+  /** Stops using a token. Resolves to why the stream cannot go on with the next one. */
+  private async changeLogin(last: string, next: string): Promise<Problem | undefined> {
+    this.source.hub.detach(this.s);
+    this.last = undefined;
+    const likeness = await this.source.tokens.identities.compare(last, next);
+    if (likeness === "other") this.end({ error: new Refused(userChanged("stream")) });
+    if (likeness === "unknown") this.s.rewind();
+    return likeness instanceof Problem ? likeness : undefined;
+  }
+
+  /** Moves an attached stream from a token to the client's present one, and resolves to that. */
+  private async review(token: string): Promise<string> {
+    const { s, source: { hub, tokens } } = this;
+    // If each stream asked a function that makes new tokens, they would restart each other forever.
+    const next = await this.token(this.own && tokens.present?.token);
+    if (next === token || this.isEnded) return token;
+    hub.detach(s);
+    if (next instanceof Problem) {
+      s.problem ??= next;
+      return token;
+    }
+    if (s.problem?.rejectsToken) s.problem = undefined;
+    if (!s.problem) hub.attach(s, next);
+    return next;
   }
 
   /** Resolves when the subscription is detached again. */
@@ -239,8 +286,8 @@ export class Feed implements Starting {
     const { s, source } = this;
     source.hub.attach(s, token);
     while (s.group) {
-      if (this.isRead && this.user === undefined) {
-        if ((await this.token()) !== token) source.hub.detach(s);
+      if (this.isInDoubt || (this.isRead && !this.own)) {
+        token = await this.review(token);
         continue;
       }
       const seconds = this.isRead || this.isWanted ? Infinity : this.unreadUntil - now();
@@ -257,7 +304,9 @@ export class Feed implements Starting {
   /** Waits for the next attempt, or ends the stream. */
   private async recover(problem: Problem): Promise<void> {
     this.s.problem = undefined;
-    if (isDetour(problem)) return;
+    const { source, version } = this.source.tokens;
+    const isReplaced = typeof source !== "function" && this.askedVersion !== version;
+    if (isDetour(problem) || (problem.rejectsToken && isReplaced)) return;
     if (this.maySkip(problem)) return void this.skipped++;
     this.skipped = 0;
     let mayPass = problem.isTransient || problem.status >= 500;
@@ -266,7 +315,7 @@ export class Feed implements Starting {
       const hasOthers = !this.source.hub.areAllWrong(this.servedAt);
       mayPass = hasOthers || (mayPass && this.wasServed);
     }
-    if (problem.status === 401 && typeof this.source.tokens.source === "function") {
+    if (problem.status === 401 && typeof source === "function") {
       mayPass = this.wasServed || !this.hasRenewed; // the next token may be late
       this.hasRenewed = true;
     }

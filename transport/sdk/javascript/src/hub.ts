@@ -12,7 +12,7 @@ import { headersFor, segment } from "./nodes.js";
 import type { Settings } from "./options.js";
 import { isBrowser, now } from "./platform.js";
 import { Claim, REST_SECONDS, TURN_SECONDS } from "./tabs.js";
-import { userOf } from "./users.js";
+import { loginOf } from "./users.js";
 import { decode, quote } from "./values.js";
 
 // Each new stream makes the node run the others of its connection again.
@@ -57,6 +57,8 @@ export class Subscription {
   private unreadLength = 0;
   /** The messages before unread, the last one first. */
   private taken: Message[] = [];
+  /** The position before the first unread message, while there is such a message. */
+  private readUpTo: string | undefined;
 
   constructor(
     readonly machine: Machine,
@@ -79,6 +81,7 @@ export class Subscription {
 
   /** Records a message, whose text has a length. */
   put(message: Message, length: number): void {
+    if (!this.hasUnread) this.readUpTo = this.after;
     if (this.lostFrom !== undefined) {
       const to = parseInt(message.id) - 1;
       this.unread.push({ ...message, event: "lost", from: Math.min(this.lostFrom, to), to });
@@ -98,12 +101,25 @@ export class Subscription {
       this.taken = this.unread.splice(0).reverse();
       this.unreadLength = 0;
     }
-    return this.taken.pop();
+    const message = this.taken.pop();
+    this.readUpTo = message?.id;
+    return message;
+  }
+
+  /** Drops the unread messages, and lets the next request begin before them. */
+  rewind(): void {
+    const { readUpTo } = this;
+    const first = this.take();
+    if (!first) return;
+    this.drop();
+    this.after = readUpTo;
+    if (!readUpTo && this.kind !== "follow") this.lostFrom = first.from ?? parseInt(first.id);
   }
 
   drop(): void {
     this.unread = [];
     this.taken = [];
+    this.unreadLength = 0;
   }
 
   line(token: string | undefined, isNamed: boolean): string {
@@ -124,7 +140,7 @@ interface Group {
   credit: number;
   /** Its node is of version 0.5. */
   readonly isSingle: boolean;
-  /** Each with its owner: the user on a page, and the token on a server, where it may be forged. */
+  /** Each with its owner: the login on a page; the token on a server, where it may be forged. */
   readonly members: Map<Subscription, string>;
   length: number;
   connection?: Connection;
@@ -165,7 +181,7 @@ export class Hub {
   }
 
   attach(s: Subscription, token: string): void {
-    const owner = isBrowser ? userOf(token) : token;
+    const owner = isBrowser ? loginOf(token) : token;
     const isNamed = !isBrowser && !s.machine.isOwn && this.namingNodes().length > 0;
     const group = isNamed ? this.findNamed(s, owner) : this.find(s, owner);
     if (group.machine?.name !== s.machine.name) group.machine = undefined;

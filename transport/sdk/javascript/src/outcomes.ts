@@ -16,6 +16,7 @@ import { trim } from "./machines.js";
 import type { Reply } from "./nodes.js";
 import { isHandshakeFault, isUnsent, now } from "./platform.js";
 import { DROP_KEY, OWN_KEY, keyOf } from "./sessions.js";
+import { userOf } from "./users.js";
 import type { Call } from "./wire.js";
 
 const MAX_UNKNOWN_KEYS = 4096;
@@ -86,11 +87,15 @@ export const ofOpening = (problem: Problem): Problem => problem.with({ outcome: 
 export class Outcomes {
   /** The machines and keys of the last commands that ended as Unknown, the oldest first. */
   private readonly unknownKeys = new Set<string>();
+  /** The tokens of those commands, by nameOf. */
+  private readonly unknownTokens = new Map<string, string>();
 
   /** A repetition of an Unknown may have been applied before its first attempt. */
   noteKey(call: Call, key: string): void {
     call.mayBeApplied =
       key.startsWith(OWN_KEY) || this.unknownKeys.has(`${call.machine.name} ${key}`);
+    if (!call.mayBeApplied) return;
+    call.caller.earlier = (user) => this.unknownTokens.get(nameOf(call, key, user));
   }
 
   /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */
@@ -99,8 +104,16 @@ export class Outcomes {
     if (!call.mayBeApplied) return signal?.aborted ? signal.reason : new Refused(problem, key);
     if (call.key !== undefined) this.unknownKeys.add(`${call.machine.name} ${call.key}`);
     trim(this.unknownKeys, MAX_UNKNOWN_KEYS);
+    const { token } = call.caller;
+    if (key && token) this.unknownTokens.set(nameOf(call, key, userOf(token)), token);
+    trim(this.unknownTokens, MAX_UNKNOWN_KEYS);
     return new Unknown(problem, key);
   }
+}
+
+/** Returns a text that is equal for a call and its repetitions by the same user. */
+function nameOf({ machine, kind, name, args }: Call, key: string, user: string): string {
+  return `${machine.name} ${key} ${kind === "command" ? digestOf(name, args) : name} ${user}`;
 }
 
 /** Reports whether a problem proves that no attempt was applied. */

@@ -53,8 +53,8 @@ export function useFollow<T = any>(
 /** Follows a query while React is subscribed. React may drop a store that it has never used. */
 class Store<T> {
   private state: Followed<T> = LOADING;
-  /** The user whose state it is. */
-  private user: string | undefined;
+  /** A token of the identity whose state it is. */
+  private token: string | undefined;
   private changeSeconds = MIN_CHANGE_SECONDS;
   private stream: Stream<T> | undefined;
   private retry: ReturnType<typeof setTimeout> | undefined;
@@ -75,9 +75,13 @@ class Store<T> {
     tokens.isOfPage = true; // also in React Native, Electron and tests
     this.onChange = onChange;
     this.follow(MIN_RETRY_SECONDS);
-    this.user = tokens.user;
+    this.token = tokens.last?.token;
     const unlisten = tokens.listen(() => {
-      if (tokens.user !== this.user || this.state.error) this.beginAgain();
+      const token = tokens.last?.token;
+      // A function may make a new token for each attempt.
+      const isAssigned = token !== this.token && typeof tokens.source !== "function";
+      if (!this.hasSameIdentity() || (this.state.error && isAssigned)) this.beginAgain();
+      this.token = token;
     });
     return () => {
       unlisten();
@@ -91,8 +95,15 @@ class Store<T> {
     if (this.state === LOADING) return LOADING;
     const { tokens } = this.client;
     void tokens.refresh();
-    return tokens.user === this.user ? this.state : LOADING;
+    return this.hasSameIdentity() ? this.state : LOADING;
   };
+
+  /** A render cannot wait for the nodes. The stream asks them, and ends if the guess was wrong. */
+  private hasSameIdentity(): boolean {
+    const { last, identities } = this.client.tokens;
+    if (!last || this.token === undefined) return last?.token === this.token;
+    return identities.guess(this.token, last.token) === "same";
+  }
 
   private stop(): void {
     clearTimeout(this.retry);
@@ -103,7 +114,7 @@ class Store<T> {
 
   private beginAgain(): void {
     this.stop();
-    this.user = this.client.tokens.user;
+    this.token = this.client.tokens.last?.token;
     this.retry = setTimeout(() => this.follow(MIN_RETRY_SECONDS), 1000 * this.changeSeconds);
     this.changeSeconds = Math.min(2 * this.changeSeconds, MAX_RETRY_SECONDS);
     this.set(LOADING);
@@ -113,6 +124,7 @@ class Store<T> {
     const onStatus = (online: boolean, error?: TidelockError): void => {
       const { state } = this;
       this.planLockout(error);
+      if (online && this.token) this.client.tokens.identities.prepare(this.token);
       if (!state.error && state.offline === online) this.set({ ...state, offline: !online });
     };
     const args = decode(this.json ?? "[]") as Args;

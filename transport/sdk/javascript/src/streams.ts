@@ -12,7 +12,7 @@ export interface NextOptions {
   timeout?: number;
 }
 
-/** An iterator that goes on through any outage, and ends when its user changes. */
+/** An iterator that goes on through any outage, and ends when its identity changes. */
 export interface Stream<T> extends AsyncGenerator<T, void, undefined> {
   /** Whether a node serves the stream now. */
   readonly online: boolean;
@@ -125,7 +125,7 @@ class Reader {
     feed.beginReading();
     try {
       if (!feed.isEnded) this.report();
-      const message = s.take();
+      const message = feed.hasItem ? s.take() : undefined;
       if (message?.event === "refused") throw new Refused(message as ErrorLine);
       if (message) return { done: false, value: itemOf(s.kind, message) };
     } catch (error) {
@@ -138,7 +138,7 @@ class Reader {
   }
 
   private report(): void {
-    const isOnline = this.feed.isOnline || this.s.hasUnread;
+    const isOnline = this.feed.isOnline || this.feed.hasItem;
     const error = isOnline ? undefined : this.feed.outage;
     const hasNewCause = this.feed.isLockedOut && error?.code !== this.reported?.code;
     if ((isOnline === this.reported?.isOnline && !hasNewCause) || !(isOnline || error)) return;

@@ -1,7 +1,8 @@
 import { Problem } from "./answers.js";
+import type { Identities } from "./identities.js";
 import type { Settings, Token } from "./options.js";
 import { delayOf, isBrowser, onAbort } from "./platform.js";
-import { userOf } from "./users.js";
+import { loginOf, userOf } from "./users.js";
 
 // How often a page with streams asks its token function, which cannot announce a logout.
 const POLL_SECONDS = 0.5;
@@ -9,21 +10,38 @@ const UNCACHED_POLL_SECONDS = 5;
 
 type Asked = string | Problem | Promise<string | Problem>;
 
+/** A token, with the results of userOf and loginOf. */
+export interface Parsed {
+  readonly token: string;
+  readonly user: string;
+  readonly login: string;
+}
+
+export const parse = (token: string): Parsed =>
+  ({ token, user: userOf(token), login: loginOf(token) });
+
 /** Gets the token for an attempt, and notices when the user of the whole client changes. */
 export class Tokens {
   /** The client has one user at a time. On a server, a token function may give each caller's. */
   isOfPage = isBrowser;
-  /** The user of the whole client, if there is one and it is known. */
-  user: string | undefined;
+  /** The last token of the whole client, if there is one and it is known. */
+  last: Parsed | undefined;
+  /** Is last, unless the source has been set since. */
+  present: Parsed | undefined;
+  /** How often the source has been set. */
+  version = 0;
   private given: Token | undefined;
-  private last: string | undefined;
   private pending: Promise<string | Problem> | undefined;
   /** The token function has last answered without waiting for anything. */
   private isCached = true;
   private readonly listeners = new Set<() => void>();
   private poll: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(private readonly settings: Settings, source: Token | undefined) {
+  constructor(
+    private readonly settings: Settings,
+    readonly identities: Identities,
+    source: Token | undefined,
+  ) {
     this.source = source;
   }
 
@@ -32,12 +50,18 @@ export class Tokens {
   }
 
   set source(source: Token | undefined) {
-    const isNew = source !== this.given;
     this.given = source;
-    if (isNew) this.pending = undefined;
+    this.version++;
+    this.pending = this.present = undefined;
     if (typeof source !== "function") this.note(checked(source));
-    else if (!this.isOfPage) this.user = this.last = undefined;
-    else if (isNew && this.listeners.size > 0) void this.current(undefined);
+    else if (!this.isOfPage) this.last = undefined;
+    else if (this.listeners.size > 0) void this.current(undefined);
+    this.announce();
+  }
+
+  /** Reports whether the next token may be another than an earlier result of current. */
+  mayDifferFrom(token: string | Problem): boolean {
+    return typeof this.given === "function" || checked(this.given) !== token;
   }
 
   /** The seconds for which the client waits for a token. */
@@ -114,14 +138,16 @@ export class Tokens {
 
   /** Records the token of the whole client. A function that fails says nothing about the user. */
   private note(token: string | Problem): string | Problem {
-    if (token instanceof Problem || token === this.last) return token;
-    const before = this.user;
-    this.last = token;
-    this.user = userOf(token);
-    const isNews = this.user !== before || typeof this.given !== "function";
-    // Not at once, because React may be rendering.
-    if (isNews) void Promise.resolve().then(() => [...this.listeners].forEach((each) => each()));
+    if (token instanceof Problem) return token;
+    const before = this.last;
+    this.last = this.present = token === before?.token ? before : parse(token);
+    if (this.last.login !== before?.login) this.announce();
     return token;
+  }
+
+  /** Calls the listeners, but not at once, because React may be rendering. */
+  private announce(): void {
+    void Promise.resolve().then(() => [...this.listeners].forEach((each) => each()));
   }
 }
 

@@ -1,4 +1,7 @@
-// Who a token stands for.
+// Who a token stands for, as far as its text shows. identities.ts asks the nodes for the rest.
+
+const RENEWED_CLAIMS = ["iat", "exp", "nbf", "jti"];
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /**
  * Returns a text that is equal for the tokens of one user. Nothing is verified, so it must not give
@@ -9,35 +12,42 @@ export function userOf(token: string): string {
   const [, claims, ...rest] = token.split(".");
   if (!claims || rest.length !== 1) return token;
   try {
-    const text = atob(claims.replace(/-/g, "+").replace(/_/g, "/"));
-    const { iss, sub } = JSON.parse(text) as { iss?: unknown; sub?: unknown };
+    const { iss, sub } = JSON.parse(bytesOf(claims)) as { iss?: unknown; sub?: unknown };
     return typeof sub === "string" ? `jwt ${JSON.stringify([iss, sub])}` : token;
   } catch {
     return token;
   }
 }
 
-/** Keeps a call with the user of its first token. The cluster keeps the keys of users apart. */
-export class Caller {
-  private token: string | undefined;
-  private rejected: string | undefined;
-
-  /** Records that a token was answered with 401. */
-  reject(token: string): void {
-    this.rejected = token;
-  }
-
-  /**
-   * Reports whether the call may be sent with a token. One that replaces a rejected token counts as
-   * its renewal if either names no user, and if another user could not apply the call again.
-   */
-  admit(token: string, mayApplyTwice: boolean): boolean {
-    const last = this.token ?? token;
-    if (token !== last && userOf(token) !== userOf(last)) {
-      const areNamed = userOf(token) !== token && userOf(last) !== last;
-      if (last !== this.rejected || !token || areNamed || mayApplyTwice) return false;
-    }
-    this.token = token;
-    return true;
-  }
+/** Returns a text that is equal for a token and its mere renewals. */
+export function loginOf(token: string): string {
+  if (!hasClaims(token)) return userOf(token);
+  return JSON.stringify([...claimsOf(token)].filter(([name]) => !RENEWED_CLAIMS.includes(name)));
 }
+
+/** Reports whether a token is a JSON Web Token with a subject. */
+export const hasClaims = (token: string): boolean => userOf(token).startsWith("jwt ");
+
+/** Returns a text that is equal for tokens that agree in some claims. It needs hasClaims. */
+export function valuesOf(token: string, names: readonly string[]): string {
+  const claims = claimsOf(token);
+  return JSON.stringify(names.map((name) => claims.get(name)));
+}
+
+/** Returns the claims that are not null, in a form that serves only to compare them. */
+function claimsOf(token: string): Map<string, unknown> {
+  const bytes = Uint8Array.from(bytesOf(token.split(".")[1] ?? ""), (c) => c.charCodeAt(0));
+  // JSON.parse would round large integers. So numbers become strings, and a letter tells the type.
+  const text = new TextDecoder().decode(bytes).replace(STRING_OR_NUMBER, (found) =>
+    (found.startsWith('"') ? `"s${found.slice(1)}` : `"n${found}"`));
+  const claims = Object.entries(JSON.parse(text, sorted) as object);
+  return new Map(claims.filter(([, v]) => v !== null).map(([name, v]) => [name.slice(1), v]));
+}
+
+function sorted(_: string, value: unknown): unknown {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+const bytesOf = (base64url: string): string =>
+  atob(base64url.replace(/-/g, "+").replace(/_/g, "/"));

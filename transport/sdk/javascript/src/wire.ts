@@ -2,13 +2,13 @@
 
 import type { Answer, ErrorLine, Problem, Result } from "./answers.js";
 import { problemIn, problemOf } from "./answers.js";
+import { Caller } from "./caller.js";
 import type { Machine } from "./machines.js";
 import { type Node, type Reading, checkedName, duration, headersFor, segment } from "./nodes.js";
 import type { Sequence } from "./order.js";
 import { ofBatch } from "./outcomes.js";
 import { now } from "./platform.js";
 import { Session, type Ticket } from "./sessions.js";
-import { Caller } from "./users.js";
 import { decode, quote } from "./values.js";
 
 // The member with the result, for each method of a request about a machine.

@@ -1,3 +1,4 @@
+import type { Caller } from "./caller.js";
 import type { Dispatcher } from "./dispatch.js";
 import type { Machine } from "./machines.js";
 import type { Reading } from "./nodes.js";
@@ -15,7 +16,7 @@ export declare class Calls {
     private readonly outcomes;
     private readonly limits;
     constructor(settings: Settings, dispatcher: Dispatcher, tokens: Tokens, closed: AbortSignal, starts: ReadonlyMap<string, Starts>, claim: WaitClaim);
-    query(machine: Machine, name: string, args: Args, options?: QueryOptions, reading?: Reading): Promise<unknown>;
+    query(machine: Machine, name: string, args: Args, options?: QueryOptions, reading?: Reading, caller?: Caller): Promise<unknown>;
     /** The command has its place in the order when this returns its promise. */
     command(machine: Machine, name: string, args: Args, options?: CallOptions): Promise<unknown>;
     create(machine: Machine, options: CreateOptions): Promise<boolean>;

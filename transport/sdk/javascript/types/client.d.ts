@@ -22,7 +22,7 @@ export declare class Client {
     private readonly viewClosed?;
     /** Connects to nothing yet. */
     constructor(urls: string | URL | readonly (string | URL)[], options?: ClientOptions);
-    /** A new one ends the streams, unless it is of the same user. */
+    /** A new one ends the streams, unless it has the same identity. */
     get token(): Token | undefined;
     set token(token: Token | undefined);
     /** The highest log index of a result of `call` or `query`, for `atLeast`. */

@@ -1,7 +1,7 @@
 import { Refused } from "./errors.js";
 import type { Hub, Subscription } from "./hub.js";
 import type { Starting, Starts } from "./starts.js";
-import type { Tokens } from "./tokens.js";
+import { type Tokens } from "./tokens.js";
 /** What a stream has of its client. */
 export interface Source {
     readonly hub: Hub;
@@ -31,7 +31,11 @@ export declare class Feed implements Starting {
     private readonly ended;
     private readonly forReaders;
     private readonly forRun;
-    private user;
+    /** The last token that it has admitted. */
+    private own;
+    /** Tokens.version, when it has last asked for a token, and when it has asked for own. */
+    private askedVersion;
+    private ownVersion;
     /** The last token of its user and what gave that, until a node rejects the token. */
     private last;
     /** How long a reader has waited for a valid token. */
@@ -51,6 +55,8 @@ export declare class Feed implements Starting {
     constructor(source: Source, s: Subscription, signal: AbortSignal | undefined, hasOnStatus: boolean);
     get isOnline(): boolean;
     get isEnded(): boolean;
+    /** Whether the reader may take a message. */
+    get hasItem(): boolean;
     /** Records that the stream has a reader, and checks it. */
     beginReading(): void;
     /** Waits for news, at most some seconds. */
@@ -65,6 +71,8 @@ export declare class Feed implements Starting {
     giveUp(): void;
     /** Ends the stream if its signal, its client or its user says so. */
     private check;
+    /** Whether the client may have a token that the stream has yet to admit. */
+    private get isInDoubt();
     private get isWanted();
     /** Is called when the hub has delivered something, or has detached the subscription. */
     private hear;
@@ -78,7 +86,10 @@ export declare class Feed implements Starting {
      * function fails, the stream goes on with its last token.
      */
     private token;
-    private admit;
+    /** Stops using a token. Resolves to why the stream cannot go on with the next one. */
+    private changeLogin;
+    /** Moves an attached stream from a token to the client's present one, and resolves to that. */
+    private review;
     /** Resolves when the subscription is detached again. */
     private connect;
     /** Reports whether an attempt goes on at another address. It may dial all of a name. */

@@ -37,12 +37,16 @@ export declare class Subscription {
     private unreadLength;
     /** The messages before unread, the last one first. */
     private taken;
+    /** The position before the first unread message, while there is such a message. */
+    private readUpTo;
     constructor(machine: Machine, kind: "follow" | "watch" | "watch_keys", name: string, args: string | undefined, reading: Reading | undefined, after: string | undefined);
     get hasUnread(): boolean;
     get isFull(): boolean;
     /** Records a message, whose text has a length. */
     put(message: Message, length: number): void;
     take(): Message | undefined;
+    /** Drops the unread messages, and lets the next request begin before them. */
+    rewind(): void;
     drop(): void;
     line(token: string | undefined, isNamed: boolean): string;
 }
@@ -56,7 +60,7 @@ interface Group {
     credit: number;
     /** Its node is of version 0.5. */
     readonly isSingle: boolean;
-    /** Each with its owner: the user on a page, and the token on a server, where it may be forged. */
+    /** Each with its owner: the login on a page; the token on a server, where it may be forged. */
     readonly members: Map<Subscription, string>;
     length: number;
     connection?: Connection;

@@ -30,6 +30,8 @@ export declare const ofOpening: (problem: Problem) => Problem;
 export declare class Outcomes {
     /** The machines and keys of the last commands that ended as Unknown, the oldest first. */
     private readonly unknownKeys;
+    /** The tokens of those commands, by nameOf. */
+    private readonly unknownTokens;
     /** A repetition of an Unknown may have been applied before its first attempt. */
     noteKey(call: Call, key: string): void;
     /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */

@@ -2,7 +2,7 @@ export interface NextOptions {
     /** The seconds after which `next` throws a `TimeoutError`. The stream goes on. */
     timeout?: number;
 }
-/** An iterator that goes on through any outage, and ends when its user changes. */
+/** An iterator that goes on through any outage, and ends when its identity changes. */
 export interface Stream<T> extends AsyncGenerator<T, void, undefined> {
     /** Whether a node serves the stream now. */
     readonly online: boolean;

@@ -1,23 +1,37 @@
 import { Problem } from "./answers.js";
+import type { Identities } from "./identities.js";
 import type { Settings, Token } from "./options.js";
 declare type Asked = string | Problem | Promise<string | Problem>;
+/** A token, with the results of userOf and loginOf. */
+export interface Parsed {
+    readonly token: string;
+    readonly user: string;
+    readonly login: string;
+}
+export declare const parse: (token: string) => Parsed;
 /** Gets the token for an attempt, and notices when the user of the whole client changes. */
 export declare class Tokens {
     private readonly settings;
+    readonly identities: Identities;
     /** The client has one user at a time. On a server, a token function may give each caller's. */
     isOfPage: boolean;
-    /** The user of the whole client, if there is one and it is known. */
-    user: string | undefined;
+    /** The last token of the whole client, if there is one and it is known. */
+    last: Parsed | undefined;
+    /** Is last, unless the source has been set since. */
+    present: Parsed | undefined;
+    /** How often the source has been set. */
+    version: number;
     private given;
-    private last;
     private pending;
     /** The token function has last answered without waiting for anything. */
     private isCached;
     private readonly listeners;
     private poll;
-    constructor(settings: Settings, source: Token | undefined);
+    constructor(settings: Settings, identities: Identities, source: Token | undefined);
     get source(): Token | undefined;
     set source(source: Token | undefined);
+    /** Reports whether the next token may be another than an earlier result of current. */
+    mayDifferFrom(token: string | Problem): boolean;
     /** The seconds for which the client waits for a token. */
     get patience(): number;
     /**
@@ -33,5 +47,7 @@ export declare class Tokens {
     private askForPage;
     /** Records the token of the whole client. A function that fails says nothing about the user. */
     private note;
+    /** Calls the listeners, but not at once, because React may be rendering. */
+    private announce;
 }
 export {};

@@ -1,9 +1,9 @@
 import type { Answer, Problem } from "./answers.js";
+import { Caller } from "./caller.js";
 import type { Machine } from "./machines.js";
 import { type Node, type Reading } from "./nodes.js";
 import type { Sequence } from "./order.js";
 import { Session, type Ticket } from "./sessions.js";
-import { Caller } from "./users.js";
 /**
  * A command, a query, or the wait for a command to be worth sending again. The kind manage is a
  * request about the machine itself. Its name is the method of HTTP, and its args are the body of a
