@@ -203,56 +203,6 @@ for (const [name, type] of Object.entries({ TidelockError, Refused, Unknown })) 
   });
 }
 
-// src/machines.ts
-var DEFAULT = "default";
-var MAX_MACHINES = 4096;
-var Machine = class {
-  /** path follows /v1. The client's own machine is the one that the client was made for. */
-  constructor(name, path, isOwn) {
-    this.name = name;
-    this.path = path;
-    this.isOwn = isOwn;
-    /** The highest log index of a result. */
-    this.index = 0;
-    let hash = 2166136261;
-    for (let i = 0; i < name.length; i++)
-      hash = Math.imul(hash ^ name.charCodeAt(i), 16777619);
-    this.place = (hash ^ hash >>> 15) >>> 0;
-  }
-};
-var Machines = class {
-  constructor(name, path) {
-    /** The one that was used last is the last. */
-    this.recent = /* @__PURE__ */ new Map();
-    this.own = new Machine(name ?? DEFAULT, path, true);
-  }
-  /** Returns the machine of a name, or throws a TypeError. */
-  get(name) {
-    if (checkedMachine(name) === this.own.name)
-      return this.own;
-    const machine = this.recent.get(name) ?? new Machine(name, name === DEFAULT ? "" : `/machines/${name}`, false);
-    this.recent.delete(name);
-    this.recent.set(name, machine);
-    trim(this.recent, MAX_MACHINES);
-    return machine;
-  }
-};
-function checkedMachine(name) {
-  if (typeof name === "string" && /^[a-z][a-z0-9_-]{0,62}$/.test(name))
-    return name;
-  const got = typeof name === "string" ? JSON.stringify(name.slice(0, 80)) : typeof name;
-  throw new TypeError(`the name of a machine must have 1 to 63 lower-case letters, digits, - or _, and begin with a letter, got ${got}`);
-}
-function trim(all, most) {
-  if (all.size <= most)
-    return;
-  for (const oldest of all.keys()) {
-    all.delete(oldest);
-    if (all.size <= most)
-      return;
-  }
-}
-
 // src/platform.ts
 var host = globalThis;
 var isBrowser = !host.process?.versions?.node && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
@@ -317,6 +267,223 @@ function isHandshakeFault(error) {
   return isPlain2 || codes.test(String(fault?.code));
 }
 
+// src/histories.ts
+var POLL_SECONDS = 1;
+var MINORITY_SECONDS = 0.25;
+var NO_HISTORY = { id: "0".repeat(16) };
+var Choice = class {
+  /** all returns no nodes if requests go by fetch: an older node allows a page no such header. */
+  constructor(all, closed) {
+    this.all = all;
+    this.closed = closed;
+  }
+  /** The number of nodes beside any one. */
+  get others() {
+    return this.all().length - 1;
+  }
+  /** Returns the history that a request to a node names, unless the node is the only one. */
+  wantedAt(node) {
+    return this.all().some((other) => other !== node) ? (this.own ?? NO_HISTORY).id : void 0;
+  }
+  /** Takes the history of the only node, whose name may get further addresses. */
+  learnFrom(node) {
+    if (this.wantedAt(node) === void 0)
+      this.own = node.history ?? this.own;
+  }
+  /** Reports whether a node that has just answered would refuse the client's requests. */
+  isStranger(node) {
+    if (!this.own || !node.history || this.wantedAt(node) === void 0)
+      return false;
+    return node.history.id !== this.own.id;
+  }
+  /** Asks all nodes after one has refused a request. Resolves to whether that node is right. */
+  async accepts(node, signal) {
+    const isOwn = () => this.own !== void 0 && this.own.id === node.history?.id;
+    if (isOwn() || signal.aborted || this.closed.aborted)
+      return isOwn();
+    const poll = this.poll ?? (this.poll = this.askAll(node).then((votes) => {
+      this.poll = void 0;
+      if (!this.closed.aborted)
+        this.conclude(votes);
+    }));
+    await new Promise((resolve) => {
+      const stop = onAbort(signal, resolve);
+      void poll.then(stop).then(resolve);
+    });
+    return isOwn() && !signal.aborted;
+  }
+  askAll(first) {
+    const votes = /* @__PURE__ */ new Map([[first, first.history]]);
+    const [asked, done, limit] = [/* @__PURE__ */ new Set([first]), /* @__PURE__ */ new Set([first]), new AbortController()];
+    return new Promise((resolve) => {
+      const end = () => {
+        clearTimeout(timer);
+        clearTimeout(early);
+        stop();
+        limit.abort();
+        resolve(votes);
+      };
+      const [timer, stop] = [setTimeout(end, 1e3 * POLL_SECONDS), onAbort(this.closed, end)];
+      let isLate = false;
+      const early = setTimeout(() => {
+        isLate = true;
+        step();
+      }, 1e3 * MINORITY_SECONDS);
+      const ask2 = async (node) => {
+        asked.add(node);
+        const own = new AbortController();
+        onAbort(limit.signal, () => own.abort());
+        const problem = await node.probe(own.signal, NO_HISTORY.id);
+        if (limit.signal.aborted)
+          return;
+        if (problem.outcome === "declined")
+          votes.set(node, node.history);
+        done.add(node);
+        step();
+      };
+      const step = () => {
+        const all = this.all();
+        const given = all.map((node) => votes.get(node));
+        const isEnough = isLate && isSettled(this.own ?? NO_HISTORY, given);
+        if (isEnough || all.every((node) => done.has(node)))
+          end();
+        else
+          for (const node of all)
+            if (!asked.has(node))
+              void ask2(node);
+      };
+      step();
+    });
+  }
+  conclude(votes) {
+    const own = this.own ?? NO_HISTORY;
+    const heard = this.all().filter((node) => votes.has(node));
+    const silent = this.all().filter((node) => !votes.has(node));
+    const mayBeOwn = silent.filter((node) => (node.history ?? own).id === own.id);
+    this.own = choose(own, heard.map((node) => votes.get(node)), mayBeOwn.length);
+    if (this.own.id !== own.id)
+      for (const node of silent)
+        node.history ?? (node.history = NO_HISTORY);
+    for (const node of heard)
+      node.isDown = this.isStranger(node);
+  }
+};
+var descends = ({ after, earlier }, id) => Boolean(id) && (after === id || earlier === id);
+var replaces = (history, other) => descends(history, other.id) || descends(history, other.after);
+var isKnown = (vote) => vote !== void 0 && vote.id !== NO_HISTORY.id;
+var count = (votes, { id }) => votes.filter((vote) => vote?.id === id).length;
+function choose(own, votes, silent) {
+  const stated = votes.filter(isKnown);
+  const trusted = [own, ...stated.filter((history) => count(votes, history) > 1)];
+  const known = stated.filter(({ id }) => !trusted.some((each) => descends(each, id)));
+  const related = known.filter((history) => history.id === own.id || replaces(history, own));
+  const ranked = related.length > 0 ? related : known;
+  const [best] = ranked.sort((a, b) => count(votes, b) - count(votes, a));
+  if (!best)
+    return own;
+  const [most, old] = [count(votes, best), votes.filter((vote) => !vote).length];
+  if (ranked.some((other) => other.id !== best.id && count(votes, other) === most))
+    return own;
+  const hasAncestor = stated.some(({ id }) => descends(best, id));
+  if (own.id === NO_HISTORY.id)
+    return hasAncestor || most >= old ? best : own;
+  return related.length > 0 || most > old + silent ? best : own;
+}
+function isSettled(own, votes) {
+  const candidates = own.id === NO_HISTORY.id ? votes.filter(isKnown) : [own];
+  return candidates.some((history) => 2 * count(votes, history) > votes.length);
+}
+
+// src/machines.ts
+var DEFAULT = "default";
+var MAX_MACHINES = 4096;
+var lastStamp = 0;
+var stamp = () => ++lastStamp;
+var Machine = class {
+  /** path follows /v1. The client's own machine is the one that the client was made for. */
+  constructor(name, path, isOwn) {
+    this.name = name;
+    this.path = path;
+    this.isOwn = isOwn;
+    /** The highest log index of a result in the present history. */
+    this.index = 0;
+    /** Indexes and sessions from before this stamp may be those of a replaced machine. */
+    this.forgottenAt = 0;
+    this.learnedAt = 0;
+    this.forgottenIndex = 0;
+    let hash = 2166136261;
+    for (let i = 0; i < name.length; i++)
+      hash = Math.imul(hash ^ name.charCodeAt(i), 16777619);
+    this.place = (hash ^ hash >>> 15) >>> 0;
+  }
+  /** Returns the history of the machine that a response states. */
+  historyIn({ headers }) {
+    const history = headers.get(this.name === DEFAULT ? "Raft-History" : "Raft-Machine-History");
+    return history && history !== NO_HISTORY.id ? history : void 0;
+  }
+  /** Returns the history from which a caller's index most likely comes. */
+  historyOf(index) {
+    const isForgotten = index > this.index && index <= this.forgottenIndex;
+    return isForgotten && this.former || this.history;
+  }
+  /** Records the history and the index of an answer, unless the answer is out of date. */
+  note({ sent, history, mayLag }, index = 0) {
+    if (history && history !== this.history) {
+      if (sent < this.learnedAt || mayLag && history === this.former)
+        return;
+      if (this.history)
+        this.forget();
+      else if (sent < this.forgottenAt)
+        return;
+      [this.former, this.history, this.learnedAt] = [this.history, history, stamp()];
+    }
+    const isOfNewHistory = history !== void 0 && this.learnedAt > this.forgottenAt;
+    if (sent > this.forgottenAt || isOfNewHistory)
+      this.index = Math.max(this.index, index);
+  }
+  /** Forgets the machine if a request, with the stamp sent, has not found it. */
+  noteError(sent, { error, status }) {
+    if (error === "no_machine" && status === 404 && sent > this.learnedAt)
+      this.forget();
+  }
+  forget() {
+    this.forgottenIndex = this.index || this.forgottenIndex;
+    [this.index, this.forgottenAt] = [0, stamp()];
+  }
+};
+var Machines = class {
+  constructor(name, path) {
+    /** The one that was used last is the last. */
+    this.recent = /* @__PURE__ */ new Map();
+    this.own = new Machine(name ?? DEFAULT, path, true);
+  }
+  /** Returns the machine of a name, or throws a TypeError. */
+  get(name) {
+    if (checkedMachine(name) === this.own.name)
+      return this.own;
+    const machine = this.recent.get(name) ?? new Machine(name, name === DEFAULT ? "" : `/machines/${name}`, false);
+    this.recent.delete(name);
+    this.recent.set(name, machine);
+    trim(this.recent, MAX_MACHINES);
+    return machine;
+  }
+};
+function checkedMachine(name) {
+  if (typeof name === "string" && /^[a-z][a-z0-9_-]{0,62}$/.test(name))
+    return name;
+  const got = typeof name === "string" ? JSON.stringify(name.slice(0, 80)) : typeof name;
+  throw new TypeError(`the name of a machine must have 1 to 63 lower-case letters, digits, - or _, and begin with a letter, got ${got}`);
+}
+function trim(all, most) {
+  if (all.size <= most)
+    return;
+  for (const oldest of all.keys()) {
+    all.delete(oldest);
+    if (all.size <= most)
+      return;
+  }
+}
+
 // src/sessions.ts
 var OWN_KEY = "tidelock:";
 var SESSION_KEY = `${OWN_KEY}session:`;
@@ -329,6 +496,7 @@ var Session = class {
     this.idle = idle;
     this.window = window;
     this.isOrdered = isOrdered;
+    this.stamp = stamp();
     this.done = 0;
     /** It keeps the result of a command that ended as Unknown. */
     this.isRetired = false;
@@ -973,133 +1141,6 @@ var WaitClaim = class {
   }
 };
 
-// src/histories.ts
-var POLL_SECONDS = 1;
-var MINORITY_SECONDS = 0.25;
-var NO_HISTORY = { id: "0".repeat(16) };
-var Choice = class {
-  /** all returns no nodes if requests go by fetch: an older node allows a page no such header. */
-  constructor(all, closed) {
-    this.all = all;
-    this.closed = closed;
-  }
-  /** The number of nodes beside any one. */
-  get others() {
-    return this.all().length - 1;
-  }
-  /** Returns the history that a request to a node names, unless the node is the only one. */
-  wantedAt(node) {
-    return this.all().some((other) => other !== node) ? (this.own ?? NO_HISTORY).id : void 0;
-  }
-  /** Takes the history of the only node, whose name may get further addresses. */
-  learnFrom(node) {
-    if (this.wantedAt(node) === void 0)
-      this.own = node.history ?? this.own;
-  }
-  /** Reports whether a node that has just answered would refuse the client's requests. */
-  isStranger(node) {
-    if (!this.own || !node.history || this.wantedAt(node) === void 0)
-      return false;
-    return node.history.id !== this.own.id;
-  }
-  /** Asks all nodes after one has refused a request. Resolves to whether that node is right. */
-  async accepts(node, signal) {
-    const isOwn = () => this.own !== void 0 && this.own.id === node.history?.id;
-    if (isOwn() || signal.aborted || this.closed.aborted)
-      return isOwn();
-    const poll = this.poll ?? (this.poll = this.askAll(node).then((votes) => {
-      this.poll = void 0;
-      if (!this.closed.aborted)
-        this.conclude(votes);
-    }));
-    await new Promise((resolve) => {
-      const stop = onAbort(signal, resolve);
-      void poll.then(stop).then(resolve);
-    });
-    return isOwn() && !signal.aborted;
-  }
-  askAll(first) {
-    const votes = /* @__PURE__ */ new Map([[first, first.history]]);
-    const [asked, done, limit] = [/* @__PURE__ */ new Set([first]), /* @__PURE__ */ new Set([first]), new AbortController()];
-    return new Promise((resolve) => {
-      const end = () => {
-        clearTimeout(timer);
-        clearTimeout(early);
-        stop();
-        limit.abort();
-        resolve(votes);
-      };
-      const [timer, stop] = [setTimeout(end, 1e3 * POLL_SECONDS), onAbort(this.closed, end)];
-      let isLate = false;
-      const early = setTimeout(() => {
-        isLate = true;
-        step();
-      }, 1e3 * MINORITY_SECONDS);
-      const ask2 = async (node) => {
-        asked.add(node);
-        const own = new AbortController();
-        onAbort(limit.signal, () => own.abort());
-        const problem = await node.probe(own.signal, NO_HISTORY.id);
-        if (limit.signal.aborted)
-          return;
-        if (problem.outcome === "declined")
-          votes.set(node, node.history);
-        done.add(node);
-        step();
-      };
-      const step = () => {
-        const all = this.all();
-        const given = all.map((node) => votes.get(node));
-        const isEnough = isLate && isSettled(this.own ?? NO_HISTORY, given);
-        if (isEnough || all.every((node) => done.has(node)))
-          end();
-        else
-          for (const node of all)
-            if (!asked.has(node))
-              void ask2(node);
-      };
-      step();
-    });
-  }
-  conclude(votes) {
-    const own = this.own ?? NO_HISTORY;
-    const heard = this.all().filter((node) => votes.has(node));
-    const silent = this.all().filter((node) => !votes.has(node));
-    const mayBeOwn = silent.filter((node) => (node.history ?? own).id === own.id);
-    this.own = choose(own, heard.map((node) => votes.get(node)), mayBeOwn.length);
-    if (this.own.id !== own.id)
-      for (const node of silent)
-        node.history ?? (node.history = NO_HISTORY);
-    for (const node of heard)
-      node.isDown = this.isStranger(node);
-  }
-};
-var descends = ({ after, earlier }, id) => Boolean(id) && (after === id || earlier === id);
-var replaces = (history, other) => descends(history, other.id) || descends(history, other.after);
-var isKnown = (vote) => vote !== void 0 && vote.id !== NO_HISTORY.id;
-var count = (votes, { id }) => votes.filter((vote) => vote?.id === id).length;
-function choose(own, votes, silent) {
-  const stated = votes.filter(isKnown);
-  const trusted = [own, ...stated.filter((history) => count(votes, history) > 1)];
-  const known = stated.filter(({ id }) => !trusted.some((each) => descends(each, id)));
-  const related = known.filter((history) => history.id === own.id || replaces(history, own));
-  const ranked = related.length > 0 ? related : known;
-  const [best] = ranked.sort((a, b) => count(votes, b) - count(votes, a));
-  if (!best)
-    return own;
-  const [most, old] = [count(votes, best), votes.filter((vote) => !vote).length];
-  if (ranked.some((other) => other.id !== best.id && count(votes, other) === most))
-    return own;
-  const hasAncestor = stated.some(({ id }) => descends(best, id));
-  if (own.id === NO_HISTORY.id)
-    return hasAncestor || most >= old ? best : own;
-  return related.length > 0 || most > old + silent ? best : own;
-}
-function isSettled(own, votes) {
-  const candidates = own.id === NO_HISTORY.id ? votes.filter(isKnown) : [own];
-  return candidates.some((history) => 2 * count(votes, history) > votes.length);
-}
-
 // src/hosts.ts
 var MAX_ADDRESSES = 64;
 var MAX_HOSTS = 1024;
@@ -1531,6 +1572,10 @@ var Node = class {
   get isStranger() {
     return this.choice.isStranger(this);
   }
+  /** Whether a request may state a machine's history. Older nodes allow a page no such header. */
+  get takesHistory() {
+    return this.history !== void 0 || isOnNode(this.fetcher);
+  }
   /** Returns the URL of a machine's path, and the address, for a message. */
   describe(path) {
     const found = this.address?.found;
@@ -1883,6 +1928,11 @@ var Call = class {
     /** The most calls that may be in its request. */
     this.maxBatch = Infinity;
     this.head = `{"${kind}":${quote(checkedName(name))},"args":`;
+    this.history = reading?.at_least ? machine.historyOf(reading.at_least) : void 0;
+  }
+  /** Whether any node answers it from its own state. */
+  get isLocal() {
+    return this.reading?.read === "stale" || this.reading?.read === "bounded";
   }
   /** Whether it changes anything, and so may end as Unknown. */
   get isChange() {
@@ -1919,18 +1969,22 @@ var Exchange = class {
     this.token = token;
     this.attempt = attempt;
     this.signal = signal;
+    /** Of the last response. */
+    this.origin = { sent: 0 };
   }
   /** Asks for an ordered session, unless the node is of version 0.6, which refuses that. */
   async openSession(replaces2) {
     const ordered = this.node.lacksOrder ? void 0 : true;
     const body = JSON.stringify({ replaces: replaces2?.name, ordered });
     const request = this.request("/sessions", body);
-    const got = await this.node.send(request, this.signal, async (reply) => {
+    const got = await this.send(request, false, async (reply) => {
       if (reply.status !== 200)
         return problemOf(reply);
       const opened = JSON.parse(await reply.text());
       if (typeof opened.session !== "string")
         return problemOf(reply);
+      const history = this.origin.history ?? /\.([0-9a-f]{16})$/.exec(opened.session)?.[1];
+      this.machine.note({ sent: this.origin.sent, history });
       return new Session(opened.session, opened.idle_ms / 1e3, opened.window, opened.ordered);
     });
     if (got instanceof Session || !ordered || got.error !== "malformed")
@@ -1944,7 +1998,7 @@ var Exchange = class {
     const answer2 = await this.node.send(request, this.signal, (reply) => reply.text());
     return typeof answer2 === "string";
   }
-  /** Delivers answers as they arrive. The tickets of the calls are of one session. */
+  /** Delivers answers as they arrive. The calls agree in session, history and isLocal. */
   batch(calls, follows, deliver) {
     const session = calls.find((call) => call.ticket)?.ticket?.session;
     const lines = calls.map((call) => call.line());
@@ -1954,7 +2008,10 @@ var Exchange = class {
     }
     const wait = calls[0]?.kind === "await" ? Math.max(...calls.map((call) => call.wait)) : 0;
     const request = this.request("/batch", lines.join("\n"), wait);
-    return this.node.send(request, this.signal, async (reply) => {
+    const { history, isLocal } = calls[0];
+    if (history && this.node.takesHistory)
+      request.headers["Raft-Machine-History"] = history;
+    return this.send(request, isLocal, async (reply) => {
       const isBatch = reply.headers.get("Content-Type")?.startsWith("application/x-ndjson");
       if (reply.status !== 200 || !isBatch) {
         return ofBatch(await problemOf(reply)).with({ calls: calls.length });
@@ -1983,7 +2040,7 @@ var Exchange = class {
       request.headers["Idempotency-Key"] = call.key;
     if (call.waitUntil !== void 0)
       request.headers["Raft-Wait"] = duration(call.wait);
-    return this.node.send(request, this.signal, async (reply) => {
+    return this.send(request, call.isLocal, async (reply) => {
       const answer2 = reply.status === 200 && decode(await reply.text());
       return answer2 && "value" in answer2 && "index" in answer2 ? answer2 : problemOf(reply);
     });
@@ -2009,6 +2066,18 @@ var Exchange = class {
       const message = `${this.node.describe("")}: creating and dropping machines needs a node of version 0.7 or later`;
       return problem.with({ message, wrongUrl: reply.url });
     });
+  }
+  /** Sends a request, and records what the response says about the machine. */
+  async send(request, isLocal, read) {
+    const [{ node, machine }, sent] = [this, stamp()];
+    const got = await node.send(request, this.signal, (reply) => {
+      const mayLag = isLocal || reply.status !== 200;
+      machine.note(this.origin = { sent, history: machine.historyIn(reply), mayLag });
+      return read(reply);
+    });
+    if (got instanceof Problem)
+      machine.noteError(sent, got);
+    return got;
   }
   request(path, body, wait = 0, reading) {
     const headers = headersFor(this.token, this.attempt, reading);
@@ -2837,8 +2906,8 @@ var Dispatcher = class {
     /** The one that was used last is the last. */
     this.owners = /* @__PURE__ */ new Map();
     this.sessionFor = (machine, token, commands) => {
-      const session = this.owners.get(ownerName(this.nodes.of(machine), machine, token))?.session;
-      return session?.hasRoom(commands) ? session : void 0;
+      const owner = this.owners.get(ownerName(this.nodes.of(machine), machine, token));
+      return owner && hasRoom(owner, machine, commands) ? owner.session : void 0;
     };
   }
   /** Returns the URL of the node for the next request of a machine. */
@@ -2877,7 +2946,7 @@ var Dispatcher = class {
         this.owners.delete(key);
     }
     if (isGone)
-      machine.index = 0;
+      machine.forget();
   }
   attempt(call, token, limit) {
     if (limit.isReached)
@@ -2982,7 +3051,8 @@ var Dispatcher = class {
       lane = call.sequence;
     } else {
       const kind = call.kind === "await" ? Waits : Queue;
-      lane = this.laneOf(machine, `${call.kind} ${token}`, (name) => new kind(name, machine));
+      const reads = call.reading ? `${call.isLocal ? "local" : ""}${call.history ?? ""}` : "";
+      lane = this.laneOf(machine, `${call.kind}${reads} ${token}`, (name) => new kind(name, machine));
     }
     attempt.lane = lane;
     attempt.queuedAt = now();
@@ -3089,12 +3159,14 @@ var Dispatcher = class {
         this.slots.noteAnswer(lane, flight);
       else if (attempt)
         extendDeadline(attempt, flight);
-      if (!(got instanceof Problem)) {
-        const { machine } = attempt?.call ?? lane;
-        machine.index = Math.max(machine.index, got.index ?? 0);
+      const { machine } = attempt?.call ?? lane;
+      if (got instanceof Problem) {
+        machine.noteError(exchange.origin.sent, got);
+        if (got.isTransient)
+          this.nodes.leave(exchange.node, lane.machine, got);
+      } else {
+        machine.note(exchange.origin, got.index);
         attempt?.call.ticket?.session.touch();
-      } else if (got.isTransient) {
-        this.nodes.leave(exchange.node, lane.machine, got);
       }
       if (attempt)
         answer(attempt, got);
@@ -3131,7 +3203,7 @@ var Dispatcher = class {
     this.owners.delete(name);
     this.owners.set(name, owner);
     trim(this.owners, MAX_SESSIONS);
-    while (!owner.session || !(flight.after || owner.session.hasRoom(flight.attempts.length))) {
+    while (!owner.session || !(flight.after || hasRoom(owner, machine, flight.attempts.length))) {
       const problem = await (owner.opening ?? (owner.opening = open(owner, exchange)));
       if (problem)
         return problem;
@@ -3144,6 +3216,11 @@ var Dispatcher = class {
   }
 };
 var ownerName = (node, machine, token) => `${node.id}${machine.path} ${token}`;
+function hasRoom({ session }, machine, commands) {
+  if (!session || session.stamp < machine.forgottenAt)
+    return false;
+  return session.hasRoom(commands);
+}
 var needsTicket = ({ call }) => call.kind === "command" && call.key === void 0 && !call.ticket;
 function markSent(attempt) {
   if (admit(attempt.call))
@@ -3288,6 +3365,8 @@ var Hub = class {
     const { group } = s;
     if (!group)
       return;
+    if (problem && group.connection)
+      s.machine.noteError(group.connection.sent, problem);
     if (problem?.status === 401)
       s.refused = group.members.get(s);
     group.members.delete(s);
@@ -3311,7 +3390,7 @@ var Hub = class {
       return newGroup(s.machine, true);
     const mayMix = !isBrowser && node.mayMix && owner !== s.refused;
     const groups = [...this.groups].filter((g) => g.machine?.name === s.machine.name || isBrowser && this.namingNodes().length > 0);
-    const fits = (g) => hasRoom(g, s.length, [owner], mayMix);
+    const fits = (g) => hasRoom2(g, s.length, [owner], mayMix);
     const own = groups.find((g) => hasOwner(g, owner) && fits(g));
     if (own)
       return own;
@@ -3329,7 +3408,7 @@ var Hub = class {
     const filled = Math.floor(sizeOf(groups) / MAX_NAMED_STREAMS);
     const isShort = groups.length >= Math.max(NAMED_GROUPS, filled + SMALL_GROUPS);
     const mayMix = owner !== s.refused && this.namingNodes().every((node) => node.mayMix);
-    const fits = (g) => hasRoom(g, s.length, [owner], mayMix);
+    const fits = (g) => hasRoom2(g, s.length, [owner], mayMix);
     const due = groups.find((g) => !g.connection && (isShort || hasOwner(g, owner)) && fits(g));
     if (due)
       return due;
@@ -3350,7 +3429,7 @@ var Hub = class {
       group.credit += gain;
       isDue || (isDue = group.credit >= group.members.size);
       const owners = [owner, ...group.members.values()];
-      if (!isDue || !hasRoom(merged, s.length + group.length, owners, mayMix))
+      if (!isDue || !hasRoom2(merged, s.length + group.length, owners, mayMix))
         continue;
       for (const [member, its] of group.members) {
         merged.members.set(member, its);
@@ -3422,7 +3501,8 @@ var Hub = class {
     const unheard = new Set(members.keys());
     const limit = new AbortController();
     const behind = new Set(unheard);
-    const c = { node, members, owner, limit, unheard, behind, began: now(), ended: 0 };
+    const [began, sent] = [now(), stamp()];
+    const c = { node, members, owner, limit, unheard, behind, began, sent, ended: 0 };
     disconnect(group);
     group.connection = c;
     group.isDue = false;
@@ -3430,6 +3510,7 @@ var Hub = class {
       (group.claim ?? (group.claim = new Claim(() => this.giveWay(group)))).renew(node.url);
     const request = this.request(group, owner);
     let problem = await node.send(request, c.limit.signal, async (reply) => {
+      group.machine?.note({ sent, history: group.machine.historyIn(reply), mayLag: true });
       const isStream = reply.headers.get("Content-Type")?.startsWith("text/event-stream");
       if (reply.status !== 200 || !isStream) {
         const isRefused = reply.status < 500 && ![408, 429].includes(reply.status);
@@ -3546,7 +3627,7 @@ function newGroup(machine, isSingle) {
 }
 var sizeOf = (groups) => groups.reduce((sum, g) => sum + g.members.size, 0);
 var hasOwner = (group, owner) => [...group.members.values()].includes(owner);
-function hasRoom(group, length, added, mayMix) {
+function hasRoom2(group, length, added, mayMix) {
   const most = group.machine ? MAX_STREAMS : MAX_NAMED_STREAMS;
   if (group.isSingle || group.members.size + added.length > most)
     return false;

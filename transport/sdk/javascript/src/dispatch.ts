@@ -72,7 +72,7 @@ export class Dispatcher {
       owner.session?.doubt(); // the opening of the next one closes it
       if (isGone) this.owners.delete(key);
     }
-    if (isGone) machine.index = 0;
+    if (isGone) machine.forget();
   }
 
   attempt(call: Call, token: string, limit: Limit): Promise<Answer> {
@@ -167,7 +167,8 @@ export class Dispatcher {
       lane = call.sequence;
     } else {
       const kind = call.kind === "await" ? Waits : Queue;
-      lane = this.laneOf(machine, `${call.kind} ${token}`, (name) => new kind(name, machine));
+      const reads = call.reading ? `${call.isLocal ? "local" : ""}${call.history ?? ""}` : "";
+      lane = this.laneOf(machine, `${call.kind}${reads} ${token}`, (name) => new kind(name, machine));
     }
     attempt.lane = lane;
     attempt.queuedAt = now();
@@ -265,12 +266,13 @@ export class Dispatcher {
     const deliver = (attempt: Attempt | undefined, got: Answer): void => {
       if (isProgress(got)) this.slots.noteAnswer(lane, flight);
       else if (attempt) extendDeadline(attempt, flight);
-      if (!(got instanceof Problem)) {
-        const { machine } = attempt?.call ?? lane;
-        machine.index = Math.max(machine.index, got.index ?? 0);
+      const { machine } = attempt?.call ?? lane;
+      if (got instanceof Problem) {
+        machine.noteError(exchange.origin.sent, got);
+        if (got.isTransient) this.nodes.leave(exchange.node, lane.machine, got);
+      } else {
+        machine.note(exchange.origin, got.index);
         attempt?.call.ticket?.session.touch();
-      } else if (got.isTransient) {
-        this.nodes.leave(exchange.node, lane.machine, got);
       }
       if (attempt) answer(attempt, got);
     };
@@ -295,8 +297,8 @@ export class Dispatcher {
   }
 
   private readonly sessionFor: SessionFor = (machine, token, commands) => {
-    const session = this.owners.get(ownerName(this.nodes.of(machine), machine, token))?.session;
-    return session?.hasRoom(commands) ? session : undefined;
+    const owner = this.owners.get(ownerName(this.nodes.of(machine), machine, token));
+    return owner && hasRoom(owner, machine, commands) ? owner.session : undefined;
   };
 
   /** Gives each command without a key a ticket, in a session that it opens if necessary. */
@@ -308,7 +310,7 @@ export class Dispatcher {
     this.owners.set(name, owner);
     trim(this.owners, MAX_SESSIONS); // their sessions are left to expire
     // A flight that follows another was taken for the present session, and must stay in that.
-    while (!owner.session || !(flight.after || owner.session.hasRoom(flight.attempts.length))) {
+    while (!owner.session || !(flight.after || hasRoom(owner, machine, flight.attempts.length))) {
       const problem = await (owner.opening ??= open(owner, exchange));
       if (problem) return problem;
     }
@@ -321,6 +323,12 @@ export class Dispatcher {
 
 const ownerName = (node: Node, machine: Machine, token: string): string =>
   `${node.id}${machine.path} ${token}`;
+
+/** Reports whether an owner's session takes so many new commands. */
+function hasRoom({ session }: Owner, machine: Machine, commands: number): boolean {
+  if (!session || session.stamp < machine.forgottenAt) return false;
+  return session.hasRoom(commands);
+}
 
 const needsTicket = ({ call }: Attempt): boolean =>
   call.kind === "command" && call.key === undefined && !call.ticket;

@@ -6,7 +6,7 @@
 // A page has few connections, so there all streams join one group.
 
 import { type ErrorLine, type Problem, lost, problemIn, problemOf } from "./answers.js";
-import type { Machine } from "./machines.js";
+import { type Machine, stamp } from "./machines.js";
 import { type Node, type Nodes, type Reading, type Reply, type Request } from "./nodes.js";
 import { headersFor, segment } from "./nodes.js";
 import type { Settings } from "./options.js";
@@ -166,6 +166,8 @@ interface Connection {
   /** The positions of the members for which the node may have more at once. */
   readonly behind: Set<number>;
   readonly began: number;
+  /** The stamp of the request. */
+  readonly sent: number;
   /** The number of members that the node has ended. */
   ended: number;
 }
@@ -198,6 +200,7 @@ export class Hub {
   detach(s: Subscription, problem?: Problem): void {
     const { group } = s;
     if (!group) return;
+    if (problem && group.connection) s.machine.noteError(group.connection.sent, problem);
     if (problem?.status === 401) s.refused = group.members.get(s);
     group.members.delete(s);
     group.length -= s.length;
@@ -333,13 +336,15 @@ export class Hub {
     const unheard = new Set(members.keys());
     const limit = new AbortController();
     const behind = new Set(unheard);
-    const c: Connection = { node, members, owner, limit, unheard, behind, began: now(), ended: 0 };
+    const [began, sent] = [now(), stamp()];
+    const c: Connection = { node, members, owner, limit, unheard, behind, began, sent, ended: 0 };
     disconnect(group);
     group.connection = c;
     group.isDue = false;
     if (isBrowser) (group.claim ??= new Claim(() => this.giveWay(group))).renew(node.url);
     const request = this.request(group, owner);
     let problem = await node.send(request, c.limit.signal, async (reply) => {
+      group.machine?.note({ sent, history: group.machine.historyIn(reply), mayLag: true });
       const isStream = reply.headers.get("Content-Type")?.startsWith("text/event-stream");
       if (reply.status !== 200 || !isStream) {
         // Version 0.6 wants a token in the header, as may a proxy.

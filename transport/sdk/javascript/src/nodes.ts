@@ -77,6 +77,11 @@ export class Node {
     return this.choice.isStranger(this);
   }
 
+  /** Whether a request may state a machine's history. Older nodes allow a page no such header. */
+  get takesHistory(): boolean {
+    return this.history !== undefined || isOnNode(this.fetcher);
+  }
+
   /** Returns the URL of a machine's path, and the address, for a message. */
   describe(path: string): string {
     const found = this.address?.found;

@@ -1,5 +1,6 @@
 // Sessions, which let the cluster apply a command once and then drop its result.
 
+import { stamp } from "./machines.js";
 import { now } from "./platform.js";
 
 /**
@@ -20,6 +21,7 @@ export interface Ticket {
 
 /** Numbers commands. All up to done are settled, and settled has those above done that are. */
 export class Session {
+  readonly stamp = stamp();
   done = 0;
   /** It keeps the result of a command that ended as Unknown. */
   isRetired = false;

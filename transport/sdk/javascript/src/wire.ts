@@ -1,10 +1,11 @@
 // The requests for calls: sessions and batches, and the single calls of version 0.5.
 
-import type { Answer, ErrorLine, Problem, Result } from "./answers.js";
-import { problemIn, problemOf } from "./answers.js";
+import type { Answer, ErrorLine, Result } from "./answers.js";
+import { Problem, problemIn, problemOf } from "./answers.js";
 import { Caller } from "./caller.js";
-import type { Machine } from "./machines.js";
-import { type Node, type Reading, checkedName, duration, headersFor, segment } from "./nodes.js";
+import { type Machine, type Origin, stamp } from "./machines.js";
+import type { Node, Reading, Reply, Request } from "./nodes.js";
+import { checkedName, duration, headersFor, segment } from "./nodes.js";
 import type { Sequence } from "./order.js";
 import { ofBatch } from "./outcomes.js";
 import { now } from "./platform.js";
@@ -41,6 +42,8 @@ export class Call {
   maxBatch = Infinity;
   /** Why it cannot be sent. A withdrawal then uses up its ticket, or gets its first result. */
   obstacle: Problem | undefined;
+  /** The history of the machine from which its at_least comes. */
+  readonly history: string | undefined;
   private readonly head: string;
 
   constructor(
@@ -51,6 +54,12 @@ export class Call {
     readonly reading?: Reading,
   ) {
     this.head = `{"${kind}":${quote(checkedName(name))},"args":`;
+    this.history = reading?.at_least ? machine.historyOf(reading.at_least) : undefined;
+  }
+
+  /** Whether any node answers it from its own state. */
+  get isLocal(): boolean {
+    return this.reading?.read === "stale" || this.reading?.read === "bounded";
   }
 
   /** Whether it changes anything, and so may end as Unknown. */
@@ -82,6 +91,9 @@ export class Call {
 
 /** Sends requests to a node for one user and machine, until a signal is aborted. */
 export class Exchange {
+  /** Of the last response. */
+  origin: Origin = { sent: 0 };
+
   constructor(
     readonly node: Node,
     readonly machine: Machine,
@@ -95,11 +107,14 @@ export class Exchange {
     const ordered = this.node.lacksOrder ? undefined : true;
     const body = JSON.stringify({ replaces: replaces?.name, ordered });
     const request = this.request("/sessions", body);
-    const got = await this.node.send(request, this.signal, async (reply) => {
+    const got = await this.send(request, false, async (reply) => {
       if (reply.status !== 200) return problemOf(reply);
       type Opened = { session?: unknown; idle_ms: number; window: number; ordered?: boolean };
       const opened = JSON.parse(await reply.text()) as Opened;
       if (typeof opened.session !== "string") return problemOf(reply);
+      // Nodes before version 0.8 state the history only here.
+      const history = this.origin.history ?? /\.([0-9a-f]{16})$/.exec(opened.session)?.[1];
+      this.machine.note({ sent: this.origin.sent, history });
       return new Session(opened.session, opened.idle_ms / 1000, opened.window, opened.ordered);
     });
     if (got instanceof Session || !ordered || got.error !== "malformed") return got;
@@ -114,7 +129,7 @@ export class Exchange {
     return typeof answer === "string";
   }
 
-  /** Delivers answers as they arrive. The tickets of the calls are of one session. */
+  /** Delivers answers as they arrive. The calls agree in session, history and isLocal. */
   batch(
     calls: readonly Call[],
     follows: number,
@@ -128,7 +143,9 @@ export class Exchange {
     }
     const wait = calls[0]?.kind === "await" ? Math.max(...calls.map((call) => call.wait)) : 0;
     const request = this.request("/batch", lines.join("\n"), wait);
-    return this.node.send(request, this.signal, async (reply) => {
+    const { history, isLocal } = calls[0] as Call;
+    if (history && this.node.takesHistory) request.headers["Raft-Machine-History"] = history;
+    return this.send(request, isLocal, async (reply) => {
       const isBatch = reply.headers.get("Content-Type")?.startsWith("application/x-ndjson");
       if (reply.status !== 200 || !isBatch) {
         return ofBatch(await problemOf(reply)).with({ calls: calls.length });
@@ -152,7 +169,7 @@ export class Exchange {
     const request = this.request(path, call.args, call.wait, call.reading);
     if (call.key !== undefined) request.headers["Idempotency-Key"] = call.key;
     if (call.waitUntil !== undefined) request.headers["Raft-Wait"] = duration(call.wait);
-    return this.node.send(request, this.signal, async (reply) => {
+    return this.send(request, call.isLocal, async (reply) => {
       const answer = reply.status === 200 && (decode(await reply.text()) as Result);
       return answer && "value" in answer && "index" in answer ? answer : problemOf(reply);
     });
@@ -177,6 +194,22 @@ export class Exchange {
         "of version 0.7 or later";
       return problem.with({ message, wrongUrl: reply.url });
     });
+  }
+
+  /** Sends a request, and records what the response says about the machine. */
+  private async send<T>(
+    request: Request,
+    isLocal: boolean,
+    read: (reply: Reply) => Promise<T>,
+  ): Promise<T | Problem> {
+    const [{ node, machine }, sent] = [this, stamp()];
+    const got = await node.send(request, this.signal, (reply) => {
+      const mayLag = isLocal || reply.status !== 200;
+      machine.note((this.origin = { sent, history: machine.historyIn(reply), mayLag }));
+      return read(reply);
+    });
+    if (got instanceof Problem) machine.noteError(sent, got);
+    return got;
   }
 
   private request(path: string, body?: string, wait = 0, reading?: Reading) {

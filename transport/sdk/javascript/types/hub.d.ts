@@ -1,5 +1,5 @@
 import { type ErrorLine, type Problem } from "./answers.js";
-import type { Machine } from "./machines.js";
+import { type Machine } from "./machines.js";
 import { type Node, type Nodes, type Reading } from "./nodes.js";
 import type { Settings } from "./options.js";
 import { Claim } from "./tabs.js";
@@ -85,6 +85,8 @@ interface Connection {
     /** The positions of the members for which the node may have more at once. */
     readonly behind: Set<number>;
     readonly began: number;
+    /** The stamp of the request. */
+    readonly sent: number;
     /** The number of members that the node has ended. */
     ended: number;
 }

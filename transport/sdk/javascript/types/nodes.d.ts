@@ -62,6 +62,8 @@ export declare class Node {
     constructor(id: number, url: string, address: Address | undefined, fetcher: ClientOptions["fetch"], newSearch: (node: Node, request: Request) => Search | undefined, choice: Choice);
     /** Whether it would refuse the client's requests, by its last answer. */
     get isStranger(): boolean;
+    /** Whether a request may state a machine's history. Older nodes allow a page no such header. */
+    get takesHistory(): boolean;
     /** Returns the URL of a machine's path, and the address, for a message. */
     describe(path: string): string;
     /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */

@@ -16,6 +16,7 @@ export declare class Session {
     private idle;
     private readonly window;
     readonly isOrdered: boolean;
+    readonly stamp: number;
     done: number;
     /** It keeps the result of a command that ended as Unknown. */
     isRetired: boolean;

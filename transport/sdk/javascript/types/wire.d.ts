@@ -1,7 +1,8 @@
-import type { Answer, Problem } from "./answers.js";
+import type { Answer } from "./answers.js";
+import { Problem } from "./answers.js";
 import { Caller } from "./caller.js";
-import type { Machine } from "./machines.js";
-import { type Node, type Reading } from "./nodes.js";
+import { type Machine, type Origin } from "./machines.js";
+import type { Node, Reading } from "./nodes.js";
 import type { Sequence } from "./order.js";
 import { Session, type Ticket } from "./sessions.js";
 /**
@@ -39,8 +40,12 @@ export declare class Call {
     maxBatch: number;
     /** Why it cannot be sent. A withdrawal then uses up its ticket, or gets its first result. */
     obstacle: Problem | undefined;
+    /** The history of the machine from which its at_least comes. */
+    readonly history: string | undefined;
     private readonly head;
     constructor(machine: Machine, kind: "command" | "query" | "await" | "manage", name: string, args: string, reading?: Reading | undefined);
+    /** Whether any node answers it from its own state. */
+    get isLocal(): boolean;
     /** Whether it changes anything, and so may end as Unknown. */
     get isChange(): boolean;
     /** The seconds that are left of its wait. */
@@ -56,16 +61,20 @@ export declare class Exchange {
     readonly token: string;
     private readonly attempt;
     private readonly signal;
+    /** Of the last response. */
+    origin: Origin;
     constructor(node: Node, machine: Machine, token: string, attempt: number, signal: AbortSignal);
     /** Asks for an ordered session, unless the node is of version 0.6, which refuses that. */
     openSession(replaces: Session | undefined): Promise<Session | Problem>;
     /** Resolves to whether the node has answered. */
     closeSession(session: Session): Promise<boolean>;
-    /** Delivers answers as they arrive. The tickets of the calls are of one session. */
+    /** Delivers answers as they arrive. The calls agree in session, history and isLocal. */
     batch(calls: readonly Call[], follows: number, deliver: (position: number, answer: Answer) => void): Promise<Problem | undefined>;
     /** Sends a query, or a command with a key, as every version takes it. */
     single(call: Call): Promise<Answer>;
     /** Creates, finds or drops a machine. */
     private manage;
+    /** Sends a request, and records what the response says about the machine. */
+    private send;
     private request;
 }
