@@ -747,7 +747,7 @@ var Problem = class {
     this.rejectsToken = false;
     /** The token function has neither returned nor thrown in time. */
     this.isTokenLate = false;
-    /** The request was ended because another node has answered first. */
+    /** The request can be repeated at once, at another node that has answered. */
     this.hasMoved = false;
     /** The number of other addresses, if this one has taken no connection or is of another cluster. */
     this.otherAddresses = 0;
@@ -1498,6 +1498,88 @@ function startByFetch(url, request, fetcher) {
   return { response: send2(), abort };
 }
 
+// src/leaders.ts
+var SILENT_ASK_SECONDS = 2;
+var ASK_SECONDS = 30;
+var MIN_SHUN_SECONDS = 1;
+var MAX_SHUN_SECONDS = 64;
+var SHUN_FACTOR = 4;
+var Leaders = class {
+  constructor(nodes, closed) {
+    this.nodes = nodes;
+    this.closed = closed;
+    this.followed = /* @__PURE__ */ new WeakMap();
+    this.shunned = /* @__PURE__ */ new WeakMap();
+    /** The last question to each node. Its time is infinite while it is under way. */
+    this.asked = /* @__PURE__ */ new WeakMap();
+  }
+  /** Returns the node for the next call that the leader of a machine must answer. */
+  of(machine) {
+    const node = this.followed.get(machine);
+    const isUsable = node && !node.isDown && !node.isShared && this.nodes.all.includes(node);
+    return isUsable ? node : this.nodes.of(machine);
+  }
+  /** Records that a follower has named the leader of a machine. */
+  note(machine, follower, id) {
+    if (this.of(machine) !== follower || this.follow(machine, follower, id))
+      return;
+    for (const node of this.nodes.all) {
+      if (node === follower || !this.isDue(node))
+        continue;
+      void this.ask(node).then(() => {
+        if (this.of(machine) === follower)
+          this.follow(machine, follower, id);
+      });
+    }
+  }
+  /** Stops following a node at which a request for a machine has failed. */
+  leave(node, machine, problem) {
+    if (this.followed.get(machine) !== node)
+      return;
+    this.followed.delete(machine);
+    if (this.isShunned(node))
+      return;
+    const last = this.shunned.get(node);
+    const isRepeated = last && now() < last.until + MAX_SHUN_SECONDS;
+    const before = isRepeated ? last.seconds : MIN_SHUN_SECONDS;
+    const longer = Math.min(SHUN_FACTOR * before, MAX_SHUN_SECONDS);
+    const seconds = problem.error === "no_answer" ? longer : MIN_SHUN_SECONDS;
+    this.shunned.set(node, { until: now() + seconds, seconds });
+  }
+  /** Reports whether it has found the leader. Another cluster has nodes with the same ids. */
+  follow(machine, follower, id) {
+    const leader = this.nodes.all.find((node) => {
+      const isLeader = node.raftId === id && node.history?.id === follower.history?.id;
+      return isLeader && !node.isDown && !node.isShared && !this.isShunned(node);
+    });
+    if (!leader)
+      return false;
+    leader.isHeard = true;
+    this.followed.set(machine, leader);
+    return true;
+  }
+  isShunned(node) {
+    return now() < (this.shunned.get(node)?.until ?? 0);
+  }
+  isDue(node) {
+    if (this.closed.aborted || this.isShunned(node))
+      return false;
+    const last = this.asked.get(node);
+    const seconds = last?.isAnswered && !node.isDown ? ASK_SECONDS : SILENT_ASK_SECONDS;
+    return !last || now() >= last.time + seconds;
+  }
+  async ask(node) {
+    this.asked.set(node, { time: Infinity, isAnswered: false });
+    const limit = new AbortController();
+    const stop = onAbort(this.closed, () => limit.abort());
+    const isAnswered = await node.identify(limit.signal);
+    stop();
+    if (isAnswered && !node.isStranger)
+      node.isDown = false;
+    this.asked.set(node, { time: now(), isAnswered });
+  }
+};
+
 // src/search.ts
 var SILENT_SECONDS = 0.2;
 var HEARD_SECONDS = 1.5;
@@ -1567,6 +1649,7 @@ var Search = class {
 var OLD_SECONDS = 60;
 var RECHECK_SECONDS = 1;
 var PROBE_SECONDS = 2;
+var SHARED_SECONDS = 60;
 var Node = class {
   /**
    * id is unique in the client, and url ends with /v1. address is undefined if the URL has no name,
@@ -1587,6 +1670,7 @@ var Node = class {
     this.unreachedAt = -Infinity;
     /** It has failed to answer, and has not answered a probe since. */
     this.isDown = false;
+    this.sharedUntil = 0;
     this.recheckAt = 0;
     this.unnamedUntil = 0;
     this.oldUntil = 0;
@@ -1599,6 +1683,10 @@ var Node = class {
   /** Whether it would refuse the client's requests, by its last answer. */
   get isStranger() {
     return this.choice.isStranger(this);
+  }
+  /** Whether several nodes answer at its address, as behind a load balancer. */
+  get isShared() {
+    return now() < this.sharedUntil;
   }
   /** Whether a request may state a machine's history. Older nodes allow a page no such header. */
   get takesHistory() {
@@ -1652,6 +1740,18 @@ var Node = class {
     this.recheckAt = now() + RECHECK_SECONDS;
     if (!problem.isSilence && !this.isStranger)
       this.isDown = false;
+  }
+  /** Learns its id and history. Resolves to whether it has answered. */
+  async identify(signal) {
+    const [url, seconds] = [this.url.replace(/v1$/, "livez"), PROBE_SECONDS];
+    const request = { method: "GET", url, machine: "", path: "", headers: {}, seconds };
+    const isOfNode = await this.transfer(request, signal, async (reply) => {
+      await reply.text();
+      return reply.status === 200 && reply.headers.has("Raft-History");
+    });
+    if (isOfNode instanceof Problem)
+      return false;
+    return isOfNode || !(await this.probe(signal)).isSilence;
   }
   /** Sends an empty batch, which a node refuses by itself. */
   probe(signal, history) {
@@ -1744,7 +1844,7 @@ var Node = class {
     const headers = history ? { ...request.headers, "Raft-History": history } : request.headers;
     const { address } = this;
     const outgoing = { method, path: machine + path, body, headers, address, mayConnect };
-    const { response, abort } = start(this.url, outgoing, this.fetcher);
+    const { response, abort } = start(request.url ?? this.url, outgoing, this.fetcher);
     let timer = setTimeout(abort, delayOf(Math.min(firstSeconds, seconds)));
     const hear = () => {
       clearTimeout(timer);
@@ -1758,12 +1858,7 @@ var Node = class {
       const incoming = await response;
       if (firstSeconds < seconds)
         hear();
-      const id = incoming.headers.get("Raft-History");
-      const [after, earlier] = ["Raft-Continues", "Raft-Earlier"].map((name) => incoming.headers.get(name));
-      if (id)
-        this.history = { id, after, earlier };
-      else if (incoming.status < 500)
-        this.history = void 0;
+      this.learn(incoming);
       const got = await read(replyOf(this.describe(machine), incoming, hear));
       if (got instanceof Problem && got.wrongUrl !== void 0)
         this.wrongAt = now();
@@ -1785,6 +1880,18 @@ var Node = class {
       clearTimeout(timer);
       signal.removeEventListener("abort", abort);
     }
+  }
+  /** Records what a response says about the node. */
+  learn({ status, headers }) {
+    const id = headers.get("Raft-History");
+    if (!id && status >= 500)
+      return;
+    const [after, earlier] = [headers.get("Raft-Continues"), headers.get("Raft-Earlier")];
+    this.history = id ? { id, after, earlier } : void 0;
+    const raftId = headers.get("Raft-Node") ?? void 0;
+    if (raftId && this.raftId && raftId !== this.raftId)
+      this.sharedUntil = now() + SHARED_SECONDS;
+    this.raftId = raftId;
   }
 };
 var NO_ADDRESSES = [void 0];
@@ -1809,6 +1916,7 @@ var Nodes = class {
       });
     };
     this.choice = new Choice(() => isOnNode(fetcher) ? this.all : [], closed);
+    this.leaders = new Leaders(this, closed);
     this.endpoints = [...new Set(urls)].map((url) => ({ url, addresses: [], nodes: [] }));
     const [first] = this.all;
     if (!first)
@@ -1819,7 +1927,7 @@ var Nodes = class {
     this.update();
     return this.nodes;
   }
-  /** Returns the node for the next request of a machine. */
+  /** Returns the node for the next request of a machine, unless that goes to the leader. */
   of({ isOwn, place }) {
     const { all } = this;
     if (isOwn)
@@ -1856,6 +1964,7 @@ var Nodes = class {
   }
   /** Moves a machine to another node, unless another failure has already done so. */
   leave(node, machine, problem) {
+    this.leaders.leave(node, machine, problem);
     node.address?.host.doubt();
     const isDown = (problem.isSilence || problem.error === "other_history") && this.all.length > 1;
     if (isDown)
@@ -1991,12 +2100,13 @@ var Call = class {
   }
 };
 var Exchange = class {
-  constructor(node, machine, token, attempt, signal) {
+  constructor(node, machine, token, attempt, signal, leaders) {
     this.node = node;
     this.machine = machine;
     this.token = token;
     this.attempt = attempt;
     this.signal = signal;
+    this.leaders = leaders;
     /** Of the last response. */
     this.origin = { sent: 0 };
   }
@@ -2101,6 +2211,9 @@ var Exchange = class {
     const got = await node.send(request, this.signal, (reply) => {
       const mayLag = isLocal || reply.status !== 200;
       machine.note(this.origin = { sent, history: machine.historyIn(reply), mayLag });
+      const leader = reply.headers.get("Raft-Leader");
+      if (leader)
+        this.leaders.note(machine, node, leader);
       return read(reply);
     });
     if (got instanceof Problem)
@@ -2934,13 +3047,14 @@ var Dispatcher = class {
     /** The one that was used last is the last. */
     this.owners = /* @__PURE__ */ new Map();
     this.sessionFor = (machine, token, commands) => {
-      const owner = this.owners.get(ownerName(this.nodes.of(machine), machine, token));
-      return owner && hasRoom(owner, machine, commands) ? owner.session : void 0;
+      const owner = this.owners.get(ownerName(machine, token));
+      const node = this.nodes.leaders.of(machine);
+      return owner && hasRoom(owner, node, machine, commands) ? owner.session : void 0;
     };
   }
-  /** Returns the URL of the node for the next request of a machine. */
+  /** Returns the URL of the node for the next command of a machine. */
   urlOf(machine) {
-    return this.nodes.of(machine).url;
+    return this.nodes.leaders.of(machine).url;
   }
   /** Gives a command its place in the order. Later ones wait until end is called for it. */
   begin(call) {
@@ -3006,21 +3120,26 @@ var Dispatcher = class {
     const owners = [...this.owners.values()];
     this.owners.clear();
     const { signal } = new AbortController();
+    const { leaders } = this.nodes;
     const end = now() + CLOSE_SECONDS;
     for (const { token, node, machine, session } of owners) {
       if (!session?.isUnneeded || !this.nodes.all.includes(node))
         continue;
-      const exchange = new Exchange(node, machine, token, CLOSE_SECONDS, signal);
+      const exchange = new Exchange(node, machine, token, CLOSE_SECONDS, signal, leaders);
       if (!await exchange.closeSession(session) || now() > end)
         return;
     }
+  }
+  nodeFor(call, machine = call.machine) {
+    const needsLeader = call.kind !== "manage" && !call.isLocal;
+    return needsLeader ? this.nodes.leaders.of(machine) : this.nodes.of(machine);
   }
   /** Ends an attempt whose caller has left. */
   abandon(attempt) {
     if (attempt.isAnswered)
       return;
     const { call: { machine }, flight, limit } = attempt;
-    const node = flight?.node ?? this.nodes.of(machine);
+    const node = flight?.node ?? this.nodeFor(attempt.call);
     const problem = limit.problem(outcomeOfLeaving(attempt.isSent), node.describe(machine.path));
     if (flight)
       flight.isAbandoned = true;
@@ -3069,7 +3188,7 @@ var Dispatcher = class {
     let lane;
     if (call.kind === "manage") {
       lane = this.laneOf(machine, "manage", (name) => new Singles(name, machine, false, ""));
-    } else if (!call.ticket && this.nodes.of(machine).isOld) {
+    } else if (!call.ticket && this.nodeFor(call).isOld) {
       if (call.kind === "command")
         this.leaveOrder(call);
       const waits = call.waitUntil !== void 0;
@@ -3144,11 +3263,11 @@ var Dispatcher = class {
   }
   async fly(lane, flight) {
     const { machine } = lane;
-    const node = flight.node = this.nodes.of(machine);
+    const node = flight.node = this.nodeFor(flight.attempts[0].call, machine);
     const failure = (error) => lost(node.describe(machine.path), error);
     const { signal } = flight.limit;
     const seconds = this.secondsFor(node, flight);
-    const exchange = new Exchange(node, machine, flight.token, seconds, signal);
+    const exchange = new Exchange(node, machine, flight.token, seconds, signal, this.nodes.leaders);
     lane.flights.add(flight);
     if (!lane.isWaiting)
       this.slots.take(lane);
@@ -3174,6 +3293,9 @@ var Dispatcher = class {
     const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
     if (isStranded)
       problem = problem.with({ status: 0, lacksRoute: false });
+    const isFollowed = node === this.nodes.leaders.of(machine) && node !== this.nodes.of(machine);
+    if (isFollowed && problem.isSilence)
+      problem = problem.with({ hasMoved: true });
     if (isStranded || isFaulty && !problem.lacksRoute && !problem.isOversize) {
       this.nodes.leave(node, machine, problem);
     }
@@ -3226,16 +3348,18 @@ var Dispatcher = class {
   /** Gives each command without a key a ticket, in a session that it opens if necessary. */
   async number(flight, exchange) {
     const { token, node, machine } = exchange;
-    const name = ownerName(node, machine, token);
+    const name = ownerName(machine, token);
     const owner = this.owners.get(name) ?? { token, node, machine };
     this.owners.delete(name);
     this.owners.set(name, owner);
     trim(this.owners, MAX_SESSIONS);
-    while (!owner.session || !(flight.after || hasRoom(owner, machine, flight.attempts.length))) {
+    const commands = flight.attempts.length;
+    while (!owner.session || !(flight.after || hasRoom(owner, node, machine, commands))) {
       const problem = await (owner.opening ?? (owner.opening = open(owner, exchange)));
       if (problem)
         return problem;
     }
+    owner.node = node;
     for (const attempt of flight.unanswered) {
       if (needsTicket(attempt))
         attempt.call.ticket = owner.session.number();
@@ -3243,11 +3367,13 @@ var Dispatcher = class {
     return void 0;
   }
 };
-var ownerName = (node, machine, token) => `${node.id}${machine.path} ${token}`;
-function hasRoom({ session }, machine, commands) {
+var ownerName = (machine, token) => `${machine.path} ${token}`;
+function hasRoom(owner, node, machine, commands) {
+  const { session } = owner;
   if (!session || session.stamp < machine.forgottenAt)
     return false;
-  return session.hasRoom(commands);
+  const isPeer = node.history !== void 0 && node.history.id === owner.node.history?.id;
+  return (node === owner.node || isPeer) && session.hasRoom(commands);
 }
 var needsTicket = ({ call }) => call.kind === "command" && call.key === void 0 && !call.ticket;
 function markSent(attempt) {
@@ -3264,7 +3390,7 @@ async function open(owner, exchange) {
   owner.opening = void 0;
   if (opened instanceof Problem)
     return opened;
-  owner.session = opened;
+  [owner.session, owner.node] = [opened, exchange.node];
   return void 0;
 }
 function answer(attempt, got) {

@@ -44,7 +44,7 @@ export class Problem {
   rejectsToken = false;
   /** The token function has neither returned nor thrown in time. */
   isTokenLate = false;
-  /** The request was ended because another node has answered first. */
+  /** The request can be repeated at once, at another node that has answered. */
   hasMoved = false;
   /** No attempt at this node can succeed, until someone changes a setting or a certificate. */
   wrongUrl: string | undefined;

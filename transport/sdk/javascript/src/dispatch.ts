@@ -14,14 +14,15 @@ import { OWN_KEY, type Session } from "./sessions.js";
 import { Slots } from "./slots.js";
 import { type Call, Exchange } from "./wire.js";
 
-const MAX_SESSIONS = 4096; // one for each token, node and machine
+const MAX_SESSIONS = 4096; // one for each token and machine
 const CLOSE_SECONDS = 1; // for closing a session, and after which no further one is closed
 const MIN_ATTEMPT_SECONDS = 1; // down to which one is shortened to leave time for another node
 
-/** A session takes new commands only at the node that has opened it: another may be too old. */
+/** The session of a token at a machine. */
 interface Owner {
   readonly token: string;
-  readonly node: Node;
+  /** The node for which the session has last numbered commands. */
+  node: Node;
   readonly machine: Machine;
   session?: Session;
   opening?: Promise<Problem | undefined>;
@@ -39,9 +40,9 @@ export class Dispatcher {
 
   constructor(private readonly settings: Settings, readonly nodes: Nodes) {}
 
-  /** Returns the URL of the node for the next request of a machine. */
+  /** Returns the URL of the node for the next command of a machine. */
   urlOf(machine: Machine): string {
-    return this.nodes.of(machine).url;
+    return this.nodes.leaders.of(machine).url;
   }
 
   /** Gives a command its place in the order. Later ones wait until end is called for it. */
@@ -96,19 +97,25 @@ export class Dispatcher {
     const owners = [...this.owners.values()];
     this.owners.clear();
     const { signal } = new AbortController();
+    const { leaders } = this.nodes;
     const end = now() + CLOSE_SECONDS;
     for (const { token, node, machine, session } of owners) {
       if (!session?.isUnneeded || !this.nodes.all.includes(node)) continue;
-      const exchange = new Exchange(node, machine, token, CLOSE_SECONDS, signal);
+      const exchange = new Exchange(node, machine, token, CLOSE_SECONDS, signal, leaders);
       if (!(await exchange.closeSession(session)) || now() > end) return;
     }
+  }
+
+  private nodeFor(call: Call, machine = call.machine): Node {
+    const needsLeader = call.kind !== "manage" && !call.isLocal;
+    return needsLeader ? this.nodes.leaders.of(machine) : this.nodes.of(machine);
   }
 
   /** Ends an attempt whose caller has left. */
   private abandon(attempt: Attempt): void {
     if (attempt.isAnswered) return;
     const { call: { machine }, flight, limit } = attempt;
-    const node = flight?.node ?? this.nodes.of(machine);
+    const node = flight?.node ?? this.nodeFor(attempt.call);
     const problem = limit.problem(outcomeOfLeaving(attempt.isSent), node.describe(machine.path));
     if (flight) flight.isAbandoned = true;
     // Otherwise calls with a short timeout would stay at a node that is cut off from its peers.
@@ -158,7 +165,7 @@ export class Dispatcher {
     if (call.kind === "manage") {
       // One machine creates and drops all others, so these lanes share an account.
       lane = this.laneOf(machine, "manage", (name) => new Singles(name, machine, false, ""));
-    } else if (!call.ticket && this.nodes.of(machine).isOld) {
+    } else if (!call.ticket && this.nodeFor(call).isOld) {
       if (call.kind === "command") this.leaveOrder(call); // version 0.5 has no order
       const waits = call.waitUntil !== undefined;
       lane = this.laneOf(machine, `single ${waits}`, (name) => new Singles(name, machine, waits));
@@ -228,11 +235,11 @@ export class Dispatcher {
 
   private async fly(lane: Lane, flight: Flight): Promise<void> {
     const { machine } = lane;
-    const node = (flight.node = this.nodes.of(machine));
+    const node = (flight.node = this.nodeFor((flight.attempts[0] as Attempt).call, machine));
     const failure = (error: unknown): Problem => lost(node.describe(machine.path), error);
     const { signal } = flight.limit;
     const seconds = this.secondsFor(node, flight);
-    const exchange = new Exchange(node, machine, flight.token, seconds, signal);
+    const exchange = new Exchange(node, machine, flight.token, seconds, signal, this.nodes.leaders);
     lane.flights.add(flight);
     if (!lane.isWaiting) this.slots.take(lane);
     const problem = await this.send(lane, flight, exchange).catch(failure);
@@ -255,6 +262,9 @@ export class Dispatcher {
     // A command that has a ticket needs a newer node.
     const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
     if (isStranded) problem = problem.with({ status: 0, lacksRoute: false });
+    // The client has chosen the leader by itself, which must not cost a call its only attempt.
+    const isFollowed = node === this.nodes.leaders.of(machine) && node !== this.nodes.of(machine);
+    if (isFollowed && problem.isSilence) problem = problem.with({ hasMoved: true });
     if (isStranded || (isFaulty && !problem.lacksRoute && !problem.isOversize)) {
       this.nodes.leave(node, machine, problem);
     }
@@ -297,23 +307,26 @@ export class Dispatcher {
   }
 
   private readonly sessionFor: SessionFor = (machine, token, commands) => {
-    const owner = this.owners.get(ownerName(this.nodes.of(machine), machine, token));
-    return owner && hasRoom(owner, machine, commands) ? owner.session : undefined;
+    const owner = this.owners.get(ownerName(machine, token));
+    const node = this.nodes.leaders.of(machine);
+    return owner && hasRoom(owner, node, machine, commands) ? owner.session : undefined;
   };
 
   /** Gives each command without a key a ticket, in a session that it opens if necessary. */
   private async number(flight: Flight, exchange: Exchange): Promise<Problem | undefined> {
     const { token, node, machine } = exchange;
-    const name = ownerName(node, machine, token);
+    const name = ownerName(machine, token);
     const owner = this.owners.get(name) ?? { token, node, machine };
     this.owners.delete(name);
     this.owners.set(name, owner);
     trim(this.owners, MAX_SESSIONS); // their sessions are left to expire
+    const commands = flight.attempts.length;
     // A flight that follows another was taken for the present session, and must stay in that.
-    while (!owner.session || !(flight.after || hasRoom(owner, machine, flight.attempts.length))) {
+    while (!owner.session || !(flight.after || hasRoom(owner, node, machine, commands))) {
       const problem = await (owner.opening ??= open(owner, exchange));
       if (problem) return problem;
     }
+    owner.node = node;
     for (const attempt of flight.unanswered) {
       if (needsTicket(attempt)) attempt.call.ticket = owner.session.number();
     }
@@ -321,13 +334,15 @@ export class Dispatcher {
   }
 }
 
-const ownerName = (node: Node, machine: Machine, token: string): string =>
-  `${node.id}${machine.path} ${token}`;
+const ownerName = (machine: Machine, token: string): string => `${machine.path} ${token}`;
 
-/** Reports whether an owner's session takes so many new commands. */
-function hasRoom({ session }: Owner, machine: Machine, commands: number): boolean {
+/** Reports whether an owner's session takes so many new commands at a node. */
+function hasRoom(owner: Owner, node: Node, machine: Machine, commands: number): boolean {
+  const { session } = owner;
   if (!session || session.stamp < machine.forgottenAt) return false;
-  return session.hasRoom(commands);
+  // A node that states no history may be too old for the session of another.
+  const isPeer = node.history !== undefined && node.history.id === owner.node.history?.id;
+  return (node === owner.node || isPeer) && session.hasRoom(commands);
 }
 
 const needsTicket = ({ call }: Attempt): boolean =>
@@ -348,7 +363,7 @@ async function open(owner: Owner, exchange: Exchange): Promise<Problem | undefin
   const opened = await exchange.openSession(old?.isUnneeded ? old : undefined);
   owner.opening = undefined;
   if (opened instanceof Problem) return opened;
-  owner.session = opened;
+  [owner.session, owner.node] = [opened, exchange.node];
   return undefined;
 }
 

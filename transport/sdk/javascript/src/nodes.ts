@@ -3,7 +3,8 @@
 import { Problem, lost, problemOf } from "./answers.js";
 import { Choice, type History } from "./histories.js";
 import { type Address, type Host, hostOf } from "./hosts.js";
-import { type Reply, isOnNode, replyOf, start } from "./http.js";
+import { type Incoming, type Reply, isOnNode, replyOf, start } from "./http.js";
+import { Leaders } from "./leaders.js";
 import type { Machine } from "./machines.js";
 import type { ClientOptions } from "./options.js";
 import { ofOwnFetch } from "./outcomes.js";
@@ -13,11 +14,14 @@ import { SILENT_SECONDS, Search } from "./search.js";
 const OLD_SECONDS = 60; // after which a node without batches or order is asked for them again
 const RECHECK_SECONDS = 1; // between two probes of a node that is down
 const PROBE_SECONDS = 2; // for the answer to one
+const SHARED_SECONDS = 60; // for which an address counts as shared after its id has changed
 
 type Fields = Record<string, string>;
 
 export interface Request {
   method: string;
+  /** Replaces the URL of the node. */
+  url?: string;
   /** The path of the machine below /v1, and the rest. */
   machine: string;
   path: string;
@@ -49,6 +53,9 @@ export class Node {
   isDown = false;
   /** As it has last stated it. */
   history: History | undefined;
+  /** Its id in the cluster, as it has last stated it. Gateways and older nodes state none. */
+  raftId: string | undefined;
+  private sharedUntil = 0;
   private recheckAt = 0;
   private unnamedUntil = 0;
   private search: Search | undefined;
@@ -75,6 +82,11 @@ export class Node {
   /** Whether it would refuse the client's requests, by its last answer. */
   get isStranger(): boolean {
     return this.choice.isStranger(this);
+  }
+
+  /** Whether several nodes answer at its address, as behind a load balancer. */
+  get isShared(): boolean {
+    return now() < this.sharedUntil;
   }
 
   /** Whether a request may state a machine's history. Older nodes allow a page no such header. */
@@ -137,6 +149,18 @@ export class Node {
     const problem = await this.probe(signal);
     this.recheckAt = now() + RECHECK_SECONDS;
     if (!problem.isSilence && !this.isStranger) this.isDown = false;
+  }
+
+  /** Learns its id and history. Resolves to whether it has answered. */
+  async identify(signal: AbortSignal): Promise<boolean> {
+    const [url, seconds] = [this.url.replace(/v1$/, "livez"), PROBE_SECONDS];
+    const request = { method: "GET", url, machine: "", path: "", headers: {}, seconds };
+    const isOfNode = await this.transfer(request, signal, async (reply) => {
+      await reply.text();
+      return reply.status === 200 && reply.headers.has("Raft-History");
+    });
+    if (isOfNode instanceof Problem) return false;
+    return isOfNode || !(await this.probe(signal)).isSilence; // a proxy may pass only /v1
   }
 
   /** Sends an empty batch, which a node refuses by itself. */
@@ -241,7 +265,7 @@ export class Node {
     const headers = history ? { ...request.headers, "Raft-History": history } : request.headers;
     const { address } = this;
     const outgoing = { method, path: machine + path, body, headers, address, mayConnect };
-    const { response, abort } = start(this.url, outgoing, this.fetcher);
+    const { response, abort } = start(request.url ?? this.url, outgoing, this.fetcher);
     let timer = setTimeout(abort, delayOf(Math.min(firstSeconds, seconds)));
     const hear = (): void => {
       clearTimeout(timer);
@@ -252,12 +276,7 @@ export class Node {
     try {
       const incoming = await response;
       if (firstSeconds < seconds) hear();
-      const id = incoming.headers.get("Raft-History");
-      const [after, earlier] = ["Raft-Continues", "Raft-Earlier"].map((name) =>
-        incoming.headers.get(name));
-      // With a status from 500 on, a proxy may have answered for a node that is down.
-      if (id) this.history = { id, after, earlier };
-      else if (incoming.status < 500) this.history = undefined;
+      this.learn(incoming);
       const got = await read(replyOf(this.describe(machine), incoming, hear));
       if (got instanceof Problem && got.wrongUrl !== undefined) this.wrongAt = now();
       return got;
@@ -278,6 +297,17 @@ export class Node {
       clearTimeout(timer);
       signal.removeEventListener("abort", abort);
     }
+  }
+
+  /** Records what a response says about the node. */
+  private learn({ status, headers }: Incoming): void {
+    const id = headers.get("Raft-History");
+    if (!id && status >= 500) return; // a proxy may have answered for a node that is down
+    const [after, earlier] = [headers.get("Raft-Continues"), headers.get("Raft-Earlier")];
+    this.history = id ? { id, after, earlier } : undefined;
+    const raftId = headers.get("Raft-Node") ?? undefined;
+    if (raftId && this.raftId && raftId !== this.raftId) this.sharedUntil = now() + SHARED_SECONDS;
+    this.raftId = raftId;
   }
 }
 
@@ -301,6 +331,7 @@ interface Endpoint {
  * the first address. A URL that fetch resolves stays one node.
  */
 export class Nodes {
+  readonly leaders: Leaders;
   private readonly endpoints: readonly Endpoint[];
   private nodes: readonly Node[] = [];
   private current: Node;
@@ -313,6 +344,7 @@ export class Nodes {
     private readonly closed: AbortSignal,
   ) {
     this.choice = new Choice(() => (isOnNode(fetcher) ? this.all : []), closed);
+    this.leaders = new Leaders(this, closed);
     this.endpoints = [...new Set(urls)].map((url) => ({ url, addresses: [], nodes: [] }));
     const [first] = this.all;
     if (!first) throw new TypeError("a client needs at least one URL");
@@ -324,7 +356,7 @@ export class Nodes {
     return this.nodes;
   }
 
-  /** Returns the node for the next request of a machine. */
+  /** Returns the node for the next request of a machine, unless that goes to the leader. */
   of({ isOwn, place }: Machine): Node {
     const { all } = this;
     if (isOwn) return this.current;
@@ -362,6 +394,7 @@ export class Nodes {
 
   /** Moves a machine to another node, unless another failure has already done so. */
   leave(node: Node, machine: Machine, problem: Problem): void {
+    this.leaders.leave(node, machine, problem);
     node.address?.host.doubt();
     const isDown = (problem.isSilence || problem.error === "other_history") && this.all.length > 1;
     if (isDown) node.markDown();

@@ -3,6 +3,7 @@
 import type { Answer, ErrorLine, Result } from "./answers.js";
 import { Problem, problemIn, problemOf } from "./answers.js";
 import { Caller } from "./caller.js";
+import type { Leaders } from "./leaders.js";
 import { type Machine, type Origin, stamp } from "./machines.js";
 import type { Node, Reading, Reply, Request } from "./nodes.js";
 import { checkedName, duration, headersFor, segment } from "./nodes.js";
@@ -100,6 +101,7 @@ export class Exchange {
     readonly token: string,
     private readonly attempt: number,
     private readonly signal: AbortSignal,
+    private readonly leaders: Leaders,
   ) {}
 
   /** Asks for an ordered session, unless the node is of version 0.6, which refuses that. */
@@ -206,6 +208,8 @@ export class Exchange {
     const got = await node.send(request, this.signal, (reply) => {
       const mayLag = isLocal || reply.status !== 200;
       machine.note((this.origin = { sent, history: machine.historyIn(reply), mayLag }));
+      const leader = reply.headers.get("Raft-Leader");
+      if (leader) this.leaders.note(machine, node, leader);
       return read(reply);
     });
     if (got instanceof Problem) machine.noteError(sent, got);

@@ -33,7 +33,7 @@ export declare class Problem {
     rejectsToken: boolean;
     /** The token function has neither returned nor thrown in time. */
     isTokenLate: boolean;
-    /** The request was ended because another node has answered first. */
+    /** The request can be repeated at once, at another node that has answered. */
     hasMoved: boolean;
     /** No attempt at this node can succeed, until someone changes a setting or a certificate. */
     wrongUrl: string | undefined;

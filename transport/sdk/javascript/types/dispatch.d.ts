@@ -17,7 +17,7 @@ export declare class Dispatcher {
     /** The one that was used last is the last. */
     private readonly owners;
     constructor(settings: Settings, nodes: Nodes);
-    /** Returns the URL of the node for the next request of a machine. */
+    /** Returns the URL of the node for the next command of a machine. */
     urlOf(machine: Machine): string;
     /** Gives a command its place in the order. Later ones wait until end is called for it. */
     begin(call: Call): void;
@@ -29,6 +29,7 @@ export declare class Dispatcher {
     attempt(call: Call, token: string, limit: Limit): Promise<Answer>;
     /** Lets the cluster drop the last results, after all calls have ended. Else they would expire. */
     close(): Promise<void>;
+    private nodeFor;
     /** Ends an attempt whose caller has left. */
     private abandon;
     /** A node gets only half of the time that its callers have left, if there is another. */

@@ -2,12 +2,15 @@ import { Problem } from "./answers.js";
 import { Choice, type History } from "./histories.js";
 import { type Address } from "./hosts.js";
 import { type Reply } from "./http.js";
+import { Leaders } from "./leaders.js";
 import type { Machine } from "./machines.js";
 import type { ClientOptions } from "./options.js";
 import { Search } from "./search.js";
 declare type Fields = Record<string, string>;
 export interface Request {
     method: string;
+    /** Replaces the URL of the node. */
+    url?: string;
     /** The path of the machine below /v1, and the rest. */
     machine: string;
     path: string;
@@ -46,6 +49,9 @@ export declare class Node {
     isDown: boolean;
     /** As it has last stated it. */
     history: History | undefined;
+    /** Its id in the cluster, as it has last stated it. Gateways and older nodes state none. */
+    raftId: string | undefined;
+    private sharedUntil;
     private recheckAt;
     private unnamedUntil;
     private search;
@@ -62,6 +68,8 @@ export declare class Node {
     constructor(id: number, url: string, address: Address | undefined, fetcher: ClientOptions["fetch"], newSearch: (node: Node, request: Request) => Search | undefined, choice: Choice);
     /** Whether it would refuse the client's requests, by its last answer. */
     get isStranger(): boolean;
+    /** Whether several nodes answer at its address, as behind a load balancer. */
+    get isShared(): boolean;
     /** Whether a request may state a machine's history. Older nodes allow a page no such header. */
     get takesHistory(): boolean;
     /** Returns the URL of a machine's path, and the address, for a message. */
@@ -81,6 +89,8 @@ export declare class Node {
     markDown(): void;
     /** Probes a node that is down, if that is due. */
     recheck(signal: AbortSignal): Promise<void>;
+    /** Learns its id and history. Resolves to whether it has answered. */
+    identify(signal: AbortSignal): Promise<boolean>;
     /** Sends an empty batch, which a node refuses by itself. */
     probe(signal: AbortSignal, history?: string): Promise<Problem>;
     /**
@@ -94,6 +104,8 @@ export declare class Node {
     private sendOrMove;
     /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
     transfer<T>(request: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
+    /** Records what a response says about the node. */
+    private learn;
 }
 /**
  * Chooses the node for each machine. The client's own machine stays with the current node until
@@ -106,6 +118,7 @@ export declare class Node {
 export declare class Nodes {
     private readonly fetcher;
     private readonly closed;
+    readonly leaders: Leaders;
     private readonly endpoints;
     private nodes;
     private current;
@@ -113,7 +126,7 @@ export declare class Nodes {
     private readonly choice;
     constructor(urls: readonly string[], fetcher: ClientOptions["fetch"], closed: AbortSignal);
     get all(): readonly Node[];
-    /** Returns the node for the next request of a machine. */
+    /** Returns the node for the next request of a machine, unless that goes to the leader. */
     of({ isOwn, place }: Machine): Node;
     /** Reports whether there is another node, or a lookup may be about to find one. */
     hasOthers(node: Node): boolean;

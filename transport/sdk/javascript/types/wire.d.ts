@@ -1,6 +1,7 @@
 import type { Answer } from "./answers.js";
 import { Problem } from "./answers.js";
 import { Caller } from "./caller.js";
+import type { Leaders } from "./leaders.js";
 import { type Machine, type Origin } from "./machines.js";
 import type { Node, Reading } from "./nodes.js";
 import type { Sequence } from "./order.js";
@@ -61,9 +62,10 @@ export declare class Exchange {
     readonly token: string;
     private readonly attempt;
     private readonly signal;
+    private readonly leaders;
     /** Of the last response. */
     origin: Origin;
-    constructor(node: Node, machine: Machine, token: string, attempt: number, signal: AbortSignal);
+    constructor(node: Node, machine: Machine, token: string, attempt: number, signal: AbortSignal, leaders: Leaders);
     /** Asks for an ordered session, unless the node is of version 0.6, which refuses that. */
     openSession(replaces: Session | undefined): Promise<Session | Problem>;
     /** Resolves to whether the node has answered. */
