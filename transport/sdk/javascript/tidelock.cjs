@@ -244,6 +244,8 @@ function loadModule(name) {
   ).then((loaded) => loaded.default);
 }
 var now = () => performance.now() / 1e3;
+var moment = () => ({ time: now(), date: Date.now() });
+var ageOf = ({ time, date }) => Math.max(now() - time, (Date.now() - date) / 1e3);
 var MAX_TIMER_MS = 2 ** 31 - 1;
 var delayOf = (seconds) => Math.min(Math.ceil(1e3 * seconds), MAX_TIMER_MS);
 var afterCallbacks = globalThis.setImmediate?.bind(globalThis) ?? ((run) => void Promise.resolve().then(run));
@@ -254,6 +256,7 @@ function randomId() {
   return `${words.map(() => Math.random() * 2 ** 32).join("-")}-${Date.now()}`;
 }
 var isUnreached = (error) => error?.cause?.syscall === "connect";
+var wasIdle = (error) => error?.wasIdle === true;
 function isUnsent(error) {
   const cause = error?.cause;
   const codes = /^(ECONNREFUSED|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
@@ -518,45 +521,50 @@ var SESSION_KEY = `${OWN_KEY}session:`;
 var DROP_KEY = `${OWN_KEY}drop:`;
 var UNORDERED_SECONDS = 60;
 var Session = class {
-  /** If it is ordered, the cluster can apply the commands of a batch in their order. */
-  constructor(name, idle = 0, window = 0, isOrdered = false) {
+  /**
+   * If it is ordered, the cluster can apply the commands of a batch in their order. After its last
+   * use, it lasts for idle seconds, and most likely for keep seconds.
+   */
+  constructor(name, idle = 0, window = 0, isOrdered = false, keep = idle) {
     this.name = name;
     this.idle = idle;
     this.window = window;
     this.isOrdered = isOrdered;
+    this.keep = keep;
     this.stamp = stamp();
     this.done = 0;
-    /** It keeps the result of a command that ended as Unknown. */
+    /** It is gone, or keeps the result of a command that ended as Unknown. */
     this.isRetired = false;
     this.last = 0;
     this.settled = /* @__PURE__ */ new Set();
-    this.seen = now();
-    this.seenDate = Date.now();
-    // the other clock may stop while the host sleeps
+    this.seen = moment();
     this.opened = now();
   }
   /** Records that the cluster has just had the session. */
   touch() {
-    this.seen = now();
-    this.seenDate = Date.now();
+    this.seen = moment();
   }
   /** Records that the cluster may have lost the session, so a new one has to replace it. */
   doubt() {
-    this.idle = -Infinity;
+    this.idle = this.keep = -Infinity;
   }
-  /** Reports whether new commands fit in, and will not find the session expired. */
-  hasRoom(commands) {
+  /** Reports whether new commands fit in. mayExpire: their node can say that they have not run. */
+  hasRoom(commands, mayExpire) {
     if (!this.isOrdered && now() - this.opened > UNORDERED_SECONDS)
       return false;
-    const age = Math.max(now() - this.seen, (Date.now() - this.seenDate) / 1e3);
-    return this.last + commands <= this.done + this.window && age < this.idle && !this.isRetired;
+    const isFresh = ageOf(this.seen) < (mayExpire ? this.keep : this.idle);
+    return this.last + commands <= this.done + this.window && isFresh && !this.isRetired;
   }
   /** Whether nobody will ask for one of its results. */
   get isUnneeded() {
     return this.done === this.last && !this.isRetired;
   }
-  number() {
-    return { session: this, seq: ++this.last };
+  /** Gives commands their tickets. */
+  number(commands) {
+    const [issued, isAfterPause] = [moment(), ageOf(this.seen) >= this.idle];
+    for (const command of commands) {
+      command.ticket = { session: this, seq: ++this.last, issued, isAfterPause };
+    }
   }
   /** Lets the cluster drop the result of a command. */
   settle(seq) {
@@ -689,8 +697,8 @@ function admit(call) {
   if (call.key === void 0 || call.key.startsWith(DROP_KEY))
     return true;
   if (!call.sent || !mayApplyTwice(call))
-    call.sent = { time: now(), date: Date.now() };
-  return Math.max(now() - call.sent.time, (Date.now() - call.sent.date) / 1e3) < KEY_SECONDS;
+    call.sent = moment();
+  return ageOf(call.sent) < KEY_SECONDS;
 }
 function noteRefusal(call, problem) {
   call.mayBeApplied && (call.mayBeApplied = problem.wait !== void 0 && call.key !== void 0);
@@ -699,9 +707,22 @@ function noteRefusal(call, problem) {
   call.settle();
   return reason;
 }
+function isUnapplied({ ticket, caller, mayBeApplied }, problem) {
+  if (problem.error !== "session_expired" || !ticket?.issued)
+    return false;
+  if (mayBeApplied && caller.mayHaveChanged)
+    return false;
+  return ageOf(ticket.issued) < problem.unappliedSeconds;
+}
 function noteAttempt(call, problem) {
   if (!call.isChange)
     return problem;
+  if (call.ticket && isUnapplied(call, problem)) {
+    call.ticket.session.isRetired = true;
+    call.mayBeApplied = call.wasPutOff = false;
+    call.settle();
+    return problem.with({ needsSession: true });
+  }
   const { outcome } = problem;
   call.wasPutOff || (call.wasPutOff = outcome === "declined" && problem.isTransient && problem.error !== "keys_full");
   if (outcome === "unsent") {
@@ -709,6 +730,9 @@ function noteAttempt(call, problem) {
       call.settle();
     return problem;
   }
+  const isShutOut = problem.rejectsToken || problem.error === "no_machine";
+  if (outcome === "declined" && isShutOut && call.ticket?.isAfterPause)
+    return problem;
   if (call.ticket || outcome === "unknown" || outcome === "applied")
     call.mayBeApplied = true;
   const isOpen = outcome === "unknown" && ![410, 413, CANCELLED].includes(problem.status);
@@ -739,6 +763,12 @@ var Problem = class {
     this.retryAfter = 0;
     /** The request can be repeated at once, as version 0.5 takes it. */
     this.lacksRoute = false;
+    /** The session is gone. No copy of the command was applied in so many seconds, or will be. */
+    this.unappliedSeconds = 0;
+    /** The command has given up its ticket, and can be sent in a new session. */
+    this.needsSession = false;
+    /** A connection has broken that had been idle for long. That says nothing about the node. */
+    this.wasIdle = false;
     /** A proxy has not found the route. */
     this.isHidden = false;
     /** A proxy has forbidden the request, perhaps for what one of its calls contains. */
@@ -769,6 +799,10 @@ var Problem = class {
     const isOfRequest = this.isHidden || this.isBlocked || this.rejectsToken;
     return this.error === "no_answer" && this.status === 0 && !isOfRequest;
   }
+  /** Whether the next attempt has another form, node or connection, and can follow at once. */
+  get isDetour() {
+    return this.lacksRoute || this.hasMoved || this.wasIdle;
+  }
   /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
   get isOversize() {
     return this.status === 413 && this.outcome === "unknown";
@@ -789,6 +823,7 @@ function lost(url, error) {
   const remedy = isOfOtherAuthority(cause) ? "; set NODE_EXTRA_CA_CERTS to the ca.pem of the node's authority" : "";
   const message = `${url}: ${String(cause)}${remedy}`;
   const problem = new Problem("no_answer", message, outcomeOfLoss(error));
+  problem.wasIdle = wasIdle(error);
   if (isHandshakeFault(error))
     problem.wrongUrl = url;
   return problem;
@@ -797,6 +832,7 @@ function problemIn(line) {
   const problem = new Problem(line.error, line.message ?? "", outcomeOfLine(line), line.status);
   problem.retryAfter = (line.retry_after_ms ?? 0) / 1e3;
   problem.rejectsToken = line.status === 401;
+  problem.unappliedSeconds = (line.unapplied_ms ?? 0) / 1e3;
   if (line.waits)
     problem.wait = (line.wait_ms || Infinity) / 1e3;
   return problem;
@@ -1289,7 +1325,9 @@ async function addressesOf(name) {
 }
 
 // src/node-http.ts
-var IDLE_SECONDS = 4;
+var IDLE_SECONDS = 110;
+var SAFE_IDLE_SECONDS = 4;
+var WATCH_SECONDS = 1;
 var MAX_IDLE_SOCKETS = 64;
 var MAX_TARGETS = 1024;
 var HEADERS = { "Content-Type": "text/plain;charset=UTF-8", "User-Agent": "tidelock" };
@@ -1314,8 +1352,10 @@ var Pool = class {
     this.module = module2;
     this.ofAddresses = /* @__PURE__ */ new WeakMap();
     this.lastUsed = 0;
+    this.lastAwake = moment();
     const timeout = 1e3 * IDLE_SECONDS;
-    this.agent = new module2.Agent({ keepAlive: true, maxFreeSockets: MAX_IDLE_SOCKETS, timeout });
+    const probes = { keepAlive: true, keepAliveMsecs: 1e3 * SAFE_IDLE_SECONDS };
+    this.agent = new module2.Agent({ ...probes, maxFreeSockets: MAX_IDLE_SOCKETS, timeout });
   }
   /** An agent keeps connections by name, so each address needs its own. */
   at(address) {
@@ -1327,11 +1367,12 @@ var Pool = class {
   }
   request(to, outgoing, respond) {
     const { agent } = this;
-    if (now() - this.lastUsed > IDLE_SECONDS) {
-      for (const socket of Object.values(agent.freeSockets).flat())
-        socket.destroy();
-    }
     this.lastUsed = now();
+    this.check();
+    if (!this.watch) {
+      this.watch = setInterval(() => this.check(), 1e3 * WATCH_SECONDS);
+      this.watch.unref?.();
+    }
     return this.module.request({
       agent,
       host: to.hostname.replace(/^\[|\]$/g, ""),
@@ -1342,7 +1383,22 @@ var Pool = class {
       headers: { ...HEADERS, ...outgoing.headers }
     }, respond);
   }
+  closeIdle() {
+    for (const socket of Object.values(this.agent.freeSockets).flat())
+      socket.destroy();
+  }
+  /** A process that was blocked or frozen may have missed the end of its connections. */
+  check() {
+    if (ageOf(this.lastAwake) > SAFE_IDLE_SECONDS)
+      this.closeIdle();
+    this.lastAwake = moment();
+    if (now() - this.lastUsed < IDLE_SECONDS)
+      return;
+    clearInterval(this.watch);
+    this.watch = void 0;
+  }
 };
+var idleSince = /* @__PURE__ */ new WeakMap();
 var pools = /* @__PURE__ */ new Map();
 var targets = /* @__PURE__ */ new Map();
 function poolOf(protocol) {
@@ -1392,6 +1448,7 @@ function send(pool, to, outgoing) {
   let failure;
   let isComplete = () => false;
   let isOver = false;
+  const began = now();
   const response = new Promise((...settle) => [respond, reject] = settle);
   const fail = (error) => {
     isOver = true;
@@ -1399,10 +1456,17 @@ function send(pool, to, outgoing) {
     request.destroy();
   };
   const onError = (cause) => {
-    if (!isComplete())
-      fail(Object.assign(new TypeError("the request has failed"), { cause }));
+    if (isComplete() || isOver)
+      return;
+    const since = request.socket && idleSince.get(request.socket);
+    const wasIdle2 = began - (since ?? began) > SAFE_IDLE_SECONDS;
+    if (wasIdle2)
+      pool.closeIdle();
+    fail(Object.assign(new TypeError("the request has failed"), { cause, wasIdle: wasIdle2 }));
   };
   const request = pool.request(to, outgoing, (message) => {
+    const socket = request.socket ?? {};
+    idleSince.delete(socket);
     isComplete = () => message.complete;
     message.on("error", onError);
     const read = (take) => new Promise((resolve, stop) => {
@@ -1410,7 +1474,11 @@ function send(pool, to, outgoing) {
       if (failure)
         return stop(failure);
       message.setEncoding("utf8");
-      message.on("end", () => (isOver = true, resolve()));
+      message.on("end", () => {
+        isOver = true;
+        idleSince.set(socket, now());
+        resolve();
+      });
       message.on("data", (text) => {
         try {
           if (!isOver)
@@ -1964,6 +2032,8 @@ var Nodes = class {
   }
   /** Moves a machine to another node, unless another failure has already done so. */
   leave(node, machine, problem) {
+    if (problem.wasIdle)
+      return;
     this.leaders.leave(node, machine, problem);
     node.address?.host.doubt();
     const isDown = (problem.isSilence || problem.error === "other_history") && this.all.length > 1;
@@ -2123,7 +2193,8 @@ var Exchange = class {
         return problemOf(reply);
       const history = this.origin.history ?? /\.([0-9a-f]{16})$/.exec(opened.session)?.[1];
       this.machine.note({ sent: this.origin.sent, history });
-      return new Session(opened.session, opened.idle_ms / 1e3, opened.window, opened.ordered);
+      const [idle, keep] = [opened.idle_ms / 1e3, (opened.keep_ms ?? opened.idle_ms) / 1e3];
+      return new Session(opened.session, idle, opened.window, opened.ordered, keep);
     });
     if (got instanceof Session || !ordered || got.error !== "malformed")
       return got;
@@ -2232,6 +2303,7 @@ var MAX_ARGS_BYTES = 15 << 20;
 var MAX_WAIT_SECONDS = 3600;
 var HASTY_SECONDS = 0.25;
 var MAX_BLOCKS = 2;
+var MAX_NEW_SESSIONS = 3;
 var CALL_OPTIONS = ["timeout", "key", "wait", "signal"];
 var Calls = class {
   constructor(settings, dispatcher, tokens, closed, starts, claim) {
@@ -2453,6 +2525,7 @@ var Retries = class {
     /** The nodes at which no further attempt can succeed. */
     this.wrong = /* @__PURE__ */ new Set();
     this.blocks = 0;
+    this.sessions = 0;
     /** The addresses that have taken no connection since the last pause. */
     this.skipped = 0;
     this.hasRenewed = false;
@@ -2463,8 +2536,10 @@ var Retries = class {
       call.timesEarly++;
       return 0;
     }
-    if (problem.lacksRoute || problem.hasMoved)
+    if (problem.isDetour)
       return 0;
+    if (problem.needsSession)
+      return ++this.sessions <= MAX_NEW_SESSIONS ? 0 : void 0;
     if (problem.isOversize && shrink(call, problem))
       return 0;
     const isBlocked = problem.isBlocked && problem.outcome !== "unsent";
@@ -3360,10 +3435,7 @@ var Dispatcher = class {
         return problem;
     }
     owner.node = node;
-    for (const attempt of flight.unanswered) {
-      if (needsTicket(attempt))
-        attempt.call.ticket = owner.session.number();
-    }
+    owner.session.number(flight.unanswered.filter(needsTicket).map(({ call }) => call));
     return void 0;
   }
 };
@@ -3373,7 +3445,7 @@ function hasRoom(owner, node, machine, commands) {
   if (!session || session.stamp < machine.forgottenAt)
     return false;
   const isPeer = node.history !== void 0 && node.history.id === owner.node.history?.id;
-  return (node === owner.node || isPeer) && session.hasRoom(commands);
+  return (node === owner.node || isPeer) && session.hasRoom(commands, isPeer);
 }
 var needsTicket = ({ call }) => call.kind === "command" && call.key === void 0 && !call.ticket;
 function markSent(attempt) {
@@ -4136,7 +4208,6 @@ function checked2(token) {
 
 // src/feed.ts
 var UNREAD_SECONDS = 1;
-var isDetour = (problem) => problem.lacksRoute || problem.hasMoved;
 var Changes = class {
   constructor() {
     this.waiters = /* @__PURE__ */ new Set();
@@ -4309,7 +4380,7 @@ var Feed = class {
         s.problem = token;
       else if (!this.isEnded)
         await this.connect(token);
-      if (s.problem && !isDetour(s.problem) && !this.maySkip(s.problem))
+      if (s.problem && !s.problem.isDetour && !this.maySkip(s.problem))
         this.unreadUntil = 0;
       if (!isWanted && !this.own)
         s.problem = void 0;
@@ -4401,7 +4472,7 @@ var Feed = class {
     this.s.problem = void 0;
     const { source, version } = this.source.tokens;
     const isReplaced = typeof source !== "function" && this.askedVersion !== version;
-    if (isDetour(problem) || problem.rejectsToken && isReplaced)
+    if (problem.isDetour || problem.rejectsToken && isReplaced)
       return;
     if (this.maySkip(problem))
       return void this.skipped++;

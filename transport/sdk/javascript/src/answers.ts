@@ -3,7 +3,7 @@
 import type { Reply } from "./nodes.js";
 import { type Outcome, lacksRoute, mayHideRoute } from "./outcomes.js";
 import { outcomeOfLine, outcomeOfLoss, outcomeOfResponse } from "./outcomes.js";
-import { isHandshakeFault, isOfOtherAuthority } from "./platform.js";
+import { isHandshakeFault, isOfOtherAuthority, wasIdle } from "./platform.js";
 
 const MAX_BACKOFF_SECONDS = 2;
 const TRANSIENT_STATUSES = [0, 408, 421, 429, 502, 503, 504];
@@ -28,6 +28,7 @@ export interface ErrorLine {
   retry_after_ms?: number;
   waits?: boolean;
   wait_ms?: number;
+  unapplied_ms?: number;
 }
 
 export class Problem {
@@ -36,6 +37,12 @@ export class Problem {
   wait: number | undefined;
   /** The request can be repeated at once, as version 0.5 takes it. */
   lacksRoute = false;
+  /** The session is gone. No copy of the command was applied in so many seconds, or will be. */
+  unappliedSeconds = 0;
+  /** The command has given up its ticket, and can be sent in a new session. */
+  needsSession = false;
+  /** A connection has broken that had been idle for long. That says nothing about the node. */
+  wasIdle = false;
   /** A proxy has not found the route. */
   isHidden = false;
   /** A proxy has forbidden the request, perhaps for what one of its calls contains. */
@@ -78,6 +85,11 @@ export class Problem {
     return this.error === "no_answer" && this.status === 0 && !isOfRequest;
   }
 
+  /** Whether the next attempt has another form, node or connection, and can follow at once. */
+  get isDetour(): boolean {
+    return this.lacksRoute || this.hasMoved || this.wasIdle;
+  }
+
   /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
   get isOversize(): boolean {
     return this.status === 413 && this.outcome === "unknown";
@@ -106,6 +118,7 @@ export function lost(url: string, error: unknown): Problem {
     : "";
   const message = `${url}: ${String(cause)}${remedy}`;
   const problem = new Problem("no_answer", message, outcomeOfLoss(error));
+  problem.wasIdle = wasIdle(error);
   if (isHandshakeFault(error)) problem.wrongUrl = url;
   return problem;
 }
@@ -115,6 +128,7 @@ export function problemIn(line: ErrorLine): Problem {
   const problem = new Problem(line.error, line.message ?? "", outcomeOfLine(line), line.status);
   problem.retryAfter = (line.retry_after_ms ?? 0) / 1000;
   problem.rejectsToken = line.status === 401;
+  problem.unappliedSeconds = (line.unapplied_ms ?? 0) / 1000;
   if (line.waits) problem.wait = (line.wait_ms || Infinity) / 1000;
   return problem;
 }

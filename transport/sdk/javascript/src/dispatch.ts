@@ -327,9 +327,7 @@ export class Dispatcher {
       if (problem) return problem;
     }
     owner.node = node;
-    for (const attempt of flight.unanswered) {
-      if (needsTicket(attempt)) attempt.call.ticket = owner.session.number();
-    }
+    owner.session.number(flight.unanswered.filter(needsTicket).map(({ call }) => call));
     return undefined;
   }
 }
@@ -342,7 +340,7 @@ function hasRoom(owner: Owner, node: Node, machine: Machine, commands: number): 
   if (!session || session.stamp < machine.forgottenAt) return false;
   // A node that states no history may be too old for the session of another.
   const isPeer = node.history !== undefined && node.history.id === owner.node.history?.id;
-  return (node === owner.node || isPeer) && session.hasRoom(commands);
+  return (node === owner.node || isPeer) && session.hasRoom(commands, isPeer);
 }
 
 const needsTicket = ({ call }: Attempt): boolean =>

@@ -21,9 +21,6 @@ export interface Source {
   readonly closed: readonly AbortSignal[];
 }
 
-/** Reports whether the next attempt has another form or node, and can follow at once. */
-const isDetour = (problem: Problem): boolean => problem.lacksRoute || problem.hasMoved;
-
 /** Lets tasks wait for the next change of something. */
 class Changes {
   private readonly waiters = new Set<() => void>();
@@ -220,7 +217,7 @@ export class Feed implements Starting {
       token ??= await this.token();
       if (token instanceof Problem) s.problem = token;
       else if (!this.isEnded) await this.connect(token);
-      if (s.problem && !isDetour(s.problem) && !this.maySkip(s.problem)) this.unreadUntil = 0;
+      if (s.problem && !s.problem.isDetour && !this.maySkip(s.problem)) this.unreadUntil = 0;
       if (!isWanted && !this.own) s.problem = undefined; // a login may have followed
     }
   }
@@ -306,7 +303,7 @@ export class Feed implements Starting {
     this.s.problem = undefined;
     const { source, version } = this.source.tokens;
     const isReplaced = typeof source !== "function" && this.askedVersion !== version;
-    if (isDetour(problem) || (problem.rejectsToken && isReplaced)) return;
+    if (problem.isDetour || (problem.rejectsToken && isReplaced)) return;
     if (this.maySkip(problem)) return void this.skipped++;
     this.skipped = 0;
     let mayPass = problem.isTransient || problem.status >= 500;

@@ -2,10 +2,11 @@
 
 import type { Address } from "./hosts.js";
 import type { Incoming, Outgoing, Transfer } from "./http.js";
-import { loadModule, now } from "./platform.js";
+import { ageOf, loadModule, moment, now } from "./platform.js";
 
-// Few proxies close a connection sooner. The fetch of Node keeps one as long.
-const IDLE_SECONDS = 4;
+const IDLE_SECONDS = 110; // for which a connection is kept; a node keeps it for 120
+const SAFE_IDLE_SECONDS = 4; // few proxies close a connection sooner
+const WATCH_SECONDS = 1; // between two checks that the process runs
 const MAX_IDLE_SOCKETS = 64; // to one host
 const MAX_TARGETS = 1024;
 const HEADERS = { "Content-Type": "text/plain;charset=UTF-8", "User-Agent": "tidelock" };
@@ -72,10 +73,13 @@ class Pool {
   private readonly ofAddresses = new WeakMap<Address, Pool>();
   private readonly agent: Agent;
   private lastUsed = 0;
+  private lastAwake = moment();
+  private watch: ReturnType<typeof setInterval> | undefined;
 
   constructor(private readonly module: Module) {
     const timeout = 1000 * IDLE_SECONDS; // closes only idle sockets
-    this.agent = new module.Agent({ keepAlive: true, maxFreeSockets: MAX_IDLE_SOCKETS, timeout });
+    const probes = { keepAlive: true, keepAliveMsecs: 1000 * SAFE_IDLE_SECONDS };
+    this.agent = new module.Agent({ ...probes, maxFreeSockets: MAX_IDLE_SOCKETS, timeout });
   }
 
   /** An agent keeps connections by name, so each address needs its own. */
@@ -88,11 +92,12 @@ class Pool {
 
   request(to: URL, outgoing: Outgoing, respond: (response: Response) => void): Request {
     const { agent } = this;
-    // No timer runs while a process is blocked or frozen.
-    if (now() - this.lastUsed > IDLE_SECONDS) {
-      for (const socket of Object.values(agent.freeSockets).flat()) socket.destroy();
-    }
     this.lastUsed = now();
+    this.check();
+    if (!this.watch) {
+      this.watch = setInterval(() => this.check(), 1000 * WATCH_SECONDS);
+      (this.watch as { unref?(): void }).unref?.();
+    }
     return this.module.request({
       agent,
       host: to.hostname.replace(/^\[|\]$/g, ""),
@@ -103,8 +108,23 @@ class Pool {
       headers: { ...HEADERS, ...outgoing.headers },
     }, respond);
   }
+
+  closeIdle(): void {
+    for (const socket of Object.values(this.agent.freeSockets).flat()) socket.destroy();
+  }
+
+  /** A process that was blocked or frozen may have missed the end of its connections. */
+  private check(): void {
+    if (ageOf(this.lastAwake) > SAFE_IDLE_SECONDS) this.closeIdle();
+    this.lastAwake = moment();
+    if (now() - this.lastUsed < IDLE_SECONDS) return;
+    clearInterval(this.watch);
+    this.watch = undefined;
+  }
 }
 
+/** When each socket has last completed a response. */
+const idleSince = new WeakMap<object, number>();
 const pools = new Map<string, Pool | Promise<Pool | undefined>>();
 const targets = new Map<string, URL>();
 
@@ -135,7 +155,8 @@ function targetOf(url: string): URL {
  * Begins a request, by byFetch if Node's modules cannot be loaded.
  *
  * A kept connection may break because the server has just closed it, or after the server has acted.
- * The two look alike, so the error is that of a request that was sent, and nothing is repeated.
+ * The two look alike, so the error is that of a request that was sent, and nothing is repeated
+ * here. After SAFE_IDLE_SECONDS the first is likely, so the error then has wasIdle.
  */
 export function startOnNode(url: string, outgoing: Outgoing, byFetch: () => Transfer): Transfer {
   let transfer: Transfer | undefined;
@@ -161,6 +182,7 @@ function send(pool: Pool, to: URL, outgoing: Outgoing): Transfer {
   let failure: unknown;
   let isComplete = (): boolean => false;
   let isOver = false;
+  const began = now();
   const response = new Promise<Incoming>((...settle) => ([respond, reject] = settle));
   const fail = (error: unknown): void => {
     isOver = true;
@@ -169,16 +191,26 @@ function send(pool: Pool, to: URL, outgoing: Outgoing): Transfer {
   };
   const onError = (cause: Error): void => {
     // A proxy that refuses a large request answers in full, and breaks the rest of the upload.
-    if (!isComplete()) fail(Object.assign(new TypeError("the request has failed"), { cause }));
+    if (isComplete() || isOver) return;
+    const since = request.socket && idleSince.get(request.socket);
+    const wasIdle = began - (since ?? began) > SAFE_IDLE_SECONDS;
+    if (wasIdle) pool.closeIdle();
+    fail(Object.assign(new TypeError("the request has failed"), { cause, wasIdle }));
   };
   const request = pool.request(to, outgoing, (message) => {
+    const socket = request.socket ?? {};
+    idleSince.delete(socket);
     isComplete = () => message.complete;
     message.on("error", onError);
     const read = (take: (text: string) => void): Promise<void> => new Promise((resolve, stop) => {
       reject = stop;
       if (failure) return stop(failure);
       message.setEncoding("utf8");
-      message.on("end", () => ((isOver = true), resolve()));
+      message.on("end", () => {
+        isOver = true;
+        idleSince.set(socket, now());
+        resolve();
+      });
       message.on("data", (text) => {
         try {
           if (!isOver) take(text);

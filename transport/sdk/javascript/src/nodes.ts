@@ -394,6 +394,7 @@ export class Nodes {
 
   /** Moves a machine to another node, unless another failure has already done so. */
   leave(node: Node, machine: Machine, problem: Problem): void {
+    if (problem.wasIdle) return;
     this.leaders.leave(node, machine, problem);
     node.address?.host.doubt();
     const isDown = (problem.isSilence || problem.error === "other_history") && this.all.length > 1;

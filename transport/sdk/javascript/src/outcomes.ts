@@ -14,7 +14,7 @@ import { digestOf } from "./digest.js";
 import { Refused, Unknown } from "./errors.js";
 import { trim } from "./machines.js";
 import type { Reply } from "./nodes.js";
-import { isHandshakeFault, isUnsent, now } from "./platform.js";
+import { ageOf, isHandshakeFault, isUnsent, moment } from "./platform.js";
 import { DROP_KEY, OWN_KEY, keyOf } from "./sessions.js";
 import { userOf } from "./users.js";
 import type { Call } from "./wire.js";
@@ -133,8 +133,8 @@ export const mayApplyTwice = (call: Call): boolean =>
  */
 export function admit(call: Call): boolean {
   if (call.key === undefined || call.key.startsWith(DROP_KEY)) return true;
-  if (!call.sent || !mayApplyTwice(call)) call.sent = { time: now(), date: Date.now() };
-  return Math.max(now() - call.sent.time, (Date.now() - call.sent.date) / 1000) < KEY_SECONDS;
+  if (!call.sent || !mayApplyTwice(call)) call.sent = moment();
+  return ageOf(call.sent) < KEY_SECONDS;
 }
 
 /** Records a refusal, and returns the reason for the caller. */
@@ -147,9 +147,22 @@ export function noteRefusal(call: Call, problem: Problem): Problem {
   return reason;
 }
 
+/** Reports whether the session of a command is gone, and has never applied the command. */
+function isUnapplied({ ticket, caller, mayBeApplied }: Call, problem: Problem): boolean {
+  if (problem.error !== "session_expired" || !ticket?.issued) return false;
+  if (mayBeApplied && caller.mayHaveChanged) return false; // the answer is about one user
+  return ageOf(ticket.issued) < problem.unappliedSeconds;
+}
+
 /** Records what an attempt without a final answer may have done. */
 export function noteAttempt(call: Call, problem: Problem): Problem {
   if (!call.isChange) return problem;
+  if (call.ticket && isUnapplied(call, problem)) {
+    call.ticket.session.isRetired = true;
+    call.mayBeApplied = call.wasPutOff = false;
+    call.settle();
+    return problem.with({ needsSession: true });
+  }
   const { outcome } = problem;
   // One node has declined what another may have accepted from a proxy.
   call.wasPutOff ||= outcome === "declined" && problem.isTransient && problem.error !== "keys_full";
@@ -159,6 +172,10 @@ export function noteAttempt(call: Call, problem: Problem): Problem {
     if (!call.mayBeApplied && !call.ticket?.session.isOrdered) call.settle();
     return problem;
   }
+  // The token has expired during a pause, or the machine was dropped. The command is then refused,
+  // as a command with a key is.
+  const isShutOut = problem.rejectsToken || problem.error === "no_machine";
+  if (outcome === "declined" && isShutOut && call.ticket?.isAfterPause) return problem;
   if (call.ticket || outcome === "unknown" || outcome === "applied") call.mayBeApplied = true;
   const isOpen = outcome === "unknown" && ![410, 413, CANCELLED].includes(problem.status);
   return isOpen ? problem.with({ status: 0 }) : problem; // only a repetition can tell

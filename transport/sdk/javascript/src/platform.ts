@@ -27,6 +27,18 @@ export function loadModule<T>(name: string): T | Promise<T> {
 /** Returns seconds on a clock that nobody sets. */
 export const now = (): number => performance.now() / 1000;
 
+/** A time on both clocks, because the clock of now may stop while the host sleeps. */
+export interface Moment {
+  readonly time: number;
+  readonly date: number;
+}
+
+export const moment = (): Moment => ({ time: now(), date: Date.now() });
+
+/** Returns the seconds since a moment, by the clock that has advanced more. */
+export const ageOf = ({ time, date }: Moment): number =>
+  Math.max(now() - time, (Date.now() - date) / 1000);
+
 const MAX_TIMER_MS = 2 ** 31 - 1; // a longer timer would fire at once
 
 /** Returns the delay for setTimeout of some seconds, which may be Infinity. */
@@ -48,6 +60,10 @@ export function randomId(): string {
 /** Reports whether an error says that an address has taken no connection. */
 export const isUnreached = (error: unknown): boolean =>
   (error as { cause?: { syscall?: unknown } } | undefined)?.cause?.syscall === "connect";
+
+/** Reports whether a request has failed on a connection that had been idle for long. */
+export const wasIdle = (error: unknown): boolean =>
+  (error as { wasIdle?: unknown } | undefined)?.wasIdle === true;
 
 /** Reports whether an error of fetch proves that no request has left. Browsers do not tell. */
 export function isUnsent(error: unknown): boolean {

@@ -1,7 +1,7 @@
 // Sessions, which let the cluster apply a command once and then drop its result.
 
 import { stamp } from "./machines.js";
-import { now } from "./platform.js";
+import { type Moment, ageOf, moment, now } from "./platform.js";
 
 /**
  * Begins the keys that a client makes up. Only an Unknown hands one out, so whoever passes one in
@@ -17,44 +17,50 @@ const UNORDERED_SECONDS = 60; // after which a cluster is asked again for an ord
 export interface Ticket {
   readonly session: Session;
   readonly seq: number;
+  /** No copy of the command was sent before. Undefined: the ticket comes from a key. */
+  readonly issued?: Moment;
+  /** The session had been unused for longer than its idle time. */
+  readonly isAfterPause?: boolean;
 }
 
 /** Numbers commands. All up to done are settled, and settled has those above done that are. */
 export class Session {
   readonly stamp = stamp();
   done = 0;
-  /** It keeps the result of a command that ended as Unknown. */
+  /** It is gone, or keeps the result of a command that ended as Unknown. */
   isRetired = false;
   private last = 0;
   private readonly settled = new Set<number>();
-  private seen = now();
-  private seenDate = Date.now(); // the other clock may stop while the host sleeps
+  private seen = moment();
   private readonly opened = now();
 
-  /** If it is ordered, the cluster can apply the commands of a batch in their order. */
+  /**
+   * If it is ordered, the cluster can apply the commands of a batch in their order. After its last
+   * use, it lasts for idle seconds, and most likely for keep seconds.
+   */
   constructor(
     readonly name: string,
     private idle = 0,
     private readonly window = 0,
     readonly isOrdered = false,
+    private keep = idle,
   ) {}
 
   /** Records that the cluster has just had the session. */
   touch(): void {
-    this.seen = now();
-    this.seenDate = Date.now();
+    this.seen = moment();
   }
 
   /** Records that the cluster may have lost the session, so a new one has to replace it. */
   doubt(): void {
-    this.idle = -Infinity;
+    this.idle = this.keep = -Infinity;
   }
 
-  /** Reports whether new commands fit in, and will not find the session expired. */
-  hasRoom(commands: number): boolean {
+  /** Reports whether new commands fit in. mayExpire: their node can say that they have not run. */
+  hasRoom(commands: number, mayExpire: boolean): boolean {
     if (!this.isOrdered && now() - this.opened > UNORDERED_SECONDS) return false;
-    const age = Math.max(now() - this.seen, (Date.now() - this.seenDate) / 1000);
-    return this.last + commands <= this.done + this.window && age < this.idle && !this.isRetired;
+    const isFresh = ageOf(this.seen) < (mayExpire ? this.keep : this.idle);
+    return this.last + commands <= this.done + this.window && isFresh && !this.isRetired;
   }
 
   /** Whether nobody will ask for one of its results. */
@@ -62,8 +68,12 @@ export class Session {
     return this.done === this.last && !this.isRetired;
   }
 
-  number(): Ticket {
-    return { session: this, seq: ++this.last };
+  /** Gives commands their tickets. */
+  number(commands: readonly { ticket: Ticket | undefined }[]): void {
+    const [issued, isAfterPause] = [moment(), ageOf(this.seen) >= this.idle];
+    for (const command of commands) {
+      command.ticket = { session: this, seq: ++this.last, issued, isAfterPause };
+    }
   }
 
   /** Lets the cluster drop the result of a command. */

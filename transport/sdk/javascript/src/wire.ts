@@ -9,12 +9,21 @@ import type { Node, Reading, Reply, Request } from "./nodes.js";
 import { checkedName, duration, headersFor, segment } from "./nodes.js";
 import type { Sequence } from "./order.js";
 import { ofBatch } from "./outcomes.js";
-import { now } from "./platform.js";
+import { type Moment, now } from "./platform.js";
 import { Session, type Ticket } from "./sessions.js";
 import { decode, quote } from "./values.js";
 
 // The member with the result, for each method of a request about a machine.
 const MANAGED: Record<string, string> = { PUT: "created", GET: "id", DELETE: "dropped" };
+
+/** The answer that opens a session. */
+interface Opened {
+  session?: unknown;
+  idle_ms: number;
+  keep_ms?: number;
+  window: number;
+  ordered?: boolean;
+}
 
 /**
  * A command, a query, or the wait for a command to be worth sending again. The kind manage is a
@@ -32,11 +41,8 @@ export class Call {
   /** outcomes.ts keeps these three. */
   mayBeApplied = false;
   wasPutOff = false;
-  /**
-   * When the first attempt that may have been applied was sent, or else the last one. It has both
-   * clocks, as that of now may stop while the host sleeps.
-   */
-  sent: { readonly time: number; readonly date: number } | undefined;
+  /** When the first attempt that may have been applied was sent, or else the last one. */
+  sent: Moment | undefined;
   /** How often it has arrived before the command that it must follow. */
   timesEarly = 0;
   /** The most calls that may be in its request. */
@@ -111,13 +117,13 @@ export class Exchange {
     const request = this.request("/sessions", body);
     const got = await this.send(request, false, async (reply) => {
       if (reply.status !== 200) return problemOf(reply);
-      type Opened = { session?: unknown; idle_ms: number; window: number; ordered?: boolean };
       const opened = JSON.parse(await reply.text()) as Opened;
       if (typeof opened.session !== "string") return problemOf(reply);
       // Nodes before version 0.8 state the history only here.
       const history = this.origin.history ?? /\.([0-9a-f]{16})$/.exec(opened.session)?.[1];
       this.machine.note({ sent: this.origin.sent, history });
-      return new Session(opened.session, opened.idle_ms / 1000, opened.window, opened.ordered);
+      const [idle, keep] = [opened.idle_ms / 1000, (opened.keep_ms ?? opened.idle_ms) / 1000];
+      return new Session(opened.session, idle, opened.window, opened.ordered, keep);
     });
     if (got instanceof Session || !ordered || got.error !== "malformed") return got;
     this.node.markUnordered();

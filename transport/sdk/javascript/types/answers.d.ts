@@ -14,6 +14,7 @@ export interface ErrorLine {
     retry_after_ms?: number;
     waits?: boolean;
     wait_ms?: number;
+    unapplied_ms?: number;
 }
 export declare class Problem {
     readonly error: string;
@@ -25,6 +26,12 @@ export declare class Problem {
     wait: number | undefined;
     /** The request can be repeated at once, as version 0.5 takes it. */
     lacksRoute: boolean;
+    /** The session is gone. No copy of the command was applied in so many seconds, or will be. */
+    unappliedSeconds: number;
+    /** The command has given up its ticket, and can be sent in a new session. */
+    needsSession: boolean;
+    /** A connection has broken that had been idle for long. That says nothing about the node. */
+    wasIdle: boolean;
     /** A proxy has not found the route. */
     isHidden: boolean;
     /** A proxy has forbidden the request, perhaps for what one of its calls contains. */
@@ -49,6 +56,8 @@ export declare class Problem {
     get isTransient(): boolean;
     /** Whether the node has not answered, so that the requests of other machines would fail too. */
     get isSilence(): boolean;
+    /** Whether the next attempt has another form, node or connection, and can follow at once. */
+    get isDetour(): boolean;
     /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
     get isOversize(): boolean;
     /** Whether the command has arrived before the one that it must follow. */

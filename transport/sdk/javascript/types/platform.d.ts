@@ -8,6 +8,14 @@ export declare const isWindows: () => boolean;
 export declare function loadModule<T>(name: string): T | Promise<T>;
 /** Returns seconds on a clock that nobody sets. */
 export declare const now: () => number;
+/** A time on both clocks, because the clock of now may stop while the host sleeps. */
+export interface Moment {
+    readonly time: number;
+    readonly date: number;
+}
+export declare const moment: () => Moment;
+/** Returns the seconds since a moment, by the clock that has advanced more. */
+export declare const ageOf: ({ time, date }: Moment) => number;
 /** Returns the delay for setTimeout of some seconds, which may be Infinity. */
 export declare const delayOf: (seconds: number) => number;
 /** Calls a function after the promise callbacks that are due, where a runtime can without delay. */
@@ -16,6 +24,8 @@ export declare const afterCallbacks: (run: () => void) => void;
 export declare function randomId(): string;
 /** Reports whether an error says that an address has taken no connection. */
 export declare const isUnreached: (error: unknown) => boolean;
+/** Reports whether a request has failed on a connection that had been idle for long. */
+export declare const wasIdle: (error: unknown) => boolean;
 /** Reports whether an error of fetch proves that no request has left. Browsers do not tell. */
 export declare function isUnsent(error: unknown): boolean;
 /** Resolves after some seconds, or as soon as a signal is aborted. */

@@ -1,3 +1,4 @@
+import { type Moment } from "./platform.js";
 /**
  * Begins the keys that a client makes up. Only an Unknown hands one out, so whoever passes one in
  * repeats a command that may have been applied. Both packages use the same forms.
@@ -9,6 +10,10 @@ export declare const DROP_KEY: string;
 export interface Ticket {
     readonly session: Session;
     readonly seq: number;
+    /** No copy of the command was sent before. Undefined: the ticket comes from a key. */
+    readonly issued?: Moment;
+    /** The session had been unused for longer than its idle time. */
+    readonly isAfterPause?: boolean;
 }
 /** Numbers commands. All up to done are settled, and settled has those above done that are. */
 export declare class Session {
@@ -16,26 +21,32 @@ export declare class Session {
     private idle;
     private readonly window;
     readonly isOrdered: boolean;
+    private keep;
     readonly stamp: number;
     done: number;
-    /** It keeps the result of a command that ended as Unknown. */
+    /** It is gone, or keeps the result of a command that ended as Unknown. */
     isRetired: boolean;
     private last;
     private readonly settled;
     private seen;
-    private seenDate;
     private readonly opened;
-    /** If it is ordered, the cluster can apply the commands of a batch in their order. */
-    constructor(name: string, idle?: number, window?: number, isOrdered?: boolean);
+    /**
+     * If it is ordered, the cluster can apply the commands of a batch in their order. After its last
+     * use, it lasts for idle seconds, and most likely for keep seconds.
+     */
+    constructor(name: string, idle?: number, window?: number, isOrdered?: boolean, keep?: number);
     /** Records that the cluster has just had the session. */
     touch(): void;
     /** Records that the cluster may have lost the session, so a new one has to replace it. */
     doubt(): void;
-    /** Reports whether new commands fit in, and will not find the session expired. */
-    hasRoom(commands: number): boolean;
+    /** Reports whether new commands fit in. mayExpire: their node can say that they have not run. */
+    hasRoom(commands: number, mayExpire: boolean): boolean;
     /** Whether nobody will ask for one of its results. */
     get isUnneeded(): boolean;
-    number(): Ticket;
+    /** Gives commands their tickets. */
+    number(commands: readonly {
+        ticket: Ticket | undefined;
+    }[]): void;
     /** Lets the cluster drop the result of a command. */
     settle(seq: number): void;
 }

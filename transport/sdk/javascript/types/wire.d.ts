@@ -5,6 +5,7 @@ import type { Leaders } from "./leaders.js";
 import { type Machine, type Origin } from "./machines.js";
 import type { Node, Reading } from "./nodes.js";
 import type { Sequence } from "./order.js";
+import { type Moment } from "./platform.js";
 import { Session, type Ticket } from "./sessions.js";
 /**
  * A command, a query, or the wait for a command to be worth sending again. The kind manage is a
@@ -27,14 +28,8 @@ export declare class Call {
     /** outcomes.ts keeps these three. */
     mayBeApplied: boolean;
     wasPutOff: boolean;
-    /**
-     * When the first attempt that may have been applied was sent, or else the last one. It has both
-     * clocks, as that of now may stop while the host sleeps.
-     */
-    sent: {
-        readonly time: number;
-        readonly date: number;
-    } | undefined;
+    /** When the first attempt that may have been applied was sent, or else the last one. */
+    sent: Moment | undefined;
     /** How often it has arrived before the command that it must follow. */
     timesEarly: number;
     /** The most calls that may be in its request. */
