@@ -642,6 +642,12 @@ var Outcomes = class {
       return;
     call.caller.earlier = (user) => this.unknownTokens.get(nameOf(call, key, user));
   }
+  /** Frees the key of an Unknown for other identities, once its repetition has a result. */
+  noteResult(call) {
+    const { key, caller: { earlier, token } } = call;
+    if (earlier && key && token)
+      this.unknownTokens.delete(nameOf(call, key, userOf(token)));
+  }
   /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */
   errorOf(call, problem, signal) {
     const key = call.ticket ? keyOf(call.ticket, digestOf(call.name, call.args)) : call.key;
@@ -702,9 +708,11 @@ function noteAttempt(call, problem) {
       call.settle();
     return problem;
   }
-  const isShutOut = problem.rejectsToken || problem.error === "no_machine";
-  if (outcome === "declined" && isShutOut && call.ticket?.isAfterPause)
+  const isShutOut = [401, 403].includes(problem.status) || problem.error === "no_machine";
+  if (outcome === "declined" && isShutOut && call.ticket?.isAfterPause) {
+    call.ticket.session.doubt();
     return problem;
+  }
   if (call.ticket || outcome === "unknown" || outcome === "applied")
     call.mayBeApplied = true;
   const isOpen = outcome === "unknown" && ![410, 413, CANCELLED].includes(problem.status);
@@ -2439,11 +2447,12 @@ var Calls = class {
         const offered = token;
         if (typeof token === "string") {
           token = whole.caller.admit(token, mayApplyTwice(whole), this.tokens.identities);
-          if (token instanceof Promise)
-            token = await limit.race(token) ?? limit.problem("unsent");
         }
+        if (token instanceof Promise)
+          token = await limit.race(token) ?? limit.problem("unsent");
         const got = token instanceof Problem ? token : await this.dispatcher.attempt(call, token, limit);
         if (!(got instanceof Problem)) {
+          this.outcomes.noteResult(call);
           call.settle();
           return got;
         }

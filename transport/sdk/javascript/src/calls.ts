@@ -208,11 +208,12 @@ export class Calls {
         const offered = token;
         if (typeof token === "string") {
           token = whole.caller.admit(token, mayApplyTwice(whole), this.tokens.identities);
-          if (token instanceof Promise) token = (await limit.race(token)) ?? limit.problem("unsent");
         }
+        if (token instanceof Promise) token = (await limit.race(token)) ?? limit.problem("unsent");
         const got =
           token instanceof Problem ? token : await this.dispatcher.attempt(call, token, limit);
         if (!(got instanceof Problem)) {
+          this.outcomes.noteResult(call);
           call.settle();
           return got;
         }

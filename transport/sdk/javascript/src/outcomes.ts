@@ -98,6 +98,12 @@ export class Outcomes {
     call.caller.earlier = (user) => this.unknownTokens.get(nameOf(call, key, user));
   }
 
+  /** Frees the key of an Unknown for other identities, once its repetition has a result. */
+  noteResult(call: Call): void {
+    const { key, caller: { earlier, token } } = call;
+    if (earlier && key && token) this.unknownTokens.delete(nameOf(call, key, userOf(token)));
+  }
+
   /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */
   errorOf(call: Call, problem: Problem, signal: AbortSignal | undefined): unknown {
     const key = call.ticket ? keyOf(call.ticket, digestOf(call.name, call.args)) : call.key;
@@ -172,10 +178,13 @@ export function noteAttempt(call: Call, problem: Problem): Problem {
     if (!call.mayBeApplied && !call.ticket?.session.isOrdered) call.settle();
     return problem;
   }
-  // The token has expired during a pause, or the machine was dropped. The command is then refused,
-  // as a command with a key is.
-  const isShutOut = problem.rejectsToken || problem.error === "no_machine";
-  if (outcome === "declined" && isShutOut && call.ticket?.isAfterPause) return problem;
+  // The token, a right or the machine has gone during a pause. The command is then refused, as a
+  // command with a key is.
+  const isShutOut = [401, 403].includes(problem.status) || problem.error === "no_machine";
+  if (outcome === "declined" && isShutOut && call.ticket?.isAfterPause) {
+    call.ticket.session.doubt();
+    return problem;
+  }
   if (call.ticket || outcome === "unknown" || outcome === "applied") call.mayBeApplied = true;
   const isOpen = outcome === "unknown" && ![410, 413, CANCELLED].includes(problem.status);
   return isOpen ? problem.with({ status: 0 }) : problem; // only a repetition can tell

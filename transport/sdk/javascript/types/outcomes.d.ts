@@ -34,6 +34,8 @@ export declare class Outcomes {
     private readonly unknownTokens;
     /** A repetition of an Unknown may have been applied before its first attempt. */
     noteKey(call: Call, key: string): void;
+    /** Frees the key of an Unknown for other identities, once its repetition has a result. */
+    noteResult(call: Call): void;
     /** Returns the error of a call, and remembers the key of an Unknown for its repetition. */
     errorOf(call: Call, problem: Problem, signal: AbortSignal | undefined): unknown;
 }
