@@ -3,6 +3,8 @@
 package uitest
 
 import (
+	"crypto/ed25519"
+	"encoding/base64"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -11,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 )
@@ -113,4 +116,52 @@ func TestReactHook(t *testing.T) {
 	all("ann")
 	run("show(false)")
 	b.await("streams", "^0$")
+}
+
+// TestReactHookStaysWithItsTenant keeps its value through a renewal that changes another claim, and
+// never shows that value in another tenant of the same subject.
+func TestReactHookStaysWithItsTenant(t *testing.T) {
+	c, dir := newCluster(t), t.TempDir()
+	buildReactSite(t, dir, "http://"+local(c.ports[1]))
+	site := httptest.NewServer(http.FileServer(http.Dir(dir)))
+	defer site.Close()
+	public, private, _ := ed25519.GenerateKey(nil) // never fails
+	encode := base64.RawURLEncoding.EncodeToString
+	keys := fmt.Appendf(nil, `{"keys":[{"kty":"OKP","crv":"Ed25519","x":%q}]}`, encode(public))
+	if err := os.WriteFile(filepath.Join(dir, "keys"), keys, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.write("node.ini", fmt.Sprintf(
+		"[issuer.app]\nurl = %s\nkeys_url = %[1]s/keys\naudience = shop\nclaims = tenant\n", site.URL))
+	c.startAlone("--config", "node.ini", "--script", filepath.Join(dir, "app.lua"),
+		"--api.http.origins", site.URL)
+	c.run("client", "user", "add", "app", "--role", "write", "--no-password")
+	c.run("client", "user", "add", "root", "--role", "admin", "--no-password")
+	c.write("root", c.run("client", "token", "create", "root"))
+	c.run("client", "access", "enable", "--token-file", "root")
+
+	b := newBrowser(t)
+	b.do(chromedp.Navigate(site.URL))
+	b.see(".who", "^(unauthenticated ?){3}$")
+	logins := 0
+	logIn := func(tenant string) {
+		logins++
+		claims := fmt.Appendf(nil, `{"iss":%q,"aud":"shop","sub":"ann","exp":%d,"tenant":%q,"sid":%d}`,
+			site.URL, time.Now().Add(time.Hour).Unix(), tenant, logins)
+		signed := encode([]byte(`{"alg":"EdDSA"}`)) + "." + encode(claims)
+		token := signed + "." + encode(ed25519.Sign(private, []byte(signed)))
+		b.await(fmt.Sprintf("logIn(%q, %q)", tenant, token), "")
+		b.see(".who", "^("+tenant+" ?){3}$")
+		b.await("identities >= 3", "^true$") // one for each client
+		b.await(`await clients.plain.call("add", ["tea", 1])`, "")
+		b.see("#manual", fmt.Sprintf("^%d left$", logins))
+		b.await("streams", "^3$")
+	}
+	logIn("acme")
+	b.await("loads = 0", "")
+	logIn("acme")
+	b.await("loads", "^0$")
+	logIn("bolt")
+	logIn("acme")
+	b.await("`[${leaks}]`", `^\[\]$`)
 }

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:http";
+import { Socket } from "node:net";
 import test from "node:test";
 import { promisify } from "node:util";
 import { Client } from "tidelock";
@@ -40,11 +41,48 @@ async function run(before, after) {
   return (await promisify(execFile)(process.execPath, words, { timeout: 60000 })).stdout.trim();
 }
 
-test("clients share a kept connection, and close it when it is idle", async (t) => {
+test("clients share a kept connection", async (t) => {
   const server = await serve(t, tellAgent);
   for (let i = 0; i < 20; i++) assert.equal(await new Client(server.url).query("a"), "tidelock");
   assert.equal(server.sockets.length, 1);
+});
+
+/** Returns a function that moves the clock of the package ahead by some seconds. */
+function mockTime(t) {
+  const now = performance.now.bind(performance);
+  let ms = 0;
+  t.mock.method(performance, "now", () => now() + ms);
+  return (seconds) => (ms += 1000 * seconds);
+}
+
+test("a connection outlasts a pause, and its loss then costs no attempt", async (t) => {
+  let breaks = 0;
+  const server = await serve(t, (_, r) => (breaks-- > 0 ? r.destroy() : answer(r, 1)));
+  const [other, skip] = [await serve(t, tellAgent), mockTime(t)];
+  const client = new Client(server.url, { timeout: 0, attempt: 30 });
+  await client.call("a");
+  for (const lost of [0, 1]) {
+    for (let i = 0; i < 10; i++) {
+      skip(0.5);
+      await new Client(other.url).query("a"); // shows that the process runs
+    }
+    breaks = lost;
+    assert.deepEqual([await client.call("a"), server.sockets.length], [1, 1 + lost]);
+  }
+});
+
+test("a process that was frozen closes its connections", async (t) => {
+  const server = await serve(t, tellAgent);
+  await new Client(server.url).query("a");
+  mockTime(t)(60);
   await once(server.sockets[0], "close");
+});
+
+test("an idle connection is closed before a node would close it", async (t) => {
+  const { url } = await serve(t, tellAgent);
+  const { mock } = t.mock.method(Socket.prototype, "setTimeout");
+  await new Client(url).query("a");
+  assert.ok(mock.calls.some(({ arguments: [ms] }) => ms > 60000 && ms < 120000));
 });
 
 test("a kept connection does not keep the process alive", async (t) => {

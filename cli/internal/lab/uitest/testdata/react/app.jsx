@@ -20,6 +20,7 @@ const useCommit = typeof document === "undefined" ? () => undefined : useLayoutE
 function Who({ way, user }) {
   const state = useFollow(clients[way], "user");
   useCommit(() => {
+    if (state.loading) window.loads++;
     const check = () => {
       const shown = document.getElementById(way).dataset;
       if (shown.value && shown.value !== shown.user) window.leaks.push(`${way} ${shown.value}`);

@@ -5,13 +5,17 @@ import { app } from "./app.jsx";
 
 const { fetch } = window;
 window.leaks = [];
-window.streams = 0;
+window.streams = window.loads = window.identities = 0;
 window.fetch = async (url, init) => {
   const response = await fetch(url, init);
   if (response.ok && url.endsWith("/streams")) {
     window.streams++;
     const end = () => window.streams--;
     response.clone().text().then(end, end);
+  }
+  if (url.endsWith("/identity")) {
+    await response.clone().text();
+    window.identities++;
   }
   return response;
 };
