@@ -2467,6 +2467,7 @@ var Calls = class {
     this.dispatcher.begin(call);
     try {
       for (; ; ) {
+        const { version } = this.tokens;
         let token = limit.isReached ? limit.problem("unsent") : kept ?? this.tokens.current(void 0);
         if (held)
           await limit.race(held);
@@ -2499,7 +2500,7 @@ var Calls = class {
           const reason = limit.isTimedOut ? retries.last ?? problem : problem;
           return this.dispatcher.nodes.explain(reason, limit.began);
         }
-        const mayKeep = pause === 0 && !got.rejectsToken;
+        const mayKeep = pause === 0 && !got.rejectsToken && version === this.tokens.version;
         kept = mayKeep && typeof offered === "string" ? offered : void 0;
         if (pause === 0)
           continue;

@@ -201,6 +201,7 @@ export class Calls {
     this.dispatcher.begin(call);
     try {
       for (;;) {
+        const { version } = this.tokens;
         let token =
           limit.isReached ? limit.problem("unsent") : kept ?? this.tokens.current(undefined);
         if (held) await limit.race(held); // for the watches that must have its events
@@ -230,7 +231,7 @@ export class Calls {
           const reason = limit.isTimedOut ? retries.last ?? problem : problem;
           return this.dispatcher.nodes.explain(reason, limit.began);
         }
-        const mayKeep = pause === 0 && !got.rejectsToken;
+        const mayKeep = pause === 0 && !got.rejectsToken && version === this.tokens.version;
         kept = mayKeep && typeof offered === "string" ? offered : undefined;
         if (pause === 0) continue;
         const paused = limit.sleep(pause);
