@@ -3284,7 +3284,7 @@ var Dispatcher = class {
     } else {
       const kind = call.kind === "await" ? Waits : Queue;
       const reads = call.reading ? `${call.isLocal ? "local" : ""}${call.history ?? ""}` : "";
-      lane = this.laneOf(machine, `${call.kind}${reads} ${token}`, (name) => new kind(name, machine));
+      lane = this.laneOf(machine, `${call.kind}${reads} ${token}`, (n) => new kind(n, machine));
     }
     attempt.lane = lane;
     attempt.queuedAt = now();
