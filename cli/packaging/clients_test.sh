@@ -24,7 +24,8 @@ try_python() {
 
 try_javascript() {
 	echo '{}' >package.json
-	quietly bash -ec "$1"
+	quietly bash -ec "$1; npm ci; npm install"
+	[ ! -L node_modules/tidelock ] || fail "$1 makes a link, from which React is not found"
 	node <<-'END'
 		require("fs").accessSync("node_modules/tidelock/types/index.d.ts");
 		require("tidelock");

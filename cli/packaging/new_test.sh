@@ -43,6 +43,7 @@ for language in python typescript; do
 			grep -qx "$line" <<<"$output" || fail "the README does not print $line: $output"
 		done
 		[ "$generated" = "$(cat client.*)" ] || fail "tidelock new and tidelock types differ"
+		[ ! -L node_modules/tidelock ] || fail "the README links the package instead of copying it"
 		quietly "lint_$language"
 		pass "tidelock new --$language, with the package from $source"
 	done
