@@ -22,6 +22,10 @@ type Description struct {
 	Installed Index  `json:",omitzero"` // the entry that installed the script; zero: unknown
 
 	Routes []Route `json:",omitzero"` // sorted by pattern
+
+	// Named has the definitions of the classes and aliases that parameters use. It is nil unless
+	// tidelock.Time is among them.
+	Named map[string]string `json:",omitzero"`
 }
 
 // Route is a function of a script that answers requests on the port for routes.
@@ -47,6 +51,10 @@ type Function struct {
 	Doc         string       // what it does
 	Annotations []Annotation // one for each of Parameters, or none
 	Result      Annotation
+
+	// Declared has the types of the parameters that use Description.Named, by their names.
+	// Annotations lacks these types.
+	Declared map[string]string `json:",omitempty"`
 }
 
 // Annotation documents a parameter or a result. Each field may be empty.

@@ -58,7 +58,9 @@ func (i *Script) Description() core.Description {
 }
 
 func (i *Script) describedBy(s *script.Script) core.Description {
-	d, _ := describeScript(s, i.Text)
+	r := newDescriber(s, i.Text)
+	d := r.describe()
+	r.addTimes(&d)
 	if i.program != nil {
 		d.Language, d.Installed = i.Language, i.Index
 	}

@@ -20,7 +20,7 @@ const freeBytes = 256
 
 // command calls a command of the machine.
 func (x *exchange) command() error {
-	name, a, err := x.call()
+	name, a, err := x.call(false)
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (x *exchange) query() error {
 	if follows {
 		delete(x.params, followMark)
 	}
-	name, a, err := x.call()
+	name, a, err := x.call(true)
 	if err != nil {
 		return err
 	}
@@ -72,11 +72,13 @@ func (x *exchange) encodeQuery(name string, a arguments) ([]byte, error) {
 }
 
 // call reads the name of the function and its arguments.
-func (x *exchange) call() (name string, a arguments, err error) {
+func (x *exchange) call(isQuery bool) (name string, a arguments, err error) {
 	if name = x.request.PathValue("name"); strings.HasPrefix(name, "@") {
 		return name, a, api.Malformed("%s is a reserved call", name)
 	}
-	a, err = x.arguments()
+	if a, err = x.arguments(); err == nil {
+		err = x.readDates(&a, name, isQuery, x.options.Level)
+	}
 	return name, a, err
 }
 

@@ -124,12 +124,19 @@ func (x *exchange) readLines(kinds []lineKind) ([]line, error) {
 func (x *exchange) fitLines(lines []line) error {
 	for i := range lines {
 		if l := &lines[i]; l.err == nil {
-			if err := x.fit(&l.args, l.options.Level); err != nil {
+			if err := x.fitLine(l); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+func (x *exchange) fitLine(l *line) error {
+	if err := x.fit(&l.args, l.options.Level); err != nil {
+		return err
+	}
+	return x.readDates(&l.args, l.name, l.kind == queryLine || l.kind == followLine, l.options.Level)
 }
 
 var errManyLines = fmt.Errorf("%w: a request has at most %d calls or streams",

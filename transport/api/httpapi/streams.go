@@ -134,7 +134,7 @@ func (s *substream) startAlone(l line) {
 	l.args = l.args.clone() // or the line would keep the whole body in memory
 	s.out.running.Go(func() {
 		s.end(s.asStreams(func() error {
-			if err := s.fit(&l.args, l.options.Level); err != nil {
+			if err := s.fitLine(&l); err != nil {
 				return err
 			}
 			return s.serve(&l)
