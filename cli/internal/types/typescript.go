@@ -19,6 +19,8 @@ const (
 type typeScript struct {
 	strings.Builder
 	names      map[string]string // of classes and aliases
+	inputs     map[string]string // the names of their forms for arguments, if they have times
+	date       string            // the name of the built-in Date
 	keepsNulls bool              // see definitions.Script
 }
 
@@ -26,9 +28,11 @@ func typeScriptOf(s definitions.Script) string {
 	module := newScope(typeScriptTypes)
 	class := module.take(className(s))
 	ts := &typeScript{names: module.takeTypes(s.Named), keepsNulls: s.KeepsNulls}
+	ts.nameInputs(s, module)
 	fmt.Fprintf(ts, "// %s\n\nimport type * as tidelock from \"tidelock\";\n", header)
 	for _, t := range s.Named {
 		ts.declare(t.Shape())
+		ts.declareInput(t.Shape())
 	}
 	fmt.Fprintf(ts, "\n%sexport class %s {\n  readonly client: tidelock.Client;\n\n"+
 		"  constructor(client: tidelock.Client) {\n    this.client = client;\n  }\n",
@@ -126,6 +130,8 @@ func (ts *typeScript) alternatives(t *valuetype.Type, d direction) (list []strin
 			list = append(list, ts.alternatives(part, d)...)
 		}
 		return distinct(list)
+	case d == argument && ts.inputs[s.Name] != "":
+		return []string{ts.inputs[s.Name]}
 	case s.Name != "":
 		return []string{ts.names[s.Name]}
 	case s.Literal != nil:
@@ -170,7 +176,7 @@ func (ts *typeScript) tuple(parts []*valuetype.Type, d direction) string {
 // dictionary returns the forms of a table: with the keys 1…n it is an array, and with other integer
 // keys a Map.
 func (ts *typeScript) dictionary(s valuetype.Shape, d direction) (list []string) {
-	key, value := ts.typeOf(s.Key, d), ts.typeOf(s.Element, d)
+	key, value := ts.typeOf(s.Key, result), ts.typeOf(s.Element, d)
 	hasStrings, hasIntegers := keysOf(s.Key)
 	if hasOnlyLiterals(s.Key) {
 		return []string{fmt.Sprintf("{ [key in %s]?: %s }", key, value)}

@@ -164,4 +164,13 @@ end
 ---@return tidelock.Page<string, Iterator>
 function queries.nothing(after) return { rows = {} } end
 
+---@class Date
+---@field at tidelock.Time
+---@field later? Date[]
+
+---@param at tidelock.Time
+---@param date? Date
+---@return { at: tidelock.Time, date?: Date, other: any }
+function queries.dated(at, date, other) return { at = at, date = date, other = other } end
+
 return { name = "awkward", version = 1, commands = commands, queries = queries }

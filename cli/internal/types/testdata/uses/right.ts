@@ -43,5 +43,15 @@ export async function main(url: string): Promise<void> {
   for await (const page of a.pagesNothing()) empty.push(page);
   same(empty, [{ rows: [] }, { rows: [] }]);
   same(await a.maybe({ converted: ["k", 1] }), null);
+
+  const at = new Date(5);
+  const dated = await a.dated({ at, date: { at: 6, later: [{ at }] }, other: at });
+  same([dated.at + 1, dated.date?.later, dated.other], [6, [{ at: 5 }], at.toJSON()]);
+  same(await a.dated(dated), dated);
+  same(await a.client.query("dated", [at]), { at: 5 });
+  for await (const result of a.followDated({ at })) {
+    same(result.at, 5);
+    break;
+  }
   await a.client.close();
 }

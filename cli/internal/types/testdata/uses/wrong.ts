@@ -26,5 +26,7 @@ export async function f(shop: ShopClient, a: AwkwardClient, bank: BankClient) {
   a.maybe({ converted: [1, "k"] }); // wrong
   for await (const page of a.pagesVisits({ page: 2 })) page.rows[0][1].when; // wrong
   (await a.visits({ page: 2 })).rows[0][0].length; // wrong
+  a.visit({ id: new Date() }); // wrong
+  (await a.dated({ at: new Date() })).at.getTime(); // wrong
   bank.none(); // wrong
 }
