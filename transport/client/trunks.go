@@ -134,6 +134,16 @@ func (ts *trunks) forgetVersion(address string) {
 	}
 }
 
+// suspect is trunk.suspect for the trunk to an address, if there is one. The request may have used
+// another connection, so a client that polls the nodes also finds a silent one for its idle views.
+func (ts *trunks) suspect(address string, asked time.Time) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	if p := ts.byAddress[address]; p != nil && p.connected() {
+		p.trunk.suspect(asked)
+	}
+}
+
 // isDown reports whether a node is silent or could not be reached, and tries again to reach it.
 func (ts *trunks) isDown(e *endpoint) bool {
 	ts.mu.Lock()
