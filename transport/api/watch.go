@@ -124,7 +124,7 @@ func (w *watcher) step(ctx context.Context) error {
 		r = linearizable(r)
 	}
 	p, err := w.ask(ctx, r)
-	if err == nil && isProof {
+	if err == nil && isProof && !w.isHistoryFixed() {
 		_, err = w.learnHistory()
 	}
 	if err != nil {
@@ -227,6 +227,13 @@ func (w *watcher) ask(ctx context.Context, r core.Request) (page, error) {
 	})
 	w.page.Set(w.page.Bytes() + cap(p.events)*eventBytes)
 	return p, err
+}
+
+// isHistoryFixed reports whether learnHistory can learn nothing more, because the service of a
+// named machine has only one history. A gateway would poll the nodes for each status.
+func (w *watcher) isHistoryFixed() bool {
+	_, isNamed := w.streams.service.(core.MachineService)
+	return isNamed && w.named != 0
 }
 
 // learnHistory reads the history of the cluster. It returns an error if that is another one now.

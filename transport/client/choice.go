@@ -267,6 +267,9 @@ func (c *Client) askAll(n *count, limit time.Duration) {
 	if epoch != c.endpoints.epoch {
 		c.endpoints.direct.Store(nil) // first, so that it opens no new session
 		c.sessions.renew(c.endpoints.epoch)
+		if c.config.Changed != nil {
+			c.config.Changed()
+		}
 	}
 	c.mu.Unlock()
 	close(n.done)

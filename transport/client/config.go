@@ -68,6 +68,9 @@ type Config struct {
 	// Accept, if set, is called with the id of the node that has answered the handshake at an
 	// endpoint, or zero for a gateway. An error refuses the connection. Calls may overlap.
 	Accept func(endpoint string, node core.NodeID) error
+	// Changed, if set, is called when a connection to a node has ended, and when the client has
+	// followed its machine into another history. It must not block, nor use the client.
+	Changed func()
 
 	given  []string // the Endpoints of the user, where this package has replaced them
 	dialer *dialer  // made of Dial and Resolve, or that of the client whose connections are shared

@@ -75,7 +75,8 @@ type conn struct {
 	taken        uint64
 	timer        *time.Timer // runs expire
 	wake         time.Time
-	serverClosed bool // the server has announced that it is closing
+	serverClosed bool   // the server has announced that it is closing
+	onEnd        func() // see Config.Changed; may be nil
 	err          error
 	dead         atomic.Bool // err is set; read without mu
 }
@@ -122,6 +123,16 @@ func (c *conn) start(x *exchange, deadline time.Time) error {
 		c.timer.Reset(time.Until(deadline))
 	}
 	return nil
+}
+
+// notifyEnd has f called when the connection fails, or at once if it has failed.
+func (c *conn) notifyEnd(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.onEnd = f
+	if c.err != nil {
+		f()
+	}
 }
 
 // alive reports whether exchanges can be started.
@@ -477,6 +488,9 @@ func (c *conn) fail(err error) {
 	}
 	c.err = fmt.Errorf("connection to %s: %w", c.address, err)
 	c.dead.Store(true)
+	if c.onEnd != nil {
+		c.onEnd()
+	}
 	lost := c.waiting[c.head:]
 	for _, l := range c.lanes.delayed {
 		lost = append(lost, l.deferred...)

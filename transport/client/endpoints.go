@@ -389,6 +389,9 @@ func (c *Client) dial(e *endpoint, d *dialing) {
 		c.endpoints.changed = nil
 	}
 	c.mu.Unlock()
+	if d.conn != nil && c.config.Changed != nil {
+		conn.notifyEnd(c.config.Changed)
+	}
 	close(d.done)
 	if conn != nil && d.conn == nil {
 		conn.fail(core.ErrClosed)

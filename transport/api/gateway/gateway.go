@@ -3,11 +3,12 @@
 // package adds what needs a view of all nodes: readiness, requests for one node, and load balancing
 // of stale reads.
 //
-// Read next: nodes.go for that view, machines.go for machines other than the default, and
-// docs/clients/http.md for what clients see.
+// Read next: nodes.go for that view, machines.go and refresh.go for machines other than the
+// default, and docs/clients/http.md for what clients see.
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -28,6 +29,7 @@ type Gateway struct {
 	relay     *api.Relay // sends through routed
 	passwords *passwords
 	machines  *machines // nil in the gateway of a machine other than the default
+	host      *Gateway  // of the default machine; nil in that gateway itself
 	cancel    context.CancelFunc
 	running   sync.WaitGroup
 
@@ -50,10 +52,10 @@ func New(config client.Config) (*Gateway, error) {
 		config: config, ctx: ctx, opening: make(chan struct{}, maxOpening),
 		byName: map[string]*machine{},
 	}
-	p.poll(ctx)
+	p.poll(ctx, false)
 	p.asking.Wait()
 	p.publish()
-	g.running.Go(func() { p.watch(ctx, pollPause) }) // ends with Close
+	g.running.Go(func() { p.watch(ctx) }) // ends with Close
 	return g, nil
 }
 
@@ -85,7 +87,7 @@ type routed struct{ *Gateway }
 
 // Submit implements core.Service.
 func (g routed) Submit(requests []core.Request) {
-	v := g.view.Load()
+	v, all := g.view.Load(), cmp.Or(g.host, g.Gateway).view.Load()
 	for _, r := range requests {
 		route := client.Route{FirstHistory: true}
 		switch {
@@ -93,14 +95,14 @@ func (g routed) Submit(requests []core.Request) {
 			r.Caller.Replied(r.Token, core.Reply{Err: v.split})
 			continue
 		case r.Node != 0:
-			if route.Only = v.addresses[r.Node]; route.Only == "" {
+			if route.Only = cmp.Or(all.addresses[r.Node], v.addresses[r.Node]); route.Only == "" {
 				r.Caller.Replied(r.Token, core.Reply{
 					Err: fmt.Errorf("%w: the gateway reaches no node %d", api.ErrWrongNode, r.Node),
 				})
 				continue
 			}
 		case r.Kind == core.RequestDirectory:
-			route.Only = v.keeperOf(r.Data)
+			route.Only = all.keeperOf(r.Data)
 		case len(v.ready) > 0 && isSpread(&r):
 			route.First = v.ready[g.turn.Add(1)%uint64(len(v.ready))]
 		}

@@ -23,9 +23,9 @@ const (
 	// idleTime is how long the gateway of a machine is kept without a request. Where there is no room
 	// for another, leastIdleTime counts, in which even an idle stream has one.
 	idleTime, leastIdleTime = 5 * time.Minute, 2 * api.AliveTime
-	// machinePollPause is pollPause for such a gateway. Nodes without a replica are asked only in
-	// every relayPolls-th poll.
-	machinePollPause, relayPolls = time.Second, 16
+	// goneTime is how long the requests under way have to learn that their machine is gone. Closing
+	// its gateway at once would make the outcomes of commands unknown.
+	goneTime = time.Second
 )
 
 // machines has a gateway for each machine that clients use, apart from the default one.
@@ -52,6 +52,11 @@ type machine struct {
 	ctx  context.Context // ends with the service
 	end  context.CancelFunc
 	used atomic.Int64 // time of last use, in Unix ns
+
+	host    *Gateway              // of the default machine
+	round   atomic.Pointer[round] // the last poll
+	changes atomic.Uint64         // counts the calls of changed
+	demand  chan struct{}         // holds an element if a poll is wanted
 }
 
 // WrapMachines puts a layer, such as one for metrics, in front of each machine that OnMachine finds
@@ -76,6 +81,10 @@ func (g *Gateway) OnMachine(ctx context.Context, name string) (core.MachineServi
 			return nil, fmt.Errorf("%w: find machine %s: %w", client.ErrUnavailable, name, ctx.Err())
 		}
 		if m.err == nil {
+			m.refreshIf(ctx, m.isInDoubt)
+			if mayBeOld && m.ctx.Err() != nil {
+				continue
+			}
 			return m, nil
 		}
 		// A search that began before this call may have missed a machine that existed by then.
@@ -101,7 +110,7 @@ func (g *Gateway) machineOf(name string) (m *machine, isNew bool, err error) {
 		return nil, false, fmt.Errorf("%w: %d machines are in use through this gateway", core.ErrBusy,
 			maxMachines)
 	}
-	m = &machine{opened: make(chan struct{})}
+	m = &machine{opened: make(chan struct{}), host: g, demand: make(chan struct{}, 1)}
 	m.ctx, m.end = context.WithCancel(ms.ctx)
 	m.touch()
 	ms.byName[name] = m
@@ -142,34 +151,32 @@ func (ms *machines) wait() {
 
 // runMachine opens the gateway of a machine, and closes it when the machine is gone or idle.
 func (g *Gateway) runMachine(name string, m *machine, wrap func(core.Service) core.Service) {
-	if m.gateway, m.err = g.openMachine(m.ctx, name); m.err != nil {
+	p, err := g.openMachine(name, m)
+	m.err = err
+	if err != nil {
 		g.machines.forget(name, m)
 		close(m.opened)
 		return
 	}
-	m.service, m.history = m.gateway, m.gateway.History()
+	defer p.close()
+	m.gateway, m.service, m.history = p.Gateway, p.Gateway, p.History()
 	if wrap != nil {
 		m.service = wrap(m.gateway)
 	}
 	close(m.opened)
-	for m.ctx.Err() == nil && m.idle() < idleTime {
-		select {
-		case <-time.After(idleTime - m.idle()):
-		case <-m.gateway.restored:
-			m.end()
-		case <-m.ctx.Done():
-		}
-	}
+	isGone := m.pollOnDemand(p)
 	g.machines.forget(name, m)
-	_ = m.gateway.Close() // only fails requests
+	if isGone {
+		sleep(g.machines.ctx, goneTime)
+	}
 }
 
-// openMachine returns a gateway for a machine, once a node has answered for it.
-func (g *Gateway) openMachine(ctx context.Context, name string) (*Gateway, error) {
+// openMachine returns the poller of a new gateway for a machine, once a node has answered for it.
+func (g *Gateway) openMachine(name string, m *machine) (*poller, error) {
 	select {
 	case g.machines.opening <- struct{}{}:
 		defer func() { <-g.machines.opening }()
-	case <-ctx.Done():
+	case <-m.ctx.Done():
 		return nil, core.ErrClosed
 	}
 	v := g.view.Load()
@@ -178,22 +185,24 @@ func (g *Gateway) openMachine(ctx context.Context, name string) (*Gateway, error
 	}
 	config := g.machines.config
 	config.Machine, config.Cluster, config.Endpoints = name, v.origin.Cluster, g.client.Endpoints()
+	config.Changed = m.changed
 	c, err := g.client.Share(config)
 	if err != nil {
 		return nil, err
 	}
-	own, p, life := newGateway(c)
-	own.passwords, p.isOfMachine = g.passwords, true // for the nodes, all are one host
-	stop := context.AfterFunc(ctx, own.cancel)
-	defer stop()
-	if err := p.find(life); err != nil {
-		own.cancel()
-		p.asking.Wait()
-		_ = own.Close() // it has had no requests
+	own, p, _ := newGateway(c)
+	own.passwords, own.host = g.passwords, g // for the nodes, all are one host
+	if err := m.find(p); err != nil {
+		p.close()
 		return nil, err
 	}
-	own.running.Go(func() { p.watch(life, machinePollPause) }) // ends with Close
-	return own, nil
+	return p, nil
+}
+
+// close closes the gateway of a machine, and waits for the requests of its last poll.
+func (p *poller) close() {
+	_ = p.Close() // only fails requests
+	p.asking.Wait()
 }
 
 func (m *machine) touch()              { m.used.Store(time.Now().UnixNano()) }
@@ -202,14 +211,25 @@ func (m *machine) idle() time.Duration { return time.Since(time.Unix(0, m.used.L
 // Submit implements core.Service.
 func (m *machine) Submit(requests []core.Request) {
 	m.touch()
+	last := m.round.Load()
+	if m.isInDoubt(last) || m.isOld(last) && slices.ContainsFunc(requests, isRoutedByView) {
+		m.demandPoll()
+	}
 	m.service.Submit(requests)
 }
 
+// isRoutedByView reports whether the gateway chooses the node for a request, and not its client.
+func isRoutedByView(r core.Request) bool { return r.Node != 0 || isSpread(&r) }
+
 // Status implements core.Service.
-func (m *machine) Status() core.NodeStatus { return m.gateway.Status() }
+func (m *machine) Status() core.NodeStatus {
+	m.refreshIf(m.ctx, m.isOld)
+	return m.gateway.Status()
+}
 
 // StatusFor implements core.Guard.
 func (m *machine) StatusFor(ctx context.Context) (core.NodeStatus, error) {
+	m.refreshIf(ctx, m.isOld)
 	return m.gateway.StatusFor(ctx)
 }
 
@@ -228,37 +248,3 @@ func (m *machine) History() core.History { return m.history }
 
 // Dropped implements core.MachineService.
 func (m *machine) Dropped() <-chan struct{} { return m.ctx.Done() }
-
-// find makes the first poll for a machine. It returns when all nodes have answered, or pollPause
-// after the first has. The error says why the machine cannot be served.
-func (p *poller) find(ctx context.Context) error {
-	p.poll(ctx)
-	for first := (time.Time{}); first.IsZero() || time.Since(first) < pollPause; {
-		p.mu.Lock()
-		isOver := p.missing != nil || !slices.ContainsFunc(p.addresses, func(address string) bool {
-			return !p.polled[address].asked.IsZero()
-		})
-		p.mu.Unlock()
-		if isOver {
-			break
-		}
-		if first.IsZero() && len(p.publish().ids) > 0 {
-			first = time.Now()
-		}
-		select {
-		case <-p.answered:
-		case <-time.After(pollPause):
-		}
-	}
-	v := p.publish()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch {
-	case p.missing != nil:
-		return p.missing
-	case len(v.ids) == 0 || v.origin.History.ID == 0:
-		return fmt.Errorf("%w: no node answers for the machine: %v", client.ErrUnavailable,
-			cmp.Or(p.failure, v.split, core.ErrBusy))
-	}
-	return nil
-}

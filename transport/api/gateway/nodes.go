@@ -32,6 +32,7 @@ type view struct {
 	ids       []core.NodeID          // ids of the nodes that answered
 	replicas  []core.NodeID          // nodes that have the machine; ready lists only these
 
+	hasPrompt  bool  // a node has answered, and is not overdue
 	isReplaced bool  // only nodes of a sibling answer; see isSibling
 	split      error // why no node is used although some answer; see mixed
 }
@@ -57,9 +58,8 @@ const (
 // poller asks each node for its status by itself, so that one that hangs does not delay the others.
 type poller struct {
 	*Gateway
-	asking      sync.WaitGroup
-	isOfMachine bool          // polls a machine other than the default
-	answered    chan struct{} // signals the end of a request
+	asking   sync.WaitGroup
+	answered chan struct{} // signals the end of a request
 
 	mu        sync.Mutex
 	origin    client.Origin
@@ -77,21 +77,22 @@ type polled struct {
 	asked  time.Time // when the current request began; zero: none
 }
 
-// isOverdue reports whether the next answer takes much longer than the last.
-func (n *polled) isOverdue() bool {
-	return !n.asked.IsZero() && time.Since(n.asked) > pollPause+2*n.took
+// isOverdue reports whether the next answer takes much longer than the last. For a named
+// machine it is overdue at once, because the last answer may be minutes old.
+func (p *poller) isOverdue(n *polled) bool {
+	return !n.asked.IsZero() && (p.host != nil || time.Since(n.asked) > pollPause+2*n.took)
 }
 
-// watch polls the nodes until ctx ends or the history changes, or the machine is dropped.
-func (p *poller) watch(ctx context.Context, pause time.Duration) {
+// watch polls the nodes until ctx ends or the history changes.
+func (p *poller) watch(ctx context.Context) {
 	defer p.asking.Wait()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(pause):
+		case <-time.After(pollPause):
 		}
-		if !p.poll(ctx) || p.publish().isReplaced {
+		if !p.poll(ctx, true) || p.publish().isReplaced {
 			close(p.restored)
 			return
 		}
@@ -100,7 +101,7 @@ func (p *poller) watch(ctx context.Context, pause time.Duration) {
 
 // poll asks the nodes that are not being asked. It returns false instead if the history has
 // changed, or the machine is gone.
-func (p *poller) poll(ctx context.Context) bool {
+func (p *poller) poll(ctx context.Context, sparesRelays bool) bool {
 	origin, isFirst := p.client.Origin(ctx)
 	if !isFirst {
 		return false
@@ -118,7 +119,7 @@ func (p *poller) poll(ctx context.Context) bool {
 	for _, address := range p.addresses {
 		n := cmp.Or(p.polled[address], new(polled))
 		p.polled[address] = n
-		if n.asked.IsZero() && p.isDue(n) {
+		if n.asked.IsZero() && (!sparesRelays || p.isDue(n)) {
 			n.asked = time.Now()
 			p.asking.Go(func() { p.ask(ctx, address, n) }) // ends within pollTime
 		}
@@ -154,7 +155,7 @@ func (p *poller) ask(ctx context.Context, address string, n *polled) {
 		n.status = &status
 	} else {
 		p.failure = err
-		if p.isOfMachine && errors.Is(err, core.ErrNoMachine) &&
+		if p.host != nil && errors.Is(err, core.ErrNoMachine) &&
 			!errors.Is(err, client.ErrUnavailable) {
 			p.missing = err
 		}
@@ -184,15 +185,15 @@ func (p *poller) publish() *view {
 		case n.rank == absent:
 			stranger = last.status
 			v.isReplaced = v.isReplaced || isSibling(last.status, p.origin.History)
-		case last.isOverdue():
+		case p.isOverdue(last):
 			overdue = append(overdue, n)
 		default:
 			v.add(n)
 		}
 	}
-	hasPrompt := len(v.ids) > 0
+	v.hasPrompt = len(v.ids) > 0
 	for _, n := range overdue {
-		if hasPrompt {
+		if v.hasPrompt {
 			n.rank = notReady
 		}
 		v.add(n)
