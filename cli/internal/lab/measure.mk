@@ -29,6 +29,9 @@ $(DIR)/node-pg/usr/share/nodejs/pg:
 		apt-get download node-pg node-split2 node-xtend node-readable-stream && \
 		for package in *.deb; do dpkg -x "$$package" .; done
 
+workers: ## Python processes with one caller each beside PostgreSQL, also with a delay; needs postgresql, python3-psycopg2: FLAGS=
+	go run ./cli/internal/lab/clients workers $(OURS) -docs '$(PAGE)' -laps 5 -lap 700ms -warm-up 700ms $(FLAGS)
+
 endurance: ## Python and JavaScript through nginx, while leaders of 512 MiB are killed: CALLS=3000000 LIMIT=1h
 	go run ./cli/internal/lab/clients endurance -program '$(CURDIR)/tidelock' -dir '$(DIR)' \
 		-calls $(or $(CALLS),3000000) -limit $(or $(LIMIT),1h)

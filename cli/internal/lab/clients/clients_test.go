@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -27,14 +28,23 @@ func TestRowsHaveMediansAndTheirRatio(t *testing.T) {
 	}
 }
 
-func TestPageHasTheSection(t *testing.T) {
+func TestRowOfWorkersHasTheDelayOfEachSide(t *testing.T) {
+	r := workersResult{read, 16, [][]float64{{300}, {1200}},
+		[2]holding{{time.Millisecond, 2}, {3 * time.Millisecond, 5}}}
+	want := "| read | 16 | 0.50 / 0.60 ms | 300 ±0% | 1,200 ±0% | 0.25 |\n"
+	if got := r.row(); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestPageHasTheSections(t *testing.T) {
 	page, err := os.ReadFile("../../../../docs/reference/performance.md")
 	path := filepath.Join(t.TempDir(), "page")
 	if err == nil {
 		err = os.WriteFile(path, page, 0o600)
 	}
 	if err == nil {
-		err = section.Replace(path, "")
+		err = errors.Join(tableSection.Replace(path, ""), workersSection.Replace(path, ""))
 	}
 	if err != nil {
 		t.Error(err)

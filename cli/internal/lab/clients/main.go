@@ -2,9 +2,11 @@
 // installs them outside the checkout. It must run at the root of the module.
 //
 //	clients table       calls a second from one process, beside PostgreSQL
+//	clients workers     the same from processes with one caller each, also with a network's delay
 //	clients endurance   millions of calls through nginx, while leaders are killed
 //
-// The programs that make the calls are in callers. table.go and endurance.go describe the methods.
+// The programs that make the calls are in callers. table.go, teams.go and endurance.go describe the
+// methods.
 package main
 
 import (
@@ -35,7 +37,7 @@ type options struct {
 }
 
 var commands = map[string]func(context.Context, options) error{
-	"table": measureTable, "endurance": endure,
+	"table": measureTable, "workers": measureWorkers, "endurance": endure,
 }
 
 func main() {
@@ -47,7 +49,7 @@ func main() {
 
 func run(args []string) (err error) {
 	if len(args) == 0 || commands[args[0]] == nil {
-		return errors.New("the first argument must be table or endurance")
+		return errors.New("the first argument must be table, workers or endurance")
 	}
 	o, err := parse(args[1:])
 	if err != nil {
@@ -70,14 +72,14 @@ func parse(args []string) (o options, err error) {
 	f := flag.NewFlagSet("clients", flag.ExitOnError)
 	f.StringVar(&o.program, "program", "./tidelock", "the program tidelock")
 	f.StringVar(&o.python, "python", cmp.Or(os.Getenv("PYTHON"), "/usr/bin/python3"),
-		"an interpreter with pip and, for table, psycopg2 and asyncpg")
+		"an interpreter with pip and, for the tables, psycopg2 and asyncpg")
 	f.StringVar(&o.dir, "dir", "/var/tmp", "a directory on a disk, for the data")
 	f.DurationVar(&o.limit, "limit", time.Hour, "fail after this time")
-	f.StringVar(&o.docs, "docs", "", "table: write the figures into this page")
-	f.StringVar(&o.postgres, "postgres", "/usr/lib/postgresql/15/bin", "table: PostgreSQL's programs")
-	f.IntVar(&o.laps, "laps", 3, "table: the laps of each side of a row")
-	f.DurationVar(&o.lap, "lap", 3*time.Second, "table: the measured time of a lap")
-	f.DurationVar(&o.warmUp, "warm-up", 2*time.Second, "table: the time of a side before its laps")
+	f.StringVar(&o.docs, "docs", "", "tables: write the figures into this page")
+	f.StringVar(&o.postgres, "postgres", "/usr/lib/postgresql/15/bin", "tables: PostgreSQL's programs")
+	f.IntVar(&o.laps, "laps", 3, "tables: the laps of each side of a row")
+	f.DurationVar(&o.lap, "lap", 3*time.Second, "tables: the measured time of a lap")
+	f.DurationVar(&o.warmUp, "warm-up", 2*time.Second, "tables: the time of a side before its laps")
 	f.IntVar(&o.calls, "calls", 3_000_000, "endurance: the calls of all clients together")
 	_ = f.Parse(args) // exits after an error
 	if f.NArg() > 0 || o.laps < 1 || o.lap <= 0 || o.calls < minCalls {

@@ -33,14 +33,18 @@ const (
 // postgres is a primary and two standbys, of which one must sync each commit.
 type postgres struct {
 	programs, dir string
-	ports         []int // the primary's is the first
+	ports         []int  // the primary's is the first
+	address       string // of the primary, for drivers and standbys
 	servers       []server
 }
 
 // start starts the servers. The caller calls stop, also after an error.
-func (pg *postgres) start(ctx context.Context, o options) (err error) {
+func (pg *postgres) start(ctx context.Context, o options, via route) (err error) {
 	pg.programs, pg.dir = o.postgres, filepath.Join(o.dir, "postgres")
 	if pg.ports, err = testcluster.FreePorts(nodes); err != nil {
+		return err
+	}
+	if pg.address, err = via(fmt.Sprint("127.0.0.1:", pg.ports[0])); err != nil {
 		return err
 	}
 	if err := pg.makeDir(ctx); err != nil {
@@ -93,9 +97,6 @@ func (pg *postgres) checkDurability(ctx context.Context) error {
 	return nil
 }
 
-// address returns that of the primary.
-func (pg *postgres) address() string { return fmt.Sprint("127.0.0.1:", pg.ports[0]) }
-
 func (pg *postgres) stop() {
 	for _, s := range pg.servers {
 		s.stop()
@@ -105,9 +106,6 @@ func (pg *postgres) stop() {
 // makeDir makes a directory that the user of the servers owns.
 func (pg *postgres) makeDir(ctx context.Context) error {
 	if err := os.Mkdir(pg.dir, 0o700); err != nil || os.Geteuid() != 0 {
-		return err
-	}
-	if err := os.Chmod(filepath.Dir(pg.dir), 0o711); err != nil {
 		return err
 	}
 	_, err := output(exec.CommandContext(ctx, "chown", "postgres", pg.dir))
@@ -122,7 +120,8 @@ func (pg *postgres) add(ctx context.Context, words ...string) error {
 		return err
 	}
 	c := pg.command(context.WithoutCancel(ctx), "postgres", "-D", data, "-p", strconv.Itoa(port),
-		"-h", "127.0.0.1", "-k", "", "-N", strconv.Itoa(maxConnections))
+		"-h", "127.0.0.1", "-k", "", "-N", strconv.Itoa(maxConnections),
+		"-c", "primary_conninfo=postgresql://postgres@"+pg.address) // the primary ignores it
 	s, err := serve(ctx, c, syscall.SIGQUIT, data+".log", port)
 	if err == nil {
 		pg.servers = append(pg.servers, s)

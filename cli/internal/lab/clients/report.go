@@ -7,8 +7,8 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
-// section is in the page of figures.
-const section testcluster.Section = "clients"
+// The sections of the page of figures.
+const tableSection, workersSection testcluster.Section = "clients", "workers"
 
 // tableHead describes what bench.checkDurability checks.
 const tableHead = `
@@ -25,6 +25,38 @@ Calls a second ± half the range of the laps:
 | load | callers | Tidelock | PostgreSQL | ratio | PostgreSQL through |
 |---|---|---|---|---|---|
 `
+
+const workersHead = `
+Calls a second ± half the range of the laps:
+
+| load | processes | delay | Tidelock | PostgreSQL | ratio |
+|---|---|---|---|---|---|
+`
+
+const tripsTable = `
+| one-way trips of | a transfer | a read | a ` + "`lease`" + ` read |
+|---|---|---|---|
+| Tidelock | %d | %d | %d |
+| PostgreSQL | %d | %d | – |
+`
+
+// workersResult has the figures of Tidelock, and then of PostgreSQL, for one row of workers.
+type workersResult struct {
+	load      string
+	processes int
+	rates     [][]float64 // of each lap
+	held      [2]holding  // zero without a relay
+}
+
+func (r workersResult) row() string {
+	delay := "none"
+	if r.held != [2]holding{} {
+		delay = fmt.Sprintf("%.2f / %.2f ms", 1000*r.held[0].mean().Seconds(),
+			1000*r.held[1].mean().Seconds())
+	}
+	return fmt.Sprintf("| %s | %d | %s | %s | %s | %.2f |\n", r.load, r.processes, delay,
+		figure(r.rates[0]), figure(r.rates[1]), median(r.rates[0])/median(r.rates[1]))
+}
 
 // result has the calls a second of each lap of a contest under one load.
 type result struct {

@@ -7,16 +7,9 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
-	"runtime"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
-	"github.com/tidelock-raft/tidelock/core"
 )
 
 const (
@@ -24,7 +17,7 @@ const (
 	accounts = 100_000
 	fillStep = 1000 // accounts in one command
 
-	transfer, read = "transfer", "read" // the loads
+	transfer, read, leaseRead = "transfer", "read", "lease" // the loads
 )
 
 // crowd is a process with concurrent callers.
@@ -88,111 +81,33 @@ func (r rater) lap(_ context.Context, d time.Duration) (rate float64, err error)
 	return rate, err
 }
 
-// bench has the two systems of the table.
-type bench struct {
-	options
-	project  project
-	cluster  *testcluster.Cluster
-	postgres postgres
-}
-
-func measureTable(ctx context.Context, o options) (err error) {
-	b, begin := &bench{options: o}, time.Now()
-	if b.project, err = install(ctx, o); err != nil {
-		return err
-	}
-	drivers, err := b.drivers(ctx)
+func measureTable(ctx context.Context, o options) error {
+	b, err := newBench(ctx, o,
+		[]string{o.python, "-c", "import asyncpg; print('asyncpg', asyncpg.__version__)"},
+		[]string{"node", "-p",
+			"`Node ${process.versions.node} with pg ${require('pg/package.json').version}`"})
 	if err != nil {
 		return err
 	}
-	defer b.postgres.stop()
-	if err := b.postgres.start(ctx, o); err != nil {
+	if err := b.withServers(ctx, b.table); err != nil {
 		return err
 	}
-	if b.cluster, err = startNodes(ctx, o, b.project, tableMiB); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, b.cluster.Close()) }()
-	for first := 1; first <= accounts; first += fillStep {
-		args := fmt.Sprintf("[%d,%d]", first, fillStep)
-		if _, err := ask(ctx, b.cluster.Members()[0], "commands/fill", args); err != nil {
-			return err
-		}
-	}
-	table, err := b.table(ctx)
-	if err != nil {
-		return err
-	}
-	footer := fmt.Sprintf("\nMeasured %s in %v. %d processors, %s; %s. Medians of %d laps of %v, "+
-		"after a warm-up of %v.\n", time.Now().UTC().Format("2006-01-02 15:04 UTC"),
-		time.Since(begin).Round(time.Second), runtime.NumCPU(), runtime.Version(), drivers, o.laps,
-		o.lap, o.warmUp)
-	fmt.Print(footer)
-	if o.docs == "" {
-		return nil
-	}
-	return section.Replace(o.docs, table+footer)
-}
-
-// drivers returns the versions of PostgreSQL and its drivers, or an error if one is missing.
-func (b *bench) drivers(ctx context.Context) (string, error) {
-	var list []string
-	for _, words := range [][]string{
-		{b.options.postgres + "/postgres", "--version"},
-		{"node", "-p", "`Node ${process.versions.node} with pg ${require('pg/package.json').version}`"},
-		{b.python, "-c", "import asyncpg, platform, psycopg2; print('Python', " +
-			"platform.python_version(), 'with psycopg2', psycopg2.__version__.split()[0], " +
-			"'and asyncpg', asyncpg.__version__)"},
-	} {
-		text, err := output(b.project.command(ctx, words...))
-		if err != nil {
-			return "", err
-		}
-		list = append(list, text)
-	}
-	version, _, _ := strings.Cut(strings.TrimPrefix(list[0], "postgres (PostgreSQL) "), " ")
-	list[0] = "PostgreSQL " + version
-	return strings.Join(list, ", "), nil
+	return b.publish(tableSection)
 }
 
 // table runs all contests, and prints their rows as they are measured.
-func (b *bench) table(ctx context.Context) (string, error) {
-	if err := b.checkDurability(ctx); err != nil {
-		return "", err
-	}
-	text := tableHead
-	fmt.Print(text)
+func (b *bench) table(ctx context.Context) error {
+	b.print(tableHead)
 	for _, load := range []string{transfer, read} {
 		for _, c := range contests {
 			r, err := b.run(ctx, c.under(load), load)
 			if err != nil {
-				return "", fmt.Errorf("%s, %s: %w", load, c.label, err)
+				return fmt.Errorf("%s, %s: %w", load, c.label, err)
 			}
-			fmt.Print(r.rows())
-			text += r.rows()
+			b.print(r.rows())
 		}
 	}
-	return text, b.checkDurability(ctx)
-}
-
-// checkDurability returns an error unless each system has three replicas, and waits for two.
-func (b *bench) checkDurability(ctx context.Context) error {
-	for _, entry := range os.Environ() {
-		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "RAFT_") {
-			return fmt.Errorf("unset %s: the nodes must have default flags", name)
-		}
-	}
-	status, err := b.cluster.Agree(ctx)
-	if err != nil {
-		return err
-	}
-	voters := slices.DeleteFunc(status.Members, func(m core.MemberStatus) bool {
-		return m.Role != "voter"
-	})
-	if len(voters) != nodes {
-		return fmt.Errorf("the cluster has %d voters, want %d", len(voters), nodes)
-	}
-	return b.postgres.checkDurability(ctx)
+	return nil
 }
 
 // run measures one contest.
@@ -212,7 +127,7 @@ func (b *bench) run(ctx context.Context, c contest, load string) (result, error)
 		if r.driver == "" {
 			theirs, err = newPgbench(&b.postgres, r.pipeline, load)
 		} else {
-			theirs, err = b.startRater(ctx, c.crowd, r.driver, b.postgres.address(), load)
+			theirs, err = b.startRater(ctx, c.crowd, r.driver, b.postgres.address, load)
 		}
 		if err != nil {
 			return result{}, err

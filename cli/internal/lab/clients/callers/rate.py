@@ -2,6 +2,8 @@
 
 usage: rate.py threads tidelock|psycopg2 HOST:PORT transfer|read CALLERS ACCOUNTS
        rate.py asyncio tidelock|asyncpg HOST:PORT transfer|read CALLERS ACCOUNTS
+
+Tidelock also takes several addresses with commas between them, and the load lease.
 """
 
 import asyncio
@@ -18,7 +20,8 @@ KIND, DRIVER, ADDRESS, LOAD = sys.argv[1:5]
 CALLERS, ACCOUNTS = map(int, sys.argv[5:7])
 
 DATABASE = f"postgresql://postgres@{ADDRESS}?sslmode=disable"
-IS_READ = LOAD == "read"
+URLS = [f"http://{address}" for address in ADDRESS.split(",")]
+IS_READ = LOAD != "transfer"
 SQL = "select n from balances where id = $1" if IS_READ else "select transfer($1, $2, 1)"
 
 
@@ -36,6 +39,8 @@ def check(result: object) -> None:
 
 
 def tidelock_caller(client: "tidelock.Client | tidelock.AsyncClient") -> Callable[[], Any]:
+    if LOAD == "lease":
+        return lambda: client.query("balance", [account()], read="lease")
     if IS_READ:
         return lambda: client.query("balance", [account()])
     return lambda: client.call("transfer", [account(), account(), 1])
@@ -61,7 +66,7 @@ async def asyncpg_caller() -> Callable[[], Any]:
 
 def with_threads() -> None:
     if DRIVER == "tidelock":
-        callers = [tidelock_caller(tidelock.Client(f"http://{ADDRESS}"))] * CALLERS
+        callers = [tidelock_caller(tidelock.Client(URLS))] * CALLERS
     else:
         callers = [psycopg2_caller() for _ in range(CALLERS)]
 
@@ -80,7 +85,7 @@ def with_threads() -> None:
 
 async def with_asyncio() -> None:
     if DRIVER == "tidelock":
-        callers = [tidelock_caller(tidelock.AsyncClient(f"http://{ADDRESS}"))] * CALLERS
+        callers = [tidelock_caller(tidelock.AsyncClient(URLS))] * CALLERS
     else:
         callers = [await asyncpg_caller() for _ in range(CALLERS)]
 
