@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -34,9 +35,11 @@ type object = map[string]any
 type task struct {
 	URLs    []string
 	Options object // of the client; token_file is read for each attempt, and ca names an authority
+	On      string // the machine of a view; default: the client itself
 	// Verb is a method of the client, by its name in Python, or one of these:
 	//   - crowd: each of Callers makes Count calls. It prints the number of different results.
 	//   - follow_many: follows the query for each of Args, until its result is not zero.
+	//   - index: prints that property.
 	Verb, Name     string
 	Args           any
 	With           object // the options of the method; status prints online and offline
@@ -44,6 +47,7 @@ type task struct {
 }
 
 func (k task) at(urls ...string) task { k.URLs = urls; return k }
+func (k task) on(machine string) task { k.On = machine; return k }
 
 // with adds an option of the method.
 func (k task) with(name string, v any) task { k.With = merged(k.With, name, v); return k }
@@ -134,15 +138,20 @@ func (d *driver) next() string {
 	return strings.TrimSuffix(line, "\n")
 }
 
+// rest returns what follows an unexpected line, such as a traceback.
+func (d *driver) rest() string {
+	_ = d.out.SetReadDeadline(time.Now().Add(time.Second))
+	text, _ := d.lines.ReadString(0) // ends with the deadline
+	return text
+}
+
 // expect checks the first words of the next lines, and returns the last word.
 func (d *driver) expect(lines ...string) (last string) {
 	d.t.Helper()
 	for _, want := range lines {
 		got := d.next()
 		if !strings.HasPrefix(got+" ", want+" ") {
-			_ = d.out.SetReadDeadline(time.Now().Add(time.Second))
-			rest, _ := d.lines.ReadString(0) // such as a traceback
-			d.t.Fatalf("%+v: got %s, want %s\n%s", d.task, got, want, rest)
+			d.t.Fatalf("%+v: got %s, want %s\n%s", d.task, got, want, d.rest())
 		}
 		if got != "." {
 			last = got[strings.LastIndexByte(got, ' ')+1:]
@@ -195,6 +204,13 @@ func startApp(t *testing.T, p *Programs, nodes int, flags ...string) app {
 	}
 	a.nodes[leader-1].http(t, "POST", "/v1/commands/add", `["ready"]`)
 	return a
+}
+
+func (a app) startGateway(t *testing.T) (url string) {
+	address := fmt.Sprint("127.0.0.1:", FreePorts(t, 1)[0])
+	programs.Start(t, a.Dir, "tidelock", "gateway", "--listen", address, "--nodes", a.Endpoints()).
+		WaitFor(t, "gateway is running")
+	return "http://" + address
 }
 
 func (a app) task(verb, name string, args ...any) task {

@@ -49,13 +49,6 @@ func (c tenants) run(t *testing.T, part string, urls ...string) {
 	}
 }
 
-func (c tenants) startGateway(t *testing.T) (url string) {
-	address := fmt.Sprint("127.0.0.1:", FreePorts(t, 1)[0])
-	programs.Start(t, c.Dir, "tidelock", "gateway", "--listen", address, "--nodes", c.Endpoints()).
-		WaitFor(t, "gateway is running")
-	return "http://" + address
-}
-
 func TestSDKViewsShareAClient(t *testing.T) {
 	c := startTenants(t, programs, 3, 6)
 	t.Run("nodes", func(t *testing.T) { c.run(t, "views", c.urls...) })

@@ -3,154 +3,163 @@
 package e2e
 
 import (
-	"bytes"
-	"context"
+	"cmp"
+	"encoding/json"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net/http"
-	"net/http/httptest"
+	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
 )
 
-// network is a proxy that passes each request to any node, and loses, delays or repeats some.
-type network struct {
-	URL     string
-	nodes   []string
-	batches atomic.Int64 // that a node has answered
-	copies  sync.WaitGroup
+const batchesBetween = 150 // two changes of the cluster
+
+var orderMachines = []string{core.DefaultMachine, "shop", "club"}
+
+// orderRun has a cluster, and programs that write to all its machines through a network.
+type orderRun struct {
+	app
+	t        *testing.T
+	network  network
+	tokens   map[string]string
+	writers  map[string]*driver // by language
+	outcomes map[journal][]appended
+	counts   map[string]int // for the log
 }
 
-const (
-	faultEvery = 25 // each kind of fault hits one of so many requests
-	maxDelay   = 200 * time.Millisecond
-)
-
-func newNetwork(t *testing.T, nodes ...string) *network {
-	n := &network{nodes: nodes}
-	server := httptest.NewServer(n)
-	t.Cleanup(func() { server.CloseClientConnections(); server.Close(); n.copies.Wait() })
-	n.URL = server.URL
-	return n
+// TestSDKKeepsOrderOnAFaultyNetwork, and applies each command once, while leaders move and are
+// killed, and while sessions are closed.
+func TestSDKKeepsOrderOnAFaultyNetwork(t *testing.T) {
+	t.Run("nodes", func(t *testing.T) {
+		r := newOrderRun(t)
+		var urls []string
+		for _, node := range r.urls {
+			urls = append(urls, r.network.proxy(t, node))
+		}
+		r.run(urls...)
+	})
+	t.Run("balancer", func(t *testing.T) {
+		r := newOrderRun(t)
+		r.run(r.network.proxy(t, append(r.urls, r.startGateway(t))...))
+	})
 }
 
-func (n *network) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	body, _ := io.ReadAll(r.Body)
-	// A copy goes on when its client has left.
-	ctx, cancel := context.WithTimeout(context.Background(), Patience)
-	twin := r.Clone(ctx)
-	pass := func(w http.ResponseWriter, r *http.Request, delay time.Duration) {
-		<-time.After(delay)
-		r.Body = io.NopCloser(bytes.NewReader(body))
-		passTo(n.nodes[rand.IntN(len(n.nodes))]).ServeHTTP(w, r)
-	}
-	repeat := func() {
-		n.copies.Go(func() { defer cancel(); pass(httptest.NewRecorder(), twin, rand.N(maxDelay)) })
-	}
-	var delay time.Duration
-	switch rand.IntN(faultEvery) {
-	case 0: // the request is lost
-		cancel()
-		panic(http.ErrAbortHandler)
-	case 1: // the response is lost
-		cancel()
-		pass(httptest.NewRecorder(), r, 0)
-		panic(http.ErrAbortHandler)
-	case 2: // the request arrives after its client has gone on
-		repeat()
-		panic(http.ErrAbortHandler)
-	case 3:
-		repeat()
-	case 4:
-		delay = rand.N(maxDelay)
-		fallthrough
-	default:
-		cancel()
-	}
-	pass(w, r, delay)
-	if w.Header().Get("Content-Type") == "application/x-ndjson" {
-		n.batches.Add(1)
-	}
-}
-
-// writers is a program that makes commands until its input ends, and checks their results.
-type writers struct {
-	input   io.Closer
-	process *Process
-	lines   int // each has the name of a counter, and the number of its commands
-}
-
-func startWriters(t *testing.T, lines int, words ...string) writers {
-	command := inSDK(t, words...)
-	input, err := command.StdinPipe()
+func newOrderRun(t *testing.T) *orderRun {
+	script, err := filepath.Abs("testdata/journal.lua")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return writers{input, launch(t, command), lines}
+	r := &orderRun{t: t, outcomes: map[journal][]appended{}, counts: map[string]int{}}
+	r.Cluster = programs.Cluster(t, 3, "--script", script)
+	r.Leader(t)
+	for _, n := range r.Nodes() {
+		r.urls = append(r.urls, "http://"+n.API)
+	}
+	for _, machine := range orderMachines[1:] {
+		r.says(t, "machine create "+machine+" --script "+script, exit.OK, "OK")
+	}
+	return r
 }
 
-// finish checks that the program has no complaint, and that no further copy was applied.
-func (w writers) finish(t *testing.T, count func(name, want string)) {
-	w.input.Close()
-	code := w.process.Wait(t)
-	lines := strings.Split(strings.TrimSpace(w.process.Output()), "\n")
-	if code != exit.OK || len(lines) != w.lines {
-		t.Errorf("got exit code %d, and\n%.2000s", code, w.process.Output())
-		return
+// run makes ORDER_ROUNDS rounds, by default one, and checks all journals.
+func (r *orderRun) run(urls ...string) {
+	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("ORDER_ROUNDS"), "1"))
+	if err != nil || rounds < 1 {
+		r.t.Fatal("ORDER_ROUNDS must be a positive number")
 	}
-	t.Log(lines)
-	for _, line := range lines {
-		name, want, _ := strings.Cut(line, " ")
-		if want == "0" {
-			t.Errorf("%s has made no command", name)
+	r.startWriters(strings.Join(urls, ","))
+	for range rounds {
+		r.load() // in the sessions that the clients have
+		r.network.setClosing(true)
+		r.load(expiredSession, "Refused session_expired") // the latter after several closes in a row
+		r.network.setClosing(false)
+		r.network.closeAll(r.t, r.urls[0])
+		r.load() // a session that was closed in a pause makes no command Unknown
+	}
+	for _, w := range r.writers {
+		w.in.Close()
+		w.expect("closed")
+	}
+	r.network.copies.Wait()
+	for j, outcomes := range r.outcomes {
+		if err := checkJournal(j.read(r.t, r.Node(1), r.tokens["root"]), outcomes); err != nil {
+			r.t.Errorf("%s on %s: %v", j.Writer, j.Machine, err)
 		}
-		count(name, want)
+	}
+	counts, _ := json.Marshal(r.counts) // cannot fail
+	r.t.Logf("%d journals, %d batches, %d faults, %d closes of sessions, %s", len(r.outcomes),
+		r.network.batches.Load(), r.network.faults.Load(), r.network.closed.Load(), counts)
+}
+
+func (r *orderRun) startWriters(urls string) {
+	t, machines := r.t, strings.Join(orderMachines, ",")
+	r.tokens = r.enableAccess(t, "ann", "bo", "cy")
+	t.Setenv("RAFT_TOKEN", r.tokens["root"])
+	for _, user := range []string{"ann", "bo", "cy"} {
+		r.says(t, "role grant "+user+" write --on-machine *", exit.OK, "OK")
+	}
+	renewed := func(user string) string {
+		return strings.TrimSpace(r.says(t, "token create "+user, exit.OK, "tl."))
+	}
+	r.writers = map[string]*driver{
+		"JavaScript": startDriver(t, []string{"node", "--no-warnings", "order.mjs", urls, machines,
+			r.tokens["ann"], renewed("ann"), r.tokens["bo"], renewed("bo")}),
+		"Python": startDriver(t, []string{python(), "-u", "order.py", urls, machines, r.tokens["cy"]}),
 	}
 }
 
-// TestSDKKeepsOrderOnAFaultyNetwork, and applies each command once, while leaders are killed.
-func TestSDKKeepsOrderOnAFaultyNetwork(t *testing.T) {
-	const kills, batchesBetween = 3, 300
-	a := startApp(t, programs, 3)
-	gateway := fmt.Sprint("127.0.0.1:", FreePorts(t, 1)[0])
-	programs.Start(t, a.Dir, "tidelock", "gateway", "--listen", gateway, "--nodes", a.Endpoints()).
-		WaitFor(t, "gateway is running")
-	tokens := a.enableAccess(t, "ann", "bo", "cy")
-	root := fileWith(t, "root", tokens["root"])
-	t.Setenv("RAFT_TOKEN", tokens["root"])
-	renewed := func(user string) string {
-		return strings.TrimSpace(a.says(t, "token create "+user+" --token-file "+root, exit.OK, "tl."))
+// load makes the writers work while the leaders change, and then pause. Commands may end with the
+// allowed errors.
+func (r *orderRun) load(allowed ...string) {
+	for _, w := range r.writers {
+		fmt.Fprintln(w.in, "write")
+		w.expect("writing")
 	}
-	n := newNetwork(t, append(a.urls, "http://"+gateway)...)
-	all := []writers{
-		startWriters(t, 2, "node", "--no-warnings", "order.mjs", n.URL,
-			tokens["ann"], renewed("ann"), tokens["bo"], renewed("bo")),
-		startWriters(t, 8, python(), "order.py", n.URL, tokens["cy"]),
+	var leader *Node
+	r.awaitProgress()
+	for _, i := range rand.Perm(len(orderMachines)) {
+		leader = r.nodes[rand.IntN(len(r.nodes))]
+		r.moveLeader(r.t, orderMachines[i], leader.ID)
+		r.counts["transfers"]++
 	}
-	progress := func() {
-		goal := n.batches.Load() + batchesBetween
-		Eventually(t, "batches", func() bool { return n.batches.Load() >= goal })
+	r.awaitProgress()
+	leader.Kill(r.t)
+	r.counts["kills"]++
+	r.awaitProgress()
+	leader.Restart(r.t)
+	r.awaitProgress()
+	for _, w := range r.writers {
+		fmt.Fprintln(w.in, "pause")
 	}
-	for range kills {
-		progress()
-		leader := a.Node(a.Leader(t))
-		leader.Kill(t)
-		progress()
-		leader.Restart(t)
+	for language := range r.writers {
+		r.collect(language, allowed)
 	}
-	progress()
-	d := newDriver(t, "node")
-	for _, w := range all {
-		w.finish(t, func(name, want string) {
-			d.want(a.count(name).using("token", tokens["root"]), want)
-		})
+}
+
+func (r *orderRun) awaitProgress() {
+	goal := r.network.batches.Load() + batchesBetween
+	Eventually(r.t, "batches", func() bool { return r.network.batches.Load() >= goal })
+}
+
+// collect reads the outcomes of a program that pauses.
+func (r *orderRun) collect(language string, allowed []string) {
+	var outcomes []appended
+	line := r.writers[language].next()
+	if json.Unmarshal([]byte(line), &outcomes) != nil || len(outcomes) == 0 {
+		r.t.Fatalf("%s: got %s, want outcomes\n%s", language, line, r.writers[language].rest())
+	}
+	for _, o := range outcomes {
+		if o.Error != "" && !slices.Contains(allowed, o.Error) {
+			r.t.Fatalf("%s, after %d kills: %+v", language, r.counts["kills"], o)
+		}
+		r.outcomes[o.journal] = append(r.outcomes[o.journal], o)
+		r.counts[language+" "+cmp.Or(o.Error, "results")]++
 	}
 }
 

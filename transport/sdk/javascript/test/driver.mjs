@@ -53,10 +53,12 @@ async function stream(client, { Verb, Name, Args, Count }, { status, ...options 
   }
 }
 
-async function carryOut(client, task) {
-  const { Verb, Name, Args, With } = task;
+async function carryOut(root, task) {
+  const { On, Verb, Name, Args, With } = task;
+  const client = On ? root.on(On) : root;
   const options = Object.fromEntries(Object.entries(With).map(([name, v]) => [camel(name), v]));
-  if (Verb === "call" || Verb === "query") show(await client[Verb](Name, Args, options));
+  if (Verb === "index") show(client.index);
+  else if (Verb === "call" || Verb === "query") show(await client[Verb](Name, Args, options));
   else await ({ crowd, follow_many: followMany }[Verb] || stream)(client, task, options);
 }
 

@@ -1,18 +1,22 @@
-// order.mjs URL TOKEN...: starts commands without waiting for earlier ones, until its input ends.
-// The tokens are two of each user. cli/internal/lab/e2e/sdk_order_test.go runs it.
+// order.mjs URL,... MACHINE,... TOKEN...: starts commands without waiting for earlier ones. The
+// tokens are two of each user.
 //
-// The command add returns a count, so the n-th that is started must return n.
+// A line of the input starts the writers. The next line makes them pause, and the outcomes are
+// printed. cli/internal/lab/e2e/sdk_order_test.go runs the program, and checks the outcomes.
 
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
+import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
 import { Client, TidelockError } from "tidelock";
 
-const [url, ...tokens] = process.argv.slice(2);
+const [urls, machines] = process.argv.slice(2, 4).map((list) => list.split(","));
+const tokens = process.argv.slice(4);
 const current = new AsyncLocalStorage();
 const sometimes = (n) => Math.random() * n < 1;
-let isOver = false;
-process.stdin.on("end", () => (isOver = true)).resume();
+const anyOf = (list) => list[Math.floor(Math.random() * list.length)];
+let isPaused = true;
+let lastNumber = 0;
 
 async function token() {
   const chosen = current.getStore();
@@ -20,43 +24,61 @@ async function token() {
   return chosen;
 }
 
-const client = new Client(url, { token, attempt: 2, timeout: 120 });
+const client = new Client(urls, { token, attempt: 2, timeout: 120 });
 
 /** Starts a command that is refused, waits, or is given up. None may hold up later ones. */
-function disturb(name) {
-  const [command, args, options] = [
-    ["refuse", ["no"], {}], ["take", ["none"], { wait: 1 }], ["add", [`${name} lost`], { timeout: 0.01 }],
-    ["add", { unknown: 1 }, {}],
-  ][Math.floor(Math.random() * 4)];
-  return client.call(command, args, options).catch((error) => assert.ok(error instanceof TidelockError));
+function disturb() {
+  const call = anyOf([
+    ["refuse", []], ["take", [], { wait: 1 }], ["append", ["lost", 0], { timeout: 0.01 }],
+    ["append", { unknown: 1 }],
+  ]);
+  return client.on(anyOf(machines)).call(...call).catch((error) => assert.ok(error instanceof TidelockError));
 }
 
-/** Resolves to the results of a user's commands, in the order of their starts. */
-async function write(name, own, hasKeys) {
-  const [results, others] = [[], []];
+/** Starts a command, and resolves to its outcome. */
+async function append(writer, hasKey) {
+  const outcome = { Machine: anyOf(machines), Writer: writer, Number: ++lastNumber, IsUnordered: hasKey };
+  const [view, key] = [client.on(outcome.Machine), hasKey ? `k${outcome.Number}` : undefined];
+  try {
+    outcome.Place = await view.call("append", [writer, outcome.Number], { key });
+  } catch (error) {
+    if (!(error instanceof TidelockError)) throw error;
+    return { ...outcome, Error: `${error.name} ${error.code}` };
+  }
+  if (sometimes(30)) assert.ok(await view.query("length", [writer]) >= outcome.Place);
+  return outcome;
+}
+
+/** Resolves to the outcomes of a user's commands, in the order of their starts. */
+async function write(writer, own, hasKeys) {
+  const [outcomes, others] = [[], []];
   const start = () => {
-    const key = hasKeys && sometimes(5) ? `${name}-${results.length}` : undefined;
-    results.push(client.call("add", [name], { key }).then((count) => ({ key, count })));
-    if (sometimes(30)) others.push(disturb(name));
+    outcomes.push(append(writer, hasKeys && sometimes(5)));
+    if (sometimes(30)) others.push(disturb());
   };
-  for (let wave = 0; !isOver; wave++) {
+  for (let wave = 0; !isPaused; wave++) {
     const renewed = own[Math.floor(wave / 20) % own.length];
     for (let n = Math.random() * 8; n > 0; n--) current.run(renewed, start);
     await setTimeout(Math.random() * 10);
-    await results[results.length - 200];
+    await outcomes[outcomes.length - 200];
   }
   await Promise.all(others);
-  return Promise.all(results);
+  return Promise.all(outcomes);
 }
 
-async function check(name, own, hasKeys) {
-  const results = await write(name, own, hasKeys);
-  const ascending = (counts) => [...counts].sort((a, b) => a - b);
-  const ordered = results.filter(({ key }) => !key).map(({ count }) => count);
-  assert.deepEqual(ordered, ascending(ordered), `${name}: commands have changed places`);
-  assert.deepEqual(ascending(results.map(({ count }) => count)), results.map((_, i) => i + 1));
-  console.log(name, results.length);
+async function main() {
+  let writers;
+  for await (const line of createInterface(process.stdin)) {
+    isPaused = line === "pause";
+    if (isPaused) {
+      console.log(JSON.stringify((await writers).flat()));
+    } else {
+      writers = Promise.all([write("node", tokens.slice(0, 2), false), write("keys", tokens.slice(2), true)]);
+      console.log("writing");
+    }
+  }
+  await client.close();
+  console.log("closed");
 }
 
-Promise.all([check("node", tokens.slice(0, 2), false), check("keys", tokens.slice(2), true)])
-  .then(() => client.close());
+main();

@@ -89,7 +89,11 @@ async def stream(client: Any, task: Task) -> None:
 
 async def carry_out(client: Any, task: Task) -> None:
     verb = task["Verb"]
-    if verb in ("call", "query"):
+    if task["On"]:
+        client = client.on(task["On"])
+    if verb == "index":
+        show(client.index)
+    elif verb in ("call", "query"):
         show(await invoke(getattr(client, verb), task["Name"], task["Args"], **task["With"]))
     else:
         run = {"crowd": crowd, "follow_many": follow_many}.get(verb, stream)

@@ -1,55 +1,90 @@
-"""order.py URL TOKEN: threads and tasks make commands side by side, until the input ends.
+"""order.py URL,... MACHINE,... TOKEN: threads and tasks make commands side by side.
 
-The command add returns a count, so the n-th command of each must return n.
-cli/internal/lab/e2e/sdk_order_test.go runs it.
+A line of the input starts them. The next line makes them pause, and the outcomes are printed.
+cli/internal/lab/e2e/sdk_order_test.go runs the program, and checks the outcomes.
 """
 
 import asyncio
 import concurrent.futures
+import contextlib
+import itertools
+import json
+import random
 import sys
 import threading
-from typing import List, Tuple
+from typing import Any, Dict, Iterator, List, Optional
 
 import tidelock
 
 CALLERS = 4
-URL, TOKEN = sys.argv[1:]
+URLS, MACHINES, TOKEN = sys.argv[1].split(","), sys.argv[2].split(","), sys.argv[3]
 
-is_over = threading.Event()
-
-
-def in_thread(client: tidelock.Client, name: str) -> Tuple[str, int]:
-    count = 0
-    while not is_over.is_set():
-        count += 1
-        got = client.call("add", [name], key=f"{name}-{count}" if count % 5 == 0 else None)
-        assert got == count, f"{name}: got {got}, want {count}"
-    return name, count
+is_paused = threading.Event()
+numbers = itertools.count(1)
+outcomes: List[Dict[str, object]] = []
 
 
-async def in_task(client: tidelock.AsyncClient, name: str) -> Tuple[str, int]:
-    count = 0
-    while not is_over.is_set():
-        count += 1
-        got = await client.call("add", [name], key=f"{name}-{count}" if count % 5 == 0 else None)
-        assert got == count, f"{name}: got {got}, want {count}"
-    return name, count
+class Command:
+    def __init__(self, writer: str) -> None:
+        self.writer, self.number, self.machine = writer, next(numbers), random.choice(MACHINES)
+        self.args = [writer, self.number]
+        self.key: Optional[str] = f"k{self.number}" if self.number % 5 == 0 else None
+        self.is_read_back = self.number % 7 == 0
+        self.place = 0
+
+    @contextlib.contextmanager
+    def recorded(self) -> Iterator[None]:
+        failure = ""
+        try:
+            yield
+        except tidelock.Error as error:
+            failure = f"{type(error).__name__} {error.code}"
+        outcomes.append({"Machine": self.machine, "Writer": self.writer, "Number": self.number,
+                         "Place": self.place, "Error": failure})
 
 
-async def tasks() -> List[Tuple[str, int]]:
-    client = tidelock.AsyncClient(URL, token=TOKEN, attempt=2, timeout=120)
-    return await asyncio.gather(*(in_task(client, f"task{i}") for i in range(CALLERS)))
+def in_thread(client: tidelock.Client, writer: str) -> None:
+    while not is_paused.is_set():
+        command = Command(writer)
+        view = client.on(command.machine)
+        with command.recorded():
+            command.place = view.call("append", command.args, key=command.key)
+        if command.is_read_back:
+            assert view.query("length", [writer]) >= command.place
 
 
-def main() -> None:
-    client = tidelock.Client(URL, token=TOKEN, attempt=2, timeout=120)
-    with concurrent.futures.ThreadPoolExecutor(CALLERS + 1) as pool:
-        threads = [pool.submit(in_thread, client, f"thread{i}") for i in range(CALLERS)]
-        loop = pool.submit(lambda: asyncio.run(tasks()))
-        sys.stdin.read()
-        is_over.set()
-        for name, count in [thread.result() for thread in threads] + loop.result():
-            print(name, count)
+async def in_task(client: tidelock.AsyncClient, writer: str) -> None:
+    while not is_paused.is_set():
+        command = Command(writer)
+        view = client.on(command.machine)
+        with command.recorded():
+            command.place = await view.call("append", command.args, key=command.key)
+        if command.is_read_back:
+            assert await view.query("length", [writer]) >= command.place
 
 
-main()
+async def main() -> None:
+    options: Dict[str, Any] = {"token": TOKEN, "attempt": 2, "timeout": 120}
+    shared, lone = tidelock.Client(URLS, **options), tidelock.Client(URLS, **options)
+    of_tasks = tidelock.AsyncClient(URLS, **options)
+    run = asyncio.get_running_loop().run_in_executor
+    with concurrent.futures.ThreadPoolExecutor(CALLERS + 2) as pool:
+        while await run(pool, sys.stdin.readline):
+            is_paused.clear()
+            writers = asyncio.gather(
+                run(pool, in_thread, lone, "lone"),
+                *(run(pool, in_thread, shared, f"thread{i}") for i in range(CALLERS)),
+                *(in_task(of_tasks, f"task{i}") for i in range(CALLERS)))
+            print("writing")
+            await run(pool, sys.stdin.readline)
+            is_paused.set()
+            await writers
+            print(json.dumps(outcomes))
+            outcomes.clear()
+    shared.close()
+    lone.close()
+    await of_tasks.close()
+    print("closed")
+
+
+asyncio.run(main())
