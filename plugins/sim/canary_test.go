@@ -217,6 +217,14 @@ var wrongHistories = []struct {
 		},
 		"before it is durable": func(c *fixture) { c.applies(3, "x", at(1, 1)) },
 	}},
+	{"read index", func(s *oracle) []Observer {
+		return []Observer{s, newCommitChecker(s), newReadIndexChecker(s)}
+	}, map[string]func(c *fixture){
+		"outdated": func(c *fixture) {
+			c.sends(2, core.Message{Kind: core.MsgReadIndex, To: 1, Term: 1, Token: 7})
+			c.sends(1, core.Message{Kind: core.MsgReadIndexReply, To: 2, Term: 1, Token: 7, Commit: 1})
+		},
+	}},
 	{"equal digests", func(s *oracle) []Observer { return []Observer{s, newDigestsChecker(s)} },
 		map[string]func(c *fixture){
 			"another state": func(c *fixture) { c.digest = 2; c.applies(3, "x", at(1, 1), at(1, 2)) },

@@ -17,6 +17,7 @@ func Checkers(w *World) []Observer {
 		newProgressChecker(s),
 		newMessagesChecker(s),
 		newCommitChecker(s),
+		newReadIndexChecker(s),
 		newCompletenessChecker(s),
 		applied,
 		newAheadChecker(s),

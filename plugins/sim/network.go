@@ -13,6 +13,9 @@ type Network struct {
 	cut  map[link]bool
 	held []frame // frames that Hold has kept back
 	past []frame // a sample of earlier frames, for FaultReplay
+	// older has bit i set if host i acts like versions up to 0.7, which neither set nor read the
+	// disk of a MsgReadIndex.
+	older uint64
 
 	// Delay draws the latency of a frame. Loss and Repeat are probabilities.
 	Delay  func() core.Instant
@@ -88,6 +91,9 @@ func (n *Network) send(from *Host, to core.Addr, messages []core.Message) {
 	receiver := n.w.byAddr[to]
 	for i := range messages {
 		m := &messages[i]
+		if m.Kind == core.MsgReadIndex && n.older&(1<<m.From|1<<m.To) != 0 {
+			m.SetDisk(0)
+		}
 		n.w.Report.Messages++
 		n.w.tell(func(o Observer) { o.Sent(from, m) })
 		data, err := codec.Limits{}.AppendFrame(nil, messages[i:i+1])

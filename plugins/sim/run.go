@@ -61,6 +61,9 @@ func (w *World) watch(extra ...Observer) {
 }
 
 func (w *World) play() error {
+	if seed := w.Options.Seed; seed%4 == 0 { // every fourth world mixes versions
+		w.Net.older = seed / 2
+	}
 	if err := w.Install(Minute); err != nil {
 		return err
 	}
