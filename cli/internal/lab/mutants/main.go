@@ -58,6 +58,7 @@ var lists = [][]Mutant{
 	functions, providers,
 	space, fullNodes,
 	rosters, healing,
+	reads,
 	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
 	requests, health, streams, rules, applications, machines,
 	backups, undos,
