@@ -24,7 +24,7 @@ var (
 )
 
 // fixed is the number of seeds, from 1 on, that run in every test of the package.
-const fixed = 20
+const fixed = 28
 
 // rare are the cases that a few seeds may miss. Each has a scenario.
 var rare = []counter{
