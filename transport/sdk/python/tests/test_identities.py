@@ -85,6 +85,28 @@ class Identities(Tenants):
         self.client.token = login(tenant="b")
         self.assertRaisesRegex(tidelock.Refused, "user_changed", next, pages)
 
+    def test_pages_go_through_the_query_of_a_subclass(self) -> None:
+        def query(client: Any, name: str, args: Any, **options: Any) -> Any:
+            self.root.query(name, bounds)  # another client has its own identity
+            return client.base.query(client, name, {**args, **bounds}, **options)
+
+        async def check(base: type) -> None:
+            async def turn() -> Any:
+                return next(pages) if base is tidelock.Client else await pages.__anext__()
+
+            client = type("Bounded", (base,), {"query": query, "base": base})(URLS, token=login())
+            pages = client.pages("list")
+            self.assertEqual(await turn(), self.root.query("list", bounds))
+            client.token = login(tenant="b")
+            with self.assertRaisesRegex(tidelock.Refused, "user_changed"):
+                await turn()
+
+        bounds = {"from": self.name, "to": self.name + "9"}
+        for i in range(7):
+            self.root.call("add", [f"{self.name}{i}"])
+        for base in tidelock.Client, tidelock.AsyncClient:
+            asyncio.run(check(base))
+
     def watch_with_unread_event(self) -> "tidelock.Stream[Any]":
         events = self.client.watch(self.name)
         self.client.call("add", [self.name])

@@ -17,6 +17,7 @@ from ._lone import Lone
 from ._machines import Machine
 from ._nodes import DefaultTimeout, Nodes, Settings
 from ._outcomes import Answer, Problem, Result, UnknownKeys, of_preparation, user_changed
+from ._pages import caller_of_page
 from ._runtime import Runtime, Signal
 from ._sessions import DROP_KEY, OWN_KEY, SESSION_KEY, ticket_in
 from ._values import Args, encode_args
@@ -42,12 +43,9 @@ class Calls:
         self._waiting: Set[Call] = set()
 
     async def query(self, machine: Machine, name: str, args: Args, options: Dict[str, Any],
-                    timeout: Optional[float], pager: Optional[tokens.Caller] = None) -> Any:
-        """pager is shared by the queries of a loop over pages."""
+                    timeout: Optional[float]) -> Any:
         call = self._new_call(machine, "query", name, args, options, timeout)
-        if pager:
-            pager.turn_page()
-            call.caller = pager
+        call.caller = caller_of_page(self._settings, name) or call.caller
         answer = await self._repeat(call)
         if isinstance(answer, Problem):
             raise _error(call, answer)

@@ -14,9 +14,10 @@ from ._errors import Refused
 from ._hub import Subscription
 from ._machines import Machine, checked_machine
 from ._nodes import DEFAULT_TIMEOUT, Settings, base_url, checked_name
+from ._pages import Pager
 from ._runtime import Asyncio, Blocking, Runtime, run_blocking
 from ._streams import AsyncStream, Change, Event, Lost, Reader, StatusCallback, Stream
-from ._tokens import Caller, Token
+from ._tokens import Token
 from ._values import Args, Encode, encode_args
 from ._wire import duration
 
@@ -191,11 +192,6 @@ class _Base:
         engine = self._open_target()[0]
         return await engine.calls.drop(engine.machines.get(name), key, timeout)
 
-    async def _page(self, name: str, args: Args, read: Optional[ReadLevel],
-                    timeout: Optional[float], pager: Caller) -> Any:
-        engine, machine = self._open_target()
-        return await engine.calls.query(machine, name, args, _options(read), timeout, pager)
-
     def _read(self, engine: Engine, s: Subscription, on_status: Optional[StatusCallback]) -> Reader:
         reader = Reader(engine, s, on_status, self)
         if self._view:
@@ -250,9 +246,10 @@ class Client(_Base):
               read: Optional[ReadLevel] = None, timeout: Optional[float] = None) -> Iterator[Any]:
         """Yields the results of a query, passing the field cursor of each as the next after."""
         following: Optional[Mapping[str, object]] = args or {}
-        pager = Caller()
+        pager = Pager(self._settings, name)
         while following is not None:
-            page = run_blocking(self._page(name, following, read, timeout, pager))
+            with pager.turn():
+                page = self.query(name, following, read=read, timeout=timeout)
             following = _next_page(following, page, cursor, after)
             yield page
 
@@ -327,9 +324,10 @@ class AsyncClient(_Base):
                     timeout: Optional[float] = None) -> AsyncIterator[Any]:
         """See Client.pages."""
         following: Optional[Mapping[str, object]] = args or {}
-        pager = Caller()
+        pager = Pager(self._settings, name)
         while following is not None:
-            page = await self._page(name, following, read, timeout, pager)
+            with pager.turn():
+                page = await self.query(name, following, read=read, timeout=timeout)
             following = _next_page(following, page, cursor, after)
             yield page
 

@@ -99,11 +99,6 @@ class Caller:
             return False
         return not (last.is_named and token.is_named) and not may_apply_twice
 
-    def turn_page(self) -> None:
-        """Begins the next query of a loop. A token that names no user may change between pages."""
-        if self.token is not None and not self.token.is_named:
-            self.token = None
-
 
 def changed_claims(a: Secret, b: Secret) -> FrozenSet[str]:
     """Returns the names of the claims in which two tokens differ, beyond a renewal."""
