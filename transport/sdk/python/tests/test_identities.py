@@ -65,6 +65,14 @@ class Identities(Tenants):
                                [self.name])
         self.assertFalse(self.has_sent(other))
 
+    def test_a_proxy_may_hide_the_route_with_any_lasting_answer(self) -> None:
+        for status in 200, 302, 400:
+            self.setUp()
+            token = self.next_token = login(nonce=1)
+            self.statuses = [status]
+            self.assertEqual(self.client.call("add", [self.name]), 1)
+            self.assertEqual((self.between.seen(b"/v1/identity"), self.has_sent(token)), (1, False))
+
     def test_an_unknown_is_repeated_only_for_its_tenant(self) -> None:
         for count, key in (1, None), (2, self.name):
             self.next_token = login(tenant="b")

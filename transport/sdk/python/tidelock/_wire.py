@@ -187,11 +187,12 @@ class Exchange:
             await link.connect()
             calls, names = board(), None
             status = (await link.send(Request("GET", "/v1/identity", None, self._headers))).status
-            if status == 200:
+            if status == 200 and "json" in (link.response.getheader("content-type") or ""):
                 names = frozenset(decode(await link.read_all(MAX_ERROR_BYTES))["claims"])
-            else:
+            else:  # for a path that it does not know, a proxy may even redirect or send a page
                 problem = await problem_of(link, self._url)
-                if problem.is_mistake or status not in (403, 404, 405, 501):
+                may_pass = status in (401, 408, 421, 429) or status >= 500 and status != 501
+                if may_pass or problem.is_mistake:
                     return problem
             deliver([(i, Result(names, 0)) for i in range(len(calls))])
         return None
