@@ -1,6 +1,7 @@
 """Calls and streams stay with their tenant. See tenants.py."""
 
 import asyncio
+import itertools
 import socket
 import uuid
 from typing import Any, List, Optional
@@ -157,6 +158,19 @@ class Identities(Tenants):
         users = self.client.on("tenant-0").follow("user")
         users.next(PATIENCE)
         self.client.token = login(org=1)
+        self.assertRaisesRegex(tidelock.Refused, "forbidden", users.next, PATIENCE)
+
+    def test_a_claim_that_changes_during_each_request_does_not_starve_a_stream(self) -> None:
+        def tick(data: bytes, sock: socket.socket) -> bool:
+            if b"/streams" in data:
+                tokens.append(login(time=next(clock), org=0))
+            return False
+
+        clock, tokens = itertools.count(), [login(org=0)]
+        self.between.meddle, self.client.token = tick, lambda: tokens[-1]
+        users = self.client.on("tenant-0").follow("user")
+        users.next(PATIENCE)
+        self.between.meddle, self.client.token = None, login(org=1)
         self.assertRaisesRegex(tidelock.Refused, "forbidden", users.next, PATIENCE)
 
     def test_a_nonce_in_each_token_does_not_restart_a_stream(self) -> None:

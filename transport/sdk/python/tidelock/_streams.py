@@ -5,7 +5,7 @@ import dataclasses
 import math
 import os
 import time
-from typing import Any, Awaitable, Callable, Generic, Optional, Tuple, TypeVar, Union
+from typing import Any, Awaitable, Callable, Dict, Generic, Optional, Tuple, TypeVar, Union
 
 from . import _tokens as tokens
 from ._calls import checked_timeout
@@ -20,6 +20,7 @@ from ._runtime import run_blocking
 T = TypeVar("T")
 
 MIN_ASK_SECONDS = 1  # for the last token that a stream asks for before it ends
+MAX_RESTARTS = 3  # in a row, for a claim outside the identity; see Reader._must_restart
 
 StatusCallback = Callable[[bool, Optional[Error]], object]
 
@@ -80,6 +81,7 @@ class Reader:
         self._prepared: Optional[Tuple[Any]] = None  # the next item
         self._question: Optional[Attempt] = None  # about the identity of a new token
         self._attached_with: Optional[tokens.Secret] = None  # the token of the unread items
+        self._restarts: Dict[str, int] = {}  # by the claim that has caused them
         self._asking = _find_user(engine, subscription)
         if subscription.kind != "follow" and subscription.after is None:
             subscription.machine.unplaced[subscription] = None
@@ -220,6 +222,8 @@ class Reader:
         old = s.token if attached is None else attached
         if old is None or old == token:
             self._question = None
+            if s.is_served:
+                self._restarts.clear()
             return True
         verdict = self._engine.identities.compare(old, token, self._question)
         if verdict is None:
@@ -229,16 +233,27 @@ class Reader:
         if verdict is Verdict.OTHER:
             self.close()
             raise Refused("user_changed", "the token is no longer that of the stream's user")
-        # Any claim may decide which machines a token opens. But a stream would never get an item if
-        # it began again for a claim that is new in each token, such as a nonce.
-        if attached and (changed := tokens.changed_claims(attached, token)):
+        if attached and await self._must_restart(attached, token, verdict, deadline):
+            self._attached_with = None
+            self._engine.hub.rewind(s, verdict is Verdict.UNTOLD)
+        return True
+
+    async def _must_restart(self, attached: tokens.Secret, token: tokens.Secret, verdict: Verdict,
+                            deadline: float) -> bool:
+        """Reports whether a node has to check a new token, as any claim may open a machine.
+
+        Two kinds of claim do not count, or the stream would never get an item: one that is new in
+        each token, such as a nonce, and one that changes during each request, such as a time.
+        """
+        if changed := tokens.changed_claims(attached, token):
             following = await self._ask(deadline)
             if isinstance(following, tokens.Secret) and following.user == token.user:
                 changed -= tokens.changed_claims(token, following)
-            if changed:
-                self._attached_with = None
-                self._engine.hub.rewind(s, verdict is Verdict.UNTOLD)
-        return True
+        if verdict is Verdict.UNTOLD:  # any of the claims may be the tenant
+            return bool(changed)
+        if self._subscription.is_served:
+            self._restarts = {name: self._restarts.get(name, 0) + 1 for name in changed}
+        return any(self._restarts.get(name, 0) <= MAX_RESTARTS for name in changed)
 
     def _inquire(self, token: tokens.Secret) -> None:
         """Asks a node about a token in the background, or deals with the failure of that."""
