@@ -64,6 +64,17 @@ class Sessions(Tenants):
         self.client.token = login(exp=1)
         self.assertRaisesRegex(tidelock.Refused, "unauthenticated", self.client.call, "add", ["n"])
 
+    def test_after_a_pause_another_declined_copy_proves_nothing(self) -> None:
+        def decline(data: bytes, sock: socket.socket) -> bool:
+            line = b'{"call":0,"error":"full","status":507,"outcome":"declined"}\n'
+            sock.sendall(b"HTTP/1.1 200 OK\r\nContent-Type: application/x-ndjson\r\n"
+                         b"Content-Length: %d\r\n\r\n%s" % (len(line), line))
+            return True
+
+        self.client.call("add", [self.name])
+        self.slept, self.between.meddle = 60, decline
+        self.assertRaises(tidelock.Unknown, self.client.call, "add", [self.name], timeout=0)
+
     def test_a_write_goes_on_in_a_replaced_machine(self) -> None:
         view = self.used_view()
         before = view.index

@@ -11,7 +11,7 @@ may send a request twice, or replace its answer, so:
 6. With a key, that holds only for KEY_SECONDS. The cluster would take a forgotten key as a new one.
 7. `session_expired` may state a time in which no copy was applied. A younger command is unsent.
 8. A command that resumes a session finds out what an opening would have: that its token, right or
-   machine is gone. As with a key, it is Refused if a node has declined each attempt for good.
+   machine is gone. As with a key, it is Refused if a node has declined each attempt for that.
 
 The functions give the outcome of one attempt, and Fate that of a call with all its attempts.
 """
@@ -262,7 +262,8 @@ class Fate:
         """Records an attempt that has decided nothing, and returns the problem to act on."""
         if not self.is_command or problem.outcome is Outcome.UNSENT:
             return problem
-        self._is_turned_away &= problem.outcome is Outcome.DECLINED and not problem.is_transient()
+        lacks_access = problem.status in (401, 403) or problem.code == "no_machine"
+        self._is_turned_away &= problem.outcome is Outcome.DECLINED and lacks_access
         if self.ticket or problem.outcome in (Outcome.UNKNOWN, Outcome.APPLIED):
             self.may_be_applied = True  # a later `declined` does not take that back (rule 4)
         if problem.outcome is Outcome.DECLINED and problem.is_transient():
