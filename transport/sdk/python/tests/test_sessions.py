@@ -53,6 +53,12 @@ class Sessions(Tenants):
             self.between.cut()
         self.assertEqual(self.between.seen(b"/sessions"), 1)
 
+    def test_a_proxy_may_lead_the_default_path_to_a_named_machine(self) -> None:
+        self.client._engine().machines.own.path = "/v1/machines/tenant-0"
+        for _ in range(3):
+            self.client.call("add", [self.name])
+        self.assertEqual(self.between.seen(b"/sessions"), 1)
+
     def test_a_pause_does_not_make_a_refusal_unknown(self) -> None:
         view = self.used_view()
         self.drop()

@@ -361,8 +361,9 @@ class Dispatcher:
         machine, history, leader_id = call.machine, None, None
         if response and response.status != 421:  # else the node is of another cluster
             header = response.getheader
-            history = header("raft-history" if machine.name == DEFAULT else "raft-machine-history")
-            leader_id = header("raft-leader")
+            history, leader_id = header("raft-machine-history"), header("raft-leader")
+            if history is None and machine.name == DEFAULT:
+                history = header("raft-history")
         if isinstance(answer, Result):
             if self._note_history(machine, history, sent_at, not call.is_local):
                 machine.index = max(machine.index, answer.index)
