@@ -70,6 +70,18 @@ class Sessions(Tenants):
         self.client.token = login(exp=1)
         self.assertRaisesRegex(tidelock.Refused, "unauthenticated", self.client.call, "add", ["n"])
 
+    def test_a_right_that_is_lost_in_a_pause_gives_refused(self) -> None:
+        machine, self.client.token = self.new_machine(), login()
+        view = self.client.on(machine)
+        grant = "app", "write", "--on=command:*", "--on=query:*", "--on-machine", machine
+        operate("role", "grant", *grant)
+        eventually(lambda: not fails(view.query))
+        view.call("add", ["n"])
+        operate("role", "revoke", *grant)
+        eventually(lambda: fails(view.query))
+        self.slept += 60
+        self.assertRaisesRegex(tidelock.Refused, "forbidden", view.call, "add", ["n"])
+
     def test_after_a_pause_another_declined_copy_proves_nothing(self) -> None:
         def decline(data: bytes, sock: socket.socket) -> bool:
             line = b'{"call":0,"error":"full","status":507,"outcome":"declined"}\n'
