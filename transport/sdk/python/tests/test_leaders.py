@@ -37,6 +37,7 @@ class Leaders(Tenants):
             views = [self.lead(*pair) for pair in zip(("default", "tenant-0"), leaders)]
             for view, leader in zip(views, leaders):
                 read = functools.partial(self.nodes_of, view.query, "count")
+                read()  # a probe may have closed the idle connection
                 with mock.patch("tidelock._dispatch.Dispatcher.submit", side_effect=AssertionError):
                     self.assertEqual(read(), [leader])  # on the short path
                 self.assertEqual(read(read="stale"), [1])
