@@ -127,6 +127,26 @@ class Lone(Case):
             for urls in [open_url()], [URL, URL], [os.environ["TIDELOCK_TLS_URL"]]:
                 asyncio.run(check(kind(urls, token=TOKENS["ann"], tls=tls, attempt=PATIENCE)))
 
+    def test_a_call_that_is_given_up_leaves_its_answer_to_no_other(self) -> None:
+        async def cancel(url: str) -> None:
+            async with tidelock.AsyncClient(url, tls=tls, attempt=PATIENCE) as client:
+                for steps in range(10):
+                    self.assertEqual(await client.call("echo", [steps]), steps)
+                    task = asyncio.create_task(client.call("echo", ["cancelled"]))
+                    for _ in range(steps):
+                        await asyncio.sleep(0)
+                    task.cancel()
+                    await asyncio.wait([task])
+
+        tls = ssl.create_default_context(cafile=os.environ["TIDELOCK_CA"])
+        for url in open_url(), os.environ["TIDELOCK_TLS_URL"]:
+            asyncio.run(cancel(url))
+            client = self.connect(url, tls=tls, attempt=PATIENCE)
+            for n in range(3):
+                self.assertEqual(client.call("echo", [n]), n)
+                with mock.patch("tidelock._runtime.is_ready", side_effect=KeyboardInterrupt):
+                    self.assertRaises(KeyboardInterrupt, client.call, "echo", ["interrupted"])
+
     def test_a_slow_answer_is_not_asked_for_again(self) -> None:
         async def add() -> List[int]:
             async with tidelock.AsyncClient(proxy.url, attempt=PATIENCE) as client:
