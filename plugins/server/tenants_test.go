@@ -447,7 +447,8 @@ func TestEndUsersReachOnlyTheMachineOfTheirClaim(t *testing.T) {
 		wantBody(t, n.request(address, "GET /v1/machines/tenant-8/queries/count?follow", cookie...),
 			"403 ", "the claim org of the token is for tenant-7")
 		_ = stream.Body.Close()
-		wantText(t, seven.onName("POST", "tenant-8/batch", `{"command":"visit"}`), `"status":403`)
+		seven.wantDeclinedBatches("tenant-8")
+		seven.wantDeclinedBatches("tenant-9")
 		wantText(t, as("*").onName("GET", "tenant-7/queries/count", ""), "403 ", "lacks the claim org")
 		wantText(t, as(9).onName("GET", "tenant-9/queries/count", ""), "404 ", "no_machine")
 		if address != n.Addr() {
@@ -470,5 +471,19 @@ func TestEndUsersReachOnlyTheMachineOfTheirClaim(t *testing.T) {
 		}))
 		_, err := tidelock.Call[int](t.Context(), c, "visit")
 		wantText(t, fmt.Sprint(errors.Join(err, c.Close())), want)
+	}
+}
+
+// wantDeclinedBatches checks the answers to batches for a machine on which v has no right.
+func (v *visitor) wantDeclinedBatches(machine string) {
+	for _, body := range []string{
+		`{"command":"visit"}`, `{"session":"7.0000000000000001"}` + "\n" + `{"command":"visit","seq":1}`,
+	} {
+		r := v.send("POST /", "/v1/machines/"+machine+"/batch "+body)
+		wantBody(v.t, r, `200 {"call":0,"error":"forbidden"`, `"status":403,"outcome":"declined"}`)
+		_ = r.Body.Close()
+		if got := r.Header.Get("Raft-Machine-History"); got != "" {
+			v.t.Errorf("%s: got history %s, want none", machine, got)
+		}
 	}
 }

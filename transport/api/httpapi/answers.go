@@ -26,7 +26,8 @@ type answers struct {
 	text    []byte // the lines that wait
 	counted int    // of them, in hold
 
-	leader core.NodeID // of the last call that has needed one
+	leader   core.NodeID // of the last call that has needed one
+	hasRight bool        // access control has let a call pass
 
 	hasBegun  bool
 	hasFailed bool // the client does not read
@@ -42,6 +43,7 @@ func (a *answers) add(r *result, l *line) {
 	if r.index != 0 && l.needsLeader() {
 		a.leader = r.leader
 	}
+	a.hasRight = a.hasRight || r.index != 0 || !core.IsDenied(r.err)
 	if r.err == nil {
 		r.err = a.addValue(r, l)
 	}
@@ -85,6 +87,14 @@ func (a *answers) addValue(r *result, l *line) error {
 	return err
 }
 
+// setHeaders sets the headers that depend on the first answers.
+func (a *answers) setHeaders() {
+	a.stateLeader(a.leader)
+	if !a.hasRight {
+		a.w.Header().Del("Raft-Machine-History")
+	}
+}
+
 // isWaiting reports whether flush would send something.
 func (a *answers) isWaiting() bool { return len(a.text) > 0 && a.hasUser }
 
@@ -95,7 +105,7 @@ func (a *answers) flush() {
 	}
 	if !a.hasBegun {
 		a.hasBegun = true
-		a.stateLeader(a.leader)
+		a.setHeaders()
 		a.beginParts(linesType)
 	}
 	a.hasFailed = a.hasFailed || a.sendParts(a.text) != nil
@@ -111,7 +121,7 @@ func (a *answers) finish() error {
 	case a.hasBegun:
 		a.flush()
 	default:
-		a.stateLeader(a.leader)
+		a.setHeaders()
 		a.sendAs(http.StatusOK, linesType, a.text)
 	}
 	return nil

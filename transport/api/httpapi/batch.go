@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,6 +15,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
+
+const batchPattern = "POST /v1/batch"
 
 // lingerTime is how long the answer to a call waits for those of the other calls of its batch.
 const lingerTime = 10 * time.Millisecond
@@ -45,7 +48,7 @@ func (x *exchange) batch() error {
 		err = x.fitLines(lines)
 	}
 	if err != nil {
-		return err
+		return x.declineAll(lines, err)
 	}
 	ctx, cancel := context.WithCancel(x.request.Context())
 	b := &batch{exchange: x, lines: lines, ctx: ctx, answers: answers{exchange: x}}
@@ -54,7 +57,7 @@ func (x *exchange) batch() error {
 	defer b.running.Wait()
 	defer cancel()
 	if err := b.readSession(); err != nil {
-		return err
+		return x.declineAll(lines, err)
 	}
 	if err := b.dropForeignIndexes(); err != nil {
 		return err
@@ -64,6 +67,23 @@ func (x *exchange) batch() error {
 	b.submit()
 	return b.answerAll()
 }
+
+// declineAll answers each call of a batch that was not started, if the reason is a missing right.
+// Otherwise it returns the reason. Clients distrust a 403 for a whole batch, which a proxy may have
+// sent, and the answer must not show whether the machine exists.
+func (x *exchange) declineAll(lines []line, reason error) error {
+	calls := slices.DeleteFunc(lines, func(l line) bool { return l.kind == sessionLine })
+	if !isForbidden(reason) || len(calls) == 0 {
+		return reason
+	}
+	a := answers{exchange: x}
+	for i := range calls {
+		a.add(&result{call: i, err: reason}, &calls[i])
+	}
+	return a.finish()
+}
+
+func isForbidden(err error) bool { return errors.Is(err, &core.Failure{Code: core.CodeForbidden}) }
 
 // readSession takes the line that names the session from the others.
 func (b *batch) readSession() error {
@@ -306,7 +326,7 @@ func (x *exchange) doAlone(l *line, first *result) (r result) {
 		r = resultOf(reply, err)
 	}
 	if failureOf(r.err) == nil {
-		r.err = x.machine.Guarded(x.request.Context(), "POST /v1/batch", func() error { return r.err })
+		r.err = x.machine.Guarded(x.request.Context(), batchPattern, func() error { return r.err })
 	}
 	if l.err == nil && r.needsWithdrawal(l) {
 		return x.withdraw(l, r)

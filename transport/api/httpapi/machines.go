@@ -75,6 +75,11 @@ func (r route) onMachine(x *exchange) (err error) {
 		if r.isStream(x) && api.OutcomeOf(err).HTTP >= 500 {
 			return (&stream{exchange: x}).end(fmt.Errorf("%w: %w", api.ErrStalled, err))
 		}
+		if r.pattern == batchPattern && isForbidden(err) {
+			if lines, unread := x.readLines(batchLines); unread == nil {
+				return x.declineAll(lines, err)
+			}
+		}
 		return err
 	}
 	defer x.machine.Release()

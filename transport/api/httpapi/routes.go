@@ -19,7 +19,7 @@ func table() []route {
 		{"POST /v1/commands/{name}", (*exchange).command},
 		{"GET /v1/queries/{name}", (*exchange).query},
 		{"POST /v1/queries/{name}", (*exchange).query},
-		{"POST /v1/batch", (*exchange).batch},
+		{batchPattern, (*exchange).batch},
 		{"POST /v1/sessions", (*exchange).openSession},
 		{"DELETE /v1/sessions/{session}", (*exchange).closeSession},
 		{streamsPattern, (*exchange).streams},

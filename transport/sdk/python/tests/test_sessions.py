@@ -3,7 +3,7 @@
 import socket
 import tempfile
 import time
-from typing import Any, Callable
+from typing import Any, Callable, List
 from unittest import mock
 
 import tidelock
@@ -71,16 +71,20 @@ class Sessions(Tenants):
         self.assertRaisesRegex(tidelock.Refused, "unauthenticated", self.client.call, "add", ["n"])
 
     def test_a_right_that_is_lost_in_a_pause_gives_refused(self) -> None:
-        machine, self.client.token = self.new_machine(), login()
-        view = self.client.on(machine)
-        grant = "app", "write", "--on=command:*", "--on=query:*", "--on-machine", machine
-        operate("role", "grant", *grant)
-        eventually(lambda: not fails(view.query))
-        view.call("add", ["n"])
-        operate("role", "revoke", *grant)
-        eventually(lambda: fails(view.query))
-        self.slept += 60
-        self.assertRaisesRegex(tidelock.Refused, "forbidden", view.call, "add", ["n"])
+        changes: List[Callable[[], object]] = [lambda: None, self.drop, self.replace]
+        for change in changes:
+            self.machine, self.client.token = self.new_machine(), login()
+            view = self.client.on(self.machine)
+            grant = "app", "write", "--on=command:*", "--on=query:*", "--on-machine", self.machine
+            operate("role", "grant", *grant)
+            eventually(lambda: not fails(view.query))
+            view.call("add", ["n"])
+            operate("role", "revoke", *grant)
+            eventually(lambda: fails(view.query))
+            change()
+            self.slept += 60
+            with self.subTest(change.__name__):
+                self.assertRaisesRegex(tidelock.Refused, "forbidden", view.call, "add", ["n"])
 
     def test_after_a_pause_another_declined_copy_proves_nothing(self) -> None:
         def decline(data: bytes, sock: socket.socket) -> bool:
