@@ -12,15 +12,15 @@ import { admit, ofOpening, outcomeOfLeaving } from "./outcomes.js";
 import { afterCallbacks, now, randomId } from "./platform.js";
 import { OWN_KEY, type Session } from "./sessions.js";
 import { Slots } from "./slots.js";
+import { hasClaims, loginOf } from "./users.js";
 import { type Call, Exchange } from "./wire.js";
 
-const MAX_SESSIONS = 4096; // one for each token and machine
+const MAX_SESSIONS = 4096; // one for each login and machine
 const CLOSE_SECONDS = 1; // for closing a session, and after which no further one is closed
 const MIN_ATTEMPT_SECONDS = 1; // down to which one is shortened to leave time for another node
 
-/** The session of a token at a machine. */
+/** The session of a token and its renewals at a machine. Their commands are in one Sequence. */
 interface Owner {
-  readonly token: string;
   /** The node for which the session has last numbered commands. */
   node: Node;
   readonly machine: Machine;
@@ -37,6 +37,8 @@ export class Dispatcher {
   private readonly slots = new Slots((lane) => this.pump(lane));
   /** The one that was used last is the last. */
   private readonly owners = new Map<string, Owner>();
+  /** Saves ownerName from parsing a token for each command. */
+  private parsed = { token: "", login: "" };
 
   constructor(private readonly settings: Settings, readonly nodes: Nodes) {}
 
@@ -99,9 +101,9 @@ export class Dispatcher {
     const { signal } = new AbortController();
     const { leaders } = this.nodes;
     const end = now() + CLOSE_SECONDS;
-    for (const { token, node, machine, session } of owners) {
+    for (const { node, machine, session } of owners) {
       if (!session?.isUnneeded || !this.nodes.all.includes(node)) continue;
-      const exchange = new Exchange(node, machine, token, CLOSE_SECONDS, signal, leaders);
+      const exchange = new Exchange(node, machine, session.token, CLOSE_SECONDS, signal, leaders);
       if (!(await exchange.closeSession(session)) || now() > end) return;
     }
   }
@@ -282,7 +284,7 @@ export class Dispatcher {
         if (got.isTransient) this.nodes.leave(exchange.node, lane.machine, got);
       } else {
         machine.note(exchange.origin, got.index);
-        attempt?.call.ticket?.session.touch();
+        attempt?.call.ticket?.session.touch(exchange.token);
       }
       if (attempt) answer(attempt, got);
     };
@@ -307,7 +309,7 @@ export class Dispatcher {
   }
 
   private readonly sessionFor: SessionFor = (machine, token, commands) => {
-    const owner = this.owners.get(ownerName(machine, token));
+    const owner = this.owners.get(this.ownerName(machine, token));
     const node = this.nodes.leaders.of(machine);
     return owner && hasRoom(owner, node, machine, commands) ? owner.session : undefined;
   };
@@ -315,8 +317,8 @@ export class Dispatcher {
   /** Gives each command without a key a ticket, in a session that it opens if necessary. */
   private async number(flight: Flight, exchange: Exchange): Promise<Problem | undefined> {
     const { token, node, machine } = exchange;
-    const name = ownerName(machine, token);
-    const owner = this.owners.get(name) ?? { token, node, machine };
+    const name = this.ownerName(machine, token);
+    const owner = this.owners.get(name) ?? { node, machine };
     this.owners.delete(name);
     this.owners.set(name, owner);
     trim(this.owners, MAX_SESSIONS); // their sessions are left to expire
@@ -327,12 +329,18 @@ export class Dispatcher {
       if (problem) return problem;
     }
     owner.node = node;
-    owner.session.number(flight.unanswered.filter(needsTicket).map(({ call }) => call));
+    owner.session.number(flight.unanswered.filter(needsTicket).map(({ call }) => call), token);
     return undefined;
   }
-}
 
-const ownerName = (machine: Machine, token: string): string => `${machine.path} ${token}`;
+  private ownerName(machine: Machine, token: string): string {
+    if (token !== this.parsed.token) {
+      // No token has a space, so none can pass for the login of another.
+      this.parsed = { token, login: hasClaims(token) ? `jwt ${loginOf(token)}` : token };
+    }
+    return `${machine.path} ${this.parsed.login}`;
+  }
+}
 
 /** Reports whether an owner's session takes so many new commands at a node. */
 function hasRoom(owner: Owner, node: Node, machine: Machine, commands: number): boolean {
@@ -361,6 +369,7 @@ async function open(owner: Owner, exchange: Exchange): Promise<Problem | undefin
   const opened = await exchange.openSession(old?.isUnneeded ? old : undefined);
   owner.opening = undefined;
   if (opened instanceof Problem) return opened;
+  opened.touch(exchange.token);
   [owner.session, owner.node] = [opened, exchange.node];
   return undefined;
 }

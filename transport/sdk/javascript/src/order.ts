@@ -65,6 +65,7 @@ export class Sequence extends Lane {
       const own = call.ticket?.session ?? (call.key === undefined ? "new" : undefined);
       if ((first && token !== first.token) || (own && session && own !== session)) break;
       if (before) {
+        if (own === "new" && token !== before.caller.token) break; // that token may be rejected
         const count = batch.attempts.length + 1;
         const next = own === "new" ? sessionFor(this.machine, token, count) : own;
         // The requests behind one that came too early are declined too. Their commands are sent

@@ -178,11 +178,12 @@ export function noteAttempt(call: Call, problem: Problem): Problem {
     if (!call.mayBeApplied && !call.ticket?.session.isOrdered) call.settle();
     return problem;
   }
-  // The token, a right or the machine has gone during a pause. The command is then refused, as a
-  // command with a key is.
+  // The token, a right or the machine has gone during a pause, or a new token is not valid. The
+  // command is then refused, as a command with a key is.
   const isShutOut = [401, 403].includes(problem.status) || problem.error === "no_machine";
-  if (outcome === "declined" && isShutOut && call.ticket?.isAfterPause) {
-    call.ticket.session.doubt();
+  if (outcome === "declined" && isShutOut && call.ticket?.isUntried) {
+    const { session } = call.ticket;
+    if (call.caller.token === session.token) session.doubt(); // any other token may be forged
     return problem;
   }
   if (call.ticket || outcome === "unknown" || outcome === "applied") call.mayBeApplied = true;

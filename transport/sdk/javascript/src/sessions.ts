@@ -19,8 +19,8 @@ export interface Ticket {
   readonly seq: number;
   /** No copy of the command was sent before. Undefined: the ticket comes from a key. */
   readonly issued?: Moment;
-  /** The session had been unused for longer than its idle time. */
-  readonly isAfterPause?: boolean;
+  /** The cluster had not accepted the command's token within the idle time of the session. */
+  readonly isUntried?: boolean;
 }
 
 /** Numbers commands. All up to done are settled, and settled has those above done that are. */
@@ -29,6 +29,8 @@ export class Session {
   done = 0;
   /** It is gone, or keeps the result of a command that ended as Unknown. */
   isRetired = false;
+  /** The last token that the cluster has accepted for the session. */
+  token = "";
   private last = 0;
   private readonly settled = new Set<number>();
   private seen = moment();
@@ -46,8 +48,9 @@ export class Session {
     private keep = idle,
   ) {}
 
-  /** Records that the cluster has just had the session. */
-  touch(): void {
+  /** Records that the cluster has just had the session, and has accepted a token for it. */
+  touch(token: string): void {
+    this.token = token;
     this.seen = moment();
   }
 
@@ -69,10 +72,11 @@ export class Session {
   }
 
   /** Gives commands their tickets. */
-  number(commands: readonly { ticket: Ticket | undefined }[]): void {
-    const [issued, isAfterPause] = [moment(), ageOf(this.seen) >= this.idle];
+  number(commands: readonly { ticket: Ticket | undefined }[], token: string): void {
+    const issued = moment();
+    const isUntried = token !== this.token || ageOf(this.seen) >= this.idle;
     for (const command of commands) {
-      command.ticket = { session: this, seq: ++this.last, issued, isAfterPause };
+      command.ticket = { session: this, seq: ++this.last, issued, isUntried };
     }
   }
 

@@ -1,11 +1,13 @@
 // What a client makes of the leaders, histories, sessions and claims that nodes state.
 
 import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
 import test from "node:test";
 import { Client } from "tidelock";
 import { onMockClock, seconds, sleep } from "./mock-clock.mjs";
 
 const [FIRST, SECOND] = ["1", "2"].map((digit) => digit.repeat(16));
+const jwt = (text) => `h.${Buffer.from(`{"sub":"a",${text}}`).toString("base64url")}.s`;
 const hang = (signal) => new Promise((_, reject) => signal.addEventListener("abort", reject));
 
 /** Three nodes. A call returns the number of its URL. */
@@ -187,6 +189,35 @@ for (const [status, code] of [[401, "unauthenticated"], [403, "forbidden"], [404
   });
 }
 
+check("a session serves the renewals of its token, and no other tenant", async (c, client) => {
+  for (const [claims, sessions] of [['"exp":1', 1], ['"exp":2', 1], ['"tenant":1', 2]]) {
+    client.token = jwt(claims);
+    await client.call("a");
+    assert.equal(c.sessions, sessions);
+    await sleep(600);
+  }
+});
+
+check("an invalid renewal is refused, and costs the valid token nothing", async (c, client) => {
+  const [valid, invalid] = [jwt('"exp":1'), jwt('"exp":2')];
+  const isInvalid = ({ headers }) => headers.Authorization === `Bearer ${invalid}`;
+  const user = new AsyncLocalStorage();
+  const call = (token) => user.run(token, () => client.call("a")).then(() => "ok", ({ name }) => name);
+  client.token = () => user.getStore();
+  c.before = async (request) => {
+    await sleep(0.1);
+    c.error = isInvalid(request) && [401, { error: "unauthenticated" }];
+  };
+  c.leader = 1;
+  for (const pause of [0, 0, 11]) {
+    await sleep(pause);
+    assert.deepEqual(await Promise.all([invalid, valid, invalid].map(call)), ["Refused", "ok", "Refused"]);
+  }
+  await client.close();
+  const last = c.requests.pop();
+  assert.deepEqual([c.sessions, c.applied.length, last.method, isInvalid(last)], [1, 3, "DELETE", false]);
+});
+
 for (const [first, second, isSame, questions] of [
   ['"tenant":1,"exp":1,"jti":"a"', '"exp":2,"tenant":1', true, 0],
   ['"tenant":{"a":1,"b":"é"},"sid":1', '"tenant":{"b":"\\u00e9","a":1}', true, 1],
@@ -196,7 +227,6 @@ for (const [first, second, isSame, questions] of [
   ['"bür":"\\"1"', '"bür":"\\"2"', false, 1],
 ]) {
   check(`the identities of ${first} and ${second}`, async (c, client) => {
-    const jwt = (text) => `h.${Buffer.from(`{"sub":"a",${text}}`).toString("base64url")}.s`;
     for (const pause of [0, 0, 10]) {
       await sleep(pause);
       client.token = jwt(first);

@@ -112,6 +112,18 @@ for (const isOld of [false, true]) {
   });
 }
 
+test("renewals keep the session and the order, and an expired one is refused", async (t) => {
+  const [a, changes] = [randomUUID(), [{ jti: "1" }, { exp: 1 }, { jti: "2" }, { jti: "3" }]];
+  const tokens = await Promise.all(changes.map((change) => login(a, { nonce: null, ...change })));
+  const [current, sessions] = [new AsyncLocalStorage(), new Set()];
+  const client = connect(t, () => current.getStore());
+  client.before = (_, { body = "" }) => {
+    if (body.includes("args")) sessions.add(JSON.parse(body.split("\n")[0]).session);
+  };
+  const add = (token) => current.run(token, () => client.call("add")).catch(({ name }) => name);
+  assert.deepEqual([await Promise.all(tokens.map(add)), sessions.size], [[1, "Refused", 2, 3], 1]);
+});
+
 test("an Unknown is repeated only in its tenant", async (t) => {
   for (const own of [undefined, randomUUID()]) {
     const a = randomUUID();
