@@ -109,19 +109,19 @@ export class Dispatcher {
   }
 
   private nodeFor(call: Call, machine = call.machine): Node {
-    const needsLeader = call.kind !== "manage" && !call.isLocal;
-    return needsLeader ? this.nodes.leaders.of(machine) : this.nodes.of(machine);
+    if (call.isLocal) return this.nodes.ofLocalReads(machine);
+    return call.kind === "manage" ? this.nodes.of(machine) : this.nodes.leaders.of(machine);
   }
 
   /** Ends an attempt whose caller has left. */
   private abandon(attempt: Attempt): void {
     if (attempt.isAnswered) return;
-    const { call: { machine }, flight, limit } = attempt;
+    const { call: { machine, isLocal }, flight, limit } = attempt;
     const node = flight?.node ?? this.nodeFor(attempt.call);
     const problem = limit.problem(outcomeOfLeaving(attempt.isSent), node.describe(machine.path));
     if (flight) flight.isAbandoned = true;
     // Otherwise calls with a short timeout would stay at a node that is cut off from its peers.
-    if (flight && limit.isTimedOut) this.nodes.leave(node, machine, problem);
+    if (flight && limit.isTimedOut) this.nodes.leave(node, machine, problem, isLocal);
     answer(attempt, problem);
   }
 
@@ -268,7 +268,7 @@ export class Dispatcher {
     const isFollowed = node === this.nodes.leaders.of(machine) && node !== this.nodes.of(machine);
     if (isFollowed && problem.isSilence) problem = problem.with({ hasMoved: true });
     if (isStranded || (isFaulty && !problem.lacksRoute && !problem.isOversize)) {
-      this.nodes.leave(node, machine, problem);
+      this.nodes.leave(node, machine, problem, attempts[0]?.call.isLocal);
     }
     for (const attempt of attempts) answer(attempt, problem);
   }
@@ -279,9 +279,10 @@ export class Dispatcher {
       if (isProgress(got)) this.slots.noteAnswer(lane, flight);
       else if (attempt) extendDeadline(attempt, flight);
       const { machine } = attempt?.call ?? lane;
+      const isLocal = attempt?.call.isLocal;
       if (got instanceof Problem) {
         machine.noteError(exchange.origin.sent, got);
-        if (got.isTransient) this.nodes.leave(exchange.node, lane.machine, got);
+        if (got.isTransient) this.nodes.leave(exchange.node, lane.machine, got, isLocal);
       } else {
         machine.note(exchange.origin, got.index);
         attempt?.call.ticket?.session.touch(exchange.token);

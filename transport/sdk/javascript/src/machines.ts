@@ -29,6 +29,8 @@ export class Machine {
   forgottenAt = 0;
   /** Selects its node; see Nodes.of. */
   place: number;
+  /** The number of nodes that its stale and bounded reads have left; see Nodes.ofLocalReads. */
+  skips = 0;
   /** It changes when the machine is restored, recovered, or dropped and created again. */
   private history: string | undefined;
   private learnedAt = 0;

@@ -365,6 +365,13 @@ export class Nodes {
     return usable[Math.floor(place / all.length) % usable.length] as Node;
   }
 
+  /** Returns the node for the stale and bounded reads of a machine. */
+  ofLocalReads(machine: Machine): Node {
+    if (machine.isOwn || this.endpoints.length === 1) return this.of(machine);
+    const usable = this.usable();
+    return usable[machine.skips % usable.length] as Node;
+  }
+
   /** Reports whether there is another node, or a lookup may be about to find one. */
   hasOthers(node: Node): boolean {
     const { all } = this;
@@ -393,7 +400,7 @@ export class Nodes {
   }
 
   /** Moves a machine to another node, unless another failure has already done so. */
-  leave(node: Node, machine: Machine, problem: Problem): void {
+  leave(node: Node, machine: Machine, problem: Problem, isOfLocalRead = false): void {
     if (problem.wasIdle) return;
     this.leaders.leave(node, machine, problem);
     node.address?.host.doubt();
@@ -401,6 +408,7 @@ export class Nodes {
     if (isDown) node.markDown();
     if (isDown || machine.isOwn) this.advance(node);
     if (machine.isOwn) return;
+    if (isOfLocalRead && this.ofLocalReads(machine) === node) machine.skips++;
     for (let n = this.all.length; n > 0 && this.of(machine) === node; n--) machine.place++;
   }
 

@@ -90,6 +90,20 @@ check("calls follow the leader in one session, and local reads stay", async (c, 
   assert.deepEqual([await c.run(2), c.sessions, c.count("livez")], [[3, 2], 1, 2]);
 });
 
+check("the local reads of views stay with the first URL that serves them", async (c, client) => {
+  const read = (name) => client.on(name).query("a", [], { read: "stale" });
+  const readAll = async () => (await Promise.all([..."abcdef"].map(read))).join("");
+  assert.equal(await readAll(), "111111");
+  c.before = ({ at }) => at === 1 && Promise.reject(new Error("dead"));
+  assert.equal(await readAll(), "222222");
+  c.before = () => undefined;
+  while ((await readAll()) !== "111111") await sleep(1);
+  c.before = ({ at }) => void (c.error = at === 1 && [503, { error: "unavailable" }]);
+  await read("a");
+  c.before = () => undefined;
+  assert.equal(await readAll(), "211111");
+});
+
 check("a node of another cluster is not followed", async (c) => {
   c.headersAt = (at) => at === 3 && { "Raft-History": SECOND };
   assert.deepEqual([new Set(await c.run(20)), c.count("livez")], [new Set([1]), 2]);
