@@ -237,7 +237,9 @@ export class Dispatcher {
 
   private async fly(lane: Lane, flight: Flight): Promise<void> {
     const { machine } = lane;
-    const node = (flight.node = this.nodeFor((flight.attempts[0] as Attempt).call, machine));
+    const { call } = flight.attempts[0] as Attempt;
+    const node = (flight.node = this.nodeFor(call, machine));
+    const isFollowed = !call.isLocal && node !== this.nodes.of(machine);
     const failure = (error: unknown): Problem => lost(node.describe(machine.path), error);
     const { signal } = flight.limit;
     const seconds = this.secondsFor(node, flight);
@@ -249,7 +251,10 @@ export class Dispatcher {
     if (unanswered.length > 0) {
       if (problem && isProgress(problem)) this.slots.noteAnswer(lane, flight);
       for (const attempt of unanswered) extendDeadline(attempt, flight);
-      this.fail(unanswered, exchange, problem ?? failure("the answer is cut off"));
+      let reason = problem ?? failure("the answer is cut off");
+      // The client has chosen the leader by itself, which must not cost a call its only attempt.
+      if (isFollowed && reason.isSilence) reason = reason.with({ hasMoved: true });
+      this.fail(unanswered, exchange, reason);
     }
     lane.flights.delete(flight);
     if (!lane.isWaiting) this.slots.release(lane);
@@ -264,9 +269,6 @@ export class Dispatcher {
     // A command that has a ticket needs a newer node.
     const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
     if (isStranded) problem = problem.with({ status: 0, lacksRoute: false });
-    // The client has chosen the leader by itself, which must not cost a call its only attempt.
-    const isFollowed = node === this.nodes.leaders.of(machine) && node !== this.nodes.of(machine);
-    if (isFollowed && problem.isSilence) problem = problem.with({ hasMoved: true });
     if (isStranded || (isFaulty && !problem.lacksRoute && !problem.isOversize)) {
       this.nodes.leave(node, machine, problem, attempts[0]?.call.isLocal);
     }

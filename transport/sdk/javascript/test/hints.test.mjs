@@ -129,10 +129,10 @@ check("a leader that answers only probes stalls ever fewer calls", async (c) => 
   assert.ok(seconds() <= 80 + 3 * 1.5, `${seconds()} s`);
 });
 
-check("the loss of the leader does not use up the only attempt", async (c) => {
+check("the loss of the leader does not use up the only attempt", async (c, client) => {
   await c.run(2);
   c.before = ({ at }) => at === 3 && Promise.reject(new Error("dead"));
-  assert.deepEqual(await c.run(1), [1]);
+  assert.deepEqual(await Promise.all([client.query("a"), client.call("b")]), [1, 1]);
 }, { timeout: 0 });
 
 check("a new history replaces index and session, despite late answers", async (c, client) => {
