@@ -7,6 +7,7 @@ import type { Problem } from "./answers.js";
 import type { Machine } from "./machines.js";
 import type { Node, Nodes } from "./nodes.js";
 import { now, onAbort } from "./platform.js";
+import { SILENT_SECONDS } from "./search.js";
 
 // The time between two questions to a node, while a leader is not found.
 const SILENT_ASK_SECONDS = 2; // if the node has not answered, or is down
@@ -36,12 +37,16 @@ export class Leaders {
   /** Records that a follower has named the leader of a machine. */
   note(machine: Machine, follower: Node, id: string): void {
     if (this.of(machine) !== follower || this.follow(machine, follower, id)) return;
-    for (const node of this.nodes.all) {
-      if (node === follower || !this.isDue(node)) continue;
-      void this.ask(node).then(() => {
-        if (this.of(machine) === follower) this.follow(machine, follower, id);
-      });
-    }
+    const due = this.nodes.all.filter((node) => node !== follower && this.isDue(node));
+    if (due.length === 0) return;
+    const found = new AbortController();
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    void Promise.all(due.map(async (node) => {
+      await this.ask(node, found.signal);
+      if (this.of(machine) === follower) this.follow(machine, follower, id);
+      // The question to a silent node would keep the process alive.
+      if (node.raftId === id) timer ??= setTimeout(() => found.abort(), 1000 * SILENT_SECONDS);
+    })).then(() => clearTimeout(timer));
   }
 
   /** Stops following a node at which a request for a machine has failed. */
@@ -80,12 +85,12 @@ export class Leaders {
     return !last || now() >= last.time + seconds;
   }
 
-  private async ask(node: Node): Promise<void> {
+  private async ask(node: Node, found: AbortSignal): Promise<void> {
     this.asked.set(node, { time: Infinity, isAnswered: false });
     const limit = new AbortController();
-    const stop = onAbort(this.closed, () => limit.abort());
+    const stops = [this.closed, found].map((signal) => onAbort(signal, () => limit.abort()));
     const isAnswered = await node.identify(limit.signal);
-    stop();
+    for (const stop of stops) stop();
     if (isAnswered && !node.isStranger) node.isDown = false;
     this.asked.set(node, { time: now(), isAnswered });
   }

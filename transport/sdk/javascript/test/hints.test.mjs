@@ -123,6 +123,13 @@ check("an unreachable leader delays no call, and is followed once it answers", a
   assert.equal((await c.run(7)).pop(), 3);
 });
 
+check("the question to a silent node ends soon after the leader is found", async (c, client) => {
+  c.before = ({ at, signal }) => at === 2 && hang(signal);
+  await client.call("a");
+  await sleep(0.3);
+  assert.ok(c.requests.find(({ at }) => at === 2).signal.aborted);
+});
+
 check("a leader that answers only probes stalls ever fewer calls", async (c) => {
   c.before = ({ at, route, signal }) => at === 3 && route === "batch" && hang(signal);
   await c.run(80);
