@@ -69,6 +69,9 @@ export function streamOf<T>(source: Source, s: Subscription, options: StreamOpti
   return stream;
 }
 
+// The new tokens that a stream checks before one item. A function may vary a claim in each token.
+const MAX_LOGINS = 2;
+
 /** Takes the items of a stream, and reports its status. */
 class Reader {
   readonly feed: Feed;
@@ -100,10 +103,15 @@ class Reader {
     const turn = { deadline: now() + timeout };
     this.turns.add(turn);
     try {
-      for (let hasWaited = false; ; hasWaited = true) {
+      for (let hasWaited = false, logins = 0; ; hasWaited = true) {
         // No item of a page's user is handed out after the logout.
-        const refreshing = this.s.hasUnread && this.source.tokens.refresh();
-        if (refreshing) await refreshing;
+        if (this.feed.hasItem && logins < MAX_LOGINS) {
+          const { tokens } = this.source;
+          const login = tokens.last?.login;
+          const refreshing = tokens.refresh();
+          if (refreshing) await refreshing;
+          if (tokens.last?.login !== login) logins++;
+        }
         const [first] = this.turns;
         const result = turn === first && this.take();
         if (result) return result;

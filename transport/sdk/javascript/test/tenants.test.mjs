@@ -149,6 +149,13 @@ test("a stream has no item while the nodes do not say who its new token is", asy
   assert.equal(await next(counts), `${a} 1`);
 });
 
+test("a page gets its items although each token has a new claim", async (t) => {
+  const tokens = await Promise.all(Array.from({ length: 100 }, () => login("a")));
+  const client = connect(t, () => tokens.pop());
+  client.tokens.isOfPage = true;
+  assert.equal(await next(client.follow("read")), "a 0");
+});
+
 test("a server has two tenants of a user open, also when its function is set again", async (t) => {
   const [current, tenants] = [new AsyncLocalStorage(), [randomUUID(), randomUUID()]];
   const client = connect(t, () => login(current.getStore()));
