@@ -257,3 +257,19 @@ for (const [first, second, isSame, questions] of [
     assert.equal(c.count("identity"), 2 * questions);
   });
 }
+
+check("the calls of a page share a run of its token function, until that is set", async (c, client) => {
+  let [tenant, runs] = [1, 0];
+  const token = async () => {
+    const result = jwt(`"tenant":${tenant},"jti":${++runs}`);
+    await sleep(1);
+    return result;
+  };
+  client.tokens.isOfPage = true;
+  client.token = token;
+  const early = [client.call("a"), client.call("b")];
+  [tenant, client.token] = [2, token];
+  await Promise.all([...early, client.call("c")]);
+  assert.deepEqual(c.requests.filter(({ route }) => route === "batch").map((r) => r.headers.Authorization),
+    [1, 2].map((n) => `Bearer ${jwt(`"tenant":${n},"jti":${n}`)}`));
+});
