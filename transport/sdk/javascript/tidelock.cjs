@@ -440,6 +440,8 @@ var Machine = class {
     this.index = 0;
     /** Indexes and sessions from before this stamp may be those of a replaced machine. */
     this.forgottenAt = 0;
+    /** The number of nodes that its stale and bounded reads have left; see Nodes.ofLocalReads. */
+    this.skips = 0;
     this.learnedAt = 0;
     this.forgottenIndex = 0;
     let hash = 2166136261;
@@ -535,13 +537,16 @@ var Session = class {
     this.done = 0;
     /** It is gone, or keeps the result of a command that ended as Unknown. */
     this.isRetired = false;
+    /** The last token that the cluster has accepted for the session. */
+    this.token = "";
     this.last = 0;
     this.settled = /* @__PURE__ */ new Set();
     this.seen = moment();
     this.opened = now();
   }
-  /** Records that the cluster has just had the session. */
-  touch() {
+  /** Records that the cluster has just had the session, and has accepted a token for it. */
+  touch(token) {
+    this.token = token;
     this.seen = moment();
   }
   /** Records that the cluster may have lost the session, so a new one has to replace it. */
@@ -560,10 +565,11 @@ var Session = class {
     return this.done === this.last && !this.isRetired;
   }
   /** Gives commands their tickets. */
-  number(commands) {
-    const [issued, isAfterPause] = [moment(), ageOf(this.seen) >= this.idle];
+  number(commands, token) {
+    const issued = moment();
+    const isUntried = token !== this.token || ageOf(this.seen) >= this.idle;
     for (const command of commands) {
-      command.ticket = { session: this, seq: ++this.last, issued, isAfterPause };
+      command.ticket = { session: this, seq: ++this.last, issued, isUntried };
     }
   }
   /** Lets the cluster drop the result of a command. */
@@ -737,8 +743,10 @@ function noteAttempt(call, problem) {
     return problem;
   }
   const isShutOut = [401, 403].includes(problem.status) || problem.error === "no_machine";
-  if (outcome === "declined" && isShutOut && call.ticket?.isAfterPause) {
-    call.ticket.session.doubt();
+  if (outcome === "declined" && isShutOut && call.ticket?.isUntried) {
+    const { session } = call.ticket;
+    if (call.caller.token === session.token)
+      session.doubt();
     return problem;
   }
   if (call.ticket || outcome === "unknown" || outcome === "applied")
@@ -1574,88 +1582,6 @@ function startByFetch(url, request, fetcher) {
   return { response: send2(), abort };
 }
 
-// src/leaders.ts
-var SILENT_ASK_SECONDS = 2;
-var ASK_SECONDS = 30;
-var MIN_SHUN_SECONDS = 1;
-var MAX_SHUN_SECONDS = 64;
-var SHUN_FACTOR = 4;
-var Leaders = class {
-  constructor(nodes, closed) {
-    this.nodes = nodes;
-    this.closed = closed;
-    this.followed = /* @__PURE__ */ new WeakMap();
-    this.shunned = /* @__PURE__ */ new WeakMap();
-    /** The last question to each node. Its time is infinite while it is under way. */
-    this.asked = /* @__PURE__ */ new WeakMap();
-  }
-  /** Returns the node for the next call that the leader of a machine must answer. */
-  of(machine) {
-    const node = this.followed.get(machine);
-    const isUsable = node && !node.isDown && !node.isShared && this.nodes.all.includes(node);
-    return isUsable ? node : this.nodes.of(machine);
-  }
-  /** Records that a follower has named the leader of a machine. */
-  note(machine, follower, id) {
-    if (this.of(machine) !== follower || this.follow(machine, follower, id))
-      return;
-    for (const node of this.nodes.all) {
-      if (node === follower || !this.isDue(node))
-        continue;
-      void this.ask(node).then(() => {
-        if (this.of(machine) === follower)
-          this.follow(machine, follower, id);
-      });
-    }
-  }
-  /** Stops following a node at which a request for a machine has failed. */
-  leave(node, machine, problem) {
-    if (this.followed.get(machine) !== node)
-      return;
-    this.followed.delete(machine);
-    if (this.isShunned(node))
-      return;
-    const last = this.shunned.get(node);
-    const isRepeated = last && now() < last.until + MAX_SHUN_SECONDS;
-    const before = isRepeated ? last.seconds : MIN_SHUN_SECONDS;
-    const longer = Math.min(SHUN_FACTOR * before, MAX_SHUN_SECONDS);
-    const seconds = problem.error === "no_answer" ? longer : MIN_SHUN_SECONDS;
-    this.shunned.set(node, { until: now() + seconds, seconds });
-  }
-  /** Reports whether it has found the leader. Another cluster has nodes with the same ids. */
-  follow(machine, follower, id) {
-    const leader = this.nodes.all.find((node) => {
-      const isLeader = node.raftId === id && node.history?.id === follower.history?.id;
-      return isLeader && !node.isDown && !node.isShared && !this.isShunned(node);
-    });
-    if (!leader)
-      return false;
-    leader.isHeard = true;
-    this.followed.set(machine, leader);
-    return true;
-  }
-  isShunned(node) {
-    return now() < (this.shunned.get(node)?.until ?? 0);
-  }
-  isDue(node) {
-    if (this.closed.aborted || this.isShunned(node))
-      return false;
-    const last = this.asked.get(node);
-    const seconds = last?.isAnswered && !node.isDown ? ASK_SECONDS : SILENT_ASK_SECONDS;
-    return !last || now() >= last.time + seconds;
-  }
-  async ask(node) {
-    this.asked.set(node, { time: Infinity, isAnswered: false });
-    const limit = new AbortController();
-    const stop = onAbort(this.closed, () => limit.abort());
-    const isAnswered = await node.identify(limit.signal);
-    stop();
-    if (isAnswered && !node.isStranger)
-      node.isDown = false;
-    this.asked.set(node, { time: now(), isAnswered });
-  }
-};
-
 // src/search.ts
 var SILENT_SECONDS = 0.2;
 var HEARD_SECONDS = 1.5;
@@ -1718,6 +1644,93 @@ var Search = class {
     if (node !== this.node)
       for (const leave of this.requests)
         leave();
+  }
+};
+
+// src/leaders.ts
+var SILENT_ASK_SECONDS = 2;
+var ASK_SECONDS = 30;
+var MIN_SHUN_SECONDS = 1;
+var MAX_SHUN_SECONDS = 64;
+var SHUN_FACTOR = 4;
+var Leaders = class {
+  constructor(nodes, closed) {
+    this.nodes = nodes;
+    this.closed = closed;
+    this.followed = /* @__PURE__ */ new WeakMap();
+    this.shunned = /* @__PURE__ */ new WeakMap();
+    /** The last question to each node. Its time is infinite while it is under way. */
+    this.asked = /* @__PURE__ */ new WeakMap();
+  }
+  /** Returns the node for the next call that the leader of a machine must answer. */
+  of(machine) {
+    const node = this.followed.get(machine);
+    const isUsable = node && !node.isDown && !node.isShared && this.nodes.all.includes(node);
+    return isUsable ? node : this.nodes.of(machine);
+  }
+  /** Records that a follower has named the leader of a machine. */
+  note(machine, follower, id) {
+    if (this.of(machine) !== follower || this.follow(machine, follower, id))
+      return;
+    const due = this.nodes.all.filter((node) => node !== follower && this.isDue(node));
+    if (due.length === 0)
+      return;
+    const found = new AbortController();
+    let timer;
+    void Promise.all(due.map(async (node) => {
+      await this.ask(node, found.signal);
+      if (this.of(machine) === follower)
+        this.follow(machine, follower, id);
+      if (node.raftId === id)
+        timer ?? (timer = setTimeout(() => found.abort(), 1e3 * SILENT_SECONDS));
+    })).then(() => clearTimeout(timer));
+  }
+  /** Stops following a node at which a request for a machine has failed. */
+  leave(node, machine, problem) {
+    if (this.followed.get(machine) !== node)
+      return;
+    this.followed.delete(machine);
+    if (this.isShunned(node))
+      return;
+    const last = this.shunned.get(node);
+    const isRepeated = last && now() < last.until + MAX_SHUN_SECONDS;
+    const before = isRepeated ? last.seconds : MIN_SHUN_SECONDS;
+    const longer = Math.min(SHUN_FACTOR * before, MAX_SHUN_SECONDS);
+    const seconds = problem.error === "no_answer" ? longer : MIN_SHUN_SECONDS;
+    this.shunned.set(node, { until: now() + seconds, seconds });
+  }
+  /** Reports whether it has found the leader. Another cluster has nodes with the same ids. */
+  follow(machine, follower, id) {
+    const leader = this.nodes.all.find((node) => {
+      const isLeader = node.raftId === id && node.history?.id === follower.history?.id;
+      return isLeader && !node.isDown && !node.isShared && !this.isShunned(node);
+    });
+    if (!leader)
+      return false;
+    leader.isHeard = true;
+    this.followed.set(machine, leader);
+    return true;
+  }
+  isShunned(node) {
+    return now() < (this.shunned.get(node)?.until ?? 0);
+  }
+  isDue(node) {
+    if (this.closed.aborted || this.isShunned(node))
+      return false;
+    const last = this.asked.get(node);
+    const seconds = last?.isAnswered && !node.isDown ? ASK_SECONDS : SILENT_ASK_SECONDS;
+    return !last || now() >= last.time + seconds;
+  }
+  async ask(node, found) {
+    this.asked.set(node, { time: Infinity, isAnswered: false });
+    const limit = new AbortController();
+    const stops = [this.closed, found].map((signal) => onAbort(signal, () => limit.abort()));
+    const isAnswered = await node.identify(limit.signal);
+    for (const stop of stops)
+      stop();
+    if (isAnswered && !node.isStranger)
+      node.isDown = false;
+    this.asked.set(node, { time: now(), isAnswered });
   }
 };
 
@@ -2013,6 +2026,13 @@ var Nodes = class {
       return home;
     return usable[Math.floor(place / all.length) % usable.length];
   }
+  /** Returns the node for the stale and bounded reads of a machine. */
+  ofLocalReads(machine) {
+    if (machine.isOwn || this.endpoints.length === 1)
+      return this.of(machine);
+    const usable = this.usable();
+    return usable[machine.skips % usable.length];
+  }
   /** Reports whether there is another node, or a lookup may be about to find one. */
   hasOthers(node) {
     const { all } = this;
@@ -2039,7 +2059,7 @@ var Nodes = class {
     return mistake ? problem.with({ message: `${problem.message}; ${mistake.message}` }) : problem;
   }
   /** Moves a machine to another node, unless another failure has already done so. */
-  leave(node, machine, problem) {
+  leave(node, machine, problem, isOfLocalRead = false) {
     if (problem.wasIdle)
       return;
     this.leaders.leave(node, machine, problem);
@@ -2051,6 +2071,8 @@ var Nodes = class {
       this.advance(node);
     if (machine.isOwn)
       return;
+    if (isOfLocalRead && this.ofLocalReads(machine) === node)
+      machine.skips++;
     for (let n = this.all.length; n > 0 && this.of(machine) === node; n--)
       machine.place++;
   }
@@ -2820,6 +2842,8 @@ var Sequence = class extends Lane {
       if (first && token !== first.token || own && session && own !== session)
         break;
       if (before) {
+        if (own === "new" && token !== before.caller.token)
+          break;
         const count2 = batch.attempts.length + 1;
         const next = own === "new" ? sessionFor(this.machine, token, count2) : own;
         const mayBeDeclined = before.timesEarly === 0 && (hasEarly || call.timesEarly > 0);
@@ -3131,8 +3155,10 @@ var Dispatcher = class {
     this.slots = new Slots((lane) => this.pump(lane));
     /** The one that was used last is the last. */
     this.owners = /* @__PURE__ */ new Map();
+    /** Saves ownerName from parsing a token for each command. */
+    this.parsed = { token: "", login: "" };
     this.sessionFor = (machine, token, commands) => {
-      const owner = this.owners.get(ownerName(machine, token));
+      const owner = this.owners.get(this.ownerName(machine, token));
       const node = this.nodes.leaders.of(machine);
       return owner && hasRoom(owner, node, machine, commands) ? owner.session : void 0;
     };
@@ -3207,29 +3233,30 @@ var Dispatcher = class {
     const { signal } = new AbortController();
     const { leaders } = this.nodes;
     const end = now() + CLOSE_SECONDS;
-    for (const { token, node, machine, session } of owners) {
+    for (const { node, machine, session } of owners) {
       if (!session?.isUnneeded || !this.nodes.all.includes(node))
         continue;
-      const exchange = new Exchange(node, machine, token, CLOSE_SECONDS, signal, leaders);
+      const exchange = new Exchange(node, machine, session.token, CLOSE_SECONDS, signal, leaders);
       if (!await exchange.closeSession(session) || now() > end)
         return;
     }
   }
   nodeFor(call, machine = call.machine) {
-    const needsLeader = call.kind !== "manage" && !call.isLocal;
-    return needsLeader ? this.nodes.leaders.of(machine) : this.nodes.of(machine);
+    if (call.isLocal)
+      return this.nodes.ofLocalReads(machine);
+    return call.kind === "manage" ? this.nodes.of(machine) : this.nodes.leaders.of(machine);
   }
   /** Ends an attempt whose caller has left. */
   abandon(attempt) {
     if (attempt.isAnswered)
       return;
-    const { call: { machine }, flight, limit } = attempt;
+    const { call: { machine, isLocal }, flight, limit } = attempt;
     const node = flight?.node ?? this.nodeFor(attempt.call);
     const problem = limit.problem(outcomeOfLeaving(attempt.isSent), node.describe(machine.path));
     if (flight)
       flight.isAbandoned = true;
     if (flight && limit.isTimedOut)
-      this.nodes.leave(node, machine, problem);
+      this.nodes.leave(node, machine, problem, isLocal);
     answer(attempt, problem);
   }
   /** A node gets only half of the time that its callers have left, if there is another. */
@@ -3348,7 +3375,9 @@ var Dispatcher = class {
   }
   async fly(lane, flight) {
     const { machine } = lane;
-    const node = flight.node = this.nodeFor(flight.attempts[0].call, machine);
+    const { call } = flight.attempts[0];
+    const node = flight.node = this.nodeFor(call, machine);
+    const isFollowed = !call.isLocal && node !== this.nodes.of(machine);
     const failure = (error) => lost(node.describe(machine.path), error);
     const { signal } = flight.limit;
     const seconds = this.secondsFor(node, flight);
@@ -3363,7 +3392,10 @@ var Dispatcher = class {
         this.slots.noteAnswer(lane, flight);
       for (const attempt of unanswered)
         extendDeadline(attempt, flight);
-      this.fail(unanswered, exchange, problem ?? failure("the answer is cut off"));
+      let reason = problem ?? failure("the answer is cut off");
+      if (isFollowed && reason.isSilence)
+        reason = reason.with({ hasMoved: true });
+      this.fail(unanswered, exchange, reason);
     }
     lane.flights.delete(flight);
     if (!lane.isWaiting)
@@ -3378,11 +3410,8 @@ var Dispatcher = class {
     const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
     if (isStranded)
       problem = problem.with({ status: 0, lacksRoute: false });
-    const isFollowed = node === this.nodes.leaders.of(machine) && node !== this.nodes.of(machine);
-    if (isFollowed && problem.isSilence)
-      problem = problem.with({ hasMoved: true });
     if (isStranded || isFaulty && !problem.lacksRoute && !problem.isOversize) {
-      this.nodes.leave(node, machine, problem);
+      this.nodes.leave(node, machine, problem, attempts[0]?.call.isLocal);
     }
     for (const attempt of attempts)
       answer(attempt, problem);
@@ -3395,13 +3424,14 @@ var Dispatcher = class {
       else if (attempt)
         extendDeadline(attempt, flight);
       const { machine } = attempt?.call ?? lane;
+      const isLocal = attempt?.call.isLocal;
       if (got instanceof Problem) {
         machine.noteError(exchange.origin.sent, got);
         if (got.isTransient)
-          this.nodes.leave(exchange.node, lane.machine, got);
+          this.nodes.leave(exchange.node, lane.machine, got, isLocal);
       } else {
         machine.note(exchange.origin, got.index);
-        attempt?.call.ticket?.session.touch();
+        attempt?.call.ticket?.session.touch(exchange.token);
       }
       if (attempt)
         answer(attempt, got);
@@ -3433,8 +3463,8 @@ var Dispatcher = class {
   /** Gives each command without a key a ticket, in a session that it opens if necessary. */
   async number(flight, exchange) {
     const { token, node, machine } = exchange;
-    const name = ownerName(machine, token);
-    const owner = this.owners.get(name) ?? { token, node, machine };
+    const name = this.ownerName(machine, token);
+    const owner = this.owners.get(name) ?? { node, machine };
     this.owners.delete(name);
     this.owners.set(name, owner);
     trim(this.owners, MAX_SESSIONS);
@@ -3445,11 +3475,16 @@ var Dispatcher = class {
         return problem;
     }
     owner.node = node;
-    owner.session.number(flight.unanswered.filter(needsTicket).map(({ call }) => call));
+    owner.session.number(flight.unanswered.filter(needsTicket).map(({ call }) => call), token);
     return void 0;
   }
+  ownerName(machine, token) {
+    if (token !== this.parsed.token) {
+      this.parsed = { token, login: hasClaims(token) ? `jwt ${loginOf(token)}` : token };
+    }
+    return `${machine.path} ${this.parsed.login}`;
+  }
 };
-var ownerName = (machine, token) => `${machine.path} ${token}`;
 function hasRoom(owner, node, machine, commands) {
   const { session } = owner;
   if (!session || session.stamp < machine.forgottenAt)
@@ -3472,6 +3507,7 @@ async function open(owner, exchange) {
   owner.opening = void 0;
   if (opened instanceof Problem)
     return opened;
+  opened.touch(exchange.token);
   [owner.session, owner.node] = [opened, exchange.node];
   return void 0;
 }
@@ -4541,6 +4577,7 @@ function streamOf(source, s, options) {
   };
   return stream;
 }
+var MAX_LOGINS = 2;
 var Reader = class {
   constructor(source, s, options) {
     this.source = source;
@@ -4565,10 +4602,16 @@ var Reader = class {
     const turn = { deadline: now() + timeout };
     this.turns.add(turn);
     try {
-      for (let hasWaited = false; ; hasWaited = true) {
-        const refreshing = this.s.hasUnread && this.source.tokens.refresh();
-        if (refreshing)
-          await refreshing;
+      for (let hasWaited = false, logins = 0; ; hasWaited = true) {
+        if (this.feed.hasItem && logins < MAX_LOGINS) {
+          const { tokens } = this.source;
+          const login = tokens.last?.login;
+          const refreshing = tokens.refresh();
+          if (refreshing)
+            await refreshing;
+          if (tokens.last?.login !== login)
+            logins++;
+        }
         const [first] = this.turns;
         const result = turn === first && this.take();
         if (result)

@@ -16,6 +16,8 @@ export declare class Dispatcher {
     private readonly slots;
     /** The one that was used last is the last. */
     private readonly owners;
+    /** Saves ownerName from parsing a token for each command. */
+    private parsed;
     constructor(settings: Settings, nodes: Nodes);
     /** Returns the URL of the node for the next command of a machine. */
     urlOf(machine: Machine): string;
@@ -55,4 +57,5 @@ export declare class Dispatcher {
     private readonly sessionFor;
     /** Gives each command without a key a ticket, in a session that it opens if necessary. */
     private number;
+    private ownerName;
 }

@@ -21,6 +21,8 @@ export declare class Machine {
     forgottenAt: number;
     /** Selects its node; see Nodes.of. */
     place: number;
+    /** The number of nodes that its stale and bounded reads have left; see Nodes.ofLocalReads. */
+    skips: number;
     /** It changes when the machine is restored, recovered, or dropped and created again. */
     private history;
     private learnedAt;

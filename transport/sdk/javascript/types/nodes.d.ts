@@ -128,6 +128,8 @@ export declare class Nodes {
     get all(): readonly Node[];
     /** Returns the node for the next request of a machine, unless that goes to the leader. */
     of({ isOwn, place }: Machine): Node;
+    /** Returns the node for the stale and bounded reads of a machine. */
+    ofLocalReads(machine: Machine): Node;
     /** Reports whether there is another node, or a lookup may be about to find one. */
     hasOthers(node: Node): boolean;
     /** Reports whether each URL has been wrong at all addresses that take connections. */
@@ -137,7 +139,7 @@ export declare class Nodes {
     /** Adds to a missing answer a recent mistake at another node, which may be the real cause. */
     explain(problem: Problem, since: number): Problem;
     /** Moves a machine to another node, unless another failure has already done so. */
-    leave(node: Node, machine: Machine, problem: Problem): void;
+    leave(node: Node, machine: Machine, problem: Problem, isOfLocalRead?: boolean): void;
     private advance;
     /** Follows the lookups. The requests under way at an address that is gone go on. */
     private update;

@@ -12,8 +12,8 @@ export interface Ticket {
     readonly seq: number;
     /** No copy of the command was sent before. Undefined: the ticket comes from a key. */
     readonly issued?: Moment;
-    /** The session had been unused for longer than its idle time. */
-    readonly isAfterPause?: boolean;
+    /** The cluster had not accepted the command's token within the idle time of the session. */
+    readonly isUntried?: boolean;
 }
 /** Numbers commands. All up to done are settled, and settled has those above done that are. */
 export declare class Session {
@@ -26,6 +26,8 @@ export declare class Session {
     done: number;
     /** It is gone, or keeps the result of a command that ended as Unknown. */
     isRetired: boolean;
+    /** The last token that the cluster has accepted for the session. */
+    token: string;
     private last;
     private readonly settled;
     private seen;
@@ -35,8 +37,8 @@ export declare class Session {
      * use, it lasts for idle seconds, and most likely for keep seconds.
      */
     constructor(name: string, idle?: number, window?: number, isOrdered?: boolean, keep?: number);
-    /** Records that the cluster has just had the session. */
-    touch(): void;
+    /** Records that the cluster has just had the session, and has accepted a token for it. */
+    touch(token: string): void;
     /** Records that the cluster may have lost the session, so a new one has to replace it. */
     doubt(): void;
     /** Reports whether new commands fit in. mayExpire: their node can say that they have not run. */
@@ -46,7 +48,7 @@ export declare class Session {
     /** Gives commands their tickets. */
     number(commands: readonly {
         ticket: Ticket | undefined;
-    }[]): void;
+    }[], token: string): void;
     /** Lets the cluster drop the result of a command. */
     settle(seq: number): void;
 }
