@@ -10,7 +10,7 @@ import { hasClaims, loginOf, userOf, valuesOf } from "./users.js";
 
 const FRESH_SECONDS = 10; // for which an answer is used
 const MAX_ISSUERS = 256; // whose answers are kept
-const WITHOUT_ROUTE = [403, 404, 405, 501]; // the statuses of older nodes and of proxies
+const PASSING_STATUSES = [401, 408, 421, 429]; // which do not show that the route is missing
 
 /** It is "unknown" if the nodes cannot tell, as before version 0.8. */
 export type Likeness = "same" | "other" | "unknown";
@@ -90,11 +90,14 @@ function byNames(first: string, next: string, names: Names): Likeness {
   return valuesOf(first, names) === valuesOf(next, names) ? "same" : "other";
 }
 
+/** For a path that it does not know, a proxy may give any lasting error, or even a page. */
 async function namesIn(reply: Reply): Promise<Names | Problem> {
-  if (reply.status !== 200) {
+  const { status, headers } = reply;
+  if (status !== 200 || !headers.get("Content-Type")?.includes("json")) {
     const problem = await problemOf(reply);
-    const lacksRoute = WITHOUT_ROUTE.includes(reply.status) && problem.wrongUrl === undefined;
-    return lacksRoute ? undefined : problem;
+    const isOutage = status >= 500 && status !== 501;
+    const mayPass = isOutage || PASSING_STATUSES.includes(status);
+    return mayPass || problem.wrongUrl !== undefined ? problem : undefined;
   }
   const { claims } = JSON.parse(await reply.text()) as { claims?: unknown };
   if (!Array.isArray(claims)) throw new Error("the answer is not from a node");

@@ -46,7 +46,9 @@ export class Machine {
 
   /** Returns the history of the machine that a response states. */
   historyIn({ headers }: Reply): string | undefined {
-    const history = headers.get(this.name === DEFAULT ? "Raft-History" : "Raft-Machine-History");
+    // A proxy may lead the path of the default machine to a named one.
+    const history = headers.get("Raft-Machine-History") ??
+      (this.name === DEFAULT ? headers.get("Raft-History") : undefined);
     return history && history !== NO_HISTORY.id ? history : undefined;
   }
 
