@@ -451,7 +451,7 @@ var Machine = class {
   }
   /** Returns the history of the machine that a response states. */
   historyIn({ headers }) {
-    const history = headers.get(this.name === DEFAULT ? "Raft-History" : "Raft-Machine-History");
+    const history = headers.get("Raft-Machine-History") ?? (this.name === DEFAULT ? headers.get("Raft-History") : void 0);
     return history && history !== NO_HISTORY.id ? history : void 0;
   }
   /** Returns the history from which a caller's index most likely comes. */
@@ -898,9 +898,13 @@ var Caller = class {
   reject(token) {
     this.rejected = token;
   }
+  /** Gives the call the identity of a token, unless it has one. Returns the call's last token. */
+  bind(token) {
+    return this.token ?? (this.token = this.earlier?.(userOf(token)) ?? token);
+  }
   /** Returns the token for an attempt: the offered one, or else the last one. */
   admit(offered, mayApplyTwice2, identities) {
-    const last = this.token ?? (this.token = this.earlier?.(userOf(offered)) ?? offered);
+    const last = this.bind(offered);
     if (offered === last)
       return offered;
     if (!mayApplyTwice2 && this.mayReplace(last, offered)) {
@@ -2490,7 +2494,7 @@ var Calls = class {
     try {
       for (; ; ) {
         const { version } = this.tokens;
-        let token = limit.isReached ? limit.problem("unsent") : kept ?? this.tokens.current(void 0);
+        let token = limit.isReached ? limit.problem("unsent") : kept ?? this.tokens.forCall(whole.caller);
         if (held)
           await limit.race(held);
         if (token instanceof Promise)
@@ -3947,7 +3951,7 @@ function single(fields, text, request) {
 // src/identities.ts
 var FRESH_SECONDS2 = 10;
 var MAX_ISSUERS = 256;
-var WITHOUT_ROUTE = [403, 404, 405, 501];
+var PASSING_STATUSES = [401, 408, 421, 429];
 var Identities = class {
   constructor(settings, nodes, machine, closed) {
     this.settings = settings;
@@ -4017,10 +4021,12 @@ function byNames(first, next, names) {
   return valuesOf(first, names) === valuesOf(next, names) ? "same" : "other";
 }
 async function namesIn(reply) {
-  if (reply.status !== 200) {
+  const { status, headers } = reply;
+  if (status !== 200 || !headers.get("Content-Type")?.includes("json")) {
     const problem = await problemOf(reply);
-    const lacksRoute2 = WITHOUT_ROUTE.includes(reply.status) && problem.wrongUrl === void 0;
-    return lacksRoute2 ? void 0 : problem;
+    const isOutage = status >= 500 && status !== 501;
+    const mayPass = isOutage || PASSING_STATUSES.includes(status);
+    return mayPass || problem.wrongUrl !== void 0 ? problem : void 0;
   }
   const { claims } = JSON.parse(await reply.text());
   if (!Array.isArray(claims))
@@ -4113,6 +4119,7 @@ var Starts = class {
 var POLL_SECONDS2 = 0.5;
 var UNCACHED_POLL_SECONDS = 5;
 var parse = (token) => ({ token, user: userOf(token), login: loginOf(token) });
+var namesUser = (token) => typeof token === "string" && userOf(token) !== token;
 var Tokens = class {
   constructor(settings, identities, source) {
     this.settings = settings;
@@ -4163,6 +4170,25 @@ var Tokens = class {
     return new Promise((resolve) => {
       const stop = onAbort(signal, () => resolve(""));
       void asked.then(resolve).then(stop);
+    });
+  }
+  /**
+   * Is current for an attempt. A run that began before the call may have read an earlier tenant,
+   * and the next run a later one, so the call needs the same identity from both. Runs must not
+   * overlap, because each may use up a refresh token.
+   */
+  forCall(caller) {
+    const { pending, version } = this;
+    if (!pending || caller.token !== void 0)
+      return this.current(void 0);
+    return pending.then(async (first) => {
+      if (!namesUser(first) || version !== this.version)
+        return first;
+      const next = await this.current(void 0);
+      if (!namesUser(next))
+        return first;
+      caller.bind(first);
+      return next;
     });
   }
   /** Brings the user of a page up to date, unless that takes time. */

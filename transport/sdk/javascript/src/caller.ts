@@ -21,13 +21,18 @@ export class Caller {
     this.rejected = token;
   }
 
+  /** Gives the call the identity of a token, unless it has one. Returns the call's last token. */
+  bind(token: string): string {
+    return (this.token ??= this.earlier?.(userOf(token)) ?? token);
+  }
+
   /** Returns the token for an attempt: the offered one, or else the last one. */
   admit(
     offered: string,
     mayApplyTwice: boolean,
     identities: Identities,
   ): string | Promise<string | Problem> {
-    const last = (this.token ??= this.earlier?.(userOf(offered)) ?? offered);
+    const last = this.bind(offered);
     if (offered === last) return offered;
     if (!mayApplyTwice && this.mayReplace(last, offered)) {
       this.mayHaveChanged = true;

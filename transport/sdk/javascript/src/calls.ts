@@ -203,7 +203,7 @@ export class Calls {
       for (;;) {
         const { version } = this.tokens;
         let token =
-          limit.isReached ? limit.problem("unsent") : kept ?? this.tokens.current(undefined);
+          limit.isReached ? limit.problem("unsent") : kept ?? this.tokens.forCall(whole.caller);
         if (held) await limit.race(held); // for the watches that must have its events
         if (token instanceof Promise) token = (await limit.race(token)) ?? withoutToken(limit);
         const offered = token;

@@ -1,4 +1,5 @@
 import { Problem } from "./answers.js";
+import type { Caller } from "./caller.js";
 import type { Identities } from "./identities.js";
 import type { Settings, Token } from "./options.js";
 import { delayOf, isBrowser, onAbort } from "./platform.js";
@@ -19,6 +20,9 @@ export interface Parsed {
 
 export const parse = (token: string): Parsed =>
   ({ token, user: userOf(token), login: loginOf(token) });
+
+const namesUser = (token: string | Problem): token is string =>
+  typeof token === "string" && userOf(token) !== token;
 
 /** Gets the token for an attempt, and notices when the user of the whole client changes. */
 export class Tokens {
@@ -82,6 +86,23 @@ export class Tokens {
     return new Promise((resolve) => {
       const stop = onAbort(signal, () => resolve("")); // the caller sends nothing then
       void asked.then(resolve).then(stop);
+    });
+  }
+
+  /**
+   * Is current for an attempt. A run that began before the call may have read an earlier tenant,
+   * and the next run a later one, so the call needs the same identity from both. Runs must not
+   * overlap, because each may use up a refresh token.
+   */
+  forCall(caller: Caller): Asked {
+    const { pending, version } = this;
+    if (!pending || caller.token !== undefined) return this.current(undefined);
+    return pending.then(async (first) => {
+      if (!namesUser(first) || version !== this.version) return first;
+      const next = await this.current(undefined);
+      if (!namesUser(next)) return first;
+      caller.bind(first);
+      return next;
     });
   }
 

@@ -271,5 +271,41 @@ check("the calls of a page share a run of its token function, until that is set"
   [tenant, client.token] = [2, token];
   await Promise.all([...early, client.call("c")]);
   assert.deepEqual(c.requests.filter(({ route }) => route === "batch").map((r) => r.headers.Authorization),
-    [1, 2].map((n) => `Bearer ${jwt(`"tenant":${n},"jti":${n}`)}`));
+    [1, 1, 2].map((n) => `Bearer ${jwt(`"tenant":${n},"jti":${n}`)}`));
 });
+
+for (const [next, outcome] of [[1, "ok"], [2, "user_changed"], [undefined, "ok"]]) {
+  check(`a page's token function reads tenant 1 before a call, and ${next} after it`, async (c, client) => {
+    let [tenant, runs, running] = [1, 0, 0];
+    client.tokens.isOfPage = true;
+    client.token = async () => {
+      const result = tenant && jwt(`"tenant":${tenant},"jti":${runs}`);
+      runs += ++running; // counts an overlap twice
+      await sleep(1);
+      running--;
+      return result;
+    };
+    const call = (name) => client.call(name).then(() => "ok", ({ code }) => code);
+    const first = call("a");
+    tenant = next;
+    assert.deepEqual(await Promise.all([first, call("b"), call("c")]), ["ok", outcome, outcome]);
+    assert.deepEqual([runs, c.applied.join("")], [2, outcome === "ok" ? "abc" : "a"]);
+  });
+}
+
+for (const status of [200, 400]) {
+  check(`a proxy's ${status} for the identity keeps a call with its first token`, async (c, client) => {
+    const [first, serve] = [jwt('"tenant":1'), c.serve.bind(c)];
+    c.serve = (request) => (request.route === "identity" ? new Response("<p>", { status }) : serve(request));
+    client.token = first;
+    c.loseNextBatch(() => (client.token = jwt('"tenant":2')));
+    await client.query("a");
+    assert.equal(c.requests.filter(({ route }) => route === "batch").pop().headers.Authorization, `Bearer ${first}`);
+  });
+}
+
+check("a proxy may lead the default path to a named machine", async (c) => {
+  c.history = SECOND;
+  await c.run(3);
+  assert.equal(c.sessions, 1);
+}, { machine: undefined });

@@ -13,6 +13,8 @@ export declare class Caller {
     constructor(isOfPages?: boolean);
     /** Records that a token was answered with 401. */
     reject(token: string): void;
+    /** Gives the call the identity of a token, unless it has one. Returns the call's last token. */
+    bind(token: string): string;
     /** Returns the token for an attempt: the offered one, or else the last one. */
     admit(offered: string, mayApplyTwice: boolean, identities: Identities): string | Promise<string | Problem>;
     /** A token counts as the renewal of a rejected one if either names no user. */

@@ -1,4 +1,5 @@
 import { Problem } from "./answers.js";
+import type { Caller } from "./caller.js";
 import type { Identities } from "./identities.js";
 import type { Settings, Token } from "./options.js";
 declare type Asked = string | Problem | Promise<string | Problem>;
@@ -39,6 +40,12 @@ export declare class Tokens {
      * The calls of a page share one that is under way.
      */
     current(signal: AbortSignal | undefined): Asked;
+    /**
+     * Is current for an attempt. A run that began before the call may have read an earlier tenant,
+     * and the next run a later one, so the call needs the same identity from both. Runs must not
+     * overlap, because each may use up a refresh token.
+     */
+    forCall(caller: Caller): Asked;
     /** Brings the user of a page up to date, unless that takes time. */
     refresh(): Promise<unknown> | undefined;
     /** Calls a function soon after the user may have changed, until the result is called. */
