@@ -5,12 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
-	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
-	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
 // RemoteDescriber is a core.Service that has to ask other processes about its machine.
@@ -65,27 +62,4 @@ func DecodeDescription(answer []byte) (d core.Description, err error) {
 		return core.Description{}, fmt.Errorf("decode description: %w", err)
 	}
 	return d, nil
-}
-
-// declaredTypes has the parsed types of the parameters of one script.
-type declaredTypes struct {
-	installed core.Index
-	named     map[string]string
-	names     *valuetype.Names
-	byText    sync.Map // of *valuetype.Type
-}
-
-// DeclaredType parses a type in core.Function.Declared of d; an empty text is the type any. It
-// remembers the types of the last script.
-func (m *Machine) DeclaredType(d core.Description, text string) *valuetype.Type {
-	last := m.types.Load()
-	if last == nil || last.installed != d.Installed || !maps.Equal(last.named, d.Named) {
-		last = &declaredTypes{installed: d.Installed, named: d.Named, names: valuetype.NamesOf(d.Named)}
-		m.types.Store(last)
-	}
-	t, ok := last.byText.Load(text)
-	if !ok {
-		t, _ = last.byText.LoadOrStore(text, last.names.OrAny(text))
-	}
-	return t.(*valuetype.Type)
 }

@@ -21,13 +21,14 @@ type typeScript struct {
 	names      map[string]string // of classes and aliases
 	inputs     map[string]string // the names of their forms for arguments, if they have times
 	date       string            // the name of the built-in Date
+	times      timeTable         // of the parameters
 	keepsNulls bool              // see definitions.Script
 }
 
 func typeScriptOf(s definitions.Script) string {
 	module := newScope(typeScriptTypes)
 	class := module.take(className(s))
-	ts := &typeScript{names: module.takeTypes(s.Named), keepsNulls: s.KeepsNulls}
+	ts := &typeScript{names: module.takeTypes(s.Named), keepsNulls: s.KeepsNulls, times: timeTable{}}
 	ts.nameInputs(s, module)
 	fmt.Fprintf(ts, "// %s\n\nimport type * as tidelock from \"tidelock\";\n", header)
 	for _, t := range s.Named {
@@ -53,7 +54,7 @@ func typeScriptOf(s definitions.Script) string {
 			ts.method(f, pages[i], "pages", generator)
 		}
 	}
-	return ts.String() + "}\n"
+	return ts.String() + "}\n" + ts.times.code()
 }
 
 func (ts *typeScript) declare(s valuetype.Shape) {
@@ -74,7 +75,7 @@ func (ts *typeScript) method(f definitions.Function, name, verb, wrapper string)
 	}
 	parameters, args := []string{"options?: tidelock." + options + "Options"}, "[]"
 	if len(f.Parameters) > 0 || isVariadic(f) {
-		parameters, args = append([]string{ts.arguments(f)}, parameters...), "args"
+		parameters, args = append([]string{ts.arguments(f)}, parameters...), ts.times.argumentsOf(f)
 	}
 	returns := ""
 	if f.Result.Doc != "" {

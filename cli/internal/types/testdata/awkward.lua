@@ -173,4 +173,15 @@ function queries.nothing(after) return { rows = {} } end
 ---@return { at: tidelock.Time, date?: Date, other: any }
 function queries.dated(at, date, other) return { at = at, date = date, other = other } end
 
+---@alias Stamp { k: "a", v: tidelock.Time }|{ k: "b", v: any }
+
+---@param stamps table<integer, Stamp>
+---@param pair [any, tidelock.Time|"never"]
+function commands.stamp(stamps, pair, ...) return { stamps, pair, ... } end
+
+---@param at tidelock.Time
+---@param after? string
+---@return { at: tidelock.Time, cursor?: string }
+function queries.since(at, after) return { at = at, cursor = not after and "next" or nil } end
+
 return { name = "awkward", version = 1, commands = commands, queries = queries }

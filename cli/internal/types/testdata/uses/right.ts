@@ -48,7 +48,14 @@ export async function main(url: string): Promise<void> {
   const dated = await a.dated({ at, date: { at: 6, later: [{ at }] }, other: at });
   same([dated.at + 1, dated.date?.later, dated.other], [6, [{ at: 5 }], at.toJSON()]);
   same(await a.dated(dated), dated);
-  same(await a.client.query("dated", [at]), { at: 5 });
+  const text = at.toJSON();
+  same(await a.client.query("dated", [at]), { at: text }); // the node does not enforce the type
+  const stamps = [{ k: "a", v: at }, { k: "b", v: at }] as const;
+  const stamped = [{ k: "a", v: 5 }, { k: "b", v: text }];
+  same(await a.stamp([stamps, [at, at], at]), [stamped, [text, 5], text]);
+  same(await a.stamp([new Map([[1, stamps[0]]]), [1, "never"]]), [[stamped[0]], [1, "never"]]);
+  same(stamps[0].v.getTime(), 5);
+  for await (const page of a.pagesSince({ at })) same(page.at, 5);
   for await (const result of a.followDated({ at })) {
     same(result.at, 5);
     break;
