@@ -18,11 +18,15 @@ import (
 const (
 	// viewAge is how long the view of a machine is used for its status and to spread reads.
 	viewAge = time.Second
-	// refreshTime bounds the time for which a caller waits for a newer view.
-	refreshTime = time.Second
+	// refreshTime bounds the time for which a caller waits for a newer view. It outlasts the wait for
+	// a silent node, or the caller would get a machine that was replaced long ago.
+	refreshTime = pollTime + pollPause
+	// recentTime is how long after its last use a machine is polled as soon as a connection ends.
+	// It is less than the minute after which nodes end idle channels, which a poll would open again.
+	recentTime = 55 * time.Second
 	// refreshPause is the least time between two polls for a machine.
 	refreshPause = 50 * time.Millisecond
-	// relayPolls: while polls follow each other, only one in so many asks nodes without a replica.
+	// relayPolls is the number of consecutive polls of which one asks the nodes without a replica.
 	relayPolls = 16
 )
 
@@ -55,11 +59,10 @@ func (m *machine) isInDoubt(r *round) bool {
 // isOld reports whether the view of a round must no longer be reported as the status.
 func (m *machine) isOld(r *round) bool { return time.Since(r.began) >= viewAge || m.isInDoubt(r) }
 
-// changed is the client.Config.Changed of the machine. Only a machine in use is polled at once:
-// nodes also end idle connections, which the poll would open again.
+// changed is the client.Config.Changed of the machine.
 func (m *machine) changed() {
 	m.changes.Add(1)
-	if m.idle() < leastIdleTime {
+	if m.idle() < recentTime {
 		m.demandPoll()
 	}
 }
@@ -86,7 +89,7 @@ func (m *machine) refreshIf(ctx context.Context, isOutdated func(*round) bool) {
 	}
 }
 
-// pollOnDemand polls until the machine is idle or has ended, or else reports that it is gone.
+// pollOnDemand polls until the machine is idle, has ended or is gone.
 func (m *machine) pollOnDemand(p *poller) (isGone bool) {
 	for m.ctx.Err() == nil && m.idle() < idleTime {
 		select {

@@ -93,6 +93,20 @@ func TestFirstCallAfterAPauseAtAGateway(t *testing.T) {
 	}
 }
 
+func TestGatewayFindsAReplacedMachineBesideASilentNode(t *testing.T) {
+	const add = GatewayAddr + shopPath + "/commands/add?k=k"
+	for _, pause := range []time.Duration{25 * time.Second, 56 * time.Second} {
+		withShop(t, func(_ *testing.T, f *fleet, _ []string) {
+			f.wantAnswer("POST", add, "200 ")
+			f.Pass(pause)
+			f.Cut(f.Host(f.shopLeader()).IP, GatewayIP())
+			f.replaceShop()
+			f.Pass(8 * time.Second)
+			f.wantAnswer("POST", add, `200 {"value":1,`)
+		})
+	}
+}
+
 func TestGoClientTakesTheShortestWayAfterPausesAndChanges(t *testing.T) {
 	withShop(t, func(t *testing.T, f *fleet, addresses []string) {
 		c := must(client.New(client.Config{Endpoints: addresses[1:2], Dial: f.Dial}))
