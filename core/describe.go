@@ -23,7 +23,7 @@ type Description struct {
 
 	Routes []Route `json:",omitzero"` // sorted by pattern
 
-	// Named has the definitions of the classes and aliases that parameters use. It is nil unless
+	// Named has the definitions of the classes and aliases in Function.Declared. It is nil unless
 	// tidelock.Time is among them.
 	Named map[string]string `json:",omitzero"`
 }
@@ -52,8 +52,8 @@ type Function struct {
 	Annotations []Annotation // one for each of Parameters, or none
 	Result      Annotation
 
-	// Declared has the types of the parameters that use Description.Named, by their names.
-	// Annotations lacks these types.
+	// Declared has the enforced types that Annotations lacks, by the names of their parameters. It
+	// is empty if Description.Named is nil.
 	Declared map[string]string `json:",omitempty"`
 }
 

@@ -283,7 +283,7 @@ func isToRepeat(r *result, l *line) bool {
 	o := &l.options
 	if f := failureOf(r.err); f != nil {
 		return o.Key != "" && (f.Code == session.CodeKeyReused || f.Code == "invalid" && r.index == 0) ||
-			l.number == 0 && reserved.LacksCommand(f, byname.Name)
+			l.number == 0 && reserved.LacksCommand(f, byname.Name) || l.mayBeRefusedForDate(f, r.index)
 	}
 	return o.Target == 0 && !errors.Is(r.err, core.ErrUnknownOutcome) &&
 		(errors.Is(r.err, core.ErrNotLeader) ||
@@ -322,7 +322,7 @@ func (x *exchange) doAlone(l *line, first *result) (r result) {
 	if first != nil && !isToRepeat(first, l) {
 		r = *first
 	} else {
-		reply, err := x.doLine(l)
+		reply, err := x.doDated(*l)
 		r = resultOf(reply, err)
 	}
 	if failureOf(r.err) == nil {

@@ -19,16 +19,19 @@ const followMark = "follow"
 const freeBytes = 256
 
 // command calls a command of the machine.
-func (x *exchange) command() error {
-	name, a, err := x.call(false)
+func (x *exchange) command() error { return x.callOnce(commandLine, core.RequestCommand) }
+
+// callOnce calls a command or a query, and sends the result.
+func (x *exchange) callOnce(as lineKind, kind core.RequestKind) error {
+	l, err := x.call(as)
 	if err != nil {
 		return err
 	}
-	reply, err := x.doCommand(name, a)
+	reply, err := x.doDated(l)
 	if err != nil {
 		return err
 	}
-	return x.sendValue(core.RequestCommand, reply)
+	return x.sendValue(kind, reply)
 }
 
 // doCommand carries out a command.
@@ -41,22 +44,19 @@ func (x *exchange) doCommand(name string, a arguments) (core.Reply, error) {
 
 // query calls a query of the machine, once or as a stream.
 func (x *exchange) query() error {
-	follows := isFollowed(x.params)
-	if follows {
-		delete(x.params, followMark)
+	if !isFollowed(x.params) {
+		return x.callOnce(queryLine, core.RequestQuery)
 	}
-	name, a, err := x.call(true)
+	delete(x.params, followMark)
+	l, err := x.call(followLine)
 	if err != nil {
 		return err
 	}
-	data, err := x.encodeQuery(name, a)
+	data, err := x.encodeQuery(l.name, l.args)
 	if err != nil {
 		return err
 	}
-	if follows {
-		return x.follow(data)
-	}
-	return x.answer(core.RequestQuery, data)
+	return x.follow(data)
 }
 
 // encodeQuery encodes the call of a query.
@@ -72,14 +72,15 @@ func (x *exchange) encodeQuery(name string, a arguments) ([]byte, error) {
 }
 
 // call reads the name of the function and its arguments.
-func (x *exchange) call(isQuery bool) (name string, a arguments, err error) {
-	if name = x.request.PathValue("name"); strings.HasPrefix(name, "@") {
-		return name, a, api.Malformed("%s is a reserved call", name)
+func (x *exchange) call(kind lineKind) (l line, err error) {
+	l = line{kind: kind, name: x.request.PathValue("name"), options: x.options}
+	if strings.HasPrefix(l.name, "@") {
+		return l, api.Malformed("%s is a reserved call", l.name)
 	}
-	if a, err = x.arguments(); err == nil {
-		err = x.readDates(&a, name, isQuery, x.options.Level)
+	if l.args, err = x.arguments(); err == nil {
+		(&dateReader{exchange: x}).read(&l)
 	}
-	return name, a, err
+	return l, err
 }
 
 // answer carries out a call and writes {"value":…,"index":…}.

@@ -7,6 +7,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
+const checked = "-- tidelock: check types\n"
+
 // echoOf returns a script whose command and query echo return their second argument.
 func echoOf(head, declared string) scripting.Source {
 	return scripting.Source{Name: "echo.lua", Text: []byte(head + `
@@ -18,6 +20,9 @@ func echoOf(head, declared string) scripting.Source {
 ---@class Visit: Base
 ---@field note? string
 ---@field next? Visit
+---@field event? Event
+
+---@alias Unchecked tidelock.Time
 
 ---@alias Event { k: "a", v: tidelock.Time }|{ k: "b", v: string }
 
@@ -30,7 +35,7 @@ local function echo(other, v) return v end
 return { name = "echo", version = 1, commands = { echo = echo }, queries = { echo = echo } }`)}
 }
 
-func TestDateIsATimeOnlyWhereOneIsDeclared(t *testing.T) {
+func TestDateIsATimeOnlyWhereOneIsEnforced(t *testing.T) {
 	dated := strings.NewReplacer("$", `"1970-01-01T00:00:01.005Z"`).Replace
 	for _, c := range []struct{ declared, sent, want string }{
 		{"tidelock.Time", "$", "1005"},
@@ -45,12 +50,13 @@ func TestDateIsATimeOnlyWhereOneIsDeclared(t *testing.T) {
 		{`When|"never"`, "$", "1005"},
 		{"When|string", "$", "$"},
 		{"Visit|table", `{"at":$}`, `{"at":$}`},
+		{"Unchecked", "$", "$"},
 		{"string", "$", "$"},
 		{"any", "[$]", "[$]"},
 	} {
 		withHost(t, "", func(h hosted) {
-			want := dated(`"value":` + c.want + ",")
-			for _, head := range []string{"", "-- tidelock: check types\n"} {
+			for head, result := range map[string]string{"": c.sent, checked: c.want} {
+				want := dated(`"value":` + result + ",")
 				h.Create("e", echoOf(head, c.declared))
 				for _, args := range []string{dated("[$," + c.sent + "]"), dated(`{"v":` + c.sent + "}")} {
 					h.expect("POST e/commands/echo "+args, 200, want)
@@ -65,7 +71,7 @@ func TestDateIsATimeOnlyWhereOneIsDeclared(t *testing.T) {
 
 func TestOtherTextIsNoTime(t *testing.T) {
 	withHost(t, "", func(h hosted) {
-		h.Create("e", echoOf("-- tidelock: check types\n", "tidelock.Time"))
+		h.Create("e", echoOf(checked, "tidelock.Time"))
 		for _, text := range []string{"2027-02-30T00:00:00.000Z", "2027-01-02", "2027-01-02T00:00:00Z"} {
 			h.expect(`POST e/queries/echo {"v":"`+text+`"}`, 400, "v must be tidelock.Time")
 		}
@@ -74,7 +80,7 @@ func TestOtherTextIsNoTime(t *testing.T) {
 
 func TestFollowedQueryTakesADate(t *testing.T) {
 	withHost(t, "", func(h hosted) {
-		h.Create("e", echoOf("", "tidelock.Time"))
+		h.Create("e", echoOf(checked, "tidelock.Time"))
 		const date = "1970-01-01T00:00:01.005Z"
 		h.line(h.stream("e/queries/echo?follow&v="+date), "1005")
 		for _, more := range []string{"", `,"machine":"e"`} {

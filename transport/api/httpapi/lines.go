@@ -122,21 +122,16 @@ func (x *exchange) readLines(kinds []lineKind) ([]line, error) {
 
 // fitLines gives the arguments of lines the form that the machine gets.
 func (x *exchange) fitLines(lines []line) error {
+	dates := dateReader{exchange: x}
 	for i := range lines {
 		if l := &lines[i]; l.err == nil {
-			if err := x.fitLine(l); err != nil {
+			if err := x.fit(&l.args, l.options.Level); err != nil {
 				return err
 			}
+			dates.read(l)
 		}
 	}
 	return nil
-}
-
-func (x *exchange) fitLine(l *line) error {
-	if err := x.fit(&l.args, l.options.Level); err != nil {
-		return err
-	}
-	return x.readDates(&l.args, l.name, l.kind == queryLine || l.kind == followLine, l.options.Level)
 }
 
 var errManyLines = fmt.Errorf("%w: a request has at most %d calls or streams",

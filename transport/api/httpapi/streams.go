@@ -134,9 +134,10 @@ func (s *substream) startAlone(l line) {
 	l.args = l.args.clone() // or the line would keep the whole body in memory
 	s.out.running.Go(func() {
 		s.end(s.asStreams(func() error {
-			if err := s.fitLine(&l); err != nil {
+			if err := s.fit(&l.args, l.options.Level); err != nil {
 				return err
 			}
+			(&dateReader{exchange: s.exchange}).read(&l)
 			return s.serve(&l)
 		}))
 	})
