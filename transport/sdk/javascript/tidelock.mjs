@@ -705,7 +705,7 @@ function noteAttempt(call, problem) {
     call.ticket.session.isRetired = true;
     call.mayBeApplied = call.wasPutOff = false;
     call.settle();
-    return problem.with({ needsSession: true });
+    return problem;
   }
   const { outcome } = problem;
   call.wasPutOff || (call.wasPutOff = outcome === "declined" && problem.isTransient && problem.error !== "keys_full");
@@ -753,8 +753,6 @@ var Problem = class {
     this.lacksRoute = false;
     /** The session is gone. No copy of the command was applied in so many seconds, or will be. */
     this.unappliedSeconds = 0;
-    /** The command has given up its ticket, and can be sent in a new session. */
-    this.needsSession = false;
     /** A connection has broken that had been idle for long. That says nothing about the node. */
     this.wasIdle = false;
     /** A proxy has not found the route. */
@@ -2309,7 +2307,7 @@ var MAX_ARGS_BYTES = 15 << 20;
 var MAX_WAIT_SECONDS = 3600;
 var HASTY_SECONDS = 0.25;
 var MAX_BLOCKS = 2;
-var MAX_NEW_SESSIONS = 3;
+var MAX_EXPIRIES = 5;
 var CALL_OPTIONS = ["timeout", "key", "wait", "signal"];
 var Calls = class {
   constructor(settings, dispatcher, tokens, closed, starts, claim) {
@@ -2533,7 +2531,7 @@ var Retries = class {
     /** The nodes at which no further attempt can succeed. */
     this.wrong = /* @__PURE__ */ new Set();
     this.blocks = 0;
-    this.sessions = 0;
+    this.expiries = 0;
     /** The addresses that have taken no connection since the last pause. */
     this.skipped = 0;
     this.hasRenewed = false;
@@ -2546,8 +2544,8 @@ var Retries = class {
     }
     if (problem.isDetour)
       return 0;
-    if (problem.needsSession)
-      return ++this.sessions <= MAX_NEW_SESSIONS ? 0 : void 0;
+    if (problem.unappliedSeconds > 0)
+      return ++this.expiries <= MAX_EXPIRIES ? 0 : void 0;
     if (problem.isOversize && shrink(call, problem))
       return 0;
     const isBlocked = problem.isBlocked && problem.outcome !== "unsent";

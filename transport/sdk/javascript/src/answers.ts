@@ -39,8 +39,6 @@ export class Problem {
   lacksRoute = false;
   /** The session is gone. No copy of the command was applied in so many seconds, or will be. */
   unappliedSeconds = 0;
-  /** The command has given up its ticket, and can be sent in a new session. */
-  needsSession = false;
   /** A connection has broken that had been idle for long. That says nothing about the node. */
   wasIdle = false;
   /** A proxy has not found the route. */

@@ -25,7 +25,7 @@ const MAX_ARGS_BYTES = 15 << 20; // fits into the largest body
 const MAX_WAIT_SECONDS = 3600;
 const HASTY_SECONDS = 0.25; // a shorter round of a waiting command delays the next
 const MAX_BLOCKS = 2; // for each URL, after which a firewall is taken to mean what it says
-const MAX_NEW_SESSIONS = 3; // for a command that finds its session gone
+const MAX_EXPIRIES = 5; // answers with unapplied_ms after which a command is sent again
 
 const CALL_OPTIONS = ["timeout", "key", "wait", "signal"];
 
@@ -267,7 +267,7 @@ class Retries {
   /** The nodes at which no further attempt can succeed. */
   private readonly wrong = new Set<string>();
   private blocks = 0;
-  private sessions = 0;
+  private expiries = 0;
   /** The addresses that have taken no connection since the last pause. */
   private skipped = 0;
   private hasRenewed = false;
@@ -281,7 +281,8 @@ class Retries {
       return 0;
     }
     if (problem.isDetour) return 0;
-    if (problem.needsSession) return ++this.sessions <= MAX_NEW_SESSIONS ? 0 : undefined;
+    // If that time was too short for a new session, a faster answer may do.
+    if (problem.unappliedSeconds > 0) return ++this.expiries <= MAX_EXPIRIES ? 0 : undefined;
     if (problem.isOversize && shrink(call, problem)) return 0;
     const isBlocked = problem.isBlocked && problem.outcome !== "unsent";
     if (isBlocked && ++this.blocks > MAX_BLOCKS * this.nodes.all.length) {

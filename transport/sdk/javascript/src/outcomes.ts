@@ -167,7 +167,7 @@ export function noteAttempt(call: Call, problem: Problem): Problem {
     call.ticket.session.isRetired = true;
     call.mayBeApplied = call.wasPutOff = false;
     call.settle();
-    return problem.with({ needsSession: true });
+    return problem;
   }
   const { outcome } = problem;
   // One node has declined what another may have accepted from a proxy.

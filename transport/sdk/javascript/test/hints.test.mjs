@@ -309,3 +309,15 @@ check("a proxy may lead the default path to a named machine", async (c) => {
   await c.run(3);
   assert.equal(c.sessions, 1);
 }, { machine: undefined });
+
+check("a slow answer of a young machine is asked for again, in order", async (c, client) => {
+  await client.call("a");
+  const born = seconds() - 0.5;
+  c.expired = 1;
+  c.before = () => (c.unapplied = 1000 * (seconds() - born));
+  c.after = ({ body }) => /"b"/.test(body) && seconds() - born < 1 && sleep(1);
+  const slow = client.call("b");
+  await sleep(0.2);
+  await Promise.all([slow, client.call("c")]);
+  assert.deepEqual(c.applied, ["a", "b", "c"]);
+});

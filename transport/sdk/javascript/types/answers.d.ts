@@ -28,8 +28,6 @@ export declare class Problem {
     lacksRoute: boolean;
     /** The session is gone. No copy of the command was applied in so many seconds, or will be. */
     unappliedSeconds: number;
-    /** The command has given up its ticket, and can be sent in a new session. */
-    needsSession: boolean;
     /** A connection has broken that had been idle for long. That says nothing about the node. */
     wasIdle: boolean;
     /** A proxy has not found the route. */

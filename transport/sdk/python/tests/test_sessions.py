@@ -20,6 +20,11 @@ def fails(call: Callable[..., object]) -> bool:
     return False
 
 
+def lines(body: bytes) -> bytes:
+    return (b"HTTP/1.1 200 OK\r\nContent-Type: application/x-ndjson\r\n"
+            b"Content-Length: %d\r\n\r\n%s" % (len(body), body))
+
+
 class Sessions(Tenants):
     def setUp(self) -> None:
         super().setUp()
@@ -88,9 +93,7 @@ class Sessions(Tenants):
 
     def test_after_a_pause_another_declined_copy_proves_nothing(self) -> None:
         def decline(data: bytes, sock: socket.socket) -> bool:
-            line = b'{"call":0,"error":"full","status":507,"outcome":"declined"}\n'
-            sock.sendall(b"HTTP/1.1 200 OK\r\nContent-Type: application/x-ndjson\r\n"
-                         b"Content-Length: %d\r\n\r\n%s" % (len(line), line))
+            sock.sendall(lines(b'{"call":0,"error":"full","status":507,"outcome":"declined"}\n'))
             return True
 
         self.client.call("add", [self.name])
@@ -103,6 +106,18 @@ class Sessions(Tenants):
         self.replace()
         self.assertEqual(view.call("add", ["n"], timeout=0), 1)
         self.assertLess(view.index, before)
+
+    def test_a_slow_answer_of_a_young_machine_is_asked_for_again(self) -> None:
+        def answer(data: bytes, sock: socket.socket) -> bool:
+            self.between.meddle = None
+            sock.sendall(lines(b'{"call":0,"error":"session_expired","status":410,'
+                               b'"outcome":"unknown","unapplied_ms":0.001}\n'))
+            return True
+
+        view = self.used_view()
+        self.replace()
+        self.between.meddle = answer
+        self.assertEqual(view.call("add", ["n"]), 1)
 
     def test_a_write_goes_on_in_a_restored_machine(self) -> None:
         view = self.used_view()

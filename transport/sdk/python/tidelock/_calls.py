@@ -29,7 +29,7 @@ HASTY_SECONDS = 0.25  # a shorter round of a waiting command delays the next
 POLLS_PER_SECOND = 500  # of all waiting commands that have no request of their own
 MIN_POLL_SECONDS, MAX_POLL_SECONDS = 0.05, 2
 MAX_LOCATIONS = 3  # tries for the position of watches, after which a command goes ahead
-MAX_RENUMBERINGS = 3  # of a command whose sessions are gone
+MAX_EXPIRIES = 5  # answers with unapplied_ms after which a command is sent again
 SLOW_TOKEN_SHARE = 0.1  # of the time that a command has left; see Calls._token_for
 
 
@@ -228,7 +228,7 @@ class Calls:
     async def _repeat(self, call: Call) -> Answer:
         """Makes attempts until one decides, or no further one can."""
         began, may_renew = time.monotonic(), True
-        failures = mistakes = skipped = renumberings = 0
+        failures = mistakes = skipped = expiries = 0
         earlier: Optional[Problem] = None
         while True:
             answer = await self._attempt(call)
@@ -253,8 +253,9 @@ class Calls:
             elif (problem.lacks_route or problem.is_rerouted or _shrink(call, problem)
                   or problem.is_mistake and mistakes < len(self._nodes.all)):
                 pause = 0
-            elif is_undone and renumberings < MAX_RENUMBERINGS:
-                renumberings, pause = renumberings + 1, 0
+            elif problem.unapplied and expiries < MAX_EXPIRIES:
+                # If that time was too short for a new session, a faster answer may do.
+                expiries, pause = expiries + 1, 0
             elif skipped < problem.other_addresses:  # one attempt may dial all of a name
                 skipped, pause = skipped + 1, 0
             elif call.may_repeat and _may_pass(call, problem):
