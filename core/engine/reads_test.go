@@ -225,3 +225,17 @@ func TestGatheredQueriesEnd(t *testing.T) {
 		t.Errorf("got %v, want both closed", n)
 	}
 }
+
+// TestReplyToAnotherIncarnationIsIgnored: an earlier incarnation may have had higher tokens.
+func TestReplyToAnotherIncarnationIsIgnored(t *testing.T) {
+	d, n := follower(t, Config{}), notes{}
+	d.ask(n, linearizable(0))
+	d.step()
+	question := d.take(core.MsgReadIndex)[0]
+	question.Token += 1 << 32
+	d.confirm(question)
+	d.step()
+	if len(n) != 0 {
+		t.Errorf("got %v, want no answer", n)
+	}
+}

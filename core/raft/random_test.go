@@ -131,7 +131,10 @@ func (w *world) act() error {
 		return w.propose(n)
 	case w.chance(0.3):
 		w.token++
-		return w.Read(n, w.token)
+		if err := w.Read(n, w.token); err != nil || w.token%2 == 0 {
+			return err
+		}
+		return w.Step(n, (*raft.Raft).HurryReads)
 	case w.chance(0.1):
 		return w.Snapshot(n, core.Index(w.rand.IntN(5)))
 	case w.chance(0.1):

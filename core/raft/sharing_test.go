@@ -37,7 +37,7 @@ func TestDelayedCommitIsDueForAFollowersRead(t *testing.T) {
 		r := new(Raft)
 		r.reads.waiting.Push(read{from: from})
 		r.reads.confirming = 1
-		r.releaseReads(1)
+		r.releaseReads(0, 1)
 		if r.commitDue != want {
 			t.Errorf("read from node %d: got %v, want %v", from, r.commitDue, want)
 		}

@@ -53,6 +53,7 @@ var commands = map[string]struct {
 	"change":      {"ID [enter] voters=ID,… [outgoing=ID,…] [learners=ID,…]", (*interpreter).change},
 	"handover":    {"ID [TO]: the leader hands over", (*interpreter).handOver},
 	"read":        {"ID TOKEN", (*interpreter).read},
+	"hurry":       {"ID: its reads wait for no earlier round", onNode((*raft.Raft).HurryReads)},
 	"snapshot":    {"ID [KEEP]: and keep that many entries before it", (*interpreter).snapshot},
 	"snapfailed":  {"ID PEER", onPeer((*raft.Raft).SnapshotFailed)},
 	"snapmoves":   {"ID PEER", onPeer((*raft.Raft).SnapshotProgress)},

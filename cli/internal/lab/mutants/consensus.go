@@ -95,13 +95,13 @@ var consensus = []Mutant{
 		New: "hi := r.commit",
 	}, {
 		Name: "a leader answers reads without confirming its leadership", File: "core/raft/reads.go",
-		Old:  "r.round, r.commit\n\tr.confirmReads()\n",
-		New:  "r.round, r.commit\n\tr.releaseReads(q.index)\n",
+		Old:  "quorum.Won\n\tr.confirmReads()\n",
+		New:  "quorum.Won\n\tr.releaseReads(r.round, r.commit)\n",
 		Test: "TestTranscripts/ReadQuorumExact", Package: "core/raft",
 	}, {
 		Name: "a leader confirms reads with the fastest followers even if they are no quorum",
 		File: "core/raft/reads.go",
-		Old:  "q.askAll = r.voters.Votes(r.isInReadQuorum) != quorum.Won",
+		Old:  "q.askAll = q.askAll || r.voters.Votes(r.isInReadQuorum) != quorum.Won",
 		New:  "q.askAll = false",
 		Test: "TestTranscripts/ReadAsksFew", Package: "core/raft",
 	}, {
@@ -117,8 +117,8 @@ var consensus = []Mutant{
 		Test: "TestTranscripts/ReadAcrossShrinking", Package: "core/raft",
 	}, {
 		Name: "a new leader answers reads before its first commit", File: "core/raft/reads.go",
-		Old: "if q.confirming > 0 || q.waiting.Len() == 0 || r.commit < r.termStart {",
-		New: "if q.confirming > 0 || q.waiting.Len() == 0 {",
+		Old: "if !q.isDue() || r.commit < r.termStart {",
+		New: "if !q.isDue() {",
 	}, {
 		Name: "in a joint membership the new majority decides alone", File: "core/quorum/quorum.go",
 		Old:  "return min(reachedBy(j.Incoming, reached), reachedBy(j.Outgoing, reached))",
