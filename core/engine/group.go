@@ -72,6 +72,7 @@ type group struct {
 	overdue       bool           // queries have been in gathered since the last tick
 	lastReadSize  int            // the number of queries in the newest read
 	serving       int            // linearizable queries that the machine is answering
+	overlap       overlap
 	asked         ring.Ring[read]
 	ready         []read
 	parked        map[string]int64 // the reads in ready by user, during one tick; nil: not counted
@@ -105,6 +106,7 @@ type group struct {
 // read is a set of queries with one read index.
 type read struct {
 	token    uint64
+	began    core.Instant // when raft was asked
 	index    core.Index
 	requests []core.Request
 	age      int // ticks since it got its index
@@ -246,7 +248,7 @@ func (e *Engine) effects(g *group, out *Effects) {
 		g.restore(o.Restore, out)
 	}
 	g.replay.apply(g, o.Apply, out)
-	g.readsEnded(o, out)
+	g.readsEnded(o, e.now, out)
 }
 
 // recorded returns the snapshot that an update records, or nil.
@@ -390,7 +392,7 @@ func (g *group) workFor(entries []core.Entry) Work {
 }
 
 // readsEnded handles the reads that raft has confirmed or failed.
-func (g *group) readsEnded(o *raft.Output, out *Effects) {
+func (g *group) readsEnded(o *raft.Output, now core.Instant, out *Effects) {
 	for _, lost := range o.LostReads {
 		g.readiness.readEnded(lost, 0)
 		if r, ok := g.takeRead(lost); ok {
@@ -403,6 +405,7 @@ func (g *group) readsEnded(o *raft.Output, out *Effects) {
 	for _, state := range o.Reads {
 		g.readiness.readEnded(state.Token, state.Index)
 		if r, ok := g.takeRead(state.Token); ok {
+			g.overlap.confirmed(now-r.began, len(r.requests)+g.unconfirmedQueries())
 			r.index = state.Index
 			if r.index <= g.lastHandedOut {
 				g.ready = append(g.ready, r) // passed on by release in this Step

@@ -149,11 +149,12 @@ func (e *Engine) query(g *group, one []core.Request, out *Effects) {
 }
 
 // holdsReads reports whether the gathered queries, plus this many more, have to wait: raft has a
-// read in progress, or the machine has to answer more queries than have gathered, which would delay
-// them in any case. The second reason delays them by a tick at most, because a single query can
-// take long.
+// read in progress that theirs must not overlap, or the machine has to answer more queries than
+// have gathered, which would delay them in any case. The second reason delays them by a tick at
+// most, because a single query can take long.
 func (g *group) holdsReads(more int) bool {
-	return g.raft.Reading() || g.serving > len(g.gathered)+more && !g.overdue
+	awaitsRead := g.raft.Reading() && !g.overlap.allows(g.asked.Len())
+	return awaitsRead || g.serving > len(g.gathered)+more && !g.overdue
 }
 
 // Waited returns the number of linearizable queries. While the machine answers them, others gather.
@@ -198,7 +199,10 @@ func (e *Engine) startRead(g *group, out *Effects) {
 		}
 		return
 	}
-	g.asked.Push(read{token: token, requests: requests})
+	if g.overlap.allows(g.asked.Len()) {
+		g.raft.HurryReads()
+	}
+	g.asked.Push(read{token: token, began: e.now, requests: requests})
 }
 
 // localIndex returns the index that the state must have for a query, if this replica can determine

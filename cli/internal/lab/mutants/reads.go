@@ -76,5 +76,41 @@ var reads = []Mutant{
 		Old:  "r.reads.number = uint64(c.Incarnation) << 32",
 		New:  "r.reads.number = 2 << 32",
 		Test: "TestTranscripts/FollowerReadAfterRestart", Package: "core/raft",
+	}, {
+		Name: "overlapping rounds end with the first",
+		File: "core/raft/reads.go",
+		Old:  "r.releaseReads(first.number, first.index)",
+		New:  "r.releaseReads(q.number, first.index)",
+		Test: "TestTranscripts/OverlappingRounds", Package: "core/raft",
+	}, {
+		Name: "overlapping requests end with the first",
+		File: "core/raft/reads.go",
+		Old:  "r.releaseReads(first.number, m.Commit)",
+		New:  "r.releaseReads(q.number, m.Commit)",
+		Test: "TestTranscripts/OverlappingRequests", Package: "core/raft",
+	}, {
+		Name: "overlapping reads never begin",
+		File: "core/engine/requests.go",
+		Old:  "g.raft.HurryReads()",
+		New:  "_ = g.raft",
+		Test: "TestReadsOverlapOnlyIfTheNetworkIsTheLimit",
+	}, {
+		Name: "overlapping reads begin on a fast network",
+		File: "core/engine/overlap.go",
+		Old:  "took < minOverlapTrip || queries",
+		New:  "queries",
+		Test: "TestReadsOverlapOnlyIfTheNetworkIsTheLimit",
+	}, {
+		Name: "overlapping reads begin among many queries",
+		File: "core/engine/overlap.go",
+		Old:  "minOverlapTrip || queries > maxOverlapQueries",
+		New:  "minOverlapTrip",
+		Test: "TestReadsOverlapOnlyIfTheNetworkIsTheLimit",
+	}, {
+		Name: "overlapping requests end with a reply to another incarnation",
+		File: "core/raft/reads.go",
+		Old:  "m.From != r.leader || m.Token > q.number",
+		New:  "m.From != r.leader",
+		Test: "TestReplyToAnotherIncarnationIsIgnored", Package: "core/engine",
 	},
 }
