@@ -2653,6 +2653,22 @@ var MAX_BATCH_FLIGHTS = 16;
 var FEW_WAITS = 64;
 var MERGE_FACTOR = 8;
 var SLOW_SECONDS = 0.05;
+var Attempt = class {
+  // V8 would allocate an object literal in the old generation, where it keeps its dead call alive.
+  constructor(call, token, limit, resolve) {
+    this.call = call;
+    this.token = token;
+    this.limit = limit;
+    this.resolve = resolve;
+    this.lane = void 0;
+    /** The start of its time behind other calls for which the deadline has not been extended. */
+    this.queuedAt = 0;
+    this.isAnswered = false;
+    /** A request for the call itself has begun. */
+    this.isSent = false;
+    this.flight = void 0;
+  }
+};
 var Flight = class {
   /** after is the number of the command that its first must follow, in their session; 0: none. */
   constructor(attempts, token, after = 0) {
@@ -2800,11 +2816,14 @@ var SHORT_HOLD_SECONDS = 1;
 var MIN_HOLD_SECONDS = 0.5;
 var TICK_SECONDS = 0.1;
 var GAP_SECONDS = 1e-3;
+var COPY_AFTER = 128;
 var Sequence = class extends Lane {
   constructor() {
     super(...arguments);
     /** Each has its last attempt. */
     this.calls = /* @__PURE__ */ new Map();
+    /** The number of commands that have left this copy of calls. */
+    this.removed = 0;
   }
   get isEmpty() {
     return this.calls.size === 0;
@@ -2815,6 +2834,9 @@ var Sequence = class extends Lane {
   }
   remove(call) {
     this.calls.delete(call);
+    if (++this.removed < this.calls.size + COPY_AFTER)
+      return;
+    [this.calls, this.removed] = [new Map(this.calls), 0];
   }
   hasSlot() {
     for (const { began, attempts } of this.flights) {
@@ -3208,17 +3230,7 @@ var Dispatcher = class {
       return Promise.resolve(limit.problem("unsent"));
     this.senders.note(token);
     return new Promise((resolve) => {
-      const attempt = {
-        call,
-        token,
-        limit,
-        resolve,
-        lane: void 0,
-        queuedAt: 0,
-        isAnswered: false,
-        isSent: false,
-        flight: void 0
-      };
+      const attempt = new Attempt(call, token, limit, resolve);
       limit.review = () => this.review(attempt);
       limit.interrupt = () => this.abandon(attempt);
       if (call.kind !== "command" || call.sequence)
@@ -3400,6 +3412,7 @@ var Dispatcher = class {
       this.fail(unanswered, exchange, reason);
     }
     lane.flights.delete(flight);
+    flight.attempts = [];
     if (!lane.isWaiting)
       this.slots.release(lane);
     this.scheduleLate(lane);
@@ -3451,16 +3464,18 @@ var Dispatcher = class {
       return void 0;
     }
     if (flight.attempts.some(needsTicket)) {
-      const problem = await this.number(flight, exchange);
-      if (problem)
-        return ofOpening(problem);
+      const problem2 = await this.number(flight, exchange);
+      if (problem2)
+        return ofOpening(problem2);
       this.schedule(lane);
     }
     const attempts = flight.unanswered.filter(markSent);
     if (attempts.length === 0)
       return void 0;
     const calls = attempts.map((attempt) => attempt.call);
-    return exchange.batch(calls, flight.after, (position, got) => deliver(attempts[position], got));
+    const problem = await exchange.batch(calls, flight.after, (i, got) => deliver(attempts[i], got));
+    attempts.length = calls.length = 0;
+    return problem;
   }
   /** Gives each command without a key a ticket, in a session that it opens if necessary. */
   async number(flight, exchange) {

@@ -1,7 +1,7 @@
 // Carries out single attempts, and sends those that are made at the same time together.
 
 import { type Answer, Problem, isProgress, lost } from "./answers.js";
-import { type Attempt, type Flight, type Lane, type SessionFor } from "./lanes.js";
+import { Attempt, type Flight, type Lane, type SessionFor } from "./lanes.js";
 import { Queue, SLOW_SECONDS, Singles, Waits, extendDeadline } from "./lanes.js";
 import type { Limit } from "./limit.js";
 import { type Machine, trim } from "./machines.js";
@@ -82,10 +82,7 @@ export class Dispatcher {
     if (limit.isReached) return Promise.resolve(limit.problem("unsent"));
     this.senders.note(token);
     return new Promise((resolve) => {
-      const attempt: Attempt = {
-        call, token, limit, resolve,
-        lane: undefined, queuedAt: 0, isAnswered: false, isSent: false, flight: undefined,
-      };
+      const attempt = new Attempt(call, token, limit, resolve);
       limit.review = () => this.review(attempt);
       limit.interrupt = () => this.abandon(attempt);
       if (call.kind !== "command" || call.sequence) return this.enter(attempt, "");
@@ -257,6 +254,7 @@ export class Dispatcher {
       this.fail(unanswered, exchange, reason);
     }
     lane.flights.delete(flight);
+    flight.attempts = []; // see the end of send
     if (!lane.isWaiting) this.slots.release(lane);
     this.scheduleLate(lane);
   }
@@ -308,7 +306,11 @@ export class Dispatcher {
     const attempts = flight.unanswered.filter(markSent);
     if (attempts.length === 0) return undefined;
     const calls = attempts.map((attempt) => attempt.call);
-    return exchange.batch(calls, flight.after, (position, got) => deliver(attempts[position], got));
+    const problem =
+      await exchange.batch(calls, flight.after, (i, got) => deliver(attempts[i], got));
+    // The objects of a request outlive young garbage collections, which would copy all its calls.
+    attempts.length = calls.length = 0;
+    return problem;
   }
 
   private readonly sessionFor: SessionFor = (machine, token, commands) => {

@@ -23,18 +23,22 @@ const MERGE_FACTOR = 8;
 export const SLOW_SECONDS = 0.05;
 
 /** One sending of a call. */
-export interface Attempt {
-  readonly call: Call;
-  readonly token: string;
-  readonly limit: Limit;
-  readonly resolve: (answer: Answer) => void;
-  lane: Lane | undefined;
+export class Attempt {
+  lane: Lane | undefined = undefined;
   /** The start of its time behind other calls for which the deadline has not been extended. */
-  queuedAt: number;
-  isAnswered: boolean;
+  queuedAt = 0;
+  isAnswered = false;
   /** A request for the call itself has begun. */
-  isSent: boolean;
-  flight: Flight | undefined;
+  isSent = false;
+  flight: Flight | undefined = undefined;
+
+  // V8 would allocate an object literal in the old generation, where it keeps its dead call alive.
+  constructor(
+    readonly call: Call,
+    readonly token: string,
+    readonly limit: Limit,
+    readonly resolve: (answer: Answer) => void,
+  ) {}
 }
 
 /** A request with its attempts, which have the same token. */

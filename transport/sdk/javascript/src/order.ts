@@ -21,11 +21,14 @@ const SHORT_HOLD_SECONDS = 1; // see Entrance
 const MIN_HOLD_SECONDS = 0.5; // so that a tiny timeout of one command refuses no earlier one
 const TICK_SECONDS = 0.1; // between two checks of the commands that wait for an earlier token
 const GAP_SECONDS = 0.001; // a request that follows another sooner would often overtake it
+const COPY_AFTER = 128; // removals beyond its size, after which a Sequence copies its Map
 
 /** The commands of a user that have not ended, the oldest first. */
 export class Sequence extends Lane {
   /** Each has its last attempt. */
-  private readonly calls = new Map<Call, Attempt>();
+  private calls = new Map<Call, Attempt>();
+  /** The number of commands that have left this copy of calls. */
+  private removed = 0;
 
   get isEmpty(): boolean {
     return this.calls.size === 0;
@@ -38,6 +41,9 @@ export class Sequence extends Lane {
 
   remove(call: Call): void {
     this.calls.delete(call);
+    if (++this.removed < this.calls.size + COPY_AFTER) return;
+    // A lasting Map keeps removed members alive for a while, which slows garbage collection.
+    [this.calls, this.removed] = [new Map(this.calls), 0];
   }
 
   override hasSlot(): boolean {

@@ -7,7 +7,7 @@ import type { Call } from "./wire.js";
 /** After this time, no call waits for a flight merely to form a batch. */
 export declare const SLOW_SECONDS = 0.05;
 /** One sending of a call. */
-export interface Attempt {
+export declare class Attempt {
     readonly call: Call;
     readonly token: string;
     readonly limit: Limit;
@@ -19,6 +19,7 @@ export interface Attempt {
     /** A request for the call itself has begun. */
     isSent: boolean;
     flight: Flight | undefined;
+    constructor(call: Call, token: string, limit: Limit, resolve: (answer: Answer) => void);
 }
 /** A request with its attempts, which have the same token. */
 export declare class Flight {

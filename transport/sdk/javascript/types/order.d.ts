@@ -5,7 +5,9 @@ import type { Call } from "./wire.js";
 /** The commands of a user that have not ended, the oldest first. */
 export declare class Sequence extends Lane {
     /** Each has its last attempt. */
-    private readonly calls;
+    private calls;
+    /** The number of commands that have left this copy of calls. */
+    private removed;
     get isEmpty(): boolean;
     /** A further attempt of a command keeps its place. */
     add(attempt: Attempt): void;
