@@ -291,7 +291,7 @@ class Calls:
                 whole.caller.token = token
             elif isinstance(token := await self._admit(call, token), Problem):
                 return token
-            answer = await self._lone.send(call, token)
+            answer = await self._lone.send(call, token) if self._lone.is_free() else None
             if not isinstance(answer, (Result, Problem)):
                 signal = self._runtime.signal()
                 answer = await self._submit(Attempt(call, token, signal.set, answer), signal)

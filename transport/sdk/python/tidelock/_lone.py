@@ -30,10 +30,12 @@ class Lone:
         self._random = random.Random()  # for the ids of requests, without a system call
         self._is_taken = False  # it needs no lock: two lone calls only miss a common batch
 
+    def is_free(self) -> bool:
+        """Reports whether a call has the client to itself, so that it may use send."""
+        return not self._is_taken and self._dispatcher.is_idle()
+
     async def send(self, call: Call, token: Secret) -> Union[Answer, Begun[Node], None]:
         """Returns the answer, a request for the Dispatcher to finish, or None if none was sent."""
-        if self._is_taken or not self._dispatcher.is_idle():
-            return None
         node, now = self._nodes.for_call(call.machine, call.is_local), time.monotonic()
         is_plain = call.kind in ("query", "command") and len(call.args) <= MAX_LONE_BYTES
         if not is_plain or now >= call.deadline or node.is_old():

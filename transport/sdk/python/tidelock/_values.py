@@ -49,6 +49,8 @@ def encode_args(args: Args, encode: Optional[Encode]) -> bytes:
     if args is None:
         return b"[]"
     try:
+        if type(args) is list:  # the usual case needs none of the checks below
+            return dump(_items(args, 0, encode))
         table = args if isinstance(args, _PLAIN) else _converted(args, encode)
         if not isinstance(table, (list, tuple)) and not _has_names(table):
             raise TypeError("args must be a list, or a dict with the names of parameters")
