@@ -117,7 +117,8 @@ func (b *browser) view(name string) {
 	b.see("#"+name, ".")
 }
 
-// look checks that the page fits a phone and follows the colour scheme, and takes screenshots.
+// look checks that the page fits a phone, has its menu on one line from 1,024 pixels on, and
+// follows the colour scheme. It also takes screenshots.
 func (b *browser) look(name string) {
 	b.t.Helper()
 	for _, screen := range []struct {
@@ -125,7 +126,7 @@ func (b *browser) look(name string) {
 		width                    int64
 	}{
 		{"phone", "light", `rgb\(2\d\d,`, 360},
-		{"dark", "dark", `rgb\(\d\d,`, 1120},
+		{"dark", "dark", `rgb\(\d\d,`, 1024},
 		{"light", "light", `rgb\(2\d\d,`, 1120},
 	} {
 		b.do(chromedp.EmulateViewport(screen.width, 640))
@@ -137,6 +138,9 @@ func (b *browser) look(name string) {
 		}
 		b.await("getComputedStyle(document.body).backgroundColor", screen.background)
 		b.await(fmt.Sprint("document.documentElement.scrollWidth <= ", screen.width), "true")
+		if screen.width >= 1024 {
+			b.await(`new Set([...document.querySelectorAll("nav a")].map((a) => a.offsetTop)).size`, "^1$")
+		}
 		if *shots != "" {
 			b.screenshot(filepath.Join(*shots, name+"-"+screen.name+".png"))
 		}

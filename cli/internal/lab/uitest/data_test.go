@@ -58,6 +58,7 @@ func pages(_ *cluster, b *browser) {
 }
 
 func indexes(_ *cluster, b *browser) {
+	b.unfold("#refine")
 	b.press("#browse [name=by]", "s")
 	b.see("#key-head, #range", "^status is total is status from status to Key status total")
 	b.press("#browse [name=equal1]", "failed")
@@ -112,6 +113,7 @@ func rowInFull(_ *cluster, b *browser) {
 // eval runs Lua in the box, and waits for a result.
 func (b *browser) eval(source, want string) {
 	b.t.Helper()
+	b.unfold("#show-eval")
 	b.press("#eval:not([aria-busy]) textarea", source+"\t\r")
 	b.see("#eval-result", want)
 }
@@ -142,6 +144,7 @@ func evaluations(_ *cluster, b *browser) {
 	b.eval(count, "3 rows .* Key Value card declined 66667 out of stock 66666 timeout 66667$")
 	b.look("data")
 	b.do(chromedp.Reload()) // the address has the text, and does not run it
+	b.see("#eval button", "^Run$")
 	b.await(`document.querySelector("#eval textarea").value`, "^local n = .* return n$")
 	b.see("#eval-result, #key-state", "^20 rows")
 }

@@ -33,7 +33,7 @@ func thousand() any {
 		switch i {
 		case 0:
 			m["name"] = "default"
-		case 3:
+		case 703:
 			m["max_size"], m["silent"] = 1<<20, []int{5}
 		case 640:
 			delete(m, "leader")
@@ -87,6 +87,7 @@ func TestPageCopesWithAThousandMachines(t *testing.T) {
 	b.do(chromedp.Navigate(proxy.URL + "/ui"))
 	b.see("#fleet-summary", "^1,001 machines · 489 MiB · 990 on shop v3 · 11 on shop v2$")
 	b.see("#findings h3", `(?i)^(machine \S+ the script has 1 held timer ){3}597 more findings`)
+	b.see("#machine-rows tr:nth-child(2)", "^tenant-1 failing timers_held shop v3 ")
 	b.look("fleet")
 	useTable(b)
 
@@ -102,6 +103,7 @@ func TestPageCopesWithAThousandMachines(t *testing.T) {
 	}
 
 	b.see("#chooser", "^$")
+	b.see("header label", "^Machine$")
 	b.press("#finder input", "tenant-\r")
 	b.await(`document.querySelector("#finder input").validationMessage`, "^1000 machines have")
 	b.press("#finder input", "tenant-77\r")
@@ -119,13 +121,13 @@ func useTable(b *browser) {
 	b.see(names, "^default tenant-1 tenant-2 .* tenant-19$")
 	b.press("#fleet-next", "\r")
 	b.see(names+", #fleet-range", "^tenant-20 .* tenant-39 21–40 of 1,001$")
-	sortBy(4)
+	sortBy(5)
 	b.see(names, "^tenant-1000 tenant-999 ")
 	b.see(`[aria-sort="descending"]`, "^Size")
-	sortBy(4)
+	sortBy(5)
 	b.see(names, "^default tenant-1 ")
 	sortBy(2)
-	b.see(names, "^tenant-640 tenant-3 default ")
+	b.see(names, "^tenant-640 tenant-1 .* tenant-19$")
 	b.press("#fleet-script", "shop v2")
 	b.press("#fleet-name", "tenant-1*")
 	b.see(names+", #fleet-pages", "^tenant-100 tenant-1000$")
@@ -135,5 +137,5 @@ func useTable(b *browser) {
 	b.see("#fleet-summary, "+names, "^No machine matches.$")
 	b.press("#fleet-script", "A")
 	b.press("#fleet-name", strings.Repeat("\b", len("tenant-1*")))
-	b.see("#machine-rows", "^tenant-3 degraded .* 3 KiB of 1 MiB .* node 5: no answer node 1$")
+	b.see("#machine-rows", "^tenant-703 degraded .* 703 KiB of 1 MiB .* node 5: no answer node 2$")
 }

@@ -61,13 +61,15 @@ func TestPageShowsAFunctionThatCrashes(t *testing.T) {
 	b.do(chromedp.Navigate("http://" + local(c.ports[1]) + "/ui?machine=shop"))
 	leader := b.see("#totals", `Leader (node \d) May fail 0 of 1`)
 	b.see("#verdict", "^Healthy, with warnings machine shop: 1 voter")
+	b.see("#machine-rows tr:last-child .badge.bad", "^failing$")
+	b.see("#machine-rows tr:last-child .problems", "^function_crashes$")
 	b.see("#nodes h3", "(?i)^"+leader+"$")
 	b.see("#findings", "the command refund of the script keeps crashing")
 	b.see("#machine-charts h3", "^Calls Failures Time in the machine$")
 	b.look("named")
 	b.view("functions")
 	b.see("#function-rows", `^buy command 140 0 sold_out 20 .* left query 140 0 .* `+
-		`refund command keeps crashing 5 5 `)
+		`refund command keeps failing 5 5 `)
 	b.see("#line-rows", `refund error shop.lua:9: .* buy shop.lua:7 sold tea`)
 	b.look("functions")
 

@@ -162,6 +162,7 @@ func failures(c *cluster, b *browser) {
 	b.see("#findings", "no_quorum")
 	b.look("no-majority")
 	b.do(chromedp.Evaluate[chromedp.Void](`location.hash = "#/keys?collection=greeted"`))
+	b.unfold("#refine")
 	b.press("#browse [name=stale]", " ")
 	b.see("#key-rows", `all 1 you 2`)
 	b.view("events")

@@ -32,7 +32,8 @@ func TestTable(t *testing.T) {
 	c.run("client", "call", "fill", "1", "3")
 	b.do(chromedp.Navigate("http://" + local(c.ports[1]) + "/ui#/keys?collection=orders"))
 	for _, step := range []func(*cluster, *browser){
-		declaredColumns, origins, withoutClass, dateArithmetic, anyField, dateBounds, unfinished, phone,
+		declaredColumns, origins, withoutClass, dateArithmetic, anyField, dateBounds, unfinished,
+		rowsComeFirst,
 	} {
 		step(c, b)
 	}
@@ -41,6 +42,7 @@ func TestTable(t *testing.T) {
 // filter adds a condition, and reads the rows. The operator is typed as far as it is unique.
 func (b *browser) filter(field, operator, text string) {
 	b.t.Helper()
+	b.unfold("#refine")
 	b.press("#add-condition", "\r")
 	b.press(".condition:last-child input", field)
 	if operator != "is" {
@@ -50,6 +52,15 @@ func (b *browser) filter(field, operator, text string) {
 		b.press(".condition:last-child input:last-of-type", text)
 	}
 	b.press("#browse .primary", "\r")
+}
+
+// unfold presses a button that unfolds a form, unless the form is shown.
+func (b *browser) unfold(button string) {
+	b.t.Helper()
+	b.see(button, ".")
+	if b.await(fmt.Sprintf("document.querySelector(%q).ariaExpanded", button), ".+") == "false" {
+		b.press(button, "\r")
+	}
 }
 
 // open shows a collection anew, with further parameters.
@@ -177,6 +188,7 @@ func anyField(c *cluster, b *browser) {
 	b.open("orders&to=4")
 	b.filter("note", "is n", "")
 	b.see("#key-state", "^bad_arguments: where: condition 1: != needs a value")
+	b.unfold("#refine")
 	b.press(".condition select", "is nu")
 	b.press("#browse .primary", "\r")
 	b.see("#key-rows td:first-child", "^1$")
@@ -192,6 +204,7 @@ func anyField(c *cluster, b *browser) {
 
 func dateBounds(_ *cluster, b *browser) {
 	b.open("orders&by=placed")
+	b.unfold("#refine")
 	b.press("#browse [name=from]", "2030-03-31\t2030-03-31\r")
 	b.see("#key-rows time, #key-state",
 		`^2030-03-31 00:00:00 \+01:00 .* 2030-03-31 23:00:00 \+02:00 23 rows at`)
@@ -212,17 +225,20 @@ func unfinished(_ *cluster, b *browser) {
 	b.see("#key-notice, #key-rows, #key-state", "^199999 .* 1 match in the next 50,000 rows at")
 }
 
-func phone(_ *cluster, b *browser) {
-	b.do(chromedp.EmulateViewport(390, 664))
+func rowsComeFirst(_ *cluster, b *browser) {
+	b.do(chromedp.EmulateViewport(1024, 664))
 	b.open("orders")
+	b.await(`document.querySelector("#key-head").getBoundingClientRect().top < innerHeight / 2.5`,
+		"true")
+	b.look("rows")
+	b.do(chromedp.EmulateViewport(390, 664))
 	const fifthRowFits = `document.querySelector("#key-rows tr:nth-child(5)")
 		.getBoundingClientRect().bottom < innerHeight`
 	b.await(fifthRowFits, "true")
-	b.press("#refine", "\r")
-	b.see("#eval button", "Run")
 	b.filter("customer", "begins", "flo")
 	b.see("#refine, #eval, #key-rows", `^Filters \(1\) 5 paid `)
 	b.await(fifthRowFits+` && document.activeElement.id`, "^refine$")
 	b.press("#refine", "\r")
+	b.unfold("#show-eval")
 	b.look("unfolded")
 }

@@ -26,6 +26,13 @@ export function enter() {
   if (text === undefined || text === addressed) return;
   forget();
   source.value = addressed = text;
+  unfold(true);
+}
+
+/** @param {boolean} isShown */
+function unfold(isShown) {
+  form.hidden = !isShown;
+  byId("show-eval").ariaExpanded = String(isShown);
 }
 
 export function forget() {
@@ -112,3 +119,7 @@ byId("eval-stop").onclick = forget;
 source.addEventListener("keydown", (event) => {
   if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) form.requestSubmit();
 });
+byId("show-eval").onclick = () => {
+  unfold(form.hidden);
+  source.focus();
+};

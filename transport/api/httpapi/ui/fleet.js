@@ -4,34 +4,14 @@
 
 import { byId, h, update } from "./dom.js";
 import { badge, bytes, count, integer } from "./format.js";
+import { STATES, judge } from "./states.js";
 
-/**
- * @typedef {object} Machine an element of GET /v1/machines
- * @property {string} name
- * @property {string} state
- * @property {number[]} replicas
- * @property {number} [leader]
- * @property {boolean} [moving]
- * @property {number[]} [silent]
- * @property {number} [size]
- * @property {number} [max_size]
- * @property {string} [script]
- * @property {string} [script_name]
- * @property {number} [script_version]
- * @property {string} [script_hash]
- */
-
+/** @typedef {import("./states.js").Judged} Machine */
 /** @typedef {{title: string, compare(a: Machine, b: Machine): number, isNumber?: boolean}} Column */
 
 const PAGE_ROWS = 20;
 const MIN_FILTERED = 6; // machines; fewer need no filters
 const MAX_SUMMARIZED = 5; // scripts
-
-// The states with their tones, the worst first.
-const TONES = new Map([
-  ["no leader", "bad"], ["degraded", "warn"], ["creating", "accent"], ["moving", "accent"], ["ready", "good"],
-]);
-const STATES = [...TONES.keys()];
 
 const natural = new Intl.Collator("en", { numeric: true }).compare;
 
@@ -40,7 +20,8 @@ const natural = new Intl.Collator("en", { numeric: true }).compare;
 /** @type {Column[]} */
 const COLUMNS = [
   { title: "Machine", compare: () => 0 },
-  { title: "State", compare: (a, b) => STATES.indexOf(stateOf(a)) - STATES.indexOf(stateOf(b)) },
+  { title: "State", compare: (a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state) },
+  { title: "Problems", compare: (a, b) => b.problems.length - a.problems.length },
   { title: "Version", compare: (a, b) => natural(a.script ?? "", b.script ?? "") },
   { title: "Size", compare: (a, b) => (b.size ?? 0) - (a.size ?? 0), isNumber: true },
   { title: "Replicas", compare: (a, b) => natural(a.replicas.join(), b.replicas.join()) },
@@ -66,18 +47,31 @@ export function start(chosen) {
   byId("fleet-next").onclick = () => turnTo(page + 1);
 }
 
-/** @param {Machine[]} all */
-export function show(all) {
-  machines = all;
+/**
+ * @param {import("./states.js").Listed[]} listed
+ * @param {import("./states.js").Health} [health] missing if it could not be read
+ */
+export function show(listed, health) {
+  const all = (machines = judge(listed, health));
+  byId("machine-sheet").classList.remove("outdated");
   byId("machines").hidden = all.length === 1;
   byId("fleet-filters").hidden = all.length < MIN_FILTERED &&
     ["name", "state", "script", "node"].every((name) => !filter(name).value);
-  const states = tally(all.map(stateOf));
+  const states = tally(all.map((m) => m.state));
   offer("state", STATES.map((state) => [state, `${state} (${integer(states.get(state) ?? 0)})`]));
   offer("script", versionsOf(all).map(({ script, label, n }) => [script, `${label} (${integer(n)})`]));
   offer("node", [...tally(all.flatMap((m) => m.replicas))].sort(([a], [b]) => a - b)
     .map(([id, n]) => [String(id), `node ${id} (${integer(n)})`]));
   draw();
+}
+
+/**
+ * showOutdated greys the table out, after the list could not be read.
+ * @param {boolean} isDenied the user may not see the list, so the page does not bring it up
+ */
+export function showOutdated(isDenied) {
+  byId("machine-sheet").classList.add("outdated");
+  if (!isDenied) byId("machines").hidden = false;
 }
 
 /**
@@ -116,21 +110,13 @@ function versionsOf(some) {
     .map(([script, n]) => ({ script, n, label: sources.get(short(script)) === 1 ? short(script) : script }));
 }
 
-/** @param {Machine} m */
-function stateOf({ state, leader, moving, silent }) {
-  if (state !== "ready") return state;
-  if (!leader) return "no leader";
-  if (moving) return "moving";
-  return silent?.length ? "degraded" : "ready";
-}
-
 // matching returns the machines that pass the filters. The name is any part, or a pattern as in grants.
 function matching() {
   const text = filter("name").value.trim().toLowerCase();
   const [state, script, node] = ["state", "script", "node"].map((name) => filter(name).value);
   return machines.filter((m) =>
     (text.endsWith("*") ? m.name.startsWith(text.slice(0, -1)) : m.name.includes(text)) &&
-    (!state || stateOf(m) === state) && (!script || m.script === script) &&
+    (!state || m.state === state) && (!script || m.script === script) &&
     (!node || m.replicas.includes(Number(node))));
 }
 
@@ -186,7 +172,9 @@ function row(m) {
   const size = m.size ? bytes(m.size) : "–";
   return h("tr", {},
     h("td", {}, h("button", { class: "link", onclick: () => onChosen(m.name) }, m.name)),
-    h("td", {}, h("div", {}, badge(TONES.get(stateOf(m)), stateOf(m)))),
+    h("td", {}, h("div", {}, badge(m.tone, m.state))),
+    h("td", {}, h("div", { class: "problems" }, m.problems.length === 0 ? "–" : m.problems.map((f) =>
+      [h("span", { title: f.text }, badge(f.severity === "error" ? "bad" : "warn", f.cause)), " "]))),
     h("td", {}, h("div", {}, m.script_hash
       ? [`${m.script_name} v${m.script_version} `, h("code", { class: "muted" }, m.script_hash)]
       : m.script ?? "–")),

@@ -69,7 +69,7 @@ function row(f) {
   const href = `#/functions?${new URLSearchParams({ name: f.name })}`;
   return h("tr", {},
     h("td", {}, h("a", { href }, h("code", {}, f.name)), " ", h("small", {}, f.kind), " ",
-      f.crashing && badge("bad", "keeps crashing")),
+      f.crashing && badge("bad", "keeps failing")),
     number(integer(f.calls)), number(integer(f.crashes)),
     h("td", {}, Object.entries(f.codes ?? {}).map(([code, n]) => [badge("", `${code} ${integer(n)}`), " "])),
     number(integer(Math.round(f.steps / Math.max(f.calls, 1)))), time(f.p50_ns), time(f.p99_ns));
@@ -88,7 +88,7 @@ export function chartsOf({ timeline, time }) {
     draw({ title, format, names }, periods.map((p) => ({ age: p.age, values: values(p) })), SPAN);
   return [
     chart("Calls", rate, ["calls"], (p) => [p.calls / p.seconds]),
-    chart("Failures", rate, ["refusals", "crashes"], (p) => [p.refusals / p.seconds, p.crashes / p.seconds]),
+    chart("Failures", rate, ["refusals", "script errors"], (p) => [p.refusals / p.seconds, p.crashes / p.seconds]),
     chart("Time in the machine", micros, ["mean"], (p) => [p.ns / p.timed]),
   ];
 }

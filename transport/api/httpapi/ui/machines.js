@@ -58,15 +58,26 @@ async function read() {
     const { machines } = await ask("/v1/machines?sort=name&@read=stale");
     const before = names.join();
     names = machines.map((m) => m.name);
-    update(byId("machines-state"));
     update(byId("fleet-time"), `Read at ${new Date().toLocaleTimeString()}`);
     byId("fleet-age").hidden = names.length <= MAX_OPTIONS;
-    fleet.show(machines);
     if (names.join() !== before) {
       byId("machine-names").replaceChildren(...names.map((value) => h("option", { value })));
       showChooser();
     }
+    await showWithHealth(machines);
   } catch (error) {
+    update(byId("machines-state"), failure(error));
+    fleet.showOutdated(error.status === 401 || error.status === 403);
+  }
+}
+
+// showWithHealth shows the list with the findings about its machines.
+async function showWithHealth(machines) {
+  try {
+    fleet.show(machines, machines.length > 1 ? await ask("/v1/cluster/nodes") : undefined);
+    update(byId("machines-state"));
+  } catch (error) {
+    fleet.show(machines);
     update(byId("machines-state"), failure(error));
   }
 }
@@ -114,5 +125,5 @@ function showChooser() {
   const all = [...new Set([...(finder.hidden ? names : []), chosen])];
   update(chooser, all.map((name) => h("option", { value: name }, name)));
   chooser.value = chosen;
-  chooser.hidden = all.length === 1;
+  chooser.closest("label").hidden = all.length === 1;
 }

@@ -57,7 +57,7 @@ function verdictOf({ healthy, spare, findings, unchecked }) {
   if (spare < 0) return ["bad", "Unavailable"];
   if (!healthy) return ["warn", "Degraded"];
   if (unchecked && findings.length === 0) return ["good", "Healthy, as far as checked"];
-  return ["good", findings.length > 0 ? "Healthy, with warnings" : "Healthy"];
+  return findings.length > 0 ? ["warn", "Healthy, with warnings"] : ["good", "Healthy"];
 }
 
 function showVerdict(tone, title, text) {

@@ -23,6 +23,7 @@ import { EQUALS, FIRST_PAGE, WHOLE_ORDER, here, linkTo, linkToCollection } from 
 
 const form = /** @type {HTMLFormElement} */ (byId("browse"));
 const range = byId("range");
+const narrow = matchMedia("(width < 56rem)"); // the filters and the rows do not both fit
 
 /** @param {string} name */
 const control = (name) => /** @type {HTMLInputElement} */ (form.elements.namedItem(name));
@@ -50,7 +51,7 @@ export function start(go) {
     const asked = typed();
     const leavesOrder = asked.prefix && fields.some((_, i) => !asked[EQUALS[i] ?? ""]);
     const where = filter.typed();
-    unfold(false);
+    if (narrow.matches) unfold(false);
     change(leavesOrder
       ? { ...WHOLE_ORDER, by: undefined, prefix: asked.prefix, owner: asked.owner, where }
       : { ...asked, where });
@@ -66,12 +67,12 @@ export function start(go) {
 }
 
 /**
- * unfold shows or hides the forms on a narrow screen, where the rows come first.
+ * unfold shows or hides the range and the filters.
  * @param {boolean} isShown
  */
 function unfold(isShown) {
   const button = byId("refine");
-  if (!isShown && button.offsetParent) button.focus(); // the focused control is hidden
+  if (!isShown) button.focus(); // the focused control is hidden
   button.ariaExpanded = String(isShown);
 }
 
@@ -112,7 +113,7 @@ export function showOrders(about, separator) {
   showBounded();
   const narrowing = ["prefix", "owner", "from", "to", ...EQUALS].filter((name) => place[name]).length +
     filter.conditionsOf(place.where).length;
-  update(byId("refine"), narrowing > 0 ? `Filters (${narrowing})` : "Search");
+  update(byId("refine"), narrowing > 0 ? `Filters (${narrowing})` : "Filters");
 }
 
 // showPlace fills the form from the address.
