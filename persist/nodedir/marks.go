@@ -11,15 +11,15 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// MarkPrefix begins the names of the marks. The mark with the number i is an empty file, without
+// markPrefix begins the names of the marks. The mark with the number i is an empty file, without
 // which entry i of Runs.Written does not count if Runs.NeedsMarks is set.
 //
 // A node must take an entry back before it deletes the log. On a full disk it can neither replace
 // RunsName nor, with copy-on-write, overwrite a file. But it can remove one. Earlier versions
 // ignore the marks.
-const MarkPrefix = "written."
+const markPrefix = "written."
 
-func markPath(dir string, i int) string { return filepath.Join(dir, MarkPrefix+strconv.Itoa(i)) }
+func markPath(dir string, i int) string { return filepath.Join(dir, markPrefix+strconv.Itoa(i)) }
 
 // Mark creates the marks that r.Written lacks. Call it only once r is durable: before that, a mark
 // would revive an entry that Unmark has taken back. Errors: those of vfs.WriteFile.

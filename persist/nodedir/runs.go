@@ -35,7 +35,7 @@ type Runs struct {
 
 	// Written holds the last entries of the most recently written other groups, newest first.
 	Written []Written `json:"written,omitempty"`
-	// NeedsMarks says that an entry of Written counts only with its mark; see MarkPrefix. ReadRuns
+	// NeedsMarks says that an entry of Written counts only with its mark; see markPrefix. ReadRuns
 	// omits the other entries, and clears this field.
 	NeedsMarks bool `json:"needs_marks,omitzero"`
 

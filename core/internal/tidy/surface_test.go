@@ -23,18 +23,9 @@ func TestPublicPackagesMatchTheList(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	frozen, err := os.ReadFile(filepath.Join("testdata", "unlisted.txt"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	_, list, _ := strings.Cut(string(page), "\n## Packages\n")
 	list, _, _ = strings.Cut(list, "\n## ")
-	s := Surface{Listed: ListedIn(list), CompileOnly: compileOnly}
-	for line := range strings.Lines(string(frozen)) {
-		if !strings.HasPrefix(line, "#") {
-			s.Unlisted = append(s.Unlisted, strings.Fields(line)...)
-		}
-	}
+	s := Surface{Listed: ListedIn(list), Unlisted: unlistedPackages(t), CompileOnly: compileOnly}
 	packages, err := module()
 	if err != nil {
 		t.Fatal(err)
@@ -42,6 +33,17 @@ func TestPublicPackagesMatchTheList(t *testing.T) {
 	for _, found := range s.Findings(packages) {
 		t.Error(found)
 	}
+}
+
+// unlistedPackages returns the public packages that are not meant for users.
+func unlistedPackages(t *testing.T) (paths []string) {
+	t.Helper()
+	for line := range strings.Lines(readList(t, "testdata/unlisted.txt")) {
+		if !strings.HasPrefix(line, "#") {
+			paths = append(paths, strings.Fields(line)...)
+		}
+	}
+	return paths
 }
 
 func TestListedInReadsOnlyTheLastColumn(t *testing.T) {

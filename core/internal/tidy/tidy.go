@@ -6,7 +6,7 @@
 // say.
 //
 // Read next: Rules for the list, Load for the files that are checked, Surface for the rules on
-// public packages.
+// public packages, and Names for the rule on their exported names.
 package tidy
 
 import (

@@ -37,7 +37,7 @@ const maxSkew = time.Second
 // hazardOrder is the order of hazards: first those that do not end by themselves.
 var hazardOrder = []string{hazardFew, hazardNoLeader, hazardWeak, hazardChanging, hazardCreating}
 
-// HazardsOf returns the Hazards by the answers of nodes, and by a census of the same time.
+// HazardsOf returns the hazards by the answers of nodes, and by a census of the same time.
 func HazardsOf(answers []core.NodeStatus, census *directory.Census) []Hazard {
 	nodes := make([]Node, len(answers))
 	for i := range answers {
@@ -47,12 +47,12 @@ func HazardsOf(answers []core.NodeStatus, census *directory.Census) []Hazard {
 	if v.Leader != nil {
 		v.setCensus(census)
 	}
-	return v.Hazards()
+	return v.hazards()
 }
 
-// Hazards returns why the loss of one more node may stop a machine, or nothing. Unlike Tolerance,
+// hazards returns why the loss of one more node may stop a machine, or nothing. Unlike Tolerance,
 // it takes no leader's word for a voter: a leader counts on a node for a while after its end.
-func (v *View) Hazards() (list []Hazard) {
+func (v *View) hazards() (list []Hazard) {
 	byReason := map[string][]string{}
 	add := func(reason, name string) { byReason[reason] = append(byReason[reason], name) }
 	add(v.hazard(), core.DefaultMachine)
@@ -109,14 +109,14 @@ func (h Hazard) String() string {
 	return h.Reason + ": " + machineNames(h.Machines)
 }
 
-// knownHazards is Hazards for a client, which may not reach the nodes that a node reaches. It
+// knownHazards is hazards for a client, which may not reach the nodes that a node reaches. It
 // returns nothing if a voter runs that has not answered, as findings then say what is unknown.
 func (v *View) knownHazards() []Hazard {
 	isUnasked := func(r *Replica) bool { return r.isVoter() && v.Runs(r.ID) }
 	if len(v.Voters) == 0 || v.isBlind() || slices.ContainsFunc(v.silent(), isUnasked) {
 		return nil
 	}
-	return v.Hazards()
+	return v.hazards()
 }
 
 // hazard returns the Hazard.Reason of one group, or nothing.
