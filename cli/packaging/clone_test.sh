@@ -56,7 +56,7 @@ pass "make builds one binary and its two links"
 tested() { .ci/test quick ./cli/version ./core/quote; }
 tested >/dev/null
 prints 'cli/version.\(cached\).*core/quote.[0-9]' tested
-touch docs/older-versions.md
+touch docs/CHANGELOG.md
 prints 'cli/version.[0-9]' tested
 pass "make test repeats the tests whose files have changed, and the tests that start programs"
 

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/build"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/persist/keyed"
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
@@ -22,11 +23,23 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/link"
 )
 
-// formats are the newest versions of the formats and protocols that the program knows.
+// formats are the newest versions of the formats and protocols that the binary knows. A number
+// stands for a private constant. Tests compare both with the table in docs/CHANGELOG.md.
 var formats = map[string]int{
+	// Data directories.
 	"wal": wal.FormatVersion, "keyed": keyed.FormatVersion, "snapshot": snapfile.FormatVersion,
-	"backup": backup.FormatVersion, "language": scripting.NewestLanguage, "peers": link.Version,
-	"clients": wire.VersionChannels, "cluster_backup": backupset.FormatVersion,
+	"session_snapshot": 6, "go_snapshot": 1, "retained_log": 1,
+	"identity": 2, "incarnation": 1, "replicas": 1, "digests": 1, "directory_description": 1,
+
+	// Backups.
+	"backup": backup.FormatVersion, "cluster_backup": backupset.FormatVersion, "archived_log": 1,
+
+	// Protocols.
+	"peers": link.Version, "clients": wire.VersionChannels, "discovery": 1, "space_report": 3,
+
+	// What the log means.
+	"feature_level": int(core.NewestFeatureLevel()), "language": scripting.NewestLanguage,
+	"libraries": 2, "kv": 4, "redis": 5,
 }
 
 // Options are the options of the command.
@@ -41,7 +54,7 @@ type Options struct {
 func New(s program.Streams) *cli.Command {
 	return &cli.Command{
 		Name: "version", Usage: "print the version, the commit and the formats",
-		Description: "Prints the version of the program, of Go and of the platform, the commit, and\n" +
+		Description: "Prints the version of the binary, of Go and of the platform, the commit, and\n" +
 			"the newest version of each format and protocol.\n\n" +
 			"  tidelock version\n" +
 			"  tidelock version --output json",

@@ -1,6 +1,7 @@
 package version
 
 import (
+	"maps"
 	"os"
 	"regexp"
 	"strconv"
@@ -12,8 +13,8 @@ import (
 
 func TestVersion(t *testing.T) {
 	for asJSON, want := range map[bool]string{
-		false: `^tidelock v1.2.3 go1\..*\ncommit   abc\nformats  backup=\d .* wal=\d\n$`,
-		true:  `^{"commit":"abc","formats":{"backup":\d,.*"version":"v1.2.3"}\n$`,
+		false: `^tidelock v1.2.3 go1\..*\ncommit   abc\nformats  archived_log=\d backup=\d .* wal=\d\n$`,
+		true:  `^{"commit":"abc","formats":{"archived_log":\d,"backup":\d,.*"version":"v1.2.3"}\n$`,
 	} {
 		var out strings.Builder
 		if err := run(Options{program.Streams{Out: &out}, "v1.2.3", "abc", asJSON}); err != nil {
@@ -25,24 +26,21 @@ func TestVersion(t *testing.T) {
 	}
 }
 
-// TestManualHasTheVersionsOfTheFormats compares the newest row of the table with the program.
-func TestManualHasTheVersionsOfTheFormats(t *testing.T) {
-	page, err := os.ReadFile("../../docs/older-versions.md")
+// TestChangelogHasTheVersionsOfTheFormats compares the last column of the table with the binary.
+// Package tidy compares that column with the private constants.
+func TestChangelogHasTheVersionsOfTheFormats(t *testing.T) {
+	page, err := os.ReadFile("../../docs/CHANGELOG.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	table := regexp.MustCompile(`(?m)^(\| release \| wal .*\n)(\|.*\n)+`).FindSubmatch(page)
-	if table == nil {
-		t.Fatal("the page has no table of formats")
+	_, table, _ := strings.Cut(string(page), "\n## Formats and protocols\n")
+	table, _, _ = strings.Cut(table, "\n## ")
+	row := regexp.MustCompile("(?m)^\\| `(\\w+)` .* (\\d+) \\|$")
+	listed := map[string]int{}
+	for _, found := range row.FindAllStringSubmatch(table, -1) {
+		listed[found[1]], _ = strconv.Atoi(found[2])
 	}
-	names, newest := strings.Split(string(table[1]), " | "), strings.Split(string(table[2]), " | ")
-	listed := map[string]string{}
-	for i, name := range names {
-		listed[strings.Trim(name, " |\n")] = strings.Trim(newest[i], " |\n")
-	}
-	for name, want := range formats {
-		if got := listed[strings.ReplaceAll(name, "_", " ")]; got != strconv.Itoa(want) {
-			t.Errorf("%s: got version %q, want %d", name, got, want)
-		}
+	if !maps.Equal(listed, formats) {
+		t.Errorf("the page has %v, want %v", listed, formats)
 	}
 }

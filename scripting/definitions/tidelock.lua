@@ -601,7 +601,7 @@ function json.object() end
 ---@return T
 function json.keep_nulls(value) end
 
---- Returns `f`, which then sees every `null` as `json.null`, as in [older scripts](../older-versions.md#jsonwith_nulls).
+--- Returns `f`, which then sees every `null` as `json.null`, as in [older scripts](../CHANGELOG.md#jsonwith_nulls).
 --- New scripts use `json.keep_nulls`.
 ---@generic F: function
 ---@param f F a command, query, route or function of `internal` or `convert`

@@ -178,7 +178,8 @@ func (a *audit) compare(p *page, phrase string) error {
 
 // patternOf returns the pattern for a phrase, with a group for each placeholder.
 func patternOf(phrase string) *regexp.Regexp {
-	wildcards := strings.NewReplacer(" … ", `[^|\n]*?`, " ", " +")
+	wildcards := strings.NewReplacer(
+		" … ", `[^|\n]*?`, " ⋯ ", `[^\n]*`, ` \$`, ` \|\n`, " ", " +")
 	words := placeholder.Split(phrase, -1)
 	for i := range words {
 		words[i] = wildcards.Replace(regexp.QuoteMeta(words[i]))

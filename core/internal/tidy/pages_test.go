@@ -26,7 +26,7 @@ var (
 	// number matches a whole number with its unit, and older those that name an earlier version.
 	number = regexp.MustCompile(
 		`(?i)\b((language|level|version)s?\s+\d+|v?\d+(\.\d+)+( ?%| [µm]?s\b)?)`)
-	older = regexp.MustCompile(`(?i)^(levels?\s+\d+|\w+\s+([5-9]|10)|v?0\.[1-6](\.\d+)?)$`)
+	older = regexp.MustCompile(`(?i)^(levels?\s+\d+|\w+\s+([5-9]|1[01])|v?0\.[1-7](\.\d+)?)$`)
 )
 
 // maxTextBytes is the size above which a file is a program or data.
@@ -182,14 +182,14 @@ func TestPagesForUsersDescribeThisRelease(t *testing.T) {
 	if got := olderVersions(sample); !slices.Equal(got, want) {
 		t.Fatalf("the sample names %q, want %q", got, want)
 	}
-	exempt := []string{"docs/older-versions.md", "docs/operate/upgrade.md"}
+	exempt := []string{"docs/CHANGELOG.md", "docs/operate/upgrade.md"}
 	for path, page := range read(t, ".md") {
 		isManual := path == "README.md" || strings.HasPrefix(path, "docs/")
 		if !isManual || slices.Contains(exempt, path) || filepath.Dir(path) == "docs/contribute" {
 			continue
 		}
 		if names := olderVersions(page); names != nil {
-			t.Errorf("%s names %q; move that to docs/older-versions.md", path, names)
+			t.Errorf("%s names %q; move that to docs/CHANGELOG.md", path, names)
 		}
 	}
 }

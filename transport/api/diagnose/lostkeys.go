@@ -7,7 +7,7 @@ import (
 )
 
 var causeLostKeys = declareCause(cause{
-	name: "lost_keys", severity: Warning, page: "docs/older-versions.md",
+	name: "lost_keys", severity: Warning, page: "docs/CHANGELOG.md",
 	scope:   ofMachine,
 	meaning: "A script in an older language has lost keys of a table.",
 })

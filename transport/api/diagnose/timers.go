@@ -15,7 +15,7 @@ var (
 		meaning: "Timers have failed, and wait for a retry.",
 	})
 	causeTimersLost = declareCause(cause{
-		name: "timers_lost", severity: Warning, page: "docs/older-versions.md",
+		name: "timers_lost", severity: Warning, page: "docs/CHANGELOG.md",
 		scope:   ofMachine,
 		meaning: "A script in an older language has lost timers that failed.",
 	})
