@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/files"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -24,9 +25,13 @@ import (
 // maxRounds bounds how often the directory is read again for machines that are new.
 const maxRounds = 3
 
+// partialSuffix ends the name under which --strict writes a backup that lacks a machine.
+const partialSuffix = ".partial"
+
 var (
 	errReplaced   = errors.New("it was replaced while it was saved")
 	errUnrestored = errors.New("it is not restored yet")
+	errPartial    = errors.New("the backup is partial")
 )
 
 // savedAll is the result of save --all in JSON.
@@ -83,12 +88,27 @@ func (o Save) runAll(ctx context.Context, out io.Writer) error {
 		return o.Report(err, 0)
 	}
 	write := func(w io.Writer) error { return backupset.Write(w, m, time.Now(), c.move) }
-	if o.File == "-" {
+	switch {
+	case o.File == "-":
 		err = write(out)
-	} else {
+	case o.strict && len(m.Lacks) > 0:
+		return o.setAside(m, write)
+	default:
 		err = files.Replace(o.File, write)
 	}
 	return o.Print(savedAll{o.File, m.Machines, m.Lacks}, err)
+}
+
+// setAside writes a partial backup beside o.File, which may hold a complete one. It prints the
+// result, and always returns an error.
+func (o Save) setAside(m backupset.Manifest, write func(io.Writer) error) error {
+	path := o.File + partialSuffix
+	err := files.CheckOutput(path, o.Out, o.Force)
+	if err == nil {
+		err = files.Replace(path, write)
+	}
+	quote.Fprintf(o.Err, "%s was not written, because %v\n", o.File, errPartial)
+	return cmp.Or(o.Print(savedAll{path, m.Machines, m.Lacks}, err), exit.Reported(errPartial))
 }
 
 // collect saves the default machine, those that its backup lists, and those that have appeared by

@@ -37,6 +37,7 @@ type Save struct {
 
 	all     bool // save every machine
 	partial bool // with all, leave out the machines that cannot be saved
+	strict  bool // with partial, write such a backup beside File, and fail
 }
 
 func newSave(env connect.Env) *cli.Command {
@@ -48,8 +49,11 @@ func newSave(env connect.Env) *cli.Command {
 			"and verified. If FILE is -, the copy is verified in a temporary file and then written\n" +
 			"to standard output, which must not be a terminal. --timeout applies to each chunk.\n\n" +
 			"The file has one machine. With --all it is a tar archive of all machines, each\n" +
-			"consistent by itself; if one cannot be saved, no file is written without --partial.\n\n" +
+			"consistent by itself; if one cannot be saved, no file is written without --partial.\n" +
+			"With --partial alone, the exit code is then 0. With --strict too, it is 1, and the other\n" +
+			"machines go to FILE.partial, so that FILE is always a complete backup.\n\n" +
 			"  raft-client cluster snapshot save monday.tar --all\n" +
+			"  raft-client cluster snapshot save nightly.tar --all --force --partial --strict\n" +
 			"  raft-client cluster snapshot save monday.snap\n" +
 			"  raft-client cluster snapshot save monday.snap --from 3 --force\n" +
 			"  raft-client cluster snapshot save - | ssh backup 'cat > monday.snap'",
@@ -62,6 +66,9 @@ func newSave(env connect.Env) *cli.Command {
 		}, &cli.BoolFlag{
 			Name: "partial", DisableDefaultText: true,
 			Usage: "with --all, leave out the machines that cannot be saved, and name them",
+		}, &cli.BoolFlag{
+			Name: "strict", DisableDefaultText: true,
+			Usage: "with --partial, write a backup that lacks a machine to FILE.partial, and fail",
 		}),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			o := Save{Options: common, File: c.Args().First(), Force: c.Bool("force")}
@@ -82,9 +89,15 @@ func newSave(env connect.Env) *cli.Command {
 	}
 }
 
-// parseAll reads --all and --partial. A machine from the environment or a context does not apply.
+// parseAll reads --all, --partial and --strict. A machine from the environment or a context does
+// not apply.
 func (o *Save) parseAll(c *cli.Context) error {
-	switch o.all, o.partial = c.Bool("all"), c.Bool("partial"); {
+	switch o.all, o.partial, o.strict = c.Bool("all"), c.Bool("partial"), c.Bool("strict"); {
+	case o.strict && !o.partial:
+		return exit.Usagef("--strict needs --partial; without both, a backup is complete or fails")
+	case o.strict && o.File == "-":
+		return exit.Usagef("--strict needs a file, because a pipe cannot keep a partial backup " +
+			"apart; without --partial and --strict, a backup is complete or fails")
 	case !o.all && o.partial:
 		return exit.Usagef("--partial needs --all")
 	case !o.all:

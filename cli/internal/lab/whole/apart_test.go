@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/cluster"
 	"github.com/tidelock-raft/tidelock/cli/get"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/export"
 	"github.com/tidelock-raft/tidelock/cli/internal/machine"
 	"github.com/tidelock-raft/tidelock/cli/internal/outside"
@@ -72,6 +73,24 @@ func (o operator) runOn(out output, ids, line string) string {
 func (o operator) runWith(
 	out output, ids, line string, wrap func(connect.Client) connect.Client,
 ) string {
+	o.execute(out, ids, line, wrap)
+	return out.String()
+}
+
+// exits is says that also checks the exit code.
+func (o operator) exits(code exit.Code, ids, line, want string) {
+	o.t.Helper()
+	var out strings.Builder
+	got := o.execute(&out, ids, line, func(c connect.Client) connect.Client { return c })
+	if got != code || !strings.Contains(out.String(), want) {
+		o.t.Errorf("%s at %s: got code %d and %s\nwant code %d and %q", line, ids, got, &out, code, want)
+	}
+}
+
+// execute is runWith that returns the exit code.
+func (o operator) execute(
+	out output, ids, line string, wrap func(connect.Client) connect.Client,
+) exit.Code {
 	var endpoints []string
 	for _, digit := range ids {
 		endpoints = append(endpoints, fmt.Sprintf("%c=%s", digit, o.Host(core.NodeID(digit-'0')).API))
@@ -91,8 +110,7 @@ func (o operator) runWith(
 	if ids != "" {
 		line += " --endpoints " + strings.Join(endpoints, ",")
 	}
-	program.Run(o.t.Context(), env.Streams, root, strings.Fields("raft-client "+line))
-	return out.String()
+	return program.Run(o.t.Context(), env.Streams, root, strings.Fields("raft-client "+line))
 }
 
 // answers checks a part of the status and the body of an answer. A request with a body has an

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/archive"
@@ -50,6 +51,32 @@ func TestBackupSaysWhatItLacks(t *testing.T) {
 		if d := y.Settle(); len(d.Groups) != 3 {
 			t.Errorf("got %s, want three machines", directory.Encode(d))
 		}
+	})
+}
+
+func TestStrictBackupFailsAndKeepsTheCompleteOne(t *testing.T) {
+	withTenants(t, func(t *testing.T, y tenancy) {
+		const save, strict = "cluster snapshot save DIR/all.tar", " --all --partial --strict"
+		o, path := operator{y.Cluster}, y.Dir+"/all.tar"
+		o.exits(exit.Usage, "123", save+" --all --strict", "needs --partial")
+		o.exits(exit.Usage, "123", "cluster snapshot save -"+strict, "needs a file")
+		o.exits(exit.OK, "123", save+strict, "OK file="+path+" machines=5")
+		complete := must(os.ReadFile(path))
+
+		y.Host(3).Kill()
+		o.exits(exit.Failed, "12", save+strict+" --force", "PARTIAL file="+path+".partial machines=4")
+		o.exits(exit.Failed, "12", save+strict+" --force --output json", `all.tar.partial","machines"`)
+		o.says("", "cluster snapshot inspect DIR/all.tar.partial", y.alone[3])
+		if !bytes.Equal(must(os.ReadFile(path)), complete) {
+			t.Error("a partial backup has replaced the complete one")
+		}
+
+		y.Check(os.Remove(path))
+		o.exits(exit.Usage, "12", save+strict, "all.tar.partial exists")
+		if left := must(filepath.Glob(path + "*")); len(left) != 1 {
+			t.Errorf("got the files %v, want only the partial backup", left)
+		}
+		o.exits(exit.OK, "12", save+" --all --partial", "PARTIAL file="+path+" machines=4")
 	})
 }
 
