@@ -9,8 +9,8 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 )
 
-// The jobs of docs/operate/machines.md, tenants.md, capacity.md, explore.md, undo.md, backups.md
-// and scheduled-backups.md.
+// The jobs of docs/operate/machines.md, tenants.md, capacity.md, explore.md, undo.md, backups.md,
+// scheduled-backups.md and erasing-data.md.
 
 // onShop begins a line of raft-client for the machine shop.
 const onShop = "RAFT_ON_MACHINE=shop raft-client"
