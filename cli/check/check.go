@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -40,7 +41,8 @@ func New(s program.Streams) *cli.Command {
 			"  tidelock check bank.lua --language 5\n" +
 			"  tidelock check bank.lua --output json",
 		Flags: []cli.Flag{source.LanguageFlag(), program.OutputFlag(), &cli.BoolFlag{
-			Name: "strict", DisableDefaultText: true, Usage: "fail if there is a warning",
+			Name: "strict", DisableDefaultText: true,
+			Usage: "fail if there is a warning other than optional-bound",
 		}},
 		Action: connect.LocalAction(1, func(c *cli.Context, asJSON bool) error {
 			language, err := source.Language(c)
@@ -60,6 +62,10 @@ type finding struct {
 	Message  string `json:"message"`
 	Name     string `json:"name,omitempty"` // of a warning
 }
+
+// failsStrict reports whether a warning fails --strict. optional-bound does not, because it also
+// applies to scripts that pass --strict in earlier releases.
+func (f finding) failsStrict() bool { return f.Name != "optional-bound" }
 
 func run(o Options) error {
 	src, err := scripting.ReadSource(o.Script)
@@ -84,7 +90,7 @@ func run(o Options) error {
 	if refused {
 		return exit.Reported(exit.Mark(errors.New("check"), exit.ErrRefused))
 	}
-	if o.isStrict && len(list) > 0 {
+	if o.isStrict && slices.ContainsFunc(list, finding.failsStrict) {
 		return exit.Reported(errors.New("check"))
 	}
 	return nil

@@ -32,6 +32,9 @@ func TestCheck(t *testing.T) {
 				"before its use [undefined-name]\n", ""},
 		{[]string{"testdata/warned.lua"}, exit.OK, unused, ""},
 		{[]string{"testdata/warned.lua", "--strict"}, exit.Failed, unused, ""},
+		{[]string{"testdata/bound.lua", "--strict"}, exit.OK, "testdata/bound.lua:2: warning: n is nil " +
+			"if a client leaves it out, and remove then deletes as if it had no to; write n or " +
+			`fail("bad_arguments") [optional-bound]` + "\n", ""},
 		{[]string{"testdata/allow.lua", "--strict"}, exit.OK, "", ""},
 		{[]string{"testdata/warned.lua", "--output=json"}, exit.OK,
 			`[{"file":"testdata/warned.lua","line":1,"severity":"warning",` +

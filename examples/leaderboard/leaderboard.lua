@@ -27,6 +27,7 @@ return {
 
     -- Removes all players with a lower score, and returns their number.
     prune = function(score)
+      if type(score) ~= "number" then fail("bad_score", "a score is a number") end
       return players:remove { by = "score", to = score, open = "to" }
     end,
   },

@@ -15,9 +15,9 @@ var WarningNames = []string{
 	"key-type", "late-declaration", "logged-cookie", "lost-change", "lost-cursor",
 	"misplaced-option", "missing-field", "moved-webhook", "new-argument", "nil-bound",
 	"nil-prefix", "not-a-table", "not-in-query", "not-utf8", "old-zones", "open-route",
-	"partial-index", "public-random", "repeated-key", "repeated-migrate", "retried-draw",
-	"same-name", "series-ends", "shared-ids", "shared-webhook", "string-field", "true-null",
-	"unapplied-default", "unchecked-types", "undeclared-field", "undeclared-value",
+	"optional-bound", "partial-index", "public-random", "repeated-key", "repeated-migrate",
+	"retried-draw", "same-name", "series-ends", "shared-ids", "shared-webhook", "string-field",
+	"true-null", "unapplied-default", "unchecked-types", "undeclared-field", "undeclared-value",
 	"undefined-name", "unknown-ignore", "unknown-option", "unused-collection", "unused-nulls",
 	"unwritten-field", "wait-returns", "zone-at-load",
 }

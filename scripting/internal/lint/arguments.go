@@ -175,31 +175,6 @@ func (w *flow) checkDeadline(c *call) {
 	}
 }
 
-// checkBounds looks for a bound or prefix of remove that is a result of tonumber which the script
-// has not looked at.
-func (w *flow) checkBounds(c *call) {
-	judge := func(option string, e ast.Expr) {
-		var source any = e
-		if v := c.in.variableOf(e); v != nil && len(v.uses) == 1 {
-			source = c.in.valueOf(e)
-		}
-		if c.in.callOf(source, "tonumber") != nil {
-			w.reject(claim{c.in.tree, e, option}, "nil-bound", "tonumber returns nil for text that is no "+
-				"number, and remove then deletes as if it had no %s; write tonumber(text) or "+
-				`fail("bad_arguments")`, option)
-		}
-	}
-	options := c.in.valueOf(c.arg(1))
-	judge("from", fieldOf(options, "from"))
-	judge("to", fieldOf(options, "to"))
-	if prefix, ok := c.in.valueOf(fieldOf(options, "prefix")).(*ast.TableExpr); ok {
-		for _, field := range prefix.Fields {
-			judge("such value in prefix", field.Value)
-		}
-	}
-	judge("prefix", fieldOf(options, "prefix"))
-}
-
 // checkIsTable looks for a collection as the operand of what claim names, which needs a table.
 func (w *flow) checkIsTable(claim claim, operands facts) {
 	for _, f := range operands {
