@@ -71,7 +71,8 @@ func (o options) printStatus(s supervisor.Status) error {
 	i := slices.IndexFunc(s.Nodes, func(n supervisor.State) bool { return n.Script != "" })
 	if i >= 0 {
 		quote.Fprintf(o.Err, "warning: the cluster runs the script of its data, %s, not the one that it "+
-			"was started with; see raft-client script push, or use another --dir\n", s.Nodes[i].Script)
+			"was started with. For a new cluster, use another --dir. To replace the script, run: %s\n",
+			s.Nodes[i].Script, o.pushCommand(s))
 	}
 	table := tabwriter.NewWriter(o.Out, 0, 0, 2, ' ', 0)
 	row := func(name, peers, clients string, state supervisor.State) {

@@ -84,8 +84,11 @@ func (o options) changes(last, next settings) (lines []string) {
 		})
 	})
 	if len(dropped) > 0 {
-		lines = append(lines, "flags replace all those of the last start; now without: "+
-			strings.Join(dropped, " "))
+		line := "flags replace all those of the last start; now without: " + strings.Join(dropped, " ")
+		if last.From == next.From { // otherwise a relative path would name another file
+			line += ". To keep them, run: " + o.restartCommand(slices.Concat(dropped, next.Flags))
+		}
+		lines = append(lines, line)
 	}
 	old := o.resolve(last.Data)
 	_, err := os.Stat(filepath.Join(old, nodedir.IdentityName))

@@ -21,10 +21,12 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/supervisor"
 	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
 	"github.com/tidelock-raft/tidelock/cli/node"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
 const (
+	defaultDir   = "cluster"
 	defaultNodes = 5
 	defaultWait  = time.Minute
 )
@@ -59,7 +61,7 @@ func New(s program.Streams) (up, down *cli.Command) {
 
 func dirFlag() cli.Flag {
 	return &cli.StringFlag{
-		Name: "dir", Value: "cluster", Usage: "`DIRECTORY` of the logs and data of the local cluster",
+		Name: "dir", Value: defaultDir, Usage: "`DIRECTORY` of the logs and data of the local cluster",
 	}
 }
 
@@ -205,6 +207,10 @@ func (o options) complete(
 		if !reflect.DeepEqual(p.Plan, status.Plan) {
 			return status, exit.Usagef("the cluster in %s runs with other flags; stop it first with "+
 				"tidelock down", o.dir)
+		}
+		if program.Said(c, "script") {
+			quote.Fprintf(o.Err, "warning: the cluster is already running, and keeps its script. If you "+
+				"have changed the file, run: %s\n", o.pushCommand(status))
 		}
 	}
 	for _, n := range status.Plan.Nodes {

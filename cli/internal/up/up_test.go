@@ -69,8 +69,9 @@ func TestPlans(t *testing.T) {
 		{"--config three.ini", five, exit.OK},
 		{"--config listed.ini", "7=:70,:8107 9=:9009,:8109 :80", exit.OK},
 		{"--dir again", "7=:70,:8107 9=:9009,:8109 :80", exit.OK},
-		{"--dir moved --election 1s", "now without: --config=kept.ini\nthis is a different cluster",
-			exit.OK},
+		{"--dir moved --election 1s", "now without: --config=kept.ini. To keep them, run: tidelock " +
+			"down --dir moved && tidelock up --dir moved --config=kept.ini --election=1s\n" +
+			"this is a different cluster", exit.OK},
 		{"--dir moved --election 1s --config kept.ini", ":8001$", exit.OK},
 		{"--dir old", "2=:9002,:8102 :8001", exit.OK},
 		{"--dir lost", "2=:9002,:8102 :8001", exit.OK},

@@ -175,6 +175,9 @@ func TestUpWarnsOfAScriptThatDoesNotRun(t *testing.T) {
 	l.up(t, "--config "+l.config, exit.OK, "up: ")
 	l.says(t, "put k v", exit.OK, "OK")
 	l.up(t, "down", exit.OK, "down")
-	l.up(t, "--config "+l.config+" --script "+fileWith(t, "kv.lua", ownRows), exit.OK,
-		"runs the script of its data, kv v4")
+	script := fileWith(t, "kv.lua", ownRows)
+	flags, push := "--config "+l.config+" --script "+script, "script push "+script+" --endpoints "
+	l.up(t, flags, exit.OK, "runs the script of its data, kv v4")
+	l.up(t, "status", exit.OK, "To replace the script, run: raft-client "+push+l.gateway)
+	l.up(t, flags, exit.OK, "If you have changed the file, run: raft-client "+push+l.gateway)
 }
