@@ -138,6 +138,7 @@ func TestReferenceIsGenerated(t *testing.T) {
 	for _, text := range strings.Split(Lua(), "\n-- # ")[1:] {
 		switch title, _, _ := strings.Cut(text, "\n"); {
 		case strings.HasPrefix(title, "Library "): // libraries.md describes those
+		case title == "The script": // lua.md describes its fields
 		case title == "Formats of Redis" || title == "Bits":
 			want += foldedSection(text)
 		default:

@@ -4,16 +4,6 @@
 -- # The script
 --
 -- A script returns a `Machine`. [The script](docs/reference/lua.md#the-script) explains its fields.
---
--- ```lua
--- local stock = state.map("stock")
---
--- return {
---   name = "shop", version = 1,
---   commands = { restock = function(item, count) return stock:add(item, count) end },
---   queries = { left = function(item) return stock:get(item) or 0 end },
--- }
--- ```
 
 ---@class tidelock.Machine
 ---@field name string letters, digits, _ and -
@@ -196,25 +186,25 @@ function m:add(key, n) end
 ---@return boolean
 function m:has(key) end
 
---- Returns the number of rows, in constant time, or that of the selected ones.
+--- Returns the number of rows, in constant time, or the number of selected rows.
 ---@param rows? tidelock.Rows
 ---@return integer
 function m:len(rows) end
 
---- Returns the lowest key and its value, or those of the first selected row, or nil.
+--- Returns the key and value of the first row, or of the first selected row, or nil.
 ---@param rows? tidelock.Rows
 ---@return tidelock.Key?
 ---@return tidelock.V
 function m:first(rows) end
 
---- Returns the highest key and its value, or those of the last selected row, or nil.
+--- Returns the key and value of the last row, or of the last selected row, or nil.
 ---@param rows? tidelock.Rows
 ---@return tidelock.Key?
 ---@return tidelock.V
 function m:last(rows) end
 
---- Returns `{key, value}` for the rows from `lo` up to but excluding `hi`, or for those that `Rows`
---- selects.
+--- Returns `{key, value}` for the rows from `lo` up to but excluding `hi`, or for the rows that
+--- `Rows` selects.
 ---@param lo? tidelock.Key|tidelock.Rows
 ---@param hi? tidelock.Key
 ---@param limit? integer
@@ -246,7 +236,7 @@ function m:pairs(lo, hi, limit) end
 ---@return integer
 function m:count(rows) end
 
---- Deletes the selected rows, and returns their number. From 64 rows on, the price does not grow.
+--- Deletes the selected rows, and returns their number. A bound that is nil is no bound.
 --- It fails for a bound or prefix of a type that no row has there, such as "10" among numbers.
 ---@param rows tidelock.Rows
 ---@return integer
@@ -316,13 +306,6 @@ function m:scan(cursor, limit) end
 --
 -- [Libraries](docs/reference/libraries.md) lists the functions of `crypto`, `encoding`, `time`, `utf8` and
 -- `decimal`, which are built in.
---
--- ```lua
--- local encoding = library("encoding", 2)
---
--- -- In a command:
--- assert(encoding.hex("hi") == "6869")
--- ```
 
 --- Returns the functions of a library: `crypto`, `decimal`, `encoding`, `time`, `utf8`, or one that
 --- a plugin registers. Load time only.
@@ -341,17 +324,10 @@ function library(name, version) end
 
 -- # Services
 --
--- `s` is an [outside service](docs/scripts/services.md). Its answer arrives as a later command.
---
--- ```lua
--- local mail = service("mail")
---
--- -- In a command:
--- mail:call({ to = "ann@example.com", text = "Welcome" })
--- mail:request({ method = "DELETE", path = { "subscribers", 7 } })
--- ```
+-- `s` is a service for [outgoing requests](docs/scripts/services.md). The answer to a request arrives
+-- as a later command.
 
---- Declares an outside service from the nodes' configuration. Load time only.
+--- Declares a service from the nodes' configuration. Load time only.
 ---@param name string
 ---@return tidelock.Service
 function service(name) end
@@ -371,11 +347,11 @@ function service(name) end
 ---@field json? any a body in JSON
 ---@field form? table a body as a form
 ---@field body? string a body that is sent unchanged
----@field within? number milliseconds after which the call is no longer sent, and ends with a timeout
+---@field within? number milliseconds after which the request ends with a timeout
 
 ---@class tidelock.CallOptions
 ---@field command? string the internal command that gets the answer
----@field within? number milliseconds after which the call is no longer sent, and ends with a timeout
+---@field within? number milliseconds after which the request ends with a timeout
 
 ---@class tidelock.Service
 local s = {}
@@ -400,15 +376,6 @@ function s:request(request, command, ...) end
 --
 -- These are global functions. See [failures](docs/reference/lua.md#failures), [events](docs/reference/lua.md#events) and
 -- [waiting](docs/reference/lua.md#waiting).
---
--- ```lua
--- local stock = state.map("stock")
---
--- -- In a command:
--- if stock:has("tea") then fail("exists", "tea is listed already") end
--- stock:set("tea", 0)
--- emit("listed", "tea")
--- ```
 
 --- Logs its arguments. It calls no metamethod and changes no result.
 ---@param ... any
@@ -484,8 +451,8 @@ function ctx.time() end
 ---@return integer
 function ctx.now() end
 
---- Returns a random integer from 1 to `n`, or from `n` to `most`. Works in queries too. Like those of
---- `math.random`, the results are public; draw secrets from `state.random`.
+--- Returns a random integer from 1 to `n`, or from `n` to `most`. Works in queries too. The results
+--- are public; draw secrets from `state.random`.
 ---@param n integer
 ---@param most? integer
 ---@return integer
@@ -506,18 +473,6 @@ function ctx.claims() end
 -- # Timers
 --
 -- A [timer](docs/scripts/timers.md) runs a command later.
---
--- ```lua
--- local holds = state.map("holds")
---
--- return {
---   name = "seats", version = 1,
---   commands = { hold = function(seat)
---     holds:set(seat, timer.at(ctx.time() + 60000, "release", seat)) -- in a minute
---   end },
---   internal = { release = function(seat) holds:delete(seat) end },
--- }
--- ```
 
 timer = {}
 
@@ -537,12 +492,6 @@ function timer.cancel(id) end
 -- # Routes
 --
 -- A [route](docs/scripts/routes.md) gets a `RouteRequest`, and returns a `RouteResponse` or nil.
---
--- ```lua
--- return { name = "hello", version = 1, routes = {
---   ["GET /hello/{name}"] = function(request) return { body = { hello = request.params.name } } end,
--- } }
--- ```
 
 ---@class tidelock.RouteRequest
 ---@field method string such as `GET`
@@ -568,11 +517,6 @@ function timer.cancel(id) end
 -- # Formats
 --
 -- These functions convert values to [JSON and MessagePack](docs/reference/lua.md#json-and-messagepack), and back.
---
--- ```lua
--- assert(json.encode { b = 2, a = 1 } == '{"a":1,"b":2}')
--- assert(msgpack.unpack(msgpack.pack { 7, 8 })[2] == 8)
--- ```
 
 ---@class tidelock.json
 ---@field null any stands for null in an array, and for a field that is null in a copy by `json.keep_nulls`
@@ -1087,16 +1031,7 @@ function decimal.cmp(a, b) end
 
 -- # Tests
 --
--- A [test file](docs/scripts/test.md) returns `Tests`, and each test gets `t`. This one tests
--- [the first script](#the-script) of this page.
---
--- ```lua
--- return { tests = { ["restocking adds up"] = function(t)
---   t.call("restock", "tea", 2)
---   t.call("restock", "tea", 3)
---   t.equal(t.query("left", "tea"), 5)
--- end } }
--- ```
+-- A [test file](docs/scripts/test.md) returns `Tests`, and each test gets `t`.
 
 ---@alias tidelock.Random fun(lo?:integer|any[],hi?:integer):any
 
@@ -1144,7 +1079,7 @@ function t.query(name, ...) end
 function t.fails(code, name, ...) end
 
 --- Sends a request like `POST /hooks/stripe` to a route, and returns the response. It counts as
---- signed; a webhook needs `id`. The test fails if the route crashes.
+--- signed; a webhook needs `id`. The test fails if the route has a script error.
 ---@param line string
 ---@param options? {body?:string|table,headers?:table<string,string>,id?:string}
 ---@return {status:integer,headers:table<string,string|string[]>,body:string,repeated:boolean}
@@ -1194,13 +1129,13 @@ function t.events(topic) end
 --- Continues with a machine restored from a snapshot.
 function t.restore() end
 
---- Returns the pending calls to one service or all. `body`, `path` and `query` are encoded.
+--- Returns the pending requests to one service or all. `body`, `path` and `query` are encoded.
 ---@param service? string
 ---@return {id:string,service:string,body:string,command:string?,deadline:integer?,method:string?,path:string?,query:string?,headers:table?}[]
 function t.calls(service) end
 
---- Answers a call or its id. A body other than a string is sent as JSON. `headers` is for the
---- answer to a `request`. The test fails if the call is then held.
+--- Answers a request or its id. A body other than a string is sent as JSON. `headers` is for the
+--- answer to a `request`. The test fails if the request is then held.
 ---@param call table|string
 ---@param status integer
 ---@param body? any
