@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/urfave/cli/v2"
@@ -22,6 +23,8 @@ func New(env connect.Env) *cli.Command {
 			"caught up; a learner never votes. During a change of voters, a majority of the old\n"+
 			"voters and one of the new voters must agree: an outgoing voter counts only towards the\n"+
 			"old majority, and a voter that stays one towards both.\n\n"+
+			"With discovery, SPARE FOR has the voters whose vote a learner would get if they failed\n"+
+			"or were removed. Of several spares, the leader chooses one for each voter.\n\n"+
 			"  raft-client cluster members\n"+
 			"  raft-client cluster members --output json",
 		run)
@@ -35,6 +38,8 @@ type list struct {
 	Members []core.MemberStatus `json:"members"`
 
 	Zones map[core.NodeID]string `json:"zones,omitempty"` // for nodes that have a zone and answer
+	// Successors has, for each voter, the spare that the leader would promote in its place.
+	Successors map[core.NodeID]core.NodeID `json:"successors,omitempty"`
 }
 
 func run(ctx context.Context, o connect.Options) error {
@@ -50,7 +55,11 @@ func read(ctx context.Context, o connect.Options) (list, error) {
 	defer s.Close()
 	status, zones, err := s.Zones(ctx)
 	g, missing := connect.GroupIn(status)
-	return list{status.Node, g.Leader, g.Term, g.Members, zones}, cmp.Or(err, missing)
+	l := list{Node: status.Node, Leader: g.Leader, Term: g.Term, Members: g.Members, Zones: zones}
+	if status.Discovery != nil {
+		l.Successors = status.Discovery.Successors
+	}
+	return l, cmp.Or(err, missing)
 }
 
 // Text implements connect.Result.
@@ -78,12 +87,15 @@ func Table(w io.Writer, members []core.MemberStatus, leader core.NodeID, known b
 	return list{Node: leader, Members: members}.table(w, known)
 }
 
-// table is Table, with a column for the zones if there are any.
+// table is Table, with columns for the zones and the spares if there are any.
 func (l list) table(w io.Writer, known bool) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	head := "NODE\tROLE\tSTATE\tMATCH\tANSWERS\tADDRESS"
 	if len(l.Zones) > 0 {
 		head += "\tZONE"
+	}
+	if len(l.Successors) > 0 {
+		head += "\tSPARE FOR"
 	}
 	fmt.Fprintln(table, head)
 	for _, m := range l.Members {
@@ -107,7 +119,21 @@ func (l list) table(w io.Writer, known bool) error {
 		if len(l.Zones) > 0 {
 			quote.Fprintf(table, "\t%s", cmp.Or(l.Zones[m.ID], "-"))
 		}
+		if len(l.Successors) > 0 {
+			quote.Fprintf(table, "\t%s", cmp.Or(l.replacedBy(m.ID), "-"))
+		}
 		fmt.Fprintln(table)
 	}
 	return table.Flush()
+}
+
+// replacedBy lists the voters whose place a spare would take.
+func (l list) replacedBy(spare core.NodeID) string {
+	var voters []string
+	for _, m := range l.Members {
+		if l.Successors[m.ID] == spare {
+			voters = append(voters, fmt.Sprint(m.ID))
+		}
+	}
+	return strings.Join(voters, ",")
 }

@@ -1,6 +1,7 @@
 package members
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
@@ -53,6 +54,32 @@ func TestMembersAreTheLeaders(t *testing.T) {
 	} {
 		if got := cluster.Run(t, New, "", append([]string{"members"}, c.words...)...); got != c.want {
 			t.Errorf("%v: got %+v, want %+v", c.words, got, c.want)
+		}
+	}
+}
+
+func TestSparesAreShownWithTheVotersThatTheyWouldReplace(t *testing.T) {
+	var members []core.MemberStatus
+	for i, role := range []string{"voter", "voter", "voter", "learner", "learner", "learner"} {
+		members = append(members,
+			core.MemberStatus{ID: core.NodeID(i + 1), Role: role, Addr: "h:9001", Alive: true})
+	}
+	leader := node(1, 1, "leader", members...)
+	leader.Discovery = &core.DiscoveryStatus{Successors: map[core.NodeID]core.NodeID{1: 4, 2: 5, 3: 4}}
+	cluster := &connecttest.Cluster{Nodes: map[string]core.NodeStatus{"h:1": leader}}
+	for output, want := range map[string]string{
+		"json": `}],"successors":{"1":4,"2":5,"3":4}}` + "\n",
+		"table": "NODE  ROLE     STATE   MATCH  ANSWERS  ADDRESS  SPARE FOR\n" +
+			"1     voter    leader  -      yes      h:9001   -\n" +
+			"2     voter    -       -      yes      h:9001   -\n" +
+			"3     voter    -       -      yes      h:9001   -\n" +
+			"4     learner  -       -      yes      h:9001   1,3\n" +
+			"5     learner  -       -      yes      h:9001   2\n" +
+			"6     learner  -       -      yes      h:9001   -\n",
+	} {
+		got := cluster.Run(t, New, "", "members", "--endpoints", "h:1", "--output", output)
+		if !strings.HasSuffix(got.Out, want) {
+			t.Errorf("got %+v, want the end %q", got, want)
 		}
 	}
 }
