@@ -13,10 +13,12 @@ COPY --from=empty --chown=65532:65532 /empty /tmp
 COPY --chown=65532:65532 cli/packaging/roots.pem /etc/ssl/certs/ca-certificates.crt
 USER 65532:65532
 ENV RAFT_BIND=0.0.0.0
+# With this, a node or gateway tells the health check its address and its certificate.
+ENV TIDELOCK_CONTAINER=1
 VOLUME /data
 # A node that waits for init is not ready. Docker and Compose only report that. Swarm replaces such a
-# container, so give it the check "tidelock ready --live".
-HEALTHCHECK --interval=5s --timeout=10s --start-period=1m CMD ["tidelock", "ready"]
+# container, so give it the check "tidelock ready --container --live".
+HEALTHCHECK --interval=5s --timeout=10s --start-period=1m CMD ["tidelock", "ready", "--container"]
 ENTRYPOINT ["tidelock"]
 CMD ["node"]
 COPY tidelock /usr/bin/

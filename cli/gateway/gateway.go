@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/container"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/front"
 	"github.com/tidelock-raft/tidelock/cli/internal/logqueue"
@@ -20,9 +21,11 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/supervisor"
 	"github.com/tidelock-raft/tidelock/cli/node"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/garbage"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/monitor"
+	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // Options are the options of the command.
@@ -64,10 +67,18 @@ func unattended(s program.Streams, c *cli.Context) error {
 	if err == nil {
 		slog.SetDefault(o.log)
 		defer garbage.Tend(1)()
+		health := container.Announce(o.log)
+		defer health.Close()
+		watch := func(ctx context.Context, service core.Service, api *clients.Server) func() {
+			health.Serving(container.Server{
+				Address: api.Addr(), TLS: filesOf(c, "api.tls"), Client: filesOf(c, "tls"),
+			}, o.APIs)
+			return o.security.watch(ctx, service, api)
+		}
 		err = run(c.Context, s.In, front.Config{
 			Listen: o.Listen, Nodes: o.Nodes, APIs: o.APIs, Connections: o.Connections,
 			DrainDelay: o.DrainDelay, TLS: o.security.server, Client: o.security.clientConfig(),
-			Log: o.log, NewMonitor: o.newMonitor, Watch: o.security.watch,
+			Log: o.log, NewMonitor: o.newMonitor, Watch: watch,
 		})
 	}
 	if err == nil {
@@ -75,6 +86,11 @@ func unattended(s program.Streams, c *cli.Context) error {
 	}
 	program.Report(queue, c, err)
 	return exit.Reported(err)
+}
+
+// filesOf returns the certificate and the key in the flags with a prefix.
+func filesOf(c *cli.Context, prefix string) secure.Files {
+	return secure.Files{Cert: c.String(prefix + ".cert"), Key: c.String(prefix + ".key")}
 }
 
 // run runs the gateway and, for tidelock up, the nodes of the plan that in has.

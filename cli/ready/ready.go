@@ -9,6 +9,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -20,6 +21,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
+	"github.com/tidelock-raft/tidelock/cli/internal/container"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
@@ -41,6 +43,8 @@ type Options struct {
 	Timeout   time.Duration
 	Live      bool // ask only whether the server runs
 	Safe      bool // ask also whether any one node may be destroyed
+
+	inContainer bool // the server of this container supplies Address, Cert and Key
 }
 
 // New returns the command.
@@ -53,7 +57,8 @@ func New(s program.Streams) *cli.Command {
 			"--id is 1 by default. With mutual TLS, a server whose certificate is not valid for\n" +
 			"clients needs --tls.cert and --tls.key.\n\n" +
 			"  tidelock ready --config /etc/tidelock/tidelock.ini\n" +
-			"  tidelock ready 127.0.0.1:8001",
+			"  tidelock ready 127.0.0.1:8001\n" +
+			"  tidelock ready --container    (the health check of the image)",
 		Flags: append(flags(), &cli.DurationFlag{
 			Name: "timeout", Value: client.DefaultTimeout, EnvVars: []string{"RAFT_TIMEOUT"},
 			Usage: "`TIME` limit of the request, which is not retried",
@@ -61,6 +66,9 @@ func New(s program.Streams) *cli.Command {
 			Name: "live", Usage: "request /livez, which a node also passes while it waits for its cluster",
 		}, &cli.BoolFlag{
 			Name: "safe", Usage: "request /safez, which passes only if every machine tolerates a failure",
+		}, &cli.BoolFlag{
+			Name:  "container",
+			Usage: "in the image: ask the running node or gateway for its address and certificate",
 		}),
 		Action: func(c *cli.Context) error {
 			o, err := parse(s, c)
@@ -82,6 +90,8 @@ func flags() []cli.Flag {
 func parse(s program.Streams, c *cli.Context) (Options, error) {
 	o := Options{
 		Streams: s, Timeout: c.Duration("timeout"), Live: c.Bool("live"), Safe: c.Bool("safe"),
+		Client:      secure.Files{Cert: c.String("tls.cert"), Key: c.String("tls.key")},
+		inContainer: c.Bool("container"),
 	}
 	if o.Live && o.Safe {
 		return o, exit.Usagef("--live and --safe exclude each other")
@@ -91,6 +101,12 @@ func parse(s program.Streams, c *cli.Context) (Options, error) {
 	}
 	if o.Timeout <= 0 {
 		return o, exit.Usagef("--timeout must be positive, got %v", o.Timeout)
+	}
+	if o.inContainer && c.NArg() > 0 {
+		return o, exit.Usagef("--container and ADDRESS exclude each other")
+	}
+	if o.inContainer {
+		return o, nil
 	}
 	config, err := node.Options{Streams: s}.Config(c) // sets the flags that the file has
 	if err != nil {
@@ -107,20 +123,56 @@ func parse(s program.Streams, c *cli.Context) (Options, error) {
 		}
 		address = config.APIListen
 	}
+	o.Cert, o.Key = c.String("api.tls.cert"), c.String("api.tls.key")
+	o.Address, err = local(address)
+	return o, err
+}
+
+// local returns the address at which this host reaches a server that listens on address.
+func local(address string) (string, error) {
 	host, port, err := net.SplitHostPort(args.Address(address))
 	if err != nil {
-		return o, exit.Usagef("ready: %q is not host:port", address)
+		return "", exit.Usagef("ready: %q is not host:port", address)
 	}
 	if host == "" || net.ParseIP(host).IsUnspecified() {
 		host = "127.0.0.1"
 	}
-	o.Address = net.JoinHostPort(host, port)
-	o.Cert, o.Key = c.String("api.tls.cert"), c.String("api.tls.key")
-	o.Client = secure.Files{Cert: c.String("tls.cert"), Key: c.String("tls.key")}
-	return o, nil
+	return net.JoinHostPort(host, port), nil
 }
 
-func run(ctx context.Context, o Options) (err error) {
+func run(ctx context.Context, o Options) error {
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	if o.inContainer {
+		return probeContainer(ctx, o)
+	}
+	return probe(ctx, o)
+}
+
+// probeContainer probes the server of this container. It never tries a default address, at which
+// another node may answer.
+func probeContainer(ctx context.Context, o Options) error {
+	server, err := container.Ask(ctx)
+	switch {
+	case err != nil:
+		err = fmt.Errorf("no node or gateway with %s=1 answers in this container: %w",
+			container.Variable, err)
+		return exit.Mark(err, client.ErrUnavailable)
+	case server.Address == "" && o.Live: // as /livez does while a node loads its state
+		_, err = fmt.Fprintln(o.Out, "OK the server of this container is live, and is starting")
+		return err
+	case server.Address == "":
+		return exit.Mark(errors.New("the server of this container is starting"), exit.ErrUnhealthy)
+	}
+	o.Cert, o.Key, o.Client = server.TLS.Cert, server.TLS.Key, cmp.Or(o.Client, server.Client)
+	if o.Address, err = local(server.Address); err != nil {
+		return err
+	}
+	return probe(ctx, o)
+}
+
+// probe requests the health check at o.Address.
+func probe(ctx context.Context, o Options) (err error) {
 	transport, url := &http.Transport{DisableKeepAlives: true}, "http://"+o.Address
 	if o.Cert != "" {
 		if transport.TLSClientConfig, err = pinned(o); err != nil {
@@ -128,8 +180,6 @@ func run(ctx context.Context, o Options) (err error) {
 		}
 		url = "https://" + o.Address
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
-	defer cancel()
 	path, state := "/readyz", "ready"
 	if o.Live {
 		path, state = "/livez", "live"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # test.sh [COMMIT]: runs docker-compose.yml under writes while nodes stop, move and are cut off. Then
 # it follows docs/operate/deploy.md, and upgrades a cluster of the released version, COMMIT. Before
-# that, it grows and shrinks the cluster of discover.yml; ONLY=discovery ends there. Needs Docker with
-# Compose, curl, jq and haproxy, but no registry. It uses a project and images of its own, and removes
-# them. GATEWAY_PORT= chooses a free port instead of 8001.
+# that, it grows and shrinks the cluster of discover.yml; ONLY=discovery ends there, and ONLY=flags
+# after the first test, of the health check. Needs Docker with Compose, curl, jq and haproxy, but no
+# registry. It uses a project and images of its own, and removes them. GATEWAY_PORT= chooses a free
+# port instead of 8001.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . .ci/checks
@@ -29,6 +30,7 @@ clean_up() {
 	((${#writers[@]} == 0)) || kill "${writers[@]}"
 	((code == 0)) || compose logs --no-color --tail 30
 	{
+		docker ps -aq -f label=$project | xargs -r docker rm --force --volumes
 		COMPOSE_PROFILES=node6,balancer,five compose down --volumes --timeout 0
 		docker network rm ${project}_minority
 		docker rmi $project:new $project:old $project:haproxy
@@ -349,8 +351,38 @@ test_discovery() {
 	unset TIDELOCK_CLUSTER
 }
 
+# by_flags NAME NETWORK WORD…: starts a container that has no configuration but its command line.
+by_flags() {
+	quietly docker run -d --name "$project-$1" --label $project --network "$2" --read-only \
+		--health-interval 1s -v "$work/flags:/flags:ro" "$TIDELOCK_IMAGE" "${@:3}"
+}
+is_healthy() { prints '^healthy$' docker inspect --format '{{.State.Health.Status}}' "$project-$1"; }
+
+# The containers share one network, as on that of a host. The first has the default port.
+test_flags() {
+	local shared=container:$project-usual name
+	quietly ./tidelock certs init --dir "$work/flags"
+	quietly ./tidelock certs node 1 --dir "$work/flags"
+	echo 'api-listen = :7102' >"$work/flags/node.ini"
+	chmod -R a+rX "$work/flags"
+	by_flags usual none node --id 1
+	by_flags tls $shared node --id 1 --listen :7001 --api-listen :7101 --data /data/other \
+		--api.tls.{cert=/flags/node-1.pem,key=/flags/node-1.key,ca=/flags/ca.pem,mode=mutual}
+	by_flags file $shared node --id 1 --listen :7002 --config /flags/node.ini --api.http.listen :7202
+	by_flags gateway $shared gateway --listen :7103 --nodes 127.0.0.1:8101
+	by_flags alone $shared node --id 4 --peers 5,6
+	for name in usual tls file gateway; do eventually is_healthy $name; done
+	eventually prints '8104 is not ready' docker inspect --format '{{json .State.Health.Log}}' $project-alone
+	prints '8104 is live' docker exec $project-alone tidelock ready --container --live
+	docker ps -aq -f label=$project | quietly xargs docker rm --force --volumes
+	pass "the health check follows flags, and asks only the server of its own container"
+}
+
 trap clean_up EXIT
 quietly make build # Compose builds the image
+quietly docker build --tag "$TIDELOCK_IMAGE" .
+test_flags
+[ "${ONLY-}" != flags ] || exit 0
 test_discovery
 [ "${ONLY-}" != discovery ] || exit 0
 quietly build_balancer
