@@ -1,4 +1,4 @@
-# Five nodes, and a gateway in front of them on 127.0.0.1:8001. See docs/operate/deploy.md.
+# Five nodes, and a gateway in front of them on 127.0.0.1:8001. See docs/operate/fixed-ids.md.
 #
 #   make build          # on macOS and Windows: make docker
 #   docker compose up -d

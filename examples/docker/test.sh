@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # test.sh [COMMIT]: runs docker-compose.yml under writes while nodes stop, move and are cut off. Then
-# it follows docs/operate/deploy.md, and upgrades a cluster of the released version, COMMIT. Before
+# it follows docs/operate/fixed-ids.md, and upgrades a cluster of the released version, COMMIT. Before
 # that, it grows and shrinks the cluster of discover.yml; ONLY=discovery ends there, and ONLY=flags
 # after the first test, of the health check. Needs Docker with Compose, curl, jq and haproxy, but no
 # registry. It uses a project and images of its own, and removes them. GATEWAY_PORT= chooses a free
@@ -370,7 +370,7 @@ test_flags() {
 		--api.tls.{cert=/flags/node-1.pem,key=/flags/node-1.key,ca=/flags/ca.pem,mode=mutual}
 	by_flags file $shared node --id 1 --listen :7002 --config /flags/node.ini --api.http.listen :7202
 	by_flags gateway $shared gateway --listen :7103 --nodes 127.0.0.1:8101
-	by_flags alone $shared node --id 4 --peers 5,6
+	by_flags alone $shared node --id 4 --peers 5,6 --advertise 127.0.0.1:9004
 	for name in usual tls file gateway; do eventually is_healthy $name; done
 	eventually prints '8104 is not ready' docker inspect --format '{{json .State.Health.Log}}' $project-alone
 	prints '8104 is live' docker exec $project-alone tidelock ready --container --live

@@ -1,5 +1,5 @@
 # TLS between the nodes and for all clients, on top of docker-compose.yml. See
-# docs/operate/deploy.md. Each container gets its own certificate and key from the directory
+# docs/operate/fixed-ids.md. Each container gets its own certificate and key from the directory
 # TIDELOCK_CERTS.
 
 x-api: &api

@@ -14,7 +14,7 @@ import (
 // guides returns the pages of the manual that have steps for Kubernetes, by name.
 func guides(t *testing.T) map[string]string {
 	pages := map[string]string{}
-	for _, name := range []string{"deploy.md", "upgrade.md"} {
+	for _, name := range []string{"kubernetes.md", "upgrade.md"} {
 		text, err := os.ReadFile("../../docs/operate/" + name)
 		must(t, err)
 		pages[name] = string(text)
