@@ -145,7 +145,7 @@ func (m *machine) lacksQuorum() (away VoterSet, text string) {
 
 var causeMachineNoQuorum = declareCause(cause{
 	name: "machine_no_quorum", severity: Error,
-	page:    "docs/operate/recover.md#a-majority-is-lost",
+	page:    "docs/operate/recover.md#lost-quorum",
 	scope:   ofMachine,
 	meaning: "No majority of a named machine answers.",
 })

@@ -55,7 +55,7 @@ var (
 	})
 	causeOtherHistory = declareCause(cause{
 		name: "other_history", severity: Error,
-		page:           "docs/operate/recover.md#two-histories",
+		page:           "docs/operate/recover.md#split-brain-two-histories",
 		excludesCopies: true,
 		meaning: "A node's log is of another history: from before a restore or recovery, from a second " +
 			"restore, or from another cluster.",

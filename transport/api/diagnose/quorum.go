@@ -185,7 +185,7 @@ func nobodyAnswers(v *View) []Finding {
 }
 
 var causeNoQuorum = declareCause(cause{
-	name: "no_quorum", severity: Error, page: "docs/operate/recover.md#a-majority-is-lost",
+	name: "no_quorum", severity: Error, page: "docs/operate/recover.md#lost-quorum",
 	needsCluster: true,
 	fitsCopies:   true,
 	scope:        ofMachine,
