@@ -59,7 +59,8 @@ func Checks() []Check {
 	}
 }
 
-// Run runs every check as a subtest. It runs the test again in other processes.
+// Run runs every check as a subtest, and skips those that do not apply. It runs the test again in
+// other processes.
 func Run(t *testing.T, s Subject) {
 	if file := os.Getenv(reportVariable); file != "" {
 		report(t, s, file)
@@ -69,7 +70,7 @@ func Run(t *testing.T, s Subject) {
 	for _, c := range Checks() {
 		t.Run(c.Name, func(t *testing.T) {
 			if err := s.Verify(c); errors.Is(err, ErrNotApplicable) {
-				t.Log(err)
+				t.Skip("not checked:", err)
 			} else if err != nil {
 				t.Error(err)
 			}

@@ -75,12 +75,12 @@ func Checks() []Check {
 	}
 }
 
-// Run runs every check as a subtest.
+// Run runs every check as a subtest, and skips those that do not apply.
 func Run(t *testing.T, s Subject) {
 	for _, c := range Checks() {
 		t.Run(c.Name, func(t *testing.T) {
 			if err := s.Verify(c); errors.Is(err, ErrNotApplicable) {
-				t.Log(err)
+				t.Skip("not checked:", err)
 			} else if err != nil {
 				t.Error(err)
 			}

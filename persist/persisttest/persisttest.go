@@ -69,7 +69,7 @@ func notApplicable(format string, args ...any) error {
 	return unchecked(fmt.Sprintf(format, args...))
 }
 
-// Run checks a store, one subtest for each rule.
+// Run checks a store, one subtest for each rule. It skips the checks that do not apply.
 func Run(t *testing.T, s Subject) {
 	runChecks(t, Checks(), s)
 }
@@ -79,7 +79,7 @@ func runChecks(t *testing.T, checks []Check, s Subject) {
 		t.Run(c.Name, func(t *testing.T) {
 			err := c.Run(s)
 			if errors.Is(err, ErrNotApplicable) {
-				t.Log("not checked:", err)
+				t.Skip("not checked:", err)
 			} else if err != nil {
 				t.Errorf("%v\nThe contract says: %s", err, c.Rule)
 			}

@@ -10,8 +10,8 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/transporttest"
 )
 
-// TestRunSaysWhatItHasNotChecked reads the log of Run from another process.
-func TestRunSaysWhatItHasNotChecked(t *testing.T) {
+// TestRunSkipsWhatItHasNotChecked reads the log of Run from another process.
+func TestRunSkipsWhatItHasNotChecked(t *testing.T) {
 	const variable = "TRANSPORTTEST_SUITE"
 	suites := map[string]transporttest.Suite{
 		"own": {Open: opener(nil)}, "plugin": transporttest.Plugin("memory", nil),
@@ -21,9 +21,10 @@ func TestRunSaysWhatItHasNotChecked(t *testing.T) {
 		return
 	}
 	for name, want := range map[string][]string{
-		"own": {"not checked by this suite: Identities, RefusedPeer, TLS, SilentPeer, "},
+		"own": {"--- SKIP: " + t.Name() + "/Identities", "not checked: only the suite of"},
 		"plugin": {
-			"--- PASS: " + t.Name() + "/Identities", "not checked: the transport has no options tls.cert",
+			"--- PASS: " + t.Name() + "/Identities", "--- SKIP: " + t.Name() + "/TLS",
+			"not checked: the transport has no options tls.cert",
 		},
 	} {
 		child := exec.Command(os.Args[0], "-test.v", "-test.run="+t.Name()+"/(Identities|TLS)")

@@ -12,7 +12,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -101,25 +100,24 @@ func (s Suite) Checks() []Check {
 	return Checks()
 }
 
-// Run runs the checks of the suite as subtests. It logs "not checked", with the reason, for each
-// check that has exercised nothing, and for those that the suite leaves out.
+// Run runs the checks of the suite as subtests. It skips, with the reason, each check that has
+// exercised nothing, and those that the suite leaves out.
 func (s Suite) Run(t *testing.T) {
 	for _, c := range s.Checks() {
 		t.Run(c.Name, func(t *testing.T) {
 			if err := s.Verify(c); s.appliesOptions && errors.Is(err, ErrNotApplicable) {
-				t.Log("not checked:", err)
+				t.Skip("not checked:", err)
 			} else if err != nil {
 				t.Error(err)
 			}
 		})
 	}
 	if !s.appliesOptions {
-		var names []string
 		for _, c := range OptionChecks() {
-			names = append(names, c.Name)
+			t.Run(c.Name, func(t *testing.T) {
+				t.Skip("not checked: only the suite of transporttest.Plugin has this check")
+			})
 		}
-		t.Logf("not checked by this suite: %s; that of transporttest.Plugin has them",
-			strings.Join(names, ", "))
 	}
 }
 
