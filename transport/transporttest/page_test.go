@@ -11,7 +11,7 @@ import (
 
 // TestPageHasEveryCheckAndLimit keeps the rules for a transport of messages complete.
 func TestPageHasEveryCheckAndLimit(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/writing-plugins.md")
+	page, err := os.ReadFile("../../docs/plugins/transports.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,25 +1,51 @@
 package e2e
 
 import (
-	"encoding/gob"
-	"fmt"
-	"net"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 )
 
 // goFile matches an example that is a whole file of Go, and the name of its package.
 var goFile = regexp.MustCompile("(?s)```go\n((?://[^\n]*\n)?package (\\w+)\n.*?)```")
 
-// TestPluginsOfTheGuideKeepTheirContracts follows the page on writing plugins in a module of its
-// own: it saves the files, runs their tests, builds the program and starts a node.
+// TestPluginsOfTheGuideKeepTheirContracts follows the pages on writing plugins in a module of its
+// own: it saves and copies the files, runs their tests, builds the binary and starts a node.
 func TestPluginsOfTheGuideKeepTheirContracts(t *testing.T) {
-	page := readPage(t, "reference/writing-plugins.md")
-	blocks := examplesOf(page, "sh")
+	blocks := examplesOf(readPage(t, "plugins/writing-plugins.md"), "sh")
 	script := lineByLine(blocks[0])
+	for _, page := range pagesIn(t, "plugins") {
+		script += savingPlugins(readPage(t, page))
+	}
+	checks, node := cutLastLine(blocks[1])
+	script += "unset BROKER\n" + lineByLine(checks) + node + " &\n" +
+		lineByLine("./cards client put x 1")
+
+	output := outsideTheClone(t, ownAddress(), script)
+	for name, want := range map[string]string{
+		"boltstore": "SKIP: TestConformance/PowerCut ",
+		"filestore": "PASS: TestConformance/PowerCut ",
+		"bus":       "PASS: TestConformance/TLS ",
+		"mptcp":     "PASS: TestConformance/TLS ",
+		"luhn":      "PASS: TestV1/Frozen ",
+		"verbs":     "PASS: TestOutcomes ",
+	} {
+		before, _, passed := strings.Cut(output, "\nok  \texample.org/cards/"+name)
+		log := before[strings.LastIndex(before, "\nok  \t")+1:]
+		if !passed || !strings.Contains(log, want) {
+			t.Errorf("got for %s\n%s\nwant it to pass with %q", name, log, want)
+		}
+		if name != "boltstore" && strings.Contains(log, "--- SKIP") {
+			t.Errorf("%s does not reach grade A:\n%s", name, log)
+		}
+	}
+}
+
+// savingPlugins returns a script that saves the Go files of a page, and copies the examples that
+// the page tells its reader to copy.
+func savingPlugins(page string) (script string) {
 	for _, file := range goFile.FindAllStringSubmatch(page, -1) {
 		dir, name := file[2], file[2]+".go"
 		if dir == "main" {
@@ -29,58 +55,31 @@ func TestPluginsOfTheGuideKeepTheirContracts(t *testing.T) {
 		}
 		script += "mkdir -p " + dir + "\n" + saving(dir+"/"+name, "go", file[1])
 	}
-	connect, err := os.ReadFile("testdata/bus/connect.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	script += saving("bus/connect.go", "go", string(connect))
-	script += fmt.Sprintf("export BROKER=%s GOFLAGS=\"$GOFLAGS -v\"\n", startBroker(t))
-	checks, node := cutLastLine(blocks[1])
-	script += lineByLine(checks) + node + " &\n" + lineByLine("./cards client put x 1")
-
-	output := outsideTheClone(t, ownAddress(), script)
-	for _, name := range []string{"boltstore", "luhn", "verbs", "bus", "mptcp"} {
-		before, _, passed := strings.Cut(output, "\nok  \texample.org/cards/"+name)
-		log := before[strings.LastIndex(before, "\nok  \t")+1:]
-		isTransport := name == "bus" || name == "mptcp"
-		if !passed || isTransport &&
-			(strings.Contains(log, "not checked") || !strings.Contains(log, "PASS: TestConformance/TLS")) {
-			t.Errorf("%s has not passed all checks:\n%s", name, log)
+	for _, block := range examplesOf(page, "sh") {
+		if strings.Contains(block, "cp ~/tidelock/examples/") {
+			script += lineByLine(block)
 		}
 	}
+	return script
 }
 
-// startBroker starts a broker for testdata/bus, and returns its address. The first letter of a
-// connection subscribes to its topic, and comes back.
-func startBroker(t *testing.T) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+// TestPageOnStoresQuotesItsExample checks the blocks of Go that are not whole files.
+func TestPageOnStoresQuotesItsExample(t *testing.T) {
+	var tested string
+	for _, name := range []string{"filestore.go", "filestore_test.go"} {
+		source, err := os.ReadFile(filepath.Join(manual, "../examples/filestore", name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		tested += string(source)
 	}
-	t.Cleanup(func() { _ = listener.Close() })
-	var subscribers sync.Map
-	serve := func(conn net.Conn) {
-		defer conn.Close()
-		for in, isFirst := gob.NewDecoder(conn), true; ; isFirst = false {
-			var letter struct {
-				Topic  string
-				Packet []byte
-			}
-			if in.Decode(&letter) != nil {
-				return
-			}
-			if isFirst {
-				subscribers.Store(letter.Topic, gob.NewEncoder(conn))
-			}
-			if out, ok := subscribers.Load(letter.Topic); ok {
-				_ = out.(*gob.Encoder).Encode(letter) // the subscriber may have left
-			}
+	excerpts := examplesOf(goFile.ReplaceAllString(readPage(t, "plugins/stores.md"), ""), "go")
+	if len(excerpts) == 0 {
+		t.Fatal("the page has no excerpts")
+	}
+	for _, excerpt := range excerpts {
+		if !strings.Contains(tested, excerpt) {
+			t.Errorf("examples/filestore lacks\n%s", excerpt)
 		}
 	}
-	go func() { // ends with the listener, and each serve with its client
-		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-			go serve(conn)
-		}
-	}()
-	return listener.Addr().String()
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// letter is what the broker of plugins_guide_test.go forwards.
+// letter is what the toy broker of bus_test.go forwards.
 type letter struct {
 	Topic  string
 	Packet []byte
@@ -21,7 +21,10 @@ type gobClient struct {
 	cancel        context.CancelFunc
 }
 
-// connect is the function that the page on writing plugins leaves to its reader.
+// connect subscribes to a topic, and returns once the broker has confirmed that. It calls receive
+// for one packet at a time, in order, and does not reuse the packet's memory. The client reconnects
+// until Close. It calls changed with the error when it loses the broker, and with nil when it has
+// subscribed again.
 func connect(broker, topic string, receive func([]byte), changed func(error)) (client, error) {
 	c := &gobClient{broker: broker, topic: topic}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
