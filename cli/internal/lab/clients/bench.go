@@ -24,14 +24,13 @@ type bench struct {
 	cluster  *testcluster.Cluster
 	postgres postgres
 
-	begin          time.Time
 	versions, text string
 }
 
 // newBench installs the packages. Each command of drivers prints a version, or fails if its driver
 // is missing.
 func newBench(ctx context.Context, o options, drivers ...[]string) (_ *bench, err error) {
-	b := &bench{options: o, begin: time.Now()}
+	b := &bench{options: o}
 	if b.project, err = install(ctx, o); err != nil {
 		return nil, err
 	}
@@ -130,10 +129,9 @@ func (b *bench) print(text string) {
 
 // publish adds the conditions of the run, and writes the text into the page, if there is one.
 func (b *bench) publish(s testcluster.Section) error {
-	b.print(fmt.Sprintf("\nMeasured %s in %v. %d processors, %s; %s. Medians of %d laps of %v, "+
-		"after a warm-up of %v.\n", time.Now().UTC().Format("2006-01-02 15:04 UTC"),
-		time.Since(b.begin).Round(time.Second), runtime.NumCPU(), runtime.Version(), b.versions, b.laps,
-		b.lap, b.warmUp))
+	b.print(fmt.Sprintf("\nMeasured %s. %d CPUs, %s; %s. Medians of %d runs of %v, "+
+		"after a warm-up of %v.\n", time.Now().UTC().Format(time.DateOnly), runtime.NumCPU(),
+		runtime.Version(), b.versions, b.laps, b.lap, b.warmUp))
 	if b.docs == "" {
 		return nil
 	}

@@ -20,14 +20,14 @@ const tableHead = `
 	"`synchronous_standby_names = '" + quorum + "'`" + ` | the primary and one standby have ` +
 	`synced it | the primary alone |
 
-Calls a second ± half the range of the laps:
+Calls a second ± half the range of the runs:
 
 | load | callers | Tidelock | PostgreSQL | ratio | PostgreSQL through |
 |---|---|---|---|---|---|
 `
 
 const workersHead = `
-Calls a second ± half the range of the laps:
+Calls a second ± half the range of the runs:
 
 | load | processes | delay | Tidelock | PostgreSQL | ratio |
 |---|---|---|---|---|---|

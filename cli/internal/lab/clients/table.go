@@ -43,7 +43,7 @@ type rival struct {
 var contests = []contest{
 	{crowd{"Node, 64 callers", "node", 64}, []rival{
 		{label: "pg", driver: "pg"},
-		{label: "pg, calls joined by hand", driver: "pg-joined"},
+		{label: "pg, batched manually", driver: "pg-joined"},
 		{"pgbench, 32 connections", "", pipeline{32, 1, false}, transfer},
 		{"pgbench, 16 pipelines of 16, a commit for each call", "", pipeline{16, 16, true}, transfer},
 		{"pgbench, a pipeline of 64 with one commit", "", pipeline{1, 64, false}, transfer},

@@ -126,7 +126,7 @@ func (r *apiRow) measure(seconds int) error {
 }
 
 func (a *apis) write() error {
-	text := fmt.Sprintf("\nMeasured %s. %s. Medians of %d laps of %d s, after one as a warm-up.\n\n"+
+	text := fmt.Sprintf("\nMeasured %s. %s. Medians of %d runs of %d s, after one as a warm-up.\n\n"+
 		"| %d clients | relative rate | relative to | server µs per request |\n"+
 		"|---|---|---|---|\n", time.Now().UTC().Format(time.DateOnly), machine(a.Dir), a.Runs,
 		a.Seconds, apiClients)

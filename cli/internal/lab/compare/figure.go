@@ -79,8 +79,8 @@ func (r ratioRow) busy() string {
 // ratioTable formats rows. other is the heading of the second side.
 func ratioTable(other string, rows []ratioRow) string {
 	var w strings.Builder
-	fmt.Fprintf(&w, "Thousands of requests a second ± half the range of the laps:\n\n"+
-		"| load | Tidelock | %s | ratio | busy processors |\n|---|---|---|---|---|\n", other)
+	fmt.Fprintf(&w, "Thousands of requests a second ± half the range of the runs:\n\n"+
+		"| load | Tidelock | %s | ratio | busy CPUs |\n|---|---|---|---|---|\n", other)
 	for _, r := range rows {
 		fmt.Fprintf(&w, "| %s | %v | %v | %s | %s |\n", r.name, r.ours, r.theirs,
 			number("%.2f", r.ours.median()/r.theirs.median()), r.busy())
@@ -88,10 +88,9 @@ func ratioTable(other string, rows []ratioRow) string {
 	return w.String()
 }
 
-// measuredIn says when and where a measurement was made.
-func measuredIn(took time.Duration, dir string) string {
-	return fmt.Sprintf("Measured %s in %v. %s", time.Now().UTC().Format("2006-01-02 15:04 UTC"),
-		took.Round(time.Second), machine(dir))
+// measuredIn says on which day and on which hardware a measurement was made in a directory.
+func measuredIn(dir string) string {
+	return fmt.Sprintf("Measured %s. %s", time.Now().UTC().Format(time.DateOnly), machine(dir))
 }
 
 // inTemporary calls use with a new directory under parent, which it removes afterwards.

@@ -70,7 +70,7 @@ func (s schedule) check() error {
 
 // String describes the schedule for the line below a table.
 func (s schedule) String() string {
-	return fmt.Sprintf("Medians of %d pairs of laps of %v, after a warm-up of %v", s.pairs,
+	return fmt.Sprintf("Medians of %d pairs of runs of %v, after a warm-up of %v", s.pairs,
 		s.duration, s.warmUp)
 }
 

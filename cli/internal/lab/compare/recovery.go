@@ -73,7 +73,6 @@ type recovered struct {
 }
 
 func (r *recovery) run() error {
-	began := time.Now()
 	var all []*recovered
 	var failures error
 	for _, s := range system.All {
@@ -92,7 +91,7 @@ func (r *recovery) run() error {
 		}
 		all = append(all, out)
 	}
-	return errors.Join(r.write(all, time.Since(began)), failures)
+	return errors.Join(r.write(all), failures)
 }
 
 // tell prints the progress.

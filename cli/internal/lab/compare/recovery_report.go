@@ -95,9 +95,9 @@ func (r *recovery) rows() []row {
 }
 
 // write writes the table to the file of -docs, and the goals to standard output.
-func (r *recovery) write(all []*recovered, took time.Duration) error {
+func (r *recovery) write(all []*recovered) error {
 	var text, goals strings.Builder
-	r.print(&text, all, took)
+	r.print(&text, all)
 	r.printRatios(&goals, all)
 	fmt.Print(goals.String())
 	if r.Docs == "" {
@@ -107,11 +107,10 @@ func (r *recovery) write(all []*recovered, took time.Duration) error {
 	return recoveryPart.Replace(r.Docs, text.String())
 }
 
-func (r *recovery) print(w *strings.Builder, all []*recovered, took time.Duration) {
-	fmt.Fprintf(w, "\nMeasured %s in %v. %s. Three processes each, GOMAXPROCS %d, and the clients "+
+func (r *recovery) print(w *strings.Builder, all []*recovered) {
+	fmt.Fprintf(w, "\n%s. Three processes each, GOMAXPROCS %d, and the clients "+
 		"in a fourth; %s keys, values of %d bytes.\n\n| |",
-		time.Now().UTC().Format("2006-01-02 15:04 UTC"), took.Round(time.Second), machine(r.Dir),
-		r.Procs, thousands(float64(r.Keys)), r.Bytes)
+		measuredIn(r.Dir), r.Procs, thousands(float64(r.Keys)), r.Bytes)
 	for _, o := range all {
 		fmt.Fprintf(w, " %s |", o.Name)
 	}

@@ -59,7 +59,7 @@ func TestRecoveryReportShowsWhatThereIs(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := &recovery{Docs: docs, Keys: 1000, Behind: 300, Kills: 3}
-	if err := r.write([]*recovered{own, other, failed}, time.Minute); err != nil {
+	if err := r.write([]*recovered{own, other, failed}); err != nil {
 		t.Fatal(err)
 	}
 	text, err := os.ReadFile(docs)

@@ -273,8 +273,8 @@ func (r *release) bench(percentReads int, withAccess bool) starter {
 // report prints the table. It returns errLost with the rows whose median ratio is too low.
 func (r *release) report(w io.Writer, before, after string) error {
 	var lost, unclear []string
-	fmt.Fprintf(w, "\nThousands of requests a second. Medians of pairs of laps of %v; "+
-		"nodes warm up for %v:\n\n| load | %s | %s | ratio | range | pairs | busy processors |\n"+
+	fmt.Fprintf(w, "\nThousands of requests a second. Medians of pairs of runs of %v; "+
+		"nodes warm up for %v:\n\n| load | %s | %s | ratio | range | pairs | busy CPUs |\n"+
 		"|---|---|---|---|---|---|---|\n", r.laps.duration, r.laps.warmUp, after, before)
 	for _, row := range r.rows {
 		ratios := row.ratios()

@@ -41,7 +41,7 @@ func (r *report) write() error {
 
 // print prints the tables. A summary does not repeat the figures of `compare table`.
 func (r *report) print(w *strings.Builder, isSummary bool) {
-	fmt.Fprintf(w, "\nMeasured %s. %s. Medians of %d laps of %v, in turn; "+
+	fmt.Fprintf(w, "\nMeasured %s. %s. Medians of %d runs of %v, in turn; "+
 		"%d keys, values of %d bytes.\n",
 		time.Now().UTC().Format(time.DateOnly), machine(r.Dir), r.Runs, r.Duration, r.Keys, r.Bytes)
 	for _, layout := range strings.Split(r.Layouts, ",") {
@@ -67,7 +67,7 @@ var titles = map[string]string{
 // printLayout prints the table of a layout, without workloads that were not measured.
 func (r *report) printLayout(w *strings.Builder, layout string, isSummary bool) {
 	here := r.in(layout)
-	fmt.Fprintf(w, "\n%s. Requests a second ± half the range of the laps / p99 in ms; a batch of 64 "+
+	fmt.Fprintf(w, "\n%s. Requests a second ± half the range of the runs / p99 in ms; a batch of 64 "+
 		"puts counts as 64:\n\n", titles[layout])
 	printHead(w, here)
 	var relative []string
@@ -169,7 +169,7 @@ func thousands(v float64) string { return testcluster.Number("%.0f", v) }
 
 // machine describes the machine and the time of a synced write.
 func machine(dir string) string {
-	processor := "unknown processor"
+	processor := "unknown CPU"
 	if info, err := os.ReadFile("/proc/cpuinfo"); err == nil {
 		for line := range strings.Lines(string(info)) {
 			if name, value, ok := strings.Cut(line, ":"); ok &&
@@ -183,7 +183,7 @@ func machine(dir string) string {
 	if unix.Uname(&name) == nil {
 		kernel = "Linux " + unix.ByteSliceToString(name.Release[:])
 	}
-	text := fmt.Sprintf("%d processors (%s), %s, %s", runtime.NumCPU(), processor, kernel,
+	text := fmt.Sprintf("%d CPUs (%s), %s, %s", runtime.NumCPU(), processor, kernel,
 		runtime.Version())
 	if d, err := syncTime(dir); err == nil {
 		text += fmt.Sprintf("; a write of 4 KiB with fdatasync takes %.2f ms alone",

@@ -59,7 +59,6 @@ func compareRoutes(f *flag.FlagSet, words []string) error {
 }
 
 func (s *routeSpeed) run(dir string) error {
-	began := time.Now()
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return err
@@ -91,14 +90,14 @@ func (s *routeSpeed) run(dir string) error {
 			return err
 		}
 	}
-	return s.write(rows, measuredIn(time.Since(began), dir))
+	return s.write(rows, measuredIn(dir))
 }
 
 // write prints the table, and returns an error if commands are too slow as routes.
 func (s *routeSpeed) write(rows []*routeRow, measured string) error {
 	var w strings.Builder
-	w.WriteString("\nThousands of requests a second ± half the range of the laps:\n\n" +
-		"| function | route | `/v1` | ratio | range of the ratio | busy processors |\n" +
+	w.WriteString("\nThousands of requests a second ± half the range of the runs:\n\n" +
+		"| function | route | `/v1` | ratio | range of the ratio | busy CPUs |\n" +
 		"|---|---|---|---|---|---|\n")
 	for _, r := range rows {
 		fmt.Fprintf(&w, "| %s | %v | %v | %.2f | %.2f to %.2f | %s |\n", r.name, r.ours, r.theirs,

@@ -58,7 +58,7 @@ func compareRows(f *flag.FlagSet, words []string) error {
 	if *rows < 1 {
 		return errors.New("-rows must be positive")
 	}
-	names, began := []string{*after}, time.Now()
+	names := []string{*after}
 	if *before != "" {
 		names = append(names, *before)
 	}
@@ -74,7 +74,7 @@ func compareRows(f *flag.FlagSet, words []string) error {
 			return err
 		}
 	}
-	text += fmt.Sprintf("\n%s. One run each, with %s rows.\n", measuredIn(time.Since(began), *parent),
+	text += fmt.Sprintf("\n%s. One run each, with %s rows.\n", measuredIn(*parent),
 		thousands(float64(*rows)))
 	if _, err := fmt.Print(text); err != nil || *docs == "" {
 		return err

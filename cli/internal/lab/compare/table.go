@@ -77,14 +77,13 @@ func compareTable(f *flag.FlagSet, words []string) error {
 	}
 	t.Runs, t.Prime, t.Duration = t.servers.pairs, t.servers.warmUp, t.servers.duration/2
 	t.LeadIn = t.Duration / 4
-	began := time.Now()
 	if err := t.measureServers(); err != nil { // first, because they need outside programs
 		return err
 	}
 	if err := t.measureLibraries(); err != nil {
 		return err
 	}
-	text := t.text(time.Since(began))
+	text := t.text()
 	if _, err := fmt.Print(text); err != nil || t.Docs == "" {
 		return err
 	}
@@ -161,16 +160,16 @@ func (t *table) rows() (all []ratioRow) {
 	return append(all, t.serverRows...)
 }
 
-func (t *table) text(took time.Duration) string {
+func (t *table) text() string {
 	var w strings.Builder
 	w.WriteString("\n" + ratioTable("compared with", t.rows()))
 	var logic []string
 	for _, f := range t.libraries[0].byThreads(withLogic) {
 		logic = append(logic, f.String())
 	}
-	fmt.Fprintf(&w, "\nTidelock with logic, by threads: %s.\n\n%s. %v; laps of a library have %v. "+
+	fmt.Fprintf(&w, "\nTidelock with logic, by threads: %s.\n\n%s. %v; runs of a library have %v. "+
 		"%d keys, values of %d bytes (`redis-benchmark`: 3).\n",
-		strings.Join(logic, "; "), measuredIn(took, t.Dir), t.servers, t.Duration, t.Keys, t.Bytes)
+		strings.Join(logic, "; "), measuredIn(t.Dir), t.servers, t.Duration, t.Keys, t.Bytes)
 	for _, c := range t.libraries {
 		if n, cause := c.errors(); n > 0 {
 			fmt.Fprintf(&w, "\n%d requests to %s failed, the first with: %s.\n", n, c.Name, cause)

@@ -27,7 +27,7 @@ func TestTableTakesTheBestThreadsOfTheFastestLibrary(t *testing.T) {
 		library(system.EtcdRaft, [3]float64{15, 15, 15}, [3]float64{5, 5, 5}),
 		library(system.Hashicorp, [3]float64{1, 1, 1}, [3]float64{20, 18, 22}),
 	}}
-	text := all.text(0)
+	text := all.text()
 	for _, want := range []string{
 		"with logic, 256 clients | 29.0 ±100%, 1 thread | " +
 			"20.0 ±10%, hashicorp/raft, 2 threads | 1.45 | 0.6 / 0.4 |",

@@ -49,7 +49,6 @@ func (s *shops) run() error {
 		return fmt.Errorf("run the program of the package tarantool: %w", err)
 	}
 	version, _, _ := strings.Cut(string(out), "\n")
-	began := time.Now()
 	if err := inTemporary(s.dir, s.measureLoads); err != nil {
 		return err
 	}
@@ -58,7 +57,7 @@ func (s *shops) run() error {
 		return err
 	}
 	text := fmt.Sprintf("\n%s\n%s\n%s. %s. %v.\n", ratioTable("Tarantool", s.rows), memory,
-		measuredIn(time.Since(began), s.dir), version, s.schedule)
+		measuredIn(s.dir), version, s.schedule)
 	if _, err := fmt.Print(text); err != nil || s.docs == "" {
 		return err
 	}

@@ -143,7 +143,7 @@ func (s *site) rest(ctx context.Context) (string, error) {
 		resident = max(resident, n.Resident())
 	}
 	share := 100 * used.Seconds() / s.idle.Seconds()
-	return fmt.Sprintf("%.1f %% of a processor, %d MiB", share, resident>>20), nil
+	return fmt.Sprintf("%.1f %% of a CPU, %d MiB", share, resident>>20), nil
 }
 
 // kill kills the leader of the default machine, which also leads a fifth of the others. All
