@@ -24,6 +24,7 @@ type recovery struct {
 	Keys    int
 	Bytes   int
 	Rate    int
+	Runs    int
 	Quiet   time.Duration
 	Around  time.Duration
 	Behind  int
@@ -40,7 +41,8 @@ func recoveryFlags(f *flag.FlagSet) *recovery {
 	f.IntVar(&r.Keys, "keys", 1_000_000, "different keys")
 	f.IntVar(&r.Bytes, "bytes", 128, "of each value")
 	f.IntVar(&r.Rate, "rate", 1000, "writes a second while a snapshot is taken")
-	f.DurationVar(&r.Quiet, "quiet", 8*time.Second, "of such writes without a snapshot")
+	f.IntVar(&r.Runs, "runs", 5, "of such writes, without and with a snapshot, each in a new cluster")
+	f.DurationVar(&r.Quiet, "quiet", 3*time.Second, "of such writes without a snapshot, in each run")
 	f.DurationVar(&r.Around, "around", 2*time.Second, "before and after a snapshot")
 	f.IntVar(&r.Behind, "behind", 200_000, "writes that a follower misses")
 	f.IntVar(&r.Kills, "kills", 20, "of leaders with quick elections, and half as many with defaults")
@@ -61,18 +63,21 @@ const (
 // recovered has the results of a system. Fields that were not measured are empty.
 type recovered struct {
 	system.System
-	Failover []float64 // milliseconds, ascending
-	Default  []float64 // the same with the default times of the system
-	Quiet    load.Steadied
-	Snapshot load.Steadied
-	Restart  []float64     // seconds, ascending
-	CaughtUp time.Duration // from the start of the process
-	Resident int64         // KiB of all processes
-	Most     int64         // the sum of the maxima of the processes
+	Failover []float64       // milliseconds, ascending
+	Default  []float64       // the same with the default times of the system
+	Quiet    []load.Steadied // one for each run
+	Snapshot []load.Steadied // likewise
+	Restart  []float64       // seconds, ascending
+	CaughtUp time.Duration   // from the start of the process
+	Resident int64           // KiB of all processes
+	Most     int64           // the sum of the maxima of the processes
 	Err      error
 }
 
 func (r *recovery) run() error {
+	if r.Runs < 1 {
+		return fmt.Errorf("-runs must be positive, got %d", r.Runs)
+	}
 	var all []*recovered
 	var failures error
 	for _, s := range system.All {
@@ -121,24 +126,38 @@ func (r *recovery) snapshotAt() int {
 	return batches + int((r.Quiet+r.Around).Seconds()*float64(r.Rate))
 }
 
-// state measures what depends on the size of the state.
+// state measures what depends on the size of the state. Each run has a new cluster, because only
+// the first snapshots of Tidelock come at a time that can be chosen. The last run adds the restarts.
 func (r *recovery) state(out *recovered) error {
+	for run := 1; run <= r.Runs; run++ {
+		err := r.inCluster(out.System, setup{Snapshots: r.snapshotAt()}, func(c *cluster) error {
+			if err := r.longestWrites(c, out); err != nil || run < r.Runs || out.Forgets {
+				return err
+			}
+			return r.restartFollower(c, out)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// longestWrites fills a cluster, and adds a run of writes without a snapshot and one with. It
+// replaces the figures of memory.
+func (r *recovery) longestWrites(c *cluster, out *recovered) error {
 	s := out.System
-	return r.inCluster(s, setup{Snapshots: r.snapshotAt()}, func(c *cluster) (err error) {
-		setting := load.Setting{Keys: r.Keys, ValueBytes: r.Bytes}
-		if err := load.Fill(c, setting); err != nil {
-			return fmt.Errorf("fill: %w", err)
-		}
-		tell(s, "filled", "")
-		time.Sleep(r.Around) // lets the system finish its background work
-		out.Quiet, _ = r.steady(c, func() error { time.Sleep(r.Quiet); return nil })
-		out.Resident = testcluster.Resident(c.processes()...) >> 10
-		tell(s, "writes", out.Quiet)
-		if s.Forgets {
-			out.Most = testcluster.PeakResident(c.processes()...) >> 10
-			return nil
-		}
-		out.Snapshot, err = r.steady(c, func() error {
+	if err := load.Fill(c, r.setting()); err != nil {
+		return fmt.Errorf("fill: %w", err)
+	}
+	tell(s, "filled", "")
+	time.Sleep(r.Around) // lets the system finish its background work
+	quiet, _ := r.steady(c, func() error { time.Sleep(r.Quiet); return nil })
+	out.Quiet = append(out.Quiet, quiet)
+	out.Resident = testcluster.Resident(c.processes()...) >> 10
+	tell(s, "writes", quiet)
+	if !s.Forgets {
+		beside, err := r.steady(c, func() error {
 			time.Sleep(r.Around / 2)
 			defer time.Sleep(r.Around)
 			return c.snapshot()
@@ -146,30 +165,39 @@ func (r *recovery) state(out *recovered) error {
 		if err != nil {
 			return fmt.Errorf("snapshot: %w", err)
 		}
-		tell(s, "with a snapshot", out.Snapshot)
-		out.Most = testcluster.PeakResident(c.processes()...) >> 10
-		tell(s, "MiB, most", fmt.Sprint(out.Resident>>10, " ", out.Most>>10))
-		for n := range restarts {
-			took, err := c.restart(s, "restart"+strconv.Itoa(n), nil)
-			if err != nil {
-				return fmt.Errorf("restart: %w", err)
-			}
-			out.Restart = append(out.Restart, took.Seconds())
-		}
-		slices.Sort(out.Restart)
-		tell(s, "restart, s", out.Restart)
-		if s.OwnCluster != nil {
-			return nil // there are no followers
-		}
-		took, err := c.restart(s, "behind", func() error { return load.Write(c, setting, r.Behind) })
-		if err != nil {
-			return fmt.Errorf("catch up: %w", err)
-		}
-		out.CaughtUp = took
-		tell(s, "caught up", took)
-		return nil
-	})
+		out.Snapshot = append(out.Snapshot, beside)
+		tell(s, "with a snapshot", beside)
+	}
+	out.Most = testcluster.PeakResident(c.processes()...) >> 10
+	tell(s, "MiB, most", fmt.Sprint(out.Resident>>10, " ", out.Most>>10))
+	return nil
 }
+
+// restartFollower measures restarts in a filled cluster, at last after missed writes.
+func (r *recovery) restartFollower(c *cluster, out *recovered) error {
+	s := out.System
+	for n := range restarts {
+		took, err := c.restart(s, "restart"+strconv.Itoa(n), nil)
+		if err != nil {
+			return fmt.Errorf("restart: %w", err)
+		}
+		out.Restart = append(out.Restart, took.Seconds())
+	}
+	slices.Sort(out.Restart)
+	tell(s, "restart, s", out.Restart)
+	if s.OwnCluster != nil {
+		return nil // there are no followers
+	}
+	took, err := c.restart(s, "behind", func() error { return load.Write(c, r.setting(), r.Behind) })
+	if err != nil {
+		return fmt.Errorf("catch up: %w", err)
+	}
+	out.CaughtUp = took
+	tell(s, "caught up", took)
+	return nil
+}
+
+func (r *recovery) setting() load.Setting { return load.Setting{Keys: r.Keys, ValueBytes: r.Bytes} }
 
 // steady writes at a fixed rate while during runs.
 func (r *recovery) steady(c *cluster, during func() error) (load.Steadied, error) {
@@ -178,7 +206,7 @@ func (r *recovery) steady(c *cluster, during func() error) (load.Steadied, error
 		failed = during()
 		close(done)
 	}()
-	result := load.Steady(c, load.Setting{Keys: r.Keys, ValueBytes: r.Bytes}, r.Rate, done)
+	result := load.Steady(c, r.setting(), r.Rate, done)
 	return result, failed
 }
 

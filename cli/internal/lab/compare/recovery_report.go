@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,22 +42,36 @@ func middle(list []float64) float64 {
 	return median(list)
 }
 
-func longest(s load.Steadied) float64 { return inMillis(s.Longest) }
+// waitsOf returns the longest write and the p99 of each run, in milliseconds and ascending, and the
+// number of writes that failed in all runs.
+func waitsOf(runs []load.Steadied) (longest, p99 []float64, failed int) {
+	for _, s := range runs {
+		longest, p99 = append(longest, inMillis(s.Longest)), append(p99, inMillis(s.P99))
+		failed += s.Errors
+	}
+	slices.Sort(longest)
+	slices.Sort(p99)
+	return longest, p99, failed
+}
 
 func inMillis(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }
 
 func (r *recovery) rows() []row {
-	waits := func(name string, of func(*recovered) load.Steadied, goal float64) row {
+	waits := func(name string, of func(*recovered) []load.Steadied, goal float64) row {
 		return row{name, func(o *recovered) string {
-			if of(o).Count == 0 {
+			longest, p99, failed := waitsOf(of(o))
+			if len(longest) == 0 {
 				return none
 			}
-			text := fmt.Sprintf("%s, p99 %s", millis(longest(of(o))), millis(inMillis(of(o).P99)))
-			if n := of(o).Errors; n > 0 {
-				text += fmt.Sprintf("; %d failed", n)
+			text := fmt.Sprintf("%s, p99 %s", spread(longest, millis), millis(median(p99)))
+			if failed > 0 {
+				text += fmt.Sprintf("; %d failed", failed)
 			}
 			return text
-		}, func(o *recovered) float64 { return longest(of(o)) }, goal, millis}
+		}, func(o *recovered) float64 {
+			longest, _, _ := waitsOf(of(o))
+			return middle(longest)
+		}, goal, millis}
 	}
 	amount := func(name string, of func(*recovered) int64, goal float64) row {
 		megabytes := func(v float64) string { return thousands(v) + " MB" }
@@ -76,9 +91,9 @@ func (r *recovery) rows() []row {
 		{"the same with default timeouts", func(o *recovered) string {
 			return spread(o.Default, millis)
 		}, func(o *recovered) float64 { return middle(o.Default) }, 1000, millis},
-		waits("longest write, and p99", func(o *recovered) load.Steadied { return o.Quiet }, 0),
+		waits("longest write, and p99", func(o *recovered) []load.Steadied { return o.Quiet }, 0),
 		waits("the same while a snapshot is taken",
-			func(o *recovered) load.Steadied { return o.Snapshot }, 10),
+			func(o *recovered) []load.Steadied { return o.Snapshot }, 10),
 		{"restart with " + keys + " keys", func(o *recovered) string {
 			return spread(o.Restart, seconds)
 		}, func(o *recovered) float64 { return middle(o.Restart) }, 0.9, seconds},
@@ -125,13 +140,14 @@ func (r *recovery) print(w *strings.Builder, all []*recovered) {
 	fmt.Fprintf(w, `
 - *Leader killed*: median, minimum and maximum of %d kills in new clusters (default timeouts: %d), elections
   after 150 to 300 ms without a heartbeat; a write is tried every %v.
-- *Longest write*: of %d a second by a fixed schedule for %v, counted from when it was due; then
-  while each replica takes a snapshot: Tidelock's come by themselves, the others' by request.
+- *Longest write*: median, minimum and maximum of %d runs in new clusters, and the median p99. A run sends
+  %d writes a second by a fixed schedule, and times each from when it was due: first for %v, and then
+  while each replica takes a snapshot. Tidelock's snapshots come by themselves, the others' by request.
 - *Restart*: a follower (Redis: the server) is killed and started, %d times, until it holds the
   last acknowledged key; then once with %s more written while it was down.
 - *Memory*: resident, without the copy of itself that Redis makes for a snapshot.
 - etcd-io/raft is a library without snapshots, and here over a log that is not read back.
-`, r.Kills, r.Kills/2, pace, r.Rate, r.Quiet, restarts, thousands(float64(r.Behind)))
+`, r.Kills, r.Kills/2, pace, r.Runs, r.Rate, r.Quiet, restarts, thousands(float64(r.Behind)))
 	for _, o := range all {
 		if o.Err != nil {
 			fmt.Fprintf(w, "\n%s could not be measured to the end: %s.\n", o.Name,
