@@ -53,7 +53,7 @@ func New(s program.Streams) *cli.Command {
 		}}
 	}
 	return &cli.Command{
-		Name: "certs", Usage: "create a certificate authority and TLS certificates",
+		Name: "certs", Usage: "create a CA and TLS certificates",
 		Description: "Writes certificates and keys to a directory. Repeating a command renews the\n" +
 			"certificate and keeps its key. Running nodes use the new file without a restart.\n\n" +
 			"  tidelock certs init\n" +
@@ -62,7 +62,7 @@ func New(s program.Streams) *cli.Command {
 			"  tidelock certs client ann",
 		Subcommands: []*cli.Command{
 			command(s, 3650, options.authority, &cli.Command{
-				Name: "init", Usage: "create the certificate authority: ca.pem and ca.key",
+				Name: "init", Usage: "create the CA: ca.pem and ca.key",
 				Description: "Anyone who has ca.key can act as any node or user; nodes do not need it.\n\n" +
 					"  tidelock certs init --dir certs",
 			}),

@@ -51,7 +51,7 @@ func (o options) authority() ([]issued, error) {
 	f := o.files(authorityName)
 	for _, path := range []string{f.Cert, f.Key} {
 		if _, err := os.Lstat(path); err == nil {
-			return nil, exit.Usagef("%s exists; use another --dir for a new authority", path)
+			return nil, exit.Usagef("%s exists; use another --dir for a new CA", path)
 		}
 	}
 	if err := vfs.OS().MkdirAll(o.dir); err != nil {
@@ -71,11 +71,11 @@ func (o options) issue(requests ...request) (list []issued, err error) {
 	authority, err := f.KeyPair()
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, exit.Usagef("no authority in %s and %s; run tidelock certs init", f.Cert, f.Key)
+		return nil, exit.Usagef("no CA in %s and %s; run tidelock certs init", f.Cert, f.Key)
 	case err != nil:
-		return nil, exit.Usagef("read authority: %w", errors.Unwrap(err))
+		return nil, exit.Usagef("read CA: %w", errors.Unwrap(err))
 	case !authority.Leaf.IsCA:
-		return nil, exit.Usagef("%s is not the certificate of an authority", f.Cert)
+		return nil, exit.Usagef("%s is not a CA certificate", f.Cert)
 	case time.Now().After(authority.Leaf.NotAfter):
 		return nil, exit.Usagef("%s expired at %v", f.Cert, authority.Leaf.NotAfter)
 	}

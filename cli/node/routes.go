@@ -23,14 +23,15 @@ func routeFlags() []cli.Flag {
 		text("routes.listen", "", "closed", "`ADDRESS` to listen on for the routes of scripts"),
 		text("routes.hosts", "", "all are for the machine default",
 			"machines by host name: a `LIST` of host=machine"),
-		text("routes.origins", "", "none", "`LIST` of origins of pages that may use routes, or *"),
+		text("routes.origins", "", "none", "CORS: a `LIST` of origins that may use routes, or *"),
 		text("routes.proxies", "", "none", "`LIST` of networks whose X-Forwarded-For is believed"),
 		text("routes.rate", "", "commands=500,queries=5000,host=300,webhooks=1000",
 			"requests per second for routes: a `LIST` of name=number or name=off, or off"),
 		text("routes.tls.cert", "", "no TLS", "certificate `FILE` of the port for routes"),
 		text("routes.tls.key", "", "", "private key `FILE` of the certificate"),
 		text("routes.tls.ca", "", "none", "CA `FILE` for verifying clients of routes"),
-		text("routes.tls.mode", "", "required", "TLS `MODE` for routes: required, mutual or optional"),
+		text("routes.tls.mode", "", "required", "TLS `MODE` for routes: required, mutual (mTLS) or "+
+			"optional"),
 	}
 }
 

@@ -236,7 +236,7 @@ func (s *source) current() *credentials {
 	if leaf := creds.certificate.Leaf; leaf != nil {
 		s.log.Info("new TLS credentials", "expire", leaf.NotAfter)
 	} else {
-		s.log.Info("new TLS authorities")
+		s.log.Info("new CA certificates")
 	}
 	s.creds = creds
 	return creds

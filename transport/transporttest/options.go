@@ -193,7 +193,7 @@ func checkTLS(w *world) error {
 		what  string
 		files secure.Files
 	}{
-		{"no certificate", secure.Files{}}, {"a certificate of another authority", foreign},
+		{"no certificate", secure.Files{}}, {"a certificate from another CA", foreign},
 		{"the certificate of node 1", one},
 	} {
 		stranger, err := w.open(Node{ID: 3, Cluster: cluster, TLS: c.files})

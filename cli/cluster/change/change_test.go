@@ -166,7 +166,7 @@ func TestStartHasTheFlagsOfTheOthers(t *testing.T) {
 	want := "\nstart it with:\n  raft-node --id 4 --bind k --store pebble --transport.tcp.tls.ca " +
 		"/tls/ca.pem --transport.tcp.tls.cert /tls/node-1/node-4.pem --transport.tcp.tls.key " +
 		"'/tls/the key.pem' --join 1=h:9001\n" +
-		"its certificate needs the name node-4 and the authority of the other nodes\n"
+		"its certificate needs the name node-4 and the same CA as the other nodes\n"
 	if !strings.HasSuffix(got.Out, want) {
 		t.Errorf("got  %s\nwant %s", got.Out, want)
 	}

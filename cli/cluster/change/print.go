@@ -52,7 +52,7 @@ func (o outcome) Text(w io.Writer) error {
 			if !strings.Contains(o.Start, name) { // the nodes may share the file
 				name += ", unless it is the shared one,"
 			}
-			quote.Fprintf(&b, "its certificate needs the name %s and the authority of the other nodes\n",
+			quote.Fprintf(&b, "its certificate needs the name %s and the same CA as the other nodes\n",
 				name)
 		}
 	}

@@ -32,7 +32,7 @@ func credentialFlags() []cli.Flag {
 		},
 		&cli.StringFlag{
 			Name: "token-file", EnvVars: []string{"RAFT_TOKEN_FILE"},
-			Usage: "`FILE` with a token, instead of --user; or set RAFT_TOKEN",
+			Usage: "`FILE` with a token or a JWT, instead of --user; or set RAFT_TOKEN",
 		},
 	}
 }

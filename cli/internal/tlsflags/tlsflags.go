@@ -17,8 +17,8 @@ func Server() []cli.Flag {
 	return program.Flags("TLS",
 		text("api.tls.cert", "no TLS", "certificate `FILE` presented to clients"),
 		text("api.tls.key", "", "private key `FILE` of the certificate"),
-		text("api.tls.ca", "none", "CA `FILE` for verifying clients"),
-		text("api.tls.mode", "required", "TLS `MODE`: required, mutual (needs a client "+
+		text("api.tls.ca", "none", "CA `FILE` for verifying clients (mTLS)"),
+		text("api.tls.mode", "required", "TLS `MODE`: required, mutual (mTLS: needs a client "+
 			"certificate) or optional (also serves plain text)"),
 		&cli.BoolFlag{
 			Name: "insecure", EnvVars: []string{"RAFT_INSECURE"},
@@ -37,7 +37,7 @@ func API(c *cli.Context) secure.API {
 func Transport() []cli.Flag {
 	return program.Flags("TLS",
 		text("transport.tls.cert", "no TLS",
-			"certificate `FILE` for node-ID, presented to peers"),
+			"certificate `FILE` for node-ID, for mTLS between nodes"),
 		text("transport.tls.key", "", "private key `FILE` of the certificate"),
 		text("transport.tls.ca", "", "CA `FILE` for verifying nodes"),
 		text("transport.tls.mode", "required", "TLS `MODE`: required, optional (also accepts "+
@@ -58,7 +58,7 @@ func Client() []cli.Flag {
 			Usage: "connect over TLS; any --tls.* flag implies it",
 		},
 		text("tls.ca", "system roots", "CA `FILE` for verifying nodes"),
-		text("tls.cert", "none", "certificate `FILE` of this client"),
+		text("tls.cert", "none", "certificate `FILE` of this client, for mTLS"),
 		text("tls.key", "", "private key `FILE` of the certificate"),
 		text("tls.name", "that of the endpoint", "`HOST` name expected in node certificates"),
 	)

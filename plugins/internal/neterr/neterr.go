@@ -55,7 +55,7 @@ func ofTLS(err error) string {
 	case is[x509.HostnameError](err):
 		return "the certificate is for another host name"
 	case is[x509.UnknownAuthorityError](err):
-		return "the certificate is signed by an unknown authority; see ca_file"
+		return "the certificate is signed by an unknown CA; see ca_file"
 	case isInvalid && invalid.Reason == x509.Expired:
 		return "the certificate has expired or is not valid yet"
 	case is[*tls.CertificateVerificationError](err):

@@ -31,7 +31,7 @@ func TestReasonHasNoAddress(t *testing.T) {
 		"no connection":       dial(errors.New(host)),
 		"the proxy cannot":    proxy,
 		"another host name":   verify(x509.HostnameError{Host: host, Certificate: &x509.Certificate{}}),
-		"unknown authority":   verify(x509.UnknownAuthorityError{}),
+		"unknown CA":          verify(x509.UnknownAuthorityError{}),
 		"has expired":         verify(x509.CertificateInvalidError{Reason: x509.Expired, Detail: host}),
 		"certificate is not":  verify(errors.New(host)),
 		"does not speak TLS":  http.ErrSchemeMismatch,

@@ -91,8 +91,8 @@ func renew(id core.NodeID, file string) Step {
 
 // trust returns the act of replacing the authorities of a node.
 func trust(id core.NodeID, file string) Step {
-	return do(actTrust, "on the host of node %d: put the authority of the others into %s; it is read "+
-		"without a restart", id, file).at(id).into(file)
+	return do(actTrust, "on the host of node %d: put the CA certificate of the other nodes into %s; "+
+		"it is read without a restart", id, file).at(id).into(file)
 }
 
 // resync returns the command that replaces the state of a replica. It names the endpoints, because

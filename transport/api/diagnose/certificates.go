@@ -105,16 +105,16 @@ func (a adviser) adviseOnAuthority(r *Replica, c core.CertificateStatus) bool {
 		}
 	}
 	if refuses {
-		f.Text = fmt.Sprintf("node %d does not trust the authority of the others: new connections "+
+		f.Text = fmt.Sprintf("node %d does not trust the CA of the other nodes: new connections "+
 			"with it fail", r.ID)
 		f.advise(trust(r.ID, authorities))
 	}
 	if isRefused {
-		f.advise(renew(r.ID, c.File).saying("on the host of node %d: put a certificate that the "+
-			"authority of the others has signed into %s; it is read without a restart", r.ID, c.File))
+		f.advise(renew(r.ID, c.File).saying("on the host of node %d: put a certificate signed by the "+
+			"CA of the other nodes into %s; it is read without a restart", r.ID, c.File))
 	}
 	if !refuses && !isRefused {
-		f.adviseIf(when(ifChosen, nil, "%s lacks the authority of the others", authorities),
+		f.adviseIf(when(ifChosen, nil, "%s lacks the CA of the other nodes", authorities),
 			trust(r.ID, authorities))
 		f.advise(renew(r.ID, c.File))
 	}
@@ -171,7 +171,7 @@ func distrustFinding(about []*Replica, brokenLinks []brokenLink) Finding {
 			f.saw("node %d has %s", r.ID, where)
 		}
 		steps := []Step{renew(r.ID, file).saying("on the host of node %d: put a certificate for the "+
-			"name node-%d, signed by the authority of the others, into %s", r.ID, r.ID, where)}
+			"name node-%d, signed by the CA of the other nodes, into %s", r.ID, r.ID, where)}
 		if r.reportsCertificates() && len(r.peerCertificates()) > 1 {
 			steps = append(steps, trust(r.ID, r.peerCertificates()[1].File))
 		}

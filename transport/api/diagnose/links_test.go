@@ -129,7 +129,7 @@ func TestWhyNodesDoNotHearEachOther(t *testing.T) {
 			withCertificates(w, year, 1, 2, 3)
 			cut(w, 1, 3, foreign, foreign)
 			cut(w, 2, 3, foreign, foreign)
-		}, "wrong_certificate[3]", "signed by the authority of the others, into /c/node-3.pem"},
+		}, "wrong_certificate[3]", "signed by the CA of the other nodes, into /c/node-3.pem"},
 		"foreign certificate of a follower, among earlier versions": {func(w []Node) {
 			cut(w, 1, 2, foreign, foreign)
 		}, "wrong_certificate[2]", "put a certificate for the name node-2"},
@@ -189,17 +189,17 @@ func TestWhyNamesTheWrongFileOfTLS(t *testing.T) {
 		}
 	}
 	const (
-		authority = "on the host of node 3: put the authority of the others into /c/ca.pem; it is " +
-			"read without a restart"
-		certificate = "on the host of node 3: put a certificate that the authority of the others has " +
-			"signed into /c/node-3.pem; it is read without a restart"
+		authority = "on the host of node 3: put the CA certificate of the other nodes into /c/ca.pem; " +
+			"it is read without a restart"
+		certificate = "on the host of node 3: put a certificate signed by the CA of the other nodes " +
+			"into /c/node-3.pem; it is read without a restart"
 		found = "wrong_certificate[3]"
 	)
 	checkLinks(t, map[string]linkCase{
 		"authority":   {unsigned(required, foreign), found, "[" + authority + "]"},
 		"certificate": {unsigned(foreign, required), found, "[" + certificate + "]"},
 		"both":        {unsigned(foreign, foreign), found, "[" + authority + " " + certificate + "]"},
-		"still connected": {unsigned("", ""), found, "if /c/ca.pem lacks the authority of the others, " +
+		"still connected": {unsigned("", ""), found, "if /c/ca.pem lacks the CA of the other nodes, " +
 			authority + " on the host of node 3: put a new certificate into /c/node-3.pem"},
 	})
 }

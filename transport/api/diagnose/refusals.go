@@ -201,9 +201,9 @@ func (v *View) explainRefusal(f *Finding, kind outcome, who string) {
 		f.advise(renewAll)
 		f.adviseIf(persists(), do(actFixClock, "correct the clock of this host"))
 	case gotStranger:
-		say(causeWrongCertificate, "its certificate is of another authority, or for another name")
+		say(causeWrongCertificate, "its certificate is from another CA, or for another name")
 		if len(v.answered()) == 0 {
-			f.advise(do(actAskThere, "ask again with the cluster's authority in --tls.ca, and the names "+
+			f.advise(do(actAskThere, "ask again with the cluster's CA in --tls.ca, and the names "+
 				"of the certificates in --endpoints"))
 		}
 		f.advise(renewAll)

@@ -60,7 +60,7 @@ func TestRewordingChangesNoAdviceOnAuthorities(t *testing.T) {
 	want := findingsFor(core.PeerStatus{Error: foreign}, old)
 	got := findingsFor(core.PeerStatus{Error: "who?", Cause: trouble.UnknownAuthority},
 		&core.CertificateStatus{Error: "a stranger's", UnsignedBy: "/c/ca.pem"})
-	if got != want || !strings.Contains(got, "put a certificate that the authority of the others") {
+	if got != want || !strings.Contains(got, "put a certificate signed by the CA of the other nodes") {
 		t.Errorf("got  %swant %s", got, want)
 	}
 }

@@ -91,7 +91,7 @@ func hasOtherCertificate(s core.DiscoveredNode) bool {
 }
 
 func shareCertificate() Step {
-	return do(actReconfigure, "give all nodes the same shared certificate and authority, or take the "+
+	return do(actReconfigure, "give all nodes the same shared certificate and CA, or take the "+
 		"addresses of another cluster out of --discover or DNS")
 }
 

@@ -209,7 +209,7 @@ func pathChanged(address string) error {
 func silence(asker string, failure core.DiscoveredNode) error {
 	if strings.Contains(failure.Error, "certificate") || strings.Contains(failure.Error, "TLS") {
 		return fmt.Errorf("%w: %s does not answer%s (%s). Give all nodes, and this command, the same "+
-			"shared certificate and authority", ErrNotReady, failure.Address, asker, failure.Error)
+			"shared certificate and CA", ErrNotReady, failure.Address, asker, failure.Error)
 	}
 	return fmt.Errorf("%w: %s does not answer%s (%s). A node there may have data, so start it, or "+
 		"take it out of --discover. If a running node advertises that address, correct its --advertise",

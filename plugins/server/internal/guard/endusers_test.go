@@ -60,7 +60,7 @@ func TestEndUsersWaitForFeatureLevel3(t *testing.T) {
 	w.level = core.FeatureLevel2
 	w.addUser("app", access.Write)
 	w.enable()
-	w.want(ann, write, "unauthenticated: the token is a JSON Web Token, and this node has no issuer")
+	w.want(ann, write, "unauthenticated: the token is a JWT, and this node has no issuer")
 	trust(w)
 	w.want(ann, write, "unauthenticated: end users are not possible while the cluster may")
 	w.mu.Lock()

@@ -99,7 +99,7 @@ func (b *batch) authenticate(c *call) (*access.User, error) {
 	switch from := c.request.Credentials; {
 	case from == nil:
 	case access.IsJWT(from.Token):
-		return nil, unauthenticated("the token is a JSON Web Token, and this node has no issuer")
+		return nil, unauthenticated("the token is a JWT, and this node has no issuer")
 	case from.Token != "":
 		u := b.policy.User(access.TokenUser(from.Token))
 		if u == nil || !u.HasToken(from.Token, b.guard.config.Clock.Wall()) {

@@ -33,7 +33,7 @@ _BAD_CERTIFICATE = re.compile("CERTIFICATE|UNKNOWN_CA")
 _BAD_PROTOCOL = re.compile("VERSION|PROTOCOL|RECORD_LAYER|HANDSHAKE_FAILURE")
 # The codes of OpenSSL for a certificate that no trusted authority has signed.
 _OF_OTHER_AUTHORITY = (2, 7, 18, 19, 20, 21)
-_REMEDY = "; pass the node's authority, as in tls=ssl.create_default_context(cafile=\"ca.pem\")"
+_REMEDY = "; pass the node's CA, as in tls=ssl.create_default_context(cafile=\"ca.pem\")"
 
 
 class NoAnswer(Exception):
