@@ -1,5 +1,5 @@
-# The image of Tidelock: one static program under its three names, and root certificates. It needs no registry.
-# docs/operate/docker.md describes it. Keep it compatible with the classic builder.
+# The image of Tidelock: one static binary under its three names, and root certificates. It needs no registry.
+# docs/operate/deploy.md describes it. Keep it compatible with the classic builder.
 #
 #   make build && docker build -t tidelock .    on Linux
 #   make docker                                 on any system
@@ -25,5 +25,5 @@ COPY tidelock /usr/bin/
 # The symbolic links raft-node and raft-client. They are in an archive, because the image has no ln,
 # and a clone on Windows has no links.
 ADD cli/packaging/links.tar /usr/bin/
-# This fails for a program of another system, and for one that only its owner may run.
+# This fails for a binary of another system, and for one that only its owner may run.
 RUN ["tidelock", "version"]

@@ -16,7 +16,7 @@ import (
 // options are the options of the plugin.
 type options struct {
 	Script  string `help:"Lua file of the machine; kv by default"`
-	Readers int    `help:"idle interpreters kept for queries; 0: one per processor"`
+	Readers int    `help:"idle interpreters kept for queries; 0: one per CPU"`
 }
 
 // unreadable is the error of the option script, with the error of the file.
@@ -76,7 +76,7 @@ func openRegistered(name string, version int) (core.Library, error) {
 	}
 	l, err := plugins.OpenLibrary(name, version)
 	if unknown, ok := errors.AsType[*plugins.UnknownError](err); ok {
-		return l, fmt.Errorf("this program has no library %s; it has %s", unknown.Name,
+		return l, fmt.Errorf("this binary has no library %s; it has %s", unknown.Name,
 			strings.Join(unknown.Known, ", "))
 	}
 	isNamed := func(id libraries.ID) bool { return id.Name == name }

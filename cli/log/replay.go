@@ -64,7 +64,7 @@ func (o Options) replaying(log *source.Log) (moment.Options, error) {
 			log.Plugin, o.Machine.Name)
 	default:
 		if err := plugins.Validate(plugins.Machine, log.Plugin, o.Machine.Options); err != nil {
-			return r, fmt.Errorf("the data of %s belong to machine %s; use the program of its nodes: %w",
+			return r, fmt.Errorf("the data of %s belong to machine %s; use the binary of its nodes: %w",
 				dir, log.Plugin, err)
 		}
 	}

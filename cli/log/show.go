@@ -114,7 +114,7 @@ func rowOf(e *core.Entry, commit core.Index) row {
 			return r
 		case access.OfFloor:
 			r.Command = "(follow a change of access)"
-			r.about = "notice that users or their rights have changed in the machine default"
+			r.about = "notice that users or their permissions have changed in the machine default"
 			return r
 		}
 	}

@@ -135,7 +135,7 @@ func timingFlags() []cli.Flag {
 			Name: "seed", EnvVars: variable("seed"), DefaultText: "random",
 			Usage: "`NUMBER` that seeds all random choices",
 		},
-		number("procs", 0, "one per processor; 1 if nodes outnumber them",
+		number("procs", 0, "one per CPU; 1 if nodes outnumber them",
 			"`NUMBER` of threads that run Go code"),
 	}
 }

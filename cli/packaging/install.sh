@@ -17,7 +17,7 @@ prefix=$(expanded "$1") destdir=$(expanded "${2:-}")
 [ -x tidelock ] || fail "there is no program to install; first run make"
 if [ -n "${SUDO_USER:-}" ]; then # make install has not built it
 	newer=$(find go.mod cli core persist plugins scripting transport -type f -newer tidelock -print -quit)
-	[ -z "$newer" ] || fail "$newer is newer than the program; first run make"
+	[ -z "$newer" ] || fail "$newer is newer than the binary; first run make"
 fi
 bin=$destdir${prefix%/}/bin
 { mkdir -p "$bin" && [ -w "$bin" ]; } ||

@@ -97,7 +97,7 @@ func (r report) print(w io.Writer) error {
 		all.Calls, all.Steps, all.Time = all.Calls+c.Calls, all.Steps+c.Steps, all.Time+c.Time
 	}
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(table, "%d calls, %d a second on one processor\n\n", all.Calls, rate(&all))
+	fmt.Fprintf(table, "%d calls, %d a second on one CPU\n\n", all.Calls, rate(&all))
 	fmt.Fprintln(table, "COMMAND\tCALLS\tFAILED\tSTEPS\tMAX STEPS\tBYTES\tALLOCS\tCALLS/S")
 	for _, c := range r.Commands {
 		quote.Fprintf(table, "%s\t%d\t%d\t%d\t%d\t%d\t%.1f\t%d\n", c.Name, c.Calls, c.Failed,

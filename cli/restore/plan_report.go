@@ -122,7 +122,7 @@ func worse(first, second error) error {
 }
 
 // errUnloadable marks the error of a plugin for a state whose checksums are correct.
-var errUnloadable = errors.New("this program cannot load the state")
+var errUnloadable = errors.New("this binary cannot load the state")
 
 func unloadable(err error) error {
 	if errors.Is(err, core.ErrCorrupt) {

@@ -19,8 +19,8 @@ import (
 const earlierLanguage = 12
 
 // needsEarlier ends the messages about a cluster that is not known to have that version.
-const needsEarlier = "needs the right cluster:status and feature level 8: run release 0.8 or " +
-	"later on all nodes, and then raft-client cluster upgrade"
+const needsEarlier = "needs the permission cluster:status and feature level 8: run release 0.8 " +
+	"or later on all nodes, and then raft-client cluster upgrade"
 
 // verify refuses a rollback along a way if it would leave rows that do not fit the last version, or
 // break its invariant. Rows need not fit the versions in between. It returns the report of a plan,

@@ -340,8 +340,8 @@ var findings = [...]string{
 	engine.Removed:        "this node was removed from the group; it may be stopped",
 
 	engine.ReplayDiffers: "this machine is not served: its replay gives another state than the run " +
-		"before it. A library, a machine in Go or the release has probably changed. Start the former " +
-		"program, or accept the new state with tidelock accept-replay",
+		"before it. A library, a machine in Go or the release has probably changed. Start the previous " +
+		"binary, or accept the new state with tidelock accept-replay",
 	engine.OwnDigestDiffers: "the replay gives another digest than the run before it: the machine " +
 		"has changed its digest, or what its commands do",
 }

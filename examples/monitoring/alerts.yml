@@ -42,7 +42,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} changes its leader often"
-          description: Look for slow disks, lost packets and busy processors.
+          description: Look for slow disks, lost packets and busy CPUs.
 
       - alert: TidelockSlowCommands
         expr: histogram_quantile(0.99, rate(tidelock_request_duration_seconds_bucket{kind="command"}[5m])) > 0.5

@@ -4,7 +4,7 @@
 set -euo pipefail
 umask 077
 
-# Customers have the rights of the user that is named after their issuer.
+# Customers have the permissions of the user that is named after their issuer.
 raft-client user add app --no-password
 raft-client role grant app write --on command:place --on command:change --on command:pay \
 	--on command:remove --on query:products --on query:order --on query:mine

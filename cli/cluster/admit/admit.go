@@ -102,7 +102,7 @@ func (o Options) admission(nodes []diagnose.Node) (core.Admission, error) {
 			client.ErrUnavailable, o.Node)
 	case nodes[i].Status.DiskID == 0:
 		return core.Admission{}, &core.Failure{Code: "invalid", Message: fmt.Sprintf(
-			"node %d has no disk id: it runs an earlier version; update its program first", o.Node)}
+			"node %d has no disk id: it runs an earlier version; update its binary first", o.Node)}
 	}
 	return core.Admission{Node: o.Node, Disk: nodes[i].Status.DiskID}, nil
 }

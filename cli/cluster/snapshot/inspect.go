@@ -185,7 +185,7 @@ func (o Inspect) load(c *content) error {
 		return o.restore(named, c)
 	}
 	return fmt.Errorf("the checksums are correct, but machine %s cannot read the state of %q; "+
-		"if it is that of another machine, set --machine in the program of its nodes: %w",
+		"if another machine plugin wrote it, run the binary of its nodes with --machine: %w",
 		name, c.Machine, err)
 }
 

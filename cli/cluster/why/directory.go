@@ -52,8 +52,8 @@ func badDirectory(id core.NodeID, dir string, err error, e elsewhere) diagnose.F
 		advise(&f, start(id, "start it as before: it fetches the replica again if a majority has it"))
 	case errors.Is(err, plugins.ErrUnknown):
 		f.Severity = diagnose.Warning
-		f.Text = fmt.Sprintf("this program cannot inspect the data directory %s of node %d", dir, id)
-		advise(&f, diagnose.Step{Act: "ask_there", Text: "use the program that runs the node, or",
+		f.Text = fmt.Sprintf("this binary cannot inspect the data directory %s of node %d", dir, id)
+		advise(&f, diagnose.Step{Act: "ask_there", Text: "use the binary that runs the node, or",
 			Command: []string{"tidelock", "client", "cluster", "why", "--data", operand(dir)}})
 	case errors.Is(err, errLostEntries):
 		e.addTo(&f)

@@ -23,11 +23,11 @@ type Options struct {
 // New returns the command.
 func New(s program.Streams) *cli.Command {
 	return &cli.Command{
-		Name: "accept-replay", Usage: "accept the state that a changed program replays",
+		Name: "accept-replay", Usage: "accept the state that a changed binary replays",
 		ArgsUsage: "DIR",
 		Description: "A node does not serve a machine whose replay gives another state than the\n" +
-			"run before it, as after a change of a library. The former program serves the former\n" +
-			"state again. To keep the new program, run this command on each stopped node.\n\n" +
+			"run before it, as after a change of a library. The previous binary serves the previous\n" +
+			"state again. To keep the new binary, run this command on each stopped node.\n\n" +
 			"The command discards the digests of the earlier run, so the next start serves what\n" +
 			"its replay gives. Acknowledged writes may be missing from that state, or differ.\n" +
 			"Copy the data directory first: the next snapshot makes the change permanent.\n\n" +

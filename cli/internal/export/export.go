@@ -45,7 +45,7 @@ func New(env connect.Env) *cli.Command {
 		Name: "export", Usage: "write a collection as JSON lines or CSV", ArgsUsage: "COLLECTION [FILE]",
 		Description: "Writes all rows of a collection from a consistent state that includes every\n" +
 			"acknowledged write. Each row is followed by its nested rows. FILE appears only when it\n" +
-			"is complete; without FILE, the rows go to standard output. The command needs the right\n" +
+			"is complete; without FILE, the rows go to standard output. The command needs permission\n" +
 			"to take a backup.\n\n" + past.Help +
 			"With a pattern, FILE is a directory, which gets a file for each machine that matches.\n\n" +
 			"  raft-client export kv kv.csv\n" +

@@ -83,7 +83,7 @@ func (p *proof) compare(at *Player) {
 			p.matched = want
 		} else if p.differs == nil {
 			p.differs = exit.Mark(fmt.Errorf("the replay has the digest %d after entry %d, but the "+
-				"cluster had %d; use the program and the libraries of its nodes", got, want.Index,
+				"cluster had %d; use the binary and the libraries of its nodes", got, want.Index,
 				want.Sum), ErrDiffers)
 			isFixedByLog := at.lua != nil && want.Kind != DigestOwn
 			p.isFinal = want.Kind == DigestState || isFixedByLog

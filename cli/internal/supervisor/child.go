@@ -44,7 +44,7 @@ func LogPath(dir string, id core.NodeID) string {
 func prepare(args []string, variable, logPath string) (*process, error) {
 	program, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find this program: %w", err)
+		return nil, fmt.Errorf("find this binary: %w", err)
 	}
 	log, err := os.OpenFile(logPath, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {

@@ -62,7 +62,7 @@ func reconfigure(id core.NodeID, format string, args ...any) Step {
 
 // update returns the act of replacing the program of a node.
 func update(id core.NodeID) Step {
-	return do(actUpdate, "update the program of node %d", id).at(id)
+	return do(actUpdate, "update the binary of node %d", id).at(id)
 }
 
 // putBack returns the act of giving a node the newest copy of its data.

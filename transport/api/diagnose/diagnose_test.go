@@ -213,7 +213,7 @@ var problems = []struct {
 	{func(w []Node) {
 		silent(w, 3)
 		w[0].Status.Peers[1].Error = "refused: another protocol version: got 2, want 1"
-	}, "version_skew", "[3]", Error, "update the program of node 3"},
+	}, "version_skew", "[3]", Error, "update the binary of node 3"},
 	{func(w []Node) { w[2].Status.Disk.State = core.DiskFull }, "disk_full", "[3]", Error, "df -h"},
 	{func(w []Node) { w[2].Status.Disk.State = core.DiskHung }, "disk_hung", "[3]", Error, "dmesg"},
 	{func(w []Node) { w[0].Status.Disk.MeanMS = 300 }, "disk_slow", "[1]", Error, "cluster " +
@@ -276,11 +276,11 @@ var problems = []struct {
 		leads := groupOf(&w[0])
 		leads.Placed, leads.Members[1].Disk = true, 7
 		leads.Members[2].Role, groupOf(&w[2]).AppliedIndex, leads.CommitIndex = "joining", 0, 5000
-	}, "version_skew", "[3]", Error, "update the program of node 3"},
+	}, "version_skew", "[3]", Error, "update the binary of node 3"},
 	{func(w []Node) { // node 3 is of the second released version
 		leads := groupOf(&w[0])
 		leads.FeatureLevel, leads.Members[1].FeatureLevel = core.FeatureLevel3, core.FeatureLevel3
-	}, "version_skew", "[3]", Error, "update the program of node 3"},
+	}, "version_skew", "[3]", Error, "update the binary of node 3"},
 	{func(w []Node) { groupOf(&w[0]).Members[2].Role = "outgoing" }, "change_pending", "[3]", Warning,
 		"cluster members"},
 	{func(w []Node) { w[1].Status.Version = "2" }, "version_skew", "[1 2 3]", Warning, "one node " +

@@ -167,7 +167,7 @@ var stuckCauses = map[string]struct {
 	core.StuckZone: {"each free node would give its zone a majority",
 		"a host in the zone of the silent node, or in a new zone"},
 	core.StuckNoLibrary: {"each free node lacks a library of the script",
-		"a host whose program has the libraries"},
+		"a host whose binary has the libraries"},
 	core.StuckNoRoom: {"each free node lacks disk space or memory",
 		"a host with enough disk space and memory"},
 }

@@ -173,7 +173,7 @@ func TestWhyNodesDoNotHearEachOther(t *testing.T) {
 		}, "partition[1 3]", `nc -vz -- '-e$(a)' 1`},
 		"another version": {func(w []Node) {
 			cut(w, 1, 2, "refused: another protocol version", "")
-		}, "version_skew[2]", "update the program"},
+		}, "version_skew[2]", "update the binary"},
 	})
 }
 

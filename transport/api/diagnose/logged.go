@@ -48,7 +48,7 @@ func (v *View) adviseOnScript(f *Finding, r *Replica) {
 	}
 	slices.Sort(f.Nodes)
 	f.saw("no request succeeds until a script is installed")
-	f.advise(do(actFollowError, "give all nodes a program that can run the script, or restart node "+
+	f.advise(do(actFollowError, "give all nodes a binary that can run the script, or restart node "+
 		"%d with another --script", r.ID))
 }
 

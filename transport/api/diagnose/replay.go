@@ -49,18 +49,18 @@ func replayDiffers(v *View) []Finding {
 	}
 	f.saw("likely causes: a library has changed without a new version; a machine in Go has changed " +
 		"what a command does, or is not deterministic; another release of Tidelock replays differently")
-	f.advise(do(actRevert, "restart %s with the program of the run before", names(list)).
+	f.advise(do(actRevert, "restart %s with the previous binary", names(list)).
 		at(f.Nodes...))
 	if v.Leader != nil && v.Leader.Group.Replay == nil {
-		newAdviser(v, &f).adviseToResync(when(ifChosen, f.Nodes[:1], "node %d runs the same program "+
-			"as the leader", list[0].ID), list[0])
+		newAdviser(v, &f).adviseToResync(when(ifChosen, f.Nodes[:1], "node %d runs the same binary as "+
+			"the leader", list[0].ID), list[0])
 	}
 	var steps []Step
 	for _, r := range list {
 		accept := run("tidelock accept-replay DIR --on-machine %s", core.DefaultMachine).at(r.ID)
 		steps = append(steps, stop(r.ID), copyData(r.ID), accept, start(r.ID))
 	}
-	f.adviseLoss(when(ifChosen, f.Nodes, "you want all nodes to run the new program, although it may "+
+	f.adviseLoss(when(ifChosen, f.Nodes, "you want all nodes to run the new binary, although it may "+
 		"drop or alter acknowledged writes"), Loss{Machines: []string{core.DefaultMachine}}, steps...)
 	return []Finding{f}
 }
@@ -93,7 +93,7 @@ func digestChanged(v *View) []Finding {
 	}
 	f.adviseIf(when(ifChosen, f.Nodes, "only the digest was meant to change"),
 		do(actWait, "the warning ends with the next start of the node"))
-	f.advise(do(actRevert, "restart %s with the program of the run before, ahead of the next "+
+	f.advise(do(actRevert, "restart %s with the previous binary, ahead of the next "+
 		"snapshot", names(list)).at(f.Nodes...))
 	return []Finding{f}
 }

@@ -12,7 +12,7 @@ func TestReplayIsTheOnlyCauseOfALackOfLeaders(t *testing.T) {
 	for _, c := range []struct{ state, want, advice string }{
 		{core.ReplayDiffers, "replay_differs error [1 2 3]", "accept-replay DIR --on-machine default"},
 		{core.ReplayPending, "replaying error [1 2 3]", "ask why again"},
-		{core.ReplayWarning, "digest_changed warning [1 2 3]", "the program of the run before"},
+		{core.ReplayWarning, "digest_changed warning [1 2 3]", "the previous binary"},
 	} {
 		w := healthyNodes()
 		for i := range w {

@@ -90,7 +90,7 @@ func outdated(v *View, r *Replica) *Finding {
 	if !v.isOutdated(r) {
 		return nil
 	}
-	f := r.finding(Error, causeVersionSkew, "the program of node %d is an earlier version, which "+
+	f := r.finding(Error, causeVersionSkew, "the binary of node %d is an earlier version, which "+
 		"cannot participate in this cluster", r.ID)
 	f.saw("it answers the leader, but does not support the feature level of the cluster")
 	f.advise(update(r.ID))
@@ -232,11 +232,11 @@ func versionSkew(v *View) []Finding {
 		return nil
 	}
 	f := finding(Warning, causeVersionSkew, v.answered(), "nodes run %d versions of the "+
-		"program", len(seen))
+		"binary", len(seen))
 	for _, version := range slices.Sorted(maps.Keys(seen)) {
 		f.saw("%s: %s", version, names(seen[version]))
 	}
-	f.advise(do(actUpdate, "finish the upgrade, one node at a time: stop it, replace its program, "+
+	f.advise(do(actUpdate, "finish the upgrade, one node at a time: stop it, replace its binary, "+
 		"and start it").at(f.Nodes...))
 	return []Finding{f}
 }

@@ -19,14 +19,14 @@ func endingTokens(v *View) []Finding {
 	for _, r := range v.answeringMembers() {
 		if t := r.Node.Status.EndingTokens; t.Count > 0 {
 			f := finding(Warning, causeTokenEnds, nil, "a token expires soon, and its user has no later "+
-				"one; the program that has it will then be refused")
+				"one; the client that has it will then be refused")
 			first, verb := time.UnixMilli(t.FirstMS), "expires"
 			if first.UnixNano() <= r.Node.Status.Time {
-				f.Text, verb = "a token has expired, and its user has no later one; the program that "+
-					"has it is refused", "expired"
+				f.Text, verb = "a token has expired, and its user has no later one; the client that has it "+
+					"is refused", "expired"
 			}
 			f.saw("such tokens: %d; the first %s at %s", t.Count, verb, first.UTC().Format(time.RFC3339))
-			f.advise(run("raft-client token list").as(actLook), do(actFixClients, "give the program a new "+
+			f.advise(run("raft-client token list").as(actLook), do(actFixClients, "give the client a new "+
 				"token from raft-client token create, or revoke one that is no longer used"))
 			return []Finding{f}
 		}

@@ -48,10 +48,10 @@ func (l *libraryLoad) command(what string, data []byte, bringsLibrary bool) erro
 	l.Note("  %s, which brings the library in: %t: %.200v", what, bringsLibrary, err)
 	if bringsLibrary && l.odd != 0 {
 		kind := "failures"
-		if strings.Contains(fmt.Sprint(err), fmt.Sprint("program of node ", l.odd)) {
+		if strings.Contains(fmt.Sprint(err), fmt.Sprint("binary of node ", l.odd)) {
 			kind = "refusals"
 		}
-		l.judge.Holds(kind, err != nil, "a %s has succeeded, and the program of node %d %s", what, l.odd,
+		l.judge.Holds(kind, err != nil, "a %s has succeeded, and the binary of node %d %s", what, l.odd,
 			l.program)
 	}
 	return err

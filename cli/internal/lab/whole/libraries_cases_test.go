@@ -29,7 +29,7 @@ func (p *Programs) replace(h *Host, program Program) {
 }
 
 func TestMembersAreAskedForLibraries(t *testing.T) {
-	const lacks = "the library stamp v1, which the program of node 3 lacks"
+	const lacks = "the library stamp v1, which the binary of node 3 lacks"
 	p := new(Programs)
 	withPrograms(t, p, Stamping(1, false), func(o operator) {
 		o.says("1", "machine create m --script DIR/2.lua --replicas 1", "machine=m")
@@ -38,7 +38,7 @@ func TestMembersAreAskedForLibraries(t *testing.T) {
 		}
 		o.says("1", "cluster snapshot save DIR/m.backup --on-machine m", "m.backup")
 		p.replace(o.Host(3), OtherLibrary)
-		o.says("1", "script push DIR/2.lua", "the program of node 3 has it with the hash")
+		o.says("1", "script push DIR/2.lua", "the binary of node 3 has it with the hash")
 		p.replace(o.Host(3), WithoutLibrary)
 		for _, at := range []string{"1", "2", "3"} {
 			o.says(at, "script push DIR/2.lua --plan", lacks)

@@ -29,7 +29,7 @@ import (
 
 // Help is the paragraph on Flags in the description of a command.
 const Help = "With --at or --before, it reads an earlier state, which it replays in its own\n" +
-	"memory. That needs the right to read the log.\n\n"
+	"memory. That needs permission to read the log.\n\n"
 
 // Flags are the flags that Parse reads.
 func Flags() []cli.Flag { return source.FlagsTo("read", "now") }

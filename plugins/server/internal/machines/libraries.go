@@ -168,8 +168,8 @@ func (sc *scriptChecker) askLibraries(
 
 // LacksLibrary returns the refusal of a script with a library that a node does not have.
 func LacksLibrary(id core.NodeID, name string, version int) *core.Failure {
-	return answer.Refusal(scripting.Refused, "the script uses the library %s v%d, which the program "+
-		"of node %d lacks; restart the node with a program that has it", name, version, id)
+	return answer.Refusal(scripting.Refused, "the script uses the library %s v%d, which the binary "+
+		"of node %d lacks; restart the node with a binary that has it", name, version, id)
 }
 
 // lacksLibrary returns the refusal for the first library of a list that a node lacks, or nil.
@@ -183,7 +183,7 @@ func lacksLibrary(id core.NodeID, offer placement.Offer, list []core.LibraryStat
 			return LacksLibrary(id, want.Name, want.Version)
 		case offer.Libraries[at].Hash != want.Hash:
 			return answer.Refusal(scripting.Refused, "the script uses the library %s v%d with the hash %s, "+
-				"but the program of node %d has it with the hash %s; a changed library needs a new version",
+				"but the binary of node %d has it with the hash %s; a changed library needs a new version",
 				want.Name, want.Version, want.Hash, id, offer.Libraries[at].Hash)
 		}
 	}

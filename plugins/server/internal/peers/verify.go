@@ -276,5 +276,5 @@ func machineText(id core.MachineID) string {
 			return "machine " + p.Name
 		}
 	}
-	return "a machine that is not built into this program"
+	return "a machine that is not built into this binary"
 }
