@@ -283,7 +283,7 @@ func (r *replayed) notes() []string {
 	add(len(r.NotRun) > 0, "Never ran: "+strings.Join(r.NotRun, ", ")+".")
 	add(true, "Queries are not in the log, so they were not compared.")
 	add(r.Skipped > 0,
-		fmt.Sprintf("Not compared, as the nodes had no room for them: %d calls.", r.Skipped))
+		fmt.Sprintf("Not compared, as the nodes had no free capacity for them: %d calls.", r.Skipped))
 	add(r.OtherSchedules,
 		"The schedules differ; their commands ran at the times of the running script.")
 	add(r.Migrated,

@@ -156,10 +156,10 @@ func (k *Keeper) Admit(
 	}
 	switch wait := m.secondsUntilRoom(user, now); {
 	case nodeWait > wait:
-		reason := fmt.Sprintf("the keys of all machines on the leader's node have %d bytes, at "+
-			"most %d, and the share of this user or machine is used", k.keyBytes, k.maxBytes)
+		reason := fmt.Sprintf("the idempotency keys of all machines on the leader's node have %d "+
+			"bytes, at most %d, and the share of this user or machine is used", k.keyBytes, k.maxBytes)
 		if k.maxBytes < k.configured {
-			reason += "; their kept results are limited by the disk with the least room"
+			reason += "; their kept results are limited by the disk with the least free space"
 		}
 		return comeBack(reason, nodeWait)
 	case wait > 0 && (inMachine || nodeWait > 0):

@@ -21,7 +21,7 @@ const (
 )
 
 // errNoRoom ends a copy that exceeds the limit by itself.
-var errNoRoom = errors.New("no room for the piece")
+var errNoRoom = errors.New("no disk space for the piece")
 
 // Copy retains the entries of a group from its recorded snapshot up to a new one, which is written
 // and not yet recorded. It calls pace between blocks, and gives up if that fails. It must not be

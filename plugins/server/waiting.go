@@ -49,7 +49,7 @@ func (w *waiting) await(ctx context.Context, err error) (bool, error) {
 	}
 	if w.disk.Swap(w.config.Load().fullDisk()) == nil {
 		log := w.config.Load().Log
-		log.Error("the disk is full: the node starts as soon as there is room", "err", err)
+		log.Error("the disk is full: the node starts as soon as there is free space", "err", err)
 	}
 	w.phase.Store(nil)
 	if failed := w.serve(); failed != nil {
@@ -118,7 +118,8 @@ func (w *waiting) refusal() error {
 	case w.disk.Load() == nil:
 		return fmt.Errorf("node %d is starting: %w", id, noLeader)
 	}
-	return fmt.Errorf("the disk of node %d is %s, and it starts as soon as there is room: %w", id,
+	return fmt.Errorf("the disk of node %d is %s, and it starts as soon as there is free space: "+
+		"%w", id,
 		w.lack(), noLeader)
 }
 
@@ -153,7 +154,7 @@ func (w *waiting) Status() core.NodeStatus {
 		s.Unreached = "it is starting: it has found its cluster"
 	default:
 		s.Disk = new(*w.disk.Load())
-		s.Unreached = "its disk is " + w.lack() + ", and it starts as soon as there is room"
+		s.Unreached = "its disk is " + w.lack() + ", and it starts as soon as there is free space"
 	}
 	return s
 }

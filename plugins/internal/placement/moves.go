@@ -156,7 +156,7 @@ func (l *layout) obstacles(g *group) string {
 		case lacks:
 			reason = without(library)
 		case !n.fits(g.need):
-			reason, full = "without room", append(full, n)
+			reason, full = "without free capacity", append(full, n)
 		}
 		if nodes[reason] = append(nodes[reason], n.ID); len(nodes[reason]) == 1 {
 			reasons = append(reasons, reason)

@@ -235,7 +235,8 @@ func (l *layout) shortage(on, barred []*node, want int, need Need) error {
 		}
 	}
 	if len(full) > 0 {
-		return fmt.Errorf("the nodes have room for %d of %d replicas%s. Each needs %s; or add a node",
+		return fmt.Errorf("the nodes have free capacity for %d of %d replicas%s. Each needs %s; or add "+
+			"a node",
 			len(on), want, clauses, explain(full, need))
 	}
 	return fmt.Errorf("%d replicas need as many nodes that answer, are not drained and have fewer "+

@@ -283,7 +283,7 @@ func explain(nodes []*node, need Need) string {
 		reasons = append(reasons, n.figures(need))
 	}
 	if rest := len(nodes) - maxExplained; rest > 0 {
-		reasons = append(reasons, fmt.Sprintf("%d more of the nodes lack room", rest))
+		reasons = append(reasons, fmt.Sprintf("%d more of the nodes lack free capacity", rest))
 	}
 	return fmt.Sprintf("%s, but %s. Give the nodes more %s, delete data, or drop a machine",
 		strings.Join(needs, " and "), strings.Join(reasons, "; "), strings.Join(lacking, " and "))

@@ -40,7 +40,7 @@ func (l *troubleLog) ballast(err error) {
 // plan logs that the memory runs low, and messages that found no room.
 func (l *troubleLog) plan(p *capacity.Plan) {
 	if g := p.Declined.ForDisk; g != 0 && l.isDue(&l.diskAt, complainEvery) {
-		l.log.Error("the disk has no room for the leader's entries or snapshot: this replica "+
+		l.log.Error("the disk has no space for the leader's entries or snapshot: this replica "+
 			"falls behind", "group", g)
 	}
 	used, limit, soft := p.Memory.UsedBytes, p.Memory.LimitBytes, p.Memory.SoftLimitBytes
@@ -53,7 +53,7 @@ func (l *troubleLog) plan(p *capacity.Plan) {
 			"used", used, "limit", soft)
 	}
 	if g := p.Declined.ForMemory; g != 0 && l.isDue(&l.memoryAt, complainEvery) {
-		l.log.Error("the memory has no room for the leader's entries or snapshot: this replica "+
+		l.log.Error("there is not enough memory for the leader's entries or snapshot: this replica "+
 			"falls behind", "group", g, "used", used, "limit", limit)
 	}
 }

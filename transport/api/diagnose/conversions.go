@@ -5,7 +5,7 @@ import "slices"
 var causeConversionStopped = declareCause(cause{
 	name: "conversion_stopped", severity: Warning, page: "docs/scripts/change.md",
 	scope:   ofMachine,
-	meaning: "The conversion of rows after a push has stopped, or waits for room.",
+	meaning: "The conversion of rows after a push has stopped, or waits for free capacity.",
 })
 
 // stoppedConversions detects maps whose conversion has failed for a row, or waits for room. Only
@@ -18,7 +18,7 @@ func stoppedConversions(v *View) (list []Finding) {
 	s := v.Leader.Node.Status
 	for _, name := range s.WaitingConversions {
 		f := finding(Warning, causeConversionStopped, v.answered(),
-			"the conversion of %s waits for room, and then continues by itself", name)
+			"the conversion of %s waits for free capacity, and then continues by itself", name)
 		f.advise(look("raft-client script show").saying("print the progress"),
 			do(actFixHost, "delete rows, or give the nodes more memory or disk space").at(f.Nodes...))
 		list = append(list, f)

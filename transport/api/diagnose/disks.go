@@ -129,7 +129,7 @@ func noSnapshots(v *View, r *Replica) *Finding {
 	}
 	f.advise(look("df -h").at(r.ID), look("df -i").at(r.ID),
 		freeSpace(r.ID).saying("free some space, or fix the cause that the error names"),
-		do(actWait, "the node retries once it has room, or after the next snapshot interval"))
+		do(actWait, "the node retries once it has free space, or after the next snapshot interval"))
 	f.adviseIf(persists(), do(actStop, "stop node %d, because few writes make that interval long",
 		r.ID).at(r.ID), start(r.ID))
 	return &f

@@ -52,11 +52,11 @@ func damagedFiles(v *View, r *Replica) *Finding {
 		c = nil
 	} else {
 		if steps := v.roomForRepair(r); steps != nil {
-			f.advise(append(steps, do(actWait, "keep it running: the repair needs that room"))...)
+			f.advise(append(steps, do(actWait, "keep it running: the repair needs that space"))...)
 		}
 		f.advise(do(actWait, "keep node %d running: it repairs them from its memory", r.ID).at(r.ID))
-		f.adviseIf(c, do(actSeeOthers, "fix the other findings: the repair needs a leader and room on "+
-			"the disk"))
+		f.adviseIf(c, do(actSeeOthers, "fix the other findings: the repair needs a leader and free "+
+			"disk space"))
 	}
 	v.adviseNewFiles(&f, r, c)
 	return &f

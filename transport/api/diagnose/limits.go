@@ -33,7 +33,7 @@ func fullMachines(v *View) []Finding {
 	for _, m := range v.machines {
 		check(m.group.Name, m.furthest())
 	}
-	return f.end("little or no room is left under the size limit of %s", func(name string) {
+	return f.end("little or no capacity is left under the size limit of %s", func(name string) {
 		f.advise(run("raft-client machine set %s --max-size SIZE", name).saying("raise the limit"))
 		f.adviseIf(when(ifChosen, nil, "you keep the limit"), do(actFixScript, "delete data"))
 	})

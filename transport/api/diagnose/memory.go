@@ -20,7 +20,7 @@ func memoryLow(v *View, r *Replica) *Finding {
 		return nil
 	case isMemoryLow(m):
 		f = r.finding(Warning, causeMemoryLow, "the memory of node %d is almost full: from about 60%% "+
-			"on, it has no room for growth", r.ID)
+			"on, machines cannot grow there", r.ID)
 		sawMemory(&f, m)
 		v.adviseRelief(&f, r.ID)
 		f.advise(look("raft-client machine list"), addMemory(r.ID))
@@ -50,8 +50,8 @@ var causeNoMemory = declareCause(cause{
 // lacksMemory returns the finding about a machine whose growth is refused for lack of memory.
 func (v *View) lacksMemory(g *core.GroupStatus) Finding {
 	full := &Replica{ID: g.FullNode}
-	f := full.finding(Error, causeNoMemory, "the memory of node %d has no room for growth: such "+
-		"writes are refused; reads and deletions go on", full.ID)
+	f := full.finding(Error, causeNoMemory, "the memory of node %d has no free capacity: writes "+
+		"that add data are refused; reads and deletions go on", full.ID)
 	f.saw("its leader, node %d, answers them with %s", v.Leader.ID, core.CodeMemoryFull)
 	if g.Size > 0 {
 		f.saw("the state of the machine has %d KiB", g.Size>>10)

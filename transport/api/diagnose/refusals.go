@@ -214,7 +214,7 @@ func (v *View) explainRefusal(f *Finding, kind outcome, who string) {
 		say(causeTLSMismatch, "only one of it and this client uses TLS")
 		f.advise(do(actAskThere, "ask again with --tls.ca if the node requires TLS, else without"))
 	case gotBusy:
-		say(causeAPIUnreachable, "it has no room for another client")
+		say(causeAPIUnreachable, "it has no free capacity for another client")
 		f.advise(do(actFixClients, "close some of its clients, or start it with a higher "+
 			"--api-connections").at(f.Nodes...))
 	}

@@ -57,14 +57,14 @@ func (v *View) adviseRelief(f *Finding, id core.NodeID) {
 	if len(nodes) == 1 {
 		step.Command = append(step.Command, "--replicas", "1")
 	}
-	f.advise(step.saying("move machine %s to nodes with room", g.Name))
+	f.advise(step.saying("move machine %s to nodes with free capacity", g.Name))
 }
 
 // adviseToMakeRoom adds the remedy for a full node that no move is known to free.
 func (v *View) adviseToMakeRoom(f *Finding, id core.NodeID) {
 	switch cluster := cmp.Or(v.cluster, v); {
 	case cluster.relief == nil:
-		f.adviseIf(when(ifChosen, nil, "another node has room, or you have added one"),
+		f.adviseIf(when(ifChosen, nil, "another node has free capacity, or you have added one"),
 			run("raft-client cluster drain %d", id))
 	case len(cluster.relief[id]) == 0:
 		f.adviseIf(when(ifChosen, nil, "you can add a node"), addNode(),

@@ -47,7 +47,7 @@ func startsWithoutRoom(v *View) (list []Finding) {
 			d := r.Node.Status.Disk
 			f := r.finding(Error, causeDiskFull, "the disk of node %d %s: it cannot start", r.ID,
 				orNoInodes(d, "is full"))
-			f.saw("it answers, but has no room for the files that a start writes")
+			f.saw("it answers, but has no disk space for the files that a start writes")
 			f.explainDisk(r.ID, d)
 			f.advise(append(makeRoom(r.ID, d), do(actWait, "it starts automatically"))...)
 			list = append(list, f)
@@ -71,8 +71,8 @@ func cannotGrow(v *View) []Finding {
 		return []Finding{v.lacksMemory(g)}
 	}
 	full := &Replica{ID: g.FullNode}
-	f := full.finding(Error, causeNoRoom, "the disk of node %d has no room for growth: such writes "+
-		"are refused; reads go on, and deletions while they can be written", full.ID)
+	f := full.finding(Error, causeNoRoom, "the disk of node %d has no free capacity: writes that "+
+		"add data are refused; reads go on, and deletions while they can be written", full.ID)
 	f.saw("its snapshot and log have %d KiB, and the next snapshot needs as much again",
 		g.DiskBytes>>10)
 	nodes := v
@@ -118,8 +118,8 @@ func stalled(v *View, r *Replica) *Finding {
 	if r.Group.Stalled == "" {
 		return nil
 	}
-	f := r.finding(Error, causeStalled, "the %s of node %d has no room for its replica: it has "+
-		"stalled, and counts as failed", r.Group.Stalled, r.ID)
+	f := r.finding(Error, causeStalled, "the %s of node %d has no free capacity for its replica, "+
+		"which has stalled, and counts as failed", r.Group.Stalled, r.ID)
 	f.saw("it passes requests on, and the other replicas go on while they are a majority")
 	node := r.Node.Status
 	if own := cmp.Or(v.cluster, v).find(r.ID); own != nil && own.Group != nil {

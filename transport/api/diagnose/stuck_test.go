@@ -113,9 +113,10 @@ func TestRemovalIsNotAdvisedWithoutANodeForTheReplicas(t *testing.T) {
 
 func TestReplicaOfARemovedNodeNeedsRoom(t *testing.T) {
 	h := afterRemoval()
-	wantText(t, h, "replica_fails", "no other node has room", "a new host", "enough disk space")
+	wantText(t, h, "replica_fails", "no other node has free "+
+		"capacity", "a new host", "enough disk space")
 	h.changed(0, directory.Ready, time.Second) // the repair may wait for this move
-	wantText(t, h, "replica_fails", "ask why again", "!has room")
+	wantText(t, h, "replica_fails", "ask why again", "!has free capacity")
 }
 
 func TestOldLeaderHandsOverToANewVoter(t *testing.T) {

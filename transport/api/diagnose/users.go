@@ -109,7 +109,7 @@ func unlimitedUsers(v *View) (list []Finding) {
 			f.saw("the user %s has no quota of connections", i.Name)
 			steps = append(steps, run("raft-client user quota %s --connections 32", i.Name))
 		}
-		list = append(list, f.end("one end user can take all room or all connections of %s",
+		list = append(list, f.end("one end user can take all free capacity or all connections of %s",
 			func(string) { f.advise(steps...) })...)
 	}
 	return list

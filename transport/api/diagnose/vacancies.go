@@ -44,8 +44,8 @@ func (v *View) adviseOnVacancy(f *Finding, m *machine, removed core.NodeID) {
 		f.advise(addNode().saying("no node is left for its replica; add one, and start it as " +
 			"this prints"))
 	case isUnplaced:
-		f.saw("%s: no move replaces the replica; unless the removal was seconds ago, no other node "+
-			"has room for it, or the libraries of its script", m.group.Name)
+		f.saw("%s: no move replaces the replica; unless the removal was seconds ago, no other node has "+
+			"free capacity for it, or the libraries of its script", m.group.Name)
 		v.adviseToEndDrains(f, m.group, false)
 		step := addNode()
 		if v.Leader.Node.discovery() != nil {

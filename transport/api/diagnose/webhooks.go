@@ -140,7 +140,7 @@ func refusedDeliveries(name string, all []webhookAt) []Finding {
 	}
 	f.advise(do(actFixScript, "if the status is from a route, push a script that accepts the "+
 		"deliveries; if they lack an id, have the sender add one; if the machine, a disk or the "+
-		"memory is full, delete data or add room"), askAgain("after the next delivery"))
+		"memory is full, delete data or add capacity"), askAgain("after the next delivery"))
 	f.adviseIf(persists(), do(actReconfigure, "for the status 429, raise webhooks in rate of "+
 		"[routes]; for dropped deliveries, set id_header to a header that differs for each event; "+
 		"restart these nodes one by one").at(f.Nodes...))

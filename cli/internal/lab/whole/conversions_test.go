@@ -26,7 +26,7 @@ const padded = `local rows = state.map("rows")
 const (
 	paddedRows   = 200
 	paddedMemory = 4 << 20 // the limit of nodes that have too little
-	roomWait     = "the conversion of rows waits for room, and then continues by itself"
+	roomWait     = "the conversion of rows waits for free capacity, and then continues by itself"
 )
 
 // padding is a cluster of three nodes with a machine that runs padded.

@@ -37,7 +37,7 @@ func TestMajorityWithLittleMemoryStopsTheLargestMachine(t *testing.T) {
 		o.says("1", "call keep more --on-machine large", "node 2 uses")
 		o.says("1", "call keep one --on-machine small", "kept")
 		o.says("1", "cluster why", "the memory of node 3 is almost full")
-		o.says("1", "cluster why", "the memory of node 2 has no room for growth")
+		o.says("1", "cluster why", "the memory of node 2 has no free capacity:")
 		for i := range 10 {
 			if _, err = callOnce(h.limit(), h.machine(1, "large"), "toss", fmt.Sprint(i)); err != nil {
 				t.Fatal(err)

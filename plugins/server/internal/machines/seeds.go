@@ -91,7 +91,7 @@ func refuseSeed(machine string, lack error) error {
 		return nil
 	}
 	return answer.Refusal(directory.CodeInvalid, "machine %s does not fit the node that has received "+
-		"the backup: %v; or restore through a node with room, by --endpoints", machine, lack)
+		"the backup: %v; or restore through a node with free capacity, by --endpoints", machine, lack)
 }
 
 // createSeeded creates a group that begins on this node, unless a job with this key has done so.

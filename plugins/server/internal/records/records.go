@@ -305,7 +305,7 @@ func (r *Records) Learn(known core.History) error {
 	owner.History, owner.Lost = known, false
 	err := r.setOwner(owner)
 	if vfs.IsFull(err) {
-		return fmt.Errorf("%w. Start the node again: it then waits for room", err)
+		return fmt.Errorf("%w. Start the node again: it then waits for disk space", err)
 	}
 	if err != nil {
 		return err

@@ -30,7 +30,7 @@ func (r *Records) Wrap(store core.Store) *Store {
 // Write implements core.Store.
 func (s *Store) Write(batch []core.Update) error {
 	if s.isSuspended.Load() {
-		return fmt.Errorf("%w: no room to replace a file that was removed", core.ErrFull)
+		return fmt.Errorf("%w: no disk space to replace a file that was removed", core.ErrFull)
 	}
 	err := s.records.beforeWrite(batch)
 	if err == nil {

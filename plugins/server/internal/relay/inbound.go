@@ -246,5 +246,6 @@ func (r *Relay) refusal(n int, isReading bool) error {
 	case isReading:
 		return core.ErrBusy
 	}
-	return fmt.Errorf("%w: node %d has no room for the result", core.ErrUnknownOutcome, r.config.Node)
+	return fmt.Errorf("%w: node %d has no free capacity for the "+
+		"result", core.ErrUnknownOutcome, r.config.Node)
 }

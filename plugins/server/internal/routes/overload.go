@@ -14,7 +14,7 @@ import (
 const calmTime = core.Instant(10 * time.Second)
 
 // errNoSlot is the cause of the refusal of a request on a connection beyond the limit of the port.
-var errNoSlot = errors.New("the port has no room for the connection")
+var errNoSlot = errors.New("the port has too many connections")
 
 // overload records the requests that the port refuses because there are too many.
 type overload struct {

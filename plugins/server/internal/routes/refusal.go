@@ -102,7 +102,7 @@ func refusalOf(err error) *refusal {
 		return notServed(err)
 	case carried == api.Yes:
 		return &refusal{reason: replyLost, cause: err,
-			message: "the request was carried out, but the node has no room for the response"}
+			message: "the request was carried out, but the node has no free capacity for the response"}
 	}
 	return &refusal{reason: unknownOutcome, cause: err,
 		message: "the request may or may not have been carried out"}

@@ -19,7 +19,7 @@ const (
 // The obstacles of a repair, beside the errors of the disk.
 var (
 	errPending = errors.New("the repair waits for a new snapshot, which needs a leader of the " +
-		"machine and room on the disk")
+		"machine and free disk space")
 	errClosedReplica = errors.New("the repair waits until a closed replica is replaced or dropped")
 	errPermanent     = errors.New("the store cannot repair this damage")
 )
@@ -219,8 +219,8 @@ func (s *Scrubber) awaitRoom(removal, cause error) {
 	}
 	s.mu.Unlock()
 	if isNew {
-		s.config.Log.Error("a file was removed, and there is no room to replace it: the node stores "+
-			"nothing until there is; do not stop it", "err", removal, "cause", cause)
+		s.config.Log.Error("a file was removed, and there is no disk space to replace it: the node "+
+			"stores nothing until there is; do not stop it", "err", removal, "cause", cause)
 	}
 }
 

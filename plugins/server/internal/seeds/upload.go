@@ -65,7 +65,7 @@ func (k *Keeper) Upload(user string, stream uint64, offset int64, data []byte) e
 func errNoUpload() error {
 	return answer.Refusal(directory.CodeNotFound,
 		"this node has no such upload: it was restarted, the pieces went to another, none "+
-			"came for %v, or a later upload needed the room; restore again", patience)
+			"came for %v, or a later upload needed the space; restore again", patience)
 }
 
 // makePlace makes sure that there are fewer than maxUploads. The caller holds uploadMu.
