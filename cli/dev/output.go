@@ -30,7 +30,8 @@ func outputTo(w io.Writer, now func() time.Time) func(scripting.Output) {
 			text = fmt.Sprintf("more than %d lines; output is suppressed for the rest of this second",
 				maxOutput)
 		case o.Place == "":
-			text = strings.Join(append([]string{o.Function + " crashed: " + o.Text}, o.Traceback...), "\n  ")
+			text = strings.Join(append([]string{o.Function + " had a script " +
+				"error: " + o.Text}, o.Traceback...), "\n  ")
 		}
 		fmt.Fprintln(w, quote.Lines(text))
 	}

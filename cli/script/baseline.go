@@ -149,7 +149,8 @@ func (r *rollout) adviseOnGoingBack(o connect.Options) {
 	for _, m := range r.watched[r.earlier:] {
 		if from := r.origins.of[m]; field == "version" && from.replaced == base && from.previous > 0 &&
 			len(r.before[m].crashing) > 0 {
-			quote.Fprintf(o.Err, "%v kept crashing in version %d on %s; to go back further, use %s %d\n",
+			quote.Fprintf(o.Err, "%v kept failing with script errors in version %d on %s; to go back "+
+				"further, use %s %d\n",
 				r.before[m].crashing[0], base, m.Name, flag, from.previous)
 			return
 		}

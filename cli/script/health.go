@@ -109,7 +109,7 @@ func (h *health) hasProblem() bool {
 func (h *health) worseThan(before *health, shares shares) (look string, _ error) {
 	for _, f := range h.crashing {
 		if !slices.Contains(before.crashing, f) && !shares[f].hasCrashedBefore() {
-			return "script logs", fmt.Errorf("%v keeps crashing", f)
+			return "script logs", fmt.Errorf("%v keeps failing with script errors", f)
 		}
 	}
 	for _, name := range h.stopped {

@@ -102,7 +102,7 @@ func deployCases() []deployCase {
 					return do()
 				})
 			},
-			want: effect{exit.OK, 2, ""}, pattern: &effect{exit.Unhealthy, 2, "put keeps crashing"}},
+			want: effect{exit.OK, 2, ""}, pattern: &effect{exit.Unhealthy, 2, "put keeps failing"}},
 
 		{name: "may not read the script", prepare: denying("t-1", "@script"), command: push,
 			source: app(2, ""), want: effect{exit.OK, 2, ""}, pattern: &effect{exit.Failed, 1, "forbidden"}},

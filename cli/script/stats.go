@@ -24,10 +24,11 @@ import (
 func statsCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "stats", Usage: "show the calls, failures, steps and latency of each function",
-		Description: "Counts each call in the cluster once. A crash is an error in the script or a\n" +
-			"limit. REFUSALS are those by the script, as with fail, and not those by a node, such as\n" +
-			"busy. STEPS is the mean. P50 and P99 are times in the machine, without the wait for\n" +
-			"the log. Nodes keep the counts in memory.\n\n" +
+		Description: "Counts each call in the cluster once. ERRORS counts script errors: calls that\n" +
+			"ended with the code error or limit. REFUSALS counts the calls that the script refused,\n" +
+			"as with fail, but not the refusals of a node, such as busy. STEPS is the mean. P50 and\n" +
+			"P99 are times in the machine, without the wait for the log. Nodes keep the counts in\n" +
+			"memory.\n\n" +
 			"  raft-client script stats\n" +
 			"  raft-client script stats --on-machine shop --output json",
 		Flags: connect.QueryFlags(),
@@ -58,7 +59,7 @@ func (s session) report(ctx context.Context, query, argument string, into any) e
 
 func printStats(w io.Writer, r *scripting.Statistics) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "FUNCTION\tKIND\tCALLS\tCRASHES\tSTEPS\tMAX STEPS\tP50\tP99\tREFUSALS")
+	fmt.Fprintln(table, "FUNCTION\tKIND\tCALLS\tERRORS\tSTEPS\tMAX STEPS\tP50\tP99\tREFUSALS")
 	for _, f := range r.Functions {
 		p50, p99 := "-", "-"
 		if f.Latency.Count() > 0 {
@@ -84,7 +85,7 @@ func printStats(w io.Writer, r *scripting.Statistics) error {
 	}
 	for _, f := range r.Functions {
 		if f.IsCrashing {
-			quote.Fprintf(w, "the %s %s keeps crashing; script logs has the errors\n", string(f.Kind),
+			quote.Fprintf(w, "the %s %s keeps failing with script errors; see script logs\n", string(f.Kind),
 				f.Name)
 		}
 	}

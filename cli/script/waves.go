@@ -309,8 +309,8 @@ func (r *rollout) problems(isFinal bool) map[*fleet.Machine]error {
 			} else if !s.hasRisen(isFinal) || ratio(h.calls[f].Now) <= ratio(h.calls[f].Earlier) {
 				continue
 			}
-			look, err = "script logs", fmt.Errorf("%v keeps crashing: in %d of %d calls on %s, and in "+
-				"%.3g%% before", f, s.now.Crashes, s.now.Calls, where, 100*s.earlier())
+			look, err = "script logs", fmt.Errorf("%v keeps failing with script errors: in %d of %d calls "+
+				"on %s, and in %.3g%% before", f, s.now.Crashes, s.now.Calls, where, 100*s.earlier())
 			break
 		}
 		if h.installed > installedAt(m) {
@@ -375,7 +375,8 @@ func (r *rollout) warnOfGaps() {
 	}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(uncounted))) {
 		fmt.Fprintf(o.Err, "warning: node %d, or the node that has asked it, is of a release that "+
-			"counts no calls by version; there, only a function that keeps crashing was noticed\n", id)
+			"counts no calls by version; there, only a function that keeps failing with script errors was "+
+			"noticed\n", id)
 	}
 	if !r.isTried && len(uncounted) == 0 {
 		fmt.Fprintf(o.Err, "warning: no call has tried the new version; once calls have come, run: "+
@@ -386,12 +387,12 @@ func (r *rollout) warnOfGaps() {
 		switch {
 		case s.hasRisen(true): // --skip-checks has warned
 		case s.isSuspicious():
-			doubts = append(doubts, quote.Sprintf("warning: %v has crashed in %d of %d calls, and in "+
-				"%.3g%% before; these calls are too few to tell\n",
+			doubts = append(doubts, quote.Sprintf("warning: %v had a script error in %d of %d calls, and "+
+				"in %.3g%% before; these calls are too few to tell\n",
 				f, s.now.Crashes, s.now.Calls, 100*s.earlier()))
 		case ratio(s.now) == 1:
-			doubts = append(doubts, quote.Sprintf("warning: %v has crashed in all %d calls, as in the "+
-				"previous version\n", f, s.now.Calls))
+			doubts = append(doubts, quote.Sprintf("warning: %v had a script error in all %d calls, as in "+
+				"the previous version\n", f, s.now.Calls))
 		default:
 			var names []string
 			for _, i := range slices.Sorted(maps.Keys(s.outages)) {
@@ -400,8 +401,8 @@ func (r *rollout) warnOfGaps() {
 				}
 			}
 			if len(names) > 0 {
-				doubts = append(doubts, quote.Sprintf("warning: %v has crashed in all calls on %s; these "+
-					"calls are too few to tell\n", f, fleet.Some(names)))
+				doubts = append(doubts, quote.Sprintf("warning: %v had a script error in all calls on %s; "+
+					"these calls are too few to tell\n", f, fleet.Some(names)))
 			}
 		}
 	}

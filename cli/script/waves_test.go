@@ -149,7 +149,7 @@ func TestPushSaysThatAFunctionStillCrashesInAllCalls(t *testing.T) {
 	withTraffic(t, 20, "", func(i int) bool { return i == 1 }, time.Second, func(f tenants) {
 		f.wantReached(f.deploy(shop(2, alwaysCrashes), "--skip-checks"), exit.OK, 21)
 		got := f.deploy(shop(3, alwaysCrashes))
-		wantText(f.t, got.Err, "warning: the command put has crashed in all", 1)
+		wantText(f.t, got.Err, "warning: the command put had a script error in all", 1)
 	})
 }
 
@@ -209,7 +209,7 @@ func TestSkipChecksWarnsOfCrashes(t *testing.T) {
 	withTraffic(t, 20, "", everyTenant, time.Second, func(f tenants) {
 		got := f.deploy(shop(2, alwaysCrashes), "--skip-checks")
 		f.wantReached(got, exit.OK, 21)
-		wantText(f.t, got.Err, "put keeps crashing: in 6 of 6 calls", 1)
+		wantText(f.t, got.Err, "put keeps failing with script errors: in 6 of 6 calls", 1)
 	})
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // ruleCrash is the rule that is violated if a call, a timer or an answer crashes the script.
-const ruleCrash = "no crash"
+const ruleCrash = "no script error"
 
 // watcher counts the results of the calls in a world, and reports crashes. A crash with arguments
 // that the simulator has made up is only counted, because these may be the cause.
@@ -181,7 +181,8 @@ func (all tallies) functions() []function {
 func (all tallies) crashes() (lines []string) {
 	for _, f := range all.functions() {
 		if t := all[f]; t.crashes > 0 {
-			lines = append(lines, fmt.Sprintf("%d of %d calls of %s crashed, such as %s", t.crashes,
+			lines = append(lines, fmt.Sprintf("%d of %d calls of %s had a script error, such as "+
+				"%s", t.crashes,
 				t.calls, f.name, t.crash))
 		}
 	}
@@ -206,8 +207,8 @@ func (all tallies) untested(m *machine) (reasons []string, subject string) {
 			commands[f], first = t, "such as "+t.failure
 		}
 		if t.crashes == t.calls && (t.calls >= enoughCalls || m.alwaysCrashes(f)) {
-			reasons = append(reasons, fmt.Sprintf("all %d calls of %s crashed, such as %s; if its "+
-				"arguments are the cause, call it in a workload", t.calls, f.name, t.crash))
+			reasons = append(reasons, fmt.Sprintf("all %d calls of %s had a script error, such as %s; if "+
+				"its arguments are the cause, call it in a workload", t.calls, f.name, t.crash))
 			names = append(names, f.name)
 		}
 	}

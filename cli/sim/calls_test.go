@@ -28,12 +28,12 @@ func TestNoFalseComfort(t *testing.T) {
 			`t.call("c", json.object()): error: m.lua:2: {}`},
 		{put, "", `{"put", "a"}, {"pit"}`, "", exit.Failed, "unknown_command"},
 		{put, `q = function() return #5 end`, "", "", exit.Failed, `t.query("q"): error: m.lua:3:`},
-		{put, `q = function(k) return #5 end`, "", "", exit.Failed, "calls of q crashed"},
+		{put, `q = function(k) return #5 end`, "", "", exit.Failed, "calls of q had a script error"},
 		{put, `q = function(k) return #5 end`, "", "", exit.Failed, "on, but q was not tested"},
 		{put + `, arm = function() timer.at(0, "put") end`, "", `{"arm"}`, "", exit.Failed,
-			"the timer of put crashed: error: m.lua:2:"},
+			"the timer of put had a script error: error: m.lua:2:"},
 		{put + `, arm = function() timer.at(ctx.time() + 30 * 864e5, "put") end`, "", `{"arm"}`, "",
-			exit.Failed, "later, the timer of put crashed: error: m.lua:2:"},
+			exit.Failed, "later, the timer of put had a script error: error: m.lua:2:"},
 		{`c = function() local t = {1, 2, 3, x = 1} t[2] = nil return t end`, "", "", "--language 6",
 			exit.Failed, "a table has lost keys"},
 		{`c = function() fail("no") end`, "", "", "", exit.Failed, "no command succeeded"},
@@ -82,7 +82,8 @@ return { name = "m", version = 1, queries = { me = function() return ctx.claims(
 		text           string
 	}{
 		{`return random { 200, 200, 503 }, call.key`, "", exit.OK, "0 failed"},
-		{`return 200, "odd"`, "--faults none", exit.Failed, "settled crashed with the answer 200"},
+		{`return 200, "odd"`, "--faults none", exit.Failed, "settled had a script error on the answer " +
+			"200"},
 		{`error("broken")`, "--faults none", exit.Refused, "m_test.lua:1: broken"},
 	} {
 		path := filepath.Join(t.TempDir(), "m")
@@ -109,9 +110,9 @@ func TestCallsTimeOutAndFollowFinal(t *testing.T) {
 	for _, c := range []struct {
 		within, status, final, text string
 	}{
-		{"200", "200", "", "settled crashed with the timeout of payments"},
-		{"36e5", "200", "", "settled crashed with the timeout of payments"},
-		{"nil", "409", "409", "settled crashed with the answer 409"},
+		{"200", "200", "", "settled had a script error on the timeout of payments"},
+		{"36e5", "200", "", "settled had a script error on the timeout of payments"},
+		{"nil", "409", "409", "settled had a script error on the answer 409"},
 		{"nil", "409", "", "0 failed"},
 	} {
 		path := filepath.Join(t.TempDir(), "m")

@@ -62,12 +62,12 @@ func New(s program.Streams) *cli.Command {
 			"determines all of them, so that the same seed gives the same run. The simulator\n" +
 			"checks the guarantees of Raft, of the log and of the machine, and the invariant of\n" +
 			"SCRIPT. Clients run the workload in the test file of SCRIPT; without one, they call\n" +
-			"its commands and queries at random. The services in that file answer outside calls. No\n" +
-			"call of the workload, no timer and no answer may crash, and some command must succeed.\n" +
-			"At the end, the remaining timers fire, and convert is tried on all rows. With --from,\n" +
-			"each seed also tests a push from that version. Functions that never ran are listed.\n" +
-			"Without SCRIPT or --language, the seed determines the language. The exit code is 1 if\n" +
-			"a check fails, and 65 if the script cannot be run.\n\n" +
+			"its commands and queries at random. The services in that file answer outgoing requests.\n" +
+			"No call of the workload, no timer and no answer may end in a script error, and some\n" +
+			"command must succeed. At the end, the remaining timers fire, and convert is tried on all\n" +
+			"rows. With --from, each seed also tests a push from that version. Functions that never\n" +
+			"ran are listed. Without SCRIPT or --language, the seed determines the language. The exit\n" +
+			"code is 1 if a check fails, and 65 if the script cannot be run.\n\n" +
 			"  tidelock sim --minutes 10\n" +
 			"  tidelock sim bank.lua --seeds 1000 --faults network,power-cut\n" +
 			"  tidelock sim bank.lua --seed 7 --seeds 1",

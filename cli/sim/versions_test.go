@@ -25,7 +25,7 @@ func TestVersionsAndLateTimers(t *testing.T) {
 		text                 string
 	}{
 		{convert, workload, "", exit.Failed, "cannot be converted"},
-		{convert, "", "", exit.OK, "calls of convert crashed"},
+		{convert, "", "", exit.OK, "calls of convert had a script error"},
 		{migrate, workload, "", exit.OK, "\nnever ran: internal.mute, migrate\n"},
 		{migrate, workload, "--from v1.lua", exit.Failed, "t.push()\nto repeat it: tidelock sim m.lua " +
 			"--seed 1 --seeds 1 --nodes 1..1 --from v1.lua"},
@@ -67,7 +67,7 @@ func TestTimersBehindManyOthersAreFollowed(t *testing.T) {
 	}
 	words := strings.Fields("--seeds 1 --nodes 1 --faults none --no-shrink m.lua")
 	code, out, err := command(t.Context(), words...)
-	if code != exit.Failed || !strings.Contains(out, "the timer of last crashed") {
+	if code != exit.Failed || !strings.Contains(out, "the timer of last had a script error") {
 		t.Errorf("got %d %s%s", code, out, err)
 	}
 }
@@ -75,7 +75,7 @@ func TestTimersBehindManyOthersAreFollowed(t *testing.T) {
 func TestTimersBesideAScheduleAreFollowedOrNamed(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for days, want := range map[string]string{
-		"90": "the timer of last crashed", "9000": "did not reach: a timer of last",
+		"90": "the timer of last had a script error", "9000": "did not reach: a timer of last",
 	} {
 		script := `return { name = "m", version = 1, schedules = { sweep = { "0 * * * *" } },
   commands = { arm = function() timer.at(ctx.time() + ` + days + ` * 864e5, "last") end },

@@ -25,15 +25,15 @@ func TestDistantTimersAreReachedBesideASchedule(t *testing.T) {
 		"far timers":  beside(`timer.at(ctx.time() + 864e5, "idle")`, minutes),
 	} {
 		t.Run(name, shopCase{commands: arm, fields: fields, test: `t.call("arm")`, code: exit.Failed,
-			want: "7776000000 ms after the end of the test, the timer of last crashed"}.run)
+			want: "7776000000 ms after the end of the test, the timer of last had a script error"}.run)
 	}
 	hourly := beside("", `"0 * * * *"`)
 	for _, c := range []shopCase{
 		{name: "version 8", commands: arm, fields: hourly, test: `t.call("arm")`, flags: "--language 8",
-			code: exit.Failed, want: "the timer of last crashed"},
+			code: exit.Failed, want: "the timer of last had a script error"},
 		{name: "random", commands: arm, fields: hourly, workload: `{ "arm" }`, code: exit.Failed,
 			flags: "--random 5 --run random", want: "t.advance(7776000000)\n0 passed"},
-		{name: "rare schedule", code: exit.Failed, want: "the timer of last crashed",
+		{name: "rare schedule", code: exit.Failed, want: "the timer of last had a script error",
 			fields: `internal = { last = function() error("x") end, sweep = function() end },
 			  schedules = { last = { "0 0 29 2 *" }, sweep = { ` + minutes + ` } }`},
 		{name: "not reached", test: `t.call("arm")`, want: "did not reach a timer of last\n",

@@ -47,12 +47,12 @@ func New(s program.Streams) *cli.Command {
 		Description: "Runs the tests of machines. For bank.lua it runs bank_test.lua; for a\n" +
 			"directory, all *_test.lua in it and below. The default is the current directory. With\n" +
 			"--random N, the workload of each file also runs N random commands: the invariant must\n" +
-			"hold after each, no call and no timer may crash, some command must succeed, and a\n" +
-			"machine restored from a snapshot must behave like one that was not restored. convert\n" +
-			"must accept the rows that the workload writes. With --from, the workload also runs across\n" +
-			"a push from that earlier version. After each test the remaining timers fire. Functions\n" +
-			"that never ran are listed. The exit code is 1 if a test fails, 64 if there is nothing to\n" +
-			"run, and 65 if a script cannot be run.\n\n" +
+			"hold after each, no call and no timer may end in a script error, some command must\n" +
+			"succeed, and a machine restored from a snapshot must behave like one that was not\n" +
+			"restored. convert must accept the rows that the workload writes. With --from, the\n" +
+			"workload also runs across a push from that earlier version. After each test the\n" +
+			"remaining timers fire. Functions that never ran are listed. The exit code is 1 if a test\n" +
+			"fails, 64 if there is nothing to run, and 65 if a script cannot be run.\n\n" +
 			"  tidelock test\n" +
 			"  tidelock test bank.lua --run transfer -v\n" +
 			"  tidelock test bank.lua --coverage\n" +

@@ -87,7 +87,8 @@ func TestUpgrade(t *testing.T) {
 		{name: "forgotten", fields: allCents, flags: upgrade, code: exit.Failed, want: "t.push()\n"},
 		{name: "old rows", fields: `convert = { orders = function(o) o.cents = o.cents+0 return o end }`,
 			flags: upgrade, code: exit.Failed, want: "the push is refused: error: the row"},
-		{name: "old timers", flags: upgrade, code: exit.Failed, want: "the timer of gone crashed",
+		{name: "old timers", flags: upgrade, code: exit.Failed, want: "the timer of gone had a script " +
+			"error",
 			old: shop("1", `id = timer.at(ctx.time() + 1e10, "gone")`, "gone = function() end", "")},
 		{name: "old faults", flags: upgrade, want: "upgrade: 40 ok",
 			old: shop("1", "a = id > 5 and n.x", "", "invariant = function() return false end")},
@@ -121,11 +122,11 @@ func TestTimersAreFollowed(t *testing.T) {
 	const start = `t.call("tick", 0) `
 	for _, c := range []shopCase{
 		{name: "crash", commands: with("n.x"), test: start, code: exit.Failed,
-			want: "259200000 ms after the end of the test, the timer of tick crashed"},
+			want: "259200000 ms after the end of the test, the timer of tick had a script error"},
 		{name: "invariant", commands: with("1"), fields: allCents, test: start, code: exit.Failed,
 			want: "the invariant does not hold"},
 		{name: "expected", commands: with("n.x"), test: start + `t.advance(3e8) t.events("@timer")`},
-		{name: "behind many others", code: exit.Failed, want: "the timer of last crashed",
+		{name: "behind many others", code: exit.Failed, want: "the timer of last had a script error",
 			test: `t.call("arm")`, commands: `last = function() error("x") end,
 			  arm = function() for i = 1, 300 do timer.at(ctx.time() + i, "first") end end,
 			  first = function() timer.at(ctx.time() + 864e5, "last") end`},

@@ -44,5 +44,5 @@ func TimerCrash(e scripting.Event) error {
 }
 
 func timerCrash(command string, f *core.Failure) error {
-	return fmt.Errorf("the timer of %s crashed: %w", command, f)
+	return fmt.Errorf("the timer of %s had a script error: %w", command, f)
 }

@@ -35,19 +35,21 @@ func TestRandomGivesNoFalseComfort(t *testing.T) {
 		`{"later", 5, "refuse"}, {"later", 5, "picky"}`:              nil,
 		`{"guarded", user = "ann"}`:                                  nil,
 
-		`{"add", 1}, {"third"}`: {"third crashed: error: fragile.lua:8: ", " of 100 calls and 0 timers",
+		`{"add", 1}, {"third"}`: {"third had a script error: error: " +
+			"fragile.lua:8: ", " of 100 calls and 0 timers",
 			"reduced to:\n" + strings.Repeat("    t.call(\"add\", 1)\n", 3) + `    t.call("third")`},
-		`{"add", 1}, {"spin"}`:    {"spin crashed: limit: "},
-		`{"add", 1}, {"broken"}`:  {"broken crashed: error: fragile.lua:16: ", `t.query("broken")`},
-		`{"add", 1}, {"ad", 1}`:   {"ad crashed: unknown_command"},
-		`{"add", 1}, {"spin", 1}`: {"spin crashed: bad_arguments"},
+		`{"add", 1}, {"spin"}`: {"spin had a script error: limit: "},
+		`{"add", 1}, {"broken"}`: {"broken had a script error: error: " +
+			"fragile.lua:16: ", `t.query("broken")`},
+		`{"add", 1}, {"ad", 1}`:   {"ad had a script error: unknown_command"},
+		`{"add", 1}, {"spin", 1}`: {"spin had a script error: bad_arguments"},
 		`{"add", -1}`:             {"the invariant returned false"},
 		`{"guarded", true, user = "ann"}`: {"100 of 100 calls",
 			"t.as_user(\"ann\")\n    t.call(\"guarded\", true)"},
-		`{"later", 5, "boom"}`: {"the timer of boom crashed: error: fragile.lua:14: boom",
+		`{"later", 5, "boom"}`: {"the timer of boom had a script error: error: fragile.lua:14: boom",
 			"0 of 100 calls and 100 timers"},
 		`{"later", 864e5, "boom"}`: {"\"boom\")\n    t.advance(864"},
-		`{"later", 5, "exact"}`:    {"the timer of exact crashed: bad_arguments"},
+		`{"later", 5, "exact"}`:    {"the timer of exact had a script error: bad_arguments"},
 		`{"guarded"}`:              {"_test.lua:1: no command", "100 forbidden", `user = "ann"`},
 		`{"refuse"}, {"get"}`:      {"no command", `the first: t.call("refuse"): no: never`},
 		`{"add", "x"}`:             {"no command", "100 bad_arguments"},
@@ -81,7 +83,8 @@ func TestTimerThatCrashesFailsTheTest(t *testing.T) {
 		`t.call("later", 0, "boom")`:                true,
 	} {
 		err := runOne(t, fragile, "return { tests = { x = function(t) "+body+" end } }")
-		if (err != nil) != fails || fails && !strings.Contains(err.Error(), "timer of boom crashed") {
+		if (err != nil) != fails || fails && !strings.Contains(err.Error(), "timer of boom had a "+
+			"script error") {
 			t.Errorf("%s: got %v", body, err)
 		}
 	}

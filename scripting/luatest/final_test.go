@@ -74,8 +74,8 @@ func TestTestsMeetTimeouts(t *testing.T) {
 		{"", `t.equal(t.advance(c.deadline - t.time()), 1) t.equal(t.query("last"), 408)`, ""},
 		{"", `t.advance(50) t.answer(c, 200)`, "is not pending"},
 		{`fail("no")`, `t.advance(50)`, "has timed out, and is held: no"},
-		{`error("bug")`, `pcall(t.advance, 50)`, "ended crashed with the timeout of bank"},
-		{`error("bug")`, ``, "ended crashed with the timeout of bank"},
+		{`error("bug")`, `pcall(t.advance, 50)`, "ended had a script error on the timeout of bank"},
+		{`error("bug")`, ``, "ended had a script error on the timeout of bank"},
 	} {
 		got := outcomeOfTest(c.ended, "", begin+c.body)
 		if !strings.Contains(got, c.want) || c.want == "" && got != "" {

@@ -135,7 +135,8 @@ func (f *File) Random(n int, seed uint64) (Tally, error) {
 		if len(f.services) > 0 {
 			others = fmt.Sprintf(", %d timers and %d answers", t.crashedTimers, t.crashedAnswers)
 		}
-		err = fmt.Errorf("%w\n  %d of %d calls%s crashed: %s", err, t.crashedCalls, n, others, t.tally)
+		err = fmt.Errorf("%w\n  %d of %d calls%s had a script error: "+
+			"%s", err, t.crashedCalls, n, others, t.tally)
 	case f.earlier != nil && t.seeded == 0:
 		return t.tally, f.unseeded()
 	case t.succeeded == 0:

@@ -121,7 +121,8 @@ func (r *run) settle(to int64) error {
 // fault returns the first fault after the clock has moved, with the error of that or nil.
 func (r *run) fault(err error) error {
 	if err = cmp.Or(r.broken, err, r.stoppedConversion()); err == nil && len(r.crashes) > 0 {
-		err = fmt.Errorf("%v\ncrashed timers: %d; a test that expects them reads t.events(%q)",
+		err = fmt.Errorf("%v\n"+
+			"timers with a script error: %d; a test that expects them reads t.events(%q)",
 			r.firstCrash(), len(timerSet{}.add(r.crashes)), timerTopic)
 	}
 	return err

@@ -208,7 +208,8 @@ func CheckAnswer(m *scripting.Machine, command []byte) (outcome string, _ error)
 	}
 	code, message, _ := strings.Cut(held[0].Held, ": ")
 	if f := (&core.Failure{Code: code, Message: message}); IsCrash(f) {
-		err = fmt.Errorf("%s crashed with the answer %d of %s: %w", held[0].Command, held[0].Status,
+		err = fmt.Errorf("%s had a script error on the answer %d of %s: "+
+			"%w", held[0].Command, held[0].Status,
 			held[0].Service, f)
 	}
 	return "held:" + code, err

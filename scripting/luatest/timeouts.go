@@ -15,7 +15,7 @@ func CheckTimeout(c *scripting.OutsideCall, f *core.Failure) (outcome string, _ 
 	case f == nil:
 		return "timed_out", nil
 	case IsCrash(f):
-		return "held:" + f.Code, fmt.Errorf("%s crashed with the timeout of %s: %w", c.Command,
+		return "held:" + f.Code, fmt.Errorf("%s had a script error on the timeout of %s: %w", c.Command,
 			c.Service, f)
 	}
 	return "held:" + f.Code, nil

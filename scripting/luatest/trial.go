@@ -258,7 +258,7 @@ func (t *trial) count(s *step, r core.Result) {
 	}
 	if IsCrash(f) {
 		t.crashedCalls++
-		t.crashed(fmt.Errorf("%s crashed: %w", s.call.Command, f))
+		t.crashed(fmt.Errorf("%s had a script error: %w", s.call.Command, f))
 	}
 }
 

@@ -142,7 +142,7 @@ func (t *trial) rollback() error {
 	t.isEarlier = result.Failure == nil
 	switch broken := w.machine.Invariant(); {
 	case IsCrash(result.Failure):
-		return fmt.Errorf("the rollback crashed: %w", result.Failure)
+		return fmt.Errorf("the rollback had a script error: %w", result.Failure)
 	case result.Failure != nil:
 		t.tally["rollback:"+result.Failure.Code]++
 	case broken == nil || !t.wasSound:

@@ -37,10 +37,10 @@ func statesOf(c *cli.Context, others ...string) []string {
 func New(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "timers", Usage: "list the timers of the script, and resolve those that are held",
-		Description: "A timer is pending until it fires. It is held if its command crashes, or fails\n" +
-			"after it has set a timer. A held timer runs again after 10 s, 1 min, 10 min and 1 h,\n" +
-			"and after each push or rollback. The run of a schedule is also held if it ends by\n" +
-			"fail, and then waits for retry or drop.\n\n" +
+		Description: "A timer is pending until it fires. It is held if its command has a script\n" +
+			"error, or fails after it has set a timer. A held timer runs again after 10 s, 1 min, 10\n" +
+			"min and 1 h, and after each push or rollback. The run of a schedule is also held if it\n" +
+			"ends by fail, and then waits for retry or drop.\n\n" +
 			"  raft-client timers list --held\n" +
 			"  raft-client timers retry 1767225600000-812-0",
 		Subcommands: []*cli.Command{

@@ -11,7 +11,7 @@ import (
 var causeFunctionCrashes = declareCause(cause{
 	name: "function_crashes", severity: Warning, page: "docs/operate/monitor.md#functions",
 	scope: ofMachine, mergeKey: byText, isOfScript: true,
-	meaning: "A function of the script keeps crashing.",
+	meaning: "A function keeps failing with script errors.",
 })
 
 // crashingFunctions detects functions of the running script that keep crashing. It asks every
@@ -31,7 +31,8 @@ func crashingFunctions(v *View) (list []Finding) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(seenBy)) {
 		c := worst[name]
-		f := finding(Warning, causeFunctionCrashes, seenBy[name], "the %s of the script keeps crashing",
+		f := finding(Warning, causeFunctionCrashes, seenBy[name], "the %s keeps failing with script "+
+			"errors",
 			name)
 		f.saw("%d of its last %d calls have ended in an error or at a limit", c.Crashes, c.Calls)
 		f.advise(look("raft-client script logs %s --errors", c.Name).saying("see the errors"),

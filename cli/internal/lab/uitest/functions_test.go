@@ -64,7 +64,7 @@ func TestPageShowsAFunctionThatCrashes(t *testing.T) {
 	b.see("#machine-rows tr:last-child .badge.bad", "^failing$")
 	b.see("#machine-rows tr:last-child .problems", "^function_crashes$")
 	b.see("#nodes h3", "(?i)^"+leader+"$")
-	b.see("#findings", "the command refund of the script keeps crashing")
+	b.see("#findings", "the command refund keeps failing with script errors")
 	b.see("#machine-charts h3", "^Calls Failures Time in the machine$")
 	b.look("named")
 	b.view("functions")

@@ -35,7 +35,8 @@ func TestStatisticsAreForReadersAndLinesForAdmins(t *testing.T) {
 		y.StartGateway(1, 2, 3)
 		y.Pass(time.Second)
 		at := fmt.Sprint(away)
-		y.says("reader", at, "script stats --on-machine noisy", "the command crash keeps crashing")
+		y.says("reader", at, "script stats --on-machine noisy", "the command crash keeps failing with "+
+			"script errors")
 		y.says("reader", at, "script logs --on-machine noisy", "forbidden")
 		y.says("root", at, "script logs say --on-machine noisy", `say: noisy.lua:2: a\u001b[2J\nb`)
 		y.says("root", at, "script logs --errors --on-machine noisy", "error: noisy.lua:3: secret")
