@@ -42,10 +42,11 @@ func yielding() []command {
 			"call a route, with body=, id= or a header"},
 		{"timers", "", 0, 0, false, (*shell).showTimers, "show the timers that fire next"},
 		{"events", "[TOPIC]", 0, 1, false, (*shell).showEvents, "show the newest events"},
-		{"calls", "[SERVICE]", 0, 1, false, (*shell).listCalls, "show the calls to outside services"},
+		{"calls", "[SERVICE]", 0, 1, false, (*shell).listCalls, "show the outgoing requests"},
 		{"answer", "ID STATUS [BODY]", 2, 3, true, (*shell).answer,
-			"answer a call; a service stands for its oldest"},
-		{"services", "[on|off]", 0, 1, true, (*shell).setServices, "let the test file answer calls"},
+			"answer an outgoing request; a service stands for its oldest"},
+		{"services", "[on|off]", 0, 1, true, (*shell).setServices, "let the test file answer outgoing " +
+			"requests"},
 	}
 }
 

@@ -42,9 +42,9 @@ func New(env connect.Env) *cli.Command {
 		Name: "dev", Usage: "try a script at a prompt, on three nodes", ArgsUsage: "[SCRIPT]",
 		Description: "Runs three nodes in this process, with the script or the key-value machine,\n" +
 			"and reads commands: those of the machine, and others that show its state, answer its\n" +
-			"outside calls, kill nodes, cut the network or advance the time. Type help for a list.\n" +
-			"When the script is saved, it is checked, tested and pushed, and the state is kept. The\n" +
-			"data is removed on exit.\n\n" +
+			"outgoing requests, kill nodes, cut the network or advance the time. Type help for a\n" +
+			"list. When the script is saved, it is checked, tested and pushed, and the state is kept.\n" +
+			"The data is removed on exit.\n\n" +
 			"With --endpoints on the command line, the prompt connects to that cluster and starts\n" +
 			"in read-only mode.\n\n" +
 			"  tidelock dev shop.lua\n" +
@@ -109,7 +109,7 @@ func (o *Options) readWebhooks(path string) (err error) {
 		var services []string
 		o.Webhooks, services, err = node.Webhooks(path)
 		for _, name := range services {
-			fmt.Fprintf(o.Err, "warning: [service.%s] is not used: dev sends no outside calls; answer "+
+			fmt.Fprintf(o.Err, "warning: [service.%s] is not used: dev sends no outgoing requests; answer "+
 				"them at the prompt, or run tidelock up\n", name)
 		}
 	}

@@ -156,6 +156,7 @@ func (s *shell) findCall(ctx context.Context, word string) (string, error) {
 			return calls[0].ID, nil
 		}
 	}
-	return "", exit.Usagef("there is no call %.80q, nor a call to a service of that name; see calls",
+	return "", exit.Usagef("there is no outgoing request %.80q, nor a request to a service of that "+
+		"name; see calls",
 		word)
 }

@@ -63,7 +63,7 @@ func (r *run) answers() []lua.Value {
 		id = call.Field("id")
 	}
 	if !id.IsString() {
-		r.raise("t.answer: the call must be one of t.calls(), or its id, got %s", r.shown(r.arg(0)))
+		r.raise("t.answer: the request must be one of t.calls(), or its id, got %s", r.shown(r.arg(0)))
 	}
 	c := r.pending(id.Text())
 	status := r.checkStatus(&c, r.arg(1))
@@ -81,10 +81,10 @@ func (r *run) answers() []lua.Value {
 	command := scripting.EncodeAnswerWith(id.Text(), status, body, headers)
 	wasPending := r.enter("t.answer", command)
 	if !wasPending.Truth() {
-		r.raise("t.answer: the call %s is not pending", id.Text())
+		r.raise("t.answer: the request %s is not pending", id.Text())
 	}
 	for _, c := range r.calls(scripting.CallsQuery{IsHeld: true, IDs: []string{id.Text()}}) {
-		r.raise("t.answer: the call is held: %s", c.Held)
+		r.raise("t.answer: the request is held: %s", c.Held)
 	}
 	return nil
 }

@@ -53,16 +53,16 @@ func (r *run) checkStatus(c *scripting.OutsideCall, v lua.Value) int {
 	switch {
 	case isStatus && r.suite.file.isFinal(c.Service, status):
 	case isStatus && (!c.Request.IsZero() || status == 407 || status == 421 || status == 425):
-		advice := "Give the call a deadline with within"
+		advice := "Give the request a deadline with within"
 		if c.Deadline != 0 {
-			advice = "Let the call time out with t.advance"
+			advice = "Let the request time out with t.advance"
 		}
-		r.warn("t.answer: a node does not give the status %d to the script, but sends the call again. "+
-			"%s, or list %[1]d in final, both in [service.%[3]s] and in this file", status, advice,
+		r.warn("t.answer: a node does not give the status %d to the script, but sends the request "+
+			"again. %s, or list %[1]d in final, both in [service.%[3]s] and in this file", status, advice,
 			c.Service)
 	default:
 		r.raise("t.answer: the status must be 2xx, 303, 304, or 4xx other than 401, 403, 408, 409 and "+
-			"429, got %s; after others a call is sent again", r.shown(v))
+			"429, got %s; after others a request is sent again", r.shown(v))
 	}
 	return status
 }

@@ -35,7 +35,8 @@ func outcomeOfTest(ended, fields, body string) (outcome string) {
 
 func TestWarningAdvisesADeadlineOnlyWithoutOne(t *testing.T) {
 	for within, want := range map[string]string{
-		"nil": "Give the call a deadline with within", "5000": "Let the call time out with t.advance",
+		"nil": "Give the request a deadline with within", "5000": "Let the request time out with " +
+			"t.advance",
 	} {
 		got := outcomeOfTest("", "", `t.call("request", `+within+`) t.answer(t.calls()[1], 500)`)
 		if want += ", or list 500 in final, both in [service.bank]"; !strings.Contains(got, want) {

@@ -29,7 +29,7 @@ func (w *world) timedOut(c *scripting.OutsideCall, f *core.Failure) {
 		w.timeouts = append(w.timeouts, outcome)
 	}
 	if f != nil && w.heldTimeout == nil {
-		w.heldTimeout = fmt.Errorf("the call %s has timed out, and is held: %w", c.ID, f)
+		w.heldTimeout = fmt.Errorf("the request %s has timed out, and is held: %w", c.ID, f)
 	}
 }
 

@@ -25,10 +25,10 @@ func TestCallsAndVersionsInTests(t *testing.T) {
 		 t.equal({ c.body, c.command }, { '{"k":7}', "settled" })
 		 t.answer(c, 200, { v = 1 }) t.equal(t.query("get", 7), { v = 1 })
 		 t.equal(t.calls(), {})`: "got 7",
-		`t.call("pay", 7) t.answer(t.calls()[1], 200, "{")`: "the call is held: error: m.lua:9",
-		`t.call("pay", 7) t.answer(t.calls()[1], 303, "{")`: "the call is held: error: m.lua:9",
-		`t.call("pay", 7) t.answer(t.calls()[1], 425, "{")`: "the call is held: error: m.lua:9",
-		`t.call("pay", 7) t.answer(t.calls()[1], 500)`:      "after others a call is sent again",
+		`t.call("pay", 7) t.answer(t.calls()[1], 200, "{")`: "the request is held: error: m.lua:9",
+		`t.call("pay", 7) t.answer(t.calls()[1], 303, "{")`: "the request is held: error: m.lua:9",
+		`t.call("pay", 7) t.answer(t.calls()[1], 425, "{")`: "the request is held: error: m.lua:9",
+		`t.call("pay", 7) t.answer(t.calls()[1], 500)`:      "after others a request is sent again",
 		`t.start("v1.lua") t.call("fill", 1, 1) t.push() t.call("fill", 1, "x")
 		 t.step() t.rollback()`: "t.step: a conversion has stopped",
 		`t.calls("bnak")`: "want a service of the script",

@@ -260,7 +260,7 @@ func (r allOutcome) writeSteps(b *strings.Builder) {
 		b.WriteString("  on a host of the original, a copy needs other ports: plan with --addresses\n")
 	}
 	if r.IsCopy {
-		b.WriteString("  give the copy another --backup, or none; its outside calls stay paused\n")
+		b.WriteString("  give the copy another --backup, or none; its outgoing requests stay paused\n")
 	} else {
 		b.WriteString("  raft-client calls resume, for each machine that calls services\n")
 	}

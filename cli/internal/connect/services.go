@@ -46,7 +46,7 @@ func (o Options) warnOfServices(
 			for _, name := range called[m.Group] {
 				if m.To == r.ID && g != nil && r.Group != nil && !Serves(r.Node.Status, name, g.Name) {
 					quote.Fprintf(o.Err, "warning: machine %s calls the service %s, and the configuration of "+
-						"node %d has no [service.%[2]s]: these calls wait while it leads\n", g.Name, name, r.ID)
+						"node %d has no [service.%[2]s]: these requests wait while it leads\n", g.Name, name, r.ID)
 				}
 			}
 		}

@@ -249,9 +249,9 @@ func (r *RestoreRequest) load(snapshots core.Snapshots, done *Restored) error {
 // The notes about outside calls after a restore; see outbox.IsPaused.
 const (
 	// PausedNote is for a state that has Restored.HasCalls.
-	PausedNote = "calls to outside services are paused, so that none is sent twice; check " +
+	PausedNote = "outgoing requests are paused, so that none is sent twice; check " +
 		"raft-client calls list, then run raft-client calls resume"
 	// CallsNote is for a state that was not loaded.
-	CallsNote = "if a restored script calls outside services, those calls are paused until " +
+	CallsNote = "if a restored script makes outgoing requests, they are paused until " +
 		"raft-client calls resume; do not resume them while the original runs"
 )

@@ -42,7 +42,7 @@ const (
 func startServices() (*services, error) {
 	l, err := net.Listen("tcp", net.JoinHostPort(defaults.Bind, "0"))
 	if err != nil {
-		return nil, fmt.Errorf("listen for calls to services: %w", err)
+		return nil, fmt.Errorf("listen for outgoing requests: %w", err)
 	}
 	s := &services{address: l.Addr().String(), changed: make(chan struct{})}
 	s.server = &http.Server{Handler: s, ReadHeaderTimeout: time.Minute}

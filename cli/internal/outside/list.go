@@ -53,10 +53,10 @@ type listed struct {
 
 func listCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "list", Usage: "list held and pending outside calls", ArgsUsage: "[SERVICE]",
-		Description: "KEY is the Idempotency-Key that the service gets. With --output json, each call\n" +
-			"is a line, with its whole body and answer. ATTEMPTS counts the failed attempts of the\n" +
-			"current leader, and LAST is the outcome of the last one.\n\n" +
+		Name: "list", Usage: "list held and pending outgoing requests", ArgsUsage: "[SERVICE]",
+		Description: "KEY is the Idempotency-Key that the service gets. With --output json, each\n" +
+			"request is a line, with its whole body and answer. ATTEMPTS counts the failed attempts\n" +
+			"of the current leader, and LAST is the outcome of the last one.\n\n" +
 			"  raft-client calls list\n" +
 			"  raft-client calls list payments --output json\n" +
 			"  raft-client calls list --on-machine 'tenant-*'",
@@ -105,7 +105,7 @@ func noteOfPause(ctx context.Context, o connect.Options, s *connect.Session) {
 	status, err := s.Status(ctx)
 	isPaused := func(s core.ServiceStatus) bool { return s.IsPaused }
 	if err == nil && slices.ContainsFunc(status.Services, isPaused) {
-		fmt.Fprintln(o.Err, "the machine is paused, and sends no calls before calls resume")
+		fmt.Fprintln(o.Err, "the machine is paused, and sends no outgoing requests before calls resume")
 	}
 }
 
@@ -195,8 +195,8 @@ func describe(c *scripting.OutsideCall, attempts map[string]core.FailingCall) (l
 		l.State = "held"
 	}
 	if c.Held != "" && c.Status == 0 && !c.IsForbidden() { // the stored reason is replicated state
-		l.Reason += ": the service may have executed it and forgotten its key; look it up there, " +
-			"then answer or retry it"
+		l.Reason += ": the service may have executed it and forgotten its idempotency key; look it up " +
+			"there, then answer or retry it"
 	}
 	if c.IsTimeout {
 		last = "timeout"

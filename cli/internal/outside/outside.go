@@ -20,9 +20,10 @@ import (
 // New returns the group.
 func New(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "calls", Usage: "list and resolve the calls of the script to outside services",
-		Description: "A call is pending until its answer is applied. It is held if it has no final\n" +
-			"answer before the service forgets its key, or if its command fails.\n\n" +
+		Name: "calls", Usage: "list and resolve the outgoing requests of the script",
+		Description: "An outgoing request is pending until its answer is applied. It is held if it\n" +
+			"has no final answer before the service forgets its idempotency key, or if its command\n" +
+			"fails.\n\n" +
 			"  raft-client calls list\n" +
 			"  raft-client calls retry payments:812-1\n" +
 			"  raft-client calls resume",
@@ -34,15 +35,16 @@ func New(env connect.Env) *cli.Command {
 
 func retryCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "retry", Usage: "retry held calls", ArgsUsage: "ID...",
-		Description: "If the command of the call has failed, it runs again with the same answer.\n" +
-			"Otherwise the call is sent again, with its key and under a new id. A service that has\n" +
-			"forgotten the key may carry it out twice. No call is sent after its deadline.\n\n" +
+		Name: "retry", Usage: "retry held requests", ArgsUsage: "ID...",
+		Description: "If the command that takes the answer has failed, it runs again with the same\n" +
+			"answer. Otherwise the request is sent again, with its idempotency key and under a new\n" +
+			"id. A service that has forgotten the key may carry it out twice. No request is sent\n" +
+			"after its deadline.\n\n" +
 			"  raft-client calls retry payments:812-1 payments:815-1\n" +
 			"  raft-client calls retry --service payments\n" +
 			"  raft-client calls retry --service payments --on-machine 'tenant-*'",
 		Flags: append(connect.MachineFlags(), &cli.StringFlag{
-			Name: "service", Usage: "retry all held calls to the service with this `NAME`",
+			Name: "service", Usage: "retry all held requests to the service with this `NAME`",
 		}),
 		Action: connect.Action(env.TakingPatterns(), 0, maxIDs, retry),
 	}
@@ -58,10 +60,10 @@ func retry(c *cli.Context, o connect.Options) error {
 
 func answerCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "answer", Usage: "supply the answer to a held call",
+		Name: "answer", Usage: "supply the answer to a held request",
 		ArgsUsage: "ID STATUS [BODY]",
-		Description: "Runs the command of the call with this answer. If that fails, the call\n" +
-			"stays held.\n\n" +
+		Description: "Gives this answer to the command that waits for it. If the command fails, the\n" +
+			"request stays held.\n\n" +
 			`  raft-client calls answer payments:812-1 200 '{"charge":"ch_1"}'`,
 		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 2, 3, func(c *cli.Context, o connect.Options) error {
@@ -91,13 +93,13 @@ func ParseStatus(text string) (int, error) {
 
 func dropCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "drop", Usage: "delete calls without running their commands", ArgsUsage: "ID...",
-		Description: "The service may have carried out the call, or may be doing so.\n\n" +
+		Name: "drop", Usage: "delete requests without running their commands", ArgsUsage: "ID...",
+		Description: "The service may have carried out the request, or may be doing so.\n\n" +
 			"  raft-client calls drop payments:812-1 payments:815-1\n" +
 			"  raft-client calls drop --service payments --held",
 		Flags: append(connect.MachineFlags(), &cli.StringFlag{
-			Name: "service", Usage: "drop all held and pending calls to the service with this `NAME`",
-		}, &cli.BoolFlag{Name: "held", Usage: "with --service, keep the pending calls"}),
+			Name: "service", Usage: "drop all held and pending requests to the service with this `NAME`",
+		}, &cli.BoolFlag{Name: "held", Usage: "with --service, keep the pending requests"}),
 		Action: connect.Action(env, 0, maxIDs, func(c *cli.Context, o connect.Options) error {
 			chosen := selection{c.Args().Slice(), c.String("service"), c.Bool("held")}
 			if chosen.onlyHeld && chosen.service == "" {

@@ -66,7 +66,7 @@ func listAll(ctx context.Context, o connect.Options, service string) error {
 // after a call that is refused.
 func (c selection) retryAll(ctx context.Context, o connect.Options) error {
 	if len(c.ids) > 0 || c.service == "" {
-		return exit.Usagef("with a pattern, give --service NAME; the id of a call is for one machine")
+		return exit.Usagef("with a pattern, give --service NAME; the id of a request is for one machine")
 	}
 	work := func(m *fleet.Machine, o connect.Options, s *connect.Session) (refused error) {
 		ids, err := c.resolve(ctx, s)
@@ -80,7 +80,7 @@ func (c selection) retryAll(ctx context.Context, o connect.Options) error {
 			case err == nil:
 				retried++
 			case !ok || core.IsDenied(err):
-				return fmt.Errorf("call %s: %w", id, err)
+				return fmt.Errorf("request %s: %w", id, err)
 			case f.Code != scripting.NoCall: // else it has ended since
 				refused = cmp.Or[error](refused, &core.Failure{Code: f.Code, Message: id + ": " + f.Message})
 			}

@@ -23,16 +23,17 @@ const codeOriginalRuns = "original_runs"
 
 func resumeCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "resume", Usage: "let a restored or recovered machine send calls",
-		Description: "A restored or recovered machine sends no calls, because its timers and commands\n" +
-			"may repeat what the original has done. The command refuses while the original runs in\n" +
-			"this cluster, or another copy sends calls here. It cannot see other clusters. Calls from\n" +
-			"the backup keep their keys; calls that were made since have new ones. See calls list.\n\n" +
+		Name: "resume", Usage: "let a restored or recovered machine send outgoing requests",
+		Description: "A restored or recovered machine sends no outgoing requests, because its timers\n" +
+			"and commands may repeat what the original has done. The command refuses while the\n" +
+			"original runs in this cluster, or another copy sends requests here. It cannot see other\n" +
+			"clusters. Requests from the backup keep their idempotency keys; requests that were made\n" +
+			"since have new keys. See calls list.\n\n" +
 			"  raft-client calls resume\n" +
 			"  raft-client calls resume --on-machine 'tenant-*'",
 		Flags: append(connect.MachineFlags(), &cli.BoolFlag{
 			Name: "force", DisableDefaultText: true,
-			Usage: "resume although the original or another copy runs, so both may send a call",
+			Usage: "resume although the original or another copy runs, so both may send a request",
 		}),
 		Action: connect.Action(env.TakingPatterns(), 0, 0, func(c *cli.Context, o connect.Options) error {
 			r := &resumer{isForced: c.Bool("force"), related: fleet.NewLock()}
@@ -189,12 +190,12 @@ func (r relative) check(
 	case r.isOriginal:
 		text = "is a copy of machine " + r.name + ", which runs in this cluster"
 	case !s.IsPaused:
-		text = "has the same origin as machine " + r.name + ", which sends calls"
+		text = "has the same origin as machine " + r.name + ", which sends outgoing requests"
 	case r.lineage.has(sentIn) && r.lineage.since(s.PausedFrom) < r.lineage.since(sentIn):
-		text = "has the same origin as machine " + r.name + ", which has sent calls later"
+		text = "has the same origin as machine " + r.name + ", which has sent outgoing requests later"
 	default:
 		return nil
 	}
 	return &core.Failure{Code: codeOriginalRuns, Message: fmt.Sprintf("machine %s %s, so a service "+
-		"could get each call twice; to resume anyway, add --force", machine, text)}
+		"could get each request twice; to resume anyway, add --force", machine, text)}
 }

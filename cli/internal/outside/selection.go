@@ -29,7 +29,7 @@ func (c selection) operate(
 ) error {
 	switch {
 	case (len(c.ids) == 0) == (c.service == ""):
-		return exit.Usagef("give either the ids of calls or --service NAME")
+		return exit.Usagef("give either the ids of requests or --service NAME")
 	case len(c.ids) == 1:
 		return operate(ctx, o, encode(c.ids[0]))
 	}
@@ -37,14 +37,14 @@ func (c selection) operate(
 	err := o.With(func(s *connect.Session) error {
 		ids, err := c.resolve(ctx, s)
 		if err == nil && len(ids) == 0 {
-			quote.Fprintf(o.Err, "the service %s has no such calls\n", c.service)
+			quote.Fprintf(o.Err, "the service %s has no such requests\n", c.service)
 		}
 		for _, id := range ids {
 			err := command(ctx, o, s, encode(id), id)
 			switch f, ok := errors.AsType[*core.Failure](err); {
 			case err == nil, ok && f.Code == scripting.NoCall && c.service != "": // it has ended since
 			case !ok || core.IsDenied(err):
-				return fmt.Errorf("call %s: %w", id, err)
+				return fmt.Errorf("request %s: %w", id, err)
 			default:
 				err = o.Report(&core.Failure{Code: f.Code, Message: id + ": " + f.Message}, 0)
 				if refused == nil {

@@ -306,7 +306,7 @@ func (r *Runner) logFailure(request Request, response Response) {
 		return
 	}
 	r.logged[request.Service] = time.Now()
-	r.log.Warn("an outside call has failed, and will be sent again", "service", request.Service,
+	r.log.Warn("an outgoing request has failed, and will be sent again", "service", request.Service,
 		"key", request.Key, "outcome", response.String())
 }
 

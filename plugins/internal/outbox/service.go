@@ -134,7 +134,7 @@ func (s *Service) Close() { (&http.Client{Transport: s.client}).CloseIdleConnect
 // the file has had some again.
 func (s *Service) WarnOfHeaders(log *slog.Logger, name string) {
 	if lacks := s.lacksHeaders.Load(); !s.hasWarned.Swap(lacks) && lacks {
-		log.Warn("headers_file has no headers, so calls are sent without its credentials",
+		log.Warn("headers_file has no headers, so requests are sent without its credentials",
 			"service", name, "file", s.config.HeadersFile)
 	}
 }

@@ -58,7 +58,7 @@ func (v *View) isCurrent(r *Replica, c core.CrashingFunction) bool {
 var causeCallFails = declareCause(cause{
 	name: "call_fails", severity: Warning, page: "docs/scripts/services.md",
 	scope:   ofMachine,
-	meaning: "One call keeps failing, while others succeed.",
+	meaning: "One outgoing request keeps failing, while others succeed.",
 })
 
 // failingCalls detects outside calls that keep failing, unless all calls to their service do.
@@ -73,17 +73,18 @@ func failingCalls(v *View) (list []Finding) {
 			continue
 		}
 		f := finding(Warning, causeCallFails, []*Replica{v.Leader},
-			"the call %s to the service %s keeps failing", c.ID, s.Name)
+			"the request %s to the service %s keeps failing", c.ID, s.Name)
 		f.saw("%s; no final answer for %v, after %s of node %d", c.Outcome, failing.Round(time.Second),
 			count(c.Attempts, "attempt"), v.Leader.ID)
 		if s.Failing > 1 {
-			f.saw("%d of %s have failed", s.Failing, count(s.Pending, "pending call"))
+			f.saw("%d of %s have failed", s.Failing, count(s.Pending, "pending request"))
 		}
-		f.advise(look("raft-client calls list %s", s.Name).saying("see the call"),
-			do(actFixService, "have the service give it a final answer; it is held when its key gets old"))
+		f.advise(look("raft-client calls list %s", s.Name).saying("see the request"),
+			do(actFixService, "have the service give it a final answer; it is held when its idempotency "+
+				"key gets old"))
 		f.adviseIf(when(ifChosen, nil, "the script can do without its answer"),
-			do(actDecideCalls, "delete the call with raft-client calls drop; the service may have carried "+
-				"it out"))
+			do(actDecideCalls, "delete the request with raft-client calls drop; the service may have "+
+				"carried it out"))
 		list = append(list, f)
 	}
 	return list

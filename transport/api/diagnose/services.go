@@ -19,12 +19,12 @@ var (
 	causeCallsFail = declareCause(cause{
 		name: "calls_fail", severity: Warning, page: "docs/scripts/services.md",
 		scope: ofMachine, mergeKey: byText,
-		meaning: "The calls to a service keep failing, or wait for its `Retry-After`.",
+		meaning: "The requests to a service keep failing, or wait for its `Retry-After`.",
 	})
 	causeCallsHeld = declareCause(cause{
 		name: "calls_held", severity: Warning, page: "docs/scripts/services.md",
 		scope:   ofMachine,
-		meaning: "Calls are held, and wait for your decision.",
+		meaning: "Outgoing requests are held, and wait for your decision.",
 	})
 )
 
@@ -36,7 +36,7 @@ func services(v *View) (list []Finding) {
 	leader, all := []*Replica{v.Leader}, v.Leader.Node.Status.Services
 	if slices.ContainsFunc(all, func(s core.ServiceStatus) bool { return s.IsPaused && isUsed(s) }) {
 		f := finding(Warning, causeCallsPaused, leader, "the machine was restored or recovered, and "+
-			"sends no calls to outside services")
+			"sends no outgoing requests")
 		f.adviseIf(when(ifChosen, nil, "the original no longer runs, in this cluster or another"),
 			look("raft-client calls list").saying("see which the original may have sent"),
 			run("raft-client calls resume"))
@@ -47,9 +47,10 @@ func services(v *View) (list []Finding) {
 			list = append(list, *f)
 		}
 		if failing := time.Duration(s.FailingMS) * time.Millisecond; failing >= failingFor {
-			f := finding(Warning, causeCallsFail, leader, "calls to the service %s fail", s.Name)
+			f := finding(Warning, causeCallsFail, leader, "requests to the service %s fail", s.Name)
 			f.saw("%s; for %v, %d pending", s.Error, failing.Round(time.Second), s.Pending)
-			f.advise(do(actFixService, "check the service, and [service.%s] on node %d; calls are repeated",
+			f.advise(do(actFixService, "check the service, and [service.%s] on node %d; the requests are "+
+				"retried",
 				s.Name, v.Leader.ID))
 			list = append(list, f)
 		}
@@ -58,7 +59,7 @@ func services(v *View) (list []Finding) {
 		}
 		if s.Held > s.Forbidden {
 			f := finding(Warning, causeCallsHeld, leader, "the service %s has %s", s.Name,
-				count(s.Held-s.Forbidden, "held call"))
+				count(s.Held-s.Forbidden, "held request"))
 			f.advise(look("raft-client calls list").saying("see which the service may have executed"),
 				do(actDecideCalls, "for each, run raft-client calls retry, calls answer or calls drop"))
 			list = append(list, f)
@@ -90,7 +91,7 @@ func (v *View) missingService(s core.ServiceStatus) *Finding {
 		"configuration of %s lacks it",
 		s.Name, count(len(about), "node"))
 	for _, r := range about {
-		f.saw("node %d sends no such calls while it leads", r.ID)
+		f.saw("node %d sends no requests to it while it leads", r.ID)
 	}
 	if s.Machines != "" {
 		f.advise(do(actReconfigure, "give these nodes a [service.%s] whose key machines lists this "+

@@ -107,7 +107,7 @@ func transferDuringOutage(t *testing.T, h hosting, p *lossyProxy, via string) {
 	want("after the outage", "sum 100, status 0")
 	o := operator(h)
 	o.says("1", "calls list --on-machine a", "the service may have executed it")
-	o.says("1", "cluster why", "1 held call")
+	o.says("1", "cluster why", "1 held request")
 
 	p.loses.Store(true)
 	o.says("1", "calls retry --service b --on-machine a", "OK")

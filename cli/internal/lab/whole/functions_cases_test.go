@@ -83,15 +83,15 @@ func TestCallsAreRetriedAndDroppedTogether(t *testing.T) {
 		}
 		hold(ids[:4]...)
 		o := operator(h)
-		o.says("1", "calls drop", "either the ids of calls or --service")
+		o.says("1", "calls drop", "either the ids of requests or --service")
 		o.says("1", "calls drop bank:1-1 "+ids[0], "call="+ids[0]) // after the refusal of the first
 		o.says("1", "calls retry "+ids[1]+" "+ids[4], ids[4]+" is not held")
 		o.says("1", "calls retry --service bank", "call="+ids[3]+" id=bank:")
-		o.says("1", "calls drop --service bank --held", "has no such calls")
+		o.says("1", "calls drop --service bank --held", "has no such requests")
 		h.Pass(time.Second)
 		o.says("1", "calls list", "status 503")
 		o.says("1", "calls drop --service bank", "call="+ids[4])
-		o.says("1", "calls drop --service bank", "has no such calls")
+		o.says("1", "calls drop --service bank", "has no such requests")
 	})
 }
 

@@ -41,7 +41,7 @@ func TestCopyIsNotResumedBesideItsOriginal(t *testing.T) {
 
 		h.drop("a")
 		resume("moment", "OK")
-		resume("url", "has the same origin as machine moment, which sends calls")
+		resume("url", "has the same origin as machine moment, which sends outgoing requests")
 		resume("url --force", "OK")
 		resume("url", "OK") // it is no longer paused
 	})
@@ -82,10 +82,11 @@ func TestCopiesStayRelatedThroughRestoresOfTheCluster(t *testing.T) {
 				f.Pass(2 * time.Second)
 				o.says("1", "cluster why", "calls resume --on-machine '*'")
 				o.says("1", "calls resume --on-machine copy-1", "is a copy of machine t-1")
-				o.says("1", "calls resume --on-machine copy-2", "machine t-2, which has sent calls later")
+				o.says("1", "calls resume --on-machine copy-2", "machine t-2, which has sent outgoing "+
+					"requests later")
 			}
 			o.says("1", "calls resume --on-machine *", "5 machines: 3 changed, 2 failed")
-			o.says("1", "calls resume --on-machine copy-2", "machine t-2, which sends calls")
+			o.says("1", "calls resume --on-machine copy-2", "machine t-2, which sends outgoing requests")
 			o.says("1", "calls resume", "for other machines, add --on-machine")
 		})
 	}
