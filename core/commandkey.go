@@ -16,7 +16,7 @@ type CommandKey struct {
 const MaxKeyLength = 255
 
 // ErrCommandKey is returned by CommandKey.AppendBinary for a key that is empty or too long.
-var ErrCommandKey = errors.New("core: invalid key of a command")
+var ErrCommandKey = errors.New("core: invalid idempotency key")
 
 // commandKeyMark distinguishes the data of an entry with a key from that of a session. It is long
 // because version 0.1 appended whatever a client sent as a session to the log, and rejected it on

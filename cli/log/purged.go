@@ -188,7 +188,8 @@ func (p purged) printPlan(w io.Writer) error {
 		return err
 	}
 	_, err := fmt.Fprintln(w, "Nothing was removed. With --confirm, none of this can be undone any "+
-		"more.\nBackups, kept events, and the results that sessions and keys keep for an hour stay.")
+		"more.\nBackups, kept events, and the results that sessions and idempotency keys keep for an "+
+		"hour stay.")
 	return err
 }
 

@@ -102,8 +102,8 @@ var definitions = []definition{
 
 	{"sessions", gauge, "", "Client sessions, of the machine with the most."},
 	{"sessions_limit", gauge, "", "Session limit; beyond it, sessions are evicted."},
-	{"idempotency_keys", gauge, "", "Remembered command keys, of the machine with the most."},
-	{"idempotency_keys_limit", gauge, "", "Key limit, beyond which new keys are refused."},
+	{"idempotency_keys", gauge, "", "Remembered idempotency keys, of the machine with the most."},
+	{"idempotency_keys_limit", gauge, "", "Limit beyond which new idempotency keys are refused."},
 	{"kept_bytes", gauge, "table", "Size of the `keys` or `sessions` of all machines."},
 
 	{"script_commands_total", counter, "command", "Calls of a Lua command."},

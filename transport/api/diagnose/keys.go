@@ -29,13 +29,14 @@ func keysLow(v *View) []Finding {
 		f.saw("the keys of all machines on node %d have %d KiB, and there is %s for %d KiB",
 			v.Leader.ID, k.NodeBytes>>10, resource, k.MaxNodeBytes>>10)
 	}
-	f.advise(do(actFixScript, "send a key only where the caller needs its own: the clients for Go, "+
-		"Python and JavaScript apply commands once by sessions, which keep no confirmed result"))
+	f.advise(do(actFixScript, "send an idempotency key only where the caller needs its own: the "+
+		"clients for Go, Python and JavaScript apply commands once by sessions, which keep no "+
+		"confirmed result"))
 	if k.MaxCount == 0 {
 		f.adviseIf(when(ifChosen, nil, "the keys are needed"),
-			do(actFixScript, "return smaller results from commands that have a key"))
+			do(actFixScript, "return smaller results from commands that have an idempotency key"))
 	}
 	f.adviseIf(when(ifChosen, nil, "the load has passed"),
-		do(actWait, "wait: keys expire after an hour"))
+		do(actWait, "wait: idempotency keys expire after an hour"))
 	return []Finding{f}
 }

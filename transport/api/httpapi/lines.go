@@ -209,7 +209,7 @@ func (l *line) read(data []byte, kinds []lineKind) error {
 		}
 	}
 	if l.number != 0 && l.options.Key != "" {
-		return api.Malformed("a command has a seq or a key, not both")
+		return api.Malformed("a command has a seq or an idempotency key, not both")
 	}
 	if l.kind == commandLine && l.name == reserved.Withdraw && (l.number == 0 || len(members) > 1) {
 		return api.Malformed("%s takes a seq and nothing else", l.name)

@@ -834,7 +834,7 @@ var Problem = class {
 var isProgress = (answer2) => !(answer2 instanceof Problem && (answer2.isTransient || answer2.isEarly));
 function lost(url, error) {
   const cause = error?.cause ?? error;
-  const remedy = isOfOtherAuthority(cause) ? "; set NODE_EXTRA_CA_CERTS to the ca.pem of the node's authority" : "";
+  const remedy = isOfOtherAuthority(cause) ? "; set NODE_EXTRA_CA_CERTS to the node's CA certificate, ca.pem" : "";
   const message = `${url}: ${String(cause)}${remedy}`;
   const problem = new Problem("no_answer", message, outcomeOfLoss(error));
   problem.wasIdle = wasIdle(error);
@@ -2415,7 +2415,7 @@ var Calls = class {
   async drop(machine, options) {
     const key = options.key ?? void 0;
     if (key !== void 0 && !new RegExp(`^${DROP_KEY}[!-~]+$`).test(key)) {
-      throw new TypeError(`key must be that of an Unknown of dropMachine, got "${key}"`);
+      throw new TypeError(`key must come from an Unknown of dropMachine, got "${key}"`);
     }
     const limit = this.limitOf(options, 0);
     try {
@@ -2539,12 +2539,14 @@ var Calls = class {
   }
   setKey(call, key) {
     if (!/^[!-~]{1,255}$/.test(key)) {
-      throw new TypeError(`a key is 1 to 255 ASCII characters without spaces, got "${key}"`);
+      throw new TypeError(
+        `an idempotency key is 1 to 255 ASCII characters without spaces, got "${key}"`
+      );
     }
     call.ticket = ticketIn(key);
     const own = call.ticket && keyOf(call.ticket, digestOf(call.name, call.args));
     if (key.startsWith(SESSION_KEY) && key !== own) {
-      const message = "the key is that of another command or other arguments, which may have been applied; repeat that call as it was";
+      const message = "the idempotency key belongs to another command or other arguments, which may have been applied; repeat that call as it was";
       throw new Refused({ error: "key_reused", message }, key);
     }
     call.key = call.ticket ? void 0 : key;
@@ -2618,7 +2620,7 @@ function waitOf(options) {
   if (options === void 0)
     return 0;
   if (typeof options !== "object")
-    throw new TypeError("pass a key as { key }");
+    throw new TypeError("pass an idempotency key as { key }");
   checkOptions("call", options, CALL_OPTIONS);
   const wait = options?.wait ?? 0;
   if (!(wait >= 0 && wait <= MAX_WAIT_SECONDS)) {
@@ -3513,7 +3515,7 @@ var needsTicket = ({ call }) => call.kind === "command" && call.key === void 0 &
 function markSent(attempt) {
   if (admit(attempt.call))
     return attempt.isSent = true;
-  const message = "an attempt may have been applied, and the cluster may have forgotten its key; read the state before a repetition";
+  const message = "an attempt may have been applied, and the cluster may have forgotten its idempotency key; read the state before a repetition";
   answer(attempt, new Problem("key_forgotten", message, "unsent", 410));
   return false;
 }

@@ -41,8 +41,8 @@ func TestSDKCalls(t *testing.T) {
 			d.want(keyed, "5")
 			keyed.Args = []any{name}
 			d.want(keyed, "Refused key_reused")
-			d.want(add.with("key", ""), "invalid a key is")
-			d.want(add.with("key", "заказ"), "invalid a key is")
+			d.want(add.with("key", ""), "invalid an idempotency key is")
+			d.want(add.with("key", "заказ"), "invalid an idempotency key is")
 
 			d.want(count.with("read", "stale").with("at_least", 2), "5")
 			d.want(count.with("read", "bounded").with("max_stale", 2.5), "5")

@@ -112,7 +112,7 @@ export const isProgress = (answer: Answer): boolean =>
 export function lost(url: string, error: unknown): Problem {
   const cause = (error as { cause?: unknown } | undefined)?.cause ?? error;
   const remedy = isOfOtherAuthority(cause)
-    ? "; set NODE_EXTRA_CA_CERTS to the ca.pem of the node's authority"
+    ? "; set NODE_EXTRA_CA_CERTS to the node's CA certificate, ca.pem"
     : "";
   const message = `${url}: ${String(cause)}${remedy}`;
   const problem = new Problem("no_answer", message, outcomeOfLoss(error));

@@ -122,7 +122,7 @@ export class Calls {
   async drop(machine: Machine, options: DropOptions): Promise<boolean> {
     const key = options.key ?? undefined;
     if (key !== undefined && !new RegExp(`^${DROP_KEY}[!-~]+$`).test(key)) {
-      throw new TypeError(`key must be that of an Unknown of dropMachine, got "${key}"`);
+      throw new TypeError(`key must come from an Unknown of dropMachine, got "${key}"`);
     }
     const limit = this.limitOf(options, 0);
     try {
@@ -245,13 +245,14 @@ export class Calls {
 
   private setKey(call: Call, key: string): void {
     if (!/^[!-~]{1,255}$/.test(key)) {
-      throw new TypeError(`a key is 1 to 255 ASCII characters without spaces, got "${key}"`);
+      throw new TypeError(
+        `an idempotency key is 1 to 255 ASCII characters without spaces, got "${key}"`);
     }
     call.ticket = ticketIn(key);
     const own = call.ticket && keyOf(call.ticket, digestOf(call.name, call.args));
     if (key.startsWith(SESSION_KEY) && key !== own) {
-      const message = "the key is that of another command or other arguments, which may have " +
-        "been applied; repeat that call as it was";
+      const message = "the idempotency key belongs to another command or other arguments, " +
+        "which may have been applied; repeat that call as it was";
       throw new Refused({ error: "key_reused", message }, key);
     }
     call.key = call.ticket ? undefined : key;
@@ -322,7 +323,7 @@ function withoutToken(limit: Limit): Problem {
 
 function waitOf(options: CallOptions | undefined): number {
   if (options === undefined) return 0;
-  if (typeof options !== "object") throw new TypeError("pass a key as { key }");
+  if (typeof options !== "object") throw new TypeError("pass an idempotency key as { key }");
   checkOptions("call", options, CALL_OPTIONS);
   const wait = options?.wait ?? 0;
   if (!(wait >= 0 && wait <= MAX_WAIT_SECONDS)) {

@@ -362,8 +362,8 @@ const needsTicket = ({ call }: Attempt): boolean =>
 /** Reports whether an attempt goes into its request. If not, it has its answer. */
 function markSent(attempt: Attempt): boolean {
   if (admit(attempt.call)) return (attempt.isSent = true);
-  const message = "an attempt may have been applied, and the cluster may have forgotten its key; " +
-    "read the state before a repetition";
+  const message = "an attempt may have been applied, and the cluster may have forgotten its " +
+    "idempotency key; read the state before a repetition";
   answer(attempt, new Problem("key_forgotten", message, "unsent", 410));
   return false;
 }

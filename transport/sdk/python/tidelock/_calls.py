@@ -87,7 +87,7 @@ class Calls:
         elif isinstance(key, str) and re.fullmatch(DROP_KEY + "[!-~]+", key):
             machine_id = key[len(DROP_KEY):]
         else:
-            raise ValueError(f"key must be that of an Unknown of drop_machine, got {key!r}")
+            raise ValueError(f"key must come from an Unknown of drop_machine, got {key!r}")
         if machine_id is not None:
             call = Call(machine, "manage", "DELETE", b"", {"id": machine_id})
             call.deadline, call.may_repeat = find.deadline, find.may_repeat
@@ -134,11 +134,12 @@ class Calls:
 
     def _set_key(self, call: Call, key: str) -> None:
         if not re.fullmatch("[!-~]{1,255}", key):
-            raise ValueError(f"a key is 1 to 255 ASCII characters without spaces, got {key!r}")
+            raise ValueError("an idempotency key is 1 to 255 ASCII characters without spaces, "
+                             f"got {key!r}")
         call.ticket, call.given_key = ticket_in(key), key
         if key.startswith(SESSION_KEY) and key != _ticket_key(call):
-            raise Refused("key_reused", "the key is that of another command or other arguments, "
-                          "which may have been applied; repeat that call as it was", key)
+            raise Refused("key_reused", "the idempotency key belongs to another command or other "
+                          "arguments, which may have been applied; repeat that call as it was", key)
         call.key = None if call.ticket else key
         call.may_be_applied = self._unknown_keys.has(call.machine.name, key)
 

@@ -139,7 +139,8 @@ def user_changed() -> Problem:
 
 def key_forgotten() -> Problem:
     return Problem("key_forgotten", "an attempt may have been applied, and the cluster may have "
-                   "forgotten its key; read the state before a repetition", Outcome.UNSENT, 410)
+                   "forgotten its idempotency key; read the state before a repetition",
+                   Outcome.UNSENT, 410)
 
 
 def of_line(line: Dict[str, Any]) -> Problem:
