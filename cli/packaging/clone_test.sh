@@ -75,7 +75,7 @@ refuses 'must be an absolute path' PREFIX=local
 refuses 'cannot write to /proc/bin' PREFIX=/proc
 SUDO_USER=someone prints '^installed' make install PREFIX=~/.local
 touch core/doc.go
-SUDO_USER=someone refuses 'core/doc.go is newer than the program' PREFIX=~/.local
+SUDO_USER=someone refuses 'core/doc.go is newer than the binary' PREFIX=~/.local
 pass "make install: DESTDIR, PREFIX, PATH, sudo and mistakes"
 
 eventually prints '^$' ss -Hltn # the nodes of the README have stopped

@@ -57,7 +57,8 @@ func TestServicesAnswerInRandomRuns(t *testing.T) {
 		`return 200, "{}"`: `(?s)^settled had a script error on the answer 200 of payments: error: .*` +
 			`0 of 100 calls, 0 timers and \d+ answers had a script error.*` +
 			`t.call\("pay".*\n +t.answer\(t.calls\("payments"\)\[1\], 200, "{}"\)$`,
-		`return 200, { n = 13 }`: `(?s)^the timer of ship had a script error.*t.answer.*t.advance\(\d+\)$`,
+		`return 200, { n = 13 }`: `(?s)^the timer of ship had a script error.*` +
+			`t.answer.*t.advance\(\d+\)$`,
 		`error("broken")`:        `^m_test.lua:1: broken$`,
 		`return "ok"`:            `^m_test.lua:1: the answer of the service payments: got "ok", want a`,
 		`return 200, tostring`:   `^m_test.lua:1: the answer of the service payments: `,

@@ -217,7 +217,8 @@ func (s *Space) ExplainRefusal(full core.NodeID, length int) {
 
 func (s *Space) explain(full core.NodeID) error {
 	out, _ := s.Small.Operate(context.Background(), "cluster", "why") // it fails for findings
-	names := fmt.Sprintf(`disks? of nodes? [\d, ]*\b%d\b|memory of node %[1]d has no free capacity`, full)
+	names := fmt.Sprintf(`disks? of nodes? [\d, ]*\b%d\b|memory of node %[1]d has no free capacity`,
+		full)
 	if !regexp.MustCompile(names).MatchString(out) {
 		return fmt.Errorf("cluster why does not name the disk or the memory of node %d: %s", full, out)
 	}
