@@ -10,7 +10,8 @@ import (
 )
 
 var causeArchiveLags = declareCause(cause{
-	name: "archive_lags", severity: Warning, page: "docs/operate/scheduled-backups.md#archive-the-log",
+	name: "archive_lags", severity: Warning, subject: subjectBackups,
+	page:  "docs/operate/scheduled-backups.md#archive-the-log",
 	scope: ofMachine, mergeKey: byNodes,
 	meaning: "The archived log is further behind than `--backup` allows.",
 })
@@ -55,7 +56,8 @@ func archiveLags(v *View) []Finding {
 }
 
 var causeNotRestored = declareCause(cause{
-	name: "machines_not_restored", severity: Warning, page: "docs/operate/backups.md#restore",
+	name: "machines_not_restored", severity: Warning, subject: subjectBackups,
+	page:    "docs/operate/backups.md#restore",
 	meaning: "The cluster was restored from a backup, and still lacks named machines that it had.",
 })
 

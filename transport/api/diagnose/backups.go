@@ -9,7 +9,8 @@ import (
 )
 
 var causeBackupFails = declareCause(cause{
-	name: "backup_fails", severity: Warning, page: "docs/operate/scheduled-backups.md",
+	name: "backup_fails", severity: Warning, subject: subjectBackups,
+	page:  "docs/operate/scheduled-backups.md#what-can-go-wrong",
 	scope: ofMachine, mergeKey: byNodes,
 	meaning: "Scheduled backups fail.",
 })
@@ -100,7 +101,8 @@ func mergeBackups(own, others []Finding) []Finding {
 }
 
 var causeBackupMissing = declareCause(cause{
-	name: "backup_missing", severity: Warning, page: "docs/operate/scheduled-backups.md",
+	name: "backup_missing", severity: Warning, subject: subjectBackups,
+	page:    "docs/operate/scheduled-backups.md#schedule-backups",
 	scope:   ofMachine,
 	meaning: "Some nodes have `--backup`, but no running replica of a machine has.",
 })

@@ -11,8 +11,9 @@ type cause struct {
 
 	// These make its row in docs/reference/findings.md.
 	severity string // Error, Warning or errorOrWarning
+	subject  subject
 	meaning  string // sentences in Markdown
-	page     string // the guide that helps, if there is one
+	page     string // the guide that helps
 
 	// mergeKey is equal for the findings of different machines that are reported as one. It applies
 	// to the findings of machineRules. If it is nil, each machine has its own finding.
@@ -45,6 +46,24 @@ type cause struct {
 // errorOrWarning is the severity of a cause whose findings may have either. Its meaning says when.
 const errorOrWarning = Error + " or " + Warning
 
+// subject is the heading under which the manual lists a cause.
+type subject string
+
+const (
+	subjectNodes    subject = "Nodes, leaders and quorum"
+	subjectMembers  subject = "Membership and upgrades"
+	subjectHealing  subject = "Healing with `--discover`"
+	subjectNetwork  subject = "Network and TLS"
+	subjectAccess   subject = "Access control"
+	subjectCapacity subject = "Disk and memory"
+	subjectDamage   subject = "Damaged or diverged data"
+	subjectBackups  subject = "Backups"
+	subjectMachines subject = "Named machines"
+	subjectScripts  subject = "Scripts and timers"
+	subjectServices subject = "Outgoing requests"
+	subjectRoutes   subject = "Routes and webhooks"
+)
+
 // scope is what a finding is about if it names no machine.
 type scope uint8
 
@@ -74,12 +93,15 @@ func declareCause(c cause) cause {
 // The rule for these causes is in cli/cluster/why, because it reads a data directory.
 var (
 	_ = declareCause(cause{
-		name: "damaged", severity: Error, page: "docs/operate/recover.md#damaged-files",
+		name: "damaged", severity: Error, subject: subjectDamage,
+		page:    "docs/operate/recover.md#damaged-files",
 		meaning: "The directory of `--data` has damaged files.",
 	})
 	_ = declareCause(cause{
-		name: "unreadable", severity: Error,
-		meaning: "The directory of `--data` cannot be read.",
+		name: "unreadable", severity: errorOrWarning, subject: subjectDamage,
+		page: "docs/operate/recover.md#damaged-files",
+		meaning: "The directory of `--data` cannot be read. It is a warning if this binary lacks its " +
+			"store.",
 	})
 )
 

@@ -12,7 +12,25 @@ import (
 	"testing"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the table of docs/reference/findings.md")
+var rewrite = flag.Bool("rewrite", false, "write the tables of docs/reference/findings.md")
+
+// subjects are the sections of the page, in order.
+var subjects = []subject{
+	subjectNodes, subjectMembers, subjectHealing, subjectNetwork, subjectAccess, subjectCapacity,
+	subjectDamage, subjectBackups, subjectMachines, subjectScripts, subjectServices, subjectRoutes,
+}
+
+// The test of links in core/internal/tidy checks that the pages and their headings exist.
+func TestEveryCauseHasASubjectAndAGuide(t *testing.T) {
+	for name, c := range causeTable {
+		if c.severity == "" || c.meaning == "" || !slices.Contains(subjects, c.subject) {
+			t.Errorf("the cause %s needs a severity, a meaning and a listed subject", name)
+		}
+		if !strings.HasPrefix(c.page, "docs/") {
+			t.Errorf("the cause %s has the page %q, want one below docs/", name, c.page)
+		}
+	}
+}
 
 // TestManualListsAllCauses compares the end of the page with causeTable.
 func TestManualListsAllCauses(t *testing.T) {
@@ -25,17 +43,15 @@ func TestManualListsAllCauses(t *testing.T) {
 		t.Fatal(err)
 	}
 	want, _, _ := strings.Cut(string(page), mark)
-	want += mark + "\n| cause | severity | meaning | see |\n|---|---|---|---|\n"
-	for _, name := range slices.Sorted(maps.Keys(causeTable)) {
-		c, link := causeTable[name], ""
-		if c.severity == "" || c.meaning == "" {
-			t.Errorf("the cause %s needs a severity and a meaning", name)
+	want += mark
+	for _, s := range subjects {
+		want += fmt.Sprintf("\n## %s\n\n| cause | severity | meaning |\n|---|---|---|\n", s)
+		for _, name := range slices.Sorted(maps.Keys(causeTable)) {
+			if c := causeTable[name]; c.subject == s {
+				want += fmt.Sprintf("| [`%s`](../%s) | %s | %s |\n",
+					name, strings.TrimPrefix(c.page, "docs/"), c.severity, c.meaning)
+			}
 		}
-		if to, ok := strings.CutPrefix(c.page, "docs/"); ok {
-			title, _, _ := strings.Cut(filepath.Base(to), ".")
-			link = fmt.Sprintf("[%s](../%s) ", title, to)
-		}
-		want += fmt.Sprintf("| `%s` | %s | %s | %s|\n", name, c.severity, c.meaning, link)
 	}
 	if *rewrite {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {

@@ -12,11 +12,14 @@ import (
 
 var (
 	causeWrongCertificate = declareCause(cause{
-		name: "wrong_certificate", severity: Error, page: "docs/operate/tls.md",
-		meaning: "A certificate is refused, by a node or by the client that asks.",
+		name: "wrong_certificate", severity: errorOrWarning, subject: subjectNetwork,
+		page: "docs/operate/tls.md",
+		meaning: "A node or this client refuses a certificate. It can be a warning if only this client " +
+			"is affected.",
 	})
 	causeCertificateEnds = declareCause(cause{
-		name: "certificate_ends", severity: Warning, page: "docs/operate/tls.md",
+		name: "certificate_ends", severity: Warning, subject: subjectNetwork,
+		page:    "docs/operate/tls.md#renew-certificates",
 		meaning: "A certificate is in the last quarter of its lifetime, and expires within 30 days.",
 	})
 )

@@ -1,7 +1,8 @@
 package diagnose
 
 var causeClaimed = declareCause(cause{
-	name: "claimed", severity: Warning,
+	name: "claimed", severity: Warning, subject: subjectDamage,
+	page: "docs/operate/recover.md#two-histories",
 	meaning: "A node is a cluster of its own, while nodes of another history count it as their " +
 		"member.",
 })

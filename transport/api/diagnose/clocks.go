@@ -30,7 +30,8 @@ func (v *View) clocks() (timed []*Replica, middle *Node) {
 }
 
 var causeClockSkew = declareCause(cause{
-	name: "clock_skew", severity: Warning,
+	name: "clock_skew", severity: Warning, subject: subjectNodes,
+	page:    "docs/operate/deploy.md#hosts",
 	meaning: "Clocks differ by 1 s.",
 })
 
@@ -55,7 +56,7 @@ func clockSkew(v *View) (list []Finding) {
 }
 
 var causeLogAhead = declareCause(cause{
-	name: "log_ahead", severity: errorOrWarning,
+	name: "log_ahead", severity: errorOrWarning, subject: subjectNodes,
 	page:           "docs/operate/troubleshoot.md#the-log-is-ahead",
 	sparesReplicas: true,
 	meaning: "The time of the log is 10 s ahead of the clocks. From a minute on, " +

@@ -23,7 +23,8 @@ type culprit struct {
 }
 
 var causeLongCommand = declareCause(cause{
-	name: "long_command", severity: errorOrWarning,
+	name: "long_command", severity: errorOrWarning, subject: subjectScripts,
+	page:  "docs/scripts/debug.md#a-slow-command",
 	scope: ofMachine, sparesReplicas: true,
 	meaning: "An entry has been running for 1 s. It stays a warning for 10 minutes afterwards.",
 })

@@ -3,7 +3,8 @@ package diagnose
 import "slices"
 
 var causeConversionStopped = declareCause(cause{
-	name: "conversion_stopped", severity: Warning, page: "docs/scripts/change.md",
+	name: "conversion_stopped", severity: Warning, subject: subjectScripts,
+	page:    "docs/scripts/change.md#converting-rows",
 	scope:   ofMachine,
 	meaning: "The conversion of rows after a push has stopped, or waits for free capacity.",
 })

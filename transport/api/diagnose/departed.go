@@ -70,10 +70,10 @@ func (v *View) withoutDeparted() *View {
 }
 
 var causeLearnerGone = declareCause(cause{
-	name: "learner_gone", severity: Warning, page: "docs/operate/nodes.md#healing",
-	meaning: "With `--discover`, a learner is silent and holds no replica, as after the " +
-		"replacement of its host. It holds up `cluster upgrade` and `log purge`, and until " +
-		"the upgrade some drops.",
+	name: "learner_gone", severity: Warning, subject: subjectHealing,
+	page: "docs/operate/nodes.md#healing",
+	meaning: "A learner is silent and holds no replica, as after the replacement of its host. It " +
+		"blocks `cluster upgrade` and `log purge`, and before that upgrade it can block `machine drop`.",
 })
 
 // goneLearners reports all departed learners in one finding.

@@ -228,8 +228,9 @@ func startNew() Step {
 }
 
 var causeUnreplaced = declareCause(cause{
-	name: "unreplaced", severity: Warning, page: "docs/operate/nodes.md",
-	meaning: "With `--discover`, the leader cannot give the vote of a silent voter to a spare.",
+	name: "unreplaced", severity: Warning, subject: subjectHealing,
+	page:    "docs/operate/nodes.md#spares",
+	meaning: "The leader cannot give the vote of a silent voter to a spare.",
 })
 
 func unreplaced(v *View) []Finding {
@@ -253,8 +254,9 @@ func unreplaced(v *View) []Finding {
 }
 
 var causeMoved = declareCause(cause{
-	name: "moved", severity: Warning,
-	meaning: "With `--discover`, a member runs at a new address, which the leader has not recorded " +
+	name: "moved", severity: Warning, subject: subjectHealing,
+	page: "docs/operate/nodes.md#move-a-node-to-another-address",
+	meaning: "A member runs at a new address, which the leader has not recorded " +
 		"yet.",
 })
 

@@ -9,15 +9,18 @@ import (
 
 var (
 	causeDiskFull = declareCause(cause{
-		name: "disk_full", severity: Error, page: "docs/operate/capacity.md",
+		name: "disk_full", severity: Error, subject: subjectCapacity,
+		page:    "docs/operate/capacity.md#when-a-node-is-full",
 		meaning: "A node's disk is full.",
 	})
 	causeDiskHung = declareCause(cause{
-		name: "disk_hung", severity: Error,
+		name: "disk_hung", severity: Error, subject: subjectCapacity,
+		page:    "docs/operate/troubleshoot.md#slow-writes",
 		meaning: "A write to a node's disk has not returned.",
 	})
 	causeDiskSlow = declareCause(cause{
-		name: "disk_slow", severity: Error,
+		name: "disk_slow", severity: Error, subject: subjectCapacity,
+		page:           "docs/operate/troubleshoot.md#slow-writes",
 		sparesReplicas: true,
 		meaning:        "The mean write to a node's disk takes 100 ms or more.",
 	})
@@ -81,7 +84,8 @@ func repairDisk(id core.NodeID) Step {
 }
 
 var causeDiskLow = declareCause(cause{
-	name: "disk_low", severity: Warning, page: "docs/operate/capacity.md",
+	name: "disk_low", severity: Warning, subject: subjectCapacity,
+	page:    "docs/operate/capacity.md#disk",
 	meaning: "A disk has little free space, or few free inodes.",
 })
 
@@ -106,7 +110,8 @@ func diskLow(v *View, r *Replica) *Finding {
 }
 
 var causeNoSnapshots = declareCause(cause{
-	name: "no_snapshots", severity: Warning,
+	name: "no_snapshots", severity: Warning, subject: subjectCapacity,
+	page:  "docs/operate/capacity.md#disk",
 	scope: ofMachine, mergeKey: byNodes,
 	meaning: "A node fails to take snapshots.",
 })

@@ -17,17 +17,20 @@ const safeReplicas = 3
 
 var (
 	causeFilesDamaged = declareCause(cause{
-		name: "files_damaged", severity: Error, page: "docs/operate/recover.md#damaged-files",
+		name: "files_damaged", severity: Error, subject: subjectDamage,
+		page:           "docs/operate/recover.md#damaged-files",
 		sparesReplicas: true,
 		meaning: "A running node has found damage in its files, and has not repaired it yet. Keep it " +
 			"running.",
 	})
 	causeFilesRepaired = declareCause(cause{
-		name: "files_repaired", severity: Warning, page: "docs/operate/recover.md#damaged-files",
+		name: "files_repaired", severity: Warning, subject: subjectDamage,
+		page:    "docs/operate/recover.md#damaged-files",
 		meaning: "A node has repaired a damaged file in the last 10 minutes. Check its disk.",
 	})
 	causeWriteDropped = declareCause(cause{
-		name: "write_dropped", severity: Warning, page: "docs/operate/recover.md#damaged-files",
+		name: "write_dropped", severity: Warning, subject: subjectDamage,
+		page: "docs/operate/recover.md#damaged-files",
 		meaning: "A node has dropped a damaged last write after a crash, which may have been " +
 			"acknowledged.",
 	})

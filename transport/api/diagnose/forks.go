@@ -58,7 +58,8 @@ func keeping(id core.NodeID) *Condition {
 }
 
 var causeOtherEntries = declareCause(cause{
-	name: "other_entries", severity: Error,
+	name: "other_entries", severity: Error, subject: subjectDamage,
+	page:           "docs/operate/recover.md#two-histories",
 	sparesReplicas: true,
 	meaning: "A follower has committed entries that the leader lacks. Both sides may have " +
 		"acknowledged writes.",

@@ -9,7 +9,8 @@ import (
 )
 
 var causeFunctionCrashes = declareCause(cause{
-	name: "function_crashes", severity: Warning, page: "docs/operate/monitor.md#functions",
+	name: "function_crashes", severity: Warning, subject: subjectScripts,
+	page:  "docs/operate/monitor.md#functions",
 	scope: ofMachine, mergeKey: byText, isOfScript: true,
 	meaning: "A function keeps failing with script errors.",
 })
@@ -56,7 +57,8 @@ func (v *View) isCurrent(r *Replica, c core.CrashingFunction) bool {
 }
 
 var causeCallFails = declareCause(cause{
-	name: "call_fails", severity: Warning, page: "docs/scripts/services.md",
+	name: "call_fails", severity: Warning, subject: subjectServices,
+	page:    "docs/scripts/services.md#failed-attempts",
 	scope:   ofMachine,
 	meaning: "One outgoing request keeps failing, while others succeed.",
 })

@@ -34,7 +34,8 @@ func (v *View) adoptRelayed() {
 }
 
 var causeGateway = declareCause(cause{
-	name: "gateway", severity: errorOrWarning,
+	name: "gateway", severity: errorOrWarning, subject: subjectNodes,
+	page:    "docs/clients/http.md#gateway",
 	meaning: "Only a gateway answers. It is an error if the gateway reaches no leader.",
 })
 

@@ -122,8 +122,9 @@ func (v *View) isListedDown(id core.NodeID) bool {
 }
 
 var causeHealing = declareCause(cause{
-	name: "healing", severity: Warning, page: "docs/operate/nodes.md#healing",
-	meaning: "With `--discover`, the replicas of a silent node move to other nodes, or are about to.",
+	name: "healing", severity: Warning, subject: subjectHealing,
+	page:    "docs/operate/nodes.md#healing",
+	meaning: "The replicas of a silent node move to other nodes, or are about to.",
 })
 
 // healing detects the silent nodes whose replicas move without an operator.
@@ -151,8 +152,9 @@ func healing(v *View) (list []Finding) {
 }
 
 var causeCannotHeal = declareCause(cause{
-	name: "cannot_heal", severity: Warning, page: "docs/operate/nodes.md#healing",
-	meaning: "With `--discover`, replicas of a silent node cannot move to another node.",
+	name: "cannot_heal", severity: Warning, subject: subjectHealing,
+	page:    "docs/operate/nodes.md#healing",
+	meaning: "The replicas of a silent node cannot move to another node.",
 })
 
 // stuckCauses explains each cause of core.StuckReplicas.

@@ -16,12 +16,14 @@ type keyTrouble struct {
 
 var (
 	causeIssuerNoKeys = declareCause(cause{
-		name: "issuer_no_keys", severity: errorOrWarning, page: "docs/operate/access.md",
-		meaning: "A node has no keys of an issuer. It is an error with access control.",
+		name: "issuer_no_keys", severity: errorOrWarning, subject: subjectAccess,
+		page:    "docs/operate/access.md#end-users",
+		meaning: "A node has no keys of a JWT issuer. It is an error with access control.",
 	})
 	causeIssuerKeysStale = declareCause(cause{
-		name: "issuer_keys_stale", severity: Warning, page: "docs/operate/access.md",
-		meaning: "A node has failed to renew the keys of an issuer for 10 s.",
+		name: "issuer_keys_stale", severity: Warning, subject: subjectAccess,
+		page:    "docs/operate/access.md#end-users",
+		meaning: "A node has failed to renew the keys of a JWT issuer for 10 s.",
 	})
 )
 

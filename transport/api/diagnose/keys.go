@@ -1,7 +1,9 @@
 package diagnose
 
 var causeKeysLow = declareCause(cause{
-	name: "keys_low", severity: Warning, page: "docs/reference/limits.md", scope: ofMachine,
+	name: "keys_low", severity: Warning, subject: subjectCapacity,
+	page:    "docs/reference/limits.md#retries",
+	scope:   ofMachine,
 	meaning: "3/4 of the idempotency keys are used, by count or by bytes.",
 })
 

@@ -16,7 +16,8 @@ func (v *View) furthest() (g core.GroupStatus) {
 }
 
 var causeMachineFull = declareCause(cause{
-	name: "machine_full", severity: Warning, page: "docs/operate/capacity.md",
+	name: "machine_full", severity: Warning, subject: subjectCapacity,
+	page:    "docs/operate/capacity.md#size-limit",
 	scope:   ofMachine,
 	meaning: "A machine has 90 % or more of its size limit.",
 })
@@ -40,7 +41,8 @@ func fullMachines(v *View) []Finding {
 }
 
 var causeMachineNotUpgraded = declareCause(cause{
-	name: "machine_not_upgraded", severity: Warning, page: "docs/operate/upgrade.md",
+	name: "machine_not_upgraded", severity: Warning, subject: subjectMembers,
+	page:  "docs/operate/upgrade.md#enable-the-new-features",
 	scope: ofMachine, isTransient: true,
 	meaning: "A machine lacks the features of the last upgrade.",
 })

@@ -195,7 +195,8 @@ func (o *brokenLink) isMisaddressed() bool {
 }
 
 var causeWrongAddress = declareCause(cause{
-	name: "wrong_address", severity: Error,
+	name: "wrong_address", severity: Error, subject: subjectNetwork,
+	page:    "docs/operate/nodes.md#move-a-node-to-another-address",
 	meaning: "A member's address leads elsewhere.",
 })
 
@@ -281,11 +282,13 @@ func (v *View) explained(a, b *Replica) bool {
 
 var (
 	causePartition = declareCause(cause{
-		name: "partition", severity: Error,
+		name: "partition", severity: Error, subject: subjectNetwork,
+		page:    "docs/operate/deploy.md#ports",
 		meaning: "No messages have passed between two nodes for 2 s.",
 	})
 	causeOneWay = declareCause(cause{
-		name: "one_way", severity: Error,
+		name: "one_way", severity: Error, subject: subjectNetwork,
+		page:    "docs/operate/deploy.md#ports",
 		meaning: "No messages have passed in one direction for 2 s.",
 	})
 )
@@ -306,7 +309,8 @@ func (v *View) lacksContact(a, b *Replica) bool {
 }
 
 var causeStarting = declareCause(cause{
-	name: "starting", severity: Error,
+	name: "starting", severity: Error, subject: subjectNodes,
+	page:    "docs/operate/troubleshoot.md#by-symptom",
 	meaning: "A node is loading its data, or has just started and lacks contact with the leader.",
 })
 
@@ -390,7 +394,8 @@ func operand(host string) string {
 }
 
 var causeUnresolvedName = declareCause(cause{
-	name: "unresolved_name", severity: Error,
+	name: "unresolved_name", severity: Error, subject: subjectNetwork,
+	page:    "docs/operate/deploy.md#host-names",
 	meaning: "A member's address does not resolve.",
 })
 

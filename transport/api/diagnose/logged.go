@@ -8,7 +8,8 @@ import (
 )
 
 var causeNotServing = declareCause(cause{
-	name: "not_serving", severity: errorOrWarning,
+	name: "not_serving", severity: errorOrWarning, subject: subjectNodes,
+	page:           "docs/operate/monitor.md#status-and-logs",
 	sparesReplicas: true,
 	meaning: "A node has logged why its script, an API or its routes do not work. It is a warning " +
 		"while an API waits for its machine.",

@@ -7,7 +7,8 @@ import (
 )
 
 var causeLostKeys = declareCause(cause{
-	name: "lost_keys", severity: Warning, page: "docs/CHANGELOG.md",
+	name: "lost_keys", severity: Warning, subject: subjectScripts,
+	page:    "docs/older-versions.md",
 	scope:   ofMachine,
 	meaning: "A script in an older language has lost keys of a table.",
 })

@@ -144,8 +144,8 @@ func (m *machine) lacksQuorum() (away VoterSet, text string) {
 }
 
 var causeMachineNoQuorum = declareCause(cause{
-	name: "machine_no_quorum", severity: Error,
-	page:    "docs/operate/recover.md#lost-quorum",
+	name: "machine_no_quorum", severity: Error, subject: subjectMachines,
+	page:    "docs/operate/recover.md#a-named-machine-has-lost-its-majority",
 	scope:   ofMachine,
 	meaning: "No majority of a named machine answers.",
 })
@@ -196,7 +196,8 @@ func (v *View) machinesFrom(name string) []*machine {
 }
 
 var causeMachineNoLeader = declareCause(cause{
-	name: "machine_no_leader", severity: Error,
+	name: "machine_no_leader", severity: Error, subject: subjectMachines,
+	page:      "docs/operate/machines.md#what-can-go-wrong",
 	isSymptom: true,
 	scope:     ofMachine, isTransient: true,
 	meaning: "A majority of a named machine answers, but has no leader.",
@@ -258,7 +259,8 @@ func explanation(own []Finding, id core.NodeID) (best *Finding) {
 }
 
 var causeReplicaFails = declareCause(cause{
-	name: "replica_fails", severity: Error, page: "docs/operate/recover.md#damaged-files",
+	name: "replica_fails", severity: Error, subject: subjectDamage,
+	page:      "docs/operate/recover.md#damaged-files",
 	isSymptom: true,
 	scope:     ofMachine, isTransient: true,
 	meaning: "A replica is missing, inactive or damaged.",
@@ -335,7 +337,8 @@ func (v *View) absence(m *machine, r *Replica) (why string, isOwnFault bool) {
 }
 
 var causeSurveyFailed = declareCause(cause{
-	name: "survey_failed", severity: errorOrWarning,
+	name: "survey_failed", severity: errorOrWarning, subject: subjectMachines,
+	page:    "docs/operate/machines.md#what-can-go-wrong",
 	meaning: "Machines could not be checked. It is a warning if all have a leader.",
 })
 

@@ -7,7 +7,8 @@ import (
 )
 
 var causeMemoryLow = declareCause(cause{
-	name: "memory_low", severity: Warning, page: "docs/operate/capacity.md",
+	name: "memory_low", severity: Warning, subject: subjectCapacity,
+	page:    "docs/operate/capacity.md#memory",
 	meaning: "A node uses more than half of its memory, or more than `GOMEMLIMIT`.",
 })
 
@@ -42,7 +43,8 @@ func isMemoryLow(m *core.MemoryStatus) bool {
 }
 
 var causeNoMemory = declareCause(cause{
-	name: "no_memory", severity: Error, page: "docs/operate/capacity.md",
+	name: "no_memory", severity: Error, subject: subjectCapacity,
+	page:           "docs/operate/capacity.md#when-a-node-is-full",
 	sparesReplicas: true,
 	meaning:        "A node has no memory for a machine to grow.",
 })

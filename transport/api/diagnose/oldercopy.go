@@ -76,7 +76,7 @@ func olderCopy(v *View, r *Replica) *Finding {
 }
 
 var causeUnconfirmed = declareCause(cause{
-	name: "unconfirmed", severity: Warning,
+	name: "unconfirmed", severity: Warning, subject: subjectDamage,
 	page: "docs/operate/recover.md#an-older-copy-of-its-directory",
 	meaning: "A node serves the only replica of a machine before any other node has reached it, " +
 		"so its directory could be an older copy.",

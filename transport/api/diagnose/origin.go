@@ -50,15 +50,16 @@ func differ(a, b core.HistoryID) bool { return a != 0 && b != 0 && a != b }
 
 var (
 	causeWrongCluster = declareCause(cause{
-		name: "wrong_cluster", severity: Error,
+		name: "wrong_cluster", severity: Error, subject: subjectMembers,
+		page:    "docs/reference/cli.md#raft-node",
 		meaning: "A node has another `--cluster`.",
 	})
 	causeOtherHistory = declareCause(cause{
-		name: "other_history", severity: Error,
-		page:           "docs/operate/recover.md#split-brain-two-histories",
+		name: "other_history", severity: Error, subject: subjectDamage,
+		page:           "docs/operate/recover.md#two-histories",
 		excludesCopies: true,
-		meaning: "A node's log is of another history: from before a restore or recovery, from a second " +
-			"restore, or from another cluster.",
+		meaning: "A node's log is from before a restore or recovery, from a second restore, or from " +
+			"another cluster.",
 	})
 )
 
@@ -190,17 +191,19 @@ func (a adviser) adviseOnHistory(id core.NodeID) {
 
 var (
 	causeSetBack = declareCause(cause{
-		name: "set_back", severity: Error,
+		name: "set_back", severity: Error, subject: subjectDamage,
+		page:      "docs/operate/recover.md#an-older-copy-of-its-directory",
 		isSymptom: true, fitsCopies: true,
-		page:    "docs/operate/recover.md#an-older-copy-of-its-directory",
 		meaning: "A node's data directory is an older copy.",
 	})
 	causeRunsTwice = declareCause(cause{
-		name: "runs_twice", severity: Error,
+		name: "runs_twice", severity: Error, subject: subjectMembers,
+		page:    "docs/operate/recover.md#an-older-copy-of-its-directory",
 		meaning: "Two processes run as one node.",
 	})
 	causeOtherMachine = declareCause(cause{
-		name: "other_machine", severity: Error,
+		name: "other_machine", severity: Error, subject: subjectMembers,
+		page:    "docs/operate/plugins.md",
 		meaning: "A node has another `--machine`.",
 	})
 )

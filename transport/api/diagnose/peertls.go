@@ -49,9 +49,11 @@ func (o *brokenLink) lacksTLS() bool {
 }
 
 var causeTLSMismatch = declareCause(cause{
-	name: "tls_mismatch", severity: Error, page: "docs/operate/tls.md",
+	name: "tls_mismatch", severity: errorOrWarning, subject: subjectNetwork,
+	page:           "docs/operate/tls.md#turn-it-on-in-a-running-cluster",
 	excludesCopies: true,
-	meaning:        "Only one side of a connection has TLS.",
+	meaning: "Only one side of a connection has TLS. It can be a warning if only this client " +
+		"is affected.",
 })
 
 // tlsMismatch detects nodes that require TLS beside nodes without it. The finding is about the side
@@ -96,8 +98,9 @@ func tlsMismatch(v *View) []Finding {
 }
 
 var causeOpenPeerPort = declareCause(cause{
-	name: "open_peer_port", severity: Warning, page: "docs/operate/tls.md",
-	meaning: "A node's peer port has no TLS at all, and listens on more than the loopback address.",
+	name: "open_peer_port", severity: Warning, subject: subjectNetwork,
+	page:    "docs/operate/tls.md#turn-it-on-in-a-running-cluster",
+	meaning: "A peer port has no TLS, and listens on more than the loopback address.",
 })
 
 // openPeerPorts detects ports without TLS that other hosts can reach.
@@ -117,10 +120,9 @@ func openPeerPorts(v *View) []Finding {
 }
 
 var causeTLSOptional = declareCause(cause{
-	name: "tls_optional", severity: Warning,
-	page: "docs/operate/tls.md#turn-it-on-in-a-running-cluster",
-	meaning: "A node's peer port has TLS, but still accepts peers without it, because " +
-		"`--transport.tls.mode` is `optional`.",
+	name: "tls_optional", severity: Warning, subject: subjectNetwork,
+	page:    "docs/operate/tls.md#turn-it-on-in-a-running-cluster",
+	meaning: "A peer port accepts plain text, because `--transport.tls.mode` is `optional`.",
 })
 
 // optionalTLS detects nodes that have certificates, and still accept peers without.

@@ -66,7 +66,8 @@ func (v *View) addIfStuck(f *merged, g *directory.Group, what string, needs []co
 }
 
 var causeMoveStuck = declareCause(cause{
-	name: "move_stuck", severity: Warning, page: "docs/operate/machines.md",
+	name: "move_stuck", severity: Warning, subject: subjectMachines,
+	page:      "docs/operate/machines.md#placement",
 	isSymptom: true,
 	scope:     ofMachine,
 	meaning:   "The move of a replica does not end.",
@@ -114,7 +115,8 @@ func fixTheseNodes() Step {
 }
 
 var causeCreateStuck = declareCause(cause{
-	name: "create_stuck", severity: Warning, page: "docs/operate/machines.md",
+	name: "create_stuck", severity: Warning, subject: subjectMachines,
+	page:      "docs/operate/machines.md#what-can-go-wrong",
 	isSymptom: true,
 	scope:     ofMachine,
 	meaning:   "The creation of a machine does not end.",
@@ -138,7 +140,8 @@ func stuckCreations(v *View) []Finding {
 }
 
 var causeDropStuck = declareCause(cause{
-	name: "drop_stuck", severity: Warning, page: "docs/operate/machines.md",
+	name: "drop_stuck", severity: Warning, subject: subjectMachines,
+	page:      "docs/operate/machines.md#drop-a-machine",
 	isSymptom: true,
 	scope:     ofMachine,
 	meaning:   "The drop of a machine does not end.",
@@ -168,7 +171,8 @@ func stuckDrops(v *View) []Finding {
 }
 
 var causeUnknownReplica = declareCause(cause{
-	name: "unknown_replica", severity: Warning, page: "docs/operate/machines.md",
+	name: "unknown_replica", severity: Warning, subject: subjectMachines,
+	page:  "docs/operate/machines.md",
 	scope: ofMachine, isTransient: true,
 	meaning: "A node has a replica of a machine that the cluster does not list, as after a " +
 		"restore. The node keeps it.",
@@ -293,7 +297,8 @@ func (v *View) movedFrom(g core.GroupID, id core.NodeID) *machine {
 }
 
 var causeSharedZone = declareCause(cause{
-	name: "shared_zone", severity: Warning, page: "docs/operate/machines.md",
+	name: "shared_zone", severity: Warning, subject: subjectMachines,
+	page:    "docs/operate/machines.md#placement",
 	scope:   ofMachine,
 	meaning: "A machine's replicas could be in more zones.",
 })

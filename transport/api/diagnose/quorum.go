@@ -163,7 +163,8 @@ func count(n int, what string) string {
 }
 
 var causeNobodyAnswers = declareCause(cause{
-	name: "nobody_answers", severity: Error,
+	name: "nobody_answers", severity: Error, subject: subjectNodes,
+	page:    "docs/operate/troubleshoot.md#by-symptom",
 	meaning: "No endpoint answers.",
 })
 
@@ -185,7 +186,8 @@ func nobodyAnswers(v *View) []Finding {
 }
 
 var causeNoQuorum = declareCause(cause{
-	name: "no_quorum", severity: Error, page: "docs/operate/recover.md#lost-quorum",
+	name: "no_quorum", severity: Error, subject: subjectNodes,
+	page:         "docs/operate/recover.md#a-majority-is-lost",
 	needsCluster: true,
 	fitsCopies:   true,
 	scope:        ofMachine,
@@ -283,7 +285,8 @@ func (v *View) describeAbsence(r *Replica) string {
 }
 
 var causeNoLeader = declareCause(cause{
-	name: "no_leader", severity: Error,
+	name: "no_leader", severity: Error, subject: subjectNodes,
+	page:         "docs/operate/troubleshoot.md#by-symptom",
 	needsCluster: true,
 	isSymptom:    true, fitsCopies: true,
 	sparesReplicas: true,

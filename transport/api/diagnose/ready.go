@@ -101,7 +101,8 @@ func (e explained) has(id core.NodeID, machine string) bool {
 }
 
 var causeNotReady = declareCause(cause{
-	name: "not_ready", severity: Warning,
+	name: "not_ready", severity: Warning, subject: subjectNodes,
+	page:            "docs/operate/monitor.md#status-and-logs",
 	isSymptom:       true,
 	explainsUnready: true,
 	meaning:         "`/readyz` fails for no other known cause.",
@@ -127,7 +128,8 @@ func (v *View) notReady(others []Finding) (list []Finding) {
 }
 
 var causeReplicaNotReady = declareCause(cause{
-	name: "replica_not_ready", severity: Warning,
+	name: "replica_not_ready", severity: Warning, subject: subjectMachines,
+	page:      "docs/operate/machines.md#what-can-go-wrong",
 	isSymptom: true,
 	scope:     ofMachine, isTransient: true,
 	meaning: "A replica of a named machine does not serve, for no other known cause.",

@@ -139,7 +139,8 @@ func (v *View) isBlind() bool {
 }
 
 var causeDenied = declareCause(cause{
-	name: "denied", severity: errorOrWarning, page: "docs/operate/access.md",
+	name: "denied", severity: errorOrWarning, subject: subjectAccess,
+	page:    "docs/operate/access.md#credentials",
 	meaning: "A node refuses the credentials. It is a warning if the leader hears that node.",
 })
 
@@ -221,7 +222,8 @@ func (v *View) explainRefusal(f *Finding, kind outcome, who string) {
 }
 
 var causeNotAsked = declareCause(cause{
-	name: "not_asked", severity: Error,
+	name: "not_asked", severity: Error, subject: subjectNodes,
+	page:    "docs/operate/deploy.md#ports",
 	meaning: "No leader answers, and the endpoints of some members are unknown.",
 })
 

@@ -135,3 +135,23 @@ func TestSlowInstallationBlamesNoLimit(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+// Counts lists the declared severities of a cause even if nothing is found.
+func TestRefusalThatTheLeaderOutweighsIsADeclaredWarning(t *testing.T) {
+	for _, err := range []error{
+		&core.Failure{Code: core.CodeForbidden},
+		&tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}},
+		trouble.ErrNeedsTLS,
+		trouble.ErrFull,
+	} {
+		client := statusFunc(func(string) (core.NodeStatus, error) { return core.NodeStatus{}, err })
+		w := healthyNodes()
+		w[2] = Ask(t.Context(), client, []Node{{Endpoint: w[2].Endpoint, ID: w[2].ID}})[0]
+		found := NewView(w).Findings()
+		if len(found) != 1 || found[0].Severity != Warning {
+			t.Errorf("%v: got %+v, want one warning", err, found)
+		} else if !slices.Contains(Counts(nil, nil), Count{found[0].Cause, Warning, 0}) {
+			t.Errorf("%s is a warning, but is not declared as one", found[0].Cause)
+		}
+	}
+}

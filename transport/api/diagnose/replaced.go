@@ -3,7 +3,8 @@ package diagnose
 import "github.com/tidelock-raft/tidelock/core"
 
 var causeReplicaReplaced = declareCause(cause{
-	name: "replica_replaced", severity: Warning, page: "docs/operate/recover.md#damaged-files",
+	name: "replica_replaced", severity: Warning, subject: subjectDamage,
+	page:  "docs/operate/recover.md#damaged-files",
 	scope: ofMachine,
 	meaning: "A node has deleted a damaged replica in the last 10 minutes, and fetched it again. " +
 		"Check its disk.",

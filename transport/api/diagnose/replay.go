@@ -29,7 +29,8 @@ func (v *View) lacksLeaderByReplay() bool {
 }
 
 var causeReplayDiffers = declareCause(cause{
-	name: "replay_differs", severity: Error, page: "docs/operate/recover.md#a-replay-differs",
+	name: "replay_differs", severity: Error, subject: subjectDamage,
+	page:  "docs/operate/recover.md#a-replay-differs",
 	scope: ofMachine, mergeKey: byNodes, sparesReplicas: true,
 	meaning: "A node's replay gives another state than its earlier run.",
 })
@@ -74,10 +75,10 @@ func describeReplay(s *core.ReplayStatus) string {
 }
 
 var causeDigestChanged = declareCause(cause{
-	name: "digest_changed", severity: Warning, page: "docs/operate/recover.md#a-replay-differs",
+	name: "digest_changed", severity: Warning, subject: subjectDamage,
+	page:  "docs/operate/recover.md#a-replay-differs",
 	scope: ofMachine, mergeKey: byNodes,
-	meaning: "The replay of a machine with a digest of its own gives another digest than its " +
-		"earlier run.",
+	meaning: "A machine computes its own digest, and a replay has changed that digest.",
 })
 
 // digestChanged detects a difference in a digest that the machine defines, and may have redefined.
@@ -99,7 +100,8 @@ func digestChanged(v *View) []Finding {
 }
 
 var causeReplaying = declareCause(cause{
-	name: "replaying", severity: Error,
+	name: "replaying", severity: Error, subject: subjectNodes,
+	page:  "docs/operate/troubleshoot.md#by-symptom",
 	scope: ofMachine, mergeKey: byNodes, isTransient: true, sparesReplicas: true,
 	meaning: "A machine has no leader until its nodes have replayed their logs.",
 })

@@ -7,7 +7,8 @@ import (
 )
 
 var causeFewReplicas = declareCause(cause{
-	name: "few_replicas", severity: Warning, page: "docs/operate/machines.md",
+	name: "few_replicas", severity: Warning, subject: subjectMachines,
+	page:    "docs/operate/machines.md#placement",
 	scope:   ofMachine,
 	meaning: "A machine has fewer replicas than it should have.",
 })

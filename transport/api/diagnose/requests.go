@@ -7,7 +7,8 @@ import (
 )
 
 var causeCallsForbidden = declareCause(cause{
-	name: "calls_forbidden", severity: Warning, page: "docs/scripts/services.md",
+	name: "calls_forbidden", severity: Warning, subject: subjectServices,
+	page:    "docs/scripts/services.md#configuration",
 	scope:   ofMachine,
 	meaning: "A script has made requests that `allow` or `headers` does not list.",
 })
@@ -26,7 +27,8 @@ func (v *View) forbiddenRequests(s core.ServiceStatus) *Finding {
 }
 
 var causeServiceShared = declareCause(cause{
-	name: "service_shared", severity: Warning, page: "docs/scripts/services.md",
+	name: "service_shared", severity: Warning, subject: subjectServices,
+	page:    "docs/scripts/services.md#configuration",
 	meaning: "A service has no `machines`, although a user is limited to some machines.",
 })
 

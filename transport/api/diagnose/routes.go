@@ -37,7 +37,8 @@ func byMachineOf(host string, nodes []*Replica) map[string][]*Replica {
 }
 
 var causeHostsDiffer = declareCause(cause{
-	name: "hosts_differ", severity: Warning, page: "docs/scripts/routes.md",
+	name: "hosts_differ", severity: Warning, subject: subjectRoutes,
+	page:    "docs/scripts/routes.md#open-the-port",
 	meaning: "The nodes choose different machines for a host name.",
 })
 
@@ -62,7 +63,8 @@ func differentHosts(v *View) []Finding {
 }
 
 var causeRoutesUnserved = declareCause(cause{
-	name: "routes_unserved", severity: Warning, page: "docs/scripts/routes.md",
+	name: "routes_unserved", severity: Warning, subject: subjectRoutes,
+	page: "docs/scripts/routes.md#open-the-port",
 	meaning: "A script has routes and no node has `routes.listen`, or a machine in `hosts` does " +
 		"not exist.",
 })

@@ -12,17 +12,20 @@ const failingFor = 10 * time.Second
 
 var (
 	causeCallsPaused = declareCause(cause{
-		name: "calls_paused", severity: Warning, page: "docs/scripts/services.md",
+		name: "calls_paused", severity: Warning, subject: subjectServices,
+		page:  "docs/scripts/services.md#after-a-restore",
 		scope: ofMachine, mergeKey: byText, takesPattern: true,
 		meaning: "The machine sends no outgoing requests, because it was restored or recovered.",
 	})
 	causeCallsFail = declareCause(cause{
-		name: "calls_fail", severity: Warning, page: "docs/scripts/services.md",
+		name: "calls_fail", severity: Warning, subject: subjectServices,
+		page:  "docs/scripts/services.md#failed-attempts",
 		scope: ofMachine, mergeKey: byText,
 		meaning: "The requests to a service keep failing, or wait for its `Retry-After`.",
 	})
 	causeCallsHeld = declareCause(cause{
-		name: "calls_held", severity: Warning, page: "docs/scripts/services.md",
+		name: "calls_held", severity: Warning, subject: subjectServices,
+		page:    "docs/scripts/services.md#held-calls",
 		scope:   ofMachine,
 		meaning: "Outgoing requests are held, and wait for your decision.",
 	})
@@ -71,7 +74,8 @@ func services(v *View) (list []Finding) {
 func isUsed(s core.ServiceStatus) bool { return s.IsDeclared || s.Pending > 0 }
 
 var causeServiceMissing = declareCause(cause{
-	name: "service_missing", severity: Warning, page: "docs/scripts/services.md",
+	name: "service_missing", severity: Warning, subject: subjectServices,
+	page:  "docs/scripts/services.md#configuration",
 	scope: ofMachine, mergeKey: byText,
 	meaning: "The script calls a service that a node's configuration lacks.",
 })

@@ -16,8 +16,9 @@ func (v *View) reportingSettings() []*Replica {
 }
 
 var causeIssuersDiffer = declareCause(cause{
-	name: "issuers_differ", severity: Warning, page: "docs/operate/access.md",
-	meaning: "The nodes differ in an issuer.",
+	name: "issuers_differ", severity: Warning, subject: subjectAccess,
+	page:    "docs/operate/access.md#end-users",
+	meaning: "The nodes configure a JWT issuer differently.",
 })
 
 // differentIssuers detects issuers that some members lack, or have with other settings.
@@ -71,7 +72,8 @@ func describeIssuer(all []core.IssuerStatus, name string) string {
 }
 
 var causeZoneMissing = declareCause(cause{
-	name: "zone_missing", severity: Warning, page: "docs/operate/machines.md",
+	name: "zone_missing", severity: Warning, subject: subjectMachines,
+	page:    "docs/operate/nodes.md#zones",
 	meaning: "Only some nodes have a zone.",
 })
 

@@ -57,7 +57,8 @@ func startsWithoutRoom(v *View) (list []Finding) {
 }
 
 var causeNoRoom = declareCause(cause{
-	name: "no_room", severity: Error, page: "docs/operate/capacity.md",
+	name: "no_room", severity: Error, subject: subjectCapacity,
+	page:    "docs/operate/capacity.md#when-a-node-is-full",
 	meaning: "A disk has no space for a machine to grow.",
 })
 
@@ -108,7 +109,8 @@ func cannotGrow(v *View) []Finding {
 }
 
 var causeStalled = declareCause(cause{
-	name: "stalled", severity: Error, page: "docs/operate/capacity.md#when-one-node-is-full",
+	name: "stalled", severity: Error, subject: subjectCapacity,
+	page:  "docs/operate/capacity.md#when-one-node-is-full",
 	scope: ofMachine, mergeKey: byText, sparesReplicas: true,
 	meaning: "A replica takes no entries, because its node lacks memory or disk space.",
 })

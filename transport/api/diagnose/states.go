@@ -11,9 +11,10 @@ import (
 )
 
 var causeQuarantined = declareCause(cause{
-	name: "quarantined", severity: Error, page: "docs/operate/troubleshoot.md#states-that-differ",
+	name: "quarantined", severity: Error, subject: subjectDamage,
+	page:  "docs/operate/troubleshoot.md#states-that-differ",
 	scope: ofMachine, mergeKey: byNodes, sparesReplicas: true,
-	meaning: "A node's state differs from that of the majority.",
+	meaning: "A node's state differs from the majority's.",
 })
 
 func quarantined(v *View, r *Replica) *Finding {
@@ -35,7 +36,8 @@ func quarantined(v *View, r *Replica) *Finding {
 }
 
 var causeDiverged = declareCause(cause{
-	name: "diverged", severity: Error, page: "docs/operate/troubleshoot.md#states-that-differ",
+	name: "diverged", severity: Error, subject: subjectDamage,
+	page:  "docs/operate/troubleshoot.md#states-that-differ",
 	scope: ofMachine, sparesReplicas: true,
 	meaning: "States differ, and none has a majority.",
 })
@@ -98,7 +100,8 @@ func outdated(v *View, r *Replica) *Finding {
 }
 
 var causeLagging = declareCause(cause{
-	name: "lagging", severity: Error,
+	name: "lagging", severity: Error, subject: subjectNodes,
+	page:      "docs/operate/troubleshoot.md#slow-writes",
 	isSymptom: true,
 	scope:     ofMachine, mergeKey: byNodes, sparesReplicas: true,
 	meaning: "A node is far behind the leader.",
@@ -155,7 +158,8 @@ func laggingVoter(v *View, r *Replica) *Finding {
 }
 
 var causeNotPromoted = declareCause(cause{
-	name: "not_promoted", severity: Warning, page: "docs/operate/nodes.md",
+	name: "not_promoted", severity: Warning, subject: subjectMembers,
+	page:            "docs/operate/nodes.md#grow",
 	needsCluster:    true,
 	isSymptom:       true,
 	explainsUnready: true,
@@ -182,7 +186,8 @@ func notPromoted(v *View, r *Replica) *Finding {
 }
 
 var causeChangePending = declareCause(cause{
-	name: "change_pending", severity: Warning, page: "docs/operate/nodes.md",
+	name: "change_pending", severity: Warning, subject: subjectMembers,
+	page:         "docs/operate/nodes.md#what-can-go-wrong",
 	needsCluster: true,
 	isSymptom:    true,
 	meaning:      "A membership change is unfinished.",
@@ -212,7 +217,8 @@ func changePending(v *View) []Finding {
 }
 
 var causeVersionSkew = declareCause(cause{
-	name: "version_skew", severity: errorOrWarning, page: "docs/operate/upgrade.md",
+	name: "version_skew", severity: errorOrWarning, subject: subjectMembers,
+	page: "docs/operate/upgrade.md",
 	meaning: "The nodes run different releases. It is an error if a node is too old for the " +
 		"cluster.",
 })
@@ -257,7 +263,8 @@ func sourceOf(version string) string {
 }
 
 var causeScriptMismatch = declareCause(cause{
-	name: "script_mismatch", severity: Warning, page: "docs/scripts/change.md",
+	name: "script_mismatch", severity: Warning, subject: subjectScripts,
+	page:    "docs/scripts/change.md#pushing-a-version",
 	scope:   ofMachine,
 	meaning: "A node's `--script` is not the script in the log, nor an earlier version of it.",
 })
@@ -278,7 +285,8 @@ func scriptMismatch(v *View, r *Replica) *Finding {
 }
 
 var causeRemoved = declareCause(cause{
-	name: "removed", severity: Warning, page: "docs/operate/nodes.md",
+	name: "removed", severity: Warning, subject: subjectMembers,
+	page:            "docs/operate/nodes.md#removed-nodes",
 	explainsUnready: true,
 	meaning:         "A removed node still runs.",
 })

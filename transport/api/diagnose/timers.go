@@ -10,25 +10,29 @@ import (
 
 var (
 	causeTimersHeld = declareCause(cause{
-		name: "timers_held", severity: Warning, page: "docs/scripts/timers.md",
+		name: "timers_held", severity: Warning, subject: subjectScripts,
+		page:    "docs/scripts/timers.md#held-timers",
 		scope:   ofMachine,
 		meaning: "Timers have failed, and wait for a retry.",
 	})
 	causeTimersLost = declareCause(cause{
-		name: "timers_lost", severity: Warning, page: "docs/CHANGELOG.md",
+		name: "timers_lost", severity: Warning, subject: subjectScripts,
+		page:    "docs/older-versions.md",
 		scope:   ofMachine,
 		meaning: "A script in an older language has lost timers that failed.",
 	})
 
 	causeRunsGivenUp = declareCause(cause{
-		name: "runs_given_up", severity: Warning, page: "docs/scripts/timers.md",
+		name: "runs_given_up", severity: Warning, subject: subjectScripts,
+		page:    "docs/scripts/timers.md#failed-runs",
 		scope:   ofMachine,
 		meaning: "Runs of a schedule have failed beyond the limit of held runs.",
 	})
 	causeTimesSkipped = declareCause(cause{
-		name: "times_skipped", severity: Warning, page: "docs/scripts/timers.md",
+		name: "times_skipped", severity: Warning, subject: subjectScripts,
+		page:    "docs/scripts/timers.md#skipped-times",
 		scope:   ofMachine,
-		meaning: "Times of a schedule have not run, as after an outage.",
+		meaning: "A schedule has skipped runs, as after an outage.",
 	})
 )
 
@@ -52,7 +56,7 @@ func skippedTimes(v *View) (list []Finding) {
 }
 
 var causeScheduleStalled = declareCause(cause{
-	name: "schedule_stalled", severity: Warning,
+	name: "schedule_stalled", severity: Warning, subject: subjectScripts,
 	page:    "docs/operate/troubleshoot.md#the-log-is-ahead",
 	scope:   ofMachine,
 	meaning: "A schedule waits for a distant date, because a restore has set the time back.",

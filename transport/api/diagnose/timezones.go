@@ -13,7 +13,8 @@ import (
 const maxShownZones = 8
 
 var causeTimeZonesOld = declareCause(cause{
-	name: "timezones_old", severity: Warning, page: "docs/reference/libraries.md#zone-rules",
+	name: "timezones_old", severity: Warning, subject: subjectScripts,
+	page:    "docs/reference/libraries.md#zone-rules",
 	scope:   ofMachine,
 	meaning: "This host has newer zone rules that differ for a zone which the script uses.",
 })

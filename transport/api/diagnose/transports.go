@@ -49,7 +49,8 @@ func missingTransport(from, to *Replica) (on *Replica, transport string) {
 }
 
 var causeWrongTransport = declareCause(cause{
-	name: "wrong_transport", severity: Error, page: "docs/operate/plugins.md#another-transport",
+	name: "wrong_transport", severity: Error, subject: subjectNetwork,
+	page:           "docs/operate/plugins.md#another-transport",
 	excludesCopies: true,
 	meaning:        "A node lacks a transport that the others use, or that a member's address names.",
 })

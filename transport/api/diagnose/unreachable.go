@@ -5,7 +5,8 @@ import (
 )
 
 var causeDown = declareCause(cause{
-	name: "down", severity: Error,
+	name: "down", severity: Error, subject: subjectNodes,
+	page:         "docs/operate/recover.md#a-node-is-lost",
 	needsCluster: true,
 	meaning:      "A member is unreachable.",
 })
@@ -47,7 +48,8 @@ func down(v *View, r *Replica) *Finding {
 }
 
 var causeAPIUnreachable = declareCause(cause{
-	name: "api_unreachable", severity: errorOrWarning,
+	name: "api_unreachable", severity: errorOrWarning, subject: subjectNetwork,
+	page: "docs/operate/deploy.md#ports",
 	meaning: "A node's client port does not answer. It is an error unless another node knows that " +
 		"this voter works.",
 })

@@ -9,7 +9,8 @@ import (
 )
 
 var causeTokenEnds = declareCause(cause{
-	name: "token_ends", severity: Warning, page: "docs/operate/access.md",
+	name: "token_ends", severity: Warning, subject: subjectAccess,
+	page: "docs/operate/access.md#credentials",
 	meaning: "A user's last token is in the last quarter of its lifetime and expires within 14 " +
 		"days, or has just expired.",
 })
@@ -62,7 +63,8 @@ func (v *View) eachMatching(patterns []string, f func(name string, g core.GroupS
 }
 
 var causeOpenTopics = declareCause(cause{
-	name: "open_topics", severity: Warning, page: "docs/operate/access.md",
+	name: "open_topics", severity: Warning, subject: subjectAccess,
+	page:    "docs/operate/access.md#roles",
 	scope:   ofMachine,
 	meaning: "A role without `--on` lets end users watch all events of a machine that has some.",
 })
@@ -86,7 +88,8 @@ func openTopics(v *View) (list []Finding) {
 }
 
 var causeUnlimitedUsers = declareCause(cause{
-	name: "unlimited_users", severity: Warning, page: "docs/operate/access.md",
+	name: "unlimited_users", severity: Warning, subject: subjectAccess,
+	page:  "docs/operate/access.md#quotas",
 	scope: ofMachine,
 	meaning: "End users can write to a machine without a size limit, or have no quota of " +
 		"connections.",

@@ -21,10 +21,10 @@ const (
 )
 
 var causeVersionsDiffer = declareCause(cause{
-	name: "script_versions_differ", severity: Warning,
+	name: "script_versions_differ", severity: Warning, subject: subjectScripts,
 	page:  "docs/operate/machines.md#machines-of-one-script",
 	scope: ofMachine,
-	meaning: "Machines that belong together have run different versions or sources of their script " +
+	meaning: "Machines that share a script have run different versions or sources of it " +
 		"for 15 minutes.",
 })
 

@@ -9,7 +9,8 @@ import (
 )
 
 var causeRoutesRefused = declareCause(cause{
-	name: "routes_refused", severity: Warning, page: "docs/scripts/routes.md",
+	name: "routes_refused", severity: Warning, subject: subjectRoutes,
+	page:    "docs/scripts/routes.md#what-can-go-wrong",
 	meaning: "The port for routes has refused requests for 10 s, because of a limit.",
 })
 
@@ -54,7 +55,8 @@ func refusedVisitors(v *View) []Finding {
 }
 
 var causeVisitorsUnlimited = declareCause(cause{
-	name: "visitors_unlimited", severity: Warning, page: "docs/scripts/routes.md",
+	name: "visitors_unlimited", severity: Warning, subject: subjectRoutes,
+	page:    "docs/operate/capacity.md#size-limit",
 	scope:   ofMachine,
 	meaning: "Visitors of routes can fill a large machine that has no size limit.",
 })

@@ -32,7 +32,8 @@ func (v *View) votersOnOtherDisks(h VoterSet) VoterSet {
 }
 
 var causeNotCounted = declareCause(cause{
-	name: "not_counted", severity: errorOrWarning, page: "docs/operate/recover.md#a-node-is-lost",
+	name: "not_counted", severity: errorOrWarning, subject: subjectMembers,
+	page:         "docs/operate/recover.md#a-node-is-lost",
 	needsCluster: true,
 	isSymptom:    true, fitsCopies: true,
 	sparesReplicas: true, explainsUnready: true,
@@ -124,7 +125,8 @@ func (v *View) votingDisk(r *Replica) string {
 }
 
 var causeNotUpgraded = declareCause(cause{
-	name: "not_upgraded", severity: Warning, page: "docs/operate/upgrade.md",
+	name: "not_upgraded", severity: Warning, subject: subjectMembers,
+	page:    "docs/operate/upgrade.md#enable-the-new-features",
 	meaning: "The new features of an upgrade are not enabled yet.",
 })
 

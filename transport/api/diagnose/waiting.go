@@ -13,11 +13,11 @@ import (
 const foundingVoters = 3
 
 var causeWaiting = declareCause(cause{
-	name: "waiting", severity: errorOrWarning, page: "docs/operate/deploy.md",
+	name: "waiting", severity: errorOrWarning, subject: subjectMembers,
+	page:           "docs/operate/deploy.md#empty-volumes",
 	excludesCopies: true,
 	meaning: "A node with `--discover` has no data, and has not joined a cluster. It is a warning " +
-		"if " +
-		"there is a leader, and the node is in the place of no member.",
+		"if there is a leader, unless the node stands in for a member.",
 })
 
 // waitingNodes detects the nodes that wait for a cluster, in one finding.
@@ -277,7 +277,8 @@ func (v *View) isForming() bool {
 }
 
 var causeForming = declareCause(cause{
-	name: "forming", severity: Error, page: "docs/operate/deploy.md",
+	name: "forming", severity: Error, subject: subjectMembers,
+	page: "docs/operate/deploy.md#start-a-cluster",
 	meaning: "After `raft-node init` or `tidelock restore`, the new cluster has yet to commit three " +
 		"voters, and serves nobody.",
 })

@@ -24,7 +24,8 @@ func (r *Replica) hasWebhook(name, machine string) bool {
 }
 
 var causeWebhookMissing = declareCause(cause{
-	name: "webhook_missing", severity: Warning, page: "docs/scripts/routes.md",
+	name: "webhook_missing", severity: Warning, subject: subjectRoutes,
+	page:  "docs/scripts/routes.md#configure-a-webhook",
 	scope: ofMachine, mergeKey: byText,
 	meaning: "The script receives a webhook for which a node has no section.",
 })
@@ -63,12 +64,14 @@ type webhookAt struct {
 
 var (
 	causeWebhookFails = declareCause(cause{
-		name: "webhook_fails", severity: Warning, page: "docs/scripts/routes.md",
+		name: "webhook_fails", severity: Warning, subject: subjectRoutes,
+		page: "docs/scripts/routes.md#configure-a-webhook",
 		meaning: "A node keeps failing to verify the requests of a webhook, or cannot read its " +
 			"secrets.",
 	})
 	causeWebhookRefused = declareCause(cause{
-		name: "webhook_refused", severity: Warning, page: "docs/scripts/routes.md",
+		name: "webhook_refused", severity: Warning, subject: subjectRoutes,
+		page: "docs/scripts/routes.md#webhook-deliveries",
 		meaning: "Verified deliveries keep being refused: for their id, for lack of space, by the " +
 			"rate or by the script.",
 	})

@@ -125,9 +125,10 @@ func (v *View) zoneNeededWithout(r *Replica) string {
 }
 
 var causeZoneNeeded = declareCause(cause{
-	name: "zone_needed", severity: Warning, page: "docs/operate/nodes.md#zones",
-	meaning: "With `--discover`, the voters have no majority without one zone, although voters and " +
-		"spares are in three or more zones, or the voters were.",
+	name: "zone_needed", severity: Warning, subject: subjectHealing,
+	page: "docs/operate/nodes.md#zones",
+	meaning: "The loss of one zone would cost the majority, although the cluster has or had three " +
+		"zones.",
 })
 
 // neededZones detects a cluster that has or had enough zones to outlive one, and does not.
