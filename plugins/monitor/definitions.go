@@ -27,7 +27,7 @@ type definition struct {
 
 //go:generate go test . -run TestManualListsAllMetrics -rewrite
 
-// definitions are all metrics, and the source of the table in docs/reference/metrics.md.
+// definitions are all metrics, and the source of the tables in docs/reference/metrics.md.
 var definitions = []definition{
 	{"build_info", gauge, "version go_version", "Always 1."},
 	{"requests_total", counter, "kind",

@@ -60,7 +60,7 @@ func getRoutes(t *testing.T, n *server.Node, paths ...string) {
 	}
 }
 
-var rewrite = flag.Bool("rewrite", false, "write the table of docs/reference/metrics.md")
+var rewrite = flag.Bool("rewrite", false, "write the tables of docs/reference/metrics.md")
 
 // TestManualListsAllMetrics compares the end of the page with definitions.
 func TestManualListsAllMetrics(t *testing.T) {
@@ -73,20 +73,59 @@ func TestManualListsAllMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	want, _, _ := strings.Cut(string(page), mark)
-	want += mark + "\n| metric | type | meaning |\n|---|---|---|\n"
-	for _, d := range definitions {
-		name := d.name
-		if d.labels != "" {
-			name += "{" + strings.ReplaceAll(d.labels, " ", ",") + "}"
-		}
-		want += fmt.Sprintf("| `%s` | %s | %s |\n", name, d.kind, d.help)
-	}
+	want += mark + metricTables()
 	if *rewrite {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	} else if string(page) != want {
 		t.Errorf("%s is out of date; run go generate ./plugins/monitor", path)
+	}
+}
+
+// sections has the headings of the page by their first metric.
+var sections = map[string]string{
+	"build_info":                           "Requests, on nodes and gateways",
+	"node_info":                            "Raft",
+	"disk_state":                           "Disk and memory",
+	"sessions":                             "Sessions and idempotency keys",
+	"script_commands_total":                "Scripts",
+	"certificate_expiry_timestamp_seconds": "Certificates, issuers and backups",
+	"machines":                             "Named machines",
+}
+
+// metricTables formats the definitions. A metric of named machines that only repeats one of the
+// default machine has no row, but is listed at the end.
+func metricTables() (text string) {
+	var repeated string
+	for _, d := range definitions {
+		if heading, ok := sections[d.name]; ok {
+			text += "\n## " + heading + "\n\n| metric | meaning |\n|---|---|\n"
+		}
+		name, help := d.name, d.help
+		if d.labels != "" {
+			name += "{" + strings.ReplaceAll(d.labels, " ", ",") + "}"
+		}
+		if d.kind == histogram {
+			help += " A histogram."
+		}
+		short, isOfMachine := strings.CutPrefix(d.name, "machine_")
+		if isOfMachine && defined(short).kind == d.kind {
+			repeated += "- `" + name + "`\n"
+		} else {
+			text += fmt.Sprintf("| `%s` | %s |\n", name, help)
+		}
+	}
+	return text + "\nThese metrics have the same meaning as their names without `machine_`:\n\n" +
+		repeated
+}
+
+// The manual relies on this rule, and has no column for the type.
+func TestOnlyCountersEndInTotal(t *testing.T) {
+	for _, d := range definitions {
+		if strings.HasSuffix(d.name, "_total") != (d.kind == counter) {
+			t.Errorf("%s is a %s", d.name, d.kind)
+		}
 	}
 }
 
