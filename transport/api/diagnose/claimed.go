@@ -2,7 +2,7 @@ package diagnose
 
 var causeClaimed = declareCause(cause{
 	name: "claimed", severity: Warning, subject: subjectDamage,
-	page: "docs/operate/recover.md#two-histories",
+	page: "docs/operate/recover.md#split-brain-two-histories",
 	meaning: "A node is a cluster of its own, while nodes of another history count it as their " +
 		"member.",
 })

@@ -4,7 +4,7 @@ import "slices"
 
 var causeConversionStopped = declareCause(cause{
 	name: "conversion_stopped", severity: Warning, subject: subjectScripts,
-	page:    "docs/scripts/change.md#converting-rows",
+	page:    "docs/scripts/change.md#schema-migration",
 	scope:   ofMachine,
 	meaning: "The conversion of rows after a push has stopped, or waits for free capacity.",
 })

@@ -59,7 +59,7 @@ func keeping(id core.NodeID) *Condition {
 
 var causeOtherEntries = declareCause(cause{
 	name: "other_entries", severity: Error, subject: subjectDamage,
-	page:           "docs/operate/recover.md#two-histories",
+	page:           "docs/operate/recover.md#split-brain-two-histories",
 	sparesReplicas: true,
 	meaning: "A follower has committed entries that the leader lacks. Both sides may have " +
 		"acknowledged writes.",

@@ -17,12 +17,12 @@ type keyTrouble struct {
 var (
 	causeIssuerNoKeys = declareCause(cause{
 		name: "issuer_no_keys", severity: errorOrWarning, subject: subjectAccess,
-		page:    "docs/operate/access.md#end-users",
+		page:    "docs/operate/access.md#end-users-with-jwt-and-oidc",
 		meaning: "A node has no keys of a JWT issuer. It is an error with access control.",
 	})
 	causeIssuerKeysStale = declareCause(cause{
 		name: "issuer_keys_stale", severity: Warning, subject: subjectAccess,
-		page:    "docs/operate/access.md#end-users",
+		page:    "docs/operate/access.md#end-users-with-jwt-and-oidc",
 		meaning: "A node has failed to renew the keys of a JWT issuer for 10 s.",
 	})
 )

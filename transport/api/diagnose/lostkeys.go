@@ -8,7 +8,7 @@ import (
 
 var causeLostKeys = declareCause(cause{
 	name: "lost_keys", severity: Warning, subject: subjectScripts,
-	page:    "docs/older-versions.md",
+	page:    "docs/CHANGELOG.md",
 	scope:   ofMachine,
 	meaning: "A script in an older language has lost keys of a table.",
 })

@@ -56,7 +56,7 @@ var (
 	})
 	causeOtherHistory = declareCause(cause{
 		name: "other_history", severity: Error, subject: subjectDamage,
-		page:           "docs/operate/recover.md#two-histories",
+		page:           "docs/operate/recover.md#split-brain-two-histories",
 		excludesCopies: true,
 		meaning: "A node's log is from before a restore or recovery, from a second restore, or from " +
 			"another cluster.",

@@ -187,7 +187,7 @@ func nobodyAnswers(v *View) []Finding {
 
 var causeNoQuorum = declareCause(cause{
 	name: "no_quorum", severity: Error, subject: subjectNodes,
-	page:         "docs/operate/recover.md#a-majority-is-lost",
+	page:         "docs/operate/recover.md#lost-quorum",
 	needsCluster: true,
 	fitsCopies:   true,
 	scope:        ofMachine,

@@ -25,7 +25,7 @@ var (
 	})
 	causeCallsHeld = declareCause(cause{
 		name: "calls_held", severity: Warning, subject: subjectServices,
-		page:    "docs/scripts/services.md#held-calls",
+		page:    "docs/scripts/services.md#held-requests",
 		scope:   ofMachine,
 		meaning: "Outgoing requests are held, and wait for your decision.",
 	})

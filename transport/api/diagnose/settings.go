@@ -17,7 +17,7 @@ func (v *View) reportingSettings() []*Replica {
 
 var causeIssuersDiffer = declareCause(cause{
 	name: "issuers_differ", severity: Warning, subject: subjectAccess,
-	page:    "docs/operate/access.md#end-users",
+	page:    "docs/operate/access.md#end-users-with-jwt-and-oidc",
 	meaning: "The nodes configure a JWT issuer differently.",
 })
 

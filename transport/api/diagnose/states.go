@@ -187,7 +187,7 @@ func notPromoted(v *View, r *Replica) *Finding {
 
 var causeChangePending = declareCause(cause{
 	name: "change_pending", severity: Warning, subject: subjectMembers,
-	page:         "docs/operate/nodes.md#what-can-go-wrong",
+	page:         "docs/operate/troubleshoot.md#by-symptom",
 	needsCluster: true,
 	isSymptom:    true,
 	meaning:      "A membership change is unfinished.",
@@ -286,7 +286,7 @@ func scriptMismatch(v *View, r *Replica) *Finding {
 
 var causeRemoved = declareCause(cause{
 	name: "removed", severity: Warning, subject: subjectMembers,
-	page:            "docs/operate/nodes.md#removed-nodes",
+	page:            "docs/operate/nodes.md#shrink",
 	explainsUnready: true,
 	meaning:         "A removed node still runs.",
 })

@@ -17,7 +17,7 @@ var (
 	})
 	causeTimersLost = declareCause(cause{
 		name: "timers_lost", severity: Warning, subject: subjectScripts,
-		page:    "docs/older-versions.md",
+		page:    "docs/CHANGELOG.md",
 		scope:   ofMachine,
 		meaning: "A script in an older language has lost timers that failed.",
 	})

@@ -49,7 +49,7 @@ func down(v *View, r *Replica) *Finding {
 
 var causeAPIUnreachable = declareCause(cause{
 	name: "api_unreachable", severity: errorOrWarning, subject: subjectNetwork,
-	page: "docs/operate/deploy.md#ports",
+	page: "docs/operate/hosts.md#ports",
 	meaning: "A node's client port does not answer. It is an error unless another node knows that " +
 		"this voter works.",
 })

@@ -64,7 +64,7 @@ func (v *View) eachMatching(patterns []string, f func(name string, g core.GroupS
 
 var causeOpenTopics = declareCause(cause{
 	name: "open_topics", severity: Warning, subject: subjectAccess,
-	page:    "docs/operate/access.md#roles",
+	page:    "docs/operate/access.md#roles-and-permissions",
 	scope:   ofMachine,
 	meaning: "A role without `--on` lets end users watch all events of a machine that has some.",
 })

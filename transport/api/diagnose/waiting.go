@@ -278,7 +278,7 @@ func (v *View) isForming() bool {
 
 var causeForming = declareCause(cause{
 	name: "forming", severity: Error, subject: subjectMembers,
-	page: "docs/operate/deploy.md#start-a-cluster",
+	page: "docs/operate/deploy.md#bootstrap-a-cluster",
 	meaning: "After `raft-node init` or `tidelock restore`, the new cluster has yet to commit three " +
 		"voters, and serves nobody.",
 })
