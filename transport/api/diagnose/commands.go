@@ -75,8 +75,10 @@ func (o *culprit) finding() Finding {
 	case o.function == reserved.Expiry:
 		f.advise(do(actFixScript, "many rows have expired at once: spread their times"))
 	case replacesScript && slices.ContainsFunc(o.replicas, hasLargeState):
-		f.advise(do(actFixScript, "if the script migrates the state, do that in parts, by commands of "+
-			"the new version; building a new order of a large map is also slow"))
+		f.advise(do(actFixScript, "each push, plan and rollback runs the script's invariant while "+
+			"commands wait, so let it read fewer rows if this pause matters; if the script migrates the "+
+			"state, do that in parts, by commands of the new version; building a new order of a large "+
+			"map is also slow"))
 		f.adviseIf(persists(), do(actFixHost, "check the load of the hosts").at(f.Nodes...))
 	case replacesScript || o.function == reserved.Install || o.function == reserved.Upgrade:
 		f.advise(do(actWait, "the entry compiles and sets up a script, which happens only once; no "+

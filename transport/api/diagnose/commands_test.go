@@ -51,7 +51,8 @@ func TestSlowPushBlamesAMigrationOnlyInALargeState(t *testing.T) {
 				t.Fatalf("got %+v, want them folded", found)
 			}
 			next := fmt.Sprint(found[0].Next)
-			if strings.Contains(next, "migrate") != want || !strings.Contains(next, "load of the hosts") {
+			if strings.Contains(next, "migrate") != want || strings.Contains(next, "invariant") != want ||
+				!strings.Contains(next, "load of the hosts") {
 				t.Errorf("%s, %d bytes: got the advice %s", function, size, next)
 			}
 		}
