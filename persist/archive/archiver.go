@@ -76,7 +76,7 @@ func (a *archiver) step(ctx context.Context, isLast bool) (err error) {
 		return nil
 	}
 	if a.cursor.run == nil {
-		if isLast { // no backup would follow
+		if isLast || !a.mayBegin(&g) { // no backup would follow
 			return nil
 		}
 		if a.gap != (point{}) && time.Since(a.gapSince) < a.progress.gapWait(status.Node, &g) {
@@ -197,6 +197,10 @@ func (a *archiver) pointAt(i core.Index) (point, error) {
 	}
 	return point{i, entries[0].Time}, nil
 }
+
+// mayBegin reports whether a run may begin. A replica without a leader may have missed the drop of
+// its machine, and must not bring back a folder that the user has deleted.
+func (a *archiver) mayBegin(g *core.GroupStatus) bool { return a.hasRuns || g.Leader != 0 }
 
 // begin begins a run. The Scheduler then makes a backup, unless it has one from the origin on.
 func (a *archiver) begin(

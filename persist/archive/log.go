@@ -74,9 +74,14 @@ func (s *Scheduler) RunLog(ctx context.Context, self core.NodeID, held func() []
 			if g.Role == "removed" || !a.progress.start(self, &g, isLast) {
 				continue
 			}
+			ctx, ended := s.shared.steps.begin(ctx, a.Group)
 			steps.Go(func() { // ends with the step, which ends with ctx
-				slots <- struct{}{}
-				defer func() { <-slots }()
+				defer ended()
+				select {
+				case slots <- struct{}{}:
+					defer func() { <-slots }()
+				case <-ctx.Done():
+				}
 				s.runLogStep(ctx, a, isLast)
 			})
 		}
@@ -103,18 +108,23 @@ func (s *Scheduler) tendLogs(held []Machine) (list []*archiver) {
 	for _, m := range held {
 		a := s.archivers.byGroup[m.Group]
 		if a == nil || a.Log != m.Log { // a repair replaces the replica
-			a = &archiver{
-				Machine: m, bucket: s.schedule.Bucket, log: s.log,
-				progress: &progress{lag: s.schedule.LogLag}, begun: s.archivers.begun,
-			}
-			if m.Group != core.DefaultGroup {
-				a.bucket, a.log = folderOf(a.bucket, m.Name), a.log.With("machine", m.Name)
-			}
+			a = s.newArchiver(m)
 		}
 		next[m.Group], list = a, append(list, a)
 	}
 	s.archivers.byGroup = next
 	return list
+}
+
+func (s *Scheduler) newArchiver(m Machine) *archiver {
+	a := &archiver{
+		Machine: m, bucket: s.schedule.Bucket, log: s.log,
+		progress: &progress{lag: s.schedule.LogLag}, begun: s.archivers.begun,
+	}
+	if m.Group != core.DefaultGroup {
+		a.bucket, a.log = folderOf(a.bucket, m.Name), a.log.With("machine", m.Name)
+	}
+	return a
 }
 
 // runLogStep runs a step, and logs when steps begin or cease to fail.

@@ -35,6 +35,8 @@ type shared struct {
 
 	retriedAt atomic.Pointer[time.Time] // when a retry was last logged
 
+	steps steps
+
 	mu       sync.Mutex
 	machines map[core.GroupID]*tended
 }
@@ -80,8 +82,10 @@ func (s *Scheduler) RunMachines(ctx context.Context, held func() []Machine) {
 		}
 		for _, t := range s.takeDue(maxSaving - running) {
 			running++
+			ctx, stepEnded := s.shared.steps.begin(ctx, t.Group)
 			saving.Go(func() { // ends with the step, which ends with ctx
 				s.runStep(ctx, t)
+				stepEnded()
 				ended <- struct{}{}
 			})
 		}
@@ -101,9 +105,7 @@ func (s *Scheduler) tend(held []Machine) {
 	for _, m := range held {
 		t := s.shared.machines[m.Group]
 		if t == nil {
-			schedule := s.schedule
-			schedule.Bucket = folderOf(schedule.Bucket, m.Name)
-			t = &tended{Machine: m, folder: NewScheduler(schedule, s.log.With("machine", m.Name))}
+			t = &tended{Machine: m, folder: s.folderScheduler(m.Name)}
 			t.folder.ready, t.folder.group, t.folder.archivers = time.Now(), m.Group, s.archivers
 		}
 		if !t.isBusy && t.folder.hasNewRun() {
@@ -113,6 +115,20 @@ func (s *Scheduler) tend(held []Machine) {
 		t.folder.report.checkNow()
 	}
 	s.shared.machines = next
+}
+
+// folderScheduler returns a scheduler for the folder of a machine.
+func (s *Scheduler) folderScheduler(name string) *Scheduler {
+	schedule := s.schedule
+	schedule.Bucket = folderOf(schedule.Bucket, name)
+	return NewScheduler(schedule, s.log.With("machine", name))
+}
+
+// untend removes a machine before the next round does.
+func (sh *shared) untend(g core.GroupID) {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	delete(sh.machines, g)
 }
 
 // takeDue returns up to n machines whose steps are due, the most overdue first, and marks them as

@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 )
 
@@ -25,12 +26,13 @@ const (
 	probeTime = time.Second
 )
 
-// scheduleBackups makes the backups of Config.Backup until stop is called.
-func (p *parts) scheduleBackups() (stop func()) {
+// scheduleBackups makes the backups of Config.Backup until stop is called. beforeDelete is
+// machines.FollowerConfig.BeforeDelete.
+func (p *parts) scheduleBackups() (beforeDelete func(core.GroupID) machines.Wait, stop func()) {
 	if p.scheduler == nil {
-		return func() {}
+		return func(core.GroupID) machines.Wait { return nil }, func() {}
 	}
-	source := backupSource{p.replicas, p.replicas.Default()}
+	source := dropSource{backupSource{p.replicas, p.replicas.Default()}, make(chan finishFunc, 1)}
 	first := background.Go(func(ctx context.Context) { p.scheduler.Run(ctx, source) })
 	list := background.Go(func(ctx context.Context) {
 		p.scheduler.RunDirectory(ctx, source, machineLister(p.cluster.Directory))
@@ -39,12 +41,39 @@ func (p *parts) scheduleBackups() (stop func()) {
 	logs := background.Go(func(ctx context.Context) {
 		p.scheduler.RunLog(ctx, p.config.ID, p.heldLogs)
 	})
-	return func() {
+	finish := <-source.finish
+	return func(id core.GroupID) machines.Wait { return p.finishBackups(finish, id) }, func() {
 		first()
 		list()
 		others()
 		logs()
 	}
+}
+
+// finishFunc ends the backups of a replica, and completes its archived log while isAwaited.
+type finishFunc = func(ctx context.Context, m archive.Machine, isAwaited func() bool)
+
+// dropSource is the archive.Node of the default machine. It gets the finishFunc of the scheduler.
+type dropSource struct {
+	backupSource
+	finish chan finishFunc // capacity 1
+}
+
+// OnDrop is called when archive.Scheduler.Run begins.
+func (s dropSource) OnDrop(finish finishFunc) { s.finish <- finish }
+
+// finishBackups returns the wait for the backups of an open replica of a dropped machine, or nil.
+func (p *parts) finishBackups(finish finishFunc, id core.GroupID) machines.Wait {
+	r, g := p.replicas.Get(id), p.cluster.Directory().Group(id)
+	if r == nil || g != nil && g.State != directory.Dropped {
+		return nil
+	}
+	isAwaited := func() bool {
+		d := p.cluster.Directory()
+		g := d.Group(id)
+		return g != nil && g.MayAdmit() && d.Live(g.Name) == nil // else a recovery has replaced it
+	}
+	return func(ctx context.Context) { finish(ctx, p.archived(r), isAwaited) }
 }
 
 // neededFrom returns engine.Config.NeededFrom.
@@ -61,12 +90,16 @@ func (p *parts) heldLogs() (held []archive.Machine) {
 	d := p.cluster.Directory()
 	for _, r := range append(p.replicas.Others(), p.replicas.Default()) {
 		if g := d.Group(r.ID()); r == p.replicas.Default() || g != nil && g.State == directory.Ready {
-			held = append(held, archive.Machine{
-				Node: backupSource{p.replicas, r}, Group: r.ID(), Name: r.Name(), Log: replicaLog{p, r},
-			})
+			held = append(held, p.archived(r))
 		}
 	}
 	return held
+}
+
+func (p *parts) archived(r *replicas.Replica) archive.Machine {
+	return archive.Machine{
+		Node: backupSource{p.replicas, r}, Group: r.ID(), Name: r.Name(), Log: replicaLog{p, r},
+	}
 }
 
 // replicaLog implements archive.Log.
