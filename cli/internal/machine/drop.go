@@ -3,16 +3,22 @@ package machine
 import (
 	"context"
 	"io"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // dropPatience is the time between two looks for nodes that hold up a drop.
 const dropPatience = 2 * time.Second
+
+// lackLogged begins what a node logs if it deletes a replica that the archive is not known to have.
+const lackLogged = "the archive of the dropped machine "
 
 // dropper is the part of client.Client that drop needs.
 type dropper interface {
@@ -65,4 +71,45 @@ func awaitedNodes(d *directory.Directory, name string) (down []core.NodeID) {
 		}
 	}
 	return down
+}
+
+// reportBackups says where the scheduled backups of a dropped machine stay, and repeats what a node
+// has logged about them since the drop began.
+func reportBackups(
+	ctx context.Context, w io.Writer, to *client.Client, name string, began time.Time,
+) {
+	ctx, cancel := context.WithTimeout(ctx, dropPatience)
+	defer cancel()
+	wasSlow := time.Since(began) >= dropPatience // else no node has waited in vain
+	first, _ := to.Status(ctx, "")               // a user may lack the permission
+	if first.Backup == nil {
+		return
+	}
+	quote.Fprintf(w, "the scheduled backups of machine %s stay in %s/machines/%s until you delete "+
+		"them\n", name, first.Backup.Destination, name)
+	all := []core.NodeStatus{first}
+	if wasSlow {
+		all = append(all, peerStatuses(ctx, to, &first)...)
+	}
+	for _, s := range all {
+		i := slices.IndexFunc(s.Logged, func(p core.LoggedProblem) bool {
+			return p.Machine == name && strings.HasPrefix(p.Text, lackLogged) &&
+				p.AgoMS <= time.Since(began).Milliseconds()
+		})
+		if i >= 0 {
+			quote.Fprintf(w, "warning: node %d: %s\n", s.Node, s.Logged[i].Text)
+			return
+		}
+	}
+}
+
+// peerStatuses returns the status of each peer of a node; zero: it does not answer.
+func peerStatuses(ctx context.Context, to *client.Client, of *core.NodeStatus) []core.NodeStatus {
+	all := make([]core.NodeStatus, len(of.Peers))
+	var asking sync.WaitGroup
+	for i, peer := range of.Peers {
+		asking.Go(func() { all[i], _ = to.Status(ctx, peer.API) }) // ends with ctx
+	}
+	asking.Wait()
+	return all
 }

@@ -232,6 +232,7 @@ func newDrop(env connect.Env) *cli.Command {
 			}
 			return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
 				var err error
+				began := time.Now()
 				if c.Bool("unrestored") {
 					err = to.GiveUpMachine(ctx, name)
 				} else {
@@ -240,6 +241,7 @@ func newDrop(env connect.Env) *cli.Command {
 				if err != nil {
 					return nil, err
 				}
+				reportBackups(ctx, o.Err, to, name, began)
 				warnOfGrants(ctx, o, name)
 				return dropped{name}, nil
 			})
