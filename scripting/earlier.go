@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -244,9 +245,10 @@ func (t *rowTrial) isAhead(number int, key string) bool {
 
 // wayBack is what a plan of a rollback has besides its trial.
 type wayBack struct {
-	m       *Machine
 	between []*script.Script // the versions on the way, newest first
 	skips   bool             // the functions rollback
+	// call calls the function rollback of s.
+	call func(e *core.Entry, s *script.Script, to int) core.Result
 
 	last     *script.Script // the version that the state is arranged for
 	undos    []func()       // of takeState
@@ -258,44 +260,57 @@ type wayBack struct {
 
 // planRollback executes the command of EncodeRollbackPlan.
 func (m *Machine) planRollback(e *core.Entry, target Earlier, a *arguments) core.Result {
-	back := &wayBack{m: m, skips: a.next(value.Bool).Bool, last: m.writer}
-	var way []Earlier
-	for a.openArray(); a.left > 0 && a.problem == "" && len(way) < MaxPast; {
-		text := []byte(a.text(bundle.MaxSource))
-		way = append(way, Earlier{Source: Source{Text: text}, Language: a.whole()})
-	}
-	if failure := a.end(); failure != nil {
+	t, failure := loadWayBack(m.installed.Load(), m.writer, target, a)
+	if failure != nil {
 		return core.Result{Failure: failure}
 	}
-	running := m.installed.Load()
-	t := trial{running: running, next: running, old: m.writer, back: back}
-	for _, one := range append(way, target) {
-		if t.s != nil {
-			back.between = append(back.between, t.s)
-		}
-		var failure *core.Failure
-		t.next, t.s, failure = running.LoadEarlier(one.Text, one.Language, a.links, t.next.Version)
-		if failure != nil {
-			return core.Result{Failure: failure}
-		}
-	}
+	t.back.call = m.callRollback
 	t.bound, _ = m.boundMigration(t.s) // s is dropped
+	if t.s.Has(script.Invariant) {     // else there is nothing to compare, and commands wait meanwhile
+		f := invariantOf(t.old, m.space.Live())
+		t.back.isBroken = f != nil && f.Code != Limit
+	}
 	result := t.run(e, m.space, m.effects)
 	m.space.KeepMisses(0)
 	m.space.Commit() // as in plan
 	return result
 }
 
-// approach does all that the rollbacks do, up to the last function rollback. The caller calls undo.
-func (w *wayBack) approach(e *core.Entry, t *trial) *core.Failure {
-	space := w.m.space
-	if t.s.Has(script.Invariant) { // else there is nothing to compare, and commands wait meanwhile
-		f := invariantOf(t.old, space.Live())
-		w.isBroken = f != nil && f.Code != Limit
+// loadWayBack reads the arguments skips and those after it, and loads the versions from the running
+// one, whose interpreter is old, to the target.
+func loadWayBack(
+	running *installed.Script, old *script.Script, target Earlier, a *arguments,
+) (t trial, failure *core.Failure) {
+	back := &wayBack{skips: a.next(value.Bool).Bool, last: old}
+	var way []Earlier
+	for a.openArray(); a.left > 0 && a.problem == "" && len(way) < MaxPast; {
+		text := []byte(a.text(bundle.MaxSource))
+		way = append(way, Earlier{Source: Source{Text: text}, Language: a.whole()})
 	}
+	if failure := a.end(); failure != nil {
+		return t, failure
+	}
+	t = trial{running: running, next: running, old: old, back: back}
+	for _, one := range append(way, target) {
+		if t.s != nil {
+			back.between = append(back.between, t.s)
+		}
+		t.next, t.s, failure = running.LoadEarlier(one.Text, one.Language, a.links, t.next.Version)
+		if failure != nil {
+			break
+		}
+	}
+	return t, failure
+}
+
+// approach does all that the rollbacks do, up to the last function rollback. The caller calls undo,
+// or drops the space.
+func (w *wayBack) approach(
+	e *core.Entry, t *trial, space *state.Space, fx *effects.Store,
+) *core.Failure {
 	for _, s := range append(w.between, t.s) {
 		if callsRollback(w.last, s) && !w.skips {
-			if r := w.m.callRollback(e, w.last, s.Version); r.Failure != nil {
+			if r := w.call(e, w.last, s.Version); r.Failure != nil {
 				return r.Failure
 			}
 			used := w.last.Used()
@@ -305,7 +320,7 @@ func (w *wayBack) approach(e *core.Entry, t *trial) *core.Failure {
 		if s == t.s {
 			break
 		}
-		undo, failure := takeState(s, e, w.last, space, w.m.effects, make([]byte, len(Seed{})), t.bound)
+		undo, failure := takeState(s, e, w.last, space, fx, make([]byte, len(Seed{})), t.bound)
 		if failure != nil {
 			return failure
 		}

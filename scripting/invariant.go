@@ -3,14 +3,13 @@ package scripting
 import (
 	"fmt"
 	"runtime"
-	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
-	"github.com/tidelock-raft/tidelock/scripting/value"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -19,90 +18,146 @@ const copiedRowBytes = 64
 
 // checkInvariant answers names.Invariant.
 func (v *view) checkInvariant(a *arguments) core.Result {
-	src, language := a.source()
-	switch failure := a.end(); {
-	case failure != nil:
-		return core.Result{Failure: failure}
-	case !installed.KnowsLanguage(language):
-		return script.Failed(Refused, installed.LanguageError(language).Error())
-	}
-	links := installed.LocalLinks(v.installed.Open)
-	_, s, failure := v.installed.LoadNext(src.Name, src.Text, language, links, v.isUnused)
-	if failure != nil {
-		return core.Result{Failure: failure}
-	}
 	old, err := v.installed.NewUnrecorded()
 	if err != nil {
 		return script.Failed(Error, err.Error())
 	}
-	c := invariantCheck{s: s, old: old, v: v.v, last: &v.last, isAbandoned: v.request.IsAbandoned}
-	if verdict, why := c.run(); verdict != "" {
-		return reply(map[string]any{"verdict": verdict, "why": why})
+	t, failure := v.loadTrial(old, a)
+	if failure != nil {
+		return core.Result{Failure: failure}
 	}
-	return reply(map[string]any{"why": "convert breaks no invariant that holds"})
+	clock := queryClock(&v.last, v.wall, 0)
+	c := invariantCheck{
+		s: t.s, old: old, back: t.back, v: v.v, effects: v.effects, entry: v.last,
+		isAbandoned: v.request.IsAbandoned,
+	}
+	c.entry.Index, c.entry.Time = v.last.Index+1, clock.Now()
+	verdict, why := c.run()
+	answer := map[string]any{"why": why}
+	if verdict != "" {
+		answer["verdict"] = verdict
+	}
+	if c.outcome != "" {
+		answer["outcome"] = c.outcome
+	}
+	return reply(answer)
 }
 
-// invariantCheck finds out whether convert breaks an invariant that holds. It works on a copy of
+// loadTrial loads the push or the rollback that the arguments of names.Invariant describe.
+func (v *view) loadTrial(old *script.Script, a *arguments) (t trial, failure *core.Failure) {
+	src, argument := a.source()
+	if language, ok := earlierLanguage(argument); ok {
+		a.links = installed.LocalLinks(v.installed.Open)
+		return loadWayBack(v.installed, old, Earlier{Source: src, Language: language}, a)
+	}
+	if failure = a.end(); failure == nil {
+		_, t.s, failure = v.loadTarget(src, argument)
+	}
+	return t, failure
+}
+
+// invariantCheck finds out whether a push or a rollback breaks the invariant. It works on a copy of
 // the state, beside the commands, so it has the limits of an evaluation instead of those of a call.
 type invariantCheck struct {
-	s, old      *script.Script // the new and the running version; they are not used afterwards
-	v           *state.View
-	last        *core.Entry
+	s, old      *script.Script // the next and the running version; they are not used afterwards
+	back        *wayBack       // nil unless s is an earlier version
+	v, effects  *state.View    // effects may be nil
+	entry       core.Entry     // stands for the one that replaces the script
 	isAbandoned func() bool
 
 	end     time.Time
 	doubt   string // why an invariant has not ended
-	isLarge bool   // an invariant has exceeded the limits of a call
+	outcome string // of the invariant of s after the change; empty: it has not ended
 }
 
 // run returns a verdict of names.Invariant, and its reason.
 func (c *invariantCheck) run() (verdict, why string) {
-	if !c.s.Has(script.Invariant) || c.s.Convert == nil {
+	isNeeded := c.back != nil || c.s.Convert != nil || guardsMigrate(c.s, c.old)
+	if !isNeeded || !c.s.Has(script.Invariant) {
 		return "", ""
 	}
 	c.end = time.Now().Add(evalTime)
-	bytes := c.copyBytes()
+	bytes := c.copyBytes(c.v) + c.copyBytes(c.effects)
 	if !stateCopies.reserve(bytes, func() bool { return c.isLate() || c.isAbandoned() }) {
 		return names.InvariantUnchecked, "the node has no memory for a copy of the state"
 	}
 	defer stateCopies.release(bytes)
 	space := c.v.Copy()
 	defer space.Memory().Discard()
-	seed := make([]byte, len(Seed{}))
-	if _, f := arrangeState(c.s, c.last, c.old, space, seed, migrationBound{}); f != nil {
-		return "", "" // the entry fails in the same way
+	hasMigrated, f := c.change(space)
+	if f != nil { // the entry most likely fails in the same way
+		return "", ""
 	}
-	space.Commit()
-	f := c.call(c.s, space.Live())
-	var mayMend, writesRow bool
-	if f != nil && migrates(c.s, c.old) {
-		mayMend, writesRow = firstEffect(c.s, space.Live(), c.old.Version)
+	f = c.call(c.s, space.Live())
+	if c.doubt == "" {
+		c.outcome = outcomeOf(f)
 	}
-	isBroken := f != nil && c.doubt == "" && c.hasHeld(space)
+	switch {
+	case f == nil || c.doubt != "":
+	case c.back != nil:
+		if !c.old.Has(script.Invariant) || c.call(c.old, c.v) == nil {
+			why = "the invariant " + c.outcome
+		}
+	case hasMigrated:
+		why = failsAfterMigrate + f.Message
+	case c.s.Convert != nil && c.hasHeld(space):
+		why = "the invariant fails after convert: " + f.Message
+	}
 	switch {
 	case c.doubt != "":
 		return names.InvariantUnchecked, c.doubt
-	case !isBroken:
-		return "", ""
-	case !mayMend:
-		return names.InvariantBreaks, "the invariant fails after convert: " + f.Message
-	case c.isLarge || !writesRow:
-		return names.InvariantUnchecked, "it fails between convert and migrate (" + f.Message +
-			"); after migrate it counts only if that writes a row, and within the limits of a call"
+	case why != "":
+		return names.InvariantBreaks, why
 	}
-	return "", "" // the entry checks it after migrate
+	return "", ""
+}
+
+// guardsMigrate reports whether the invariant must hold if migrate writes when s replaces other.
+func guardsMigrate(s, other *script.Script) bool {
+	return s.Rules.ChecksInvariant && s.Has(script.Invariant) && migrates(s, other)
+}
+
+// change does to the copy what the entries would do, and reports whether migrate has written.
+func (c *invariantCheck) change(space *state.Space) (hasMigrated bool, f *core.Failure) {
+	fx, e, last := effects.New(), &c.entry, c.old
+	if c.effects != nil {
+		fx.Replace(c.effects.Copy())
+	}
+	defer fx.Space().Memory().Discard()
+	defer space.Commit()
+	fx.UseLargeLimits(c.old.Rules.LargeValues)
+	fx.Begin(e.Index)
+	if c.back != nil {
+		c.back.call = func(e *core.Entry, s *script.Script, to int) core.Result {
+			return callWithVersion(s, e, space, fx, script.Rollback, to)
+		}
+		if f := c.back.approach(e, &trial{s: c.s}, space, fx); f != nil {
+			return false, f
+		}
+		last = c.back.last
+	}
+	_, f = arrangeState(c.s, e, last, space, make([]byte, len(Seed{})), migrationBound{})
+	if f != nil || !migrates(c.s, last) {
+		return false, f
+	}
+	mark := space.Mark()
+	f = callWithVersion(c.s, e, space, fx, script.Migrate, last.Version).Failure
+	return space.Mark() != mark, f
 }
 
 func (c *invariantCheck) isLate() bool { return !time.Now().Before(c.end) }
 
-// copyBytes estimates the memory of a copy of the state.
-func (c *invariantCheck) copyBytes() (n int) {
-	for number, name := range c.v.Names() {
+// copyBytes estimates the memory of a copy of a view, which may be nil.
+func (c *invariantCheck) copyBytes(v *state.View) (n int) {
+	if v == nil {
+		return 0
+	}
+	for number, name := range v.Names() {
 		trees := 1
 		if at := c.s.Number(name); at >= 0 {
 			trees += len(c.s.Collections[at].Orders())
 		}
-		script.Walk(c.v, number, func(p state.Pair) {
+		script.Walk(v, number, func(p state.Pair) {
 			n += len(p.Val) + trees*(copiedRowBytes+len(p.Key))
 		})
 	}
@@ -124,26 +179,12 @@ func (c *invariantCheck) call(s *script.Script, v *state.View) *core.Failure {
 		return isLate || c.isAbandoned()
 	})
 	f := invariantOf(s, v)
-	c.isLarge = c.isLarge || s.Used().Steps > declared.Steps || s.Used().Bytes > declared.Bytes
 	if isLate {
 		c.doubt = fmt.Sprint("it takes more than ", evalTime)
 	} else if f != nil && f.Code == Limit {
 		c.doubt = f.Message
 	}
 	return f
-}
-
-// firstEffect reports whether migrate has anything to do, and whether it begins by writing a row.
-// It calls the function as a query, which ends before its first effect.
-func firstEffect(s *script.Script, v *state.View, version int) (has, isWrite bool) {
-	s.Entry, s.Space, s.View, s.Poll = nil, nil, v, script.Poll{}
-	s.Reset()
-	from := value.NewReader(value.AppendNumber(nil, float64(version)))
-	r := s.Invoke(script.Migrate, "migrate", &script.Call{R: from, Arguments: 1})
-	if r.Failure == nil {
-		return s.Poll.NeedsEntry, false
-	}
-	return true, strings.Contains(r.Failure.Message, "must not write")
 }
 
 // hasHeld reports whether convert is the cause of the failure of the new invariant: that or the

@@ -129,7 +129,7 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 	old := t.old
 	if t.back != nil {
 		defer t.back.undo()
-		if failure := t.back.approach(e, t); failure != nil {
+		if failure := t.back.approach(e, t, space, fx); failure != nil {
 			return core.Result{Failure: failure}
 		}
 		old = t.back.last

@@ -30,8 +30,7 @@ func staysMigrated(running *installed.Script, v *state.View, to int) (bool, erro
 	if err != nil || !s.Has(script.Migrate) {
 		return false, err
 	}
-	hasWork, _ := firstEffect(s, v, to)
-	return hasWork, nil
+	return hasEffect(s, v, to), nil
 }
 
 // recordMigrated adds a version to migratedName, and commits.
@@ -65,10 +64,18 @@ func (v *view) repeatedMigrations(next *script.Script) (warnings []string) {
 	})
 	canRead := next.Convert == nil && slices.Equal(next.Names(), v.s.Names()) &&
 		slices.EqualFunc(next.Orders(), v.s.Orders(), slices.Equal) // the view is that of v.s
-	if warnings != nil && canRead {
-		if hasWork, _ := firstEffect(next, v.v, v.s.Version); !hasWork {
-			return nil
-		}
+	if warnings != nil && canRead && !hasEffect(next, v.v, v.s.Version) {
+		return nil
 	}
 	return warnings
+}
+
+// hasEffect reports whether migrate has anything to do. It calls the function as a query, which
+// ends before its first effect.
+func hasEffect(s *script.Script, v *state.View, version int) bool {
+	s.Entry, s.Space, s.View, s.Poll = nil, nil, v, script.Poll{}
+	s.Reset()
+	from := value.NewReader(value.AppendNumber(nil, float64(version)))
+	r := s.Invoke(script.Migrate, "migrate", &script.Call{R: from, Arguments: 1})
+	return r.Failure != nil || s.Poll.NeedsEntry
 }

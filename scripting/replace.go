@@ -145,8 +145,12 @@ func arrangeState(
 	return undo, nil
 }
 
+// failsAfterMigrate begins the message of a refusal. Entries return it, so it must never change.
+const failsAfterMigrate = "the invariant fails after migrate: "
+
 // migrate calls that function, and then the invariant if it has written. An invariant that exceeds
-// the limits of a call refuses nothing, since no script could then migrate a large state.
+// the limits of a call refuses nothing here, since no script could then migrate a large state. For
+// that case, the client asks for an invariantCheck first.
 func migrate(
 	s *script.Script, e *core.Entry, space *state.Space, fx *effects.Store, from int,
 	bound migrationBound,
@@ -160,8 +164,7 @@ func migrate(
 	if f := invariantOf(s, space.Live()); f != nil && f.Code == Limit {
 		s.Doubt = outcomeOf(f)
 	} else if f != nil {
-		return script.Failed(Refused, "the invariant fails after migrate: "+f.Message+"; nothing has "+
-			"changed").Failure
+		return script.Failed(Refused, failsAfterMigrate+f.Message+"; nothing has changed").Failure
 	}
 	return nil
 }

@@ -66,7 +66,11 @@ func (t tapped) Preview(s *script.Script, e *core.Entry) (all names.Writes, _ *c
 	if err != nil {
 		return all, script.Failed(Error, err.Error()).Failure
 	}
-	c := invariantCheck{s: s, old: old, v: view, last: e, isAbandoned: func() bool { return false }}
+	c := invariantCheck{
+		s: s, old: old, v: view, effects: t.m.effects.Live(), entry: *e,
+		isAbandoned: func() bool { return false },
+	}
+	c.entry.Index = tap.UnusedIndex
 	if verdict, why := c.run(); verdict == names.InvariantBreaks {
 		return all, script.Failed(Refused, why).Failure
 	}

@@ -41,7 +41,8 @@ const (
 // which describes up to three of these rows.
 //
 // From release 0.8 on, if the new version has convert, the map has writes (reserved.Writes of the
-// page, as in JSON) and invariant (whether the version has one; see reserved.Invariant).
+// page, as in JSON) and invariant (whether the version has one; see reserved.Invariant). It has
+// guards_migrate if the push would run migrate, after whose writes an invariant must hold.
 func EncodeTrial(src Source, language uint32, cursor string) ([]byte, error) {
 	return EncodeCall(trialQuery, src.Name, string(src.Text), language, cursor)
 }
@@ -149,6 +150,9 @@ func (t *rowTrial) tryPage(name, from string, answer map[string]any) *core.Failu
 	answer["rows"], answer["total"] = t.converted, toConvert
 	if t.s.Convert != nil && !t.isRollback {
 		answer["writes"], answer["invariant"] = listWrites(*t.writes), t.s.Has(script.Invariant)
+	}
+	if guardsMigrate(t.s, t.of) {
+		answer["guards_migrate"] = true
 	}
 	if hasTypes {
 		answer["read"], answer["all"], answer["migrates"] = t.read, toRead, t.s.Has(script.Migrate)

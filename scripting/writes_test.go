@@ -91,26 +91,28 @@ func TestConvertThatBreaksAnInvariantIsFound(t *testing.T) {
 	owes, phone, mobile := invariant("r.owes >= 0"), invariant("r.phone"), invariant("r.mobile")
 	negates, adds := convert("row.owes = -1"), convert("row.new = 1")
 	const (
-		breaks, none = `{"verdict":"breaks","why":"the invariant fails after convert: `, `{"why"`
-		small, mends = "limits = { steps = 2000 },", "migrate = function() total:set(1) end"
+		breaks, none = `"verdict":"breaks","why":"the invariant fails after convert: `, `"why":""`
+		holds, after = `{"outcome":"holds","why":""}`, `"why":"the invariant fails after migrate: `
+		small, write = "limits = { steps = 2000 },", "migrate = function() total:set(1) end"
 	)
 	for name, c := range map[string][3]string{
-		"harmless":             {owes, owes + adds, none},
-		"harmful":              {owes, owes + negates, breaks},
-		"new invariant":        {"", owes + negates, breaks},
-		"no invariant":         {owes, negates, none},
-		"failed before":        {mobile, mobile + negates, none},
-		"new and failed":       {"", mobile + negates, none},
-		"stricter and failed":  {owes, invariant("r.owes > 1") + adds, none},
-		"renamed":              {phone, mobile + convert("row.mobile, row.phone = 1, nil"), none},
-		"renamed with a typo":  {phone, mobile + convert("row.mobiel, row.phone = 1, nil"), breaks},
-		"migrate is outdated":  {owes, owes + negates + "migrate = function() end", breaks},
-		"migrate may mend":     {owes, owes + negates + mends, none},
-		"large, harmless":      {owes, owes + adds + small, none},
-		"large, in a late row": {owes, owes + convert("row.owes = 299 - key") + small, breaks},
-		"large, with migrate":  {owes, owes + negates + small + mends, `{"verdict":"unchecked"`},
-		"migrate may write nothing": {
-			owes, owes + negates + "migrate = function() emit('t', 1) end", `{"verdict":"unchecked"`},
+		"harmless":              {owes, owes + adds, none},
+		"harmful":               {owes, owes + negates, breaks},
+		"new invariant":         {"", owes + negates, breaks},
+		"no invariant":          {owes, negates, none},
+		"failed before":         {mobile, mobile + negates, none},
+		"new and failed":        {"", mobile + negates, none},
+		"stricter and failed":   {owes, invariant("r.owes > 1") + adds, none},
+		"renamed":               {phone, mobile + convert("row.mobile, row.phone = 1, nil"), none},
+		"renamed with a typo":   {phone, mobile + convert("row.mobiel, row.phone = 1, nil"), breaks},
+		"migrate is outdated":   {owes, owes + negates + "migrate = function() end", breaks},
+		"migrate does not mend": {owes, owes + negates + write, after},
+		"migrate mends": {owes, owes + convert("row.owes = 299 - key") +
+			"migrate = function() rows:delete(300) end", holds},
+		"large, harmless":       {owes, owes + adds + small, holds},
+		"large, in a late row":  {owes, owes + convert("row.owes = 299 - key") + small, breaks},
+		"large, with migrate":   {owes, owes + negates + small + write, after},
+		"migrate writes no row": {owes, owes + negates + "migrate = function() emit('t', 1) end", breaks},
 		"too much memory": {
 			"", adds + `invariant = function() return ("x"):rep(1e9) end`, `{"verdict":"unchecked"`},
 	} {
@@ -120,7 +122,7 @@ func TestConvertThatBreaksAnInvariantIsFound(t *testing.T) {
 			next, before := patronsAt(2, c[1]), l.Digest()
 			r := core.Request{Data: encode(t, names.Invariant, next.Name, next.Text, language)}
 			got := shown1(t, queryOnView(t, l.Machine, r))
-			if !strings.HasPrefix(got, c[2]) || l.Digest() != before || !l.IsLongQuery(r.Data) {
+			if !strings.Contains(got, c[2]) || l.Digest() != before || !l.IsLongQuery(r.Data) {
 				t.Errorf("%s, in version %d: got %s, want %s", name, language, got, c[2])
 			}
 		}

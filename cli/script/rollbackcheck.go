@@ -48,6 +48,9 @@ func (b *rollingBack) verify(
 			return nil, err
 		}
 	}
+	if err := c.settleRollback(ctx, report, way, b.skips); err != nil {
+		return nil, err
+	}
 	if hasTypes {
 		callsFunction := tried["mends"] == true && !b.skips
 		c.recheck = &recheck{target: target, isMended: callsFunction || report.number("steps") > 0}

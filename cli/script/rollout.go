@@ -244,6 +244,7 @@ func (r *rollout) examine(ctx context.Context, c *change, m *fleet.Machine) (ans
 	if err != nil {
 		return nil, err
 	}
+	c.settleInvariant(report, c.mayWrite(report))
 	if err := r.invariantError(c.options, report); err != nil && !r.skipsChecks && !r.isRollback {
 		return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: err.Error() +
 			"; correct the rows, or add --skip-checks"}}
@@ -265,6 +266,11 @@ func (r *rollout) install(ctx context.Context, c *change, m *fleet.Machine) (ans
 		return nil, err
 	}
 	record(m, fleet.Changed, installed)
+	// The entry has a doubt only if migrate has written. A plan has reported that already.
+	c.settleInvariant(installed, !c.isPlanned)
+	if installed["invariant"] == "holds" {
+		delete(installed, "invariant")
+	}
 	return installed, r.judge(ctx, m, c.options, r.invariantError(c.options, installed))
 }
 

@@ -41,6 +41,7 @@ type change struct {
 	from       [sha256.Size]byte // the hash of the running script
 	converts   int64             // the number of rows to convert
 	conversion conversion
+	onCopy     string // the outcome of the invariant on a copy of the state; empty: none
 	misfits    []*misfits
 	converting []string // the maps whose conversion by the running script goes on
 	isPrepared bool     // builds may exist

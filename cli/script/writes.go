@@ -1,10 +1,7 @@
 package script
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -12,10 +9,7 @@ import (
 	"sync"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/eval"
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
-	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -58,36 +52,6 @@ func (a answer) writes() (w reserved.Writes, err error) {
 		return nil, fmt.Errorf("decode the writes in the reply: %w", err)
 	}
 	return w, nil
-}
-
-// guardInvariant refuses a push whose convert breaks an invariant that holds, and warns if it
-// cannot tell. tried is the last page of the trial.
-func (c *change) guardInvariant(ctx context.Context, tried answer) error {
-	has, isKnown := tried["invariant"].(bool)
-	if !isKnown {
-		has = bytes.Contains(c.src.Text, []byte("invariant"))
-	}
-	if !has || !c.conversion.changesRows() || c.skipsChecks || c.isPlanned {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, max(eval.Patience, c.options.Timeout))
-	defer cancel()
-	data, err := scripting.EncodeCall(reserved.Invariant, c.src.Name, string(c.src.Text), c.language)
-	checked, err := c.query(ctx, data, err)
-	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == scripting.UnknownQuery {
-		checked, err = answer{
-			"verdict": reserved.InvariantUnchecked, "why": "the node is of a release up to 0.7",
-		}, nil
-	}
-	switch checked["verdict"] {
-	case reserved.InvariantBreaks:
-		return &core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("%v; nothing has changed; "+
-			"correct convert, or add --skip-checks", checked["why"])}
-	case reserved.InvariantUnchecked:
-		quote.Fprintf(c.options.Err, "warning: a convert that breaks the invariant is not refused, as "+
-			"the invariant cannot be checked first: %v\n", checked["why"])
-	}
-	return err
 }
 
 // addWrites adds the writes of convert to the report of a plan, which has those of migrate, and

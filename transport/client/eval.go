@@ -11,8 +11,8 @@ const (
 	// evaluation begins the query @eval, which may run for half a minute. It is not sent to the next
 	// node merely because it takes long.
 	evaluation = "\x92\xa5@eval"
-	// invariantCheck begins the query @invariant, which counts as an evaluation.
-	invariantCheck = "\x94\xaa@invariant"
+	// These begin the query @invariant for a push and for a rollback. It counts as an evaluation.
+	pushCheck, rollbackCheck = "\x94\xaa@invariant", "\x96\xaa@invariant"
 	// evaluationTime bounds a forwarded evaluation whose client has named no deadline.
 	evaluationTime = time.Minute
 	// leavePause is the time between two checks that the client of a forwarded evaluation still waits.
@@ -20,7 +20,8 @@ const (
 )
 
 func isEvaluation(query []byte) bool {
-	return bytes.HasPrefix(query, []byte(evaluation)) || bytes.HasPrefix(query, []byte(invariantCheck))
+	return bytes.HasPrefix(query, []byte(evaluation)) || bytes.HasPrefix(query, []byte(pushCheck)) ||
+		bytes.HasPrefix(query, []byte(rollbackCheck))
 }
 
 // watch returns a context that is cancelled soon after the client of d has left, and the function

@@ -5,9 +5,13 @@ import (
 	"slices"
 )
 
-// Invariant is the query @invariant(file, text, language), since release 0.8. It checks whether the
-// functions of convert of a new version break an invariant that holds, and answers {verdict, why}.
-// The verdict is one of the following, or missing if they break none.
+// Invariant is the query @invariant(file, text, language), since release 0.8. It pushes a new
+// version to a copy of the state, and checks whether convert breaks an invariant that holds, or the
+// invariant fails after migrate has written. With the arguments of the plan of a rollback, less the
+// hash and the mark of a plan, it checks whether that rollback breaks an invariant that holds.
+//
+// It answers {verdict, why, outcome}. The verdict is one of the following, or missing if nothing
+// speaks against the change. If the invariant has ended, outcome is "holds" or begins with "fails".
 const Invariant = "@invariant"
 
 // The verdicts of Invariant.

@@ -1,0 +1,122 @@
+package script
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/eval"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// An entry runs the invariant with the limits of a call, which a large state exceeds. So one node
+// also runs it on a copy of the state, with larger limits; see reserved.Invariant.
+
+// notChecked begins the outcome of an invariant that has exceeded its limits.
+const notChecked = "is not checked: "
+
+// isUnchecked reports whether the invariant of a plan or a push has exceeded its limits.
+func (a answer) isUnchecked() bool {
+	outcome, _ := a["invariant"].(string)
+	return strings.HasPrefix(outcome, notChecked)
+}
+
+// checkOnCopy asks reserved.Invariant, and sets c.onCopy.
+func (c *change) checkOnCopy(ctx context.Context, arguments ...any) (answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, max(eval.Patience, c.options.Timeout))
+	defer cancel()
+	data, err := scripting.EncodeCall(reserved.Invariant, arguments...)
+	checked, err := c.query(ctx, data, err)
+	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == scripting.UnknownQuery {
+		checked, err = answer{
+			"verdict": reserved.InvariantUnchecked, "why": "the node is of a release up to 0.7",
+		}, nil
+	}
+	c.onCopy, _ = checked["outcome"].(string)
+	if checked["verdict"] == reserved.InvariantUnchecked {
+		c.onCopy = fmt.Sprint(notChecked, checked["why"])
+	}
+	return checked, err
+}
+
+// guardInvariant refuses a push whose convert or migrate breaks the invariant. tried is the last
+// page of the trial.
+func (c *change) guardInvariant(ctx context.Context, tried answer) error {
+	has, isKnown := tried["invariant"].(bool)
+	if !isKnown {
+		has = bytes.Contains(c.src.Text, []byte("invariant"))
+	}
+	converts := has && c.conversion.changesRows()
+	if !converts && tried["guards_migrate"] != true || c.skipsChecks || c.isPlanned {
+		return nil
+	}
+	checked, err := c.checkOnCopy(ctx, c.src.Name, string(c.src.Text), c.language)
+	switch why := fmt.Sprint(checked["why"]); {
+	case checked["verdict"] == reserved.InvariantBreaks:
+		message := why + "; nothing has changed"
+		// After migrate, the entry may refuse as well, whatever the flags are.
+		if !strings.HasPrefix(why, "the invariant fails after migrate") {
+			message += "; correct convert, or add --skip-checks"
+		}
+		return &core.Failure{Code: scripting.Refused, Message: message}
+	case checked["verdict"] == reserved.InvariantUnchecked && converts: // the entry refuses no convert
+		quote.Fprintf(c.options.Err, "warning: a convert that breaks the invariant is not refused, as "+
+			"the invariant cannot be checked first: %v\n", why)
+	}
+	return err
+}
+
+// settleInvariant replaces the outcome "is not checked" of a plan or a push by that on the copy.
+// The doubt remains only if the change writes something, and the copy has not settled it.
+func (c *change) settleInvariant(a answer, writes bool) {
+	if !a.isUnchecked() {
+		return
+	}
+	if c.onCopy != "" {
+		a["invariant"] = c.onCopy
+	}
+	if a.isUnchecked() && !writes {
+		delete(a, "invariant")
+	}
+}
+
+// mayWrite reports whether the change that a plan reports on may write a row.
+func (c *change) mayWrite(report answer) bool {
+	writes, err := report.writes()
+	isUncounted := c.language < writesLanguage && report.number("steps") > 0
+	return err != nil || isUncounted || c.conversion.changesRows() ||
+		slices.ContainsFunc(writes, func(w reserved.CollectionWrites) bool { return w.By != "convert" })
+}
+
+// settleRollback completes the plan of a rollback whose invariant has exceeded its limits, as if it
+// had not. It warns if it cannot.
+func (c *change) settleRollback(
+	ctx context.Context, report answer, way []scripting.Earlier, skips bool,
+) error {
+	if !report.isUnchecked() {
+		return nil
+	}
+	if !c.skipsChecks && report["broken"] != true {
+		between, target := []any{}, way[len(way)-1]
+		for _, e := range way[:len(way)-1] {
+			between = append(between, e.Text, e.Language)
+		}
+		checked, err := c.checkOnCopy(ctx, target.Name, target.Text, target.Mark(), skips, between)
+		if err != nil {
+			return err
+		}
+		c.settleInvariant(report, true)
+		report["broken"] = checked["verdict"] != reserved.InvariantBreaks
+	}
+	if report.isUnchecked() {
+		c.note(fmt.Sprint("the invariant ", report["invariant"]))
+		delete(report, "invariant")
+	}
+	return nil
+}

@@ -1,0 +1,135 @@
+package script
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// ledger returns a version of a script whose invariant exceeds the limits of a call on the rows of
+// largeLedger.
+func ledger(version int, fields string) string {
+	return fmt.Sprintf(`local rows, total = state.map("rows"), state.value("total", 0)
+return { name = "app", version = %d, limits = { steps = 2000 }, %s
+  commands = {
+    fill = function(lo)
+      for k = lo, lo + 19 do rows:set(k, { n = 1 }) end
+      total:set(total:get() + 20)
+    end,
+    spoil = function() total:set(0) end },
+  invariant = function()
+    local sum = 0
+    for _, row in rows:pairs() do sum = sum + row.n end
+    assert(sum == total:get(), "wrong total")
+  end }`, version, fields)
+}
+
+func largeLedger(t *testing.T) tenants {
+	f := tenants{new(connecttest.Fleet), t}
+	f.AddIn(t, "t-1", ledger(1, ""), scripting.NewestLanguage)
+	for lo := 0; lo < 1000; lo += 20 {
+		f.must(f.calls("t-1", "fill", fmt.Sprint(lo)))
+	}
+	return f
+}
+
+// withoutCopies makes t-1 answer like a node of release 0.7.
+func withoutCopies(f tenants) {
+	f.at("t-1", reserved.Invariant, func(func() error) error {
+		return &core.Failure{Code: scripting.UnknownQuery}
+	})
+}
+
+// wantOnLedger runs a command with and without --plan. says is empty if nothing is doubted.
+func (f tenants) wantOnLedger(target, command string, code exit.Code, says string) {
+	f.t.Helper()
+	for _, flag := range []string{" --plan", ""} {
+		got := f.on(target, strings.Fields(command+flag)...)
+		all := got.Out + got.Err
+		if got.Code != code || !strings.Contains(all, says) ||
+			strings.Contains(all, "invariant is not checked") && !strings.Contains(says, "not checked") {
+			f.t.Errorf("with %q: got %+v, want code %d and %q", flag, got, code, says)
+		}
+	}
+}
+
+func TestPushChecksTheInvariantOfALargeMachine(t *testing.T) {
+	const (
+		breaks   = `migrate = function() total:set(0) end,`
+		harmless = `migrate = function() rows:delete(1) total:set(total:get() - 1) end,`
+		mends    = `migrate = function() total:set(2000) end,`
+		outdated = `migrate = function(from) if from < 1 then total:set(0) end end,`
+		doubles  = `convert = { rows = function(row) row.n = 2 return row end },`
+		adds     = `convert = { rows = function(row) row.m = 2 return row end },`
+		fails    = "the invariant fails after migrate: wrong total; nothing has changed"
+		doubt    = "invariant is not checked: "
+	)
+	for name, c := range map[string]struct {
+		prepare      func(tenants)
+		fields, flag string
+		code         exit.Code
+		says         string
+	}{
+		"no writes":            {nil, "", "", exit.OK, ""},
+		"harmful migrate":      {nil, breaks, "", exit.Refused, fails},
+		"harmless migrate":     {nil, harmless, "", exit.OK, ""},
+		"outdated migrate":     {nil, outdated, "", exit.OK, ""},
+		"harmless convert":     {nil, adds, "", exit.OK, ""},
+		"migrate mends":        {nil, doubles + mends, "", exit.OK, ""},
+		"migrate mends not":    {nil, doubles + harmless, "", exit.Refused, fails},
+		"skipped":              {nil, breaks, "--skip-checks", exit.OK, doubt},
+		"skipped, no writes":   {nil, outdated, "--skip-checks", exit.OK, ""},
+		"no copy":              {withoutCopies, breaks, "", exit.OK, doubt + "the node is of a"},
+		"no copy, and no need": {withoutCopies, outdated, "", exit.OK, ""},
+	} {
+		for _, target := range []string{"t-1", "t-*"} {
+			t.Run(name+" on "+target, func(t *testing.T) {
+				f := largeLedger(t)
+				if c.prepare != nil {
+					c.prepare(f)
+				}
+				command := "push " + script(t, ledger(2, c.fields)) + " " + c.flag
+				if target == "t-*" {
+					command += " --observe=0s"
+				}
+				f.wantOnLedger(target, command, c.code, c.says)
+			})
+		}
+	}
+}
+
+func TestRollbackChecksTheInvariantOfALargeMachine(t *testing.T) {
+	const breaks = `rollback = function() total:set(0) end,`
+	spoil := func(f tenants) { f.must(f.calls("t-1", "spoil")) }
+	for name, c := range map[string]struct {
+		prepare      func(tenants)
+		fields, flag string // of version 2
+		code         exit.Code
+		says         string
+	}{
+		"harmless":          {nil, "", "", exit.OK, ""},
+		"harmful function":  {nil, breaks, "", exit.Refused, "the invariant fails: wrong total"},
+		"without function":  {nil, breaks, "--skip-function", exit.OK, ""},
+		"was broken before": {spoil, "", "", exit.OK, ""},
+		"skipped":           {nil, breaks, "--skip-checks", exit.OK, "invariant is not checked: "},
+		"no copy":           {withoutCopies, breaks, "", exit.OK, "invariant is not checked: "},
+	} {
+		for _, target := range []string{"t-1", "t-*"} {
+			t.Run(name+" on "+target, func(t *testing.T) {
+				f := largeLedger(t)
+				f.must(f.push(t.Context(), ledger(2, c.fields)))
+				f.must(f.push(t.Context(), ledger(3, "")))
+				if c.prepare != nil {
+					c.prepare(f)
+				}
+				f.wantOnLedger(target, "rollback --to=1 "+c.flag, c.code, c.says)
+			})
+		}
+	}
+}
