@@ -73,15 +73,15 @@ func (c *change) guardInvariant(ctx context.Context, tried answer) error {
 }
 
 // settleInvariant replaces the outcome "is not checked" of a plan or a push by that on the copy.
-// The doubt remains only if the change writes something, and the copy has not settled it.
-func (c *change) settleInvariant(a answer, writes bool) {
+// A doubt that the copy has not settled is removed, unless keepsDoubt.
+func (c *change) settleInvariant(a answer, keepsDoubt bool) {
 	if !a.isUnchecked() {
 		return
 	}
 	if c.onCopy != "" {
 		a["invariant"] = c.onCopy
 	}
-	if a.isUnchecked() && !writes {
+	if a.isUnchecked() && !keepsDoubt {
 		delete(a, "invariant")
 	}
 }

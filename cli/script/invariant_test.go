@@ -46,10 +46,17 @@ func withoutCopies(f tenants) {
 	})
 }
 
-// wantOnLedger runs a command with and without --plan. says is empty if nothing is doubted.
-func (f tenants) wantOnLedger(target, command string, code exit.Code, says string) {
+// onlyInPlan begins a text that only the plan has to say.
+const onlyInPlan = "plan: "
+
+// wantOnLedger runs a command with and without --plan. text is empty if nothing is doubted.
+func (f tenants) wantOnLedger(target, command string, code exit.Code, text string) {
 	f.t.Helper()
 	for _, flag := range []string{" --plan", ""} {
+		says, isOnlyInPlan := strings.CutPrefix(text, onlyInPlan)
+		if isOnlyInPlan && flag == "" {
+			says = ""
+		}
 		got := f.on(target, strings.Fields(command+flag)...)
 		all := got.Out + got.Err
 		if got.Code != code || !strings.Contains(all, says) ||
@@ -76,7 +83,7 @@ func TestPushChecksTheInvariantOfALargeMachine(t *testing.T) {
 		code         exit.Code
 		says         string
 	}{
-		"no writes":            {nil, "", "", exit.OK, ""},
+		"no writes":            {nil, "", "", exit.OK, onlyInPlan + doubt},
 		"harmful migrate":      {nil, breaks, "", exit.Refused, fails},
 		"harmless migrate":     {nil, harmless, "", exit.OK, ""},
 		"outdated migrate":     {nil, outdated, "", exit.OK, ""},
@@ -84,9 +91,9 @@ func TestPushChecksTheInvariantOfALargeMachine(t *testing.T) {
 		"migrate mends":        {nil, doubles + mends, "", exit.OK, ""},
 		"migrate mends not":    {nil, doubles + harmless, "", exit.Refused, fails},
 		"skipped":              {nil, breaks, "--skip-checks", exit.OK, doubt},
-		"skipped, no writes":   {nil, outdated, "--skip-checks", exit.OK, ""},
+		"skipped, no writes":   {nil, outdated, "--skip-checks", exit.OK, onlyInPlan + doubt},
 		"no copy":              {withoutCopies, breaks, "", exit.OK, doubt + "the node is of a"},
-		"no copy, and no need": {withoutCopies, outdated, "", exit.OK, ""},
+		"no copy, and no need": {withoutCopies, outdated, "", exit.OK, onlyInPlan + doubt},
 	} {
 		for _, target := range []string{"t-1", "t-*"} {
 			t.Run(name+" on "+target, func(t *testing.T) {

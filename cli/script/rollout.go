@@ -244,7 +244,7 @@ func (r *rollout) examine(ctx context.Context, c *change, m *fleet.Machine) (ans
 	if err != nil {
 		return nil, err
 	}
-	c.settleInvariant(report, c.mayWrite(report))
+	c.settleInvariant(report, r.isPlan || c.mayWrite(report)) // programs read the field of a plan
 	if err := r.invariantError(c.options, report); err != nil && !r.skipsChecks && !r.isRollback {
 		return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: err.Error() +
 			"; correct the rows, or add --skip-checks"}}
