@@ -28,17 +28,11 @@ const (
 
 var errNotArchived = errors.New("the last entries, or a backup before them, were not uploaded")
 
-// dropper is a Node that has replicas of other machines, which may be dropped.
-type dropper interface {
-	// OnDrop is called once. The node calls finish before it deletes a replica; see Scheduler.finish.
-	OnDrop(finish func(ctx context.Context, m Machine, isAwaited func() bool))
-}
-
-// finish ends the uploads of a replica that is about to be deleted, and that RunLog and RunMachines
+// Finish ends the uploads of a replica that is about to be deleted, and that RunLog and RunMachines
 // no longer get. While isAwaited reports that a drop waits for the replica, it completes the
 // archived log. It logs what may be missing, unless ctx ends; raft-client knows these lines by
 // their first words.
-func (s *Scheduler) finish(ctx context.Context, m Machine, isAwaited func() bool) {
+func (s *Scheduler) Finish(ctx context.Context, m Machine, isAwaited func() bool) {
 	limited, cancel := context.WithTimeout(ctx, dropTime)
 	defer cancel()
 	writing, stopWriting := context.WithCancel(limited)

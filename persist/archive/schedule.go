@@ -123,9 +123,6 @@ func (s *Scheduler) Status() core.BackupStatus {
 
 // Run makes backups until ctx ends.
 func (s *Scheduler) Run(ctx context.Context, n Node) {
-	if d, ok := n.(dropper); ok {
-		d.OnDrop(s.finish)
-	}
 	ctx = s.logRetries(ctx, s.report)
 	var watching sync.WaitGroup
 	defer watching.Wait()

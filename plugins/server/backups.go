@@ -26,13 +26,12 @@ const (
 	probeTime = time.Second
 )
 
-// scheduleBackups makes the backups of Config.Backup until stop is called. beforeDelete is
-// machines.FollowerConfig.BeforeDelete.
-func (p *parts) scheduleBackups() (beforeDelete func(core.GroupID) machines.Wait, stop func()) {
+// scheduleBackups makes the backups of Config.Backup until stop is called.
+func (p *parts) scheduleBackups() (stop func()) {
 	if p.scheduler == nil {
-		return func(core.GroupID) machines.Wait { return nil }, func() {}
+		return func() {}
 	}
-	source := dropSource{backupSource{p.replicas, p.replicas.Default()}, make(chan finishFunc, 1)}
+	source := backupSource{p.replicas, p.replicas.Default()}
 	first := background.Go(func(ctx context.Context) { p.scheduler.Run(ctx, source) })
 	list := background.Go(func(ctx context.Context) {
 		p.scheduler.RunDirectory(ctx, source, machineLister(p.cluster.Directory))
@@ -41,8 +40,7 @@ func (p *parts) scheduleBackups() (beforeDelete func(core.GroupID) machines.Wait
 	logs := background.Go(func(ctx context.Context) {
 		p.scheduler.RunLog(ctx, p.config.ID, p.heldLogs)
 	})
-	finish := <-source.finish
-	return func(id core.GroupID) machines.Wait { return p.finishBackups(finish, id) }, func() {
+	return func() {
 		first()
 		list()
 		others()
@@ -50,22 +48,11 @@ func (p *parts) scheduleBackups() (beforeDelete func(core.GroupID) machines.Wait
 	}
 }
 
-// finishFunc ends the backups of a replica, and completes its archived log while isAwaited.
-type finishFunc = func(ctx context.Context, m archive.Machine, isAwaited func() bool)
-
-// dropSource is the archive.Node of the default machine. It gets the finishFunc of the scheduler.
-type dropSource struct {
-	backupSource
-	finish chan finishFunc // capacity 1
-}
-
-// OnDrop is called when archive.Scheduler.Run begins.
-func (s dropSource) OnDrop(finish finishFunc) { s.finish <- finish }
-
 // finishBackups returns the wait for the backups of an open replica of a dropped machine, or nil.
-func (p *parts) finishBackups(finish finishFunc, id core.GroupID) machines.Wait {
+func (p *parts) finishBackups(id core.GroupID) machines.Wait {
 	r, g := p.replicas.Get(id), p.cluster.Directory().Group(id)
-	if r == nil || g != nil && g.State != directory.Dropped {
+	isListed := g != nil && g.State != directory.Dropped
+	if p.scheduler == nil || r == nil || isListed {
 		return nil
 	}
 	isAwaited := func() bool {
@@ -73,7 +60,7 @@ func (p *parts) finishBackups(finish finishFunc, id core.GroupID) machines.Wait 
 		g := d.Group(id)
 		return g != nil && g.MayAdmit() && d.Live(g.Name) == nil // else a recovery has replaced it
 	}
-	return func(ctx context.Context) { finish(ctx, p.archived(r), isAwaited) }
+	return func(ctx context.Context) { p.scheduler.Finish(ctx, p.archived(r), isAwaited) }
 }
 
 // neededFrom returns engine.Config.NeededFrom.
