@@ -169,7 +169,7 @@ function heading(column) {
 
 /** @param {Machine} m */
 function row(m) {
-  const size = m.size ? bytes(m.size) : "–";
+  const size = m.size || m.max_size ? bytes(m.size ?? 0) : "–";
   return h("tr", {},
     h("td", {}, h("button", { class: "link", onclick: () => onChosen(m.name) }, m.name)),
     h("td", {}, h("div", {}, badge(m.tone, m.state))),
