@@ -43,6 +43,11 @@ func (h history) has(hash string) bool {
 	return slices.ContainsFunc(h, func(k keptScript) bool { return k.hash == hash })
 }
 
+// upTo returns the newest script that is not above a version. There must be one.
+func (h history) upTo(version int64) keptScript {
+	return h[slices.IndexFunc(h, func(k keptScript) bool { return k.version <= version })]
+}
+
 // passes reports whether h has gone from below the version of k to that or a higher one without k.
 func (h history) passes(k keptScript) bool {
 	return len(h) > 0 && h[0].version >= k.version && h[len(h)-1].version < k.version &&

@@ -13,6 +13,7 @@ import (
 type release struct {
 	parent  *release
 	version int
+	serial  int // tells releases with the same number apart
 	kind    string
 	carries bool // it keeps the steps of convert and migrate of all its ancestors
 
@@ -26,6 +27,7 @@ type release struct {
 	isSlow      bool   // convert takes a whole step for the first row, so it can be left half done
 
 	source string
+	count  *int // of all releases so far
 }
 
 // The kinds of releases. A push of a harmful one to a machine with rows must be refused.
@@ -38,7 +40,7 @@ var (
 
 func firstRelease(isSlow bool) *release {
 	r := &release{version: 1, kind: "plain", unit: 1, scale: 1, tag: "1", isSlow: isSlow}
-	r.source = r.text()
+	r.source, r.count = r.text(), new(int)
 	return r
 }
 
@@ -47,6 +49,8 @@ func (r *release) next(version int, kind string, carries, isGuarded bool) *relea
 	n := *r
 	n.parent, n.version, n.kind, n.carries, n.isGuarded = r, version, kind, carries, isGuarded
 	n.convert, n.migrate = "", ""
+	*r.count++
+	n.serial = *r.count
 	const rescale = "for k, p in prices:pairs() do prices:set(k, p / %d * %d) end"
 	switch field := fmt.Sprint(kind, version); kind {
 	case "optional":
@@ -77,9 +81,9 @@ func (r *release) next(version int, kind string, carries, isGuarded bool) *relea
 
 func (r *release) String() string {
 	if r.carries {
-		return fmt.Sprintf("version %d (%s, with all earlier steps)", r.version, r.kind)
+		return fmt.Sprintf("version %d (#%d, %s, with all earlier steps)", r.version, r.serial, r.kind)
 	}
-	return fmt.Sprintf("version %d (%s)", r.version, r.kind)
+	return fmt.Sprintf("version %d (#%d, %s)", r.version, r.serial, r.kind)
 }
 
 // lineage returns the ancestors of r and then r.

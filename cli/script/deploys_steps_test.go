@@ -18,6 +18,7 @@ func (w *world) step() {
 	draw(w, []func(){
 		w.release, w.release, w.release, w.release, w.release, w.release, w.repeatPush, w.pushHarm,
 		w.rollBack, w.rollBack, w.rollBack, w.signUp, w.signUp, w.restore, w.restore, w.withdraw,
+		w.withdraw,
 	})()
 }
 
@@ -76,7 +77,15 @@ func (w *world) pushHarm() {
 	w.events["harmful push refused"]++
 }
 
-var skipWarning = regexp.MustCompile(`(?m)^warning: .*(skip|has not run)`)
+var (
+	skipWarning = regexp.MustCompile(`(?m)^warning: .*(skip|has not run)`)
+
+	// ofSpoiled matches a warning that is true, although no machine skips a right version.
+	ofSpoiled = regexp.MustCompile(`.*which t-spoiled has run.*`)
+
+	// cannotTell matches the only warnings that the operator heeds.
+	cannotTell = regexp.MustCompile(`(?m)^warning: .*(may skip|must also handle)`)
+)
 
 // deploy pushes a right release, and follows the advice. cutAt is that of run.
 func (w *world) deploy(r *release, target string, cutAt int) {
@@ -96,7 +105,7 @@ func (w *world) deploy(r *release, target string, cutAt int) {
 			if strings.Contains(plan.Err, "has not finished") && !r.carries {
 				w.finishConversions()
 			}
-			if maySkip && skipWarning.MatchString(plan.Err) {
+			if maySkip && cannotTell.MatchString(plan.Err) {
 				w.events["skip warned of"]++
 				w.catchUp(r, target)
 				continue
@@ -104,22 +113,23 @@ func (w *world) deploy(r *release, target string, cutAt int) {
 		}
 		got := w.run(cutAt, words...)
 		advice := advised(got)
-		switch {
-		case !maySkip && (len(advice) > 0 || skipWarning.MatchString(got.Err)):
+		switch warnings := ofSpoiled.ReplaceAllString(got.Err, ""); {
+		case !maySkip && (len(advice) > 0 || skipWarning.MatchString(warnings)):
 			w.fail("false alarm: no machine skips anything on its way to %v", r)
 		case got.Code == exit.OK:
 			w.deployed(r, target, jumps)
 			return
 		case len(advice) > 0:
 			w.events["skip refused "+wayTo(target)]++
-			w.follow(got, advice)
+			w.follow(r, got, advice)
 		case strings.Contains(got.Out+got.Err, "lists no conversion"):
 			w.events["push refused during a conversion"]++
 			w.finishConversions()
 		case cutAt > 0 && got.Code != exit.Refused:
 			w.events["interrupted push"]++
 			return
-		case !strings.Contains(got.Out, "do not fit") || !w.takeStraysBack(r):
+		case !strings.Contains(got.Out, "do not fit") && !strings.Contains(got.Out, "cannot go back") ||
+			!w.takeStraysBack(r):
 			w.fail("%v is refused, without advice", r)
 		}
 	}
@@ -193,15 +203,34 @@ func (w *world) gaps(r *release, target string) (maySkip, jumps bool) {
 	return maySkip, jumps
 }
 
-func (w *world) follow(got connecttest.Outcome, advice []string) {
+// follow runs the commands that the refusal of r advises. It deletes a tenant that runs a version
+// which was rolled back, if its rows fit no other.
+func (w *world) follow(r *release, got connecttest.Outcome, advice []string) {
 	if strings.Contains(got.Out+got.Err, "lists no conversion") {
 		w.finishConversions()
 	}
 	for _, line := range advice {
-		w.must(shell(line, func(words ...string) connecttest.Outcome {
+		misfit := ""
+		err := shell(line, func(words ...string) connecttest.Outcome {
 			w.events["advised command"]++
-			return w.run(0, words...)
-		}))
+			got, name := w.run(0, words...), words[slices.Index(words, "--on-machine")+1]
+			switch {
+			case strings.Contains(got.Out+got.Err, "do not fit") && w.amounts[name] != nil &&
+				!slices.Contains(r.lineage(), w.runs(name)):
+				misfit = name
+			case words[1] == "rollback":
+				w.events["advised rollback"]++
+			case words[1] == "show" && !slices.ContainsFunc(r.lineage(),
+				func(a *release) bool { return a.source == got.Out }):
+				w.fail("the advice installs a version that was rolled back")
+			}
+			return got
+		})
+		if misfit != "" {
+			w.drop(misfit)
+		} else {
+			w.must(err)
+		}
 	}
 }
 
@@ -262,6 +291,10 @@ func (w *world) rollBack() {
 	if to.parent != nil && w.oneIn(4) {
 		to = to.parent
 	}
+	w.rollBackTo(to, target)
+}
+
+func (w *world) rollBackTo(to *release, target string) {
 	words := []string{"script", "rollback", "--to", fmt.Sprint(to.version), "--on-machine", target}
 	if kept := w.kept(w.machines(target)[0]); target != allTenants && w.oneIn(2) &&
 		len(kept) > 1 && kept[1] == to {
@@ -393,35 +426,82 @@ func (w *world) backUp() {
 
 func (w *world) restore() { w.restoreFrom(draw(w, w.backups)) }
 
-// withdraw restores a backup after a rollback and the next release.
+// withdraw takes a release back everywhere, ships others, and restores a backup from in between.
+// The next release often has the same number.
 func (w *world) withdraw() {
+	good := w.head()
+	w.deploy(good, allTenants, 0)
+	w.backUp()
+	earlier := w.backups[len(w.backups)-1]
+	ship := func(step int) {
+		r := w.head().next(w.head().version+step, draw(w, goodKinds), w.oneIn(4), w.oneIn(2))
+		w.tell("release %v", r)
+		w.deploy(r, allTenants, 0)
+	}
+	ship(1)
 	w.backUp()
 	b := w.backups[len(w.backups)-1]
-	w.rollBack()
-	w.release()
+	w.rollBackTo(good, allTenants)
+	for range 1 + w.rand.IntN(2) {
+		ship(1 + w.rand.IntN(2))
+	}
+	if w.oneIn(2) && w.spoil(b) {
+		w.restoreFrom(earlier)
+		w.drop(w.spoiled)
+		return
+	}
 	w.restoreFrom(b)
 }
 
-// restoreFrom brings a tenant back. The release of the backup may have been rolled back since.
-func (w *world) restoreFrom(b backup) {
+// spoil restores a backup of a release that was rolled back as a further tenant, and pushes the
+// newest release to it with --skip-checks. It reports whether that tenant exists.
+func (w *world) spoil(b backup) bool {
 	head := w.head()
-	_, isAncestor := head.since(b.release)
-	if w.amounts[b.name] != nil && w.isWitness(b.name) ||
-		!isAncestor && (w.runs(w.template) != head || b.release.version >= head.version) {
-		return
+	if w.runs(w.template) != head || slices.Contains(head.lineage(), b.release) {
+		return false
 	}
+	b.name, w.spoiled = "t-spoiled", "t-spoiled"
+	w.load(b)
+	w.amounts[b.name] = map[string]int{}
+	got := w.run(0, "script", "push", w.file(head), "--skip-checks", "--on-machine", b.name)
+	if got.Code != exit.OK {
+		w.drop(b.name)
+		return false
+	}
+	w.events["withdrawn version in a history"]++
+	return true
+}
+
+func (w *world) load(b backup) {
 	w.tell("%s is restored on %v", b.name, b.release)
 	w.Add(w.t, b.name, w.template, b.release.source, directory.Ready)
 	w.must(w.Machine(b.name).Restore(bytes.NewReader(b.snapshot)))
 	w.amounts[b.name] = maps.Clone(b.amounts)
+}
+
+// restoreFrom brings a tenant back. The release of the backup may have been rolled back since, if
+// the template shows that.
+func (w *world) restoreFrom(b backup) {
+	head := w.head()
+	_, isAncestor := head.since(b.release)
+	if w.amounts[b.name] != nil && w.isWitness(b.name) ||
+		!isAncestor && (w.runs(w.template) != head || b.release.version > head.version) {
+		return
+	}
+	w.load(b)
 	w.events["restore"]++
 	w.check()
 	switch {
 	case !isAncestor:
 		w.events["restore of a version that was rolled back"]++
+		if slices.ContainsFunc(head.lineage(), func(r *release) bool {
+			return r.version == b.release.version
+		}) {
+			w.events["restore of a number that was used again"]++
+		}
 		w.deploy(head, draw(w, []string{b.name, allTenants}), 0)
-		if w.amounts[b.name] != nil { // no function rollback of the model knows its history
-			w.drop(b.name)
+		if w.amounts[b.name] != nil && slices.Contains(w.kept(b.name), b.release) {
+			w.drop(b.name) // no function rollback of the model knows its history
 		}
 	case !w.oneIn(3):
 		target := allTenants

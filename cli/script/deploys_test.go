@@ -40,6 +40,8 @@ var wantedEvents = []string{
 	"advised command", "rollback by name", "rollback by pattern", "interrupted rollback",
 	"rollback with a function", "rollback of a new field", "rollback of a new tenant",
 	"rollback refused", "sign-up", "restore", "conversion half done", "repeated migrate",
+	"restore of a version that was rolled back", "restore of a number that was used again",
+	"advised rollback", "withdrawn version in a history",
 }
 
 // TestDeploysAgainstAModel lets an operator push, roll back, sign tenants up and restore them, in
@@ -48,7 +50,7 @@ var wantedEvents = []string{
 //   - After each command, each row has its amount and can be updated.
 //   - A plan and a refusal change nothing.
 //   - A harmful version is refused. A right one is installed, at the latest after the commands
-//     that its refusal advises.
+//     that its refusal advises. These install no version that was rolled back.
 //   - A push speaks of a skipped version only if there may be one.
 //   - A push warns of a migrate that would run twice, and of no other.
 //   - A rollback is refused only if rows would not fit, or if no machine has kept the script.
@@ -89,6 +91,7 @@ type world struct {
 	amounts  map[string]map[string]int // by machine and key; the template has none
 	releases map[string]*release       // by hash
 	backups  []backup
+	spoiled  string // a tenant whose rows are wrong, because the operator has skipped the checks
 	signUps  int
 	worked   int // steps of conversions so far
 }
@@ -194,6 +197,9 @@ func (w *world) work(machine string) bool {
 // check compares all rows with the model, and updates one row of each machine.
 func (w *world) check() {
 	for _, name := range w.tenants() {
+		if name == w.spoiled {
+			continue
+		}
 		amounts, want := w.amounts[name], ""
 		keys := slices.Sorted(maps.Keys(amounts))
 		for _, key := range keys {

@@ -19,14 +19,19 @@ const awaitAdvice = "wait until script show lists no conversion"
 
 // jump is the push of a new version to one machine, seen against the histories of its template and
 // of the machines that match the pattern. A rollback takes a version out of a history, so one that
-// all machines have rolled back is in none.
+// all machines have rolled back is in none. A restore may bring it back; see forks.go.
 type jump struct {
 	*pushing
 	c        *change
+	machine  string
 	own      history
 	template history   // empty: there is none, or it runs another script
 	matched  []history // read only if they can matter; by name, those of other tenants
 	others   []history // of the template and the matched machines that run this script
+
+	strays history    // see findFork
+	base   keptScript // the script before the strays, or the running one if there are none
+	warned map[string]bool
 }
 
 // missed is a version that a jump leaves out.
@@ -37,7 +42,8 @@ type missed struct {
 }
 
 // checkSkips refuses a machine that would skip a convert or a migrate whose work the new version
-// does not do. It warns where the histories or the texts of the functions do not tell.
+// does not do, or keep the work of one that its template has passed over. It warns where the
+// histories or the texts of the functions do not tell.
 func (p *pushing) checkSkips(
 	ctx context.Context, c *change, m *fleet.Machine, running answer,
 ) error {
@@ -46,15 +52,20 @@ func (p *pushing) checkSkips(
 			c.converting = append(c.converting, fmt.Sprint(one["collection"]))
 		}
 	}
-	j := jump{pushing: p, c: c, own: historyOf(m.Name, running)}
+	j := jump{
+		pushing: p, c: c, machine: m.Name, own: historyOf(m.Name, running), warned: map[string]bool{},
+	}
 	isKnown := running != nil && p.name != ""
-	if p.isBuiltIn || isKnown && (j.own[0].name != p.name || j.from() >= p.version) {
+	if p.isBuiltIn || isKnown && (j.own[0].name != p.name || j.own.has(p.hash)) {
 		return nil
 	}
 	if m.Name != "" {
 		if err := j.checkVersions(ctx, m, isKnown); err != nil {
 			return err
 		}
+	}
+	if isKnown && j.isTooLow() {
+		return nil
 	}
 	return j.checkUnfinished(ctx)
 }
@@ -83,7 +94,11 @@ func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool
 	if len(j.template) > 0 && j.template[0].name != j.name {
 		j.template = nil
 	}
-	if hasGap || j.template.passes(j.own[0]) {
+	j.findFork()
+	if j.isTooLow() && (!j.template.has(j.hash) || j.version <= j.base.version || j.c.skipsChecks) {
+		return nil // the machine judges the number
+	}
+	if hasGap = j.version > j.base.version+1; hasGap {
 		j.matched = j.archive.ofMatched(ctx)
 	}
 	isBehind := len(j.template) == 0 || j.template[0].version < j.version-1
@@ -97,9 +112,8 @@ func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool
 		return len(h) == 0 || h[0].name != j.name
 	})
 	j.warnOfShortHistory()
-	err = j.judge(j.missed(ctx))
-	j.warnOfFork(ctx, err != nil)
-	return err
+	j.warnOfPassed(ctx)
+	return j.judge(ctx, j.missed(ctx))
 }
 
 // checkUnfinished refuses a convert that would take over an unfinished conversion, and does not do
@@ -124,16 +138,13 @@ func (j *jump) checkUnfinished(ctx context.Context) error {
 
 func (j *jump) from() int64 { return j.own[0].version }
 
-func (j *jump) warn(format string, args ...any) { j.c.note(fmt.Sprintf(format, args...)) }
+func (j *jump) isTooLow() bool { return j.version <= j.from() }
 
-// isAbandoned reports whether the template has passed a script, and no machine has gone from that
-// to a script of the template. It was then rolled back elsewhere, or the template has skipped it.
-func (j *jump) isAbandoned(k keptScript) bool {
-	return j.template.passes(k) && !slices.ContainsFunc(j.others, func(h history) bool {
-		return h.has(k.hash) && slices.ContainsFunc(h, func(later keptScript) bool {
-			return later.version > k.version && j.template.has(later.hash)
-		})
-	})
+func (j *jump) warn(format string, args ...any) {
+	if warning := fmt.Sprintf(format, args...); !j.warned[warning] {
+		j.warned[warning] = true
+		j.c.note(warning)
+	}
 }
 
 // rewritesOf returns the functions convert and migrate of a script, or warns.
@@ -146,71 +157,13 @@ func (j *jump) rewritesOf(ctx context.Context, k keptScript) []scripting.Rewrite
 	return rewrites
 }
 
-// without returns the rewrites that no function of a script includes.
-func without(rewrites, ofScript []scripting.Rewrite) []scripting.Rewrite {
-	return slices.DeleteFunc(slices.Clone(rewrites), func(r scripting.Rewrite) bool {
-		return slices.ContainsFunc(ofScript, func(s scripting.Rewrite) bool { return s.Includes(r) })
-	})
-}
-
-// warnOfFork warns if the machine and its template have parted, and either has changed the form of
-// its data since. That follows the restore of a version that was rolled back after the backup. A
-// machine that is refused gets the warning in any case, since the advised pushes may depend on it.
-func (j *jump) warnOfFork(ctx context.Context, isRefused bool) {
-	if !j.isAbandoned(j.own[0]) {
-		return
-	}
-	at := slices.IndexFunc(j.own, func(k keptScript) bool { return !j.template.passes(k) })
-	if at < 0 {
-		at = len(j.own)
-	}
-	own, ofTemplate := j.own[:at], slices.Clone(j.template)
-	common := slices.IndexFunc(j.template, func(k keptScript) bool {
-		return k.version < own[at-1].version
-	})
-	ofTemplate = slices.DeleteFunc(ofTemplate[:common], func(k keptScript) bool {
-		return k.version > j.from()
-	})
-	base := int(j.template[common].version)
-	covers := func(later, r scripting.Rewrite, k keptScript) bool {
-		covers, _ := later.Covers(r, base, base, int(k.version))
-		return covers
-	}
-	includes := func(later, r scripting.Rewrite, _ keptScript) bool { return later.Includes(r) }
-	if isRefused || j.differs(ctx, own, j.template, covers) ||
-		j.differs(ctx, ofTemplate, j.own, includes) {
-		j.warn("the machine runs a version %d that %s has not run, and their rows may differ in form; "+
-			"if that version was rolled back, the machine needs script rollback --to %d before this push",
-			j.from(), j.template[0].machine, base)
-	}
-}
-
-// differs reports whether scripts have a convert or migrate that no function of the new version or
-// of other matches.
-func (j *jump) differs(
-	ctx context.Context, scripts, other history,
-	matches func(later, r scripting.Rewrite, of keptScript) bool,
-) bool {
-	for _, k := range scripts {
-		for _, r := range j.rewritesOf(ctx, k) {
-			isMatch := func(later scripting.Rewrite) bool { return matches(later, r, k) }
-			hasMatch := func(x keptScript) bool {
-				return slices.ContainsFunc(j.rewritesOf(ctx, x), isMatch)
-			}
-			if !slices.ContainsFunc(j.rewrites, isMatch) && !slices.ContainsFunc(other, hasMatch) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// known returns the scripts of the other machines above the running version, by ascending version.
-// For each script it prefers a machine that runs it, since nodes of 0.7 show no other source.
+// known returns the scripts of the template above the base, and those of the other machines above
+// the running version, by ascending version. For each script it prefers a machine that runs it,
+// since nodes of 0.7 show no other source.
 func (j *jump) known() (all []keptScript) {
 	for _, k := range slices.Concat(j.others...) {
 		switch at := slices.IndexFunc(all, func(x keptScript) bool { return x.hash == k.hash }); {
-		case k.version <= j.from():
+		case k.version <= j.base.version, k.version <= j.from() && !j.template.has(k.hash):
 		case at < 0:
 			all = append(all, k)
 		case k.isRunning && !all[at].isRunning:
@@ -231,32 +184,29 @@ func (j *jump) warnOfShortHistory() {
 				"migration of a version between %d and that", k.machine, k.version, below)
 			return
 		}
-		below = k.version
+		below = max(below, k.version)
 	}
 }
 
-// missed returns the versions between the running and the new one that change the form of data.
+// missed returns the versions between the base and the new one that change the form of data, except
+// those that the template has passed over.
 func (j *jump) missed(ctx context.Context) (all []missed) {
-	before := j.from()
+	before := j.base.version
 	for _, k := range j.known() {
 		if k.version >= j.version {
 			break
 		}
-		rewrites := j.rewritesOf(ctx, k)
-		if len(rewrites) > 0 && len(all) == 0 { // functions that were left in have nothing to do
-			rewrites = slices.DeleteFunc(slices.Clone(rewrites), func(r scripting.Rewrite) bool {
-				isSame := func(own scripting.Rewrite) bool { return own.Includes(r) && r.Includes(own) }
-				return slices.ContainsFunc(j.rewritesOf(ctx, j.own[0]), isSame)
-			})
+		if j.template.passes(k) {
+			continue
 		}
-		switch {
-		case len(rewrites) == 0:
-		case j.isAbandoned(k), len(all) > 0 && all[len(all)-1].version == k.version:
-			if rewrites = without(rewrites, j.rewrites); len(rewrites) > 0 {
-				j.warn("the machine skips %s of version %d, which %s has run and others have not",
-					rewrites[0].Name, k.version, k.machine)
-			}
-		default:
+		rewrites := slices.Clone(j.rewritesOf(ctx, k))
+		rewrites = slices.DeleteFunc(rewrites, func(r scripting.Rewrite) bool {
+			isSame := func(own scripting.Rewrite) bool { return own.Includes(r) && r.Includes(own) }
+			isLeftIn := len(all) == 0 && slices.ContainsFunc(
+				slices.Concat(j.rewritesOf(ctx, j.own[0]), j.rewritesOf(ctx, j.base)), isSame)
+			return isLeftIn || j.isDoneByStray(ctx, r, k)
+		})
+		if len(rewrites) > 0 {
 			all = append(all, missed{k, rewrites, before})
 			if rewrites[len(rewrites)-1].Name == "migrate" {
 				before = k.version
@@ -284,27 +234,46 @@ func (j *jump) lacking(later []scripting.Rewrite, s missed) (names, doubtful []s
 	return names, doubtful
 }
 
-// judge refuses the jump if the new version lacks the work of a missed one.
-func (j *jump) judge(all []missed) error {
-	var lacks, doubts []string
+// judge refuses the jump if the new version lacks the work of a missed one, or if the machine must
+// go back first.
+func (j *jump) judge(ctx context.Context, all []missed) error {
+	var lacks, doubts, faults []string
 	for _, s := range all {
 		names, doubtful := j.lacking(j.rewrites, s)
-		if len(names) > 0 {
-			lacks = append(lacks, fmt.Sprintf("%s of version %d", strings.Join(names, " and "), s.version))
-		}
+		lacks = appendWork(lacks, names, s.version)
 		for _, name := range doubtful {
 			doubts = append(doubts, fmt.Sprintf("the machine skips version %d, so %s of version %d must "+
 				"also handle data on which %[2]s of version %[1]d has not run", s.version, name, j.version))
 		}
 	}
-	if len(lacks) > 0 && !j.c.skipsChecks {
+	kept, way := j.keptWork(ctx), j.way(all)
+	if len(kept) > 0 {
+		faults = append(faults, "keep the work of "+strings.Join(kept, ", "))
+	}
+	if len(lacks) > 0 {
+		faults = append(faults, "skip "+strings.Join(lacks, ", "))
+	}
+	fault, message := "would "+strings.Join(faults, ", and would "), ""
+	switch {
+	case j.isTooLow():
+		message = j.adviseGoingBack(ctx, "needs a higher version; if that is intended, leave it out")
+	case j.c.skipsChecks || len(faults) == 0:
+	case len(kept) > 0 || way[0].version <= j.from():
+		message = j.adviseGoingBack(ctx, fault+"; if that is intended, add --skip-checks")
+	default:
 		when := ""
 		if len(j.c.converting) > 0 {
 			when = awaitAdvice + ", and "
 		}
-		return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the machine would "+
-			"skip %s; if that was a mistake, roll it back where it runs, or add --skip-checks; "+
-			"otherwise %sfirst run: %s", strings.Join(lacks, ", "), when, j.commands(j.way(all)))}}
+		message = fmt.Sprintf("the machine %s; if that was a mistake, roll it back where it runs, or "+
+			"add --skip-checks; otherwise %s%s", fault, when, j.advise(way))
+	}
+	if message != "" {
+		return &refusal{&core.Failure{Code: scripting.Refused, Message: message}}
+	}
+	if len(kept) > 0 {
+		j.warn("the machine keeps the work of %s, which %s has not run", strings.Join(kept, ", "),
+			j.template[0].machine)
 	}
 	if len(lacks) > 0 {
 		j.warn("the machine skips %s", strings.Join(lacks, ", "))
@@ -313,6 +282,14 @@ func (j *jump) judge(all []missed) error {
 		j.warn("%s", doubt)
 	}
 	return nil
+}
+
+// appendWork appends the phrase for some functions of a version, if there are any.
+func appendWork(phrases, names []string, version int64) []string {
+	if len(names) == 0 {
+		return phrases
+	}
+	return append(phrases, fmt.Sprintf("%s of version %d", strings.Join(names, " and "), version))
 }
 
 // way returns the missed versions that the machine must run, so that each push covers the rest.
@@ -326,22 +303,31 @@ func (j *jump) way(all []missed) (way []missed) {
 	return way
 }
 
-// commands returns the command line that takes the machine along a way. The name of each file has
-// the hash, so it replaces no file of the user.
-func (j *jump) commands(way []missed) string {
-	flags := strings.TrimPrefix(j.rollout.flags, connect.MachineSuffix(j.archive.options))
-	target := j.own[0].machine
-	if j.isWayOfAll(way) {
+// advise returns the command line that takes the machine along a way, after the given commands. It
+// gives none if the machines disagree on a version that the template has not reached. The name of
+// each file has the hash, so it replaces no file of the user.
+func (j *jump) advise(way []missed, commands ...string) string {
+	target := j.machine
+	if len(commands) == 0 && j.isWayOfAll(way) {
 		target = quote.Shell(j.archive.options.Pattern) + fleet.ExceptSuffix(j.rollout.except)
 	}
-	var commands []string
 	for _, s := range way {
+		at := slices.IndexFunc(j.others, func(h history) bool { return h.passes(s.keptScript) })
+		if at >= 0 && !j.template.has(s.hash) {
+			return fmt.Sprintf("push the right versions from your files: %s has run a version %d that "+
+				"%s has not, so it may have been rolled back", s.machine, s.version, j.others[at][0].machine)
+		}
 		file := fmt.Sprintf("version-%d-%.8s.lua", s.version, s.hash)
 		commands = append(commands, fmt.Sprintf("raft-client script show --source --version %d "+
 			"--on-machine %s%s > %s && raft-client script push %[4]s --wait --on-machine %[5]s%[3]s",
-			s.version, s.machine, flags, file, target))
+			s.version, s.machine, j.flags(), file, target))
 	}
-	return strings.Join(commands, " && ")
+	return "first run: " + strings.Join(commands, " && ")
+}
+
+// flags returns the flags by which advised commands reach the cluster.
+func (j *jump) flags() string {
+	return strings.TrimPrefix(j.rollout.flags, connect.MachineSuffix(j.archive.options))
 }
 
 // isWayOfAll reports whether a way is the rest of one unfinished push by the same pattern: each

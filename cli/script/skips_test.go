@@ -78,14 +78,22 @@ func TestPushNoticesASkippedVersion(t *testing.T) {
 			"", "version 20 must also handle data on which convert.rows of version 2 has not run"},
 		"short history": {v1, plain, long, "", "the history of model begins with version 3"},
 		"rolled back elsewhere": {app(2, atLeast2), plain, []string{v1, app(3, "")},
-			"", "needs script rollback --to 1"},
+			"would keep the work of convert.rows of version 2;", ""},
 		"template has jumped": {app(2, atLeast2), plain, []string{v1, app(3, atLeast2)}, "", ""},
 		"template has jumped by from": {app(2, `migrate = function() rows:set("b", 1) end`), plain,
-			[]string{v1, app(3, migration)}, "would skip migrate of version 3;", "that model has not run"},
+			[]string{v1, app(3, migration)}, "would skip migrate of version 3;", ""},
 		"template has come by from": {app(2, `migrate = function() rows:set("b", 1) end`),
 			app(3, migration), []string{v1, app(3, migration)}, "", ""},
 		"number used again": {app(2, ""), app(3, ""), []string{v1, app(2, atLeast2)},
-			"", "a version 2 that model has not run"},
+			"would skip convert.rows of version 2;", ""},
+		"number used again, and covered": {app(2, ""), app(3, atLeast2), []string{v1, app(2, atLeast2)},
+			"", ""},
+		"number used again, and tested by from": {app(2, ""), app(3, migration),
+			[]string{v1, app(2, migration)}, "would skip migrate of version 2;", ""},
+		"number used again for another migrate": {app(2, strings.Replace(migration, `"a"`, `"b"`, 1)),
+			plain, []string{v1, app(2, migration)}, "would keep the work of migrate of version 2,", ""},
+		"hot fix": {app(2, ""), plain, []string{v1, app(3, "")}, "", ""},
+		"canary":  {app(2, atLeast2), app(3, ""), []string{v1}, "", ""},
 	} {
 		for _, target := range []string{"t-1", "t-*"} {
 			t.Run(name+" on "+target, func(t *testing.T) {
@@ -104,13 +112,63 @@ func TestPushNoticesASkippedVersion(t *testing.T) {
 				if c.refusal == "" {
 					return
 				}
-				wantText(t, f.runWords(append(push, "--plan", "--skip-checks")...).Err, "machine skips", 1)
-				if err := shell(advised(got)[0], f.runWords); err != nil {
-					t.Fatal(err)
-				}
+				warning := "machine " + strings.Fields(c.refusal)[1] + "s" // skips, or keeps
+				wantText(t, f.runWords(append(push, "--plan", "--skip-checks")...).Err, warning, 1)
+				f.check(shell(advised(got)[0], f.runWords))
 				f.mustRun(push...)
 			})
 		}
+	}
+}
+
+// A tenant has version 2 in its history, which the others have rolled back.
+func TestVersionThatWasPassedOverIsNotAdvised(t *testing.T) {
+	for _, like := range []string{"t-0", ""} {
+		f := newLaggard(t, app(1, ""), app(1, ""))
+		f.Set("t-1", directory.Dropped)
+		f.Add(t, "t-0", "", app(1, ""), directory.Ready)
+		for _, name := range []string{"t-2", "t-3"} {
+			f.Add(t, name, like, app(1, ""), directory.Ready)
+		}
+		force := func(machine, source string) {
+			f.mustRun("script", "push", script(t, source), "--skip-checks", "--on-machine", machine)
+		}
+		force("t-2", app(2, migration))
+		force("t-2", app(3, atLeast3))
+		force("t-0", app(3, atLeast3))
+		got := f.runWords("script", "push", script(t, app(4, "")), "--on-machine=t-*", "--plan")
+		advice := strings.Join(advised(got), "\n")
+		if got.Code != exit.Refused || strings.Contains(advice, "--version 2") ||
+			strings.Contains(advice, "--version 3") != (like != "") {
+			t.Errorf("like %q: got %v", like, got)
+		}
+	}
+}
+
+func TestRestoredTenantIsAdvisedToGoBackFirst(t *testing.T) {
+	v1, back := app(1, ""), "first run: raft-client script rollback --to 1 --on-machine t-1 "
+	for name, c := range map[string]struct {
+		own        []string
+		next, want string
+	}{
+		"passed over":   {[]string{v1, app(3, migration)}, app(7, ""), back},
+		"higher number": {[]string{v1, app(6, "")}, app(7, ""), back},
+		"same number":   {[]string{v1, app(5, atLeast3)}, app(5, ""), back},
+		"no way back":   {[]string{app(4, migration)}, app(7, ""), "cannot go back"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newLaggard(t, c.own[0], v1, app(2, atLeast2), app(5, ""))
+			for _, source := range c.own[1:] {
+				f.mustRun("script", "push", script(t, source), "--skip-checks", "--on-machine=t-1")
+			}
+			push := []string{"script", "push", script(t, c.next), "--on-machine=t-1"}
+			got := f.runWords(push...)
+			wantText(t, got.Out, c.want, 1)
+			for _, line := range advised(got) {
+				f.check(shell(line, f.runWords))
+				f.mustRun(push...)
+			}
+		})
 	}
 }
 

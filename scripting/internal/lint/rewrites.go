@@ -86,6 +86,8 @@ func (r Rewrite) Covers(skipped Rewrite, from, before, version int) (covers, isK
 	switch {
 	case r.Name != skipped.Name:
 		return false, true
+	case r.Name == "migrate" && from >= version && len(r.tests) > 0: // they take skipped for done
+		return false, true
 	case r.Includes(skipped), r.Name == "migrate" && slices.ContainsFunc(r.tests, separates):
 		return true, true
 	case r.Name == "migrate" && !r.isComputed && (r.isClosed || len(r.tests) > 0):
