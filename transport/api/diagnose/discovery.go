@@ -130,12 +130,19 @@ func (v *View) discovers(id core.NodeID) (does bool) {
 	return does
 }
 
-// dirOf returns the data directory of a node with discovery. It is empty if it is unknown, or if
-// nodes with that id report different ones.
+// isNamesake reports whether a node of another history has only the id of a member: its discovery
+// has another address.
+func (v *View) isNamesake(n *Node) bool {
+	return slices.Contains(v.Foreign, n) && v.isMember(n.ID) && n.discovery() != nil &&
+		!isSame(n.discovery(), v.find(n.ID).Member.Addr)
+}
+
+// dirOf returns the data directory of a node with discovery. It is empty if it is unknown, if
+// nodes with that id report different ones, or if only a namesake of that member answers.
 func (v *View) dirOf(id core.NodeID) (dir string) {
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; n.ID == id && n.discovery() != nil && !n.waits() {
-			if dir != "" && dir != n.discovery().Dir {
+			if dir != "" && dir != n.discovery().Dir || v.isNamesake(n) && v.find(id).Group == nil {
 				return ""
 			}
 			dir = n.discovery().Dir

@@ -67,15 +67,22 @@ func (s *side) ids() (list []core.NodeID) {
 	return list
 }
 
-// namesBeside names the nodes of a history. If another history has one of their ids too, it adds
-// their endpoints.
-func (s *side) namesBeside(other *side) string {
-	if !s.hasIDOf(other) {
-		return nodeNames(s.ids())
+// namesBeside is namesOf for the nodes that answer.
+func (s *side) namesBeside(other *side) string { return s.namesOf(s.ids(), other) }
+
+// namesOf names some nodes of a history. If an id means another node in another history, it adds
+// their endpoints, or the addresses of the members that do not answer.
+func (s *side) namesOf(nodes []core.NodeID, other *side) string {
+	if !s.sharesIDWith(other) {
+		return nodeNames(nodes)
 	}
 	var list []string
-	for _, n := range s.nodes {
-		list = append(list, fmt.Sprintf("node %d at %s", n.ID, n.Endpoint))
+	for _, id := range nodes {
+		at := string(s.addrOf(id))
+		if i := slices.Index(s.ids(), id); i >= 0 {
+			at = s.nodes[i].Endpoint
+		}
+		list = append(list, fmt.Sprintf("node %d at %s", id, at))
 	}
 	return strings.Join(list, ", ")
 }
@@ -93,9 +100,30 @@ func (s *side) lineage() core.History {
 // continues reports whether restores or recoveries have made a history of another.
 func (s *side) continues(o *side) bool { return s.lineage().DescendsFrom(o.history()) }
 
-// hasIDOf reports whether a node that answers has the id of a node of another history.
-func (s *side) hasIDOf(o *side) bool {
-	return slices.ContainsFunc(s.nodes, func(n *Node) bool { return slices.Contains(o.ids(), n.ID) })
+// addrOf returns the address at which a history has a node, or "" if that is unknown.
+func (s *side) addrOf(id core.NodeID) core.Addr {
+	if i := slices.Index(s.ids(), id); i >= 0 && s.nodes[i].discovery() != nil {
+		return s.nodes[i].discovery().Addr
+	}
+	if s.isMember(id) {
+		return s.find(id).Member.Addr
+	}
+	return ""
+}
+
+// isNamesake reports whether two histories have different nodes with an id: both answer, or their
+// addresses differ. A restored cluster gives the ids of the old one out again.
+func (s *side) isNamesake(id core.NodeID, o *side) bool {
+	own, other := s.addrOf(id), o.addrOf(id)
+	return slices.Contains(s.ids(), id) && slices.Contains(o.ids(), id) ||
+		own != "" && other != "" && own != other
+}
+
+// sharesIDWith reports whether any node or member has a namesake in another history.
+func (s *side) sharesIDWith(o *side) bool {
+	return slices.ContainsFunc(append(s.ids(), ids(s.Replicas)...), func(id core.NodeID) bool {
+		return s.isNamesake(id, o)
+	})
 }
 
 // meets reports whether two histories claim the same place: they are related, or have a member in
@@ -230,17 +258,20 @@ func (a adviser) adviseToKeep(kept, other *side) {
 	default:
 		absent := ids(slices.DeleteFunc(slices.Clone(kept.Voters), counts))
 		advise(fmt.Sprintf(", and a majority still has its directories (look for unmounted volumes on "+
-			"%s)", nodeNames(absent)),
+			"%s)", kept.namesOf(absent, other)),
 			do(actPutBack, "mount or put back those directories, and start their nodes as before; start "+
 				"no node on an empty directory").at(absent...), askAgain("when they run"))
 		survivors := ids(kept.answeringMembers())
+		names, plan := kept.namesOf(survivors, other), planRecovery(survivors)
+		if kept.sharesIDWith(other) { // a step with a command names its hosts by their ids
+			plan[0].Text = strings.TrimSuffix("that is "+names+"; "+plan[0].Text, "; ")
+		}
 		advise(fmt.Sprintf(", and no majority has its directories any more, even with the volumes of %s",
-			nodeNames(absent)),
+			kept.namesOf(absent, other)),
 			append([]Step{
-				do(actStop, "stop %s", nodeNames(survivors)).at(survivors...),
-				do(actCopyData, "keep a copy of the data directory of %s",
-					nodeNames(survivors)).at(survivors...),
-			}, planRecovery(survivors)...)...)
+				do(actStop, "stop %s", names).at(survivors...),
+				do(actCopyData, "keep a copy of the data directory of %s", names).at(survivors...),
+			}, plan...)...)
 	}
 }
 
@@ -252,7 +283,8 @@ func (s *side) refill(other *side) (steps []Step) {
 	}
 	hasStrangers := false
 	for _, id := range other.ids() {
-		if !s.isMember(id) || slices.Contains(s.ids(), id) {
+		// With discovery, ids are given out, so only the same address shows the host of a member.
+		if !s.isMember(id) || s.isNamesake(id, other) || s.discovers(id) && other.addrOf(id) == "" {
 			hasStrangers = true
 			continue
 		}

@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -128,6 +129,61 @@ func TestEitherOfTwoHistoriesCanBeKept(t *testing.T) {
 		},
 	} {
 		t.Run(name, s.check)
+	}
+}
+
+// namesakes returns nodes 1 and 2 of history 5, whose node 3 is stopped, and some nodes of history
+// 7, which was restored from it on hosts 11 to 13.
+func namesakes(w []Node, restored ...core.NodeID) []Node {
+	silent(discovering(w, core.DiscoveryMember), 3)
+	w[0].Status.History, w[1].Status.History = &core.History{ID: 5}, &core.History{ID: 5}
+	for _, n := range healthyNodes() {
+		d := discovered(10+int(n.ID), n.ID, core.DiscoveryMember)
+		d.Dir = fmt.Sprint("/new/node", n.ID)
+		n.Endpoint, n.Status.History = d.API, &core.History{ID: 7, After: 5}
+		n.Status.Discovery = &core.DiscoveryStatus{DiscoveredNode: d}
+		for i := range groupOf(&n).Members {
+			groupOf(&n).Members[i].Addr = core.Addr(fmt.Sprint("h:", 11+i))
+		}
+		if slices.Contains(restored, n.ID) {
+			w = append(w, n)
+		}
+	}
+	return w
+}
+
+func TestNodeIsNotTakenForItsNamesakeInAnotherHistory(t *testing.T) {
+	alone := namesakes(healthyNodes(), 1, 2, 3)[1:]
+	leaderless(alone[:1])
+	for name, c := range map[string]struct {
+		nodes []Node
+		has   []string
+	}{
+		"all new nodes answer": {namesakes(healthyNodes(), 1, 2, 3), []string{"node 3 at e:13; move"}},
+		"only the namesake":    {namesakes(healthyNodes(), 3), []string{"stop node 3 at e:13; move"}},
+		"one old node": {
+			alone,
+			[]string{"volumes on node 1 at h:1, node 3 at h:3", "stop node 2 at e:2\n",
+				"that is node 2 at e:2"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			text := ""
+			for _, f := range NewView(c.nodes).Findings() {
+				if f.Cause == "other_history" {
+					text += strings.Join(f.Next, "\n") + "\n"
+				}
+			}
+			t.Log(text)
+			for _, part := range c.has {
+				if !strings.Contains(text, part) {
+					t.Errorf("the advice lacks %q", part)
+				}
+			}
+			if bare := regexp.MustCompile(`stop node \d( if|;|,|\n)`).FindString(text); bare != "" {
+				t.Errorf("the advice has %q", bare)
+			}
+		})
 	}
 }
 

@@ -96,7 +96,8 @@ func (v *View) metHistories(own, other *side) (list []Finding) {
 		return []Finding{f}
 	}
 	// After a recovery, an old node may hold a replica. A restored cluster gives its id out again.
-	isLeftOut := own.lineage().After == other.history() && !own.hasIDOf(other)
+	isLeftOut := own.lineage().After == other.history() && !slices.ContainsFunc(other.ids(),
+		func(id core.NodeID) bool { return own.isNamesake(id, other) })
 	for _, n := range other.nodes {
 		if isLeftOut && n.Status != nil { // the operator has chosen already
 			list = append(list, v.otherHistory(n))

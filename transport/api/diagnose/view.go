@@ -278,10 +278,10 @@ func (v *View) silent() []*Replica {
 	})
 }
 
-// foreign returns the node of View.Foreign with the id, or nil.
+// foreign returns the node of View.Foreign with the id, or nil. It ignores namesakes.
 func (v *View) foreign(id core.NodeID) *Node {
 	for _, n := range v.Foreign {
-		if n.ID == id {
+		if n.ID == id && !v.isNamesake(n) {
 			return n
 		}
 	}
