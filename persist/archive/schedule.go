@@ -243,7 +243,8 @@ func (s *Scheduler) latest(list []Backup) Backup {
 // That is 0 if the node cannot make a backup now.
 func rankOf(s *core.NodeStatus) (rank, members int) {
 	g, _ := s.Group(core.DefaultGroup)
-	if g.Leader == 0 || g.AppliedIndex == 0 || g.Quarantined != nil || g.Role == "removed" {
+	if g.Leader == 0 || g.AppliedIndex == 0 || g.Quarantined != nil || g.Role == "removed" ||
+		g.UnreadyCause == core.UnreadyOtherHistory { // its files would look like a fork
 		return 0, 0
 	}
 	return followersBefore(s.Node, &g), len(g.Members)

@@ -31,13 +31,29 @@ func (p *parts) scheduleBackups() (stop func()) {
 	if p.scheduler == nil {
 		return func() {}
 	}
+	surveyed := make(chan struct{})
+	survey := background.Go(func(ctx context.Context) {
+		defer close(surveyed)
+		if p.config.agent != nil { // old hosts may elect a leader before they know of their successor
+			p.config.agent.AwaitRefusal(ctx)
+		}
+	})
+	start := func(run func(context.Context)) (stop func()) {
+		return background.Go(func(ctx context.Context) {
+			select {
+			case <-ctx.Done():
+			case <-surveyed:
+				run(ctx)
+			}
+		})
+	}
 	source := backupSource{p.replicas, p.replicas.Default()}
-	first := background.Go(func(ctx context.Context) { p.scheduler.Run(ctx, source) })
-	list := background.Go(func(ctx context.Context) {
+	first := start(func(ctx context.Context) { p.scheduler.Run(ctx, source) })
+	list := start(func(ctx context.Context) {
 		p.scheduler.RunDirectory(ctx, source, machineLister(p.cluster.Directory))
 	})
-	others := background.Go(func(ctx context.Context) { p.scheduler.RunMachines(ctx, p.heldMachines) })
-	logs := background.Go(func(ctx context.Context) {
+	others := start(func(ctx context.Context) { p.scheduler.RunMachines(ctx, p.heldMachines) })
+	logs := start(func(ctx context.Context) {
 		p.scheduler.RunLog(ctx, p.config.ID, p.heldLogs)
 	})
 	return func() {
@@ -45,6 +61,7 @@ func (p *parts) scheduleBackups() (stop func()) {
 		list()
 		others()
 		logs()
+		survey()
 	}
 }
 
@@ -71,9 +88,20 @@ func (p *parts) neededFrom() func(core.GroupID) core.Index {
 	return p.scheduler.NeededFrom
 }
 
+// isSuperseded reports whether discovery finds a history that has taken the place of this node's.
+// The node then leaves the backups alone, because that history may have the same URL. For the
+// default machine, the scheduler reads this from the status.
+func (p *parts) isSuperseded() bool {
+	cause, _ := p.refusal()
+	return cause == core.UnreadyOtherHistory
+}
+
 // heldLogs returns the default machine, and the ready machines of which this node has a replica.
 // Its applied entries are committed, so they can be archived also without a leader.
 func (p *parts) heldLogs() (held []archive.Machine) {
+	if p.isSuperseded() {
+		return nil
+	}
 	d := p.cluster.Directory()
 	for _, r := range append(p.replicas.Others(), p.replicas.Default()) {
 		if g := d.Group(r.ID()); r == p.replicas.Default() || g != nil && g.State == directory.Ready {
@@ -134,6 +162,9 @@ func machineLister(current func() *directory.Directory) func() (core.Index, []by
 // heldMachines returns the machines of the directory that are ready, and that this node can save:
 // its replica has a sound state, and knows a leader.
 func (p *parts) heldMachines() (held []archive.Machine) {
+	if p.isSuperseded() {
+		return nil
+	}
 	d := p.cluster.Directory()
 	for _, r := range p.replicas.Others() {
 		g, s := d.Group(r.ID()), p.cluster.Group(r.ID())

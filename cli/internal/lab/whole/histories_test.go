@@ -36,7 +36,14 @@ type estate struct {
 
 // withEstate runs a test with a new cluster of three hosts.
 func withEstate(t *testing.T, test func(e *estate, first []*Host)) {
-	Run(t, Options{Script: teller}, func(t *testing.T, c *Cluster) {
+	withAdjustedEstate(t, nil, test)
+}
+
+// withAdjustedEstate is withEstate with Options.Adjust.
+func withAdjustedEstate(
+	t *testing.T, adjust func(*server.Config), test func(e *estate, first []*Host),
+) {
+	Run(t, Options{Script: teller, Adjust: adjust}, func(t *testing.T, c *Cluster) {
 		c.Site = (&World{Cluster: c}).newSite(Discovery{})
 		e := &estate{Site: c.Site, t: t}
 		first := e.add(MinVoters)

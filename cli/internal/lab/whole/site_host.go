@@ -100,7 +100,7 @@ func (h *Host) discoverBy(p *memnet.Process, c *server.Config) {
 	c.Discovery = server.Discovery{
 		Names: []string{serviceName}, Learner: h.IsLearner, ReplaceAfter: h.cluster.Site.ReplaceAfter,
 		Open: p.Listen, Dial: names.dialer(p, h.cluster.Authority != nil),
-		Resolve: func(context.Context, string) ([]string, error) { return names.resolve(id) },
+		Resolve: func(ctx context.Context, _ string) ([]string, error) { return names.lookUp(ctx, id) },
 	}
 }
 

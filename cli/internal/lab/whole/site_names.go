@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/memnet"
 	"github.com/tidelock-raft/tidelock/core"
@@ -40,6 +41,7 @@ type Names struct {
 	extra     []string             // further addresses in each answer
 	blind     map[core.NodeID]bool // these hosts get no answer, and so cannot join
 	losses    int                  // see LoseReplies
+	delay     time.Duration        // of the lookups of nodes
 }
 
 func (w *World) newNames(cluster string) *Names {
@@ -87,6 +89,20 @@ func (n *Names) resolve(asker core.NodeID) ([]string, error) {
 	found = append(found, n.extra...)
 	n.rand.Shuffle(len(found), func(i, j int) { found[i], found[j] = found[j], found[i] })
 	return found, nil
+}
+
+// lookUp is resolve after the delay.
+func (n *Names) lookUp(ctx context.Context, asker core.NodeID) ([]string, error) {
+	var delay time.Duration
+	n.set(func() { delay = n.delay })
+	if delay > 0 {
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(delay):
+		}
+	}
+	return n.resolve(asker)
 }
 
 // losesReply reports whether the reply to a request is lost. With TLS, any request may be a join.

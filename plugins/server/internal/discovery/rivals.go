@@ -36,6 +36,12 @@ func (a *Agent) Refusal() (cause, reason string) {
 	return "", ""
 }
 
+// AwaitRefusal brings Refusal up to date, also if the names resolve slowly.
+func (a *Agent) AwaitRefusal(ctx context.Context) {
+	a.client.awaitNames(ctx, a.config.Names)
+	a.survey(ctx)
+}
+
 // formIfContested applies rule 1 to a restored node that has no history yet.
 func (a *Agent) formIfContested(ctx context.Context) error {
 	a.client.awaitNames(ctx, a.config.Names)
