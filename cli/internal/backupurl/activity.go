@@ -130,3 +130,44 @@ func (p part) newest(ctx context.Context) (archive.Backup, error) {
 	b.Index, b.LogTime = meta.Snapshot.Index, meta.Snapshot.Time
 	return b, StoreFailure(err)
 }
+
+// entriesSince estimates how many entries the machines of g have got after a time, or in all if
+// that is zero. It counts from the first backup after the time, in at most maxCompared machines.
+func (g *generation) entriesSince(ctx context.Context, since time.Time) (n core.Index, _ error) {
+	parts, err := g.parts(ctx)
+	if err != nil {
+		return 0, err
+	}
+	for _, p := range parts[:min(len(parts), maxCompared)] {
+		last, err := p.newest(ctx)
+		if err != nil {
+			return 0, err
+		}
+		end, first := max(p.Index, last.Index), archive.Backup{}
+		if !since.IsZero() {
+			if first, err = p.firstSince(ctx, since); err != nil {
+				return 0, err
+			}
+		}
+		if since.IsZero() || first.Index != 0 {
+			n += end - min(end, first.Index)
+		}
+	}
+	return n, nil
+}
+
+// firstSince returns the first backup of p that was not made before a time. Its Index is zero if
+// it is missing or damaged.
+func (p part) firstSince(ctx context.Context, since time.Time) (archive.Backup, error) {
+	list, err := archive.List(ctx, p.Bucket)
+	if err != nil {
+		return archive.Backup{}, err
+	}
+	first := archive.End{Bucket: p.Bucket}
+	for _, b := range list {
+		if b.Verified && b.History == p.History.String() && !b.Time.Before(since) {
+			first.Backup = b
+		}
+	}
+	return part{End: &first}.newest(ctx)
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +22,8 @@ const (
 	recentTime = 24 * time.Hour
 	// maxExamined bounds the machines that a warning names, and whose logs are read for it.
 	maxExamined = 5
+	// maxCompared bounds the machines whose entries decide which history is listed first.
+	maxCompared = 100
 )
 
 // LatestOf returns the command that restores the newest state of the history of a backup.
@@ -36,12 +39,44 @@ func (g *generation) command(tip archive.Backup) string {
 
 // errUnrelated is the error for generations that have no common ancestor.
 func errUnrelated(ctx context.Context, bucket archive.Bucket, all []*generation) error {
-	return errChoose(ctx, all, fmt.Errorf("%s has backups of %d clusters or machines, and none is "+
-		"known to descend from all others", bucket, len(all)))
+	return errChoose(ctx, all, time.Time{}, fmt.Errorf("%s has backups of %d clusters or machines, "+
+		"and none is known to descend from all others", bucket, len(all)))
 }
 
-// errChoose asks for a choice between generations.
-func errChoose(ctx context.Context, all []*generation, reason error) error {
+// byLikelihood sorts generations by the entries that they have got since a fork: those of old hosts
+// and of trials are few. Without a fork, all entries count, unless another generation continues
+// them. It also returns why the first is the likeliest.
+func byLikelihood(
+	ctx context.Context, all []*generation, fork time.Time,
+) (_ []*generation, why string, err error) {
+	entries := map[*generation]core.Index{}
+	for _, g := range all {
+		if fork.IsZero() && slices.ContainsFunc(all, func(o *generation) bool { return o.parent == g }) {
+			continue
+		}
+		if entries[g], err = g.entriesSince(ctx, fork); err != nil {
+			return nil, "", err
+		}
+	}
+	all = slices.Clone(all)
+	slices.SortStableFunc(all, func(a, b *generation) int {
+		return cmp.Compare(entries[b], entries[a])
+	})
+	switch {
+	case len(all) > 1 && entries[all[0]] == entries[all[1]]:
+		return all, "began last, and no other has more entries", nil
+	case fork.IsZero():
+		return all, "has the longest log of those that no other continues", nil
+	}
+	return all, "has got the most entries since the fork", nil
+}
+
+// errChoose asks for a choice between generations. fork is zero if they are unrelated.
+func errChoose(ctx context.Context, all []*generation, fork time.Time, reason error) error {
+	all, why, err := byLikelihood(ctx, all, fork)
+	if err != nil {
+		return err
+	}
 	var list strings.Builder
 	for _, g := range all {
 		parts, err := g.parts(ctx)
@@ -65,8 +100,9 @@ func errChoose(ctx context.Context, all []*generation, reason error) error {
 			fmt.Fprintf(&list, "\n    %s", g.command(tip))
 		}
 	}
-	return exit.Usagef("%w; add a file to the URL as below, or move the files of the unwanted "+
-		"history away. The choices:%s", reason, list.String())
+	return exit.Usagef("%w; add a file to the URL as below. To end this refusal, give the cluster "+
+		"that you keep a new backup URL, and keep all files here: they have its earlier states. The "+
+		"first choice is the likeliest, because it %s:%s", reason, why, list.String())
 }
 
 // choices returns a line for each backup.

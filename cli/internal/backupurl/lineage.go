@@ -67,6 +67,15 @@ func (l Located) readGenerations(
 		}
 	}
 	slices.SortFunc(all, func(a, b *generation) int { return b.oldest.Time.Compare(a.oldest.Time) })
+	// A generation has begun before its descendants, also if its early backups are gone.
+	for i := len(all) - 2; i >= 0; i-- {
+		for j := len(all) - 1; j > i; j-- {
+			if g := all[i]; all[j].DescendsFrom(g.ID) {
+				all = slices.Insert(slices.Delete(all, i, i+1), j, g)
+				break
+			}
+		}
+	}
 	return all, nil
 }
 
@@ -178,8 +187,8 @@ func checkEnded(
 		if name, err := old.activeAfter(ctx, later.oldest.Time, later); err != nil {
 			return err
 		} else if name != "" {
-			return errChoose(ctx, all, fmt.Errorf("%s has %w: history %v went on after %v had begun, in "+
-				"machine %s", bucket, errFork, old.ID, later.ID, name))
+			return errChoose(ctx, all, later.oldest.Time, fmt.Errorf("%s has %w: history %v went on "+
+				"after %v had begun, in machine %s", bucket, errFork, old.ID, later.ID, name))
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -87,6 +88,98 @@ func TestURLRefusesAForkInANamedMachine(t *testing.T) {
 		l.o.says("1", "machine restore --all "+named+" --at latest", "OK restored=2")
 		l.o.says("1", "get k", "default-production")
 		l.o.says("1", "query get k --on-machine shop", "shop-later")
+	})
+}
+
+// filesIn returns the paths below a directory.
+func filesIn(dir string) (paths []string) {
+	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
+		paths = append(paths, path)
+		return nil
+	})
+	return paths
+}
+
+func TestSupersededNodesLeaveTheBackupsAlone(t *testing.T) {
+	dir := t.TempDir()
+	schedule := &archive.Schedule{
+		Bucket: archive.Dir(dir), Every: 8 * time.Second, Keep: 1, LogLag: time.Second,
+	}
+	adjust := func(c *server.Config) { c.Backup = schedule }
+	withAdjustedEstate(t, adjust, func(e *estate, old []*Host) {
+		must(e.operate(old, "machine", "create", "shop", "--script", "kv"))
+		e.Pass(noticeTime)
+		backup, hosts, own := e.lose(old), e.add(3), schedule
+		schedule = nil // so that only old nodes can change the directory
+		e.restore(backup, "", hosts[0])
+		e.run(hosts...)
+		schedule = own
+		before := filesIn(dir)
+		e.Names.set(func() { e.Names.delay = 8 * time.Second }) // they have a leader before they know
+		e.run(old[:2]...)
+		e.Names.set(func() { e.Names.delay = 0 })
+		e.Pass(noticeTime)
+		if after := filesIn(dir); !slices.Equal(after, before) {
+			e.t.Errorf("got the files %q, want %q", after, before)
+		}
+		kill(hosts...)
+		e.Pass(2 * noticeTime)
+		for _, folder := range []string{dir, dir + "/machines/shop"} {
+			b := must(archive.List(e.t.Context(), archive.Dir(folder)))[0]
+			if time.Since(b.Time) > noticeTime {
+				e.t.Errorf("the old nodes serve again, but the newest backup in %s is %s", folder, b.Name)
+			}
+		}
+	})
+}
+
+// supersede restores the node, and then starts its old disk, which knows nothing of that. The new
+// history gets the word "new". It returns the last backups of both from before that start.
+func (l location) supersede() (old, next archive.Backup) {
+	l.write("old")
+	old, h := l.newest(), l.Host(1)
+	h.Kill()
+	disk, name := filepath.Join(l.t.TempDir(), "disk"), l.name
+	l.Check(os.CopyFS(disk, os.DirFS(h.Dir())))
+	l.restore(l.url)
+	l.write("new")
+	l.write("new")
+	next = l.newest()
+	h.Kill()
+	h.LoseDisk()
+	l.name = name
+	l.Check(os.CopyFS(h.Dir(), os.DirFS(disk)))
+	h.Start()
+	l.Pass(47 * time.Second) // the log has reached the last backups
+	return old, next
+}
+
+// wantFork checks that the URL is refused, and which history comes first.
+func (l location) wantFork(first archive.Backup) {
+	l.t.Helper()
+	wantPlan(l.t, l.dir, 0, exit.Usage, "has a fork", "keep all files",
+		"the most entries since the fork:\n  history "+first.History)
+}
+
+// An old history without a write may be a production cluster that is idle beside a trial.
+func TestIdleOldHistoryIsAFork(t *testing.T) {
+	withLocation(t, func(_ *testing.T, l location, _ bool) {
+		_, next := l.supersede()
+		l.wantFork(next)
+	})
+}
+
+func TestForkListsTheBusierHistoryFirst(t *testing.T) {
+	withLocation(t, func(t *testing.T, l location, _ bool) {
+		old, next := l.supersede()
+		l.move(old.History, l.dir, t.TempDir()) // it now seems to have begun last
+		l.Pass(25 * time.Second)
+		l.wantFork(next)
+		for range 50 {
+			l.o.says("1", "call put k busy --on-machine shop", "OK")
+		}
+		l.Pass(25 * time.Second)
+		l.wantFork(old)
 	})
 }
 
