@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -53,7 +54,7 @@ type RestoreRequest struct {
 // Restored is the result of Restore.
 type Restored struct {
 	Meta    core.SnapshotMeta // with the members of the new cluster
-	Digest  uint64            // the state's digest; zero: the machine has none
+	Digest  uint64            // of the state in the backup; zero: the machine has none
 	History core.HistoryID    // the old cluster's history; zero: the backup has none
 	Earlier core.HistoryID    // the one that History continues; zero: none
 	Level   core.FeatureLevel // the old cluster's feature level
@@ -210,6 +211,9 @@ func (r *RestoreRequest) copyChanged(out io.Writer, in io.Reader, done *Restored
 	if err != nil {
 		return closeAll(err, machine)
 	}
+	if done.SetBack == 0 || len(r.Members.Members) == 1 { // members compare what they have written
+		done.Digest = machine.Digest()
+	}
 	awaited := r.awaited(machine.Directory(), done)
 	machine.Detach(done.Of == "")
 	machine.Await(done.Meta.Index, awaited)
@@ -224,7 +228,7 @@ func (r *RestoreRequest) copyChanged(out io.Writer, in io.Reader, done *Restored
 	return closeAll(err, machine)
 }
 
-// load restores the machine from the snapshot, as the node will, and returns the digest.
+// load restores the machine from the snapshot, as the node will, and completes done.
 func (r *RestoreRequest) load(snapshots core.Snapshots, done *Restored) error {
 	inner, err := plugins.OpenMachine(r.Machine, r.Env, r.MachineOptions)
 	if err != nil {
@@ -238,7 +242,8 @@ func (r *RestoreRequest) load(snapshots core.Snapshots, done *Restored) error {
 	r.Meter.Step("loading the state", body.Size(), progress.Bytes)
 	err = machine.Restore(io.TeeReader(io.NewSectionReader(body, 0, body.Size()), r.Meter))
 	if err == nil {
-		done.Digest, done.HasAccess = machine.Digest(), machine.Access().Policy.Enabled
+		done.Digest = cmp.Or(done.Digest, machine.Digest())
+		done.HasAccess = machine.Access().Policy.Enabled
 		if lua, ok := inner.(*scripting.Machine); ok {
 			_, done.HasCalls = lua.Outbox()
 		}
