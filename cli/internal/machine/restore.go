@@ -49,7 +49,8 @@ func newRestore(env connect.Env) *cli.Command {
 			"directory of a stopped node.\n\n" +
 			"With --all in place of NAME, it restores every machine but default from a file of\n" +
 			"cluster snapshot save --all or from scheduled backups, each with its number of\n" +
-			"replicas, or at most --replicas. It changes no existing machine, and can be repeated.\n\n" +
+			"replicas, or at most --replicas. It changes no existing machine, and can be repeated.\n" +
+			"After an interrupted tidelock restore, a URL stands for the moment of that restore.\n\n" +
 			"  raft-client cluster snapshot save shop.snap --on-machine shop\n" +
 			"  raft-client machine restore shop-copy shop.snap\n" +
 			"  raft-client machine restore shop s3://bucket/prefix\n" +
@@ -136,16 +137,13 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 				return nil, err
 			}
 		}
-		choice := resolve.Choice{Name: asked.Name, Of: of}
+		choice := resolve.Choice{Name: asked.Name, Of: of, Cluster: surveyFor(ctx, o, to, asked.Name)}
 		file, listed, err := resolve.One(ctx, o.Streams, c.Args().Get(1), at, choice)
 		if err != nil {
 			return nil, backupurl.ExitError(err)
 		}
 		defer file.Close()
 		meta := file.Meta
-		if err := checkAwaited(ctx, to, choice, meta); err != nil {
-			return nil, err
-		}
 		describe(o.Err, choice, file)
 		m := client.RestoredMachine{
 			Name: asked.Name, Like: asked.Like, Replicas: asked.Replicas, Ancestors: listed.Ancestors,
@@ -184,20 +182,16 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 	})
 }
 
-// checkAwaited refuses the data of the default machine for one that a restored cluster still lacks,
-// unless the user has chosen that.
-func checkAwaited(
-	ctx context.Context, to *client.Client, c resolve.Choice, meta backup.Meta,
-) error {
-	if c.Of != "" || meta.Name != "" {
-		return nil
+// surveyFor returns resolve.Choice.Cluster. Only an unrestored machine needs the history.
+func surveyFor(
+	ctx context.Context, o connect.Options, to *client.Client, name string,
+) func() (core.History, *directory.Directory, error) {
+	return func() (h core.History, d *directory.Directory, err error) {
+		if d, err = to.Machines(ctx); err == nil && d.Awaited(name) != nil {
+			h, _, err = historyOf(ctx, o)
+		}
+		return h, d, err
 	}
-	if d, err := to.Machines(ctx); err != nil || d.Awaited(c.Name) == nil {
-		return nil // the restore reports a cluster that does not answer
-	}
-	return exit.Usagef("this cluster waits for the restore of machine %[2]s, but the source has only "+
-		"%[1]s; use a backup of %[2]s, or add --of %[1]s to give %[2]s the data of %[1]s",
-		core.DefaultMachine, c.Name)
 }
 
 // describe says which machine of the source is restored.

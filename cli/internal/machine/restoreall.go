@@ -85,7 +85,9 @@ func (r *restorer) run(
 	if err != nil {
 		return nil, err
 	}
-	b, err := resolve.Open(ctx, r.Streams, path, at, resolve.Options{OnlyNamed: true, Into: history})
+	b, err := resolve.Open(ctx, r.Streams, path, at, resolve.Options{
+		OnlyNamed: true, Into: history, Directory: r.initial,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -206,7 +208,14 @@ func (r *restorer) survey(ctx context.Context) (none core.History, _ core.Featur
 		return none, 0, err
 	}
 	r.note(d)
-	s, err := r.OfCluster().Open()
+	return historyOf(ctx, r.Options)
+}
+
+// historyOf returns the history and the feature level of a cluster that has a leader.
+func historyOf(
+	ctx context.Context, o connect.Options,
+) (none core.History, _ core.FeatureLevel, _ error) {
+	s, err := o.OfCluster().Open()
 	if err != nil {
 		return none, 0, err
 	}
@@ -262,8 +271,9 @@ func (r *restorer) accept(ctx context.Context, m resolve.Machine, g *directory.G
 		return err
 	case isEarlier:
 		return &core.Failure{Code: directory.CodeExists, Message: fmt.Sprintf("machine %s was "+
-			"restored before, as of entry %d, and lacks later ones that are archived; to get them, "+
-			"drop it and repeat the command", m.Name, g.History.From)}
+			"restored before, as of entry %d, and lacks later ones that are archived. That is right "+
+			"after a restore to an earlier moment; only if you want those entries, drop the machine "+
+			"and repeat the command", m.Name, g.History.From)}
 	}
 	quote.Fprintf(r.Err, "machine %s was restored before\n", m.Name)
 	r.present = append(r.present, m.Name)

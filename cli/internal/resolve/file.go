@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -23,13 +24,9 @@ func (o opener) openFile(ctx context.Context, path string) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	location := (&url.URL{Scheme: "file", Path: filepath.ToSlash(abs)}).String()
 	if info, err := os.Stat(path); path != "-" && err == nil && info.IsDir() {
 		return nil, exit.Usagef("restore: %s is a directory; for scheduled backups, use %s; for the "+
-			"data directory of a stopped node, add --at or --before", path, quote.Shell(location))
-	}
-	if isScheduled(abs) {
-		return o.openScheduled(ctx, location)
+			"data directory of a stopped node, add --at or --before", path, quote.Shell(fileURL(abs)))
 	}
 	in, err := openInput(o.Streams, path)
 	if err != nil {
@@ -64,6 +61,21 @@ func (o opener) openFile(ctx context.Context, path string) (*Cluster, error) {
 	}
 	c.close = closeFile
 	return c, nil
+}
+
+// urlOf returns the URL of an argument that names scheduled backups, and else nothing.
+func urlOf(path string) string {
+	if strings.Contains(path, "://") {
+		return path
+	}
+	if abs, err := filepath.Abs(path); err == nil && isScheduled(abs) {
+		return fileURL(abs)
+	}
+	return ""
+}
+
+func fileURL(abs string) string {
+	return (&url.URL{Scheme: "file", Path: filepath.ToSlash(abs)}).String()
 }
 
 // isScheduled reports whether a file is a scheduled backup with those of named machines beside it.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
@@ -31,6 +32,9 @@ import (
 type Choice struct {
 	Name string // of the machine that gets the state
 	Of   string // empty: the user has not chosen
+	// Cluster returns Options.Into and Options.Directory for the cluster that gets the state. It is
+	// not called for a file that cannot be read. nil: there is no such cluster.
+	Cluster func() (core.History, *directory.Directory, error)
 }
 
 // One returns the state of one machine of a source; see Open for the arguments. listed is set only
@@ -42,22 +46,72 @@ func One(
 	if r.IsZero() && !strings.Contains(path, "://") {
 		b, listed, err = o.oneOfFile(path, c)
 	} else if r.IsZero() {
-		b, err = o.oneOfSource(ctx, r.WithPath(path), c)
-	} else {
-		b, err = o.oneOfSource(ctx, r, c)
+		r = r.WithPath(path)
 	}
-	if err != nil {
-		return nil, listed, err
+	var awaited *directory.Group
+	if err == nil && c.Cluster != nil {
+		if o.Into, o.Directory, err = c.Cluster(); err == nil && cmp.Or(c.Of, c.Name) == c.Name {
+			awaited = o.Directory.Awaited(c.Name)
+		}
 	}
-	if err := c.check(b); err != nil {
+	if err == nil && b == nil {
+		b, err = o.oneOfAwaited(ctx, r, c, awaited)
+	}
+	if err == nil {
+		err = c.check(b, awaited != nil)
+	}
+	if err == nil && awaited != nil {
+		err = o.compare(ctx, r, c.Name, b)
+	}
+	if err != nil && b != nil {
 		_ = b.Close() // it was only read
-		return nil, listed, err
+		b = nil
 	}
-	return b, listed, nil
+	return b, listed, err
 }
 
-// check refuses a backup of another machine than the one that the user means.
-func (c Choice) check(b *Backup) error {
+// oneOfAwaited is oneOfSource for a machine that the cluster waits for, unless g is nil.
+func (o opener) oneOfAwaited(
+	ctx context.Context, r source.Request, c Choice, g *directory.Group,
+) (*Backup, error) {
+	if g == nil || !r.IsURL() || r.NamesMoment() {
+		return o.oneOfSource(ctx, r, c)
+	}
+	l, err := o.listerFor(ctx, r)
+	switch {
+	case err != nil:
+		return nil, err
+	case fileOf(r) != "" && l.cluster.Name != "": // a backup of the machine itself
+	case isChosen(g):
+		quote.Fprintf(o.Err, "machine %s gets the state that tidelock restore has chosen\n", g.Name)
+		return l.openAwaited(ctx, g)
+	default:
+		if err := o.checkNewest(ctx, r, g.Name); err != nil {
+			return nil, err
+		}
+	}
+	return o.oneOfSource(ctx, r, c)
+}
+
+// compare is warnOfMoment for the state of one machine.
+func (o opener) compare(ctx context.Context, r source.Request, name string, b *Backup) (err error) {
+	isOther := o.Into.After != 0 && b.beside.History == o.Into.After && b.beside.Index != o.Into.From
+	if r.IsURL() && !isChosen(o.Directory.Awaited(name)) {
+		_, isOther, err = o.ofDefault(ctx, r, name, moment.Moment{At: time.Unix(0, b.Meta.Taken)})
+	}
+	o.warnOfMoment(name, b, isOther)
+	return err
+}
+
+// fileOf returns the backup that the URL of a request names, if any.
+func fileOf(r source.Request) string {
+	_, name, _ := backupurl.Parse(r.Path(), os.Getenv) // Locate reports its error
+	return name
+}
+
+// check refuses a backup of another machine than the one that the user means. isAwaited says
+// that a restored cluster still lacks the machine.
+func (c Choice) check(b *Backup, isAwaited bool) error {
 	got := cmp.Or(b.Meta.Name, core.DefaultMachine)
 	switch {
 	case c.Of != "" && c.Of != got:
@@ -72,6 +126,11 @@ func (c Choice) check(b *Backup) error {
 	if d.Find(c.Name, directory.Ready) != nil || d.Awaited(c.Name) != nil {
 		return exit.Usagef("the source has the state of machine %[1]s, but not that of its machine "+
 			"%[2]s; use a backup of %[2]s, or add --of %[1]s to give %[2]s the data of %[1]s", got, c.Name)
+	}
+	if isAwaited {
+		return exit.Usagef("this cluster waits for the restore of machine %[2]s, but the source has "+
+			"only %[1]s; use a backup of %[2]s, or add --of %[1]s to give %[2]s the data of %[1]s", got,
+			c.Name)
 	}
 	return nil
 }
@@ -106,7 +165,7 @@ func (o opener) oneOfSource(ctx context.Context, r source.Request, c Choice) (*B
 	if err != nil {
 		return nil, err
 	}
-	if _, file, _ := backupurl.Parse(r.Path(), os.Getenv); file != "" { // Locate has accepted it
+	if fileOf(r) != "" {
 		_, err = backupurl.WarnOfLog(ctx, o.Err, found.Bucket)
 	} else if r.IsLatest, err = backupurl.HasLog(ctx, found.Bucket); r.IsLatest {
 		return replay(ctx, r, m, reporting(moment.Options{}, o.Streams))
@@ -170,5 +229,8 @@ func member(file *os.File, name string, c Choice) (_ *Backup, none backupset.Mac
 			"restore one under another name, add --of with its name in the backup", name, want)
 	}
 	b, err := all[i].Open(context.Background()) // a file needs no context
+	if err == nil {
+		b.beside = cluster.Default.Machine
+	}
 	return b, all[i].Machine, err
 }

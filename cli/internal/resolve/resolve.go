@@ -2,7 +2,7 @@
 // cluster snapshot save, with or without --all, the URL of scheduled backups, or a log that reaches
 // back to a moment. The package only reads; backupurl.Locate chooses among histories.
 //
-// Read next: file.go, scheduled.go, moment.go, named.go, and one.go for one machine.
+// Read next: file.go, scheduled.go, moment.go, named.go, one.go for one machine, and awaited.go.
 package resolve
 
 import (
@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
@@ -31,6 +32,8 @@ type Options struct {
 	// Into is the history of that cluster. Among the histories at a URL, Open takes the one that it
 	// continues; zero: the newest descendant.
 	Into core.History
+	// Directory has the machines of that cluster. It must be set with OnlyNamed; see awaited.go.
+	Directory *directory.Directory
 }
 
 // Cluster is a backup of all machines.
@@ -75,6 +78,8 @@ type Backup struct {
 	Meta     backup.Meta
 	Bytes    int64         // zero: unknown
 	Replayed *moment.Saved // nil: the state is that of a file
+
+	beside backupset.Machine // the default machine, if One has read a file of save --all
 }
 
 // Open lists the machines of a source. path is the argument that names it, and r is the result of
@@ -83,13 +88,35 @@ type Backup struct {
 func Open(
 	ctx context.Context, s program.Streams, path string, r source.Request, o Options,
 ) (*Cluster, error) {
-	switch op := (opener{s, o}); {
+	op := opener{s, o}
+	if !o.OnlyNamed {
+		return op.open(ctx, path, r)
+	}
+	implied := r.WithPath(urlOf(path))
+	isImplied := implied.IsURL() && !r.NamesMoment()
+	if isImplied && slices.ContainsFunc(o.Directory.Unrestored, isChosen) {
+		return op.openAwaited(ctx, implied)
+	}
+	c, err := op.open(ctx, path, r)
+	if err != nil {
+		return nil, err
+	}
+	if err := op.checkMoment(ctx, c, implied, isImplied && fileOf(implied) == ""); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// open is Open without regard to the moment of a restored cluster.
+func (o opener) open(ctx context.Context, path string, r source.Request) (*Cluster, error) {
+	switch url := urlOf(path); {
 	case !r.IsZero():
-		return op.openMoment(ctx, r)
-	case strings.Contains(path, "://"):
-		return op.openScheduled(ctx, path)
+		return o.openMoment(ctx, r)
+	case url != "":
+		return o.openScheduled(ctx, url)
 	default:
-		return op.openFile(ctx, path)
+		return o.openFile(ctx, path)
 	}
 }
 

@@ -87,8 +87,8 @@ func notRestored(v *View) []Finding {
 	f := finding(Warning, causeNotRestored, about, "the restored cluster lacks %s%s", atLeast,
 		machineNames(slices.Compact(missing)))
 	f.saw("backups of this cluster lack them too, so keep those of the old cluster")
-	f.advise(do(actRestore, "run raft-client machine restore --all with the file or URL of the "+
-		"backup; to do without a machine, run raft-client machine drop NAME --unrestored "+
-		"--confirm NAME"))
+	f.advise(do(actRestore, "run raft-client machine restore --all with the file or URL, and any "+
+		"--at, that tidelock restore had; to do without a machine, run raft-client machine drop NAME "+
+		"--unrestored --confirm NAME"))
 	return []Finding{f}
 }

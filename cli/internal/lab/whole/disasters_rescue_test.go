@@ -160,16 +160,32 @@ func (r *rescue) checkServing() {
 }
 
 // launch begins the command on a host.
-func (r *rescue) launch(h *Host) {
+func (r *rescue) launch(h *Host) { r.launchWith(h, "", "file://"+r.bucket) }
+
+// tripwire is an output that ends its command at a text.
+type tripwire struct {
+	*attempt
+	text string
+}
+
+func (w tripwire) Write(p []byte) (int, error) {
+	if w.text != "" && strings.Contains(string(p), w.text) {
+		w.kill()
+	}
+	return w.complaints.Write(p)
+}
+
+// launchWith is launch for a source. The command is killed when it says last, unless that is empty.
+func (r *rescue) launchWith(h *Host, last string, source ...string) {
 	process, own := r.Network.Start(h.IP), server.Config{ID: h.ID}
 	if r.Authority != nil {
 		r.Authority.Configure(&own)
 	}
 	h.discoverBy(process, &own)
-	line := []string{
-		"restore", "file://" + r.bucket, "--cluster", r.name, "--discover", serviceName,
+	line := append([]string{
+		"restore", "--cluster", r.name, "--discover", serviceName,
 		"--data", h.Path(), "--listen", h.PeerAddr(), "--store.wal.segment", SegmentBytes,
-	}
+	}, source...)
 	ctx, cancel := context.WithCancel(context.Background())
 	a := &attempt{interrupt: cancel, done: make(chan exit.Code, 1)}
 	a.kill = func() { process.Kill(); cancel() }
@@ -179,7 +195,7 @@ func (r *rescue) launch(h *Host) {
 		r.parsing.Lock()
 		parsed := sync.OnceFunc(r.parsing.Unlock)
 		defer parsed()
-		s := program.Streams{Out: &a.out, Err: &a.complaints}
+		s := program.Streams{Out: &a.out, Err: tripwire{a, last}}
 		command := restore.NewIn(connect.Env{Streams: s, Connect: connect.Dial}, func(c *server.Config) {
 			parsed()
 			c.Discovery, c.PeerTLS, c.APITLS, c.APIListen = own.Discovery, own.PeerTLS, own.APITLS, h.API

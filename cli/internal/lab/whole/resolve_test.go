@@ -179,7 +179,8 @@ func TestURLRefusesForks(t *testing.T) {
 		l.Check(os.Remove(again))
 		l.want("latest", "second")
 
-		l.restore(l.url + "/" + early.Name)
+		l.loseDisks([]core.NodeID{1}, l.url+"/"+early.Name, "machine restore --all")
+		l.o.says("1", "machine restore --all "+l.url+"/"+early.Name, "OK restored=1")
 		l.write("third")
 		l.backUpAgain(second)
 		l.o.says("", latest, "history "+second.History+" went on after ")

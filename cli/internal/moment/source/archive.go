@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -240,6 +241,24 @@ func othersReach(ctx context.Context, s archive.Schedule, of backup.Meta, at int
 		}
 	}
 	return false, backupurl.StoreFailure(failure)
+}
+
+// TimeOf returns the time of an entry of a machine, or zero unless the log goes on from there.
+func (r Request) TimeOf(ctx context.Context, m Machine, index core.Index) time.Time {
+	log, err := r.Open(ctx, m, moment.Options{})
+	if err != nil {
+		return time.Time{}
+	}
+	defer log.Close()
+	for _, s := range log.Spans {
+		if base := s.Meta.Snapshot; base.Index == index && index < s.Last {
+			return time.Unix(0, base.Time)
+		}
+	}
+	if e, err := log.Entry(ctx, index); err == nil {
+		return time.Unix(0, e.Time)
+	}
+	return time.Time{}
 }
 
 // GoesOn reports whether an archive has entries of a machine after one, up to a time or the latest.

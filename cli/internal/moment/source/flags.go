@@ -66,7 +66,11 @@ type Request struct {
 	Salvages bool
 
 	assumesIdle bool
+	isImplied   bool // no flag has named the moment
 }
+
+// NamesMoment reports whether the user has named the moment.
+func (r Request) NamesMoment() bool { return !r.IsZero() && !r.isImplied }
 
 // Words returns the arguments that ask the same source for another moment.
 func (r Request) Words(m moment.Moment) string {
@@ -101,6 +105,7 @@ func Parse(
 	case c.IsSet("from"):
 		return r, exit.Usagef("--from needs a moment: --at TIME or --before INDEX")
 	default: // an archived log is newer than the backups beside it
+		r.isImplied = true
 		if r.IsLatest, err = hasArchivedLog(c.Context, path); !r.IsLatest {
 			return r, err
 		}
