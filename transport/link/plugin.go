@@ -1,6 +1,7 @@
 package link
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -44,12 +45,14 @@ func (o Options) Validate() error {
 	return o.tls().Validate()
 }
 
-// Plugin converts a transport's Open for plugins.RegisterTransport.
+// Plugin converts a transport's Open for plugins.RegisterTransport. If the options ask for TLS, it
+// refuses a transport that has dropped Config.TLS, unless that has its own Config.Listener, which
+// may encrypt.
 func Plugin(
 	open func(Config, core.Inbox) (*Transport, error),
 ) func(plugins.Env, Options) (core.Transport, error) {
 	return func(e plugins.Env, o Options) (core.Transport, error) {
-		return open(Config{
+		t, err := open(Config{
 			Node: e.Node, Cluster: e.Cluster, Listen: string(e.Listen), Seed: e.Seed, Logger: e.Log,
 			TLS: o.tls().Files, TLSMode: o.tls().Mode, Verifier: e.Verifier, APIAddr: e.Clients.APIAddr,
 			QueueMessages: o.QueueMessages, QueueBytes: int(o.QueueBytes), MaxInbound: o.MaxInbound,
@@ -57,5 +60,13 @@ func Plugin(
 			IdleTimeout: o.IdleTimeout, RetryMin: o.RetryMin, RetryMax: o.RetryMax,
 			ServeHTTP: e.Clients.ServeHTTP,
 		}, e.Inbox)
+		if err != nil {
+			return nil, err
+		}
+		if o.tls().Enabled() && t.identity == nil && t.config.Listener == nil {
+			return nil, errors.Join(errors.New("TLS between nodes is set, but the plugin would run "+
+				"without TLS: it must pass Config.TLS and Config.TLSMode on to link.Open"), t.Close())
+		}
+		return t, nil
 	}
 }
