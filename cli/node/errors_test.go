@@ -97,14 +97,16 @@ func TestInvalidConfigsNameFlags(t *testing.T) {
 }
 
 func TestInvalidTransportsNameFlags(t *testing.T) {
+	const listAll = ". List all addresses, and keep the port of the transport in use: " +
+		"--listen tcp://HOST:PORT,grpc://HOST:PORT"
 	for _, c := range []struct{ names, listen, advertise, peer, text string }{
 		{"tcp,tcp", "", "", "", "--transport: tcp is listed twice"},
 		{"tcp,grpc", "", "", "", "--listen: specify where transport grpc listens, in addition to tcp: " +
 			"--listen 127.0.0.1:9001,grpc://HOST:PORT"},
 		{"tcp,grpc", "grpc://127.0.0.1:9001", "", "", "--listen: transports tcp and grpc cannot both " +
-			"listen on 127.0.0.1:9001; each needs its own port"},
+			"listen on 127.0.0.1:9001; each needs its own port" + listAll},
 		{"tcp,grpc", "grpc://0.0.0.0:9001", "", "", "--listen: transports tcp and grpc cannot both " +
-			"listen on 0.0.0.0:9001; each needs its own port"},
+			"listen on 0.0.0.0:9001; each needs its own port" + listAll},
 		{"tcp,grpc", "grpc://a:1,grpc://b:1", "", "", "--listen: transport grpc cannot listen on " +
 			"both a:1 and b:1; choose one"},
 		{"tcp,grpc", "http://a:1", "", "", "--listen: transport http of http://a:1 is not running; " +

@@ -177,7 +177,9 @@ func (c Config) checkListening() error {
 		for j, other := range c.listen[:i] {
 			if collide(string(other), string(c.listen[i])) {
 				return invalid("Listen", ": transports %s and %s cannot both listen on %s; each needs its "+
-					"own port", c.Transports[j].Name, name, c.listen[i])
+					"own port. List all addresses, and keep the port of the transport in use: %s %s://HOST:PORT",
+					c.Transports[j].Name, name, c.listen[i], Field("Listen"),
+					strings.Join(c.transportNames(), "://HOST:PORT,"))
 			}
 		}
 	}

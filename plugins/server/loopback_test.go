@@ -100,3 +100,23 @@ func TestOutsideFailureIsNoReasonToRefuseAListener(t *testing.T) {
 		}
 	}
 }
+
+// A swap of the transport lists all addresses, which moves a client port without TLS to loopback.
+func TestSwapThatHidesTheClientPortWarns(t *testing.T) {
+	for bind, warns := range map[string]bool{"": true, "0.0.0.0": false, "127.0.0.1": false} {
+		var log strings.Builder
+		c := Config{
+			Bind: bind, Listen: "tcp://0.0.0.0:9101", Advertise: "10.0.0.1", BasePort: 9000,
+			Transports: []Plugin{{Name: "tcp"}}, Discovery: Discovery{Names: []string{"10.0.0.2"}},
+			Log: slog.New(slog.NewTextHandler(&log, nil)),
+		}
+		c = must(c.withDiscoveryNames())
+		if c.Bind == "" {
+			c.Bind, c.isDefaultBind = "127.0.0.1", true
+		}
+		err := must(c.withAddresses()).checkDiscoverable(hosts.Machine{})
+		if err != nil || strings.Contains(log.String(), "add --bind 0.0.0.0") != warns {
+			t.Errorf("bind %q: got %v and the log %q", bind, err, &log)
+		}
+	}
+}
