@@ -30,6 +30,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/fixture"
+	"github.com/tidelock-raft/tidelock/cli/internal/pluginflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/types"
 	"github.com/tidelock-raft/tidelock/cli/internal/up"
@@ -69,6 +70,8 @@ func command(s program.Streams) *cli.Command {
 	cluster := group.Command("cluster")
 	cluster.Command("recover").Hidden = true
 	cluster.Description += "\n\nIf the majority is lost, see tidelock recover."
+	offline := recover.New(env.Advising()) // raft-client has no stores, and so lacks their flags
+	offline.Flags = append(offline.Flags, pluginflags.OfStores()...)
 	return &cli.Command{
 		Name: "tidelock", Usage: "run a replicated Lua script on a cluster",
 		UsageText: "tidelock COMMAND [options]", Description: description,
@@ -83,7 +86,7 @@ func command(s program.Streams) *cli.Command {
 			program.Commands("deploy", under(group, "access")...),
 			program.Commands("inspect and repair", diag.New(env), restore.New(advising),
 				ready.New(advising), wal.New(s), bench.New(env), rejoin.New(advising),
-				recover.New(env.Advising()), acceptreplay.New(advising), migratestore.New(advising)),
+				offline, acceptreplay.New(advising), migratestore.New(advising)),
 			program.Commands("other", plugins.New(s), version.New(s), completion.New(s, programs),
 				man.New(s, programs), group),
 		),

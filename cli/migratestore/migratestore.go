@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/pluginflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -33,16 +34,17 @@ func New(s program.Streams) *cli.Command {
 		Description: "Copies terms, votes and logs from one store to another. DIR is the data\n" +
 			"directory of the node; if the two differ, the snapshots are copied, too. The source\n" +
 			"does not change. The target is valid only after it has been read back and compared.\n" +
-			"Then start the node with --store and the new name.\n\n" +
+			"Both stores take their options as in a node. Then start the node with --store and\n" +
+			"the new name.\n\n" +
 			"  tidelock migrate-store --from wal:data/node1 --to pebble:data/node1 --check\n" +
 			"  tidelock migrate-store --from wal:data/node1 --to pebble:data/node1",
-		Flags: []cli.Flag{
+		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "from", Usage: "`STORE:DIR` to read"},
 			&cli.StringFlag{Name: "to", Usage: "`STORE:DIR` to write"},
 			&cli.BoolFlag{Name: "check", Usage: "write nothing: read the source, and compare it with " +
 				"the target if that has data", DisableDefaultText: true},
 			program.OutputFlag(),
-		},
+		}, pluginflags.OfStores()...),
 		Action: connect.LocalAction(0, func(c *cli.Context, asJSON bool) error {
 			from, err := storeFlag(c, "from")
 			if err != nil {
@@ -67,7 +69,8 @@ func storeFlag(c *cli.Context, flag string) (datadir.Place, error) {
 }
 
 func run(c *cli.Context, o Options) error {
-	r, err := datadir.Migrate(c.Context, o.From, o.To, o.Check, progress.New(o.Err))
+	stores := pluginflags.Stores(c, o.Err)
+	r, err := datadir.Migrate(c.Context, o.From, o.To, stores, o.Check, progress.New(o.Err))
 	if err != nil {
 		return err
 	}

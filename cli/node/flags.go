@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/monitored"
+	"github.com/tidelock-raft/tidelock/cli/internal/pluginflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
 	"github.com/tidelock-raft/tidelock/plugins"
@@ -57,7 +58,7 @@ func identityFlags() []cli.Flag {
 		text("cluster", defaults.Cluster, "",
 			"`NAME` of the cluster; messages from other clusters are refused"),
 		text("zone", "", "none", "`NAME` of the failure zone; replicas are spread over zones"),
-		text("config", "", "none", "configuration `FILE`; flags and environment variables override it"),
+		pluginflags.Config(),
 	}
 }
 
@@ -165,32 +166,7 @@ func number(name string, value int, shown, usage string) cli.Flag {
 	}
 }
 
-// pluginFlags are the options of all built-in plugins, for example --store.wal.segment.
-func pluginFlags() []cli.Flag {
-	var list []cli.Flag
-	for _, kind := range plugins.Kinds {
-		for _, p := range plugins.List(kind) {
-			for _, o := range p.Options {
-				name := flagName(kind, p.Name, o.Name)
-				list = append(list, &cli.StringFlag{
-					Name: name, DefaultText: o.Default, EnvVars: variable(name),
-					Category: fmt.Sprintf("%s %s", kind, p.Name),
-					Usage:    fmt.Sprintf("%s (`%s`)", o.Help, strings.ToUpper(o.Type)),
-				})
-			}
-		}
-	}
-	return list
-}
-
-func flagName(kind plugins.Kind, plugin, option string) string {
-	return fmt.Sprintf("%s.%s.%s", kind, plugin, option)
-}
-
-// variable returns the environment variable of a flag, for example RAFT_STORE_WAL_SEGMENT.
-func variable(flag string) []string {
-	return []string{"RAFT_" + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(flag))}
-}
+func variable(flag string) []string { return []string{pluginflags.Variable(flag)} }
 
 // choices returns the choice for each name of a list.
 func choices(c *cli.Context, kind plugins.Kind, list string) []server.Plugin {
@@ -221,18 +197,9 @@ func apis(c *cli.Context) []server.Plugin {
 
 // choice returns a plugin with the options that are set.
 func choice(c *cli.Context, kind plugins.Kind, name string) server.Plugin {
-	chosen := server.Plugin{Name: registered(kind, name), Options: map[string]string{}}
-	for _, p := range plugins.List(kind) {
-		if p.Name != chosen.Name {
-			continue
-		}
-		for _, o := range p.Options {
-			if name := flagName(kind, p.Name, o.Name); c.IsSet(name) {
-				chosen.Options[o.Name] = c.String(name)
-			}
-		}
-	}
-	return chosen
+	name = registered(kind, name)
+	value := func(flag string) (string, bool) { return c.String(flag), c.IsSet(flag) }
+	return server.Plugin{Name: name, Options: pluginflags.Options(kind, name, value)}
 }
 
 // checkUnusedTLS returns an error if a transport that does not run has a certificate, and one that
@@ -249,7 +216,7 @@ func checkUnusedTLS(c *cli.Context, config server.Config) error {
 			return t.Name == p.Name
 		})
 		for _, option := range []string{"tls.cert", "tls.key", "tls.ca"} {
-			if name := flagName(p.Kind, p.Name, option); !runs && c.String(name) != "" {
+			if name := pluginflags.Name(p.Kind, p.Name, option); !runs && c.String(name) != "" {
 				return exit.Usagef("--%s is for transport %s only, and transport %s would run without TLS; "+
 					"use --transport.tls.cert, .key and .ca, which serve all transports, or turn TLS off with "+
 					"--transport.tls.mode off",

@@ -11,7 +11,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/pluginflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	_ "github.com/tidelock-raft/tidelock/plugins/standard"
 )
@@ -126,7 +128,7 @@ func TestEnvironmentSuppliesFlagsAndIsOverruled(t *testing.T) {
 }
 
 func TestEveryFlagHasAVariable(t *testing.T) {
-	for _, f := range append(flags(), pluginFlags()...) {
+	for _, f := range append(flags(), pluginflags.Of(plugins.Kinds...)...) {
 		d := f.(cli.DocGenerationFlag)
 		if len(d.GetEnvVars()) != 1 || d.GetUsage() == "" {
 			t.Errorf("--%s: variables %v, usage %q", f.Names()[0], d.GetEnvVars(), d.GetUsage())

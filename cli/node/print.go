@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/configfile"
+	"github.com/tidelock-raft/tidelock/cli/internal/pluginflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins"
@@ -96,7 +97,7 @@ func valuesOf(c server.Config) map[string]string {
 func (p *printer) plugin(plugin plugins.Plugin, runs bool) {
 	begun := false
 	for _, o := range plugin.Options {
-		name := flagName(plugin.Kind, plugin.Name, o.Name)
+		name := pluginflags.Name(plugin.Kind, plugin.Name, o.Name)
 		if _, set := p.origins[name]; !set && !runs {
 			continue
 		}

@@ -4,12 +4,14 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/configfile"
+	"github.com/tidelock-raft/tidelock/cli/internal/pluginflags"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
 // Flags returns all flags of a node, for commands that prepare its data directory.
-func Flags() []cli.Flag { return append(flags(), pluginFlags()...) }
+func Flags() []cli.Flag { return append(flags(), pluginflags.Of(plugins.Kinds...)...) }
 
 // Config converts those flags, and the configuration file that they name, to a configuration. It
 // ignores --backup, whose credentials only a running node needs.

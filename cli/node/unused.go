@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/pluginflags"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/server"
@@ -52,7 +53,7 @@ func warnOfIdlePlugins(
 			continue
 		}
 		for _, o := range p.Options {
-			if name := flagName(kind, p.Name, o.Name); c.String(name) != "" {
+			if name := pluginflags.Name(kind, p.Name, o.Name); c.String(name) != "" {
 				log.Warn("an option is not used, because its plugin is not chosen", "option", name,
 					string(kind), c.String(string(kind)))
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/pluginflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -38,7 +39,7 @@ func New(s program.Streams) *cli.Command {
 			"Nothing is deleted. If the node is the only voter, use tidelock recover instead.\n\n" +
 			"  tidelock rejoin /var/lib/tidelock/node3\n" +
 			"  raft-node --config /etc/tidelock/tidelock.ini",
-		Flags: []cli.Flag{program.OutputFlag()},
+		Flags: append([]cli.Flag{program.OutputFlag()}, pluginflags.OfStores()...),
 		Action: func(c *cli.Context) error {
 			json, err := program.WantsJSON(c)
 			switch {
@@ -47,7 +48,7 @@ func New(s program.Streams) *cli.Command {
 			case c.NArg() != 1:
 				return exit.Usagef("rejoin: %d arguments given, want DIR", c.NArg())
 			}
-			return run(Options{s, c.Args().First(), json})
+			return run(Options{s, c.Args().First(), json}, pluginflags.Stores(c, s.Err))
 		},
 	}
 }
@@ -68,8 +69,8 @@ type outcome struct {
 	Alone     []string `json:"machines_alone,omitempty"`     // those that have no other voter
 }
 
-func run(o Options) error {
-	r, err := datadir.Rejoin(o.Dir)
+func run(o Options, stores datadir.Stores) error {
+	r, err := datadir.Rejoin(o.Dir, stores)
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func allAction(c *cli.Context, common connect.Options) (err error) {
 	}
 	common.Target = ""
 	o := Options{Options: common}
-	r := datadir.AllRequest{Paths: c.Args().Slice(), Copy: c.String("copy")}
+	r := datadir.AllRequest{Paths: c.Args().Slice(), Copy: c.String("copy"), Stores: common.Stores}
 	o.Confirm, r.Confirm = c.String("confirm"), c.String("confirm")
 	if o.Destroyed, err = nodes(c.String("destroyed")); err != nil {
 		return err
@@ -73,7 +73,7 @@ func describe(o connect.Options, dirs []string) error {
 	if len(dirs) != 1 {
 		return exit.Usagef("recover: --describe takes one directory, got %d", len(dirs))
 	}
-	d, err := datadir.Describe(dirs[0])
+	d, err := datadir.Describe(dirs[0], o.Stores)
 	if err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ const description = "Use --survivors only if a majority and its disks are lost p
 	"aside, and they join again. The lost nodes are removed: never start them again.\n\n" +
 	"Run it with --plan first. This prints the newest entry of each survivor, and the code\n" +
 	"for --confirm, which changes with their logs. For survivors on other hosts, pass what\n" +
-	"the plan prints there to --held.\n\n" +
+	"the plan prints there to --held.\n" +
 	"The command tries to reach every member at its address in the log. It refuses to recover\n" +
 	"while a leader is known or a lost node runs. Nodes that do not answer may still run in\n" +
 	"another part of the network. Confirm with --destroyed that their disks are destroyed.\n\n" +
@@ -81,6 +81,10 @@ func New(env connect.Env) *cli.Command {
 		Action: func(c *cli.Context) error {
 			if err := checkFlags(c); err != nil {
 				return err
+			}
+			env := env
+			if program.Said(c, "config") { // like RAFT_CONFIG, it also leads to the nodes
+				env.Files.Node = c.String("config")
 			}
 			if c.Bool("all") {
 				return connect.Action(env, 1, 2*core.MaxMembers, allAction)(c)
@@ -129,7 +133,7 @@ func action(c *cli.Context, common connect.Options) error {
 		return err
 	}
 	o := Options{Options: common, Destroyed: destroyed, RecoverRequest: datadir.RecoverRequest{
-		Dirs: c.Args().Slice(), Confirm: c.String("confirm"),
+		Dirs: c.Args().Slice(), Confirm: c.String("confirm"), Stores: common.Stores,
 	}}
 	if o.Survivors, o.Held, err = parse(c.String("survivors"), c.String("held")); err != nil {
 		return err

@@ -18,8 +18,8 @@ import (
 )
 
 // examine is datadir.Examine, but like a node it takes data without an identity for damage.
-func examine(dir string) (core.NodeID, error) {
-	id, err := datadir.Examine(dir)
+func examine(dir string, stores datadir.Stores) (core.NodeID, error) {
+	id, err := datadir.Examine(dir, stores)
 	if id != 0 || !errors.Is(err, fs.ErrNotExist) {
 		return id, err
 	}

@@ -88,7 +88,7 @@ func TestFlippedBitDoesNotHideALostLog(t *testing.T) {
 	}
 	check := func(want string) {
 		t.Helper()
-		id, err := examine(dir)
+		id, err := examine(dir, nil)
 		if err == nil {
 			t.Fatal("got no damage")
 		}

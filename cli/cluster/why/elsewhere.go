@@ -52,8 +52,8 @@ func elsewhereOf(
 }
 
 // findMoved sets moved for a directory that is an older copy.
-func (e *elsewhere) findMoved(dir string) {
-	alone, err := datadir.ServedAlone(dir)
+func (e *elsewhere) findMoved(dir string, stores datadir.Stores) {
+	alone, err := datadir.ServedAlone(dir, stores)
 	if err != nil { // any may have; without the list, elsewhereOf has done what is possible
 		listed, _ := nodedir.ReadReplicas(nodedir.Corrected(vfs.OS()), dir)
 		for _, r := range listed.Replicas {

@@ -52,7 +52,7 @@ func TestNodeThatHasLostSomethingRejoins(t *testing.T) {
 			a.config.Dir) {
 			t.Fatalf("without %s: got %v", name, err)
 		}
-		if _, err := datadir.Rejoin(a.config.Dir); err != nil {
+		if _, err := datadir.Rejoin(a.config.Dir, nil); err != nil {
 			t.Fatalf("without %s: %v", name, err)
 		}
 		a.start(t)

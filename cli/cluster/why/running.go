@@ -42,7 +42,7 @@ type inspection struct {
 // it knows which files are complete.
 func (o Options) inspect(ctx context.Context, nodes []diagnose.Node, dir string) inspection {
 	in := inspection{dir: dir}
-	in.id, in.err = examine(dir)
+	in.id, in.err = examine(dir, o.Stores)
 	in.isInUse = errors.Is(in.err, vfs.ErrLocked) ||
 		in.err != nil && !errors.Is(in.err, fs.ErrNotExist) && isLocked(dir)
 	if !in.isInUse {
@@ -59,7 +59,7 @@ func (o Options) inspect(ctx context.Context, nodes []diagnose.Node, dir string)
 		results[n] = o.requestCheck(ctx, n, nil)
 	}
 	if len(candidates) > 1 || !errors.Is(in.err, vfs.ErrLocked) {
-		in.id, in.err = examine(dir) // its node may have repaired a small file
+		in.id, in.err = examine(dir, o.Stores) // its node may have repaired a small file
 		owner, _ = nodedir.ReadIdentity(vfs.OS(), dir)
 	}
 	if errors.Is(in.err, vfs.ErrLocked) {

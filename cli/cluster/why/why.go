@@ -90,7 +90,7 @@ func run(ctx context.Context, o Options, flags []string) error {
 				e = elsewhereOf(v, ofCluster, id, dir)
 			}
 			if errors.Is(err, errOlderCopy) || errors.Is(err, errLostEntries) {
-				e.findMoved(dir)
+				e.findMoved(dir, o.Stores)
 			}
 			f := badDirectory(id, dir, err, e)
 			v.FitToDiscovery(&f)

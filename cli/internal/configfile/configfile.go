@@ -91,6 +91,18 @@ func Key(flag, value string) (key, text string) {
 // share it included. The error is exit.ErrUsage. It names up to ten lines that are wrong.
 func Read(path string, known []string) (*File, error) { return newParser(path, known).read() }
 
+// ReadSection returns the values that a file has for flags, by their names. known has all flags
+// that begin with prefix, and other keys are ignored. The error is exit.ErrUsage.
+func ReadSection(path, prefix string, known []string) (map[string]string, error) {
+	p := newParser(path, known)
+	p.isLenient, p.strictFor = true, prefix
+	file, err := p.read()
+	if err != nil {
+		return nil, err
+	}
+	return file.flags(), nil
+}
+
 func (p *parser) read() (*File, error) {
 	file, err := os.Open(p.file.Path)
 	if err != nil {

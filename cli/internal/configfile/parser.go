@@ -25,7 +25,8 @@ type parser struct {
 	set      map[string]Setting // what sets each flag and each node
 	errs     []error
 
-	isLenient bool // unknown keys and sections are not errors
+	isLenient bool   // unknown keys and sections are not errors
+	strictFor string // except for keys with this prefix; empty: none
 }
 
 func newParser(path string, flags []string) *parser {
@@ -151,7 +152,8 @@ func (p *parser) assignFlag(key, value string) error {
 		return wrongBasePort(value)
 	}
 	at := slices.IndexFunc(p.known, func(name string) bool { return hyphened(name) == hyphened(key) })
-	if at < 0 && p.isLenient {
+	isStrict := p.strictFor != "" && strings.HasPrefix(hyphened(key), hyphened(p.strictFor))
+	if at < 0 && p.isLenient && !isStrict {
 		return nil
 	} else if at < 0 {
 		return p.unknown(key)

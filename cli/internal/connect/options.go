@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/pluginflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
 	"github.com/tidelock-raft/tidelock/core"
@@ -77,6 +78,9 @@ type Options struct {
 	TLS       *secure.Dialer // nil: none; Connect uses it
 
 	Credentials *core.Credentials // nil: none; Connect uses them
+
+	// Stores is the datadir.Stores for the data directories that the command opens.
+	Stores func(store string) (map[string]string, error)
 
 	command   string // see commandOf
 	origin    origin // of the values that no flag or variable gives
@@ -234,7 +238,7 @@ func (o *Options) parseConnection(c *cli.Context) error {
 
 // ParseLocal is Parse for a command that asks no node. It ignores the flags about nodes.
 func ParseLocal(env Env, c *cli.Context, least, most int) (o Options, err error) {
-	o.Env = env
+	o.Env, o.Stores = env, pluginflags.Stores(c, env.Err)
 	if err = checkArguments(c, least, most); err == nil {
 		o.JSON, err = program.WantsJSON(c)
 	}

@@ -23,6 +23,7 @@ type AllRequest struct {
 	Addresses map[core.NodeID]core.Addr // the new addresses for peers; others stay
 	Copy      string                    // the name of a copy; empty: the original is replaced
 	Confirm   string                    // AllRecovery.Confirm of the plan; empty: only plan
+	Stores    Stores
 
 	// Check is called before the first change, and for a plan. Its error ends the recovery. Nil: no
 	// check.
@@ -202,7 +203,7 @@ func (v *allRecovery) input() (in allInput, isResumed bool, err error) {
 	}
 	for _, d := range v.dirs {
 		if d.pending.Confirm == "" && !d.isDone {
-			if err := in.include(d.path); err != nil {
+			if err := in.include(d.path, v.Stores); err != nil {
 				return in, isResumed, err
 			}
 		}
@@ -218,9 +219,9 @@ func (v *allRecovery) input() (in allInput, isResumed bool, err error) {
 }
 
 // include adds the description of a locked directory, or compares it with the one that is given.
-func (in *allInput) include(dir string) error {
+func (in *allInput) include(dir string, stores Stores) error {
 	isLocked := func(vfs.FS, string) (io.Closer, error) { return io.NopCloser(nil), nil }
-	data, err := open(isLocked, dir, "")
+	data, err := open(isLocked, dir, "", stores)
 	if err != nil {
 		return err
 	}

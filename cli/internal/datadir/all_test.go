@@ -27,7 +27,7 @@ func snapshotForTest(t *testing.T, node core.NodeID, entries, orders int) string
 	runs.Older = core.OlderCopy{Node: node, Disk: owner.Disk, Witness: 3}
 	noError(t, errors.Join(owner.Write(vfs.OS(), dir), runs.Write(vfs.OS(), dir),
 		nodedir.Replicas{Replicas: replicasForTest[:1]}.Write(vfs.OS(), dir)))
-	store, err := openStore(owner, "wal", filepath.Join(dir, "wal"))
+	store, err := Stores(nil).open(owner, "wal", filepath.Join(dir, "wal"))
 	noError(t, err)
 	for g, n := range map[core.GroupID]int{core.DefaultGroup: entries, 7: orders} {
 		m := core.Membership{Placed: true, Level: core.FeatureLevel5}
@@ -75,7 +75,7 @@ func checkCluster(t *testing.T, dirs []string) core.HistoryID {
 	t.Helper()
 	var all []Description
 	for i, dir := range dirs {
-		d, err := Describe(dir)
+		d, err := Describe(dir, nil)
 		noError(t, err)
 		all = append(all, d)
 		owner, _ := nodedir.ReadIdentity(vfs.OS(), dir)
@@ -139,7 +139,7 @@ func checkUnfinished(t *testing.T, r AllRequest, dirs []string, steps int) {
 	_, startErr := server.Start(t.Context(), server.Config{
 		ID: core.NodeID(at + 1), Cluster: "c", Dir: dirs[at],
 	})
-	_, rejoinErr := Rejoin(dirs[at])
+	_, rejoinErr := Rejoin(dirs[at], nil)
 	_, planErr := RecoverAll(AllRequest{Paths: dirs})
 	for _, err := range []error{startErr, rejoinErr, planErr} {
 		if !errors.Is(err, nodedir.ErrPending) || !strings.Contains(err.Error(), r.Confirm) {
@@ -155,7 +155,7 @@ func checkUnfinished(t *testing.T, r AllRequest, dirs []string, steps int) {
 // describeAll returns the files with the descriptions of some directories.
 func describeAll(t *testing.T, dirs []string) (files []string) {
 	for i, dir := range dirs {
-		d, err := Describe(dir)
+		d, err := Describe(dir, nil)
 		noError(t, err)
 		files = append(files, filepath.Join(t.TempDir(), "node.json"))
 		write(t, files[i], string(encode(d)))

@@ -18,8 +18,9 @@ import (
 // carryOut changes the directories of this host. All get the plan before any is changed, and keep
 // it until all are done. Each step can be repeated, also after later ones.
 func (v *allRecovery) carryOut(p *allPlan) error {
+	writeLogs := func(d *localDir) error { return p.writeLogs(d, v.Stores) }
 	for _, step := range []func(*localDir) error{
-		p.writePending, p.copyStore, p.writeLogs, p.writeReplicas, p.writeOwner, p.writeAudit, finish,
+		p.writePending, p.copyStore, writeLogs, p.writeReplicas, p.writeOwner, p.writeAudit, finish,
 	} {
 		for _, d := range v.dirs {
 			var err error
@@ -52,8 +53,8 @@ func (p *allPlan) copyStore(d *localDir) error {
 }
 
 // writeLogs extends the logs that continue, and removes the others.
-func (p *allPlan) writeLogs(d *localDir) error {
-	store, err := openStore(d.owner, d.owner.Store, Place{d.owner.Store, d.path}.path())
+func (p *allPlan) writeLogs(d *localDir, stores Stores) error {
+	store, err := stores.open(d.owner, d.owner.Store, Place{d.owner.Store, d.path}.path())
 	if err != nil {
 		return err
 	}

@@ -9,12 +9,12 @@ import (
 
 // ServedAlone returns the named machines that may have acknowledged writes on a stopped node
 // without any other, ascending. These include the machines whose members cannot be read.
-func ServedAlone(dir string) ([]string, error) {
+func ServedAlone(dir string, stores Stores) ([]string, error) {
 	replicas, err := readReplicas(dir)
 	if len(replicas) == 0 {
 		return nil, err
 	}
-	d, err := Open(dir)
+	d, err := Open(dir, stores)
 	if err != nil {
 		return nil, err
 	}

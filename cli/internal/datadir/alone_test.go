@@ -14,7 +14,7 @@ func TestMachinesWithAnOnlyVoterAreNamed(t *testing.T) {
 	dir := withReplicas(t, survivorForTest(t, 1, "c", 1, 1))
 	owner, err := nodedir.ReadIdentity(vfs.OS(), dir)
 	noError(t, err)
-	store, err := openStore(owner, "wal", filepath.Join(dir, "wal"))
+	store, err := Stores(nil).open(owner, "wal", filepath.Join(dir, "wal"))
 	noError(t, err)
 	grown, err := core.Membership{Members: []core.Member{
 		{ID: 1, Role: core.Voter}, {ID: 2, Role: core.Voter},
@@ -24,10 +24,10 @@ func TestMachinesWithAnOnlyVoterAreNamed(t *testing.T) {
 		{Position: core.Position{Term: 1, Index: 3}, Kind: core.EntryMembership, Data: grown},
 	}}}), store))
 	want := []string{"orders"}
-	if got, err := ServedAlone(dir); err != nil || !slices.Equal(got, want) {
+	if got, err := ServedAlone(dir, nil); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
-	if got, err := Rejoin(dir); err != nil || !slices.Equal(got.Alone, want) {
+	if got, err := Rejoin(dir, nil); err != nil || !slices.Equal(got.Alone, want) {
 		t.Errorf("got %+v, %v, want %v", got, err, want)
 	}
 }

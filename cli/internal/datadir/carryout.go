@@ -70,7 +70,7 @@ func (v *recovery) setAside(s *Survivor) error {
 		return err
 	case others:
 		suffix := asideSuffix + v.Recovery.Confirm
-		return setGroupsAside(s.owner, s.Dir, s.data.Store, suffix, core.DefaultGroup)
+		return v.Stores.setGroupsAside(s.owner, s.Dir, s.data.Store, suffix, core.DefaultGroup)
 	}
 	for _, path := range []string{filepath.Join(s.Dir, s.owner.Store), nodedir.Snapshots(s.Dir)} {
 		err := v.fs.Rename(path, path+asideSuffix+v.Recovery.Confirm)
@@ -89,7 +89,7 @@ func (v *recovery) extendLog(s *Survivor, audit []byte, now time.Time) error {
 	}
 	path := filepath.Join(s.Dir, s.owner.Store)
 	if s.audit != nil { // may not be durable yet: opening the store syncs it
-		store, err := openStore(s.owner, s.owner.Store, path)
+		store, err := v.Stores.open(s.owner, s.owner.Store, path)
 		if err != nil {
 			return err
 		}
@@ -112,7 +112,7 @@ func (v *recovery) extendLog(s *Survivor, audit []byte, now time.Time) error {
 	at := func(n core.Index) core.Position {
 		return core.Position{Term: hard.Term, Index: s.Last.Index + n}
 	}
-	store, err := openStore(s.owner, s.owner.Store, path)
+	store, err := v.Stores.open(s.owner, s.owner.Store, path)
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func (m *migration) openCopy(store, path string) (core.Store, error) {
 	if err := os.CopyFS(dir, dataFS{os.DirFS(path), m.meter}); err != nil {
 		return nil, fmt.Errorf("copy %s: %w", path, err)
 	}
-	opened, err := openStore(m.owner, store, dir)
+	opened, err := m.stores.open(m.owner, store, dir)
 	if err != nil {
 		return nil, &originalError{nodedir.Damaged(err, path), dir, path}
 	}

@@ -38,9 +38,9 @@ func ofReplica(err error, dir string) error {
 // snapshots in use, and returns the node's id and its damage. It changes nothing. Of a running
 // node, it reads only the small files, and then returns vfs.ErrLocked. Other errors:
 // core.ErrCorrupt, which may be a ReplicaError, and fs.ErrNotExist.
-func Examine(dir string) (core.NodeID, error) {
+func Examine(dir string, stores Stores) (core.NodeID, error) {
 	fsys := nodedir.Corrected(vfs.OS())
-	id, err := examine(fsys, dir)
+	id, err := examine(fsys, dir, stores)
 	if err == nil {
 		_, err = nodedir.ReadAudit(fsys, dir)
 		err = ofReplica(err, dir)
@@ -70,7 +70,7 @@ func FindFlippedBit(dir string) error {
 }
 
 // examine is Examine without the record of a recovery.
-func examine(fsys vfs.FS, dir string) (core.NodeID, error) {
+func examine(fsys vfs.FS, dir string, stores Stores) (core.NodeID, error) {
 	owner, err := nodedir.ReadIdentity(fsys, dir)
 	if err != nil {
 		return 0, nodedir.Damaged(err, dir)
@@ -78,7 +78,7 @@ func examine(fsys vfs.FS, dir string) (core.NodeID, error) {
 	if _, err := nodedir.ReadReplicas(fsys, dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return owner.Node, nodedir.Damaged(err, dir)
 	}
-	data, err := openInPlace(fsys, dir, owner)
+	data, err := openInPlace(fsys, dir, owner, stores)
 	if err != nil {
 		return owner.Node, err
 	}
@@ -90,9 +90,11 @@ func examine(fsys vfs.FS, dir string) (core.NodeID, error) {
 
 // openInPlace is Open, but reads a log of the default store in place: it may be too large for a
 // copy.
-func openInPlace(fsys vfs.FS, dir string, owner nodedir.Identity) (d *Data, err error) {
+func openInPlace(
+	fsys vfs.FS, dir string, owner nodedir.Identity, stores Stores,
+) (d *Data, err error) {
 	if owner.Store != defaults.Store {
-		return openOn(fsys, lockToRead, dir, "")
+		return openOn(fsys, lockToRead, dir, "", stores)
 	}
 	d = &Data{Node: owner.Node}
 	if d.lock, err = Lock(dir); err != nil {

@@ -71,9 +71,9 @@ func TestDamageIsNamedWithItsFile(t *testing.T) {
 		}
 		what := c.file + ": " + c.kind
 		wantDamage(t, what+": started", startBriefly(t, d), named, c.start)
-		_, err := Examine(d.Dir)
+		_, err := Examine(d.Dir, nil)
 		wantDamage(t, what+": examined", err, named, c.look)
-		if stopped, err := Open(d.Dir); err == nil {
+		if stopped, err := Open(d.Dir, nil); err == nil {
 			if err := stopped.Close(); err != nil {
 				t.Error(err)
 			}
@@ -92,7 +92,7 @@ func TestDamagedRecordOfARecoveryCostsNothing(t *testing.T) {
 	for _, content := range []string{"\x00\x00\x00", `{"recover`} {
 		write(t, path, content)
 		runForTest(t, c).close(t)
-		_, err := Examine(c.Dir)
+		_, err := Examine(c.Dir, nil)
 		wantDamage(t, content, err, path, true)
 		if !errors.As(err, &ReplicaError{}) {
 			t.Errorf("%q: got %v, want damage despite which the node starts", content, err)

@@ -33,6 +33,7 @@ type Data struct {
 	Snapshots core.Snapshots
 	Losses    map[core.GroupID]wal.Loss // see Salvage; nil: the store has opened as it is
 
+	stores  Stores
 	dir     string
 	disk    core.DiskID
 	scratch string // directory of the copy
@@ -42,24 +43,26 @@ type Data struct {
 // Open opens a data directory. Errors: exit.ErrUsage if it is not a data directory, or is that of a
 // running node; core.ErrCorrupt. Like a node, it corrects a flipped bit in a small file, but only
 // in memory.
-func Open(dir string) (*Data, error) {
-	return openOn(nodedir.Corrected(vfs.OS()), lockToRead, dir, "")
+func Open(dir string, stores Stores) (*Data, error) {
+	return openOn(nodedir.Corrected(vfs.OS()), lockToRead, dir, "", stores)
 }
 
 // open is Open with some way to lock. The name of the store may end in suffix.
-func open(acquire func(vfs.FS, string) (io.Closer, error), dir, suffix string) (*Data, error) {
-	return openOn(vfs.OS(), acquire, dir, suffix)
+func open(
+	acquire func(vfs.FS, string) (io.Closer, error), dir, suffix string, stores Stores,
+) (*Data, error) {
+	return openOn(vfs.OS(), acquire, dir, suffix, stores)
 }
 
 // openOn is open with the file system from which the small files are read.
 func openOn(
-	fsys vfs.FS, acquire func(vfs.FS, string) (io.Closer, error), dir, suffix string,
+	fsys vfs.FS, acquire func(vfs.FS, string) (io.Closer, error), dir, suffix string, stores Stores,
 ) (*Data, error) {
 	owner, err := readOwner(fsys, dir)
 	if err != nil {
 		return nil, err
 	}
-	d := &Data{Node: owner.Node, Cluster: owner.Cluster, Machine: owner.Machine}
+	d := &Data{Node: owner.Node, Cluster: owner.Cluster, Machine: owner.Machine, stores: stores}
 	if d.lock, err = acquire(fsys, dir); err != nil {
 		return nil, err
 	}
@@ -146,7 +149,7 @@ func (d *Data) openStore(
 	if d.scratch, err = os.MkdirTemp("", "tidelock-"); err != nil {
 		return fmt.Errorf("make a directory for a copy: %w", err)
 	}
-	m := migration{owner: owner, scratch: d.scratch}
+	m := migration{owner: owner, scratch: d.scratch, stores: d.stores}
 	path := Place{owner.Store, dir}.path()
 	if _, err := os.Stat(path + suffix); err == nil {
 		path += suffix
@@ -192,10 +195,24 @@ func (d *Data) Close() error {
 	return errors.Join(append(errs, d.lock.Close())...)
 }
 
-// openStore opens the store at a path, for the node that owns it.
-func openStore(owner nodedir.Identity, store, path string) (core.Store, error) {
+// Stores returns the options of a store by its name. If it is nil, all have their defaults.
+type Stores func(store string) (map[string]string, error)
+
+func (s Stores) options(store string) (map[string]string, error) {
+	if s == nil {
+		return nil, nil
+	}
+	return s(store)
+}
+
+// open opens the store at a path, for the node that owns it.
+func (s Stores) open(owner nodedir.Identity, store, path string) (core.Store, error) {
+	options, err := s.options(store)
+	if err != nil {
+		return nil, err
+	}
 	env := plugins.Env{Node: owner.Node, Cluster: core.ClusterIDOf(owner.Cluster), Dir: path}
-	return plugins.OpenStore(store, env, nil)
+	return plugins.OpenStore(store, env, options)
 }
 
 // closeAll closes all in this order, and joins the errors to err.

@@ -71,8 +71,8 @@ func (d *Description) log(g core.GroupID) logEnd {
 
 // Describe describes a data directory, and leaves a new mark in it. Errors: exit.ErrUsage,
 // core.ErrCorrupt.
-func Describe(dir string) (d Description, err error) {
-	data, err := open(lock, dir, "")
+func Describe(dir string, stores Stores) (d Description, err error) {
+	data, err := open(lock, dir, "", stores)
 	if err != nil {
 		return d, err
 	}

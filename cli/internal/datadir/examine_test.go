@@ -36,7 +36,7 @@ func TestExamineRefusesWhatANodeRefuses(t *testing.T) {
 		c.Dir = filepath.Join(root, "damaged")
 		noError(t, errors.Join(os.RemoveAll(c.Dir), os.CopyFS(c.Dir, os.DirFS(whole))))
 		what := damage(t, rand.New(rand.NewPCG(seed, 0)), c.Dir, older, other)
-		_, found := Examine(c.Dir)
+		_, found := Examine(c.Dir, nil)
 		n, err := server.Start(t.Context(), c)
 		if err == nil {
 			err = n.Close()

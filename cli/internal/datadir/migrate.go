@@ -36,10 +36,15 @@ const (
 	newSuffix  = ".new"  // of the target until it is complete
 )
 
+// storeMark ends the name of an empty file that marks the directory of a store. By it, a node
+// reports an old log even if its binary lacks that store.
+const storeMark = ".store"
+
 // migration moves a store. Both data directories are locked.
 type migration struct {
 	fs       vfs.FS
 	from, to Place
+	stores   Stores
 	owner    nodedir.Identity
 	locks    []io.Closer
 	scratch  string // directory of the copies
@@ -52,12 +57,18 @@ type migration struct {
 // identity, after the data were read back and compared. With dry, nothing is written: the source is
 // read, and compared with the target if that has data. Errors: exit.ErrUsage, core.ErrCorrupt.
 func Migrate(
-	ctx context.Context, from, to Place, dry bool, meter *progress.Meter,
+	ctx context.Context, from, to Place, stores Stores, dry bool, meter *progress.Meter,
 ) (migrate.Report, error) {
 	defer meter.Clear()
-	m := &migration{fs: vfs.OS(), from: from, to: to, scratch: to.Dir, dry: dry, meter: meter}
+	m := &migration{
+		fs: vfs.OS(), from: from, to: to, stores: stores, scratch: to.Dir, dry: dry, meter: meter,
+	}
 	for _, p := range []Place{from, to} {
-		if err := plugins.Validate(plugins.Store, p.Store, nil); err != nil {
+		options, err := stores.options(p.Store)
+		if err == nil {
+			err = plugins.Validate(plugins.Store, p.Store, options)
+		}
+		if err != nil {
 			return migrate.Report{}, err
 		}
 	}
@@ -138,6 +149,9 @@ func (m *migration) run(ctx context.Context) (r migrate.Report, err error) {
 		if err := m.clean(); err != nil {
 			return r, fmt.Errorf("remove the files of an earlier attempt: %w", err)
 		}
+		if err := m.markStores(); err != nil {
+			return r, fmt.Errorf("mark the stores: %w", err)
+		}
 	}
 	src, err := m.openCopy(m.from.Store, m.from.path())
 	if err != nil {
@@ -159,9 +173,22 @@ func (m *migration) run(ctx context.Context) (r migrate.Report, err error) {
 	return r, m.commit(building)
 }
 
+// markStores marks the source and the target, if they are in one data directory.
+func (m *migration) markStores() error {
+	if m.directories() == 2 {
+		return nil
+	}
+	for _, p := range []Place{m.from, m.to} {
+		if err := os.WriteFile(p.path()+storeMark, nil, 0o600); err != nil {
+			return err
+		}
+	}
+	return m.fs.SyncDir(m.to.Dir)
+}
+
 // write copies src to a new store, opens that again, and compares.
 func (m *migration) write(ctx context.Context, dir string, src core.Store) (migrate.Report, error) {
-	dst, err := openStore(m.owner, m.to.Store, dir)
+	dst, err := m.stores.open(m.owner, m.to.Store, dir)
 	if err != nil {
 		return migrate.Report{}, fmt.Errorf("open %v: %w", m.to, err)
 	}
@@ -169,7 +196,7 @@ func (m *migration) write(ctx context.Context, dir string, src core.Store) (migr
 	if err = closeAll(err, dst); err != nil {
 		return migrate.Report{}, fmt.Errorf("write to %v: %w", m.to, err)
 	}
-	if dst, err = openStore(m.owner, m.to.Store, dir); err != nil {
+	if dst, err = m.stores.open(m.owner, m.to.Store, dir); err != nil {
 		return migrate.Report{}, fmt.Errorf("reopen %v: %w", m.to, err)
 	}
 	r, err := migrate.Compare(ctx, dst, metered(m.meter, "comparing", src))

@@ -11,8 +11,8 @@ import (
 
 func TestPlanNamesTheSurvivorThatLosesEntries(t *testing.T) {
 	sameTerm := survivorForTest(t, 3, "c", 1, 1)
-	store, err := openStore(nodedir.Identity{Format: 1, Node: 3, Cluster: "c", Store: "wal"}, "wal",
-		filepath.Join(sameTerm, "wal"))
+	owner := nodedir.Identity{Format: 1, Node: 3, Cluster: "c", Store: "wal"}
+	store, err := Stores(nil).open(owner, "wal", filepath.Join(sameTerm, "wal"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,6 +19,7 @@ type RecoverRequest struct {
 	Survivors []core.NodeID                 // all survivors, including those on other hosts
 	Held      map[core.NodeID]core.Position // last entries of the survivors on other hosts
 	Confirm   string                        // Recovery.Confirm of the plan; empty: only plan
+	Stores    Stores
 
 	// Check is called before anything is changed, with the lost members and the survivors on other
 	// hosts. Its error ends the recovery. Nil: no check.
@@ -162,7 +163,7 @@ func (v *recovery) gather() error {
 // read locks a directory and opens a copy of its store.
 func (v *recovery) read(dir string) (s Survivor, err error) {
 	s.Dir = dir
-	if s.data, err = open(lock, dir, asideSuffix+v.RecoverRequest.Confirm); err != nil {
+	if s.data, err = open(lock, dir, asideSuffix+v.RecoverRequest.Confirm, v.Stores); err != nil {
 		return s, err
 	}
 	if s.owner, err = nodedir.ReadIdentity(v.fs, dir); err != nil {

@@ -35,7 +35,7 @@ func survivorAmong(
 	if err := owner.Write(vfs.OS(), dir); err != nil {
 		t.Fatal(err)
 	}
-	store, err := openStore(owner, "wal", filepath.Join(dir, "wal"))
+	store, err := Stores(nil).open(owner, "wal", filepath.Join(dir, "wal"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -208,7 +208,7 @@ func TestRecoveryIsFinished(t *testing.T) {
 // checkRecovered looks at the log that goes on.
 func checkRecovered(t *testing.T, dir string, plan Recovery) {
 	t.Helper()
-	data, err := Open(dir)
+	data, err := Open(dir, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

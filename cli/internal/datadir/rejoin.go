@@ -39,13 +39,13 @@ const rejoinSuffix = ".before-rejoin-"
 // without a log does not vote before it has caught up. The replicas of other machines get new disk
 // ids too, and keep their logs as far as these can be read. Nothing is deleted. After an error,
 // Rejoin can be repeated. Errors: exit.ErrUsage.
-func Rejoin(dir string) (done Rejoined, err error) {
+func Rejoin(dir string, stores Stores) (done Rejoined, err error) {
 	fsys := vfs.OS()
 	owner, err := readOwner(nodedir.Corrected(fsys), dir)
 	if err != nil {
 		return done, err
 	}
-	data := &Data{Node: owner.Node, Cluster: owner.Cluster}
+	data := &Data{Node: owner.Node, Cluster: owner.Cluster, stores: stores}
 	if data.lock, err = lock(vfs.OS(), dir); err != nil {
 		return done, err
 	}
@@ -88,7 +88,7 @@ func (d *Data) setUnusableAside(
 	done *Rejoined, owner nodedir.Identity, dir, suffix string, keepsDefault bool,
 ) error {
 	if d.needsSalvage(owner) {
-		if ok, err := keepIntact(done, owner, dir, suffix, keepsDefault); ok || err != nil {
+		if ok, err := d.stores.keepIntact(done, owner, dir, suffix, keepsDefault); ok || err != nil {
 			return err
 		}
 	}
@@ -121,7 +121,7 @@ func (d *Data) setUnusableAside(
 		done.Aside, err = setAside(vfs.OS(), owner, dir, suffix)
 	case len(unusable) > 0:
 		done.Aside = []string{Place{owner.Store, dir}.path() + suffix}
-		err = setGroupsAside(owner, dir, d.Store, suffix, unusable...)
+		err = d.stores.setGroupsAside(owner, dir, d.Store, suffix, unusable...)
 	}
 	return err
 }

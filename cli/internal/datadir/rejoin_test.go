@@ -58,7 +58,7 @@ func TestRejoinMakesANewDisk(t *testing.T) {
 		if err := c.do(dir); err != nil {
 			t.Fatal(err)
 		}
-		got, err := Rejoin(dir)
+		got, err := Rejoin(dir, nil)
 		owner, failed := nodedir.ReadIdentity(vfs.OS(), dir)
 		if err != nil || failed != nil || got.Disk == before.Disk || got.Disk != owner.Disk ||
 			owner.History != (core.History{}) || !owner.Lost || len(got.Aside) != c.aside {
@@ -79,23 +79,23 @@ func TestOnlyVoterDoesNotRejoin(t *testing.T) {
 	c := server.Config{ID: 1, Dir: t.TempDir()}
 	n := runForTest(t, c)
 	n.do(t, core.RequestCommand, "put", "x", "1")
-	_, err := Rejoin(c.Dir)
+	_, err := Rejoin(c.Dir, nil)
 	if exit.Of(err) != exit.Usage || !strings.Contains(err.Error(), "in use") {
 		t.Errorf("while it runs: got %v", err)
 	}
 	n.close(t)
-	_, err = Rejoin(c.Dir)
+	_, err = Rejoin(c.Dir, nil)
 	if exit.Of(err) != exit.Usage || !strings.Contains(err.Error(), "tidelock recover "+c.Dir) {
 		t.Errorf("got %v", err)
 	}
 	if err := os.RemoveAll(filepath.Join(c.Dir, "wal")); err != nil {
 		t.Fatal(err)
 	}
-	_, err = Rejoin(c.Dir)
+	_, err = Rejoin(c.Dir, nil)
 	if exit.Of(err) != exit.Usage || !strings.Contains(err.Error(), "tidelock restore") {
 		t.Errorf("without a log: got %v", err)
 	}
-	if _, err := Rejoin(t.TempDir()); exit.Of(err) != exit.Usage {
+	if _, err := Rejoin(t.TempDir(), nil); exit.Of(err) != exit.Usage {
 		t.Errorf("an empty directory: got %v", err)
 	}
 }
@@ -106,7 +106,7 @@ func TestRejoinKeepsTheLogWhereVotesBelongToDisks(t *testing.T) {
 	for _, snapshot := range []bool{false, true} {
 		dir := survivorForTest(t, 3, "c", 1, 1, 2)
 		owner := missForTest(t, dir)
-		store, err := openStore(owner, "wal", filepath.Join(dir, "wal"))
+		store, err := Stores(nil).open(owner, "wal", filepath.Join(dir, "wal"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -130,7 +130,7 @@ func TestRejoinKeepsTheLogWhereVotesBelongToDisks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := Rejoin(dir)
+		got, err := Rejoin(dir, nil)
 		want := core.Position{Term: 2, Index: 3}
 		if snapshot {
 			want = core.Position{}
@@ -153,7 +153,7 @@ func TestRejoinKeepsTheLogWhereVotesBelongToDisks(t *testing.T) {
 func TestNodeThatHadOthersDoesNotBeginAlone(t *testing.T) {
 	c := server.Config{ID: 3, Dir: survivorForTest(t, 3, defaults.Cluster, 1, 1, 2)}
 	missForTest(t, c.Dir, 1, 2)
-	if _, err := Rejoin(c.Dir); err != nil {
+	if _, err := Rejoin(c.Dir, nil); err != nil {
 		t.Fatal(err)
 	}
 	err := server.Run(t.Context(), c)

@@ -51,7 +51,7 @@ func TestRecoveryBeginsAHistory(t *testing.T) {
 			t.Errorf("%s: got %+v, %v", dirs[i], runs, err)
 		}
 	}
-	store, err := openStore(three, "wal", filepath.Join(dirs[1], "wal"))
+	store, err := Stores(nil).open(three, "wal", filepath.Join(dirs[1], "wal"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func TestOnlyVoterThatLostItsEndIsRecovered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	store, err := openStore(owner, "wal", filepath.Join(dir, "wal"))
+	store, err := Stores(nil).open(owner, "wal", filepath.Join(dir, "wal"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -85,14 +85,14 @@ func renewReplicas(dir string) error {
 // setGroupsAside removes some groups from a store that has others too. Before, it copies the files
 // of the whole store. That copy and the snapshots of the groups have the suffix. src is the store
 // as it was before. After an error, it can be repeated.
-func setGroupsAside(
+func (s Stores) setGroupsAside(
 	owner nodedir.Identity, dir string, src core.Store, suffix string, groups ...core.GroupID,
 ) error {
 	path := Place{owner.Store, dir}.path()
 	if err := copyOnce(path+suffix, path); err != nil {
 		return fmt.Errorf("copy %s: %w", path, err)
 	}
-	store, err := openStore(owner, owner.Store, path)
+	store, err := s.open(owner, owner.Store, path)
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func withReplicas(t *testing.T, dir string) string {
 	t.Helper()
 	owner, err := nodedir.ReadIdentity(vfs.OS(), dir)
 	noError(t, err)
-	store, err := openStore(owner, "wal", filepath.Join(dir, "wal"))
+	store, err := Stores(nil).open(owner, "wal", filepath.Join(dir, "wal"))
 	noError(t, err)
 	snapshots, err := snapfile.Open(vfs.OS(), nodedir.Snapshots(dir))
 	noError(t, err)
@@ -63,7 +63,7 @@ func withReplicas(t *testing.T, dir string) string {
 // another. It reports whether the replicas have their votes.
 func wantGroups(t *testing.T, dir string, want ...core.GroupID) (haveVotes bool) {
 	t.Helper()
-	data, err := Open(dir)
+	data, err := Open(dir, nil)
 	noError(t, err)
 	defer data.Close()
 	if got, err := data.Store.Groups(); err != nil || !slices.Equal(got, want) {
@@ -98,7 +98,7 @@ func TestRecoveryKeepsOtherMachines(t *testing.T) {
 			t.Error("the replicas have lost their votes")
 		}
 	}
-	aside, err := open(lock, three, asideSuffix+plan.Confirm)
+	aside, err := open(lock, three, asideSuffix+plan.Confirm, nil)
 	noError(t, err)
 	defer aside.Close()
 	if state, err := aside.Store.State(core.DefaultGroup); err != nil || state.Last.Index != 2 {
@@ -125,10 +125,11 @@ func TestRejoinSetsAsideOnlyWhatCannotContinue(t *testing.T) {
 	dir := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2)) // its votes belong to nodes
 	lost, err := filepath.Glob(filepath.Join(nodedir.Snapshots(dir), "snapshot-*8-*"))
 	noError(t, errors.Join(err, os.Remove(lost[0])))
-	if _, err := Examine(dir); !errors.Is(err, core.ErrCorrupt) || !errors.As(err, &ReplicaError{}) {
+	_, err = Examine(dir, nil)
+	if !errors.Is(err, core.ErrCorrupt) || !errors.As(err, &ReplicaError{}) {
 		t.Errorf("got %v without the snapshot of a machine, want damage", err)
 	}
-	done, err := Rejoin(dir)
+	done, err := Rejoin(dir, nil)
 	noError(t, err)
 	if !slices.Equal(done.Kept, []string{"orders"}) ||
 		!slices.Equal(done.Emptied, []string{"locks"}) {
@@ -160,16 +161,16 @@ func damageLastEntry(t *testing.T, dir string, g core.GroupID) {
 func TestRejoinKeepsAMachineUpToItsDamagedEntry(t *testing.T) {
 	dir := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2))
 	damageLastEntry(t, dir, 8)
-	if _, err := Examine(dir); !errors.As(err, &ReplicaError{}) {
+	if _, err := Examine(dir, nil); !errors.As(err, &ReplicaError{}) {
 		t.Errorf("got %v, want the damage of a replica", err)
 	}
-	done, err := Rejoin(dir)
+	done, err := Rejoin(dir, nil)
 	noError(t, err)
 	if !slices.Equal(done.Shortened, []string{"locks"}) || len(done.Kept) != 1 {
 		t.Errorf("got %+v", done)
 	}
 	wantGroups(t, dir, 7, 8)
-	_, err = Examine(dir)
+	_, err = Examine(dir, nil)
 	noError(t, err)
 }
 
@@ -180,7 +181,7 @@ func TestRejoinEmptiesAFirstReplicaWithoutEntries(t *testing.T) {
 		dir := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2))
 		owner, err := nodedir.ReadIdentity(vfs.OS(), dir)
 		noError(t, err)
-		store, err := openStore(owner, "wal", filepath.Join(dir, "wal"))
+		store, err := Stores(nil).open(owner, "wal", filepath.Join(dir, "wal"))
 		noError(t, err)
 		alone := core.Membership{Members: []core.Member{{ID: 1, Role: core.Voter}}}
 		noError(t, store.Write([]core.Update{{Group: 9, Install: &core.SnapshotMeta{Membership: alone}}}))
@@ -192,7 +193,7 @@ func TestRejoinEmptiesAFirstReplicaWithoutEntries(t *testing.T) {
 		if isDamaged {
 			damageLastEntry(t, dir, 9)
 		}
-		done, err := Rejoin(dir)
+		done, err := Rejoin(dir, nil)
 		noError(t, err)
 		if !slices.Equal(done.Emptied, []string{"group 9"}) || len(done.Shortened) > 0 {
 			t.Errorf("damaged %t: got %+v", isDamaged, done)
@@ -203,7 +204,7 @@ func TestRejoinEmptiesAFirstReplicaWithoutEntries(t *testing.T) {
 
 func TestMigrationKeepsOtherMachines(t *testing.T) {
 	from, to := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2)), t.TempDir()
-	_, err := Migrate(t.Context(), Place{"wal", from}, Place{"wal", to}, false, nil)
+	_, err := Migrate(t.Context(), Place{"wal", from}, Place{"wal", to}, nil, false, nil)
 	noError(t, err)
 	if !wantGroups(t, to, 1, 7, 8) {
 		t.Error("the replicas have lost their votes")

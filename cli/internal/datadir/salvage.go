@@ -20,10 +20,10 @@ import (
 
 // Salvage is Open for a data directory whose log is damaged. A log of the default store then has
 // what is intact, and Losses has the groups that may lack something.
-func Salvage(dir string) (*Data, error) {
+func Salvage(dir string, stores Stores) (*Data, error) {
 	owner, err := readOwner(nodedir.Corrected(vfs.OS()), dir)
 	if err != nil || owner.Store != defaults.Store {
-		return Open(dir)
+		return Open(dir, stores)
 	}
 	d := &Data{Node: owner.Node, Cluster: owner.Cluster, Machine: owner.Machine}
 	d.dir, d.disk = dir, owner.Disk
@@ -63,7 +63,7 @@ func (d *Data) needsSalvage(owner nodedir.Identity) bool {
 // keepIntact sets a damaged log aside, and replaces it by one with what is intact of its groups.
 // It changes nothing, and returns false, if no named machine has anything left. Otherwise it
 // records the result in done. After an error, it can be repeated.
-func keepIntact(
+func (s Stores) keepIntact(
 	done *Rejoined, owner nodedir.Identity, dir, suffix string, keepsDefault bool,
 ) (ok bool, err error) {
 	path, from := Place{owner.Store, dir}.path(), ""
@@ -104,7 +104,7 @@ func keepIntact(
 	}
 	done.Kept, done.Shortened, done.Emptied = namesOf(kept), namesOf(shortened), namesOf(emptied)
 	done.Aside = []string{path + suffix}
-	return true, intact.replace(owner, dir, suffix, append(groupsOf(emptied), core.DefaultGroup))
+	return true, intact.replace(s, owner, dir, suffix, append(groupsOf(emptied), core.DefaultGroup))
 }
 
 func unlessLost(err error) error {
@@ -144,14 +144,14 @@ func (s intactStore) State(g core.GroupID) (core.State, error) {
 // replace copies the store to the place of the log, which gets the suffix. So do the snapshots of
 // those of some groups that the store lacks.
 func (s intactStore) replace(
-	owner nodedir.Identity, dir, suffix string, some []core.GroupID,
+	stores Stores, owner nodedir.Identity, dir, suffix string, some []core.GroupID,
 ) error {
 	fsys, path := vfs.OS(), Place{owner.Store, dir}.path()
 	building := path + newSuffix
 	if err := os.RemoveAll(building); err != nil {
 		return fmt.Errorf("remove the files of an earlier attempt: %w", err)
 	}
-	store, err := openStore(owner, owner.Store, building)
+	store, err := stores.open(owner, owner.Store, building)
 	if err != nil {
 		return err
 	}

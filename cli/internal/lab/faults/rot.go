@@ -202,7 +202,7 @@ func startOrRejoin(w *whole.World, id core.NodeID) (refusal error) {
 // end, or from a small disk at once.
 func rejoin(w *whole.World, id core.NodeID) {
 	h := w.Host(id)
-	done, err := datadir.Rejoin(h.Dir())
+	done, err := datadir.Rejoin(h.Dir(), nil)
 	w.Check(err)
 	w.Note("rejoin node %d: it keeps %v, and empties %v", id, done.Kept, done.Emptied)
 	remove := func() {

@@ -50,7 +50,7 @@ func (r *rot) damageRunning(w *whole.World) bool {
 	j.Holds("reports", !mustFind || after.Repaired > before.Repaired,
 		"node %d has not found the damage: %+v", id, after)
 	End(w, "end the repaired node", whole.Pick(w, rules.Killed, rules.Stopped), id)
-	_, err := datadir.Examine(h.Dir())
+	_, err := datadir.Examine(h.Dir(), nil)
 	j.Holds("directories", !errors.Is(err, core.ErrCorrupt), "node %d has left damage: %v", id, err)
 	j.Succeeds("starts", startOrRejoin(w, id))
 	return true

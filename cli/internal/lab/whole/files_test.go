@@ -86,13 +86,13 @@ func TestOnlyTheAdvisedCommandRemovesWhatIsSetAside(t *testing.T) {
 		h.Stop()
 		segments := must(filepath.Glob(filepath.Join(h.Dir(), "wal", "*.wal")))
 		f.Check(os.WriteFile(segments[0], make([]byte, 4096), 0o600))
-		must(datadir.Rejoin(h.Dir()))
+		must(datadir.Rejoin(h.Dir(), nil))
 		h.Start()
 		f.Pass(5 * time.Second)
 		h.Stop()
 		store = "bbolt"
 		from, to := datadir.Place{Store: "wal", Dir: h.Dir()}, datadir.Place{Store: store, Dir: h.Dir()}
-		must(datadir.Migrate(t.Context(), from, to, false, nil))
+		must(datadir.Migrate(t.Context(), from, to, nil, false, nil))
 		h.Start()
 		f.Pass(5 * time.Second)
 		if len(f.passingFiles(h)) == 0 {

@@ -191,7 +191,7 @@ func TestLostEndOfALogIsNoticedWhileTheDefaultMachineIsIdle(t *testing.T) {
 		if !errors.Is(err, core.ErrCorrupt) {
 			t.Errorf("got %v, want damage", err)
 		}
-		if done := must(datadir.Rejoin(third.Dir())); !slices.Equal(done.Kept, []string{"a"}) {
+		if done := must(datadir.Rejoin(third.Dir(), nil)); !slices.Equal(done.Kept, []string{"a"}) {
 			t.Errorf("got %+v", done)
 		}
 		third.Start()

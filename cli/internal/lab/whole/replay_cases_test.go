@@ -176,7 +176,7 @@ func TestResyncAndRejoinDiscardTheDigest(t *testing.T) {
 		r.programs.replace(h, ChangedLibrary)
 		r.says("123", "cluster why", "the replay on node 3 gives another state")
 		h.Stop()
-		must(datadir.Rejoin(h.Dir()))
+		must(datadir.Rejoin(h.Dir(), nil))
 		h.Start()
 		if g := h.Group(); g.Replay != nil {
 			t.Errorf("after a rejoin: got %+v", g.Replay)

@@ -31,7 +31,9 @@ func OfCommand(env connect.Env, c *cli.Context, position int) (connect.Options, 
 }
 
 // OfPath returns a URL or a data directory as a source. If path is empty, it returns the cluster.
-func OfPath(path string, o connect.Options) Source { return Source{path: path, cluster: &o} }
+func OfPath(path string, o connect.Options) Source {
+	return Source{path: path, cluster: &o, stores: o.Stores}
+}
 
 // OfCluster returns a running cluster as a source.
 func OfCluster(o connect.Options) Source { return Source{cluster: &o} }

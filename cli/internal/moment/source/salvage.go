@@ -17,7 +17,7 @@ import (
 func (r Request) openDamaged(
 	machine string, damage error, warnings io.Writer,
 ) (*stoppedNode, error) {
-	s, err := openWith(datadir.Salvage, r.path, machine, warnings)
+	s, err := r.openWith(datadir.Salvage, machine, warnings)
 	if err != nil {
 		return nil, damage
 	}
@@ -37,7 +37,7 @@ func (r Request) WithSalvage(err error, machine string) error {
 	if !errors.Is(err, core.ErrCorrupt) || r.Salvages || r.path == "" || r.IsURL() {
 		return err
 	}
-	if !hasIntactState(r.path, machine) {
+	if !r.hasIntactState(machine) {
 		return fmt.Errorf("%w. No state of machine %s can be saved from this directory: use another "+
 			"replica, or a backup", err, cmp.Or(machine, core.DefaultMachine))
 	}
@@ -50,8 +50,8 @@ func (r Request) WithSalvage(err error, machine string) error {
 }
 
 // hasIntactState reports whether --salvage finds a snapshot or a first entry to begin with.
-func hasIntactState(dir, machine string) bool {
-	s, err := openWith(datadir.Salvage, dir, machine, nil)
+func (r Request) hasIntactState(machine string) bool {
+	s, err := r.openWith(datadir.Salvage, machine, nil)
 	if err != nil {
 		return false
 	}

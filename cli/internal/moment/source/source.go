@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -20,6 +21,7 @@ type Source struct {
 	path    string           // a URL or a data directory; empty: cluster
 	from    string           // the flag that has named cluster; empty: it is the command's own
 	cluster *connect.Options // if path is empty
+	stores  datadir.Stores   // for a data directory
 }
 
 // IsURL reports whether the source is the archive of scheduled backups.
@@ -30,7 +32,7 @@ func (s Source) Path() string { return s.path }
 
 // WithPath returns the request for the same moment of a URL or a data directory.
 func (r Request) WithPath(path string) Request {
-	r.Source = Source{path: path}
+	r.Source = Source{path: path, stores: r.stores}
 	return r
 }
 

@@ -32,7 +32,7 @@ func (r Request) openStopped(machine string, o moment.Options) (*Log, error) {
 			"cluster, the URL of scheduled backups, or the data directory of a stopped node", r.path)
 	}
 	warnings := cmp.Or(o.Warnings, io.Discard)
-	node, err := openWith(datadir.Open, r.path, machine, warnings)
+	node, err := r.openWith(datadir.Open, machine, warnings)
 	if r.AsStored && errors.Is(err, core.ErrCorrupt) {
 		node, err = r.openDamaged(machine, err, warnings)
 	}
@@ -92,14 +92,14 @@ func (r Request) readStopped(
 }
 
 // openWith opens the log of a machine, whose state must not be damaged.
-func openWith(
-	open func(string) (*datadir.Data, error), dir, machine string, warnings io.Writer,
+func (r Request) openWith(
+	open func(string, datadir.Stores) (*datadir.Data, error), machine string, warnings io.Writer,
 ) (*stoppedNode, error) {
-	data, err := open(dir)
+	data, err := open(r.path, r.stores)
 	if err != nil {
 		return nil, err
 	}
-	group, err := datadir.GroupOf(dir, machine)
+	group, err := datadir.GroupOf(r.path, machine)
 	if err == nil {
 		_, err = data.Store.State(group)
 	}
