@@ -19,7 +19,7 @@ const maxUsageMachines = 3
 // layout returns the layout of the data directory, whose identity names this store.
 func (c Config) layout(store string) records.Layout {
 	l := records.Layout{Dir: c.Dir, Store: store}
-	l.Stores = []string{"wal", "bbolt", "pebble"} // this program may lack the one that was left
+	l.Stores = []string{"wal", "bbolt", "pebble"} // version 0.7 has left no marks
 	for _, p := range plugins.List(plugins.Store) {
 		l.Stores = append(l.Stores, p.Name)
 	}

@@ -18,6 +18,11 @@ import (
 // UploadsName is the directory of the backups that are being restored, in a data directory.
 const UploadsName = "uploads"
 
+// storeMark ends the name of an empty file by which migrate-store says that the directory without
+// that suffix is of a store. Other directories may be the operator's, and why advises to remove
+// what is set aside.
+const storeMark = ".store"
+
 // maxAsideNames bounds core.DiskUsage.SetAsideNames.
 const maxAsideNames = 64
 
@@ -68,7 +73,7 @@ func RemoveExpiredToken(fsys vfs.FS, dir string, now int64) error {
 type Layout struct {
 	Dir    string
 	Store  string   // the one that the identity names
-	Stores []string // the names of all plugins
+	Stores []string // the names of stores whose directories may lack a storeMark
 }
 
 // survey is a run of Layout.Usage.
@@ -100,7 +105,7 @@ func (l Layout) Usage() *core.DiskUsage {
 			s.addSnapshots(name)
 		case name == UploadsName:
 			s.add(&s.usage.Uploads, name)
-		case smallName.MatchString(name):
+		case smallName.MatchString(name), s.isMark(name):
 			s.add(&s.usage.Rest, name)
 		case !asideName.MatchString(name) && !s.isUnusedStore(name):
 		case !s.holds(name, l.Store) && !s.holds(name, snapshots):
@@ -128,7 +133,15 @@ func (s *survey) list(dir string) (names []string) {
 // migrate-store has left: its source, or its copy or target if it was interrupted.
 func (s *survey) isUnusedStore(name string) bool {
 	store := strings.TrimSuffix(strings.TrimSuffix(name, ".copy"), ".new")
-	return slices.Contains(s.Stores, store) && len(s.list(name)) > 0
+	return (slices.Contains(s.Stores, store) || s.isMark(store+storeMark)) && len(s.list(name)) > 0
+}
+
+func (s *survey) isMark(name string) bool {
+	if !strings.HasSuffix(name, storeMark) {
+		return false
+	}
+	info, err := os.Lstat(s.path(name))
+	return err == nil && info.Mode().IsRegular() && info.Size() == 0
 }
 
 // holds reports whether the directory inUse is a link that leads to or into another.
