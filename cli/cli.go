@@ -12,6 +12,7 @@
 package cli
 
 import (
+	"os"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -30,6 +31,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/fixture"
+	"github.com/tidelock-raft/tidelock/cli/internal/links"
 	"github.com/tidelock-raft/tidelock/cli/internal/pluginflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/types"
@@ -49,9 +51,22 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/wal"
 )
 
-// Main runs the command that the arguments of the process name, and exits.
+// Main runs the command that the arguments of the process name, and exits. Under the name raft-node
+// or raft-client, the binary is that program. A binary may have been built under such a name, so
+// the other commands remain, as in raft-node node --id 1.
 func Main() {
-	program.Main(command)
+	if linked := links.Program(os.Args[0]); linked != nil && !callsOther(linked, os.Args) {
+		program.Main(linked)
+	} else {
+		program.Main(command)
+	}
+}
+
+// callsOther reports whether a command line calls a command of tidelock that a program lacks.
+func callsOther(linked func(program.Streams) *cli.Command, words []string) bool {
+	var s program.Streams
+	called := args.Called(command(s), words)
+	return len(called) > 1 && linked(s).Command(called[1].Name) == nil
 }
 
 const description = "" +
