@@ -248,3 +248,52 @@ func (s hidesDamage) Entries(dst []core.Entry, g core.GroupID, lo, hi core.Index
 	}
 	return got, err
 }
+
+// heedless is a file system whose files sync twice, with a write in between as for a header. They
+// drop the error of the second sync, and that of the first unless hearsFirst is set.
+type heedless struct {
+	vfs.FS
+	hearsFirst bool
+}
+
+type heedlessFile struct {
+	vfs.File
+	hearsFirst bool
+}
+
+func onHeedlessDisk(hearsFirst bool) persisttest.Subject {
+	return persisttest.Subject{Open: func(fs vfs.FS, dir string) (core.Store, error) {
+		return openWAL(heedless{fs, hearsFirst}, dir)
+	}}
+}
+
+func (h heedless) Create(path string) (vfs.File, error) {
+	f, err := h.FS.Create(path)
+	if err != nil {
+		return nil, err
+	}
+	return heedlessFile{f, h.hearsFirst}, nil
+}
+
+func (f heedlessFile) Sync() error {
+	if err := f.File.Sync(); err != nil && f.hearsFirst {
+		return err
+	}
+	_, err := f.WriteAt(nil, 0)
+	_ = f.File.Sync()
+	return err
+}
+
+// delegates writes in another goroutine.
+type delegates struct{ core.Store }
+
+func (s delegates) Write(batch []core.Update) error {
+	done := make(chan error)
+	go func() { done <- s.Store.Write(batch) }() // ends with the Write
+	return <-done
+}
+
+func openHeedlessDelegate(fs vfs.FS, dir string) (core.Store, error) {
+	s, err := onHeedlessDisk(false).Open(fs, dir)
+	return delegates{s}, err
+}

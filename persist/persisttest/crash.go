@@ -1,9 +1,11 @@
 package persisttest
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -241,6 +243,31 @@ func (c *countdown) failedOp() vfs.Op {
 	return c.hit
 }
 
+// String describes the fault and the power cut that ends a run.
+func (c *countdown) String() string {
+	switch {
+	case c.left() > 0:
+		return "power cut at the end"
+	case c.fault == errPower:
+		return fmt.Sprintf("power cut before %v", c.failedOp())
+	}
+	return fmt.Sprintf("%v of %v, and a later power cut", c.fault, c.failedOp())
+}
+
+// faultAt returns a countdown with its hook: to an operation for errPower, else to a sync.
+func faultAt(at int, cause error, disk *vfs.Memory) (*countdown, func(vfs.Op) error) {
+	c := &countdown{at: at, fault: cause, more: cause == errPower}
+	if c.more {
+		return c, c.hook
+	}
+	return c, func(op vfs.Op) error {
+		if !isSync(op) {
+			return nil
+		}
+		return losing(disk, op, c.hook(op))
+	}
+}
+
 // checkPowerCut cuts the power before every operation of a history, including those of Open.
 func checkPowerCut(b *bench) error {
 	return b.everyOperation(func(h *history, seed uint64, at int) error {
@@ -254,17 +281,17 @@ func checkPowerCut(b *bench) error {
 				return fmt.Errorf("operation %d did not occur: the store is not deterministic", at)
 			}
 		}
-		return fresh.survives(h, acknowledged, cut.failedOp())
+		return fresh.survives(h, acknowledged, cut)
 	})
 }
 
 // survives cuts the power, and checks that the store has a valid state and accepts writes.
-func (b *bench) survives(h *history, acknowledged int, hit vfs.Op) error {
+func (b *bench) survives(h *history, acknowledged int, fault *countdown) error {
 	if b.store == nil {
 		b.store = closed{}
 	}
 	if err := b.reopen(b.disk.Crash()); err != nil {
-		return fmt.Errorf("power cut before %v: %w", hit, err)
+		return fmt.Errorf("%v: %w", fault, err)
 	}
 	defer func() { b.store.Close() }()
 	updates, err := h.allows(b.store, acknowledged)
@@ -272,7 +299,7 @@ func (b *bench) survives(h *history, acknowledged int, hit vfs.Op) error {
 		err = h.resume(b, updates)
 	}
 	if err != nil {
-		return fmt.Errorf("power cut before %v: %w", hit, err)
+		return fmt.Errorf("%v: %w", fault, err)
 	}
 	return nil
 }
@@ -351,55 +378,52 @@ func (b *bench) onFreshDiskOr(seed uint64, hook func(vfs.Op) error, check func(*
 }
 
 // checkPoisoned makes every operation fail once, without effect, or for some writes halfway. After
-// an error the store must be poisoned.
+// an error the store must be poisoned, and it must not pass over a failed sync.
 func checkPoisoned(b *bench) error {
 	if errors.Is(b.crashable(), errOwnFiles) {
 		return checkRealErrors(b)
 	}
 	faults := []error{syscall.EIO, syscall.ENOSPC, &vfs.Short{Bytes: 40, Err: syscall.EIO}}
 	return b.everyOperation(func(h *history, seed uint64, at int) error {
-		fault := &countdown{at: at, fault: faults[at%len(faults)]}
-		fresh := &bench{Subject: b.Subject, disk: vfs.NewMemory(seed), dir: b.dir,
-			hook: (&unrepaired{next: fault.hook}).hook}
+		fault, disk := &countdown{at: at, fault: faults[at%len(faults)]}, vfs.NewMemory(seed)
+		var isSyncOfWrite atomic.Bool
+		fresh := &bench{Subject: b.Subject, disk: disk, dir: b.dir, hook: func(op vfs.Op) error {
+			err := losing(disk, op, fault.hook(op))
+			if err != nil && isSync(op) && isPlaying() {
+				isSyncOfWrite.Store(true)
+			}
+			return err
+		}}
 		acknowledged := 0
 		if err := fresh.open(); err == nil {
 			if acknowledged, err = h.play(fresh.store); err != nil {
 				err = poisoned(fresh.store, err, h)
+			} else if isSyncOfWrite.Load() && fresh.store.Write([]core.Update{begin(1000)}) == nil {
+				// A sync for work after the batch, such as making the next file, may fail the next Write.
+				err = errors.New("a Write returned nil although its sync had failed, and so did the next")
 			}
 			if err != nil {
 				return fmt.Errorf("%v of %v: %w", fault.fault, fault.failedOp(), err)
 			}
 		}
-		return fresh.survives(h, acknowledged, fault.failedOp())
+		return fresh.survives(h, acknowledged, fault)
 	})
 }
 
-// unrepaired is a disk on which a second sync does not repair a failed one, as on Linux: if it is
-// the next operation on the file, it and all later syncs of that file succeed without effect.
-type unrepaired struct {
-	next func(vfs.Op) error
+func isSync(op vfs.Op) bool { return op.Kind == vfs.OpSync || op.Kind == vfs.OpSyncDir }
 
-	mu           sync.Mutex
-	failed, lost string // paths
-}
-
-func (u *unrepaired) hook(op vfs.Op) error {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	err := u.next(op)
-	switch {
-	case op.Kind != vfs.OpSync:
-		if op.Kind.Changes() && op.Path == u.failed {
-			u.failed = ""
-		}
-	case err != nil:
-		u.failed = op.Path
-	case op.Path == u.failed || op.Path == u.lost:
-		u.lost = op.Path
-		return vfs.ErrPretend
+// losing returns the fault of an operation. If that is a sync, the disk loses the unsynced changes
+// as on Linux, where no later sync writes them.
+func losing(disk *vfs.Memory, op vfs.Op, fault error) error {
+	if fault != nil && isSync(op) {
+		_ = disk.FailSync(op.Path) // a file that was removed has nothing to lose
 	}
-	return err
+	return fault
 }
+
+// isPlaying reports whether the caller runs inside a Write of history.play. A sync of another
+// goroutine may be background work, which can begin again; it is judged only by what is lost.
+func isPlaying() bool { return bytes.Contains(debug.Stack(), []byte(".(*history).play(")) }
 
 // poisoned checks that a store refuses writes after this error, unless it is core.ErrFull, which
 // leaves the store unchanged.

@@ -57,7 +57,7 @@ func checkFullDisk(b *bench) error {
 				return fmt.Errorf("disk full at %v: %w", full.failedOp(), err)
 			}
 		}
-		err := fresh.survives(h, acknowledged, full.failedOp())
+		err := fresh.survives(h, acknowledged, &full.countdown)
 		if err == nil && errors.Is(failed, core.ErrFull) {
 			err = b.waitsForRoom(h, seed, fullAt(at))
 		}

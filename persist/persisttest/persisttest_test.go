@@ -291,6 +291,10 @@ var brokenStores = map[string]struct {
 	"hides damage from readers": {"Rot", wrapped(func(s store) store { return hidesDamage{s} })},
 	"begins anew when damaged":  {"Rot", persisttest.Subject{Open: shrugs}},
 
+	"ignores failed syncs":              {"Poisoned", onHeedlessDisk(false)},
+	"ignores the second failed sync":    {"Poisoned", onHeedlessDisk(true)},
+	"ignores them in another goroutine": {"Poisoned", persisttest.Subject{Open: openHeedlessDelegate}},
+
 	"lacks a table for one group":       {"ManyGroups", withTables(directory.MaxNodeReplicas, false)},
 	"limits the groups of a batch":      {"ManyGroups", refusing(isWide)},
 	"frees no table":                    {"Drops", withTables(4096, true)},
@@ -352,6 +356,14 @@ func TestBrokenKeepersAreFound(t *testing.T) {
 		if !fails(t, checks, check, persisttest.Subject{}) {
 			t.Errorf("with no %v: passes %s", kind, check)
 		}
+	}
+	checks := persisttest.SnapshotChecks(persisttest.Keeper{
+		Open: func(fs vfs.FS, dir string) (core.Snapshots, error) {
+			return snapfile.Open(heedless{FS: fs}, dir)
+		},
+	})
+	if !fails(t, checks, "CommitPowerCut", persisttest.Subject{}) {
+		t.Error("ignores failed syncs, and passes CommitPowerCut")
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -261,13 +262,20 @@ func checkRetain(s *snapshotBench) error {
 	return want("open of a removed snapshot", err, core.ErrNoSnapshot)
 }
 
-// checkCommitPowerCut cuts the power before every operation. A committed body must be complete, an
-// uncommitted one complete or missing.
+// checkCommitPowerCut cuts the power before every operation, and after the failure of every sync. A
+// committed body must be complete, an uncommitted one complete or missing.
 func checkCommitPowerCut(s *snapshotBench) error {
+	if err := s.commitUntil(errPower); err != nil {
+		return err
+	}
+	return s.commitUntil(syscall.EIO)
+}
+
+func (s *snapshotBench) commitUntil(cause error) error {
 	for n := 1; n < maxOps; n++ {
-		cut := &countdown{at: n, more: true, fault: errPower}
-		fresh := &snapshotBench{Keeper: s.Keeper,
-			bench: &bench{disk: vfs.NewMemory(uint64(n)), hook: cut.hook, dir: s.bench.dir}}
+		disk := vfs.NewMemory(uint64(n))
+		cut, hook := faultAt(n, cause, disk)
+		fresh := &snapshotBench{Keeper: s.Keeper, bench: &bench{disk: disk, hook: hook, dir: s.bench.dir}}
 		committed := map[core.Index]bool{}
 		k, err := fresh.open()
 		for i := core.Index(1); i <= 3 && err == nil; i++ {
@@ -282,7 +290,7 @@ func checkCommitPowerCut(s *snapshotBench) error {
 		}
 		fresh.bench.disk, fresh.bench.hook = fresh.bench.disk.Crash(), nil
 		if err := fresh.survived(committed); err != nil {
-			return fmt.Errorf("power cut before %v: %w", cut.hit, err)
+			return fmt.Errorf("%v: %w", cut, err)
 		}
 		if cut.at > 0 {
 			return nil
