@@ -83,7 +83,8 @@ type ErasingStore interface {
 	// even in space that is kept for reuse. It may run in parallel with all methods but Close and
 	// itself. It calls pace between its steps, without a lock, with the bytes that it has read or
 	// written, and returns its error. After ErrSync or ErrPoisoned the node stops; after any other
-	// error, the call may be repeated.
+	// error, the call may be repeated. A crash during or after Erase loses nothing that Write has
+	// made durable.
 	Erase(pace func(bytes int) error) error
 }
 

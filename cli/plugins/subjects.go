@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/calls"
@@ -54,10 +55,13 @@ func storeChecks(s subject) ([]check, error) {
 	forgetful, ok := probe.(volatile)
 	forgets := ok && forgetful.Volatile()
 	_, keeps := probe.(core.SnapshotStore)
+	_, erases := probe.(core.ErasingStore)
 	if err := probe.Close(); err != nil {
 		return nil, fmt.Errorf("close: %w", err)
 	}
-	checks := persisttest.Checks()
+	checks := slices.DeleteFunc(persisttest.Checks(), func(c persisttest.Check) bool {
+		return !erases && strings.HasPrefix(c.Name, "Erase") // Erase is optional
+	})
 	if keeps {
 		checks = append(checks, persisttest.SnapshotChecks(persisttest.Keeper{
 			Open: func(fs vfs.FS, dir string) (core.Snapshots, error) {

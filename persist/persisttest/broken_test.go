@@ -297,3 +297,80 @@ func openHeedlessDelegate(fs vfs.FS, dir string) (core.Store, error) {
 	s, err := onHeedlessDisk(false).Open(fs, dir)
 	return delegates{s}, err
 }
+
+// badEraser is a log with a defect in Erase.
+type badEraser struct {
+	core.ErasingStore
+	defect               string
+	writing              sync.Mutex
+	isErasing, hasErased bool
+}
+
+type badEraserFS struct {
+	vfs.FS
+	s *badEraser
+}
+
+type badEraserFile struct {
+	vfs.File
+	s *badEraser
+}
+
+func erasing(defect string) persisttest.Subject {
+	return persisttest.Subject{Open: func(fs vfs.FS, dir string) (core.Store, error) {
+		s := &badEraser{defect: defect}
+		log, err := openWAL(badEraserFS{fs, s}, dir)
+		s.ErasingStore, _ = log.(core.ErasingStore)
+		return s, err
+	}}
+}
+
+func (s *badEraser) Write(batch []core.Update) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	if s.defect == "loses later writes" && s.hasErased {
+		return nil
+	}
+	return s.ErasingStore.Write(batch)
+}
+
+func (s *badEraser) Erase(pace func(int) error) error {
+	if s.defect == "does nothing" {
+		return nil
+	}
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	s.isErasing = true
+	defer func() { s.isErasing, s.hasErased = false, true }()
+	return s.ErasingStore.Erase(func(n int) error {
+		s.isErasing = false
+		s.writing.Unlock()
+		defer func() { s.writing.Lock(); s.isErasing = true }()
+		return pace(n)
+	})
+}
+
+// sync calls do, which syncs what is named.
+func (s *badEraser) sync(what string, do func() error) error {
+	if s.isErasing && s.defect == "syncs no "+what {
+		return nil
+	}
+	if err := do(); !s.isErasing || s.defect != "ignores errors" {
+		return err
+	}
+	return nil
+}
+
+func (b badEraserFS) SyncDir(dir string) error {
+	return b.s.sync("directory", func() error { return b.FS.SyncDir(dir) })
+}
+
+func (b badEraserFS) Create(path string) (vfs.File, error) {
+	f, err := b.FS.Create(path)
+	if err != nil {
+		return nil, err
+	}
+	return badEraserFile{f, b.s}, nil
+}
+
+func (f badEraserFile) Sync() error { return f.s.sync("file", f.File.Sync) }

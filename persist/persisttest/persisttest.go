@@ -69,9 +69,14 @@ func notApplicable(format string, args ...any) error {
 	return unchecked(fmt.Sprintf(format, args...))
 }
 
-// Run checks a store, one subtest for each rule. It skips the checks that do not apply.
+// Run checks a store, one subtest for each rule. It skips the checks that do not apply, and leaves
+// out those of Erase if the store is no core.ErasingStore.
 func Run(t *testing.T, s Subject) {
-	runChecks(t, Checks(), s)
+	checks := Checks()
+	if errors.Is(withBench(s, (*bench).erasable), errNoErase) {
+		checks = checks[:len(checks)-len(eraseRules)]
+	}
+	runChecks(t, checks, s)
 }
 
 func runChecks(t *testing.T, checks []Check, s Subject) {
@@ -87,10 +92,12 @@ func runChecks(t *testing.T, checks []Check, s Subject) {
 	}
 }
 
-// Checks returns all checks of a core.Store.
+// Checks returns all checks of a core.Store. The names of the last ones begin with Erase; they
+// return ErrNotApplicable unless the store is a core.ErasingStore.
 func Checks() []Check {
 	var list []Check
-	all := slices.Concat(readRules, writeRules, crashRules, diskRules, useRules, groupRules)
+	all := slices.Concat(readRules, writeRules, crashRules, diskRules, useRules, groupRules,
+		eraseRules)
 	for _, r := range all {
 		list = append(list, Check{Name: r.name, Rule: r.rule, Run: func(s Subject) error {
 			return withBench(s, r.check)

@@ -295,6 +295,12 @@ var brokenStores = map[string]struct {
 	"ignores the second failed sync":    {"Poisoned", onHeedlessDisk(true)},
 	"ignores them in another goroutine": {"Poisoned", persisttest.Subject{Open: openHeedlessDelegate}},
 
+	"erases nothing":                {"Erase", erasing("does nothing")},
+	"loses writes after Erase":      {"Erase", erasing("loses later writes")},
+	"syncs no file in Erase":        {"ErasePowerCut", erasing("syncs no file")},
+	"syncs no directory in Erase":   {"ErasePowerCut", erasing("syncs no directory")},
+	"ignores failed syncs in Erase": {"ErasePowerCut", erasing("ignores errors")},
+
 	"lacks a table for one group":       {"ManyGroups", withTables(directory.MaxNodeReplicas, false)},
 	"limits the groups of a batch":      {"ManyGroups", refusing(isWide)},
 	"frees no table":                    {"Drops", withTables(4096, true)},

@@ -4,17 +4,29 @@ import (
 	"bytes"
 	"errors"
 	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/persist/internal/erasetest"
+	"github.com/tidelock-raft/tidelock/persist/persisttest"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-func TestEraseLeavesNoRemovedEntry(t *testing.T) {
-	erasetest.Run(t, func(dir string) (core.Store, error) {
-		return Open(vfs.OS(), dir, Config{SegmentBytes: 64 << 10})
-	})
+// TestEraseWithLongSegments has files that are reused, and an active segment that is stale.
+func TestEraseWithLongSegments(t *testing.T) {
+	for _, size := range []int64{64 << 10, 1 << 20} {
+		open := func(fs vfs.FS, dir string) (core.Store, error) {
+			return Open(fs, dir, Config{SegmentBytes: size, Logger: slog.New(slog.DiscardHandler)})
+		}
+		for _, c := range persisttest.Checks() {
+			if !strings.HasPrefix(c.Name, "Erase") {
+				continue
+			}
+			if err := c.Run(persisttest.Subject{Open: open, Background: true}); err != nil {
+				t.Errorf("%s with segments of %d bytes: %v", c.Name, size, err)
+			}
+		}
+	}
 }
 
 // halfRemoved returns a log with the entries 41 to 60, whose files also have the ones before.
@@ -59,48 +71,6 @@ func TestEraseOfACleanLogWritesNothing(t *testing.T) {
 	changes = 0
 	if err = errors.Join(err, l.Erase(unpaced)); err != nil || changes > 0 {
 		t.Errorf("got %d changes and %v, want none", changes, err)
-	}
-}
-
-func TestPowerCutDuringEraseLosesNothing(t *testing.T) {
-	cutErase(t, 8<<10)
-	cutErase(t, 1<<20) // the active segment is stale
-}
-
-// cutErase cuts the power at each operation of Erase, and repeats it.
-func cutErase(t *testing.T, segmentBytes int64) {
-	for cut, isOver := 1, false; !isOver; cut++ {
-		disk, left := vfs.NewMemory(uint64(cut)), -1
-		var after *vfs.Memory
-		l := halfRemoved(t, vfs.NewFaulty(disk, func(vfs.Op) error {
-			if left--; left == 0 {
-				after = disk.Crash()
-			}
-			if after != nil {
-				return errors.New("no power")
-			}
-			return nil
-		}), segmentBytes)
-		left = cut
-		if err := l.Erase(unpaced); after == nil {
-			after, isOver = disk.Crash(), true
-			if err != nil || cut < 5 {
-				t.Fatalf("got %v after %d operations", err, cut)
-			}
-		}
-		l = openForErase(t, after, segmentBytes)
-		err := l.Erase(unpaced)
-		entries, failure := l.Entries(nil, 1, 41, 61, 1<<20)
-		if err != nil || failure != nil || len(entries) != 20 {
-			t.Fatalf("cut %d: got %d entries, %v, %v", cut, len(entries), err, failure)
-		}
-		names, _ := after.List("wal")
-		for _, name := range names {
-			content, _ := vfs.ReadFile(after, "wal/"+name, 1<<20)
-			if bytes.Contains(content, bytes.Repeat([]byte{40}, 100)) {
-				t.Fatalf("cut %d: %s has a removed entry", cut, name)
-			}
-		}
 	}
 }
 
