@@ -59,9 +59,9 @@ func TestServicesAnswerInRandomRuns(t *testing.T) {
 			`t.call\("pay".*\n +t.answer\(t.calls\("payments"\)\[1\], 200, "{}"\)$`,
 		`return 200, { n = 13 }`: `(?s)^the timer of ship had a script error.*` +
 			`t.answer.*t.advance\(\d+\)$`,
-		`error("broken")`:        `^m_test.lua:1: broken$`,
-		`return "ok"`:            `^m_test.lua:1: the answer of the service payments: got "ok", want a`,
-		`return 200, tostring`:   `^m_test.lua:1: the answer of the service payments: `,
+		`error("broken")`:      `^m_test.lua:1: broken$`,
+		`return "ok"`:          `^m_test.lua:1: the answer of the service payments: got "ok", want a`,
+		`return 200, tostring`: `^m_test.lua:1: the answer of the service payments: `,
 	} {
 		f, err := New(source("m.lua", shop), source("m_test.lua", shopTests(service)))
 		if err != nil {
