@@ -117,6 +117,16 @@ func TestStoreGetsItsOptionsAsInANode(t *testing.T) {
 	}
 }
 
+// Releases up to 0.7 did not read the file, so jobs may have a variable that leads nowhere.
+func TestUnreadableFileOfTheVariableIsIgnored(t *testing.T) {
+	const check = "migrate-store --from wal:DIR --to bbolt:DIR --check"
+	dir, unreadable := newDir(t), t.TempDir() // root can read any regular file
+	want(t, dir, check+" --config "+unreadable, "migrate-store --help")
+	t.Setenv("RAFT_CONFIG", unreadable)
+	want(t, dir, check, "RAFT_CONFIG is ignored")
+	want(t, dir, check, "OK groups")
+}
+
 // The node needs the marks to find the old log of a store that its binary lacks.
 func TestBothStoresAreMarked(t *testing.T) {
 	dir := newDir(t)
