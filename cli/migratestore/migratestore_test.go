@@ -122,9 +122,11 @@ func TestUnreadableFileOfTheVariableIsIgnored(t *testing.T) {
 	const check = "migrate-store --from wal:DIR --to bbolt:DIR --check"
 	dir, unreadable := newDir(t), t.TempDir() // root can read any regular file
 	want(t, dir, check+" --config "+unreadable, "migrate-store --help")
-	t.Setenv("RAFT_CONFIG", unreadable)
-	want(t, dir, check, "RAFT_CONFIG is ignored")
-	want(t, dir, check, "OK groups")
+	for _, path := range []string{unreadable, configFile(t, "[broken")} {
+		t.Setenv("RAFT_CONFIG", path)
+		want(t, dir, check, "RAFT_CONFIG is ignored")
+		want(t, dir, check, "OK groups")
+	}
 }
 
 // The node needs the marks to find the old log of a store that its binary lacks.

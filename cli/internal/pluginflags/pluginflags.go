@@ -3,10 +3,8 @@
 package pluginflags
 
 import (
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -87,8 +85,7 @@ func Stores(c *cli.Context, warnings io.Writer) func(store string) (map[string]s
 	var warned sync.Once
 	return func(store string) (map[string]string, error) {
 		inFile, err := readFile(c, store)
-		_, isUnreadable := errors.AsType[*fs.PathError](err)
-		if isUnreadable && !program.Said(c, "config") { // as a client goes on
+		if err != nil && !program.Said(c, "config") { // as a client goes on
 			warned.Do(func() { quote.Fprintf(warnings, "warning: RAFT_CONFIG is ignored: %v\n", err) })
 		} else if err != nil {
 			return nil, exit.Usagef("%s", err.Error()) // no fs.ErrNotExist, which means a lost log
