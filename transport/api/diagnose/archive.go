@@ -57,7 +57,7 @@ func archiveLags(v *View) []Finding {
 
 var causeNotRestored = declareCause(cause{
 	name: "machines_not_restored", severity: Warning, subject: subjectBackups,
-	page:    "docs/operate/backups.md#restore",
+	page:    "docs/operate/backups.md#machines-that-are-not-restored-yet",
 	meaning: "The cluster was restored from a backup, and still lacks named machines that it had.",
 })
 

@@ -8,7 +8,7 @@ import (
 
 var causeLostKeys = declareCause(cause{
 	name: "lost_keys", severity: Warning, subject: subjectScripts,
-	page:    "docs/CHANGELOG.md",
+	page:    "docs/CHANGELOG.md#lost-keys-in-version-6",
 	scope:   ofMachine,
 	meaning: "A script in an older language has lost keys of a table.",
 })

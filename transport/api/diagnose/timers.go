@@ -17,7 +17,7 @@ var (
 	})
 	causeTimersLost = declareCause(cause{
 		name: "timers_lost", severity: Warning, subject: subjectScripts,
-		page:    "docs/CHANGELOG.md",
+		page:    "docs/CHANGELOG.md#version-7",
 		scope:   ofMachine,
 		meaning: "A script in an older language has lost timers that failed.",
 	})
