@@ -31,21 +31,15 @@ func (p *parts) scheduleBackups() (stop func()) {
 	if p.scheduler == nil {
 		return func() {}
 	}
-	surveyed := make(chan struct{})
+	p.surveyed = make(chan struct{})
 	survey := background.Go(func(ctx context.Context) {
-		defer close(surveyed)
+		defer close(p.surveyed)
 		if p.config.agent != nil { // old hosts may elect a leader before they know of their successor
 			p.config.agent.AwaitRefusal(ctx)
 		}
 	})
 	start := func(run func(context.Context)) (stop func()) {
-		return background.Go(func(ctx context.Context) {
-			select {
-			case <-ctx.Done():
-			case <-surveyed:
-				run(ctx)
-			}
-		})
+		return background.Go(p.afterSurvey(run))
 	}
 	source := backupSource{p.replicas, p.replicas.Default()}
 	first := start(func(ctx context.Context) { p.scheduler.Run(ctx, source) })
@@ -65,6 +59,17 @@ func (p *parts) scheduleBackups() (stop func()) {
 	}
 }
 
+// afterSurvey delays a function that writes backups until the node knows whether it is superseded.
+func (p *parts) afterSurvey(run func(context.Context)) func(context.Context) {
+	return func(ctx context.Context) {
+		select {
+		case <-ctx.Done():
+		case <-p.surveyed:
+			run(ctx)
+		}
+	}
+}
+
 // finishBackups returns the wait for the backups of an open replica of a dropped machine, or nil.
 func (p *parts) finishBackups(id core.GroupID) machines.Wait {
 	r, g := p.replicas.Get(id), p.cluster.Directory().Group(id)
@@ -75,9 +80,11 @@ func (p *parts) finishBackups(id core.GroupID) machines.Wait {
 	isAwaited := func() bool {
 		d := p.cluster.Directory()
 		g := d.Group(id)
-		return g != nil && g.MayAdmit() && d.Live(g.Name) == nil // else a recovery has replaced it
+		return !p.isSuperseded() && g != nil && g.MayAdmit() &&
+			d.Live(g.Name) == nil // else a recovery has replaced it
 	}
-	return func(ctx context.Context) { p.scheduler.Finish(ctx, p.archived(r), isAwaited) }
+	finish := func(ctx context.Context) { p.scheduler.Finish(ctx, p.archived(r), isAwaited) }
+	return p.afterSurvey(finish)
 }
 
 // neededFrom returns engine.Config.NeededFrom.

@@ -51,6 +51,7 @@ type parts struct {
 	libraries []core.LibraryStatus
 	logPanics func(name string, version int, l core.Library) core.Library
 	scheduler *archive.Scheduler // nil without Config.Backup
+	surveyed  chan struct{}      // closed when scheduler may write; see afterSurvey
 	records   *records.Records
 	cluster   *cluster.State
 	replicas  *replicas.Set

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -180,5 +181,36 @@ func TestNodeStopsWhileADropWaitsForTheArchive(t *testing.T) {
 		d.Pass(10 * time.Second)
 		d.says("123", "machine restore shop "+d.bucket.String(), "OK")
 		d.says("123", "query get k --on-machine shop", "v2.last")
+	})
+}
+
+func TestSupersededNodesArchiveNothingForADrop(t *testing.T) {
+	dir := t.TempDir()
+	bucket := slowDir{archive.Dir(dir), new(atomic.Int64)}
+	schedule := &archive.Schedule{Bucket: bucket, Every: time.Hour, LogLag: time.Second}
+	adjust := func(c *server.Config) { c.Backup = schedule }
+	withAdjustedEstate(t, adjust, func(e *estate, old []*Host) {
+		must(e.operate(old, "machine", "create", "shop", "--script", "kv"))
+		e.Pass(2 * noticeTime)
+		bucket.delay.Store(int64(time.Hour))
+		must(e.operate(old, "machine", "set", "shop", "--max-size", "64MiB")) // an entry of shop
+		_, err := e.operate(old, "machine", "drop", "shop", "--confirm", "shop", "--wait", "1s")
+		if err == nil {
+			e.t.Fatal("the drop has not waited for the archive")
+		}
+		backup, hosts, own := e.lose(old), e.add(3), schedule
+		bucket.delay.Store(0)
+		schedule = nil // so that only old nodes can change the directory
+		e.restore(backup, "", hosts[0])
+		e.run(hosts...)
+		schedule = own
+		before := filesIn(dir)
+		e.Names.set(func() { e.Names.delay = 8 * time.Second }) // they have a leader before they know
+		e.run(old[:2]...)
+		e.Names.set(func() { e.Names.delay = 0 })
+		e.Pass(noticeTime)
+		if after := filesIn(dir); !slices.Equal(after, before) {
+			e.t.Errorf("got the files %q, want %q", after, before)
+		}
 	})
 }
