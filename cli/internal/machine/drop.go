@@ -3,7 +3,6 @@ package machine
 import (
 	"context"
 	"io"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -91,15 +90,21 @@ func reportBackups(
 	if wasSlow {
 		all = append(all, peerStatuses(ctx, to, &first)...)
 	}
+	// A status has only the last few lines, so those of other drops may have replaced the right one.
+	var hasOthers bool
 	for _, s := range all {
-		i := slices.IndexFunc(s.Logged, func(p core.LoggedProblem) bool {
-			return p.Machine == name && strings.HasPrefix(p.Text, lackLogged) &&
-				p.AgoMS <= time.Since(began).Milliseconds()
-		})
-		if i >= 0 {
-			quote.Fprintf(w, "warning: node %d: %s\n", s.Node, s.Logged[i].Text)
-			return
+		for _, p := range s.Logged {
+			isLack := strings.HasPrefix(p.Text, lackLogged) && p.AgoMS <= time.Since(began).Milliseconds()
+			if isLack && p.Machine == name {
+				quote.Fprintf(w, "warning: node %d: %s\n", s.Node, p.Text)
+				return
+			}
+			hasOthers = hasOthers || isLack
 		}
+	}
+	if hasOthers && wasSlow {
+		quote.Fprintf(w, "warning: the archive has failed for other dropped machines, and may lack the "+
+			"last writes of machine %s too; see the logs of the nodes\n", name)
 	}
 }
 

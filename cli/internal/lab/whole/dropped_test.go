@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -136,6 +137,29 @@ func TestDropWarnsOfAStalledArchiveAtAnotherNode(t *testing.T) {
 		d.says("123", "call keep k v2.last --on-machine shop", "index=")
 		d.says(fmt.Sprint(holder%3+1), "machine drop shop --confirm shop",
 			fmt.Sprintf("warning: node %d: the archive of the dropped machine may lack", holder))
+	})
+}
+
+// A status has only the last few lines of a node's log.
+func TestEachOfManyDropsWarnsOfAStalledArchive(t *testing.T) {
+	withDropping(t, 10*time.Second, func(_ *testing.T, d dropping) {
+		const machines = 30
+		for i := range machines {
+			d.CreateMachine(fmt.Sprint("shop", i), teller, 3)
+		}
+		d.Pass(20 * time.Second)
+		d.bucket.delay.Store(int64(time.Hour))
+		for i := range machines {
+			d.says("123", fmt.Sprint("call keep k v2.last --on-machine shop", i), "index=")
+		}
+		var drops sync.WaitGroup
+		for i := range machines {
+			drops.Go(func() {
+				d.says("123", fmt.Sprintf("machine drop shop%d --confirm shop%[1]d", i),
+					"may lack the last writes")
+			})
+		}
+		drops.Wait()
 	})
 }
 
