@@ -11,7 +11,7 @@ import (
 // checkBounds looks for a bound or prefix of remove that may be nil, and that the script has not
 // looked at: a result of tonumber, or an argument that a client can leave out.
 func (w *flow) checkBounds(c *call) {
-	judge := func(option string, e ast.Expr) {
+	judge := func(option string, e ast.Expr) (mayBeNil bool) {
 		var source any = e
 		if v := c.in.variableOf(e); v != nil && len(v.uses) == 1 {
 			source = c.in.valueOf(e)
@@ -24,14 +24,20 @@ func (w *flow) checkBounds(c *call) {
 		case w.isOptionalArgument(c.in.tree, e):
 			w.reject(claim, "optional-bound", "%s is nil if a client leaves it out, and remove then "+
 				`deletes as if it had no %s; write %[1]s or fail("bad_arguments")`, describe(e), option)
+		default:
+			return false
 		}
+		return true
 	}
 	options := c.in.valueOf(c.arg(1))
 	judge("from", fieldOf(options, "from"))
 	judge("to", fieldOf(options, "to"))
 	if prefix, ok := c.in.valueOf(fieldOf(options, "prefix")).(*ast.TableExpr); ok {
-		for _, field := range prefix.Fields {
-			judge("such value in prefix", field.Value)
+		// Only nils at the end shorten a prefix, and remove refuses an empty one.
+		for i := len(prefix.Fields) - 1; i > 0; i-- {
+			if !judge("such value in prefix", prefix.Fields[i].Value) {
+				break
+			}
 		}
 	}
 	judge("prefix", fieldOf(options, "prefix"))
@@ -41,15 +47,29 @@ func (w *flow) checkBounds(c *call) {
 // a parameter, that neither the nodes nor the command require.
 func (c *checker) isOptionalArgument(t *tree, e ast.Expr) bool {
 	field := ""
-	if get, ok := e.(*ast.AttrGetExpr); ok && textOf(get.Key) != "" {
+	if get, ok := t.original(e).(*ast.AttrGetExpr); ok && textOf(get.Key) != "" {
 		e, field = get.Object, textOf(get.Key)
 	}
-	v := t.variableOf(e)
+	v := t.variableOf(t.original(e))
 	if v == nil || v.isAssigned || t.mayBeStrict(v.owner) {
 		return false
 	}
 	mayTest := func(use *ast.IdentExpr) bool { return t.mayTest(use, field) }
 	return !slices.ContainsFunc(v.uses, mayTest) && c.acceptsNil(v, field)
+}
+
+// isCopy reports whether a variable always has the value of the expression in its declaration.
+func (v *variable) isCopy() bool {
+	return v != nil && v.value != nil && v.result == 0 && !v.isAssigned && !v.isLoop
+}
+
+// original follows copies. Unlike valueOf, it does not look into tables, whose fields the script
+// may test.
+func (t *tree) original(e ast.Expr) ast.Expr {
+	for i := 0; i < maxAliases && t.variableOf(e).isCopy(); i++ {
+		e = t.variableOf(e).value
+	}
+	return e
 }
 
 // mayBeStrict reports whether a function may be passed to strict, which requires all arguments.
@@ -61,10 +81,18 @@ func (t *tree) mayBeStrict(f *ast.FunctionExpr) bool {
 }
 
 // mayTest reports whether a use of a variable may notice that it is nil or, if field is not empty,
-// that this field is nil. Only a table constructor and a return statement are sure not to notice.
+// that this field is nil. Only a table constructor, a return statement and a copy that is used
+// like this are sure not to notice.
 func (t *tree) mayTest(use ast.Expr, field string) bool {
 	if get, ok := t.parent(use).(*ast.AttrGetExpr); ok && field != "" && textOf(get.Key) != "" {
 		return textOf(get.Key) == field && t.mayTest(get, "")
+	}
+	if is[*ast.LocalAssignStmt](t.parent(use)) {
+		for _, v := range t.named {
+			if v.isCopy() && v.value == use {
+				return slices.ContainsFunc(v.uses, func(u *ast.IdentExpr) bool { return t.mayTest(u, field) })
+			}
+		}
 	}
 	return !is[*ast.TableExpr](t.parent(use)) && !is[*ast.ReturnStmt](t.parent(use))
 }

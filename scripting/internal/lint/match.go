@@ -64,7 +64,7 @@ func (t *tree) valueOf(node any) any {
 			}
 		}
 		v := t.variableOf(node)
-		if v == nil || v.isAssigned || v.isLoop || v.value == nil || v.result > 0 {
+		if !v.isCopy() {
 			break
 		}
 		node = v.value

@@ -5,6 +5,8 @@ return { name = "bounds", version = 1, commands = { all = function(text, list)
   m:remove { to = tonumber(text) } -- want nil-bound
   m:remove { from = tonumber(text), to = 5 } -- want nil-bound
   m:remove { by = "by", prefix = { 1, tonumber(text) } } -- want nil-bound
+  m:remove { by = "by", prefix = { tonumber(text) } }
+  m:remove { by = "by", prefix = { tonumber(text), 2 } }
   local untested, tested = tonumber(text), tonumber(text)
   m:remove { to = untested } -- want nil-bound
 

@@ -1,7 +1,7 @@
 -- tidelock: check types
-local m, commands = state.map("m", { indexes = { by = { "a", "b" } } }), {}
+local m, commands = state.map("m", { indexes = { by = { "a", "b", "c" } } }), {}
 
-function commands.put(key) m:set(key, { a = 1, b = 2 }) end
+function commands.put(key) m:set(key, { a = 1, b = 2, c = 3 }) end
 
 function commands.untyped(last)
   return m:remove { to = last } -- want optional-bound
@@ -16,8 +16,36 @@ end
 
 ---@param a any
 function commands.prefix(a)
-  local rows = { by = "by", prefix = { a } } -- want optional-bound
+  local rows = { by = "by", prefix = { 1, a } } -- want optional-bound
   return m:count { by = "by", prefix = { a } }, m:remove(rows), a
+end
+
+-- An empty prefix and one with a hole are script errors.
+function commands.empty(a) m:remove { by = "by", prefix = { a } } end
+function commands.hole(b) m:remove { by = "by", prefix = { 1, b, 3 } } end
+
+function commands.tail(a, b, c)
+  m:remove { by = "by", prefix = {
+    a,
+    b, -- want optional-bound
+    c, -- want optional-bound
+  } }
+end
+
+function commands.copied(last, range)
+  local to, copy = last, range
+  local from = copy.first
+  m:remove { to = to } -- want optional-bound
+  m:remove { from = from } -- want optional-bound
+end
+
+function commands.copy_tested(a, b, c, d)
+  local w, x, y, z = a, b, c, { to = d }
+  if not (w and b and z.to) then fail("bad_arguments") end
+  y = 0
+  m:remove { from = w, to = a }
+  m:remove { from = x, to = y }
+  m:remove { to = z.to }
 end
 
 function commands.field(range)
