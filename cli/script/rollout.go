@@ -116,7 +116,7 @@ func rolloutFlags() []cli.Flag {
 func skipChecksFlag() cli.Flag {
 	return &cli.BoolFlag{
 		Name: "skip-checks", DisableDefaultText: true,
-		Usage: "only warn if the invariant or another check of a machine fails",
+		Usage: "only warn if a check fails, and do not check the invariant of a large machine",
 	}
 }
 
