@@ -59,12 +59,13 @@ func (c *change) guardInvariant(ctx context.Context, tried answer) error {
 	checked, err := c.checkOnCopy(ctx, c.src.Name, string(c.src.Text), c.language)
 	switch why := fmt.Sprint(checked["why"]); {
 	case checked["verdict"] == reserved.InvariantBreaks:
-		message := why + "; nothing has changed"
-		// After migrate, the entry may refuse as well, whatever the flags are.
-		if !strings.HasPrefix(why, "the invariant fails after migrate") {
-			message += "; correct convert, or add --skip-checks"
+		advice := "correct convert, or add --skip-checks"
+		// After migrate, the entry refuses whatever the flags are, if it can finish the invariant.
+		if strings.HasPrefix(why, "the invariant fails after migrate") {
+			advice = "correct migrate, or the rows if they were wrong before; --skip-checks pushes " +
+				"anyway only if the invariant exceeds the limits of a call, as on a large machine"
 		}
-		return &core.Failure{Code: scripting.Refused, Message: message}
+		return &core.Failure{Code: scripting.Refused, Message: why + "; nothing has changed; " + advice}
 	case checked["verdict"] == reserved.InvariantUnchecked && converts: // the entry refuses no convert
 		quote.Fprintf(c.options.Err, "warning: a convert that breaks the invariant is not refused, as "+
 			"the invariant cannot be checked first: %v\n", why)

@@ -74,8 +74,9 @@ func TestPushChecksTheInvariantOfALargeMachine(t *testing.T) {
 		outdated = `migrate = function(from) if from < 1 then total:set(0) end end,`
 		doubles  = `convert = { rows = function(row) row.n = 2 return row end },`
 		adds     = `convert = { rows = function(row) row.m = 2 return row end },`
-		fails    = "the invariant fails after migrate: wrong total; nothing has changed"
 		doubt    = "invariant is not checked: "
+		fails    = "the invariant fails after migrate: wrong total; nothing has changed; correct " +
+			"migrate, or the rows if they were wrong before; --skip-checks pushes anyway only if"
 	)
 	for name, c := range map[string]struct {
 		prepare      func(tenants)
@@ -111,6 +112,35 @@ func TestPushChecksTheInvariantOfALargeMachine(t *testing.T) {
 	}
 }
 
+func TestRefusedRollbackNamesItsFunction(t *testing.T) {
+	const (
+		invariant = `invariant = function() return rows:len() == 0 end,`
+		breaks    = `rollback = function() rows:set("a", 1) end,`
+		advice    = "; the function rollback has run in the plan and may be the cause; try " +
+			"--skip-function --plan first"
+	)
+	for _, target := range []string{"t-1", "t-*"} {
+		for _, versions := range [][]string{{breaks}, {breaks, ""}} {
+			t.Run(fmt.Sprint(len(versions), " back on ", target), func(t *testing.T) {
+				f := tenants{new(connecttest.Fleet), t}
+				f.AddIn(t, "t-1", typedApp(1, "integer", invariant), scripting.NewestLanguage)
+				for i, fields := range versions {
+					f.must(f.push(t.Context(), typedApp(2+i, "integer", fields)))
+				}
+				f.wantOnLedger(target, "rollback --to=1", exit.Refused, advice)
+				got := f.on(target, "rollback", "--to=1", "--skip-function", "--plan")
+				wantText(t, f.must(got)+got.Err, "the data stays as version 2 has converted", 1)
+
+				f.must(f.calls("t-1", "put", "b", "1"))
+				got = f.on(target, "rollback", "--to=1", "--skip-function")
+				if all := got.Out + got.Err; got.Code != exit.Refused || strings.Contains(all, advice) {
+					t.Errorf("without the function: got %+v", got)
+				}
+			})
+		}
+	}
+}
+
 func TestRollbackChecksTheInvariantOfALargeMachine(t *testing.T) {
 	const breaks = `rollback = function() total:set(0) end,`
 	spoil := func(f tenants) { f.must(f.calls("t-1", "spoil")) }
@@ -121,7 +151,7 @@ func TestRollbackChecksTheInvariantOfALargeMachine(t *testing.T) {
 		says         string
 	}{
 		"harmless":          {nil, "", "", exit.OK, ""},
-		"harmful function":  {nil, breaks, "", exit.Refused, "the invariant fails: wrong total"},
+		"harmful function":  {nil, breaks, "", exit.Refused, "fails: wrong total; the function rollback"},
 		"without function":  {nil, breaks, "--skip-function", exit.OK, ""},
 		"was broken before": {spoil, "", "", exit.OK, ""},
 		"skipped":           {nil, breaks, "--skip-checks", exit.OK, "invariant is not checked: "},

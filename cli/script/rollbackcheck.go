@@ -51,9 +51,9 @@ func (b *rollingBack) verify(
 	if err := c.settleRollback(ctx, report, way, b.skips); err != nil {
 		return nil, err
 	}
+	callsFunction := tried["mends"] == true && !b.skips || report.number("steps") > 0
 	if hasTypes {
-		callsFunction := tried["mends"] == true && !b.skips
-		c.recheck = &recheck{target: target, isMended: callsFunction || report.number("steps") > 0}
+		c.recheck = &recheck{target: target, isMended: callsFunction}
 	}
 	problems := problemsOf(c, report, trial.misfits, mends && !b.skips)
 	if problems == nil {
@@ -65,8 +65,14 @@ func (b *rollingBack) verify(
 		c.note(message)
 		return report, nil
 	}
-	return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: message + "; correct the " +
-		"rows by commands or by the convert of a new version, or add --skip-checks to go back anyway"}}
+	advice := "correct the rows by commands or by the convert of a new version, or add " +
+		"--skip-checks to go back anyway"
+	if callsFunction {
+		advice = "the function rollback has run in the plan and may be the cause; try " +
+			"--skip-function --plan first; if that is refused too, " + advice + ", which keeps what " +
+			"the function writes"
+	}
+	return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: message + "; " + advice}}
 }
 
 // recheck is the check of the rows after a rollback. Commands go on between verify and the switch,
@@ -161,6 +167,13 @@ func (b *rollingBack) planWay(
 		report, err = c.run(ctx, true, verify)
 	} else {
 		report, err = verify()
+	}
+	if err == nil && b.skips {
+		c.warnOfSkippedFunction(running)
+		for i, between := range sources[:len(sources)-1] {
+			version := w.scripts[i]["version"]
+			c.warnOfSkippedFunction(answer{"source": string(between.Text), "version": version})
+		}
 	}
 	if err != nil || hasBuilds && len(sources) == 1 { // run has warned
 		return report, err
