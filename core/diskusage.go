@@ -10,13 +10,14 @@ type DiskUsage struct {
 	Log       FileTotal `json:"log"` // all files of the store
 	Snapshots FileTotal `json:"snapshots"`
 	Uploads   FileTotal `json:"uploads"`   // backups that are being restored
-	SetAside  FileTotal `json:"set_aside"` // by rejoin, recover and migrate-store
+	SetAside  FileTotal `json:"set_aside"` // by rejoin, recover and migrate-store, or renamed
 	Rest      FileTotal `json:"rest"`      // the reserve and the records of the node
 
 	// ReusableBytes is the part of Log that is free, but only for entries. A start frees it.
 	ReusableBytes uint64 `json:"reusable_bytes,omitempty"`
 
-	// SetAsideNames are the largest files and directories of SetAside, relative to Dir.
+	// SetAsideNames are the largest files and directories of SetAside, relative to Dir. They
+	// omit the stores that the operator has renamed.
 	SetAsideNames []string `json:"set_aside_names,omitempty"`
 	// Machines are those that take the most space, the largest first.
 	Machines []MachineUsage `json:"machines,omitempty"`

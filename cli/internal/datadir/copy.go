@@ -71,8 +71,8 @@ func checkEmpty(dir string, except ...string) error {
 		return fmt.Errorf("read the target: %w", err)
 	}
 	if name != "" {
-		return exit.Usagef("%s is not empty: it holds %s. If it is not needed, move it away", dir,
-			name)
+		return exit.Usagef("%s is not empty: it holds %s. If it is not needed, move it out of the "+
+			"data path", dir, name)
 	}
 	return nil
 }

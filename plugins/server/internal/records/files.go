@@ -38,6 +38,7 @@ var (
 	asideName    = regexp.MustCompile(`^` + asidePattern + `$`)
 	unfinished   = regexp.MustCompile(`^(` + recordPattern + `)\.tmp$`)
 	partialAside = regexp.MustCompile(`^` + asidePattern + `\.new$`)
+	nonLetters   = regexp.MustCompile(`\PL+`)
 )
 
 // RemoveLeftovers removes what a crash has left in a data directory, which is locked: records that
@@ -97,7 +98,8 @@ func (l Layout) Usage() *core.DiskUsage {
 		return nil
 	}
 	s, snapshots := survey{Layout: l, root: root}, nodedir.Snapshots("")
-	for _, name := range s.list(".") {
+	names := s.list(".")
+	for _, name := range names {
 		switch {
 		case name == l.Store:
 			s.add(&s.usage.Log, name)
@@ -107,9 +109,11 @@ func (l Layout) Usage() *core.DiskUsage {
 			s.add(&s.usage.Uploads, name)
 		case smallName.MatchString(name), s.isMark(name):
 			s.add(&s.usage.Rest, name)
-		case !asideName.MatchString(name) && !s.isUnusedStore(name):
-		case !s.holds(name, l.Store) && !s.holds(name, snapshots):
+		case s.holds(name, l.Store), s.holds(name, snapshots):
+		case asideName.MatchString(name), s.isUnusedStore(name):
 			s.addAside(name)
+		case s.isRenamed(name, names): // log purge warns of it, but why does not advise to remove it
+			s.add(&s.usage.SetAside, name)
 		}
 	}
 	slices.SortStableFunc(s.aside, func(a, b asideFile) int { return cmp.Compare(b.bytes, a.bytes) })
@@ -134,6 +138,20 @@ func (s *survey) list(dir string) (names []string) {
 func (s *survey) isUnusedStore(name string) bool {
 	store := strings.TrimSuffix(strings.TrimSuffix(name, ".copy"), ".new")
 	return (slices.Contains(s.Stores, store) || s.isMark(store+storeMark)) && len(s.list(name)) > 0
+}
+
+// isRenamed reports whether one of the names in the data directory is a directory that the operator
+// has named after a store or the snapshots, such as wal.old or old-wal.
+func (s *survey) isRenamed(name string, names []string) bool {
+	known := append([]string{s.Store, nodedir.Snapshots("")}, s.Stores...)
+	for _, other := range names {
+		if s.isMark(other) {
+			known = append(known, strings.TrimSuffix(other, storeMark))
+		}
+	}
+	words := func(name string) string { return nonLetters.ReplaceAllString(" "+name+" ", " ") }
+	isInName := func(k string) bool { return k != "" && strings.Contains(words(name), words(k)) }
+	return slices.ContainsFunc(known, isInName) && len(s.list(name)) > 0
 }
 
 func (s *survey) isMark(name string) bool {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"testing"
+	"testing/fstest"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -34,7 +35,7 @@ func TestUsageSetsAsideOnlyWhatTheNodeNoLongerUses(t *testing.T) {
 	}
 	want := &core.DiskUsage{
 		Log: total(2, 1), Snapshots: total(1, 2), Uploads: total(2, 4), Rest: total(4, 8),
-		SetAside: total(11, 1550), SetAsideNames: []string{
+		SetAside: total(13, 1566), SetAsideNames: []string{
 			"wal", "wal.before-rejoin-7", "snapshots/a.snap.before-0123abcd", "wal.copy", "aof",
 			"aof.new",
 		},
@@ -42,5 +43,23 @@ func TestUsageSetsAsideOnlyWhatTheNodeNoLongerUses(t *testing.T) {
 	got := Layout{dir, "pebble", []string{"wal", "pebble"}}.Usage()
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+// TestRenamedStoreCountsAsSetAside lest log purge is silent about it. It is not among the names,
+// which why advises to remove.
+func TestRenamedStoreCountsAsSetAside(t *testing.T) {
+	for path, want := range map[string]uint64{
+		"wal.old/1": 1, "wal-2/1": 1, "wal2/1": 1, "old_wal/1": 1, "pebble.bak/1": 1, "my-aof.old/1": 1,
+		"snapshots.old/1": 1, "wal/1": 0, "wallet/1": 0, "renewal/1": 0, "my-aof.key": 0, "tls/1": 0,
+	} {
+		dir := t.TempDir()
+		if err := os.CopyFS(dir, fstest.MapFS{path: {Data: []byte{1}}, "my-aof.store": {}}); err != nil {
+			t.Fatal(err)
+		}
+		got := Layout{dir, "wal", []string{"wal", "pebble"}}.Usage()
+		if got.SetAside.Bytes != want || len(got.SetAsideNames) > 0 {
+			t.Errorf("%s: got %+v, want %d bytes set aside, and no names", path, got, want)
+		}
 	}
 }
