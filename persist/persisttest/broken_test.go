@@ -304,6 +304,10 @@ type badEraser struct {
 	defect               string
 	writing              sync.Mutex
 	isErasing, hasErased bool
+	isCopying            bool
+	// The loss of an entry shows only after a restart, and the next Erase may undo it, as in a store
+	// that reads from memory. These updates replace such an entry.
+	large, lost []core.Update
 }
 
 type badEraserFS struct {
@@ -331,7 +335,24 @@ func (s *badEraser) Write(batch []core.Update) error {
 	if s.defect == "loses later writes" && s.hasErased {
 		return nil
 	}
+	for _, u := range batch {
+		for _, e := range u.Entries {
+			loss := []core.Update{{Group: u.Group, Entries: []core.Entry{{Position: e.Position}}}}
+			if s.isCopying {
+				s.lost = loss
+			} else if s.defect == "omits large entries" && len(e.Data) > 65535 {
+				s.large = loss
+			}
+		}
+	}
 	return s.ErasingStore.Write(batch)
+}
+
+func (s *badEraser) Close() error {
+	if s.lost != nil {
+		s.ErasingStore.Write(s.lost) // if that fails, the store passes and the test fails
+	}
+	return s.ErasingStore.Close()
 }
 
 func (s *badEraser) Erase(pace func(int) error) error {
@@ -340,6 +361,14 @@ func (s *badEraser) Erase(pace func(int) error) error {
 	}
 	s.writing.Lock()
 	defer s.writing.Unlock()
+	s.lost = s.large
+	if s.defect == "copies without a lock" {
+		s.isCopying = true
+		s.writing.Unlock()
+		<-time.After(2 * time.Millisecond)
+		s.writing.Lock()
+		s.isCopying = false
+	}
 	s.isErasing = true
 	defer func() { s.isErasing, s.hasErased = false, true }()
 	return s.ErasingStore.Erase(func(n int) error {

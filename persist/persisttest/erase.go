@@ -55,6 +55,9 @@ const (
 	markBytes = 16
 	// A round of checkErase appends roundBatches times batchEntries, and removes all but keptEntries.
 	roundBatches, batchEntries, keptEntries = 4, 30, 10
+	// eraseKeeps erases raceRounds times, each beside at most raceWrites, with an entry of largeBytes.
+	raceRounds, raceWrites, largeBytes = 4, 100, 1<<20 + 100
+	racePause                          = 10 * time.Microsecond
 )
 
 // ledger is a model that also remembers the removed entries.
@@ -188,7 +191,10 @@ func checkErase(b *bench) error {
 				err = b.keeps(l.model)
 			}
 			if err == nil {
-				err = b.eraseBeside(l, n%2*20)
+				err = b.eraseBeside(n%2*20, func() error {
+					vote := core.Update{Group: 1, Hard: core.HardState{Term: l.model[1].hard.Term + 1}}
+					return cmp.Or(b.matches(l.model), b.writeAll(l, vote))
+				})
 			}
 			if err == nil {
 				isPlain, err = l.search(b)
@@ -199,6 +205,9 @@ func checkErase(b *bench) error {
 		}
 		if err := cmp.Or(b.writeAll(l, created(4)), b.keeps(l.model)); err != nil {
 			return fmt.Errorf("write after Erase: %w", err)
+		}
+		if err := b.eraseKeeps(l); err != nil {
+			return fmt.Errorf("with a large entry, and writes in parallel with Erase: %w", err)
 		}
 		if !isPlain {
 			return notApplicable("no file shows the Data of any entry, so a removed one cannot be found")
@@ -218,17 +227,47 @@ func (b *bench) writeAll(l *ledger, updates ...core.Update) error {
 	return nil
 }
 
-// eraseBeside erases the store while another goroutine reads and writes so many times.
-func (b *bench) eraseBeside(l *ledger, times int) error {
+// eraseKeeps checks that Erase loses neither a large entry nor those that are appended meanwhile.
+// It restarts the store each time, because one that reads from memory hides a loss, and its next
+// Erase may undo it. Timing decides only whether a loss is provoked.
+func (b *bench) eraseKeeps(l *ledger) error {
+	const live, removed core.GroupID = 5, 6
+	large := core.Update{Group: live, Entries: entries(1, 1, 2)}
+	large.Entries[0].Data = bytes.Repeat([]byte("large"), largeBytes/len("large"))
+	err := b.writeAll(l, begin(live), large)
+	for n := core.GroupID(0); n < raceRounds && err == nil; n++ {
+		err = b.writeAll(l, created(removed+n), dropped(removed+n)) // so that Erase has work
+		if err == nil {
+			err = b.eraseBeside(raceWrites, func() error {
+				next := l.model[live].last().Index + 1
+				return b.writeAll(l, core.Update{Group: live, Entries: entries(1, next, next+1)})
+			})
+		}
+		if err == nil {
+			err = b.keeps(l.model)
+		}
+	}
+	return err
+}
+
+// eraseBeside erases the store while another goroutine calls use, at most so many times. Its pauses
+// grow, so that the calls of a fast store also meet the later steps of Erase.
+func (b *bench) eraseBeside(times int, use func() error) error {
 	var other sync.WaitGroup
 	var failure error
+	erased := make(chan struct{})
 	other.Go(func() {
 		for n := 0; n < times && failure == nil; n++ {
-			vote := core.Update{Group: 1, Hard: core.HardState{Term: l.model[1].hard.Term + 1}}
-			failure = cmp.Or(b.matches(l.model), b.writeAll(l, vote))
+			failure = use()
+			select {
+			case <-erased:
+				return
+			case <-time.After(time.Duration(n) * racePause):
+			}
 		}
 	})
 	err := b.erase(unpaced)
+	close(erased)
 	other.Wait()
 	return errors.Join(err, failure)
 }

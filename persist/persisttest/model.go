@@ -1,6 +1,7 @@
 package persisttest
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -83,7 +84,13 @@ func describeState(b *strings.Builder, id core.GroupID, st *core.State) {
 	fmt.Fprintf(b, "%d: %+v %v\n  %x\n", id, *st, st.Snapshot.Membership, encoded)
 }
 
+// maxPrintedBytes is the longest Data that a description has in full.
+const maxPrintedBytes = 1 << 10
+
 func describeEntry(b *strings.Builder, e core.Entry) {
+	if n := len(e.Data); n > maxPrintedBytes {
+		e.Data = fmt.Appendf(nil, "%d bytes with SHA-256 %x", n, sha256.Sum256(e.Data))
+	}
 	fmt.Fprintf(b, "  %v %v %d %q\n", e.Position, e.Kind, e.Time, e.Data)
 }
 

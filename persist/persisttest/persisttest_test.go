@@ -297,6 +297,8 @@ var brokenStores = map[string]struct {
 
 	"erases nothing":                {"Erase", erasing("does nothing")},
 	"loses writes after Erase":      {"Erase", erasing("loses later writes")},
+	"loses writes during Erase":     {"Erase", erasing("copies without a lock")},
+	"loses large entries in Erase":  {"Erase", erasing("omits large entries")},
 	"syncs no file in Erase":        {"ErasePowerCut", erasing("syncs no file")},
 	"syncs no directory in Erase":   {"ErasePowerCut", erasing("syncs no directory")},
 	"ignores failed syncs in Erase": {"ErasePowerCut", erasing("ignores errors")},
