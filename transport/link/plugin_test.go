@@ -1,12 +1,16 @@
 package link_test
 
 import (
+	"log/slog"
+	"net"
 	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/transport/link"
+	"github.com/tidelock-raft/tidelock/transport/secure"
+	"github.com/tidelock-raft/tidelock/transport/secure/securetest"
 )
 
 func TestPluginThatDropsTLSDoesNotOpen(t *testing.T) {
@@ -29,5 +33,49 @@ func TestPluginThatDropsTLSDoesNotOpen(t *testing.T) {
 	}
 	if opened.Context().Err() == nil {
 		t.Error("the transport still listens")
+	}
+}
+
+func TestPluginThatWeakensTLSIsLogged(t *testing.T) {
+	authority, err := securetest.New(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := authority.Node(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		asked, passed secure.Mode
+		files         secure.Files
+		want          string
+	}{
+		"dropped":   {want: "unless the plugin encrypts"},
+		"weakened":  {"", secure.Optional, files, "accepts nodes without TLS"},
+		"unchanged": {files: files},
+		"optional":  {secure.Optional, secure.Optional, files, ""},
+		"stricter":  {secure.Optional, "", files, ""},
+	} {
+		open := link.Plugin(func(config link.Config, inbox core.Inbox) (_ *link.Transport, err error) {
+			if config.Listener, err = net.Listen("tcp", config.Listen); err != nil {
+				return nil, err
+			}
+			config.TLS, config.TLSMode, config.Logger = c.files, c.passed, nil
+			return openLines(config, inbox)
+		})
+		var log strings.Builder
+		opened, err := open(plugins.Env{
+			Node: 1, Cluster: 7, Listen: "127.0.0.1:0", Inbox: recorder{}, Clients: new(plugins.Clients),
+			Log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn})),
+		}, link.Options{
+			TLSCert: files.Cert, TLSKey: files.Key, TLSCA: files.CA, TLSMode: string(c.asked),
+		})
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		opened.Close()
+		if got := log.String(); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: logged %q, want %q", name, got, c.want)
+		}
 	}
 }
