@@ -21,10 +21,39 @@ import (
 // records the entry that it has chosen for each, in directory.Directory.Unrestored. A URL without a
 // moment then means that entry. An offline restore records none, because its nodes must get the
 // same state from different arguments. A URL without a moment then means the newest state, and is
-// refused if the default machine has gone on there. Any other choice of the user gets a warning.
+// refused if the default machine has gone on there.
+//
+// Beside a recorded moment, a relative --at is refused, because it has moved on since the restore,
+// and so is an --at that gives --all other states. Any other choice of the user gets a warning.
 
-// isChosen reports whether the restore has recorded the state of an unrestored machine.
-func isChosen(g *directory.Group) bool { return g.History.From != 0 }
+// isChosen reports whether the restore has recorded the state of an unrestored machine. g may be
+// nil.
+func isChosen(g *directory.Group) bool { return g != nil && g.History.From != 0 }
+
+// chosen returns an unrestored machine whose state the restore has recorded, or nil.
+func (o opener) chosen() *directory.Group {
+	if i := slices.IndexFunc(o.Directory.Unrestored, isChosen); i >= 0 {
+		return o.Directory.Unrestored[i]
+	}
+	return nil
+}
+
+// errRecorded refuses the --at of a request, because the state of g is recorded. machine is the
+// name of g, or --all.
+func errRecorded(r source.Request, machine string, g *directory.Group) error {
+	fault, remedy := "this --at names another", "omit --at"
+	if r.IsRelative {
+		fault = "a relative --at names another each time"
+	}
+	command := machine + " " + quote.Shell(r.Path())
+	if !r.IsURL() { // other logs are read only with a moment
+		remedy = "run this, and then repeat the command for any further machine"
+		command = g.Name + " " + r.Words(moment.Moment{Before: g.History.From + 1})
+	}
+	return exit.Usagef("the cluster has recorded the moment of tidelock restore, and %s. Only "+
+		"machine restore NAME takes another, with a date and time. For the recorded moment, %s:\n"+
+		"  raft-client machine restore %s", fault, remedy, command)
+}
 
 // openAwaited lists the machines that a cluster has restored, and those that it waits for. The list
 // of the source may be of another moment.
@@ -85,7 +114,8 @@ func (l lister) openAwaited(ctx context.Context, g *directory.Group) (*Backup, e
 	b, err := replay(ctx, r, of, reporting(moment.Options{}, l.Streams))
 	if errors.Is(err, moment.ErrNotCovered) {
 		err = fmt.Errorf("tidelock restore has chosen the state after entry %d, so use the source that "+
-			"it had, or choose another moment with --at: %w", g.History.From, err)
+			"it had, or choose another moment with machine restore %s and --at: %w", g.History.From,
+			g.Name, err)
 	}
 	return b, err
 }
@@ -136,6 +166,9 @@ func (o opener) checkMoment(
 	if c.Default.History != o.Into.After || o.Into.After == 0 {
 		return nil
 	}
+	if g := o.chosen(); g != nil && r.NamesMoment() && c.Default.Index != o.Into.From {
+		return errRecorded(r, "--all", g)
+	}
 	if isNewest && slices.ContainsFunc(c.Machines, func(m Machine) bool {
 		return o.Directory.Live(m.Name) == nil
 	}) {
@@ -153,10 +186,16 @@ func (o opener) checkMoment(
 			c.Default.Index < o.Into.From && o.Directory.Awaited(m.Name) != nil
 		m.open = func(ctx context.Context) (*Backup, error) {
 			b, err := open(ctx)
-			if err == nil {
-				o.warnOfMoment(m.Name, b, isOther)
+			if err != nil {
+				return nil, err
 			}
-			return b, err
+			// The default machine has the same state at all moments at which it was idle.
+			if g := o.Directory.Awaited(m.Name); r.NamesMoment() && departs(g, b) {
+				_ = b.Close() // it was only read
+				return nil, errRecorded(r, "--all", g)
+			}
+			o.warnOfMoment(m.Name, b, isOther)
+			return b, nil
 		}
 	}
 	return nil
@@ -165,11 +204,17 @@ func (o opener) checkMoment(
 // warnOfMoment warns if a machine gets another state than the restore has chosen. If that is not
 // recorded, isOther decides: the source has another state of the default machine.
 func (o opener) warnOfMoment(name string, b *Backup, isOther bool) {
-	if g := o.Directory.Awaited(name); g != nil && isChosen(g) {
-		isOther = b.Meta.History.ID != g.History.ID || b.Meta.Snapshot.Index != g.History.From
+	if g := o.Directory.Awaited(name); isChosen(g) {
+		isOther = departs(g, b)
 	}
 	if isOther {
 		quote.Fprintf(o.Err, "warning: machine %s gets its state of %s, which is of another moment "+
 			"than this cluster was restored to\n", name, clock(b.Meta.Taken))
 	}
+}
+
+// departs reports whether the restore has recorded another state than b for g, which may be nil.
+func departs(g *directory.Group, b *Backup) bool {
+	return isChosen(g) &&
+		(b.Meta.History.ID != g.History.ID || b.Meta.Snapshot.Index != g.History.From)
 }

@@ -74,6 +74,9 @@ func One(
 func (o opener) oneOfAwaited(
 	ctx context.Context, r source.Request, c Choice, g *directory.Group,
 ) (*Backup, error) {
+	if isChosen(g) && r.IsRelative {
+		return nil, errRecorded(r, g.Name, g)
+	}
 	if g == nil || !r.IsURL() || r.NamesMoment() {
 		return o.oneOfSource(ctx, r, c)
 	}

@@ -10,7 +10,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
@@ -92,16 +91,22 @@ func Open(
 	if !o.OnlyNamed {
 		return op.open(ctx, path, r)
 	}
-	implied := r.WithPath(urlOf(path))
-	isImplied := implied.IsURL() && !r.NamesMoment()
-	if isImplied && slices.ContainsFunc(o.Directory.Unrestored, isChosen) {
-		return op.openAwaited(ctx, implied)
+	located := r
+	if !r.NamesMoment() {
+		located = r.WithPath(urlOf(path))
+	}
+	isImplied := located.IsURL() && !r.NamesMoment()
+	switch g := op.chosen(); {
+	case g != nil && isImplied:
+		return op.openAwaited(ctx, located)
+	case g != nil && r.IsRelative:
+		return nil, errRecorded(r, "--all", g)
 	}
 	c, err := op.open(ctx, path, r)
 	if err != nil {
 		return nil, err
 	}
-	if err := op.checkMoment(ctx, c, implied, isImplied && fileOf(implied) == ""); err != nil {
+	if err := op.checkMoment(ctx, c, located, isImplied && fileOf(located) == ""); err != nil {
 		c.Close()
 		return nil, err
 	}

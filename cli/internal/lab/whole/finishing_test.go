@@ -73,7 +73,15 @@ func TestInterruptedRestoreIsFinishedAtItsMoment(t *testing.T) {
 					source, want = []string{url}, []string{"harm"}
 				}
 				d.restoreUntil("waiting for the cluster to form", source...)
-				d.says("cluster why", "machines_not_restored")
+				d.says("cluster why", "machines_not_restored", "has recorded the moment", "!any --at")
+
+				for _, machine := range []string{"--all ", "a "} {
+					d.says("machine restore "+machine+url+" --assume-idle --at 40s", "omit --at",
+						"restore "+machine+url+"\n", "!is restored", "!OK")
+				}
+				if name != "newest" {
+					d.says("machine restore --all "+url+" --at latest", "omit --at", "!is restored", "!OK")
+				}
 
 				d.says("machine restore a "+url, "OK machine=a", "has chosen", "!warning")
 				if name == "newest" {
@@ -92,6 +100,19 @@ func TestInterruptedRestoreIsFinishedAtItsMoment(t *testing.T) {
 	}
 }
 
+func TestInterruptedRestoreAcceptsItsOwnTime(t *testing.T) {
+	withDisaster(t, 2, func(d *disaster) {
+		d.noteIn("good", d.machines...)
+		source := []string{"file://" + d.bucket, "--assume-idle", "--at",
+			time.Now().UTC().Format(time.RFC3339Nano)}
+		d.Pass(time.Second)
+		d.noteIn("harm", d.machines...)
+		d.restoreUntil("waiting for the cluster to form", source...)
+		d.says("machine restore --all "+strings.Join(source, " "), "OK restored=3", "!another moment")
+		d.says("query words --on-machine a", "good", "!harm")
+	})
+}
+
 func TestOfflineRestoreIsNotFinishedAtALaterMoment(t *testing.T) {
 	withLocation(t, func(t *testing.T, l location, hasLog bool) {
 		l.write("good")
@@ -104,6 +125,7 @@ func TestOfflineRestoreIsNotFinishedAtALaterMoment(t *testing.T) {
 			l.loseDisks([]core.NodeID{1}, l.Dir+"/good.tar", "machine restore --all")
 		}
 		again()
+		l.o.says("1", "cluster why", "command that tidelock restore has printed")
 		for _, words := range []string{"shop " + l.url, "shop " + l.url + "/machines/shop"} {
 			l.o.exits(exit.Usage, "1", "machine restore "+words, "has later writes")
 		}
