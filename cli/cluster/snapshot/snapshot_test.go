@@ -160,7 +160,7 @@ func TestSaveHasEveryAcknowledgedWrite(t *testing.T) {
 	}{
 		{"a follower that is up to date", "follower", 3, 2, nil, "OK file="},
 		{"a removed node", "removed", 3, 2, client.ErrUnavailable, "node 3 (removed) may lack"},
-		{"a deposed leader", "leader", 3, 2, core.ErrUnknownOutcome, "save --from 3"},
+		{"a deposed leader", "leader", 3, 2, core.ErrUnknownOutcome, "save FILE --from 3"},
 		{"a follower that lags", "follower", 3, 9, nil, "it has applied entry 3 of 10"},
 		{"a state that is set back", "follower", 10, 9, nil, "went back to entry 3, want at least 10"},
 	} {

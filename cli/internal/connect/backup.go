@@ -67,7 +67,7 @@ func (s *Session) findCurrent(ctx context.Context) (endpoint string, at core.Ind
 				return endpoint, at, nil
 			}
 			if err == nil && at <= g.CommitIndex { // the status is older than the entry
-				return "", 0, notCurrent(status.Node, g.Role, errOtherEntries)
+				return "", 0, s.notCurrent(status.Node, g, errOtherEntries)
 			}
 		}
 		switch {
@@ -78,7 +78,7 @@ func (s *Session) findCurrent(ctx context.Context) (endpoint string, at core.Ind
 			err = fmt.Errorf("it has applied entry %d of %d", g.AppliedIndex, at)
 		}
 		if time.Until(end) < catchUpPause {
-			return "", 0, notCurrent(status.Node, g.Role, err)
+			return "", 0, s.notCurrent(status.Node, g, err)
 		}
 		select {
 		case <-ctx.Done():
@@ -104,10 +104,20 @@ func (s *Session) behindGateway(
 
 // notCurrent does not wrap the cause, because an unknown outcome of the empty entry does not
 // matter.
-func notCurrent(id core.NodeID, role string, cause error) error {
+func (s *Session) notCurrent(id core.NodeID, g core.GroupStatus, cause error) error {
+	if g.UnreadyCause == core.UnreadyNoReplica {
+		return exit.Mark(fmt.Errorf("no replica can be copied: %s", cause.Error()), client.ErrUnavailable)
+	}
+	role, flags := g.Role, ""
+	if g.Replica != 0 { // the node that answers has nothing to copy
+		id, role = g.Replica, fmt.Sprintf("reached through node %d", id)
+	}
+	if s.options.OnMachine != "" {
+		flags = " --on-machine " + s.options.OnMachine
+	}
 	return exit.Mark(fmt.Errorf("node %d (%s) may lack acknowledged writes: %s; name all nodes in "+
-		"--endpoints, or copy it as it is with cluster snapshot save --from %d", id, role, cause.Error(),
-		id), client.ErrUnavailable)
+		"--endpoints, or copy it as it is with cluster snapshot save FILE --from %d%s", id, role,
+		cause.Error(), id, flags), client.ErrUnavailable)
 }
 
 // Summarize puts a text about several machines before the error of one. Wrapping would not do,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -50,6 +51,34 @@ func TestBackupSaysWhatItLacks(t *testing.T) {
 		o.says("123", "machine restore --all DIR/all.tar", "1 of 4 machines were not restored ("+lost)
 		if d := y.Settle(); len(d.Groups) != 3 {
 			t.Errorf("got %s, want three machines", directory.Encode(d))
+		}
+	})
+}
+
+func TestBackupNamesAReplicaThatCanBeCopied(t *testing.T) {
+	withFleet(t, 5, nil, func(t *testing.T, f *fleet) {
+		f.CreateMachine("shop", teller, 3)
+		o, replicas := operator{f.Cluster}, f.Settle().Find("shop", directory.Ready).Replicas
+		var relays string
+		for _, id := range f.Running() {
+			if !slices.Contains(replicas, id) {
+				relays += fmt.Sprint(id)
+			}
+		}
+		f.Host(replicas[0]).Kill()
+		f.Host(replicas[1]).Kill()
+		f.Pass(10 * time.Second)
+		advice := fmt.Sprintf("cluster snapshot save FILE --from %d --on-machine shop", replicas[2])
+		o.says(relays, "cluster snapshot save DIR/all.tar --all --partial", advice)
+		o.says(relays, strings.Replace(advice, "FILE", "DIR/shop.snap", 1), "OK file=")
+		f.Host(replicas[2]).Kill()
+		f.Pass(10 * time.Second)
+		got := o.run(relays, "cluster snapshot save DIR/none.snap --on-machine shop")
+		if !strings.Contains(got, "no replica") || strings.Contains(got, "--from") {
+			t.Errorf("got %s, want no node to copy", got)
+		}
+		for _, id := range replicas {
+			f.Host(id).Start()
 		}
 	})
 }
