@@ -205,6 +205,22 @@ func TestRelatedHistoryIsAnErrorWithoutItsAnswer(t *testing.T) {
 	}
 }
 
+func TestOldHostsMayHaveForkedTheBackups(t *testing.T) {
+	for name, returned := range map[string]func([]Node) []Node{
+		"seen": func(w []Node) []Node { return seeing(w, core.DiscoveredNode{History: 5}) },
+		"asked": func(w []Node) []Node {
+			return apart(w, core.History{ID: 7, After: 5}, core.History{ID: 5})
+		},
+	} {
+		advice := []string{"permanently", "tidelock restore URL --plan", "new --backup URL"}
+		t.Run(name, scenario{returned, "error other_history", nil, advice[1:]}.check)
+		t.Run(name+" with backups", scenario{func(w []Node) []Node {
+			w[0].Status.Backup = &core.BackupStatus{Destination: "s3://b"}
+			return returned(w)
+		}, "error other_history", advice, nil}.check)
+	}
+}
+
 func TestSwappedTransportIsBlamedAlone(t *testing.T) {
 	run := func(w []Node, transports ...string) []Node {
 		for i := range w {

@@ -170,7 +170,8 @@ func (v *View) otherHistory(n *Node) Finding {
 			if n.Group() != nil && (dependent != nil || v.surveyErr != nil || v.Leader == nil) {
 				newAdviser(v, &f).adviseOnRemoved(&Replica{ID: n.ID, Node: n, Group: n.Group()})
 			} else {
-				f.advise(do(actRetire, "stop it permanently, and keep its data directory").at(n.ID))
+				stop := do(actRetire, "stop it permanently, and keep its data directory").at(n.ID)
+				f.advise(append([]Step{stop}, v.checkForFork()...)...)
 			}
 			return f
 		}
