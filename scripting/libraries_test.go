@@ -130,8 +130,8 @@ func TestLoadingOfLibraries(t *testing.T) {
 		`function library() return 1 end assert(library() == 1)`:                      "",
 
 		`for v = 1, 33 do library("probe", v) end`: "p.lua:1: more than 32 libraries",
-		`library("geo", 1)`:                        "p.lua:1: this program has no library geo v1; it h",
-		`pcall(library, "probe", 99)`:              "p.lua:1: this program has no library probe v99",
+		`library("geo", 1)`:                        "p.lua:1: this binary has no library geo v1; it h",
+		`pcall(library, "probe", 99)`:              "p.lua:1: this binary has no library probe v99",
 		`library("probe")`:                         "p.lua:1: library: the version must be an integer",
 		`library("probe", 1.5)`:                    "p.lua:1: library: the version must be an integer",
 		`library(1, 1)`:                            "p.lua:1: library: the name must be letters",

@@ -249,7 +249,9 @@ func TestPushStopsIfItCannotCheck(t *testing.T) {
 
 // problems are those that nodes of every release report.
 var problems = map[string]func(*directory.Replica){
-	"crashing":    func(r *directory.Replica) { r.Crashing = []core.CrashingFunction{{Name: "put"}} },
+	"keeps failing": func(r *directory.Replica) {
+		r.Crashing = []core.CrashingFunction{{Name: "put"}}
+	},
 	"timers have": func(r *directory.Replica) { r.Timers.Held = 1 },
 	"conversion":  func(r *directory.Replica) { r.StoppedConversions = []string{"rows"} },
 }
