@@ -18,6 +18,7 @@ func TestNodeEndsWhenItsDirectoryIsRemoved(t *testing.T) {
 		parent := t.TempDir()
 		dir := filepath.Join(parent, "d")
 		n := runForTest(t, Config{ID: 1, Dir: dir})
+		n.do(t, core.RequestCommand, "put", "x", "1") // after which the node has saved its history
 		// A rename succeeds at once; os.RemoveAll fails if the node adds a file meanwhile.
 		if err := os.Rename(filepath.Join(dir, gone), filepath.Join(parent, "gone")); err != nil {
 			t.Fatal(err)
