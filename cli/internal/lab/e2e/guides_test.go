@@ -75,9 +75,12 @@ func guidesIn(t *testing.T, folders ...string) []string {
 
 // testedElsewhere has the guides that no test of transcripts runs, with the reason.
 var testedElsewhere = map[string]string{
-	"start/concepts.md": "it defines terms",
-	"clients/go.md":     "TestGoPageShowsCodeThatRuns of package examples",
-	jsonGuide:           "json_guide_test.go",
+	"start/concepts.md":     "it defines terms",
+	"clients/go.md":         "TestGoPageShowsCodeThatRuns of package examples",
+	"operate/install.md":    "cli/packaging/test.sh and clone_test.sh",
+	"operate/docker.md":     "examples/docker/test.sh",
+	"operate/kubernetes.md": "the tests of examples/kubernetes",
+	jsonGuide:               "json_guide_test.go",
 }
 
 // TestEveryGuideHasAnExampleThatRuns checks that each guide has a transcript, and that each

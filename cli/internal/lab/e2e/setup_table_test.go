@@ -30,7 +30,7 @@ var jobs = []job{
 	{name: "restore-repeated", guide: "backups", run: repeatedRestoreJob},
 	{name: "restore-again", guide: "point-in-time-recovery", run: restoreAgainJob},
 	{name: "restore-offline", run: offlineRestoreJob},
-	{name: "name-server-down", guide: "deploy", run: nameServerJob},
+	{name: "name-server-down", guide: "hosts", run: nameServerJob},
 	{name: "host-off", guide: "deploy", run: badHostJob(hostIsOff)},
 	{name: "host-cut-off", guide: "deploy", run: badHostJob(hostIsCutOff)},
 	{name: "node-hangs", guide: "deploy", run: badHostJob(nodeHangs)},
@@ -61,8 +61,8 @@ var jobs = []job{
 	{name: "backups", guide: "backups", run: backupsJob},
 	{name: "late-volumes", guide: "deploy", run: lateVolumesJob},
 	{name: "deploy", guide: "deploy", run: deployJob},
-	{name: "relative-paths", guide: "deploy", run: relativePathsJob},
-	{name: "contexts", guide: "deploy", run: contextsJob},
+	{name: "relative-paths", guide: "configuration", run: relativePathsJob},
+	{name: "contexts", guide: "configuration", run: contextsJob},
 	{name: "upgrade", guide: "upgrade", run: upgradeJob},
 	{name: "status-from-outside", guide: "upgrade", run: outsideJob},
 	{name: "access", guide: "access", run: accessJob},
@@ -305,7 +305,11 @@ func TestEveryPageOnOperationHasAJob(t *testing.T) {
 		}
 	}
 	slices.Sort(followed)
-	if got, want := slices.Compact(followed), pagesIn(t, "operate"); !slices.Equal(got, want) {
+	want := slices.DeleteFunc(pagesIn(t, "operate"), func(page string) bool {
+		_, isExcused := testedElsewhere[page]
+		return isExcused || page == "operate/fixed-ids.md" // the recommended set-up has discovery
+	})
+	if got := slices.Compact(followed); !slices.Equal(got, want) {
 		t.Errorf("the jobs follow %s, want %s", got, want)
 	}
 }
