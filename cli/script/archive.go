@@ -21,6 +21,7 @@ type keptScript struct {
 	version    int64
 	language   uint32
 	isRunning  bool
+	twins      []string // of a running script: further machines for which its history stands
 }
 
 // history is the scripts of a machine, the running one first. Its versions descend.
@@ -32,7 +33,7 @@ func historyOf(machine string, running answer) (h history) {
 	for i, s := range scriptsOf(running) {
 		if hash, _ := s["hash"].(string); !h.has(hash) {
 			h = append(h, keptScript{
-				machine, name, hash, s.number("version"), uint32(s.number("language")), i == 0,
+				machine, name, hash, s.number("version"), uint32(s.number("language")), i == 0, nil,
 			})
 		}
 	}
@@ -135,35 +136,42 @@ func (a *archive) ofTenants(ctx context.Context, template string, above int64) (
 		return nil, err
 	}
 	var all []history
-	healths, isRead := healthsOf(census), map[string]bool{}
+	healths, byLabel := healthsOf(census), map[string]history{}
 	for _, g := range d.Groups {
 		h := healths[g.ID]
-		if !isTenant(g) || h == nil || isRead[h.label] ||
-			int64(diagnose.ParseScriptID(h.label).Version) <= above {
+		if !isTenant(g) || h == nil || int64(diagnose.ParseScriptID(h.label).Version) <= above {
 			continue
 		}
-		isRead[h.label] = true
+		if first := byLabel[h.label]; len(first) > 0 {
+			first[0].twins = append(first[0].twins, g.Name)
+			continue
+		}
 		one, err := a.historyOf(ctx, g.Name)
 		if err != nil {
 			return all, err
 		}
-		all = append(all, one)
+		byLabel[h.label] = slices.Clone(one)
+		all = append(all, byLabel[h.label])
 	}
 	return all, nil
 }
 
-// distinct leaves out empty histories, and those that have the scripts of an earlier one.
-func distinct(all []history) []history {
-	seen := map[string]bool{"": true}
-	return slices.DeleteFunc(all, func(h history) bool {
+// distinct leaves out empty histories, and makes twins of those that have the same scripts.
+func distinct(all []history) (firsts []history) {
+	byKey := map[string]history{}
+	for _, h := range all {
 		key := ""
 		for _, k := range h {
 			key += k.hash
 		}
-		isSeen := seen[key]
-		seen[key] = true
-		return isSeen
-	})
+		if first := byKey[key]; first != nil {
+			first[0].twins = append(first[0].twins, h[0].machine)
+		} else if key != "" {
+			byKey[key] = slices.Clone(h)
+			firsts = append(firsts, byKey[key])
+		}
+	}
+	return firsts
 }
 
 // rewritesOf returns the functions convert and migrate of a script.
@@ -208,6 +216,14 @@ func (r *rollout) templateOf(m *fleet.Machine) (string, error) {
 		return "", nil
 	}
 	return g.Like, nil
+}
+
+// isTemplate reports whether a machine is known to be the template of another.
+func (r *rollout) isTemplate(name string) bool {
+	d, err := r.directory()
+	return err == nil && slices.ContainsFunc(d.Groups, func(g *directory.Group) bool {
+		return g.Like == name && g.State != directory.Dropped
+	})
 }
 
 // memo is fleet.Once for each key.

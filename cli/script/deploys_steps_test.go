@@ -81,7 +81,7 @@ var (
 	skipWarning = regexp.MustCompile(`(?m)^warning: .*(skip|has not run)`)
 
 	// ofSpoiled matches a warning that is true, although no machine skips a right version.
-	ofSpoiled = regexp.MustCompile(`.*which t-spoiled has run.*`)
+	ofSpoiled = regexp.MustCompile(`.*(which t-spoiled has run|\(on t-spoiled\)).*`)
 
 	// cannotTell matches the only warnings that the operator heeds.
 	cannotTell = regexp.MustCompile(`(?m)^warning: .*(may skip|must also handle)`)

@@ -269,11 +269,16 @@ func (w *world) run(cutAt int, words ...string) connecttest.Outcome {
 	return got
 }
 
-// advised returns the distinct command lines that an output advises for going on.
+// advised returns the distinct command lines that an output advises for going on. Where it leaves
+// the choice to the operator, the version in question is taken to be right.
 func advised(got connecttest.Outcome) (lines []string) {
 	for line := range strings.Lines(got.Out + got.Err) {
 		_, commands, ok := strings.Cut(strings.TrimSpace(line), "first run: ")
 		commands = strings.TrimSuffix(commands, `"}`) // of an error in JSON
+		if _, right, isChoice := strings.Cut(commands, "; only if "); isChoice {
+			_, commands, ok = strings.Cut(right, "--plan: ")
+			commands += " && " + strings.Replace(commands, "--plan", "--wait", 1)
+		}
 		if ok && !slices.Contains(lines, commands) {
 			lines = append(lines, commands)
 		}

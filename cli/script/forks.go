@@ -4,13 +4,18 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // The history of the template says which versions are right. A machine may run others: a canary, a
 // hot fix, or a version that was rolled back after its backup was made. Such a stray matters only
 // if the data then differs from that of a machine that has followed the template.
+
+// maxNamed is the most machines that advice names, and that it rolls back one by one.
+const maxNamed = 3
 
 // findFork sets the strays, which are the scripts that the machine has run since it has left the
 // history of the template, and the base. A machine that was created with a stray has no base of its
@@ -95,8 +100,128 @@ func (j *jump) adviseGoingBack(ctx context.Context, fault string) string {
 	}
 	back := *j
 	back.own, back.strays = history{j.base}, nil
-	rollback := fmt.Sprintf("raft-client script rollback --to %d --on-machine %s%s", j.base.version,
-		j.machine, j.flags())
 	return message + "if that version has damaged rows, restore an earlier backup; otherwise " +
-		back.advise(back.way(back.missed(ctx)), rollback)
+		back.advise(back.way(back.missed(ctx)), j.rollbackCommand(j.base.version, j.machine))
+}
+
+// holders returns the other machines that have k in their history. areAll says that no further one
+// has reached its version.
+func (j *jump) holders(k keptScript) (names []string, areAll bool) {
+	areAll = true
+	for _, h := range j.matched {
+		if h.has(k.hash) {
+			names = append(append(names, h[0].machine), h[0].twins...)
+		} else if len(h) > 0 && h[0].version >= k.version {
+			areAll = false
+		}
+	}
+	return names, areAll
+}
+
+// isProven reports whether the template has run k, or a script that came after k on another
+// machine. For a machine without a template, any template counts that the pattern matches.
+func (j *jump) isProven(k keptScript) bool {
+	if len(j.template) == 0 {
+		names, _ := j.holders(k)
+		return slices.ContainsFunc(names, j.rollout.isTemplate)
+	}
+	return slices.ContainsFunc(j.others, func(h history) bool {
+		return h.has(k.hash) && slices.ContainsFunc(h, func(later keptScript) bool {
+			return later.version >= k.version && j.template.has(later.hash)
+		})
+	})
+}
+
+// adviseChoice returns the advice for a way whose first version is not proven. A canary looks like
+// a tenant that was restored with a bad version, so no command of it installs that version.
+func (j *jump) adviseChoice(way []missed, when string) string {
+	k := way[0].keptScript
+	names, areAll := j.holders(k)
+	named := names[:min(len(names), maxNamed)]
+	where := strings.Join(named, ", ")
+	if len(names) > len(named) {
+		where += fmt.Sprintf(" and %d more", len(names)-len(named))
+		if areAll && j.rollout.fleet != nil {
+			named = []string{j.pattern()}
+		}
+	}
+	if len(j.template) > 0 {
+		where += ", but not on the template " + j.template[0].machine
+	} else if j.rollout.isTemplate(j.machine) {
+		where += ", but not on the template " + j.machine
+	}
+	var rollbacks []string
+	for _, target := range named {
+		rollbacks = append(rollbacks, j.rollbackCommand(k.version-1, target))
+	}
+	message := fmt.Sprintf("version %d has run on %s; if it is a mistake or was rolled back, first "+
+		"run: %s; only if it is right and was never rolled back, %s", k.version, where,
+		strings.Join(rollbacks, " && "), when)
+	if at := slices.IndexFunc(j.others, func(h history) bool { return h.passes(k) }); at >= 0 {
+		return message + "push it from your files; " + j.others[at][0].machine + " has passed it over"
+	}
+	return message + "see what it writes, and then repeat this with --wait in place of --plan: " +
+		j.pushCommand(k, "--plan", j.isWayOfAll(way))
+}
+
+// warnOfPast judges the steps by which a machine has come to scripts of its template, since it may
+// have been restored after a wrong one. It does not refuse: the push does no further harm, and a
+// step that was taken with --skip-checks would stop every later push.
+func (p *pushing) warnOfPast(ctx context.Context, c *change, m *fleet.Machine, running answer) {
+	own := historyOf(m.Name, running)
+	if p.isBuiltIn || len(own) < 2 || own[0].name != p.name {
+		return
+	}
+	like, _ := p.rollout.templateOf(m) // checkVersions reports errors that matter to this push
+	if like == "" {
+		return
+	}
+	template, _ := p.archive.historyOf(ctx, like)
+	warned := map[string]bool{}
+	for i := len(own) - 2; i >= 0; i-- {
+		at := slices.IndexFunc(template, func(k keptScript) bool { return k.hash == own[i].hash })
+		if at < 0 || at == len(template)-1 || template[at+1].hash == own[i+1].hash {
+			continue
+		}
+		then := *p
+		j := jump{
+			pushing: &then, c: c, machine: m.Name, own: own[i+1:], template: template,
+			others: []history{template}, warned: warned,
+		}
+		then.version, then.rewrites = own[i].version, j.rewritesOf(ctx, template[at])
+		later := slices.Clone(p.rewrites)
+		for _, k := range own[:i] {
+			later = append(later, j.rewritesOf(ctx, k)...)
+		}
+		j.findFork()
+		if j.warnOfStep(ctx, later) {
+			return
+		}
+	}
+}
+
+// warnOfStep is judge for a jump of the past, and reports whether it was wrong. A convert among the
+// functions of later scripts may have made up for it.
+func (j *jump) warnOfStep(ctx context.Context, later []scripting.Rewrite) bool {
+	var lacks, faults []string
+	for _, s := range j.missed(ctx) {
+		s.rewrites = slices.DeleteFunc(s.rewrites, func(r scripting.Rewrite) bool {
+			includes := func(l scripting.Rewrite) bool { return l.Includes(r) }
+			return r.Name != "migrate" && slices.ContainsFunc(later, includes)
+		})
+		names, _ := j.lacking(j.rewrites, s)
+		lacks = appendWork(lacks, names, s.version)
+	}
+	if kept := j.keptWork(ctx); len(kept) > 0 {
+		faults = append(faults, "keeps the work of "+strings.Join(kept, ", "))
+	}
+	if len(lacks) > 0 {
+		faults = append(faults, "has skipped "+strings.Join(lacks, ", "))
+	}
+	if len(faults) > 0 {
+		j.warn("the machine has not run the same scripts as %s before version %d, so it %s; unless that "+
+			"is intended, restore a backup from before that, and repeat the push", j.template[0].machine,
+			j.version, strings.Join(faults, ", and "))
+	}
+	return len(faults) > 0
 }

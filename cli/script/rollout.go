@@ -233,6 +233,9 @@ func (r *rollout) examine(ctx context.Context, c *change, m *fleet.Machine) (ans
 	}
 	record(m, fleet.Pending, running)
 	r.addOrigin(m, running)
+	if p, ok := r.operation.(*pushing); ok { // also if the machine needs no change
+		p.warnOfPast(ctx, c, m, running)
+	}
 	if r.isDone(running) {
 		m.State = fleet.Unchanged
 		return running, nil

@@ -265,8 +265,12 @@ func (j *jump) judge(ctx context.Context, all []missed) error {
 		if len(j.c.converting) > 0 {
 			when = awaitAdvice + ", and "
 		}
-		message = fmt.Sprintf("the machine %s; if that was a mistake, roll it back where it runs, or "+
-			"add --skip-checks; otherwise %s%s", fault, when, j.advise(way))
+		message = "the machine " + fault + "; "
+		if j.isProven(way[0].keptScript) {
+			message += "if that is intended, add --skip-checks; otherwise " + when + j.advise(way)
+		} else {
+			message += j.adviseChoice(way, when)
+		}
 	}
 	if message != "" {
 		return &refusal{&core.Failure{Code: scripting.Refused, Message: message}}
@@ -304,25 +308,38 @@ func (j *jump) way(all []missed) (way []missed) {
 }
 
 // advise returns the command line that takes the machine along a way, after the given commands. It
-// gives none if the machines disagree on a version that the template has not reached. The name of
-// each file has the hash, so it replaces no file of the user.
+// ends before the first version that is not proven, so that the next push asks about that.
 func (j *jump) advise(way []missed, commands ...string) string {
-	target := j.machine
-	if len(commands) == 0 && j.isWayOfAll(way) {
-		target = quote.Shell(j.archive.options.Pattern) + fleet.ExceptSuffix(j.rollout.except)
-	}
+	isOfAll := len(commands) == 0 && j.isWayOfAll(way)
 	for _, s := range way {
-		at := slices.IndexFunc(j.others, func(h history) bool { return h.passes(s.keptScript) })
-		if at >= 0 && !j.template.has(s.hash) {
-			return fmt.Sprintf("push the right versions from your files: %s has run a version %d that "+
-				"%s has not, so it may have been rolled back", s.machine, s.version, j.others[at][0].machine)
+		if !j.isProven(s.keptScript) {
+			break
 		}
-		file := fmt.Sprintf("version-%d-%.8s.lua", s.version, s.hash)
-		commands = append(commands, fmt.Sprintf("raft-client script show --source --version %d "+
-			"--on-machine %s%s > %s && raft-client script push %[4]s --wait --on-machine %[5]s%[3]s",
-			s.version, s.machine, j.flags(), file, target))
+		commands = append(commands, j.pushCommand(s.keptScript, "--wait", isOfAll))
 	}
 	return "first run: " + strings.Join(commands, " && ")
+}
+
+// pushCommand returns the command line that pushes k to the machine, or to all that match. The name
+// of its file has the hash, so it replaces no file of the user.
+func (j *jump) pushCommand(k keptScript, flag string, isOfAll bool) string {
+	target := j.machine
+	if isOfAll {
+		target = j.pattern()
+	}
+	file := fmt.Sprintf("version-%d-%.8s.lua", k.version, k.hash)
+	return fmt.Sprintf("raft-client script show --source --version %d --on-machine %s%s > %s && "+
+		"raft-client script push %[4]s %[6]s --on-machine %[5]s%[3]s",
+		k.version, k.machine, j.flags(), file, target, flag)
+}
+
+func (j *jump) rollbackCommand(version int64, target string) string {
+	return fmt.Sprintf("raft-client script rollback --to %d --on-machine %s%s", version, target,
+		j.flags())
+}
+
+func (j *jump) pattern() string {
+	return quote.Shell(j.archive.options.Pattern) + fleet.ExceptSuffix(j.rollout.except)
 }
 
 // flags returns the flags by which advised commands reach the cluster.

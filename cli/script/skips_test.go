@@ -145,6 +145,72 @@ func TestVersionThatWasPassedOverIsNotAdvised(t *testing.T) {
 	}
 }
 
+// A canary looks like a tenant that was restored with a version that all have rolled back.
+func TestVersionThatTheTemplateHasNotRunIsFirstAdvisedToBeRolledBack(t *testing.T) {
+	for _, target := range []string{"t-1", "model", "t-*", "*"} {
+		for n, names := range map[int]string{1: "t-2", 2: "t-2, t-3", 5: "t-2, t-3, t-4 and 2 more"} {
+			f := newLaggard(t, app(1, ""), app(1, ""))
+			for i := range n {
+				name := fmt.Sprint("t-", i+2)
+				f.Add(t, name, "model", app(1, ""), directory.Ready)
+				f.mustRun("script", "push", script(t, app(2, atLeast2)), "--on-machine", name)
+			}
+			push := []string{"script", "push", script(t, app(3, "")), "--on-machine", target, "--plan"}
+			got := f.runWords(push...)
+			if !strings.Contains(got.Out, "version 2 has run on "+names+", but not on the template model") ||
+				strings.Contains(got.Out, ".lua --wait") {
+				t.Fatalf("%s: got %v", target, got)
+			}
+			for range 2 { // a refusal by name lists a few machines at a time
+				if _, first, ok := strings.Cut(got.Out, "first run: "); ok {
+					first, _, _ = strings.Cut(first, "; ")
+					wantText(t, first, "push", 0)
+					f.check(shell(first, f.runWords))
+					got = f.runWords(push...)
+				}
+			}
+			if got.Code != exit.OK {
+				t.Errorf("%s, after the rollback of %s: got %v", target, names, got)
+			}
+		}
+	}
+}
+
+func TestPushComparesTheHistoriesBelowACommonVersion(t *testing.T) {
+	v1, v2, v3, bad := app(1, ""), app(2, atLeast2), app(3, ""), app(2, migration)
+	for name, c := range map[string]struct {
+		own, template []string
+		want          string
+	}{
+		"number used again": {[]string{v1, bad, v3}, []string{v1, v2, v3},
+			"keeps the work of migrate of version 2, and has skipped convert.rows of version 2;"},
+		"rolled back": {[]string{v1, bad, v3}, []string{v1, v3},
+			"keeps the work of migrate of version 2;"},
+		"skipped": {[]string{v1, v3}, []string{v1, v2, v3}, "has skipped convert.rows of version 2;"},
+		"same":    {[]string{v1, v2, v3}, []string{v1, v2, v3}, ""},
+		"hot fix": {[]string{v1, app(2, ""), v3}, []string{v1, v3}, ""},
+		"covered": {[]string{v1, app(3, atLeast2)}, []string{v1, v2, app(3, atLeast2)}, ""},
+		"made up for": {[]string{v1, v3, app(4, atLeast2)}, []string{v1, v2, v3, app(4, atLeast2)},
+			""},
+		"signed up later": {[]string{v3}, []string{v1, v2, v3}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newLaggard(t, c.own[0], c.template...)
+			for _, source := range c.own[1:] {
+				f.mustRun("script", "push", script(t, source), "--skip-checks", "--on-machine=t-1")
+			}
+			for _, source := range []string{c.own[len(c.own)-1], app(9, "")} {
+				for _, target := range []string{"t-1", "t-*"} {
+					got := f.runWords("script", "push", script(t, source), "--plan", "--on-machine", target)
+					if !strings.Contains(got.Err, c.want) || skipWarning.MatchString(got.Err) != (c.want != "") {
+						t.Fatalf("%s: got %v, want %q", target, got, c.want)
+					}
+				}
+			}
+		})
+	}
+}
+
 func TestRestoredTenantIsAdvisedToGoBackFirst(t *testing.T) {
 	v1, back := app(1, ""), "first run: raft-client script rollback --to 1 --on-machine t-1 "
 	for name, c := range map[string]struct {
