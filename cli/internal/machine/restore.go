@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -22,6 +23,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/backup"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -33,8 +35,9 @@ func newRestore(env connect.Env) *cli.Command {
 		Name: "wanted-replicas", DefaultText: "--replicas",
 		Usage: "odd `NUMBER` of replicas that cluster why is to ask for",
 	}, &cli.StringFlag{
-		Name:  "like",
-		Usage: "record `TEMPLATE` as the machine's template, so that the role provision may drop it",
+		Name: "like",
+		Usage: "the machine's `TEMPLATE`, which shows a push the versions that it has missed, and " +
+			"lets the role provision drop it",
 	})
 	return &cli.Command{
 		Name: "restore", Usage: "create a machine from a backup or an earlier moment",
@@ -53,6 +56,7 @@ func newRestore(env connect.Env) *cli.Command {
 			"After an interrupted tidelock restore, a URL stands for the moment of that restore.\n\n" +
 			"  raft-client cluster snapshot save shop.snap --on-machine shop\n" +
 			"  raft-client machine restore shop-copy shop.snap\n" +
+			"  raft-client machine restore tenant-1 tenant-1.snap --like tenant-template\n" +
 			"  raft-client machine restore shop s3://bucket/prefix\n" +
 			"  raft-client machine restore earlier --before 1207\n" +
 			"  raft-client machine restore shop-noon --of shop --at 2030-01-31T12:00:00Z\n" +
@@ -173,6 +177,9 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 		}
 		warnOfKeys(o.Err, g.LostKeys)
 		warnOfTemplate(o.Err, g, m.Like)
+		if census, err := to.Survey(ctx); err == nil && census.Directory != nil { // it is restored anyway
+			warnOfScript(o.Err, census, m, meta.Name, connect.HintSuffix(c, o.OfCluster()))
+		}
 		quote.Fprintf(o.Err, "%s\n", datadir.CallsNote)
 		warnOfTime(o.Err, m.Name, meta, m.ResetTime)
 		if !at.IsZero() {
@@ -221,6 +228,45 @@ func warnOfTemplate(w io.Writer, g *directory.Group, like string) {
 		quote.Fprintf(w, "warning: the template %s of machine %s was not recorded, so the role "+
 			"provision cannot drop the machine; that needs raft-client cluster upgrade before the "+
 			"restore\n", like, g.Name)
+	}
+}
+
+// warnOfScript reports a restored tenant that later pushes would not set right: it has no template,
+// or is ahead of it. A copy is no tenant, unless its name begins like that of the template.
+func warnOfScript(
+	w io.Writer, census *directory.Census, m client.RestoredMachine, original, flags string,
+) {
+	scripts, applied := map[string]diagnose.ScriptID{}, map[string]core.Index{}
+	for _, node := range census.Nodes {
+		for _, r := range node.Replicas {
+			if g := census.Directory.Live(r.Name); g != nil && g.ID == r.Group && r.Machine != "" &&
+				r.AppliedIndex >= applied[r.Name] {
+				scripts[r.Name], applied[r.Name] = diagnose.ParseScriptID(r.Machine), r.AppliedIndex
+			}
+		}
+	}
+	own := scripts[m.Name]
+	if own.Name == "" {
+		return
+	}
+	if t := scripts[m.Like]; t.Name == own.Name && t.Version <= own.Version && t.Hash != own.Hash {
+		quote.Fprintf(w, "warning: machine %s runs a version %d that its template %s has not run. If "+
+			"that version was rolled back, restore an earlier backup, or, if it has damaged no rows, run "+
+			"raft-client script rollback --to %d --on-machine %[1]s%[5]s\n",
+			m.Name, own.Version, m.Like, max(own.Version-1, 1), flags)
+	}
+	var templates []string
+	for _, g := range census.Directory.Groups {
+		prefix := g.Like[:strings.LastIndexAny(g.Like, "-_")+1]
+		isTenant := m.Name == original || prefix != "" && strings.HasPrefix(m.Name, prefix)
+		if isTenant && scripts[g.Like].Name == own.Name && !slices.Contains(templates, g.Like) {
+			templates = append(templates, g.Like)
+		}
+	}
+	if m.Like == "" && len(templates) > 0 && !slices.Contains(templates, m.Name) {
+		quote.Fprintf(w, "warning: machine %s has no template, so a push may skip a conversion or "+
+			"migration unnoticed. If it is a tenant, drop it before it takes writes, and restore it again "+
+			"with --like %s\n", m.Name, strings.Join(templates, " or --like "))
 	}
 }
 
