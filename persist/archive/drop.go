@@ -84,7 +84,9 @@ func (s *Scheduler) drain(ctx context.Context, a *archiver, last core.Index) (fa
 	began, self := time.Now(), a.Status().Node
 	for pause := minDropPause; ; pause = min(2*pause, maxDropPause) {
 		g := a.Log.Group()
-		last = min(last, g.LastIndex) // a new leader may have removed entries
+		if g.LastIndex > 0 { // else the replica is closed
+			last = min(last, g.LastIndex) // a new leader may have removed entries
+		}
 		isTurn := g.Role == "leader" || time.Since(began) >= dropTurn*(1+followerRank(self, &g))
 		err := s.complete(ctx, a, last, isTurn)
 		if err == nil {
@@ -132,6 +134,12 @@ func (s *Scheduler) complete(
 	case ok || err != nil:
 		return err
 	case !mayWrite || g.Quarantined != nil:
+		return errNotArchived
+	}
+	select {
+	case s.shared.dropSaves <- struct{}{}:
+		defer func() { <-s.shared.dropSaves }()
+	case <-ctx.Done():
 		return errNotArchived
 	}
 	_, err := s.folderScheduler(a.Name).save(ctx, a.Node, newBackup(&status))

@@ -36,6 +36,9 @@ type shared struct {
 	retriedAt atomic.Pointer[time.Time] // when a retry was last logged
 
 	steps steps
+	// dropSaves bounds the saves of Finish to maxSaving. They cannot wait for those of RunMachines,
+	// which may take longer than dropTime.
+	dropSaves chan struct{}
 
 	mu       sync.Mutex
 	machines map[core.GroupID]*tended

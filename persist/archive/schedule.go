@@ -107,7 +107,7 @@ type listing struct {
 func NewScheduler(s Schedule, log *slog.Logger) *Scheduler {
 	return &Scheduler{
 		schedule: s, log: log, report: newReport(s, log), listing: &listing{},
-		shared: &shared{}, group: core.DefaultGroup,
+		shared: &shared{dropSaves: make(chan struct{}, maxSaving)}, group: core.DefaultGroup,
 		archivers: &archivers{begun: make(chan struct{}, 1)},
 	}
 }
