@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,11 +17,18 @@ import (
 // backup to replay them on. An acknowledged entry is in the logs of a majority, and a drop returns
 // when a majority is deleted, so the archive then has that entry. From then on no replica uploads,
 // because the user may delete the folder of the machine.
+//
+// Not every client learns whether that has worked. So the leader, which alone knows the end of the
+// log, then seals the archive with an empty file. A restore warns if that is missing:
+//
+//	log/9f3c61d2a07be845-412.node2.end   the history, the last entry, and the node
 const (
 	// dropTime bounds how long the archive delays the deletion of a replica.
 	dropTime = 10 * time.Second
 	// dropTurn is the time between the turns of the leader and of each follower.
 	dropTurn = 2 * time.Second
+	// sealTime bounds the wait for the seal. It leaves time for an election.
+	sealTime = 4 * time.Second
 	// abortTime bounds the wait for a call that was cancelled. A Dir does not notice that.
 	abortTime = time.Second
 	// The pauses between two listings double within these bounds.
@@ -45,7 +54,9 @@ func (s *Scheduler) Finish(ctx context.Context, m Machine, isAwaited func() bool
 		s.shared.steps.end(m.Group)
 		var err error
 		if isDue {
-			err = s.drain(writing, a, g.LastIndex)
+			if err = s.drain(writing, a, g.LastIndex); err == nil {
+				s.awaitSeal(writing, a)
+			}
 		}
 		if err != nil && limited.Err() == nil { // the drop has returned without this replica
 			err = nil
@@ -98,6 +109,37 @@ func (s *Scheduler) drain(ctx context.Context, a *archiver, last core.Index) (fa
 		select {
 		case <-ctx.Done():
 			return cmp.Or(failure, err)
+		case <-time.After(pause):
+		}
+	}
+}
+
+// awaitSeal waits until the archive is sealed, and seals it if the replica leads. Followers wait
+// too, or the drop could return while the leader writes.
+func (s *Scheduler) awaitSeal(ctx context.Context, a *archiver) {
+	ctx, cancel := context.WithTimeout(ctx, sealTime)
+	defer cancel()
+	status, log := a.Status(), folderAt(a.bucket, logFolder)
+	prefix := historyOf(&status) + "-"
+	var last core.Index // when the replica was first seen to lead; timers may go on
+	for pause := minDropPause; ; pause = min(2*pause, maxDropPause) {
+		names, _ := sizesOf(ctx, log) // complete meets the error too
+		for name := range names {
+			if strings.HasPrefix(name, prefix) && strings.HasSuffix(name, ".end") {
+				return
+			}
+		}
+		if g := a.Log.Group(); g.Role == "leader" {
+			last = cmp.Or(last, g.LastIndex)
+			name := fmt.Sprintf("%s%d.node%d.end", prefix, last, status.Node)
+			if s.complete(ctx, a, last, true) == nil && ctx.Err() == nil &&
+				log.Put(ctx, name, strings.NewReader("")) == nil {
+				return
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return
 		case <-time.After(pause):
 		}
 	}

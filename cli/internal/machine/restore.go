@@ -141,7 +141,7 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 				return nil, err
 			}
 		}
-		choice := resolve.Choice{Name: asked.Name, Of: of, Cluster: surveyFor(ctx, o, to, asked.Name)}
+		choice := resolve.Choice{Name: asked.Name, Of: of, Cluster: surveyFor(ctx, o, to)}
 		file, listed, err := resolve.One(ctx, o.Streams, c.Args().Get(1), at, choice)
 		if err != nil {
 			return nil, backupurl.ExitError(err)
@@ -189,12 +189,12 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 	})
 }
 
-// surveyFor returns resolve.Choice.Cluster. Only an unrestored machine needs the history.
+// surveyFor returns resolve.Choice.Cluster.
 func surveyFor(
-	ctx context.Context, o connect.Options, to *client.Client, name string,
+	ctx context.Context, o connect.Options, to *client.Client,
 ) func() (core.History, *directory.Directory, error) {
 	return func() (h core.History, d *directory.Directory, err error) {
-		if d, err = to.Machines(ctx); err == nil && d.Awaited(name) != nil {
+		if d, err = to.Machines(ctx); err == nil {
 			h, _, err = historyOf(ctx, o)
 		}
 		return h, d, err

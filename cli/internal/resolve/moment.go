@@ -27,6 +27,7 @@ func (o opener) openMoment(ctx context.Context, r source.Request) (_ *Cluster, e
 	c := new(Cluster)
 	saved, err := o.replayDefault(ctx, c, r)
 	if err == nil {
+		o.warnOfDrop(ctx, r, saved.Meta)
 		err = o.addNamed(ctx, c, r, saved)
 	}
 	if err != nil {
@@ -94,7 +95,13 @@ func (o opener) addNamed(
 	if c.Doubt = listed.Doubt; c.Doubt != nil {
 		quote.Fprintf(o.Err, "warning: later creations of machines may be unknown: %v\n", c.Doubt)
 	}
-	return l.addAll(ctx, c, slices.Concat(listed.Machines, listed.Dropped))
+	err = l.addAll(ctx, c, slices.Concat(listed.Machines, listed.Dropped))
+	for i, m := range c.Machines {
+		if slices.Contains(listed.Dropped, m.Group) {
+			o.watchDrop(&c.Machines[i], r)
+		}
+	}
+	return err
 }
 
 // reporting returns o with progress and warnings on s.Err.

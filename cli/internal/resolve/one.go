@@ -55,7 +55,9 @@ func One(
 		}
 	}
 	if err == nil && b == nil {
-		b, err = o.oneOfAwaited(ctx, r, c, awaited)
+		if b, err = o.oneOfAwaited(ctx, r, c, awaited); err == nil {
+			o.warnOfDrop(ctx, r, b.Meta)
+		}
 	}
 	if err == nil {
 		err = c.check(b, awaited != nil)

@@ -42,6 +42,7 @@ func (o opener) openScheduled(ctx context.Context, url string) (*Cluster, error)
 		c.Default.Path = filepath.Join(string(dir), name)
 	}
 	l := lister{o, source.Request{}.WithPath(url), skipsLog, schedule.Bucket, listed.Meta}
+	o.warnOfDrop(ctx, l.request, listed.Meta)
 	return c, l.addAll(ctx, c, listed.Machines)
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/plugins/server"
@@ -68,6 +72,15 @@ func (d dropping) erase(name string, meanwhile func()) {
 	}
 }
 
+// restoresWhole checks that machine restore succeeds without a warning.
+func (d dropping) restoresWhole(ids, args string) {
+	d.t.Helper()
+	got := d.run(ids, "machine restore "+args)
+	if !strings.Contains(got, "OK") || strings.Contains(got, "warning") {
+		d.t.Errorf("restore %s: got %s\nwant OK, and no warning", args, got)
+	}
+}
+
 func TestDropArchivesEveryAcknowledgedWrite(t *testing.T) {
 	withDropping(t, 10*time.Second, func(t *testing.T, d dropping) {
 		for i := range 8 {
@@ -93,7 +106,7 @@ func TestDropArchivesEveryAcknowledgedWrite(t *testing.T) {
 			if took := time.Since(began); took > 2*time.Second {
 				t.Errorf("the drop of %s took %v", name, took)
 			}
-			d.says("123", "machine restore "+name+" "+d.bucket.String(), "OK")
+			d.restoresWhole("123", name+" "+d.bucket.String())
 			d.says("123", "get k --on-machine "+name, "v2.last")
 		}
 	})
@@ -107,7 +120,7 @@ func TestDropArchivesTheWritesOfALostLeader(t *testing.T) {
 		d.Host(g.Leader).Kill()
 		ids := strings.ReplaceAll("123", fmt.Sprint(g.Leader), "")
 		d.says(ids, "machine drop shop --confirm shop", "OK")
-		d.says(ids, "machine restore copy "+d.bucket.String()+" --of shop --replicas 1", "OK")
+		d.restoresWhole(ids, "copy "+d.bucket.String()+" --of shop --replicas 1")
 		d.says(ids, "query get k --on-machine copy", "v2.last")
 		d.erase("shop", d.Host(g.Leader).Start)
 	})
@@ -203,7 +216,7 @@ func TestNodeStopsWhileADropWaitsForTheArchive(t *testing.T) {
 		d.bucket.delay.Store(0)
 		host.Start()
 		d.Pass(10 * time.Second)
-		d.says("123", "machine restore shop "+d.bucket.String(), "OK")
+		d.restoresWhole("123", "shop "+d.bucket.String())
 		d.says("123", "query get k --on-machine shop", "v2.last")
 	})
 }
@@ -237,4 +250,61 @@ func TestSupersededNodesArchiveNothingForADrop(t *testing.T) {
 			e.t.Errorf("got the files %q, want %q", after, before)
 		}
 	})
+}
+
+// A client that drops over HTTP learns nothing of the archive, so the restore has to warn.
+func TestRestoreWarnsUnlessTheArchiveHasTheEndOfADroppedMachine(t *testing.T) {
+	for _, lag := range []time.Duration{10 * time.Second, 0} {
+		withDropping(t, lag, func(t *testing.T, d dropping) {
+			copies, url := 0, d.bucket.String()
+			restore := func(args string, warns bool) {
+				t.Helper()
+				copies++
+				got := d.run("123", fmt.Sprint("machine restore copy", copies, " ", args))
+				if !strings.Contains(got, "OK") || strings.Contains(got, "may be missing") != warns {
+					t.Errorf("log=%v, %s: got %s\nwant a warning: %t", lag, args, got, warns)
+				}
+			}
+			d.CreateMachine("whole", teller, 3)
+			d.CreateMachine("shop", teller, 3)
+			d.Pass(20 * time.Second)
+			restore(url+" --of shop", false)
+			d.says("123", "call keep k v2.last --on-machine whole", "index=")
+			d.says("123", "machine drop whole --confirm whole", "OK")
+			restore(url+" --of whole", lag == 0)
+
+			d.Pass(5 * time.Second)
+			d.bucket.delay.Store(int64(time.Hour)) // also the list of machines stays as it is
+			d.says("123", "call keep k v2.last --on-machine shop", "index=")
+			d.says("123", "machine drop shop --confirm shop", "OK")
+			restore(url+" --of shop", true)
+			restore(url+"/machines/shop", true)
+			if lag != 0 {
+				restore(url+" --of shop --at latest", true)
+				restore(url+" --of whole", false)
+			}
+
+			// tidelock restore has only the list in the bucket, which has the first drop.
+			var said strings.Builder
+			r := source.Request{}.WithPath(url + "/machines/whole")
+			r.IsLatest = lag != 0
+			open := func() {
+				streams := program.Streams{Err: &said}
+				must(resolve.Open(t.Context(), streams, r.Path(), r, resolve.Options{})).Close()
+			}
+			open()
+			if strings.Contains(said.String(), "may be missing") != (lag == 0) {
+				t.Errorf("log=%v: got %q", lag, &said)
+			}
+			if lag != 0 {
+				for _, seal := range must(filepath.Glob(string(d.bucket.Dir) + "/machines/*/log/*.end")) {
+					d.Check(os.Remove(seal)) // as after a drop by 0.7
+				}
+				open()
+				if !strings.Contains(said.String(), "may be missing") {
+					t.Errorf("got %q without the seal, want a warning", &said)
+				}
+			}
+		})
+	}
 }
