@@ -139,7 +139,8 @@ func (b *browser) look(name string) {
 		b.await("getComputedStyle(document.body).backgroundColor", screen.background)
 		b.await(fmt.Sprint("document.documentElement.scrollWidth <= ", screen.width), "true")
 		if screen.width >= 1024 {
-			b.await(`new Set([...document.querySelectorAll("nav a")].map((a) => a.offsetTop)).size`, "^1$")
+			b.await(`[...document.querySelectorAll("nav a")]
+				.every((a, _, all) => a.offsetTop === all[0].offsetTop)`, "true")
 		}
 		if *shots != "" {
 			b.screenshot(filepath.Join(*shots, name+"-"+screen.name+".png"))
