@@ -53,7 +53,8 @@ func (c *change) guardInvariant(ctx context.Context, tried answer) error {
 		has = bytes.Contains(c.src.Text, []byte("invariant"))
 	}
 	converts := has && c.conversion.changesRows()
-	if !converts && tried["guards_migrate"] != true || c.skipsChecks || c.isPlanned {
+	mayBreak := converts || tried["guards_migrate"] == true
+	if !mayBreak || c.skipsChecks || c.isPlanned {
 		return nil
 	}
 	checked, err := c.checkOnCopy(ctx, c.src.Name, string(c.src.Text), c.language)

@@ -95,7 +95,8 @@ func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool
 		j.template = nil
 	}
 	j.findFork()
-	if j.isTooLow() && (!j.template.has(j.hash) || j.version <= j.base.version || j.c.skipsChecks) {
+	mustGoBack := j.template.has(j.hash) && j.version > j.base.version && !j.c.skipsChecks
+	if j.isTooLow() && !mustGoBack {
 		return nil // the machine judges the number
 	}
 	if hasGap = j.version > j.base.version+1; hasGap {

@@ -66,7 +66,7 @@ func byLikelihood(
 	case len(all) > 1 && entries[all[0]] == entries[all[1]]:
 		return all, "began last, and no other has more entries", nil
 	case fork.IsZero():
-		return all, "has the longest log of those that no other continues", nil
+		return all, "has the longest log among the histories that no other continues", nil
 	}
 	return all, "has got the most entries since the fork", nil
 }

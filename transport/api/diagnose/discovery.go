@@ -142,7 +142,9 @@ func (v *View) isNamesake(n *Node) bool {
 func (v *View) dirOf(id core.NodeID) (dir string) {
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; n.ID == id && n.discovery() != nil && !n.waits() {
-			if dir != "" && dir != n.discovery().Dir || v.isNamesake(n) && v.find(id).Group == nil {
+			differs := dir != "" && dir != n.discovery().Dir
+			isOnlyNamesake := v.isNamesake(n) && v.find(id).Group == nil
+			if differs || isOnlyNamesake {
 				return ""
 			}
 			dir = n.discovery().Dir

@@ -284,7 +284,8 @@ func (s *side) refill(other *side) (steps []Step) {
 	hasStrangers := false
 	for _, id := range other.ids() {
 		// With discovery, ids are given out, so only the same address shows the host of a member.
-		if !s.isMember(id) || s.isNamesake(id, other) || s.discovers(id) && other.addrOf(id) == "" {
+		isHostUnknown := s.discovers(id) && other.addrOf(id) == ""
+		if !s.isMember(id) || s.isNamesake(id, other) || isHostUnknown {
 			hasStrangers = true
 			continue
 		}
