@@ -119,7 +119,7 @@ func TestAdviceSaysThatTheReplacedVersionCrashedToo(t *testing.T) {
 	f := newTenants(t, 4)
 	f.must(f.push(t.Context(), app(2, "")))
 	f.AdjustReplica = func(r *directory.Replica) {
-		problems["crashing"](r)
+		problems["keeps failing"](r)
 		if strings.Contains(r.Machine, " v3 ") {
 			problems["conversion"](r)
 		}

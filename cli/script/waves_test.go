@@ -228,7 +228,7 @@ func TestPushBesideNodesThatCountNoCallsWaitsForTheirVerdict(t *testing.T) {
 			if slices.ContainsFunc(r.Calls.Functions, func(c core.FunctionCalls) bool {
 				return c.Now.Crashes >= 5
 			}) {
-				problems["crashing"](r)
+				problems["keeps failing"](r)
 			}
 			r.Calls = nil
 		}
