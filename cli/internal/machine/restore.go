@@ -189,13 +189,17 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 	})
 }
 
-// surveyFor returns resolve.Choice.Cluster.
+// surveyFor returns resolve.Choice.Cluster. A restore needs no permission to read the status.
 func surveyFor(
 	ctx context.Context, o connect.Options, to *client.Client,
 ) func() (core.History, *directory.Directory, error) {
 	return func() (h core.History, d *directory.Directory, err error) {
 		if d, err = to.Machines(ctx); err == nil {
 			h, _, err = historyOf(ctx, o)
+		}
+		if core.IsDenied(err) {
+			quote.Fprintf(o.Err, "warning: the backup was not compared with the cluster: %v\n", err)
+			return core.History{}, new(directory.Directory), nil
 		}
 		return h, d, err
 	}
