@@ -18,6 +18,8 @@ from support import PATIENCE, Case, eventually, open_url
 from tidelock import _http, _lanes
 
 MANY = 1000
+BASE_KIB = 1024
+USER_KIB = 2  # for a session and a parsed token, whose numbers the client limits
 MAX_SOCKETS = _lanes.MAX_FLIGHTS + _lanes.MAX_HELD + _http.MAX_IDLE + 2  # the last wake the thread
 
 user: "contextvars.ContextVar[str]" = contextvars.ContextVar("user")
@@ -95,7 +97,7 @@ class Growth(Case):
             print(f"{self.id().split('.')[-1]}: {self.count} tasks of {users} users: {use}")
             self.assertLessEqual(use.threads, 1)
             self.assertLessEqual(use.sockets, most_sockets if users == 1 else of_users)
-            self.assertLess(use.kept_kib, 2048)
+            self.assertLess(use.kept_kib, BASE_KIB + USER_KIB * users)
 
     def test_calls(self) -> None:
         async def work(client: tidelock.AsyncClient, name: str) -> None:
