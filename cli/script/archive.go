@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -20,6 +21,7 @@ type keptScript struct {
 	name, hash string
 	version    int64
 	language   uint32
+	index      core.Index // of the entry that has installed it
 	isRunning  bool
 	twins      []string // of a running script: further machines for which its history stands
 }
@@ -33,7 +35,8 @@ func historyOf(machine string, running answer) (h history) {
 	for i, s := range scriptsOf(running) {
 		if hash, _ := s["hash"].(string); !h.has(hash) {
 			h = append(h, keptScript{
-				machine, name, hash, s.number("version"), uint32(s.number("language")), i == 0, nil,
+				machine: machine, name: name, hash: hash, version: s.number("version"), isRunning: i == 0,
+				language: uint32(s.number("language")), index: core.Index(s.number("index")),
 			})
 		}
 	}
@@ -204,18 +207,21 @@ func (a *archive) rewritesOf(ctx context.Context, k keptScript) ([]scripting.Rew
 
 // templateOf returns the name of the machine that m was created like, or an empty string.
 func (r *rollout) templateOf(m *fleet.Machine) (string, error) {
+	g, err := r.groupOf(m)
+	return g.Like, err
+}
+
+// groupOf returns the entry of m in the directory, or a zero Group.
+func (r *rollout) groupOf(m *fleet.Machine) (*directory.Group, error) {
 	g := m.Group
 	if g == nil && m.Name != "" && m.Name != core.DefaultMachine {
 		d, err := r.directory()
 		if err != nil {
-			return "", err
+			return new(directory.Group), err
 		}
 		g = d.Find(m.Name, directory.Ready)
 	}
-	if g == nil {
-		return "", nil
-	}
-	return g.Like, nil
+	return cmp.Or(g, new(directory.Group)), nil
 }
 
 // isTemplate reports whether a machine is known to be the template of another.

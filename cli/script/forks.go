@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -56,7 +57,22 @@ func (j *jump) warnOfPassed(ctx context.Context) {
 	}
 }
 
-// unadopted returns the names of the functions of k, which the template has passed over, whose work
+// warnOfAhead warns of the work of the strays that the template has not reached, and that came with
+// a backup, whose last entry is restored. Such a version may have been rolled back since. Any later
+// stray is a canary.
+func (j *jump) warnOfAhead(ctx context.Context, restored core.Index) {
+	for _, k := range j.strays {
+		if restored == 0 || k.index > restored || k.version <= j.template[0].version {
+			continue
+		}
+		if names := j.unadopted(ctx, k); len(names) > 0 {
+			j.warn("the machine was restored with the work of %s of version %d, which %s has not run, and "+
+				"keeps it; if that version was rolled back, restore an earlier backup", names[0], k.version, j.template[0].machine)
+		}
+	}
+}
+
+// unadopted returns the names of the functions of k, which the template has not run, whose work
 // neither the new version nor the template is known to do. A test of from counts only if it can
 // refer to no version of the template.
 func (j *jump) unadopted(ctx context.Context, k keptScript) (names []string) {

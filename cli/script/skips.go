@@ -74,7 +74,8 @@ func (p *pushing) checkSkips(
 // read the running script and has loaded the new one.
 func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool) error {
 	hasGap := !isKnown || j.version > j.from()+1
-	like, err := j.rollout.templateOf(m)
+	g, err := j.rollout.groupOf(m)
+	like := g.Like
 	if like != "" && isKnown {
 		j.template, err = j.archive.historyOf(ctx, like)
 	}
@@ -109,12 +110,42 @@ func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool
 				"migration", exit.BodyOf(err).Message)
 		}
 	}
+	if hasGap && like == "" {
+		j.matched = slices.Concat(j.matched, j.kindredTemplates(ctx))
+	}
 	j.others = slices.DeleteFunc(append([]history{j.template}, j.matched...), func(h history) bool {
 		return len(h) == 0 || h[0].name != j.name
 	})
 	j.warnOfShortHistory()
 	j.warnOfPassed(ctx)
+	j.warnOfAhead(ctx, g.History.From)
 	return j.judge(ctx, j.missed(ctx))
+}
+
+// kindredTemplates returns the histories of the templates that have run the script of the machine,
+// unless j.matched has them. A tenant that was restored without --like belongs to one of them. A
+// template that cannot be read may be unrelated, and is left out.
+func (j *jump) kindredTemplates(ctx context.Context) (all []history) {
+	d, err := j.rollout.directory()
+	if err != nil { // templateOf has this error too
+		return nil
+	}
+	isSeen := map[string]bool{"": true, j.machine: true}
+	for _, h := range j.matched {
+		for _, name := range append([]string{h[0].machine}, h[0].twins...) {
+			isSeen[name] = true
+		}
+	}
+	for _, g := range d.Groups {
+		if isSeen[g.Like] {
+			continue
+		}
+		isSeen[g.Like] = true
+		if h, _ := j.archive.historyOf(ctx, g.Like); h.has(j.own[0].hash) {
+			all = append(all, h)
+		}
+	}
+	return all
 }
 
 // checkUnfinished refuses a convert that would take over an unfinished conversion, and does not do
