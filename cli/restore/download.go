@@ -46,6 +46,7 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 		quote.Fprintf(o.Err, "restore all nodes from %s\n", saved.Words)
 	}
 	rest := othersOf(saved)
+	rest.at = r.At
 	if saved.Default.Path != "" {
 		o.File = saved.Default.Path
 		return run(o, rest)

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"strconv"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
@@ -23,6 +24,7 @@ type others struct {
 	names  []string
 	lacks  []string           // those that were not saved
 	groups []*directory.Group // those that the source describes
+	at     time.Time          // the time that the user has asked for, if any
 }
 
 // othersOf returns the named machines of a source.

@@ -158,7 +158,7 @@ func run(o Options, rest others) error {
 		return exit.Usagef("--join: restore starts a new cluster, so there is none to join")
 	}
 	request := o.request(c)
-	request.Machines, request.Groups = rest.all(), rest.groups
+	request.Machines, request.Groups, request.At = rest.all(), rest.groups, rest.at
 	r, err := datadir.Restore(request)
 	if err != nil {
 		return node.ExitError(err)

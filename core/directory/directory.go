@@ -55,6 +55,9 @@ type Directory struct {
 	//
 	// Machines adds these groups to the ready ones. A node before 0.8 lists them as Dropped in Groups.
 	Unrestored []*Group `json:"unrestored,omitempty"`
+	// RestoredTo is the time that an offline restore was asked for, in Unix ns, while machines are
+	// unrestored; zero: none. It is not part of the state: the node that answers a client adds it.
+	RestoredTo int64 `json:"restored_to_ns,omitempty"`
 
 	marks       []*Group // ascending by ID; see unrestored.go
 	groupDigest uint64   // the XOR of the digests of the groups and the marks
@@ -228,7 +231,8 @@ func (d *Directory) Only(name string) *Directory {
 	isOther := func(g *Group) bool { return g.Name != name }
 	return &Directory{
 		Index: d.Index, Groups: without(d.Groups, isOther), Unrestored: without(d.Unrestored, isOther),
-		Failures: without(d.Failures, func(f Failure) bool { return f.Name != name }),
+		Failures:   without(d.Failures, func(f Failure) bool { return f.Name != name }),
+		RestoredTo: d.RestoredTo,
 	}
 }
 

@@ -53,8 +53,8 @@ func TestGolden(t *testing.T) {
 	}
 	for _, v := range []any{*d, d.Nodes[0], d.Plan[0], *d.Groups[0], *d.Groups[0].Seed} {
 		for field, value := range reflect.ValueOf(v).Fields() {
-			isOfMarks := field.Name == "Unrestored" || field.Name == "marks" // no part has them
-			if value.IsZero() && !isOfMarks {
+			isInNoPart := slices.Contains([]string{"Unrestored", "RestoredTo", "marks"}, field.Name)
+			if value.IsZero() && !isInNoPart {
 				t.Errorf("%T.%s is zero", v, field.Name)
 			}
 		}

@@ -27,6 +27,9 @@ func (p *parts) noteRestored() error {
 			_, isMarked := d.Unmark(name)
 			return !isMarked && d.IsEnabled() // else the node has not loaded its state
 		}
+		if !nodedir.MomentIn(line).IsZero() {
+			return d.IsEnabled() && len(d.WithUnrestored(lines).Unrestored) == 0
+		}
 		return directory.CheckName(line) != nil || d.Find(line, directory.Ready) != nil
 	})
 	p.unrestored.Store(&left)

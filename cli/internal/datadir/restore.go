@@ -45,6 +45,8 @@ type RestoreRequest struct {
 	// state directory.Unrestored, History.From is the last entry of the state that the restore has
 	// chosen, which a later restore then takes too; zero: the newest.
 	Groups []*directory.Group
+	// At is the time that the user has asked for, if any. The node keeps it for machine restore.
+	At time.Time
 
 	Store, Machine               string // names of plugins
 	StoreOptions, MachineOptions map[string]string
@@ -115,6 +117,9 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 		return err
 	}
 	if err = r.write(m.fs, done); err == nil {
+		if !r.At.IsZero() && len(done.Machines)+len(r.Machines) > 0 {
+			done.notes = append(done.notes, nodedir.MomentNote(r.At))
+		}
 		err = nodedir.WriteUnrestored(m.fs, r.Dir, done.notes)
 	}
 	if err == nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
@@ -21,7 +22,7 @@ import (
 // records the entry that it has chosen for each, in directory.Directory.Unrestored. A URL without a
 // moment then means that entry. An offline restore records none, because its nodes must get the
 // same state from different arguments. A URL without a moment then means the newest state, and is
-// refused if the default machine has gone on there.
+// refused if the default machine has gone on there, or if the nodes have noted a time of --at.
 //
 // Beside a recorded moment, a relative --at is refused, because it has moved on since the restore,
 // and so is an --at that gives --all other states. Any other choice of the user gets a warning.
@@ -142,12 +143,19 @@ func (o opener) checkNewest(ctx context.Context, r source.Request, machine strin
 	if err != nil {
 		return err
 	}
+	command := "raft-client machine restore " + machine + " "
+	if ns := o.Directory.RestoredTo; ns != 0 {
+		at := time.Unix(0, ns).UTC()
+		return exit.Usagef("this cluster was restored to %s, but a URL without --at means the newest "+
+			"state. Choose a moment:\n  for the time of the restore: %s\n  for the newest state: %s",
+			clock(ns), command+root.Words(moment.Moment{At: at}),
+			command+root.Words(moment.Moment{IsLatest: true}))
+	}
 	if !goesOn {
 		fmt.Fprintf(o.Err, "the cluster has recorded no moment, so machine restore %s takes the newest "+
 			"state\n", machine)
 		return nil
 	}
-	command := "raft-client machine restore " + machine + " "
 	choices := "for the newest state: " + command + root.Words(root.Moment)
 	if at := root.TimeOf(ctx, source.Machine{History: o.Into.After}, o.Into.From); !at.IsZero() {
 		choices = "for the time of that entry, without any later write: " + command +

@@ -11,6 +11,8 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/restore"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
 // says runs raft-client as an admin, and checks that its output or its error has some texts. One
@@ -148,6 +150,35 @@ func TestOfflineRestoreIsNotFinishedAtALaterMoment(t *testing.T) {
 				l.o.exits(exit.OK, "1", "machine restore "+machine+source, "another moment")
 				l.o.says("1", "query get k --on-machine shop", "shop-harm")
 			}
+		}
+	})
+}
+
+// The default machine has the same state at both moments, so only the note of the node tells.
+func TestOfflineRestoreToATimeIsNotFinishedWithTheNewestState(t *testing.T) {
+	withRareBackups(t, func(t *testing.T, l location) {
+		l.write("good")
+		at, h := time.Now().UTC().Format(time.RFC3339), l.Host(1)
+		l.Pass(2 * time.Second)
+		l.writeShop("harm")
+		h.Kill()
+		l.Restore([]core.NodeID{1}, l.url, "--at", at, "--assume-idle")
+		for range 2 { // the note outlasts a restart
+			h.Start()
+			l.Pass(15 * time.Second)
+			for _, machine := range []string{"--all ", "shop "} {
+				command := "machine restore " + machine + l.url
+				l.o.exits(exit.Usage, "1", command, "of the restore: raft-client "+command+" --at "+at)
+			}
+			h.Kill()
+		}
+		h.Start()
+		l.Pass(5 * time.Second)
+		l.o.says("1", "machine restore --all "+l.url+" --assume-idle --at "+at, "OK restored=1")
+		l.o.says("1", "query get k --on-machine shop", "shop-good")
+		l.Pass(15 * time.Second)
+		if lines := must(nodedir.ReadUnrestored(vfs.OS(), h.Dir())); len(lines) > 0 {
+			t.Errorf("got the lines %q after the restore, want none", lines)
 		}
 	})
 }

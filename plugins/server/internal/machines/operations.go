@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/node"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
@@ -160,7 +161,12 @@ func (o *Operations) carryOut(ctx context.Context, r *core.Request) (any, error)
 }
 
 func (o *Operations) listMachines(_ context.Context, a *asked) (any, error) {
-	d := o.cluster.Directory().WithUnrestored(o.notes())
+	notes := o.notes()
+	d := o.cluster.Directory().WithUnrestored(notes)
+	if at := nodedir.MomentIn(notes...); !at.IsZero() {
+		noted := *d
+		noted.RestoredTo, d = at.UnixNano(), &noted
+	}
 	if a.Name != "" {
 		d = d.Only(a.Name)
 	}
