@@ -22,6 +22,7 @@ func parseBackup(url string) (*archive.Schedule, error) {
 	if file != "" {
 		return nil, exit.Usagef("--backup must name a directory or a prefix, got the file %s", file)
 	}
+	schedule.Auditor = &backupurl.Auditor{Schedule: schedule}
 	return &schedule, nil
 }
 

@@ -108,6 +108,16 @@ func (r *report) doubt(why string) {
 	r.doubted = fmt.Sprintf("%.1024s", why)
 }
 
+// conflicts records the result of Auditor.Conflict, and logs the beginning of a conflict.
+func (r *report) conflicts(why string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if why != "" && r.status.Conflict == "" {
+		r.log.Warn("a restore would refuse to choose among the backups", "reason", why)
+	}
+	r.status.Conflict = fmt.Sprintf("%.1024s", why)
+}
+
 func (r *report) stallTime() time.Duration { return min(max(r.every, minStall), maxStall) }
 
 // watch calls check until ctx ends.

@@ -47,6 +47,8 @@ type Schedule struct {
 	LogLag time.Duration
 	// CopyOf is the cluster that this one is a copy of, or zero. A bucket with its backups is refused.
 	CopyOf core.ClusterID
+	// Auditor makes the leader report other clusters that write to Bucket; optional.
+	Auditor Auditor
 }
 
 // Validate returns an error for the first invalid field.
@@ -127,6 +129,9 @@ func (s *Scheduler) Run(ctx context.Context, n Node) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	watching.Go(func() { s.report.watch(ctx) }) // ends with ctx
+	if s.schedule.Auditor != nil {
+		watching.Go(func() { s.audit(ctx, n) }) // ends with ctx
+	}
 	for {
 		s.report.progress()
 		pause, err := s.step(ctx, n)

@@ -71,6 +71,12 @@ func byLikelihood(
 	return all, "has got the most entries since the fork", nil
 }
 
+// openChoice is the reason in an error of errChoose.
+type openChoice struct{ error }
+
+// Unwrap returns the reason.
+func (o openChoice) Unwrap() error { return o.error }
+
 // errChoose asks for a choice between generations. fork is zero if they are unrelated.
 func errChoose(ctx context.Context, all []*generation, fork time.Time, reason error) error {
 	all, why, err := byLikelihood(ctx, all, fork)
@@ -102,7 +108,7 @@ func errChoose(ctx context.Context, all []*generation, fork time.Time, reason er
 	}
 	return exit.Usagef("%w; add a file to the URL as below. To end this refusal, give the cluster "+
 		"that you keep a new backup URL, and keep all files here: they have its earlier states. The "+
-		"first choice is the likeliest, because it %s:%s", reason, why, list.String())
+		"first choice is the likeliest, because it %s:%s", openChoice{reason}, why, list.String())
 }
 
 // choices returns a line for each backup.

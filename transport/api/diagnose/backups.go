@@ -100,6 +100,32 @@ func mergeBackups(own, others []Finding) []Finding {
 	return others
 }
 
+var causeBackupShared = declareCause(cause{
+	name: "backup_url_shared", severity: Warning, subject: subjectBackups,
+	page: "docs/operate/scheduled-backups.md#after-a-restore-or-a-recovery",
+	meaning: "Another cluster has saved to the `--backup` URL, so a restore would refuse to choose " +
+		"between the two.",
+})
+
+// sharedBackups detects a destination of backups at which a restore needs a choice of the user.
+func sharedBackups(v *View) []Finding {
+	for _, r := range v.answered() {
+		b := r.Node.Status.Backup
+		if b == nil || b.Conflict == "" {
+			continue
+		}
+		f := finding(Warning, causeBackupShared, nil, "another cluster has saved to %s, so a restore "+
+			"from there needs the URL of a file", b.Destination)
+		f.saw("%s", b.Conflict)
+		f.advise(
+			look("tidelock restore URL --plan").saying("list the histories at the --backup URL"),
+			do(actFixService, "restart the nodes of the cluster that you keep with a new --backup URL, "+
+				"and keep the old files"))
+		return []Finding{f}
+	}
+	return nil
+}
+
 var causeBackupMissing = declareCause(cause{
 	name: "backup_missing", severity: Warning, subject: subjectBackups,
 	page:    "docs/operate/scheduled-backups.md#schedule-backups",

@@ -25,7 +25,7 @@ var nodeRules = []rule{
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
 	logAhead, each((*View).answered, memoryLow),
 	each((*View).answered, scriptMismatch), each((*View).all, removed), backupFails,
-	archiveLags, notRestored,
+	sharedBackups, archiveLags, notRestored,
 	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
 	failedTimers, skippedTimes, stalledSchedule, keysLow,
 	openPeerPorts, optionalTLS, sharedServices,

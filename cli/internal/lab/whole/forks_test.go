@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/archive"
@@ -167,6 +168,59 @@ func TestIdleOldHistoryIsAFork(t *testing.T) {
 		_, next := l.supersede()
 		l.wantFork(next)
 	})
+}
+
+// With rare backups, old hosts that run for seconds leave only archived entries.
+func TestWhyReportsAForkOfTheBackups(t *testing.T) {
+	for name, query := range map[string]string{"backups": "every=20s", "log": "every=1h&log=1s"} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			withFleet(t, 1, func(c *server.Config) {
+				s, _, _ := backupurl.Parse("file://"+dir+"?"+query, os.Getenv)
+				s.Auditor = &backupurl.Auditor{Schedule: s}
+				c.Backup = &s
+			}, func(t *testing.T, f *fleet) {
+				f.CreateMachine("shop", teller, 1)
+				l, h := location{f, operator{f.Cluster}, dir, "file://" + dir}, f.Host(1)
+				const cause = "backup_url_shared"
+				wantFinding := func(want bool) {
+					t.Helper()
+					l.Pass(5*time.Minute + 10*time.Second)
+					if got := l.o.run("1", "cluster why"); strings.Contains(got, cause) != want {
+						t.Errorf("got %s\nwant %s: %v", got, cause, want)
+					}
+				}
+				save := func() (startAgain func()) {
+					h.Kill()
+					disk, name := filepath.Join(t.TempDir(), "disk"), l.name
+					l.Check(os.CopyFS(disk, os.DirFS(h.Dir())))
+					return func() {
+						h.LoseDisk()
+						l.name = name
+						l.Check(os.CopyFS(h.Dir(), os.DirFS(disk)))
+						h.Start()
+					}
+				}
+				l.write("old")
+				startOld := save()
+				l.restore(l.url)
+				wantFinding(false)
+				startNew := save()
+				startOld()
+				l.Pass(5 * time.Second)
+				l.put("k", "astray")
+				l.Pass(5 * time.Second)
+				h.Kill()
+				startNew()
+				wantFinding(true)
+				wantPlan(t, dir, 0, exit.Usage, "has a fork")
+				h.Kill()
+				dir = t.TempDir() // as the remedy says
+				h.Start()
+				wantFinding(false)
+			})
+		})
+	}
 }
 
 func TestForkListsTheBusierHistoryFirst(t *testing.T) {

@@ -160,8 +160,8 @@ function storage({ node, disk, backup, time_ns: now }) {
         "Mean write": disk.mean_ms > 0 ? duration(disk.mean_ms / 1000) : "–",
       }))),
     backup
-      ? card("Backups", backup.error && badge("bad", "failing"),
-        h("p", { class: "muted" }, backup.error ?? [backup.destination, backup.name].join(" · ")),
+      ? card("Backups", backup.error ? badge("bad", "failing") : backup.conflict && badge("warn", "shared URL"),
+        h("p", { class: "muted" }, backup.error ?? backup.conflict ?? [backup.destination, backup.name].join(" · ")),
         h("dl", {}, facts({
           Newest: backup.last_ns ? `${duration(Math.max(1, (now - backup.last_ns) / 1e9))} ago` : "none known",
           Size: size(backup.bytes), Every: duration(backup.every_ms / 1000),
