@@ -22,7 +22,7 @@ var promises = []Mutant{
 		Name: "documents: a row that does not fit is stored",
 		File: "scripting/internal/language/checked.go", Parts: "documents", Rule: "checked rows",
 		Old: "if misfit != nil {\n\t\ts.lost = nil",
-		New: "if misfit != nil && steps < 0 {\n\t\ts.lost = nil",
+		New: "if misfit != nil && number < 0 {\n\t\ts.lost = nil",
 	}, {
 		Name: "documents: a row that is stored back loses its nulls",
 		File: "scripting/internal/language/nulls.go", Parts: "documents", Rule: "kept nulls",
