@@ -39,6 +39,8 @@ func ofRestart(id core.NodeID) explanation {
 			return true
 		case "down", "starting", "lagging", "not_ready", "api_unreachable":
 			return slices.Equal(f.Nodes, []core.NodeID{id})
+		case "unreplaced": // there is no spare; the node may answer before the leader has heard it
+			return len(f.Nodes) == 0 || slices.Equal(f.Nodes, []core.NodeID{id})
 		}
 		return false
 	}
