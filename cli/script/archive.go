@@ -153,8 +153,10 @@ func (a *archive) ofTenants(ctx context.Context, template string, above int64) (
 		if err != nil {
 			return all, err
 		}
-		byLabel[h.label] = slices.Clone(one)
-		all = append(all, byLabel[h.label])
+		if len(one) > 0 { // else the machine was dropped meanwhile
+			byLabel[h.label] = slices.Clone(one)
+			all = append(all, byLabel[h.label])
+		}
 	}
 	return all, nil
 }

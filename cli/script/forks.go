@@ -66,8 +66,9 @@ func (j *jump) warnOfAhead(ctx context.Context, restored core.Index) {
 			continue
 		}
 		if names := j.unadopted(ctx, k); len(names) > 0 {
-			j.warn("the machine was restored with the work of %s of version %d, which %s has not run, and "+
-				"keeps it; if that version was rolled back, restore an earlier backup", names[0], k.version, j.template[0].machine)
+			j.warn("the machine was restored or recovered with the work of %s of version %d, which %s has "+
+				"not run, and keeps it; if that version was rolled back, restore an earlier backup", names[0],
+				k.version, j.template[0].machine)
 		}
 	}
 }

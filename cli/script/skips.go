@@ -110,7 +110,7 @@ func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool
 				"migration", exit.BodyOf(err).Message)
 		}
 	}
-	if hasGap && like == "" {
+	if hasGap && like == "" && !j.rollout.isTemplate(j.machine) {
 		j.matched = slices.Concat(j.matched, j.kindredTemplates(ctx))
 	}
 	j.others = slices.DeleteFunc(append([]history{j.template}, j.matched...), func(h history) bool {
