@@ -56,6 +56,27 @@ func errRecorded(r source.Request, machine string, g *directory.Group) error {
 		"  raft-client machine restore %s", fault, remedy, command)
 }
 
+// checkNoted refuses a relative --at if the nodes have noted the time of an offline restore.
+// machine is a name or --all.
+func (o opener) checkNoted(r source.Request, machine string) error {
+	if !r.IsRelative || o.Directory.RestoredTo == 0 {
+		return nil
+	}
+	return exit.Usagef("this cluster was restored to %s, but a relative --at names another moment "+
+		"each time. For the time of the restore:\n  raft-client machine restore %s %s",
+		clock(o.Directory.RestoredTo), machine, r.Words(o.noted()))
+}
+
+// noted returns the moment of Directory.RestoredTo.
+func (o opener) noted() moment.Moment {
+	return moment.Moment{At: time.Unix(0, o.Directory.RestoredTo).UTC()}
+}
+
+// namesOtherTime reports whether the --at of a request differs from a noted time.
+func (o opener) namesOtherTime(r source.Request) bool {
+	return o.Directory.RestoredTo != 0 && (r.IsLatest || !r.At.IsZero()) && !r.At.Equal(o.noted().At)
+}
+
 // openAwaited lists the machines that a cluster has restored, and those that it waits for. The list
 // of the source may be of another moment.
 func (o opener) openAwaited(ctx context.Context, r source.Request) (*Cluster, error) {
@@ -145,11 +166,9 @@ func (o opener) checkNewest(ctx context.Context, r source.Request, machine strin
 	}
 	command := "raft-client machine restore " + machine + " "
 	if ns := o.Directory.RestoredTo; ns != 0 {
-		at := time.Unix(0, ns).UTC()
 		return exit.Usagef("this cluster was restored to %s, but a URL without --at means the newest "+
 			"state. Choose a moment:\n  for the time of the restore: %s\n  for the newest state: %s",
-			clock(ns), command+root.Words(moment.Moment{At: at}),
-			command+root.Words(moment.Moment{IsLatest: true}))
+			clock(ns), command+root.Words(o.noted()), command+root.Words(moment.Moment{IsLatest: true}))
 	}
 	if !goesOn {
 		fmt.Fprintf(o.Err, "the cluster has recorded no moment, so machine restore %s takes the newest "+
@@ -190,7 +209,7 @@ func (o opener) checkMoment(
 			m.goesOn = nil // a restored machine is meant to lack the later entries
 		}
 		// A recovery may also continue a later state than the source has, and waits for no machine.
-		open, isOther := m.open, c.Default.Index > o.Into.From ||
+		open, isOther := m.open, c.Default.Index > o.Into.From || o.namesOtherTime(r) ||
 			c.Default.Index < o.Into.From && o.Directory.Awaited(m.Name) != nil
 		m.open = func(ctx context.Context) (*Backup, error) {
 			b, err := open(ctx)

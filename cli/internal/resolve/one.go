@@ -79,6 +79,9 @@ func (o opener) oneOfAwaited(
 	if isChosen(g) && r.IsRelative {
 		return nil, errRecorded(r, g.Name, g)
 	}
+	if err := o.checkNoted(r, c.Name); g != nil && err != nil {
+		return nil, err
+	}
 	if g == nil || !r.IsURL() || r.NamesMoment() {
 		return o.oneOfSource(ctx, r, c)
 	}
@@ -104,7 +107,7 @@ func (o opener) compare(ctx context.Context, r source.Request, name string, b *B
 	if r.IsURL() && !isChosen(o.Directory.Awaited(name)) {
 		_, isOther, err = o.ofDefault(ctx, r, name, moment.Moment{At: time.Unix(0, b.Meta.Taken)})
 	}
-	o.warnOfMoment(name, b, isOther)
+	o.warnOfMoment(name, b, isOther || o.namesOtherTime(r))
 	return err
 }
 

@@ -102,6 +102,9 @@ func Open(
 	case g != nil && r.IsRelative:
 		return nil, errRecorded(r, "--all", g)
 	}
+	if err := op.checkNoted(r, "--all"); err != nil {
+		return nil, err
+	}
 	c, err := op.open(ctx, path, r)
 	if err != nil {
 		return nil, err

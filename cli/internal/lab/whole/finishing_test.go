@@ -161,6 +161,7 @@ func TestOfflineRestoreToATimeIsNotFinishedWithTheNewestState(t *testing.T) {
 		at, h := time.Now().UTC().Format(time.RFC3339), l.Host(1)
 		l.Pass(2 * time.Second)
 		l.writeShop("harm")
+		original := l.url + "/" + l.newest().Name
 		h.Kill()
 		l.Restore([]core.NodeID{1}, l.url, "--at", at, "--assume-idle")
 		for range 2 { // the note outlasts a restart
@@ -169,16 +170,27 @@ func TestOfflineRestoreToATimeIsNotFinishedWithTheNewestState(t *testing.T) {
 			for _, machine := range []string{"--all ", "shop "} {
 				command := "machine restore " + machine + l.url
 				l.o.exits(exit.Usage, "1", command, "of the restore: raft-client "+command+" --at "+at)
+				l.o.exits(exit.Usage, "1", command+" --assume-idle --at 20s", command+" --at "+at)
 			}
 			h.Kill()
 		}
 		h.Start()
 		l.Pass(5 * time.Second)
-		l.o.says("1", "machine restore --all "+l.url+" --assume-idle --at "+at, "OK restored=1")
+		got := l.o.run("1", "machine restore --all "+l.url+" --assume-idle --at "+at)
+		if !strings.Contains(got, "OK restored=1") || strings.Contains(got, "another moment") {
+			t.Errorf("got %s", got)
+		}
 		l.o.says("1", "query get k --on-machine shop", "shop-good")
 		l.Pass(15 * time.Second)
 		if lines := must(nodedir.ReadUnrestored(vfs.OS(), h.Dir())); len(lines) > 0 {
 			t.Errorf("got the lines %q after the restore, want none", lines)
+		}
+		for _, machine := range []string{"--all ", "shop "} {
+			h.Kill()
+			l.Restore([]core.NodeID{1}, original, "--at", at, "--assume-idle")
+			h.Start()
+			l.Pass(5 * time.Second)
+			l.o.exits(exit.OK, "1", "machine restore "+machine+original+" --at latest", "another moment")
 		}
 	})
 }
