@@ -16,8 +16,9 @@ type Auditor interface {
 }
 
 // audit sets core.BackupStatus.Conflict until ctx ends. Only the leader asks the Auditor, which may
-// read much. After an error, which the backups report, the last answer stands.
+// read much. After an error, which is logged once, the last answer stands.
 func (s *Scheduler) audit(ctx context.Context, n Node) {
+	hasFailed := false
 	for ticks := time.Tick(min(s.schedule.Every/4, maxPause)); ; {
 		select {
 		case <-ctx.Done():
@@ -30,9 +31,13 @@ func (s *Scheduler) audit(ctx context.Context, n Node) {
 			continue
 		}
 		auditing, cancel := context.WithTimeout(ctx, maxPause)
-		if why, err := s.schedule.Auditor.Conflict(auditing, historyIDOf(&status)); err == nil {
-			s.report.conflicts(why)
-		}
+		why, err := s.schedule.Auditor.Conflict(auditing, historyIDOf(&status))
 		cancel()
+		if err == nil {
+			s.report.conflicts(why)
+		} else if !hasFailed && ctx.Err() == nil {
+			s.log.Warn("cannot tell whether a restore would choose among the backups", "err", err)
+		}
+		hasFailed = err != nil
 	}
 }

@@ -4,72 +4,70 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
-// maxAudited bounds the other histories whose logs an Auditor watches.
-const maxAudited = 16
+const (
+	// maxAudited bounds the other histories that an Auditor watches.
+	maxAudited = 16
+	// maxAuditPause bounds the time for which an Auditor repeats an answer.
+	maxAuditPause = 24 * time.Hour
+)
 
 // Auditor implements archive.Auditor with the rules of Locate.
 type Auditor struct {
 	Schedule archive.Schedule // as Parse returns it
 
-	ends     string // see readEnds
-	conflict string // the result for ends
+	ends     string    // the last result of readEnds
+	changed  time.Time // when ends last changed
+	examined time.Time // when conflict and err were found
+	conflict string
+	err      error
 }
 
-// Conflict implements archive.Auditor. Locate may list the folders of all machines, so it runs only
-// if there are several histories, and one of them has written since the last call.
+// Conflict implements archive.Auditor. Locate reads every backup's head, and may list the folders
+// of all machines. So it runs when another history has written, and then after pauses that double.
 func (a *Auditor) Conflict(ctx context.Context, own core.HistoryID) (string, error) {
 	ends, err := a.readEnds(ctx, own)
-	if err != nil || ends == a.ends {
-		return a.conflict, err
+	if err != nil || ends == "" {
+		return "", err
 	}
-	conflict := ""
-	if ends != "" {
-		_, err := Located{Schedule: a.Schedule, Bucket: a.Schedule.Bucket}.newest(ctx, "", Want{})
-		if open, ok := errors.AsType[openChoice](err); ok {
-			conflict = open.Error()
-		} else if err != nil {
-			return a.conflict, err
-		}
+	now := time.Now()
+	if ends != a.ends {
+		a.ends, a.changed = ends, now
+	} else if now.Sub(a.examined) < min(a.examined.Sub(a.changed), maxAuditPause) {
+		return a.conflict, a.err
 	}
-	a.ends, a.conflict = ends, conflict
-	return conflict, nil
+	a.examined, a.conflict = now, ""
+	_, a.err = Located{Schedule: a.Schedule, Bucket: a.Schedule.Bucket}.newest(ctx, "", Want{})
+	if open, ok := errors.AsType[openChoice](a.err); ok {
+		a.conflict, a.err = open.Error(), nil
+	}
+	return a.conflict, a.err
 }
 
-// readEnds returns a text that changes when the default machine of any history gets a backup, or
-// that of another history an archived entry. It is empty if no other history has a backup.
-func (a *Auditor) readEnds(ctx context.Context, own core.HistoryID) (string, error) {
+// readEnds returns a text that changes when the default machine of another history gets a backup or
+// an archived entry. It is empty if no other history has a backup.
+func (a *Auditor) readEnds(ctx context.Context, own core.HistoryID) (text string, _ error) {
 	list, err := archive.List(ctx, a.Schedule.Bucket)
 	if err != nil {
 		return "", err
 	}
-	var text strings.Builder
 	var others []*archive.End
+	isSeen := map[core.HistoryID]bool{own: true}
 	for _, b := range list {
 		end := &archive.End{Bucket: a.Schedule.Bucket}
-		if !b.Verified || end.History.UnmarshalText([]byte(b.History)) != nil {
-			continue
+		isValid := b.Verified && end.History.UnmarshalText([]byte(b.History)) == nil
+		if isValid && !isSeen[end.History] && len(others) < maxAudited {
+			isSeen[end.History], others = true, append(others, end)
 		}
-		fmt.Fprintln(&text, b.Name)
-		isKnown := slices.ContainsFunc(others, func(e *archive.End) bool {
-			return e.History == end.History
-		})
-		if end.History != own && !isKnown && len(others) < maxAudited {
-			others = append(others, end)
-		}
-	}
-	if others == nil {
-		return "", nil
 	}
 	err = archive.ReadEnds(ctx, others)
 	for _, end := range others {
-		fmt.Fprintln(&text, end.Index, end.LogTime)
+		text += fmt.Sprintln(end.Backup.Name, end.Index, end.LogTime)
 	}
-	return text.String(), err
+	return text, err
 }
