@@ -19,7 +19,7 @@ from tidelock import _http, _lanes
 
 MANY = 1000
 BASE_KIB = 1024
-USER_KIB = 2  # for a session and a parsed token, whose numbers the client limits
+USER_KIB = 2  # for a session and a parsed token
 MAX_SOCKETS = _lanes.MAX_FLIGHTS + _lanes.MAX_HELD + _http.MAX_IDLE + 2  # the last wake the thread
 
 user: "contextvars.ContextVar[str]" = contextvars.ContextVar("user")
