@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -33,10 +32,13 @@ func (j *jump) findFork() {
 	}
 }
 
-// keptWork names what the strays have done to the data, if the template has passed over them.
+// keptWork names what the strays have done to the data, if the template has passed over them. A
+// stray that came with a backup counts also while the template is behind, because it may have been
+// rolled back. Any other stray is then a canary.
 func (j *jump) keptWork(ctx context.Context) (phrases []string) {
 	for _, k := range slices.Backward(j.strays) {
-		if j.template.passes(k) {
+		isRestored := j.restored != 0 && k.index <= j.restored && k.version > j.template[0].version
+		if j.template.passes(k) || isRestored {
 			phrases = appendWork(phrases, j.unadopted(ctx, k), k.version)
 		}
 	}
@@ -53,22 +55,6 @@ func (j *jump) warnOfPassed(ctx context.Context) {
 		if names := j.unadopted(ctx, k); len(names) > 0 {
 			j.warn("the machine skips %s of version %d, which %s has run and others have not; that is "+
 				"right if the version was rolled back", names[0], k.version, k.machine)
-		}
-	}
-}
-
-// warnOfAhead warns of the work of the strays that the template has not reached, and that came with
-// a backup, whose last entry is restored. Such a version may have been rolled back since. Any later
-// stray is a canary.
-func (j *jump) warnOfAhead(ctx context.Context, restored core.Index) {
-	for _, k := range j.strays {
-		if restored == 0 || k.index > restored || k.version <= j.template[0].version {
-			continue
-		}
-		if names := j.unadopted(ctx, k); len(names) > 0 {
-			j.warn("the machine was restored or recovered with the work of %s of version %d, which %s has "+
-				"not run, and keeps it; if that version was rolled back, restore an earlier backup", names[0],
-				k.version, j.template[0].machine)
 		}
 	}
 }
@@ -189,7 +175,7 @@ func (p *pushing) warnOfPast(ctx context.Context, c *change, m *fleet.Machine, r
 	if p.isBuiltIn || len(own) < 2 || own[0].name != p.name {
 		return
 	}
-	like, _ := p.rollout.templateOf(m) // checkVersions reports errors that matter to this push
+	like, _, _ := p.templateFor(ctx, m, own) // checkVersions reports errors that matter to this push
 	if like == "" {
 		return
 	}

@@ -29,9 +29,10 @@ type jump struct {
 	matched  []history // read only if they can matter; by name, those of other tenants
 	others   []history // of the template and the matched machines that run this script
 
-	strays history    // see findFork
-	base   keptScript // the script before the strays, or the running one if there are none
-	warned map[string]bool
+	strays   history    // see findFork
+	base     keptScript // the script before the strays, or the running one if there are none
+	restored core.Index // the last entry of the backup that the machine came from; zero: none
+	warned   map[string]bool
 }
 
 // missed is a version that a jump leaves out.
@@ -74,8 +75,8 @@ func (p *pushing) checkSkips(
 // read the running script and has loaded the new one.
 func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool) error {
 	hasGap := !isKnown || j.version > j.from()+1
-	g, err := j.rollout.groupOf(m)
-	like := g.Like
+	like, restored, err := j.templateFor(ctx, m, j.own)
+	j.restored = restored
 	if like != "" && isKnown {
 		j.template, err = j.archive.historyOf(ctx, like)
 	}
@@ -118,34 +119,7 @@ func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool
 	})
 	j.warnOfShortHistory()
 	j.warnOfPassed(ctx)
-	j.warnOfAhead(ctx, g.History.From)
 	return j.judge(ctx, j.missed(ctx))
-}
-
-// kindredTemplates returns the histories of the templates that have run the script of the machine,
-// unless j.matched has them. A tenant that was restored without --like belongs to one of them. A
-// template that cannot be read may be unrelated, and is left out.
-func (j *jump) kindredTemplates(ctx context.Context) (all []history) {
-	d, err := j.rollout.directory()
-	if err != nil { // templateOf has this error too
-		return nil
-	}
-	isSeen := map[string]bool{"": true, j.machine: true}
-	for _, h := range j.matched {
-		for _, name := range append([]string{h[0].machine}, h[0].twins...) {
-			isSeen[name] = true
-		}
-	}
-	for _, g := range d.Groups {
-		if isSeen[g.Like] {
-			continue
-		}
-		isSeen[g.Like] = true
-		if h, _ := j.archive.historyOf(ctx, g.Like); h.has(j.own[0].hash) {
-			all = append(all, h)
-		}
-	}
-	return all
 }
 
 // checkUnfinished refuses a convert that would take over an unfinished conversion, and does not do

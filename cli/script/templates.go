@@ -1,0 +1,68 @@
+package script
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// This file finds the templates to compare a machine with. A restore without --like records none.
+
+// templateFor returns the template of a machine with a history, or an empty string. A restored
+// machine without one gets the template whose name begins like its own, and that has run one of its
+// scripts. restored is that of jump.
+func (p *pushing) templateFor(
+	ctx context.Context, m *fleet.Machine, own history,
+) (like string, restored core.Index, _ error) {
+	g, err := p.rollout.groupOf(m)
+	if restored = g.History.From; g.Like != "" || restored == 0 || p.rollout.isTemplate(m.Name) {
+		return g.Like, restored, err
+	}
+	d, err := p.rollout.directory()
+	if err != nil {
+		return "", restored, err
+	}
+	for _, other := range d.Groups {
+		prefix := other.Like[:strings.LastIndexAny(other.Like, "-_")+1]
+		if prefix == "" || !strings.HasPrefix(m.Name, prefix) {
+			continue
+		}
+		h, err := p.archive.historyOf(ctx, other.Like)
+		if err != nil {
+			return "", restored, err
+		}
+		if slices.ContainsFunc(own, func(k keptScript) bool { return h.has(k.hash) }) {
+			return other.Like, restored, nil
+		}
+	}
+	return "", restored, nil
+}
+
+// kindredTemplates returns the histories of the templates that have run the script of the machine,
+// unless j.matched has them. They show the versions that it may miss, whatever its name is. A
+// template that cannot be read may be unrelated, and is left out.
+func (j *jump) kindredTemplates(ctx context.Context) (all []history) {
+	d, err := j.rollout.directory()
+	if err != nil { // templateOf has this error too
+		return nil
+	}
+	isSeen := map[string]bool{"": true, j.machine: true}
+	for _, h := range j.matched {
+		for _, name := range append([]string{h[0].machine}, h[0].twins...) {
+			isSeen[name] = true
+		}
+	}
+	for _, g := range d.Groups {
+		if isSeen[g.Like] {
+			continue
+		}
+		isSeen[g.Like] = true
+		if h, _ := j.archive.historyOf(ctx, g.Like); h.has(j.own[0].hash) {
+			all = append(all, h)
+		}
+	}
+	return all
+}
