@@ -59,8 +59,8 @@ func TestDirectoryOfAnotherIsLeftAlone(t *testing.T) {
 		{func(c *Config) { c.Cluster = "x" },
 			`the directory belongs to cluster "tidelock", this node to "x"`},
 		{func(c *Config) { c.Store = "bbolt" },
-			"the log is kept by store wal, but this node is configured for bbolt; to move it: " +
-				"tidelock migrate-store --from wal:d --to bbolt:d"},
+			"the log is kept by store wal, but this node is configured for bbolt; to keep it, add " +
+				"--store wal; to move it: tidelock migrate-store --from wal:d --to bbolt:d"},
 	} {
 		fsys := fsForTest(t)
 		config := configForTest(fsys)
