@@ -28,6 +28,7 @@ var notAdvised = map[string]string{
 		"tls_optional issuers_differ zone_missing shared_zone script_mismatch",
 	"the network in memory has only addresses on loopback":          "unresolved_name open_peer_port",
 	"it needs a fleet; a test of package whole cures it":            "script_versions_differ",
+	"it needs old hosts; a test of package whole cures it":          "backup_url_shared",
 	"it needs a machine in Go with a digest of its own":             "digest_changed",
 	"it needs a program that lacks a library":                       "not_serving",
 	"a replay takes little virtual time":                            "replaying",
