@@ -74,7 +74,8 @@ func (o opener) noted() moment.Moment {
 
 // namesOtherTime reports whether the --at of a request differs from a noted time.
 func (o opener) namesOtherTime(r source.Request) bool {
-	return o.Directory.RestoredTo != 0 && (r.IsLatest || !r.At.IsZero()) && !r.At.Equal(o.noted().At)
+	hasAt := r.IsLatest || !r.At.IsZero()
+	return o.Directory.RestoredTo != 0 && hasAt && !r.At.Equal(o.noted().At)
 }
 
 // openAwaited lists the machines that a cluster has restored, and those that it waits for. The list
@@ -209,8 +210,8 @@ func (o opener) checkMoment(
 			m.goesOn = nil // a restored machine is meant to lack the later entries
 		}
 		// A recovery may also continue a later state than the source has, and waits for no machine.
-		open, isOther := m.open, c.Default.Index > o.Into.From || o.namesOtherTime(r) ||
-			c.Default.Index < o.Into.From && o.Directory.Awaited(m.Name) != nil
+		isEarlier := c.Default.Index < o.Into.From && o.Directory.Awaited(m.Name) != nil
+		open, isOther := m.open, c.Default.Index > o.Into.From || isEarlier || o.namesOtherTime(r)
 		m.open = func(ctx context.Context) (*Backup, error) {
 			b, err := open(ctx)
 			if err != nil {

@@ -79,8 +79,10 @@ func (o opener) oneOfAwaited(
 	if isChosen(g) && r.IsRelative {
 		return nil, errRecorded(r, g.Name, g)
 	}
-	if err := o.checkNoted(r, c.Name); g != nil && err != nil {
-		return nil, err
+	if g != nil { // else o.Directory may be nil
+		if err := o.checkNoted(r, g.Name); err != nil {
+			return nil, err
+		}
 	}
 	if g == nil || !r.IsURL() || r.NamesMoment() {
 		return o.oneOfSource(ctx, r, c)
