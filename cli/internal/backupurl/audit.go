@@ -45,6 +45,8 @@ func (a *Auditor) Conflict(ctx context.Context, own core.HistoryID) (string, err
 	_, a.err = Located{Schedule: a.Schedule, Bucket: a.Schedule.Bucket}.newest(ctx, "", Want{})
 	if open, ok := errors.AsType[openChoice](a.err); ok {
 		a.conflict, a.err = open.Error(), nil
+	} else if StoreFailure(a.err) != nil {
+		a.examined = a.changed // the next call tries again
 	}
 	return a.conflict, a.err
 }
