@@ -3,7 +3,6 @@ package script
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
@@ -13,7 +12,7 @@ import (
 
 // templateFor returns the template of a machine with a history, or an empty string. A restored
 // machine without one gets the template whose name begins like its own, and that has run one of its
-// scripts. restored is that of jump.
+// scripts. restored is the last entry of the machine's backup, or zero.
 func (p *pushing) templateFor(
 	ctx context.Context, m *fleet.Machine, own history,
 ) (like string, restored core.Index, _ error) {
@@ -26,8 +25,7 @@ func (p *pushing) templateFor(
 		return "", restored, err
 	}
 	for _, other := range d.Groups {
-		prefix := other.Like[:strings.LastIndexAny(other.Like, "-_")+1]
-		if prefix == "" || !strings.HasPrefix(m.Name, prefix) {
+		if !fleet.IsNamedLike(m.Name, other.Like) {
 			continue
 		}
 		h, err := p.archive.historyOf(ctx, other.Like)
@@ -42,11 +40,11 @@ func (p *pushing) templateFor(
 }
 
 // kindredTemplates returns the histories of the templates that have run the script of the machine,
-// unless j.matched has them. They show the versions that it may miss, whatever its name is. A
+// unless j.matched has them. They show the versions that a machine of any name may miss. A
 // template that cannot be read may be unrelated, and is left out.
 func (j *jump) kindredTemplates(ctx context.Context) (all []history) {
 	d, err := j.rollout.directory()
-	if err != nil { // templateOf has this error too
+	if err != nil { // templateFor has this error too
 		return nil
 	}
 	isSeen := map[string]bool{"": true, j.machine: true}

@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
@@ -261,8 +262,7 @@ func warnOfScript(
 	}
 	var templates []string
 	for _, g := range census.Directory.Groups {
-		prefix := g.Like[:strings.LastIndexAny(g.Like, "-_")+1]
-		isTenant := m.Name == original || prefix != "" && strings.HasPrefix(m.Name, prefix)
+		isTenant := m.Name == original || fleet.IsNamedLike(m.Name, g.Like)
 		if isTenant && scripts[g.Like].Name == own.Name && !slices.Contains(templates, g.Like) {
 			templates = append(templates, g.Like)
 		}
