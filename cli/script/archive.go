@@ -21,7 +21,7 @@ type keptScript struct {
 	name, hash string
 	version    int64
 	language   uint32
-	index      core.Index // of the entry that has installed it
+	index      core.Index // of the entry that has first installed it
 	isRunning  bool
 	twins      []string // of a running script: further machines for which its history stands
 }
@@ -33,12 +33,15 @@ type history []keptScript
 func historyOf(machine string, running answer) (h history) {
 	name, _ := running["name"].(string)
 	for i, s := range scriptsOf(running) {
-		if hash, _ := s["hash"].(string); !h.has(hash) {
-			h = append(h, keptScript{
+		hash, _ := s["hash"].(string)
+		at := slices.IndexFunc(h, func(k keptScript) bool { return k.hash == hash })
+		if at < 0 {
+			at, h = len(h), append(h, keptScript{
 				machine: machine, name: name, hash: hash, version: s.number("version"), isRunning: i == 0,
-				language: uint32(s.number("language")), index: core.Index(s.number("index")),
+				language: uint32(s.number("language")),
 			})
 		}
+		h[at].index = core.Index(s.number("index"))
 	}
 	return h
 }
