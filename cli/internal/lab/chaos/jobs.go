@@ -57,7 +57,7 @@ type jobs struct {
 	seen   []operation
 	queues []queue // all that have got a job
 
-	dropped int // the popped jobs whose replies are lost; set by drain
+	dropped int // the popped jobs whose replies are lost; set by findMissing
 }
 
 // start starts the clients, which end with ctx.
@@ -204,8 +204,9 @@ func desert(ctx context.Context, c *jobClient) {
 func (j *jobs) drain(ctx context.Context) error {
 	c := &jobClient{jobs: j, Rand: rand.New(rand.NewPCG(j.options.seed, 2000))}
 	defer c.disconnect()
+	var err error
 	queues := slices.Clone(j.queues)
-	_ = testcluster.Await(ctx, "all jobs", func() bool { // its error is reported below
+	_ = testcluster.Await(ctx, "all jobs", func() bool { // err says more
 		for _, q := range queues {
 			for c.take(q, time.Millisecond).Member != "" {
 			}
@@ -214,8 +215,18 @@ func (j *jobs) drain(ctx context.Context) error {
 		queues = slices.DeleteFunc(queues, func(q queue) bool {
 			return !slices.ContainsFunc(lost, func(o operation) bool { return o.Key == q.key })
 		})
-		return accountFor(j.seen) == nil
+		if err = accountFor(j.seen); err == nil {
+			err = j.findMissing(c)
+		}
+		return err == nil
 	})
+	return err
+}
+
+// findMissing looks for the missing jobs among those in progress, and counts the dropped ones. It
+// fails for a job that has just been put back into its queue.
+func (j *jobs) findMissing(c *jobClient) error {
+	j.dropped = 0
 	for _, o := range missing(j.seen) {
 		q := j.queues[slices.IndexFunc(j.queues, func(q queue) bool { return q.key == o.Key })]
 		if q.kept == "" {
@@ -227,7 +238,7 @@ func (j *jobs) drain(ctx context.Context) error {
 			return fmt.Errorf("%s of %s is not among the jobs in progress %s", o.Member, o.Key, kept.Error)
 		}
 	}
-	return accountFor(j.seen)
+	return nil
 }
 
 // missing returns the acknowledged additions of jobs that nobody has taken, in order.
