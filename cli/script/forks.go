@@ -45,6 +45,36 @@ func (j *jump) keptWork(ctx context.Context) (phrases []string) {
 	return phrases
 }
 
+// warnOfStop warns of a rollback of a restored machine that stops at a stray with work. The
+// rollback installs the stray anew, so later pushes take it for a canary.
+func (b *rollingBack) warnOfStop(
+	ctx context.Context, c *change, m *fleet.Machine, running answer, w way,
+) {
+	own, target := historyOf(m.Name, running), w.scripts[len(w.scripts)-1]
+	at := slices.IndexFunc(own, func(k keptScript) bool { return k.hash == target["hash"] })
+	if at < 0 || m.Name == "" { // a borrowed script is no stray
+		return
+	}
+	like, restored, _ := b.archive.templateFor(ctx, m, own) // a rollback needs no right to list
+	if like == "" || restored == 0 {
+		return
+	}
+	j := jump{
+		pushing: &pushing{rollout: b.rollout, archive: b.archive}, c: c, machine: m.Name,
+		own: own[at:], restored: restored, warned: map[string]bool{},
+	}
+	j.template, _ = b.archive.historyOf(ctx, like)
+	if len(j.template) == 0 || j.template[0].name != own[0].name {
+		return
+	}
+	j.findFork()
+	if kept := j.keptWork(ctx); len(kept) > 0 {
+		j.warn("the machine keeps the work of %s, which %s has not run; if that version has damaged "+
+			"rows, restore an earlier backup; otherwise, if it was rolled back, also run: %s",
+			strings.Join(kept, ", "), like, j.rollbackCommand(j.base.version, m.Name))
+	}
+}
+
 // warnOfPassed warns of the work of other machines that the template has passed over, because the
 // histories look the same if the template has skipped a right version.
 func (j *jump) warnOfPassed(ctx context.Context) {
@@ -157,9 +187,9 @@ func (j *jump) adviseChoice(way []missed, when string) string {
 	for _, target := range named {
 		rollbacks = append(rollbacks, j.rollbackCommand(k.version-1, target))
 	}
-	message := fmt.Sprintf("version %d has run on %s; if it is a mistake or was rolled back, first "+
-		"run: %s; only if it is right and was never rolled back, %s", k.version, where,
-		strings.Join(rollbacks, " && "), when)
+	message := fmt.Sprintf("version %d has run on %s; if it has damaged rows, restore earlier "+
+		"backups there; otherwise, if it is a mistake or was rolled back, first run: %s; only if it is "+
+		"right and was never rolled back, %s", k.version, where, strings.Join(rollbacks, " && "), when)
 	if at := slices.IndexFunc(j.others, func(h history) bool { return h.passes(k) }); at >= 0 {
 		return message + "push it from your files; " + j.others[at][0].machine + " has passed it over"
 	}
@@ -175,7 +205,7 @@ func (p *pushing) warnOfPast(ctx context.Context, c *change, m *fleet.Machine, r
 	if p.isBuiltIn || len(own) < 2 || own[0].name != p.name {
 		return
 	}
-	like, _, _ := p.templateFor(ctx, m, own) // checkVersions reports errors that matter to this push
+	like, _, _ := p.archive.templateFor(ctx, m, own) // checkVersions reports errors that matter
 	if like == "" {
 		return
 	}

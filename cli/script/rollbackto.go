@@ -26,6 +26,7 @@ type rollingBack struct {
 	flags             string // that name the target
 
 	rollout   *rollout
+	archive   *archive
 	kept      *keptScripts
 	languages struct { // the newest version of the cluster, once it is known
 		lock   fleet.Lock
@@ -69,6 +70,7 @@ func parseTarget(c *cli.Context, r *rollout) (*rollingBack, error) {
 // run rolls back the machines of o.
 func (b *rollingBack) run(ctx context.Context, o connect.Options) error {
 	r := b.rollout
+	b.archive = newArchive(o, r)
 	r.isRollback, r.needsScript, r.command = true, true, "raft-client script rollback"+b.flags
 	r.isOfOne = b.version != math.MaxInt64
 	return r.run(ctx, o, func(session) (operation, error) { return b, nil })
@@ -117,8 +119,12 @@ func (b *rollingBack) check(
 		}
 	}
 	w, err := b.findWay(ctx, c, m, running)
-	if err != nil || b.rollout.isPlan || w.own == len(w.scripts) {
+	if err != nil {
 		return err
+	}
+	b.warnOfStop(ctx, c, m, running, w)
+	if b.rollout.isPlan || w.own == len(w.scripts) {
+		return nil
 	}
 	return b.extendHistory(ctx, c, running, w.scripts[w.own:])
 }

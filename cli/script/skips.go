@@ -75,7 +75,7 @@ func (p *pushing) checkSkips(
 // read the running script and has loaded the new one.
 func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool) error {
 	hasGap := !isKnown || j.version > j.from()+1
-	like, restored, err := j.templateFor(ctx, m, j.own)
+	like, restored, err := j.archive.templateFor(ctx, m, j.own)
 	j.restored = restored
 	if like != "" && isKnown {
 		j.template, err = j.archive.historyOf(ctx, like)
@@ -111,8 +111,13 @@ func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool
 				"migration", exit.BodyOf(err).Message)
 		}
 	}
-	if hasGap && like == "" && !j.rollout.isTemplate(j.machine) {
-		j.matched = slices.Concat(j.matched, j.kindredTemplates(ctx))
+	if (hasGap || restored != 0) && like == "" && !j.rollout.isTemplate(j.machine) {
+		if hasGap {
+			j.matched = slices.Concat(j.matched, j.kindredTemplates(ctx))
+		}
+		if restored != 0 {
+			j.warnOfCopy(ctx)
+		}
 	}
 	j.others = slices.DeleteFunc(append([]history{j.template}, j.matched...), func(h history) bool {
 		return len(h) == 0 || h[0].name != j.name

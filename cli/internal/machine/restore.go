@@ -236,8 +236,8 @@ func warnOfTemplate(w io.Writer, g *directory.Group, like string) {
 	}
 }
 
-// warnOfScript reports a restored tenant that later pushes would not set right: it has no template,
-// or is ahead of it. A copy is no tenant, unless its name begins like that of the template.
+// warnOfScript reports a restored tenant that has no template, or runs another script than that. A
+// copy is no tenant, unless its name begins like that of the template.
 func warnOfScript(
 	w io.Writer, census *directory.Census, m client.RestoredMachine, original, flags string,
 ) {
@@ -254,11 +254,17 @@ func warnOfScript(
 	if own.Name == "" {
 		return
 	}
-	if t := scripts[m.Like]; t.Name == own.Name && t.Version <= own.Version && t.Hash != own.Hash {
+	switch t := scripts[m.Like]; {
+	case t.Name != own.Name || t.Hash == own.Hash:
+	case t.Version > own.Version:
+		quote.Fprintf(w, "machine %s runs version %d, and its template %s version %d. Repeat the last "+
+			"push, first with --plan, which finds versions that were missed or rolled back\n",
+			m.Name, own.Version, m.Like, t.Version)
+	default:
 		quote.Fprintf(w, "warning: machine %s runs a version %d that its template %s has not run. If "+
-			"that version was rolled back, restore an earlier backup, or, if it has damaged no rows, run "+
-			"raft-client script rollback --to %d --on-machine %[1]s%[5]s\n",
-			m.Name, own.Version, m.Like, max(own.Version-1, 1), flags)
+			"that version was rolled back, restore an earlier backup, or, if no version above %d has "+
+			"damaged rows, run raft-client script rollback --to %[4]d --on-machine %[1]s%[5]s\n",
+			m.Name, own.Version, m.Like, max(min(own.Version-1, t.Version), 1), flags)
 	}
 	var templates []string
 	for _, g := range census.Directory.Groups {
