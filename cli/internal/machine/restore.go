@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -15,7 +14,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
@@ -24,7 +22,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/backup"
-	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -179,7 +176,7 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 		warnOfKeys(o.Err, g.LostKeys)
 		warnOfTemplate(o.Err, g, m.Like)
 		if census, err := to.Survey(ctx); err == nil && census.Directory != nil { // it is restored anyway
-			warnOfScript(o.Err, census, m, meta.Name, connect.HintSuffix(c, o.OfCluster()))
+			warnOfScript(ctx, o, census, m, meta.Name, connect.HintSuffix(c, o.OfCluster()))
 		}
 		quote.Fprintf(o.Err, "%s\n", datadir.CallsNote)
 		warnOfTime(o.Err, m.Name, meta, m.ResetTime)
@@ -233,50 +230,6 @@ func warnOfTemplate(w io.Writer, g *directory.Group, like string) {
 		quote.Fprintf(w, "warning: the template %s of machine %s was not recorded, so the role "+
 			"provision cannot drop the machine; that needs raft-client cluster upgrade before the "+
 			"restore\n", like, g.Name)
-	}
-}
-
-// warnOfScript reports a restored tenant that has no template, or runs another script than that. A
-// copy is no tenant, unless its name begins like that of the template.
-func warnOfScript(
-	w io.Writer, census *directory.Census, m client.RestoredMachine, original, flags string,
-) {
-	scripts, applied := map[string]diagnose.ScriptID{}, map[string]core.Index{}
-	for _, node := range census.Nodes {
-		for _, r := range node.Replicas {
-			if g := census.Directory.Live(r.Name); g != nil && g.ID == r.Group && r.Machine != "" &&
-				r.AppliedIndex >= applied[r.Name] {
-				scripts[r.Name], applied[r.Name] = diagnose.ParseScriptID(r.Machine), r.AppliedIndex
-			}
-		}
-	}
-	own := scripts[m.Name]
-	if own.Name == "" {
-		return
-	}
-	switch t := scripts[m.Like]; {
-	case t.Name != own.Name || t.Hash == own.Hash:
-	case t.Version > own.Version:
-		quote.Fprintf(w, "machine %s runs version %d, and its template %s version %d. Repeat the last "+
-			"push, first with --plan, which finds versions that were missed or rolled back\n",
-			m.Name, own.Version, m.Like, t.Version)
-	default:
-		quote.Fprintf(w, "warning: machine %s runs a version %d that its template %s has not run. If "+
-			"that version was rolled back, restore an earlier backup, or, if no version above %d has "+
-			"damaged rows, run raft-client script rollback --to %[4]d --on-machine %[1]s%[5]s\n",
-			m.Name, own.Version, m.Like, max(min(own.Version-1, t.Version), 1), flags)
-	}
-	var templates []string
-	for _, g := range census.Directory.Groups {
-		isTenant := m.Name == original || fleet.IsNamedLike(m.Name, g.Like)
-		if isTenant && scripts[g.Like].Name == own.Name && !slices.Contains(templates, g.Like) {
-			templates = append(templates, g.Like)
-		}
-	}
-	if m.Like == "" && len(templates) > 0 && !slices.Contains(templates, m.Name) {
-		quote.Fprintf(w, "warning: machine %s has no template, so a push may skip a conversion or "+
-			"migration unnoticed. If it is a tenant, drop it before it takes writes, and restore it again "+
-			"with --like %s\n", m.Name, strings.Join(templates, " or --like "))
 	}
 }
 
