@@ -45,8 +45,8 @@ func (j *jump) keptWork(ctx context.Context) (phrases []string) {
 	return phrases
 }
 
-// warnOfStop warns of a rollback of a restored machine that stops at a stray with work. The
-// rollback installs the stray anew, so later pushes take it for a canary.
+// warnOfStop warns if a rollback of a restored machine keeps the work of a stray. The rollback
+// installs its target anew, so later pushes take that script for a canary.
 func (b *rollingBack) warnOfStop(
 	ctx context.Context, c *change, m *fleet.Machine, running answer, w way,
 ) {
@@ -56,23 +56,24 @@ func (b *rollingBack) warnOfStop(
 		return
 	}
 	like, restored, _ := b.archive.templateFor(ctx, m, own) // a rollback needs no right to list
-	if like == "" || restored == 0 {
+	if restored == 0 || b.rollout.isTemplate(m.Name) {
 		return
 	}
-	j := jump{
+	after := jump{
 		pushing: &pushing{rollout: b.rollout, archive: b.archive}, c: c, machine: m.Name,
 		own: own[at:], restored: restored, warned: map[string]bool{},
 	}
-	j.template, _ = b.archive.historyOf(ctx, like)
-	if len(j.template) == 0 || j.template[0].name != own[0].name {
+	j, kept := after.keptOfBackup(ctx, like)
+	if len(kept) == 0 {
 		return
 	}
-	j.findFork()
-	if kept := j.keptWork(ctx); len(kept) > 0 {
-		j.warn("the machine keeps the work of %s, which %s has not run; if that version has damaged "+
-			"rows, restore an earlier backup; otherwise, if it was rolled back, also run: %s",
-			strings.Join(kept, ", "), like, j.rollbackCommand(j.base.version, m.Name))
+	advice := "if that work was a mistake, restore an earlier backup"
+	if j.canGoBack() {
+		advice += ", or, if it has damaged no rows, also run: " +
+			j.rollbackCommand(j.base.version, m.Name)
 	}
+	j.warn("the machine keeps the work of %s, which %s has not run; %s", strings.Join(kept, ", "),
+		j.template[0].machine, advice)
 }
 
 // warnOfPassed warns of the work of other machines that the template has passed over, because the
@@ -122,12 +123,17 @@ func (j *jump) isDoneByStray(ctx context.Context, r scripting.Rewrite, k keptScr
 	})
 }
 
-// adviseGoingBack returns the message that refuses a machine with strays. A rollback can borrow the
-// base from the template only if no version fits in between; see rollingBack.borrow.
+// canGoBack reports whether a rollback can reach the base. It can borrow the base from the template
+// only if no version fits in between; see rollingBack.borrow.
+func (j *jump) canGoBack() bool {
+	return j.own.has(j.base.hash) || j.base.version >= j.own[len(j.own)-1].version-1
+}
+
+// adviseGoingBack returns the message that refuses a machine with strays.
 func (j *jump) adviseGoingBack(ctx context.Context, fault string) string {
 	message := fmt.Sprintf("the machine runs a version %d that %s has not run, and %s; ", j.from(),
 		j.template[0].machine, fault)
-	if !j.own.has(j.base.hash) && j.base.version < j.own[len(j.own)-1].version-1 {
+	if !j.canGoBack() {
 		return message + "otherwise restore another backup, since the machine has kept no earlier " +
 			"version and cannot go back"
 	}

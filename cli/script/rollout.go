@@ -470,6 +470,11 @@ func (r *rollout) warnOfTemplates(ctx context.Context) {
 		case err != nil:
 			has = quote.Sprintf("could not be read (%s)", exit.BodyOf(err).Message)
 		}
+		if slices.ContainsFunc(r.fleet.Directory.Groups, func(g *directory.Group) bool {
+			return g.Like == name && g.State == directory.Ready && !r.fleet.Matches(g.Name)
+		}) {
+			has += "; it has other tenants, so leave it unless they get this change too"
+		}
 		fmt.Fprintf(o.Err, "warning: the template %s does not match the pattern, and %s; to change it "+
 			"for new machines, run: %s --on-machine %[1]s%[4]s\n", name, has, r.command, r.flags)
 	}

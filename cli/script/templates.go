@@ -40,37 +40,45 @@ func (a *archive) templateFor(
 	return "", restored, nil
 }
 
-// warnOfCopy warns of the work that a restored machine without a template keeps, if no template of
-// its script has run that. It does not refuse, because the machine may have versions of its own.
-func (j *jump) warnOfCopy(ctx context.Context) {
+// keptOfBackup returns keptWork for the strays that came with the machine's backup, and j with the
+// template that it was compared with. Without like, it compares with each template that the machine
+// has forked from, and returns nothing if one of them has done that work too.
+func (j *jump) keptOfBackup(ctx context.Context, like string) (tenant jump, kept []string) {
 	d, err := j.rollout.directory()
 	if err != nil { // templateFor has this error too
-		return
+		return tenant, nil
 	}
-	var template string
-	var kept []string
 	isSeen := map[string]bool{"": true}
 	for _, g := range d.Groups {
-		if isSeen[g.Like] {
+		if isSeen[g.Like] || like != "" && g.Like != like {
 			continue
 		}
 		isSeen[g.Like] = true
-		tenant := *j
-		tenant.template, _ = j.archive.historyOf(ctx, g.Like) // it may be unrelated
-		if len(tenant.template) == 0 || tenant.template[0].name != j.name {
+		one := *j
+		one.template, _ = j.archive.historyOf(ctx, g.Like) // it may be unrelated
+		if len(one.template) == 0 || one.template[0].name != j.own[0].name {
 			continue
 		}
-		tenant.findFork()
-		tenant.strays = slices.DeleteFunc(slices.Clone(tenant.strays), func(k keptScript) bool {
+		one.findFork()
+		if !one.template.has(one.base.hash) {
+			continue
+		}
+		one.strays = slices.DeleteFunc(slices.Clone(one.strays), func(k keptScript) bool {
 			return k.index > j.restored
 		})
-		if template, kept = g.Like, tenant.keptWork(ctx); len(kept) == 0 {
-			return
+		if tenant, kept = one, one.keptWork(ctx); len(kept) == 0 {
+			break
 		}
 	}
-	if len(kept) > 0 {
-		j.warn("the backup of the machine has the work of %s, which %s has not run; if that version "+
-			"was rolled back, restore an earlier backup", strings.Join(kept, ", "), template)
+	return tenant, kept
+}
+
+// warnOfCopy warns of the strays of a restored machine without a template. It does not refuse,
+// because such a machine may have versions of its own.
+func (j *jump) warnOfCopy(ctx context.Context) {
+	if tenant, kept := j.keptOfBackup(ctx, ""); len(kept) > 0 {
+		j.warn("the backup of the machine has the work of %s, which %s has not run; if that work was "+
+			"a mistake, restore an earlier backup", strings.Join(kept, ", "), tenant.template[0].machine)
 	}
 }
 
