@@ -111,13 +111,12 @@ func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool
 				"migration", exit.BodyOf(err).Message)
 		}
 	}
-	if (hasGap || restored != 0) && like == "" && !j.rollout.isTemplate(j.machine) {
-		if hasGap {
-			j.matched = slices.Concat(j.matched, j.kindredTemplates(ctx))
-		}
-		if restored != 0 {
-			j.warnOfCopy(ctx)
-		}
+	standsAlone := like == "" && !j.rollout.isTemplate(j.machine)
+	if standsAlone && hasGap {
+		j.matched = slices.Concat(j.matched, j.kindredTemplates(ctx))
+	}
+	if standsAlone && restored != 0 {
+		j.warnOfCopy(ctx)
 	}
 	j.others = slices.DeleteFunc(append([]history{j.template}, j.matched...), func(h history) bool {
 		return len(h) == 0 || h[0].name != j.name

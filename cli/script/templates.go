@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -40,22 +41,37 @@ func (a *archive) templateFor(
 	return "", restored, nil
 }
 
+// templateNames returns the names of all templates, or none if the directory cannot be read.
+// templateFor returns that error.
+func (r *rollout) templateNames() (names []string) {
+	d, err := r.directory()
+	if err != nil {
+		return nil
+	}
+	for _, g := range d.Groups {
+		if g.Like != "" && !slices.Contains(names, g.Like) {
+			names = append(names, g.Like)
+		}
+	}
+	return names
+}
+
 // keptOfBackup returns keptWork for the strays that came with the machine's backup, and j with the
 // template that it was compared with. Without like, it compares with each template that the machine
 // has forked from, and returns nothing if one of them has done that work too.
 func (j *jump) keptOfBackup(ctx context.Context, like string) (tenant jump, kept []string) {
-	d, err := j.rollout.directory()
-	if err != nil { // templateFor has this error too
-		return tenant, nil
+	names := []string{like}
+	if like == "" {
+		names = j.rollout.templateNames()
 	}
-	isSeen := map[string]bool{"": true}
-	for _, g := range d.Groups {
-		if isSeen[g.Like] || like != "" && g.Like != like {
-			continue
-		}
-		isSeen[g.Like] = true
+	for _, name := range names {
 		one := *j
-		one.template, _ = j.archive.historyOf(ctx, g.Like) // it may be unrelated
+		var err error
+		one.template, err = j.archive.historyOf(ctx, name)
+		if err != nil && name == like { // any other template may be unrelated
+			j.warn("the history of the template could not be read (%s), so the machine may keep the "+
+				"work of a version that was rolled back", exit.BodyOf(err).Message)
+		}
 		if len(one.template) == 0 || one.template[0].name != j.own[0].name {
 			continue
 		}
@@ -86,22 +102,17 @@ func (j *jump) warnOfCopy(ctx context.Context) {
 // unless j.matched has them. They show the versions that a machine of any name may miss. A
 // template that cannot be read may be unrelated, and is left out.
 func (j *jump) kindredTemplates(ctx context.Context) (all []history) {
-	d, err := j.rollout.directory()
-	if err != nil { // templateFor has this error too
-		return nil
-	}
-	isSeen := map[string]bool{"": true, j.machine: true}
+	isSeen := map[string]bool{j.machine: true}
 	for _, h := range j.matched {
 		for _, name := range append([]string{h[0].machine}, h[0].twins...) {
 			isSeen[name] = true
 		}
 	}
-	for _, g := range d.Groups {
-		if isSeen[g.Like] {
+	for _, name := range j.rollout.templateNames() {
+		if isSeen[name] {
 			continue
 		}
-		isSeen[g.Like] = true
-		if h, _ := j.archive.historyOf(ctx, g.Like); h.has(j.own[0].hash) {
+		if h, _ := j.archive.historyOf(ctx, name); h.has(j.own[0].hash) {
 			all = append(all, h)
 		}
 	}

@@ -177,6 +177,8 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 		warnOfTemplate(o.Err, g, m.Like)
 		if census, err := to.Survey(ctx); err == nil && census.Directory != nil { // it is restored anyway
 			warnOfScript(ctx, o, census, m, meta.Name, connect.HintSuffix(c, o.OfCluster()))
+		} else if err != nil && m.Like != "" {
+			quote.Fprintf(o.Err, "warning: the script was not compared with the template's: %v\n", err)
 		}
 		quote.Fprintf(o.Err, "%s\n", datadir.CallsNote)
 		warnOfTime(o.Err, m.Name, meta, m.ResetTime)

@@ -18,7 +18,7 @@ import (
 )
 
 // warnOfScript reports a restored tenant that has no template, or whose version differs from its
-// template's. A copy is no tenant, unless its name begins like that of the template.
+// template's. A copy is no tenant, unless its name begins like the template's name.
 func warnOfScript(
 	ctx context.Context, o connect.Options, census *directory.Census, m client.RestoredMachine,
 	original, flags string,
