@@ -19,7 +19,8 @@ const (
 	// MsgPreVoteReply answers MsgPreVote: Reject. Term is the term of the request if granted, else
 	// the voter's own.
 	MsgPreVoteReply MessageKind = 2
-	// MsgVote is RequestVote (Raft §5.2): Log (last position of the candidate), Force.
+	// MsgVote is RequestVote (Raft §5.2): Log (last position of the candidate), Force (the leader
+	// requested this election: vote even if it was heard recently).
 	MsgVote MessageKind = 3
 	// MsgVoteReply answers MsgVote: Reject, Data (the voter's client address, if any).
 	MsgVoteReply MessageKind = 4
@@ -30,7 +31,8 @@ const (
 	// of the follower, or the highest number if it must not lead). Accepted: Log, the position up
 	// to which the logs match. Rejected: Log of the request, and Hint, the position in the
 	// follower's log where the leader should continue to search (Raft §5.3). Data is the follower's
-	// client address, while its membership lacks it.
+	// client address, while its membership lacks it. Force says that the follower may have lost its
+	// disk, and refuses votes until it has caught up.
 	MsgAppendReply MessageKind = 6
 	// MsgSnapshot is InstallSnapshot (Raft §7): Snapshot. The body is sent before, as
 	// MsgSnapshotChunk. The answer is a MsgAppendReply.
@@ -101,7 +103,7 @@ func (k MessageKind) String() string {
 type Message struct {
 	Kind     MessageKind
 	Reject   bool
-	Force    bool // MsgVote: the leader requested this election; vote even if it was heard recently
+	Force    bool // see MsgVote and MsgAppendReply
 	Group    GroupID
 	From, To NodeID
 	Term     Term
@@ -139,7 +141,9 @@ func (m Message) String() string {
 	if m.Reject {
 		b.WriteString(" reject")
 	}
-	if m.Force {
+	if m.Force && m.Kind == MsgAppendReply {
+		b.WriteString(" amnesia")
+	} else if m.Force {
 		b.WriteString(" force")
 	}
 	if m.Log != (Position{}) {

@@ -124,7 +124,8 @@ func (r *Raft) advanceMembership() {
 // nil if none has. A learner has caught up if, within one election timeout, it received everything
 // that was committed at the beginning of that timeout (thesis §4.2.1). It may have
 // stopped since, so it must also have answered after that timeout, and have the newest membership.
-// A group that is forming does not wait for the timeout if the learner has the whole log.
+// A group that is forming does not wait for the timeout if the learner has the whole log. A
+// learner with amnesia is not promoted, because it would refuse votes.
 func (r *Raft) promoteLearners(m core.Membership) []core.Member {
 	var next []core.Member
 	newest := r.memberships[len(r.memberships)-1].index
@@ -132,7 +133,7 @@ func (r *Raft) promoteLearners(m core.Membership) []core.Member {
 		p := &r.peers[i]
 		hasCaughtUp := p.current || r.isForming() && p.active && p.match == r.log.last.Index
 		if member.Role&core.Joining == 0 || !hasCaughtUp || m.Placed && p.disk == 0 ||
-			!r.supportsLevel(p) {
+			!m.Placed && p.mayHaveAmnesia() || !r.supportsLevel(p) {
 			continue
 		}
 		if !p.active || p.match < newest {

@@ -1,6 +1,9 @@
 package raft
 
-import "github.com/tidelock-raft/tidelock/core"
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quorum"
+)
 
 // An empty log has two possible reasons: the group is new, or the disk was lost, and with it votes
 // and acknowledged entries that Raft relies on (Raft figure 2, persistent state). The replica
@@ -12,6 +15,10 @@ import "github.com/tidelock-raft/tidelock/core"
 //   2. A replica whose log was empty at the start votes only for candidates with empty logs, as in
 //      a new group, until it has received all committed entries: see Raft.amnesia. Otherwise its
 //      vote could elect a candidate that lacks an entry which the lost disk had helped to commit.
+//
+// The second rule costs votes. A group in which every quorum needs a replica with amnesia would
+// never elect a leader again, so no membership change may lead to such a group (see canElect), and
+// a replica that has voted does not get amnesia from a restart (see keepVote).
 //
 // In a placed membership the second rule is not needed, as votes belong to disks: see places.go.
 // Elsewhere the rules do not cover a replica that
@@ -39,6 +46,24 @@ func hasAmnesia(c Config, st core.State) bool {
 	}
 	member, _ := st.Snapshot.Membership.Find(c.ID)
 	return c.Lost || member.Role&core.Voter != 0 && st.Hard.Vote == 0
+}
+
+// keepVote makes a replica that voted in an earlier term vote for itself in the new one, if its
+// disk would otherwise hold neither a vote nor an entry. hasAmnesia would take that disk for a new
+// one. The replica does not campaign with this vote.
+func (r *Raft) keepVote() {
+	if r.votedFor == 0 && r.log.durable == 0 {
+		r.votedFor, r.staged.hardChanged = r.config.ID, true
+	}
+}
+
+// canElect reports whether the voters of a membership have a quorum without those that may have
+// amnesia. A node that the membership adds counts, because the leader knows nothing about it yet.
+func (r *Raft) canElect(m core.Membership) bool {
+	return m.Placed || quorum.FromMembership(m).Votes(func(id core.NodeID) (bool, bool) {
+		p := r.peer(id)
+		return p == nil || id == r.config.ID || !p.mayHaveAmnesia(), true
+	}) == quorum.Won
 }
 
 // endAmnesia ends the amnesia once the log holds all committed entries. The leader's commit index

@@ -32,6 +32,7 @@ func (r *Raft) handleAppend(m core.Message) {
 	end := prev.Index + core.Index(len(entries))
 	if end <= r.commit {
 		r.differs = r.differs || r.endsInLaterTerm(&m)
+		r.endAmnesia(m)
 		r.acceptAppend(m, r.commit) // Leader Completeness (Raft §5.4)
 		return
 	}

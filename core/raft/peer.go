@@ -35,6 +35,7 @@ type peer struct {
 	diskActive   bool        // its voting disk answered since the last check
 	replacesDisk bool        // at the last check it was current and its voting disk was silent
 	differs      bool        // its committed entries differ from the leader's: see hasEntry
+	amnesia      bool        // its last reply reported amnesia
 
 	hold      core.Index // the log after this index is kept for it: see compactLimit; zero: none
 	holdStart uint64     // Raft.appendedBytes when the hold began
@@ -75,6 +76,10 @@ func (p *peer) recentlyActive() bool { return p.active || p.activeBefore }
 
 // remainsVoter reports whether the peer will still vote after a joint membership is left.
 func (p *peer) remainsVoter() bool { return p.counts && p.member.Role&core.Voter != 0 }
+
+// mayHaveAmnesia reports whether the peer has amnesia, or could have it after a restart because it
+// has not acknowledged an entry: see emptylog.go.
+func (p *peer) mayHaveAmnesia() bool { return p.amnesia || p.match == 0 }
 
 // barred reports whether the peer has reported that it must not lead.
 func (p *peer) barred() bool { return p.priority == ineligible }

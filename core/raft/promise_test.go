@@ -91,7 +91,8 @@ func TestVoteWaitsForThePromise(t *testing.T) {
 			before := p.r.Status()
 			asked := p.act()
 			now := p.r.Status()
-			if now.Vote != 0 && (now.Vote != before.Vote || now.Term != before.Term) {
+			isKept := now.Role == raft.Follower && now.Vote == now.ID // elects nobody: see keepVote
+			if now.Vote != 0 && !isKept && (now.Vote != before.Vote || now.Term != before.Term) {
 				votes++
 				if p.quiet < promiseTicks && !asked {
 					t.Fatalf("seed %d: vote for node %d in term %d, %d ticks after a leader was heard",

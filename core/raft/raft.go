@@ -217,6 +217,7 @@ func (r *Raft) Step(m core.Message) {
 	if r.err != nil || !r.isValid(&m) || r.hasOtherHistory(&m) {
 		return
 	}
+	hadVoted := r.votedFor != 0
 	switch {
 	case m.Kind == core.MsgRemoved:
 		r.handleRemoved()
@@ -234,6 +235,9 @@ func (r *Raft) Step(m core.Message) {
 	}
 	if handle := handlers[r.role][m.Kind]; handle != nil {
 		handle(r, m)
+	}
+	if hadVoted {
+		r.keepVote()
 	}
 }
 

@@ -20,7 +20,7 @@ var ErrProposal = errors.New("raft: entry cannot be proposed")
 //   - *core.NotLeaderError if this replica does not lead.
 //   - core.ErrBusy if too many bytes are uncommitted, or leadership is being transferred or given
 //     up; and, for a membership, if the previous change or the leader's first entry is not
-//     committed.
+//     committed, or if its quorum needs a member that has yet to receive the log.
 //   - core.ErrTooLarge if an entry exceeds MaxMessageBytes and MaxEntryBytes, or all of them
 //     MaxUncommittedBytes.
 //   - ErrProposal if the kind of an entry is unknown.
@@ -63,7 +63,8 @@ func (r *Raft) Propose(entries []core.Entry) error {
 // checkMembershipChanges returns an error if entries contain a membership change that must not
 // begin now. Only one change may be in progress, none before the leader has committed an entry of
 // its term, and each quorum of the new voters must overlap each quorum of the current ones.
-// Otherwise two leaders could commit different entries (thesis §4.1).
+// Otherwise two leaders could commit different entries (thesis §4.1). The new voters must also be
+// able to elect a leader.
 func (r *Raft) checkMembershipChanges(entries []core.Entry) error {
 	pending := !r.mayChangeMembership()
 	for i := range entries {
@@ -82,6 +83,9 @@ func (r *Raft) checkMembershipChanges(entries []core.Entry) error {
 		}
 		if err := next.Follows(r.membership()); err != nil {
 			return err
+		}
+		if !r.canElect(next) {
+			return core.ErrBusy
 		}
 		pending = true
 	}
@@ -255,7 +259,7 @@ func (r *Raft) handleAppendReply(m core.Message) {
 	if !r.recordDisk(p, &m) {
 		return
 	}
-	p.active, p.priority, p.level = true, m.Token, m.FeatureLevel()
+	p.active, p.priority, p.level, p.amnesia = true, m.Token, m.FeatureLevel(), m.Force
 	p.recordAPI(&m)
 	if m.Round > p.confirmedRound {
 		p.confirmedRound = m.Round
