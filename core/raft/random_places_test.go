@@ -4,7 +4,6 @@ import (
 	"flag"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/raftscript"
@@ -32,7 +31,8 @@ func (w *world) decides(m core.Membership, without core.NodeID) bool {
 		places, left := m.With(half), 0
 		for _, id := range places {
 			member, _ := m.Find(id)
-			if n := w.Node(id); id != without && n != nil && n.Disk() == member.Disk {
+			n := w.Node(id)
+			if id != without && n != nil && member.Disk != 0 && n.Disk() == member.Disk {
 				left++
 			}
 		}
@@ -103,7 +103,14 @@ func upgrade(w *world) error {
 // TestRandomUpgrades tests groups whose votes belong to nodes at first and to disks later.
 func TestRandomUpgrades(t *testing.T) {
 	placed := 0
-	for seed, begin := uint64(1), time.Now(); time.Since(begin) < *randomTime/4; seed++ {
+	seeds := []uint64{
+		12495, // a replica with an empty log forgot that it had voted
+		23342, // a voter without a disk was counted among the remaining ones
+	}
+	for seed := range *randomSeeds / 8 {
+		seeds = append(seeds, seed+1)
+	}
+	for _, seed := range seeds {
 		if err := runWorld(seed, 0, func(string, ...any) {}, func(w *world) error {
 			if w.placed() {
 				placed++
@@ -128,11 +135,9 @@ func TestRandomDisksGetLost(t *testing.T) {
 		}
 		return
 	}
-	seed := uint64(1)
-	for begin := time.Now(); time.Since(begin) < *randomTime/2; seed++ {
+	for seed := uint64(1); seed <= *randomSeeds*2/3; seed++ {
 		if err := runWorld(seed, 1, func(string, ...any) {}, loseDisks); err != nil {
 			t.Fatalf("%v\nsee it with: go test ./core/raft -run GetLost -v -places-seed %d", err, seed)
 		}
 	}
-	t.Logf("%d random clusters", seed-1)
 }

@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/raft"
@@ -14,13 +13,15 @@ import (
 )
 
 var (
-	randomTime = flag.Duration("random", 5*time.Second, "how long to draw random clusters")
-	randomSeed = flag.Uint64("seed", 0, "run only this random cluster, and print what happens")
+	randomSeeds = flag.Uint64("seeds", 2000, "how many random clusters to draw; slow kinds draw fewer")
+	randomSeed  = flag.Uint64("seed", 0, "run only this random cluster, and print what happens")
 )
 
 // onceFailed are seeds that have found a bug. They are always run.
 var onceFailed = []uint64{
 	15,    // a leader that had removed its own vote did not campaign, though no other node could win
+	1724,  // a change made the vote of a replica with amnesia necessary
+	4904,  // a replica with an empty log forgot that it had voted, and refused all further votes
 	16821, // learners without a leader did not forget it, and did not vote
 }
 
@@ -350,7 +351,7 @@ func quarantine(w *world) error {
 // TestRandomQuarantinesKeepThePromises adds nodes that must not lead or apply entries, and machines
 // that are restored from a snapshot of the leader.
 func TestRandomQuarantinesKeepThePromises(t *testing.T) {
-	for seed, begin := uint64(1), time.Now(); time.Since(begin) < *randomTime/3; seed++ {
+	for seed := uint64(1); seed <= *randomSeeds/3; seed++ {
 		if err := runWorld(seed, 0, func(string, ...any) {}, quarantine); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
@@ -373,9 +374,7 @@ func TestRandomClustersKeepThePromises(t *testing.T) {
 	for _, seed := range onceFailed {
 		run(seed)
 	}
-	seed := uint64(1)
-	for begin := time.Now(); time.Since(begin) < *randomTime; seed++ {
+	for seed := uint64(1); seed <= *randomSeeds; seed++ {
 		run(seed)
 	}
-	t.Logf("%d random clusters", seed-1)
 }

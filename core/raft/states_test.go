@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/raft"
@@ -279,9 +278,9 @@ func TestStatesOfThreeReplicas(t *testing.T) {
 
 // TestWalksOfThreeReplicas takes longer random paths, and checks the state at the end of each.
 func TestWalksOfThreeReplicas(t *testing.T) {
-	all, walks := steps(), 0
-	for begin := time.Now(); time.Since(begin) < *randomTime/4; walks++ {
-		random := rand.New(rand.NewPCG(uint64(walks), 3))
+	all := steps()
+	for walk := range 2 * *randomSeeds {
+		random := rand.New(rand.NewPCG(walk, 3))
 		x, _, err := follow(all, nil)
 		var taken []string
 		for n := 10 + random.IntN(40); n > 0 && err == nil && x.bounded(); n-- {
@@ -295,8 +294,7 @@ func TestWalksOfThreeReplicas(t *testing.T) {
 			err = x.goesOn()
 		}
 		if err != nil {
-			t.Fatalf("walk %d: %v after\n%s", walks, err, strings.Join(taken, "\n"))
+			t.Fatalf("walk %d: %v after\n%s", walk, err, strings.Join(taken, "\n"))
 		}
 	}
-	t.Logf("%d walks", walks)
 }
