@@ -10,6 +10,7 @@ import resource
 import signal
 import socket
 import threading
+import time
 import tracemalloc
 from typing import Any, Awaitable, Callable, List, NamedTuple, Set
 
@@ -41,6 +42,24 @@ def sockets() -> Set[str]:
     return {file for file in files if file.startswith("socket:")}
 
 
+def most_kib(users: int) -> int:
+    return BASE_KIB + USER_KIB * users
+
+
+async def settled_kib(limit: int) -> int:
+    """Returns the traced memory once it is below limit, or after PATIENCE.
+
+    The timers of the client hold the requests of closed streams for a short time.
+    """
+    end = time.monotonic() + PATIENCE
+    while True:
+        await asyncio.sleep(0.1)
+        gc.collect()
+        kept = tracemalloc.get_traced_memory()[0] >> 10
+        if kept < limit or time.monotonic() > end:
+            return kept
+
+
 async def measure(work: Work, name: str, count: int, users: int) -> Use:
     """Runs work in count tasks at once, which are of so many users."""
     async def run(i: int) -> None:
@@ -60,11 +79,9 @@ async def measure(work: Work, name: str, count: int, users: int) -> Use:
         await tasks
         del tasks
         eventually(lambda: len(sockets() - before) <= _http.MAX_IDLE + 2)
-        await asyncio.sleep(0)
-        gc.collect()
-        kept = tracemalloc.get_traced_memory()[0]
+        kept = await settled_kib(most_kib(users))
         tracemalloc.stop()
-    return Use(most_threads, most_sockets, kept >> 10)
+    return Use(most_threads, most_sockets, kept)
 
 
 class Meeting:
@@ -97,7 +114,7 @@ class Growth(Case):
             print(f"{self.id().split('.')[-1]}: {self.count} tasks of {users} users: {use}")
             self.assertLessEqual(use.threads, 1)
             self.assertLessEqual(use.sockets, most_sockets if users == 1 else of_users)
-            self.assertLess(use.kept_kib, BASE_KIB + USER_KIB * users)
+            self.assertLess(use.kept_kib, most_kib(users))
 
     def test_calls(self) -> None:
         async def work(client: tidelock.AsyncClient, name: str) -> None:
