@@ -60,7 +60,8 @@ func (o Options) fetchAll(ctx context.Context) (files []file, answered int, err 
 	}
 	group.Wait()
 	view := o.ViewOf(ctx, nodes)
-	files = []file{inJSON("cluster.json", view.Overview()), inJSON("why.json", view.Report())}
+	overview := connect.PlainOverview(ctx, o.Options, view)
+	files = []file{inJSON("cluster.json", overview), inJSON("why.json", view.Report())}
 	for i, own := range fetched {
 		dir := directory(nodes, i)
 		if !slices.ContainsFunc(own, func(f file) bool { return f.err == nil }) {

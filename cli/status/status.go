@@ -34,7 +34,7 @@ func run(ctx context.Context, o connect.Options) error {
 		return o.Report(err, 0)
 	}
 	if o.JSON {
-		err = connect.PrintJSON(o.Out, nodes)
+		err = connect.PrintJSON(o.Out, connect.PlainNodes(ctx, o, nodes))
 	} else {
 		err = printTable(o.Out, nodes)
 	}

@@ -39,10 +39,12 @@ func Run(ctx context.Context, o connect.Options) error {
 	if err != nil {
 		return o.Report(err, 0)
 	}
-	s := o.ViewOf(ctx, nodes).Overview()
-	if o.JSON {
+	var s diagnose.Overview
+	if v := o.ViewOf(ctx, nodes); o.JSON {
+		s = connect.PlainOverview(ctx, o, v)
 		err = connect.PrintJSON(o.Out, s)
 	} else {
+		s = v.Overview()
 		err = printOverview(o.Out, s)
 	}
 	if err == nil {

@@ -20,6 +20,7 @@ import (
 // Node is the answer of one endpoint, or the error.
 type Node struct {
 	Endpoint string           `json:"endpoint"`
+	Dial     string           `json:"dial,omitempty"` // name@ip:port; only set for printing
 	Status   *core.NodeStatus `json:"status,omitempty"`
 	Error    string           `json:"error,omitempty"`
 

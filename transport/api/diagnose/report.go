@@ -55,6 +55,7 @@ type Half struct {
 type Row struct {
 	Node       core.NodeID `json:"node"` // zero: unknown
 	Endpoint   string      `json:"endpoint,omitempty"`
+	Dial       string      `json:"dial,omitempty"` // as in Node
 	Zone       string      `json:"zone,omitempty"`
 	Role       string      `json:"role"`             // as in status, or unreachable, stranger, waiting
 	Member     string      `json:"member,omitempty"` // voter, learner, joining, outgoing

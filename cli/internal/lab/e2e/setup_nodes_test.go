@@ -24,7 +24,29 @@ func deployJob(s *site) {
 	for _, member := range s.hosts {
 		h.run("raft-client cluster members").is(fmt.Sprintf(`(?m)^%d .* %s:9001`, member.id, member.name))
 	}
+	s.desk.useListedAddresses("status", ".[]", ".status.node")
+	s.desk.useListedAddresses("cluster status", ".nodes[]", ".node")
 	s.awaitNoFinding()
+}
+
+// useListedAddresses checks the rows in the JSON of a command: curl reaches each endpoint, and
+// raft-client reaches the row's node at its dial. rows and id are filters of jq.
+func (c *computer) useListedAddresses(command, rows, id string) {
+	c.site.t.Helper()
+	var listed []struct {
+		Node           core.NodeID
+		Endpoint, Dial string
+	}
+	c.run("raft-client %s --output json | jq '[%s | {node: %s, endpoint, dial}]'", command, rows, id).
+		decode(&listed)
+	if len(listed) != len(c.site.hosts) {
+		c.site.t.Errorf("%s: got %v, want a row for each host", command, listed)
+	}
+	for _, row := range listed {
+		c.run("curl -fsS --cacert certs/ca.pem https://%s/readyz", row.Endpoint).ok()
+		c.run("RAFT_TOKEN=$TOKEN raft-client status --output json --tls.ca certs/ca.pem --endpoints %s"+
+			" | jq '.[0].status.node'", row.Dial).is(fmt.Sprintf(`^%d\n$`, row.Node))
+	}
 }
 
 // relativePathsJob uses a file that names the certificates beside it, from another directory.
