@@ -133,7 +133,9 @@ func (o *operator) setReplicas() bool {
 		return false
 	}
 	o.change("change the replicas of", name)
-	o.run("machine set --wait 2s", name, "--replicas", whole.Pick(w, counts...))
+	n := whole.Pick(w, counts...)
+	w.Round.Resizes = append(w.Round.Resizes, whole.Resize{Machine: name, Replicas: n})
+	o.run("machine set --wait 2s", name, "--replicas", n)
 	return true
 }
 

@@ -2,11 +2,13 @@ package loads
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/faults"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
@@ -79,18 +81,44 @@ func (l *signUpsLoad) begin(w *whole.World) *rules.Tenant {
 	w.Unsettle("sign a tenant up")
 	t, err := l.backend.Begin()
 	w.Note("  %s: %.300v", t.Name, err)
+	want := l.templateReplicas(w)
 	w.AfterHeal(func() {
+		if err != nil { // the machine may have been created at any time since
+			want = l.templateReplicas(w)
+		}
 		w.Check(l.backend.End(t))
-		w.Await("give "+t.Name+" its last replica", func() error { // it may begin without
-			if got := w.Rest().Find(t.Name, directory.Ready).Replicas; len(got) != l.template.Replicas {
-				return fmt.Errorf("it is on %v, want %d replicas", got, l.template.Replicas)
-			}
-			return nil
-		})
+		l.awaitReplicas(w, t.Name, want)
 		g, _ := w.Replica(awaitLeader(w, t.Name), t.Name)
 		l.judge.Holds("size limits", g.MaxSize == l.template.MaxSize,
 			"machine %s has the size limit %d, want %d", t.Name, g.MaxSize, l.template.MaxSize)
 		w.Replicas[t.Name] = l.template.Replicas
 	})
 	return t
+}
+
+// templateReplicas returns each number of replicas that the template may have had in this round.
+func (l *signUpsLoad) templateReplicas(w *whole.World) []int {
+	counts := []int{l.template.Replicas}
+	for _, r := range w.Round.Resizes {
+		if r.Machine == l.template.Name {
+			counts = append(counts, r.Replicas)
+		}
+	}
+	return counts
+}
+
+// awaitReplicas waits until a tenant has one of the wanted numbers of replicas. A tenant does not
+// follow later changes of its template, so it then gets the number that the template has at rest.
+func (l *signUpsLoad) awaitReplicas(w *whole.World, name string, want []int) {
+	var got []core.NodeID
+	w.Await("give "+name+" its last replica", func() error { // it may begin without
+		if got = w.Rest().Find(name, directory.Ready).Replicas; !slices.Contains(want, len(got)) {
+			return fmt.Errorf("it is on %v, want a number of replicas in %v", got, want)
+		}
+		return nil
+	})
+	if len(got) != l.template.Replicas {
+		w.Must("machine set --wait 2s", name, "--replicas", l.template.Replicas)
+		w.Rest()
+	}
 }

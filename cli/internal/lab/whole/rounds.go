@@ -11,10 +11,17 @@ import (
 // A seed ends after maxRounds rounds, or with the first that ends after roundsTime.
 const maxRounds, roundsTime = 6, 30 * time.Second
 
-// Round says which parts strike in a round.
+// Round says which parts strike in a round, and what they change until its end.
 type Round struct {
 	Struck   []string // the parts whose strikes have begun
 	Admitted []string // if not nil, only these parts may still strike
+	Resizes  []Resize // in the order in which they were asked for
+}
+
+// Resize is a number of replicas that an operator has asked for. The command may have failed.
+type Resize struct {
+	Machine  string
+	Replicas int
 }
 
 // round lets up to four strikes overlap, and undoes them. They last either so long that all rules
