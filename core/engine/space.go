@@ -28,6 +28,8 @@ type DiskUse struct {
 
 	// Uncounted are the voters that answer this leader from a disk without a vote.
 	Uncounted []core.NodeID
+	// Commit is the newest entry that it knows to be committed.
+	Commit core.Index
 }
 
 // Relief says what a replica is to do for a disk that fills up. IsShort and Bar hold until the next
@@ -60,7 +62,7 @@ func (e *Engine) DiskUses() []DiskUse {
 		uses[i] = DiskUse{
 			g.id, g.snapshotSize, g.logBytes(), g.raft.Leader(), g.members().Members, s.Applied, s.Last,
 			g.relief.hasFailed, 0, 0, g.raft.Snapshot().Index, g.members().FeatureLevel(), g.brake.isOn,
-			uncounted(&s),
+			uncounted(&s), s.Commit,
 		}
 	}
 	return uses

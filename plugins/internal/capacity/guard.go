@@ -130,11 +130,10 @@ func (g *Guard) updateReplicas(measured []Replica) {
 	g.replicas = make([]*replica, len(measured))
 	for i := range measured {
 		m := &measured[i]
-		r := g.byGroup[m.Group]
+		r, f := g.byGroup[m.Group], g.followerOf(m.Group)
 		if r == nil {
-			r = newReplica(m, g.round)
+			r, f.behindTo = newReplica(m, g.round), max(f.behindTo, m.Commit)
 		}
-		f := g.followerOf(m.Group)
 		r.update(m, g.id, f.behindTo, g.round)
 		g.replicas[i], byGroup[m.Group], followers[m.Group] = r, r, f
 		if m.IsBraked && g.lackOf(f) != core.StalledDisk {

@@ -16,7 +16,7 @@ type follower struct {
 	contact    contact
 	lack       string // what the last message without room has lacked; see core.GroupStatus.Stalled
 	declinedAt int
-	behindTo   core.Index // the newest entry that was committed well before it got here
+	behindTo   core.Index // the newest entry that was committed before the replica could follow
 }
 
 func (g *Guard) followerOf(id core.GroupID) *follower {
@@ -139,11 +139,12 @@ func (g *Guard) noteContact(f *follower, m *core.Message, now core.Instant) {
 	if wasAway && !hasPlenty {
 		f.shut().reset()
 	}
+	mayLag := wasAway || f.contact.backAt == now || f.gate != nil
 	endsBeforeCommit := len(m.Entries) > 0 && m.Entries[len(m.Entries)-1].Index < m.Commit
 	if m.Kind == core.MsgSnapshotChunk {
 		f.behindTo = m.Snapshot.Index
-	} else if wasAway || endsBeforeCommit {
-		f.behindTo = m.Commit
+	} else if mayLag || endsBeforeCommit {
+		f.behindTo = max(f.behindTo, m.Commit)
 	}
 }
 

@@ -12,23 +12,31 @@ type report struct {
 	node
 	rounds int
 
-	// These outlast a report.
-	stored        int64 // the sum of replica.grown, for the replicas whose entries the node takes
-	stores, shown trend // of stored, and of memory.used
+	// These outlast a report. The sums are of replica.grown, for the replicas whose entries the node
+	// takes: late of those that were behind, and stored of the others.
+	stored, late         int64
+	stores, lates, shown trend // of these, and of memory.used
 }
 
 // catchUp begins a round, and sets caughtUp: it adds the recent growth that no report has shown.
+// Late growth is not added, because the node may have had it for long. But the node may also have
+// been behind, so its reports show the recent growth only by what they show beyond the late one.
 func (r *report) catchUp(replicas []*replica) {
 	if r.memory == nil {
 		return
 	}
 	for _, own := range replicas {
 		isMember := slices.ContainsFunc(own.Members, func(m core.Member) bool { return m.ID == r.id })
-		if isMember && !r.claims[own.Group] {
+		switch {
+		case !isMember || r.claims[own.Group]:
+		case own.wasBehind:
+			r.late += own.grown
+		default:
 			r.stored += own.grown
 		}
 	}
-	unseen := max(r.stores.grownTo(r.stored)-r.shown.grownTo(r.memory.used), 0)
+	seen := max(r.shown.grownTo(r.memory.used)-r.lates.grownTo(r.late), 0)
+	unseen := max(r.stores.grownTo(r.stored)-seen, 0)
 	r.caughtUp = *r.memory
 	r.caughtUp.used += unseen
 	r.caughtUp.peak += unseen

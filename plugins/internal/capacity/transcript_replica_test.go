@@ -129,6 +129,7 @@ func (r *replica) use() engine.DiskUse {
 		Members: r.members(), Applied: core.Index(r.applied), Last: core.Index(r.last()),
 		HasFailed: r.hasFailed, KeyBytes: r.keys, ReplyBytes: r.replies,
 		SnapshotIndex: core.Index(r.saved), Level: levels[r.version], IsBraked: r.isBraked,
+		Commit: core.Index(min(max(r.known, r.applied), r.last())),
 	}
 }
 
