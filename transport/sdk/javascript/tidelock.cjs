@@ -3639,11 +3639,15 @@ var Hub = class {
   }
   attach(s, token) {
     const owner = isBrowser ? loginOf(token) : token;
-    const isNamed = !isBrowser && !s.machine.isOwn && this.namingNodes().length > 0;
+    const mayStay = s.node && !s.node.isDown && this.nodes.all.includes(s.node);
+    if (s.kind === "watch_keys" && !mayStay)
+      s.node = this.nodes.of(s.machine);
+    const isNamed = !isBrowser && !s.machine.isOwn && this.mayName(s.node);
     const group = isNamed ? this.findNamed(s, owner) : this.find(s, owner);
     if (group.machine?.name !== s.machine.name)
       group.machine = void 0;
     this.groups.add(group);
+    group.node ?? (group.node = s.node);
     group.token = token;
     group.members.set(s, owner);
     group.length += s.length;
@@ -3676,11 +3680,11 @@ var Hub = class {
   }
   /** Returns a group with room. It prefers one of the owner, as quotas count connections. */
   find(s, owner) {
-    const node = this.nodes.of(s.machine);
+    const node = s.node ?? this.nodes.of(s.machine);
     if (node.isOld)
       return newGroup(s.machine, true);
     const mayMix = !isBrowser && node.mayMix && owner !== s.refused;
-    const groups = [...this.groups].filter((g) => g.machine?.name === s.machine.name || isBrowser && this.namingNodes().length > 0);
+    const groups = [...this.groups].filter((g) => (g.node ?? node) === node && (g.machine?.name === s.machine.name || isBrowser && this.mayName(g.node ?? s.node)));
     const fits = (g) => hasRoom2(g, s.length, [owner], mayMix);
     const own = groups.find((g) => hasOwner(g, owner) && fits(g));
     if (own)
@@ -3689,6 +3693,10 @@ var Hub = class {
     if (other)
       this.groups.delete(other);
     return other ?? newGroup(s.machine, false);
+  }
+  /** Reports whether a node, by default any, takes a named group. */
+  mayName(node) {
+    return node?.mayName ?? this.namingNodes().length > 0;
   }
   namingNodes() {
     return this.nodes.usable().filter((node) => node.mayName);
@@ -3699,7 +3707,7 @@ var Hub = class {
     const filled = Math.floor(sizeOf(groups) / MAX_NAMED_STREAMS);
     const isShort = groups.length >= Math.max(NAMED_GROUPS, filled + SMALL_GROUPS);
     const mayMix = owner !== s.refused && this.namingNodes().every((node) => node.mayMix);
-    const fits = (g) => hasRoom2(g, s.length, [owner], mayMix);
+    const fits = (g) => g.node === s.node && hasRoom2(g, s.length, [owner], mayMix);
     const due = groups.find((g) => !g.connection && (isShort || hasOwner(g, owner)) && fits(g));
     if (due)
       return due;
@@ -3739,6 +3747,8 @@ var Hub = class {
   }
   /** A named group avoids the nodes at which its streams have failed, and then busy ones. */
   nodeFor(group) {
+    if (group.node)
+      return group.node;
     if (group.machine)
       return this.nodes.of(group.machine);
     const naming = this.namingNodes();
@@ -3752,6 +3762,7 @@ var Hub = class {
   /** Lets the next attempt of a stream go to another node. */
   leave(node, s, problem) {
     this.nodes.leave(node, s.machine, problem);
+    s.node = void 0;
     if (s.failedAt.add(node).size < this.nodes.all.length)
       return;
     s.failedAt.clear();

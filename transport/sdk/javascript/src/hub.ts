@@ -4,6 +4,9 @@
 // streams of the client's own machine fill one group after another. Those of other machines are in
 // named groups, whose lines name their machines. These are merged only when connections run out.
 // A page has few connections, so there all streams join one group.
+//
+// A node keeps changes of keys only from the first request for them. So a watch of keys stays at
+// the node that has given it its position, until it fails there.
 
 import { type ErrorLine, type Problem, lost, problemIn, problemOf } from "./answers.js";
 import { type Machine, stamp } from "./machines.js";
@@ -51,6 +54,8 @@ export class Subscription {
   lostFrom: number | undefined;
   /** The nodes at which it has failed since it was last served. */
   readonly failedAt = new Set<Node>();
+  /** Only a watch of keys has one. */
+  node: Node | undefined;
   wake = (): void => undefined;
   readonly length: number;
   private unread: Message[] = [];
@@ -136,6 +141,8 @@ interface Group {
   token: string;
   /** That of all members. Undefined: it is named. */
   machine: Machine | undefined;
+  /** That of its watches of keys. */
+  node?: Node;
   /** See Hub.merge. */
   credit: number;
   /** Its node is of version 0.5. */
@@ -184,10 +191,13 @@ export class Hub {
 
   attach(s: Subscription, token: string): void {
     const owner = isBrowser ? loginOf(token) : token;
-    const isNamed = !isBrowser && !s.machine.isOwn && this.namingNodes().length > 0;
+    const mayStay = s.node && !s.node.isDown && this.nodes.all.includes(s.node);
+    if (s.kind === "watch_keys" && !mayStay) s.node = this.nodes.of(s.machine);
+    const isNamed = !isBrowser && !s.machine.isOwn && this.mayName(s.node);
     const group = isNamed ? this.findNamed(s, owner) : this.find(s, owner);
     if (group.machine?.name !== s.machine.name) group.machine = undefined;
     this.groups.add(group);
+    group.node ??= s.node;
     group.token = token;
     group.members.set(s, owner);
     group.length += s.length;
@@ -219,17 +229,22 @@ export class Hub {
 
   /** Returns a group with room. It prefers one of the owner, as quotas count connections. */
   private find(s: Subscription, owner: string): Group {
-    const node = this.nodes.of(s.machine);
+    const node = s.node ?? this.nodes.of(s.machine);
     if (node.isOld) return newGroup(s.machine, true);
     const mayMix = !isBrowser && node.mayMix && owner !== s.refused;
-    const groups = [...this.groups].filter((g) =>
-      g.machine?.name === s.machine.name || (isBrowser && this.namingNodes().length > 0));
+    const groups = [...this.groups].filter((g) => (g.node ?? node) === node &&
+      (g.machine?.name === s.machine.name || (isBrowser && this.mayName(g.node ?? s.node))));
     const fits = (g: Group): boolean => hasRoom(g, s.length, [owner], mayMix);
     const own = groups.find((g) => hasOwner(g, owner) && fits(g));
     if (own) return own;
     const other = mayMix && groups.length >= UNMIXED_GROUPS ? groups.find(fits) : undefined;
     if (other) this.groups.delete(other); // attach adds it at the end, so the groups take turns
     return other ?? newGroup(s.machine, false);
+  }
+
+  /** Reports whether a node, by default any, takes a named group. */
+  private mayName(node: Node | undefined): boolean {
+    return node?.mayName ?? this.namingNodes().length > 0;
   }
 
   private namingNodes(): Node[] {
@@ -242,7 +257,7 @@ export class Hub {
     const filled = Math.floor(sizeOf(groups) / MAX_NAMED_STREAMS);
     const isShort = groups.length >= Math.max(NAMED_GROUPS, filled + SMALL_GROUPS);
     const mayMix = owner !== s.refused && this.namingNodes().every((node) => node.mayMix);
-    const fits = (g: Group): boolean => hasRoom(g, s.length, [owner], mayMix);
+    const fits = (g: Group): boolean => g.node === s.node && hasRoom(g, s.length, [owner], mayMix);
     const due = groups.find((g) => !g.connection && (isShort || hasOwner(g, owner)) && fits(g));
     if (due) return due;
     return isShort ? this.merge(groups.filter(fits), s, owner, mayMix) : newGroup(undefined, false);
@@ -283,6 +298,7 @@ export class Hub {
 
   /** A named group avoids the nodes at which its streams have failed, and then busy ones. */
   private nodeFor(group: Group): Node {
+    if (group.node) return group.node;
     if (group.machine) return this.nodes.of(group.machine);
     const naming = this.namingNodes();
     const ranked = (naming.length > 0 ? naming : this.nodes.usable()).map((node) => ({
@@ -297,6 +313,7 @@ export class Hub {
   /** Lets the next attempt of a stream go to another node. */
   private leave(node: Node, s: Subscription, problem: Problem): void {
     this.nodes.leave(node, s.machine, problem);
+    s.node = undefined;
     if (s.failedAt.add(node).size < this.nodes.all.length) return;
     s.failedAt.clear();
     s.failedAt.add(node);

@@ -11,6 +11,7 @@ export class Cluster {
     // An old node is of version 0.6.
     this.nodes = [0, 1, 2].map(() =>
       ({ isDead: false, isOld: false, called: new Set(), streams: 0, unanswered: 0 }));
+    this.watched = new Map(); // the nodes that were asked for the changes of keys of each machine
     this.urls = this.nodes.map((_, i) => `http://node${i}.invalid`);
     this.created = new Map(); // the id and the key of each
     this.bodies = []; // of the requests about machines
@@ -73,6 +74,7 @@ export class Cluster {
       if (node.isOld && line.machine) return { ...end, error: "malformed", status: 400, message };
       this.runs.push(machine);
       node.streams++;
+      if ("watch_keys" in line) this.watched.set(machine, new Set(this.watched.get(machine)).add(node));
       if (this.leaderless.has(machine)) return end;
       const isNews = line.follow && !line.from;
       return { stream, id: "1.1", ...(isNews ? { value: machine } : { event: "alive" }) };

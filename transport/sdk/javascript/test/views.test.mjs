@@ -7,6 +7,7 @@ import test from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { inspect, promisify } from "node:util";
 import { Client } from "tidelock";
+import { onMockClock, sleep } from "./mock-clock.mjs";
 import { Cluster } from "./mock-nodes.mjs";
 
 const names = Array.from({ length: 1000 }, (_, i) => `tenant-${i}`);
@@ -42,6 +43,39 @@ async function run(before, source) {
   const words = ["--expose-gc", "--no-warnings", "--input-type=module", "--eval", program];
   return (await promisify(execFile)(process.execPath, words, { timeout: 60000 })).stdout.trim();
 }
+
+/** Connects a stream that has no item. */
+const readNothing = (stream) => assert.rejects(stream.next({ timeout: 3 }), { name: "TimeoutError" });
+
+test("watches of keys stay at their nodes, on few connections", onMockClock(async (t) => {
+  const [{ client, cluster }, streams] = [connect(t), []];
+  for (const name of names.slice(0, 40)) {
+    streams.push(client.on(name).watchKeys(""));
+    await client.on(name).call("f");
+  }
+  await sleep(5); // a watch without a reader keeps only its position
+  for (const stream of streams) await readNothing(stream);
+  assert.deepEqual([...cluster.watched.values()].map(({ size }) => size), streams.map(() => 1));
+  assert.ok(cluster.open < 12, `${cluster.open} connections`);
+  await client.close();
+}));
+
+test("a watch of keys stays when calls move, and leaves a node that fails", onMockClock(async (t) => {
+  const { client, cluster } = connect(t);
+  const changes = client.watchKeys("");
+  await client.call("f");
+  await sleep(5);
+  const { nodes } = client.dispatcher;
+  nodes.leave(nodes.of(client.machine), client.machine, { error: "busy" });
+  await readNothing(changes);
+  assert.equal(cluster.watched.get("default").size, 1);
+  const later = client.watchKeys("");
+  await sleep(5);
+  cluster.nodes[1].isDead = true;
+  await readNothing(later);
+  assert.ok(later.online);
+  await client.close();
+}));
 
 test("a bad name is refused at once", async (t) => {
   const { client, cluster } = connect(t);

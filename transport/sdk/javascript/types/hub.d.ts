@@ -31,6 +31,8 @@ export declare class Subscription {
     lostFrom: number | undefined;
     /** The nodes at which it has failed since it was last served. */
     readonly failedAt: Set<Node>;
+    /** Only a watch of keys has one. */
+    node: Node | undefined;
     wake: () => void;
     readonly length: number;
     private unread;
@@ -56,6 +58,8 @@ interface Group {
     token: string;
     /** That of all members. Undefined: it is named. */
     machine: Machine | undefined;
+    /** That of its watches of keys. */
+    node?: Node;
     /** See Hub.merge. */
     credit: number;
     /** Its node is of version 0.5. */
@@ -101,6 +105,8 @@ export declare class Hub {
     detach(s: Subscription, problem?: Problem): void;
     /** Returns a group with room. It prefers one of the owner, as quotas count connections. */
     private find;
+    /** Reports whether a node, by default any, takes a named group. */
+    private mayName;
     private namingNodes;
     /** Returns a named group that is about to connect. A new one may take over others. */
     private findNamed;

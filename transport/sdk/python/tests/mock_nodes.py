@@ -45,6 +45,7 @@ class Node(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), _Handler)
         self.cluster, self.is_dead, self.is_old = cluster, False, False  # old: of version 0.6
         self.called: Set[str] = set()
+        self.watched: Set[str] = set()  # the machines whose changes of keys it was asked for
         self.streams = self.unanswered = 0
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
@@ -132,11 +133,13 @@ class _Handler(http.server.BaseHTTPRequestHandler):
                          "message": 'a line with follow cannot have "machine", but args'}
             elif machine in node.cluster.leaderless:
                 event = {"event": "end", "error": "unavailable", "status": 503}
-            elif "from" in line:
+            elif "from" in line or "watch_keys" in line:
                 event = {"id": "1.1", "event": "alive"}
             with node.cluster.lock:
                 node.cluster.runs[machine] += 1
                 node.streams += 1
+                if "watch_keys" in line:
+                    node.watched.add(machine)
             events.append(f"data: {json.dumps({'stream': i, **event})}\n\n")
         self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n"
                          + "".join(events).encode())

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import uuid
 
 import tidelock
 from support import PATIENCE, TOKENS, Case
@@ -57,6 +58,35 @@ class Views(Case):
 
 
 class Changes(Case):
+    def new_machine(self) -> str:
+        """Returns one of which no node keeps the changes of keys yet."""
+        name = f"m{uuid.uuid4().hex}"
+        self.connect(*URLS, token=TOKENS["root"]).create_machine(name, like=MACHINES[0])
+        return name
+
+    def test_a_watch_of_keys_has_the_next_change_whichever_node_leads(self) -> None:
+        async def watch(machine: str) -> object:
+            async with tidelock.AsyncClient(URLS, token=TOKENS["root"], machine=machine) as client:
+                for _ in range(10):  # the client finds the leader
+                    await client.call("add", ["earlier"])
+                changes = client.watch_keys("n")
+                await client.call("add", ["n"])
+                return await changes.next(PATIENCE)
+
+        for _ in range(3):
+            self.assertIsInstance(asyncio.run(watch(self.new_machine())), tidelock.Change)
+
+    def test_so_have_those_of_views_beside_later_watches_of_events(self) -> None:
+        client = self.connect(*URLS, token=TOKENS["root"])
+        views = [client.on(self.new_machine()) for _ in range(4)]
+        changes = tidelock.StreamSet({view: view.watch_keys("n") for view in views})
+        for view in views:
+            events = view.watch("n")
+            view.call("add", ["n"])
+            self.assertIsInstance(events.next(PATIENCE), tidelock.Event)
+        for _ in views:
+            self.assertIsInstance(changes.next(PATIENCE)[1], tidelock.Change)
+
     def test_a_machine_is_created_and_dropped_again_and_again(self) -> None:
         client, name = self.connect(*URLS, token=TOKENS["root"]), f"m{self.name}"
         view = client.on(name)

@@ -39,6 +39,38 @@ class Mocked(Case):
         return error
 
 
+class WatchesOfKeys(Mocked):
+    def connect_stream(self, stream: "tidelock.Stream[Any]") -> None:
+        def is_online() -> bool:
+            self.assertRaises(TimeoutError, stream.next, 0.01)
+            return stream.online
+
+        eventually(is_online)
+
+    def test_stay_at_their_nodes_on_few_connections(self) -> None:
+        names, streams = NAMES[:40], []
+        for i, name in enumerate(names):
+            streams.append(self.client.on(name).watch_keys(""))
+            if i % 2:
+                self.client.on(name).call("f")
+            self.connect_stream(streams[-1])
+        self.assertEqual(sorted(m for node in self.cluster.nodes for m in node.watched),
+                         sorted(names))
+        self.assertLess(len(self.client._engine().hub._groups), 12)
+
+    def test_stay_when_calls_move_and_leave_a_node_that_fails(self) -> None:
+        first, second, _ = self.cluster.nodes
+        engine, changes = self.client._engine(), self.client.watch_keys("")
+        self.client.call("f")
+        engine.nodes.leave(engine.nodes.current, engine.machines.own)
+        self.connect_stream(changes)
+        self.assertEqual((first.watched, second.watched), ({"default"}, set()))
+        changes = self.client.watch_keys("")
+        self.client.call("f")
+        second.is_dead = True
+        self.connect_stream(changes)
+
+
 class Views(Mocked):
     def test_a_bad_name_is_refused_at_once(self) -> None:
         for name in "", "..", "a/b", "a?b", "a%2fb", "A", "7", "a\n", "é", "a" * 64:

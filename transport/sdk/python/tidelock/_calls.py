@@ -171,14 +171,16 @@ class Calls:
     async def _place_watches(self, command: Call) -> None:
         """Gives a position to the watches that have none, so that they see a command's events.
 
-        One position serves all. If none is to be had although the cluster answers, as for lack of
+        The position of a watch of keys serves all. That of another serves no watch of keys, as its
+        node may keep no changes. If none is to be had although the cluster answers, as for lack of
         a right or behind a proxy that blocks streams, the command goes ahead, and the watches begin
         with Lost.
         """
         machine = command.machine
         watches = list(machine.unplaced.copy())
         for n in range(MAX_LOCATIONS):
-            if not any(s in machine.unplaced for s in watches):
+            watches = [s for s in watches if s in machine.unplaced]
+            if not watches:
                 return
             s = watches[-1 - n % len(watches)]  # the newest is most likely the caller's own
             call = _part_of(command, Call(machine, "locate", s.kind, b"", {s.kind: s.name}))
@@ -187,11 +189,10 @@ class Calls:
             call.deadline = now + min(share, 2 * (self._settings.attempt + 1))
             answer = await self._repeat(call)
             if isinstance(answer, Result):
-                self._hub.place(watches, answer.value)
-                return
-            if answer.code == "user_changed":
+                self._hub.place([w for w in watches if w.kind in ("watch", s.kind)], *answer.value)
+            elif answer.code == "user_changed":
                 raise _error(command, answer)
-            if answer.is_outage():
+            elif answer.is_outage():
                 await self._await_cluster(command)
         self._hub.overtake(watches, machine.index + 1)
 

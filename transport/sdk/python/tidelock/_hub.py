@@ -3,6 +3,9 @@
 A request has a fixed set of streams, so one that joins makes the node run the others again. The
 streams of the client's own machine fill one group after another. Those of other machines are in
 named groups, whose lines name their machines. These are merged only when connections run out.
+
+A node keeps changes of keys only from the first request for them. So a watch of keys stays at the
+node that has given it its position, until it fails there.
 """
 
 import collections
@@ -45,7 +48,8 @@ class Subscription:
     def __init__(self, machine: Machine, kind: str, name: str, args: Optional[bytes],
                  options: Dict[str, Any], after: Optional[str]) -> None:
         self.machine = machine
-        self.failed_at: Set[Node] = set()  # since it was last served, in a named group
+        self.failed_at: Set[Node] = set()  # since it was last served
+        self.node: Optional[Node] = None  # only a watch of keys has one
         self.kind, self.name = kind, name  # kind: follow, watch or watch_keys
         self.args, self.options, self.after = args, options, after
         self.token: Optional[Secret] = None  # the last one of its user; None: not known yet
@@ -77,6 +81,7 @@ class _Group:
 
     def __init__(self, machine: Optional[Machine], is_single: bool) -> None:
         self.machine = machine  # None: it is named
+        self.node: Optional[Node] = None  # that of its watches of keys
         self.credit = 0  # see Hub._merge
         self.is_single = is_single  # for a node of version 0.5
         self.members: Dict[Subscription, Secret] = {}  # with their tokens
@@ -130,11 +135,14 @@ class Hub:
             if self.is_closed:
                 s.problem = outcomes.cancelled(False)
                 return
-            if not s.machine.is_own and self._naming_nodes():
+            if s.kind == "watch_keys" and (not s.node or s.node.is_down or s.node.is_gone):
+                s.node = self._nodes.of(s.machine)
+            if not s.machine.is_own and (s.node.may_name() if s.node else self._naming_nodes()):
                 group = self._find_named(s, token)
             else:
-                node = self._nodes.of(s.machine)
+                node = s.node or self._nodes.of(s.machine)
                 group = self._find(s, token, node) or _Group(s.machine, node.is_old())
+            group.node = group.node or s.node
             self._groups[group] = None
             group.members[s], s.group, s.is_served = token, group, False
             group.size += s.size
@@ -170,12 +178,12 @@ class Hub:
             problem, s.problem = s.problem, None
             return problem
 
-    def place(self, watches: Iterable[Subscription], position: str) -> None:
-        """Lets the watches that still have no position begin at one."""
+    def place(self, watches: Iterable[Subscription], position: str, node: Node) -> None:
+        """Lets the watches that still have no position begin at one that a node has given."""
         with self._lock:
             for s in watches:
                 if s.after is None:
-                    s.after = position
+                    s.after, s.node = position, node if s.kind == "watch_keys" else None
                     self._detach(s, None)  # its request may reach a node after the next command
                 s.machine.unplaced.pop(s, None)
 
@@ -206,7 +214,8 @@ class Hub:
         if node.is_old():
             return None
         may_mix = node.may_mix() and token != s.refused
-        groups = [group for group in self._groups if group.machine is s.machine]
+        groups = [group for group in self._groups
+                  if group.machine is s.machine and group.node in (None, node)]
         for group in groups:
             if token in group.members.values() and group.has_room(s.size, [token], may_mix):
                 return group
@@ -224,6 +233,7 @@ class Hub:
         groups = [group for group in self._groups if group.machine is None]
         filled = sum(len(group.members) for group in groups) // MAX_NAMED_STREAMS
         is_short = len(groups) >= max(NAMED_GROUPS, filled + SMALL_GROUPS)
+        groups = [group for group in groups if group.node is s.node]
         may_mix = token != s.refused and all(node.may_mix() for node in self._naming_nodes())
         for group in groups:
             if group.connection is None and (is_short or token in group.members.values()):
@@ -265,6 +275,8 @@ class Hub:
 
     def _node_for(self, group: _Group) -> Node:
         """A named group avoids the nodes at which its streams have failed, and then busy ones."""
+        if group.node:
+            return group.node
         if group.machine:
             return self._nodes.of(group.machine)
 
@@ -280,6 +292,7 @@ class Hub:
     def _leave(self, node: Node, s: Subscription) -> None:
         """Lets the next attempt of a stream go to another node."""
         self._nodes.leave(node, s.machine)
+        s.node = None
         s.failed_at.add(node)
         if s.failed_at.issuperset(self._nodes.all):
             s.failed_at = {node}
@@ -434,7 +447,7 @@ class Hub:
             self._nodes.note(c.node, problem, c.group.machine)
             c.group.connection = None
             for s, token in list(c.group.members.items()):
-                if not c.group.machine and problem.blames_node():
+                if problem.blames_node():
                     self._leave(c.node, s)
                 # The failure says nothing about another token that has joined since.
                 self._detach(s, problem if token == c.token or s in c.members else None)

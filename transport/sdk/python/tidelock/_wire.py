@@ -58,7 +58,8 @@ class Call(Fate):
         self.is_command = kind == "command" or kind == "manage" and name != "GET"
         self.machine, self.kind, self.name, self.args = machine, kind, name, args
         self.options = options  # further members of its line
-        self.is_local = options.get("read") in ("stale", "bounded")  # it needs no leader
+        # It does not follow the leader.
+        self.is_local = kind == "locate" or options.get("read") in ("stale", "bounded")
         self.history = machine.history_of(options["at_least"]) if "at_least" in options else None
         self._head = _opening(kind, checked_name(name))
         self.caller = Caller()
@@ -198,7 +199,7 @@ class Exchange:
         return None
 
     async def locate(self, board: Board, deliver: Deliver, is_single: bool) -> Optional[Problem]:
-        """Begins watches, and ends them when each has had its first id."""
+        """Begins watches, delivers the first id of each with the node, and ends them."""
         with self._link() as link:
             await link.connect()
             calls = board()
@@ -218,8 +219,8 @@ class Exchange:
                 for fields in events.add(part):
                     message = message_of(fields, request, is_single)
                     unheard.discard(message["stream"])
-                    deliver([(message["stream"], Result(message["id"], 0) if "id" in message
-                              else outcomes.of_line(message))])
+                    deliver([(message["stream"], Result((message["id"], self.node), 0)
+                              if "id" in message else outcomes.of_line(message))])
         return None
 
     @property
