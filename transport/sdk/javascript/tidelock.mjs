@@ -1035,6 +1035,426 @@ function checkedSeconds(name, given) {
   return seconds;
 }
 
+// src/lanes.ts
+var MAX_BATCH_CALLS = 1024;
+var MAX_BATCH_LENGTH = 320 << 10;
+var CALL_LENGTH = 100;
+var EAGER_FLIGHTS = 2;
+var MAX_BATCH_FLIGHTS = 16;
+var FEW_WAITS = 64;
+var MERGE_FACTOR = 8;
+var SLOW_SECONDS = 0.05;
+var Attempt = class {
+  // V8 would allocate an object literal in the old generation, where it keeps its dead call alive.
+  constructor(call, token, limit, resolve) {
+    this.call = call;
+    this.token = token;
+    this.limit = limit;
+    this.resolve = resolve;
+    this.lane = void 0;
+    /** The start of its time behind other calls for which the deadline has not been extended. */
+    this.queuedAt = 0;
+    this.isAnswered = false;
+    /** A request for the call itself has begun. */
+    this.isSent = false;
+    this.flight = void 0;
+  }
+};
+var Flight = class {
+  /** after is the number of the command that its first must follow, in their session; 0: none. */
+  constructor(attempts, token, after = 0) {
+    this.attempts = attempts;
+    this.token = token;
+    this.after = after;
+    this.began = now();
+    this.limit = new AbortController();
+    /** The caller of an attempt has left, so the response may go on after all have their answers. */
+    this.isAbandoned = false;
+    /** The time of the last answer to a call of this flight, or of an earlier one of its lane. */
+    this.answeredAt = 0;
+    for (const attempt of attempts)
+      attempt.flight = this;
+  }
+  get unanswered() {
+    return this.attempts.filter((attempt) => !attempt.isAnswered);
+  }
+};
+function extendDeadline(attempt, { answeredAt }) {
+  if (answeredAt <= attempt.queuedAt)
+    return;
+  attempt.limit.extend(answeredAt - attempt.queuedAt);
+  attempt.queuedAt = answeredAt;
+}
+var Batch = class {
+  constructor(most = MAX_BATCH_CALLS) {
+    this.most = most;
+    this.attempts = [];
+    this.length = 0;
+  }
+  /** Adds an attempt if there is room for it. */
+  add(attempt) {
+    const { call } = attempt;
+    const length = call.name.length + call.args.length + (call.key?.length ?? 0) + CALL_LENGTH;
+    const halvings = Math.max(0, call.timesEarly - 1);
+    const most = Math.min(this.most, call.maxBatch, MAX_BATCH_CALLS / 2 ** halvings);
+    const count2 = this.attempts.length;
+    if (count2 > 0 && (count2 >= most || this.length + length > MAX_BATCH_LENGTH))
+      return false;
+    this.attempts.push(attempt);
+    this.length += length;
+    this.most = most;
+    return true;
+  }
+  flight(after = 0) {
+    const first = this.attempts[0];
+    return first && new Flight(this.attempts, first.token, after);
+  }
+};
+var Lane = class {
+  /** Its flights count for the account, which is by default the name of its machine. */
+  constructor(name, machine, account = machine.name) {
+    this.name = name;
+    this.machine = machine;
+    this.account = account;
+    this.flights = /* @__PURE__ */ new Set();
+    /** Its node has no batches. */
+    this.isSingle = false;
+    /** Its requests last until something happens, so no other waits for them. */
+    this.isWaiting = false;
+    this.isDue = false;
+    this.isDueLate = false;
+    /** The time of the last answer to a call that its queue has waited for. */
+    this.answeredAt = 0;
+  }
+  /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
+  hasSlot() {
+    if (this.flights.size < EAGER_FLIGHTS)
+      return true;
+    return this.flights.size < MAX_BATCH_FLIGHTS && this.youngFlights() < EAGER_FLIGHTS;
+  }
+  youngFlights() {
+    const slow = now() - SLOW_SECONDS;
+    return [...this.flights].filter((flight) => flight.began > slow).length;
+  }
+};
+var Queue = class extends Lane {
+  constructor() {
+    super(...arguments);
+    this.queue = [];
+  }
+  get isEmpty() {
+    return this.queue.length === 0;
+  }
+  add(attempt) {
+    this.queue.push(attempt);
+  }
+  take() {
+    const batch = new Batch(this.isSingle ? 1 : MAX_BATCH_CALLS);
+    let taken = 0;
+    for (const attempt of this.queue) {
+      if (!attempt.isAnswered && !batch.add(attempt))
+        break;
+      taken++;
+    }
+    this.queue.splice(0, taken);
+    return batch.flight();
+  }
+};
+var Singles = class extends Queue {
+  constructor(name, machine, isWaiting, account) {
+    super(name, machine, account);
+    this.isWaiting = isWaiting;
+    this.isSingle = true;
+  }
+  hasSlot() {
+    return true;
+  }
+};
+var Waits = class extends Queue {
+  constructor() {
+    super(...arguments);
+    this.isWaiting = true;
+  }
+  hasSlot() {
+    return this.flights.size < EAGER_FLIGHTS || this.youngFlights() === 0;
+  }
+  take() {
+    if (this.flights.size >= EAGER_FLIGHTS)
+      this.merge();
+    return super.take();
+  }
+  /** Ends small flights, and queues their attempts again. A wait changes nothing. */
+  merge() {
+    const all = [...this.flights].map((flight) => ({ flight, rest: flight.unanswered }));
+    for (const { flight, rest } of all.sort((a, b) => a.rest.length - b.rest.length)) {
+      if (rest.length > Math.max(FEW_WAITS, MERGE_FACTOR * this.queue.length))
+        return;
+      const batch = new Batch();
+      if (![...this.queue, ...rest].every((attempt) => batch.add(attempt)))
+        return;
+      this.queue = batch.attempts;
+      for (const attempt of rest)
+        [attempt.flight, attempt.queuedAt] = [void 0, now()];
+      flight.attempts = [];
+      flight.limit.abort();
+      this.flights.delete(flight);
+    }
+  }
+};
+
+// src/order.ts
+var SHORT_HOLD_SECONDS = 1;
+var MIN_HOLD_SECONDS = 0.5;
+var TICK_SECONDS = 0.1;
+var GAP_SECONDS = 1e-3;
+var COPY_AFTER = 128;
+var Sequence = class extends Lane {
+  constructor() {
+    super(...arguments);
+    /** Each has its last attempt. */
+    this.calls = /* @__PURE__ */ new Map();
+    /** The number of commands that have left this copy of calls. */
+    this.removed = 0;
+  }
+  get isEmpty() {
+    return this.calls.size === 0;
+  }
+  /** A further attempt of a command keeps its place. */
+  add(attempt) {
+    this.calls.set(attempt.call, attempt);
+  }
+  remove(call) {
+    this.calls.delete(call);
+    if (++this.removed < this.calls.size + COPY_AFTER)
+      return;
+    [this.calls, this.removed] = [new Map(this.calls), 0];
+  }
+  hasSlot() {
+    for (const { began, attempts } of this.flights) {
+      if (!attempts[0]?.isAnswered && now() - began < GAP_SECONDS)
+        return false;
+    }
+    return super.hasSlot();
+  }
+  take(sessionFor) {
+    const batch = new Batch();
+    let before;
+    let hasEarly = false;
+    let session;
+    for (const attempt of this.calls.values()) {
+      const { call, token } = attempt;
+      const first = batch.attempts[0];
+      if (attempt.isAnswered)
+        break;
+      if (attempt.flight) {
+        if (first || !mayFollow(call.ticket?.session, before ?? call))
+          break;
+        before = call;
+        hasEarly || (hasEarly = call.timesEarly > 0);
+        continue;
+      }
+      const own = call.ticket?.session ?? (call.key === void 0 ? "new" : void 0);
+      if (first && token !== first.token || own && session && own !== session)
+        break;
+      if (before) {
+        if (own === "new" && token !== before.caller.token)
+          break;
+        const count2 = batch.attempts.length + 1;
+        const next = own === "new" ? sessionFor(this.machine, token, count2) : own;
+        const mayBeDeclined = before.timesEarly === 0 && (hasEarly || call.timesEarly > 0);
+        if (call.timesEarly > 1 || mayBeDeclined || !mayFollow(next, before))
+          break;
+      }
+      if (!batch.add(attempt))
+        break;
+      session ?? (session = own);
+    }
+    return batch.flight(before?.ticket?.seq);
+  }
+};
+var mayFollow = (session, before) => session !== void 0 && session.isOrdered && session === before.ticket?.session;
+var Senders = class {
+  constructor() {
+    this.areSeveral = false;
+  }
+  note(token) {
+    if (this.areSeveral || token === "" || token === this.last)
+      return;
+    this.areSeveral = senderOf(token) !== senderOf(this.last ?? token);
+    this.last = token;
+  }
+};
+var Entrance = class {
+  constructor(senders, enter) {
+    this.senders = senders;
+    this.enter = enter;
+    /** The commands that have begun and not ended. The Dispatcher counts them. */
+    this.commands = 0;
+    this.count = 0;
+    this.starts = /* @__PURE__ */ new Map();
+    this.arrivals = 0;
+    /** The numbers of the commands that have left starts without a token, the oldest first. */
+    this.late = /* @__PURE__ */ new Map();
+    /** The number of each user's newest command that has gone ahead of one without a token. */
+    this.newest = /* @__PURE__ */ new Map();
+    this.tickAt = Infinity;
+  }
+  begin(call) {
+    this.list();
+    this.unlisted = call;
+  }
+  list() {
+    if (this.unlisted)
+      this.starts.set(this.unlisted, { number: ++this.count });
+    this.unlisted = void 0;
+  }
+  /** Takes the attempt of a command that is in no Sequence. Returns why it cannot be sent. */
+  arrive(attempt) {
+    const { call } = attempt;
+    if (this.unlisted === call && this.starts.size === 0)
+      this.unlisted = void 0;
+    this.list();
+    const [start2, user] = [this.starts.get(call), senderOf(attempt.token)];
+    const number = start2?.number ?? this.late.get(call) ?? ++this.count;
+    if ((this.newest.get(user) ?? 0) > number) {
+      const message = "the token has come too late: a later command of the user was sent";
+      return new Problem("no_token", message, "unsent", 400);
+    }
+    if (!start2) {
+      this.late.delete(call);
+      this.pass(attempt, user, number, this.late.size > 0);
+      this.drain();
+      return void 0;
+    }
+    const time = now();
+    start2.arrival = { attempt, user, time, extendedTo: time };
+    this.arrivals++;
+    this.drain();
+    if (!this.starts.has(call))
+      return void 0;
+    this.planTick(this.newest.size > 0 ? time : this.holdEnd(start2.arrival, time));
+    return void 0;
+  }
+  /** Records that a command pauses after its token function has failed. wake ends that pause. */
+  lacksToken(call, wake) {
+    this.list();
+    const start2 = this.starts.get(call);
+    if (!start2)
+      return;
+    start2.hasFailed = start2.isOverdue && start2.hasThrown;
+    [start2.wake, start2.hasThrown] = [wake, true];
+    this.drain();
+  }
+  end(call) {
+    this.list();
+    if (this.starts.get(call)?.arrival)
+      this.arrivals--;
+    if (this.starts.delete(call) || this.late.delete(call))
+      this.drain();
+  }
+  /** Passes on the commands that wait for no earlier one. */
+  drain() {
+    for (const [call, { number, arrival, hasFailed }] of this.starts) {
+      if (arrival) {
+        this.release(arrival, number, this.late.size > 0);
+      } else if (hasFailed) {
+        this.starts.delete(call);
+        this.late.set(call, number);
+      } else {
+        break;
+      }
+    }
+    if (this.newest.size > 0)
+      this.trimNewest();
+    if (this.arrivals > 0 || this.timer === void 0)
+      return;
+    clearTimeout(this.timer);
+    [this.timer, this.tickAt] = [void 0, Infinity];
+  }
+  release({ attempt, user }, number, isAhead) {
+    this.starts.delete(attempt.call);
+    this.arrivals--;
+    if (!attempt.isAnswered)
+      this.pass(attempt, user, number, isAhead);
+  }
+  pass(attempt, user, number, isAhead) {
+    if (isAhead) {
+      this.newest.delete(user);
+      this.newest.set(user, number);
+    }
+    this.enter(attempt, user);
+  }
+  /** Forgets the commands that are ahead of none any more. */
+  trimNewest() {
+    const [late] = this.late.values();
+    const [start2] = this.starts.values();
+    const oldest = late ?? start2?.number ?? Infinity;
+    for (const [user, number] of this.newest) {
+      if (number > oldest)
+        return;
+      this.newest.delete(user);
+    }
+  }
+  /** Makes sure that tick runs by a time, and within TICK_SECONDS. */
+  planTick(by) {
+    const at = Math.min(by, now() + TICK_SECONDS);
+    if (at >= this.tickAt)
+      return;
+    clearTimeout(this.timer);
+    this.tickAt = at;
+    this.timer = setTimeout(() => this.tick(), delayOf(Math.max(0, at - now())));
+  }
+  /** Lets the commands go ahead that can wait no longer, each with the earlier ones of its user. */
+  tick() {
+    [this.timer, this.tickAt] = [void 0, Infinity];
+    const time = now();
+    const due = /* @__PURE__ */ new Map();
+    const holding = [];
+    let awaited = 0;
+    let since = 0;
+    let next = Infinity;
+    for (const start2 of this.starts.values()) {
+      const { arrival, number } = start2;
+      if (!arrival) {
+        holding.push(start2);
+        if (!start2.hasFailed)
+          awaited = number;
+        continue;
+      }
+      for (const earlier of holding.splice(0)) {
+        earlier.holdsSince ?? (earlier.holdsSince = arrival.time);
+        since = Math.max(since, earlier.holdsSince);
+        hurry(earlier, time >= earlier.holdsSince + SHORT_HOLD_SECONDS);
+      }
+      arrival.attempt.limit.extend(time - arrival.extendedTo);
+      arrival.extendedTo = time;
+      const wasSlow = start2.holdsSince !== void 0;
+      const end = this.holdEnd(arrival, wasSlow ? arrival.time : Math.min(since, arrival.time));
+      const isInVain = awaited < (this.newest.get(arrival.user) ?? 0);
+      if (end <= time || isInVain)
+        due.set(arrival.user, number);
+      else
+        next = Math.min(next, end);
+    }
+    for (const { arrival, number } of this.starts.values()) {
+      if (arrival && number <= (due.get(arrival.user) ?? 0))
+        this.release(arrival, number, true);
+    }
+    if (this.arrivals > 0)
+      this.planTick(next);
+  }
+  holdEnd({ attempt: { limit }, time }, since) {
+    const end = Math.max(limit.holdEnd(time), time + MIN_HOLD_SECONDS);
+    return this.senders.areSeveral ? Math.min(end, since + SHORT_HOLD_SECONDS) : end;
+  }
+};
+function hurry(start2, isOverdue) {
+  if (isOverdue !== start2.isOverdue)
+    start2.wake?.();
+  start2.isOverdue = isOverdue;
+}
+var senderOf = (token) => isBrowser ? "" : userOf(token);
+
 // src/tabs.ts
 var REST_SECONDS = 1;
 var TURN_SECONDS = 2;
@@ -2348,7 +2768,8 @@ var Calls = class {
     try {
       for (let pause = 0; ; ) {
         const sent = wait && now();
-        const held = this.starts.get(machine.name)?.hold(seconds / 2, this.dispatcher.senders.holdSeconds(limit), limit.signal);
+        const isHurried = limit.signal && this.dispatcher.senders.areSeveral;
+        const held = this.starts.get(machine.name)?.hold(seconds / 2, isHurried ? SHORT_HOLD_SECONDS : Infinity, limit.signal);
         const answer2 = await this.repeat(call, limit, call, held);
         if (!(answer2 instanceof Problem))
           return answer2.value;
@@ -2617,430 +3038,6 @@ function shrink(call, problem) {
     return false;
   return true;
 }
-
-// src/lanes.ts
-var MAX_BATCH_CALLS = 1024;
-var MAX_BATCH_LENGTH = 320 << 10;
-var CALL_LENGTH = 100;
-var EAGER_FLIGHTS = 2;
-var MAX_BATCH_FLIGHTS = 16;
-var FEW_WAITS = 64;
-var MERGE_FACTOR = 8;
-var SLOW_SECONDS = 0.05;
-var Attempt = class {
-  // V8 would allocate an object literal in the old generation, where it keeps its dead call alive.
-  constructor(call, token, limit, resolve) {
-    this.call = call;
-    this.token = token;
-    this.limit = limit;
-    this.resolve = resolve;
-    this.lane = void 0;
-    /** The start of its time behind other calls for which the deadline has not been extended. */
-    this.queuedAt = 0;
-    this.isAnswered = false;
-    /** A request for the call itself has begun. */
-    this.isSent = false;
-    this.flight = void 0;
-  }
-};
-var Flight = class {
-  /** after is the number of the command that its first must follow, in their session; 0: none. */
-  constructor(attempts, token, after = 0) {
-    this.attempts = attempts;
-    this.token = token;
-    this.after = after;
-    this.began = now();
-    this.limit = new AbortController();
-    /** The caller of an attempt has left, so the response may go on after all have their answers. */
-    this.isAbandoned = false;
-    /** The time of the last answer to a call of this flight, or of an earlier one of its lane. */
-    this.answeredAt = 0;
-    for (const attempt of attempts)
-      attempt.flight = this;
-  }
-  get unanswered() {
-    return this.attempts.filter((attempt) => !attempt.isAnswered);
-  }
-};
-function extendDeadline(attempt, { answeredAt }) {
-  if (answeredAt <= attempt.queuedAt)
-    return;
-  attempt.limit.extend(answeredAt - attempt.queuedAt);
-  attempt.queuedAt = answeredAt;
-}
-var Batch = class {
-  constructor(most = MAX_BATCH_CALLS) {
-    this.most = most;
-    this.attempts = [];
-    this.length = 0;
-  }
-  /** Adds an attempt if there is room for it. */
-  add(attempt) {
-    const { call } = attempt;
-    const length = call.name.length + call.args.length + (call.key?.length ?? 0) + CALL_LENGTH;
-    const halvings = Math.max(0, call.timesEarly - 1);
-    const most = Math.min(this.most, call.maxBatch, MAX_BATCH_CALLS / 2 ** halvings);
-    const count2 = this.attempts.length;
-    if (count2 > 0 && (count2 >= most || this.length + length > MAX_BATCH_LENGTH))
-      return false;
-    this.attempts.push(attempt);
-    this.length += length;
-    this.most = most;
-    return true;
-  }
-  flight(after = 0) {
-    const first = this.attempts[0];
-    return first && new Flight(this.attempts, first.token, after);
-  }
-};
-var Lane = class {
-  /** Its flights count for the account, which is by default the name of its machine. */
-  constructor(name, machine, account = machine.name) {
-    this.name = name;
-    this.machine = machine;
-    this.account = account;
-    this.flights = /* @__PURE__ */ new Set();
-    /** Its node has no batches. */
-    this.isSingle = false;
-    /** Its requests last until something happens, so no other waits for them. */
-    this.isWaiting = false;
-    this.isDue = false;
-    this.isDueLate = false;
-    /** The time of the last answer to a call that its queue has waited for. */
-    this.answeredAt = 0;
-  }
-  /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
-  hasSlot() {
-    if (this.flights.size < EAGER_FLIGHTS)
-      return true;
-    return this.flights.size < MAX_BATCH_FLIGHTS && this.youngFlights() < EAGER_FLIGHTS;
-  }
-  youngFlights() {
-    const slow = now() - SLOW_SECONDS;
-    return [...this.flights].filter((flight) => flight.began > slow).length;
-  }
-};
-var Queue = class extends Lane {
-  constructor() {
-    super(...arguments);
-    this.queue = [];
-  }
-  get isEmpty() {
-    return this.queue.length === 0;
-  }
-  add(attempt) {
-    this.queue.push(attempt);
-  }
-  take() {
-    const batch = new Batch(this.isSingle ? 1 : MAX_BATCH_CALLS);
-    let taken = 0;
-    for (const attempt of this.queue) {
-      if (!attempt.isAnswered && !batch.add(attempt))
-        break;
-      taken++;
-    }
-    this.queue.splice(0, taken);
-    return batch.flight();
-  }
-};
-var Singles = class extends Queue {
-  constructor(name, machine, isWaiting, account) {
-    super(name, machine, account);
-    this.isWaiting = isWaiting;
-    this.isSingle = true;
-  }
-  hasSlot() {
-    return true;
-  }
-};
-var Waits = class extends Queue {
-  constructor() {
-    super(...arguments);
-    this.isWaiting = true;
-  }
-  hasSlot() {
-    return this.flights.size < EAGER_FLIGHTS || this.youngFlights() === 0;
-  }
-  take() {
-    if (this.flights.size >= EAGER_FLIGHTS)
-      this.merge();
-    return super.take();
-  }
-  /** Ends small flights, and queues their attempts again. A wait changes nothing. */
-  merge() {
-    const all = [...this.flights].map((flight) => ({ flight, rest: flight.unanswered }));
-    for (const { flight, rest } of all.sort((a, b) => a.rest.length - b.rest.length)) {
-      if (rest.length > Math.max(FEW_WAITS, MERGE_FACTOR * this.queue.length))
-        return;
-      const batch = new Batch();
-      if (![...this.queue, ...rest].every((attempt) => batch.add(attempt)))
-        return;
-      this.queue = batch.attempts;
-      for (const attempt of rest)
-        [attempt.flight, attempt.queuedAt] = [void 0, now()];
-      flight.attempts = [];
-      flight.limit.abort();
-      this.flights.delete(flight);
-    }
-  }
-};
-
-// src/order.ts
-var SHORT_HOLD_SECONDS = 1;
-var MIN_HOLD_SECONDS = 0.5;
-var TICK_SECONDS = 0.1;
-var GAP_SECONDS = 1e-3;
-var COPY_AFTER = 128;
-var Sequence = class extends Lane {
-  constructor() {
-    super(...arguments);
-    /** Each has its last attempt. */
-    this.calls = /* @__PURE__ */ new Map();
-    /** The number of commands that have left this copy of calls. */
-    this.removed = 0;
-  }
-  get isEmpty() {
-    return this.calls.size === 0;
-  }
-  /** A further attempt of a command keeps its place. */
-  add(attempt) {
-    this.calls.set(attempt.call, attempt);
-  }
-  remove(call) {
-    this.calls.delete(call);
-    if (++this.removed < this.calls.size + COPY_AFTER)
-      return;
-    [this.calls, this.removed] = [new Map(this.calls), 0];
-  }
-  hasSlot() {
-    for (const { began, attempts } of this.flights) {
-      if (!attempts[0]?.isAnswered && now() - began < GAP_SECONDS)
-        return false;
-    }
-    return super.hasSlot();
-  }
-  take(sessionFor) {
-    const batch = new Batch();
-    let before;
-    let hasEarly = false;
-    let session;
-    for (const attempt of this.calls.values()) {
-      const { call, token } = attempt;
-      const first = batch.attempts[0];
-      if (attempt.isAnswered)
-        break;
-      if (attempt.flight) {
-        if (first || !mayFollow(call.ticket?.session, before ?? call))
-          break;
-        before = call;
-        hasEarly || (hasEarly = call.timesEarly > 0);
-        continue;
-      }
-      const own = call.ticket?.session ?? (call.key === void 0 ? "new" : void 0);
-      if (first && token !== first.token || own && session && own !== session)
-        break;
-      if (before) {
-        if (own === "new" && token !== before.caller.token)
-          break;
-        const count2 = batch.attempts.length + 1;
-        const next = own === "new" ? sessionFor(this.machine, token, count2) : own;
-        const mayBeDeclined = before.timesEarly === 0 && (hasEarly || call.timesEarly > 0);
-        if (call.timesEarly > 1 || mayBeDeclined || !mayFollow(next, before))
-          break;
-      }
-      if (!batch.add(attempt))
-        break;
-      session ?? (session = own);
-    }
-    return batch.flight(before?.ticket?.seq);
-  }
-};
-var mayFollow = (session, before) => session !== void 0 && session.isOrdered && session === before.ticket?.session;
-var Senders = class {
-  constructor() {
-    this.areSeveral = false;
-  }
-  note(token) {
-    if (this.areSeveral || token === "" || token === this.last)
-      return;
-    this.areSeveral = senderOf(token) !== senderOf(this.last ?? token);
-    this.last = token;
-  }
-  /**
-   * Returns the most seconds that a command may wait for a token that may be another user's. A
-   * signal may be a deadline that the client cannot see.
-   */
-  holdSeconds(limit) {
-    return limit.signal && this.areSeveral ? SHORT_HOLD_SECONDS : Infinity;
-  }
-};
-var Entrance = class {
-  constructor(senders, enter) {
-    this.senders = senders;
-    this.enter = enter;
-    /** The commands that have begun and not ended. The Dispatcher counts them. */
-    this.commands = 0;
-    this.count = 0;
-    this.starts = /* @__PURE__ */ new Map();
-    this.arrivals = 0;
-    /** The numbers of the commands that have left starts without a token, the oldest first. */
-    this.late = /* @__PURE__ */ new Map();
-    /** The number of each user's newest command that has gone ahead of one without a token. */
-    this.newest = /* @__PURE__ */ new Map();
-    this.tickAt = Infinity;
-  }
-  begin(call) {
-    this.list();
-    this.unlisted = call;
-  }
-  list() {
-    if (this.unlisted)
-      this.starts.set(this.unlisted, { number: ++this.count });
-    this.unlisted = void 0;
-  }
-  /** Takes the attempt of a command that is in no Sequence. Returns why it cannot be sent. */
-  arrive(attempt) {
-    const { call } = attempt;
-    if (this.unlisted === call && this.starts.size === 0)
-      this.unlisted = void 0;
-    this.list();
-    const [start2, user] = [this.starts.get(call), senderOf(attempt.token)];
-    const number = start2?.number ?? this.late.get(call) ?? ++this.count;
-    if ((this.newest.get(user) ?? 0) > number) {
-      const message = "the token has come too late: a later command of the user was sent";
-      return new Problem("no_token", message, "unsent", 400);
-    }
-    if (!start2) {
-      this.late.delete(call);
-      this.pass(attempt, user, number, this.late.size > 0);
-      this.drain();
-      return void 0;
-    }
-    const time = now();
-    start2.arrival = { attempt, user, time, extendedTo: time };
-    this.arrivals++;
-    this.drain();
-    if (this.starts.has(call))
-      this.planTick(this.holdEnd(start2.arrival));
-    return void 0;
-  }
-  /** Records that a command pauses after its token function has failed. wake ends that pause. */
-  lacksToken(call, wake) {
-    this.list();
-    const start2 = this.starts.get(call);
-    if (!start2)
-      return;
-    start2.hasFailed = start2.isOverdue && start2.hasThrown;
-    [start2.wake, start2.hasThrown] = [wake, true];
-    this.drain();
-  }
-  end(call) {
-    this.list();
-    if (this.starts.get(call)?.arrival)
-      this.arrivals--;
-    if (this.starts.delete(call) || this.late.delete(call))
-      this.drain();
-  }
-  /** Passes on the commands that wait for no earlier one. */
-  drain() {
-    for (const [call, { number, arrival, hasFailed }] of this.starts) {
-      if (arrival) {
-        this.release(arrival, number, this.late.size > 0);
-      } else if (hasFailed) {
-        this.starts.delete(call);
-        this.late.set(call, number);
-      } else {
-        break;
-      }
-    }
-    if (this.newest.size > 0)
-      this.trimNewest();
-    if (this.arrivals > 0 || this.timer === void 0)
-      return;
-    clearTimeout(this.timer);
-    [this.timer, this.tickAt] = [void 0, Infinity];
-  }
-  release({ attempt, user }, number, isAhead) {
-    this.starts.delete(attempt.call);
-    this.arrivals--;
-    if (!attempt.isAnswered)
-      this.pass(attempt, user, number, isAhead);
-  }
-  pass(attempt, user, number, isAhead) {
-    if (isAhead) {
-      this.newest.delete(user);
-      this.newest.set(user, number);
-    }
-    this.enter(attempt, user);
-  }
-  /** Forgets the commands that are ahead of none any more. */
-  trimNewest() {
-    const [late] = this.late.values();
-    const [start2] = this.starts.values();
-    const oldest = late ?? start2?.number ?? Infinity;
-    for (const [user, number] of this.newest) {
-      if (number > oldest)
-        return;
-      this.newest.delete(user);
-    }
-  }
-  /** Makes sure that tick runs by a time, and within TICK_SECONDS. */
-  planTick(by) {
-    const at = Math.min(by, now() + TICK_SECONDS);
-    if (at >= this.tickAt)
-      return;
-    clearTimeout(this.timer);
-    this.tickAt = at;
-    this.timer = setTimeout(() => this.tick(), delayOf(Math.max(0, at - now())));
-  }
-  /** Lets the commands go ahead that can wait no longer, each with the earlier ones of its user. */
-  tick() {
-    [this.timer, this.tickAt] = [void 0, Infinity];
-    const time = now();
-    const due = /* @__PURE__ */ new Map();
-    const holding = [];
-    let awaited = 0;
-    let next = Infinity;
-    for (const start2 of this.starts.values()) {
-      const { arrival, number } = start2;
-      if (!arrival) {
-        holding.push(start2);
-        if (!start2.hasFailed)
-          awaited = number;
-        continue;
-      }
-      for (const earlier of holding.splice(0))
-        hurry(earlier, arrival.time, time);
-      arrival.attempt.limit.extend(time - arrival.extendedTo);
-      arrival.extendedTo = time;
-      const end = this.holdEnd(arrival);
-      const isInVain = awaited < (this.newest.get(arrival.user) ?? 0);
-      if (end <= time || isInVain)
-        due.set(arrival.user, number);
-      else
-        next = Math.min(next, end);
-    }
-    for (const { arrival, number } of this.starts.values()) {
-      if (arrival && number <= (due.get(arrival.user) ?? 0))
-        this.release(arrival, number, true);
-    }
-    if (this.arrivals > 0)
-      this.planTick(next);
-  }
-  holdEnd({ attempt: { limit }, time }) {
-    const end = Math.min(limit.holdEnd(time), time + this.senders.holdSeconds(limit));
-    return Math.max(end, time + MIN_HOLD_SECONDS);
-  }
-};
-function hurry(start2, since, time) {
-  const isFirst = start2.holdsSince === void 0;
-  start2.holdsSince ?? (start2.holdsSince = since);
-  const isOverdue = time >= start2.holdsSince + SHORT_HOLD_SECONDS;
-  if (isFirst || isOverdue !== start2.isOverdue)
-    start2.wake?.();
-  start2.isOverdue = isOverdue;
-}
-var senderOf = (token) => isBrowser ? "" : userOf(token);
 
 // src/slots.ts
 var MAX_FLIGHTS = 64;
@@ -3601,15 +3598,17 @@ var Subscription = class {
   }
 };
 var Hub = class {
-  constructor(settings, nodes) {
+  constructor(settings, nodes, senders) {
     this.settings = settings;
     this.nodes = nodes;
+    this.senders = senders;
     this.groups = /* @__PURE__ */ new Set();
   }
   areAllWrong(since) {
     return this.nodes.areAllWrong(since);
   }
   attach(s, token) {
+    this.senders.note(token);
     const owner = isBrowser ? loginOf(token) : token;
     const mayStay = s.node && !s.node.isDown && this.nodes.all.includes(s.node);
     if (s.kind === "watch_keys" && !mayStay)
@@ -4748,7 +4747,7 @@ var Client = class {
     this.dispatcher = new Dispatcher(this, nodes);
     const claim = new WaitClaim();
     this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal, this.starts, claim);
-    this.hub = new Hub(this, nodes);
+    this.hub = new Hub(this, nodes, this.dispatcher.senders);
     for (const [name, part] of Object.entries(this)) {
       if (name !== "urls" && typeof part === "object") {
         Object.defineProperty(this, name, { enumerable: false });

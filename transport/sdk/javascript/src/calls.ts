@@ -11,6 +11,7 @@ import type { Nodes, Reading } from "./nodes.js";
 import type { Args, CallOptions, CreateOptions, DropOptions, QueryOptions } from "./options.js";
 import type { Settings } from "./options.js";
 import { checkOptions, checkedSeconds } from "./options.js";
+import { SHORT_HOLD_SECONDS } from "./order.js";
 import { Outcomes, isRefusal, noteAttempt, noteLastAttempt, noteRefusal } from "./outcomes.js";
 import { mayApplyTwice } from "./outcomes.js";
 import { now, randomId } from "./platform.js";
@@ -82,9 +83,11 @@ export class Calls {
     try {
       for (let pause = 0; ; ) {
         const sent = wait && now();
+        // A signal may be a deadline that the client cannot see, and a watch may be another user's.
+        const isHurried = limit.signal && this.dispatcher.senders.areSeveral;
         // In each round, or the command would pass those that are held, which are then refused.
         const held = this.starts.get(machine.name)
-          ?.hold(seconds / 2, this.dispatcher.senders.holdSeconds(limit), limit.signal);
+          ?.hold(seconds / 2, isHurried ? SHORT_HOLD_SECONDS : Infinity, limit.signal);
         const answer = await this.repeat(call, limit, call, held);
         if (!(answer instanceof Problem)) return answer.value;
         if (answer.wait === undefined) throw this.outcomes.errorOf(call, answer, limit.signal);

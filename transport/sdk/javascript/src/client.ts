@@ -89,7 +89,7 @@ export class Client {
     this.dispatcher = new Dispatcher(this, nodes);
     const claim = new WaitClaim();
     this.calls = new Calls(this, this.dispatcher, tokens, this.closed.signal, this.starts, claim);
-    this.hub = new Hub(this, nodes);
+    this.hub = new Hub(this, nodes, this.dispatcher.senders);
     // The parts hold tokens, so loggers, which walk over the properties, must not find them.
     for (const [name, part] of Object.entries(this)) {
       if (name !== "urls" && typeof part === "object") {

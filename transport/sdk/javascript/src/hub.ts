@@ -13,6 +13,7 @@ import { type Machine, stamp } from "./machines.js";
 import { type Node, type Nodes, type Reading, type Reply, type Request } from "./nodes.js";
 import { headersFor, segment } from "./nodes.js";
 import type { Settings } from "./options.js";
+import type { Senders } from "./order.js";
 import { isBrowser, now } from "./platform.js";
 import { Claim, REST_SECONDS, TURN_SECONDS } from "./tabs.js";
 import { loginOf } from "./users.js";
@@ -183,13 +184,18 @@ interface Connection {
 export class Hub {
   private readonly groups = new Set<Group>();
 
-  constructor(private readonly settings: Settings, private readonly nodes: Nodes) {}
+  constructor(
+    private readonly settings: Settings,
+    private readonly nodes: Nodes,
+    private readonly senders: Senders,
+  ) {}
 
   areAllWrong(since: number): boolean {
     return this.nodes.areAllWrong(since);
   }
 
   attach(s: Subscription, token: string): void {
+    this.senders.note(token);
     const owner = isBrowser ? loginOf(token) : token;
     const mayStay = s.node && !s.node.isDown && this.nodes.all.includes(s.node);
     if (s.kind === "watch_keys" && !mayStay) s.node = this.nodes.of(s.machine);

@@ -11,13 +11,12 @@
 
 import { Problem } from "./answers.js";
 import { type Attempt, Batch, type Flight, Lane, type SessionFor } from "./lanes.js";
-import type { Limit } from "./limit.js";
 import { delayOf, isBrowser, now } from "./platform.js";
 import type { Session } from "./sessions.js";
 import { userOf } from "./users.js";
 import type { Call } from "./wire.js";
 
-const SHORT_HOLD_SECONDS = 1; // see Entrance
+export const SHORT_HOLD_SECONDS = 1; // see Entrance
 const MIN_HOLD_SECONDS = 0.5; // so that a tiny timeout of one command refuses no earlier one
 const TICK_SECONDS = 0.1; // between two checks of the commands that wait for an earlier token
 const GAP_SECONDS = 0.001; // a request that follows another sooner would often overtake it
@@ -107,7 +106,7 @@ interface Start {
   holdsSince?: number;
   /** Ends its pause after a failure of the token function. */
   wake?: () => void;
-  /** It has held a later command for SHORT_HOLD_SECONDS. */
+  /** It has held a later command for SHORT_HOLD_SECONDS. Undefined: it has held none. */
   isOverdue?: boolean;
   /** Its token function has thrown at least once. */
   hasThrown?: boolean;
@@ -117,21 +116,13 @@ interface Start {
 
 /** Notices whether the tokens of a client are of several users. A call without a token has none. */
 export class Senders {
-  private areSeveral = false;
+  areSeveral = false;
   private last: string | undefined;
 
   note(token: string): void {
     if (this.areSeveral || token === "" || token === this.last) return;
     this.areSeveral = senderOf(token) !== senderOf(this.last ?? token);
     this.last = token;
-  }
-
-  /**
-   * Returns the most seconds that a command may wait for a token that may be another user's. A
-   * signal may be a deadline that the client cannot see.
-   */
-  holdSeconds(limit: Limit): number {
-    return limit.signal && this.areSeveral ? SHORT_HOLD_SECONDS : Infinity;
   }
 }
 
@@ -143,7 +134,9 @@ export class Senders {
  *
  *  - at Limit.holdEnd, but not before MIN_HOLD_SECONDS.
  *  - after SHORT_HOLD_SECONDS, if the token function of the earlier command still fails.
- *  - after SHORT_HOLD_SECONDS, if it has a signal and the client has several users.
+ *  - once the earlier command has held any for SHORT_HOLD_SECONDS, if the client has had several
+ *    users. A command whose own token was slow waits that long itself, as the two tokens may come
+ *    from one renewal.
  *
  * A command is refused if one of its own user has gone ahead by the time its token comes.
  */
@@ -198,7 +191,9 @@ export class Entrance {
     start.arrival = { attempt, user, time, extendedTo: time };
     this.arrivals++;
     this.drain();
-    if (this.starts.has(call)) this.planTick(this.holdEnd(start.arrival));
+    if (!this.starts.has(call)) return undefined;
+    // If others have gone ahead, this command may not have to wait either.
+    this.planTick(this.newest.size > 0 ? time : this.holdEnd(start.arrival, time));
     return undefined;
   }
 
@@ -277,6 +272,7 @@ export class Entrance {
     const due = new Map<string, number>(); // the number of each user's last such command
     const holding: Start[] = [];
     let awaited = 0; // the number of the last command so far whose token later ones wait for
+    let since = 0; // from when all of those have held a command
     let next = Infinity;
     for (const start of this.starts.values()) {
       const { arrival, number } = start;
@@ -285,10 +281,15 @@ export class Entrance {
         if (!start.hasFailed) awaited = number;
         continue;
       }
-      for (const earlier of holding.splice(0)) hurry(earlier, arrival.time, time);
+      for (const earlier of holding.splice(0)) {
+        earlier.holdsSince ??= arrival.time;
+        since = Math.max(since, earlier.holdsSince);
+        hurry(earlier, time >= earlier.holdsSince + SHORT_HOLD_SECONDS);
+      }
       arrival.attempt.limit.extend(time - arrival.extendedTo);
       arrival.extendedTo = time;
-      const end = this.holdEnd(arrival);
+      const wasSlow = start.holdsSince !== undefined;
+      const end = this.holdEnd(arrival, wasSlow ? arrival.time : Math.min(since, arrival.time));
       // Waiting saves no command that the user has already gone ahead of.
       const isInVain = awaited < (this.newest.get(arrival.user) ?? 0);
       if (end <= time || isInVain) due.set(arrival.user, number);
@@ -300,18 +301,15 @@ export class Entrance {
     if (this.arrivals > 0) this.planTick(next);
   }
 
-  private holdEnd({ attempt: { limit }, time }: Arrival): number {
-    const end = Math.min(limit.holdEnd(time), time + this.senders.holdSeconds(limit));
-    return Math.max(end, time + MIN_HOLD_SECONDS);
+  private holdEnd({ attempt: { limit }, time }: Arrival, since: number): number {
+    const end = Math.max(limit.holdEnd(time), time + MIN_HOLD_SECONDS);
+    return this.senders.areSeveral ? Math.min(end, since + SHORT_HOLD_SECONDS) : end;
   }
 }
 
 /** Ends the pause of a command that holds a later one: at first, and when it becomes overdue. */
-function hurry(start: Start, since: number, time: number): void {
-  const isFirst = start.holdsSince === undefined;
-  start.holdsSince ??= since;
-  const isOverdue = time >= start.holdsSince + SHORT_HOLD_SECONDS;
-  if (isFirst || isOverdue !== start.isOverdue) start.wake?.();
+function hurry(start: Start, isOverdue: boolean): void {
+  if (isOverdue !== start.isOverdue) start.wake?.();
   start.isOverdue = isOverdue;
 }
 

@@ -174,13 +174,13 @@ for (const [name, time, ofClient, ofCall] of [
   ["a timeout of the call", 7, {}, { timeout: 10 }], ["timeout 0", 4, { timeout: 0 }],
   ["keys", 19, {}, { key: "k" }],
 ]) {
-  test(`a slow token refuses no command, and keeps the order, with ${name}`, onMockClock(async () => {
+  test(`a slow token of the only user keeps the order, with ${name}`, onMockClock(async () => {
     for (const viewOf of [(client) => client, (client) => client.on("tenant")]) {
       const { client, node } = connect({ token, ...ofClient });
-      const ends = [after(time, ann), bo, ann, after(1, ann)].map((source, i) =>
+      const ends = [after(time, ann), ann, "tl.ann.2", after(1, ann)].map((source, i) =>
         put(viewOf(client), source, i, ofCall));
       assert.deepEqual(await codesOf(ends), ["ok", "ok", "ok", "ok"]);
-      assert.deepEqual(node.applied.filter((i) => i !== 1), [0, 2, 3]);
+      assert.deepEqual(node.applied, [0, 1, 2, 3]);
     }
   }));
 }
@@ -190,6 +190,52 @@ test("a signal shortens no wait for a token while the client has one user", onMo
   await user.run(null, () => client.query("get")); // before the login
   const ends = [put(client, after(9, ann), 0, { signal }), put(client, ann, 1, { signal })];
   assert.deepEqual([await codesOf(ends), node.applied], [["ok", "ok"], [0, 1]]);
+}));
+
+/** Returns a client that has had two users. */
+async function connectBoth() {
+  const both = connect({ token });
+  for (const each of [ann, bo]) await user.run(each, () => both.client.query("get"));
+  return both;
+}
+
+test("with several users, a slow token holds later commands for one second in all", onMockClock(async () => {
+  for (const options of [undefined, { timeout: 60 }, { timeout: 0 }, { key: "k" }, { wait: 9 }]) {
+    for (const viewOf of [(client) => client, (client) => client.on("tenant")]) {
+      const [view, began] = [viewOf((await connectBoth()).client), seconds()];
+      const slow = put(view, after(10, ann), 0);
+      for (let i = 0; i < 20; i++) await put(view, `tl.user${i % 10}.1`, 1, options);
+      assert.ok(seconds() - began > 1 && seconds() - began < 1.3, `${seconds() - began} s`);
+      assert.equal((await slow).code, "ok");
+    }
+  }
+}));
+
+test("with several users, only a command of its own user refuses a slow one", onMockClock(async () => {
+  const { client, node } = await connectBoth();
+  const ends = [after(9, ann), after(9, bo), ann].map((source, i) => put(client, source, i));
+  assert.deepEqual([await codesOf(ends), node.applied], [["no_token", "ok", "ok"], [2, 1]]);
+}));
+
+test("with several users, slow tokens that come within a second keep their order", onMockClock(async () => {
+  const { client, node } = await connectBoth();
+  const ends = [after(5.5, ann), after(5, ann), bo].map((source, i) => put(client, source, i));
+  assert.deepEqual([await codesOf(ends), node.applied], [["ok", "ok", "ok"], [2, 0, 1]]);
+}));
+
+test("the user of a stream counts as a user of the client", onMockClock(async () => {
+  const { client } = connect({ token });
+  await user.run(ann, () => client.follow("get").next());
+  const ends = [put(client, after(9, ann), 0), put(client, bo, 1)];
+  assert.ok((await ends[1]).time < 1.3);
+  assert.deepEqual(await codesOf(ends), ["ok", "ok"]);
+}));
+
+test("with several users, a watch with a slow token has the events of its command", onMockClock(async () => {
+  const { client } = await connectBoth();
+  const events = user.run(after(3, ann), () => client.watch("sold"));
+  await put(client, after(3, ann), 0);
+  await assert.rejects(events.next({ timeout: 5 }), { name: "TimeoutError" }); // and is not lost
 }));
 
 test("a token that never comes fails no command of another user", onMockClock(async () => {
@@ -216,11 +262,11 @@ test("the wait of a command does not lengthen its hold", onMockClock(async () =>
 }));
 
 test("a command that goes ahead takes along only the earlier ones of its user", onMockClock(async () => {
-  const [{ client, node }, { signal }] = [connect({ token }), new AbortController()];
-  const ends = [put(client, after(9, ann), 0), put(client, bo, 1), put(client, ann, 2),
-    put(client, bo, 3, { signal })];
-  assert.ok((await ends[3]).time < 1.2);
-  assert.ok((await put(client, bo, 4)).time < 1.5);
+  const { client, node } = connect({ token });
+  const ends = [put(client, after(0.9, ann), 0), put(client, bo, 1), put(client, ann, 2),
+    put(client, bo, 3, { timeout: 0.7 })];
+  assert.ok((await ends[3]).time < 0.6);
+  assert.ok((await put(client, bo, 4)).time < 0.7);
   assert.deepEqual([await codesOf(ends), node.applied], [["ok", "ok", "ok", "ok"], [1, 3, 4, 0, 2]]);
   const { starts, late, newest, timer } = client.dispatcher.entrances.get("default");
   assert.deepEqual([starts.size, late.size, newest.size, timer], [0, 0, 0, undefined]);
@@ -255,10 +301,10 @@ test("a token function that throws once, however late, refuses no command", onMo
 
 test("a command that has failed to get a token passes no held one of its user", onMockClock(async () => {
   const { client, node } = connect({ token });
-  const ends = [after(9, bo), ann, () => (seconds() < 3 ? raise() : ann), bo].map((source, i) =>
+  const ends = [after(9, ann), ann, () => (seconds() < 3 ? raise() : ann), ann].map((source, i) =>
     put(client, source, i));
   assert.deepEqual(await codesOf(ends), ["ok", "ok", "ok", "ok"]);
-  assert.deepEqual(node.applied.filter((i) => i === 1 || i === 2), [1, 2]);
+  assert.deepEqual(node.applied, [0, 1, 2, 3]);
 }));
 
 test("a token function that is asked again after its time keeps the command's place", onMockClock(async () => {

@@ -2,6 +2,7 @@ import { type ErrorLine, type Problem } from "./answers.js";
 import { type Machine } from "./machines.js";
 import { type Node, type Nodes, type Reading } from "./nodes.js";
 import type { Settings } from "./options.js";
+import type { Senders } from "./order.js";
 import { Claim } from "./tabs.js";
 /** The data of an event of POST /v1/streams. */
 export interface Message extends Partial<ErrorLine> {
@@ -98,8 +99,9 @@ interface Connection {
 export declare class Hub {
     private readonly settings;
     private readonly nodes;
+    private readonly senders;
     private readonly groups;
-    constructor(settings: Settings, nodes: Nodes);
+    constructor(settings: Settings, nodes: Nodes, senders: Senders);
     areAllWrong(since: number): boolean;
     attach(s: Subscription, token: string): void;
     detach(s: Subscription, problem?: Problem): void;

@@ -1,7 +1,7 @@
 import { Problem } from "./answers.js";
 import { type Attempt, type Flight, Lane, type SessionFor } from "./lanes.js";
-import type { Limit } from "./limit.js";
 import type { Call } from "./wire.js";
+export declare const SHORT_HOLD_SECONDS = 1;
 /** The commands of a user that have not ended, the oldest first. */
 export declare class Sequence extends Lane {
     /** Each has its last attempt. */
@@ -17,14 +17,9 @@ export declare class Sequence extends Lane {
 }
 /** Notices whether the tokens of a client are of several users. A call without a token has none. */
 export declare class Senders {
-    private areSeveral;
+    areSeveral: boolean;
     private last;
     note(token: string): void;
-    /**
-     * Returns the most seconds that a command may wait for a token that may be another user's. A
-     * signal may be a deadline that the client cannot see.
-     */
-    holdSeconds(limit: Limit): number;
 }
 /**
  * Passes on the first attempts of commands in the order in which the commands were started.
@@ -34,7 +29,9 @@ export declare class Senders {
  *
  *  - at Limit.holdEnd, but not before MIN_HOLD_SECONDS.
  *  - after SHORT_HOLD_SECONDS, if the token function of the earlier command still fails.
- *  - after SHORT_HOLD_SECONDS, if it has a signal and the client has several users.
+ *  - once the earlier command has held any for SHORT_HOLD_SECONDS, if the client has had several
+ *    users. A command whose own token was slow waits that long itself, as the two tokens may come
+ *    from one renewal.
  *
  * A command is refused if one of its own user has gone ahead by the time its token comes.
  */
