@@ -312,8 +312,10 @@ var Choice = class {
   get others() {
     return this.all().length - 1;
   }
-  /** Returns the history that a request to a node names, unless the node is the only one. */
+  /** Returns the history that a request to a node names, unless no choice applies to the node. */
   wantedAt(node) {
+    if (this.own === NO_HISTORY && node.isFiltered && !node.history)
+      return void 0;
     return this.all().some((other) => other !== node) ? (this.own ?? NO_HISTORY).id : void 0;
   }
   /** Takes the history of the only node, whose name may get further addresses. */
@@ -327,11 +329,11 @@ var Choice = class {
       return false;
     return node.history.id !== this.own.id;
   }
-  /** Asks all nodes after one has refused a request. Resolves to whether that node is right. */
-  async accepts(node, signal) {
-    const isOwn = () => this.own !== void 0 && this.own.id === node.history?.id;
-    if (isOwn() || signal.aborted || this.closed.aborted)
-      return isOwn();
+  /** Asks all nodes after one has refused a history. Resolves to whether a repetition may pass. */
+  async accepts(node, refused, signal) {
+    const mayPass = () => node.history ? this.own?.id === node.history.id : this.wantedAt(node) !== refused;
+    if (mayPass() || signal.aborted || this.closed.aborted)
+      return mayPass();
     const poll = this.poll ?? (this.poll = this.askAll(node).then((votes) => {
       this.poll = void 0;
       if (!this.closed.aborted)
@@ -341,10 +343,11 @@ var Choice = class {
       const stop = onAbort(signal, resolve);
       void poll.then(stop).then(resolve);
     });
-    return isOwn() && !signal.aborted;
+    return mayPass() && !signal.aborted;
   }
   askAll(first) {
-    const votes = /* @__PURE__ */ new Map([[first, first.history]]);
+    const hidden = this.own && this.own !== NO_HISTORY ? NO_HISTORY : void 0;
+    const votes = /* @__PURE__ */ new Map([[first, first.history ?? hidden]]);
     const [asked, done, limit] = [/* @__PURE__ */ new Set([first]), /* @__PURE__ */ new Set([first]), new AbortController()];
     return new Promise((resolve) => {
       const end = () => {
@@ -367,7 +370,8 @@ var Choice = class {
         const problem = await node.probe(own.signal, NO_HISTORY.id);
         if (limit.signal.aborted)
           return;
-        if (problem.outcome === "declined")
+        const isOfNode = problem.outcome === "declined" || problem.error === "other_history";
+        if (isOfNode)
           votes.set(node, node.history);
         done.add(node);
         step();
@@ -2181,6 +2185,8 @@ var Node = class {
     this.unreachedAt = -Infinity;
     /** It has failed to answer, and has not answered a probe since. */
     this.isDown = false;
+    /** Its last refusal of a history has not stated its own. */
+    this.isFiltered = false;
     this.sharedUntil = 0;
     this.recheckAt = 0;
     this.unnamedUntil = 0;
@@ -2301,7 +2307,9 @@ var Node = class {
       if (history === void 0)
         choice.learnFrom(this);
       else
-        isRefused = reply.status === 421 && (this.history?.id ?? history) !== history;
+        isRefused = reply.status === 421 && this.history?.id !== history;
+      if (isRefused)
+        this.isFiltered = !this.history;
       return isRefused ? problemOf(reply) : read(reply);
     });
     if (!(got instanceof Problem) || got.hasMoved)
@@ -2310,7 +2318,7 @@ var Node = class {
       return this.sendToCluster(request, signal, read);
     if (!isRefused)
       return got;
-    if (mayRepeat && await choice.accepts(this, signal)) {
+    if (mayRepeat && await choice.accepts(this, history, signal)) {
       return this.sendToCluster(request, signal, read, false);
     }
     const message = `${this.describe("")}: ${got.message}`;

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -42,6 +43,8 @@ func TestSDKUsesEachAddressOfAName(t *testing.T) {
 		"TIDELOCK_REMOVED_URL=http://" + removed.API,
 		"TIDELOCK_CUT_OFF_URL=" + withoutHistory(t, "http://"+alone.Node(1).API),
 		"TIDELOCK_OLD_URL=" + withoutHistory(t, a.urls[0]),
+		"TIDELOCK_FILTERED_URL=" + withKnownHeaders(t, a.urls[0]),
+		"TIDELOCK_FILTERED_OTHER_URL=" + withKnownHeaders(t, other.urls[0]),
 		"TIDELOCK_OTHER_URL=" + other.urls[0], "TIDELOCK_LOCKED_URL=" + locked.urls[0],
 		"TIDELOCK_RESTORED_URL=http://" + restored.Node(1).API,
 		"TIDELOCK_TLS_URL=https://" + programs.Cluster(t, 1, flags...).Node(1).API,
@@ -58,6 +61,21 @@ func TestSDKUsesEachAddressOfAName(t *testing.T) {
 			}
 		})
 	}
+}
+
+// withKnownHeaders returns the URL of a proxy that passes requests on as they are, and drops the
+// response headers that it does not know.
+func withKnownHeaders(t *testing.T, node string) string {
+	proxy := passTo(node)
+	proxy.ModifyResponse = func(r *http.Response) error {
+		maps.DeleteFunc(r.Header, func(name string, _ []string) bool {
+			return strings.HasPrefix(name, "Raft-") || strings.HasPrefix(name, "X-")
+		})
+		return nil
+	}
+	server := httptest.NewServer(proxy)
+	t.Cleanup(func() { server.CloseClientConnections(); server.Close() })
+	return server.URL
 }
 
 // withoutHistory returns a URL at which a node neither checks nor states its history, as in 0.7.

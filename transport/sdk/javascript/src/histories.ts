@@ -4,6 +4,9 @@
 // new client names NO_HISTORY, so its first request is refused. After any such refusal, the client
 // asks all its nodes, and chooses. It never chooses a history over a descendant that two nodes
 // state. A single node may be a trial restore at an outdated address.
+//
+// A proxy may drop what a node states. Such a node votes like one that is too old to state a
+// history. It still checks the client's history, unless the client has chosen none.
 
 import type { Node } from "./nodes.js";
 import { onAbort } from "./platform.js";
@@ -22,7 +25,7 @@ export interface History {
 /** Is that of a node that has none yet, and of a client that has chosen none. */
 export const NO_HISTORY: History = { id: "0".repeat(16) };
 
-/** It is undefined if the node is of version 0.7 or earlier, and states no history. */
+/** It is undefined if the node states no history. */
 type Vote = History | undefined;
 
 /** The cluster of a client. */
@@ -39,8 +42,9 @@ export class Choice {
     return this.all().length - 1;
   }
 
-  /** Returns the history that a request to a node names, unless the node is the only one. */
+  /** Returns the history that a request to a node names, unless no choice applies to the node. */
   wantedAt(node: Node): string | undefined {
+    if (this.own === NO_HISTORY && node.isFiltered && !node.history) return undefined;
     return this.all().some((other) => other !== node) ? (this.own ?? NO_HISTORY).id : undefined;
   }
 
@@ -55,10 +59,11 @@ export class Choice {
     return node.history.id !== this.own.id;
   }
 
-  /** Asks all nodes after one has refused a request. Resolves to whether that node is right. */
-  async accepts(node: Node, signal: AbortSignal): Promise<boolean> {
-    const isOwn = (): boolean => this.own !== undefined && this.own.id === node.history?.id;
-    if (isOwn() || signal.aborted || this.closed.aborted) return isOwn();
+  /** Asks all nodes after one has refused a history. Resolves to whether a repetition may pass. */
+  async accepts(node: Node, refused: string | undefined, signal: AbortSignal): Promise<boolean> {
+    const mayPass = (): boolean =>
+      (node.history ? this.own?.id === node.history.id : this.wantedAt(node) !== refused);
+    if (mayPass() || signal.aborted || this.closed.aborted) return mayPass();
     const poll = (this.poll ??= this.askAll(node).then((votes) => {
       this.poll = undefined;
       if (!this.closed.aborted) this.conclude(votes);
@@ -67,11 +72,13 @@ export class Choice {
       const stop = onAbort(signal, resolve);
       void poll.then(stop).then(resolve);
     });
-    return isOwn() && !signal.aborted;
+    return mayPass() && !signal.aborted;
   }
 
   private askAll(first: Node): Promise<Map<Node, Vote>> {
-    const votes = new Map([[first, first.history]]);
+    // Whatever a proxy hides, a node that has refused the client's history is no vote for it.
+    const hidden = this.own && this.own !== NO_HISTORY ? NO_HISTORY : undefined;
+    const votes = new Map([[first, first.history ?? hidden]]);
     const [asked, done, limit] = [new Set([first]), new Set([first]), new AbortController()];
     return new Promise((resolve) => {
       const end = (): void => {
@@ -94,7 +101,8 @@ export class Choice {
         onAbort(limit.signal, () => own.abort());
         const problem = await node.probe(own.signal, NO_HISTORY.id);
         if (limit.signal.aborted) return;
-        if (problem.outcome === "declined") votes.set(node, node.history);
+        const isOfNode = problem.outcome === "declined" || problem.error === "other_history";
+        if (isOfNode) votes.set(node, node.history);
         done.add(node);
         step();
       };

@@ -53,6 +53,8 @@ export class Node {
   isDown = false;
   /** As it has last stated it. */
   history: History | undefined;
+  /** Its last refusal of a history has not stated its own. */
+  isFiltered = false;
   /** Its id in the cluster, as it has last stated it. Gateways and older nodes state none. */
   raftId: string | undefined;
   private sharedUntil = 0;
@@ -207,13 +209,14 @@ export class Node {
     const named = { ...request, history, mayConnect: isFirst ? mayConnect : undefined };
     const got = await this.sendOrMove<T | Problem>(named, signal, (reply) => {
       if (history === undefined) choice.learnFrom(this);
-      else isRefused = reply.status === 421 && (this.history?.id ?? history) !== history;
+      else isRefused = reply.status === 421 && this.history?.id !== history;
+      if (isRefused) this.isFiltered = !this.history;
       return isRefused ? problemOf(reply) : read(reply);
     });
     if (!(got instanceof Problem) || got.hasMoved) return got;
     if (isStopped) return this.sendToCluster(request, signal, read);
     if (!isRefused) return got;
-    if (mayRepeat && (await choice.accepts(this, signal))) {
+    if (mayRepeat && (await choice.accepts(this, history, signal))) {
       return this.sendToCluster(request, signal, read, false);
     }
     const message = `${this.describe("")}: ${got.message}`;

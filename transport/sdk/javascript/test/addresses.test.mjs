@@ -5,7 +5,8 @@
 // TIDELOCK_TLS_URL is for localhost and 127.0.0.1. The nodes at TIDELOCK_CUT_OFF_URL and
 // TIDELOCK_OLD_URL state no history. TIDELOCK_OTHER_URL and TIDELOCK_LOCKED_URL are separate
 // clusters, the second with access control, and TIDELOCK_RESTORED_URL was restored from a backup of
-// the first node.
+// the first node. TIDELOCK_FILTERED_URL and TIDELOCK_FILTERED_OTHER_URL lead to the first node and
+// to the other cluster, through proxies that drop unknown response headers.
 
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
@@ -36,6 +37,8 @@ const removed = passTo(env.TIDELOCK_REMOVED_URL);
 const badHosts = { refusing, hanging, "cut off": cutOff, removed };
 const [other, locked, restored, old] =
   ["OTHER", "LOCKED", "RESTORED", "OLD"].map((kind) => passTo(env[`TIDELOCK_${kind}_URL`]));
+const filtered = passTo(env.TIDELOCK_FILTERED_URL);
+const filteredOther = passTo(env.TIDELOCK_FILTERED_OTHER_URL);
 
 /**
  * Starts hosts at 127.0.0.2 and so on, with one port, and makes them the addresses of a new name.
@@ -248,6 +251,46 @@ for (const [kind, next, kept] of [["RESTORED", restored, 1], ["OTHER", other, 2]
     assert.equal(await countAt(t, env[`TIDELOCK_${kind}_URL`], name), 1);
   });
 }
+
+for (const kinds of ["fff", "ffd", "dff", "fd", "fdd"]) {
+  test(`proxies that drop headers stop no call or stream: ${kinds}`, async (t) => {
+    const { url, name, stops } = await nameOf(t, [...kinds].map((k) => (k === "f" ? filtered : good)));
+    const once = clientOf(t, url, { timeout: 0 });
+    assert.deepEqual(await Promise.all([1, 2, 3].map(() => once.call("add", [name]))), [1, 2, 3]);
+    const shop = clientOf(t, url).on("shop");
+    const events = shop.watch(name);
+    for (const [i, stop] of stops.entries()) { // each address serves, until it is stopped
+      assert.equal(await shop.call("add", [name]), i + 1);
+      assert.equal((await events.next({ timeout: PATIENCE })).value.value, i + 1);
+      stop();
+    }
+  });
+}
+
+test("such a proxy lets no call into another cluster", async (t) => {
+  const { url, name, stops } = await nameOf(t, [filteredOther, good, good]);
+  const client = clientOf(t, url);
+  assert.equal(await client.call("add", [name]), 1);
+  for (const stop of stops.slice(1)) stop();
+  await assert.rejects(client.call("add", [name], { key: name, timeout: 0.5 }));
+  assert.equal(await countAt(t, env.TIDELOCK_OTHER_URL, name), 0);
+});
+
+test("addresses behind such proxies count in the choice of a cluster", async (t) => {
+  const { url, name } = await nameOf(t, [other, filtered, filtered]);
+  await clientOf(t, url).call("add", [name]);
+  assert.equal(await countAt(t, env.TIDELOCK_URL, name), 1);
+});
+
+test("such a proxy prevents no replacement", async (t) => {
+  const hosts = [filtered, good].map(movable);
+  const { url, name } = await nameOf(t, hosts);
+  const client = clientOf(t, url);
+  await client.call("add", [name]);
+  hosts[0].move(filteredOther);
+  hosts[1].move(other);
+  assert.equal(await client.call("add", [name], { key: name }), 1);
+});
 
 test("an address that has never answered prevents no replacement", async (t) => {
   const host = movable(good);

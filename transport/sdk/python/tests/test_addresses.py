@@ -4,7 +4,8 @@ The node at TIDELOCK_OPEN_URL also has the machine shop. The one at TIDELOCK_REM
 from its cluster, and the one at TIDELOCK_CUT_OFF_URL hears no other node. That one and the one at
 TIDELOCK_OLD_URL state no history. TIDELOCK_OTHER_URL and TIDELOCK_LOCKED_URL are separate clusters,
 the second with access control, and TIDELOCK_RESTORED_URL was restored from a backup of the first
-node.
+node. TIDELOCK_FILTERED_URL and TIDELOCK_FILTERED_OTHER_URL lead to the first node and to the other
+cluster, through proxies that drop unknown response headers.
 """
 
 import os
@@ -117,6 +118,8 @@ class Clusters(Names):
         super().setUp()
         self.other, self.locked, self.restored, self.old = (
             os.environ[f"TIDELOCK_{kind}_URL"] for kind in ("OTHER", "LOCKED", "RESTORED", "OLD"))
+        self.filtered = os.environ["TIDELOCK_FILTERED_URL"]
+        self.filtered_other = os.environ["TIDELOCK_FILTERED_OTHER_URL"]
 
     def hosts(self, *nodes: str) -> List[Proxy]:
         """Gives the name an address for each node."""
@@ -213,6 +216,42 @@ class Clusters(Names):
         client = self.connect(URL)
         client.call("add", [self.name])
         host.move(self.other)
+        self.assertEqual(client.call("add", [self.name], key=self.name), 1)
+
+    def test_proxies_that_drop_headers_stop_no_call_or_stream(self) -> None:
+        def check(invoke: Callable[..., Any]) -> None:
+            counts.append(invoke("call", "add", [self.name]))
+
+        counts: List[int] = []
+        for kinds in "fff", "ffd", "dff", "fd", "fdd":
+            hosts = self.hosts(*[self.filtered if kind == "f" else open_url() for kind in kinds])
+            self.each_client(check, URL, timeout=0)
+            client = self.connect(*(host.url for host in hosts))
+            events = client.on("shop").watch(kinds + self.name)
+            for count, host in enumerate(hosts, 1):  # each address serves, until it is closed
+                self.assertEqual(client.on("shop").call("add", [kinds + self.name]), count)
+                self.assertEqual(getattr(events.next(PATIENCE), "value"), count)
+                host.close()
+        self.assertEqual(counts, list(range(1, 11)))
+
+    def test_such_a_proxy_lets_no_call_into_another_cluster(self) -> None:
+        _, *own = self.hosts(self.filtered_other, open_url(), open_url())
+        client = self.connect(URL)
+        self.assertEqual(client.call("add", [self.name]), 1)
+        for host in own:
+            host.close()
+        with self.assertRaises(tidelock.Error):
+            client.call("add", [self.name], key=self.name, timeout=0.5)
+        self.hosts(self.other, self.filtered, self.filtered)
+        self.assertEqual(self.connect(URL).call("add", [self.name]), 2)
+        self.assertEqual(self.count_at(self.other), 0)
+
+    def test_such_a_proxy_prevents_no_replacement(self) -> None:
+        filtered, direct = self.hosts(self.filtered, open_url())
+        client = self.connect(URL)
+        client.call("add", [self.name])
+        filtered.move(self.filtered_other)
+        direct.move(self.other)
         self.assertEqual(client.call("add", [self.name], key=self.name), 1)
 
 

@@ -4,6 +4,9 @@ Each response states the history of its node, and a node refuses a request for a
 new client names NO_HISTORY, so its first request is refused. After any such refusal, the client
 asks all its nodes, and chooses. It never chooses a history over a descendant that two nodes state.
 A single node may be a trial restore at an outdated address.
+
+A proxy may drop what a node states. Such a node votes like one that is too old to state a history.
+It still checks the client's history, unless the client has chosen none.
 """
 
 import collections
@@ -29,8 +32,8 @@ NO_HISTORY = History("0" * 16)  # of a node that has none yet, and of a client t
 def choose(own: History, answers: List[Optional[History]], silent: int) -> History:
     """Returns the history for a client that has had own so far.
 
-    An answer is None if the node is of version 0.7 or earlier, and states no history. silent counts
-    the nodes without an answer that may have the history own.
+    An answer is None if the node states no history. silent counts the nodes without an answer that
+    may have the history own.
     """
     known = [h for h in answers if h and h.id != NO_HISTORY.id]
     votes = collections.Counter(h.id for h in known)

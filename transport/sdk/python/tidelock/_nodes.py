@@ -63,6 +63,7 @@ class Node:
         self.is_down = False  # it has failed to answer, and has not answered a probe since
         self.recheck_at = self.identify_at = 0.0  # the earliest times of the next probes
         self.is_followed = False  # calls have moved to it as a leader
+        self.is_filtered = False  # its last refusal of a history has not stated its own
         self.mistake = ""  # the message of the last one
         self.probes: Dict[Node, Interrupt] = {}  # those that run because this node is quiet
 
@@ -95,8 +96,8 @@ class Node:
 class _Poll:
     """The question to all nodes for their histories. It outlives the requests that wait for it."""
 
-    def __init__(self, first: Node) -> None:
-        self.answers: Dict[Node, Optional[History]] = {first: first.connections.history}
+    def __init__(self, first: Node, answer: Optional[History]) -> None:
+        self.answers = {first: answer}
         self.asked: Set[Node] = {first}
         self.done: Set[Node] = {first}  # with or without an answer
         self.changed, self.ended = Flag(), Flag()
@@ -119,18 +120,24 @@ class _ClusterLink(Link):
                 nodes.history = node.connections.history or nodes.history
             return response
         response = await self._send_for(wanted, request)
-        stated = response.getheader("raft-history") or wanted
+        stated = response.getheader("raft-history")
         if response.status != 421 or stated == wanted:
             return response
-        if not nodes.history or nodes.history.id != stated:
+        node.is_filtered = not stated
+
+        def may_pass() -> bool:
+            chosen = nodes.wanted_history(node)
+            return chosen == stated if stated else chosen != wanted
+
+        if not may_pass():
             await nodes.choose_cluster(node, self.patience)
-        if not nodes.history or nodes.history.id != stated:
+        if not may_pass():
             return response
         await self.prepare_next(MAX_PROBE_BYTES)
-        return await self._send_for(stated, request)
+        return await self._send_for(nodes.wanted_history(node), request)
 
-    async def _send_for(self, history: str, request: Request) -> Response:
-        headers = {**request.headers, "Raft-History": history}
+    async def _send_for(self, history: Optional[str], request: Request) -> Response:
+        headers = {**request.headers, "Raft-History": history} if history else request.headers
         return await super().send(request._replace(headers=headers))
 
 
@@ -193,8 +200,9 @@ class Nodes:
         return min(attempt, max(0.001, left))
 
     def wanted_history(self, node: Node) -> Optional[str]:
-        """Returns the history that a request names, or None if the client has no other node."""
-        return None if self.all == [node] else (self.history or NO_HISTORY).id
+        """Returns the history that a request names, or None if no choice applies to the node."""
+        is_open = self.history == NO_HISTORY and node.is_filtered and not node.connections.history
+        return None if is_open or self.all == [node] else (self.history or NO_HISTORY).id
 
     def has_others(self, node: Node) -> bool:
         """Reports whether there is another node, or a lookup may be about to find one."""
@@ -222,7 +230,9 @@ class Nodes:
 
     async def choose_cluster(self, refusing: Node, patience: Patience) -> None:
         """Asks all nodes for their histories, after one has refused that of a request."""
-        poll = _Poll(refusing)
+        # Whatever a proxy hides, a node that has refused the client's history is no vote for it.
+        hidden = None if self.history in (None, NO_HISTORY) else NO_HISTORY
+        poll = _Poll(refusing, refusing.connections.history or hidden)
         try:
             self._loop.start()
         except RuntimeError:  # in atexit, no thread can start
