@@ -2,11 +2,11 @@ package connect
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"net"
 	"net/netip"
 	"testing"
 
-	"crypto/x509"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/secure/securetest"
