@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compatible/wording"
 )
 
 // jsonGuide shows JSON with line breaks and shortened lists, so its output is not compared as text.
@@ -50,7 +52,10 @@ func TestJSONExamplesAreTrue(t *testing.T) {
 				t.Fatal(err)
 			}
 			shown := strings.ReplaceAll(example[2], "127.0.0.1", address)
-			if err := checkShown("", decodeJSON(t, string(printed)), decodeJSON(t, shown)); err != nil {
+			err = checkShown("", decodeJSON(t, string(printed)), decodeJSON(t, shown))
+			if isReleased() {
+				printCheck(err == nil, fmt.Sprint("example ", i+1), fmt.Sprintf("$ %s\n%v", example[1], err))
+			} else if err != nil {
 				t.Errorf("$ %s\n%s%v", example[1], printed, err)
 			}
 		}
@@ -115,8 +120,10 @@ func checkShown(field string, got, shown any) error {
 		}
 	default:
 		_, isNumber := shown.(float64)
+		text, isText := shown.(string)
 		varies := slices.Contains(varyingFields, field) ||
-			isNumber && !slices.Contains(fixedNumbers, field)
+			isNumber && !slices.Contains(fixedNumbers, field) ||
+			isText && isReleased() && wording.IsString(field, text)
 		if got != shown && !varies {
 			return fmt.Errorf("%s: got %#v, want %#v", field, got, shown)
 		}

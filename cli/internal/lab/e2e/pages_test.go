@@ -31,6 +31,8 @@ var (
 	requesting = regexp.MustCompile(`^(raft-client|tidelock (call|put|get|cluster)) `)
 	// otherHost matches a loopback address that stands for a further host.
 	otherHost = regexp.MustCompile(`\b127\.0\.0\.([2-9])\b`)
+	// exited matches the exit code that the shell prints after each command.
+	exited = regexp.MustCompile(`<exit (\d+)>\n`)
 	// followed counts the pages, so that each has another address.
 	followed atomic.Uint32
 )
@@ -106,7 +108,8 @@ func followIn(t *testing.T, dir, address, page string) {
 			for _, one := range strings.Split("\n"+text, "\n$ ")[1:] {
 				command, output, _ := strings.Cut(one, "\n")
 				commands, want = append(commands, command), append(want, strings.TrimSpace(output))
-				fmt.Fprintf(&script, "echo '<next>'\n%s\n", repeated(command, output)+typedInput(output))
+				fmt.Fprintf(&script, "echo '<next>'\n%s\necho \"<exit $?>\"\n",
+					repeated(command, output)+typedInput(output))
 			}
 		}
 	}
@@ -116,20 +119,33 @@ func followIn(t *testing.T, dir, address, page string) {
 	shell.Env = append(os.Environ(), "PATH="+programs.dir+":"+os.Getenv("PATH"),
 		"RAFT_BIND="+address, "RAFT_ENDPOINTS="+endpoints, fmt.Sprint("RAFT_TIMEOUT=", Patience/2))
 	output, _ := shell.Output() // the shell ends as its last command does
-	got := strings.Split(string(output), "<next>\n")[1:]
-	if len(got) != len(commands) || len(got) == 0 {
-		t.Fatalf("%d of %d commands ran:\n%s", len(got), len(commands), output)
+	compareOutput(t, commands, want, string(output))
+}
+
+// compareOutput compares the output of the shell with what the page shows for each command.
+func compareOutput(t *testing.T, commands, want []string, output string) {
+	parts := strings.Split(output, "<next>\n")[1:]
+	if len(parts) != len(commands) || len(parts) == 0 {
+		t.Fatalf("%d of %d commands ran:\n%s", len(parts), len(commands), output)
 	}
 	for i, command := range commands {
-		pattern := patternOf(want[i])
-		if !regexp.MustCompile("^" + pattern + "$").MatchString(strings.TrimSpace(got[i])) {
-			t.Errorf("$ %s\ngot\n%s\nwant\n%s", command, got[i], want[i])
+		got, code := exited.ReplaceAllString(parts[i], ""), "none"
+		if found := exited.FindStringSubmatch(parts[i]); found != nil {
+			code = found[1]
+		}
+		if pattern := patternOf(want[i]); isReleased() {
+			printCommand(t, i, command, code, got, want[i])
+		} else if !regexp.MustCompile("^" + pattern + "$").MatchString(strings.TrimSpace(got)) {
+			t.Errorf("$ %s\ngot\n%s\nwant\n%s", command, got, want[i])
 		}
 	}
 }
 
 // installing returns commands that let the programs of a page import the packages of transport/sdk.
 func installing(t *testing.T, page string) string {
+	if dir := os.Getenv(packagesVariable); dir != "" {
+		return fmt.Sprintf("export PYTHONPATH='%[1]s/site'\nln -s '%[1]s/node_modules' .\n", dir)
+	}
 	sdk, err := filepath.Abs("../../../../transport/sdk")
 	if err != nil {
 		t.Fatal(err)
@@ -151,7 +167,8 @@ func patternOf(output string) string {
 
 // repeated returns commands that repeat one as a reader would, and print its last output. A reader
 // asks again until the cluster has settled, and repeats a request that fails, as in an election.
-// Once a command has used up its time, the page has failed, and no other is repeated.
+// Once a command has used up its time, the page has failed, and no other is repeated. In a released
+// page only the wording may have changed, so each command has its own time.
 func repeated(command, output string) string {
 	done := "false"
 	switch {
@@ -161,14 +178,18 @@ func repeated(command, output string) string {
 		return command
 	case settling.MatchString(command):
 	case requesting.MatchString(command):
-		done = "(($? == 0))"
+		done = "((exited == 0))"
 	default:
 		return command
 	}
 	pattern := strings.NewReplacer("\n", `\n`, "'", `'\''`).Replace(patternOf(output))
+	late, pause := fmt.Sprintf("late |= SECONDS > %.0f", Patience.Seconds()/2), 0.1
+	if isReleased() {
+		late, pause = fmt.Sprintf("SECONDS > %.0f", grace().Seconds()), rest.Seconds()
+	}
 	return fmt.Sprintf(`SECONDS=0; until { %s
-		} >.got; %s || printf %%s "$(<.got)" | grep -qzP '\A\s*%s\s*\z' || ((late |= SECONDS > %.0f))
-		do sleep 0.1; done; cat .got`, command, done, pattern, Patience.Seconds()/2)
+		} >.got; exited=$?; %s || printf %%s "$(<.got)" | grep -qzP '\A\s*%s\s*\z' || ((%s))
+		do sleep %g; done; cat .got; (exit $exited)`, command, done, pattern, late, pause)
 }
 
 // saving returns commands that write a file, or that apply a diff of one hunk to it.

@@ -83,7 +83,7 @@ func runScript(t *testing.T, file string) {
 			s.exits(ts, false, append([]string{"0", name}, args...))
 		}
 	}
-	testscript.RunT(sequential{t}, testscript.Params{
+	params := testscript.Params{
 		Files: []string{file}, Cmds: words, RequireExplicitExec: true, ContinueOnError: true,
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("PATH", programs.dir+string(os.PathListSeparator)+e.Getenv("PATH"))
@@ -99,7 +99,12 @@ func runScript(t *testing.T, file string) {
 			return errors.Join(err,
 				zoneinfo.WriteFixed(zones, "2030a", map[string]int32{"Asia/Tokyo": 3600, "Asia/Newtown": 0}))
 		},
-	})
+	}
+	if isReleased() {
+		s.runReleased(params)
+		return
+	}
+	testscript.RunT(sequential{t}, params)
 }
 
 // scripted is a running script with its cluster.
@@ -116,6 +121,9 @@ func (s *scripted) start(ts *testscript.TestScript, _ bool, args []string) {
 	s.cluster = programs.Cluster(s.t, n, append([]string{"--election", steady}, args[1:]...)...)
 	ts.Setenv("RAFT_ENDPOINTS", s.cluster.Endpoints())
 	ts.Setenv("DATA", s.cluster.Dir)
+	if isReleased() {
+		s.awaitReady()
+	}
 	s.leader(ts, false, nil)
 }
 
@@ -173,15 +181,14 @@ func (s *scripted) until(ts *testscript.TestScript, _ bool, args []string) {
 func (s *scripted) poll(
 	ts *testscript.TestScript, wanted, program string, args ...string,
 ) (output []byte) {
-	pattern, err := regexp.Compile("(?m)" + wanted)
-	ts.Check(err)
-	Eventually(s.t, wanted, func() bool {
+	s.awaitOutput(ts, wanted, func() string {
 		command := patient(exec.Command(filepath.Join(programs.dir, program), args...))
 		command.Env = append(command.Env, "RAFT_ENDPOINTS="+ts.Getenv("RAFT_ENDPOINTS"),
 			"ZONEINFO="+ts.Getenv("ZONEINFO"))
+		var err error
 		output, err = command.Output()
 		codeOf(ts, err)
-		return pattern.Match(output)
+		return string(output)
 	})
 	return output
 }
@@ -191,6 +198,7 @@ func (s *scripted) capture(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(err)
 	found := pattern.FindStringSubmatch(ts.ReadFile("stdout"))
 	if len(found) != 2 {
+		s.stopIfReworded(args[1])
 		ts.Fatalf("%s finds %d groups", args[1], len(found))
 	}
 	ts.Setenv(args[0], found[1])
@@ -229,9 +237,5 @@ func (s *scripted) watch(ts *testscript.TestScript, _ bool, args []string) {
 }
 
 func (s *scripted) seen(ts *testscript.TestScript, _ bool, args []string) {
-	pattern, err := regexp.Compile("(?m)" + args[1])
-	ts.Check(err)
-	Eventually(s.t, args[1], func() bool {
-		return pattern.MatchString(s.watchers[args[0]].Output())
-	})
+	s.awaitOutput(ts, args[1], s.watchers[args[0]].Output)
 }
