@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -40,13 +41,14 @@ var parts = []string{
 type program struct {
 	part, name string
 	run        func(side string, a attempt) checks
-	nodes      *sharedNodes // nil, if it starts its own
+	nodes      *sharedSite // nil, if it starts its own
 }
 
 // attempt has the settings of a run.
 type attempt struct {
-	grace time.Duration // see graces
-	only  []string      // the tests of a package to run; default: all
+	grace      time.Duration // see graces
+	isRepeated bool
+	only       []string // the tests of a package to run; default: all
 }
 
 func (p program) id() string { return p.part + "/" + p.name }
@@ -124,11 +126,18 @@ func (f *finder) addTest(part, name, test, subtest string) {
 
 // addPackages adds the files of tests whose text matches a regexp.
 func (f *finder) addPackages(suffix, text string, l layout) {
-	nodes := newSharedNodes(f.ctx, f.work, l)
+	nodes := &sharedSite{site: newSite(f.ctx, f.work, newSide)}
+	nodes.variables = sync.OnceValues(func() ([]string, error) { return nodes.setUp(l) })
 	add := func(part, file string, words ...string) {
 		name := path.Base(file)
 		f.programs = append(f.programs, program{part, name, func(side string, a attempt) checks {
-			variables, err := nodes.variables[side]()
+			setUp := nodes.variables
+			if side == oldSide || a.isRepeated { // what a failed test has done may hide its fault
+				own := newSite(f.ctx, f.work, side)
+				defer own.stop()
+				setUp = func() ([]string, error) { return own.setUp(l) }
+			}
+			variables, err := setUp()
 			if err != nil && side == oldSide {
 				return nil // so that it excuses nothing
 			} else if err != nil {

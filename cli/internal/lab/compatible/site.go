@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 
@@ -38,30 +37,11 @@ var (
 // tenants are the named machines. The user ann may write to all, and bo to the first.
 var tenants = []string{"tenant-0", "tenant-1", "tenant-2"}
 
-// sharedNodes has a site for each side, which starts when a program first needs it.
-type sharedNodes struct {
-	variables map[string]func() ([]string, error) // by side; they name the nodes to the tests
-	sites     []*site
-	users     atomic.Int32 // programs that have yet to end
-}
-
-func newSharedNodes(ctx context.Context, work string, l layout) *sharedNodes {
-	n := &sharedNodes{variables: map[string]func() ([]string, error){}}
-	for _, side := range []string{oldSide, newSide} {
-		s := &site{ctx: ctx, bin: filepath.Join(work, side, "bin"),
-			script: filepath.Join(work, source, "transport/sdk/testdata/app.lua")}
-		n.sites = append(n.sites, s)
-		n.variables[side] = sync.OnceValues(func() ([]string, error) { return s.setUp(l) })
-	}
-	return n
-}
-
-func (n *sharedNodes) stop() {
-	for _, s := range n.sites {
-		for _, node := range s.nodes {
-			_ = node.Stop(syscall.SIGKILL) // the tests have noticed if it had ended
-		}
-	}
+// sharedSite serves the first attempts of all programs of a layout on the new code.
+type sharedSite struct {
+	*site
+	variables func() ([]string, error) // sets it up, once
+	users     atomic.Int32             // programs that have yet to end
 }
 
 // site has the nodes that transport/sdk/python/tests/support.py describes. After an error, its
@@ -73,7 +53,19 @@ type site struct {
 	err              error
 }
 
-// setUp starts the nodes, and returns their variables.
+func newSite(ctx context.Context, work, side string) *site {
+	return &site{ctx: ctx, bin: filepath.Join(work, side, "bin"),
+		script: filepath.Join(work, source, "transport/sdk/testdata/app.lua")}
+}
+
+func (s *site) stop() {
+	for _, node := range s.nodes {
+		_ = node.Stop(syscall.SIGKILL) // the tests have noticed if it had ended
+	}
+	_ = os.RemoveAll(s.dir) // the file system ends with the run
+}
+
+// setUp starts the nodes, and returns the variables that name them to the tests.
 func (s *site) setUp(l layout) ([]string, error) {
 	s.dir, s.err = os.MkdirTemp("", "site")
 	s.run("tidelock", "certs", "init")
@@ -119,7 +111,8 @@ func (s *site) start(l layout, flags ...string) (places []testcluster.Place) {
 	for i, p := range places {
 		args := append(p.Flags("--peers", places), "--script", s.script, "--api.http.hosts", "*")
 		if len(places) > 1 { // a busy host causes no election, and the first node wins none
-			args = append(args, "--election", "3s", "--priority", fmt.Sprint(1-min(i, 1)))
+			args = append(args, "--election", "3s", "--heartbeat", "500ms",
+				"--priority", fmt.Sprint(1-min(i, 1)))
 		}
 		node := &testcluster.Node{
 			Place: p, Program: filepath.Join(s.bin, "raft-node"), Args: append(args, flags...),

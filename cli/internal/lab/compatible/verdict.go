@@ -21,7 +21,7 @@ type verdict struct {
 	differ   map[string]string // in every attempt, and not allowed; with the explanation
 	allowed  []string          // entries that have matched
 	stale    []string          // entries that have not
-	unsteady []string          // differed in some attempts only
+	unsteady []string          // differed in some attempts only; with the explanation
 	unfit    []string          // fail on the release too
 	leftOut  []string          // with the reason
 	took     time.Duration
@@ -32,7 +32,7 @@ func judge(p program, allowed []string) verdict {
 	v, began := verdict{program: p, stale: slices.Clone(allowed)}, time.Now()
 	var only []string
 	for i, grace := range graces {
-		got, released := p.runBoth(attempt{grace: grace, only: only})
+		got, released := p.runBoth(attempt{grace: grace, isRepeated: i > 0, only: only})
 		found := differences(got, released)
 		v.noteAllowed(found, allowed)
 		v.passed = max(v.passed, len(got.names((*check).hasPassed)))
@@ -92,7 +92,7 @@ func (v *verdict) keepRepeated(found map[string]string) {
 	_, wasCutShort := v.differ[completion]
 	for _, name := range slices.Sorted(maps.Keys(v.differ)) {
 		if _, again := found[name]; !again {
-			v.unsteady = append(v.unsteady, name)
+			v.unsteady = append(v.unsteady, name+"\n"+v.differ[name])
 			delete(v.differ, name)
 		}
 	}
