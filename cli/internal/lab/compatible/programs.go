@@ -77,8 +77,9 @@ type finder struct {
 
 func findPrograms(ctx context.Context, work string) ([]program, error) {
 	f := &finder{ctx: ctx, work: work}
-	f.addPackages("", "", oneNode)
-	f.addPackages("-by-name", `TIDELOCK_(OPEN_)?URL|from support `, threeUnderOneName)
+	for _, l := range layouts {
+		f.addPackages(l)
+	}
 	for _, file := range f.find(harness+"/testdata/script/*.txtar", "") {
 		name := strings.TrimSuffix(path.Base(file), ".txtar")
 		f.addTest("scripts", path.Base(file), "^TestScripts$", name)
@@ -124,8 +125,8 @@ func (f *finder) addTest(part, name, test, subtest string) {
 	}, nil})
 }
 
-// addPackages adds the files of tests whose text matches a regexp.
-func (f *finder) addPackages(suffix, text string, l layout) {
+// addPackages adds the files of tests that run in a layout.
+func (f *finder) addPackages(l layout) {
 	nodes := &sharedSite{site: newSite(f.ctx, f.work, newSide)}
 	nodes.variables = sync.OnceValues(func() ([]string, error) { return nodes.setUp(l) })
 	add := func(part, file string, words ...string) {
@@ -147,11 +148,11 @@ func (f *finder) addPackages(suffix, text string, l layout) {
 			return f.execute(side, side, append([]string{only}, variables...), words...)
 		}, nodes})
 	}
-	for _, file := range f.find("transport/sdk/python/tests/test_*.py", text) {
-		add("python"+suffix, file, os.Getenv("PYTHON"), "-u", "public.py", path.Base(file))
+	for _, file := range f.find("transport/sdk/python/tests/test_*.py", l.files) {
+		add("python"+l.suffix, file, os.Getenv("PYTHON"), "-u", "public.py", path.Base(file))
 	}
-	for _, file := range f.find("transport/sdk/javascript/test/*.test.mjs", text) {
-		add("javascript"+suffix, file, "node", "--test-reporter=tap", path.Base(file))
+	for _, file := range f.find("transport/sdk/javascript/test/*.test.mjs", l.files) {
+		add("javascript"+l.suffix, file, "node", "--test-reporter=tap", path.Base(file))
 	}
 }
 

@@ -24,15 +24,20 @@ type layout struct {
 	// leaveOut matches the source of the tests that do not run. Mock nodes speak the protocol of the
 	// release, which is not the API of a package. A test's own proxy hides the name from the client.
 	leaveOut string
+	files    string // matches the text of the files that run
+	suffix   string // of the names of the parts
 }
 
-// .ci/compatible gives the name db.test these addresses, in this order.
-var (
-	oneNode           = layout{"127.0.0.1", []string{"127.0.0.1"}, `mock.nodes`}
-	threeUnderOneName = layout{
-		"db.test", []string{"127.0.0.2", "127.0.0.4", "127.0.0.6"}, `mock.nodes|\b[Pp]roxy\(`,
-	}
-)
+// layouts are those in which the tests of the packages run. .ci/compatible gives the name db.test
+// these addresses, in this order.
+var layouts = []layout{
+	{name: "127.0.0.1", hosts: []string{"127.0.0.1"}, leaveOut: `mock.nodes`},
+	{
+		name: "db.test", hosts: []string{"127.0.0.2", "127.0.0.4", "127.0.0.6"},
+		leaveOut: `mock.nodes|\b[Pp]roxy\(`,
+		suffix:   "-by-name", files: `TIDELOCK_(OPEN_)?URL|from support `,
+	},
+}
 
 // tenants are the named machines. The user ann may write to all, and bo to the first.
 var tenants = []string{"tenant-0", "tenant-1", "tenant-2"}
@@ -70,6 +75,7 @@ func (s *site) setUp(l layout) ([]string, error) {
 	s.dir, s.err = os.MkdirTemp("", "site")
 	s.run("tidelock", "certs", "init")
 	s.run("tidelock", "certs", "node", "1", "--hosts", "127.0.0.1,localhost")
+	oneNode := layouts[0]
 	secure := s.start(oneNode, "--api.tls.cert", s.dir+"/certs/node-1.pem",
 		"--api.tls.key", s.dir+"/certs/node-1.key")
 	open, locked := s.start(l), s.start(l)

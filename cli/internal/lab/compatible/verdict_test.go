@@ -89,7 +89,8 @@ func TestEntryNeedsAReasonAndAProgram(t *testing.T) {
 		}
 	}
 	allowed, err := parseAllowed("# why\n"+line+"1234567 guides/b.md: command 2\n", commit)
-	if err != nil || len(allowed) != 1 || !slices.Equal(allowed["guides/a.md"], []string{"command 1"}) {
+	want := []string{"command 1"}
+	if err != nil || len(allowed) != 1 || !slices.Equal(allowed["guides/a.md"], want) {
 		t.Fatalf("got %q and %v", allowed, err)
 	}
 	if err := allowed.checkPrograms([]program{replayed(nil, nil)}); err != nil {

@@ -69,8 +69,20 @@ func printCommand(t *testing.T, i int, command, code, got, want string) {
 // releasedScript reports the failed lines of a script as checks.
 type releasedScript struct{ sequential }
 
-func (r releasedScript) Run(_ string, f func(testscript.T)) { f(r) }
-func (r releasedScript) FailNow()                           { r.SkipNow() }
+// reworded is the value of the panic that ends a script early. testscript has no other way.
+type reworded struct{}
+
+func (r releasedScript) Run(_ string, f func(testscript.T)) {
+	defer func() {
+		if cause := recover(); cause != nil && cause != (reworded{}) {
+			panic(cause)
+		}
+	}()
+	f(r)
+}
+
+// FailNow is called after a script in which a line has failed. Log reports that.
+func (r releasedScript) FailNow() {}
 
 func (r releasedScript) Log(args ...any) {
 	log := fmt.Sprint(args...)
@@ -149,9 +161,9 @@ func (s *scripted) awaitReady() {
 }
 
 // stopIfReworded ends a released script that cannot take a value from a message any more.
-func (s *scripted) stopIfReworded(pattern string) {
+func stopIfReworded(pattern string) {
 	if isReleased() && wording.IsIn(pattern) {
 		fmt.Printf("ok - the rest # SKIP it takes a value from the reworded %s\n", pattern)
-		s.t.SkipNow()
+		panic(reworded{})
 	}
 }

@@ -198,7 +198,7 @@ func (s *scripted) capture(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(err)
 	found := pattern.FindStringSubmatch(ts.ReadFile("stdout"))
 	if len(found) != 2 {
-		s.stopIfReworded(args[1])
+		stopIfReworded(args[1])
 		ts.Fatalf("%s finds %d groups", args[1], len(found))
 	}
 	ts.Setenv(args[0], found[1])
