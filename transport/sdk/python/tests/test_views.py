@@ -58,6 +58,16 @@ class WatchesOfKeys(Mocked):
                          sorted(names))
         self.assertLess(len(self.client._engine().hub._groups), 12)
 
+    def test_are_spread_and_resume_at_the_nodes_that_have_placed_them(self) -> None:
+        for name in NAMES[:12]:
+            view = self.client.on(name)
+            with view.watch_keys(""):
+                view.call("f")
+            with view.watch_keys("", after="1.1") as resumed:
+                self.connect_stream(resumed)
+        watched = [node.watched for node in self.cluster.nodes]
+        self.assertEqual((sum(map(len, watched)), all(watched)), (12, True))
+
     def test_stay_when_calls_move_and_leave_a_node_that_fails(self) -> None:
         first, second, _ = self.cluster.nodes
         engine, changes = self.client._engine(), self.client.watch_keys("")

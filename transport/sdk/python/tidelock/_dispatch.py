@@ -148,7 +148,7 @@ class Dispatcher:
             problem = outcomes.cancelled(a.is_sent)
             if is_late:
                 node = (a.flight.node if a.flight
-                        else self._nodes.for_call(a.call.machine, a.call.is_local))
+                        else self._nodes.for_call(a.call.machine, a.call.is_local, a.call.locates))
                 problem = outcomes.late(node.describe(a.call.machine.path), a.is_sent)
             a.answer = a.answer or problem
             a.wake()

@@ -63,7 +63,7 @@ class Lane:
         self.account = "" if self.manages else call.machine.name
         self.is_capped = self.manages or not call.machine.is_own  # by MAX_MACHINE_FLIGHTS
         self.needs_session = call.is_command and call.key is None and call.ticket is None
-        self.locates, self.identifies = call.kind == "locate", call.kind == "identify"
+        self.locates, self.identifies = call.locates, call.kind == "identify"
         self.waits = call.kind == "await" or is_single and call.wait_until is not None
         self.queue: Deque[Attempt] = collections.deque()
         self.flights: List[Flight] = []
@@ -159,8 +159,9 @@ class Lanes:
         """Takes the queue only now, as it has grown while the job began."""
         if flight not in flight.lane.flights:
             return  # repair has replaced it
-        flight.attempts = flight.lane.take()
-        flight.node = self._nodes.for_call(flight.lane.machine, flight.lane.is_local)
+        lane = flight.lane
+        flight.attempts = lane.take()
+        flight.node = self._nodes.for_call(lane.machine, lane.is_local, lane.locates)
         flight.has_boarded = flight.is_launched = True
         flight.is_full = bool(flight.lane.queue)
         for attempt in flight.attempts:
@@ -210,7 +211,8 @@ class Lanes:
     def _lane_of(self, attempt: Attempt) -> Lane:
         call = attempt.call
         needs_batch = call.ticket or attempt.begun
-        is_single = not needs_batch and self._nodes.for_call(call.machine, call.is_local).is_old()
+        node = self._nodes.for_call(call.machine, call.is_local, call.locates)
+        is_single = not needs_batch and node.is_old()
         group: Hashable = call.is_command and call.key is None  # it needs a session
         if call.ticket:
             group = call.ticket.session
@@ -283,7 +285,8 @@ class Lanes:
                 del self._behind[lane.account]
 
     def _add_flight(self, lane: Lane, is_held: bool) -> Flight:
-        flight = Flight(lane, self._nodes.for_call(lane.machine, lane.is_local), is_held)
+        node = self._nodes.for_call(lane.machine, lane.is_local, lane.locates)
+        flight = Flight(lane, node, is_held)
         lane.flights.append(flight)
         if not is_held:
             self._counts[lane.account] = self._counts.get(lane.account, 0) + 1

@@ -179,13 +179,16 @@ class Nodes:
         home = nodes[machine.place % len(nodes)]
         return home if home in usable else usable[machine.place // len(nodes) % len(usable)]
 
-    def for_call(self, machine: Machine, is_local: bool) -> Node:
-        """Returns the node for a call. is_local says that any node answers the call by itself."""
+    def for_call(self, machine: Machine, is_local: bool, locates: bool = False) -> Node:
+        """Returns the node for a call. is_local says that any node answers the call by itself.
+
+        A call that locates a watch goes to the node of the machine's streams, as a resume does.
+        """
         if not is_local:
             leader = machine.leader
             if leader and not leader.is_down and not leader.is_gone:
                 return leader
-        elif not machine.is_own and len(self.roots) > 1:
+        elif not locates and not machine.is_own and len(self.roots) > 1:
             usable = self.usable()
             return usable[machine.skips % len(usable)]
         return self.of(machine)

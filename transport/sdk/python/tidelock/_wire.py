@@ -58,8 +58,9 @@ class Call(Fate):
         self.is_command = kind == "command" or kind == "manage" and name != "GET"
         self.machine, self.kind, self.name, self.args = machine, kind, name, args
         self.options = options  # further members of its line
+        self.locates = kind == "locate"
         # It does not follow the leader.
-        self.is_local = kind == "locate" or options.get("read") in ("stale", "bounded")
+        self.is_local = self.locates or options.get("read") in ("stale", "bounded")
         self.history = machine.history_of(options["at_least"]) if "at_least" in options else None
         self._head = _opening(kind, checked_name(name))
         self.caller = Caller()
