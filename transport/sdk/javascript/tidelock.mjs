@@ -274,6 +274,10 @@ function isHandshakeFault(error) {
 var POLL_SECONDS = 1;
 var MINORITY_SECONDS = 0.25;
 var NO_HISTORY = { id: "0".repeat(16) };
+function historyIn(refusal) {
+  const id = /the node has history ([0-9a-f]{16})/.exec(refusal)?.[1];
+  return id ? { id } : void 0;
+}
 var Choice = class {
   /** all returns no nodes if requests go by fetch: an older node allows a page no such header. */
   constructor(all, closed) {
@@ -284,10 +288,8 @@ var Choice = class {
   get others() {
     return this.all().length - 1;
   }
-  /** Returns the history that a request to a node names, unless no choice applies to the node. */
+  /** Returns the history that a request to a node names, unless the node is the only one. */
   wantedAt(node) {
-    if (this.own === NO_HISTORY && node.isFiltered && !node.history)
-      return void 0;
     return this.all().some((other) => other !== node) ? (this.own ?? NO_HISTORY).id : void 0;
   }
   /** Takes the history of the only node, whose name may get further addresses. */
@@ -301,11 +303,14 @@ var Choice = class {
       return false;
     return node.history.id !== this.own.id;
   }
-  /** Asks all nodes after one has refused a history. Resolves to whether a repetition may pass. */
-  async accepts(node, refused, signal) {
-    const mayPass = () => node.history ? this.own?.id === node.history.id : this.wantedAt(node) !== refused;
-    if (mayPass() || signal.aborted || this.closed.aborted)
-      return mayPass();
+  /** Asks all nodes after one has refused a request. Resolves to whether that node is right. */
+  async accepts(node, signal) {
+    const stated = node.history;
+    if (!stated)
+      return false;
+    const isOwn = () => this.own?.id === stated.id;
+    if (isOwn() || signal.aborted || this.closed.aborted)
+      return isOwn();
     const poll = this.poll ?? (this.poll = this.askAll(node).then((votes) => {
       this.poll = void 0;
       if (!this.closed.aborted)
@@ -315,11 +320,10 @@ var Choice = class {
       const stop = onAbort(signal, resolve);
       void poll.then(stop).then(resolve);
     });
-    return mayPass() && !signal.aborted;
+    return isOwn() && !signal.aborted;
   }
   askAll(first) {
-    const hidden = this.own && this.own !== NO_HISTORY ? NO_HISTORY : void 0;
-    const votes = /* @__PURE__ */ new Map([[first, first.history ?? hidden]]);
+    const votes = /* @__PURE__ */ new Map([[first, first.history]]);
     const [asked, done, limit] = [/* @__PURE__ */ new Set([first]), /* @__PURE__ */ new Set([first]), new AbortController()];
     return new Promise((resolve) => {
       const end = () => {
@@ -342,8 +346,7 @@ var Choice = class {
         const problem = await node.probe(own.signal, NO_HISTORY.id);
         if (limit.signal.aborted)
           return;
-        const isOfNode = problem.outcome === "declined" || problem.error === "other_history";
-        if (isOfNode)
+        if (problem.outcome === "declined" || problem.status === 421)
           votes.set(node, node.history);
         done.add(node);
         step();
@@ -380,7 +383,8 @@ var replaces = (history, other) => descends(history, other.id) || descends(histo
 var isKnown = (vote) => vote !== void 0 && vote.id !== NO_HISTORY.id;
 var count = (votes, { id }) => votes.filter((vote) => vote?.id === id).length;
 function choose(own, votes, silent) {
-  const stated = votes.filter(isKnown);
+  const withAncestors = [own, ...votes].filter((vote) => vote?.after);
+  const stated = votes.filter(isKnown).map((h) => withAncestors.find((w) => w?.id === h.id) ?? h);
   const trusted = [own, ...stated.filter((history) => count(votes, history) > 1)];
   const known = stated.filter(({ id }) => !trusted.some((each) => descends(each, id)));
   const related = known.filter((history) => history.id === own.id || replaces(history, own));
@@ -2157,8 +2161,6 @@ var Node = class {
     this.unreachedAt = -Infinity;
     /** It has failed to answer, and has not answered a probe since. */
     this.isDown = false;
-    /** Its last refusal of a history has not stated its own. */
-    this.isFiltered = false;
     this.sharedUntil = 0;
     this.recheckAt = 0;
     this.unnamedUntil = 0;
@@ -2280,8 +2282,6 @@ var Node = class {
         choice.learnFrom(this);
       else
         isRefused = reply.status === 421 && this.history?.id !== history;
-      if (isRefused)
-        this.isFiltered = !this.history;
       return isRefused ? problemOf(reply) : read(reply);
     });
     if (!(got instanceof Problem) || got.hasMoved)
@@ -2290,7 +2290,7 @@ var Node = class {
       return this.sendToCluster(request, signal, read);
     if (!isRefused)
       return got;
-    if (mayRepeat && await choice.accepts(this, history, signal)) {
+    if (mayRepeat && await choice.accepts(this, signal)) {
       return this.sendToCluster(request, signal, read, false);
     }
     const message = `${this.describe("")}: ${got.message}`;
@@ -2351,6 +2351,8 @@ var Node = class {
         hear();
       this.learn(incoming);
       const got = await read(replyOf(this.describe(machine), incoming, hear));
+      if (got instanceof Problem && got.status === 421)
+        this.history ?? (this.history = historyIn(got.message));
       if (got instanceof Problem && got.wrongUrl !== void 0)
         this.wrongAt = now();
       return got;

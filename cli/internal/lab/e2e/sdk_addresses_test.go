@@ -45,6 +45,7 @@ func TestSDKUsesEachAddressOfAName(t *testing.T) {
 		"TIDELOCK_OLD_URL=" + withoutHistory(t, a.urls[0]),
 		"TIDELOCK_FILTERED_URL=" + withKnownHeaders(t, a.urls[0]),
 		"TIDELOCK_FILTERED_OTHER_URL=" + withKnownHeaders(t, other.urls[0]),
+		"TIDELOCK_FILTERED_RESTORED_URL=" + withKnownHeaders(t, "http://"+restored.Node(1).API),
 		"TIDELOCK_OTHER_URL=" + other.urls[0], "TIDELOCK_LOCKED_URL=" + locked.urls[0],
 		"TIDELOCK_RESTORED_URL=http://" + restored.Node(1).API,
 		"TIDELOCK_TLS_URL=https://" + programs.Cluster(t, 1, flags...).Node(1).API,

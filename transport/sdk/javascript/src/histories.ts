@@ -5,8 +5,8 @@
 // asks all its nodes, and chooses. It never chooses a history over a descendant that two nodes
 // state. A single node may be a trial restore at an outdated address.
 //
-// A proxy may drop what a node states. Such a node votes like one that is too old to state a
-// history. It still checks the client's history, unless the client has chosen none.
+// A proxy may drop those headers. The message of a refusal then gives the history, without
+// ancestors.
 
 import type { Node } from "./nodes.js";
 import { onAbort } from "./platform.js";
@@ -25,8 +25,13 @@ export interface History {
 /** Is that of a node that has none yet, and of a client that has chosen none. */
 export const NO_HISTORY: History = { id: "0".repeat(16) };
 
-/** It is undefined if the node states no history. */
+/** It is undefined if the node is of version 0.7 or earlier, and states no history. */
 type Vote = History | undefined;
+
+export function historyIn(refusal: string): History | undefined {
+  const id = /the node has history ([0-9a-f]{16})/.exec(refusal)?.[1];
+  return id ? { id } : undefined;
+}
 
 /** The cluster of a client. */
 export class Choice {
@@ -42,9 +47,8 @@ export class Choice {
     return this.all().length - 1;
   }
 
-  /** Returns the history that a request to a node names, unless no choice applies to the node. */
+  /** Returns the history that a request to a node names, unless the node is the only one. */
   wantedAt(node: Node): string | undefined {
-    if (this.own === NO_HISTORY && node.isFiltered && !node.history) return undefined;
     return this.all().some((other) => other !== node) ? (this.own ?? NO_HISTORY).id : undefined;
   }
 
@@ -59,11 +63,12 @@ export class Choice {
     return node.history.id !== this.own.id;
   }
 
-  /** Asks all nodes after one has refused a history. Resolves to whether a repetition may pass. */
-  async accepts(node: Node, refused: string | undefined, signal: AbortSignal): Promise<boolean> {
-    const mayPass = (): boolean =>
-      (node.history ? this.own?.id === node.history.id : this.wantedAt(node) !== refused);
-    if (mayPass() || signal.aborted || this.closed.aborted) return mayPass();
+  /** Asks all nodes after one has refused a request. Resolves to whether that node is right. */
+  async accepts(node: Node, signal: AbortSignal): Promise<boolean> {
+    const stated = node.history;
+    if (!stated) return false;
+    const isOwn = (): boolean => this.own?.id === stated.id;
+    if (isOwn() || signal.aborted || this.closed.aborted) return isOwn();
     const poll = (this.poll ??= this.askAll(node).then((votes) => {
       this.poll = undefined;
       if (!this.closed.aborted) this.conclude(votes);
@@ -72,13 +77,11 @@ export class Choice {
       const stop = onAbort(signal, resolve);
       void poll.then(stop).then(resolve);
     });
-    return mayPass() && !signal.aborted;
+    return isOwn() && !signal.aborted;
   }
 
   private askAll(first: Node): Promise<Map<Node, Vote>> {
-    // Whatever a proxy hides, a node that has refused the client's history is no vote for it.
-    const hidden = this.own && this.own !== NO_HISTORY ? NO_HISTORY : undefined;
-    const votes = new Map([[first, first.history ?? hidden]]);
+    const votes = new Map([[first, first.history]]);
     const [asked, done, limit] = [new Set([first]), new Set([first]), new AbortController()];
     return new Promise((resolve) => {
       const end = (): void => {
@@ -101,8 +104,7 @@ export class Choice {
         onAbort(limit.signal, () => own.abort());
         const problem = await node.probe(own.signal, NO_HISTORY.id);
         if (limit.signal.aborted) return;
-        const isOfNode = problem.outcome === "declined" || problem.error === "other_history";
-        if (isOfNode) votes.set(node, node.history);
+        if (problem.outcome === "declined" || problem.status === 421) votes.set(node, node.history);
         done.add(node);
         step();
       };
@@ -146,7 +148,8 @@ const count = (votes: readonly Vote[], { id }: History): number =>
  * answer that may have that history.
  */
 function choose(own: History, votes: readonly Vote[], silent: number): History {
-  const stated = votes.filter(isKnown);
+  const withAncestors = [own, ...votes].filter((vote) => vote?.after);
+  const stated = votes.filter(isKnown).map((h) => withAncestors.find((w) => w?.id === h.id) ?? h);
   const trusted = [own, ...stated.filter((history) => count(votes, history) > 1)];
   const known = stated.filter(({ id }) => !trusted.some((each) => descends(each, id)));
   const related = known.filter((history) => history.id === own.id || replaces(history, own));

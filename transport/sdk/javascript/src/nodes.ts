@@ -1,7 +1,7 @@
 // The nodes of a client, and requests to them.
 
 import { Problem, lost, problemOf } from "./answers.js";
-import { Choice, type History } from "./histories.js";
+import { Choice, type History, historyIn } from "./histories.js";
 import { type Address, type Host, hostOf } from "./hosts.js";
 import { type Incoming, type Reply, isOnNode, replyOf, start } from "./http.js";
 import { Leaders } from "./leaders.js";
@@ -53,8 +53,6 @@ export class Node {
   isDown = false;
   /** As it has last stated it. */
   history: History | undefined;
-  /** Its last refusal of a history has not stated its own. */
-  isFiltered = false;
   /** Its id in the cluster, as it has last stated it. Gateways and older nodes state none. */
   raftId: string | undefined;
   private sharedUntil = 0;
@@ -210,13 +208,12 @@ export class Node {
     const got = await this.sendOrMove<T | Problem>(named, signal, (reply) => {
       if (history === undefined) choice.learnFrom(this);
       else isRefused = reply.status === 421 && this.history?.id !== history;
-      if (isRefused) this.isFiltered = !this.history;
       return isRefused ? problemOf(reply) : read(reply);
     });
     if (!(got instanceof Problem) || got.hasMoved) return got;
     if (isStopped) return this.sendToCluster(request, signal, read);
     if (!isRefused) return got;
-    if (mayRepeat && (await choice.accepts(this, history, signal))) {
+    if (mayRepeat && (await choice.accepts(this, signal))) {
       return this.sendToCluster(request, signal, read, false);
     }
     const message = `${this.describe("")}: ${got.message}`;
@@ -281,6 +278,7 @@ export class Node {
       if (firstSeconds < seconds) hear();
       this.learn(incoming);
       const got = await read(replyOf(this.describe(machine), incoming, hear));
+      if (got instanceof Problem && got.status === 421) this.history ??= historyIn(got.message);
       if (got instanceof Problem && got.wrongUrl !== undefined) this.wrongAt = now();
       return got;
     } catch (error) {

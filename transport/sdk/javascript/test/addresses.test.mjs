@@ -5,8 +5,9 @@
 // TIDELOCK_TLS_URL is for localhost and 127.0.0.1. The nodes at TIDELOCK_CUT_OFF_URL and
 // TIDELOCK_OLD_URL state no history. TIDELOCK_OTHER_URL and TIDELOCK_LOCKED_URL are separate
 // clusters, the second with access control, and TIDELOCK_RESTORED_URL was restored from a backup of
-// the first node. TIDELOCK_FILTERED_URL and TIDELOCK_FILTERED_OTHER_URL lead to the first node and
-// to the other cluster, through proxies that drop unknown response headers.
+// the first node. TIDELOCK_FILTERED_URL, TIDELOCK_FILTERED_OTHER_URL and
+// TIDELOCK_FILTERED_RESTORED_URL lead to the first, the other and the restored cluster, through
+// proxies that drop unknown response headers.
 
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
@@ -37,8 +38,8 @@ const removed = passTo(env.TIDELOCK_REMOVED_URL);
 const badHosts = { refusing, hanging, "cut off": cutOff, removed };
 const [other, locked, restored, old] =
   ["OTHER", "LOCKED", "RESTORED", "OLD"].map((kind) => passTo(env[`TIDELOCK_${kind}_URL`]));
-const filtered = passTo(env.TIDELOCK_FILTERED_URL);
-const filteredOther = passTo(env.TIDELOCK_FILTERED_OTHER_URL);
+const [filtered, filteredOther, filteredRestored] =
+  ["", "_OTHER", "_RESTORED"].map((kind) => passTo(env[`TIDELOCK_FILTERED${kind}_URL`]));
 
 /**
  * Starts hosts at 127.0.0.2 and so on, with one port, and makes them the addresses of a new name.
@@ -206,11 +207,16 @@ test("a large first request arrives", async (t) => {
   assert.equal(await clientOf(t, url, { timeout: 0 }).call("echo", [text], { key: name }), text);
 });
 
-test("a tie of clusters is refused", async (t) => {
-  const { url, name } = await nameOf(t, [other, good]);
-  const call = clientOf(t, url, { timeout: 0 }).call("add", [name]);
-  await assert.rejects(call, { name: "Refused", code: "other_history", message: /at 127/ });
-});
+for (const hosts of [
+  [other, good], [other, filtered], [filtered, other], [filtered, filteredOther],
+  [filtered, refusing, other],
+]) {
+  test("a tie of clusters is refused", async (t) => {
+    const { url, name } = await nameOf(t, hosts);
+    const call = clientOf(t, url, { timeout: 0 }).call("add", [name]);
+    await assert.rejects(call, { name: "Refused", code: "other_history", message: /at 127/ });
+  });
+}
 
 test("a running client stays in its cluster", async (t) => {
   const { url, name, stops } = await nameOf(t, [good, other, good, good]);
@@ -281,6 +287,18 @@ test("addresses behind such proxies count in the choice of a cluster", async (t)
   await clientOf(t, url).call("add", [name]);
   assert.equal(await countAt(t, env.TIDELOCK_URL, name), 1);
 });
+
+for (const nodes of [[restored, filteredRestored], [filteredRestored, restored]]) {
+  test("such a proxy leads no client back from a restore", async (t) => {
+    const hosts = nodes.map(movable);
+    const { url, name } = await nameOf(t, hosts);
+    const client = clientOf(t, url);
+    await client.call("add", [name]);
+    for (const host of hosts) host.move(good);
+    await assert.rejects(client.call("add", [name], { key: name, timeout: 0.5 }));
+    assert.equal(await countAt(t, env.TIDELOCK_URL, name), 0);
+  });
+}
 
 test("such a proxy prevents no replacement", async (t) => {
   const hosts = [filtered, good].map(movable);

@@ -8,6 +8,7 @@ export interface History {
 }
 /** Is that of a node that has none yet, and of a client that has chosen none. */
 export declare const NO_HISTORY: History;
+export declare function historyIn(refusal: string): History | undefined;
 /** The cluster of a client. */
 export declare class Choice {
     private readonly all;
@@ -19,14 +20,14 @@ export declare class Choice {
     constructor(all: () => readonly Node[], closed: AbortSignal);
     /** The number of nodes beside any one. */
     get others(): number;
-    /** Returns the history that a request to a node names, unless no choice applies to the node. */
+    /** Returns the history that a request to a node names, unless the node is the only one. */
     wantedAt(node: Node): string | undefined;
     /** Takes the history of the only node, whose name may get further addresses. */
     learnFrom(node: Node): void;
     /** Reports whether a node that has just answered would refuse the client's requests. */
     isStranger(node: Node): boolean;
-    /** Asks all nodes after one has refused a history. Resolves to whether a repetition may pass. */
-    accepts(node: Node, refused: string | undefined, signal: AbortSignal): Promise<boolean>;
+    /** Asks all nodes after one has refused a request. Resolves to whether that node is right. */
+    accepts(node: Node, signal: AbortSignal): Promise<boolean>;
     private askAll;
     private conclude;
 }

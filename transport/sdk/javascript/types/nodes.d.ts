@@ -49,8 +49,6 @@ export declare class Node {
     isDown: boolean;
     /** As it has last stated it. */
     history: History | undefined;
-    /** Its last refusal of a history has not stated its own. */
-    isFiltered: boolean;
     /** Its id in the cluster, as it has last stated it. Gateways and older nodes state none. */
     raftId: string | undefined;
     private sharedUntil;

@@ -4,8 +4,8 @@ The node at TIDELOCK_OPEN_URL also has the machine shop. The one at TIDELOCK_REM
 from its cluster, and the one at TIDELOCK_CUT_OFF_URL hears no other node. That one and the one at
 TIDELOCK_OLD_URL state no history. TIDELOCK_OTHER_URL and TIDELOCK_LOCKED_URL are separate clusters,
 the second with access control, and TIDELOCK_RESTORED_URL was restored from a backup of the first
-node. TIDELOCK_FILTERED_URL and TIDELOCK_FILTERED_OTHER_URL lead to the first node and to the other
-cluster, through proxies that drop unknown response headers.
+node. TIDELOCK_FILTERED_URL, TIDELOCK_FILTERED_OTHER_URL and TIDELOCK_FILTERED_RESTORED_URL lead to
+the first, the other and the restored cluster, through proxies that drop unknown response headers.
 """
 
 import os
@@ -17,7 +17,7 @@ from typing import Any, Callable, Dict, List, Tuple
 from unittest import mock
 
 import tidelock
-from support import PATIENCE, Proxy, eventually, open_url
+from support import PATIENCE, Proxy, eventually, open_url, response
 from test_time import LONG, Both
 
 URL = "http://db.test"
@@ -167,9 +167,20 @@ class Clusters(Names):
         self.assertEqual(self.connect(URL, timeout=0).call("echo", [text], key=self.name), text)
 
     def test_a_tie_is_refused(self) -> None:
-        self.hosts(self.other, open_url())
-        with self.assertRaisesRegex(tidelock.Refused, "other_history.*db.test at 127"):
-            self.connect(URL, timeout=0).call("add", [self.name])
+        for nodes in ((self.other, open_url()), (self.other, self.filtered),
+                      (self.filtered, self.other), (self.filtered, self.filtered_other)):
+            self.hosts(*nodes)
+            with self.assertRaisesRegex(tidelock.Refused, "other_history.*db.test at 127"):
+                self.connect(URL, timeout=0).call("add", [self.name])
+
+    def test_so_is_one_with_a_proxy_that_passes_only_v1(self) -> None:
+        def hide(data: bytes, sock: socket.socket) -> bool:
+            if b"/livez" in data:
+                sock.sendall(response(404))
+            return b"/livez" in data
+
+        client = self.connect(self.other, self.proxy(hide, self.filtered).url, timeout=0)
+        self.assertRaisesRegex(tidelock.Refused, "other_history", client.call, "add", [self.name])
 
     def test_a_running_client_stays_in_its_own(self) -> None:
         first, _, *others = self.hosts(open_url(), self.other, open_url(), open_url())
@@ -245,6 +256,17 @@ class Clusters(Names):
         self.hosts(self.other, self.filtered, self.filtered)
         self.assertEqual(self.connect(URL).call("add", [self.name]), 2)
         self.assertEqual(self.count_at(self.other), 0)
+
+    def test_such_a_proxy_leads_no_client_back_from_a_restore(self) -> None:
+        filtered = os.environ["TIDELOCK_FILTERED_RESTORED_URL"]
+        for nodes in (self.restored, filtered), (filtered, self.restored):
+            hosts, client = self.hosts(*nodes), self.connect(URL)
+            client.call("add", [self.name])
+            for host in hosts:
+                host.move(open_url())
+            with self.assertRaises(tidelock.Error):
+                client.call("add", [self.name], key=self.name, timeout=0.5)
+        self.assertEqual(self.count_at(open_url()), 0)
 
     def test_such_a_proxy_prevents_no_replacement(self) -> None:
         filtered, direct = self.hosts(self.filtered, open_url())

@@ -5,12 +5,14 @@ new client names NO_HISTORY, so its first request is refused. After any such ref
 asks all its nodes, and chooses. It never chooses a history over a descendant that two nodes state.
 A single node may be a trial restore at an outdated address.
 
-A proxy may drop what a node states. Such a node votes like one that is too old to state a history.
-It still checks the client's history, unless the client has chosen none.
+A proxy may drop those headers. The message of a refusal then gives the history, without ancestors.
 """
 
 import collections
+import re
 from typing import Dict, List, NamedTuple, Optional
+
+from ._heads import Response
 
 
 class History(NamedTuple):
@@ -29,13 +31,23 @@ class History(NamedTuple):
 NO_HISTORY = History("0" * 16)  # of a node that has none yet, and of a client that has chosen none
 
 
+def history_in(response: Response, refusal: bytes = b"") -> Optional[History]:
+    """Returns the history that a response states in its headers, or in the body of a refusal."""
+    header = response.getheader
+    if stated := header("raft-history"):
+        return History(stated, header("raft-continues"), header("raft-earlier"))
+    found = re.search(b"the node has history ([0-9a-f]{16})", refusal)
+    return History(found[1].decode()) if found else None
+
+
 def choose(own: History, answers: List[Optional[History]], silent: int) -> History:
     """Returns the history for a client that has had own so far.
 
-    An answer is None if the node states no history. silent counts the nodes without an answer that
-    may have the history own.
+    An answer is None if the node is of version 0.7 or earlier, and states no history. silent counts
+    the nodes without an answer that may have the history own.
     """
-    known = [h for h in answers if h and h.id != NO_HISTORY.id]
+    with_ancestors = {h.id: h for h in (own, *answers) if h and h.after}
+    known = [with_ancestors.get(h.id, h) for h in answers if h and h.id != NO_HISTORY.id]
     votes = collections.Counter(h.id for h in known)
     trusted = [own, *(h for h in known if votes[h.id] > 1)]
     by_id: Dict[str, History] = {h.id: h for h in known

@@ -15,13 +15,14 @@ from typing import (Any, Callable, Dict, Generic, List, NamedTuple, Optional, Se
                     cast)
 
 from ._heads import Head, Response, split
-from ._histories import History
+from ._histories import History, history_in
 from ._hosts import Host
 from ._jobs import Interrupt, is_ready, shut_down
 from ._sockets import READ_BYTES, Address, Patience, connect, receive, send, shake_hands
 
 T = TypeVar("T")
 
+MAX_REFUSAL_BYTES = 64 << 10
 MAX_IDLE = 16  # connections to one node
 IDLE_SECONDS = 50  # less than the minute after which many proxies drop a connection
 SHARED_SECONDS = 60  # for which an address counts as a balancer after another node has answered
@@ -167,12 +168,11 @@ class Connections:
     def note(self, response: Response) -> None:
         """Records what a response says about the node."""
         self._noted = response if isinstance(response, Head) else None
-        self.heard_at, header = time.monotonic(), response.getheader
-        stated, node_id = header("raft-history"), header("raft-node")
+        self.heard_at = time.monotonic()
+        stated, node_id = history_in(response), response.getheader("raft-node")
         if not stated and response.status >= 500:
             return  # a proxy may have answered for a node that is down
-        ancestors = header("raft-continues"), header("raft-earlier")
-        self.history = History(stated, *ancestors) if stated else None
+        self.history = stated
         if node_id and self.node_id not in (None, node_id):
             self.shared_until = self.heard_at + SHARED_SECONDS
         self.node_id = node_id
@@ -207,6 +207,7 @@ class Link:
 
     response: Response
     _begun: Optional[Begun[Any]] = None
+    _refusal = b""  # a body that stated_history has read, and that read has yet to return
 
     def __init__(self, connections: Connections, patience: Patience, interrupt: Interrupt) -> None:
         self._connections, self.patience, self._interrupt = connections, patience, interrupt
@@ -251,6 +252,12 @@ class Link:
         connections.note(self.response)
         return self.response
 
+    async def stated_history(self) -> Optional[History]:
+        """Returns the history that the response states. The body can still be read afterwards."""
+        if self.response.status == 421:
+            self._refusal = await self.read_all(MAX_REFUSAL_BYTES)
+        return history_in(self.response, self._refusal)
+
     async def prepare_next(self, limit: int) -> None:
         """Drops a response of at most limit bytes, so that another request can be sent."""
         await self.read_all(limit)
@@ -262,6 +269,9 @@ class Link:
     async def read(self) -> bytes:
         """Returns the next part of the body, or none at its end."""
         response = self.response
+        if self._refusal:
+            part, self._refusal = self._refusal, b""
+            return part
         if isinstance(response, Head):
             self._is_free = True
             return self._received.read1(len(self._received.data) - self._received.at)

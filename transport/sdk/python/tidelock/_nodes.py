@@ -63,7 +63,6 @@ class Node:
         self.is_down = False  # it has failed to answer, and has not answered a probe since
         self.recheck_at = self.identify_at = 0.0  # the earliest times of the next probes
         self.is_followed = False  # calls have moved to it as a leader
-        self.is_filtered = False  # its last refusal of a history has not stated its own
         self.mistake = ""  # the message of the last one
         self.probes: Dict[Node, Interrupt] = {}  # those that run because this node is quiet
 
@@ -96,8 +95,8 @@ class Node:
 class _Poll:
     """The question to all nodes for their histories. It outlives the requests that wait for it."""
 
-    def __init__(self, first: Node, answer: Optional[History]) -> None:
-        self.answers = {first: answer}
+    def __init__(self, first: Node, stated: History) -> None:
+        self.answers: Dict[Node, Optional[History]] = {first: stated}
         self.asked: Set[Node] = {first}
         self.done: Set[Node] = {first}  # with or without an answer
         self.changed, self.ended = Flag(), Flag()
@@ -120,24 +119,18 @@ class _ClusterLink(Link):
                 nodes.history = node.connections.history or nodes.history
             return response
         response = await self._send_for(wanted, request)
-        stated = response.getheader("raft-history")
-        if response.status != 421 or stated == wanted:
+        stated = await self.stated_history() if response.status == 421 else None
+        if not stated or stated.id == wanted:
             return response
-        node.is_filtered = not stated
-
-        def may_pass() -> bool:
-            chosen = nodes.wanted_history(node)
-            return chosen == stated if stated else chosen != wanted
-
-        if not may_pass():
-            await nodes.choose_cluster(node, self.patience)
-        if not may_pass():
+        if not nodes.history or nodes.history.id != stated.id:
+            await nodes.choose_cluster(node, stated, self.patience)
+        if not nodes.history or nodes.history.id != stated.id:
             return response
         await self.prepare_next(MAX_PROBE_BYTES)
-        return await self._send_for(nodes.wanted_history(node), request)
+        return await self._send_for(stated.id, request)
 
-    async def _send_for(self, history: Optional[str], request: Request) -> Response:
-        headers = {**request.headers, "Raft-History": history} if history else request.headers
+    async def _send_for(self, history: str, request: Request) -> Response:
+        headers = {**request.headers, "Raft-History": history}
         return await super().send(request._replace(headers=headers))
 
 
@@ -203,9 +196,8 @@ class Nodes:
         return min(attempt, max(0.001, left))
 
     def wanted_history(self, node: Node) -> Optional[str]:
-        """Returns the history that a request names, or None if no choice applies to the node."""
-        is_open = self.history == NO_HISTORY and node.is_filtered and not node.connections.history
-        return None if is_open or self.all == [node] else (self.history or NO_HISTORY).id
+        """Returns the history that a request names, or None if the client has no other node."""
+        return None if self.all == [node] else (self.history or NO_HISTORY).id
 
     def has_others(self, node: Node) -> bool:
         """Reports whether there is another node, or a lookup may be about to find one."""
@@ -231,11 +223,9 @@ class Nodes:
             patience.alarm = now + seconds, functools.partial(self._ring, node, now, seconds / 2)
         return _ClusterLink(self, node, patience, interrupt)
 
-    async def choose_cluster(self, refusing: Node, patience: Patience) -> None:
+    async def choose_cluster(self, refusing: Node, stated: History, patience: Patience) -> None:
         """Asks all nodes for their histories, after one has refused that of a request."""
-        # Whatever a proxy hides, a node that has refused the client's history is no vote for it.
-        hidden = None if self.history in (None, NO_HISTORY) else NO_HISTORY
-        poll = _Poll(refusing, refusing.connections.history or hidden)
+        poll = _Poll(refusing, stated)
         try:
             self._loop.start()
         except RuntimeError:  # in atexit, no thread can start
@@ -340,11 +330,18 @@ class Nodes:
 
     async def _ask(self, node: Node, poll: _Poll, interrupt: Interrupt) -> None:
         patience = Patience(POLL_SECONDS, time.monotonic() + POLL_SECONDS)
-        with contextlib.suppress(NoAnswer), Link(node.connections, patience, interrupt) as link:
-            await link.connect()
-            response = await link.send(Request("GET", "/livez", None, {"Connection": "close"}))
-            if response.status == 200 or response.getheader("raft-history"):
-                poll.answers[node] = node.connections.history
+        headers = {"Connection": "close", "Raft-History": NO_HISTORY.id}
+        with contextlib.suppress(NoAnswer):
+            # A proxy may pass only /v1. An empty batch has no effect.
+            for request in (Request("GET", "/livez", None, headers),
+                            Request("POST", "/v1/batch", b"", headers)):
+                with Link(node.connections, patience, interrupt) as link:
+                    await link.connect()
+                    response = await link.send(request)
+                    stated = await link.stated_history()
+                    if stated or response.status == 200:
+                        poll.answers[node] = stated
+                        break
         poll.done.add(node)
         poll.changed.set()
 
@@ -363,7 +360,8 @@ class Nodes:
             for connections in silent:  # such as the other family of localhost: it does not count
                 connections.history = connections.history or NO_HISTORY
         for node in heard:
-            node.is_down = self.is_stranger(node)
+            stated = poll.answers[node]
+            node.is_down = stated is not None and stated.id != self.history.id and len(nodes) > 1
 
     def is_stranger(self, node: Node) -> bool:
         """Reports whether a node that has just answered would refuse the client's requests."""
