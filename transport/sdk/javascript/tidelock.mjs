@@ -1212,6 +1212,7 @@ var Waits = class extends Queue {
 
 // src/order.ts
 var SHORT_HOLD_SECONDS = 1;
+var SLOW_TOKEN_SECONDS = 0.1;
 var MIN_HOLD_SECONDS = 0.5;
 var TICK_SECONDS = 0.1;
 var GAP_SECONDS = 1e-3;
@@ -1436,7 +1437,7 @@ var Entrance = class {
       }
       arrival.attempt.limit.extend(time - arrival.extendedTo);
       arrival.extendedTo = time;
-      const wasSlow = start2.holdsSince !== void 0;
+      const wasSlow = arrival.time - arrival.attempt.limit.began > SLOW_TOKEN_SECONDS;
       const end = this.holdEnd(arrival, wasSlow ? arrival.time : Math.min(since, arrival.time));
       const isInVain = awaited < (this.newest.get(arrival.user) ?? 0);
       if (end <= time || isInVain)

@@ -17,6 +17,7 @@ import { userOf } from "./users.js";
 import type { Call } from "./wire.js";
 
 export const SHORT_HOLD_SECONDS = 1; // see Entrance
+const SLOW_TOKEN_SECONDS = 0.1; // from the start of its command; see Entrance
 const MIN_HOLD_SECONDS = 0.5; // so that a tiny timeout of one command refuses no earlier one
 const TICK_SECONDS = 0.1; // between two checks of the commands that wait for an earlier token
 const GAP_SECONDS = 0.001; // a request that follows another sooner would often overtake it
@@ -135,8 +136,8 @@ export class Senders {
  *  - at Limit.holdEnd, but not before MIN_HOLD_SECONDS.
  *  - after SHORT_HOLD_SECONDS, if the token function of the earlier command still fails.
  *  - once the earlier command has held any for SHORT_HOLD_SECONDS, if the client has had several
- *    users. A command whose own token was slow waits that long itself, as the two tokens may come
- *    from one renewal.
+ *    users. A command whose own token took more than SLOW_TOKEN_SECONDS waits SHORT_HOLD_SECONDS
+ *    itself, as the two tokens may come from one renewal.
  *
  * A command is refused if one of its own user has gone ahead by the time its token comes.
  */
@@ -288,7 +289,7 @@ export class Entrance {
       }
       arrival.attempt.limit.extend(time - arrival.extendedTo);
       arrival.extendedTo = time;
-      const wasSlow = start.holdsSince !== undefined;
+      const wasSlow = arrival.time - arrival.attempt.limit.began > SLOW_TOKEN_SECONDS;
       const end = this.holdEnd(arrival, wasSlow ? arrival.time : Math.min(since, arrival.time));
       // Waiting saves no command that the user has already gone ahead of.
       const isInVain = awaited < (this.newest.get(arrival.user) ?? 0);

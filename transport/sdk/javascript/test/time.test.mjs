@@ -223,6 +223,19 @@ test("with several users, slow tokens that come within a second keep their order
   assert.deepEqual([await codesOf(ends), node.applied], [["ok", "ok", "ok"], [2, 0, 1]]);
 }));
 
+test("so do they if the last command has the earlier token", onMockClock(async () => {
+  const { client, node } = await connectBoth();
+  const ends = [after(2.2, ann), bo, after(2, ann)].map((source, i) => put(client, source, i));
+  assert.deepEqual([await codesOf(ends), node.applied], [["ok", "ok", "ok"], [1, 0, 2]]);
+}));
+
+test("each opaque token counts as a user", onMockClock(async () => {
+  const { client, node } = connect({ token });
+  await user.run("first", () => client.query("get"));
+  const ends = [after(2, "second"), "third"].map((source, i) => put(client, source, i));
+  assert.deepEqual([await codesOf(ends), node.applied], [["ok", "ok"], [1, 0]]);
+}));
+
 test("the user of a stream counts as a user of the client", onMockClock(async () => {
   const { client } = connect({ token });
   await user.run(ann, () => client.follow("get").next());

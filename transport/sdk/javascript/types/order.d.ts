@@ -30,8 +30,8 @@ export declare class Senders {
  *  - at Limit.holdEnd, but not before MIN_HOLD_SECONDS.
  *  - after SHORT_HOLD_SECONDS, if the token function of the earlier command still fails.
  *  - once the earlier command has held any for SHORT_HOLD_SECONDS, if the client has had several
- *    users. A command whose own token was slow waits that long itself, as the two tokens may come
- *    from one renewal.
+ *    users. A command whose own token took more than SLOW_TOKEN_SECONDS waits SHORT_HOLD_SECONDS
+ *    itself, as the two tokens may come from one renewal.
  *
  * A command is refused if one of its own user has gone ahead by the time its token comes.
  */
