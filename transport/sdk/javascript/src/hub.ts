@@ -3,7 +3,8 @@
 // A request has a fixed set of streams, so one that joins makes the node run the others again. The
 // streams of the client's own machine fill one group after another. Those of other machines are in
 // named groups, whose lines name their machines. These are merged only when connections run out.
-// A page has few connections, so there all streams join one group.
+// A page has few connections, so there the streams of all machines share groups. Only watches of
+// keys at different nodes need a group for each node.
 //
 // A node keeps changes of keys only from the first request for them. So a watch of keys stays at
 // the node that has given it its position, until it fails there.
@@ -55,7 +56,7 @@ export class Subscription {
   lostFrom: number | undefined;
   /** The nodes at which it has failed since it was last served. */
   readonly failedAt = new Set<Node>();
-  /** Only a watch of keys has one. */
+  /** The node that serves a watch of keys. Other streams have none. */
   node: Node | undefined;
   wake = (): void => undefined;
   readonly length: number;
@@ -142,7 +143,7 @@ interface Group {
   token: string;
   /** That of all members. Undefined: it is named. */
   machine: Machine | undefined;
-  /** That of its watches of keys. */
+  /** The node that serves the group's watches of keys. */
   node?: Node;
   /** See Hub.merge. */
   credit: number;

@@ -32,7 +32,7 @@ export declare class Subscription {
     lostFrom: number | undefined;
     /** The nodes at which it has failed since it was last served. */
     readonly failedAt: Set<Node>;
-    /** Only a watch of keys has one. */
+    /** The node that serves a watch of keys. Other streams have none. */
     node: Node | undefined;
     wake: () => void;
     readonly length: number;
@@ -59,7 +59,7 @@ interface Group {
     token: string;
     /** That of all members. Undefined: it is named. */
     machine: Machine | undefined;
-    /** That of its watches of keys. */
+    /** The node that serves the group's watches of keys. */
     node?: Node;
     /** See Hub.merge. */
     credit: number;

@@ -171,10 +171,10 @@ class Calls:
     async def _place_watches(self, command: Call) -> None:
         """Gives a position to the watches that have none, so that they see a command's events.
 
-        The position of a watch of keys serves all. That of another serves no watch of keys, as its
-        node may keep no changes. If none is to be had although the cluster answers, as for lack of
-        a right or behind a proxy that blocks streams, the command goes ahead, and the watches begin
-        with Lost.
+        The position of a watch of keys serves all watches. The position of a watch of events serves
+        no watch of keys, as its node may keep no changes of keys. If the cluster answers but gives
+        no position, as for lack of a right or behind a proxy that blocks streams, the command goes
+        ahead, and the watches begin with Lost.
         """
         machine = command.machine
         watches = list(machine.unplaced.copy())

@@ -49,7 +49,7 @@ class Subscription:
                  options: Dict[str, Any], after: Optional[str]) -> None:
         self.machine = machine
         self.failed_at: Set[Node] = set()  # since it was last served
-        self.node: Optional[Node] = None  # only a watch of keys has one
+        self.node: Optional[Node] = None  # the node that serves a watch of keys; else None
         self.kind, self.name = kind, name  # kind: follow, watch or watch_keys
         self.args, self.options, self.after = args, options, after
         self.token: Optional[Secret] = None  # the last one of its user; None: not known yet
@@ -81,7 +81,7 @@ class _Group:
 
     def __init__(self, machine: Optional[Machine], is_single: bool) -> None:
         self.machine = machine  # None: it is named
-        self.node: Optional[Node] = None  # that of its watches of keys
+        self.node: Optional[Node] = None  # the node that serves the group's watches of keys
         self.credit = 0  # see Hub._merge
         self.is_single = is_single  # for a node of version 0.5
         self.members: Dict[Subscription, Secret] = {}  # with their tokens
@@ -183,7 +183,8 @@ class Hub:
         with self._lock:
             for s in watches:
                 if s.after is None:
-                    s.after, s.node = position, node if s.kind == "watch_keys" else None
+                    s.after = position
+                    s.node = node if s.kind == "watch_keys" else None
                     self._detach(s, None)  # its request may reach a node after the next command
                 s.machine.unplaced.pop(s, None)
 
