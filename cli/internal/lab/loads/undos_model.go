@@ -144,11 +144,12 @@ func (m *undoModel) fate(o *undoOrder, key int64) (f rowFate) {
 	hasBegun := false
 	for _, w := range m.standing(o, key) {
 		switch {
+		case o.selects(w) && w.before == w.after: // it has left nothing to take back
 		case o.selects(w):
-			if !hasBegun && w.before != w.after {
+			if !hasBegun {
 				hasBegun, f.want = true, w.before
 			}
-			f.isTarget = hasBegun && (w.after != f.want || f.isChanged)
+			f.isTarget = w.after != f.want || f.isChanged
 		case w.undo == o:
 			f.isRestored = true
 		default:
