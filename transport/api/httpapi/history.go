@@ -39,7 +39,8 @@ func (s *Server) stateHistory(w http.ResponseWriter) {
 }
 
 // checkHistory refuses a request that is meant for another history than the response states. It
-// precedes access control, because each history has its own users.
+// precedes access control, because each history has its own users. Behind a proxy that drops
+// headers, clients read the history from the message, so its beginning must not change.
 func (x *exchange) checkHistory() error {
 	want, is := x.request.Header.Get("Raft-History"), x.w.Header().Get("Raft-History")
 	if want == "" || want == is {
