@@ -130,8 +130,8 @@ func TestFreePortsAreNobodysAndDiffer(t *testing.T) {
 func TestNobodyDialsFromAFreePort(t *testing.T) {
 	for text, want := range map[string][2]int{
 		"32768\t60999\n": {lowestPort, highestPort}, "49152 65535": {lowestPort, highestPort},
-		"1024 19999": {lowestPort, highestPort}, "30000 40000": {lowestPort, highestPort},
-		"29999 60999": {1024, 29999}, "1024 20000": {20001, 65536}, "15000 61000": {1024, 15000},
+		"1024 24999": {lowestPort, highestPort}, "30000 40000": {lowestPort, highestPort},
+		"29999 60999": {1024, 29999}, "1024 25000": {25001, 65536}, "15000 61000": {1024, 15000},
 		"": {lowestPort, highestPort}, "1024 65535": {lowestPort, highestPort},
 	} {
 		if lo, hi := portsBeside(text); lo != want[0] || hi != want[1] {
