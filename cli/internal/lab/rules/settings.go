@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,7 +46,7 @@ func (w *Settings) put(ctx context.Context, r *rand.Rand, machine string) {
 	if err != nil {
 		return
 	}
-	defer c.Close()
+	defer func() { _ = c.Close() }()
 	for pause(ctx, r, writePause) {
 		p := Put{Span: Span{Begin: time.Now()}, Key: string(rune('a' + r.IntN(settingKeys)))}
 		call, _ := scripting.EncodeCall("del", p.Key) // strings can be encoded
@@ -55,6 +56,7 @@ func (w *Settings) put(ctx context.Context, r *rand.Rand, machine string) {
 		}
 		key, _ := core.CommandKey{Key: w.newID()}.AppendBinary(nil) // it is short enough
 		send := func() error {
+			c = w.redialIfStranded(c, machine)
 			_, err := c.Do(context.Background(),
 				native.Request{Kind: core.RequestKeyed, Data: append(key, call...)})
 			if f, ok := errors.AsType[*core.Failure](err); ok && f.Code != core.CodeDiskFull {
@@ -73,6 +75,17 @@ func (w *Settings) put(ctx context.Context, r *rand.Rand, machine string) {
 		p.End = time.Now()
 		w.note(func(*History) { w.seen.Puts[machine] = append(w.seen.Puts[machine], p) })
 	}
+}
+
+// redialIfStranded returns c, or a client in its place if c knows no present member. Only a client
+// that reads the status follows a cluster whose nodes are all replaced; see Client.Endpoints.
+func (w *Settings) redialIfStranded(c *native.Client, machine string) *native.Client {
+	nodes, known := w.period().Nodes, c.Endpoints()
+	if slices.ContainsFunc(nodes, func(n Node) bool { return slices.Contains(known, n.API) }) {
+		return c
+	}
+	_ = c.Close() // it has no request under way
+	return w.adminClient(machine, nodes...)
 }
 
 // Record adds an order to the history.

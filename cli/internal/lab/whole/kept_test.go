@@ -25,6 +25,9 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 		{"all nodes restart before a step of a conversion is committed", 90300090, "conversions,crashes"},
 		{"a tenant signs up while its template has one replica", 90300049, "named:HTTP,sign-ups,moves"},
 		{"a call that is undone has deleted a missing row", 90400222, "undos,crashes,restarts"},
+		{"all nodes that a client knows are replaced", 90400262,
+			"small-disks,crowded-disks,discovery,secrets:pipeline,settings,crashes,hangs,cuts,delays," +
+				"clocks,gateway,restarts,twins,addresses,healing"},
 		{"a copy resumes its calls beside its original", 1, "named:native,machine-restores"},
 		{"a disk is lost beside a stalled replica", 913, "small-disks,access,writes:native,fill:timer," +
 			"greedy-user:timer,cuts,delays,lost-disks,older-copies,machines,scripts"},
