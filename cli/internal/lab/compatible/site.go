@@ -22,7 +22,7 @@ type layout struct {
 	name  string
 	hosts []string // the first does not lead, if there are others
 	// leaveOut matches the source of the tests that do not run. Mock nodes speak the protocol of the
-	// release, which is not the API of a package. A test's own proxy hides the name from the client.
+	// release, which is not the API of a package. A test's own proxy or resolver hides the name.
 	leaveOut string
 	files    string // matches the text of the files that run
 	suffix   string // of the names of the parts
@@ -34,7 +34,7 @@ var layouts = []layout{
 	{name: "127.0.0.1", hosts: []string{"127.0.0.1"}, leaveOut: `mock.nodes`},
 	{
 		name: "db.test", hosts: []string{"127.0.0.2", "127.0.0.4", "127.0.0.6"},
-		leaveOut: `mock.nodes|\b[Pp]roxy\(`,
+		leaveOut: `mock.nodes|\b[Pp]roxy\(|getaddrinfo`,
 		suffix:   "-by-name", files: `TIDELOCK_(OPEN_)?URL|from support `,
 	},
 }
