@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// The range of FreePorts, unless it overlaps with the ephemeral ports of the system. It begins above
-// the fixed ports of make released.
+// The range of FreePorts, unless it overlaps with the ephemeral ports of the system. It begins
+// above the fixed ports of make released.
 const lowestPort, highestPort = 25000, 30000
 
 // minPorts is the minimum size of the range of FreePorts.
