@@ -197,13 +197,17 @@ release: ## build archives, .deb, .rpm, wheel, npm tarball and checksums: TARGET
 	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' NFPM=$(NFPM) cli/packaging/release.sh '$(DIST)' $(TARGETS)
 
 api: ## compare the exported API with that of each released version: RELEASED=commits
-	for commit in $(RELEASED); do .ci/api $$commit $(APIDIFF) || exit; done
+	.ci/api $(APIDIFF) $(RELEASED)
 
-released: build ## open the data, repeat the requests and run the program of the released versions
-	$(RELEASED_DATA)/check.sh .
-	for commit in $(wordlist 2,$(words $(RELEASED)),$(RELEASED)); do \
+# The program of 0.1 is in the tests of e2e, and .ci/released-clients is for 0.5 and 0.6.
+released: build ## open the data, repeat the requests and run the program of each released version: RELEASED=commits
+	$(if $(filter 68d9779,$(RELEASED)),$(RELEASED_DATA)/check.sh .)
+	for commit in $(filter-out 68d9779,$(RELEASED)); do \
 		$(RELEASED_DATA)/$$commit/check.sh . && $(RELEASED_DATA)/$$commit/check-program.sh . || exit; done
-	.ci/released-clients
+	$(if $(filter 9f3c3eb 77866e8,$(RELEASED)),.ci/released-clients)
+
+compatible: ## run the guides, scripts and package tests of the last release on this code: RELEASE=commit RUN=regexp
+	.ci/compatible $(RELEASE)
 
 upgrade: ## upgrade a cluster from each released version under 16 clients, and one node back: PARTS=
 	for commit in $(RELEASED); do \
@@ -227,7 +231,7 @@ soak: build ## run examples/shop in three containers, under load and an operator
 vuln: ## look for known vulnerabilities in dependencies; needs access to vuln.go.dev
 	go run $(GOVULNCHECK) ./...
 
-compare-release measure: RELEASE = $(lastword $(RELEASED))
+compatible compare-release measure: RELEASE = $(lastword $(RELEASED))
 BEFORE = $(if $(wildcard $(RELEASE)/.),$(abspath $(RELEASE)),$(RELEASE))
 
 compare-release: ## fail if a load is 5 % slower than in RELEASE=commit or directory: ROWS=with,commas PAIRS=7 FLAGS=
