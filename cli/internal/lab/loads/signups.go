@@ -112,8 +112,11 @@ func (l *signUpsLoad) templateReplicas(w *whole.World) []int {
 func (l *signUpsLoad) awaitReplicas(w *whole.World, name string, want []int) {
 	var got []core.NodeID
 	w.Await("give "+name+" its last replica", func() error { // it may begin without
-		if got = w.Rest().Find(name, directory.Ready).Replicas; !slices.Contains(want, len(got)) {
-			return fmt.Errorf("it is on %v, want a number of replicas in %v", got, want)
+		g := w.Rest().Find(name, directory.Ready)
+		got = g.Replicas
+		if lacksSome := len(got) < g.Wanted; lacksSome || !slices.Contains(want, len(got)) {
+			return fmt.Errorf("it is on %v and waits for %d, want a number of replicas in %v", got,
+				g.Wanted, want)
 		}
 		return nil
 	})
