@@ -28,7 +28,7 @@ type DiskUse struct {
 
 	// Uncounted are the voters that answer this leader from a disk without a vote.
 	Uncounted []core.NodeID
-	// Commit is the newest entry that it knows to be committed.
+	// Commit is the newest entry that the replica knows to be committed.
 	Commit core.Index
 }
 

@@ -132,7 +132,8 @@ func (g *Guard) updateReplicas(measured []Replica) {
 		m := &measured[i]
 		r, f := g.byGroup[m.Group], g.followerOf(m.Group)
 		if r == nil {
-			r, f.behindTo = newReplica(m, g.round), max(f.behindTo, m.Commit)
+			r = newReplica(m, g.round)
+			f.behindTo = max(f.behindTo, m.Commit)
 		}
 		r.update(m, g.id, f.behindTo, g.round)
 		g.replicas[i], byGroup[m.Group], followers[m.Group] = r, r, f
