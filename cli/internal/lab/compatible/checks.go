@@ -69,13 +69,16 @@ func (c *check) hasFailed() bool { return c != nil && c.failed }
 func (c *check) hasPassed() bool { return !c.failed && c.leftOut == "" }
 func (c *check) hasExit() bool   { return c != nil && c.exit != "" }
 
-// differences returns the explanation of each check that is worse than on the release, by name.
+// differences returns the explanation of each check that has failed, or has another exit code than
+// on the release, by name. Nothing is compared unless the release has run to its end.
 func differences(got, released checks) map[string]string {
 	found := map[string]string{}
+	if c := released[completion]; c.hasFailed() {
+		found[completion] = "  on the release:\n" + strings.Join(c.detail, "\n")
+	}
 	for name, c := range got {
 		was, detail := released[name], strings.Join(c.detail, "\n")
 		switch {
-		case was.hasFailed():
 		case c.hasExit() && was.hasExit() && c.exit != was.exit:
 			found[name] = fmt.Sprintf("  got exit code %s, want %s\n%s", c.exit, was.exit, detail)
 		case c.failed:

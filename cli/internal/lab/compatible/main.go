@@ -6,9 +6,10 @@
 // scripts, and compares their output by package wording. public.py and public.mjs select and run
 // the tests of the packages.
 //
-// A difference is a check that fails on the new code and not on the release, or a command of a
-// guide whose exit codes differ. It counts if it occurs in each of three attempts, so that a busy
-// host causes none. It then fails the run, unless the file of allowed differences lists it.
+// A difference is a check that fails on the new code, or a command of a guide whose exit codes
+// differ. It counts if it occurs in each of three attempts, so that a busy host causes none, and if
+// the release passes the check in one of them. It then fails the run, unless the file of allowed
+// differences lists it. A program must run to its end on both sides.
 package main
 
 import (

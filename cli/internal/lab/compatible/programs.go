@@ -10,6 +10,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -28,6 +29,9 @@ const harness = "cli/internal/lab/e2e"
 
 // guideTests are the tests of package e2e that type guides.
 const guideTests = "^Test(Pages|GuidesToClusters|GuidesToScriptsAndClients|JSONExamples)AreTrue$"
+
+// untypedGuides need more than the binary and the packages. Every other transcript must run.
+var untypedGuides = []string{"clients/go.md", "clients/redis.md"}
 
 // maxRun is the time limit of one run of a program.
 const maxRun = 5 * time.Minute
@@ -85,8 +89,9 @@ func findPrograms(ctx context.Context, work string) ([]program, error) {
 		f.addTest("scripts", path.Base(file), "^TestScripts$", name)
 	}
 	for _, page := range append(f.find("docs/*/*.md", "```console"), f.find("README.md", "")...) {
-		name := strings.TrimPrefix(page, "docs/")
-		f.addTest("guides", name, guideTests, name)
+		if name := strings.TrimPrefix(page, "docs/"); !slices.Contains(untypedGuides, name) {
+			f.addTest("guides", name, guideTests, name)
+		}
 	}
 	return f.programs, f.err
 }
@@ -119,7 +124,7 @@ func (f *finder) addTest(part, name, test, subtest string) {
 			"bash", "-c", `ip link set lo up && "$@"; exit`, "-", // stays, and reaps orphans
 			filepath.Join(f.work, "e2e.test"), "-test.run", selection)
 		if len(got) == 0 {
-			got["all"] = &check{leftOut: "package e2e does not run it"}
+			return parseChecks("", errors.New("package e2e does not run it"))
 		}
 		return got
 	}, nil})
@@ -139,9 +144,7 @@ func (f *finder) addPackages(l layout) {
 				setUp = func() ([]string, error) { return own.setUp(l) }
 			}
 			variables, err := setUp()
-			if err != nil && side == oldSide {
-				return nil // so that it excuses nothing
-			} else if err != nil {
+			if err != nil {
 				return parseChecks("", err)
 			}
 			only := "ONLY_TESTS=" + strings.Join(a.only, "\n")

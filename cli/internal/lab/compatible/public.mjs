@@ -5,7 +5,8 @@
 // matches LEAVE_OUT, or if the file needs a variable TIDELOCK_* that is not set. In the others, the
 // text of an error is not compared.
 //
-// ONLY_TESTS may name tests, one on each line. The exit code is 0 if every test has ended.
+// ONLY_TESTS may name tests, one on each line. The exit code is 0 if every test has ended, and
+// no error has gone uncaught.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -35,8 +36,16 @@ for (const name of ["throws", "rejects"]) {
   assert[name] = (action, expected, ...rest) => check(action, withoutWording(expected), ...rest);
 }
 
+let hasUncaught = false;
+for (const event of ["unhandledRejection", "uncaughtException"]) {
+  process.on(event, (error) => {
+    hasUncaught = true;
+    console.log(`${event}:`, error);
+  });
+}
+
 process.on("exit", () => {
-  if (declared > 0 && ended === declared) process.exitCode = 0;
+  if (declared > 0 && ended === declared) process.exitCode = hasUncaught ? 1 : 0;
 });
 
 function withoutWording(expected) {

@@ -22,7 +22,7 @@ type verdict struct {
 	allowed  []string          // entries that have matched
 	stale    []string          // entries that have not
 	unsteady []string          // differed in some attempts only; with the explanation
-	unfit    []string          // fail on the release too
+	unfit    []string          // fail on the release too, in every attempt
 	leftOut  []string          // with the reason
 	took     time.Duration
 }
@@ -40,6 +40,9 @@ func judge(p program, allowed []string) verdict {
 			v.differ = found
 			v.noteCoverage(got, released)
 		}
+		v.unfit = slices.DeleteFunc(v.unfit, func(name string) bool {
+			return name == completion || !released[name].hasFailed()
+		})
 		v.keepRepeated(found)
 		only = append(slices.Collect(maps.Keys(v.differ)), v.stale...)
 		if len(only) == 0 {
@@ -48,6 +51,9 @@ func judge(p program, allowed []string) verdict {
 		if slices.Contains(only, completion) {
 			only = nil
 		}
+	}
+	for _, name := range v.unfit {
+		delete(v.differ, name)
 	}
 	v.took = time.Since(began)
 	return v

@@ -47,9 +47,14 @@ func TestDifferenceIsWhatRepeatsAndTheReleaseLacks(t *testing.T) {
 			got: list{"crash", bad}, released: list{good}, differ: list{"a"},
 		},
 		"crash after a failure": {got: list{bad, "crash"}, released: list{good}, differ: list{"a"}},
-		"release crashes":       {got: list{bad}, released: list{"crash"}, differ: list{"a"}},
-		"allowed":               {got: list{bad}, released: list{good}, allowed: list{"a"}},
-		"allowed, seen late":    {got: list{good, bad}, released: list{good}, allowed: list{"a"}},
+		"release crashes": {
+			got: list{"ok - a # exit 0"}, released: list{"crash"}, differ: list{completion},
+		},
+		"both crash":          {got: list{"crash"}, released: list{"crash"}, differ: list{completion}},
+		"release fails once":  {got: list{bad}, released: list{good, bad, good}, differ: list{"a"}},
+		"release fails first": {got: list{bad}, released: list{bad, good}, differ: list{"a"}},
+		"allowed":             {got: list{bad}, released: list{good}, allowed: list{"a"}},
+		"allowed, seen late":  {got: list{good, bad}, released: list{good}, allowed: list{"a"}},
 		"another is allowed": {
 			got: list{bad}, released: list{good}, allowed: list{"b"}, differ: list{"a"}, stale: list{"b"},
 		},

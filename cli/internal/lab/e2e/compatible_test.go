@@ -34,7 +34,7 @@ var (
 	// outputCheck matches the start of a line of a script that checks output.
 	outputCheck = regexp.MustCompile(`(?m)^(! )?(stdout|stderr) `)
 	// failedLine matches a failure in the log of a script, with its command and the output before.
-	failedLine = regexp.MustCompile(`(?m)^((?:.*\n){0,6})FAIL: \S+:(\d+): (.*)`)
+	failedLine = regexp.MustCompile(`(?m)^((?:.*\n){0,6}?)FAIL: \S+:(\d+): (.*)`)
 	// signalling matches a command whose exit code depends on when a signal arrives.
 	signalling = regexp.MustCompile(`(^|; )(kill|wait)\b`)
 )
@@ -163,7 +163,7 @@ func (s *scripted) awaitReady() {
 // stopIfReworded ends a released script that cannot take a value from a message any more.
 func stopIfReworded(pattern string) {
 	if isReleased() && wording.IsIn(pattern) {
-		fmt.Printf("ok - the rest # SKIP it takes a value from the reworded %s\n", pattern)
+		printCheck(false, "the rest", "it takes a value from the reworded "+pattern)
 		panic(reworded{})
 	}
 }

@@ -2,8 +2,8 @@
 // for it, and ignores the wording of messages.
 //
 // A line or a JSON string is wording if it has two words, and so is a row of a table and the JSON
-// field message. All else must match: lines that are a value, pairs of the form name=value in any
-// line, and JSON, to whose objects fields may be added.
+// field message. For a piece of a line, one word is enough. All else must match: values, pairs of
+// the form name=value in any line, and JSON, to whose objects fields may be added.
 package wording
 
 import (
@@ -49,21 +49,25 @@ func Matches(pattern, output string) (bool, error) {
 func IsIn(pattern string) bool {
 	_, lines, _ := parse(pattern) // an invalid one has no lines
 	return slices.ContainsFunc(lines, func(l line) bool {
-		return isText(l.shape) || !l.atStart && !l.isJSON() && !pair.MatchString(l.shape)
+		return isText(l.shape) || l.mayBeOfSentence() && !l.isJSON() && !pair.MatchString(l.shape)
 	})
 }
 
 // IsString reports whether the value of a JSON field is wording.
 func IsString(field, value string) bool { return field == "message" || hasTwoWords(value) }
 
-func hasTwoWords(text string) bool {
-	n := 0
+func hasTwoWords(text string) bool { return countWords(text) >= 2 }
+
+// mayBeOfSentence reports whether the pattern is for a piece of a line, and has a word.
+func (l line) mayBeOfSentence() bool { return !l.atStart && countWords(l.shape) > 0 }
+
+func countWords(text string) (n int) {
 	for _, token := range strings.Fields(strings.ReplaceAll(text, anything, " ")) {
 		if word.MatchString(token) {
 			n++
 		}
 	}
-	return n >= 2
+	return n
 }
 
 // isText reports whether a line is a sentence or a row of a table.
@@ -96,7 +100,9 @@ func (l line) facts() []string {
 	}
 	facts, first := l.pairs()
 	switch {
-	case !l.atStart || first == 0 || l.isVague(): // a piece of a line may be that of a sentence
+	case first == 0 || l.isVague() || l.mayBeOfSentence():
+		return facts
+	case len(facts) > 0 && !l.atStart:
 		return facts
 	case len(facts) > 0:
 		return append(facts, "^"+l.text(0, first)+"[a-z_]+=")

@@ -53,6 +53,7 @@ func TestValuesMustStay(t *testing.T) {
 	compare(t, false, map[string]comparison{
 		"line":           {`^hello$`, "hullo"},
 		"longer line":    {`^1$`, "12"},
+		"piece":          {`T16:00`, "it is due at 2027-01-01T17:00"},
 		"no output":      {`^\(nil\)$`, ""},
 		"word, number":   {`\Ahello 1\z`, "hello 2"},
 		"before pairs":   {`^5 leader=\d+$`, "6 leader=1"},
@@ -86,7 +87,7 @@ func TestFieldsMustStay(t *testing.T) {
 func TestIsIn(t *testing.T) {
 	for pattern, want := range map[string]bool{
 		`take this back: (\d+)`: true, `^2 +learner`: true, `default`: true,
-		`index=(\d+)`: false, `"index":(\d+)`: false, `^(\S+)$`: false,
+		`index=(\d+)`: false, `"index":(\d+)`: false, `^(\S+)$`: false, `ann-secret`: false,
 	} {
 		if got := IsIn(pattern); got != want {
 			t.Errorf("%s: got %v, want %v", pattern, got, want)
