@@ -12,10 +12,10 @@ type report struct {
 	node
 	rounds int
 
-	// These outlast a report. The sums are of replica.grown, for the replicas whose entries the node
-	// takes: late of those that were behind, and stored of the others.
-	stored, late         int64
-	stores, lates, shown trend // of these, and of memory.used
+	// These outlast a report. Both sums cover the replicas whose entries the node takes.
+	stored               int64 // the sum of replica.grown while a replica was up to date
+	late                 int64 // the sum of replica.grown while a replica was behind
+	stores, lates, shown trend // of stored, late and memory.used
 }
 
 // catchUp begins a round, and sets caughtUp: it adds the recent growth that no report has shown.

@@ -25,7 +25,7 @@ type check struct {
 	detail  []string
 }
 
-// checks are those of one run, by name. A script reports only the lines that fail, and its end.
+// checks has the checks of a run by name. A script reports only the lines that fail, and its end.
 type checks map[string]*check
 
 // parseChecks reads the output of a run, which has ended with err.

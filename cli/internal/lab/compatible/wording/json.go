@@ -23,7 +23,8 @@ var (
 )
 
 func (l line) isJSON() bool {
-	return opening.MatchString(l.shape) || !l.atStart && named.MatchString(l.shape)
+	isPieceWithField := !l.atStart && named.MatchString(l.shape)
+	return opening.MatchString(l.shape) || isPieceWithField
 }
 
 // openJSON returns the expression of a line of JSON with room for further fields, and with any

@@ -49,7 +49,9 @@ func Matches(pattern, output string) (bool, error) {
 func IsIn(pattern string) bool {
 	_, lines, _ := parse(pattern) // an invalid one has no lines
 	return slices.ContainsFunc(lines, func(l line) bool {
-		return isText(l.shape) || l.mayBeOfSentence() && !l.isJSON() && !pair.MatchString(l.shape)
+		hasValues := l.isJSON() || pair.MatchString(l.shape)
+		isPieceOfText := l.mayBeOfSentence() && !hasValues
+		return isText(l.shape) || isPieceOfText
 	})
 }
 
@@ -77,7 +79,8 @@ func isText(shape string) bool {
 
 func countValues(lines []string) (n int) {
 	for _, text := range lines {
-		if text != "" && (opening.MatchString(text) || !isText(text)) {
+		isValue := opening.MatchString(text) || !isText(text)
+		if text != "" && isValue {
 			n++
 		}
 	}
@@ -91,7 +94,10 @@ func hasAll(text string, facts []string) bool {
 }
 
 // isVague reports whether the line may stand for any number of lines.
-func (l line) isVague() bool { return l.shape == anything || !l.isJSON() && isText(l.shape) }
+func (l line) isVague() bool {
+	isWording := !l.isJSON() && isText(l.shape)
+	return l.shape == anything || isWording
+}
 
 // facts returns the expressions that one line of the output must match.
 func (l line) facts() []string {
