@@ -94,17 +94,17 @@ test-all: ## run the tests of test, test-lab and test-slow
 	.ci/test all ./...
 
 # Packages whose tests run on one goroutine although .ci/concurrent lists them, or start other programs.
-NO_RACE := tidelock/plugins/sim|machinesim|capacitysim|rostersim|scripting/(lua|luatest|internal/(luagen|redislib))
+NO_RACE := tidelock/plugins/sim|machinesim|capacitysim|rostersim|scripting/(lua|luatest|internal/(behaviour|luagen|redislib))
 NO_RACE := $(NO_RACE)|core/(raft|internal/tidy)|cli/internal/lab/e2e|cli/plugins|examples|tidelock/scripting
 RACE = $$(.ci/concurrent | grep -vE '/($(NO_RACE)$(if $(WITHOUT),|$(WITHOUT)))$$' | grep -E '/($(or $(IN),.*))$$')
 
 race: ## run the tests with concurrency under the race detector, but for those of whole programs: IN=regexp WITHOUT=regexp
 	.ci/test race $(RACE)
-	$(if $(IN),,.ci/test race -run BesideApply ./scripting)
+	$(if $(IN),,.ci/test race -run BesideApply ./scripting/internal/behaviour)
 
 # Compiles what make race needs, and runs nothing.
 race-compile:
-	.ci/test race-compile $(RACE) $(if $(IN),,./scripting)
+	.ci/test race-compile $(RACE) $(if $(IN),,./scripting/internal/behaviour)
 
 e2e: ## run the tests that start real processes
 	.ci/test all ./cli/internal/lab/e2e
@@ -143,8 +143,8 @@ differential: ## compare random programs with Debian's lua5.1: SEED=first PROGRA
 
 arm64: ## compare results, prices and states of scripts with amd64, on an emulated processor
 	CGO_ENABLED=0 GOARCH=arm64 $(GOTEST) -timeout 60m -exec qemu-aarch64-static \
-		-run 'NeverChange|EveryArchitectureAgrees' ./scripting/lua ./scripting/internal/language ./scripting \
-		./scripting/internal/libraries
+		-run 'NeverChange|EveryArchitectureAgrees' ./scripting/lua ./scripting/internal/language \
+		./scripting/internal/behaviour ./scripting/internal/libraries
 
 sim: ## run simulated clusters under all checkers: SEED=first SEEDS=number
 	$(GOTEST) -timeout 60m -run TestSeeds ./plugins/sim -args \

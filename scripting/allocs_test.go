@@ -3,135 +3,30 @@
 package scripting
 
 import (
-	"fmt"
-	"slices"
-	"strings"
 	"testing"
-	"unsafe"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// TestLookupsHardlyAllocate, and their answers neither overlap nor change.
-func TestLookupsHardlyAllocate(t *testing.T) {
-	m := newMachine(t, Default())
-	var requests []core.Request
-	val := func(i int) string { return strings.Repeat(fmt.Sprint(i, " "), 30) }
-	for i := range 100 {
-		put := encode(t, "put", fmt.Sprint("key", i), val(i))
-		apply(t, m, []core.Entry{commandEntry(core.Index(i+1), put)})
-		requests = append(requests, core.Request{Data: encode(t, "get", fmt.Sprint("key", i))})
+func TestUnchangedOutboxCostsNothing(t *testing.T) {
+	m := machineIn(t, Source{Name: "m.lua", Text: []byte(`local bank = service("bank")
+return { name = "m", version = 1, commands = { pay = function() bank:call(7) end } }`)}, 7)
+	if r := apply(t, m, []core.Entry{commandEntry(1, encode(t, "pay"))})[0]; r.Failure != nil {
+		t.Fatal(r.Failure)
 	}
-	v, err := m.View()
-	if err != nil {
-		t.Fatal(err)
+	if n := testing.AllocsPerRun(10, m.outside.publishOutbox); n != 0 {
+		t.Errorf("got %v allocations without a change", n)
 	}
-	defer v.Release()
-	results := make([]core.Result, len(requests))
-	all := func() {
-		v.(core.BatchView).QueryAll(requests, func(i int, r core.Result) { results[i] = r })
-	}
-	if n := testing.AllocsPerRun(100, all); n > 10 {
-		t.Errorf("%v allocations for 100 queries, want 10 at most", n)
-	}
-	kept := results[0].Value
-	all()
-	if unsafe.SliceData(kept) == unsafe.SliceData(results[0].Value) {
-		t.Error("two results are one")
-	}
-	for i, r := range results {
-		_ = append(r.Value, "overwritten?"...)
-		if got, _ := DecodeValue(r.Value); got != val(i) {
-			t.Fatalf("key %d: got %q", i, got)
-		}
-	}
-}
-
-// TestPutHardlyAllocates bounds what a command costs the garbage collector: less than one
-// allocation, for 16 strings share one.
-func TestPutHardlyAllocates(t *testing.T) {
-	m := newMachine(t, Default())
-	batch := []core.Entry{commandEntry(1, encode(t, "put", "key", strings.Repeat("v", 128)))}
-	results := apply(t, m, batch)
-	if n := testing.AllocsPerRun(100, func() { results, _ = m.Apply(results[:0], batch) }); n > 0 {
-		t.Errorf("%v allocations per put, want less than 1", n)
-	}
-}
-
-func TestOutboxIsPublishedOnlyWhenItChanges(t *testing.T) {
-	l, told := installedIn(t, payer(1, settle), NewestLanguage), 0
-	l.call("pay", 7)
-	l.OnOutbox(func() { told++ })
-	l.call("regret")
-	if n := testing.AllocsPerRun(10, l.outside.publishOutbox); n != 0 || told != 0 {
-		t.Errorf("got %v allocations and %d notifications without a change", n, told)
-	}
-	l.call("pay", 8)
-	if told != 1 {
-		t.Errorf("got %d notifications of a new call", told)
-	}
-	l.wantLoad(2, 0)
 }
 
 func TestNobodyWatchingCostsNothing(t *testing.T) {
-	r := newRecorder(t)
-	r.Observe(nil)
+	m := machineIn(t, Default(), NewestLanguage)
+	m.Observe(func(*core.Entry, []Write) {})
+	m.Observe(nil)
 	e := core.Entry{Position: core.Position{Index: 1}}
-	r.space.Set(0, []byte("\x02k"), []byte{1})
-	observe := func() { r.observers.Observe(&e, r.writer, r.space) }
+	m.space.Set(0, []byte("\x02k"), []byte{1})
+	observe := func() { m.observers.Observe(&e, m.writer, m.space) }
 	if n := testing.AllocsPerRun(100, observe); n != 0 {
 		t.Errorf("%v allocations", n)
-	}
-}
-
-// TestPutAllHardlyAllocates bounds what a command of 64 puts costs the garbage collector.
-func TestPutAllHardlyAllocates(t *testing.T) {
-	m, items := newMachine(t, Default()), map[string]any{}
-	for i := range 64 {
-		items[fmt.Sprint("key", i)] = strings.Repeat("v", 128)
-	}
-	entries := []core.Entry{commandEntry(1, encode(t, "put_all", items))}
-	var results []core.Result
-	put := func() {
-		var err error
-		if results, err = m.Apply(results[:0], entries); err != nil || results[0].Failure != nil {
-			t.Fatal(results, err)
-		}
-	}
-	put()
-	if n := testing.AllocsPerRun(100, put); n > 1 {
-		t.Errorf("%v allocations for 64 puts, want 1 at most", n)
-	}
-}
-
-// TestComparedLoadsHardlyAllocate bounds the allocations of the loads of BenchmarkCompared and
-// BenchmarkOrders.
-func TestComparedLoadsHardlyAllocate(t *testing.T) {
-	bank, orders := newMachine(t, comparedSource(t)), one(t, orderBook)
-	accounts := slices.Repeat([]any{"ann", "bob"}, 10)
-	for _, c := range []struct {
-		m       *Machine
-		call    []byte
-		isQuery bool
-		most    float64
-	}{
-		{bank, encode(t, "transfer", "ann", "bob", 1), false, 0},
-		{bank, encode(t, "total", accounts), true, 3},
-		{orders, encode(t, "place", "ann", "tea", 1), false, 0},
-		{orders, encode(t, "newest", "ann"), true, 9}, // none for a row
-	} {
-		batch, results := make([]core.Entry, 1), make([]core.Result, 1)
-		n := testing.AllocsPerRun(200, func() {
-			if c.isQuery {
-				results[0] = c.m.Query(c.call)
-				return
-			}
-			batch[0] = commandEntry(batch[0].Index+1, c.call)
-			results, _ = c.m.Apply(results[:0], batch)
-		})
-		if n > c.most || results[0].Failure != nil {
-			t.Errorf("%.12q: got %v allocations and %v, want at most %v", c.call, n, results[0].Failure,
-				c.most)
-		}
 	}
 }

@@ -139,10 +139,15 @@ func newFiller(b *testing.B, c bulkCase) *filler {
 }
 
 func (f *filler) call(op string) []byte {
-	if f.isRedis {
-		return redisCall(f.b, "%s", op)
+	if !f.isRedis {
+		return encode(f.b, "run", op)
 	}
-	return encode(f.b, "run", op)
+	name, rest, _ := strings.Cut(op, " ")
+	var args []any
+	for word := range strings.FieldsSeq(rest) {
+		args = append(args, word)
+	}
+	return encode(f.b, name, args...)
 }
 
 func (f *filler) set(collection, row string, key, val any) {
@@ -153,7 +158,8 @@ func (f *filler) set(collection, row string, key, val any) {
 		k = state.IntegerKey(k, int64(key.(int)))
 	}
 	data, err := value.FromAny(nil, val)
-	f.space.Set(f.numbers[collection], k, must(f.b, data, err))
+	check(f.b, err)
+	f.space.Set(f.numbers[collection], k, data)
 }
 
 // try runs an operation as in a transaction, reports it, and undoes it.
@@ -166,7 +172,8 @@ func (f *filler) try(name, op string) {
 	var result core.Result
 	f.spent = (script.Usage{})
 	if op == expireAll {
-		result = apply(f.b, f.Machine, []core.Entry{timedEntry(2, bulkExpiry, Fire())})[0]
+		e.Time, e.Data = bulkExpiry*1e6, Fire()
+		result = apply(f.b, f.Machine, []core.Entry{e})[0]
 	} else {
 		f.inTransaction = true
 		f.effects.Begin(e.Index)

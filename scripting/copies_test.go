@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -23,11 +23,10 @@ func TestCopyWaitsForTheMemoryOfOthers(t *testing.T) {
 }
 
 func TestInvariantCheckCountsTheCopiesOfOtherMachines(t *testing.T) {
-	l := installedIn(t, patronsAt(1, ""), NewestLanguage)
-	l.call("fill", 1, 3)
-	next := patronsAt(2, converting("return row")+", invariant = function() end")
-	r := core.Request{Data: encode(t, names.Invariant, next.Name, next.Text, NewestLanguage)}
-	if f := queryOnView(t, l.Machine, r).Failure; f != nil || stateCopies.bytes.Load() != 0 {
+	v := newView(t, installed.NewestLanguage)
+	next := counter(2, "convert = { rows = function(row) return row end }, invariant = function() end")
+	query := []any{names.Invariant, "m.lua", next, installed.NewestLanguage}
+	if f := ask(t, v, nil, query...).Failure; f != nil || stateCopies.bytes.Load() != 0 {
 		t.Fatalf("got %v with %d bytes still reserved", f, stateCopies.bytes.Load())
 	}
 	hasRoom := stateCopies.hasRoom
@@ -35,8 +34,7 @@ func TestInvariantCheckCountsTheCopiesOfOtherMachines(t *testing.T) {
 	defer func() { stateCopies.hasRoom = hasRoom }()
 	stateCopies.bytes.Add(1 << 20)
 	defer stateCopies.release(1 << 20)
-	r.Caller = &leaver{}
-	if got := shown1(t, queryOnView(t, l.Machine, r)); !strings.Contains(got, "no memory") {
-		t.Errorf("got %s, want no memory", got)
+	if got := string(ask(t, v, &leaver{}, query...).Value); !strings.Contains(got, "no memory") {
+		t.Errorf("got %q, want no memory", got)
 	}
 }

@@ -109,6 +109,6 @@ var applications = []Mutant{
 	}, {
 		Name: "requests: the key lacks the path", File: "scripting/internal/script/outbox.go",
 		Old: "part := range []string{r.Method, r.Path,", New: "part := range []string{r.Method,",
-		Test: "TestKeyCoversEveryPartOfARequest", Package: "scripting",
+		Test: "TestKeyCoversEveryPartOfARequest", Package: behaviour,
 	},
 }

@@ -9,7 +9,7 @@ var functions = []Mutant{
 		New: "if false {",
 	}, {
 		Name: "functions: a replay is counted",
-		File: "scripting/internal/stats/recorder.go", Package: "scripting",
+		File: "scripting/internal/stats/recorder.go", Package: behaviour,
 		Test: "TestRecorderCountsNoEntryTwice",
 		Old:  "c.index == 0 || c.index > r.replayed",
 		New:  "true",

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"reflect"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
@@ -12,24 +13,24 @@ var language = []Mutant{
 	{
 		Name: "the cache of compile outlives a call", File: "scripting/lua/vm.go",
 		Old: "vm.chunks.beginCall()", New: "",
-		Test: "TestRestartChangesNothingAfterKnownTraps", Package: "scripting",
+		Test: "TestRestartChangesNothingAfterKnownTraps", Package: behaviour,
 	}, {
 		Name: "a frame keeps the line of an earlier call", File: "scripting/lua/vm.go",
 		Old: "f.fn, f.line = nil, f.loadedLine", New: "f.fn = nil",
-		Test: "TestRestartChangesNothingAfterKnownTraps", Package: "scripting",
+		Test: "TestRestartChangesNothingAfterKnownTraps", Package: behaviour,
 	}, {
 		Name: "state.random has a constant key", File: "scripting/internal/script/random.go",
 		Old: "hmac.New(sha256.New, key)", New: "hmac.New(sha256.New, nil)",
-		Test: "TestMachinesThatDifferInOneSeedShareNoToken", Package: "scripting",
+		Test: "TestMachinesThatDifferInOneSeedShareNoToken", Package: behaviour,
 	}, {
 		Name: "a seed replaces the key", File: "scripting/internal/script/random.go",
 		Old: "slices.Concat(randomKey(space.Live(), at), seed)", New: "seed",
-		Test: "TestMachinesThatDifferInOneSeedShareNoToken", Package: "scripting",
+		Test: "TestMachinesThatDifferInOneSeedShareNoToken", Package: behaviour,
 	}, {
 		Name: "pcall rewinds the counter of state.random", File: "scripting/internal/script/script.go",
 		Old:  "s.Effects.Rollback(mark & (1<<markBits - 1))",
 		New:  "s.Effects.Rollback(mark & (1<<markBits - 1)); s.draws.count = 0",
-		Test: "TestUndoneDrawIsNotRepeated", Package: "scripting",
+		Test: "TestUndoneDrawIsNotRepeated", Package: behaviour,
 	}, {
 		Name: "a new leader keeps the key of state.random", File: "scripting/timekeeper/seeder.go",
 		Old: "g.Term != s.term ||", New: "g.Term == 1 && s.term == 0 || g.Term == 0 &&",
@@ -37,12 +38,12 @@ var language = []Mutant{
 	}, {
 		Name: "remembered nulls are written into every map", File: "scripting/internal/language/nulls.go",
 		Old: "if nulls.Origin != s.target {", New: "if false {",
-		Test: "TestRewrittenRowKeepsItsNulls", Package: "scripting",
+		Test: "TestRewrittenRowKeepsItsNulls", Package: behaviour,
 	}, {
 		Name: "remembered nulls reach the result after a write",
 		File: "scripting/internal/language/collections.go",
 		Old:  "\ts.target = 0\n", New: "",
-		Test: "TestRememberedNullsAreNoKeys", Package: "scripting",
+		Test: "TestRememberedNullsAreNoKeys", Package: behaviour,
 	}, {
 		Name: "through is exclusive", File: "scripting/internal/language/places.go",
 		Old:      `hi = min(hi, s.rankOfCursor(f, c, "through", through))`,
@@ -51,7 +52,7 @@ var language = []Mutant{
 	}, {
 		Name: "a followed range ends before its last row", File: "scripting/state/visits.go",
 		Old: `min(x.hi, x.stop+"\x00")`, New: "min(x.hi, x.stop)",
-		Test: "TestFollowersGetEveryChangeAndRunForNoOtherUser", Package: "scripting",
+		Test: "TestFollowersGetEveryChangeAndRunForNoOtherUser", Package: behaviour,
 	}, {
 		Name: "a view loses a row that was moved", File: "scripting/state/move.go",
 		Old:  "if len(s.views) == 0 {",
@@ -60,7 +61,7 @@ var language = []Mutant{
 	}, {
 		Name: "a cut is no write for followers", File: "scripting/state/cut.go",
 		Old: "s.Space.noteCut(r)", New: "",
-		Test: "TestFollowersGetEveryChangeAndRunForNoOtherUser", Package: "scripting",
+		Test: "TestFollowersGetEveryChangeAndRunForNoOtherUser", Package: behaviour,
 	}, {
 		Name: "a removed element stays in its index", File: "scripting/state/each.go",
 		Old: "bytes.Compare); !stays {", New: "bytes.Compare); !stays && len(now) == 0 {",
@@ -85,11 +86,14 @@ func flipped() (all []Mutant) {
 			tests[1] = "TestLargeValuesAndEventsSurviveASnapshot"
 		}
 		for i, test := range tests {
-			old := "\t\t" + name + ":"
+			old, dir := "\t\t"+name+":", behaviour
+			if strings.Contains(test, "RecordedLog") {
+				dir = "scripting"
+			}
 			all = append(all, Mutant{
 				Name: fmt.Sprintf("language %d has %s flipped", before+i, name),
 				File: "scripting/lua/rules.go", Old: old, New: old + fmt.Sprintf(flips[i], before+i),
-				Test: test, Package: "scripting",
+				Test: test, Package: dir,
 			})
 		}
 	}

@@ -5,11 +5,11 @@ var libraries = []Mutant{
 	{
 		Name:    "libraries: a replica runs a library with another hash",
 		File:    "scripting/internal/installed/links.go",
-		Package: "scripting", Test: "TestReplicaWithoutLibraryStops",
+		Package: behaviour, Test: "TestReplicaWithoutLibraryStops",
 		Old: "got != want.Hash {", New: "false {",
 	}, {
 		Name: "libraries: a replica without a library refuses the script",
-		File: "scripting/libraries.go", Package: "scripting", Test: "TestReplicaWithoutLibraryStops",
+		File: "scripting/libraries.go", Package: behaviour, Test: "TestReplicaWithoutLibraryStops",
 		Old: "\ta.links, err = installed.Link(", New: "\ta.links, _ = installed.Link(",
 	}, {
 		Name: "libraries: the members are not asked before a rollback",

@@ -11,7 +11,7 @@ var machine = []Mutant{
 		File: "scripting/machine.go",
 		Old:  "s.Seed(seedOf(e, salt), true)",
 		New:  "s.Seed(seedOf(e, salt)+uint64(m.spent.Steps), true)",
-		Test: "TestReplayedEqualsRestored", Package: "scripting",
+		Test: "TestReplayedEqualsRestored", Package: behaviour,
 	}, {
 		Name: "rows expire a second late", File: "scripting/expiry.go",
 		Old: "if timeOf(p.Val) > now {",
@@ -24,7 +24,7 @@ var machine = []Mutant{
 		Name: "a rollback keeps the newer language", File: "scripting/internal/installed/next.go",
 		Old:  "before := &i.Previous[0]\n\tnext",
 		New:  "before := new(i.Previous[0]); before.Language = i.Language; next",
-		Test: "TestUpgrade", Package: "scripting",
+		Test: "TestUpgrade", Package: behaviour,
 	}, {
 		Name: "a restored snapshot lacks events and timers", File: "scripting/snapshot.go",
 		Old: "m.effects.Replace(events)",
@@ -33,16 +33,16 @@ var machine = []Mutant{
 		Name: "a snapshot changes while it is being written", File: "scripting/snapshot.go",
 		Old:  "View: m.space.View(),",
 		New:  "View: m.space.Live(),",
-		Test: "TestSnapshotIsStable", Package: "scripting",
+		Test: "TestSnapshotIsStable", Package: behaviour,
 	}, {
 		Name: "language 7 frees rows as slowly as 6", File: "scripting/rows.go",
 		Old:  "return s.writer.Rules.PacedFreeing && len",
 		New:  "return false && len",
-		Test: "TestFreeingKeepsUpWithWrites", Package: "scripting",
+		Test: "TestFreeingKeepsUpWithWrites", Package: behaviour,
 	}, {
 		Name: "language 6 frees rows as 7 does", File: "scripting/rows.go",
 		Old:  "return s.writer.Rules.PacedFreeing && len",
 		New:  "return len",
-		Test: "TestWhatARowOwnedIsFreedLittleByLittle", Package: "scripting",
+		Test: "TestWhatARowOwnedIsFreedLittleByLittle", Package: behaviour,
 	},
 }

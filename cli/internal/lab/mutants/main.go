@@ -79,6 +79,9 @@ var lists = [][]Mutant{
 // wholeNodes is the package that runs whole nodes in virtual time.
 const wholeNodes = "cli/internal/lab/whole"
 
+// behaviour is the package with the tests of a whole Lua machine.
+const behaviour = "scripting/internal/behaviour"
+
 // options are the flags of the command.
 type options struct {
 	names, packages string // regular expressions

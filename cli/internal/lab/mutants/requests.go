@@ -13,7 +13,7 @@ var requests = []Mutant{
 		File: "scripting/reserved_table.go",
 		Old:  "Language >= byname.CommandsFrom }",
 		New:  "Language > 0 }",
-		Test: "TestNamedCommandIsUnknownToEarlierLanguages", Package: "scripting",
+		Test: "TestNamedCommandIsUnknownToEarlierLanguages", Package: behaviour,
 	}, {
 		Name: "JSON without a value becomes a string", File: "scripting/value/jsonvalue/literal.go",
 		Old:  "if utf8.Valid(word) && (",

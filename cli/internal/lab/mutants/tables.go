@@ -89,12 +89,12 @@ var tables = []Mutant{
 		New: "case false:",
 	}, {
 		Name: "tables: one user takes the whole outbox", File: "scripting/internal/language/services.go",
-		Test: "TestUserHasAShareOfTheOutbox", Package: "scripting",
+		Test: "TestUserHasAShareOfTheOutbox", Package: behaviour,
 		Old: "c.User = s.chooseShare(",
 		New: "_ = s.chooseShare(",
 	}, {
 		Name: "tables: a timer that is undone stays charged", File: "scripting/internal/effects/store.go",
-		Test: "TestUserHasAShareOfTheTimers", Package: "scripting",
+		Test: "TestUserHasAShareOfTheTimers", Package: behaviour,
 		Old: "\ts.undoCharges(mark - len(s.made))\n",
 		New: "",
 	},

@@ -8,16 +8,16 @@ var timeZones = []Mutant{
 		Old: "if c.Version == 1 || !slices.Contains(changed, any(c.Zone)) {", New: "if true {",
 	}, {
 		Name: "timezones: a schedule begins anew",
-		File: "scripting/internal/libraries/cron.go", Package: "scripting",
+		File: "scripting/internal/libraries/cron.go", Package: behaviour,
 		Test: "TestScheduleNeitherLosesNorRepeatsARunWithNewRules",
 		Old:  "return to.resolveMS(1000*local) / 1000", New: "return c.next(now+1, to)",
 	}, {
 		Name: "timezones: an overdue time comes again",
-		File: "scripting/internal/effects/replan.go", Package: "scripting",
+		File: "scripting/internal/effects/replan.go", Package: behaviour,
 		Test: "TestEveryLocalDayHasOneFate", Old: "c.since = due - 1", New: "c.since = 0",
 	}, {
 		Name: "timezones: older rules are installed",
-		File: "scripting/timezones.go", Package: "scripting", Test: "TestWrongZoneRulesLeaveNoTrace",
+		File: "scripting/timezones.go", Package: behaviour, Test: "TestWrongZoneRulesLeaveNoTrace",
 		Old: "was.release) && !allowsOlder:", New: "was.release) && !allowsOlder && false:",
 	},
 }

@@ -1,0 +1,242 @@
+package behaviour
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins"
+	. "github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
+)
+
+// TestDefaultNeverChanges: programs run it with New, side by side with those of earlier versions.
+func TestDefaultNeverChanges(t *testing.T) {
+	const want = "5476552b40b0325d07cd69570f957817859ef05c0fead80573176a778e75bc13"
+	if got := fmt.Sprintf("%x", sha256.Sum256(Default().Text)); got != want {
+		t.Errorf("Default has changed: got %s, want %s", got, want)
+	}
+}
+
+// TestNodesInstallTheNewestVersion: the log of a new cluster gets a machine that counts exactly.
+func TestNodesInstallTheNewestVersion(t *testing.T) {
+	m, err := plugins.OpenMachine("lua", plugins.Env{}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer m.Close()
+	if local := m.(*Machine).Local(); !bytes.Equal(local.Text, NewestKV().Text) {
+		t.Errorf("got a script of %d bytes, want NewestKV", len(local.Text))
+	}
+}
+
+// TestKVNeverChanges: clusters run this text, and Successor knows them by its hash.
+func TestKVNeverChanges(t *testing.T) {
+	const want = "2021334150fb5712025e9f7c2aec97329eba686e500c4c50abd001a22cbad5d5"
+	if got := fmt.Sprintf("%x", sha256.Sum256(KV().Text)); got != want {
+		t.Errorf("KV has changed: got %s, want %s", got, want)
+	}
+}
+
+// TestBuiltInsRunInEachLanguage: a node finds a script to install beside nodes of earlier versions,
+// and does not take that one for a stranger.
+func TestBuiltInsRunInEachLanguage(t *testing.T) {
+	for name, oldest := range map[string]uint32{"kv": 5, "redis": 6} {
+		src, err := ReadSource(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m, err := NewEmpty(src, Config{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for language := oldest; language <= NewestLanguage; language++ {
+			runs, _ := machineIn(t, m.LocalIn(language), language).Running()
+			next, isEarlier := Successor(runs.Hash)
+			if !m.IsLocal(runs.Hash) || isEarlier && !bytes.Equal(next.Text, src.Text) ||
+				isEarlier == (runs.Hash == sha256.Sum256(src.Text)) {
+				t.Errorf("language %d installs %v, which is not known as %s", language, runs, name)
+			}
+		}
+		if m.IsLocal(sha256.Sum256(nil)) {
+			t.Errorf("%s takes any script for its own", name)
+		}
+	}
+}
+
+// TestKeysOfVersion1GetARevision: it is the index of the push, also after a rollback.
+func TestKeysOfVersion1GetARevision(t *testing.T) {
+	m, index := machineIn(t, Default(), OldestLanguage), core.Index(0)
+	do := func(want string, data []byte, err error) {
+		t.Helper()
+		index++
+		got := ""
+		if f := apply(t, m, []core.Entry{commandEntry(index, data)})[0].Failure; f != nil {
+			got = f.Code
+		}
+		if got != want || err != nil {
+			t.Fatalf("entry %d: got %q and %v, want %q", index, got, err, want)
+		}
+	}
+	for range 2 {
+		do("", encode(t, "put", "x", "old"), nil)
+		do("", encode(t, "put", "y", "old"), nil)
+		data, err := EncodePushIn(NewestKV(), sha256.Sum256(Default().Text), NewestLanguage)
+		do("", data, err)
+		pushed := uint64(index)
+		for _, revision := range []uint64{0, pushed - 1, 1} {
+			do("conflict", encode(t, "put_with", "x", "new", nil, revision), nil)
+		}
+		do("", encode(t, "put_with", "x", "new", nil, pushed), nil)
+		do("conflict", encode(t, "put_with", "x", "newer", nil, pushed), nil)
+		do("", encode(t, "del_if", "y", pushed), nil)
+		data, err = EncodeRollback(sha256.Sum256(NewestKV().Text))
+		do("", data, err)
+	}
+}
+
+// TestNewestKVNeedsNoInterpreter for put, put_all and get.
+func TestNewestKVNeedsNoInterpreter(t *testing.T) {
+	s := writerOf(newMachine(t, NewestKV()))
+	if _, ok := s.Lookups["get"]; !ok || s.Stores["put"] == nil || s.StoresAll["put_all"] == nil {
+		t.Errorf("got %v, %v and %v", s.Lookups, s.Stores, s.StoresAll)
+	}
+}
+
+// BenchmarkPutVersions applies the same puts to versions 1 and 2 of kv, in turns, so that both see
+// the same load of the computer. v2/v1 is the median ratio of their times.
+func BenchmarkPutVersions(b *testing.B) {
+	const turn, batch = 2000, 50
+	for _, keys := range []int{10_000, 1_000_000} {
+		b.Run(fmt.Sprintf("keys=%d", keys), func(b *testing.B) {
+			machines := [...]*Machine{newMachine(b, KV()), newMachine(b, NewestKV())}
+			entries, index := putEntries(b, keys), core.Index(1<<16)
+			var results []core.Result
+			var ratios []float64
+			var sum [2]time.Duration
+			run := func(m *Machine, part []core.Entry) time.Duration {
+				for i := range part {
+					index++
+					part[i].Index, _ = index, bytes.IndexByte(part[i].Data, 0xc1) // into the cache
+				}
+				began := time.Now()
+				for some := range slices.Chunk(part, batch) {
+					results, _ = m.Apply(results[:0], some)
+				}
+				return time.Since(began)
+			}
+			for part := range slices.Chunk(entries, turn) {
+				run(machines[0], part)
+				run(machines[1], part)
+			}
+			for n := 0; b.Loop(); n++ {
+				var took [2]time.Duration
+				for _, i := range [...]int{n % 2, 1 - n%2} {
+					took[i] = run(machines[i], entries[n*turn%keys:][:turn])
+					sum[i] += took[i]
+				}
+				ratios = append(ratios, float64(took[1])/float64(took[0]))
+			}
+			slices.Sort(ratios)
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(float64(sum[0])/float64(len(ratios)*turn), "v1-ns/put")
+			b.ReportMetric(float64(sum[1])/float64(len(ratios)*turn), "v2-ns/put")
+			b.ReportMetric(ratios[len(ratios)/2], "v2/v1")
+		})
+	}
+}
+
+func TestCasAndTxnMatchOnlyTheSameDocument(t *testing.T) {
+	documents := []string{
+		`{}`, `[]`, `[1]`, `["1"]`, `{"1":1}`, `{"a":1}`, `{"a":1,"n":null}`, `{"n":null}`, `[null]`,
+		`{"a":{}}`, `{"a":[]}`, `[{"@number":"inf"},[]]`, `{"@map":[[7,{}]]}`, `{"@map":[[7,[]]]}`, `1`,
+	}
+	w := newWarned(t, NewestLanguage, string(NewestKV().Text))
+	call := func(format string, args ...any) string {
+		data, err := jsonvalue.Exact(0).Parse(nil, fmt.Appendf(nil, format, args...))
+		if f := w.apply(data, err).Failure; f != nil {
+			return f.Code
+		}
+		return ""
+	}
+	for _, stored := range documents {
+		for _, old := range documents {
+			want := "conflict"
+			if old == stored {
+				want = ""
+			}
+			put := call(`["put","k",%s]`, stored)
+			txn := call(`["txn",[{"key":"k","value":%s}],[]]`, old)
+			if cas := call(`["cas","k",%s,2]`, old); put != "" || txn != want || cas != want {
+				t.Errorf("%s against %s: got put %q, txn %q, cas %q; want %q", old, stored, put, txn,
+					cas, want)
+			}
+		}
+	}
+}
+
+// TestConflictNamesAClientThatDropsNulls: only the plain form of the document gets the cause.
+func TestConflictNamesAClientThatDropsNulls(t *testing.T) {
+	documents := []string{
+		`{}`, `[]`, `[1]`, `[1,null]`, `[null]`, `{"a":1}`, `{"a":2}`, `{"a":"1"}`, `{"a":1,"n":null}`,
+		`{"n":null}`, `{"m":null}`, `{"a":{}}`, `{"a":[]}`, `{"a":{"n":null}}`, `{"a":[],"b":{}}`,
+		`{"a":{},"b":{}}`, `{"a":[],"b":[]}`, `[{"@number":"nan"},{}]`, `[{"@number":"nan"},[]]`,
+		`[null,{}]`, `[null,[]]`, `{"@map":[[7,{}]]}`, `{"@map":[[7,[]]]}`, `{"a":false,"n":null}`,
+		`{"a":false}`, `1`,
+	}
+	w := newWarned(t, NewestLanguage, string(NewestKV().Text))
+	exact := func(format string, args ...any) []byte {
+		data, err := jsonvalue.Exact(0).Parse(nil, fmt.Appendf(nil, format, args...))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return data
+	}
+	for _, stored := range documents {
+		w.apply(exact(`["put","k",%s]`, stored), nil)
+		for _, old := range slices.DeleteFunc(slices.Clone(documents), func(d string) bool {
+			return d == stored
+		}) {
+			want := bytes.Equal(jsonvalue.Plain(exact("%s", stored)), exact("%s", old))
+			for _, call := range []string{`["cas","k",%s,2]`, `["txn",[{"key":"k","value":%s}],[]]`} {
+				f := w.apply(exact(call, old), nil).Failure
+				if f == nil || f.Code != "conflict" || strings.Contains(f.Message, "up to 0.5") != want {
+					t.Errorf(call+" against %s: got %v; want the cause: %v", old, stored, f, want)
+				}
+			}
+		}
+	}
+	long := strings.Repeat(",[1]", 100_000)
+	w.apply(exact(`["put","k",[{}%s]]`, long), nil)
+	if f := w.apply(exact(`["cas","k",[[]%s],2]`, long[4:]), nil).Failure; f == nil ||
+		f.Code != "conflict" {
+		t.Errorf("a long document: got %v, want a conflict", f)
+	}
+}
+
+// TestVersion3OfKVIsReplaced: its keys keep their values and revisions, also after a rollback.
+func TestVersion3OfKVIsReplaced(t *testing.T) {
+	third := retired(t, "kv3")
+	m := machineIn(t, third, jsonvalue.ExactFrom)
+	push, err := EncodePushIn(NewestKV(), sha256.Sum256(third.Text), NewestLanguage)
+	if err != nil {
+		t.Fatal(err)
+	}
+	back, err := EncodeRollback(sha256.Sum256(NewestKV().Text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, data := range [][]byte{
+		encode(t, "put", "x", "a"), push, encode(t, "put_with", "x", "b", nil, 1), back,
+		encode(t, "put_with", "x", "c", nil, 3),
+	} {
+		if f := apply(t, m, []core.Entry{commandEntry(core.Index(i+1), data)})[0].Failure; f != nil {
+			t.Fatalf("entry %d: %v", i+1, f)
+		}
+	}
+}
