@@ -20,7 +20,7 @@ import (
 // the requests of routes by themselves.
 func (m *Machine) IsPublic(command []byte) bool {
 	if string(command) == calls.Resume { // below the level, older replicas demand a user
-		return m.bounds.isEnabled.Load()
+		return m.AllowsWaiting()
 	}
 	c := commandOf(calls.Name(command))
 	return c != nil && c.isPublic(command)
@@ -83,17 +83,17 @@ func ofAnyUser(*arguments, bool) core.Action { return access.Operation(access.De
 
 // ofFunction is the action of a wrapper of one function of its own kind.
 func ofFunction(a *arguments, isQuery bool) core.Action {
-	return actionOn(calls.Function{Name: a.function(isQuery), IsQuery: isQuery})
+	return actionOn(calls.Function{Name: wrappedFunction(a, isQuery), IsQuery: isQuery})
 }
 
 // ofWaiting is the action of a wrapper of one command.
 func ofWaiting(a *arguments, isQuery bool) core.Action {
-	return actionOn(calls.Function{Name: a.function(isQuery)})
+	return actionOn(calls.Function{Name: wrappedFunction(a, isQuery)})
 }
 
-// function returns the name of the function in a wrapper, or nil if that cannot be read.
-func (a *arguments) function(isQuery bool) []byte {
-	for f := range calls.Functions(a.request, isQuery) {
+// wrappedFunction returns the name of the function in a wrapper, or nil if that cannot be read.
+func wrappedFunction(a *arguments, isQuery bool) []byte {
+	for f := range calls.Functions(a.Request(), isQuery) {
 		return f.Name
 	}
 	return nil
@@ -105,7 +105,7 @@ func ofTopic(a *arguments, _ bool) core.Action {
 
 func ofEvents(a *arguments, _ bool) core.Action {
 	var q watch.Listing
-	_ = q.Read(&a.c)                   // the query fails with the same error
+	_ = q.Read(a.Call())               // the query fails with the same error
 	if q.Topic == "" && q.Limit == 0 { // streams wait for the next entry by this query
 		return access.Operation(access.Describe)
 	}
@@ -114,7 +114,7 @@ func ofEvents(a *arguments, _ bool) core.Action {
 
 func ofChanges(a *arguments, _ bool) core.Action {
 	var q watch.Listing
-	_ = q.Read(&a.c) // the query fails with the same error
+	_ = q.Read(a.Call()) // the query fails with the same error
 	return core.Action{Kind: access.Keys, Name: q.Topic}
 }
 
@@ -144,7 +144,7 @@ func noteSource(name string, a *arguments) string {
 }
 
 func noteRollback(name string, a *arguments) string {
-	if a.left > 1 {
+	if a.Left() > 1 {
 		return noteVerb(name, a) + " --skip-function"
 	}
 	return noteVerb(name, a)

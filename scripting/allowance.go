@@ -37,6 +37,11 @@ type allowance struct{ call, result int64 }
 //	exempt  limits Size and EventBytes, also against growth within state.exempt
 //	peak    limits these together with what a call allocates and returns
 //	result  limits the length of a result
+func (m *Machine) SetMemoryBound(exempt, peak, result int64) {
+	m.active.SetMemoryBound(exempt, peak, result)
+}
+
+// SetMemoryBound sets the memory bound of the following entries; see Machine.SetMemoryBound.
 func (a *active) SetMemoryBound(exempt, peak, result int64) {
 	a.bounds.memory = memoryBound{exempt: exempt, peak: peak, result: result}
 }
@@ -73,9 +78,9 @@ func (a *active) judgeMemory(r core.Result) core.Result {
 	if b.peak == 0 {
 		return r
 	}
-	needed := b.allowed.call
+	needed, isLowered := b.allowed.call, b.left.call < b.declared.Bytes
 	switch f := r.Failure; {
-	case f != nil && b.left.call < b.declared.Bytes && a.writer.Used().Bytes > b.left.call:
+	case f != nil && isLowered && a.writer.Used().Bytes > b.left.call:
 		r = core.Result{Failure: lacksMemory(allocatesTooMuch, needed)}
 	case f != nil && f.Code == core.CodeMemoryFull, int64(len(r.Value)) > b.left.result:
 		needed = b.allowed.result

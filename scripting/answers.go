@@ -26,13 +26,13 @@ func heldAnswer(c *OutsideCall) callAnswer {
 	return callAnswer{c.Status, c.Answer, c.AnswerHeaders, c.IsTimeout}
 }
 
-// answer reads the id, the status and the body of an answer.
-func (a *arguments) answer() (id string, status int, body *string) {
+// readAnswer reads the id, the status and the body of an answer.
+func readAnswer(a *arguments) (id string, status int, body *string) {
 	id, status = a.text(maxCallID), int(a.whole())
-	if a.problem == "" && (status < 100 || status > 599) {
-		a.problem = fmt.Sprintf("the status is %d, want 100 to 599", status)
+	if status < 100 || status > 599 {
+		a.Reject(fmt.Sprintf("the status is %d, want 100 to 599", status))
 	}
-	if r := a.c.R; a.left >= 1 {
+	if r := a.Call().R; a.Left() >= 1 {
 		if t, err := r.Next(); err == nil && t.Kind == value.Nil {
 			a.next(value.Nil)
 			return id, status, nil
@@ -43,8 +43,8 @@ func (a *arguments) answer() (id string, status int, body *string) {
 
 // answer executes answerCommand.
 func (o *outside) answer(e *core.Entry, a *arguments) core.Result {
-	id, status, body := a.answer()
-	headers := a.headers()
+	id, status, body := readAnswer(a)
+	headers := readHeaders(a)
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}
 	}
@@ -80,11 +80,11 @@ func (o *outside) reportLongAnswer(e *core.Entry, id, command string) {
 }
 
 // deliver ends a call with an answer, and commits. If its command fails, or it has none and the
-// status is not 2xx, the call is held with the answer. For salt, see Machine.execute.
+// status is not 2xx, the call is held with the answer. For salt, see Executor.
 func (o *outside) deliver(e *core.Entry, c OutsideCall, a callAnswer, salt uint64) *core.Failure {
-	if o.bounds.isEnabled.Load() { // the command may use the room of its call
-		o.timerRoom, o.bounds.deferredSize = o.room(), o.size()
-		defer func() { o.timerRoom, o.bounds.deferredSize = 0, 0 }()
+	if o.AllowsWaiting() { // the command may use the room of its call
+		o.BeginDeferred(o.room(), o.size())
+		defer o.EndDeferred()
 	}
 	o.box().Remove(&c)
 	o.space.Commit()
@@ -105,7 +105,7 @@ func (o *outside) deliver(e *core.Entry, c OutsideCall, a callAnswer, salt uint6
 	}
 	if failure != nil {
 		c.Held = failure.Error()
-		if o.bounds.isEnabled.Load() && names.IsNoRoom(failure.Code) {
+		if o.AllowsWaiting() && names.IsNoRoom(failure.Code) {
 			c.Held = script.WaitingForRoom + c.Held
 		}
 		o.box().Add(&c)
@@ -156,11 +156,11 @@ func (o *outside) operateCalls(e *core.Entry, a *arguments) core.Result {
 	var status int
 	var body *string
 	verb := a.text(state.MaxName)
-	if verb == "forbid" && a.left == 2 {
+	if verb == "forbid" && a.Left() == 2 {
 		return o.forbidCall(a)
 	}
 	if verb == "answer" {
-		id, status, body = a.answer()
+		id, status, body = readAnswer(a)
 	} else {
 		id = a.text(maxCallID)
 	}

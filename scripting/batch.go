@@ -31,9 +31,19 @@ const (
 
 // batchRun has the memory for running batches, which it reuses.
 type batchRun struct {
-	batch.Batch
+	batch    batch.Batch
 	outcomes []byte
 	steps    int64 // of the last batch, until they are reported
+}
+
+// IsTransaction reports whether the batch that was opened is a transaction.
+func (b *batchRun) IsTransaction() bool { return b.batch.IsTransaction }
+
+// TakeSteps returns the steps of the last batch, and then zero until another batch has run.
+func (b *batchRun) TakeSteps() int64 {
+	steps := b.steps
+	b.steps = 0
+	return steps
 }
 
 // open decodes a batch. Version 5 of the language fails as it did in release 0.1.
@@ -41,10 +51,10 @@ func (b *batchRun) open(
 	s *script.Script, language uint32, k script.Kind, a *arguments,
 ) *core.Failure {
 	if language == OldestLanguage {
-		return s.Answer(k, &a.c, nil).Failure
+		return s.Answer(k, a.Call(), nil).Failure
 	}
-	b.Scopes = s.Scopes
-	if err := b.Decode(a.c.R); err != nil {
+	b.batch.Scopes = s.Scopes
+	if err := b.batch.Decode(a.Call().R); err != nil {
 		return script.Failed(BadArguments, err.Error()).Failure
 	}
 	return nil
@@ -60,9 +70,9 @@ func (b *batchRun) run(
 	b.outcomes = b.outcomes[:0]
 	most := s.Limits().Steps
 	n, steps := 0, most
-	for i, item := range b.Items {
+	for i, item := range b.batch.Items {
 		if i%state.MaxWarm == 0 {
-			prefetch(s, v, b.Items[i:min(i+state.MaxWarm, len(b.Items))])
+			prefetch(s, v, b.batch.Items[i:min(i+state.MaxWarm, len(b.batch.Items))])
 		}
 		var o batch.Outcome
 		switch {
@@ -78,7 +88,7 @@ func (b *batchRun) run(
 			b.steps = most - steps
 		}
 		if item.Kind == batch.Check {
-			if o.Failure != nil || !bytes.Equal(o.Value, b.Items[i+1].Data) {
+			if o.Failure != nil || !bytes.Equal(o.Value, b.batch.Items[i+1].Data) {
 				return core.Result{Value: s.Nothing}
 			}
 			continue
@@ -87,14 +97,14 @@ func (b *batchRun) run(
 			b.add(o)
 		} else {
 			b.addLarge(o)
-			if b.IsTransaction {
+			if b.batch.IsTransaction {
 				if f := b.exceeded(o, n+1); f != nil {
 					return core.Result{Failure: f}
 				}
 			}
 		}
 		n++
-		if !b.IsTransaction && (o.Wait != nil || steps <= 0 || len(b.outcomes) >= enoughResults) {
+		if !b.batch.IsTransaction && (o.Wait != nil || steps <= 0 || len(b.outcomes) >= enoughResults) {
 			break
 		}
 	}
@@ -123,7 +133,7 @@ func (b *batchRun) addLarge(o batch.Outcome) {
 }
 
 func (b *batchRun) release() {
-	clear(b.Items)
+	clear(b.batch.Items)
 	if cap(b.outcomes) > script.MaxKeptBuffer {
 		b.outcomes = nil
 	}
@@ -174,20 +184,19 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 	if f := m.batches.open(s, m.installed.Load().Language, script.Command, a); f != nil {
 		return core.Result{Failure: f}, nil
 	}
-	if !m.batches.IsTransaction || !s.Rules.LargeValues {
-		if m.bounds.mustShrink() { // it cannot be undone as a whole
-			return core.Result{Failure: m.bounds.refusal}, nil
+	if !m.batches.IsTransaction() || !s.Rules.LargeValues {
+		if m.MustShrink() { // it cannot be undone as a whole
+			return core.Result{Failure: m.Refusal()}, nil
 		}
 		return m.runBatch(e), nil
 	}
 	owned, room := m.sweeper.ownedRows(), m.room()
 	m.beginTransaction()
-	m.inTransaction, m.exempted = true, 0
 	result := m.runBatch(e)
 	if f := m.judgeTransaction(result, room); f != nil && result.Failure == nil {
 		result = core.Result{Failure: f}
 	}
-	m.inTransaction = false
+	m.EndTransaction()
 	if result.Failure != nil {
 		if m.listener != nil {
 			m.listener.Abort()
@@ -271,7 +280,7 @@ func (v *view) batchedQuery(a *arguments, i int, item batch.Item) core.Result {
 		return core.Result{Failure: f}
 	}
 	var err error
-	a.c, err = script.OpenCallOf(item.Data, batch.MaxArguments)
+	*a.Call(), err = script.OpenCallOf(item.Data, batch.MaxArguments)
 	v.s.Clock = queryClock(&v.last, v.wall, i)
-	return v.s.QueryCall(v.v, &a.c, err, callerOf(v.request))
+	return v.s.QueryCall(v.v, a.Call(), err, callerOf(v.request))
 }

@@ -26,7 +26,7 @@ const maxStoreBytes = 16 << 10
 
 // bounds has what the limits of room need besides the size limit.
 type bounds struct {
-	isEnabled atomic.Bool   // the feature level is at least core.LevelBounds; see IsPublic
+	isEnabled atomic.Bool   // the feature level is at least core.LevelBounds; see AllowsWaiting
 	isLenient bool          // the feature level is at least core.LevelStandingBounds; see allows
 	refusal   *core.Failure // of the current entry; nil: it has no bound
 	bytes     int64         // of the state and the events, under that bound; see mustShrink
@@ -70,12 +70,28 @@ type sizeChange struct {
 // negative, they also fail unless they free as much as their result takes.
 //
 // Nodes call it for a session.Bound: all replicas must do so before and after the same entry.
+func (m *Machine) SetBound(bytes int64, refusal *core.Failure) {
+	m.active.SetBound(bytes, refusal)
+}
+
+// SetBound sets the bound of the following entries; see Machine.SetBound.
 func (a *active) SetBound(bytes int64, refusal *core.Failure) {
 	a.bounds.bytes, a.bounds.refusal = bytes, refusal
 }
 
-// mustShrink reports whether the bound of the entry lets only deletions pass.
-func (b *bounds) mustShrink() bool { return b.refusal != nil && b.bytes < 0 }
+// SetLevel sets the feature level of the group for the following entries.
+func (a *active) SetLevel(level core.FeatureLevel) {
+	a.effects.UseShares(level)
+	a.bounds.isEnabled.Store(level >= core.LevelBounds)
+	a.bounds.isLenient = level >= core.LevelStandingBounds
+}
+
+// Refusal returns the failure of a command that exceeds the bound of the entry, or nil if the entry
+// has no bound.
+func (a *active) Refusal() *core.Failure { return a.bounds.refusal }
+
+// MustShrink reports whether the bound of the entry lets only deletions pass.
+func (a *active) MustShrink() bool { return a.bounds.refusal != nil && a.bounds.bytes < 0 }
 
 // allows reports whether the bound of the entry, if there is one, leaves room for so many bytes.
 // Below core.LevelStandingBounds, any bound counts as a lack of room.
@@ -89,14 +105,20 @@ func (a *active) allows(bytes int) bool {
 }
 
 // allowsStore reports whether no bound can refuse a store of n items with so many bytes.
-func (a *active) allowsStore(st *script.Store, n, bytes int) bool {
-	return a.bounds.refusal == nil || len(st.Result) <= minResultBytes && a.allows(n*itemBytes+bytes)
+func (a *active) allowsStore(store *script.Store, n, bytes int) bool {
+	if a.bounds.refusal == nil {
+		return true
+	}
+	return len(store.Result) <= minResultBytes && a.allows(n*itemBytes+bytes)
 }
 
 // IsStore reports whether a command only sets one short item; see session.Contract.Storer.
+func (m *Machine) IsStore(command []byte) bool { return m.active.IsStore(command) }
+
+// IsStore reports whether a command only sets one short item; see session.Contract.Storer.
 func (a *active) IsStore(command []byte) bool {
-	st := a.writer.Stores[script.Text(calls.Name(command))]
-	return st != nil && len(command)+len(st.Result) <= maxStoreBytes
+	store := a.writer.Stores[script.Text(calls.Name(command))]
+	return store != nil && len(command)+len(store.Result) <= maxStoreBytes
 }
 
 // refuse returns the refusal for a call that has grown the machine by so many bytes.
@@ -122,9 +144,17 @@ func (b *bounds) noteAllocated(bytes int64) {
 // TakePeak returns the most bytes that the entries have needed since the last call: the highest sum
 // of Size and EventBytes, plus the largest allocation of a call if that exceeds 16 MiB. It may be
 // called from any goroutine.
+func (m *Machine) TakePeak() int64 { return m.active.TakePeak() }
+
+// TakePeak returns the most bytes that entries have needed since the last call; see
+// Machine.TakePeak. It may be called from any goroutine.
 func (a *active) TakePeak() int64 {
 	return a.bounds.mostSize.Swap(0) + a.bounds.mostAllocated.Swap(0)
 }
+
+// TakeRefusedGrowth returns the largest growth, in bytes, that a bound has refused since the last
+// call, or zero. It may be called from any goroutine.
+func (m *Machine) TakeRefusedGrowth() int64 { return m.active.TakeRefusedGrowth() }
 
 // TakeRefusedGrowth returns the largest growth, in bytes, that a bound has refused since the last
 // call, or zero. It may be called from any goroutine.
@@ -135,6 +165,12 @@ func (a *active) TakeRefusedGrowth() int64 { return a.bounds.refused.Swap(0) }
 //   - isBoundable: it runs functions of the script, to which SetBound applies.
 //   - isDeferred: these are of timers or answers, which wait for room if they are refused.
 //   - least: it is in vain unless the machine may grow by so many bytes.
+func (m *Machine) RoomFor(command []byte) (least int64, isBoundable, isDeferred bool) {
+	return m.active.RoomFor(command)
+}
+
+// RoomFor tells a leader how to admit a command; see Machine.RoomFor. It may be called from any
+// goroutine.
 func (a *active) RoomFor(command []byte) (least int64, isBoundable, isDeferred bool) {
 	switch string(calls.Name(command)) {
 	case fireCommand, timersCommand, answerCommand, callsCommand:
@@ -152,11 +188,12 @@ func (a *active) RoomFor(command []byte) (least int64, isBoundable, isDeferred b
 }
 
 // beginCommand takes the baseline of a command, unless its growth does not matter.
-func (a *active) beginCommand(o *opened, isWatched bool) {
-	b, isDelivery := &a.bounds, o.route.Delivery != ""
+func (a *active) beginCommand(route *script.Routed, isWatched bool) {
+	b, isDelivery := &a.bounds, route.Delivery != ""
 	b.command.isTaken = false
-	if isWatched || b.refusal != nil ||
-		a.limit.bytes != 0 && b.isEnabled.Load() && (isDelivery || b.deferredSize != 0) {
+	isDeferred := b.deferredSize != 0
+	mattersToLimit := a.limit.bytes != 0 && b.isEnabled.Load() && (isDelivery || isDeferred)
+	if isWatched || b.refusal != nil || mattersToLimit {
 		b.command.take(a, isDelivery)
 	}
 	if b.command.isTaken || a.limit.bytes != 0 || a.timerRoom != 0 {
@@ -170,7 +207,21 @@ func (a *active) beginTransaction() {
 		a.bounds.transaction.take(a, false)
 		a.allot()
 	}
+	a.inTransaction, a.exempted = true, 0
 }
+
+// EndTransaction ends BeginTransaction. The caller commits or rolls back.
+func (a *active) EndTransaction() { a.inTransaction = false }
+
+// InTransaction reports whether commands must not be committed, because a later one may undo them.
+func (a *active) InTransaction() bool { return a.inTransaction }
+
+// BeginDeferred lets the command of a timer or of an answer use the room that its timer or its call
+// had. room and size are the results of Room and Size from before the removal of the timer or call.
+func (a *active) BeginDeferred(room, size int64) { a.timerRoom, a.bounds.deferredSize = room, size }
+
+// EndDeferred ends BeginDeferred.
+func (a *active) EndDeferred() { a.timerRoom, a.bounds.deferredSize = 0, 0 }
 
 // judge returns the result of a command whose growth matters, or the failure that undoes it, and
 // the growth if that was measured. What the command has exempted does not count.
@@ -191,7 +242,7 @@ func (a *active) judge(result core.Result, room int64) (_ core.Result, growth in
 }
 
 // judgeCommand returns the growth of a command that has succeeded, if that was measured, and a
-// failure if it has to be undone. room is a result of the method room.
+// failure if it has to be undone. room is a result of Room.
 func (a *active) judgeCommand(room, exempted int64) (growth int64, f *core.Failure) {
 	b := &a.bounds
 	if !b.command.isTaken {
@@ -232,8 +283,10 @@ func (a *active) judgeTransaction(result core.Result, room int64) *core.Failure 
 // exceedsBound returns a failure if a change violates the entry's bound.
 func (a *active) exceedsBound(from *baseline, c sizeChange) *core.Failure {
 	b, size := &a.bounds, a.size()+a.effects.EventBytes()+from.events
+	paysForResult := c.state+int64(b.result) <= 2*markerBytes
+	isDeletion := c.growth < 0 && paysForResult
 	switch {
-	case b.mustShrink() && (c.growth >= 0 || c.state+int64(b.result) > 2*markerBytes):
+	case a.MustShrink() && !isDeletion:
 		return b.refusal
 	case c.growth > 0 && size > b.bytes:
 		return b.refuse(c.growth)

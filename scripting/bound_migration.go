@@ -22,7 +22,7 @@ func changesScript(name string) bool {
 type migrationBound struct {
 	*bounds
 	allowed int64 // what a call may allocate, if that is below the limit of its script; else zero
-	room    int64 // see active.memoryRoom
+	room    int64 // see State.MemoryRoom
 
 	peaks *bounds // for noteAllocated, also without a bound; nil: no entry runs the call
 }
@@ -54,9 +54,9 @@ func (a *active) memoryRoom() int64 {
 }
 
 // judgeOrders returns a failure if there is no room to sort what the builds have left of the orders
-// that s adds to those of the script other.
-func (b migrationBound) judgeOrders(s, other *script.Script, v *state.View) *core.Failure {
-	if b.bounds == nil || b.room == math.MaxInt64 {
+// that s adds to those of the script other. room is a result of MigrationBound.Room.
+func judgeOrders(s, other *script.Script, v *state.View, room int64) *core.Failure {
+	if room == math.MaxInt64 {
 		return nil
 	}
 	begun, _ := buildsIn(v) // Restore has checked them
@@ -65,31 +65,48 @@ func (b migrationBound) judgeOrders(s, other *script.Script, v *state.View) *cor
 	for _, one := range continued(neededBuilds(v, other, s), begun) {
 		for number := one.order(v.Names()).Number; one.next != state.BehindRank; {
 			page, one.next = rowsOfStep(page[:0], v, number, one.next)
-			if needed += one.memoryFor(page); needed > max(b.room, 0) {
-				return lacksMemory("the new indexes need more than %s", b.room)
+			if needed += one.memoryFor(page); needed > max(room, 0) {
+				return lacksMemory("the new indexes need more than %s", room)
 			}
 		}
 	}
 	return nil
 }
 
-// call is callWithVersion, which fails if it exceeds the bound. A rollback is the way out of a bad
-// push, so its growth counts as exempt.
-func (b migrationBound) call(
-	s *script.Script, e *core.Entry, space *state.Space, fx *effects.Store, kind script.Kind,
-	version int,
+// Room returns by how many bytes the state may grow, or math.MaxInt64.
+func (b migrationBound) Room() int64 {
+	if b.bounds == nil {
+		return math.MaxInt64
+	}
+	return b.room
+}
+
+// callWithin is callWithVersion, which fails if it exceeds a bound.
+func callWithin(
+	bound migrationBound, s *script.Script, e *core.Entry, space *state.Space, fx *effects.Store,
+	kind script.Kind, version int,
+) core.Result {
+	return bound.judge(s, space, fx, kind, func() core.Result {
+		return callWithVersion(s, e, space, fx, kind, version)
+	})
+}
+
+// judge runs a call of migrate or rollback in s, and fails it if it exceeds the bound. A rollback
+// is the way out of a bad push, so its growth counts as exempt.
+func (b migrationBound) judge(
+	s *script.Script, space *state.Space, fx *effects.Store, kind script.Kind, call func() core.Result,
 ) core.Result {
 	if b.peaks != nil {
 		defer func() { b.peaks.noteAllocated(s.Used().Bytes) }()
 	}
 	if b.bounds == nil {
-		return callWithVersion(s, e, space, fx, kind, version)
+		return call()
 	}
 	measure := func() int64 {
 		return s.SizeIn(space, s.Orders()) + fx.TimerBytes() + fx.EventBytes() + fx.Growth()
 	}
 	before := measure()
-	r := callWithVersion(s, e, space, fx, kind, version)
+	r := call()
 	switch size := measure(); {
 	case r.Failure != nil && b.allowed != 0 && s.Used().Bytes > b.allowed:
 		return core.Result{Failure: lacksMemory(allocatesTooMuch, b.allowed)}

@@ -56,10 +56,10 @@ func (v *view) readRows(a *arguments, f *filter) core.Result {
 	}
 	name, prefix, cursor := a.text(state.MaxName), a.text(value.MaxKey), a.text(longest)
 	limit, separator := int(a.whole()), ""
-	if a.left > 0 {
+	if a.Left() > 0 {
 		separator = a.text(value.MaxKey)
 	}
-	search := a.search()
+	search := readSearch(a)
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}
 	}

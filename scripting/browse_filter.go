@@ -51,7 +51,7 @@ func (v *view) filterRows(a *arguments) core.Result {
 		f.end = time.Now().Add(min(filterTime, time.Until(time.Unix(0, r.Deadline))/2))
 	}
 	var err error
-	if f.where, err = rowfilter.Parse(where); err != nil && a.problem == "" {
+	if f.where, err = rowfilter.Parse(where); err != nil && a.IsValid() {
 		return script.Failed(BadArguments, "where: "+err.Error())
 	}
 	return v.readRows(a, f)
@@ -226,7 +226,8 @@ func (l *listing) filterOwners(prefix, cursor string, f *filter) error {
 // offer adds a row to the page if it passes. It returns false if the next page must begin with the
 // row. The first row is always read, so that every page advances.
 func (l *listing) offer(f *filter, row state.Pair, owner string) bool {
-	if f.scan > 0 && f.read == f.scan || f.unpaused >= filterPause && f.mustStop() {
+	hasReadEnough, isPauseDue := f.scan > 0 && f.read == f.scan, f.unpaused >= filterPause
+	if hasReadEnough || isPauseDue && f.mustStop() {
 		f.isStopped = true
 		return false
 	}

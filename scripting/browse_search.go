@@ -27,14 +27,14 @@ type rowSearch struct {
 	equal           []typed // without the empty ones at the end
 }
 
-// search reads the rest of the arguments, if there are any.
-func (a *arguments) search() *rowSearch {
-	if a.left <= 0 {
+// readSearch reads the rest of the arguments, if there are any.
+func readSearch(a *arguments) *rowSearch {
+	if a.Left() <= 0 {
 		return nil
 	}
 	q := &rowSearch{by: a.text(value.MaxKey), isReverse: a.next(value.Bool).Bool, skip: int(a.whole())}
 	q.owner, q.from, q.to = typed(a.text(maxTyped)), typed(a.text(maxTyped)), typed(a.text(maxTyped))
-	for a.left > 0 && len(q.equal) < maxEqual {
+	for a.Left() > 0 && len(q.equal) < maxEqual {
 		q.equal = append(q.equal, typed(a.text(maxTyped)))
 	}
 	for len(q.equal) > 0 && q.equal[len(q.equal)-1] == "" {

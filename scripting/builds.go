@@ -32,7 +32,7 @@ const (
 	cancelCommand   = "@cancel" // nothing
 
 	// buildsName is the collection of the builds, by number. It follows all others, and exists only
-	// while it has some. Each is an array of the fields of build.
+	// while it has some. Each is an array of the fields of Build.
 	buildsName = "@builds"
 )
 
@@ -62,9 +62,9 @@ func EncodePrepareIn(src Source, from [sha256.Size]byte, language uint32) ([]byt
 	return withLibraries(command, src, language), err
 }
 
-// preparedLanguage reads the version of the language that may end a prepareCommand. It returns
+// readPreparedLanguage reads the version of the language that may end a prepareCommand. It returns
 // zero, and leaves the argument, for anything that version 7 has refused.
-func (a *arguments) preparedLanguage() uint32 {
+func readPreparedLanguage(a *arguments) uint32 {
 	rest := *a
 	if language := rest.whole(); language >= prepareLanguage && installed.KnowsLanguage(language) {
 		*a = rest
@@ -89,6 +89,7 @@ func (b *build) fields() []*string {
 	return []*string{&b.target, &b.collection, &b.name, &b.by, &b.next}
 }
 
+// encode returns the row of the build in BuildsName.
 func (b *build) encode() []byte {
 	dst := value.AppendArray(nil, len(b.fields()))
 	for _, f := range b.fields() {
@@ -100,6 +101,28 @@ func (b *build) encode() []byte {
 // order returns the order, given the names of the collections.
 func (b *build) order(names []string) state.Order {
 	return state.Order{Number: slices.Index(names, b.collection), By: b.by}
+}
+
+// Cursor returns the key below which the rows are sorted.
+func (b *build) Cursor() string { return b.next }
+
+// IsComplete reports whether all rows are sorted.
+func (b *build) IsComplete() bool { return b.next == state.BehindRank }
+
+// Advance moves the cursor past the rows of one step, and returns these rows in the memory of page.
+// number is that of the collection in v.
+func (b *build) Advance(page []state.Pair, v *state.View, number int) []state.Pair {
+	page, b.next = rowsOfStep(page[:0], v, number, b.next)
+	entries, size := 0, 0
+	for row, p := range page { // in an index over a list, a row has many entries
+		if entries >= stepRows || size >= stepBytes {
+			page, b.next = page[:row], strings.Clone(p.Key)
+			break
+		}
+		n, bytes := state.EachSize(b.by, p.Key, p.Val)
+		entries, size = entries+n, size+bytes
+	}
+	return page
 }
 
 // buildsIn decodes the builds of a state.
@@ -140,13 +163,26 @@ func neededBuilds(v *state.View, running, next *script.Script) (all []build) {
 			has = running.Collections[number].Orders()
 		}
 		for _, o := range c.Orders() {
-			isLarge := v.Len(number) > stepRows || o.Each > 0 && v.Len(number)*state.MaxEach > stepRows
+			hasManyEntries := o.Each > 0 && v.Len(number)*state.MaxEach > stepRows
+			isLarge := v.Len(number) > stepRows || hasManyEntries
 			if isLarge && !slices.ContainsFunc(has, func(x script.Index) bool { return x.By == o.By }) {
 				all = append(all, build{collection: c.Name, name: o.Name, by: o.By})
 			}
 		}
 	}
 	return all
+}
+
+// buildsFor returns the builds that prepare the script next, which has this hash. Builds that have
+// begun keep their cursors.
+func buildsFor(
+	v *state.View, running, next *script.Script, hash [sha256.Size]byte, begun []build,
+) []build {
+	builds := continued(neededBuilds(v, running, next), begun)
+	for i := range builds {
+		builds[i].target = hex.EncodeToString(hash[:])
+	}
+	return builds
 }
 
 // continued gives builds the cursors of those that have begun, and returns them.
@@ -189,11 +225,17 @@ type builder struct {
 	*active
 	observers *watch.Observers
 	executing *executing
-	arranged  func() // called when the numbers of collections may have changed
+	arranged  func()
 
 	builds         []build // decoded from buildsName
 	conversionRoom conversionRoom
 	page           []state.Pair
+}
+
+// newBuilder returns the Builder of a state. It calls arranged when the numbers of collections may
+// have changed.
+func newBuilder(a *active, o *watch.Observers, x *executing, arranged func()) builder {
+	return builder{active: a, observers: o, executing: x, arranged: arranged}
 }
 
 // findWork reads the builds, and forgets what conversions have needed, after the state or the
@@ -205,7 +247,7 @@ func (b *builder) findWork() {
 
 // prepare executes @prepare. Builds that exist already keep their cursors.
 func (b *builder) prepare(running *installed.Script, a *arguments) core.Result {
-	src, from, language := a.file(), a.hash(), a.preparedLanguage()
+	src, from, language := a.file(), a.hash(), readPreparedLanguage(a)
 	failure := a.end()
 	if failure == nil {
 		failure = running.CheckRunning(from)
@@ -213,14 +255,11 @@ func (b *builder) prepare(running *installed.Script, a *arguments) core.Result {
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
-	next, s, failure := running.LoadTarget(src.Name, src.Text, language, a.links, b.isUnused)
+	next, s, failure := running.LoadTarget(src.Name, src.Text, language, a.Links(), b.isUnused)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
-	builds := continued(neededBuilds(b.live, b.writer, s), b.builds)
-	for i := range builds {
-		builds[i].target = hex.EncodeToString(next.Hash[:])
-	}
+	builds := buildsFor(b.live, b.writer, s, next.Hash, b.builds)
 	if err := b.setBuilds(builds); err != nil {
 		return script.Failed(Refused, err.Error())
 	}
@@ -272,9 +311,10 @@ func forgetBuilds(space *state.Space) {
 
 // nextBuild returns the number of the first build that is not complete, or -1.
 func (b *builder) nextBuild() int {
-	return slices.IndexFunc(b.builds, func(one build) bool { return one.next != state.BehindRank })
+	return slices.IndexFunc(b.builds, func(one build) bool { return !one.IsComplete() })
 }
 
+// isBuilding reports whether a build has rows left to sort.
 func (b *builder) isBuilding() bool { return b.nextBuild() >= 0 }
 
 // stepBuild sorts the next rows, and commits. If the memory bound has no room for them, it cancels
@@ -286,21 +326,12 @@ func (b *builder) stepBuild() error {
 	}
 	one, names := &b.builds[i], b.space.Names()
 	o := one.order(names)
-	b.page, one.next = rowsOfStep(b.page[:0], b.live, o.Number, one.next)
-	entries, size := 0, 0
-	for row, p := range b.page { // in an index over a list, a row has many entries
-		if entries >= stepRows || size >= stepBytes {
-			b.page, one.next = b.page[:row], strings.Clone(p.Key)
-			break
-		}
-		n, bytes := state.EachSize(one.by, p.Key, p.Val)
-		entries, size = entries+n, size+bytes
-	}
+	b.page = one.Advance(b.page, b.live, o.Number)
 	if room := b.memoryRoom(); room != math.MaxInt64 && one.memoryFor(b.page) > room {
 		return b.setBuilds(nil)
 	}
 	b.space.Set(slices.Index(names, buildsName), state.IntegerKey(nil, int64(i)), one.encode())
-	b.space.Sort(o, one.next)
+	b.space.Sort(o, one.Cursor())
 	return nil
 }
 

@@ -3,7 +3,7 @@ package scripting
 import (
 	"bytes"
 	"crypto/sha256"
-	_ "embed" // for the default machine
+	_ "embed"
 	"encoding/hex"
 	"os"
 	"slices"

@@ -175,7 +175,7 @@ func (f *filler) try(name, op string) {
 		e.Time, e.Data = bulkExpiry*1e6, Fire()
 		result = apply(f.b, f.Machine, []core.Entry{e})[0]
 	} else {
-		f.inTransaction = true
+		f.beginTransaction()
 		f.effects.Begin(e.Index)
 		result = f.execute(&e, open(f.writer, e.Data), 0)
 	}
@@ -193,7 +193,7 @@ func (f *filler) try(name, op string) {
 	if allocated > bulkFactor*f.spent.Bytes+bulkSlack {
 		f.b.Errorf("%s: %s allocates %d bytes, and is charged %d", name, op, allocated, f.spent.Bytes)
 	}
-	f.inTransaction = false
+	f.EndTransaction()
 	f.space.Rollback(0)
 	f.effects.Abort()
 	f.commit(&e)

@@ -28,9 +28,10 @@ func unconverted(s, other *script.Script, space *state.Space) string {
 	for i, name := range space.Names() {
 		name, ok := strings.CutSuffix(name, script.Converting)
 		number := s.Number(name)
+		isUnfinished := ok && space.Live().Len(i) > 0
+		lacksConvert := number >= 0 && !s.Collections[number].Converts
 		switch {
-		case !ok || number < 0 || s.Collections[number].Converts || isRollback(s, other) ||
-			space.Live().Len(i) == 0:
+		case !isUnfinished || !lacksConvert || isRollback(s, other):
 		case s.Rules.ChecksHidden && other.Number(name) < 0: // no step converts a hidden map
 			return fmt.Sprintf("the rows of '%s' were not all converted when a version dropped it; "+
 				"this version needs convert.%s", name, name)

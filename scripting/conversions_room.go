@@ -63,13 +63,23 @@ func (r *conversionRoom) needs() conversionNeeds {
 // StoppedConversions returns the maps whose next row cannot be converted. It may be called
 // from any goroutine.
 func (m *Machine) StoppedConversions() []string {
-	return slices.Clone(m.builder.conversionRoom.needs().stopped)
+	return m.builder.StoppedConversions()
+}
+
+// StoppedConversions implements Machine.StoppedConversions, for any goroutine.
+func (b *builder) StoppedConversions() []string {
+	return slices.Clone(b.conversionRoom.needs().stopped)
 }
 
 // WaitingConversions returns those of StoppedConversions that lack memory. To try them again is in
 // vain unless the machine may grow by least bytes. It may be called from any goroutine.
 func (m *Machine) WaitingConversions() (maps []string, least int64) {
-	n := m.builder.conversionRoom.needs()
+	return m.builder.WaitingConversions()
+}
+
+// WaitingConversions implements Machine.WaitingConversions, for any goroutine.
+func (b *builder) WaitingConversions() (maps []string, least int64) {
+	n := b.conversionRoom.needs()
 	return slices.Clone(n.waiting), n.least
 }
 
@@ -77,7 +87,12 @@ func (m *Machine) WaitingConversions() (maps []string, least int64) {
 // added. These are zero if Fire also has rows to free. It may be called from any
 // goroutine.
 func (m *Machine) GrowingConversion() (name string, growth int64) {
-	n := m.builder.conversionRoom.needs()
+	return m.builder.GrowingConversion()
+}
+
+// GrowingConversion implements Machine.GrowingConversion, for any goroutine.
+func (b *builder) GrowingConversion() (name string, growth int64) {
+	n := b.conversionRoom.needs()
 	return n.next, n.growth
 }
 

@@ -21,7 +21,7 @@ func (m *Machine) ReportCosts(f func(user string, steps int64, commandBytes int)
 
 // reportCommand reports the entry that was just applied for m.user.
 func (m *Machine) reportCommand(bytes int, isFirst bool) {
-	steps := max(m.spent.Steps, m.batches.steps)
+	steps := max(m.spent.Steps, m.batches.TakeSteps())
 	if steps < minReportedSteps && bytes < minReportedBytes && !isFirst {
 		return
 	}
@@ -32,8 +32,8 @@ func (m *Machine) reportCommand(bytes int, isFirst bool) {
 
 // reportQuery reports the query that was just answered.
 func (v *view) reportQuery() {
-	steps := max(v.steps, v.batches.steps)
-	v.steps, v.batches.steps = 0, 0
+	steps := max(v.steps, v.batches.TakeSteps())
+	v.steps = 0
 	if steps < minReportedSteps {
 		return
 	}

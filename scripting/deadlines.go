@@ -22,10 +22,17 @@ const (
 
 // OnTimeout has f called for each call that reaches its deadline without an answer, under the
 // rules of OnOutbox. Unless the failure is nil, the call is now held with it.
-func (m *Machine) OnTimeout(f func(*OutsideCall, *core.Failure)) { m.outside.onTimeout = f }
+func (m *Machine) OnTimeout(f func(*OutsideCall, *core.Failure)) { m.outside.OnTimeout(f) }
+
+// OnTimeout has f called for each call that reaches its deadline; see Machine.OnTimeout.
+func (o *outside) OnTimeout(f func(*OutsideCall, *core.Failure)) { o.onTimeout = f }
+
+// NextDeadline returns the earliest deadline as of the last batch, in milliseconds, or
+// effects.Never. It may be called from any goroutine.
+func (o *outside) NextDeadline() int64 { return o.deadline.Load() }
 
 // timeOut ends the call with the earliest deadline, if that has come, and reports whether it has
-// done so. For salt, see Machine.execute.
+// done so. For salt, see Executor.
 func (o *outside) timeOut(e *core.Entry, salt uint64) bool {
 	deadline, id := o.firstDeadline()
 	if deadline > e.Time/1e6 {

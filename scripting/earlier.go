@@ -118,7 +118,8 @@ func (m *Machine) applyEarlier(e *core.Entry, a *arguments) (core.Result, error)
 	language, _ := earlierLanguage(marked &^ planMark)
 	earlier := Earlier{Source: src, Language: language}
 	if marked&planMark != 0 {
-		return m.planRollback(e, earlier, a), m.reloadBroken(e.Index)
+		result := planRollback(e, m.installed.Load(), &m.active, earlier, a, m.callRollback)
+		return result, m.reloadBroken(e.Index)
 	}
 	return m.extendHistory(earlier, from, a), nil
 }
@@ -136,7 +137,7 @@ func (m *Machine) extendHistory(e Earlier, from [sha256.Size]byte, a *arguments)
 	if _, ok := running.KeptText(sha256.Sum256(e.Text)); ok {
 		return reply(running.Summary())
 	}
-	oldest, s, failure := running.LoadEarlier(e.Text, e.Language, a.links, running.Version)
+	oldest, s, failure := running.LoadEarlier(e.Text, e.Language, a.Links(), running.Version)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
@@ -176,7 +177,7 @@ func (v *view) keptSource(a *arguments) core.Result {
 	return reply(map[string]any{"source": text})
 }
 
-// loadTarget loads the script that a query is about; see the function of that name.
+// loadTarget loads the script that a query is about; see takeover.LoadTarget.
 func (v *view) loadTarget(
 	src Source, argument uint32,
 ) (*installed.Script, *script.Script, *core.Failure) {
@@ -197,8 +198,9 @@ func loadTarget(
 	return running.LoadTarget(src.Name, src.Text, argument, k, isUnused)
 }
 
-// target reads the script of a @push of any form, and returns the arguments of loadTarget for it.
-func (a *arguments) target() (src Source, argument uint32) {
+// readTarget reads the script of a @push of any form, and returns the arguments of loadTarget for
+// it.
+func readTarget(a *arguments) (src Source, argument uint32) {
 	src, argument = a.source()
 	if _, ok := earlierLanguage(argument &^ planMark); ok {
 		return src, argument &^ planMark
@@ -243,12 +245,14 @@ func (t *rowTrial) isAhead(number int, key string) bool {
 	return ok && key >= next
 }
 
+// rollbackCall calls the function rollback of s, with the version to return to.
+type rollbackCall func(e *core.Entry, s *script.Script, to int) core.Result
+
 // wayBack is what a plan of a rollback has besides its trial.
 type wayBack struct {
 	between []*script.Script // the versions on the way, newest first
 	skips   bool             // the functions rollback
-	// call calls the function rollback of s.
-	call func(e *core.Entry, s *script.Script, to int) core.Result
+	call    rollbackCall
 
 	last     *script.Script // the version that the state is arranged for
 	undos    []func()       // of takeState
@@ -259,20 +263,23 @@ type wayBack struct {
 }
 
 // planRollback executes the command of EncodeRollbackPlan.
-func (m *Machine) planRollback(e *core.Entry, target Earlier, a *arguments) core.Result {
-	t, failure := loadWayBack(m.installed.Load(), m.writer, target, a)
+func planRollback(
+	e *core.Entry, running *installed.Script, st *active, target Earlier, a *arguments,
+	call rollbackCall,
+) core.Result {
+	t, failure := loadWayBack(running, st.writer, target, a)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
-	t.back.call = m.callRollback
-	t.bound, _ = m.boundMigration(t.s) // s is dropped
-	if t.s.Has(script.Invariant) {     // else there is nothing to compare, and commands wait meanwhile
-		f := invariantOf(t.old, m.space.Live())
+	t.back.call = call
+	t.bound, _ = st.boundMigration(t.s) // s is dropped
+	if t.s.Has(script.Invariant) {      // else commands would wait for nothing
+		f := invariantOf(t.old, st.space.Live())
 		t.back.isBroken = f != nil && f.Code != Limit
 	}
-	result := t.run(e, m.space, m.effects)
-	m.space.KeepMisses(0)
-	m.space.Commit() // as in plan
+	result := t.run(e, st.space, st.effects)
+	st.space.KeepMisses(0)
+	st.space.Commit() // as in Plan.Execute
 	return result
 }
 
@@ -280,22 +287,22 @@ func (m *Machine) planRollback(e *core.Entry, target Earlier, a *arguments) core
 // one, whose interpreter is old, to the target.
 func loadWayBack(
 	running *installed.Script, old *script.Script, target Earlier, a *arguments,
-) (t trial, failure *core.Failure) {
+) (t *trial, failure *core.Failure) {
 	back := &wayBack{skips: a.next(value.Bool).Bool, last: old}
 	var way []Earlier
-	for a.openArray(); a.left > 0 && a.problem == "" && len(way) < MaxPast; {
+	for a.openArray(); a.Left() > 0 && a.IsValid() && len(way) < MaxPast; {
 		text := []byte(a.text(bundle.MaxSource))
 		way = append(way, Earlier{Source: Source{Text: text}, Language: a.whole()})
 	}
 	if failure := a.end(); failure != nil {
-		return t, failure
+		return nil, failure
 	}
-	t = trial{running: running, next: running, old: old, back: back}
+	t = &trial{running: running, next: running, old: old, back: back}
 	for _, one := range append(way, target) {
 		if t.s != nil {
 			back.between = append(back.between, t.s)
 		}
-		t.next, t.s, failure = running.LoadEarlier(one.Text, one.Language, a.links, t.next.Version)
+		t.next, t.s, failure = running.LoadEarlier(one.Text, one.Language, a.Links(), t.next.Version)
 		if failure != nil {
 			break
 		}
@@ -320,7 +327,7 @@ func (w *wayBack) approach(
 		if s == t.s {
 			break
 		}
-		undo, failure := takeState(s, e, w.last, space, fx, make([]byte, len(Seed{})), t.bound)
+		undo, failure := takeState(s, e, w.last, space, fx, zeroSeed(), t.bound)
 		if failure != nil {
 			return failure
 		}

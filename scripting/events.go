@@ -25,7 +25,7 @@ const (
 // history answers eventsQuery.
 func (v *view) history(a *arguments) core.Result {
 	var q watch.Listing
-	if err := q.Read(&a.c); err != nil {
+	if err := q.Read(a.Call()); err != nil {
 		return script.Failed(BadArguments, eventsQuery+": "+err.Error())
 	}
 	return core.Result{Value: q.Events(v.events, effects.First(v.effects))}

@@ -22,6 +22,7 @@ type executing struct {
 	user     string
 }
 
+// set publishes the function that runs next.
 func (x *executing) set(index core.Index, function, user string) {
 	x.mu.Lock()
 	x.index, x.function, x.user = index, function, user
@@ -39,7 +40,14 @@ func (x *executing) clear() {
 // with its user, who may be empty. The function is a command or query of the script, a reserved
 // command, or @expiry while expired rows are deleted. It may be called from any goroutine.
 func (m *Machine) Executing() (index core.Index, function, user string) {
-	x := &m.executing
+	return m.executing.Load()
+}
+
+// Function returns the function that was set last. It is for the goroutine that applies.
+func (x *executing) Function() string { return x.function }
+
+// Load returns a copy of what was set last. It may be called from any goroutine.
+func (x *executing) Load() (index core.Index, function, user string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return x.index, strings.Clone(script.Clip(x.function, state.MaxName)), x.user

@@ -20,13 +20,20 @@ import (
 // does.
 // It may be called from any goroutine.
 func (m *Machine) NextExpiry() (ms int64, ok bool) {
-	next := m.sweeper.expiry.Load()
+	next := m.sweeper.NextExpiry()
 	return next, next != effects.Never
 }
 
 // LastExpiry returns the index of the last entry at which this replica deleted expired rows, or
 // zero. It changes before the result of NextExpiry does, and may be called from any goroutine.
-func (m *Machine) LastExpiry() core.Index { return core.Index(m.sweeper.expired.Load()) }
+func (m *Machine) LastExpiry() core.Index { return m.sweeper.LastExpiry() }
+
+// NextExpiry returns when the next row expires, in milliseconds, or effects.Never. It may be called
+// from any goroutine.
+func (s *sweeper) NextExpiry() int64 { return s.expiry.Load() }
+
+// LastExpiry returns the last entry that deleted expired rows. It may be called from any goroutine.
+func (s *sweeper) LastExpiry() core.Index { return core.Index(s.expired.Load()) }
 
 // findExpiry finds out when the next row expires.
 func (s *sweeper) findExpiry() {

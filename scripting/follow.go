@@ -64,8 +64,8 @@ func (v *view) outdated(a *arguments) core.Result {
 	var flags []byte
 	for tags.More() {
 		tag, err := tags.Next()
-		if err != nil || tag.Kind != value.String || len(tag.Bytes) > maxTagBytes ||
-			len(flags) == names.MaxTags {
+		isTag := err == nil && tag.Kind == value.String && len(tag.Bytes) <= maxTagBytes
+		if !isTag || len(flags) == names.MaxTags {
 			return script.Failed(BadArguments, names.Outdated+": malformed tags, or too many")
 		}
 		flags = append(flags, 0)

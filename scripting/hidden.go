@@ -42,9 +42,10 @@ func droppedInnerMap(s *script.Script, owner int, space *state.Space) (inner str
 	}
 	for at, name := range space.Names() {
 		page, number := live.Page(nil, at, "", "", 1), s.Number(name)
-		if len(page) == 0 || !state.IsWithin(page[0].Key) ||
-			strings.Contains(name, script.CompanionMark) ||
-			number >= 0 && s.Collections[number].Of == owner+1 {
+		hasInnerRows := len(page) > 0 && state.IsWithin(page[0].Key)
+		isCompanion := strings.Contains(name, script.CompanionMark)
+		keepsOwner := number >= 0 && s.Collections[number].Of == owner+1
+		if !hasInnerRows || isCompanion || keepsOwner {
 			continue
 		}
 		script.Walk(live, ids, func(p state.Pair) {

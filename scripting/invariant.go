@@ -27,10 +27,7 @@ func (v *view) checkInvariant(a *arguments) core.Result {
 		return core.Result{Failure: failure}
 	}
 	clock := queryClock(&v.last, v.wall, 0)
-	c := invariantCheck{
-		s: t.s, old: old, back: t.back, v: v.v, effects: v.effects, entry: v.last,
-		isAbandoned: v.request.IsAbandoned,
-	}
+	c := newInvariantCheck(t, v.v, v.effects, v.last, v.request.IsAbandoned)
 	c.entry.Index, c.entry.Time = v.last.Index+1, clock.Now()
 	verdict, why := c.run()
 	answer := map[string]any{"why": why}
@@ -44,23 +41,30 @@ func (v *view) checkInvariant(a *arguments) core.Result {
 }
 
 // loadTrial loads the push or the rollback that the arguments of names.Invariant describe.
-func (v *view) loadTrial(old *script.Script, a *arguments) (t trial, failure *core.Failure) {
+func (v *view) loadTrial(old *script.Script, a *arguments) (*trial, *core.Failure) {
 	src, argument := a.source()
 	if language, ok := earlierLanguage(argument); ok {
-		a.links = installed.LocalLinks(v.installed.Open)
+		a.UseLinks(installed.LocalLinks(v.installed.Open))
 		return loadWayBack(v.installed, old, Earlier{Source: src, Language: language}, a)
 	}
-	if failure = a.end(); failure == nil {
-		_, t.s, failure = v.loadTarget(src, argument)
+	if failure := a.end(); failure != nil {
+		return nil, failure
 	}
-	return t, failure
+	next, s, failure := v.loadTarget(src, argument)
+	return newTrial(v.installed, next, old, s), failure
+}
+
+// judgeInvariant returns the verdict of names.Invariant, and its reason, for a replacement of the
+// script in an entry. timers has the events and timers, and may be nil.
+func judgeInvariant(t *trial, rows, timers *state.View, e core.Entry) (verdict, why string) {
+	return newInvariantCheck(t, rows, timers, e, func() bool { return false }).run()
 }
 
 // invariantCheck finds out whether a push or a rollback breaks the invariant. It works on a copy of
 // the state, beside the commands, so it has the limits of an evaluation instead of those of a call.
 type invariantCheck struct {
+	trial       *trial
 	s, old      *script.Script // the next and the running version; they are not used afterwards
-	back        *wayBack       // nil unless s is an earlier version
 	v, effects  *state.View    // effects may be nil
 	entry       core.Entry     // stands for the one that replaces the script
 	isAbandoned func() bool
@@ -70,9 +74,17 @@ type invariantCheck struct {
 	outcome string // of the invariant of s after the change; empty: it has not ended
 }
 
+func newInvariantCheck(
+	t *trial, rows, timers *state.View, e core.Entry, isAbandoned func() bool,
+) *invariantCheck {
+	c := &invariantCheck{trial: t, v: rows, effects: timers, entry: e, isAbandoned: isAbandoned}
+	c.old, c.s = t.Interpreters()
+	return c
+}
+
 // run returns a verdict of names.Invariant, and its reason.
 func (c *invariantCheck) run() (verdict, why string) {
-	isNeeded := c.back != nil || c.s.Convert != nil || guardsMigrate(c.s, c.old)
+	isNeeded := c.trial.IsRollback() || c.s.Convert != nil || guardsMigrate(c.s, c.old)
 	if !isNeeded || !c.s.Has(script.Invariant) {
 		return "", ""
 	}
@@ -94,7 +106,7 @@ func (c *invariantCheck) run() (verdict, why string) {
 	}
 	switch {
 	case f == nil || c.doubt != "":
-	case c.back != nil:
+	case c.trial.IsRollback():
 		if !c.old.Has(script.Invariant) || c.call(c.old, c.v) == nil {
 			why = "the invariant " + c.outcome
 		}
@@ -119,7 +131,7 @@ func guardsMigrate(s, other *script.Script) bool {
 
 // change does to the copy what the entries would do, and reports whether migrate has written.
 func (c *invariantCheck) change(space *state.Space) (hasMigrated bool, f *core.Failure) {
-	fx, e, last := effects.New(), &c.entry, c.old
+	fx, e := effects.New(), &c.entry
 	if c.effects != nil {
 		fx.Replace(c.effects.Copy())
 	}
@@ -127,21 +139,30 @@ func (c *invariantCheck) change(space *state.Space) (hasMigrated bool, f *core.F
 	defer space.Commit()
 	fx.UseLargeLimits(c.old.Rules.LargeValues)
 	fx.Begin(e.Index)
-	if c.back != nil {
-		c.back.call = func(e *core.Entry, s *script.Script, to int) core.Result {
+	return c.trial.ChangeCopy(e, space, fx)
+}
+
+// ChangeCopy does to a copy of the state what the entries would do, without checks or a way back.
+// It reports whether migrate has written.
+func (t *trial) ChangeCopy(
+	e *core.Entry, space *state.Space, fx *effects.Store,
+) (hasMigrated bool, f *core.Failure) {
+	last := t.old
+	if t.back != nil {
+		t.back.call = func(e *core.Entry, s *script.Script, to int) core.Result {
 			return callWithVersion(s, e, space, fx, script.Rollback, to)
 		}
-		if f := c.back.approach(e, &trial{s: c.s}, space, fx); f != nil {
+		if f := t.back.approach(e, t, space, fx); f != nil {
 			return false, f
 		}
-		last = c.back.last
+		last = t.back.last
 	}
-	_, f = arrangeState(c.s, e, last, space, make([]byte, len(Seed{})), migrationBound{})
-	if f != nil || !migrates(c.s, last) {
+	_, f = arrangeState(t.s, e, last, space, zeroSeed(), migrationBound{})
+	if f != nil || !migrates(t.s, last) {
 		return false, f
 	}
 	mark := space.Mark()
-	f = callWithVersion(c.s, e, space, fx, script.Migrate, last.Version).Failure
+	f = callWithVersion(t.s, e, space, fx, script.Migrate, last.Version).Failure
 	return space.Mark() != mark, f
 }
 

@@ -109,7 +109,8 @@ func linkCommand(i *installed.Script, command []byte, a *arguments) (err error) 
 	}
 	_, cut, _ := reserved(rest)
 	*a = *cut
-	a.links, err = installed.Link(list, i.Open)
+	links, err := installed.Link(list, i.Open)
+	a.UseLinks(links)
 	return err
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -103,29 +102,10 @@ func EncodeRehearseIn(src Source, language uint32) ([]byte, error) {
 	return EncodeCall(rehearseQuery, src.Name, src.Text, language)
 }
 
-// source reads a script and the version of its language.
-func (a *arguments) source() (Source, uint32) {
-	src := a.file()
-	return src, a.whole()
-}
-
-// file reads the name and the text of a script.
-func (a *arguments) file() Source {
-	return Source{Name: a.text(maxFile), Text: []byte(a.text(bundle.MaxSource))}
-}
-
-// hash reads the hash of a script.
-func (a *arguments) hash() (h [sha256.Size]byte) {
-	if n := copy(h[:], a.text(sha256.Size)); n < sha256.Size && a.problem == "" {
-		a.problem = fmt.Sprintf("a hash of %d bytes, want %d", n, sha256.Size)
-	}
-	return h
-}
-
 // install executes @install.
 func (m *Machine) install(e *core.Entry, a *arguments) (core.Result, error) {
 	src, language := a.source()
-	seed := a.seed(language)
+	seed := readSeed(a, language)
 	running := m.installed.Load()
 	switch failure := a.end(); {
 	case failure != nil:
@@ -138,7 +118,7 @@ func (m *Machine) install(e *core.Entry, a *arguments) (core.Result, error) {
 		return script.Failed(Installed,
 			fmt.Sprintf("%s runs already; push a new version of it", running.Label)), nil
 	}
-	next, s, err := installed.Load(src.Name, src.Text, language, m.config.Readers, a.links)
+	next, s, err := installed.Load(src.Name, src.Text, language, m.config.Readers, a.Links())
 	if err != nil {
 		return script.Failed(Refused, err.Error()), nil
 	}
@@ -149,7 +129,7 @@ func (m *Machine) install(e *core.Entry, a *arguments) (core.Result, error) {
 func (m *Machine) push(e *core.Entry, a *arguments) (core.Result, error) {
 	src, language := a.source()
 	from := a.hash()
-	seed := a.seed(language)
+	seed := readSeed(a, language)
 	running := m.installed.Load()
 	failure := a.end()
 	switch {
@@ -161,7 +141,7 @@ func (m *Machine) push(e *core.Entry, a *arguments) (core.Result, error) {
 	if failure = running.CheckRunning(from); failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	next, s, failure := running.LoadNext(src.Name, src.Text, language, a.links, m.isUnused)
+	next, s, failure := running.LoadNext(src.Name, src.Text, language, a.Links(), m.isUnused)
 	if failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
@@ -175,7 +155,7 @@ func (m *Machine) push(e *core.Entry, a *arguments) (core.Result, error) {
 // and the version before replaces it.
 func (m *Machine) rollback(e *core.Entry, a *arguments) (core.Result, error) {
 	from := a.hash()
-	skips := m.writer.Rules.Additions && a.left > 0 && a.next(value.Bool).Bool
+	skips := m.writer.Rules.Additions && a.Left() > 0 && a.next(value.Bool).Bool
 	running := m.installed.Load()
 	failure := a.end()
 	if failure == nil {
@@ -218,7 +198,7 @@ func (m *Machine) callRollback(e *core.Entry, s *script.Script, to int) core.Res
 	s.Group = m.group
 	bound, restore := m.boundMigration(s)
 	defer restore()
-	return bound.call(s, e, m.space, m.effects, script.Rollback, to)
+	return callWithin(bound, s, e, m.space, m.effects, script.Rollback, to)
 }
 
 // AllowSameVersion lets a push replace the script by one of the same version, without migrate. It
@@ -237,7 +217,7 @@ func reply(v any) core.Result {
 
 // script answers the query @script.
 func (v *view) script(a *arguments) core.Result {
-	if a.left == 1 {
+	if a.Left() == 1 {
 		return v.keptSource(a)
 	}
 	failure := a.end()

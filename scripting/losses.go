@@ -61,7 +61,7 @@ func (v *view) notesOn(next lint.Subject, src Source) []string {
 	rows := lint.Rows{View: v.v}
 	builds, _ := buildsIn(v.v) // Restore has checked them
 	for _, b := range builds {
-		if b.next == state.BehindRank {
+		if b.IsComplete() {
 			rows.Built = append(rows.Built, b.order(v.v.Names()))
 		}
 	}

@@ -97,14 +97,14 @@ type Machine struct {
 
 	meter     *Meter // nil: none
 	executing executing
-	sizes     sizes
 
 	inCallback bool                 // the command of an answer runs
 	onOwnCall  func(command string) // may be nil
 }
 
 // active is the running script with its state. The parts of a Machine share it by a pointer, as
-// its fields change when a script is replaced. Only the goroutine that applies uses it.
+// its fields change when a script is replaced. Only the goroutine that applies uses it, unless a
+// method says otherwise.
 type active struct {
 	writer  *script.Script // carries out commands, and queries between them
 	space   *state.Space
@@ -123,7 +123,16 @@ type active struct {
 
 	inTransaction bool         // commands are not committed, because a later one may undo them
 	exempted      int64        // growth in the transaction that the limit does not refuse
-	sizeOf        func() int64 // the method size, bound once
+	sizeOf        func() int64 // the method size, bound by Activate
+}
+
+// newState returns a State without a script. Activate must follow.
+func newState() active { return active{effects: effects.New()} }
+
+// Activate makes s the running script, on a space that is arranged for s.
+func (a *active) Activate(s *script.Script, space *state.Space) {
+	a.writer, a.space, a.live, a.orders = s, space, space.Live(), s.Orders()
+	a.sizeOf = a.size
 }
 
 var (
@@ -157,7 +166,7 @@ func New(src Source, c Config) (*Machine, error) {
 		return nil, bundle.Explain(src.Name, src.Text, err)
 	}
 	m.outside.publishOutbox()
-	m.sizes.publish(&m.active)
+	m.PublishSize()
 	return m, nil
 }
 
@@ -188,21 +197,13 @@ func withoutScript(local Source, c Config) *Machine {
 		c.Readers = runtime.GOMAXPROCS(0)
 	}
 	c.Language = cmp.Or(c.Language, OldestLanguage)
-	m := &Machine{config: c, local: local}
-	m.effects, m.sizeOf = effects.New(), m.size
-	m.footprint = footprint{of: &m.active, sizes: &m.sizes}
-	m.sweeper = sweeper{active: &m.active, observers: &m.observers, executing: &m.executing}
-	m.timers = timers{
-		active: &m.active, execute: m.executeOwn, reload: m.reloadBroken, spent: &m.spent,
-		timeOut: m.outside.timeOut, nextTold: effects.Never,
-	}
-	m.bulk = bulk{active: &m.active, observers: &m.observers, sweeper: &m.sweeper}
-	m.outside = outside{active: &m.active, execute: m.executeCallback}
-	m.outside.deadline.Store(effects.Never)
-	m.builder = builder{
-		active: &m.active, observers: &m.observers, executing: &m.executing,
-		arranged: m.outside.findOutbox,
-	}
+	m := &Machine{active: newState(), config: c, local: local}
+	m.footprint = newFootprint(&m.active)
+	m.sweeper = newSweeper(&m.active, &m.observers, &m.executing)
+	m.bulk = newBulk(&m.active, &m.observers, &m.sweeper)
+	m.outside = newOutside(&m.active, m.executeCallback)
+	m.timers = newTimers(&m.active, &m.outside, m.executeOwn, m.reloadBroken, &m.spent)
+	m.builder = newBuilder(&m.active, &m.observers, &m.executing, m.outside.findOutbox)
 	m.earlier = sync.OnceValue(func() [][sha256.Size]byte {
 		return builtInOf(m.localAs.Name, local).earlierHashes()
 	})
@@ -218,12 +219,12 @@ func (m *Machine) activate(next *installed.Script, s *script.Script, space *stat
 		next.Open = openRegistered
 	}
 	m.growth.forget()
-	m.waiting.needed.Store(0)
-	m.timers.failures.forgetLost()
+	m.ForgetNeededRoom()
+	m.timers.ForgetLost()
 	if was := m.installed.Swap(next); was != nil {
 		was.Close()
 	}
-	m.writer, m.space, m.live, m.orders = s, space, space.Live(), s.Orders()
+	m.Activate(s, space)
 	m.guard.End() // its step was planned for another script
 	m.hookCommits()
 	m.effects.UseLargeLimits(s.Rules.LargeValues)
@@ -293,7 +294,7 @@ func (m *Machine) Parameters(name string) int {
 
 // Digest returns a digest of the state that does not depend on how the state came about.
 func (m *Machine) Digest() uint64 {
-	sum := m.space.Digest() + m.effects.Digest() + m.installed.Load().Digest + m.limit.digest()
+	sum := m.space.Digest() + m.effects.Digest() + m.installed.Load().Digest + m.Limit().digest()
 	sum += m.guard.Digest()
 	if m.isEmptied() {
 		sum += emptiedDigest
@@ -308,8 +309,8 @@ func (m *Machine) Digests(dst []core.NamedDigest) []core.NamedDigest {
 		dst = append(dst, core.NamedDigest{Name: name, Digest: digest})
 	}
 	part("@script", m.installed.Load().Digest)
-	if m.limit.bytes != 0 {
-		part("@max-size", m.limit.digest())
+	if m.Limit().IsSet() {
+		part("@max-size", m.Limit().digest())
 	}
 	if m.isEmptied() {
 		part("@emptied", emptiedDigest)
@@ -342,7 +343,8 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 			return dst, fmt.Errorf("command at index %d: %w", entries[i].Index, state.ErrFull)
 		}
 		if m.users != nil {
-			m.user, m.spent.Steps, m.batches.steps = m.users[i], 0, 0
+			m.user, m.spent.Steps = m.users[i], 0
+			m.batches.TakeSteps() // of an entry without a user
 			if m.allClaims != nil {
 				m.claims = m.allClaims[i]
 			}
@@ -383,15 +385,15 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	if m.space.IsHooked() {
 		m.beforeHookedEntry(e)
 	}
-	if m.bounds.refusal != nil {
+	if m.Refusal() != nil {
 		m.effects.Trim() // or the size of the events would depend on where the batch began
 	}
-	if len(m.writer.Owned) > 0 || m.sweeper.expiry.Load() <= e.Time/1e6 {
+	if len(m.writer.Owned) > 0 || m.sweeper.NextExpiry() <= e.Time/1e6 {
 		m.sweeper.beforeEntry(e)
 	}
 	p := &m.ahead.calls[n]
 	if p.Store != nil && m.listener == nil && m.allowsStore(p.Store, 1, len(p.key)+len(p.val)) {
-		if m.growth.isWatched.Load() {
+		if m.growth.IsWatched() {
 			return m.storeWatched(e, n), nil
 		}
 		return m.store(e, p, &m.ahead.sought[n]), nil
@@ -427,12 +429,9 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	s.Seed(seedOf(e, salt), true)
 	m.executing.set(e.Index, script.Text(o.Name), m.user)
 	owned, mark, misses := m.sweeper.ownedRows(), m.space.Mark(), len(m.space.Misses())
-	var room int64
-	if !m.inTransaction { // which is checked as a whole
-		room = max(m.roomOf(o), m.timerRoom)
-	}
-	grown, isWatched := int64(0), m.growth.isWatched.Load()
-	m.beginCommand(o, isWatched)
+	room := m.RoomOfCommand(&o.route)
+	grown, isWatched := int64(0), m.growth.IsWatched()
+	m.beginCommand(&o.route, isWatched)
 	if s.Counter != nil {
 		s.Counter.Begin(m.kindOfCall(), script.Text(o.Name))
 	}
@@ -465,22 +464,22 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 		m.effects.Rollback(0)
 	}
 	if isWatched {
-		m.growth.observe(&m.active, o, grown, result.Failure)
+		m.growth.observe(&m.active, o.Name, &o.route, grown, result.Failure)
 	}
 	if s.IsTimer && m.onOwnCall != nil {
 		m.onOwnCall(script.Text(o.Name))
 	}
-	if m.inTransaction {
+	if m.InTransaction() {
 		m.effects.Hold()
 		s.EndLoops()
 	} else {
 		m.commit(e)
 	}
 	s.Effects, s.Caller = nil, script.Caller{}
-	if result.Failure == nil && m.sweeper.isPaced() && !m.inTransaction {
+	if result.Failure == nil && m.sweeper.isPaced() && !m.InTransaction() {
 		m.sweeper.freePaced(m.sweeper.ownedRows() - owned)
 	}
-	m.pacer.add(m.spent.Bytes)
+	m.Pace(m.spent.Bytes)
 	return result
 }
 
@@ -491,9 +490,10 @@ func (m *Machine) answer(e *core.Entry, o *opened) core.Result {
 		return m.writer.AnswerRoute(o.route, &o.Call)
 	case o.undo != nil:
 		return o.undo.Run(m.writer, &m.guard)
-	}
-	if result, isDone := m.bulk.storeAll(o, e.Index); isDone {
-		return result
+	case o.all != nil:
+		if result, isDone := m.bulk.storeAll(o.all, &o.Call, o.data, e.Index); isDone {
+			return result
+		}
 	}
 	return m.writer.Answer(script.Command, &o.Call, o.err)
 }
@@ -535,7 +535,7 @@ func (m *Machine) Query(request []byte) core.Result {
 	var result core.Result
 	m.writer.Clock = queryClock(&m.last, m.wall, 0)
 	if name == names.Route {
-		result = queryRoute(m.writer, m.live, &a.c)
+		result = queryRoute(m.writer, m.live, a.Call())
 	} else {
 		result = m.installed.Load().Query(m.writer, m.live, request, m.caller())
 	}

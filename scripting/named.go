@@ -14,5 +14,5 @@ func (m *Machine) named(e *core.Entry, _ *arguments) (core.Result, error) {
 	return m.applyCall(e, open(m.writer, data))
 }
 
-// queryNamed answers the query byname.Name.
-func queryNamed(v *view, a *arguments) core.Result { return v.run(v.v, a.request) }
+// named answers the query byname.Name.
+func (v *view) named(a *arguments) core.Result { return v.run(v.v, a.Request()) }

@@ -40,7 +40,7 @@ func (m *Machine) Place(at core.Position) {
 // changes answers changesQuery.
 func (v *view) changes(a *arguments) core.Result {
 	var q watch.Listing
-	if err := q.Read(&a.c); err != nil {
+	if err := q.Read(a.Call()); err != nil {
 		return script.Failed(BadArguments, changesQuery+": "+err.Error())
 	}
 	return core.Result{Value: q.Changes(v.recent, v.last.Index)}

@@ -59,7 +59,7 @@ type Outbox struct {
 // Outbox returns the outbox as of the last batch, or false if no script has had a service. The
 // result must not be modified. It may be called from any goroutine.
 func (m *Machine) Outbox() (Outbox, bool) {
-	if o := m.outside.outbox.Load(); o != nil {
+	if o := m.outside.Outbox(); o != nil {
 		return *o, true
 	}
 	return Outbox{}, false
@@ -87,15 +87,15 @@ func installedAfter(running *installed.Script, command []byte) *installed.Script
 	}
 	src, language := Source{}, uint32(NewestLanguage)
 	if name == pushCommand {
-		if src, language = a.target(); !bytes.Contains(src.Text, []byte("service")) {
+		if src, language = readTarget(a); !bytes.Contains(src.Text, []byte("service")) {
 			return nil
 		}
 	}
-	if from := a.hash(); a.problem != "" || from != running.Hash && from != [sha256.Size]byte{} {
+	if from := a.hash(); !a.IsValid() || from != running.Hash && from != [sha256.Size]byte{} {
 		return nil
 	}
 	mayBeUnused := func() bool { return true } // only the goroutine that applies can tell
-	next, _, failure := loadTarget(running, src, language, a.links, mayBeUnused)
+	next, _, failure := loadTarget(running, src, language, a.Links(), mayBeUnused)
 	if failure != nil {
 		return nil
 	}
@@ -114,11 +114,11 @@ func (m *Machine) UseGroup(g core.GroupID) {
 
 // OnOutbox has f called after each batch that may have changed the outbox, on the goroutine that
 // applies. f must not block. OnOutbox is called before the machine is used.
-func (m *Machine) OnOutbox(f func()) { m.outside.onOutbox = f }
+func (m *Machine) OnOutbox(f func()) { m.outside.OnOutbox(f) }
 
 // OnDroppedCall has f called for each call that EncodeDropCall deletes, under the rules of
 // OnOutbox.
-func (m *Machine) OnDroppedCall(f func(id string)) { m.outside.onDrop = f }
+func (m *Machine) OnDroppedCall(f func(id string)) { m.outside.OnDrop(f) }
 
 // EncodeAnswer makes the command that ends a pending call and runs its command. A body longer than
 // MaxAnswer is left out. The result is whether the call was pending.
@@ -227,18 +227,19 @@ func (v *view) listCalls(a *arguments) core.Result {
 	kind, service, after := a.text(1), a.text(state.MaxName), a.text(maxCallID)
 	limit, at := min(int(a.whole()), maxListed), slices.Index(v.v.Names(), script.OutboxName)
 	var rows []state.Pair
-	for a.left > 0 {
+	for a.Left() > 0 {
 		if key, ok := script.CallKey(kind, a.text(maxCallID)); ok && at >= 0 {
 			if val, ok := v.v.Get(at, key); ok {
 				rows = append(rows, state.Pair{Key: string(key), Val: val})
 			}
 		}
 	}
-	from, ok := script.CallKey(kind, after)
+	from, isID := script.CallKey(kind, after)
+	isKind := kind == script.PendingCalls || kind == script.HeldCalls
 	switch failure := a.end(); {
 	case failure != nil:
 		return core.Result{Failure: failure}
-	case kind != script.PendingCalls && kind != script.HeldCalls || after != "" && !ok:
+	case !isKind, after != "" && !isID:
 		return script.Failed(BadArguments, callsQuery+": not a kind of calls, or not an id")
 	}
 	if service != "" && len(rows) == 0 && !v.knowsService(service, at) {
@@ -275,7 +276,7 @@ func (v *view) knowsService(name string, at int) bool {
 // outside ends the calls to outside services, and publishes their summary.
 type outside struct {
 	*active
-	execute func(e *core.Entry, call []byte, salt uint64) *core.Failure // runs an answer's command
+	execute executor // runs an answer's command
 
 	outboxAt  int // the number of script.OutboxName, or -1
 	outbox    atomic.Pointer[Outbox]
@@ -286,6 +287,25 @@ type outside struct {
 	deadline  atomic.Int64                      // that of firstDeadline when outbox was made
 	onTimeout func(*OutsideCall, *core.Failure) // may be nil
 }
+
+// newOutside returns the Outside of a state. execute runs the command that gets an answer.
+func newOutside(a *active, execute executor) (o outside) {
+	o.active, o.execute = a, execute
+	o.deadline.Store(effects.Never)
+	return
+}
+
+// OnOutbox has f called after each batch that may have changed the outbox.
+func (o *outside) OnOutbox(f func()) { o.onOutbox = f }
+
+// OnDrop has f called for each call that an operator drops.
+func (o *outside) OnDrop(f func(id string)) { o.onDrop = f }
+
+// Outbox returns the summary as of the last batch, or nil. It may be called from any goroutine.
+func (o *outside) Outbox() *Outbox { return o.outbox.Load() }
+
+// HasOutbox reports whether a script of the machine has had a service.
+func (o *outside) HasOutbox() bool { return o.outboxAt >= 0 }
 
 // box returns the outbox, which must exist.
 func (o *outside) box() script.Outbox {

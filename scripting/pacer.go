@@ -17,3 +17,6 @@ func (p *pacer) add(bytes int64) {
 		p.allocated = 0
 	}
 }
+
+// Pace counts what a command has allocated, and may collect the garbage; see pacer.
+func (a *active) Pace(bytes int64) { a.pacer.add(bytes) }

@@ -61,7 +61,7 @@ func openPlan(name string, a arguments) (p plan, ok bool) {
 	switch name {
 	case pushCommand:
 		p.src, p.language = a.source()
-		p.links = a.links
+		p.links = a.Links()
 	case upgradeCommand:
 		p.isUpgrade, p.language = true, a.whole()
 	default:
@@ -70,6 +70,11 @@ func openPlan(name string, a arguments) (p plan, ok bool) {
 	a.hash()
 	p.language, ok = planned(name, p.language)
 	return p, ok && a.end() == nil
+}
+
+// newPlan returns the plan of a push of src or, with isUpgrade, of the running text.
+func newPlan(src Source, language uint32, isUpgrade bool, links *installed.Links) plan {
+	return plan{src, language, isUpgrade, links}
 }
 
 // load loads the script that would replace the running one.
@@ -82,19 +87,18 @@ func (p *plan) load(
 	return running.LoadNext(p.src.Name, p.src.Text, p.language, p.links, isUnused)
 }
 
-// plan executes a plan.
-func (m *Machine) plan(e *core.Entry, p *plan) core.Result {
-	running := m.installed.Load()
-	next, s, failure := p.load(running, m.isUnused)
+// execute executes the plan in an entry, on the real state.
+func (p *plan) execute(e *core.Entry, running *installed.Script, st *active) core.Result {
+	next, s, failure := p.load(running, st.isUnused)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
-	t, room := trial{running: running, next: next, old: m.writer, s: s}, m.room()
-	t.check = func() *core.Failure { return m.exceedsUnder(s, room) }
-	t.bound, _ = m.boundMigration(s) // s is dropped
-	result := t.run(e, m.space, m.effects)
-	m.space.KeepMisses(0)
-	m.space.Commit() // of nothing; it frees the memory of what was rolled back
+	t, room := newTrial(running, next, st.writer, s), st.room()
+	t.check = func() *core.Failure { return st.exceedsUnder(s, room) }
+	t.bound, _ = st.boundMigration(s) // s is dropped
+	result := t.run(e, st.space, st.effects)
+	st.space.KeepMisses(0)
+	st.space.Commit() // of nothing; it frees the memory of what was rolled back
 	return result
 }
 
@@ -114,6 +118,18 @@ type trial struct {
 
 	back *wayBack // nil unless next is an earlier version
 }
+
+// newTrial returns the trial of a push of next over running. s and old are their interpreters.
+// Only Run needs running and next.
+func newTrial(running, next *installed.Script, old, s *script.Script) *trial {
+	return &trial{running: running, next: next, old: old, s: s}
+}
+
+// Interpreters returns those of the running script and of the next one.
+func (t *trial) Interpreters() (old, next *script.Script) { return t.old, t.s }
+
+// IsRollback reports whether the next script is an earlier version.
+func (t *trial) IsRollback() bool { return t.back != nil }
 
 // run migrates a state to the next script, rolls back, and returns the report that EncodeRehearse
 // describes.
@@ -135,7 +151,7 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 		old = t.back.last
 	}
 	// Any seed gives migrate a key, and one that is not the key of the running script.
-	undo, failure := takeState(t.s, e, old, space, fx, make([]byte, len(Seed{})), t.bound)
+	undo, failure := takeState(t.s, e, old, space, fx, zeroSeed(), t.bound)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}

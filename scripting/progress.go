@@ -50,7 +50,7 @@ func addProgress(answer map[string]any, v *state.View, failure func(script.Conve
 	builds, _ := buildsIn(v) // Restore has checked them
 	for _, b := range builds {
 		add("builds", b.collection, b.next, map[string]any{
-			"order": b.name, "target": b.target, "complete": b.next == state.BehindRank,
+			"order": b.name, "target": b.target, "complete": b.IsComplete(),
 		})
 	}
 	for at, name := range names {

@@ -12,16 +12,16 @@ import (
 // rehearse answers the query @rehearse: a plan on a copy of the state, for groups and clients that
 // have no plans.
 func (v *view) rehearse(a *arguments) core.Result {
-	p := plan{links: installed.LocalLinks(v.installed.Open)}
-	p.src, p.language = a.source()
+	src, language := a.source()
 	failure := a.end()
-	if failure == nil && !installed.KnowsLanguage(p.language) {
-		failure = script.Failed(Refused, installed.LanguageError(p.language).Error()).Failure
+	if failure == nil && !installed.KnowsLanguage(language) {
+		failure = script.Failed(Refused, installed.LanguageError(language).Error()).Failure
 	}
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
-	p.isUpgrade = sha256.Sum256(p.src.Text) == v.installed.Hash && p.language > v.installed.Language
+	isUpgrade := sha256.Sum256(src.Text) == v.installed.Hash && language > v.installed.Language
+	p := newPlan(src, language, isUpgrade, installed.LocalLinks(v.installed.Open))
 	next, s, failure := p.load(v.installed, v.isUnused)
 	if failure != nil {
 		return core.Result{Failure: failure}
@@ -40,6 +40,5 @@ func (v *view) rehearse(a *arguments) core.Result {
 	}
 	fx.Begin(v.last.Index + 1) // the ids of the last entry are in use
 	s.Watch(v.request.IsAbandoned)
-	t := trial{running: v.installed, next: next, old: old, s: s}
-	return t.run(&v.last, v.v.Copy(), fx)
+	return newTrial(v.installed, next, old, s).run(&v.last, v.v.Copy(), fx)
 }

@@ -46,7 +46,7 @@ func (m *Machine) replaceScript(
 	m.observers.Observe(e, m.writer, m.space)
 	m.space.Commit()
 	m.effects.Commit()
-	m.hadRows = m.hadRows || countsAsUsed(m.writer)
+	m.SetHadRows(m.HadRows() || countsAsUsed(m.writer))
 	m.activate(next.InstallAt(e.Index, past), s, m.space)
 	if err := followZoneRules(&m.active, e.Time/1e6); err != nil {
 		return core.Result{}, fmt.Errorf("move the schedules at index %d: %w", e.Index, err)
@@ -113,7 +113,7 @@ func arrangeState(
 	if _, err := unknownZone(s, zoneRulesIn(space.Live())); err != nil {
 		return nil, script.Failed(Refused, err.Error()).Failure
 	}
-	if failure := bound.judgeOrders(s, other, space.Live()); failure != nil {
+	if failure := judgeOrders(s, other, space.Live(), bound.Room()); failure != nil {
 		return nil, failure
 	}
 	forgetCompanions(s, space)
@@ -150,13 +150,13 @@ const failsAfterMigrate = "the invariant fails after migrate: "
 
 // migrate calls that function, and then the invariant if it has written. An invariant that exceeds
 // the limits of a call refuses nothing here, since no script could then migrate a large state. For
-// that case, the client asks for an invariantCheck first.
+// that case, the client sends the query @invariant first.
 func migrate(
 	s *script.Script, e *core.Entry, space *state.Space, fx *effects.Store, from int,
 	bound migrationBound,
 ) *core.Failure {
 	mark := space.Mark()
-	r := bound.call(s, e, space, fx, script.Migrate, from)
+	r := callWithin(bound, s, e, space, fx, script.Migrate, from)
 	s.Migration, s.MigrationMark = s.Used(), mark
 	if r.Failure != nil || !s.Rules.ChecksInvariant || space.Mark() == mark {
 		return r.Failure
@@ -295,9 +295,10 @@ func hasOwnedRows(s *script.Script, v *state.View, number int) bool {
 func forgetCompanions(s *script.Script, space *state.Space) {
 	names, live := s.Names(), space.Live()
 	for i, name := range space.Names() {
-		declared, _, is := strings.Cut(name, script.CompanionMark)
-		if !is || slices.Contains(names, name) || !slices.Contains(names, declared) ||
-			strings.HasSuffix(name, script.DeletedRows) { // these rows are deleted once it is declared again
+		declared, _, isCompanion := strings.Cut(name, script.CompanionMark)
+		isDropped := isCompanion && !slices.Contains(names, name) && slices.Contains(names, declared)
+		isNeededLater := strings.HasSuffix(name, script.DeletedRows) // to free rows, once declared again
+		if !isDropped || isNeededLater {
 			continue
 		}
 		script.Walk(live, i, func(p state.Pair) { space.Set(i, script.Raw(p.Key), nil) })

@@ -48,15 +48,15 @@ func EncodeForbidCall(id, reason string) []byte {
 	return value.AppendString(value.AppendString(encodeCalls(2, "forbid"), id), reason)
 }
 
-// headers reads the headers of an answer, if it has any.
-func (a *arguments) headers() HeaderLines {
-	if a.left != 1 {
+// readHeaders reads the headers of an answer, if it has any.
+func readHeaders(a *arguments) HeaderLines {
+	if a.Left() != 1 {
 		return ""
 	}
 	lines, last := HeaderLines(a.text(MaxAnswerHeaders)), ""
 	for name, text := range lines.All() {
-		if a.problem == "" && (name <= last || CheckHeader(name, text) != nil) {
-			a.problem = "the headers are malformed, or not sorted"
+		if name <= last || CheckHeader(name, text) != nil {
+			a.Reject("the headers are malformed, or not sorted")
 		}
 		last = name
 	}

@@ -2,9 +2,11 @@ package scripting
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -22,12 +24,12 @@ func (m *Machine) applyReserved(e *core.Entry, o *opened) (core.Result, error) {
 	if err := linkCommand(m.installed.Load(), e.Data, a); err != nil {
 		return core.Result{}, fmt.Errorf("%s at index %d: %w", name, e.Index, err)
 	}
-	m.linked.add(a.links.List())
-	if m.bounds.mustShrink() && changesScript(name) {
-		return core.Result{Failure: m.bounds.refusal}, nil
+	m.linked.add(a.Links().List())
+	if m.MustShrink() && changesScript(name) {
+		return core.Result{Failure: m.Refusal()}, nil
 	}
 	if p, ok := openPlan(name, *a); ok {
-		return m.plan(e, new(p)), nil
+		return p.execute(e, m.installed.Load(), &m.active), nil
 	}
 	if bringsEarlier(name, *a) {
 		return m.applyEarlier(e, a)
@@ -44,6 +46,14 @@ func commandOf(name []byte) *command {
 		return nil
 	}
 	return reservedCalls[string(name)].command
+}
+
+// handlerOf returns the function that answers the reserved query of this name, or nil.
+func handlerOf(name string) handler {
+	if q := reservedCalls[name].query; q != nil {
+		return q.answer
+	}
+	return nil
 }
 
 // mayBeReserved recognizes most other calls without decoding: a name begins within 11 bytes.
@@ -68,7 +78,7 @@ func argumentsOf(c *script.Call, request []byte) arguments {
 	return arguments{request: request, c: *c, left: c.Arguments}
 }
 
-// arguments reads the arguments of a reserved call in order. Its end method returns the first
+// arguments reads the arguments of a reserved call in order. Its method End returns the first
 // error.
 type arguments struct {
 	request []byte
@@ -76,6 +86,31 @@ type arguments struct {
 	left    int
 	problem string
 	links   *installed.Links // the libraries that the command lists; nil: none
+}
+
+// Request returns the whole encoded call.
+func (a *arguments) Request() []byte { return a.request }
+
+// Call returns the call, whose reader is at the next argument.
+func (a *arguments) Call() *script.Call { return &a.c }
+
+// Left returns the number of arguments that have not been read.
+func (a *arguments) Left() int { return a.left }
+
+// Links returns the libraries that the command lists, or nil.
+func (a *arguments) Links() *installed.Links { return a.links }
+
+// UseLinks sets the result of Links.
+func (a *arguments) UseLinks(k *installed.Links) { a.links = k }
+
+// IsValid reports whether the arguments that have been read are right.
+func (a *arguments) IsValid() bool { return a.problem == "" }
+
+// Reject records what is wrong with an argument, unless an earlier argument was wrong.
+func (a *arguments) Reject(problem string) {
+	if a.problem == "" {
+		a.problem = problem
+	}
 }
 
 // next reads an argument of a kind.
@@ -118,6 +153,34 @@ func (a *arguments) whole() uint32 {
 		a.problem = "a number is not an integer from 0 on"
 	}
 	return 0
+}
+
+// hash reads the hash of a script.
+func (a *arguments) hash() (h [sha256.Size]byte) {
+	if n := copy(h[:], a.text(sha256.Size)); n < sha256.Size && a.problem == "" {
+		a.problem = fmt.Sprintf("a hash of %d bytes, want %d", n, sha256.Size)
+	}
+	return h
+}
+
+// integer reads an integer of at most 53 bits.
+func (a *arguments) integer() int64 {
+	n, ok := value.Integer(a.next(value.Number).Number)
+	if !ok && a.problem == "" {
+		a.problem = "a number is not an integer"
+	}
+	return n
+}
+
+// source reads a script and the version of its language.
+func (a *arguments) source() (Source, uint32) {
+	src := a.file()
+	return src, a.whole()
+}
+
+// file reads the name and the text of a script.
+func (a *arguments) file() Source {
+	return Source{Name: a.text(maxFile), Text: []byte(a.text(bundle.MaxSource))}
 }
 
 // openArray reads the head of an array. Its elements are the next arguments.

@@ -37,7 +37,7 @@ type command struct {
 // query describes a reserved query. Queries are not replicated, so they need no rule that enables
 // them.
 type query struct {
-	answer func(v *view, a *arguments) core.Result // may run concurrently with Apply
+	answer handler // may run concurrently with Apply
 	action action
 }
 
@@ -49,7 +49,7 @@ var reservedCalls = map[string]reservedRow{
 	// Wrappers.
 	byname.Name: {noSubject,
 		&command{hasNamedCommands, (*Machine).named, ofFunction, noNote, byFunctions, never},
-		&query{queryNamed, ofFunction}},
+		&query{(*view).named, ofFunction}},
 	batch.Name: {"batches", // the action is needed besides those of PartsOf
 		&command{always, (*Machine).batch, operation(access.Session), noNote, byFunctions, never},
 		&query{(*view).batch, ofAnyUser}},
@@ -81,7 +81,7 @@ var reservedCalls = map[string]reservedRow{
 	names.Invariant: {noSubject, nil, &query{(*view).checkInvariant, ofAdmin}},
 	names.TimeZones: {noSubject,
 		&command{hasZoneRules, updateZones, ofAdmin, noteRelease, bySize, never},
-		&query{describeZones, operation("status")}},
+		&query{(*view).timeZones, operation("status")}},
 
 	// Timers, outside calls and seeds.
 	fireCommand: {noSubject,
@@ -139,7 +139,7 @@ func registerSubjects() {
 func always(*Machine) bool          { return true }
 func fromLanguage7(m *Machine) bool { return m.writer.Rules.Additions }
 func fromLanguage8(m *Machine) bool { return m.writer.Rules.Additions8 }
-func hasOutbox(m *Machine) bool     { return m.outside.outboxAt >= 0 }
+func hasOutbox(m *Machine) bool     { return m.outside.HasOutbox() }
 func holdsTimers(m *Machine) bool   { return m.effects.Holds() }
 
 func hasNamedCommands(m *Machine) bool { return m.installed.Load().Language >= byname.CommandsFrom }

@@ -27,7 +27,7 @@ func admitRoute(i *installed.Script, data []byte) *core.Failure {
 	a.next(value.String) // the pattern
 	a.next(value.String) // the webhook
 	table := a.next(value.String).Bytes
-	if a.problem != "" || i != nil && i.Routes != nil && string(table) == i.Routes.Hash() {
+	if !a.IsValid() || i != nil && i.Routes != nil && string(table) == i.Routes.Hash() {
 		return nil
 	}
 	return script.RoutesChanged()
@@ -35,12 +35,12 @@ func admitRoute(i *installed.Script, data []byte) *core.Failure {
 
 // route executes the command @route.
 func (m *Machine) route(e *core.Entry, a *arguments) (core.Result, error) {
-	routed, f := m.writer.OpenRoute(script.Command, &a.c)
+	routed, f := m.writer.OpenRoute(script.Command, a.Call())
 	if f != nil {
 		return core.Result{Failure: f}, nil
 	}
 	user := m.user
-	m.user, m.wrapped = "", opened{Call: a.c, data: e.Data, route: routed}
+	m.user, m.wrapped = "", opened{Call: *a.Call(), data: e.Data, route: routed}
 	m.effects.ChargeRoute(access.AccountOf("", m.claims))
 	result := m.execute(e, &m.wrapped, 0)
 	m.effects.EndCharge()
@@ -54,7 +54,7 @@ func (v *view) route(a *arguments) core.Result {
 		return script.Failed(Error, err.Error())
 	}
 	v.s.Clock, v.s.Request = queryClock(&v.last, v.wall, 0), v.request
-	result := queryRoute(v.s, v.v, &a.c)
+	result := queryRoute(v.s, v.v, a.Call())
 	v.steps = v.s.Used().Steps
 	return result
 }

@@ -42,6 +42,11 @@ type sweeper struct {
 	page    []state.Pair
 }
 
+// newSweeper returns the Sweeper of a state.
+func newSweeper(a *active, o *watch.Observers, x *executing) sweeper {
+	return sweeper{active: a, observers: o, executing: x}
+}
+
 // IsFreeing reports whether rows whose owner is gone are left. The next entry may then change the
 // digest even if its command fails.
 func (m *Machine) IsFreeing() bool {

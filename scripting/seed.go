@@ -3,6 +3,7 @@ package scripting
 import (
 	"bytes"
 	"crypto/rand"
+	"crypto/sha256"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -32,7 +33,7 @@ func EncodeSeed() []byte {
 func WithSeed(command []byte, seed Seed) []byte {
 	rest, libraries := names.CutLibraries(command)
 	name, a, ok := reserved(rest)
-	if !ok || names.SeedAt(name) == 0 || a.left != names.SeedAt(name) {
+	if !ok || names.SeedAt(name) == 0 || a.Left() != names.SeedAt(name) {
 		return command
 	}
 	return names.WithLibraries(slices.Concat(rest[:max(len(rest)-len(seed), 0)], seed[:]), libraries)
@@ -63,10 +64,10 @@ func encodeInstalling(name string, src Source, language uint32, more ...any) ([]
 	return withLibraries(command, src, language), err
 }
 
-// seed reads the seed that may end a command for a version of the language. It returns nil without
-// one.
-func (a *arguments) seed(language uint32) []byte {
-	if a.left <= 0 || language < seedLanguage || !installed.KnowsLanguage(language) {
+// readSeed reads the seed that may end a command for a version of the language. It returns nil
+// without one.
+func readSeed(a *arguments, language uint32) []byte {
+	if a.Left() <= 0 || language < seedLanguage || !installed.KnowsLanguage(language) {
 		return nil
 	}
 	seed := a.hash() // which has the same length
@@ -93,6 +94,9 @@ func isSeed(command []byte) bool {
 	a.hash()
 	return a.end() == nil
 }
+
+// zeroSeed returns a seed for a replacement of the script that is only tried.
+func zeroSeed() []byte { return make([]byte, sha256.Size) }
 
 // beginRandom gives a script that uses state.random a key, before its migrate runs. seed may be
 // nil.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
-	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -23,17 +22,34 @@ type sizeLimit struct {
 	machine string // the name in failures; empty without a limit
 }
 
-// sizes publishes the size and its limit to other goroutines.
-type sizes struct{ bytes, limit, events atomic.Int64 }
+// newSizeLimit returns the limit of a machine, which is none unless bytes is positive.
+func newSizeLimit(machine string, bytes int64) sizeLimit {
+	if bytes <= 0 {
+		return sizeLimit{}
+	}
+	return sizeLimit{bytes, machine[:min(len(machine), 255)]}
+}
+
+// IsSet reports whether there is a limit.
+func (l sizeLimit) IsSet() bool { return l.bytes != 0 }
+
+// Limit returns the size limit.
+func (a *active) Limit() sizeLimit { return a.limit }
+
+// SetLimit replaces the size limit, which also limits the events.
+func (a *active) SetLimit(l sizeLimit) {
+	a.limit = l
+	a.effects.SetSizeLimit(l.bytes)
+}
 
 // Size returns the size of the state and its limit, in bytes; a limit of zero is none. The size is
 // that of the rows, the indexes and the timers, and is equal on all replicas. It may be called from
 // any goroutine.
-func (m *Machine) Size() (bytes, limit int64) { return m.sizes.bytes.Load(), m.sizes.limit.Load() }
+func (m *Machine) Size() (bytes, limit int64) { return m.footprint.Size() }
 
 // EventBytes returns the bytes of the events that the machine keeps. They are in its snapshots, but
 // not in Size. It may be called from any goroutine.
-func (m *Machine) EventBytes() int64 { return m.sizes.events.Load() }
+func (m *Machine) EventBytes() int64 { return m.footprint.EventBytes() }
 
 // SetMaxSize limits the size of the state; zero removes the limit. A command then fails with Full
 // if it leaves the state larger than the limit, and larger than before. The failure has the name of
@@ -42,33 +58,15 @@ func (m *Machine) EventBytes() int64 { return m.sizes.events.Load() }
 //
 // The limit is part of the state: all replicas must call SetMaxSize between the same two entries.
 func (m *Machine) SetMaxSize(machine string, bytes int64) {
-	m.limit = (sizeLimit{})
-	if bytes > 0 {
-		m.limit = sizeLimit{bytes, machine[:min(len(machine), 255)]}
-	}
-	m.effects.SetSizeLimit(m.limit.bytes)
+	m.SetLimit(newSizeLimit(machine, bytes))
 	m.builder.resumeConversions()
 	m.notify()
-}
-
-func (s *sizes) publish(a *active) {
-	size, events := a.size(), a.effects.EventBytes()
-	raise(&a.bounds.mostSize, size+events)
-	if size != s.bytes.Load() {
-		s.bytes.Store(size)
-	}
-	if events != s.events.Load() {
-		s.events.Store(events)
-	}
-	if a.limit.bytes != s.limit.Load() {
-		s.limit.Store(a.limit.bytes)
-	}
 }
 
 // size returns the size of the state, with the writes that are not committed.
 func (a *active) size() int64 { return a.sizeWith(a.writer, a.orders) }
 
-// sizeWith is size under a script, which has these orders.
+// sizeWith is Size under a script, which has these orders.
 func (a *active) sizeWith(s *script.Script, orders [][]string) int64 {
 	return s.SizeIn(a.space, orders) + a.effects.TimerBytes()
 }
@@ -85,9 +83,18 @@ func (a *active) room() int64 {
 // webhook. It decides which commands fail, so it must never change.
 const webhookReserve = 16
 
-// roomOf is room for a command. Only from core.LevelAccounts on does a route have a payer.
-func (a *active) roomOf(o *opened) int64 {
-	if a.limit.bytes != 0 && o.route.RouteSpec != nil && len(a.writer.Routes.Webhooks) > 0 {
+// RoomOfCommand is Room for the next command, whose route may be zero. It returns zero within a
+// transaction, which is checked as a whole.
+func (a *active) RoomOfCommand(route *script.Routed) int64 {
+	if a.inTransaction {
+		return 0
+	}
+	return max(a.roomOf(route), a.timerRoom)
+}
+
+// roomOf is Room for a route. Only from core.LevelAccounts on does a route have a payer.
+func (a *active) roomOf(route *script.Routed) int64 {
+	if a.limit.bytes != 0 && route.RouteSpec != nil && len(a.writer.Routes.Webhooks) > 0 {
 		if _, isVisitor := access.NetworkOf(a.effects.Payer()); isVisitor {
 			return max(a.limit.bytes-a.limit.bytes/webhookReserve, a.size())
 		}
@@ -95,7 +102,7 @@ func (a *active) roomOf(o *opened) int64 {
 	return a.room()
 }
 
-// exceeds returns a failure if the state is larger than an earlier result of room.
+// exceeds returns a failure if the state is larger than an earlier result of Room.
 func (a *active) exceeds(room int64) *core.Failure {
 	if room == 0 {
 		return nil
@@ -103,7 +110,7 @@ func (a *active) exceeds(room int64) *core.Failure {
 	return a.limit.check(a.size(), room)
 }
 
-// exceedsUnder is exceeds for a space that is arranged for another script. A rollback always fits,
+// exceedsUnder is Exceeds for a space that is arranged for another script. A rollback always fits,
 // also that of an upgrade of the language, after which more rows may count.
 func (a *active) exceedsUnder(s *script.Script, room int64) *core.Failure {
 	undoesUpgrade := s.Version == a.writer.Version && a.writer.Rules.Room && !s.Rules.Room
@@ -117,7 +124,7 @@ func (a *active) exceedsUnder(s *script.Script, room int64) *core.Failure {
 // commands fail, so it must never change.
 const exemptRoom = 64 << 20
 
-// extend adds exempt growth to a result of room. If a sum overflows, room is unchanged.
+// extend adds exempt growth to a result of Room. If a sum overflows, room is unchanged.
 func (l sizeLimit) extend(room, exempted int64) int64 {
 	if room == 0 {
 		return 0
@@ -157,7 +164,7 @@ func (l sizeLimit) append(dst []byte) []byte {
 	return append(append(dst, byte(len(l.machine))), l.machine...)
 }
 
-// readSizeLimit reads what sizeLimit.append wrote, and checks that nothing follows.
+// readSizeLimit reads what Append wrote, and checks that nothing follows.
 func readSizeLimit(in *bufio.Reader) (l sizeLimit, err error) {
 	const fixed = len(limitMagic) + 8 + 1
 	rest, err := io.ReadAll(io.LimitReader(in, int64(fixed+256)))

@@ -19,7 +19,7 @@ import (
 func (m *Machine) Snapshot() (core.Snapshot, error) {
 	s := &snapshot{
 		installed: m.installed.Load(), View: m.space.View(), effects: m.effects.Space().View(),
-		guard: m.guard.Append(nil), limit: m.limit.append(nil),
+		guard: m.guard.Append(nil), limit: m.Limit().append(nil),
 	}
 	if m.isEmptied() {
 		s.emptied = []byte(emptiedMark)
@@ -104,8 +104,8 @@ func (m *Machine) Restore(r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	m.limit, m.hadRows = limit, isEmptied
-	m.effects.SetSizeLimit(limit.bytes)
+	m.SetLimit(limit)
+	m.SetHadRows(isEmptied)
 	m.activate(next, s, space)
 	m.guard = guard
 	m.hookCommits()

@@ -104,13 +104,13 @@ func (a *lookahead) clear() {
 // storeWatched executes call n of m.ahead, which is a store, and records its growth.
 func (m *Machine) storeWatched(e *core.Entry, n int) core.Result {
 	p, o := &m.ahead.calls[n], &m.ahead.others[n]
-	if m.bounds.refusal == nil {
-		m.growth.add(o, int64(len(p.key)+len(p.val)))
+	if m.Refusal() == nil {
+		m.growth.add(o.Name, &o.route, int64(len(p.key)+len(p.val)))
 		return m.store(e, p, &m.ahead.sought[n])
 	}
 	before := m.size()
 	result := m.store(e, p, &m.ahead.sought[n])
-	m.growth.observe(&m.active, o, m.size()-before, result.Failure)
+	m.growth.observe(&m.active, o.Name, &o.route, m.size()-before, result.Failure)
 	return result
 }
 

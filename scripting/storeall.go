@@ -20,27 +20,31 @@ type bulk struct {
 	key   []byte
 }
 
-// storeAll executes a store of many items without the interpreter. It decodes and checks all items
-// before it writes the first, so that nothing has to be undone. It returns false, having written
-// nothing, if the interpreter has to execute the command.
-func (b *bulk) storeAll(o *opened, index core.Index) (core.Result, bool) {
-	if o.all == nil {
-		return core.Result{}, false
-	}
-	defer b.forgetItems()
-	if !b.readItems(o) {
-		return core.Result{}, false
-	}
-	mayFail := !b.allowsStore(o.all, len(b.items), len(o.data))
-	for left := b.items; len(left) > 0; {
-		n := min(len(left), state.MaxWarm)
-		b.storeSome(o, left[:n], index, mayFail)
-		left = left[n:]
-	}
-	return core.Result{Value: o.all.Result}, true
+// newBulk returns the Bulk of a state.
+func newBulk(a *active, o *watch.Observers, s *sweeper) bulk {
+	return bulk{active: a, observers: o, sweeper: s}
 }
 
-// maxIdleItems is the largest capacity of bulk.items that is kept for the next command.
+// storeAll executes a store of many items without the interpreter; data was opened as c. It decodes
+// and checks all items before it writes the first, so that nothing has to be undone. It returns
+// false, having written nothing, if the interpreter has to execute the command.
+func (b *bulk) storeAll(
+	st *script.Store, c *script.Call, data []byte, index core.Index,
+) (core.Result, bool) {
+	defer b.forgetItems()
+	if !b.readItems(st, c) {
+		return core.Result{}, false
+	}
+	mayFail := !b.allowsStore(st, len(b.items), len(data))
+	for left := b.items; len(left) > 0; {
+		n := min(len(left), state.MaxWarm)
+		b.storeSome(st, data, left[:n], index, mayFail)
+		left = left[n:]
+	}
+	return core.Result{Value: st.Result}, true
+}
+
+// maxIdleItems is the largest capacity of Bulk.items that is kept for the next command.
 const maxIdleItems = 4 << 10
 
 func (b *bulk) forgetItems() {
@@ -55,15 +59,15 @@ type item struct{ key, val, end uint32 }
 // readItems decodes the items and charges for them. It returns false, for the interpreter to
 // execute the command, if the argument is not a map in canonical form, a key is not a short string,
 // a value is a table or nil, or a limit is exceeded.
-func (b *bulk) readItems(o *opened) bool {
+func (b *bulk) readItems(st *script.Store, c *script.Call) bool {
 	s := b.writer
-	all := items{r: o.R}
+	all := items{r: c.R}
 	head, err := all.r.Next()
 	if err != nil || head.Kind != value.Map {
 		return false
 	}
 	s.Reset() // the usage of the call before
-	if !s.Take(o.all.Steps+mapSteps(s, head.Len), script.TableCost+head.Len*script.PairCost) {
+	if !s.Take(st.Steps+mapSteps(s, head.Len), script.TableCost+head.Len*script.PairCost) {
 		return false
 	}
 	b.items = b.items[:0]
@@ -76,15 +80,16 @@ func (b *bulk) readItems(o *opened) bool {
 		end := uint32(all.r.Pos())
 		mid := end - uint32(len(val))
 		b.items = append(b.items, item{mid - uint32(len(key)), mid, end})
-		itemSteps, itemBytes := s.StorePrice(o.all, len(key), len(val))
+		itemSteps, itemBytes := s.StorePrice(st, len(key), len(val))
 		steps, bytes = steps+itemSteps, bytes+itemBytes
 	}
 	return s.Take(steps, bytes) && !all.r.More()
 }
 
 // storeSome fetches up to state.MaxWarm items from memory together, and writes them.
-func (b *bulk) storeSome(o *opened, some []item, index core.Index, mayFail bool) {
-	st, data := o.all, o.data
+func (b *bulk) storeSome(
+	st *script.Store, data []byte, some []item, index core.Index, mayFail bool,
+) {
 	var sought [state.MaxWarm]state.Sought
 	keys := b.key[:0]
 	for i, it := range some {
@@ -104,8 +109,9 @@ func (b *bulk) storeSome(o *opened, some []item, index core.Index, mayFail bool)
 func (b *bulk) write(
 	st *script.Store, q *state.Sought, val []byte, index core.Index, mayFail bool,
 ) {
-	if b.observers.IsActive() || b.space.IsHooked() || b.inTransaction || b.limit.bytes != 0 ||
-		mayFail {
+	isObserved := b.observers.IsActive() || b.space.IsHooked()
+	mayBeUndone := b.InTransaction() || b.Limit().IsSet() || mayFail
+	if isObserved || mayBeUndone {
 		b.space.SetStamped(q, val, st.Stamping, int64(index))
 		b.sweeper.findExpiry()
 	} else if b.space.PutStamped(q, val, st.Stamping, int64(index)) {

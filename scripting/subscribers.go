@@ -17,17 +17,17 @@ func (m *Machine) announce(e *core.Entry, a *arguments) core.Result {
 	holder, sequence := a.next(value.Number).Number, a.next(value.Number).Number
 	a.openArray()
 	var all []watch.Announced
-	for a.left > 0 && a.problem == "" {
+	for a.Left() > 0 && a.IsValid() {
 		one := watch.Announced{
 			IsPattern: a.next(value.Bool).Bool, Name: a.text(effects.MaxTopic), Count: a.whole(),
 		}
-		if a.problem == "" && topic != "" && (one.IsPattern || one.Name != topic) {
-			a.problem = "a stream of one topic has no other subscribers"
+		if a.IsValid() && topic != "" && (one.IsPattern || one.Name != topic) {
+			a.Reject("a stream of one topic has no other subscribers")
 		}
 		all = append(all, one)
 	}
-	if _, ok := value.Integer(holder); !ok && a.problem == "" {
-		a.problem = "the holder is not an integer"
+	if _, ok := value.Integer(holder); !ok && a.IsValid() {
+		a.Reject("the holder is not an integer")
 	}
 	if f := a.end(); f != nil {
 		return core.Result{Failure: f}
@@ -41,7 +41,7 @@ func (m *Machine) announce(e *core.Entry, a *arguments) core.Result {
 func (v *view) counting(a *arguments) (now int64, f *core.Failure) {
 	if !lua.RulesOf(v.installed.Language).Additions {
 		return 0, script.Failed(UnknownQuery,
-			fmt.Sprintf("%s needs version 7 of the language", a.c.Name)).Failure
+			fmt.Sprintf("%s needs version 7 of the language", a.Call().Name)).Failure
 	}
 	clock := queryClock(&v.last, v.wall, 0)
 	return clock.Now(), a.end()
@@ -65,7 +65,7 @@ func (v *view) receivers(a *arguments) core.Result {
 // countSubscribers answers reserved.Subscribers.
 func (v *view) countSubscribers(a *arguments) core.Result {
 	var topics []string
-	for a.openArray(); a.left > 0 && a.problem == ""; {
+	for a.openArray(); a.Left() > 0 && a.IsValid(); {
 		topics = append(topics, script.Text(a.next(value.String).Bytes))
 	}
 	now, f := v.counting(a)

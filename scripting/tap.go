@@ -48,30 +48,27 @@ func (t tapped) Preview(s *script.Script, e *core.Entry) (all names.Writes, _ *c
 	view := t.m.space.View()
 	defer view.Release()
 	s.TimeZones.Trial = view
-	rows := rowTrial{s: s, v: view, of: t.m.writer, maxSteps: math.MaxInt64}
+	rows := newRowTrial(s, t.m.writer, view, math.MaxInt64)
 	if f := rows.tryPage("", "", map[string]any{}); f != nil {
 		return nil, f
 	}
-	all, s.TimeZones.Trial = *rows.writes, nil
+	all, s.TimeZones.Trial = rows.Writes(), nil
 	if migrates(s, t.m.writer) {
 		space, f := t.migrate(s, e)
 		if f != nil {
 			return all, f
 		}
-		m := migrateCount{s: s, space: space, maxRows: math.MaxInt, maxSteps: math.MaxInt64}
-		all.Add(m.writes()...)
+		all.Add(migrationWrites(s, space)...)
 		space.Memory().Discard()
 	}
 	old, err := t.m.installed.Load().NewUnrecorded()
 	if err != nil {
 		return all, script.Failed(Error, err.Error()).Failure
 	}
-	c := invariantCheck{
-		s: s, old: old, v: view, effects: t.m.effects.Live(), entry: *e,
-		isAbandoned: func() bool { return false },
-	}
-	c.entry.Index = tap.UnusedIndex
-	if verdict, why := c.run(); verdict == names.InvariantBreaks {
+	entry := *e
+	entry.Index = tap.UnusedIndex
+	verdict, why := judgeInvariant(newTrial(nil, nil, old, s), view, t.m.effects.Live(), entry)
+	if verdict == names.InvariantBreaks {
 		return all, script.Failed(Refused, why).Failure
 	}
 	return all, nil
@@ -82,7 +79,7 @@ func (t tapped) migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Fa
 	m := t.m
 	var seed []byte // a new key would change every token
 	if !script.HasRandomKey(m.live) {
-		seed = make([]byte, len(Seed{}))
+		seed = zeroSeed()
 	}
 	view := m.space.View()
 	space := view.Copy()
@@ -145,7 +142,7 @@ func (m *Machine) beforeCommit() {
 		m.journal.Touches(m.space, 0, 0, m.writer.Owners, m.guard.Touch)
 	}
 	if m.listener != nil {
-		m.listener.Commit(m.executing.function)
+		m.listener.Commit(m.executing.Function())
 	}
 }
 

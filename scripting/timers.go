@@ -32,21 +32,38 @@ const fireCommand = "@fire"
 // Fire is the command that fires the timers that are due.
 func Fire() []byte { return value.AppendString(value.AppendArray(nil, 1), fireCommand) }
 
+// executor runs a command of the script within an entry, and commits or rolls back. salt numbers
+// the commands of the entry from 1 to MaxFired, and gives each its own random numbers.
+type executor func(e *core.Entry, call []byte, salt uint64) *core.Failure
+
 // timers runs the commands of the timers that are due, and holds those that fail.
 type timers struct {
 	*active
-	execute func(e *core.Entry, call []byte, salt uint64) *core.Failure // see Machine.executeOwn
-	reload  func(core.Index) error                                      // see Machine.reloadBroken
-	spent   *script.Usage                                               // by the last call of execute
-	timeOut func(e *core.Entry, salt uint64) bool                       // see outside.timeOut
+	outside *outside
+	execute executor
+	reload  func(core.Index) error
+	spent   *script.Usage // by the last command
 
 	stalled atomic.Pointer[stall] // nil: none
 
 	failures timerFailures
-	onChange func() // see Machine.OnTimer; may be nil
+	onChange func() // may be nil
 	nextTold int64  // the result of Machine.NextTimer at the last call of onChange
 	drawTold bool   // likewise for Machine.Draws
 }
+
+// newTimers returns the Timers of a state. execute leaves the usage of each command in spent, and
+// reload replaces the interpreter if a command has broken it.
+func newTimers(
+	a *active, o *outside, execute executor, reload func(core.Index) error, spent *script.Usage,
+) timers {
+	return timers{
+		active: a, outside: o, execute: execute, reload: reload, spent: spent, nextTold: effects.Never,
+	}
+}
+
+// OnChange has f called when the timekeeper has news; see Machine.OnTimer.
+func (ts *timers) OnChange(f func()) { ts.onChange = f }
 
 // NextTimer returns when the next timer is due, the next row expires or the next outside call times
 // out, in milliseconds of log time; ok is false if there is none. From version 7 of the language
@@ -61,7 +78,7 @@ func (m *Machine) NextTimer() (ms int64, ok bool) {
 
 // NextDue is NextTimer without the rows to free, to sort or to convert.
 func (m *Machine) NextDue() (ms int64, ok bool) {
-	next := min(m.effects.NextTimer(), m.sweeper.expiry.Load(), m.outside.deadline.Load())
+	next := min(m.effects.NextTimer(), m.sweeper.NextExpiry(), m.outside.NextDeadline())
 	return next, next != effects.Never
 }
 
@@ -82,7 +99,7 @@ func (m *Machine) Resume(time int64) {
 
 // OnTimer has f called whenever NextTimer has changed, and by Resume, on the goroutine that
 // applies. f must not block. OnTimer is called before the machine is used.
-func (m *Machine) OnTimer(f func()) { m.timers.onChange = f }
+func (m *Machine) OnTimer(f func()) { m.timers.OnChange(f) }
 
 // OnEvents has f called with the events of a batch after it was applied, on the goroutine that
 // applies. f must not block, and may keep the events. Timers that a snapshot restores are not
@@ -91,13 +108,10 @@ func (m *Machine) OnEvents(f func([]Event)) { m.effects.OnEvents(f) }
 
 // notify calls the functions passed to OnEvents and OnTimer after a batch, if they have news.
 func (m *Machine) notify() {
-	m.sizes.publish(&m.active)
+	m.PublishSize()
 	m.publishMemory(m.last.Index)
 	m.effects.Notify()
-	m.timers.failures.publish(m.effects)
-	if m.timers.stalled.Load() != nil {
-		m.timers.findStall(m.time.Load())
-	}
+	m.timers.PublishStatus(m.time.Load())
 	m.outside.publishOutbox()
 	frees := m.sweeper.isPaced() && m.IsFreeing()
 	converts := m.builder.watchConversions(frees)
@@ -106,7 +120,7 @@ func (m *Machine) notify() {
 	}
 	next, _ := m.NextTimer()
 	m.timers.publishNext(next)
-	if m.waiting.publish(&m.outside) {
+	if m.outside.PublishWaiting() {
 		m.timers.changed()
 	}
 }
@@ -114,8 +128,8 @@ func (m *Machine) notify() {
 // fire executes the timers that are due. Then it frees rows, and takes one step of a conversion or
 // else of a build.
 func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
-	if m.bounds.isEnabled.Load() && string(a.request) == calls.Resume {
-		return m.resume(e)
+	if m.AllowsWaiting() && string(a.Request()) == calls.Resume {
+		return m.timers.resumeWaiting(e)
 	}
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}, nil
@@ -137,7 +151,7 @@ func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 	return core.Result{Value: value.AppendNumber(nil, float64(fired))}, nil
 }
 
-// publishNext calls onChange if the next due time, or the script's use of state.random, is new.
+// publishNext calls Changed if the next due time, or the script's use of state.random, is new.
 func (ts *timers) publishNext(next int64) {
 	if next != ts.nextTold || ts.writer.Draws != ts.drawTold {
 		ts.nextTold, ts.drawTold = next, ts.writer.Draws
@@ -145,6 +159,7 @@ func (ts *timers) publishNext(next int64) {
 	}
 }
 
+// changed calls the function of OnChange.
 func (ts *timers) changed() {
 	if ts.onChange != nil {
 		ts.onChange()
@@ -170,7 +185,7 @@ func (ts *timers) fireDue(e *core.Entry) (fired int, spent script.Usage, _ error
 // fireNext executes the next command of fireDue, and reports whether there was one.
 func (ts *timers) fireNext(e *core.Entry, salt uint64) (bool, error) {
 	*ts.spent = script.Usage{} // a timeout may run no command
-	if ts.timeOut(e, salt) {
+	if ts.outside.timeOut(e, salt) {
 		return true, nil
 	}
 	room, size := ts.room(), ts.size() // with the timer, so that one which sets itself again fits
@@ -206,7 +221,7 @@ func (ts *timers) take(now int64) (effects.Timer, bool, error) {
 }
 
 // run executes the command of a timer that was taken, and returns its failure, or nil. room and
-// size are the results of these methods before the timer was taken.
+// size are the results of Room and Size before the timer was taken.
 func (ts *timers) run(
 	e *core.Entry, t *effects.Timer, room, size int64, salt uint64,
 ) (*FailedTimer, error) {
@@ -215,11 +230,11 @@ func (ts *timers) run(
 	if t.IsRun {
 		call = scheduledCall(ts.writer, t)
 	}
-	ts.timerRoom, ts.bounds.deferredSize = room, size
+	ts.BeginDeferred(room, size)
 	ts.effects.ChargeDeferred(t.User, 1)
 	f := ts.execute(e, call, salt)
 	ts.effects.EndCharge()
-	ts.timerRoom, ts.bounds.deferredSize = 0, 0
+	ts.EndDeferred()
 	if f == nil {
 		return nil, nil
 	}
@@ -228,11 +243,13 @@ func (ts *timers) run(
 	} else if isGivenUp {
 		return ts.endGivenUp(e, t, f), nil
 	}
-	if f == ts.bounds.refusal || ts.bounds.isEnabled.Load() && names.IsNoRoom(f.Code) {
+	exceedsBound := f == ts.Refusal()
+	waitsForRoom := ts.AllowsWaiting() && names.IsNoRoom(f.Code)
+	if exceedsBound || waitsForRoom {
 		ts.effects.BeginHolding() // in any version of the language
 	}
 	// An event and a line for each timer would take more room.
-	if f == ts.bounds.refusal || f.Code == core.CodeMemoryFull {
+	if exceedsBound || f.Code == core.CodeMemoryFull {
 		ts.effects.HoldForRoom(t, f.Code)
 		return &FailedTimer{Failure: *f, Fate: TimerHeld}, nil
 	}

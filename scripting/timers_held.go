@@ -77,15 +77,29 @@ func (t FailedTimer) Consequence() string {
 // OnFailedTimer has f called for each failure of the command of a timer, and for skipped times of
 // schedules, on the goroutine that applies. f must not block. OnFailedTimer is called before the
 // machine is used.
-func (m *Machine) OnFailedTimer(f func(FailedTimer)) { m.timers.failures.report = f }
+func (m *Machine) OnFailedTimer(f func(FailedTimer)) { m.timers.OnFailure(f) }
+
+// OnFailure has f called for each failed timer, and for skipped times.
+func (ts *timers) OnFailure(f func(FailedTimer)) { ts.failures.report = f }
 
 // TimerStatus describes the held and the lost timers, and the skipped times, as of the last batch.
 // It may be called from any goroutine.
-func (m *Machine) TimerStatus() (status core.TimerStatus) {
-	if s := m.timers.failures.status.Load(); s != nil {
+func (m *Machine) TimerStatus() (status core.TimerStatus) { return m.timers.Status() }
+
+// PublishStatus updates the result of Status after a batch that has ended at a time of the log.
+func (ts *timers) PublishStatus(time int64) {
+	ts.failures.publish(ts.effects)
+	if ts.stalled.Load() != nil {
+		ts.findStall(time)
+	}
+}
+
+// Status describes the timers that need attention. It may be called from any goroutine.
+func (ts *timers) Status() (status core.TimerStatus) {
+	if s := ts.failures.status.Load(); s != nil {
 		status = *s
 	}
-	if s := m.timers.stalled.Load(); s != nil {
+	if s := ts.stalled.Load(); s != nil {
 		status.Stalled, status.StalledUntil = s.command, s.due
 	}
 	return status
@@ -136,10 +150,10 @@ func (f *timerFailures) addLost(t *FailedTimer) {
 	f.status.Store(&status)
 }
 
-// forgetLost forgets the timers that an earlier script has lost.
-func (f *timerFailures) forgetLost() {
-	if was := f.status.Load(); was != nil && was.Lost > 0 {
-		f.status.Store(nil)
+// ForgetLost forgets the timers that an earlier script has lost.
+func (ts *timers) ForgetLost() {
+	if was := ts.failures.status.Load(); was != nil && was.Lost > 0 {
+		ts.failures.status.Store(nil)
 	}
 }
 
@@ -187,13 +201,13 @@ func (ts *timers) endGivenUp(e *core.Entry, t *effects.Timer, f *core.Failure) *
 	failed := &FailedTimer{
 		Entry: e.Position, ID: t.ID.String(), Command: t.Command(), Failure: *f, Fate: TimerGivenUp,
 	}
-	if f != ts.bounds.refusal { // as in run
+	if f != ts.Refusal() { // as in run
 		ts.reportFailed(failed)
 	}
 	return failed
 }
 
-// reportFailed reports the failure of a timer by an event, a line, and to OnFailedTimer.
+// reportFailed reports the failure of a timer by an event, a line, and to OnFailure.
 func (ts *timers) reportFailed(failed *FailedTimer) {
 	f := &failed.Failure
 	if ts.effects.Emit(failureEvent(failed)) == nil {

@@ -26,7 +26,7 @@ func (v *view) listTimers(a *arguments) core.Result {
 	limit, kind := min(int(a.whole()), maxListed), ""
 	var after *effects.TimerID
 	isValid := true
-	if a.left > 0 {
+	if a.Left() > 0 {
 		kind = a.text(state.MaxName)
 		if text := a.text(maxTimerID); text != "" {
 			after = new(effects.TimerID)

@@ -37,7 +37,7 @@ func (m *Machine) NextUnscheduled() (ms int64, ok bool) {
 	if m.working.Load() {
 		return 0, true
 	}
-	next := min(m.effects.NextUnscheduled(), m.sweeper.expiry.Load(), m.outside.deadline.Load())
+	next := min(m.effects.NextUnscheduled(), m.sweeper.NextExpiry(), m.outside.NextDeadline())
 	return next, next != effects.Never
 }
 

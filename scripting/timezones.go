@@ -68,6 +68,12 @@ func checkRestoredZones(s *script.Script, space *state.Space) error {
 	return nil
 }
 
+// Release returns the name of the release that the rules are from.
+func (z zoneRules) Release() string { return z.release }
+
+// Index returns the index of the entry that brought the rules, or zero.
+func (z zoneRules) Index() core.Index { return z.index }
+
 // of returns the rules for a version of the library time.
 func (z zoneRules) of(version int) libraries.Zones {
 	stored := func(name string) string { return z.stored[name] }
@@ -101,9 +107,9 @@ func updateZones(m *Machine, e *core.Entry, a *arguments) (core.Result, error) {
 	case !libraries.IsRelease(release):
 		return script.Failed(BadArguments, names.TimeZones+": the release is not a name such as "+
 			libraries.BaseRelease), nil
-	case libraries.IsOlderRelease(release, was.release) && !allowsOlder:
+	case libraries.IsOlderRelease(release, was.Release()) && !allowsOlder:
 		return script.Failed(Version, fmt.Sprintf("the zone rules of %s are older than those of %s, "+
-			"which are in force; --allow-older installs them", release, was.release)), nil
+			"which are in force; --allow-older installs them", release, was.Release())), nil
 	}
 	changed, kept, count := compareZones(was.all(), zones)
 	if count > libraries.MaxZones {
@@ -111,9 +117,9 @@ func updateZones(m *Machine, e *core.Entry, a *arguments) (core.Result, error) {
 			count, libraries.MaxZones)), nil
 	}
 	answer := replyWithFrozen(m.writer, map[string]any{
-		"release": release, "previous": was.release, "changed": changed, "kept": kept,
+		"release": release, "previous": was.Release(), "changed": changed, "kept": kept,
 	})
-	if len(changed) == 0 && release == was.release {
+	if len(changed) == 0 && release == was.Release() {
 		return answer, nil
 	}
 	if failure := storeZones(&m.active, release, e.Index, zones, changed); failure != nil {
@@ -218,9 +224,9 @@ func unknownZone(s *script.Script, rules zoneRules) (effects.Schedule, error) {
 	return effects.Schedule{}, nil
 }
 
-// describeZones answers the query @timezones.
-func describeZones(v *view, a *arguments) core.Result {
-	wantsUpdate := a.left == 1 && a.next(value.Bool).Bool
+// timeZones answers the query @timezones.
+func (v *view) timeZones(a *arguments) core.Result {
+	wantsUpdate := a.Left() == 1 && a.next(value.Bool).Bool
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}
 	}
@@ -228,8 +234,8 @@ func describeZones(v *view, a *arguments) core.Result {
 		return script.Failed(Error, err.Error())
 	}
 	z := zoneRulesIn(v.v)
-	answer := map[string]any{"release": z.release, "index": uint64(z.index), "zones": len(z.all())}
-	if wantsUpdate && z.index != 0 {
+	answer := map[string]any{"release": z.Release(), "index": uint64(z.Index()), "zones": len(z.all())}
+	if wantsUpdate && z.Index() != 0 {
 		answer["update"] = string(z.update())
 	}
 	return replyWithFrozen(v.s, answer)
@@ -244,7 +250,8 @@ func (z zoneRules) update() []byte {
 	return value.AppendBool(command, libraries.IsOlderRelease(z.release, libraries.BaseRelease))
 }
 
-// replyWithFrozen is reply, with the release that a script has in place of the machine's, if any.
+// replyWithFrozen is requests.Reply, with the release that a script has in place of the machine's,
+// if any.
 func replyWithFrozen(s *script.Script, answer map[string]any) core.Result {
 	if hasFrozenZones(s) {
 		answer["frozen"] = libraries.FrozenRelease

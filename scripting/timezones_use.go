@@ -47,7 +47,7 @@ func (u *zoneUse) publish(a *active, text []byte) {
 		return
 	}
 	z := zoneRulesIn(a.live)
-	now := &usedZones{z.release, z.of(2), s.TimeZones.Used}
+	now := &usedZones{z.Release(), z.of(2), s.TimeZones.Used}
 	if hasFrozenZones(s) {
 		now.release, now.rules = libraries.FrozenRelease, z.of(1)
 	}

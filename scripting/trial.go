@@ -55,7 +55,7 @@ func (v *view) tryRows(a *arguments) core.Result {
 	var replaced Earlier
 	isMended := false
 	earlier, isRollback := earlierLanguage(language)
-	if isRollback && a.left > 0 { // see EncodeTrialAfter
+	if isRollback && a.Left() > 0 { // see EncodeTrialAfter
 		replaced.Text, replaced.Language = []byte(a.text(bundle.MaxSource)), a.whole()
 		isMended = a.next(value.Bool).Bool
 	}
@@ -79,7 +79,7 @@ func (v *view) tryRows(a *arguments) core.Result {
 		"replaces": hex.EncodeToString(v.installed.Hash[:]), "language": v.installed.Language,
 	}
 	if len(src.Text) > 0 {
-		t := rowTrial{s: s, v: v.v, of: v.s, maxSteps: trialSteps}
+		t := newRowTrial(s, v.s, v.v, trialSteps)
 		t.begin(language, answer)
 		if replaced.Text != nil {
 			failure = t.follow(v.installed, Earlier{Source: src, Language: earlier}, replaced, isMended)
@@ -126,6 +126,15 @@ type misfits struct {
 	first  []string // descriptions
 }
 
+// newRowTrial returns a trial of the version s on the rows of the running version. A page ends
+// after maxSteps.
+func newRowTrial(s, running *script.Script, rows *state.View, maxSteps int64) *rowTrial {
+	return &rowTrial{s: s, v: rows, of: running, maxSteps: maxSteps}
+}
+
+// Writes returns what convert would write to the rows of the last TryPage.
+func (t *rowTrial) Writes() names.Writes { return *t.writes }
+
 // tryPage tries the rows from a key of a map on, or from the beginning if its name is empty. It
 // adds the outcome to the answer of a trial.
 func (t *rowTrial) tryPage(name, from string, answer map[string]any) *core.Failure {
@@ -133,7 +142,8 @@ func (t *rowTrial) tryPage(name, from string, answer map[string]any) *core.Failu
 	t.writes = new(names.Writes)
 	for i, c := range t.s.Collections {
 		number := slices.Index(stored, c.Name)
-		if (!c.Converts || t.isRollback) && !t.hasType(i) || number < 0 {
+		converts := c.Converts && !t.isRollback
+		if hasWork := converts || t.hasType(i); !hasWork || number < 0 {
 			continue
 		}
 		toRead, hasTypes = toRead+t.v.Len(number), hasTypes || t.hasType(i)
@@ -209,8 +219,12 @@ func (t *rowTrial) try(inScript, inView int, from string) *core.Failure {
 // convert returns a row as the new version will read it.
 func (t *rowTrial) convert(number int, p state.Pair) (string, *core.Failure) {
 	c := &t.s.Collections[number]
-	if !c.Converts || t.of == t.s && t.s.IsWritten(t.v, number, p.Key) || // by migrate
-		t.isRollback && !t.isAhead(number, p.Key) {
+	if !c.Converts {
+		return p.Val, nil
+	}
+	isWrittenByMigrate := t.of == t.s && t.s.IsWritten(t.v, number, p.Key)
+	isLeftByRollback := t.isRollback && !t.isAhead(number, p.Key)
+	if isWrittenByMigrate || isLeftByRollback {
 		return p.Val, nil
 	}
 	val, f := t.s.Convert(number, p)

@@ -19,8 +19,8 @@ func (m *Machine) undo(e *core.Entry, a *arguments) (core.Result, error) {
 	switch verb := a.text(state.MaxName); verb {
 	case undo.GuardVerb:
 		hashes := a.text(8 * undo.MaxHashes)
-		if a.problem == "" && len(hashes)%8 != 0 {
-			a.problem = "a hash must have 8 bytes"
+		if a.IsValid() && len(hashes)%8 != 0 {
+			a.Reject("a hash must have 8 bytes")
 		}
 		if failure := a.end(); failure != nil {
 			return core.Result{Failure: failure}, nil
@@ -29,9 +29,9 @@ func (m *Machine) undo(e *core.Entry, a *arguments) (core.Result, error) {
 		m.hookCommits()
 		return reply(uint64(e.Index)), nil // a session may return this result for a later entry
 	case undo.RestoreVerb:
-		step, n := a.undoStep()
-		for i := 0; i < n && a.problem == ""; i++ {
-			step.Rows = append(step.Rows, a.undoRow())
+		step, n := readUndoStep(a)
+		for i := 0; i < n && a.IsValid(); i++ {
+			step.Rows = append(step.Rows, readUndoRow(a))
 		}
 		if failure := a.end(); failure != nil {
 			return core.Result{Failure: failure}, nil
@@ -43,32 +43,23 @@ func (m *Machine) undo(e *core.Entry, a *arguments) (core.Result, error) {
 	}
 }
 
-// undoStep reads a step up to its rows, and returns their number.
-func (a *arguments) undoStep() (_ *undo.Step, rows int) {
+// readUndoStep reads a step up to its rows, and returns their number.
+func readUndoStep(a *arguments) (_ *undo.Step, rows int) {
 	step := &undo.Step{Name: a.text(undo.MaxName), Guard: core.Index(a.integer())}
 	step.Skips = a.next(value.Bool).Bool
 	a.openArray()
-	if rows = a.left / undo.RowFields; a.problem == "" && rows > undo.MaxRows {
-		a.problem = fmt.Sprintf("%d rows, at most %d are allowed", rows, undo.MaxRows)
+	if rows = a.Left() / undo.RowFields; a.IsValid() && rows > undo.MaxRows {
+		a.Reject(fmt.Sprintf("%d rows, at most %d are allowed", rows, undo.MaxRows))
 	}
 	return step, rows
 }
 
-// undoRow reads a row of a step. Its value shares the memory of the entry.
-func (a *arguments) undoRow() (r undo.Row) {
+// readUndoRow reads a row of a step. Its value shares the memory of the entry.
+func readUndoRow(a *arguments) (r undo.Row) {
 	r.Collection = a.text(state.MaxName)
 	r.Owner, r.Key = a.text(1+value.MaxKey), a.text(1+value.MaxKey)
 	r.Value, r.Expires = script.Text(a.next(value.String).Bytes), a.integer()
 	return r
-}
-
-// integer reads an integer of at most 53 bits.
-func (a *arguments) integer() int64 {
-	n, ok := value.Integer(a.next(value.Number).Number)
-	if !ok && a.problem == "" {
-		a.problem = "a number is not an integer"
-	}
-	return n
 }
 
 // noteUndo describes a step for the audit trail. A guard changes no row, and has no note.
@@ -76,6 +67,6 @@ func noteUndo(_ string, a *arguments) string {
 	if a.text(state.MaxName) != undo.RestoreVerb {
 		return ""
 	}
-	step, rows := a.undoStep()
+	step, rows := readUndoStep(a)
 	return fmt.Sprintf("log undo %s: rows=%d", step.Name, rows)
 }

@@ -11,6 +11,10 @@ const (
 // Unfreed returns the number of deleted rows and past versions whose memory this replica has yet to
 // free, or zero if they are few. Compact and Fire free some, unless a View needs them. Unfreed may
 // be called from any goroutine.
+func (m *Machine) Unfreed() int { return m.active.Unfreed() }
+
+// Unfreed counts the rows and versions whose memory is yet to be freed; see Machine.Unfreed. It may
+// be called from any goroutine.
 func (a *active) Unfreed() int { return int(a.unfreed.Load()) }
 
 // publishUnfreed updates the result of Unfreed.

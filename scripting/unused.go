@@ -43,7 +43,13 @@ func countsAsUsed(s *script.Script) bool {
 	return !s.Rules.AnyFirstScript && s.Version != 0 && s.Name != "kv"
 }
 
-// noteRows updates hadRows after an entry or a restore.
+// HadRows reports whether the machine has had rows after some entry.
+func (a *active) HadRows() bool { return a.hadRows }
+
+// SetHadRows sets the result of HadRows, when the script or the state is replaced.
+func (a *active) SetHadRows(had bool) { a.hadRows = had }
+
+// noteRows updates the result of HadRows after an entry or a restore.
 func (a *active) noteRows() {
 	a.hadRows = a.writer.Rules.AnyFirstScript && (a.hadRows || hasRows(a.writer, a.live))
 }
@@ -86,7 +92,7 @@ func (a *active) isUnused() bool {
 	return !a.hadRows && !countsAsUsed(a.writer) && isEmpty(a.writer, a.live, a.effects.Live())
 }
 
-// isUnused is active.isUnused as of the view.
+// isUnused reports whether the machine takes any script, as of the view.
 func (v *view) isUnused() bool {
 	return !v.hadRows && v.acquire() == nil && !countsAsUsed(v.s) && isEmpty(v.s, v.v, v.effects)
 }

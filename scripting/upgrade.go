@@ -69,9 +69,9 @@ func Needs(command []byte) (language uint32) {
 	case ok && name == upgradeCommand:
 		language = a.whole()
 	case ok && name == prepareCommand:
-		_, _, language = a.file(), a.hash(), a.preparedLanguage()
+		_, _, language = a.file(), a.hash(), readPreparedLanguage(a)
 	}
-	if ok && a.problem != "" {
+	if ok && !a.IsValid() {
 		return 0 // it will be refused
 	}
 	if _, isEarlier := earlierLanguage(language &^ planMark); isEarlier && name == pushCommand {

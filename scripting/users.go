@@ -29,10 +29,8 @@ func (m *Machine) ApplyWithClaims(
 // core.LevelAccounts. It is not in a snapshot; nodes call it.
 func (m *Machine) SetLevel(level core.FeatureLevel) {
 	m.level = level
-	m.effects.UseShares(level)
-	m.bounds.isEnabled.Store(level >= core.LevelBounds)
-	m.bounds.isLenient = level >= core.LevelStandingBounds
-	if m.waiting.publish(&m.outside) {
+	m.active.SetLevel(level)
+	if m.outside.PublishWaiting() {
 		m.timers.changed()
 	}
 }

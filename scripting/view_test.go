@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // counter returns a version of a script with further fields.
@@ -28,7 +29,11 @@ func newView(t *testing.T, language uint32) *view {
 	space := s.NewSpace()
 	space.Set(0, state.IntegerKey(nil, 1), value.AppendBool(nil, true))
 	space.Commit()
-	v := &view{installed: running.InstallAt(1, nil), v: space.View(), isFrozen: true}
+	handlers := map[string]handler{names.Eval: (*view).eval, names.Invariant: (*view).checkInvariant}
+	v := newFrozen(viewConfig{
+		Script: running.InstallAt(1, nil), Rows: space.View(),
+		Find: func(name string) handler { return handlers[name] },
+	})
 	v.request = new(core.Request)
 	t.Cleanup(v.Release)
 	return v

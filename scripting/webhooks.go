@@ -40,17 +40,17 @@ func TrialOfWebhooks(command []byte) (query []byte, from [sha256.Size]byte) {
 	src, language := Source{}, uint32(NewestLanguage)
 	switch name {
 	case pushCommand:
-		src, language = a.target()
+		src, language = readTarget(a)
 		from = a.hash()
 	case prepareCommand:
 		src, from = a.file(), a.hash()
-		language = cmp.Or(a.preparedLanguage(), language)
+		language = cmp.Or(readPreparedLanguage(a), language)
 	case rollbackCommand:
 		from = a.hash()
 	default:
 		return nil, from
 	}
-	if a.problem == "" && (len(src.Text) == 0 || bytes.Contains(src.Text, []byte("webhook"))) {
+	if a.IsValid() && (len(src.Text) == 0 || bytes.Contains(src.Text, []byte("webhook"))) {
 		query, _ = EncodeTrial(src, language, noRows) // the command had the same strings
 	}
 	return query, from

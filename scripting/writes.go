@@ -2,6 +2,7 @@ package scripting
 
 import (
 	"encoding/json"
+	"math"
 	"slices"
 	"strings"
 
@@ -16,6 +17,12 @@ const (
 	writesLanguage = 12     // the first version whose plans report the writes of migrate
 	planRows       = 50_000 // that a plan compares, in each collection
 )
+
+// migrationWrites counts all writes of the migrate of s, which has run and is not committed.
+func migrationWrites(s *script.Script, space *state.Space) names.Writes {
+	m := migrateCount{s: s, space: space, maxRows: math.MaxInt, maxSteps: math.MaxInt64}
+	return m.writes()
+}
 
 // migrateCount counts the writes of migrate, which are in the journal of a space.
 type migrateCount struct {

@@ -10,7 +10,7 @@ var libraries = []Mutant{
 	}, {
 		Name: "libraries: a replica without a library refuses the script",
 		File: "scripting/libraries.go", Package: behaviour, Test: "TestReplicaWithoutLibraryStops",
-		Old: "\ta.links, err = installed.Link(", New: "\ta.links, _ = installed.Link(",
+		Old: "\tlinks, err := installed.Link(", New: "\tlinks, _ := installed.Link(",
 	}, {
 		Name: "libraries: the members are not asked before a rollback",
 		File: "plugins/server/internal/machines/libraries.go", Parts: "whole-libraries",
@@ -28,6 +28,6 @@ var libraries = []Mutant{
 	}, {
 		Name: "libraries: a new replica needs only the libraries of the running script",
 		File: "scripting/reserved.go", Parts: "whole-library-moves",
-		Old: "\tm.linked.add(a.links.List())\n", New: "",
+		Old: "\tm.linked.add(a.Links().List())\n", New: "",
 	},
 }

@@ -30,8 +30,8 @@ var settings = []Mutant{
 	}, {
 		Name: "settings: a snapshot loses the size limit",
 		File: "scripting/snapshot.go", Parts: "whole-settings", Rule: "size limits",
-		Old: "m.limit, m.hadRows = limit,",
-		New: "_, m.hadRows = limit,",
+		Old: "m.SetLimit(limit)",
+		New: "_ = limit",
 	}, {
 		Name: "settings: machine set does not wait for the replicas",
 		File: "transport/client/settings.go", Parts: "whole-settings", Rule: "numbers of replicas",

@@ -38,7 +38,7 @@ var space = []Mutant{
 	}, {
 		Name: "space: a route is taken for a deletion",
 		File: "scripting/growth.go", Test: "TestGrowthOfEachRouteIsWatched", Package: behaviour,
-		Old: "o.route.RouteSpec != nil",
+		Old: "route.RouteSpec != nil",
 		New: "false",
 	}, {
 		Name: "space: no snapshot follows deletions",

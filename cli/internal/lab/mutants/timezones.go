@@ -18,6 +18,6 @@ var timeZones = []Mutant{
 	}, {
 		Name: "timezones: older rules are installed",
 		File: "scripting/timezones.go", Package: behaviour, Test: "TestWrongZoneRulesLeaveNoTrace",
-		Old: "was.release) && !allowsOlder:", New: "was.release) && !allowsOlder && false:",
+		Old: "was.Release()) && !allowsOlder:", New: "was.Release()) && !allowsOlder && false:",
 	},
 }
