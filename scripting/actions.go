@@ -4,11 +4,15 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
+	"github.com/tidelock-raft/tidelock/scripting/internal/rowfilter"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
 	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -20,7 +24,7 @@ import (
 // the requests of routes by themselves.
 func (m *Machine) IsPublic(command []byte) bool {
 	if string(command) == calls.Resume { // below the level, older replicas demand a user
-		return m.AllowsWaiting()
+		return m.state.AllowsWaiting()
 	}
 	c := commandOf(calls.Name(command))
 	return c != nil && c.isPublic(command)
@@ -34,7 +38,7 @@ func (m *Machine) ActionOf(data []byte, isQuery bool) (a core.Action, note strin
 	if !calls.IsReserved(c.Name) {
 		return actionOn(calls.Function{Name: c.Name, IsQuery: isQuery}), ""
 	}
-	name, args := script.Text(c.Name), new(argumentsOf(&c, data))
+	name, args := script.Text(c.Name), new(requests.ArgumentsOf(&c, data))
 	switch row := reservedCalls[name]; {
 	case !isQuery && name == names.Withdraw:
 		return access.Operation(access.Session), ""
@@ -46,7 +50,7 @@ func (m *Machine) ActionOf(data []byte, isQuery bool) (a core.Action, note strin
 		return row.query.action(args, true), ""
 	case !isQuery && row.command != nil:
 		note = row.command.note(name, args)
-		*args = argumentsOf(&c, data)
+		*args = requests.ArgumentsOf(&c, data)
 		return row.command.action(args, false), note
 	}
 	return ofAdmin(args, isQuery), ""
@@ -75,35 +79,36 @@ func actionOn(f calls.Function) core.Action {
 // The actions of reserved calls.
 
 func operation(name string) action {
-	return func(*arguments, bool) core.Action { return access.Operation(name) }
+	return func(*requests.Arguments, bool) core.Action { return access.Operation(name) }
 }
 
-func ofAdmin(*arguments, bool) core.Action   { return access.Operation("script") }
-func ofAnyUser(*arguments, bool) core.Action { return access.Operation(access.Describe) }
+func ofAdmin(*requests.Arguments, bool) core.Action { return access.Operation("script") }
+
+func ofAnyUser(*requests.Arguments, bool) core.Action { return access.Operation(access.Describe) }
 
 // ofFunction is the action of a wrapper of one function of its own kind.
-func ofFunction(a *arguments, isQuery bool) core.Action {
+func ofFunction(a *requests.Arguments, isQuery bool) core.Action {
 	return actionOn(calls.Function{Name: wrappedFunction(a, isQuery), IsQuery: isQuery})
 }
 
 // ofWaiting is the action of a wrapper of one command.
-func ofWaiting(a *arguments, isQuery bool) core.Action {
+func ofWaiting(a *requests.Arguments, isQuery bool) core.Action {
 	return actionOn(calls.Function{Name: wrappedFunction(a, isQuery)})
 }
 
 // wrappedFunction returns the name of the function in a wrapper, or nil if that cannot be read.
-func wrappedFunction(a *arguments, isQuery bool) []byte {
+func wrappedFunction(a *requests.Arguments, isQuery bool) []byte {
 	for f := range calls.Functions(a.Request(), isQuery) {
 		return f.Name
 	}
 	return nil
 }
 
-func ofTopic(a *arguments, _ bool) core.Action {
-	return core.Action{Kind: access.Topic, Name: script.Text(a.next(value.String).Bytes)}
+func ofTopic(a *requests.Arguments, _ bool) core.Action {
+	return core.Action{Kind: access.Topic, Name: script.Text(a.Next(value.String).Bytes)}
 }
 
-func ofEvents(a *arguments, _ bool) core.Action {
+func ofEvents(a *requests.Arguments, _ bool) core.Action {
 	var q watch.Listing
 	_ = q.Read(a.Call())               // the query fails with the same error
 	if q.Topic == "" && q.Limit == 0 { // streams wait for the next entry by this query
@@ -112,7 +117,7 @@ func ofEvents(a *arguments, _ bool) core.Action {
 	return core.Action{Kind: access.Topic, Name: q.Topic}
 }
 
-func ofChanges(a *arguments, _ bool) core.Action {
+func ofChanges(a *requests.Arguments, _ bool) core.Action {
 	var q watch.Listing
 	_ = q.Read(a.Call()) // the query fails with the same error
 	return core.Action{Kind: access.Keys, Name: q.Topic}
@@ -120,21 +125,21 @@ func ofChanges(a *arguments, _ bool) core.Action {
 
 // The audit notes of reserved commands.
 
-func noNote(string, *arguments) string { return "" }
+func noNote(string, *requests.Arguments) string { return "" }
 
 // noteVerb describes a command that changes the script, or is a plan.
-func noteVerb(name string, a *arguments) string {
-	if _, ok := openPlan(name, *a); ok {
+func noteVerb(name string, a *requests.Arguments) string {
+	if _, ok := takeover.OpenPlan(name, *a); ok {
 		return "script " + name[1:] + " --plan"
 	}
 	return "script " + name[1:]
 }
 
-func noteSource(name string, a *arguments) string {
-	verb, isEarlier := noteVerb(name, a), bringsEarlier(name, *a)
-	src, language := a.source()
+func noteSource(name string, a *requests.Arguments) string {
+	verb, isEarlier := noteVerb(name, a), requests.BringsEarlier(name, *a)
+	src, language := a.Source()
 	switch {
-	case isEarlier && language&planMark != 0:
+	case isEarlier && language&requests.PlanMark != 0:
 		verb = "script rollback --plan to"
 	case isEarlier:
 		verb = "script rollback, which adds to the history"
@@ -143,7 +148,7 @@ func noteSource(name string, a *arguments) string {
 	return fmt.Sprintf("%s %s sha256:%x", verb, src.Name, hash[:6])
 }
 
-func noteRollback(name string, a *arguments) string {
+func noteRollback(name string, a *requests.Arguments) string {
 	if a.Left() > 1 {
 		return noteVerb(name, a) + " --skip-function"
 	}
@@ -151,11 +156,27 @@ func noteRollback(name string, a *arguments) string {
 }
 
 // noteTarget describes a command whose arguments are a verb and an id.
-func noteTarget(name string, a *arguments) string {
-	return fmt.Sprintf("%s %s %s", name[1:], a.text(state.MaxName), a.text(maxCallID))
+func noteTarget(name string, a *requests.Arguments) string {
+	return fmt.Sprintf("%s %s %s", name[1:], a.Text(state.MaxName), a.Text(requests.MaxCallID))
 }
 
 // The tests for commands that need no user; see also isSeed.
 
-func never([]byte) bool          { return false }
+func never([]byte) bool { return false }
+
 func isFire(command []byte) bool { return bytes.Equal(command, Fire()) }
+
+// noteEval describes an evaluation for the audit trail, which cuts a long source short.
+func noteEval(a *requests.Arguments) string {
+	source := a.Text(names.MaxEvalBytes)
+	hash := sha256.Sum256([]byte(source))
+	return fmt.Sprintf(access.EvalNote+"sha256:%x %s", hash[:6],
+		script.Clip(strings.Join(strings.Fields(source), " "), access.MaxNote))
+}
+
+// noteFilter describes a filter for the audit trail, where it counts as an evaluation.
+func noteFilter(a *requests.Arguments) string {
+	where, _, name := a.Text(rowfilter.MaxBytes), a.Whole(), a.Text(state.MaxName)
+	return script.Clip(fmt.Sprintf(access.EvalNote+"filter of %q where %s", name,
+		strings.Join(strings.Fields(where), " ")), access.MaxNote)
+}

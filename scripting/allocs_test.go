@@ -14,7 +14,7 @@ return { name = "m", version = 1, commands = { pay = function() bank:call(7) end
 	if r := apply(t, m, []core.Entry{commandEntry(1, encode(t, "pay"))})[0]; r.Failure != nil {
 		t.Fatal(r.Failure)
 	}
-	if n := testing.AllocsPerRun(10, m.outside.publishOutbox); n != 0 {
+	if n := testing.AllocsPerRun(10, m.outside.PublishOutbox); n != 0 {
 		t.Errorf("got %v allocations without a change", n)
 	}
 }
@@ -24,8 +24,8 @@ func TestNobodyWatchingCostsNothing(t *testing.T) {
 	m.Observe(func(*core.Entry, []Write) {})
 	m.Observe(nil)
 	e := core.Entry{Position: core.Position{Index: 1}}
-	m.space.Set(0, []byte("\x02k"), []byte{1})
-	observe := func() { m.observers.Observe(&e, m.writer, m.space) }
+	m.state.Space.Set(0, []byte("\x02k"), []byte{1})
+	observe := func() { m.observers.Observe(&e, m.state.Writer, m.state.Space) }
 	if n := testing.AllocsPerRun(100, observe); n != 0 {
 		t.Errorf("%v allocations", n)
 	}

@@ -125,16 +125,16 @@ func newFiller(b *testing.B, c bulkCase) *filler {
 	}
 	f.Machine = machineIn(b, src, NewestLanguage)
 	apply(b, f.Machine, []core.Entry{commandEntry(1, f.call(c.first))})
-	for i, name := range f.space.Names() {
+	for i, name := range f.state.Space.Names() {
 		f.numbers[name] = i
 	}
-	id, _ := f.live.Get(f.numbers[ids], state.StringKey(nil, "k"))
+	id, _ := f.state.Live.Get(f.numbers[ids], state.StringKey(nil, "k"))
 	f.row = script.RowOf(id)
 	for i := range bulkRows {
 		c.fill(f, i)
-		f.space.Commit()
+		f.state.Space.Commit()
 	}
-	f.sweeper.findExpiry()
+	f.sweeper.FindExpiry()
 	return f
 }
 
@@ -159,7 +159,7 @@ func (f *filler) set(collection, row string, key, val any) {
 	}
 	data, err := value.FromAny(nil, val)
 	check(f.b, err)
-	f.space.Set(f.numbers[collection], k, data)
+	f.state.Space.Set(f.numbers[collection], k, data)
 }
 
 // try runs an operation as in a transaction, reports it, and undoes it.
@@ -175,9 +175,9 @@ func (f *filler) try(name, op string) {
 		e.Time, e.Data = bulkExpiry*1e6, Fire()
 		result = apply(f.b, f.Machine, []core.Entry{e})[0]
 	} else {
-		f.beginTransaction()
-		f.effects.Begin(e.Index)
-		result = f.execute(&e, open(f.writer, e.Data), 0)
+		f.state.BeginTransaction()
+		f.state.Effects.Begin(e.Index)
+		result = f.execute(&e, open(f.state.Writer, e.Data), 0)
 	}
 	took := time.Since(began)
 	runtime.ReadMemStats(&after)
@@ -193,9 +193,9 @@ func (f *filler) try(name, op string) {
 	if allocated > bulkFactor*f.spent.Bytes+bulkSlack {
 		f.b.Errorf("%s: %s allocates %d bytes, and is charged %d", name, op, allocated, f.spent.Bytes)
 	}
-	f.EndTransaction()
-	f.space.Rollback(0)
-	f.effects.Abort()
+	f.state.EndTransaction()
+	f.state.Space.Rollback(0)
+	f.state.Effects.Abort()
 	f.commit(&e)
 	if f.Digest() != digest {
 		f.b.Fatalf("%s: %s was not undone", name, op)

@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/lint"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
@@ -91,8 +92,8 @@ func warningsOf(s *script.Script, src Source, ofRows []*ScriptError) []*ScriptEr
 func fullAnswer() []byte {
 	c := OutsideCall{Answer: new(""), Arguments: string(value.AppendArray(nil, 0))}
 	c.Request.Method, c.IsTimeout = "GET", true
-	call, _ := script.OpenCall(callbackOf(&c))
-	return callbackOf(&c)[call.R.Pos():]
+	call, _ := script.OpenCall(stored.CallbackOf(&c))
+	return stored.CallbackOf(&c)[call.R.Pos():]
 }
 
 // Foreign returns a warning for each file of a script that has a string that is not valid UTF-8.

@@ -4,8 +4,21 @@
 // Machine executes commands from the log, one at a time and atomically, and answers queries, in
 // parallel on views. docs/reference/lua.md is the manual for authors of scripts.
 //
-// This package implements the machine and the life cycle of its scripts: how the log installs,
-// replaces and describes them. The other parts are below it:
+// This package has the Machine, which hands each call to one of its parts, and the functions that
+// encode calls. Read machine.go first. apply.go has the path of a command, query.go that of a
+// query, and reserved_table.go lists the calls whose names begin with @. Each part imports only
+// parts that follow it in this list:
+//
+//	internal/views     answers queries, including the reserved ones, such as @events
+//	internal/deferred  fires timers, and ends calls to outside services
+//	internal/upkeep    expires, frees, sorts and converts rows
+//	internal/takeover  how one script replaces another; plans and trials
+//	internal/current   the running script, its state, and the limits of size and memory
+//	internal/stored    reads zone rules and other stored records
+//	internal/requests  the arguments of reserved calls, and the loop of a batch
+//
+// Apply, Restore and all parts but views decide replicated results: old logs must replay unchanged.
+// The tests of the whole machine are in internal/behaviour. The other main packages are:
 //
 //	state               collections, the only state that a script keeps between calls
 //	value               the encoding of commands, results and stored values
@@ -18,7 +31,7 @@
 //	internal/script     what scripts of all versions of the language share
 //	internal/language   what scripts of version 6 and later can use besides Lua
 //	internal/language5  the same for version 5; frozen
-//	internal/effects    events and timers
+//	internal/effects    the storage of events and timers
 //	internal/watch      what observers and subscribers learn of the commands
 //	internal/journal    the writes of a command as changes of rows
 //	internal/undo       the command that gives rows their earlier values

@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/spool"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -156,7 +157,7 @@ func (e *export) useZoneRules() error {
 	}
 	space.Commit()
 	e.script.TimeZones.Trial = space.Live()
-	return cmp.Or(rows.Err, checkRestoredZones(e.script, space))
+	return cmp.Or(rows.Err, stored.CheckZones(e.script, space))
 }
 
 // walk yields all rows, until yield returns false.

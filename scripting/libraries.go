@@ -2,12 +2,18 @@ package scripting
 
 import (
 	"bytes"
+	"cmp"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
 	"slices"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
-	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -86,7 +92,7 @@ func (m *Machine) UseLibraries(open func(name string, version int) (core.Library
 // withLibraries adds to a command, which may be nil, the libraries of this program that its script
 // loads. A script with an error gets those before the error, so that replicas report the same.
 func withLibraries(command []byte, src Source, language uint32) []byte {
-	language, _ = planned(pushCommand, language)
+	language, _ = requests.Planned(names.Push, language)
 	if command == nil || language < libraryLanguage || !bytes.Contains(src.Text, []byte("library")) {
 		return command
 	}
@@ -97,7 +103,7 @@ func withLibraries(command []byte, src Source, language uint32) []byte {
 
 // linkCommand links the libraries that a reserved command needs, and removes their list from its
 // arguments. Errors: ErrLibrary.
-func linkCommand(i *installed.Script, command []byte, a *arguments) (err error) {
+func linkCommand(i *installed.Script, command []byte, a *requests.Arguments) (err error) {
 	if names.LoadsPrevious(command) && len(i.Previous) > 0 {
 		if _, err = installed.Link(i.Previous[0].Libraries, i.Open); err != nil {
 			return err
@@ -107,33 +113,89 @@ func linkCommand(i *installed.Script, command []byte, a *arguments) (err error) 
 	if list == nil || max(Needs(rest), i.Language) < libraryLanguage { // then it is too many arguments
 		return nil
 	}
-	_, cut, _ := reserved(rest)
+	_, cut, _ := requests.OpenReserved(rest)
 	*a = *cut
 	links, err := installed.Link(list, i.Open)
 	a.UseLinks(links)
 	return err
 }
 
-// admitLibraries refuses a command at which this replica would stop for lack of a library.
-func admitLibraries(i *installed.Script, command []byte) *core.Failure {
-	_, a, ok := reserved(command)
-	if !ok {
-		return nil
-	}
-	if err := linkCommand(i, command, a); err != nil {
-		return script.Failed(Refused, "at the leader: "+err.Error()).Failure
-	}
-	return nil
+// panicPause is the least time between two logged panics of one function of a library.
+const panicPause = 10 * time.Second
+
+// LogPanics returns a function that makes a library log its panics, with their text and stack. A
+// script only gets a fixed message, because these may differ between replicas. At most one panic of
+// each function is logged in 10 s. The result may be used from several goroutines.
+func LogPanics(log *slog.Logger) func(name string, version int, l core.Library) core.Library {
+	return (&panicLog{log: log}).watch
 }
 
-// describeLibraries adds a list of libraries, unless it is empty, to an answer of @script.
-func describeLibraries(answer map[string]any, list []core.LibraryStatus) map[string]any {
-	var all []any
-	for _, l := range list {
-		all = append(all, map[string]any{"name": l.Name, "version": l.Version, "hash": l.Hash})
+// panicLog is the state of LogPanics.
+type panicLog struct {
+	log *slog.Logger // default slog.Default
+
+	mu        sync.Mutex
+	functions map[string]*panicCount
+}
+
+// panicCount is the state of one function in a panicLog.
+type panicCount struct {
+	logged  time.Time
+	omitted int // since then
+}
+
+// panicRegistry has the functions that have panicked in machines without UseLibraries.
+var panicRegistry panicLog
+
+// watch returns a library that does the same as l, and logs its panics before it passes them on.
+func (p *panicLog) watch(name string, version int, l core.Library) core.Library {
+	watched := make(map[string]core.LibraryFunction, len(l.Functions))
+	for key, f := range l.Functions {
+		function := fmt.Sprintf("%s.v%d.%s", name, version, key)
+		watched[key] = core.LibraryFunction{
+			Price: func(args []byte) int64 {
+				defer p.pass(function)
+				return f.Price(args)
+			},
+			Call: func(dst, args []byte) ([]byte, error) {
+				defer p.pass(function)
+				return f.Call(dst, args)
+			},
+		}
 	}
-	if all != nil {
-		answer["libraries"] = all
+	l.Functions = watched
+	return l
+}
+
+// pass is deferred. It logs a panic, and continues it.
+func (p *panicLog) pass(function string) {
+	cause := recover()
+	if cause == nil {
+		return
 	}
-	return answer
+	if omitted, isDue := p.count(function); isDue {
+		cmp.Or(p.log, slog.Default()).Error("a function of a library has panicked", "function", function,
+			"cause", fmt.Sprintf("%.1000s", fmt.Sprint(cause)), "omitted", omitted,
+			"stack", string(debug.Stack()))
+	}
+	panic(cause)
+}
+
+// count counts a panic. If it is to be logged, count returns how many were not since the last.
+func (p *panicLog) count(function string) (omitted int, isDue bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	last := p.functions[function]
+	if last != nil && time.Since(last.logged) < panicPause {
+		last.omitted++
+		return 0, false
+	}
+	if last != nil {
+		omitted = last.omitted
+	}
+	if p.functions == nil {
+		p.functions = map[string]*panicCount{}
+	}
+	p.functions[function] = &panicCount{logged: time.Now()}
+	return omitted, true
 }

@@ -1,12 +1,20 @@
 package scripting
 
 import (
+	"errors"
 	"math/bits"
 	"strings"
 	"sync"
 
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
+
+// Spent returns the steps and the bytes of memory that the last command, or query outside a View,
+// used.
+func (m *Machine) Spent() (steps, bytes int64) { return m.spent.Steps, m.spent.Bytes }
 
 const (
 	// MaxMetered is the number of commands that a Meter counts by name.
@@ -57,7 +65,7 @@ func (h *Histogram) add(v int64) {
 // Meter makes the machine count what its commands use. It must not be called during Apply.
 func (m *Machine) Meter() *Meter {
 	if m.meter == nil {
-		m.meter = &Meter{byName: map[string]*metered{}, limits: m.writer.Limits()}
+		m.meter = &Meter{byName: map[string]*metered{}, limits: m.state.Writer.Limits()}
 	}
 	return m.meter
 }
@@ -119,4 +127,44 @@ func (m *Meter) publish(limits script.Usage) {
 		c.published = c.current
 	}
 	m.changed, m.limits = m.changed[:0], limits
+}
+
+// minReportedBytes is the size below which a command costs less than its request does.
+const minReportedBytes = 4096
+
+// ReportCosts has f called for each call of a user that takes at least 8,192 steps, and for each
+// command that has at least 4 KiB with its result. commandBytes is that size, or zero for a query.
+// f is also called for the first command of each ApplyAs, so that it learns which users are active.
+// For a route, user is the account of its visitor or webhook.
+//
+// f is called from several goroutines, before the call is answered, and must not block. ReportCosts
+// is called before the machine is used.
+func (m *Machine) ReportCosts(f func(user string, steps int64, commandBytes int)) {
+	m.installed.Load().OnCost = f
+}
+
+// reportCommand reports the entry that was just applied for m.user.
+func (m *Machine) reportCommand(bytes int, isFirst bool) {
+	steps := max(m.spent.Steps, m.batches.TakeSteps())
+	if steps < requests.MinReportedSteps && bytes < minReportedBytes && !isFirst {
+		return
+	}
+	if f := m.installed.Load().OnCost; f != nil && m.user != "" {
+		f(access.AccountOf(m.user, m.claims), steps, max(bytes, 1))
+	}
+}
+
+// Profile makes Apply, Query and Invariant count in p, until the script is replaced or a snapshot
+// is restored. Results and prices do not change. It needs a script in a later version of the
+// language than OldestLanguage.
+func (m *Machine) Profile(p *lua.Profile) error {
+	i := m.installed.Load()
+	if i.Language == OldestLanguage {
+		return errors.New("scripting: this version of the language has no profiles")
+	}
+	writer, err := i.LoadProfiled(p)
+	if err == nil {
+		m.state.Writer = writer
+	}
+	return err
 }

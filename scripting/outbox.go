@@ -5,38 +5,26 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
-	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/deferred"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
-)
-
-// A script stores its calls to outside services in the outbox; see script.OutboxName. The machine
-// never sends them, so replays and plans cannot. A caller on the leader reads them by callsQuery,
-// sends them, and proposes answerCommand.
-const (
-	answerCommand = "@answer" // id, status, body or nil, [headers]. Only from the leader's caller
-	callsCommand  = "@calls"  // what to do, and its arguments; see the functions that encode it
-	callsQuery    = "@calls"  // kind, service, id to begin after, limit, further ids
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // The codes of failures that concern calls to outside services.
 const (
 	OutboxFull = script.OutboxFull // a service has too many calls that have not ended
-	NoCall     = "no_call"         // there is no such call, or not in the right state
+	NoCall     = requests.NoCall   // there is no such call, or not in the right state
 )
 
 // MaxAnswer is the size in bytes of the longest body of an answer that a script gets.
 const MaxAnswer = script.MaxAnswer
-
-const (
-	maxCallID     = state.MaxName + 32
-	maxCallsBytes = 512 << 10 // of a page; the last call may exceed it
-)
 
 // OutsideCall is a request to an outside service that has not ended.
 type OutsideCall = script.OutsideCall
@@ -44,17 +32,15 @@ type OutsideCall = script.OutsideCall
 // ServiceLoad counts the calls to a service.
 type ServiceLoad = script.ServiceLoad
 
-// Outbox summarizes the calls to outside services.
-type Outbox struct {
-	Services []string       // the services that the running script declares
-	Loads    []ServiceLoad  // one per service that has calls, by name
-	Made     core.Index     // the entry that first installed a script with a service
-	History  core.HistoryID // calls are sent only in this history; zero: none yet
-
-	// HasMigrated reports that calls of the entry Made, and so of migrate, are pending. It is set only
-	// while History is zero.
-	HasMigrated bool
-}
+// Outbox summarizes the calls to outside services. Its fields are:
+//
+//	Services    []string        the services that the running script declares
+//	Loads       []ServiceLoad   one per service that has calls, by name
+//	Made        core.Index      the entry that first installed a script with a service
+//	History     core.HistoryID  calls are sent only in this history; zero: none yet
+//	HasMigrated bool            calls of the entry Made, and so of migrate, are pending; it is set
+//	                            only while History is zero
+type Outbox = deferred.Outbox
 
 // Outbox returns the outbox as of the last batch, or false if no script has had a service. The
 // result must not be modified. It may be called from any goroutine.
@@ -78,38 +64,28 @@ func (m *Machine) ServicesAfter(command []byte) []string {
 // installedAfter returns the script for ServicesAfter, or nil. It does not load a pushed script
 // whose text lacks the word service.
 func installedAfter(running *installed.Script, command []byte) *installed.Script {
-	name, a, ok := reserved(command)
-	if !ok || name != pushCommand && name != rollbackCommand {
+	name, a, ok := requests.OpenReserved(command)
+	if !ok || name != names.Push && name != names.Rollback {
 		return nil
 	}
 	if linkCommand(running, command, a) != nil {
 		return nil
 	}
 	src, language := Source{}, uint32(NewestLanguage)
-	if name == pushCommand {
-		if src, language = readTarget(a); !bytes.Contains(src.Text, []byte("service")) {
+	if name == names.Push {
+		if src, language = requests.ReadTarget(a); !bytes.Contains(src.Text, []byte("service")) {
 			return nil
 		}
 	}
-	if from := a.hash(); !a.IsValid() || from != running.Hash && from != [sha256.Size]byte{} {
+	if from := a.Hash(); !a.IsValid() || from != running.Hash && from != [sha256.Size]byte{} {
 		return nil
 	}
 	mayBeUnused := func() bool { return true } // only the goroutine that applies can tell
-	next, _, failure := loadTarget(running, src, language, a.Links(), mayBeUnused)
+	next, _, failure := takeover.LoadTarget(running, src, language, a.Links(), mayBeUnused)
 	if failure != nil {
 		return nil
 	}
 	return next
-}
-
-// UseGroup names the group whose log the machine applies; the default is core.DefaultGroup. Each
-// new call stores it, so that no two machines share an idempotency key. It is part of the digest:
-// every replica and every replay must name it. UseGroup is called before the machine is used.
-func (m *Machine) UseGroup(g core.GroupID) {
-	m.group = g
-	if g == core.DefaultGroup {
-		m.group = 0
-	}
 }
 
 // OnOutbox has f called after each batch that may have changed the outbox, on the goroutine that
@@ -123,7 +99,7 @@ func (m *Machine) OnDroppedCall(f func(id string)) { m.outside.OnDrop(f) }
 // EncodeAnswer makes the command that ends a pending call and runs its command. A body longer than
 // MaxAnswer is left out. The result is whether the call was pending.
 func EncodeAnswer(id string, status int, body []byte) []byte {
-	dst := value.AppendString(value.AppendArray(nil, 4), answerCommand)
+	dst := value.AppendString(value.AppendArray(nil, 4), requests.AnswerCommand)
 	return appendAnswer(dst, id, status, body)
 }
 
@@ -145,12 +121,13 @@ func IsFinalStatus(status int) bool {
 
 // IsAnswer reports whether a command has the name of those of EncodeAnswer.
 func IsAnswer(command []byte) bool {
-	name, _, ok := reserved(command)
-	return ok && name == answerCommand
+	name, _, ok := requests.OpenReserved(command)
+	return ok && name == requests.AnswerCommand
 }
 
 func encodeCalls(n int, verb string) []byte {
-	return value.AppendString(value.AppendString(value.AppendArray(nil, 2+n), callsCommand), verb)
+	dst := value.AppendString(value.AppendArray(nil, 2+n), requests.CallsCommand)
+	return value.AppendString(dst, verb)
 }
 
 // EncodeHoldCall makes the command that holds a pending call, with an unknown outcome.
@@ -190,7 +167,7 @@ func EncodeCallsQuery(q CallsQuery) []byte {
 		kind = script.HeldCalls
 	}
 	dst := value.AppendArray(nil, 5+len(q.IDs))
-	for _, s := range []string{callsQuery, kind, q.Service, q.After} {
+	for _, s := range []string{requests.CallsQuery, kind, q.Service, q.After} {
 		dst = value.AppendString(dst, s)
 	}
 	dst = value.AppendNumber(dst, float64(q.Limit))
@@ -221,136 +198,46 @@ func DecodeCalls(result []byte) (calls []OutsideCall, more bool, err error) {
 	return calls, last.Bool, nil
 }
 
-// listCalls answers callsQuery with an array: whether there are more, and the key and the row of
-// each call.
-func (v *view) listCalls(a *arguments) core.Result {
-	kind, service, after := a.text(1), a.text(state.MaxName), a.text(maxCallID)
-	limit, at := min(int(a.whole()), maxListed), slices.Index(v.v.Names(), script.OutboxName)
-	var rows []state.Pair
-	for a.Left() > 0 {
-		if key, ok := script.CallKey(kind, a.text(maxCallID)); ok && at >= 0 {
-			if val, ok := v.v.Get(at, key); ok {
-				rows = append(rows, state.Pair{Key: string(key), Val: val})
-			}
-		}
+// OnTimeout has f called for each call that reaches its deadline without an answer, under the
+// rules of OnOutbox. Unless the failure is nil, the call is now held with it.
+func (m *Machine) OnTimeout(f func(*OutsideCall, *core.Failure)) { m.outside.OnTimeout(f) }
+
+// OutsideRequest is the method, path, query and headers of a call that service:request has made.
+type OutsideRequest = script.OutsideRequest
+
+// HeaderLines has a line "name: value\n" for each header. The names are in lower case and sorted.
+type HeaderLines = script.HeaderLines
+
+// The limits of a request to an outside service.
+const (
+	MaxSegments      = script.MaxSegments      // of a path
+	MaxAnswerHeaders = script.MaxAnswerHeaders // bytes of the HeaderLines of an answer
+)
+
+// JoinHeaders returns the lines of headers that CheckHeader accepts.
+func JoinHeaders(headers map[string]string) HeaderLines { return script.JoinHeaders(headers) }
+
+// CheckHeader returns an error unless a header has a name in lower case, and a value of one line.
+func CheckHeader(name, text string) error { return script.CheckHeader(name, text) }
+
+// CheckSegment returns an error unless the path of a request may have a segment.
+func CheckSegment(segment string) error { return script.CheckSegment(segment) }
+
+// IsRequestMethod reports whether a request may have a method.
+func IsRequestMethod(method string) bool { return script.IsMethod(method) }
+
+// EncodeAnswerWith is EncodeAnswer with headers. Only the answer to an OutsideRequest may have any:
+// nodes without version 8 of the language refuse them.
+func EncodeAnswerWith(id string, status int, body []byte, headers HeaderLines) []byte {
+	if headers == "" {
+		return EncodeAnswer(id, status, body)
 	}
-	from, isID := script.CallKey(kind, after)
-	isKind := kind == script.PendingCalls || kind == script.HeldCalls
-	switch failure := a.end(); {
-	case failure != nil:
-		return core.Result{Failure: failure}
-	case !isKind, after != "" && !isID:
-		return script.Failed(BadArguments, callsQuery+": not a kind of calls, or not an id")
-	}
-	if service != "" && len(rows) == 0 && !v.knowsService(service, at) {
-		return script.Failed(NoCall, fmt.Sprintf("the script has no service %q, and no call names it",
-			service))
-	}
-	prefix := script.CallsKey(kind, service)
-	lo, most := prefix, len(rows)+limit
-	if after != "" {
-		lo = max(lo, string(from)+"\x00")
-	}
-	if at >= 0 {
-		rows = v.v.Page(rows, at, lo, prefix+state.BehindRank, limit+1)
-	}
-	var page []byte
-	n := 0
-	for ; n < min(most, len(rows)) && len(page) < maxCallsBytes; n++ {
-		page = value.AppendString(value.AppendString(page, rows[n].Key), rows[n].Val)
-	}
-	head := value.AppendBool(value.AppendArray(nil, 1+2*n), n < len(rows))
-	return core.Result{Value: append(head, page...)}
+	dst := value.AppendString(value.AppendArray(nil, 5), requests.AnswerCommand)
+	return value.AppendString(appendAnswer(dst, id, status, body), string(headers))
 }
 
-// knowsService reports whether the script declares a service, or the outbox has calls to it. at is
-// the number of the outbox, or -1.
-func (v *view) knowsService(name string, at int) bool {
-	if at < 0 {
-		return false
-	}
-	return script.Outbox{View: v.v, At: at}.Load(name).Bytes > 0 ||
-		slices.Contains(v.installed.Services, name)
-}
-
-// outside ends the calls to outside services, and publishes their summary.
-type outside struct {
-	*active
-	execute executor // runs an answer's command
-
-	outboxAt  int // the number of script.OutboxName, or -1
-	outbox    atomic.Pointer[Outbox]
-	outboxSum uint64          // the digest of that collection when outbox was made
-	onOutbox  func()          // may be nil
-	onDrop    func(id string) // may be nil
-
-	deadline  atomic.Int64                      // that of firstDeadline when outbox was made
-	onTimeout func(*OutsideCall, *core.Failure) // may be nil
-}
-
-// newOutside returns the Outside of a state. execute runs the command that gets an answer.
-func newOutside(a *active, execute executor) (o outside) {
-	o.active, o.execute = a, execute
-	o.deadline.Store(effects.Never)
-	return
-}
-
-// OnOutbox has f called after each batch that may have changed the outbox.
-func (o *outside) OnOutbox(f func()) { o.onOutbox = f }
-
-// OnDrop has f called for each call that an operator drops.
-func (o *outside) OnDrop(f func(id string)) { o.onDrop = f }
-
-// Outbox returns the summary as of the last batch, or nil. It may be called from any goroutine.
-func (o *outside) Outbox() *Outbox { return o.outbox.Load() }
-
-// HasOutbox reports whether a script of the machine has had a service.
-func (o *outside) HasOutbox() bool { return o.outboxAt >= 0 }
-
-// box returns the outbox, which must exist.
-func (o *outside) box() script.Outbox {
-	return script.Outbox{View: o.live, Space: o.space, At: o.outboxAt}
-}
-
-// findOutbox finds the outbox after the collections were arranged.
-func (o *outside) findOutbox() { o.outboxAt = slices.Index(o.space.Names(), script.OutboxName) }
-
-// beginOutbox records the entry that first installs a script with a service.
-func beginOutbox(s *script.Script, space *state.Space, index core.Index) {
-	if len(s.Services) == 0 {
-		return
-	}
-	box := script.Outbox{View: space.Live(), Space: space, At: len(s.Collections) + len(s.Companions)}
-	if _, _, ok := box.Origin(); !ok {
-		box.SetOrigin(index, 0)
-	}
-}
-
-// publishOutbox updates the result of Outbox, if the calls or the services have changed.
-func (o *outside) publishOutbox() {
-	if o.outboxAt < 0 {
-		if o.outbox.Load() != nil {
-			o.outbox.Store(nil)
-			o.deadline.Store(effects.Never)
-		}
-		return
-	}
-	was, sum := o.outbox.Load(), o.live.DigestOf(state.Reads(1)<<(o.outboxAt%64))
-	if was != nil && sum == o.outboxSum && slices.Equal(was.Services, o.writer.Services) {
-		return
-	}
-	now := Outbox{Services: o.writer.Services, Loads: o.box().Loads()}
-	now.Made, now.History, _ = o.box().Origin()
-	now.HasMigrated = now.History == 0 && slices.ContainsFunc(now.Loads, func(l ServiceLoad) bool {
-		prefix := script.CallsKey(script.PendingCalls, l.Service)
-		first := o.live.Page(nil, o.outboxAt, prefix, prefix+state.BehindRank, 1)
-		return len(first) > 0 && script.DecodeOutsideCall(first[0]).Made.Index == now.Made
-	})
-	deadline, _ := o.firstDeadline()
-	o.deadline.Store(deadline)
-	o.outboxSum = sum
-	o.outbox.Store(&now)
-	if o.onOutbox != nil && (was == nil || len(now.Loads)+len(was.Loads) > 0) {
-		o.onOutbox()
-	}
+// EncodeForbidCall makes the command that holds a pending OutsideRequest which the node may not
+// send. The reason has at most 1 KiB.
+func EncodeForbidCall(id, reason string) []byte {
+	return value.AppendString(value.AppendString(encodeCalls(2, "forbid"), id), reason)
 }

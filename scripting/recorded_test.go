@@ -66,11 +66,11 @@ func runRecorded(t *testing.T, dir string, version uint32, flip string) (lines [
 		field.SetBool(!field.Bool())
 		p, err := language.Compile(src.Name, src.Text, rules)
 		if err == nil {
-			m.writer, err = p.Load()
+			m.state.Writer, err = p.Load()
 		}
-		m.effects.Replace(effects.New().Space())
+		m.state.Effects.Replace(effects.New().Space())
 		if err == nil { // New has used the other rules
-			err = m.timers.adopt(0, nil)
+			err = m.timers.Adopt(0, nil)
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -5,7 +5,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
-	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // Statistics has the calls of a machine in the whole cluster. Its JSON form is stable.
@@ -64,7 +63,7 @@ func (r Recorder) Combine(
 func (m *Machine) Recorder() Recorder {
 	i := m.installed.Load()
 	if i.Recorder == nil {
-		i.Record(m.writer)
+		i.Record(m.state.Writer)
 	}
 	return Recorder{i.Recorder}
 }
@@ -72,23 +71,10 @@ func (m *Machine) Recorder() Recorder {
 // kindOfCall returns how the command that is about to run was called.
 func (m *Machine) kindOfCall() stats.Kind {
 	switch {
-	case !m.writer.IsTimer:
+	case !m.state.Writer.IsTimer:
 		return stats.Command
 	case m.inCallback:
 		return stats.Callback
 	}
 	return stats.Timer
-}
-
-// maxReportArgument is the length in bytes of the argument of @stats, @logs and @attempts.
-const maxReportArgument = 256 << 10
-
-// leaveToNode answers the queries whose result the node supplies. They pass the machine to be as
-// fresh as other queries, and to be checked against revocations.
-func (v *view) leaveToNode(a *arguments) core.Result {
-	a.text(maxReportArgument)
-	if f := a.end(); f != nil {
-		return core.Result{Failure: f}
-	}
-	return core.Result{Value: value.AppendNil(nil)}
 }

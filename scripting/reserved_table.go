@@ -4,6 +4,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
+	"github.com/tidelock-raft/tidelock/scripting/internal/views"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -27,9 +29,9 @@ type command struct {
 	// in the logs of the releases before it.
 	isEnabled func(m *Machine) bool
 	// run executes the command. An error stops this replica.
-	run      func(m *Machine, e *core.Entry, a *arguments) (core.Result, error)
+	run      func(m *Machine, e *core.Entry, a *requests.Arguments) (core.Result, error)
 	action   action
-	note     func(name string, a *arguments) string // for the audit trail; empty: none
+	note     func(name string, a *requests.Arguments) string // for the audit trail; empty: none
 	growth   growthRule
 	isPublic func(command []byte) bool // it needs no user
 }
@@ -37,63 +39,63 @@ type command struct {
 // query describes a reserved query. Queries are not replicated, so they need no rule that enables
 // them.
 type query struct {
-	answer handler // may run concurrently with Apply
+	answer views.Handler // may run concurrently with Apply
 	action action
 }
 
 // action returns what a user must be allowed to do for a reserved call.
-type action func(a *arguments, isQuery bool) core.Action
+type action func(a *requests.Arguments, isQuery bool) core.Action
 
 // reservedCalls has a row for each reserved call.
 var reservedCalls = map[string]reservedRow{
 	// Wrappers.
 	byname.Name: {noSubject,
 		&command{hasNamedCommands, (*Machine).named, ofFunction, noNote, byFunctions, never},
-		&query{(*view).named, ofFunction}},
+		&query{(*views.View).Named, ofFunction}},
 	batch.Name: {"batches", // the action is needed besides those of PartsOf
 		&command{always, (*Machine).batch, operation(access.Session), noNote, byFunctions, never},
-		&query{(*view).batch, ofAnyUser}},
-	waitCommand: {noSubject,
+		&query{(*views.View).Batch, ofAnyUser}},
+	names.Wait: {noSubject,
 		&command{fromLanguage7, (*Machine).wait, ofWaiting, noNote, byFunctions, never}, nil},
-	pollQuery:   {"commands that wait", nil, &query{(*view).poll, ofWaiting}},
-	followQuery: {noSubject, nil, &query{(*view).follow, ofFunction}},
+	names.Poll:   {"commands that wait", nil, &query{(*views.View).Poll, ofWaiting}},
+	names.Follow: {noSubject, nil, &query{(*views.View).Follow, ofFunction}},
 	names.Route: {noSubject,
 		&command{fromLanguage8, (*Machine).route, ofAdmin, noNote, byFunctions, names.IsRoute},
-		&query{(*view).route, ofAdmin}},
+		&query{(*views.View).Route, ofAdmin}},
 
 	// The life cycle of scripts.
-	installCommand: {"script",
+	names.Install: {"script",
 		&command{always, (*Machine).install, ofAdmin, noteSource, neverGrows, never}, nil},
-	pushCommand: {"script",
+	names.Push: {"script",
 		&command{always, (*Machine).push, ofAdmin, noteSource, neverGrows, never}, nil},
-	rollbackCommand: {"script",
+	names.Rollback: {"script",
 		&command{always, (*Machine).rollback, ofAdmin, noteRollback, neverGrows, never}, nil},
-	upgradeCommand: {"script",
+	names.Upgrade: {"script",
 		&command{always, (*Machine).upgrade, ofAdmin, noteVerb, neverGrows, never}, nil},
-	prepareCommand: {noSubject,
+	names.Prepare: {noSubject,
 		&command{fromLanguage7, runPrepare, ofAdmin, noteVerb, bySize, never}, nil},
-	cancelCommand: {noSubject,
+	requests.CancelCommand: {noSubject,
 		&command{fromLanguage7, runCancel, ofAdmin, noteVerb, neverGrows, never}, nil},
-	rehearseQuery:   {"script", nil, &query{(*view).rehearse, ofAdmin}},
-	trialQuery:      {noSubject, nil, &query{(*view).tryRows, ofAdmin}},
-	progressQuery:   {noSubject, nil, &query{(*view).progress, ofAdmin}},
-	names.Losses:    {noSubject, nil, &query{(*view).losses, ofAdmin}},
-	names.Invariant: {noSubject, nil, &query{(*view).checkInvariant, ofAdmin}},
+	names.Rehearse:         {"script", nil, &query{(*views.View).Rehearse, ofAdmin}},
+	requests.TrialQuery:    {noSubject, nil, &query{(*views.View).Trial, ofAdmin}},
+	requests.ProgressQuery: {noSubject, nil, &query{(*views.View).Progress, ofAdmin}},
+	names.Losses:           {noSubject, nil, &query{(*views.View).Losses, ofAdmin}},
+	names.Invariant:        {noSubject, nil, &query{(*views.View).Invariant, ofAdmin}},
 	names.TimeZones: {noSubject,
 		&command{hasZoneRules, updateZones, ofAdmin, noteRelease, bySize, never},
-		&query{(*view).timeZones, operation("status")}},
+		&query{(*views.View).TimeZones, operation("status")}},
 
 	// Timers, outside calls and seeds.
-	fireCommand: {noSubject,
+	requests.FireCommand: {noSubject,
 		&command{always, (*Machine).fire, ofAdmin, noNote, neverGrows, isFire}, nil},
-	timersCommand: {"timers",
+	names.Timers: {"timers",
 		&command{holdsTimers, runTimers, ofAdmin, noteTarget, bySize, never},
-		&query{(*view).listTimers, operation("state")}},
-	answerCommand: {noSubject,
+		&query{(*views.View).Timers, operation("state")}},
+	requests.AnswerCommand: {noSubject,
 		&command{hasOutbox, runAnswer, ofAdmin, noNote, neverGrows, never}, nil},
-	callsCommand: {noSubject,
+	requests.CallsCommand: {noSubject,
 		&command{hasOutbox, runCalls, ofAdmin, noteTarget, neverGrows, never},
-		&query{(*view).listCalls, ofAdmin}},
+		&query{(*views.View).Calls, ofAdmin}},
 	names.Seed: {noSubject, &command{fromLanguage8, runSeed, ofAdmin, noNote, bySize, isSeed}, nil},
 
 	// Rows.
@@ -101,27 +103,27 @@ var reservedCalls = map[string]reservedRow{
 
 	// Streams. They send Outdated for any one of their clients, and any user who may publish gets the
 	// count of Receivers.
-	eventsQuery:    {"events", nil, &query{(*view).history, ofEvents}},
-	changesQuery:   {"keys to watch", nil, &query{(*view).changes, ofChanges}},
-	names.Outdated: {noSubject, nil, &query{(*view).outdated, ofAnyUser}},
+	names.Events:   {"events", nil, &query{(*views.View).Events, ofEvents}},
+	names.Changes:  {"keys to watch", nil, &query{(*views.View).Changes, ofChanges}},
+	names.Outdated: {noSubject, nil, &query{(*views.View).Outdated, ofAnyUser}},
 	names.Announce: {noSubject,
 		&command{fromLanguage7, runAnnounce, ofTopic, noNote, bySize, never}, nil},
-	names.Receivers:   {noSubject, nil, &query{(*view).receivers, ofAnyUser}},
-	names.Subscribers: {noSubject, nil, &query{(*view).countSubscribers, operation("status")}},
-	names.Subscribed:  {noSubject, nil, &query{(*view).subscribed, operation("status")}},
+	names.Receivers:   {noSubject, nil, &query{(*views.View).Receivers, ofAnyUser}},
+	names.Subscribers: {noSubject, nil, &query{(*views.View).Subscribers, operation("status")}},
+	names.Subscribed:  {noSubject, nil, &query{(*views.View).Subscribed, operation("status")}},
 
 	// Inspection.
-	describeQuery:    {noSubject, nil, &query{(*view).describe, ofAnyUser}},
-	names.Routes:     {noSubject, nil, &query{(*view).listRoutes, ofAnyUser}},
-	scriptQuery:      {"script", nil, &query{(*view).script, operation("source")}},
-	filesQuery:       {"script", nil, &query{(*view).listFiles, operation("source")}},
-	collectionsQuery: {"collections", nil, &query{(*view).listCollections, operation("state")}},
-	rowsQuery:        {"collections", nil, &query{(*view).listRows, operation("state")}},
-	names.Filter:     {noSubject, nil, &query{(*view).filterRows, operation("state")}},
-	names.Eval:       {noSubject, nil, &query{(*view).eval, operation("state")}},
-	names.Stats:      {noSubject, nil, &query{(*view).leaveToNode, operation("status")}},
-	names.Logs:       {noSubject, nil, &query{(*view).leaveToNode, ofAdmin}},
-	names.Attempts:   {noSubject, nil, &query{(*view).leaveToNode, ofAdmin}},
+	names.Describe:    {noSubject, nil, &query{(*views.View).Describe, ofAnyUser}},
+	names.Routes:      {noSubject, nil, &query{(*views.View).Routes, ofAnyUser}},
+	names.Script:      {"script", nil, &query{(*views.View).Script, operation("source")}},
+	names.Files:       {"script", nil, &query{(*views.View).Files, operation("source")}},
+	names.Collections: {"collections", nil, &query{(*views.View).Collections, operation("state")}},
+	names.Rows:        {"collections", nil, &query{(*views.View).Rows, operation("state")}},
+	names.Filter:      {noSubject, nil, &query{(*views.View).Filter, operation("state")}},
+	names.Eval:        {noSubject, nil, &query{(*views.View).Eval, operation("state")}},
+	names.Stats:       {noSubject, nil, &query{(*views.View).LeaveToNode, operation("status")}},
+	names.Logs:        {noSubject, nil, &query{(*views.View).LeaveToNode, ofAdmin}},
+	names.Attempts:    {noSubject, nil, &query{(*views.View).LeaveToNode, ofAdmin}},
 }
 
 func init() { registerSubjects() }
@@ -136,44 +138,48 @@ func registerSubjects() {
 
 // The rules that enable commands. The outbox and held timers outlive a rollback.
 
-func always(*Machine) bool          { return true }
-func fromLanguage7(m *Machine) bool { return m.writer.Rules.Additions }
-func fromLanguage8(m *Machine) bool { return m.writer.Rules.Additions8 }
-func hasOutbox(m *Machine) bool     { return m.outside.HasOutbox() }
-func holdsTimers(m *Machine) bool   { return m.effects.Holds() }
+func always(*Machine) bool { return true }
+
+func fromLanguage7(m *Machine) bool { return m.state.Writer.Rules.Additions }
+
+func fromLanguage8(m *Machine) bool { return m.state.Writer.Rules.Additions8 }
+
+func hasOutbox(m *Machine) bool { return m.outside.HasOutbox() }
+
+func holdsTimers(m *Machine) bool { return m.state.Effects.Holds() }
 
 func hasNamedCommands(m *Machine) bool { return m.installed.Load().Language >= byname.CommandsFrom }
 
 // The commands that a part of the Machine executes.
 
-func runPrepare(m *Machine, _ *core.Entry, a *arguments) (core.Result, error) {
-	return m.builder.prepare(m.installed.Load(), a), nil
+func runPrepare(m *Machine, _ *core.Entry, a *requests.Arguments) (core.Result, error) {
+	return m.builder.Prepare(m.installed.Load(), a), nil
 }
 
-func runCancel(m *Machine, _ *core.Entry, a *arguments) (core.Result, error) {
-	return m.builder.cancel(a)
+func runCancel(m *Machine, _ *core.Entry, a *requests.Arguments) (core.Result, error) {
+	return m.builder.Cancel(a)
 }
 
-func runTimers(m *Machine, e *core.Entry, a *arguments) (core.Result, error) {
-	result, err := m.timers.operate(e, a)
+func runTimers(m *Machine, e *core.Entry, a *requests.Arguments) (core.Result, error) {
+	result, err := m.timers.Operate(e, a)
 	if err != nil {
 		return result, err
 	}
 	return result, m.reloadBroken(e.Index)
 }
 
-func runAnswer(m *Machine, e *core.Entry, a *arguments) (core.Result, error) {
-	return m.outside.answer(e, a), m.reloadBroken(e.Index)
+func runAnswer(m *Machine, e *core.Entry, a *requests.Arguments) (core.Result, error) {
+	return m.outside.Answer(e, a), m.reloadBroken(e.Index)
 }
 
-func runCalls(m *Machine, e *core.Entry, a *arguments) (core.Result, error) {
-	return m.outside.operateCalls(e, a), m.reloadBroken(e.Index)
+func runCalls(m *Machine, e *core.Entry, a *requests.Arguments) (core.Result, error) {
+	return m.outside.OperateCalls(e, a), m.reloadBroken(e.Index)
 }
 
-func runSeed(m *Machine, _ *core.Entry, a *arguments) (core.Result, error) {
-	return reseed(m.space, a), nil
+func runSeed(m *Machine, _ *core.Entry, a *requests.Arguments) (core.Result, error) {
+	return reseed(m.state.Space, a), nil
 }
 
-func runAnnounce(m *Machine, e *core.Entry, a *arguments) (core.Result, error) {
+func runAnnounce(m *Machine, e *core.Entry, a *requests.Arguments) (core.Result, error) {
 	return m.announce(e, a), nil
 }

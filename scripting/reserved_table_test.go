@@ -15,14 +15,20 @@ import (
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
+	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// declaredNames returns the constants of this package and of those below value that look like the
-// name of a reserved call.
+// declaredNames returns the constants of this package, of its parts and of the packages below value
+// that look like the name of a reserved call.
 func declaredNames(t *testing.T) (found []string) {
 	own, _ := filepath.Glob("*.go") // the patterns are valid
 	below, _ := filepath.Glob("value/*/*.go")
+	for part := range strings.FieldsSeq("views deferred upkeep takeover current stored requests") {
+		files, _ := filepath.Glob("internal/" + part + "/*.go")
+		own = append(own, files...)
+	}
 	isName := regexp.MustCompile(`^"@[\w-]+"$`)
 	for _, path := range slices.Concat(own, below) {
 		if strings.HasSuffix(path, "_test.go") || strings.Contains(path, "jsonvalue") {
@@ -47,7 +53,8 @@ func declaredNames(t *testing.T) (found []string) {
 
 func TestEveryReservedNameHasARow(t *testing.T) {
 	noCalls := []string{
-		names.Expiry, names.Withdraw, buildsName, migratedName, failuresTopic, OtherCommands,
+		names.Expiry, names.Withdraw, takeover.BuildsName, stored.MigratedName, OtherCommands,
+		"@timer", // a topic
 	}
 	declared := declaredNames(t)
 	for _, name := range declared {

@@ -3,11 +3,11 @@ package scripting
 import (
 	"bytes"
 	"crypto/rand"
-	"crypto/sha256"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -32,7 +32,7 @@ func EncodeSeed() []byte {
 // it has one. It is for tests and simulations, which have to be repeatable.
 func WithSeed(command []byte, seed Seed) []byte {
 	rest, libraries := names.CutLibraries(command)
-	name, a, ok := reserved(rest)
+	name, a, ok := requests.OpenReserved(rest)
 	if !ok || names.SeedAt(name) == 0 || a.Left() != names.SeedAt(name) {
 		return command
 	}
@@ -53,11 +53,11 @@ func newSeed() []byte {
 // need one.
 func encodeInstalling(name string, src Source, language uint32, more ...any) ([]byte, error) {
 	args := append([]any{src.Name, src.Text, language}, more...)
-	if language >= seedLanguage && language < planMark &&
+	if language >= seedLanguage && language < requests.PlanMark &&
 		bytes.Contains(src.Text, []byte("state.random")) {
 		args = append(args, newSeed())
 	}
-	if name == pushCommand && language == OldestLanguage { // it keeps the language that runs
+	if name == names.Push && language == OldestLanguage { // it keeps the language that runs
 		language = NewestLanguage
 	}
 	command, err := EncodeCall(name, args...)
@@ -66,18 +66,18 @@ func encodeInstalling(name string, src Source, language uint32, more ...any) ([]
 
 // readSeed reads the seed that may end a command for a version of the language. It returns nil
 // without one.
-func readSeed(a *arguments, language uint32) []byte {
+func readSeed(a *requests.Arguments, language uint32) []byte {
 	if a.Left() <= 0 || language < seedLanguage || !installed.KnowsLanguage(language) {
 		return nil
 	}
-	seed := a.hash() // which has the same length
+	seed := a.Hash() // which has the same length
 	return seed[:]
 }
 
 // reseed executes @seed. Its result is whether the state has a key.
-func reseed(space *state.Space, a *arguments) core.Result {
-	seed := a.hash()
-	if failure := a.end(); failure != nil {
+func reseed(space *state.Space, a *requests.Arguments) core.Result {
+	seed := a.Hash()
+	if failure := a.End(); failure != nil {
 		return core.Result{Failure: failure}
 	}
 	hasKey := script.Reseed(space, seed[:])
@@ -87,28 +87,10 @@ func reseed(space *state.Space, a *arguments) core.Result {
 
 // isSeed reports whether a command is one of EncodeSeed.
 func isSeed(command []byte) bool {
-	name, a, ok := reserved(command)
+	name, a, ok := requests.OpenReserved(command)
 	if !ok || name != names.Seed {
 		return false
 	}
-	a.hash()
-	return a.end() == nil
-}
-
-// zeroSeed returns a seed for a replacement of the script that is only tried.
-func zeroSeed() []byte { return make([]byte, sha256.Size) }
-
-// beginRandom gives a script that uses state.random a key, before its migrate runs. seed may be
-// nil.
-func beginRandom(s *script.Script, space *state.Space, seed []byte) *core.Failure {
-	switch {
-	case !s.Draws:
-	case seed != nil:
-		script.Reseed(space, seed)
-	case !script.HasRandomKey(space.Live()):
-		return script.Failed(Refused, "the script uses state.random, but the command has no seed "+
-			"for it; push the script with a client of version 0.4 or later, and spell the call "+
-			"state.random()").Failure
-	}
-	return nil
+	a.Hash()
+	return a.End() == nil
 }

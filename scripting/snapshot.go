@@ -8,20 +8,25 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/current"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
+	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Snapshot freezes the state in constant time; see core.StateMachine.
 func (m *Machine) Snapshot() (core.Snapshot, error) {
 	s := &snapshot{
-		installed: m.installed.Load(), View: m.space.View(), effects: m.effects.Space().View(),
-		guard: m.guard.Append(nil), limit: m.Limit().append(nil),
+		installed: m.installed.Load(),
+		View:      m.state.Space.View(), effects: m.state.Effects.Space().View(),
+		guard: m.guard.Append(nil), limit: m.state.Limit().Append(nil),
 	}
-	if m.isEmptied() {
+	if m.state.IsEmptied() {
 		s.emptied = []byte(emptiedMark)
 	}
 	return s, nil
@@ -83,12 +88,12 @@ func (m *Machine) Restore(r io.Reader) error {
 		err = checkNames(s.Names(), space)
 	}
 	if err == nil {
-		err = checkRestoredZones(s, space)
+		err = stored.CheckZones(s, space)
 	}
 	if err != nil {
 		return refused(err)
 	}
-	if err := sortRestored(s, space); err != nil {
+	if err := takeover.SortRestored(s, space); err != nil {
 		return refused(err)
 	}
 	events, err := effects.Read(in, script.CheckCall)
@@ -100,21 +105,21 @@ func (m *Machine) Restore(r io.Reader) error {
 	if err != nil {
 		return refused(err)
 	}
-	limit, err := readSizeLimit(in)
+	limit, err := current.ReadSizeLimit(in)
 	if err != nil {
 		return err
 	}
-	m.SetLimit(limit)
-	m.SetHadRows(isEmptied)
+	m.state.SetLimit(limit)
+	m.state.SetHadRows(isEmptied)
 	m.activate(next, s, space)
 	m.guard = guard
 	m.hookCommits()
-	m.noteRows()
+	m.state.NoteRows()
 	m.linked.addRestored(next)
 	m.last = core.Entry{}
 	m.time.Store(0)
 	m.observers.Forget()
-	m.effects.Replace(events)
+	m.state.Effects.Replace(events)
 	m.notify()
 	return nil
 }
@@ -140,4 +145,51 @@ func refused(err error) error {
 		return fmt.Errorf("restore: %w: %w", core.ErrCorrupt, err)
 	}
 	return fmt.Errorf("restore: %w", err)
+}
+
+// emptiedMark precedes the size limit in the snapshot of a machine that has had rows, and has none
+// now. Other snapshots need no mark.
+const emptiedMark = "TLOCKHAD"
+
+// emptiedDigest is what that adds to the digest: the bytes of emptiedMark.
+const emptiedDigest = 0x544c4f434b484144
+
+// readEmptiedMark reads emptiedMark, and reports whether it was there.
+func readEmptiedMark(in *bufio.Reader) bool {
+	if next, _ := in.Peek(len(emptiedMark)); string(next) != emptiedMark {
+		return false // the next read finds any error
+	}
+	_, _ = in.Discard(len(emptiedMark)) // it is buffered
+	return true
+}
+
+// Digest returns a digest of the state that does not depend on how the state came about.
+func (m *Machine) Digest() uint64 {
+	sum := m.state.Space.Digest() + m.state.Effects.Digest() + m.installed.Load().Digest
+	sum += m.state.Limit().Digest() + m.guard.Digest()
+	if m.state.IsEmptied() {
+		sum += emptiedDigest
+	}
+	return max(1, sum)
+}
+
+// Digests returns digests of the script, each collection, the events and the timers; see
+// core.Itemizer.
+func (m *Machine) Digests(dst []core.NamedDigest) []core.NamedDigest {
+	part := func(name string, digest uint64) {
+		dst = append(dst, core.NamedDigest{Name: name, Digest: digest})
+	}
+	part("@script", m.installed.Load().Digest)
+	if m.state.Limit().IsSet() {
+		part("@max-size", m.state.Limit().Digest())
+	}
+	if m.state.IsEmptied() {
+		part("@emptied", emptiedDigest)
+	}
+	if m.guard.IsOn() {
+		part(names.Undo, m.guard.Digest())
+	}
+	m.state.Space.Parts(part)
+	m.state.Effects.Space().Parts(part)
+	return dst
 }

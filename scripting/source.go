@@ -9,9 +9,16 @@ import (
 	"path/filepath"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 )
+
+// Source is the text of a script and the name of its file. Its fields are:
+//
+//	Name string  the file name, for messages
+//	Text []byte  the file, or its sandbox.Bundle with the modules that it requires
+type Source = requests.Source
 
 // ReadSource reads a script and, from its directory and below, the modules that it requires
 // directly or indirectly. Missing modules and sources that are too long are errors of New. Files

@@ -104,40 +104,40 @@ func (a *lookahead) clear() {
 // storeWatched executes call n of m.ahead, which is a store, and records its growth.
 func (m *Machine) storeWatched(e *core.Entry, n int) core.Result {
 	p, o := &m.ahead.calls[n], &m.ahead.others[n]
-	if m.Refusal() == nil {
-		m.growth.add(o.Name, &o.route, int64(len(p.key)+len(p.val)))
+	if m.state.Refusal() == nil {
+		m.growth.Add(o.Name, &o.route, int64(len(p.key)+len(p.val)))
 		return m.store(e, p, &m.ahead.sought[n])
 	}
-	before := m.size()
+	before := m.state.Size()
 	result := m.store(e, p, &m.ahead.sought[n])
-	m.growth.observe(&m.active, o.Name, &o.route, m.size()-before, result.Failure)
+	m.growth.Observe(&m.state, o.Name, &o.route, m.state.Size()-before, result.Failure)
 	return result
 }
 
 // store executes a store that no bound can refuse.
 func (m *Machine) store(e *core.Entry, p *put, at *state.Sought) core.Result {
-	steps, bytes := m.writer.StorePrice(p.Store, len(p.key), len(p.val))
+	steps, bytes := m.state.Writer.StorePrice(p.Store, len(p.key), len(p.val))
 	m.spent = script.Usage{Steps: int64(p.Steps + steps), Bytes: int64(bytes)}
 	result := core.Result{Value: p.Result}
-	room := m.room()
-	if c := m.writer.Counter; c != nil {
+	room := m.state.Room()
+	if c := m.state.Writer.Counter; c != nil {
 		c.Begin(stats.Command, p.Name)
 	}
-	m.bulk.write(p.Store, at, p.val, e.Index, false)
-	if f := m.exceeds(room); f != nil {
+	m.bulk.Write(p.Store, at, p.val, e.Index, false)
+	if f := m.state.Exceeds(room); f != nil {
 		result = core.Result{Failure: f}
-		m.space.Rollback(0)
-		m.sweeper.findExpiry()
+		m.state.Space.Rollback(0)
+		m.sweeper.FindExpiry()
 	}
-	if m.writer.Counter != nil {
-		m.writer.Count(m.spent.Steps, result.Failure)
+	if m.state.Writer.Counter != nil {
+		m.state.Writer.Count(m.spent.Steps, result.Failure)
 	}
 	if m.meter != nil {
-		m.meter.add(m.writer, p.Name, m.spent, result.Failure != nil)
+		m.meter.add(m.state.Writer, p.Name, m.spent, result.Failure != nil)
 	}
-	if room != 0 || m.observers.IsActive() || m.space.IsHooked() {
-		m.observers.Observe(e, m.writer, m.space)
-		m.space.Commit()
+	if room != 0 || m.observers.IsActive() || m.state.Space.IsHooked() {
+		m.observers.Observe(e, m.state.Writer, m.state.Space)
+		m.state.Space.Commit()
 	}
 	return result
 }

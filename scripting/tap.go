@@ -4,12 +4,16 @@ import (
 	"math"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/current"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
+	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
 	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
+	"github.com/tidelock-raft/tidelock/scripting/internal/views"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -26,11 +30,12 @@ func (t tapped) Listen(l tap.Listener) {
 }
 
 func (t tapped) Running() (*installed.Script, *script.Script) {
-	return t.m.installed.Load(), t.m.writer
+	return t.m.installed.Load(), t.m.state.Writer
 }
 
-func (t tapped) UseWriter(s *script.Script)            { t.m.writer = s }
-func (t tapped) State() (*state.Space, *effects.Store) { return t.m.space, t.m.effects }
+func (t tapped) UseWriter(s *script.Script) { t.m.state.Writer = s }
+
+func (t tapped) State() (*state.Space, *effects.Store) { return t.m.state.Space, t.m.state.Effects }
 
 func (t tapped) Language() uint32 {
 	return max(languageAt(t.m.level), t.m.installed.Load().Language)
@@ -45,29 +50,29 @@ func (t tapped) Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Fa
 }
 
 func (t tapped) Preview(s *script.Script, e *core.Entry) (all names.Writes, _ *core.Failure) {
-	view := t.m.space.View()
+	view := t.m.state.Space.View()
 	defer view.Release()
 	s.TimeZones.Trial = view
-	rows := newRowTrial(s, t.m.writer, view, math.MaxInt64)
-	if f := rows.tryPage("", "", map[string]any{}); f != nil {
+	rows := takeover.NewRowTrial(s, t.m.state.Writer, view, math.MaxInt64)
+	if f := rows.TryPage("", "", map[string]any{}); f != nil {
 		return nil, f
 	}
 	all, s.TimeZones.Trial = rows.Writes(), nil
-	if migrates(s, t.m.writer) {
+	if takeover.Migrates(s, t.m.state.Writer) {
 		space, f := t.migrate(s, e)
 		if f != nil {
 			return all, f
 		}
-		all.Add(migrationWrites(s, space)...)
+		all.Add(takeover.MigrationWrites(s, space)...)
 		space.Memory().Discard()
 	}
 	old, err := t.m.installed.Load().NewUnrecorded()
 	if err != nil {
 		return all, script.Failed(Error, err.Error()).Failure
 	}
-	entry := *e
+	push, entry := takeover.NewTrial(nil, nil, old, s), *e
 	entry.Index = tap.UnusedIndex
-	verdict, why := judgeInvariant(newTrial(nil, nil, old, s), view, t.m.effects.Live(), entry)
+	verdict, why := views.JudgeInvariant(push, view, t.m.state.Effects.Live(), entry)
 	if verdict == names.InvariantBreaks {
 		return all, script.Failed(Refused, why).Failure
 	}
@@ -78,17 +83,19 @@ func (t tapped) Preview(s *script.Script, e *core.Entry) (all names.Writes, _ *c
 func (t tapped) migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Failure) {
 	m := t.m
 	var seed []byte // a new key would change every token
-	if !script.HasRandomKey(m.live) {
-		seed = zeroSeed()
+	if !script.HasRandomKey(m.state.Live) {
+		seed = takeover.ZeroSeed()
 	}
-	view := m.space.View()
+	view := m.state.Space.View()
 	space := view.Copy()
 	view.Release()
-	m.effects.Begin(tap.UnusedIndex)
-	defer m.effects.Begin(e.Index)
-	defer m.effects.Rewind(m.effects.Position())
+	m.state.Effects.Begin(tap.UnusedIndex)
+	defer m.state.Effects.Begin(e.Index)
+	defer m.state.Effects.Rewind(m.state.Effects.Position())
 	s.Group = m.group
-	if _, f := takeState(s, e, m.writer, space, m.effects, seed, migrationBound{}); f != nil {
+	var unbounded current.MigrationBound
+	_, f := takeover.TakeState(s, e, m.state.Writer, space, m.state.Effects, seed, unbounded)
+	if f != nil {
 		return nil, f
 	}
 	return space, nil
@@ -98,9 +105,9 @@ func (t tapped) migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Fa
 const spareCalls = 1000
 
 func (t tapped) Invariant() string {
-	s, calls := t.m.writer, int64(spareCalls)
+	s, calls := t.m.state.Writer, int64(spareCalls)
 	for number := range s.Collections {
-		calls += int64(t.m.live.Len(number))
+		calls += int64(t.m.state.Live.Len(number))
 	}
 	entry, space, view, caller, limits := s.Entry, s.Space, s.View, s.Caller, s.Limits()
 	defer func() {
@@ -110,21 +117,21 @@ func (t tapped) Invariant() string {
 	const unlimited = 1 << 55 // leaves room for the multiples that the interpreter computes
 	s.Caller = script.Caller{}
 	s.Limit(script.Usage{Steps: min(calls, unlimited/limits.Steps) * limits.Steps, Bytes: unlimited})
-	return outcomeOf(t.m.Invariant())
+	return takeover.OutcomeOf(t.m.Invariant())
 }
 
 func (t tapped) SizeCheck() func() *core.Failure {
-	room := t.m.room()
-	return func() *core.Failure { return t.m.exceeds(room) }
+	room := t.m.state.Room()
+	return func() *core.Failure { return t.m.state.Exceeds(room) }
 }
 
 // hookCommits has beforeCommit called while there is a listener or a guard. Other machines keep
 // their direct paths, which bypass the journal.
 func (m *Machine) hookCommits() {
 	if m.listener != nil || m.guard.IsOn() {
-		m.space.OnCommit(m.beforeCommit)
+		m.state.Space.OnCommit(m.beforeCommit)
 	} else {
-		m.space.OnCommit(nil)
+		m.state.Space.OnCommit(nil)
 		m.journal = journal.Reader{}
 	}
 }
@@ -139,7 +146,7 @@ func (m *Machine) beforeHookedEntry(e *core.Entry) {
 
 func (m *Machine) beforeCommit() {
 	if m.guard.IsOn() {
-		m.journal.Touches(m.space, 0, 0, m.writer.Owners, m.guard.Touch)
+		m.journal.Touches(m.state.Space, 0, 0, m.state.Writer.Owners, m.guard.Touch)
 	}
 	if m.listener != nil {
 		m.listener.Commit(m.executing.Function())
@@ -150,7 +157,7 @@ func (m *Machine) beforeCommit() {
 func (m *Machine) beginCall(e *core.Entry, o *opened, kind stats.Kind, salt uint64) *tap.Call {
 	c := &tap.Call{
 		Call: o.Call, Err: o.err, Entry: e, Kind: kind, Data: o.data, Route: o.route, Undo: o.undo,
-		Seed: seedOf(e, salt),
+		Seed: requests.SeedOf(e, salt),
 	}
 	m.listener.BeginCall(c)
 	return c

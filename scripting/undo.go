@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -11,29 +12,29 @@ import (
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-func hasUndo(m *Machine) bool { return m.level >= core.LevelUndo && m.writer.Restore != nil }
+func hasUndo(m *Machine) bool { return m.level >= core.LevelUndo && m.state.Writer.Restore != nil }
 
 // undo executes names.Undo; see package undo. A step runs as a command does, within the same
 // limits of room.
-func (m *Machine) undo(e *core.Entry, a *arguments) (core.Result, error) {
-	switch verb := a.text(state.MaxName); verb {
+func (m *Machine) undo(e *core.Entry, a *requests.Arguments) (core.Result, error) {
+	switch verb := a.Text(state.MaxName); verb {
 	case undo.GuardVerb:
-		hashes := a.text(8 * undo.MaxHashes)
+		hashes := a.Text(8 * undo.MaxHashes)
 		if a.IsValid() && len(hashes)%8 != 0 {
 			a.Reject("a hash must have 8 bytes")
 		}
-		if failure := a.end(); failure != nil {
+		if failure := a.End(); failure != nil {
 			return core.Result{Failure: failure}, nil
 		}
 		m.guard.Begin(e, script.Raw(hashes))
 		m.hookCommits()
-		return reply(uint64(e.Index)), nil // a session may return this result for a later entry
+		return requests.Reply(uint64(e.Index)), nil // a session may return this result for a later entry
 	case undo.RestoreVerb:
 		step, n := readUndoStep(a)
 		for i := 0; i < n && a.IsValid(); i++ {
 			step.Rows = append(step.Rows, readUndoRow(a))
 		}
-		if failure := a.end(); failure != nil {
+		if failure := a.End(); failure != nil {
 			return core.Result{Failure: failure}, nil
 		}
 		o := &opened{Call: script.Call{Name: script.Raw(names.Undo)}, data: e.Data, undo: step}
@@ -44,10 +45,10 @@ func (m *Machine) undo(e *core.Entry, a *arguments) (core.Result, error) {
 }
 
 // readUndoStep reads a step up to its rows, and returns their number.
-func readUndoStep(a *arguments) (_ *undo.Step, rows int) {
-	step := &undo.Step{Name: a.text(undo.MaxName), Guard: core.Index(a.integer())}
-	step.Skips = a.next(value.Bool).Bool
-	a.openArray()
+func readUndoStep(a *requests.Arguments) (_ *undo.Step, rows int) {
+	step := &undo.Step{Name: a.Text(undo.MaxName), Guard: core.Index(a.Integer())}
+	step.Skips = a.Next(value.Bool).Bool
+	a.OpenArray()
 	if rows = a.Left() / undo.RowFields; a.IsValid() && rows > undo.MaxRows {
 		a.Reject(fmt.Sprintf("%d rows, at most %d are allowed", rows, undo.MaxRows))
 	}
@@ -55,16 +56,16 @@ func readUndoStep(a *arguments) (_ *undo.Step, rows int) {
 }
 
 // readUndoRow reads a row of a step. Its value shares the memory of the entry.
-func readUndoRow(a *arguments) (r undo.Row) {
-	r.Collection = a.text(state.MaxName)
-	r.Owner, r.Key = a.text(1+value.MaxKey), a.text(1+value.MaxKey)
-	r.Value, r.Expires = script.Text(a.next(value.String).Bytes), a.integer()
+func readUndoRow(a *requests.Arguments) (r undo.Row) {
+	r.Collection = a.Text(state.MaxName)
+	r.Owner, r.Key = a.Text(1+value.MaxKey), a.Text(1+value.MaxKey)
+	r.Value, r.Expires = script.Text(a.Next(value.String).Bytes), a.Integer()
 	return r
 }
 
 // noteUndo describes a step for the audit trail. A guard changes no row, and has no note.
-func noteUndo(_ string, a *arguments) string {
-	if a.text(state.MaxName) != undo.RestoreVerb {
+func noteUndo(_ string, a *requests.Arguments) string {
+	if a.Text(state.MaxName) != undo.RestoreVerb {
 		return ""
 	}
 	step, rows := readUndoStep(a)

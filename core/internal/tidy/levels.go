@@ -6,7 +6,7 @@ import (
 )
 
 // languagesFile maps feature levels to versions of the language, so it needs their numbers.
-const languagesFile = "scripting/upgrade.go"
+const languagesFile = "scripting/language.go"
 
 // checkLevels is rule 4 for feature levels. Tests may name any level.
 func checkLevels(p *Package, report Report) {

@@ -18,7 +18,7 @@ var badSources = []struct {
 	{4, "number", "", "package x\nvar a = g.FeatureLevel < 3 || m.FeatureLevel() > 1", 2, "2: numb"},
 	{4, "feature", "", "package x\nvar a = core.FeatureLevel(g.FeatureLevel) < core.LevelKeys", 0, ""},
 	{4, "unknown", "", "package x\nvar a = g.FeatureLevel == 0", 0, ""},
-	{4, "languages", "scripting/upgrade.go", "package x\nconst a = core.FeatureLevel3", 0, ""},
+	{4, "languages", "scripting/language.go", "package x\nconst a = core.FeatureLevel3", 0, ""},
 
 	{8, "no comment", "", "package x", 1, "1: no package comment"},
 	{8, "blank line between", "", "// Package x is.\n\npackage x", 1, "3: no package comment"},

@@ -4,7 +4,7 @@
 // A Caller decides what to send. It has no goroutine, clock or network, so that the simulator runs
 // it as nodes do. A Runner gives it these, and a Service sends one request by HTTP.
 //
-// Read next: scripting/outbox.go, for the replicated state.
+// Read next: scripting/internal/deferred, for the replicated state.
 package outbox
 
 import (

@@ -27,7 +27,7 @@ func TestGuidesToScriptsAndClientsAreTrue(t *testing.T) {
 }
 
 // followGuide runs the examples of a page of docs. It leaves out configuration and Lua that are not
-// saved as a file; the tests of package scripting run such Lua.
+// saved as a file; the tests of package behaviour run such Lua.
 func followGuide(t *testing.T, page string) {
 	examples, err := filepath.Abs("../../../../examples")
 	if err != nil {

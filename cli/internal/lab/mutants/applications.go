@@ -12,8 +12,8 @@ var applications = []Mutant{
 		Old:  "val = s.current(f, number, script.Text(a), val)", New: "",
 		Violates: "a script sees converted rows",
 	}, {
-		Name: "an answer leaves its call pending", File: "scripting/answers.go",
-		Old: "\to.box().Remove(&c)\n\to.space.Commit()\n", New: "",
+		Name: "an answer leaves its call pending", File: "scripting/internal/deferred/answers.go",
+		Old: "\to.box().Remove(&c)\n\to.Space.Commit()\n", New: "",
 		Violates: "a call has one answer",
 	}, {
 		Name: "a restored cluster sends calls", File: "plugins/internal/outbox/caller.go",
@@ -26,7 +26,7 @@ var applications = []Mutant{
 			"return o.by == name }) {",
 		Violates: "an index is whole",
 	}, {
-		Name: "a push overlooks duplicates", File: "scripting/replace.go",
+		Name: "a push overlooks duplicates", File: "scripting/internal/takeover/refusals.go",
 		Old: "\t\t\tcase 2:", New: "\t\t\tcase 3:",
 		Violates: "an index is unique",
 	}, {
@@ -59,11 +59,11 @@ var applications = []Mutant{
 		Old: "if call.Deadline != 0 {", New: "if false {",
 		Violates: "no attempt after the deadline",
 	}, {
-		Name: "deadlines: a call times out early", File: "scripting/deadlines.go",
+		Name: "deadlines: a call times out early", File: "scripting/internal/deferred/deadlines.go",
 		Old: "if deadline > e.Time/1e6 {", New: "if deadline > e.Time/1e6+1000 {",
 		Violates: "no timeout before the deadline",
 	}, {
-		Name: "deadlines: a timeout is a success", File: "scripting/deadlines.go",
+		Name: "deadlines: a timeout is a success", File: "scripting/internal/deferred/deadlines.go",
 		Old: "timeoutStatus = 408", New: "timeoutStatus = 204",
 		Parts: "deadlines", Rule: "deadlines",
 	}, {

@@ -3,10 +3,10 @@ package main
 // deliveries are the mutants of routes within the machine.
 var deliveries = []Mutant{
 	{
-		Name: "the id of a delivery is kept after a failure", File: "scripting/machine.go",
-		Old: "\tresult := m.judgeMemory(m.answer(e, o))\n",
-		New: "\tresult := m.judgeMemory(m.answer(e, o))\n" +
-			"\tif o.route.RouteSpec != nil {\n\t\tmark = m.space.Mark()\n\t}\n",
+		Name: "the id of a delivery is kept after a failure", File: "scripting/apply.go",
+		Old: "\tresult := m.state.JudgeMemory(m.answer(e, o))\n",
+		New: "\tresult := m.state.JudgeMemory(m.answer(e, o))\n" +
+			"\tif o.route.RouteSpec != nil {\n\t\tmark = m.state.Space.Mark()\n\t}\n",
 		Violates: "no delivery is lost",
 	}, {
 		Name: "the id of a delivery is not stored", File: "scripting/internal/script/routes.go",

@@ -20,17 +20,17 @@ var settings = []Mutant{
 	}, {
 		Name: "settings: a write that is refused for its size stays",
 		File: "scripting/store.go", Parts: "whole-settings", Rule: "size limits",
-		Old: "m.space.Rollback(0)",
-		New: "m.space.Commit()",
+		Old: "m.state.Space.Rollback(0)",
+		New: "m.state.Space.Commit()",
 	}, {
 		Name: "settings: a deletion fails above the size limit",
-		File: "scripting/size.go", Parts: "whole-settings", Rule: "size limits",
-		Old: "return max(a.limit.bytes, a.size())",
-		New: "return a.limit.bytes",
+		File: "scripting/internal/current/size.go", Parts: "whole-settings", Rule: "size limits",
+		Old: "return max(st.limit.bytes, st.Size())",
+		New: "return st.limit.bytes",
 	}, {
 		Name: "settings: a snapshot loses the size limit",
 		File: "scripting/snapshot.go", Parts: "whole-settings", Rule: "size limits",
-		Old: "m.SetLimit(limit)",
+		Old: "m.state.SetLimit(limit)",
 		New: "_ = limit",
 	}, {
 		Name: "settings: machine set does not wait for the replicas",

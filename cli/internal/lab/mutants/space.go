@@ -31,13 +31,14 @@ var space = []Mutant{
 		New:  "if u.waiting < 0 && u.waiting+c.bytes > q.Bytes {",
 	}, {
 		Name: "space: a call allocates beyond its bound",
-		File: "scripting/allowance.go", Package: behaviour,
+		File: "scripting/internal/current/allowance.go", Package: behaviour,
 		Test: "TestCallAllocatesOnlyWhatItsBoundAllows",
 		Old:  "Bytes: min(b.declared.Bytes, max(b.left.call, 1))",
 		New:  "Bytes: b.declared.Bytes",
 	}, {
 		Name: "space: a route is taken for a deletion",
-		File: "scripting/growth.go", Test: "TestGrowthOfEachRouteIsWatched", Package: behaviour,
+		File: "scripting/internal/current/growth.go",
+		Test: "TestGrowthOfEachRouteIsWatched", Package: behaviour,
 		Old: "route.RouteSpec != nil",
 		New: "false",
 	}, {

@@ -8,20 +8,20 @@ var timers = []Mutant{
 		Old:  "Limit, UnknownCommand, BadArguments,", New: "Limit, BadArguments,",
 		Violates: "no timer is lost",
 	}, {
-		Name: "a timer that fails drops its series", File: "scripting/timers.go",
-		Old: "ts.effects.TimersSet() != before)", New: "ts.effects.TimersSet() < before)",
+		Name: "a timer that fails drops its series", File: "scripting/internal/deferred/timers.go",
+		Old: "ts.Effects.TimersSet() != before)", New: "ts.Effects.TimersSet() < before)",
 		Violates: "no timer is lost",
 	}, {
-		Name: "a timer is dropped after a rollback to 7", File: "scripting/timers_held.go",
-		Old: "case ts.effects.Holds():", New: "case ts.writer.Rules.HeldTimers:",
+		Name: "a timer is dropped after a rollback to 7", File: "scripting/internal/deferred/held.go",
+		Old: "case ts.Effects.Holds():", New: "case ts.Writer.Rules.HeldTimers:",
 		Violates: "no timer is lost",
 	}, {
 		Name: "a timer stays held after its retry", File: "scripting/internal/effects/held.go",
 		Old: "s.setRound(r)\n\tif ok {", New: "s.setRound(r)\n\tif false {",
 		Violates: "a timer ends once",
 	}, {
-		Name: "a push retries no held timer", File: "scripting/timers_held.go",
-		Old: "\tts.effects.RetryAll(now)\n", New: "",
+		Name: "a push retries no held timer", File: "scripting/internal/deferred/held.go",
+		Old: "\tts.Effects.RetryAll(now)\n", New: "",
 		Violates: "a timer runs when it is due",
 	}, {
 		Name: "a push gives a schedule a second timer", File: "scripting/internal/effects/schedules.go",

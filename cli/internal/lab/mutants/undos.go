@@ -5,7 +5,7 @@ var undos = []Mutant{
 	{
 		Name: "undo: the guard ignores writes",
 		File: "scripting/tap.go", Parts: "whole-undo", Rule: "undos",
-		Old: "m.journal.Touches(m.space, 0, 0, m.writer.Owners, m.guard.Touch)",
+		Old: "m.journal.Touches(m.state.Space, 0, 0, m.state.Writer.Owners, m.guard.Touch)",
 		New: "_ = m.guard.Touch",
 	}, {
 		Name: "undo: the deletion of a missing row is not noted",

@@ -8,7 +8,7 @@ const (
 // web breaks what browsers and issuers rely on, and what end users and readers must not see.
 var web = []Mutant{
 	{
-		Name: "end users see the events of @ topics", File: "scripting/events.go",
+		Name: "end users see the events of @ topics", File: "scripting/internal/views/events.go",
 		Old:   "if !v.hides(event.Topic) && !yield(event, size) {",
 		New:   "if !yield(event, size) {",
 		Parts: "web", Rule: "private",

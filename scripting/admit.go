@@ -1,0 +1,62 @@
+package scripting
+
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// TypesDirective is the line with which a script asks for arguments to be checked against the types
+// in its comments. Machine.Admit checks commands; Apply does not, so comments have no effect on a
+// log. Queries are checked when they are answered.
+const TypesDirective = comments.Directive
+
+// Admit returns why a leader must not propose a command, or nil. Nodes stop at a command that needs
+// a version of the language or a library which they do not have. If the running script has
+// TypesDirective, Admit also checks the types of the arguments. It refuses a request that was
+// matched by other routes than those of that script. It may be called from any goroutine.
+func (m *Machine) Admit(data []byte) *core.Failure {
+	if language := Needs(data); language != 0 && !installed.KnowsLanguage(language) {
+		return script.Failed(Refused, installed.LanguageError(language).Error()).Failure
+	}
+	if f := admitLibraries(m.installed.Load(), data); f != nil {
+		return f
+	}
+	if f := admitRoute(m.installed.Load(), data); f != nil {
+		return f
+	}
+	return m.installed.Load().CheckCommand(data)
+}
+
+// admitLibraries refuses a command at which this replica would stop for lack of a library.
+func admitLibraries(i *installed.Script, command []byte) *core.Failure {
+	_, a, ok := requests.OpenReserved(command)
+	if !ok {
+		return nil
+	}
+	if err := linkCommand(i, command, a); err != nil {
+		return script.Failed(Refused, "at the leader: "+err.Error()).Failure
+	}
+	return nil
+}
+
+// admitRoute refuses a command @route with another table than that of a script. The machine would
+// refuse it too, but its entry may have a header in clear that the script no longer lists, or lists
+// as a digest.
+func admitRoute(i *installed.Script, data []byte) *core.Failure {
+	name, a, _ := requests.OpenReserved(data)
+	if name != names.Route {
+		return nil
+	}
+	a.Next(value.String) // the pattern
+	a.Next(value.String) // the webhook
+	table := a.Next(value.String).Bytes
+	if !a.IsValid() || i != nil && i.Routes != nil && string(table) == i.Routes.Hash() {
+		return nil
+	}
+	return script.RoutesChanged()
+}

@@ -1,0 +1,77 @@
+package current
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// State is the running script with its state. The parts of a Machine share it by a pointer, as
+// its fields change when a script is replaced. Only the goroutine that applies uses it, unless a
+// method says otherwise.
+type State struct {
+	Writer  *script.Script // carries out commands, and queries between them
+	Space   *state.Space
+	Live    *state.View // the current view of Space
+	Effects *effects.Store
+	orders  [][]string // those of Writer
+	hadRows bool       // after some entry; see NoteRows
+
+	limit     SizeLimit
+	timerRoom int64 // see BeginDeferred
+	bounds    bounds
+	waiting   waiting
+	pacer     pacer
+
+	unfreed atomic.Int64 // see Unfreed; other goroutines read it
+
+	inTransaction bool         // commands are not committed, because a later one may undo them
+	exempted      int64        // growth in the transaction that the limit does not refuse
+	sizeOf        func() int64 // the method Size, bound by Activate
+}
+
+// New returns a State without a script. Activate must follow.
+func New() State { return State{Effects: effects.New()} }
+
+// Activate makes s the running script, on a space that is arranged for s.
+func (st *State) Activate(s *script.Script, space *state.Space) {
+	st.Writer, st.Space, st.Live, st.orders = s, space, space.Live(), s.Orders()
+	st.sizeOf = st.Size
+}
+
+// SetLevel sets the feature level of the group for the following entries.
+func (st *State) SetLevel(level core.FeatureLevel) {
+	st.Effects.UseShares(level)
+	st.bounds.isEnabled.Store(level >= core.LevelBounds)
+	st.bounds.isLenient = level >= core.LevelStandingBounds
+}
+
+// NextTime is an effects.NextTime. The schedule has been checked, so an error stops the replica.
+func (st *State) NextTime(of effects.Schedule, after int64) (int64, error) {
+	due, err := script.ZonesIn(st.Live, of.Version).Next(of.Cron, after, of.Zone)
+	if err != nil {
+		return 0, fmt.Errorf("find the next time of the schedule %s: %w", of.Command, err)
+	}
+	return due, nil
+}
+
+// RecordMigrated adds a version to stored.MigratedName, and commits.
+func (st *State) RecordMigrated(version int) {
+	space := st.Space
+	if !slices.Contains(space.Names(), stored.MigratedName) {
+		if _, err := space.Arrange(append(space.Names(), stored.MigratedName)); err != nil {
+			return // no room for a collection; the rollback has warned, and must not fail for this
+		}
+	}
+	at := slices.Index(space.Names(), stored.MigratedName)
+	space.Set(at, state.IntegerKey(nil, int64(version)), value.AppendNumber(nil, float64(version)))
+	space.Commit()
+	st.Live = space.Live()
+}

@@ -1,0 +1,16 @@
+// Package deferred owns the commands that run later than the command that asked for them: those of
+// timers, and those that get the answers of outside services. It decides which command runs, and
+// what follows if the command fails. Package effects stores the timers, and the machine runs each
+// command through an Executor. Nothing here reads a clock or sends a request: the leader proposes
+// @fire and @answer.
+//
+// This code decides replicated results. Old logs must replay unchanged.
+//
+//	timers.go     Timers.FireDue fires the timers that are due; read this first
+//	held.go       timers whose command has failed, and the command @timers
+//	schedules.go  skipped times and stalled schedules
+//	outside.go    Outside, and its summary of the outbox
+//	answers.go    the commands @answer and @calls
+//	deadlines.go  the timeouts of outside calls
+//	waiting.go    timers and answers that wait for room
+package deferred

@@ -1,0 +1,14 @@
+// Package requests reads the requests that the machine itself answers: the reserved calls, whose
+// names begin with @. It owns their arguments and the loop of a batch, which commands and queries
+// share. It has no state of the machine.
+//
+// This code decides replicated results, including the text of each failure. Old logs must replay
+// unchanged.
+//
+//	arguments.go  Arguments, which reads a reserved call; read this first
+//	names.go      names, failure codes and limits of reserved calls
+//	scripts.go    arguments that bring a script, and the marks of plans and earlier versions
+//	batch.go      BatchRun, the loop of @batch
+//	run.go        what running a call needs both in an entry and on a view
+//	wait.go       the condition of a command that waits
+package requests

@@ -1,0 +1,101 @@
+package takeover
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/current"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// Migrates reports whether migrate runs when s replaces the script other.
+func Migrates(s, other *script.Script) bool {
+	return s.Has(script.Migrate) && !s.IsFirst && other.Version != 0 && other.Version < s.Version
+}
+
+// GuardsMigrate reports whether the invariant must hold if migrate writes when s replaces other.
+func GuardsMigrate(s, other *script.Script) bool {
+	return s.Rules.ChecksInvariant && s.Has(script.Invariant) && Migrates(s, other)
+}
+
+// FailsAfterMigrate begins the message of a refusal. Entries return it, so it must never change.
+const FailsAfterMigrate = "the invariant fails after migrate: "
+
+// migrate calls that function, and then the invariant if it has written. An invariant that exceeds
+// the limits of a call refuses nothing here, since no script could then migrate a large state. For
+// that case, the client sends the query @invariant first.
+func migrate(
+	s *script.Script, e *core.Entry, space *state.Space, fx *effects.Store, from int,
+	bound current.MigrationBound,
+) *core.Failure {
+	mark := space.Mark()
+	r := CallWithin(bound, s, e, space, fx, script.Migrate, from)
+	s.Migration, s.MigrationMark = s.Used(), mark
+	if r.Failure != nil || !s.Rules.ChecksInvariant || space.Mark() == mark {
+		return r.Failure
+	}
+	if f := InvariantOf(s, space.Live()); f != nil && f.Code == script.Limit {
+		s.Doubt = OutcomeOf(f)
+	} else if f != nil {
+		return script.Failed(installed.Refused,
+			FailsAfterMigrate+f.Message+"; nothing has changed").Failure
+	}
+	return nil
+}
+
+// CallWithin is callWithVersion, which fails if it exceeds a bound.
+func CallWithin(
+	bound current.MigrationBound, s *script.Script, e *core.Entry, space *state.Space,
+	fx *effects.Store, kind script.Kind, version int,
+) core.Result {
+	return bound.Judge(s, space, fx, kind, func() core.Result {
+		return callWithVersion(s, e, space, fx, kind, version)
+	})
+}
+
+// callWithVersion calls migrate or rollback with a version. The caller commits or rolls back.
+func callWithVersion(
+	s *script.Script, e *core.Entry, space *state.Space, fx *effects.Store, kind script.Kind,
+	version int,
+) core.Result {
+	s.Entry, s.Space, s.View, s.Effects = e, space, space.Live(), fx
+	s.Seed(requests.SeedOf(e, 0), true)
+	s.Reset()
+	name := map[script.Kind]string{script.Migrate: "migrate", script.Rollback: "rollback"}[kind]
+	argument := value.NewReader(value.AppendNumber(nil, float64(version)))
+	r := s.Migrate(kind, name, &script.Call{R: argument, Arguments: 1})
+	s.Release()
+	s.Effects = nil
+	if r.Failure != nil {
+		return script.Failed(r.Failure.Code, name+": "+r.Failure.Message)
+	}
+	return r
+}
+
+// InvariantOf is Machine.Invariant for any script and state.
+func InvariantOf(s *script.Script, v *state.View) *core.Failure {
+	if !s.Has(script.Invariant) {
+		return nil
+	}
+	r := s.CheckInvariant(v)
+	if r.Failure == nil && slices.Equal(r.Value, value.AppendBool(nil, false)) {
+		return script.Failed(script.Error, "the invariant returned false").Failure
+	}
+	return r.Failure
+}
+
+// OutcomeOf describes the result of InvariantOf for the answer to a plan or push.
+func OutcomeOf(f *core.Failure) string {
+	switch {
+	case f == nil:
+		return "holds"
+	case f.Code == script.Limit:
+		return "is not checked: " + f.Message
+	}
+	return "fails: " + f.Message
+}

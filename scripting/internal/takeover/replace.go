@@ -1,0 +1,146 @@
+package takeover
+
+import (
+	"crypto/sha256"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/current"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+)
+
+// TakeState arranges a space for the collections of s, which replaces the script other. Collections
+// keep their rows, and migrate changes them if s is the newer version. The caller commits, or rolls
+// back: after a failure, or after it has called undo.
+func TakeState(
+	s *script.Script, e *core.Entry, other *script.Script, space *state.Space, fx *effects.Store,
+	seed []byte, bound current.MigrationBound,
+) (undo func(), _ *core.Failure) {
+	undo, failure := arrangeState(s, e, other, space, seed, bound)
+	if failure != nil || !Migrates(s, other) {
+		return undo, failure
+	}
+	if failure := migrate(s, e, space, fx, other.Version, bound); failure != nil {
+		undo()
+		return nil, failure
+	}
+	return undo, nil
+}
+
+// arrangeState is TakeState without migrate.
+func arrangeState(
+	s *script.Script, e *core.Entry, other *script.Script, space *state.Space, seed []byte,
+	bound current.MigrationBound,
+) (undo func(), _ *core.Failure) {
+	had := space.Names()
+	s.Succeed(other, false)
+	if s.IsFirst {
+		forgetValues(other, space)
+		had, other = nil, installed.Blank(installed.OldestLanguage)
+	}
+	for _, c := range s.Collections {
+		if i := other.Number(c.Name); i >= 0 && other.Collections[i].Single != c.Single {
+			return nil, script.Failed(installed.Refused, otherKind(c.Name)).Failure
+		}
+	}
+	if why := misreadsHidden(s, other, space); why != "" {
+		return nil, script.Failed(installed.Refused, why).Failure
+	}
+	if why := orphans(s, other, space); why != "" {
+		return nil, script.Failed(installed.Refused, why).Failure
+	}
+	if why := unconverted(s, other, space); why != "" {
+		return nil, script.Failed(installed.Refused, why).Failure
+	}
+	if _, err := stored.UnknownZone(s, stored.ZoneRulesIn(space.Live())); err != nil {
+		return nil, script.Failed(installed.Refused, err.Error()).Failure
+	}
+	if failure := judgeOrders(s, other, space.Live(), bound.Room()); failure != nil {
+		return nil, failure
+	}
+	forgetCompanions(s, space)
+	ForgetBuilds(space)
+	unarrange, err := space.Arrange(s.Names())
+	if err != nil {
+		return nil, script.Failed(installed.Refused, err.Error()).Failure
+	}
+	unsort := space.Reorder(s.Orders())
+	undo = func() {
+		unsort()
+		unarrange()
+	}
+	if failure := indexFault(s, space); failure != nil {
+		undo()
+		return nil, failure
+	}
+	for i, c := range s.Collections {
+		if !slices.Contains(had, c.Name) {
+			space.Set(i, s.Single, c.Initial)
+		}
+	}
+	beginConversions(s, other, space)
+	BeginOutbox(s, space, e.Index)
+	if failure := beginRandom(s, space, seed); failure != nil {
+		undo()
+		return nil, failure
+	}
+	return undo, nil
+}
+
+// forgetCompanions empties the companions that s no longer declares, because they would not follow
+// the changes of rows.
+func forgetCompanions(s *script.Script, space *state.Space) {
+	names, live := s.Names(), space.Live()
+	for i, name := range space.Names() {
+		declared, _, isCompanion := strings.Cut(name, script.CompanionMark)
+		isDropped := isCompanion && !slices.Contains(names, name) && slices.Contains(names, declared)
+		isNeededLater := strings.HasSuffix(name, script.DeletedRows) // to free rows, once declared again
+		if !isDropped || isNeededLater {
+			continue
+		}
+		script.Walk(live, i, func(p state.Pair) { space.Set(i, script.Raw(p.Key), nil) })
+	}
+}
+
+// forgetValues deletes the initial values of an unused machine.
+func forgetValues(s *script.Script, space *state.Space) {
+	for i, c := range s.Collections {
+		if c.Single {
+			space.Set(i, s.Single, nil)
+		}
+	}
+}
+
+// BeginOutbox records the entry that first installs a script with a service.
+func BeginOutbox(s *script.Script, space *state.Space, index core.Index) {
+	if len(s.Services) == 0 {
+		return
+	}
+	box := script.Outbox{View: space.Live(), Space: space, At: len(s.Collections) + len(s.Companions)}
+	if _, _, ok := box.Origin(); !ok {
+		box.SetOrigin(index, 0)
+	}
+}
+
+// ZeroSeed returns a seed for a replacement of the script that is only tried.
+func ZeroSeed() []byte { return make([]byte, sha256.Size) }
+
+// beginRandom gives a script that uses state.random a key, before its migrate runs. seed may be
+// nil.
+func beginRandom(s *script.Script, space *state.Space, seed []byte) *core.Failure {
+	switch {
+	case !s.Draws:
+	case seed != nil:
+		script.Reseed(space, seed)
+	case !script.HasRandomKey(space.Live()):
+		return script.Failed(installed.Refused, "the script uses state.random, but the command has no "+
+			"seed for it; push the script with a client of version 0.4 or later, and spell the call "+
+			"state.random()").Failure
+	}
+	return nil
+}

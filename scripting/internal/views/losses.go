@@ -1,0 +1,225 @@
+package views
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/lint"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
+	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+)
+
+// Losses answers the query @losses. It is a query, so it serves every version of the language
+// without changing the result of a push. The running text stands for an upgrade of its language.
+func (v *View) Losses(a *requests.Arguments) core.Result {
+	src, language := a.Source()
+	if failure := a.End(); failure != nil {
+		return core.Result{Failure: failure}
+	}
+	target, next, failure := v.loadTarget(src, language)
+	if _, isEarlier := requests.EarlierLanguage(language); isEarlier {
+		src = requests.Source{}
+	}
+	if failure != nil && bytes.Equal(src.Text, v.installed.Text) && len(src.Text) > 0 {
+		target, next, failure = v.installed.LoadUpgraded(language)
+	}
+	if failure != nil {
+		return core.Result{Failure: failure}
+	}
+	if err := v.acquire(); err != nil {
+		return script.Failed(script.Error, err.Error())
+	}
+	warnings := []any{}
+	if next.IsFirst {
+		warnings = append(warnings, fmt.Sprintf("the machine has stored no row, so %s replaces %s; "+
+			"no rollback returns to that", target.Name, v.installed.Label))
+		return requests.Reply(map[string]any{"warnings": warnings})
+	}
+	for _, w := range slices.Concat(v.strandedTimers(next), endedSchedules(v.s, next),
+		v.strandedCalls(next), v.lostExpiries(next), v.unfinishedConversions(next)) {
+		warnings = append(warnings, w)
+	}
+	answer := map[string]any{"warnings": warnings}
+	for _, w := range slices.Concat(v.notesOn(lint.Subject{Script: next, Text: target.Text}, src),
+		v.endedExports(target.Language), v.repeatedMigrations(next)) {
+		notes, _ := answer["notes"].([]any)
+		answer["notes"] = append(notes, w)
+	}
+	return requests.Reply(answer)
+}
+
+// notesOn returns the warnings of package lint about installing next from src. An empty src stands
+// for a rollback.
+func (v *View) notesOn(next lint.Subject, src requests.Source) []string {
+	running := lint.Subject{Script: v.s, Text: v.installed.Text}
+	rows := lint.Rows{View: v.v}
+	builds, _ := takeover.BuildsIn(v.v) // Restore has checked them
+	for _, b := range builds {
+		if b.IsComplete() {
+			rows.Built = append(rows.Built, b.Order(v.v.Names()))
+		}
+	}
+	if len(src.Text) == 0 {
+		return lint.OfRollback(rows, running, next)
+	}
+	return lint.OfPush(rows, running, next, src.Name)
+}
+
+// lastExporting has, for a version of the language, the last release that lacks it and whose export
+// loads the script from a backup. Later releases get the rows from the node.
+var lastExporting = map[uint32]string{8: "0.3", 9: "0.4", 10: "0.5"}
+
+// endedExports describes the clients whose export fails once the script runs in a version of the
+// language.
+func (v *View) endedExports(language uint32) []string {
+	release := ""
+	for version := v.installed.Language + 1; version <= language; version++ {
+		release = cmp.Or(lastExporting[version], release)
+	}
+	if release == "" {
+		return nil
+	}
+	return []string{fmt.Sprintf("raft-client export of release %s and earlier cannot read a machine "+
+		"whose script runs in version %d of the language; update those clients", release, language)}
+}
+
+// unfit returns why a script cannot run the call of a timer, or an empty string.
+func unfit(s *script.Script, call []byte) string {
+	c, _ := script.OpenCall(call) // it was checked when the timer was set
+	switch f, ok := s.Callable(script.Text(c.Name)); {
+	case !ok:
+		return fmt.Sprintf("has no command '%s'", c.Name)
+	case c.Arguments > f.Parameters && !f.Variadic:
+		return fmt.Sprintf("takes only %s in '%s'", lint.Counted(f.Parameters, "argument"), c.Name)
+	}
+	return ""
+}
+
+// strandedTimers describes the timers that the next script cannot run.
+func (v *View) strandedTimers(next *script.Script) (warnings []string) {
+	counts := map[string]int{}
+	for _, all := range []iter.Seq[effects.Timer]{
+		effects.Timers(v.effects, nil), effects.HeldTimers(v.effects, nil),
+	} {
+		for t := range all {
+			if t.IsRun {
+				t.Call = stored.ScheduledCall(next, &t)
+			}
+			if why := unfit(next, t.Call); why != "" && !effects.IsScheduled(v.effects, &t) {
+				counts[why]++
+			}
+		}
+	}
+	fate := "lost when due, unless a later version can run them by then"
+	if next.Rules.HeldTimers || effects.HoldsIn(v.effects) {
+		fate = "held when due, until a later version can run them; see raft-client timers list"
+	}
+	for _, why := range slices.Sorted(maps.Keys(counts)) {
+		warnings = append(warnings, fmt.Sprintf("version %d %s, so it cannot run %s; such timers are %s",
+			next.Version, why, lint.Counted(counts[why], "timer"), fate))
+	}
+	return warnings
+}
+
+// endedSchedules describes the schedules that the next script lacks.
+func endedSchedules(running, next *script.Script) (warnings []string) {
+	for _, c := range running.Schedules {
+		isSame := func(x effects.Schedule) bool { return x.Command == c.Command }
+		if !slices.ContainsFunc(next.Schedules, isSame) {
+			warnings = append(warnings, fmt.Sprintf("version %d has no schedule '%s', so its timer is "+
+				"cancelled", next.Version, c.Command))
+		}
+	}
+	return warnings
+}
+
+// strandedCalls describes the outside calls whose answers the next script cannot take.
+func (v *View) strandedCalls(next *script.Script) (warnings []string) {
+	at := slices.Index(v.v.Names(), script.OutboxName)
+	if at < 0 {
+		return nil
+	}
+	counts := map[string]int{}
+	pending, held := script.CallsKey(script.PendingCalls, ""), script.CallsKey(script.HeldCalls, "")
+	script.Walk(v.v, at, func(p state.Pair) {
+		if kind := p.Key[:min(len(p.Key), len(held))]; kind != pending && kind != held {
+			return
+		}
+		c := script.DecodeOutsideCall(p)
+		if _, ok := next.Internal[c.Command]; !ok && c.Command != "" {
+			counts[fmt.Sprintf("has no internal function '%s'", c.Command)]++
+		} else if why := unfit(next, stored.CallbackOf(&c)); why != "" && ok {
+			counts[why]++
+		}
+	})
+	for _, why := range slices.Sorted(maps.Keys(counts)) {
+		warnings = append(warnings, fmt.Sprintf("version %d %s, so it cannot take the answers to %s; "+
+			"such calls are held; see raft-client calls list", next.Version, why,
+			lint.Counted(counts[why], "outside call")))
+	}
+	return warnings
+}
+
+// lostExpiries describes the maps whose times of expiry the next script discards.
+func (v *View) lostExpiries(next *script.Script) (warnings []string) {
+	for _, c := range next.Collections {
+		at := slices.Index(v.v.Names(), c.Name+script.ExpiryTimes)
+		if !c.Expires && at >= 0 && v.v.Len(at) > 0 {
+			warnings = append(warnings, fmt.Sprintf("version %d declares '%s' without expires, so %s "+
+				"will never expire", next.Version, c.Name, lint.Counted(v.v.Len(at), "row")))
+		}
+	}
+	return warnings
+}
+
+// unfinishedConversions describes the conversions that a push of the next script takes over or
+// suspends.
+func (v *View) unfinishedConversions(next *script.Script) (warnings []string) {
+	for _, c := range v.s.Collections {
+		at, number := slices.Index(v.v.Names(), c.Name+script.Converting), next.Number(c.Name)
+		switch {
+		case at < 0 || v.v.Len(at) == 0 || next.Version <= v.s.Version:
+		case number < 0:
+			warnings = append(warnings, fmt.Sprintf("version %d does not declare '%s', so its "+
+				"conversion stops; a version that declares it again needs convert.%[2]s", next.Version,
+				c.Name))
+		case next.Collections[number].Converts:
+			warnings = append(warnings, fmt.Sprintf("the conversion of '%s' has not finished, so "+
+				"convert.%[1]s of version %d must also handle the rows that the running one has not "+
+				"converted", c.Name, next.Version))
+		}
+	}
+	return warnings
+}
+
+// repeatedMigrations describes the recorded versions whose work the migrate of next may repeat.
+func (v *View) repeatedMigrations(next *script.Script) (warnings []string) {
+	at := slices.Index(v.v.Names(), stored.MigratedName)
+	if at < 0 || !takeover.Migrates(next, v.s) {
+		return nil
+	}
+	script.Walk(v.v, at, func(p state.Pair) {
+		if version := script.VersionIn(p.Val); version > v.s.Version {
+			warnings = append(warnings, fmt.Sprintf("version %d was rolled back, and the data has stayed "+
+				"migrated; migrate of version %d gets from = %d, and runs on that data. That is right if it "+
+				"recomputes its result, or if the earlier push was undone. Otherwise it does the work "+
+				"twice; script push --plan shows its writes. To take a push back, roll it back, find its "+
+				"index with log blame KEY, and run log undo INDEX", version, next.Version, v.s.Version))
+		}
+	})
+	canRead := next.Convert == nil && slices.Equal(next.Names(), v.s.Names()) &&
+		slices.EqualFunc(next.Orders(), v.s.Orders(), slices.Equal) // the view is that of v.s
+	if warnings != nil && canRead && !takeover.HasEffect(next, v.v, v.s.Version) {
+		return nil
+	}
+	return warnings
+}

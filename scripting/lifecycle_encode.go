@@ -1,0 +1,217 @@
+package scripting
+
+import (
+	"crypto/sha256"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// The codes of failures of these calls, and NoScript of all others while there is none.
+const (
+	NoScript  = script.NoScript     // nothing is installed yet
+	Installed = "installed"         // another script is installed already
+	Refused   = installed.Refused   // the script cannot be run, or not on this state
+	Version   = installed.Version   // the version is not higher than the one that runs
+	Outdated  = installed.Outdated  // another script runs than the one that was to be replaced
+	NoHistory = installed.NoHistory // there is nothing to return to
+)
+
+// EncodeInstall makes the command that installs the first script of a group. It succeeds without
+// effect if this very script runs already.
+func EncodeInstall(src Source) ([]byte, error) {
+	return EncodeInstallIn(src, OldestLanguage)
+}
+
+// EncodeInstallIn is EncodeInstall for a script that is to run in this version of the language. All
+// nodes have to know it. If the script uses state.random, the command has a new Seed.
+func EncodeInstallIn(src Source, language uint32) ([]byte, error) {
+	return encodeInstalling(names.Install, src, language)
+}
+
+// EncodePush makes the command that lets a script take over from the one with this hash. It keeps
+// the language version of the running script.
+func EncodePush(src Source, from [sha256.Size]byte) ([]byte, error) {
+	return EncodePushIn(src, from, OldestLanguage)
+}
+
+// EncodePushIn is EncodePush for a script that is to run in this version of the language at least.
+// All nodes have to know it. If the script uses state.random, the command has a new Seed.
+func EncodePushIn(src Source, from [sha256.Size]byte, language uint32) ([]byte, error) {
+	return encodeInstalling(names.Push, src, language, from[:])
+}
+
+// EncodeRollback makes the command that returns from the script with this hash to the one before.
+func EncodeRollback(from [sha256.Size]byte) ([]byte, error) {
+	return EncodeCall(names.Rollback, from[:])
+}
+
+// EncodeRollbackSkipping is EncodeRollback without a call of the function rollback. The script has
+// to run in version 7 of the language or later.
+func EncodeRollbackSkipping(from [sha256.Size]byte) ([]byte, error) {
+	return EncodeCall(names.Rollback, from[:], true)
+}
+
+// EncodeUpgrade makes the command that moves the script with this hash to a newer version of the
+// language, with the same text. All nodes have to know the version. A rollback returns from it.
+func EncodeUpgrade(from [sha256.Size]byte, language uint32) ([]byte, error) {
+	return EncodeCall(names.Upgrade, language, from[:])
+}
+
+// EncodeScript makes the query that describes the script which runs: a map of name, version, hash
+// (in hexadecimal), index, language, source, and history, an array of maps of version, hash, index
+// and language, the one that a rollback returns to first. It also has those arrays of
+// EncodeProgress that are not empty. A script with libraries that are not built in has them as
+// libraries, an array of maps of name, version and hash.
+func EncodeScript() ([]byte, error) { return EncodeCall(names.Script) }
+
+// EncodeRehearse makes the query that tries a push on a copy of state and timers, with ctx as of
+// the last entry applied. It returns a map of name, version, hash, from (the version that runs),
+// replaces (its hash), steps, memory, and of the maps before, after and hidden: how many items the
+// collections have, by name; hidden ones are kept, out of reach of the new script. The command of
+// EncodePlan needs no copy.
+func EncodeRehearse(src Source) ([]byte, error) {
+	return EncodeRehearseIn(src, OldestLanguage)
+}
+
+// EncodeRehearseIn is EncodeRehearse for another version of the language.
+func EncodeRehearseIn(src Source, language uint32) ([]byte, error) {
+	return EncodeCall(names.Rehearse, src.Name, src.Text, language)
+}
+
+// The limits of the history that rollbacks can return to.
+const (
+	MaxPast      = installed.MaxPast      // 8 scripts
+	MaxPastBytes = installed.MaxPastBytes // 1 MiB of their texts
+)
+
+// EncodePlan makes the command that tries a push of a script in a version of the language, from 7
+// on, and changes nothing. Its result is that of EncodeRehearse. All nodes need that version. From
+// version 12 on, if migrate has run, the result also has writes: reserved.Writes, as in JSON.
+func EncodePlan(src Source, language uint32) ([]byte, error) {
+	return EncodePushIn(src, [sha256.Size]byte{}, requests.PlanMark+language)
+}
+
+// EncodeUpgradePlan is EncodePlan for the command of EncodeUpgrade.
+func EncodeUpgradePlan(language uint32) ([]byte, error) {
+	return EncodeUpgrade([sha256.Size]byte{}, requests.PlanMark+language)
+}
+
+// EncodeTrial makes the query that tries the functions of convert of a new version on a page of
+// rows, and fails for the first row that they cannot convert. The first cursor is empty. It returns
+// a map of rows (how many it has tried), total, next (the cursor of the next page, if there is
+// one), builds (the number of orders that the command of EncodePrepare would build), and replaces
+// and language (the hash of the running script, and its version of the language). It has building
+// if builds exist already, and services and webhooks, with spaces between them, if the new version
+// has any. A zero Source stands for the version that a rollback returns to, which converts nothing.
+//
+// From version 11 of the language on, the query also compares the rows, after convert, with their
+// declared types. If the new version has any, the map has read and all, which are rows and total
+// for both tasks, and migrates, which says whether migrate may yet change the rows. If rows of the
+// page do not fit, it has misfits: a list of maps of collection, checked, count, and first,
+// which describes up to three of these rows.
+//
+// From release 0.8 on, if the new version has convert, the map has writes (reserved.Writes of the
+// page, as in JSON) and invariant (whether the version has one; see reserved.Invariant). It has
+// guards_migrate if the push would run migrate, after whose writes an invariant must hold.
+func EncodeTrial(src Source, language uint32, cursor string) ([]byte, error) {
+	return EncodeCall(requests.TrialQuery, src.Name, string(src.Text), language, cursor)
+}
+
+// EncodePrepare makes the command that begins to build the orders and indexes that a new version of
+// the script with this hash adds. A zero Source stands for the version that a rollback returns to.
+// The script has to run in version 7 of the language or later. The result is that of
+// EncodeProgress. The next push, rollback or command of EncodePrepare or EncodeCancel ends the
+// builds.
+func EncodePrepare(src Source, from [sha256.Size]byte) ([]byte, error) {
+	command, err := EncodeCall(names.Prepare, src.Name, string(src.Text), from[:])
+	return withLibraries(command, src, NewestLanguage), err
+}
+
+// EncodePrepareIn is EncodePrepare for the script of EncodePushIn, which may need a later version
+// of the language than the running one has.
+func EncodePrepareIn(src Source, from [sha256.Size]byte, language uint32) ([]byte, error) {
+	if language < requests.PrepareLanguage {
+		return EncodePrepare(src, from)
+	}
+	command, err := EncodeCall(names.Prepare, src.Name, string(src.Text), from[:], language)
+	return withLibraries(command, src, language), err
+}
+
+// EncodeCancel makes the command that drops the builds. Its result is a map with their number
+// as builds.
+func EncodeCancel() ([]byte, error) { return EncodeCall(requests.CancelCommand) }
+
+// EncodeProgress makes the query that describes the work that runs in steps. It returns a map
+// with the arrays builds and conversions. Their elements are maps of
+// collection, rows and done, the number of rows that the steps have passed. A build also has order,
+// target (the hash of the script that needs it) and complete. A conversion that has stopped has key
+// and failure.
+func EncodeProgress() ([]byte, error) { return EncodeCall(requests.ProgressQuery) }
+
+// Earlier is a version of a script that a rollback can return to. Its fields are:
+//
+//	Source                          embedded
+//	Language  uint32                the version that it runs in
+//	Libraries []core.LibraryStatus  those that are not built in
+//
+// Its method Mark returns the argument language by which the query of EncodeTrial is about a
+// rollback to this version. The answer then has invariant (whether the version has one) and mends
+// (whether a function rollback runs).
+type Earlier = requests.Earlier
+
+// EncodeKeptSource makes the query for the source of the running script or of one in its history.
+// It returns a map with source.
+func EncodeKeptSource(hash [sha256.Size]byte) ([]byte, error) {
+	return EncodeCall(names.Script, hash[:])
+}
+
+// EncodeHistory makes the command that adds a version to the end of the history of the script with
+// this hash, so that a machine can go back to a script that it has never run. It succeeds without
+// effect if the machine has that script. All nodes need version 12 of the language.
+func EncodeHistory(e Earlier, from [sha256.Size]byte) ([]byte, error) {
+	command, err := EncodeCall(names.Push, e.Name, e.Text, e.Mark(), from[:], newSeed())
+	if err != nil {
+		return nil, err
+	}
+	return names.WithLibraries(command, e.Libraries), nil
+}
+
+// EncodeRollbackPlan makes the command that tries rollbacks to one or more versions, newest first,
+// and changes nothing. skips leaves out their functions rollback. The result is that of
+// EncodeRehearse, with the steps, memory and writes of these functions. It has misfit,
+// if rows of a checked map lack the last version's type, and broken, if that version has an
+// invariant and the running script's fails already. All nodes need version 12 of the language.
+func EncodeRollbackPlan(way []Earlier, skips bool) ([]byte, error) {
+	if len(way) == 0 {
+		return nil, &core.Failure{Code: NoHistory, Message: "a rollback needs an earlier version"}
+	}
+	var libraries []core.LibraryStatus
+	between, last := []any{}, way[len(way)-1]
+	for _, e := range way {
+		between = append(between, e.Text, e.Language)
+		for _, l := range e.Libraries {
+			if !slices.Contains(libraries, l) {
+				libraries = append(libraries, l)
+			}
+		}
+	}
+	command, err := EncodeCall(names.Push, last.Name, last.Text, requests.PlanMark+last.Mark(),
+		make([]byte, sha256.Size), skips, between[:len(between)-2])
+	if err != nil {
+		return nil, err
+	}
+	return names.WithLibraries(command, libraries), nil
+}
+
+// EncodeTrialAfter is EncodeTrial after a rollback to e from the version replaced. It judges the
+// rows as the plan of that rollback does; isMended says that a function rollback has run. It fails
+// with Outdated unless e runs. All nodes need version 12 of the language.
+func EncodeTrialAfter(e, replaced Earlier, isMended bool, cursor string) ([]byte, error) {
+	return EncodeCall(requests.TrialQuery, e.Name, e.Text, e.Mark(), cursor, replaced.Text,
+		replaced.Language, isMended)
+}

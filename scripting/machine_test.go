@@ -1,0 +1,37 @@
+package scripting
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// exportedMethods are those of Machine. A release freezes each of them, so add one only on purpose.
+const exportedMethods = `
+ActionOf Admit AdmitAt AdmitBesideEarlier AllowSameVersion Apply ApplyAs ApplyWithClaims
+AwaitsRoom Close Collections Commands Compact Describe Digest Digests Discard Draws Each
+EventBytes Executing ExpectedGrowth Functions GrowingConversion HasPublicCommands HasRoutes
+Invariant IsFreeing IsLocal IsLocalOutdated IsLongQuery IsPublic IsStore IsWorking LargeReplies
+LastExpiry LastTime Libraries Local LocalIn MemoryUse Meter Name NeedsCompaction NextDue
+NextExpiry NextTimer NextUnscheduled Observe OnDroppedCall OnEvents OnFailedTimer OnLostKeys
+OnOutbox OnOwnCall OnTimeout OnTimer Outbox Parameters PartsOf Place Previous Profile Queries
+Query QueryAs QueryWithClaims Ready Reclaim Recorder ReportCosts Restore Resume Rewrites RoomFor
+Running ServicesAfter SetBound SetLevel SetMaxSize SetMemoryBound Size Snapshot Spent
+StoppedConversions String TakePeak TakeRefusedGrowth Tap TimeZones TimerStatus Unfreed UseClock
+UseGroup UseLibraries UsePrinter Version View WaitingConversions WatchGrowth Webhooks`
+
+func TestMachineExportsNothingOfItsParts(t *testing.T) {
+	var got []string
+	for method := range reflect.TypeFor[*Machine]().Methods() {
+		got = append(got, method.Name)
+	}
+	if want := strings.Fields(exportedMethods); !slices.Equal(got, want) {
+		t.Errorf("got the methods\n%s\nwant\n%s", got, want)
+	}
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[Machine]()) {
+		if field.IsExported() {
+			t.Errorf("got the exported field %s, want none", field.Name)
+		}
+	}
+}
