@@ -92,6 +92,20 @@ func part(name, parts string, to ...string) arrow {
 	return arrow{from: inServer + name, to: to}
 }
 
+// inMachine begins the paths of the parts of the Lua machine, and of the packages that they use.
+const inMachine = "scripting/internal/"
+
+// machinePart returns the arrow of a part of the Lua machine, which may import other parts, the
+// further packages in inMachine, and what all parts need.
+func machinePart(name, parts, further string) arrow {
+	to := []string{"core!", "core/access", "core/msgpack", "core/garbage",
+		"scripting/lua", "scripting/state", "scripting/value"}
+	for other := range strings.FieldsSeq(parts + " " + further + " calls effects installed script") {
+		to = append(to, inMachine+other)
+	}
+	return arrow{from: inMachine + name, to: to}
+}
+
 var arrows = []arrow{
 	{"core/internal", []string{"core/internal"}, false},
 	{"core/quorum", []string{"core!", "core/internal"}, false},
@@ -173,6 +187,13 @@ var arrows = []arrow{
 	{"persist", []string{"core!"}, true},
 	{"scripting/gomachine", []string{"core!", "core/access", "core/msgpack", "core/garbage",
 		"core/session", "scripting"}, true},
+	machinePart("views", "takeover stored requests", "bundle language lint rowfilter watch"),
+	machinePart("deferred", "current stored requests", "stats"),
+	machinePart("upkeep", "takeover current stored requests", "watch"),
+	machinePart("takeover", "current stored requests", "bundle rowdiff"),
+	machinePart("current", "stored requests", ""),
+	machinePart("stored", "requests", "libraries"),
+	machinePart("requests", "", "bundle"),
 	{"scripting", []string{"core!", "core/access", "core/msgpack", "core/garbage"}, true},
 	{"cli", []string{"core", "plugins", "transport", "persist", "scripting"}, true},
 	{"examples/stock", []string{"cli!", "core!", "plugins", "scripting"}, false},

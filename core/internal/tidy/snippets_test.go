@@ -80,6 +80,11 @@ var badSources = []struct {
 		"func f(a m, b []m) {\nfor range b {\nfor range a {}}}", 1, "5: range over a map"},
 	{30, "generic map", "core/quorum/x.go", "package x\n" +
 		"func f[M ~map[int]int](a M) {\nfor range a {}}", 1, "3: range over a map"},
+	{30, "machine's go", inMachine + "upkeep/x.go", "package x\nfunc f() { go f() }", 1, "2: go"},
+	{30, "machine's clock", inMachine + "deferred/x.go", "package x\nvar f = time.Now", 1, "2: use"},
+	{30, "machine's rand", inMachine + "takeover/x.go", imports("math/rand/v2"), 1, "2: import"},
+	{30, "time of the log", inMachine + "stored/x.go", "package x\nvar f = time.UnixMilli", 0, ""},
+	{30, "view's clock", inMachine + "views/x.go", "package x\nvar f = time.Now", 0, ""},
 	{30, "elsewhere", "core/node/x.go", "package x\nfunc f() { go f() }", 0, ""},
 	{30, "test", "core/raft/x_test.go", "package x\nimport _ \"time\"", 0, ""},
 
@@ -101,6 +106,9 @@ var badSources = []struct {
 	{31, "part up", inServer + "peers/x.go", imports(Module + "/" + inServer + "replicas"), 1, "2: "},
 	{31, "part to server", inServer + "route/x.go", imports(Module + "/plugins/server"), 1, "2: plug"},
 	{31, "part down", inServer + "route/x.go", imports(Module + "/" + inServer + "replicas"), 0, ""},
+	{31, "view", inMachine + "views/x.go", imports(Module + "/" + inMachine + "current"), 1, "2: "},
+	{31, "to views", inMachine + "upkeep/x.go", imports(Module + "/" + inMachine + "views"), 1, "2: "},
+	{31, "view down", inMachine + "views/x.go", imports(Module + "/" + inMachine + "stored"), 0, ""},
 	{31, "cli", "cli/x/x.go", imports(Module + "/core/node"), 0, ""},
 	{31, "new tree", "new/x.go", imports("fmt"), 1, "2: no arrow says what new may import"},
 
